@@ -113,7 +113,7 @@ static const struct option option_rows[] = {
 	ROW(setup.init_arguments, "init-arguments", "TEXT", "a text for the module's C_Initialize; NSS needs one"),
 	LIST(setup.settings, "set", "KEY=VALUE", "a setting of [token] in cratond.conf; may be repeated; wrap_mechanism is found without it"),
 	LIST(setup.allow, "allow", "FILE", "let the service use this device, or write to this folder; may be repeated"),
-	ROW(setup.listen, "listen", "HOST", "the address to listen on; default: all"),
+	ROW(setup.listen, "listen", "HOST[:PORT]", "the address to listen on; default: all"),
 	ROW(setup.port, "port", "PORT", "the port for other nodes; default: that of --address, or 7410"),
 	ROW(setup.client_port, "client-port", "PORT", "the port for applications and craton; default: 7400"),
 	ROW(setup.http_port, "http-port", "PORT", "the loopback port of the status page; or off; default: 9740"),

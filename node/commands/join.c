@@ -4,13 +4,13 @@
 #include "base/crypto/join_code.h"
 #include "base/log/log.h"
 #include "node/commands/detach.h"
+#include "node/config/config_private.h"
 #include "node/config/service_user.h"
 #include "node/daemon/node_id.h"
 #include "node/enrol/applicant.h"
 #include "node/node.h"
 #include "node/node_secrets.h"
 #include "node/restart.h"
-#include "wire/transport/socket.h"
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -87,12 +87,10 @@ static enum err prepare_token(struct join *join)
 /* The address for `craton member add`, as far as this host knows it. */
 static void guess_address(const struct node_config *config, char text[ADDRESS_TEXT_SIZE])
 {
-	struct address address = config->raft_listen, advertised;
-	if (address_is_wildcard(&address) && address_parse(&advertised, config->client_address, NULL) == ERR_OK)
-		memcpy(address.host, advertised.host, sizeof address.host);
-	else if (address_is_wildcard(&address) && gethostname(address.host, sizeof address.host - 1) != 0)
-		snprintf(address.host, sizeof address.host, "HOST");
-	address_text(&address, text);
+	struct address address = { .host = "HOST", .port = config->raft_listen.port };
+	gethostname(address.host, sizeof address.host - 1);
+	if (config_find_address(config, NULL, text, NULL) != ERR_OK)
+		address_text(&address, text);
 }
 
 static enum err show_code(struct join *join)

@@ -71,7 +71,7 @@ enum err setup_locate_authority(struct setup *setup)
 {
 	const char *variable = getenv("CRATON_AUTHORITY"), *named = setup->options->authority ? setup->options->authority : variable;
 	struct path folder = path_absolute(named ? named : "");
-	if (!setup->is_init)
+	if (!setup->is_init && !setup->is_moving)
 		return ERR_OK;
 	enum err err = named && *named ? ERR_OK : authority_default_folder(folder.text, &setup->complaint);
 	if (err == ERR_OK && strncmp(path_format("%s/", folder.text).text, setup_file(setup, "").text, strlen(setup->folder.text) + 1) == 0)

@@ -17,16 +17,16 @@ static enum err send_request(const struct setup *setup, const Craton__Request *r
 	return err == ERR_OK ? ERR_OK : local.is_connected ? ERR_BUSY : ERR_CLOSED;
 }
 
-/* A new cluster also gets its id, and opens the version gate, just after its start. */
+/* A new cluster also gets its id, and opens the version gate, just after its start. A node that moves may have no contact before its move is recorded. */
 static enum node_progress judge_status(const struct setup *setup, const Craton__Status *status, bool has_cluster, struct complaint *reason)
 {
 	bool is_serving = node_state_parse(status->state) == NODE_SERVING;
-	bool is_founded = has_cluster && (!setup->is_init || status->level >= status->level_known);
+	bool is_founded = has_cluster && (!setup->is_init || setup->is_finished || status->level >= status->level_known);
 	const char *text = !is_serving ? status->state : !status->in_contact ? "no contact with a leader" : "the cluster is being founded";
 	complain(reason, ERR_OK, "%s", *status->waits_for ? status->waits_for : text);
 	if (node_state_parse(status->state) == NODE_STARTING)
 		return NODE_IS_SURVEYING;
-	return is_serving && status->in_contact && is_founded ? NODE_IS_SERVING : NODE_IS_STARTING;
+	return is_serving && (status->in_contact || setup->is_moving) && is_founded ? NODE_IS_SERVING : NODE_IS_STARTING;
 }
 
 enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason)
@@ -67,7 +67,12 @@ static enum err send_mutation(struct setup *setup, const Craton__Request *reques
 {
 	Craton__Reply *reply = NULL;
 	struct id cluster;
+	deadline_ms deadline = deadline_in(MUTATION_MS);
 	enum err err = send_request(setup, request, MUTATION_MS, &cluster, &reply);
+	while (err == ERR_OK && request->body_case == CRATON__REQUEST__BODY_MEMBER_MOVE && reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY && !deadline_passed(deadline)) {
+		reply_free(reply); /* the node has waited for the others to find it, but only briefly */
+		err = send_request(setup, request, MUTATION_MS, &cluster, &reply);
+	}
 	if (err != ERR_OK || reply->fault != CRATON__FAULT__FAULT_NONE)
 		err = complain(&setup->complaint, ERR_CLOSED, "%s: %s; run this command again", failure.text, reply ? reply->complaint : "the node did not reply");
 	reply_free(reply);
@@ -98,6 +103,14 @@ enum err setup_record_certificates(struct setup *setup)
 	if (err != ERR_OK || !config_find(path_format("%s/admin.conf", folder).text, "tls", "certificate", admin, sizeof admin))
 		return err;
 	return record_certificate(setup, (*admin == '/' ? path_format("%s", admin) : path_format("%s/%s", folder, admin)).text);
+}
+
+enum err setup_record_address(struct setup *setup, const char *address)
+{
+	Craton__MemberMove body = CRATON__MEMBER_MOVE__INIT;
+	body.name = setup->name;
+	body.address = (char *)(uintptr_t)address;
+	return send_mutation(setup, REQUEST_FOR(member_move, &body), path_format("the cluster has not recorded the address %s", address));
 }
 
 enum err setup_set_cluster(struct setup *setup, const char *name, const char *value)

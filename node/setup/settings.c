@@ -59,9 +59,9 @@ struct path setup_quote(const char *value)
 static void print_listeners(struct buf *out, const struct setup *setup)
 {
 	buf_add_format(out, "\n[listen]\nunix = %s\n", setup->is_system ? setup->socket.text : "socket");
-	print_address(out, "tls", setup->tls_listen, setup->tls_listen.port);
-	if (*setup->address.host)
-		print_address(out, "advertise", setup->address, setup->tls_listen.port);
+	print_address(out, "tls", setup->addresses.tls_listen, setup->addresses.tls_listen.port);
+	if (*setup->addresses.peer.host)
+		print_address(out, "advertise", setup->addresses.peer, setup->addresses.tls_listen.port);
 	if (setup->options->http_port)
 		buf_add_format(out, "\n[http]\nlisten = %s\n", setup->options->http_port);
 }
@@ -82,7 +82,7 @@ static void print_settings(struct buf *out, const struct setup *setup)
 	const char *name = setup->name;
 	buf_add_format(out, FIRST_LINE "[node]\nname = %s\nstate = %s\n", name, setup->is_system ? setup->state.text : "state");
 	buf_add_format(out, "%s\n[raft]\n", setup->is_witness ? "witness = yes\n" : "");
-	print_address(out, "listen", setup->raft_listen, setup->raft_listen.port);
+	print_address(out, "listen", setup->addresses.raft_listen, setup->addresses.raft_listen.port);
 	if (!setup->has_systemd)
 		buf_add_format(out, "secret_file = cluster.secret\n");
 	print_listeners(out, setup);
@@ -92,7 +92,7 @@ static void print_settings(struct buf *out, const struct setup *setup)
 	if (!setup->is_init || setup->options->is_settings_only)
 		return;
 	buf_add_format(out, "\n[founder %s]\nid = 1\n", name);
-	print_address(out, "address", setup->address, setup->address.port);
+	print_address(out, "address", setup->addresses.peer, setup->addresses.peer.port);
 }
 
 static void print_spare_settings(struct buf *out, const struct setup *setup)
@@ -250,7 +250,10 @@ const char *setup_compare_settings(const struct setup *setup)
 			return "--set";
 	if (options->is_settings_only && config->founder_count)
 		return "--settings-only";
-	return setup_compare_addresses(setup);
+	uint16_t page = 0;
+	if (options->http_port && (address_parse_port(options->http_port, &page) ? page : 0) != (config->listens_http ? config->http_listen.port : 0))
+		return "--http-port";
+	return setup->has_other_addresses ? SETUP_ADDRESS_OPTIONS : NULL;
 }
 
 /* The text ends with a NUL. */

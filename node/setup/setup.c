@@ -61,6 +61,7 @@ static enum err retire_node(struct setup *setup)
 	const struct path stem = path_format("%s/node-%s", setup->folder.text, setup->name);
 	const struct path files[] = {
 		setup_file(setup, "cluster.secret"), setup_file(setup, "authority.pem"), path_format("%s.pem", stem.text), path_format("%s.key", stem.text),
+		setup_marker(setup, "address"),
 	};
 	static setup_step *const steps[] = { setup_remove_founder, set_state_aside, setup_begin, note_again, setup_read_settings, NULL };
 	enum err err = ERR_OK;
@@ -94,6 +95,8 @@ static enum err refuse_settings(struct setup *setup)
 static enum err report_finished(struct setup *setup)
 {
 	const char *option = setup_compare_settings(setup);
+	if (setup_is_member(setup) && setup_needs_move(setup))
+		return run_steps(setup, (setup_step *const[]){ setup_begin_move, setup_start_node, setup_finish_move, NULL });
 	if (option)
 		return complain(&setup->complaint, ERR_CONFIG, "%s is set up already, with another %s; nothing was changed. Edit %s, or choose another --name",
 		                setup->name, option, setup->file.text);
@@ -131,8 +134,7 @@ static enum err examine_host(struct setup *setup)
 	enum err err = setup->is_resumed ? setup_begin(setup) : ERR_OK;
 	if (err != ERR_OK || !path_exists(setup->file))
 		return err == ERR_OK ? check_new_node(setup) : err;
-	err = setup_read_settings(setup);
-	return err == ERR_OK ? examine_node(setup) : err;
+	return run_steps(setup, (setup_step *const[]){ setup_read_settings, setup_compare_addresses, examine_node, NULL });
 }
 
 /* ---- The grace period of a new cluster: --keep-destroyed, or the answer on a terminal; off without either.
@@ -207,6 +209,8 @@ static enum err prepare_node(struct setup *setup)
 	};
 	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings, ask_grace, setup_open_sandbox, NULL };
 	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
+	if (setup_is_member(setup) && setup_needs_move(setup))
+		return setup_begin_move(setup) == ERR_OK ? run_steps(setup, resume_member) : ERR_CONFIG;
 	if (setup_is_member(setup) && option)
 		return complain(&setup->complaint, ERR_CONFIG, "%s is a member already, with another %s; leave it out, or edit %s", setup->name, option, setup->file.text);
 	if (setup_is_member(setup))
@@ -306,7 +310,9 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 {
 	static setup_step *const examine[] = { check_grace, setup_take_token_settings, setup_find_host, setup_begin_again, examine_host, NULL };
 	static setup_step *const prepare[] = { stop_starting_node, prepare_node, NULL };
-	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_note_cluster, setup_record_certificates, set_grace, setup_finish, NULL };
+	static setup_step *const start[] = {
+		setup_read_settings, setup_start_node, setup_finish_move, setup_note_cluster, setup_record_certificates, set_grace, setup_finish, NULL,
+	};
 	enum err err = run_steps(setup, examine);
 	if (err == ERR_OK && !setup->is_finished)
 		err = run_steps(setup, prepare);
@@ -314,8 +320,8 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 		err = note_again(setup);
 	if (err != ERR_OK || setup->is_finished)
 		return exit_report(err, &setup->complaint);
-	/* A host that has got its id may still lack the files that come with it. */
-	int status = enrol && !state_folder_is_claimed(setup->config.state_folder) ? enrol_node(setup, enrol) : EX_OK;
+	/* A host that has got its id may still lack the files that come with it. And only `enrol` shows what the node waits for. */
+	int status = enrol && (!state_folder_is_claimed(setup->config.state_folder) || !setup_is_running(setup)) ? enrol_node(setup, enrol) : EX_OK;
 	if (status != EX_OK)
 		return status;
 	err = setup->options->is_settings_only ? setup_finish(setup) : run_steps(setup, start);
@@ -354,8 +360,8 @@ int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
 	umask(mask);
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
-	json_put_bool(json_result(), "changed", !setup.is_finished);
-	if (*setup.authority_files.folder)
+	json_put_bool(json_result(), "changed", !setup.is_finished || setup.is_moving);
+	if (setup.is_init && *setup.authority_files.folder)
 		json_put_text(json_result(), "authority", setup.authority_files.folder);
 	if (setup.config.file)
 		*settings_file = strdup(setup.config.file);

@@ -12,6 +12,7 @@
 #define SETUP_TRIES 3 /* for one question */
 #define SETUP_MODULES_MAX 32
 #define SETUP_DEVICES_MAX 8
+#define SETUP_ADDRESS_OPTIONS "--address, --listen or port"
 
 /* Files in the node's folder, in which init notes what it has made: two ids in hex, and a path. */
 #define NOTE_DOMAIN "init.domain"
@@ -22,6 +23,11 @@
 struct given_certificate {
 	pki_certificates *chain;
 	EVP_PKEY *key;
+};
+
+struct setup_addresses {
+	struct address peer; /* for other nodes; an empty host: not known */
+	struct address raft_listen, tls_listen;
 };
 
 struct setup {
@@ -41,11 +47,12 @@ struct setup {
 	struct path folder, file, state, socket, softhsm_tokens;
 	int lock;         /* the file that marks the set-up as unfinished, or -1 */
 	bool is_resumed;  /* an earlier run has left that file */
+	bool is_moving;   /* its addresses are being corrected */
 	bool is_finished; /* an earlier run has left nothing to do */
 
 	/* The settings: from the options and answers, or from cratond.conf. */
-	struct address address; /* for other nodes; an empty host: not known */
-	struct address raft_listen, tls_listen;
+	struct setup_addresses addresses;
+	bool has_other_addresses, has_moved; /* than cratond.conf; has_moved: the other nodes need another one */
 	bool is_softhsm, is_witness;
 	struct path module;
 	char uri[SETUP_URI_SIZE];
@@ -112,12 +119,23 @@ struct path setup_marker(const struct setup *setup, const char *command);
 
 /* ---- addresses.c */
 
-/* Chooses the addresses, and checks that the ports are free. */
+/* Chooses the addresses of a new node, and checks them. */
 enum err setup_choose_addresses(struct setup *setup);
 /* The port for other nodes that the options choose. */
-uint16_t setup_find_port(const struct setup *setup);
-/* The first option that contradicts the addresses in setup->config, or NULL. */
-const char *setup_compare_addresses(const struct setup *setup);
+uint16_t setup_find_port(struct setup *setup);
+/* Sets `addresses` to those of setup->config with the options applied, and the two flags that compare them. */
+enum err setup_compare_addresses(struct setup *setup);
+/* Refuses ports that are in use. Warns, and asks on a terminal, if the address does not seem to lead to the node. */
+enum err setup_check_addresses(struct setup *setup);
+
+/* ---- move.c: other addresses for a node that is set up */
+
+/* Whether the options change only addresses, in a file of init or join; or such a change is unfinished. */
+bool setup_needs_move(const struct setup *setup);
+/* Changes the lines in cratond.conf and admin.conf, and stops the node. */
+enum err setup_begin_move(struct setup *setup);
+/* Gives the cluster the address, through the running node. Does nothing if no change is unfinished. */
+enum err setup_finish_move(struct setup *setup);
 
 /* ---- settings.c: cratond.conf */
 
@@ -134,7 +152,7 @@ enum err setup_write_settings(struct setup *setup);
 enum err setup_read_settings(struct setup *setup);
 /* Takes the token and the addresses from setup->config. */
 enum err setup_adopt_settings(struct setup *setup);
-/* The first option that contradicts setup->config, or NULL. */
+/* The first option that contradicts setup->config, or NULL. SETUP_ADDRESS_OPTIONS if only addresses do. */
 const char *setup_compare_settings(const struct setup *setup);
 /* Whether init or join has written the file. */
 bool setup_owns_settings(const struct setup *setup);
@@ -257,6 +275,7 @@ enum err setup_record_certificates(struct setup *setup);
 /* Whether the node says that it has neither objects nor peers. */
 bool setup_is_idle(const struct setup *setup);
 enum err setup_note_cluster(struct setup *setup);
+enum err setup_record_address(struct setup *setup, const char *address);
 enum err setup_set_cluster(struct setup *setup, const char *name, const char *value);
 
 /* ---- service.c: the running node */

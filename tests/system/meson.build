@@ -84,6 +84,7 @@ system_needs = {
   'spare-create': [kill_at_program, standin_token],
   'status': fault_token,
   'undelete': teller_program,
+  'wrong-address-cases': kill_at_rename,
   'vendor-interface': teller_program,
   'unreachable': unreachable_program,
   'upgrade': [keys_program, teller_program],
@@ -197,6 +198,8 @@ system_tests = {
   'undelete, with the library of 0.2.0': { 'run': ['undelete', '0.2.0'], 'in': ['integration'] },
   'unreachable': { 'in': ['asan'], 'env': plain_env },
   'witness': { 'waits': 10 },
+  'wrong-address': { 'waits': 10 },
+  'wrong-address-cases': { 'in': ['integration'], 'waits': 60 },
   'witness-disasters': { 'in': ['integration'], 'waits': 20 },
 
   'clients-issue': { 'in': ['integration'] },

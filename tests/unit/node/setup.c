@@ -59,8 +59,8 @@ static const char *choose_address(const char *address)
 	begin_setup(address);
 	if (setup_choose_addresses(&setup) != ERR_OK)
 		return "refused";
-	bool is_own = setup.address.port == setup.raft_listen.port;
-	result = is_own ? path_format("%s own", setup.address.host) : path_format("%s %u", setup.address.host, setup.address.port);
+	const struct address *peer = &setup.addresses.peer;
+	result = peer->port == setup.addresses.raft_listen.port ? path_format("%s own", peer->host) : path_format("%s %u", peer->host, peer->port);
 	return result.text;
 }
 
@@ -167,14 +167,49 @@ static void option_that_contradicts_the_settings_is_named(void)
 	options.module = "/module.so";
 	options.environment = (struct option_list){ { "NAME=value" }, 1 };
 	CU_ASSERT_PTR_NULL(setup_compare_settings(&setup));
-	options.address = "2001:db8::2";
-	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--address");
 	options.environment.values[0] = "NAME=other";
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--environment");
 	options.token = "ab";
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--token");
 	options.is_softhsm = true;
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--softhsm");
+}
+
+/* "PEER RAFT TLS" after the options, with "moved" if the other nodes need another address; or "same". The settings are those of a founder behind NAT. */
+static const char *change_addresses(struct setup_options given)
+{
+	static struct path result;
+	char peer[ADDRESS_TEXT_SIZE], raft[ADDRESS_TEXT_SIZE], tls[ADDRESS_TEXT_SIZE];
+	struct node_founder founder = { .address = { .host = "old", .port = 17 } };
+	struct setup changed = {
+		.options = &given,
+		.config = { .raft_listen = { .host = "::", .port = 1 }, .tls_listen = { .host = "::", .port = 2 }, .client_address = "old:2",
+		            .founders = &founder, .founder_count = 1 },
+	};
+	if (setup_compare_addresses(&changed) != ERR_OK)
+		return "refused";
+	address_text(&changed.addresses.peer, peer);
+	address_text(&changed.addresses.raft_listen, raft);
+	address_text(&changed.addresses.tls_listen, tls);
+	result = path_format("%s %s %s%s", peer, raft, tls, changed.has_moved ? " moved" : "");
+	return changed.has_other_addresses ? result.text : "same";
+}
+
+#define CHECK_CHANGE(expected, ...) CU_ASSERT_STRING_EQUAL(change_addresses((struct setup_options){ __VA_ARGS__ }), expected)
+
+static void repeated_command_changes_only_the_addresses_that_it_names(void)
+{
+	CHECK_CHANGE("same", .address = "OLD");
+	CHECK_CHANGE("same", .address = "old:17", .port = "1", .listen = "[::]", .client_port = "2");
+	CHECK_CHANGE("new:17 [::]:1 [::]:2 moved", .address = "new");
+	CHECK_CHANGE("new:17 [::]:1 [::]:2 moved", .address = "new:17");
+	CHECK_CHANGE("old:1 [::]:1 [::]:2 moved", .address = "old:1");
+	CHECK_CHANGE("[::1]:5 [::]:5 [::]:2 moved", .address = "[::1]:5");
+	CHECK_CHANGE("old:5 [::]:5 [::]:2 moved", .port = "5");
+	CHECK_CHANGE("old:5 here:5 here:2 moved", .listen = "here:5");
+	CHECK_CHANGE("old:17 here:1 here:2", .listen = "here");
+	CHECK_CHANGE("old:17 [::]:1 [::]:6", .client_port = "6");
+	CHECK_CHANGE("refused", .address = "https://new");
 }
 
 static void removing_the_founder_keeps_the_operators_edits(void)
@@ -277,7 +312,7 @@ static void only_a_whole_trail_of_harmless_records_shows_no_use(void)
 TESTS_WITH("node/setup", set_up, tear_down, SAY(only_a_whole_trail_of_harmless_records_shows_no_use),
            SAY(address_takes_each_form_of_host_and_port), SAY(address_that_no_host_can_reach_is_refused),
            SAY(each_key_of_the_token_is_an_option), SAY(option_for_the_token_is_checked_like_the_file),
-           SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri), SAY(settings_keep_each_value_or_are_refused),
+           SAY(repeated_command_changes_only_the_addresses_that_it_names), SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri), SAY(settings_keep_each_value_or_are_refused),
            SAY(option_that_contradicts_the_settings_is_named), SAY(removing_the_founder_keeps_the_operators_edits),
            SAY(modules_of_p11_kit_are_listed_once_without_cratons_own), SAY(drop_in_quotes_each_path_once), SAY(drop_in_opens_kmdata_only_for_nshield),
            SAY(softhsm_conf_that_the_service_cannot_see_is_refused))
