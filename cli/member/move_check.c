@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #define PROBE_PATIENCE_MS 10000
+#define RESTART_S         2
 
 static bool may_listen_at(const char *listen, const char *address)
 {
@@ -104,29 +105,43 @@ static enum err check_move(struct admin *admin, const struct cluster_view *view,
 	return ERR_OK;
 }
 
-static void try_links(struct admin *admin, const struct cluster_view *view, const struct view_member *from, const struct view_member *member)
+static size_t try_links(struct admin *admin, const struct cluster_view *view, const struct view_member *from, const struct view_member *member, bool warns)
 {
+	size_t failures = 0;
 	for (const struct view_member *to = view->members; to < view->members + view->count; to++) {
 		struct probe_result result = { .was_tried = false };
 		if ((from == member) != (to == member) && to->is_running && to->record && !view_is_removed(to))
 			probe_through(admin, &admin->config.members[from - view->members], to->record->address, &result);
-		if (result.was_tried && strcmp(result.node, to->record->name) != 0)
+		bool has_failed = result.was_tried && strcmp(result.node, to->record->name) != 0;
+		failures += has_failed;
+		if (has_failed && warns)
 			fprintf(stderr, "craton: warning: %s cannot reach node %s at %s; " ADVICE_REACH("%s") "\n", from->record->name, to->record->name,
 			        to->record->address, to->record->name);
 	}
+	return failures;
 }
 
-void links_check(struct admin *admin, const char *name)
+/* Returns the number of failures. */
+static size_t try_member(struct admin *admin, const char *name, bool warns)
 {
 	struct cluster_status status;
 	const struct view_member *member = cluster_status_fetch_all(admin, &status, &(struct complaint){ "" }) == ERR_OK ? find_present(&status.view, name) : NULL;
-	for (size_t i = 0; member && i < status.count; i++)
-		if (status.view.members[i].has_answered && status.view.members[i].record)
-			try_links(admin, &status.view, &status.view.members[i], member);
-	if (member && member->is_running && member->answer.complaint)
+	size_t failures = member && member->is_running && member->answer.complaint;
+	if (failures && warns)
 		fprintf(stderr, "craton: warning: %s. That is its address for applications: open the port, or repeat `cratond join` (on the first node: init) on "
 		        "its host with the right --address\n", member->answer.complaint);
+	for (size_t i = 0; member && i < status.count; i++)
+		if (status.view.members[i].has_answered && status.view.members[i].record)
+			failures += try_links(admin, &status.view, &status.view.members[i], member, warns);
 	cluster_status_release(&status);
+	return failures;
+}
+
+/* At the end of a join, the service takes the node over, and so closes its ports for a moment. */
+void links_check(struct admin *admin, const char *name)
+{
+	if (try_member(admin, name, false) && sleep(RESTART_S) == 0)
+		try_member(admin, name, true);
 }
 
 enum err move_check(struct admin *admin, const char *name, const char *address, bool is_forced, struct complaint *complaint)

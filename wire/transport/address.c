@@ -1,5 +1,4 @@
 #include "wire/transport/address.h"
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,19 +31,12 @@ bool address_parse_port(const char *text, uint16_t *out)
 	return port <= UINT16_MAX;
 }
 
-/* Without brackets, and perhaps with a zone. */
-static bool is_bare_ipv6(const char *text)
-{
-	char number[INET6_ADDRSTRLEN + 1];
-	snprintf(number, sizeof number, "%.*s", (int)strcspn(text, "%"), text);
-	return inet_pton(AF_INET6, number, &(struct in6_addr){ 0 }) == 1;
-}
-
 /* Releases have accepted almost any host before a port, so only a host without one is checked more closely. */
 static enum err parse_tcp(struct address *address, const char *text, bool needs_port, struct complaint *complaint)
 {
 	const char *host = text + (*text == '[');
-	size_t size = strcspn(host, *text == '[' ? "]" : is_bare_ipv6(text) ? "" : ":");
+	bool is_bare_ipv6 = strchr(text, ':') != strrchr(text, ':') && strchr("%", text[strspn(text, "0123456789abcdefABCDEF:.")]); /* % begins a zone */
+	size_t size = strcspn(host, *text == '[' ? "]" : is_bare_ipv6 ? "" : ":");
 	const char *rest = host + size + (host[size] == ']');
 	if (strstr(text, "://"))
 		return wrong(text, complaint, "a URL is not an address");

@@ -67,7 +67,7 @@ static void given_text_that_is_no_address_is_refused_with_its_cause(void)
 	static const char *const cases[][2] = {
 		{ "https://host:1", "a URL" }, { "tcp://host", "a URL" }, { "7410", "a port needs a host" }, { "65536", "a port needs a host" },
 		{ "/run/socket", "unix:" }, { "me@host", "not a host" }, { "a,b", "not a host" }, { "a b", "not a host" }, { "192.0.2.1/24", "not a host" },
-		{ "[::1", "not a host" }, { "", "not a host" }, { "host:", "port" }, { "host:65536", "port" }, { "a:b:c", "port" },
+		{ "[::1", "not a host" }, { "", "not a host" }, { "host:", "port" }, { "host:65536", "port" }, { "host:1:2", "port" },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		CHECK_EQUAL(address_parse_given(&address, cases[i][0], 9, &complaint), ERR_CONFIG);
