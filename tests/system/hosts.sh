@@ -9,7 +9,12 @@ skip_without ip
 . "$here/setup.sh"
 declare -A host_pids
 
-ip link set lo up && ip link add lan up type bridge && ip address add 192.0.2.100/24 dev lan && ip address add 2001:db8::100/64 dev lan nodad || fail "no bridge"
+must_run ip -batch - <<'END'
+link set lo up
+link add lan up type bridge
+address add 192.0.2.100/24 dev lan
+address add 2001:db8::100/64 dev lan nodad
+END
 echo "127.0.0.1 localhost" >"$dir/hosts"
 mount --bind "$dir/hosts" /etc/hosts || fail "no names of its own"
 
@@ -23,6 +28,7 @@ add_host() {
 	host_pids[$1]=$!
 	started+=("$!")
 	raft_ports[$1]=7410
+	mkdir -p "$nodes" && ln -s "hsm-$1/$1" "$nodes/$1" # where setup.sh looks for the node
 	until_true "host $1 has a namespace" has_namespace "${host_pids[$1]}"
 	ip link add "to-$1" up master lan type veth peer eth netns "${host_pids[$1]}" || fail "no link to $1"
 	printf '%s\n' "link set lo up" "link set eth up" "address add 192.0.2.$2/24 dev eth" "address add 2001:db8::$2/64 dev eth nodad" >"$dir/batch"
@@ -31,15 +37,18 @@ add_host() {
 }
 
 # set_up init|join NAME OPTION...
-set_up() { on "$2" "$cratond" "$1" --dir "$nodes" --name "$2" --http-port off "${@:3}"; }
+set_up() { on "$2" "$cratond" "$1" --dir "$nodes/hsm-$2" --name "$2" --http-port off "${@:3}"; }
+
+has_shown_code() { [ -s "$dir/code" ] || ! kill -0 "$join" 2>/dev/null; }
 
 # begin_join NAME OPTION...: sets $join to a cratond join that has shown its code.
 begin_join() {
 	: >"$dir/code"
-	nsenter --net --target "${host_pids[$1]}" "$cratond" join --dir "$nodes" --name "$1" --http-port off "${@:2}" >"$dir/code" 2>"$dir/join.out" </dev/null &
+	nsenter --net --target "${host_pids[$1]}" "$cratond" join --dir "$nodes/hsm-$1" --name "$1" --http-port off "${@:2}" >"$dir/code" 2>"$dir/join.out" </dev/null &
 	join=$!
 	started+=("$join")
-	until_true "join shows its code" test -s "$dir/code"
+	until_true "join shows its code, or ends" has_shown_code
+	[ -s "$dir/code" ] || { cat "$dir/join.out"; fail "cratond join $*"; }
 }
 
 # begin_add NAME ADDRESS: sets $add to a craton member add.
@@ -48,7 +57,7 @@ begin_add() {
 	add=$!
 	started+=("$add")
 }
-await_both() { await_end "$add" && await_end "$join" || { cat "$dir/add.out" "$dir/join.out"; fail "the node has not joined"; }; }
+await_both() { { await_end "$add" && await_end "$join"; } || { cat "$dir/add.out" "$dir/join.out"; fail "the node has not joined"; }; }
 await_text() { until_true "$1 says: $2" grep -qF -- "$2" "$dir/$1.out"; } # await_text add|join TEXT
 status_says() { "$craton" status 2>&1 | tee "$dir/out" | grep -qF -- "$1"; }
 is_recorded() { "$craton" member list 2>&1 | tr -s ' ' | grep -qF -- "$1"; }
