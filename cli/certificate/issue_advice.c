@@ -2,6 +2,7 @@
 #include "base/text/shell_word.h"
 #include "cli/certificate/issue.h"
 #include "cli/certificate/records.h"
+#include "pki/renewal_request.h"
 #include "wire/transport/identity.h"
 #include <stdlib.h>
 #include <string.h>
@@ -108,7 +109,6 @@ static void advise_client(const struct issuance *issuance, const struct destinat
 		printf("    craton doctor\n");
 	else
 		printf("    CRATON_CONF=%s craton doctor\n", place->settings.text);
-	printf("Have it renewed automatically:\n    systemctl enable --now craton-client-renew.timer\n");
 }
 
 static void advise_person(const struct issuance *issuance, const struct destination *place, const char *role, const char *command)
@@ -168,4 +168,8 @@ void issue_print_advice(const struct issuance *issuance)
 		advise_backup(issuance, &place);
 	else
 		advise_node(issuance, &place);
+	if (renewal_has_role(issuance->identity.kind) && place.is_default)
+		printf("Have it renewed, as root:\n    systemctl enable --now craton-client-renew%s.timer\n", issuance->identity.kind == IDENTITY_AUDITOR ? "@USER" : "");
+	else if (renewal_has_role(issuance->identity.kind))
+		printf("To have it renewed, run this every day:\n    craton client renew -c %s\n", place.settings.text);
 }

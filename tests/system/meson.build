@@ -71,6 +71,7 @@ system_needs = {
   'recover': [keys_program, teller_program, kill_at_program, fault_disk],
   'rejoin': [keys_program, teller_program],
   'renewal': keys_program,
+  'renewal-release': [keys_program, clock_ahead],
   'restore': teller_program,
   'restore-faults': [keys_program, kill_at_program, fault_disk],
   'restore-twice': [teller_program, clock_ahead],
@@ -250,6 +251,7 @@ system_tests += { 'upgrade from 0.3.0': { 'run': ['upgrade', '0.3.0'], 'in': ['u
 system_tests += { 'going back to 0.3.0': { 'run': ['going-back', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
 system_tests += { 'revocation beside 0.3.0': { 'run': ['revocation-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 10 } }
 system_tests += { 'master keys beside 0.3.0': { 'run': ['master-keys-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
+system_tests += { 'renewal beside 0.3.0': { 'run': ['renewal-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 20 } }
 foreach release : ['0.1.0', '0.2.0', '0.3.0']
   system_tests += { 'approvals beside ' + release: { 'run': ['approvals-release', release], 'in': ['upgrade', 'integration'], 'waits': 20 } }
   system_tests += { 'witness after ' + release: { 'run': ['witness-release', release], 'in': ['upgrade', 'integration'], 'waits': 20 } }
