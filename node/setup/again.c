@@ -116,8 +116,8 @@ static enum err examine_mistake(const struct setup *setup, struct setup *old)
 	if (path_exists(setup_marker(old, old->command)))
 		return leave_unfinished(setup, old);
 	if (is_current && setup->is_founder && old->config.has_joined && !old->config.founder_count)
-		return complain(&old->complaint, ERR_CONFIG, "%s has joined a cluster, or was restored; nothing was changed. `cratond init` is only for the first node "
-		                "of a new cluster, which needs another --name, token and ports. `craton status` shows the present one", old->name);
+		fprintf(stderr, "cratond: warning: %s has joined a cluster, or was restored, so no cluster is founded. A new one needs another --name, token and "
+		        "ports. `craton status` shows the present one\n", old->name);
 	if (!is_current || setup->is_init || !old->config.founder_count)
 		return ERR_OK;
 	bool has_lost_state = !setup_is_member(old) && strcmp(old->name, setup->name) == 0;
