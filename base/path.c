@@ -15,6 +15,11 @@ struct path path_format(const char *format, ...)
 	return path;
 }
 
+struct path path_join(const char *folder, const char *name)
+{
+	return path_format("%s%s%s", folder, *folder && folder[strlen(folder) - 1] != '/' ? "/" : "", name);
+}
+
 struct path path_absolute(const char *path)
 {
 	char here[PATH_MAX];

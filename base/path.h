@@ -8,6 +8,8 @@ struct path {
 };
 
 struct path path_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* A file of a folder, which may end with a slash. */
+struct path path_join(const char *folder, const char *name);
 /* From the current folder, and without slashes at its end. */
 struct path path_absolute(const char *path);
 /* As dirname(3): "." for NULL or a bare name. */

@@ -2,6 +2,7 @@
 #include "base/crypto/digest.h"
 #include "base/file.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include "base/text/format.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -30,7 +31,7 @@ struct record {
 };
 
 struct last_run {
-	char *path, *log_path;
+	struct path path, log_path;
 	struct secret *secret;
 	pthread_mutex_t lock;    /* guards what follows */
 	struct record record;
@@ -72,7 +73,7 @@ static enum err save(const struct last_run *last_run)
 {
 	char text[TEXT_SIZE_MAX];
 	size_t size = encode_record(last_run->secret, &last_run->record, text);
-	return file_write(last_run->path, text, size, 0600);
+	return file_write(last_run->path.text, text, size, 0600);
 }
 
 /* There is one way to write a record, so the text is right if the record gives it again, up to the end of the seal. */
@@ -96,7 +97,7 @@ static enum err load(struct last_run *last_run, struct complaint *complaint)
 {
 	struct buf text;
 	buf_init(&text, TEXT_SIZE_MAX);
-	enum err err = last_run->is_fresh ? ERR_NOT_FOUND : file_read(last_run->path, &text);
+	enum err err = last_run->is_fresh ? ERR_NOT_FOUND : file_read(last_run->path.text, &text);
 	last_run->record = (struct record){ .folder = id_random(), .votes = true };
 	if (err == ERR_OK || err == ERR_TOO_BIG) {
 		struct record found;
@@ -109,7 +110,7 @@ static enum err load(struct last_run *last_run, struct complaint *complaint)
 	} else if (err == ERR_NOT_FOUND) {
 		err = ERR_OK;
 	} else {
-		complain(complaint, err, "%s cannot be read: %s", last_run->path, strerror(errno));
+		complain(complaint, err, "%s cannot be read: %s", last_run->path.text, strerror(errno));
 	}
 	buf_finish(&text);
 	return err;
@@ -124,11 +125,10 @@ enum err last_run_open(const char *folder, const struct secret *secret, bool is_
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	pthread_mutex_init(&last_run->lock, NULL);
 	last_run->is_fresh = is_fresh;
-	last_run->path = file_path(folder, FILE_NAME);
-	last_run->log_path = file_path(folder, "log.db");
+	last_run->path = path_join(folder, FILE_NAME);
+	last_run->log_path = path_join(folder, "log.db");
 	last_run->secret = secret_create(secret->data, secret->size);
-	enum err err = last_run->path && last_run->log_path && last_run->secret ? load(last_run, complaint)
-	                                                                       : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	enum err err = last_run->secret ? load(last_run, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
 		*out = last_run;
 	else
@@ -142,8 +142,6 @@ void last_run_close(struct last_run *last_run)
 		return;
 	pthread_mutex_destroy(&last_run->lock);
 	secret_destroy(last_run->secret);
-	free(last_run->path);
-	free(last_run->log_path);
 	free(last_run);
 }
 
@@ -176,11 +174,11 @@ enum err last_run_begin(struct last_run *last_run, const struct run_count *count
 	pthread_mutex_lock(&last_run->lock);
 	if (!last_run->has_begun) {
 		struct record *record = &last_run->record;
-		struct identity log = identify(last_run->log_path);
+		struct identity log = identify(last_run->log_path.text);
 		const char *wrong = judge(last_run, &log, count);
 		if (wrong)
 			log_warn("node", "voting suspended file=%s reason=\"%s\" do=\"keep a majority of the other nodes running: this node votes again "
-			         "once they have elected a leader\"", last_run->log_path, wrong);
+			         "once they have elected a leader\"", last_run->log_path.text, wrong);
 		if (count && id_equal(&count->folder, &record->folder) && count->runs > record->run)
 			record->run = count->runs;
 		last_run->is_copied = record->log.inode && !is_same(&log, &record->log);
@@ -191,7 +189,7 @@ enum err last_run_begin(struct last_run *last_run, const struct run_count *count
 		last_run->has_begun = true;
 		err = save(last_run);
 		if (err != ERR_OK)
-			complain(complaint, err, "%s cannot be written: %s", last_run->path, strerror(errno));
+			complain(complaint, err, "%s cannot be written: %s", last_run->path.text, strerror(errno));
 	}
 	pthread_mutex_unlock(&last_run->lock);
 	return err;
@@ -225,13 +223,13 @@ bool last_run_is_copied(struct last_run *last_run)
 static void save_or_say(const struct last_run *last_run)
 {
 	if (save(last_run) != ERR_OK)
-		log_warn("node", "file write failed file=%s reason=\"%s\"", last_run->path, strerror(errno));
+		log_warn("node", "file write failed file=%s reason=\"%s\"", last_run->path.text, strerror(errno));
 }
 
 void last_run_note_log(struct last_run *last_run)
 {
 	pthread_mutex_lock(&last_run->lock);
-	struct identity log = identify(last_run->log_path);
+	struct identity log = identify(last_run->log_path.text);
 	if (!is_same(&log, &last_run->record.log)) {
 		last_run->record.log = log;
 		save_or_say(last_run);

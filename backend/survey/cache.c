@@ -6,6 +6,7 @@
 #include "backend/worker/worker.h"
 #include "base/file.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +29,7 @@
 
 struct survey_cache {
 	struct domain *domain;
-	char *path;
+	struct path path;
 	uint8_t head[HEAD_SIZE];
 	struct buf verdicts; /* as in the file */
 	bool has_new_verdicts;
@@ -62,26 +63,17 @@ static void digest_subject(struct domain *domain, const uint8_t identity[SHA256_
 	buf_finish(&boot);
 }
 
-static void remove_old_file(const char *folder)
-{
-	char *path = file_path(folder, OLD_FILE_NAME);
-	if (path)
-		unlink(path);
-	free(path);
-}
-
 struct survey_cache *survey_cache_create(struct domain *domain, const uint8_t identity[SHA256_SIZE], const struct survey_settings *settings, const char *folder)
 {
 	struct survey_cache *cache = calloc(1, sizeof *cache);
-	if (!cache || !(cache->path = file_path(folder, FILE_NAME))) {
-		free(cache);
+	if (!cache)
 		return NULL;
-	}
+	cache->path = path_join(folder, FILE_NAME);
 	cache->domain = domain;
 	buf_init(&cache->verdicts, VERDICTS_SIZE_MAX);
 	memcpy(cache->head, MAGIC, MAGIC_SIZE);
 	digest_subject(domain, identity, settings, cache->head + MAGIC_SIZE);
-	remove_old_file(folder);
+	unlink(path_join(folder, OLD_FILE_NAME).text);
 	return cache;
 }
 
@@ -90,7 +82,6 @@ void survey_cache_destroy(struct survey_cache *cache)
 	if (!cache)
 		return;
 	buf_finish(&cache->verdicts);
-	free(cache->path);
 	free(cache);
 }
 
@@ -148,7 +139,7 @@ static const char *write_file(struct survey_cache *cache, const struct capabilit
 	buf_add(&file, cache->verdicts.data, cache->verdicts.size);
 	*rv = file.failed ? CKR_HOST_MEMORY : domain_mac(cache->domain, MAC_PURPOSE, &(struct bytes){ file.data, file.size }, 1, mac);
 	buf_add(&file, mac, sizeof mac);
-	const char *reason = *rv != CKR_OK || file.failed ? "no HMAC" : file_write(cache->path, file.data, file.size, 0600) != ERR_OK ? strerror(errno) : NULL;
+	const char *reason = *rv != CKR_OK || file.failed ? "no HMAC" : file_write(cache->path.text, file.data, file.size, 0600) != ERR_OK ? strerror(errno) : NULL;
 	cache->has_new_verdicts = cache->has_new_verdicts && reason;
 	buf_finish(&file);
 	return reason;
@@ -159,7 +150,7 @@ void survey_cache_save(struct survey_cache *cache, const struct capabilities *fo
 	CK_RV rv = CKR_OK;
 	const char *reason = is_lasting(found) || found->exclusion_count ? write_file(cache, found, &rv) : NULL;
 	if (reason)
-		log_warn("backend", "probe results not saved file=%s rv=0x%lx reason=\"%s\"", cache->path, rv, reason);
+		log_warn("backend", "probe results not saved file=%s rv=0x%lx reason=\"%s\"", cache->path.text, rv, reason);
 }
 
 void survey_cache_save_verdicts(struct survey_cache *cache, const struct capabilities *found)
@@ -167,7 +158,7 @@ void survey_cache_save_verdicts(struct survey_cache *cache, const struct capabil
 	CK_RV rv = CKR_OK;
 	const char *reason = cache->has_new_verdicts ? write_file(cache, found, &rv) : NULL;
 	if (reason)
-		log_warn("backend", "sample results not saved file=%s rv=0x%lx reason=\"%s\"", cache->path, rv, reason);
+		log_warn("backend", "sample results not saved file=%s rv=0x%lx reason=\"%s\"", cache->path.text, rv, reason);
 }
 
 /* Only the file gets the mark, and the next save removes it. */
@@ -184,14 +175,14 @@ void survey_cache_begin_verdict(struct survey_cache *cache, const struct capabil
 
 static enum err ignore_file(const struct survey_cache *cache, const char *reason)
 {
-	log_warn("backend", "saved probe results unusable file=%s reason=\"%s\"", cache->path, reason);
+	log_warn("backend", "saved probe results unusable file=%s reason=\"%s\"", cache->path.text, reason);
 	return ERR_NOT_FOUND;
 }
 
 static enum err parse_file(struct survey_cache *cache, const struct buf *file, struct capabilities *out)
 {
 	if (file->size < HEAD_SIZE + SHA256_SIZE || memcmp(file->data, cache->head, HEAD_SIZE) != 0) {
-		log_info("backend", "saved probe results outdated file=%s", cache->path);
+		log_info("backend", "saved probe results outdated file=%s", cache->path.text);
 		return ERR_NOT_FOUND;
 	}
 	const struct bytes covered = { file->data, file->size - SHA256_SIZE };
@@ -211,7 +202,7 @@ enum err survey_cache_load(struct survey_cache *cache, struct capabilities *out)
 	struct buf file;
 	*out = (struct capabilities){ 0 };
 	buf_init(&file, FILE_SIZE_MAX);
-	enum err err = file_read(cache->path, &file);
+	enum err err = file_read(cache->path.text, &file);
 	if (err == ERR_OK)
 		err = parse_file(cache, &file, out);
 	else if (err == ERR_IO || err == ERR_TOO_BIG)

@@ -91,19 +91,15 @@ static enum err complain_of_lock(const struct state_folder *folder, struct compl
 
 static enum err take_lock(struct state_folder *folder, struct complaint *complaint)
 {
-	char *path = file_path(folder->path, LOCK_FILE);
-	if (!path)
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	enum err err = ERR_OK;
-	folder->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	struct path path = path_join(folder->path, LOCK_FILE);
+	folder->lock = open(path.text, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (folder->lock < 0)
-		err = complain(complaint, ERR_IO, "%s: cannot open: %s", path, strerror(errno));
-	else if (flock(folder->lock, LOCK_EX | LOCK_NB) != 0)
-		err = complain_of_lock(folder, complaint);
-	else if (ftruncate(folder->lock, 0) != 0 || dprintf(folder->lock, "%ld\n", (long)getpid()) < 0)
-		err = complain(complaint, ERR_IO, "%s: cannot write: %s", path, strerror(errno));
-	free(path);
-	return err;
+		return complain(complaint, ERR_IO, "%s: cannot open: %s", path.text, strerror(errno));
+	if (flock(folder->lock, LOCK_EX | LOCK_NB) != 0)
+		return complain_of_lock(folder, complaint);
+	if (ftruncate(folder->lock, 0) != 0 || dprintf(folder->lock, "%ld\n", (long)getpid()) < 0)
+		return complain(complaint, ERR_IO, "%s: cannot write: %s", path.text, strerror(errno));
+	return ERR_OK;
 }
 
 /* The writer was killed: the lock is ours now. */
@@ -196,26 +192,16 @@ static enum err complain_of_secret(const char *folder, struct complaint *complai
 	                                                         "it is a cluster by itself, its folder may be emptied");
 }
 
-static enum err complain_of_file(const char *folder, const char *file, const char *what, struct complaint *complaint)
-{
-	char *path = file_path(folder, file);
-	enum err err = complain_of_damage(complaint, path ? path : file, "%s", what);
-	free(path);
-	return err;
-}
-
 static enum err complain_of_missing(const char *folder, const char *file, const char *present, struct complaint *complaint)
 {
-	char what[64];
-	snprintf(what, sizeof what, "missing, although %s is there", present);
-	return complain_of_file(folder, file, what, complaint);
+	return complain_of_damage(complaint, path_join(folder, file).text, "missing, although %s is there", present);
 }
 
 static enum err judge_state(const char *folder, uint64_t node, enum err err, const struct state_record *record, struct complaint *complaint)
 {
 	char id[32];
 	if (err == ERR_MALFORMED)
-		return complain_of_file(folder, STATE_FILE, "its contents were altered", complaint);
+		return complain_of_damage(complaint, path_join(folder, STATE_FILE).text, "its contents were altered");
 	if (record->node != node)
 		return complain_of_owner(complaint, folder, STATE_FILE, id, snprintf(id, sizeof id, "id=%" PRIu64, record->node));
 	return err == ERR_REFUSED ? complain_of_secret(folder, complaint) : err;

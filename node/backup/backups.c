@@ -1,8 +1,8 @@
 #include "node/backup/backups.h"
 #include "backend/token/answer.h"
 #include "backup/file.h"
-#include "base/file.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include "base/routine.h"
 #include "base/state/disk_budget.h"
 #include "node/health/health.h"
@@ -86,15 +86,13 @@ static void forget_locked(struct backup *backup)
 
 static int open_file(struct node *node, struct complaint *complaint)
 {
-	char *path = file_path(node->config->state_folder, FILE_NAME);
-	if (path)
-		unlink(path); /* of a process that was killed at this point */
-	int fd = path ? open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+	struct path path = path_join(node->config->state_folder, FILE_NAME);
+	unlink(path.text); /* of a process that was killed at this point */
+	int fd = open(path.text, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
-		complain(complaint, ERR_IO, "%s: cannot create: %s", path ? path : FILE_NAME, strerror(errno));
+		complain(complaint, ERR_IO, "%s: cannot create: %s", path.text, strerror(errno));
 	else
-		unlink(path);
-	free(path);
+		unlink(path.text);
 	return fd;
 }
 
