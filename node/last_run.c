@@ -1,8 +1,8 @@
 #include "node/last_run.h"
-#include "base/crypto/digest.h"
 #include "base/file.h"
 #include "base/log/log.h"
 #include "base/path.h"
+#include "base/state/state_record.h"
 #include "base/text/format.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 
 #define FILE_NAME "last-run"
-#define TEXT_SIZE_MAX 512
+#define TEXT_SIZE_MAX STATE_RECORD_SIZE_MAX
 
 /* Of a file: a copy has another. All zeros: there is none yet. A file system that keeps no time of birth says 0. */
 struct identity {
@@ -60,13 +60,10 @@ static bool is_same(const struct identity *a, const struct identity *b)
 /* Returns the size of the text. */
 static size_t encode_record(const struct secret *secret, const struct record *record, char text[TEXT_SIZE_MAX])
 {
-	uint8_t mac[SHA256_SIZE];
-	size_t size = (size_t)snprintf(text, TEXT_SIZE_MAX, "craton 1\nfolder %s\nrun %" PRIu64 "\nlog %" PRIu64 " %" PRId64 " %" PRIu32 "\nended %d\nvotes %d\n",
-	                               hex_format(record->folder.bytes, ID_SIZE).text, record->run, record->log.inode, record->log.born_s, record->log.born_ns,
-	                               record->has_ended, record->votes);
-	struct bytes parts[] = { { "craton last run", sizeof "craton last run" }, { text, size } };
-	hmac_sha256(secret->data, secret->size, parts, 2, mac);
-	return size + (size_t)snprintf(text + size, TEXT_SIZE_MAX - size, "seal %s\n", hex_format(mac, ID_SIZE).text);
+	snprintf(text, TEXT_SIZE_MAX, "craton 1\nfolder %s\nrun %" PRIu64 "\nlog %" PRIu64 " %" PRId64 " %" PRIu32 "\nended %d\nvotes %d\n",
+	         hex_format(record->folder.bytes, ID_SIZE).text, record->run, record->log.inode, record->log.born_s, record->log.born_ns,
+	         record->has_ended, record->votes);
+	return state_record_seal(secret, "craton last run", text);
 }
 
 static enum err save(const struct last_run *last_run)

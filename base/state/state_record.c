@@ -1,5 +1,6 @@
 #include "base/state/state_record.h"
 #include "base/crypto/digest.h"
+#include "base/text/format.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,25 +14,23 @@ static void cluster_text(const struct secret *secret, char text[ID_TEXT_SIZE])
 	id_text(&cluster, text);
 }
 
-static void seal_text(const struct secret *secret, const char *text, size_t size, char seal[ID_TEXT_SIZE])
+size_t state_record_seal(const struct secret *secret, const char *purpose, char text[STATE_RECORD_SIZE_MAX])
 {
 	uint8_t mac[SHA256_SIZE];
-	struct id id;
-	struct bytes parts[] = { { "craton state", sizeof "craton state" }, { text, size } };
+	size_t size = strlen(text);
+	struct bytes parts[] = { { purpose, strlen(purpose) + 1 }, { text, size } };
 	hmac_sha256(secret->data, secret->size, parts, 2, mac);
-	memcpy(id.bytes, mac, ID_SIZE);
-	id_text(&id, seal);
+	return size + (size_t)snprintf(text + size, STATE_RECORD_SIZE_MAX - size, "seal %s\n", hex_format(mac, ID_SIZE).text);
 }
 
 void state_record_encode(const struct state_record *record, const struct secret *secret, char text[STATE_RECORD_SIZE_MAX])
 {
-	char cluster[ID_TEXT_SIZE], incarnation[ID_TEXT_SIZE], seal[ID_TEXT_SIZE];
+	char cluster[ID_TEXT_SIZE], incarnation[ID_TEXT_SIZE];
 	cluster_text(secret, cluster);
 	id_text(&record->incarnation, incarnation);
-	int size = snprintf(text, STATE_RECORD_SIZE_MAX, "craton 1\nphase %s\nnode %" PRIu64 "\ncluster %s\nincarnation %s\n",
-	                    record->is_complete ? "ready" : "making", record->node, cluster, incarnation);
-	seal_text(secret, text, (size_t)size, seal);
-	snprintf(text + size, STATE_RECORD_SIZE_MAX - (size_t)size, "seal %s\n", seal);
+	snprintf(text, STATE_RECORD_SIZE_MAX, "craton 1\nphase %s\nnode %" PRIu64 "\ncluster %s\nincarnation %s\n",
+	         record->is_complete ? "ready" : "making", record->node, cluster, incarnation);
+	state_record_seal(secret, "craton state", text);
 }
 
 /* There is one way to write a record, so the text is right if the record gives it again. */

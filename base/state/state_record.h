@@ -24,6 +24,8 @@ struct state_record {
 	struct id incarnation;
 };
 
+/* Appends the line `seal` to a text, also to that of another file. Returns the size of the whole. */
+size_t state_record_seal(const struct secret *secret, const char *purpose, char text[STATE_RECORD_SIZE_MAX]);
 /* A text with its NUL, under an HMAC with the cluster's secret. */
 void state_record_encode(const struct state_record *record, const struct secret *secret, char text[STATE_RECORD_SIZE_MAX]);
 /* Appends a NUL to `text`. ERR_MALFORMED: it was altered; ERR_REFUSED: it was written with another secret, *out is what it says. */
