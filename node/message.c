@@ -1,6 +1,7 @@
 #include "node/message.h"
 #include "base/array.h"
 #include <stdlib.h>
+#include <string.h>
 
 void *message_create(const ProtobufCMessageDescriptor *descriptor)
 {
@@ -21,6 +22,11 @@ void *message_append(ProtobufCMessage *parent, size_t field_offset)
 	if (item)
 		(*items)[(*count)++] = item;
 	return item;
+}
+
+bool message_append_text(char ***list, size_t *count, const char *text)
+{
+	return ARRAY_APPEND(*list, *count, strdup(text)) && (*list)[*count - 1];
 }
 
 /* All bodies share one pointer. */

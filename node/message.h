@@ -13,3 +13,6 @@
 void *message_create(const ProtobufCMessageDescriptor *descriptor);
 void *message_append(ProtobufCMessage *parent, size_t field_offset);
 void *reply_create_body(Craton__Reply *reply, Craton__Reply__BodyCase body_case);
+
+/* Appends a copy to a repeated field of texts. False without memory: the message is only fit to be freed. */
+bool message_append_text(char ***list, size_t *count, const char *text);

@@ -8,17 +8,12 @@
 
 #define NAMES_SIZE 256
 
-static bool add_text(char ***list, size_t *count, const char *text)
-{
-	return ARRAY_APPEND(*list, *count, strdup(text)) && (*list)[*count - 1];
-}
-
 static bool add_text_once(char ***list, size_t *count, const char *text)
 {
 	for (size_t i = 0; i < *count; i++)
 		if (strcmp((*list)[i], text) == 0)
 			return true;
-	return add_text(list, count, text);
+	return message_append_text(list, count, text);
 }
 
 /* "a, b and c" */
@@ -183,7 +178,7 @@ static bool add_openers(const struct proof_view *view, size_t kind, const struct
 	openers->is_made = judged->is_made;
 	bool ok = openers->kind;
 	for (size_t i = 0; ok && i < view->count; i++)
-		ok = !(judged->makers & 1u << i) || add_text(&openers->nodes, &openers->n_nodes, view->members[i].name);
+		ok = !(judged->makers & 1u << i) || message_append_text(&openers->nodes, &openers->n_nodes, view->members[i].name);
 	return ok;
 }
 
@@ -252,7 +247,7 @@ bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health)
 	const struct proof_member *self = proof_view_find(view, (uint64_t)node->config->id);
 	for (size_t kind = 0; ok && self && kind < SAMPLE_KINDS_MAX; kind++)
 		if (proof_judge(view, kind).makers & 1u << (self - view->members))
-			ok = add_text(&health->key_kinds, &health->n_key_kinds, sample_kind_name(kind));
+			ok = message_append_text(&health->key_kinds, &health->n_key_kinds, sample_kind_name(kind));
 	proof_view_free(view);
 	return ok;
 }

@@ -24,15 +24,6 @@ struct reporting {
 
 /* ---- notes */
 
-static bool add_text(char ***list, size_t *count, const char *text)
-{
-	char *copy = strdup(text);
-	if (copy && ARRAY_APPEND(*list, *count, copy))
-		return true;
-	free(copy);
-	return false;
-}
-
 static bool create_note(struct reporting *reporting, Craton__CallNoteKind kind, uint32_t members, const char *why)
 {
 	Craton__Status *status = reporting->status;
@@ -43,7 +34,7 @@ static bool create_note(struct reporting *reporting, Craton__CallNoteKind kind, 
 	note->kind = kind;
 	bool ok = (note->why = strdup(why));
 	for (size_t i = 0; ok && reporting->view && i < reporting->view->count; i++)
-		ok = !(members & 1u << i) || add_text(&note->nodes, &note->n_nodes, reporting->view->members[i].name);
+		ok = !(members & 1u << i) || message_append_text(&note->nodes, &note->n_nodes, reporting->view->members[i].name);
 	return ok;
 }
 
@@ -66,7 +57,7 @@ static void add_call(struct reporting *reporting, Craton__CallNoteKind kind, uin
 		return;
 	if (id == way_find_plain(id))
 		reporting->keys[index].last_plain = id;
-	reporting->has_failed = !add_text(&status->call_notes[index]->calls, &status->call_notes[index]->n_calls, question_name(id).text);
+	reporting->has_failed = !message_append_text(&status->call_notes[index]->calls, &status->call_notes[index]->n_calls, question_name(id).text);
 }
 
 /* By kind, so the most urgent come first; then by member. */

@@ -1,19 +1,16 @@
 #include "node/login/attempts.h"
+#include "base/array.h"
 #include "base/wait.h"
 #include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct pending {
-	struct pending_guess guess;
-	struct pending *next;
-};
-
 struct role_attempts {
 	struct id uncounted[LOGIN_FAILURES_MAX]; /* once full the PIN is locked here, so no more come */
 	unsigned uncounted_count;
-	struct pending *pending;
+	struct pending_guess *pending;
+	size_t pending_count;
 };
 
 struct slot_attempts {
@@ -39,22 +36,14 @@ struct attempts *attempts_create(void)
 	return attempts;
 }
 
-static void free_pending(struct pending *list)
-{
-	for (struct pending *next; list; list = next) {
-		next = list->next;
-		free(list);
-	}
-}
-
 void attempts_destroy(struct attempts *attempts)
 {
 	if (!attempts)
 		return;
 	for (struct slot_attempts *next, *slot = attempts->slots; slot; slot = next) {
 		next = slot->next;
-		free_pending(slot->user.pending);
-		free_pending(slot->so.pending);
+		free(slot->user.pending);
+		free(slot->so.pending);
 		free(slot);
 	}
 	pthread_cond_destroy(&attempts->left);
@@ -114,34 +103,30 @@ static struct role_attempts *find_role(struct attempts *attempts, uint32_t slot,
 bool attempts_pending(struct attempts *attempts, uint32_t slot, Craton__Role role, const uint8_t *client, bool is_known,
                       struct pending_guess *out)
 {
-	struct pending *item = find_role(attempts, slot, role)->pending;
-	while (item && (item->guess.is_known != is_known || (is_known && memcmp(item->guess.client, client, GUESSER_SIZE) != 0)))
-		item = item->next;
-	if (item)
-		*out = item->guess;
-	return item;
+	const struct role_attempts *list = find_role(attempts, slot, role);
+	for (size_t i = list->pending_count; i-- > 0;) {
+		*out = list->pending[i];
+		if (out->is_known == is_known && (!is_known || memcmp(out->client, client, GUESSER_SIZE) == 0))
+			return true;
+	}
+	return false;
 }
 
 /* Without memory it is not kept: it counts if there is a majority. */
 void attempts_add_pending(struct attempts *attempts, uint32_t slot, Craton__Role role, const struct pending_guess *guess)
 {
-	struct pending **list = &find_role(attempts, slot, role)->pending, *item = malloc(sizeof *item);
-	if (!item)
-		return;
-	*item = (struct pending){ *guess, *list };
-	*list = item;
+	struct role_attempts *list = find_role(attempts, slot, role);
+	(void)ARRAY_APPEND(list->pending, list->pending_count, *guess);
 }
 
 void attempts_counted(struct attempts *attempts, uint32_t slot, Craton__Role role, const struct id *request)
 {
-	struct pending **place = &find_role(attempts, slot, role)->pending;
-	while (*place && !id_equal(&(*place)->guess.request, request))
-		place = &(*place)->next;
-	struct pending *item = *place;
-	if (!item)
-		return;
-	*place = item->next;
-	free(item);
+	struct role_attempts *list = find_role(attempts, slot, role);
+	size_t end = list->pending_count;
+	while (end > 0 && !id_equal(&list->pending[end - 1].request, request))
+		end--;
+	if (end > 0)
+		memmove(&list->pending[end - 1], &list->pending[end], (list->pending_count-- - end) * sizeof *list->pending);
 }
 
 unsigned attempts_uncounted(struct attempts *attempts, struct directory *directory, uint32_t slot, Craton__Role role)

@@ -1,4 +1,5 @@
 #include "node/usage/batch.h"
+#include "base/array.h"
 #include "base/text/format.h"
 #include "wire/encoding/bytes.h"
 #include <stdio.h>
@@ -82,27 +83,17 @@ static int compare_sums(const void *a, const void *b)
 	return (a_ms > b_ms) - (a_ms < b_ms);
 }
 
-static void pack_list(struct buf *out, struct sum *list, size_t count)
-{
-	struct sum **sums = calloc(count, sizeof(struct sum *));
-	if (!sums) {
-		out->failed = true;
-		return;
-	}
-	for (size_t i = 0; list; list = list->next)
-		sums[i++] = list;
-	qsort(sums, count, sizeof(struct sum *), compare_sums);
-	pack_sorted(out, sums, count);
-	free(sums);
-}
-
 size_t batch_pack_sums(struct buf *out, struct sum *list)
 {
-	size_t count = 0;
-	for (const struct sum *sum = list; sum; sum = sum->next)
-		count++;
-	if (count)
-		pack_list(out, list, count);
+	struct sum **sums = NULL;
+	size_t count = 0, listed = 0;
+	for (struct sum *sum = list; sum; sum = sum->next, count++)
+		out->failed |= !ARRAY_APPEND(sums, listed, sum);
+	if (sums && !out->failed) {
+		qsort(sums, count, sizeof(struct sum *), compare_sums);
+		pack_sorted(out, sums, count);
+	}
+	free(sums);
 	for (struct sum *next; list; list = next) {
 		next = list->next;
 		free(list);
