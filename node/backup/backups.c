@@ -166,7 +166,9 @@ static enum err list_nodes(struct backups *backups, Craton__MemberListReply **no
 	pthread_mutex_lock(&backups->lock);
 	enum err err = backups->is_stopping ? ERR_CLOSED : describe_nodes(backups->node, nodes);
 	pthread_mutex_unlock(&backups->lock);
-	return err == ERR_OK ? err : complain(complaint, err, "the cluster's nodes can't be listed (%s)", err_name(err));
+	if (err != ERR_OK)
+		complain(complaint, err, "the cluster's nodes can't be listed (%s)", err_name(err));
+	return err;
 }
 
 /* The directory is read no longer than necessary: changes made during that time stay in its write-ahead log. */
