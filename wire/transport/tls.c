@@ -111,7 +111,8 @@ static void separate_own_certificate(struct loading *l)
 static enum err check_dates(struct loading *l)
 {
 	if (ASN1_TIME_cmp_time_t(X509_get0_notAfter(l->certificate), time(NULL)) <= 0)
-		return NOT_YET(l, "%s: the certificate has expired; issue a new one, if this machine's clock is right", l->certificate_file);
+		return NOT_YET(l, "%s: the certificate has expired; issue a new one, if this machine's clock is right: see \"Expired certificates\" in "
+		               "certificates.md", l->certificate_file);
 	if (ASN1_TIME_cmp_time_t(X509_get0_notBefore(l->certificate), time(NULL)) > 0)
 		return NOT_YET(l, "%s: the certificate is not valid yet; is this machine's clock right?", l->certificate_file);
 	return ERR_OK;
