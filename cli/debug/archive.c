@@ -15,8 +15,9 @@ FILE *archive_add(struct debug_archive *archive, const char *format, ...)
 	va_list args;
 	if (!out) {
 		archive->has_failed = true;
-		return NULL;
+		return archive->files[0].stream;
 	}
+	file->stream = out;
 	archive->count++;
 	va_start(args, format);
 	vsnprintf(file->name, sizeof file->name, format, args);
@@ -65,7 +66,7 @@ static bool pack_files(const struct debug_archive *archive, struct buf *tar)
 {
 	bool ok = true;
 	for (size_t i = 0; ok && i < archive->count; i++)
-		ok = write_file(tar, archive->redactor, &archive->files[i]);
+		ok = fflush(archive->files[i].stream) == 0 && write_file(tar, archive->redactor, &archive->files[i]);
 	tar_add_end(tar);
 	return ok && !tar->failed;
 }
@@ -88,6 +89,7 @@ enum err archive_write(const struct debug_archive *archive, const char *path, st
 void archive_finish(struct debug_archive *archive)
 {
 	for (size_t i = 0; i < archive->count; i++) {
+		fclose(archive->files[i].stream);
 		if (archive->files[i].text)
 			secret_wipe(archive->files[i].text, archive->files[i].size);
 		free(archive->files[i].text);

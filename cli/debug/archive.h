@@ -8,6 +8,7 @@
 
 struct archive_file {
 	char name[100];
+	FILE *stream;
 	char *text;
 	size_t size;
 };
@@ -18,7 +19,7 @@ struct debug_archive {
 	bool has_failed; /* a file could not be added */
 };
 
-/* A stream for a further file, which the caller closes. NULL, and archive_write fails, without memory. */
+/* A stream for a further file; the archive closes it. Without memory archive_write fails, and the result is the first file's stream, or NULL if there is none. */
 FILE *archive_add(struct debug_archive *archive, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Writes the whole file with mode 0600, or nothing. */
 enum err archive_write(const struct debug_archive *archive, const char *path, struct complaint *complaint);

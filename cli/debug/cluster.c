@@ -11,14 +11,11 @@
 static void add_events(struct debug_collection *collection, const char *name, const Craton__Status *status)
 {
 	FILE *out = archive_add(&collection->archive, "node-%s/events.log", name);
-	if (!out)
-		return;
 	for (size_t i = 0; i < status->n_events; i++) {
 		const Craton__LogEvent *event = status->events[i];
 		struct date_text when = date_format(event->wall_ms, "%FT%T", "");
 		debug_print_message(collection, out, "%s.%03dZ %s %s: %s", when.text, (int)(event->wall_ms % 1000), event->level, event->module, event->text);
 	}
-	fclose(out);
 }
 
 /* A node's reasons may quote its settings, and those are on another host. */
@@ -32,35 +29,23 @@ static void redact_reasons(struct debug_archive *archive, struct cluster_view *v
 static void add_status(struct debug_archive *archive, struct cluster_view *view)
 {
 	FILE *out = archive_add(archive, "cluster/status.json");
-	if (!out)
-		return;
 	redact_reasons(archive, view);
 	json_t *document = status_to_json(view);
 	if (view->facts)
 		json_put(document, "settings", status_settings_to_json(view->facts));
 	json_write(out, document, JSON_INDENT(1));
-	fclose(out);
-}
-
-static void print_list(FILE *out, const Craton__Reply *reply)
-{
-	if (reply->body_case == CRATON__REPLY__BODY_SLOT_LIST)
-		json_write(out, slots_to_json(reply->slot_list), 0);
-	if (reply->body_case == CRATON__REPLY__BODY_MEMBER_LIST)
-		json_write(out, member_list_to_json(reply->member_list), JSON_INDENT(1));
 }
 
 static void add_list(struct debug_collection *collection, struct admin *admin, size_t member, const Craton__Request *request, const char *name)
 {
 	struct complaint why = { "" };
 	Craton__Reply *reply = NULL;
-	FILE *out = NULL;
-	if (admin_call_member(admin, &admin->config.members[member], request, TIMEOUT_MS, &reply, &why) != ERR_OK) {
+	if (admin_call_member(admin, &admin->config.members[member], request, TIMEOUT_MS, &reply, &why) != ERR_OK)
 		debug_print_message(collection, collection->missing, "%s: %s", name, why.text);
-	} else if ((out = archive_add(&collection->archive, "%s", name))) {
-		print_list(out, reply);
-		fclose(out);
-	}
+	else if (reply->body_case == CRATON__REPLY__BODY_SLOT_LIST)
+		json_write(archive_add(&collection->archive, "%s", name), slots_to_json(reply->slot_list), 0);
+	else
+		json_write(archive_add(&collection->archive, "%s", name), member_list_to_json(reply->member_list), JSON_INDENT(1));
 	reply_free(reply);
 }
 

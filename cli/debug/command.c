@@ -25,12 +25,9 @@ void debug_print_message(const struct debug_collection *collection, FILE *out, c
 static void add_findings(struct debug_archive *archive, struct doctor *doctor)
 {
 	FILE *out = archive_add(archive, "doctor.txt");
-	if (!out)
-		return;
 	for (size_t i = 0; i < doctor->findings.count; i++)
 		redact_message(archive->redactor, doctor->findings.list[i].text, FINDING_TEXT_SIZE);
 	doctor_print(out, doctor);
-	fclose(out);
 }
 
 static void collect_all(struct debug_collection *collection, const char *conf)
@@ -83,7 +80,6 @@ COMMAND(debug_run)(const struct options *options)
 	collection.archive.redactor = redactor_create();
 	if (collection.archive.redactor && (collection.missing = archive_add(&collection.archive, "not-included.txt"))) {
 		collect_all(&collection, options->conf);
-		fclose(collection.missing);
 		err = archive_write(&collection.archive, options->operand, &complaint);
 	}
 	if (err == ERR_OK)

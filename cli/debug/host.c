@@ -47,8 +47,6 @@ static void add_system(struct debug_archive *archive)
 	FILE *out = archive_add(archive, "system.txt");
 	struct utsname host = { .sysname = "" };
 	struct rlimit files = { 0 };
-	if (!out)
-		return;
 	uname(&host);
 	getrlimit(RLIMIT_NOFILE, &files);
 	fprintf(out, "craton " CRATON_VERSION "\n%s\n%s %s %s %s\nuid %u, gid %u, %ld processors, at most %ju open files\n\n", OpenSSL_version(OPENSSL_VERSION),
@@ -62,7 +60,6 @@ static void add_system(struct debug_archive *archive)
 	print_system_file(out, "/etc/os-release");
 	print_system_file(out, "/proc/loadavg");
 	print_system_file(out, "/proc/meminfo");
-	fclose(out);
 }
 
 /* ---- settings, and the files that they name */
@@ -128,8 +125,6 @@ static void add_named_files(struct debug_archive *archive, const char *conf, con
 		{ "node", "state", print_state_folder },
 	};
 	FILE *out = archive_add(archive, "%s/files.txt", place);
-	if (!out)
-		return;
 	print_owner(out, AT_FDCWD, conf, conf);
 	for (size_t i = 0; i < COUNT(settings); i++) {
 		char *path = find_path(conf, settings[i].section, settings[i].key);
@@ -137,21 +132,19 @@ static void add_named_files(struct debug_archive *archive, const char *conf, con
 			settings[i].print(out, path);
 		free(path);
 	}
-	fclose(out);
 }
 
 static void add_settings(struct debug_collection *collection, const char *conf, const char *place, const char *name)
 {
 	struct debug_archive *archive = &collection->archive;
 	struct buf text;
-	FILE *out = NULL;
 	buf_init(&text, FILE_SIZE_MAX);
 	enum err err = file_read(conf, &text);
 	if (err != ERR_OK) {
 		debug_print_message(collection, collection->missing, "%s: %s", conf, strerror(err == ERR_TOO_BIG ? EFBIG : errno));
-	} else if ((out = archive_add(archive, "%s/%s", place, name))) {
+	} else {
+		FILE *out = archive_add(archive, "%s/%s", place, name);
 		redact_settings(archive->redactor, path_parent(conf).text, text.size ? (const char *)text.data : "", text.size, out);
-		fclose(out);
 		add_named_files(archive, conf, place);
 	}
 	buf_finish(&text);
@@ -165,12 +158,10 @@ static void add_log(struct debug_collection *collection, int fd, const char *pla
 	bool is_partial = lseek(fd, -LOG_SIZE_MAX, SEEK_END) > 0;
 	FILE *in = fdopen(fd, "r"), *out = archive_add(&collection->archive, "%s/%s", place, name);
 	char *line = NULL;
-	for (size_t size = 0; in && out && getline(&line, &size, in) > 0; is_partial = false)
+	for (size_t size = 0; in && getline(&line, &size, in) > 0; is_partial = false)
 		if (!is_partial)
 			debug_print_message(collection, out, "%.*s", (int)strcspn(line, "\n"), line);
 	free(line);
-	if (out)
-		fclose(out);
 	if (in)
 		fclose(in);
 	else

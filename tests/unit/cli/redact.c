@@ -155,9 +155,7 @@ static void archive_is_private_and_lacks_secrets_that_were_noted_later(void)
 	char tar[4096] = "";
 	archive = (struct debug_archive){ .redactor = redactor_create() };
 	runner_enter_folder();
-	FILE *out = archive_add(&archive, "log");
-	fputs("label Hidden-pin \x1b[2J", out);
-	fclose(out);
+	fputs("label Hidden-pin \x1b[2J", archive_add(&archive, "log"));
 	redactor_add(archive.redactor, "Hidden-pin", strlen("Hidden-pin"));
 	CHECK_EQUAL(archive_write(&archive, "debug.tar", NULL), ERR_OK);
 	CHECK_EQUAL(runner_read_mode("debug.tar"), 0600);
