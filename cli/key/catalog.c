@@ -197,11 +197,8 @@ const char *catalog_get_slot_label(const struct catalog *catalog, uint32_t slot)
 {
 	if (!catalog->is_inventory)
 		return catalog->session.slot_label;
-	const Craton__SlotListReply *slots = catalog->slots->inventory->slots;
-	for (size_t i = 0; i < slots->n_list; i++)
-		if (slots->list[i]->slot == slot)
-			return slots->list[i]->label;
-	return "";
+	const Craton__SlotInfo *info = slot_with_id(catalog->slots->inventory->slots, slot);
+	return info ? info->label : "";
 }
 
 void catalog_print_doubts(const struct catalog *catalog)

@@ -121,9 +121,8 @@ static enum err read_grace_period(struct key_session *session, int64_t *period_m
 	Craton__Reply *reply = NULL;
 	session->settings.client.needs_current = true;
 	enum err err = slots_fetch(&session->settings.client, &reply, complaint);
-	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++)
-		if (reply->slot_list->list[i]->slot == session->slot)
-			*period_ms = (int64_t)reply->slot_list->list[i]->keep_destroyed_ms;
+	const Craton__SlotInfo *slot = err == ERR_OK ? slot_with_id(reply->slot_list, session->slot) : NULL;
+	*period_ms = slot ? (int64_t)slot->keep_destroyed_ms : 0;
 	reply_free(reply);
 	return err;
 }

@@ -122,14 +122,6 @@ static const Craton__Destroyed *choose_slot(const struct removed_slots *slots, c
 	return NULL;
 }
 
-static const Craton__SlotInfo *find_slot(const Craton__SlotListReply *list, uint32_t id)
-{
-	for (size_t i = 0; i < list->n_list; i++)
-		if (list->list[i]->slot == id)
-			return list->list[i];
-	return NULL;
-}
-
 static enum err refuse_used_id(const Craton__Destroyed *slot, const Craton__SlotInfo *user, struct complaint *complaint)
 {
 	return complain(complaint, ERR_REFUSED, "slot %" PRIu32 " is in use as \"%s\", and its earlier keys can come back only in its place. Run `craton slot remove %"
@@ -144,7 +136,7 @@ static void print_result(const Craton__Destroyed *slot, struct admin *admin)
 	char who[4096];
 	printf("Slot %" PRIu32 " is back with %" PRIu64 " object%s and its PINs. Applications must log in again.\n", slot->slot, slot->objects, slot->objects == 1 ? "" : "s");
 	slot_put_result(admin, slot->slot);
-	const Craton__SlotInfo *info = slots_fetch(admin, &reply, NULL) == ERR_OK ? find_slot(reply->slot_list, slot->slot) : NULL;
+	const Craton__SlotInfo *info = slots_fetch(admin, &reply, NULL) == ERR_OK ? slot_with_id(reply->slot_list, slot->slot) : NULL;
 	if (info) {
 		who_print(info, who, sizeof who);
 		printf("Label: %s\nAccess: %s\n", info->label, who);
@@ -158,7 +150,7 @@ static enum err undelete_slot(struct admin *admin, const struct options *options
 	const Craton__Destroyed *slot = choose_slot(slots, options, complaint);
 	if (!slot)
 		return ERR_NOT_FOUND;
-	const Craton__SlotInfo *user = find_slot(slots->reply->slot_list, slot->slot);
+	const Craton__SlotInfo *user = slot_with_id(slots->reply->slot_list, slot->slot);
 	if (user)
 		return refuse_used_id(slot, user, complaint);
 	uint64_t number = slot->number;

@@ -47,6 +47,14 @@ enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint 
 	return admin_read(admin, REQUEST_FOR(slot_list, NULL), out, complaint);
 }
 
+const Craton__SlotInfo *slot_with_id(const Craton__SlotListReply *list, uint64_t id)
+{
+	for (size_t i = 0; i < list->n_list; i++)
+		if (list->list[i]->slot == id)
+			return list->list[i];
+	return NULL;
+}
+
 bool slot_is_named(uint32_t slot, const char *label, const char *name)
 {
 	char id[16];
@@ -188,11 +196,9 @@ void slot_put_result(struct admin *admin, uint32_t id)
 {
 	Craton__Reply *reply = NULL;
 	json_put_unsigned(json_result(), "slot", id);
-	if (!json_result_is_wanted() || slots_fetch(admin, &reply, NULL) != ERR_OK)
-		return;
-	for (size_t i = 0; i < reply->slot_list->n_list; i++)
-		if (reply->slot_list->list[i]->slot == id)
-			put_slot(json_result(), reply->slot_list->list[i]);
+	const Craton__SlotInfo *slot = json_result_is_wanted() && slots_fetch(admin, &reply, NULL) == ERR_OK ? slot_with_id(reply->slot_list, id) : NULL;
+	if (slot)
+		put_slot(json_result(), slot);
 	reply_free(reply);
 }
 

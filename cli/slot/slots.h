@@ -48,6 +48,8 @@ enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint 
 json_t *slots_to_json(const Craton__SlotListReply *list);
 /* Describes the slot in the command's result, as it is after a change. If no member answers any more, only by its id. */
 void slot_put_result(struct admin *admin, uint32_t id);
+/* NULL if the list has no slot with this id. */
+const Craton__SlotInfo *slot_with_id(const Craton__SlotListReply *list, uint64_t id);
 /* A name of digits alone is an id. */
 bool slot_is_named(uint32_t slot, const char *label, const char *name);
 /* The one with this id (all digits) or label. ERR_NOT_FOUND with a line, also where several have the label. */

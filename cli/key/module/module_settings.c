@@ -104,12 +104,9 @@ static const Craton__SlotInfo *find_configured_in_list(const struct client_confi
 static bool sees_slot(struct admin *client, const struct admin *admin, const Craton__SlotInfo *slot)
 {
 	Craton__Reply *reply = NULL;
-	bool is_seen = false;
 	admin_inherit_haste(client, admin);
-	if (slots_fetch(client, &reply, &(struct complaint){ "" }) != ERR_OK)
-		return false;
-	for (size_t i = 0; i < reply->slot_list->n_list; i++)
-		is_seen |= reply->slot_list->list[i]->slot == slot->slot && strcmp(reply->slot_list->list[i]->serial, slot->serial) == 0;
+	const Craton__SlotInfo *seen = slots_fetch(client, &reply, &(struct complaint){ "" }) == ERR_OK ? slot_with_id(reply->slot_list, slot->slot) : NULL;
+	bool is_seen = seen && strcmp(seen->serial, slot->serial) == 0;
 	reply_free(reply);
 	return is_seen;
 }

@@ -117,11 +117,9 @@ void key_session_warn_if_stale(const struct key_session *session)
 enum err key_session_explain_rights(const struct key_session *session, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	bool only_signs = false;
 	struct admin *client = (struct admin *)(uintptr_t)&session->settings.client; /* a request changes only its view of the members */
-	enum err err = slots_fetch(client, &reply, &(struct complaint){ "" });
-	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++)
-		only_signs |= reply->slot_list->list[i]->slot == session->slot && reply->slot_list->list[i]->own_rights == RIGHTS_SIGN;
+	const Craton__SlotInfo *slot = slots_fetch(client, &reply, &(struct complaint){ "" }) == ERR_OK ? slot_with_id(reply->slot_list, session->slot) : NULL;
+	bool only_signs = slot && slot->own_rights == RIGHTS_SIGN;
 	reply_free(reply);
 	if (!only_signs)
 		return ERR_OK;
