@@ -51,7 +51,7 @@ enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out,
 	return ERR_OK;
 }
 
-static enum err read_current(const struct pin_origin *origin, struct secret **out, struct complaint *complaint)
+enum err slot_pin_read(const struct pin_origin *origin, struct secret **out, struct complaint *complaint)
 {
 	if (slot_pin_is_typed(origin))
 		return prompt_secret(origin->question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
@@ -143,7 +143,7 @@ static enum err change_pin(struct admin *admin, const struct options *options, c
 	const struct pin_origin next = { options->new_pin_file, "CRATON_NEW_PIN", options->so ? "New PIN of the security officer" : "New PIN of the user" };
 	struct pin_change change = { .slot = slot, .role = options->so ? SO : USER, .shown_role = options->so || options->reset ? SO : USER };
 	struct secret *pin = NULL, *new_pin = NULL;
-	enum err err = read_current(change.shown_role == SO ? &so : &user, &pin, complaint);
+	enum err err = slot_pin_read(change.shown_role == SO ? &so : &user, &pin, complaint);
 	if (err == ERR_OK)
 		err = slot_pin_read_new(&next, &new_pin, complaint);
 	change.pin = pin;

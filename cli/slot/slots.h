@@ -85,6 +85,8 @@ struct pin_origin {
 };
 
 bool slot_pin_is_typed(const struct pin_origin *origin);
+/* A PIN that the slot has, with any additions of an editor. ERR_CONFIG. */
+enum err slot_pin_read(const struct pin_origin *origin, struct secret **out, struct complaint *complaint);
 /* A PIN that is being chosen: typed twice, or read without an editor's additions (base/secret_text.h). ERR_CONFIG, ERR_REFUSED. */
 enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out, struct complaint *complaint);
 /* Whether the slot has this PIN. A wrong one is counted. ERR_REFUSED. */

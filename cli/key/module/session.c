@@ -1,13 +1,9 @@
 #include "cli/key/module/session.h"
-#include "base/terminal/prompt.h"
+#include "base/path.h"
 #include "base/secret_text.h"
 #include "cli/slot/slots.h"
 #include <stdlib.h>
 #include <string.h>
-
-#define PIN_SIZE_MIN 4
-#define PIN_SIZE_MAX 255
-#define PIN_FILE_SIZE_MAX 4096 /* bytes, with an editor's additions */
 
 /* ---- opening */
 
@@ -34,20 +30,12 @@ static enum err open_slot(struct key_session *session, struct complaint *complai
 	return key_explain(rv, complaint, "the slot cannot be opened with %s", session->settings.client.config.file);
 }
 
-static enum err read_pin(const struct key_session *session, const char *file, struct secret **out, struct complaint *complaint)
-{
-	char question[64];
-	if (file || getenv("CRATON_PIN"))
-		return secret_load(file, "CRATON_PIN", NULL, PIN_SIZE_MIN, PIN_FILE_SIZE_MAX, out, complaint);
-	snprintf(question, sizeof question, "User PIN of slot %lu", session->slot);
-	return prompt_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
-}
-
 /* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's own bytes are the second attempt. */
 static enum err log_in(const struct key_session *session, const char *file, struct complaint *complaint)
 {
 	struct secret *raw = NULL;
-	enum err err = read_pin(session, file, &raw, complaint);
+	struct path question = path_format("User PIN of slot %lu", session->slot);
+	enum err err = slot_pin_read(&(struct pin_origin){ file, "CRATON_PIN", question.text }, &raw, complaint);
 	if (err != ERR_OK)
 		return err;
 	struct secret *pin = secret_text_trim(raw);
