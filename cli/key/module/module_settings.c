@@ -200,10 +200,8 @@ static enum err find_slot(const char *slot_name, struct module_settings *out, st
 	if (err != ERR_OK)
 		return err;
 	const Craton__SlotInfo *slot = choose_slot(&out->client, reply->slot_list, slot_name, true, complaint);
-	if (slot) {
+	if (slot)
 		out->slot = slot->slot;
-		snprintf(out->serial, sizeof out->serial, "%s", slot->serial);
-	}
 	err = !slot ? ERR_NOT_FOUND : has_admin_certificate(&out->client) ? replace_administrator(out, slot, complaint) : ERR_OK;
 	reply_free(reply);
 	return err;

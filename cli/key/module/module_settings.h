@@ -5,13 +5,10 @@
 #pragma once
 #include "cli/command.h"
 
-#define KEY_SERIAL_SIZE 17
-
 struct module_settings {
 	struct admin client;          /* the members, and the identity by which the library reaches them; for a client's own requests */
 	struct admin administrator;   /* the settings that `client` stands in for; all zero if it is their own */
 	uint32_t slot;                /* 0: the one that the file names */
-	char serial[KEY_SERIAL_SIZE]; /* empty with slot 0 */
 };
 
 /* `slot_name` is an id or a label. NULL: the slot that the settings name, the only one, or slot 1 as for any application. Close `out` after an error, too. */

@@ -14,7 +14,7 @@ struct key_session {
 	const struct craton_functions *craton; /* may be NULL */
 	CK_SESSION_HANDLE handle;
 	CK_SLOT_ID slot;
-	char slot_label[33], serial[KEY_SERIAL_SIZE];
+	char slot_label[33], serial[17];
 	struct module_settings settings;
 };
 /* The session as the module `keys` takes it. */
