@@ -179,10 +179,8 @@ static void show_levels(const struct requirements_report *report)
 
 static void show_token(const CK_TOKEN_INFO *token)
 {
-	printf("\ntoken:    \"%.*s\", model %.*s, maker %.*s, firmware %u.%u, serial %.*s\n", (int)token_text_size(token->label, sizeof token->label), token->label,
-	       (int)token_text_size(token->model, sizeof token->model), token->model, (int)token_text_size(token->manufacturerID, sizeof token->manufacturerID),
-	       token->manufacturerID, token->firmwareVersion.major, token->firmwareVersion.minor, (int)token_text_size(token->serialNumber, sizeof token->serialNumber),
-	       token->serialNumber);
+	printf("\ntoken:    \"%s\", model %s, maker %s, firmware %u.%u, serial %s\n", TOKEN_TEXT(token->label), TOKEN_TEXT(token->model),
+	       TOKEN_TEXT(token->manufacturerID), token->firmwareVersion.major, token->firmwareVersion.minor, TOKEN_TEXT(token->serialNumber));
 }
 
 static void show_next_step(const struct requirements_report *report)

@@ -1,5 +1,6 @@
 #include "node/commands/domain/domain_report.h"
 #include "base/escape.h"
+#include "node/commands/domain/domain_private.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -16,26 +17,24 @@ static void write_text(FILE *out, const char *text)
 	fputc('\n', out);
 }
 
-static void write_field(FILE *out, const char *name, const CK_UTF8CHAR *field, size_t size)
+static void write_field(FILE *out, const char *name, const char *text)
 {
-	char text[64];
-	snprintf(text, sizeof text, "%.*s", (int)token_text_size(field, size), (const char *)field);
 	fputs(name, out);
 	write_text(out, text);
 }
 
 static void write_library(FILE *out, const CK_INFO *library)
 {
-	write_field(out, "library maker", library->manufacturerID, sizeof library->manufacturerID);
-	write_field(out, "library name", library->libraryDescription, sizeof library->libraryDescription);
+	write_field(out, "library maker", TOKEN_TEXT(library->manufacturerID));
+	write_field(out, "library name", TOKEN_TEXT(library->libraryDescription));
 	fprintf(out, "library version %u.%u\n", library->libraryVersion.major, library->libraryVersion.minor);
 	fprintf(out, "library cryptoki %u.%u\n", library->cryptokiVersion.major, library->cryptokiVersion.minor);
 }
 
 static void write_token(FILE *out, const CK_TOKEN_INFO *token, bool is_hardware)
 {
-	write_field(out, "token maker", token->manufacturerID, sizeof token->manufacturerID);
-	write_field(out, "token model", token->model, sizeof token->model);
+	write_field(out, "token maker", TOKEN_TEXT(token->manufacturerID));
+	write_field(out, "token model", TOKEN_TEXT(token->model));
 	fprintf(out, "token firmware %u.%u\n", token->firmwareVersion.major, token->firmwareVersion.minor);
 	fprintf(out, "token flags 0x%lx\n", token->flags);
 	fprintf(out, "token hardware %d\n", is_hardware);
