@@ -65,7 +65,6 @@ static int run_join(const struct options *options)
 static int enrol_spare(const struct options *options, struct node_config *config, enum domain_level level, const CK_TOKEN_INFO *enrolled)
 {
 	struct domain_options domain = options->domain;
-	domain.so_pin = options->so_pin;
 	domain.level = level;
 	return enrolled ? domain_pair_register(config->name, enrolled, &domain) : domain_pair_run(config, &domain);
 }
@@ -83,9 +82,7 @@ static int run_create_spare(const struct options *options)
 
 static int run_domain(const struct options *options)
 {
-	struct domain_options domain = options->domain;
-	domain.so_pin = options->so_pin;
-	return domain_command(options->config, options->line.words[1], &domain);
+	return domain_command(options->config, options->line.words[1], &options->domain);
 }
 
 static int run_completion(const struct options *options)

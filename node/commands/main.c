@@ -75,7 +75,7 @@ int main(int argc, char **argv)
 		return EX_OK;
 	log_to_stderr(LOG_WARN_LINE);
 	struct so_pin_source so_pin = { .file = options.so_pin_file, .fd = options.so_pin_fd ? (int)strtol(options.so_pin_fd, NULL, 10) : -1 };
-	options.so_pin = &so_pin;
+	options.so_pin = options.domain.so_pin = &so_pin;
 	json_result_begin(options.domain.is_json);
 	int status = options.config_file ? run_with_settings(&options) : options.line.command->run(&options);
 	secret_destroy(so_pin.held);
