@@ -9,7 +9,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 bool reach_fail_silent(struct reach *reach, enum err err)
@@ -92,25 +91,12 @@ static bool resolve_host(struct reach *reach)
 
 /* ---- the socket */
 
-static int connect_unix(const struct address *address, int *fd)
-{
-	struct sockaddr_un name = { .sun_family = AF_UNIX };
-	snprintf(name.sun_path, sizeof name.sun_path, "%.*s", (int)sizeof name.sun_path - 1, address->host);
-	*fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (*fd < 0)
-		return errno;
-	int error = connect(*fd, (const struct sockaddr *)&name, sizeof name) == 0 ? 0 : errno;
-	if (error)
-		close(*fd);
-	return error;
-}
-
 /* 0 with *fd, or an errno. */
 static int connect_member(const struct reach *reach, int *fd)
 {
 	struct dial dial;
 	if (reach->member->address.is_unix)
-		return connect_unix(&reach->member->address, fd);
+		return socket_dial_unix(&reach->member->address, fd, &(uint64_t){ 0 }) == ERR_OK ? 0 : errno;
 	dial_init(&dial, &reach->where);
 	enum err err = dial_wait(&dial, deadline_in(reach->timeout_ms));
 	if (err == ERR_OK)

@@ -217,9 +217,10 @@ enum err socket_dial_unix(const struct address *address, int *fd, uint64_t *cook
 		*fd = made;
 		return ERR_OK;
 	}
-	enum err err = errno == EAGAIN ? ERR_TIMEOUT : ERR_CLOSED;
+	int error = errno;
 	socket_close_dialled(made, *cookie);
-	return err;
+	errno = error;
+	return error == EAGAIN ? ERR_TIMEOUT : ERR_CLOSED;
 }
 
 static enum err connect_any_tcp(const struct address *address, deadline_ms deadline, int *fd)
