@@ -124,12 +124,7 @@ static enum err purge_listed(struct admin *admin, const struct options *options,
 
 static enum err purge_slots(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct removed_slots slots;
-	enum err err = removed_slots_fetch(admin, &slots, complaint);
-	if (err == ERR_OK)
-		err = purge_listed(admin, options, &slots, complaint);
-	removed_slots_release(&slots);
-	return err;
+	return removed_slots_run(admin, options, purge_listed, complaint);
 }
 
 static int open_and_purge(const struct options *options)

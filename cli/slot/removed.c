@@ -19,11 +19,10 @@ static enum err take_page(struct removed_slots *slots, Craton__SlotListReply *pa
 	return ERR_OK;
 }
 
-enum err removed_slots_fetch(struct admin *admin, struct removed_slots *out, struct complaint *complaint)
+static enum err fetch_pages(struct admin *admin, struct removed_slots *out, struct complaint *complaint)
 {
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
 	enum err err;
-	*out = (struct removed_slots){ .count = 0 };
 	body.wants_destroyed = true;
 	do {
 		body.destroyed_after = out->count ? out->list[out->count - 1]->number : 0;
@@ -35,13 +34,17 @@ enum err removed_slots_fetch(struct admin *admin, struct removed_slots *out, str
 	return err;
 }
 
-void removed_slots_release(struct removed_slots *slots)
+enum err removed_slots_run(struct admin *admin, const struct options *options, removed_slots_action *act, struct complaint *complaint)
 {
-	for (size_t i = 0; i < slots->count; i++)
-		craton__destroyed__free_unpacked(slots->list[i], NULL);
-	free(slots->list);
-	reply_free(slots->reply);
-	*slots = (struct removed_slots){ .count = 0 };
+	struct removed_slots slots = { .count = 0 };
+	enum err err = fetch_pages(admin, &slots, complaint);
+	if (err == ERR_OK)
+		err = act(admin, options, &slots, complaint);
+	for (size_t i = 0; i < slots.count; i++)
+		craton__destroyed__free_unpacked(slots.list[i], NULL);
+	free(slots.list);
+	reply_free(slots.reply);
+	return err;
 }
 
 bool removed_slot_is_named(const Craton__Destroyed *slot, const char *name)
@@ -168,10 +171,5 @@ static enum err undelete_slot(struct admin *admin, const struct options *options
 
 ADMIN_COMMAND(slot_undelete_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct removed_slots slots;
-	enum err err = removed_slots_fetch(admin, &slots, complaint);
-	if (err == ERR_OK)
-		err = undelete_slot(admin, options, &slots, complaint);
-	removed_slots_release(&slots);
-	return err;
+	return removed_slots_run(admin, options, undelete_slot, complaint);
 }

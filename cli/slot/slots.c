@@ -202,28 +202,25 @@ void slot_put_result(struct admin *admin, uint32_t id)
 	reply_free(reply);
 }
 
-static void print_list(const struct removed_slots *slots, bool is_json)
+static enum err print_list(struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
 {
-	if (is_json) {
+	(void)admin, (void)complaint;
+	if (options->json) {
 		json_t *document = slots_to_json(slots->reply->slot_list);
 		if (slots->count)
 			json_put(document, "destroyed", removed_slots_to_json(slots));
 		json_print(document);
-		return;
+		return ERR_OK;
 	}
 	print_slots(stdout, slots->reply->slot_list);
 	if (!slots->count)
-		return;
+		return ERR_OK;
 	printf("\n`craton slot undelete` can bring these back:\n");
 	removed_slots_print(stdout, slots, NULL);
+	return ERR_OK;
 }
 
 ADMIN_COMMAND(slot_list_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct removed_slots slots;
-	enum err err = removed_slots_fetch(admin, &slots, complaint);
-	if (err == ERR_OK)
-		print_list(&slots, options->json);
-	removed_slots_release(&slots);
-	return err;
+	return removed_slots_run(admin, options, print_list, complaint);
 }

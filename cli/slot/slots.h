@@ -66,9 +66,9 @@ struct removed_slots {
 	Craton__Destroyed **list; /* oldest first; empty unless an administrator asks */
 	size_t count;
 };
-/* Release `out` after an error, too. */
-enum err removed_slots_fetch(struct admin *admin, struct removed_slots *out, struct complaint *complaint);
-void removed_slots_release(struct removed_slots *slots);
+typedef enum err removed_slots_action(struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint);
+/* Fetches both lists, and runs `act` on them. */
+enum err removed_slots_run(struct admin *admin, const struct options *options, removed_slots_action *act, struct complaint *complaint);
 
 /* Whether `name` is its id or its label. */
 bool removed_slot_is_named(const Craton__Destroyed *slot, const char *name);
