@@ -157,7 +157,7 @@ const struct option_text command_option_texts[] = {
 	  "bring back a removed SLOT (an id or a label) with its keys, PINs and access list", \
 	  "Works during the period of `craton cluster set keep-destroyed`, also for a slot as it was before C_InitToken.\n" \
 	  "If another slot has taken its label, --label gives it a new one.") \
-	ROW(slots_purge_run, PLAIN, "slot purge", "SLOT", "conf socket yes", "erase the destroyed keys of SLOT (an id or a label) before their grace period ends", \
+	ROW(slot_purge_run, CURRENT_VIEW, "slot purge", "SLOT", "conf socket yes", "erase the destroyed keys of SLOT (an id or a label) before their grace period ends", \
 	  "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the terminal.") \
 	ROW(key_create_run, PLAIN, "key create", "LABEL", KEY_OPTIONS " escrow folder mechanisms require type", "create a master key, or a key of another type", \
 	  "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, rsa-3072, rsa-4096;\n" \
@@ -236,7 +236,7 @@ const struct option_text command_option_texts[] = {
 	  "audit-size 256MiB     the most that the audit trail takes on each node\n" \
 	  "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long (s, m, h, d, w), or off (default);\n" \
 	  "                      a shorter period takes effect only after the present one") \
-	ROW(slots_purge_run, PLAIN, "cluster purge", NULL, "conf socket yes", "erase all destroyed keys and removed slots before their grace period ends", \
+	ROW(cluster_purge_run, CURRENT_VIEW, "cluster purge", NULL, "conf socket yes", "erase all destroyed keys and removed slots before their grace period ends", \
 	  "A shortened keep-destroyed takes effect at once. Only for root on a node. Asks for confirmation on the terminal.") \
 	ROW(cluster_upgrade_run, CURRENT_VIEW, "cluster upgrade", NULL, "conf", "enable the new data formats after all nodes were upgraded", \
 	  "Afterwards no node can be downgraded. Without this command the formats are enabled a day after the last\n" \
@@ -274,7 +274,7 @@ const struct option_text command_option_texts[] = {
 	  "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that identity, recorded or not\n" \
 	  "a certificate's file, a serial or a key hash        every certificate for that key\n" \
 	  "No administrator can undo this. Asks for confirmation for a member, your own certificate and the last administrator's.") \
-	ROW(certificate_forget_run, PLAIN, "certificate forget", "[WHAT]", "conf passphrase-file since socket until yes", \
+	ROW(certificate_forget_run, CURRENT_VIEW, "certificate forget", "[WHAT]", "conf passphrase-file since socket until yes", \
 	  "remove the records and revocations that a stolen certificate has made", \
 	  "WHAT is that certificate's file, serial or key hash. Needs --since. Without WHAT it needs --until too, and removes all\n" \
 	  "entries of that time, whoever made them. Only for root on a node. Asks for confirmation on the terminal.") \

@@ -2,49 +2,10 @@
 #include "cli/purge.h"
 #include "base/terminal/prompt.h"
 #include "cli/slot/slots.h"
-#include <glob.h>
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
-#define NODE_SOCKETS "/run/craton/*/socket" /* where `cratond init` and `cratond join` put them */
-
-/* ---- the way to the node */
-
-static int run_on_socket(const struct options *options, const char *socket, purge_action *act)
-{
-	struct complaint complaint = { "out of memory" };
-	struct options local = *options;
-	char conf[32], *path = realpath(socket, NULL);
-	if (!path || strchr(path, '\n')) {
-		free(path);
-		complain(&complaint, ERR_CONFIG, "%s is not there, or this user may not reach it; name the socket of [listen] unix in cratond.conf", socket);
-		return command_failed(&complaint);
-	}
-	int fd = memfd_create("craton.conf", MFD_CLOEXEC);
-	bool is_written = fd >= 0 && dprintf(fd, "[member local]\naddress = \"unix:%s\"\n[members]\nlearn = no\n", path) > 0;
-	snprintf(conf, sizeof conf, "/proc/self/fd/%d", fd);
-	local.conf = conf;
-	int status = is_written ? act(&local) : command_failed(&complaint);
-	if (fd >= 0)
-		close(fd);
-	free(path);
-	return status;
-}
-
-int purge_run(const struct options *options, purge_action *act)
-{
-	glob_t found = { 0 };
-	const char *socket = options->socket;
-	bool has_settings = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
-	if (!socket && !has_settings && glob(NODE_SOCKETS, 0, NULL, &found) == 0 && found.gl_pathc == 1)
-		socket = found.gl_pathv[0];
-	int status = socket ? run_on_socket(options, socket, act) : act(options);
-	globfree(&found);
-	return status;
-}
+/* ---- the request */
 
 static bool has_unix_member(struct admin *admin, size_t *first)
 {
@@ -53,8 +14,6 @@ static bool has_unix_member(struct admin *admin, size_t *first)
 			return true;
 	return false;
 }
-
-/* ---- the request */
 
 /* The node decides. This check only spares a question whose answer would not count. */
 enum err purge_confirm(struct admin *admin, const struct options *options, const char *subject, struct complaint *complaint)
@@ -122,18 +81,13 @@ static enum err purge_listed(struct admin *admin, const struct options *options,
 	return err == ERR_OK ? purge_send(admin, &purge, complaint) : err;
 }
 
-static enum err purge_slots(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(slot_purge_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
 	return removed_slots_run(admin, options, purge_listed, complaint);
 }
 
-static int open_and_purge(const struct options *options)
+/* It has no operand, and so purges all slots. */
+ADMIN_COMMAND(cluster_purge_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	return command_run(options, CURRENT_VIEW, purge_slots);
-}
-
-/* Purges one slot, or all without an operand. */
-COMMAND(slots_purge_run)(const struct options *options)
-{
-	return purge_run(options, open_and_purge);
+	return removed_slots_run(admin, options, purge_listed, complaint);
 }

@@ -3,7 +3,6 @@
 #include "cli/audit/selection.h"
 #include "cli/certificate/revocation.h"
 #include "cli/member/member.h"
-#include "cli/purge.h"
 #include "pki/certificate.h"
 #include "wire/transport/identity.h"
 #include <stdio.h>
@@ -251,17 +250,7 @@ static enum err forget_entries(struct certificate_task *task, struct complaint *
 	return err == ERR_OK ? send_forget(task, &forget, complaint) : err;
 }
 
-static enum err run_forget(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(certificate_forget_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
 	return run_task(admin, options, forget_entries, complaint);
-}
-
-static int open_and_forget(const struct options *options)
-{
-	return command_run(options, CURRENT_VIEW, run_forget);
-}
-
-COMMAND(certificate_forget_run)(const struct options *options)
-{
-	return purge_run(options, open_and_forget);
 }

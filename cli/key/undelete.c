@@ -210,12 +210,7 @@ static enum err purge_keys(const struct options *options, struct catalog *catalo
 	return err;
 }
 
-static int purge_named(const struct options *options)
-{
-	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, purge_keys);
-}
-
 COMMAND(key_purge_run)(const struct options *options)
 {
-	return purge_run(options, purge_named);
+	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, purge_keys);
 }
