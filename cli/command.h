@@ -1,93 +1,9 @@
 /* The commands of `craton` and their options (base/command/command.h). */
 #pragma once
-#include "base/command/command.h"
 #include "base/text/json_result.h"
+#include "cli/options.h"
 #include "client/member_status.h"
 #include <limits.h>
-
-/* What a command line may say; each command takes only those it lists. */
-struct options {
-	const char *accept_level; /* --accept-level NAME */
-	const char *address;     /* --address HOST:PORT */
-	const char *after;       /* --after FILE */
-	const char *allow;       /* --allow WHO[,WHO...] */
-	const char *authority;   /* --authority DIR */
-	const char *certificate; /* --certificate FILE */
-	const char *client;      /* --client NAME */
-	const char *code_file;   /* --code-file FILE */
-	const char *conf;        /* --conf FILE, --config FILE, -c FILE */
-	const char *csr;         /* --csr FILE */
-	const char *date;        /* --date YYYY-MM-DD */
-	const char *days;        /* --days N */
-	const char *dir;         /* --dir DIR */
-	struct option_list environment; /* --environment NAME=VALUE */
-	const char *escrow;      /* --escrow FILE */
-	const char *fingerprint; /* --fingerprint TEXT */
-	const char *folder;      /* --folder DIR */
-	const char *format;      /* --format json|csv */
-	const char *from_module; /* --from-module FILE */
-	const char *from_pin_file; /* --from-pin-file FILE */
-	const char *from_so_pin_file; /* --from-so-pin-file FILE */
-	const char *from_token;  /* --from-token LABEL */
-	const char *id;          /* --id HEX */
-	const char *head;        /* --head FILE */
-	const char *install;     /* --install DIR */
-	const char *keep;        /* --keep N */
-	const char *key;         /* --key FILE */
-	const char *label;       /* --label TEXT */
-	const char *level;       /* --level trusted|user */
-	const char *lifetime;    /* --lifetime DURATION */
-	const char *max_bytes;   /* --max-bytes SIZE */
-	const char *max_objects; /* --max-objects N */
-	const char *mechanisms;  /* --mechanisms NAME[,NAME...] */
-	const char *module;      /* --module FILE */
-	const char *new_pin_file; /* --new-pin-file FILE */
-	const char *nodes;       /* --nodes N */
-	const char *number;      /* --number N */
-	const char *output;      /* --output FILE */
-	const char *passphrase_file; /* --passphrase-file FILE */
-	const char *pin_file;    /* --pin-file FILE */
-	const char *require;     /* --require all */
-	const char *require_login; /* --require-login yes|no */
-	const char *rights;      /* --rights all|use|sign */
-	const char *serial;      /* --serial TEXT */
-	struct option_list set;  /* --set KEY=VALUE */
-	const char *sign_command; /* --sign-command COMMAND */
-	const char *since;       /* --since TIME */
-	const char *slot;        /* --slot SLOT[,SLOT...] */
-	const char *so_pin_file; /* --so-pin-file FILE */
-	const char *socket;      /* --socket FILE */
-	const char *through;     /* --through NODE */
-	const char *token;       /* --token NAME[,NAME...] */
-	const char *transport;   /* --transport unix|tls */
-	const char *type;        /* --type TYPE */
-	const char *until;       /* --until TIME */
-	const char *user;        /* --user USER */
-	bool allow_gaps;         /* --allow-gaps */
-	bool due;                /* --due */
-	bool extractable;        /* --extractable */
-	bool follow;             /* --follow */
-	const char *version;     /* --version N|all */
-	bool force;              /* --force */
-	bool json;               /* --json */
-	bool learner;            /* --learner */
-	bool login;              /* --login */
-	bool planned;            /* --planned */
-	bool public;             /* --public */
-	bool reset;              /* --reset */
-	bool so;                 /* --so */
-	bool softhsm;            /* --softhsm */
-	bool ssh;                /* --ssh */
-	bool withdraw;           /* --withdraw */
-	bool witness;            /* --witness */
-	bool yes;                /* --yes */
-	bool help;               /* --help */
-	const char *operand;     /* NODE, SLOT or NAME; NULL if there was none */
-	const char *value;       /* the second operand: VALUE or DUTY */
-	char *const *operands;   /* all of them, for FILE... */
-	size_t operand_count;
-	const struct secret *pin; /* the slot's user PIN, if the command has read it already */
-};
 
 extern const struct option command_options[];
 extern const struct option_text command_option_texts[];
