@@ -23,6 +23,7 @@ const char *err_name(enum err err)
 		[ERR_CONFIG] = "config",
 		[ERR_TOKEN] = "token",
 		[ERR_NOT_YET] = "not-yet",
+		[ERR_USAGE] = "usage",
 	};
 	assert((size_t)err < sizeof names / sizeof *names);
 	return names[err];

@@ -20,6 +20,7 @@ enum err {
 	ERR_CONFIG,      /* a setting or file of the operator's is wrong */
 	ERR_TOKEN,       /* the token, or the way to it, fails; that may pass */
 	ERR_NOT_YET,     /* the same, but it may come right by itself: a file on a mount that is missing, a clock that is not set */
+	ERR_USAGE,       /* a command line that cannot be meant */
 };
 
 /* Constant, lower case, one word: for log lines (`err=timeout`). */

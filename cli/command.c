@@ -74,23 +74,32 @@ int command_failed(const struct complaint *complaint)
 	return COMMAND_FAILED;
 }
 
-int command_run(const struct options *options, enum command_view view, admin_command *command)
+int command_run_plain(const struct options *options, plain_command *command)
 {
 	struct complaint complaint = { "" };
-	struct admin admin;
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	admin.needs_current = view == CURRENT_VIEW;
-	enum err err = command(&admin, options, &complaint);
-	admin_warn_if_stale(&admin);
-	admin_close(&admin);
-	return err == ERR_OK ? COMMAND_OK : *complaint.text ? command_failed(&complaint) : COMMAND_FAILED;
+	enum err err = command(options, &complaint);
+	if (err != ERR_OK && *complaint.text)
+		command_failed(&complaint);
+	return err == ERR_OK ? COMMAND_OK : err == ERR_USAGE ? COMMAND_USAGE : COMMAND_FAILED;
 }
 
-COMMAND(completion_run)(const struct options *options)
+enum err command_run(const struct options *options, enum command_view view, admin_command *command, struct complaint *complaint)
 {
-	enum completion_result result = command_print_completion(&program, options->operand);
-	return result == COMPLETION_PRINTED ? COMMAND_OK : result == COMPLETION_UNKNOWN_SHELL ? COMMAND_USAGE : COMMAND_FAILED;
+	struct admin admin;
+	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, complaint);
+	if (err != ERR_OK)
+		return err;
+	admin.needs_current = view == CURRENT_VIEW;
+	err = command(&admin, options, complaint);
+	admin_warn_if_stale(&admin);
+	admin_close(&admin);
+	return err;
+}
+
+COMMAND(completion_run)(const struct options *options, struct complaint *complaint)
+{
+	(void)complaint;
+	return command_print_completion(&program, options->operand);
 }
 
 static int run_on_socket(const struct options *options, const char *socket, const struct command *command)

@@ -18,10 +18,14 @@ int command_main(int argc, char **argv);
 /* For a command that has failed: one line on stderr; COMMAND_FAILED. */
 int command_failed(const struct complaint *complaint);
 
-/* Begins the definition of a function that a PLAIN row of cli/commands.c names. It returns the exit status. */
-#define COMMAND(function) int function(const struct options *options); int function
+/* Begins the definition of a function that a PLAIN row of cli/commands.c names. After an error the table prints the complaint unless it is empty, and
+ * exits with COMMAND_FAILED; after ERR_USAGE with COMMAND_USAGE. */
+typedef enum err plain_command(const struct options *options, struct complaint *complaint);
+#define COMMAND(function) plain_command function##_plain; enum err function##_plain
+/* Runs `command` as such a row does, and returns the exit status. */
+int command_run_plain(const struct options *options, plain_command *command);
 
-/* The same for a row that names a view. The table opens and closes `admin`, and prints the complaint unless it is empty. */
+/* The same for a row that names a view. The table also opens and closes `admin`. */
 typedef enum err admin_command(struct admin *admin, const struct options *options, struct complaint *complaint);
 #define ADMIN_COMMAND(function) admin_command function##_with_admin; enum err function##_with_admin
 
@@ -29,8 +33,8 @@ enum command_view {
 	ANY_VIEW,     /* it only reads, or must work without a majority: a stale reply is used if there is no other, with a warning */
 	CURRENT_VIEW, /* it changes something: it decides from current replies, or fails */
 };
-/* Runs `command` as such a row does, and returns the exit status. */
-int command_run(const struct options *options, enum command_view view, admin_command *command);
+/* Runs `command` with an open `admin`. */
+enum err command_run(const struct options *options, enum command_view view, admin_command *command, struct complaint *complaint);
 
 /* The first of: `given` (-c), $CRATON_ADMIN_CONF, $CRATON_CONF, and admin.conf or auditor.conf in the authority's folder, whose path is written to `path`.
  * NULL: the file that the library would use, which may be that of $CRATON_CONF. */

@@ -256,11 +256,14 @@ const struct option_text command_option_texts[] = {
 	  "zsh     source <(craton completion zsh)    (after compinit)\n" \
 	  "fish    craton completion fish | source")
 
-#define DECLARE_PLAIN(function) int function(const struct options *options);
+#define DECLARE_PLAIN(function) \
+	plain_command function##_plain; \
+	static int function(const struct options *options) { return command_run_plain(options, function##_plain); }
 #define DECLARE_HIDDEN DECLARE_PLAIN
 #define DECLARE_ADMIN(function, view) \
 	admin_command function##_with_admin; \
-	static int function(const struct options *options) { return command_run(options, view, function##_with_admin); }
+	DECLARE_PLAIN(function) \
+	enum err function##_plain(const struct options *options, struct complaint *complaint) { return command_run(options, view, function##_with_admin, complaint); }
 #define DECLARE_ANY_VIEW(function) DECLARE_ADMIN(function, ANY_VIEW)
 #define DECLARE_CURRENT_VIEW(function) DECLARE_ADMIN(function, CURRENT_VIEW)
 #define DECLARE(function, kind, ...) DECLARE_##kind(function)

@@ -3,6 +3,7 @@
  * Options may stand anywhere among the words, as --name VALUE or --name=VALUE; `--` ends them. -c and -h are the only short ones.
  * -c, --conf and --config are one option. */
 #pragma once
+#include "base/err.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -95,6 +96,5 @@ void command_print_overview(const struct program *program, const char *group, FI
 struct option command_describe_option(const struct program *program, const struct command *command, const struct option *option);
 bool command_is_group(const struct program *program, const char *word);
 
-enum completion_result { COMPLETION_PRINTED, COMPLETION_UNKNOWN_SHELL, COMPLETION_NOT_WRITTEN };
-/* Prints the script for bash, zsh or fish to stdout, or the reason for a failure to stderr. */
-enum completion_result command_print_completion(const struct program *program, const char *shell);
+/* Prints the script for bash, zsh or fish to stdout, or the reason for a failure to stderr. ERR_USAGE for another shell; ERR_IO. */
+enum err command_print_completion(const struct program *program, const char *shell);

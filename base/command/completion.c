@@ -289,17 +289,17 @@ static void print_script(const struct program *program, const struct shell *shel
 	print_fixed(program, shell->tail);
 }
 
-enum completion_result command_print_completion(const struct program *program, const char *shell)
+enum err command_print_completion(const struct program *program, const char *shell)
 {
 	for (size_t i = 0; i < sizeof shells / sizeof *shells; i++) {
 		if (strcmp(shells[i].name, shell) != 0)
 			continue;
 		print_script(program, &shells[i]);
 		if (fflush(stdout) == 0 && !ferror(stdout))
-			return COMPLETION_PRINTED;
+			return ERR_OK;
 		fprintf(stderr, "%s: completion: the script could not be written to stdout\n", program->name);
-		return COMPLETION_NOT_WRITTEN;
+		return ERR_IO;
 	}
 	fprintf(stderr, "%s: completion: unknown shell %s; use bash, zsh or fish\n", program->name, shell);
-	return COMPLETION_UNKNOWN_SHELL;
+	return ERR_USAGE;
 }

@@ -99,23 +99,22 @@ static enum err choose_format(const struct options *options, enum line_format *o
 	return complain(complaint, ERR_CONFIG, "--format %s: must be json or csv", name);
 }
 
-COMMAND(audit_export_run)(const struct options *options)
+COMMAND(audit_export_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct export_target target;
 	enum line_format format;
 	const char *path = options->output && strcmp(options->output, "-") != 0 ? options->output : NULL;
-	if (choose_format(options, &format, &complaint) != ERR_OK)
-		return command_failed(&complaint);
+	if (choose_format(options, &format, complaint) != ERR_OK)
+		return ERR_CONFIG;
 	if (path)
 		json_put_text(json_result(), "file", path);
 	else
 		json_result_drop();
-	enum err err = target_open(&target, path, options->head, format, &complaint);
+	enum err err = target_open(&target, path, options->head, format, complaint);
 	if (err == ERR_OK)
-		err = audit_session_run(options, path ? -1 : fileno(stdout), export_pass, &target, &complaint);
+		err = audit_session_run(options, path ? -1 : fileno(stdout), export_pass, &target, complaint);
 	target_close(&target);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }
 
 static enum err print_head(struct audit_reader *reader, void *data, struct complaint *complaint)
@@ -136,9 +135,7 @@ static enum err print_head(struct audit_reader *reader, void *data, struct compl
 	return is_written ? ERR_OK : complain(complaint, ERR_CONFIG, "stdout: %s", strerror(errno));
 }
 
-COMMAND(audit_head_run)(const struct options *options)
+COMMAND(audit_head_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
-	enum err err = audit_session_run(options, -1, print_head, NULL, &complaint);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return audit_session_run(options, -1, print_head, NULL, complaint);
 }

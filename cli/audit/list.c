@@ -137,16 +137,14 @@ static enum err list_pass(struct audit_reader *reader, void *data, struct compla
 	return err;
 }
 
-COMMAND(audit_run)(const struct options *options)
+COMMAND(audit_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct audit_listing listing = { .is_resolved = false };
-	if (selection_parse(&listing.selection, options, &complaint) != ERR_OK)
-		return command_failed(&complaint);
+	if (selection_parse(&listing.selection, options, complaint) != ERR_OK)
+		return ERR_CONFIG;
 	json_result_drop();
-	if (audit_session_run(options, fileno(stdout), list_pass, &listing, &complaint) != ERR_OK)
-		return *complaint.text ? command_failed(&complaint) : COMMAND_FAILED;
-	if (!listing.has_records && !options->json)
+	enum err err = audit_session_run(options, fileno(stdout), list_pass, &listing, complaint);
+	if (err == ERR_OK && !listing.has_records && !options->json)
 		fprintf(stderr, "craton: no record matches\n");
-	return COMMAND_OK;
+	return err;
 }

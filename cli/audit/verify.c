@@ -94,19 +94,18 @@ static enum err report_result(const struct export_check *check, struct complaint
 	return ERR_OK;
 }
 
-COMMAND(audit_verify_run)(const struct options *options)
+COMMAND(audit_verify_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct verification verification = { .place = { NULL, 0 } };
-	enum err err = load_heads(&verification, options, &complaint);
+	enum err err = load_heads(&verification, options, complaint);
 	if (err != ERR_OK)
-		return command_failed(&complaint);
+		return err;
 	check_begin(&verification.check, options->head ? &verification.head : NULL, options->after ? &verification.after : NULL, options->allow_gaps);
 	for (size_t i = 0; err == ERR_OK && i < options->operand_count; i++)
-		err = check_file(&verification, options->operands[i], &complaint);
+		err = check_file(&verification, options->operands[i], complaint);
 	if (err == ERR_OK)
-		err = check_end(&verification.check, verification.place, &complaint);
+		err = check_end(&verification.check, verification.place, complaint);
 	if (err == ERR_OK)
-		err = report_result(&verification.check, &complaint);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+		err = report_result(&verification.check, complaint);
+	return err;
 }

@@ -139,50 +139,42 @@ static const char *choose_settings(const struct options *options)
 	return user && strcmp(user->pw_name, NIGHTLY_USER) == 0 ? NIGHTLY_SETTINGS : NULL;
 }
 
-COMMAND(backup_save_run)(const struct options *options)
+COMMAND(backup_save_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct save save = { .options = options };
 	signal(SIGXFSZ, SIG_IGN); /* a limit for the size of files is reported as a full disk is */
-	if (check_options(&save, &complaint) != ERR_OK) {
-		command_failed(&complaint);
-		return COMMAND_USAGE;
-	}
-	enum err err = admin_conf_open(choose_settings(options), IDENTITY_BACKUP, &save.admin, &complaint);
+	if (check_options(&save, complaint) != ERR_OK)
+		return ERR_USAGE;
+	enum err err = admin_conf_open(choose_settings(options), IDENTITY_BACKUP, &save.admin, complaint);
 	if (err != ERR_OK)
-		return command_failed(&complaint);
-	err = backup_members_find(&save.admin, &save.members, &complaint);
+		return err;
+	err = backup_members_find(&save.admin, &save.members, complaint);
 	if (err == ERR_OK)
-		err = save_backup(&save, &complaint);
+		err = save_backup(&save, complaint);
 	admin_close(&save.admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }
 
-COMMAND(backup_follow_run)(const struct options *options)
+COMMAND(backup_follow_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	uint64_t days = 0;
 	signal(SIGXFSZ, SIG_IGN);
-	if (options->keep && parse_keep(options->keep, &days, &complaint) != ERR_OK) {
-		command_failed(&complaint);
-		return COMMAND_USAGE;
-	}
-	backup_follow(choose_settings(options), options->operand, days, &complaint);
-	return command_failed(&complaint);
+	if (options->keep && parse_keep(options->keep, &days, complaint) != ERR_OK)
+		return ERR_USAGE;
+	return backup_follow(choose_settings(options), options->operand, days, complaint);
 }
 
-COMMAND(backup_verify_run)(const struct options *options)
+COMMAND(backup_verify_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct backup_contents contents;
 	struct progress progress;
 	progress_begin(&progress);
-	enum err err = backup_contents_read(options->operand, &progress, &contents, &complaint);
+	enum err err = backup_contents_read(options->operand, &progress, &contents, complaint);
 	progress_end(&progress);
 	if (err == ERR_OK && options->json)
 		json_print(backup_contents_to_json(options->operand, &contents));
 	else if (err == ERR_OK)
 		backup_contents_print(stdout, options->operand, &contents);
 	backup_contents_release(&contents);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

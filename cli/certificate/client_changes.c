@@ -222,29 +222,26 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 	return ERR_OK;
 }
 
-COMMAND(client_add_run)(const struct options *options)
+COMMAND(client_add_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct identity identity;
 	struct issuance issuance;
 	Craton__Reply *slots = NULL;
 	char answer[2 * IDENTITY_TEXT_SIZE] = "", text[IDENTITY_TEXT_SIZE];
-	if (!options->operand && !issue_ask("Name of the client", "", answer, sizeof answer)) {
-		fprintf(stderr, "craton: client add: NAME is missing\n");
-		return COMMAND_USAGE;
-	}
-	if (parse_client(options->operand ? options->operand : answer, &identity, text, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = issue_begin(&issuance, options, &identity, &complaint);
+	if (!options->operand && !issue_ask("Name of the client", "", answer, sizeof answer))
+		return complain(complaint, ERR_USAGE, "client add: NAME is missing");
+	if (parse_client(options->operand ? options->operand : answer, &identity, text, complaint) != ERR_OK)
+		return ERR_CONFIG;
+	enum err err = issue_begin(&issuance, options, &identity, complaint);
 	if (err == ERR_OK)
-		err = issue_connect(&issuance, CURRENT_VIEW, &complaint);
+		err = issue_connect(&issuance, CURRENT_VIEW, complaint);
 	if (err == ERR_OK)
-		err = slots_fetch(&issuance.admin, &slots, &complaint);
+		err = slots_fetch(&issuance.admin, &slots, complaint);
 	if (err == ERR_OK)
-		err = add_client(&issuance, slots->slot_list, text, &complaint);
+		err = add_client(&issuance, slots->slot_list, text, complaint);
 	reply_free(slots);
 	issue_finish(&issuance);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }
 
 /* ---- remove */

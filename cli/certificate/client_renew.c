@@ -78,13 +78,12 @@ static enum err renew_system(struct complaint *complaint)
 	return failed ? complain(complaint, ERR_REFUSED, "%zu of %zu certificates failed", failed, renewable) : ERR_OK;
 }
 
-COMMAND(client_renew_run)(const struct options *options)
+COMMAND(client_renew_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	char path[PATH_MAX];
 	bool is_named = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
-	enum err err = is_named || geteuid() != 0 ? renew_file(admin_conf_find(options->conf, path), &complaint) : renew_system(&complaint);
+	enum err err = is_named || geteuid() != 0 ? renew_file(admin_conf_find(options->conf, path), complaint) : renew_system(complaint);
 	if (err != ERR_OK && json_array_size(json_result_list("certificates")))
 		json_result_print();
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

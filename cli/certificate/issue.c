@@ -373,18 +373,17 @@ static enum err issue_with_or_without_cluster(struct issuance *issuance, struct 
 	return err;
 }
 
-COMMAND(certificate_issue_run)(const struct options *options)
+COMMAND(certificate_issue_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct identity identity;
 	struct issuance issuance;
-	if (parse_identity(options->operand, &identity, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = issue_begin(&issuance, options, &identity, &complaint);
+	if (parse_identity(options->operand, &identity, complaint) != ERR_OK)
+		return ERR_CONFIG;
+	enum err err = issue_begin(&issuance, options, &identity, complaint);
 	if (err == ERR_OK)
-		err = issue_with_or_without_cluster(&issuance, &complaint);
+		err = issue_with_or_without_cluster(&issuance, complaint);
 	if (err == ERR_OK)
 		issue_print_advice(&issuance);
 	issue_finish(&issuance);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

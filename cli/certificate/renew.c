@@ -267,11 +267,10 @@ static enum err renew_certificates(struct admin *admin, const struct options *op
 }
 
 /* Each node decides about its own files, and recording a certificate needs a majority. */
-COMMAND(certificate_renew_run)(const struct options *options)
+COMMAND(certificate_renew_run)(const struct options *options, struct complaint *complaint)
 {
 	bool signs = options->days || options->lifetime || options->due || options->sign_command;
 	if ((options->output != NULL) + (options->install != NULL) + signs <= 1)
-		return command_run(options, options->due ? CURRENT_VIEW : ANY_VIEW, renew_certificates);
-	fprintf(stderr, "craton: give only one of --days, --output and --install; the last two also exclude --due, --lifetime and --sign-command\n");
-	return COMMAND_USAGE;
+		return command_run(options, options->due ? CURRENT_VIEW : ANY_VIEW, renew_certificates, complaint);
+	return complain(complaint, ERR_USAGE, "give only one of --days, --output and --install; the last two also exclude --due, --lifetime and --sign-command");
 }

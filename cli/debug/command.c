@@ -70,20 +70,21 @@ static enum err check_target(const struct options *options, struct complaint *co
 	return options->force ? ERR_OK : complain(complaint, ERR_CONFIG, "%s exists; choose another name, or use --force to replace it", options->operand);
 }
 
-COMMAND(debug_run)(const struct options *options)
+COMMAND(debug_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "out of memory" };
 	struct debug_collection collection = { .local_count = 0 };
-	enum err err = ERR_NO_MEMORY;
-	if (check_target(options, &complaint) != ERR_OK)
-		return command_failed(&complaint);
+	enum err err = check_target(options, complaint);
+	if (err != ERR_OK)
+		return err;
 	collection.archive.redactor = redactor_create();
 	if (collection.archive.redactor && (collection.missing = archive_add(&collection.archive, "not-included.txt"))) {
 		collect_all(&collection, options->conf);
-		err = archive_write(&collection.archive, options->operand, &complaint);
+		err = archive_write(&collection.archive, options->operand, complaint);
+	} else {
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
 	if (err == ERR_OK)
 		print_summary(&collection.archive, options->operand);
 	archive_finish(&collection.archive);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

@@ -50,13 +50,13 @@ static enum err held_open(const struct options *options, struct held *held, stru
 	return err == ERR_OK ? dev_load(dir, &held->dev, complaint) : err;
 }
 
-static int held_close(struct held *held, enum err err, const struct complaint *complaint)
+static enum err held_close(struct held *held, enum err err)
 {
 	if (err == ERR_OK)
 		json_put_text(json_result(), "dir", held->dev.dir);
 	dev_release(&held->dev);
 	held_let_go(held);
-	return err == ERR_OK ? COMMAND_OK : command_failed(complaint);
+	return err;
 }
 
 static enum err make_slot(const struct dev *dev, struct complaint *complaint)
@@ -161,73 +161,69 @@ static void say_node_serving(const struct dev_node *node)
 	printf("node %s is %s\n", node->name, node->is_witness ? "running as a witness" : "serving");
 }
 
-COMMAND(dev_start_run)(const struct options *options)
+COMMAND(dev_start_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct dev_programs programs;
 	struct held held = { .fd = -1 };
 	char dir[DEV_PATH_MAX];
-	enum err err = dev_find_programs(&programs, &complaint);
+	enum err err = dev_find_programs(&programs, complaint);
 	if (err == ERR_OK)
-		err = dev_folder(options, dir, &complaint);
+		err = dev_folder(options, dir, complaint);
 	if (err != ERR_OK)
-		return command_failed(&complaint);
+		return err;
 	if (!path_exists(path_format("%s/dev.conf", dir))) {
-		err = make_new(options, dir, &held, &programs, &complaint);
+		err = make_new(options, dir, &held, &programs, complaint);
 	} else {
-		err = held_open(options, &held, &complaint);
+		err = held_open(options, &held, complaint);
 		if (err == ERR_OK)
-			err = start_existing(options, &held, &programs, &complaint);
+			err = start_existing(options, &held, &programs, complaint);
 	}
 	if (err == ERR_OK && options->operand)
 		say_node_serving(dev_find_node(&held.dev, options->operand, NULL));
 	else if (err == ERR_OK)
 		say_serving(&held.dev);
-	return held_close(&held, err, &complaint);
+	return held_close(&held, err);
 }
 
-COMMAND(dev_add_run)(const struct options *options)
+COMMAND(dev_add_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct dev_programs programs;
 	struct held held = { .fd = -1 };
-	enum err err = dev_find_programs(&programs, &complaint);
+	enum err err = dev_find_programs(&programs, complaint);
 	if (err == ERR_OK)
-		err = held_open(options, &held, &complaint);
+		err = held_open(options, &held, complaint);
 	if (err == ERR_OK)
-		err = dev_add(&held.dev, options, &programs, &complaint);
+		err = dev_add(&held.dev, options, &programs, complaint);
 	if (err == ERR_OK)
 		say_node_serving(&held.dev.nodes[held.dev.node_count - 1]);
-	return held_close(&held, err, &complaint);
+	return held_close(&held, err);
 }
 
 /* To one node, through the supervisor, which does one thing at a time: nothing to hold. */
-static int order(const struct options *options, const char *deed)
+static enum err order(const struct options *options, const char *deed, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct dev dev = { 0 };
-	const struct dev_node *node = dev_open(options, &dev, &complaint) == ERR_OK ? dev_find_node(&dev, options->operand, &complaint) : NULL;
-	enum err err = node ? control_ask(&dev, deed, node, &complaint) : ERR_NOT_FOUND;
+	const struct dev_node *node = dev_open(options, &dev, complaint) == ERR_OK ? dev_find_node(&dev, options->operand, complaint) : NULL;
+	enum err err = node ? control_ask(&dev, deed, node, complaint) : ERR_NOT_FOUND;
 	json_put_text(json_result(), "name", options->operand);
 	dev_release(&dev);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }
 
-COMMAND(dev_kill_run)(const struct options *options)
+COMMAND(dev_kill_run)(const struct options *options, struct complaint *complaint)
 {
-	return order(options, "kill");
+	return order(options, "kill", complaint);
 }
 
-COMMAND(dev_stop_run)(const struct options *options)
+COMMAND(dev_stop_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct held held;
 	if (options->operand)
-		return order(options, "stop");
-	enum err err = held_open(options, &held, &complaint);
+		return order(options, "stop", complaint);
+	enum err err = held_open(options, &held, complaint);
 	if (err == ERR_OK)
-		err = dev_halt(&held.dev, &complaint);
-	return held_close(&held, err, &complaint);
+		err = dev_halt(&held.dev, complaint);
+	return held_close(&held, err);
 }
 
 static int remove_one(const char *path, const struct stat *status, int type, struct FTW *where)
@@ -255,24 +251,22 @@ static enum err remove_folder(const struct dev *dev, struct complaint *complaint
 	return complain(complaint, ERR_IO, "%s: %s; the remaining files were not created by `craton dev start`, so remove them by hand", dev->dir, strerror(errno));
 }
 
-COMMAND(dev_client_run)(const struct options *options)
+COMMAND(dev_client_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct held held;
-	enum err err = held_open(options, &held, &complaint);
+	enum err err = held_open(options, &held, complaint);
 	if (err == ERR_OK)
-		err = dev_make_client(&held.dev, options->operand, &complaint);
-	return held_close(&held, err, &complaint);
+		err = dev_make_client(&held.dev, options->operand, complaint);
+	return held_close(&held, err);
 }
 
-COMMAND(dev_destroy_run)(const struct options *options)
+COMMAND(dev_destroy_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct held held;
-	enum err err = held_open(options, &held, &complaint);
+	enum err err = held_open(options, &held, complaint);
 	if (err == ERR_OK)
-		err = dev_halt(&held.dev, &complaint);
+		err = dev_halt(&held.dev, complaint);
 	if (err == ERR_OK)
-		err = remove_folder(&held.dev, &complaint);
-	return held_close(&held, err, &complaint);
+		err = remove_folder(&held.dev, complaint);
+	return held_close(&held, err);
 }

@@ -62,33 +62,29 @@ static void status_of_stopped(const struct dev *dev, struct process_status *proc
 		processes[i] = (struct process_status){ .state = PROCESS_STOPPED };
 }
 
-COMMAND(dev_status_run)(const struct options *options)
+COMMAND(dev_status_run)(const struct options *options, struct complaint *complaint)
 {
 	struct process_status processes[DEV_NODES_MAX];
 	struct cluster_status status;
-	struct complaint complaint = { "" };
 	struct admin admin;
 	struct dev dev = { 0 };
-	int exit_status = COMMAND_OK;
-	enum err err = dev_open(options, &dev, &complaint);
+	enum err err = dev_open(options, &dev, complaint);
 	if (err == ERR_OK)
-		err = admin_conf_open(dev_path(&dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, &complaint);
+		err = admin_conf_open(dev_path(&dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
 	if (err != ERR_OK) {
 		dev_release(&dev);
-		return command_failed(&complaint);
+		return err;
 	}
-	if (control_status(&dev, processes, &complaint) != ERR_OK)
+	if (control_status(&dev, processes, NULL) != ERR_OK)
 		status_of_stopped(&dev, processes);
-	err = cluster_status_fetch(&admin, &status, &complaint);
-	for (size_t i = 0; err == ERR_OK && i < dev.node_count; i++)
-		if (!is_serving(&status, &dev.nodes[i]) && !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
-			exit_status = COMMAND_FAILED;
+	err = cluster_status_fetch(&admin, &status, complaint);
 	if (err == ERR_OK)
 		(options->json ? print_json : print_table)(&dev, processes, &status.view);
-	else
-		exit_status = command_failed(&complaint);
+	for (size_t i = 0; err == ERR_OK && i < dev.node_count; i++)
+		if (!is_serving(&status, &dev.nodes[i]) && !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
+			err = ERR_NOT_YET; /* without a complaint: the table says why */
 	cluster_status_release(&status);
 	admin_close(&admin);
 	dev_release(&dev);
-	return exit_status;
+	return err;
 }

@@ -270,21 +270,20 @@ static enum err catch_signals(int *fd, struct complaint *complaint)
 	return *fd >= 0 ? ERR_OK : complain(complaint, ERR_IO, "signalfd: %s", strerror(errno));
 }
 
-COMMAND(dev_supervise_run)(const struct options *options)
+COMMAND(dev_supervise_run)(const struct options *options, struct complaint *complaint)
 {
 	static struct supervisor supervisor;
-	struct complaint complaint = { "" };
 	log_to_stderr(LOG_INFO_LINE);
 	log_drop_when_stuck();
-	enum err err = dev_open(options, &supervisor.dev, &complaint);
+	enum err err = dev_open(options, &supervisor.dev, complaint);
 	if (err == ERR_OK)
-		err = dev_find_programs(&supervisor.programs, &complaint);
+		err = dev_find_programs(&supervisor.programs, complaint);
 	if (err == ERR_OK)
-		err = hold_pid_file(&supervisor.dev, &complaint);
+		err = hold_pid_file(&supervisor.dev, complaint);
 	if (err == ERR_OK)
-		err = catch_signals(&supervisor.signals, &complaint);
+		err = catch_signals(&supervisor.signals, complaint);
 	if (err != ERR_OK)
-		return command_failed(&complaint);
+		return err;
 	for (size_t i = 0; i < supervisor.dev.node_count; i++) {
 		supervisor.processes[i].node = &supervisor.dev.nodes[i];
 		start_wanted(&supervisor, &supervisor.processes[i]);
@@ -292,5 +291,5 @@ COMMAND(dev_supervise_run)(const struct options *options)
 	run(&supervisor);
 	unlink(dev_path(&supervisor.dev, NULL, "control"));
 	dev_release(&supervisor.dev);
-	return COMMAND_OK;
+	return ERR_OK;
 }

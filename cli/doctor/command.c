@@ -83,23 +83,22 @@ static enum err load_pin(const struct options *options, struct secret **pin, str
 	return prompt_secret("User PIN of the slot", 1, PIN_SIZE_MAX, pin, complaint);
 }
 
-COMMAND(doctor_run)(const struct options *options)
+COMMAND(doctor_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct secret *pin = NULL;
-	if ((options->login || options->pin_file) && load_pin(options, &pin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
+	if ((options->login || options->pin_file) && load_pin(options, &pin, complaint) != ERR_OK)
+		return ERR_CONFIG;
 	struct doctor *doctor = doctor_examine(options->conf, pin);
 	if (doctor && doctor->is_usable && !findings_count(&doctor->findings, FINDING_ERROR))
 		doctor_check_labels(doctor, &(struct options){ .conf = options->conf, .pin = pin });
 	secret_destroy(pin);
 	if (!doctor)
-		return command_failed(&(struct complaint){ "out of memory" });
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (options->json)
 		json_print(doctor_to_json(doctor));
 	else
 		doctor_print(stdout, doctor);
-	int status = findings_count(&doctor->findings, FINDING_ERROR) ? COMMAND_FAILED : COMMAND_OK;
+	enum err err = findings_count(&doctor->findings, FINDING_ERROR) ? ERR_CONFIG : ERR_OK; /* without a complaint: the findings say why */
 	doctor_destroy(doctor);
-	return status;
+	return err;
 }

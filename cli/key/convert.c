@@ -39,19 +39,18 @@ static enum err convert_step(const struct key_session *session, const char *name
 	return key_explain(rv, complaint, "version %" PRIu32 " of \"%s\" cannot be changed, and the same command completes the conversion", changed->number, name);
 }
 
-COMMAND(key_convert_run)(const struct options *options)
+COMMAND(key_convert_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct key_session session;
 	struct name_part name;
-	enum err err = master_name_open(options, options->operand, true, &session, &name, &complaint);
+	enum err err = master_name_open(options, options->operand, true, &session, &name, complaint);
 	for (bool has_ended = false; err == ERR_OK && !has_ended;) {
 		struct key_versions versions;
-		err = master_name_search(&session, name.data, VERSIONS_OF_MASTER, &versions, &complaint);
+		err = master_name_search(&session, name.data, VERSIONS_OF_MASTER, &versions, complaint);
 		if (err == ERR_OK)
-			err = convert_step(&session, name.data, &versions, &has_ended, &complaint);
+			err = convert_step(&session, name.data, &versions, &has_ended, complaint);
 		free(versions.list);
 	}
 	key_session_close(&session);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

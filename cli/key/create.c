@@ -307,35 +307,33 @@ static enum err read_options(struct creation *creation, struct complaint *compla
 	return escrow_open(options->escrow, options->folder, &creation->escrow, complaint);
 }
 
-static int finish_command(struct creation *creation, enum err err, struct complaint *complaint)
+static enum err finish_command(struct creation *creation, enum err err, struct complaint *complaint)
 {
 	if (err == ERR_OK)
 		err = run_steps(creation, complaint);
 	key_session_close(&creation->session);
-	return err == ERR_OK ? COMMAND_OK : command_failed(complaint);
+	return err;
 }
 
-COMMAND(key_create_run)(const struct options *options)
+COMMAND(key_create_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct creation creation = { .options = options, .order.label = options->operand };
-	enum err err = key_label_check(creation.order.label, &complaint);
+	enum err err = key_label_check(creation.order.label, complaint);
 	if (err == ERR_OK)
-		err = read_options(&creation, &complaint);
+		err = read_options(&creation, complaint);
 	if (err == ERR_OK)
-		err = key_session_open(options, NULL, &creation.session, &complaint);
+		err = key_session_open(options, NULL, &creation.session, complaint);
 	if (err == ERR_OK)
-		err = key_session_require_current(&creation.session, &complaint);
-	return finish_command(&creation, err, &complaint);
+		err = key_session_require_current(&creation.session, complaint);
+	return finish_command(&creation, err, complaint);
 }
 
-COMMAND(key_rotate_run)(const struct options *options)
+COMMAND(key_rotate_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct name_part label;
 	struct creation creation = { .options = options, .order.label = label.data, .run.is_rotation = true };
-	enum err err = read_options(&creation, &complaint);
+	enum err err = read_options(&creation, complaint);
 	if (err == ERR_OK)
-		err = master_name_open(options, options->operand, true, &creation.session, &label, &complaint);
-	return finish_command(&creation, err, &complaint);
+		err = master_name_open(options, options->operand, true, &creation.session, &label, complaint);
+	return finish_command(&creation, err, complaint);
 }

@@ -230,11 +230,9 @@ static enum err destroy_keys(const struct options *options, struct catalog *cata
 	return err;
 }
 
-COMMAND(key_destroy_run)(const struct options *options)
+COMMAND(key_destroy_run)(const struct options *options, struct complaint *complaint)
 {
-	if (options->json && !options->yes) {
-		fprintf(stderr, "craton: key destroy: --json asks no question, so it needs --yes\n");
-		return COMMAND_USAGE;
-	}
-	return key_lookup_run(options, CATALOG_CURRENT_MODULE, destroy_keys);
+	if (options->json && !options->yes)
+		return complain(complaint, ERR_USAGE, "key destroy: --json asks no question, so it needs --yes");
+	return key_lookup_run(options, CATALOG_CURRENT_MODULE, destroy_keys, complaint);
 }

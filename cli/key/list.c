@@ -155,21 +155,20 @@ static void finish_listing(struct listing *listing)
 	key_object_finish(&listing->cache.sample);
 }
 
-COMMAND(key_list_run)(const struct options *options)
+COMMAND(key_list_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct catalog catalog;
 	struct listing listing = { .catalog = &catalog, .is_json = options->json, .cache.is_listing = true };
 	json_result_drop();
 	uint32_t slot = 0;
-	enum err err = catalog_open(options, CATALOG_ANY, NULL, &catalog, &complaint);
+	enum err err = catalog_open(options, CATALOG_ANY, NULL, &catalog, complaint);
 	if (err == ERR_OK)
-		err = catalog_choose_slot(&catalog, options, NULL, &slot, &complaint);
+		err = catalog_choose_slot(&catalog, options, NULL, &slot, complaint);
 	if (err == ERR_OK)
-		err = print_list(&listing, slot, &complaint);
+		err = print_list(&listing, slot, complaint);
 	if (err == ERR_OK)
 		catalog_print_doubts(&catalog);
 	finish_listing(&listing);
 	catalog_close(&catalog);
-	return err == ERR_OK || listing.write_errno == EPIPE ? COMMAND_OK : command_failed(&complaint);
+	return listing.write_errno == EPIPE ? ERR_OK : err;
 }

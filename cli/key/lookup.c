@@ -390,21 +390,20 @@ enum err key_lookup(struct catalog *catalog, const struct key_search *search, st
 	return complete_keys(&lookup, out->count, complaint);
 }
 
-int key_lookup_run(const struct options *options, enum catalog_source source, key_command *command)
+enum err key_lookup_run(const struct options *options, enum catalog_source source, key_command *command, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct key_name name;
 	struct catalog catalog;
 	struct key_search search = { .name = &name, .version = options->version };
 	struct found_keys keys = { .count = 0 };
-	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = catalog_open(options, source, &name, &catalog, &complaint);
+	if (key_name_parse(options->operand, &name, complaint) != ERR_OK)
+		return ERR_CONFIG;
+	enum err err = catalog_open(options, source, &name, &catalog, complaint);
 	if (err == ERR_OK)
-		err = catalog_choose_slot(&catalog, options, &name, &search.slot, &complaint);
+		err = catalog_choose_slot(&catalog, options, &name, &search.slot, complaint);
 	if (err == ERR_OK)
-		err = command(options, &catalog, &search, &keys, &complaint);
+		err = command(options, &catalog, &search, &keys, complaint);
 	found_keys_finish(&keys);
 	catalog_close(&catalog);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

@@ -47,8 +47,8 @@ enum err key_lookup(struct catalog *catalog, const struct key_search *search, st
 /* `search` has the operand, the slot and --version. The command gives it to key_lookup, with `keys`. */
 typedef enum err key_command(const struct options *options, struct catalog *catalog, struct key_search *search, struct found_keys *keys,
                              struct complaint *complaint);
-/* Runs a command whose operand names a key. Returns the exit status. */
-int key_lookup_run(const struct options *options, enum catalog_source source, key_command *command);
+/* Runs a command whose operand names a key. */
+enum err key_lookup_run(const struct options *options, enum catalog_source source, key_command *command, struct complaint *complaint);
 
 /* The versions of the master key whose name was looked at last. All zero at first. */
 struct version_cache {

@@ -97,7 +97,7 @@ static enum err retire_keys(const struct options *options, struct catalog *catal
 	return err;
 }
 
-COMMAND(key_retire_run)(const struct options *options)
+COMMAND(key_retire_run)(const struct options *options, struct complaint *complaint)
 {
-	return key_lookup_run(options, CATALOG_CURRENT_MODULE, retire_keys);
+	return key_lookup_run(options, CATALOG_CURRENT_MODULE, retire_keys, complaint);
 }

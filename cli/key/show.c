@@ -252,7 +252,7 @@ static enum err show_keys(const struct options *options, struct catalog *catalog
 	return err;
 }
 
-COMMAND(key_show_run)(const struct options *options)
+COMMAND(key_show_run)(const struct options *options, struct complaint *complaint)
 {
-	return key_lookup_run(options, CATALOG_ANY, show_keys);
+	return key_lookup_run(options, CATALOG_ANY, show_keys, complaint);
 }

@@ -163,9 +163,9 @@ static enum err undelete_keys(const struct options *options, struct catalog *cat
 	return err;
 }
 
-COMMAND(key_undelete_run)(const struct options *options)
+COMMAND(key_undelete_run)(const struct options *options, struct complaint *complaint)
 {
-	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, undelete_keys);
+	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, undelete_keys, complaint);
 }
 
 /* ---- purge */
@@ -210,7 +210,7 @@ static enum err purge_keys(const struct options *options, struct catalog *catalo
 	return err;
 }
 
-COMMAND(key_purge_run)(const struct options *options)
+COMMAND(key_purge_run)(const struct options *options, struct complaint *complaint)
 {
-	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, purge_keys);
+	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, purge_keys, complaint);
 }

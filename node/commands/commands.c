@@ -87,8 +87,8 @@ static int run_domain(const struct options *options)
 
 static int run_completion(const struct options *options)
 {
-	enum completion_result result = command_print_completion(&cratond_program, options->line.operands[0]);
-	return result == COMPLETION_PRINTED ? EX_OK : result == COMPLETION_UNKNOWN_SHELL ? EX_USAGE : EX_IOERR;
+	enum err err = command_print_completion(&cratond_program, options->line.operands[0]);
+	return err == ERR_OK ? EX_OK : err == ERR_USAGE ? EX_USAGE : EX_IOERR;
 }
 
 #define ROW(field, name, value, summary) { name, value, offsetof(struct options, field), summary, false }

@@ -284,30 +284,27 @@ static enum err run_import(struct import_command *command, struct complaint *com
 	return err;
 }
 
-COMMAND(key_import_run)(const struct options *options)
+COMMAND(key_import_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct import_command command = {
 		.options = options,
 		.import = { .source = options->operand, .is_extractable = options->extractable, .may_go_back = options->force },
 		.file = { .path = options->operand, .passphrase_file = options->passphrase_file, .wanted_alias = options->label },
 		.extra = { .path = options->certificate, .passphrase_file = options->passphrase_file, .wanted_alias = options->label },
 	};
-	enum err err = parse_name(&command, &complaint);
+	enum err err = parse_name(&command, complaint);
 	if (err == ERR_OK && (options->type ? options->certificate || options->from_module : options->format || options->mechanisms))
-		err = complain(&complaint, ERR_CONFIG, "the file of an AES or HMAC key, and no other source, takes --type, and with it --format and --mechanisms");
+		err = complain(complaint, ERR_CONFIG, "the file of an AES or HMAC key, and no other source, takes --type, and with it --format and --mechanisms");
 	if (err == ERR_OK && !options->from_module && (options->from_token || options->from_pin_file))
-		err = complain(&complaint, ERR_CONFIG, "--from-token and --from-pin-file need --from-module FILE, the other token's PKCS#11 module");
-	if (err != ERR_OK) {
-		command_failed(&complaint);
-		return COMMAND_USAGE;
-	}
+		err = complain(complaint, ERR_CONFIG, "--from-token and --from-pin-file need --from-module FILE, the other token's PKCS#11 module");
+	if (err != ERR_OK)
+		return ERR_USAGE;
 	command.import.changes = json_array();
 	command.import.notes = json_array();
-	err = run_import(&command, &complaint);
+	err = run_import(&command, complaint);
 	import_finish(&command.import);
 	key_file_finish(&command.file);
 	key_file_finish(&command.extra);
 	source_token_close(&command.token);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

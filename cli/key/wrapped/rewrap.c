@@ -180,16 +180,15 @@ static enum err rewrap_files(const struct key_session *session, const char *name
 	return ERR_OK;
 }
 
-COMMAND(key_rewrap_run)(const struct options *options)
+COMMAND(key_rewrap_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct key_session session;
 	struct name_part name;
-	enum err err = master_name_open(options, options->operand, true, &session, &name, &complaint);
+	enum err err = master_name_open(options, options->operand, true, &session, &name, complaint);
 	if (err == ERR_OK)
-		err = wrap_find_newest(&session, name.data, &(struct key_version){ .handle = 0 }, &complaint);
+		err = wrap_find_newest(&session, name.data, &(struct key_version){ .handle = 0 }, complaint);
 	if (err == ERR_OK)
-		err = rewrap_files(&session, name.data, options, &complaint);
+		err = rewrap_files(&session, name.data, options, complaint);
 	key_session_close(&session);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

@@ -84,15 +84,14 @@ static enum err wrap_input(const struct options *options, const struct secret *p
 	return err;
 }
 
-COMMAND(key_wrap_run)(const struct options *options)
+COMMAND(key_wrap_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct secret *plain = NULL;
-	enum err err = read_input(WRAPPED_PLAIN_SIZE_MAX, &plain, &complaint);
+	enum err err = read_input(WRAPPED_PLAIN_SIZE_MAX, &plain, complaint);
 	if (err == ERR_OK)
-		err = wrap_input(options, plain, &complaint);
+		err = wrap_input(options, plain, complaint);
 	secret_destroy(plain);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }
 
 static enum err name_input(enum err err, struct complaint *complaint)
@@ -125,17 +124,16 @@ static enum err unwrap_file(const struct options *options, const struct wrapped_
 	return err;
 }
 
-COMMAND(key_unwrap_run)(const struct options *options)
+COMMAND(key_unwrap_run)(const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct secret *text = NULL;
 	struct wrapped_file file = { .size = 0 };
-	enum err err = read_input(WRAPPED_TEXT_SIZE_MAX, &text, &complaint);
+	enum err err = read_input(WRAPPED_TEXT_SIZE_MAX, &text, complaint);
 	if (err == ERR_OK && text)
-		err = name_input(wrap_parse(text->data, text->size, &file, &complaint), &complaint);
+		err = name_input(wrap_parse(text->data, text->size, &file, complaint), complaint);
 	secret_destroy(text);
 	if (err == ERR_OK)
-		err = unwrap_file(options, &file, &complaint);
+		err = unwrap_file(options, &file, complaint);
 	wrapped_file_finish(&file);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

@@ -4,7 +4,7 @@
 
 static void every_error_has_a_word(void)
 {
-	for (int err = ERR_OK; err <= ERR_NOT_YET; err++) {
+	for (int err = ERR_OK; err <= ERR_USAGE; err++) {
 		const char *name = err_name((enum err)err);
 		CU_ASSERT(name && *name && !strpbrk(name, " ABCDEFGHIJKLMNOPQRSTUVWXYZ"));
 	}

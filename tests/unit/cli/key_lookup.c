@@ -312,7 +312,7 @@ static void invalid_uri_is_refused_without_repeating_it(void)
 
 /* ---- lists */
 
-int key_list_run(const struct options *options);
+plain_command key_list_run_plain;
 
 /* Closes `fd`. */
 static int list_into(int fd, const char *slot, bool is_json)
@@ -320,7 +320,7 @@ static int list_into(int fd, const char *slot, bool is_json)
 	int saved = dup(STDOUT_FILENO);
 	dup2(fd, STDOUT_FILENO);
 	close(fd);
-	int status = key_list_run(&(struct options){ .conf = conf, .slot = slot, .json = is_json });
+	int status = command_run_plain(&(struct options){ .conf = conf, .slot = slot, .json = is_json }, key_list_run_plain);
 	dup2(saved, STDOUT_FILENO);
 	close(saved);
 	clearerr(stdout);
