@@ -147,8 +147,8 @@ int command_main(int argc, char **argv)
 		return COMMAND_OK;
 	options.operand = line.operands[0];
 	options.value = line.operands[1];
-	options.operands = line.words + line.first_operand;
-	options.operand_count = (size_t)(line.word_count - line.first_operand);
+	options.operands = line.operands;
+	options.operand_count = (size_t)(line.words + line.word_count - line.operands);
 	admin_conf_set_authority(options.authority);
 	json_result_begin(options.json);
 	int status = command_takes(line.command, "socket") ? run_on_node(&options, line.command) : line.command->run(&options);

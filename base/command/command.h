@@ -76,8 +76,7 @@ struct command_line {
 	const struct command *command;          /* NULL only with wants_help or wants_version */
 	char *words[COMMAND_WORDS_MAX + 1];     /* the command's name and operands */
 	int word_count;
-	const char *operands[2];                /* NULL: absent */
-	int first_operand;                      /* in `words` */
+	char **operands;                        /* in `words`; an absent one is NULL */
 	const char *given[COMMAND_OPTIONS_MAX]; /* for each row of the options its last value, "" for a flag, or NULL */
 	bool wants_help, wants_version;
 };

@@ -191,9 +191,7 @@ static void take_operands(struct parser *parser, int first)
 	int count = line->word_count - first, named = !operand ? 0 : strchr(operand, ' ') ? 2 : 1;
 	bool is_list = operand && strstr(operand, "...");
 	int count_max = is_list ? COMMAND_WORDS_MAX - first : named;
-	line->first_operand = first;
-	for (int i = 0; i < count && i < named; i++)
-		line->operands[i] = line->words[first + i];
+	line->operands = line->words + first;
 	if (line->wants_version || (line->wants_help && parser->program->getopt_releases))
 		return;
 	if (count > count_max)
