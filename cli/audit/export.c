@@ -2,7 +2,7 @@
 #include "base/file.h"
 #include "base/terminal/output.h"
 #include "base/text/json_output.h"
-#include "cli/audit/session.h"
+#include "cli/audit/reader.h"
 #include "cli/audit/target.h"
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* craton audit. */
 #include "cli/audit/line.h"
 #include "cli/audit/selection.h"
-#include "cli/audit/session.h"
+#include "cli/audit/reader.h"
 #include "cli/audit/text.h"
 #include "cli/audit/times.h"
 #include <errno.h>

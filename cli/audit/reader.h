@@ -39,3 +39,11 @@ void audit_reader_restart(struct audit_reader *reader, Craton__AuditChain chain,
 enum err audit_reader_peek(struct audit_reader *reader, Craton__AuditChain chain, const Craton__AuditRecord **out, struct complaint *complaint);
 /* Hands over the record that audit_reader_peek has shown: craton__audit_record__free_unpacked. */
 Craton__AuditRecord *audit_reader_take(struct audit_reader *reader, Craton__AuditChain chain);
+
+/* ---- session.c: the common part of the audit commands that ask the cluster: settings, the reader, and --follow. */
+
+/* Begins a pass and reads it. An error of the output is ERR_CONFIG. */
+typedef enum err audit_pass(struct audit_reader *reader, void *data, struct complaint *complaint);
+/* Connects, and runs one pass. With --follow it repeats that, also while no member answers, until an error is permanent or the reader of `output_fd`
+ * closes it (-1: there is none). An administrator has the members propose their counts first; a member that does not is named on stderr. */
+enum err audit_session_run(const struct options *options, int output_fd, audit_pass *read_pass, void *data, struct complaint *complaint);

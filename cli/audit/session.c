@@ -1,4 +1,4 @@
-#include "cli/audit/session.h"
+#include "cli/audit/reader.h"
 #include "cli/audit/flush.h"
 #include <poll.h>
 #include <stdio.h>

@@ -2,7 +2,6 @@
 #include "base/text/quantity.h"
 #include "cli/backup/backup_fetch.h"
 #include "cli/backup/backup_folder.h"
-#include "cli/backup/backup_follow.h"
 #include "cli/command.h"
 #include <pwd.h>
 #include <signal.h>

@@ -33,3 +33,9 @@ struct backup_fetch {
 enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *contents, struct complaint *complaint);
 /* The node may forget it; with a `head`, the cluster records it as a complete backup. */
 enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *head, struct complaint *complaint);
+
+/* ---- backup_follow.c: `craton backup follow` saves a backup after each change to a key, a slot or a PIN. */
+
+/* `conf`: as for admin_conf_open. `days`: as for backup_plan_thinning. A signal may end the process at any point. It returns only for unusable
+ * settings or folder at its start, or if the cluster's version gate is closed. Any other error is printed, and retried. */
+enum err backup_follow(const char *conf, const char *folder, uint64_t days, struct complaint *complaint);

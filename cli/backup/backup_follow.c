@@ -1,4 +1,3 @@
-#include "cli/backup/backup_follow.h"
 #include "base/log/reminder.h"
 #include "cli/backup/backup_fetch.h"
 #include "cli/backup/backup_folder.h"
