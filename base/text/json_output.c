@@ -53,7 +53,7 @@ json_t *json_from_bytes(const uint8_t *bytes, size_t size)
 	return string;
 }
 
-json_t *json_from_unsigned(uint64_t number)
+static json_t *json_from_unsigned(uint64_t number)
 {
 	char text[24] = "";
 	if (number <= INT64_MAX)

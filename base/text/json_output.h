@@ -13,13 +13,12 @@ json_t *json_from_text(const char *text);
 json_t *json_from_texts(char *const *texts, size_t count);
 /* Lower-case hex digits. */
 json_t *json_from_bytes(const uint8_t *bytes, size_t size);
-/* Exact beyond jansson's 63 bits too, if json_write writes it. */
-json_t *json_from_unsigned(uint64_t number);
 
 /* Members keep the order in which they are put. `name` may be any bytes. json_put and json_append return the value, which its container now owns. */
 json_t *json_put(json_t *object, const char *name, json_t *value);
 json_t *json_append(json_t *array, json_t *value);
 void json_put_text(json_t *object, const char *name, const char *text);
+/* Exact beyond jansson's 63 bits too, if json_write writes it. */
 void json_put_unsigned(json_t *object, const char *name, uint64_t number);
 void json_put_signed(json_t *object, const char *name, int64_t number);
 void json_put_bool(json_t *object, const char *name, bool value);

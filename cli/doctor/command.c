@@ -62,7 +62,7 @@ static void add_exam(json_t *object, const struct member_exam *exam)
 		json_put_signed(object, "round_trip_us", exam->round_trip_us);
 }
 
-json_t *doctor_to_json(const struct doctor *doctor)
+static json_t *doctor_to_json(const struct doctor *doctor)
 {
 	json_t *document = json_object();
 	json_put_bool(document, "ok", !findings_count(&doctor->findings, FINDING_ERROR));

@@ -23,7 +23,6 @@ struct doctor {
 struct doctor *doctor_examine(const char *conf, const struct secret *pin);
 void doctor_destroy(struct doctor *doctor);
 void doctor_print(FILE *out, const struct doctor *doctor);
-json_t *doctor_to_json(const struct doctor *doctor);
 
 /* ---- the checks of an examination, in their order. Each adds its findings. */
 
