@@ -4,6 +4,7 @@
 #include "pki/authority_change.h"
 #include "wire/transport/tls_trust.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 struct authority_job {
@@ -16,12 +17,12 @@ struct authority_job {
 
 /* ---- the nodes */
 
-static enum err send_signed(struct authority_job *job, const struct trust_member *node, const char *text)
+static enum err send_signed(struct authority_job *job, const struct trust_member *node, char *text)
 {
 	Craton__TlsTrust body = CRATON__TLS_TRUST__INIT;
 	const ProtobufCBinaryData *challenge = &node->state->tls_state->challenge;
 	struct buf signature;
-	*(job->added ? &body.added : &body.removed) = (char *)(uintptr_t)text; /* packing only reads it */
+	*(job->added ? &body.added : &body.removed) = text;
 	struct authority_change change = {
 		node->name, { challenge->data, challenge->len }, { body.added, strlen(body.added) }, { body.removed, strlen(body.removed) }
 	};
@@ -39,7 +40,7 @@ static bool has_change(const struct authority_job *job, const struct trust_membe
 	return authority_list_has_all(node->authorities, job->added) && !authority_list_has_any(node->authorities, job->removed);
 }
 
-static enum err change_node(struct authority_job *job, const struct trust_member *node, const char *text)
+static enum err change_node(struct authority_job *job, const struct trust_member *node, char *text)
 {
 	if (has_change(job, node))
 		return ERR_OK;
@@ -54,15 +55,16 @@ static enum err change_node(struct authority_job *job, const struct trust_member
 
 static enum err change_nodes(struct authority_job *job)
 {
-	struct buf text;
+	char *text = pki_certificates_format(job->added ? job->added : job->removed);
+	if (!text)
+		return complain(&job->complaint, ERR_NO_MEMORY, "out of memory");
 	size_t failed = 0;
-	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
-	enum err err = trust_encode_text(job->added ? job->added : job->removed, &text, &job->complaint);
+	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < job->view.count; i++)
 		err = has_change(job, &job->view.members[i]) ? ERR_OK : changeover_open_signer(&job->changeover, &job->complaint);
 	for (size_t i = 0; err == ERR_OK && i < job->view.count; i++) {
 		const struct trust_member *node = &job->view.members[i];
-		if (change_node(job, node, (const char *)text.data) == ERR_OK) {
+		if (change_node(job, node, text) == ERR_OK) {
 			printf("node:%s %s\n", node->name, job->added ? "trusts the new authority" : "no longer trusts the authority");
 			fflush(stdout);
 			json_append(json_result_list("nodes"), json_from_text(node->name));
@@ -73,7 +75,7 @@ static enum err change_nodes(struct authority_job *job)
 			failed++;
 		}
 	}
-	buf_finish(&text);
+	free(text);
 	return failed && err == ERR_OK ? complain(&job->complaint, ERR_REFUSED, "%zu of %zu nodes failed; correct that, then repeat the command", failed, job->view.count) : err;
 }
 

@@ -148,13 +148,11 @@ static enum err check_change_of_authority(struct node_job *job)
 static enum err send_chain(struct node_job *job)
 {
 	Craton__TlsInstall body = CRATON__TLS_INSTALL__INIT;
-	struct buf text;
-	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
-	enum err err = trust_encode_text(job->chain, &text, &job->complaint);
-	body.chain = (char *)text.data;
-	if (err == ERR_OK)
-		err = admin_exchange(&job->connection, REQUEST_FOR(tls_install, &body), job->job->view.admin->config.command_ms, NULL, &job->complaint);
-	buf_finish(&text);
+	body.chain = pki_certificates_format(job->chain);
+	if (!body.chain)
+		return complain(&job->complaint, ERR_NO_MEMORY, "out of memory");
+	enum err err = admin_exchange(&job->connection, REQUEST_FOR(tls_install, &body), job->job->view.admin->config.command_ms, NULL, &job->complaint);
+	free(body.chain);
 	return err;
 }
 

@@ -261,10 +261,3 @@ enum err trust_view_check_clients(const struct trust_view *view, const pki_certi
 	return complain(complaint, ERR_REFUSED, "these clients %s. Give each its new files (`craton client add`, `craton certificate issue`), or after `craton "
 	                "authority add --planned` wait for its timer. Let it make a call, or repeat with --force", consequence);
 }
-
-enum err trust_encode_text(const pki_certificates *certificates, struct buf *out, struct complaint *complaint)
-{
-	enum err err = pki_certificates_encode(certificates, out, complaint);
-	buf_add_u8(out, 0);
-	return err == ERR_OK && out->failed ? complain(complaint, ERR_TOO_BIG, "the certificates take more than %zu bytes", out->size_max) : err;
-}

@@ -48,6 +48,3 @@ enum err trust_view_check_chain(const struct trust_view *view, pki_certificates 
  * `consequence`. A client counts while it has such a connection open, or has made no other since. The administrator is left out. */
 enum err trust_view_check_clients(const struct trust_view *view, const pki_certificates *before, const pki_certificates *after, const char *consequence,
                                   struct complaint *complaint);
-
-/* Appends the certificates in PEM form and a NUL, for a text field of a request. */
-enum err trust_encode_text(const pki_certificates *certificates, struct buf *out, struct complaint *complaint);

@@ -28,14 +28,6 @@ static CK_RV check_contact(struct context *context)
 	return contact_heed_minority(context, CRATON__FAULT__FAULT_REFUSED, "make the change");
 }
 
-/* Finishes `text`. NULL without memory. */
-static char *take_text(struct buf *text)
-{
-	char *copy = text->size && !text->failed ? strndup((const char *)text->data, text->size) : NULL;
-	buf_finish(text);
-	return copy;
-}
-
 static bool add_credentials(struct node *node, Craton__TlsState *state)
 {
 	struct tls_credentials credentials;
@@ -62,10 +54,9 @@ CK_RV answer_tls_request(struct context *context)
 	buf_init(&request, TLS_PEM_SIZE_MAX);
 	enum err err = tls_watch_make_request(context->node->tls_watch, &request, &complaint);
 	Craton__TlsState *state = err == ERR_OK ? REPLY_BODY(context->reply, TLS_STATE, tls_state) : NULL;
-	if (state)
-		return (state->signing_request = take_text(&request)) ? CKR_OK : CKR_HOST_MEMORY;
+	bool is_copied = state && (state->signing_request = strndup((const char *)request.data, request.size));
 	buf_finish(&request);
-	return err == ERR_OK ? CKR_HOST_MEMORY : refuse_unless_ok(context, err, &complaint);
+	return err == ERR_OK && !is_copied ? CKR_HOST_MEMORY : refuse_unless_ok(context, err, &complaint);
 }
 
 void audit_tls_request(struct audit *audit)
