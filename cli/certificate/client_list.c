@@ -1,8 +1,7 @@
 /* craton client list. */
-#include "base/text/format.h"
 #include "cli/certificate/client.h"
-#include "cli/certificate/issue.h"
 #include "cli/print.h"
+#include "status/render.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -59,11 +58,11 @@ static void add_table_row(struct table *table, const struct client_row *row, con
 	format_slots(row, slots, cell);
 	table_add(table, "%s", cell);
 	if (row->expires_ms)
-		table_add(table, "%s%s", issue_format_date(row->expires_ms).text, row->expires_ms <= clock_wall_ms() ? " (expired)" : row->is_untrusted ? " (untrusted)" : "");
+		table_add(table, "%s%s", status_format_date(row->expires_ms).text, row->expires_ms <= clock_wall_ms() ? " (expired)" : row->is_untrusted ? " (untrusted)" : "");
 	else
 		table_add(table, "%s", name_state(row));
 	table_add(table, "%s", library ? library : "-");
-	table_add(table, "%s", row->connections ? "now" : row->last ? date_format(row->last->last_ms, "%Y-%m-%d %H:%M UTC", "-").text : "never");
+	table_add(table, "%s", row->connections ? "now" : row->last ? status_format_time(row->last->last_ms).text : "never");
 	table_add(table, "%s", row->last ? row->last->origin : "-");
 }
 
@@ -72,7 +71,7 @@ static void print_renewal_note(const struct client_row *row)
 	if (!row->last || !row->expires_ms || row->last->expires_ms >= row->expires_ms || row->is_last_revoked)
 		return;
 	printf("%s last connected with an earlier certificate, valid until %s; install the new one on its host.\n", row->name,
-	       issue_format_date(row->last->expires_ms).text);
+	       status_format_date(row->last->expires_ms).text);
 }
 
 static void print_text(const struct client_row *rows, size_t count, const Craton__SlotListReply *slots)

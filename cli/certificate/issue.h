@@ -1,7 +1,6 @@
 /* The steps that `craton client add` and `craton certificate issue` share, in their order. The cluster is changed before the files are written,
  * so a command that was interrupted can be repeated as it is. */
 #pragma once
-#include "base/text/format.h"
 #include "cli/command.h"
 #include "cli/certificate/issue_output.h"
 #include "pki/authority.h"
@@ -64,7 +63,5 @@ enum err issue_add_settings(struct issuance *issuance, const Craton__SlotInfo *s
 /* Prints what was written, and what to do with it. */
 void issue_print_advice(const struct issuance *issuance);
 
-/* YYYY-MM-DD in UTC. */
-struct date_text issue_format_date(int64_t wall_ms);
 /* Asks on the terminal; an empty answer gives `preset`. False if standard input is no terminal. */
 bool issue_ask(const char *question, const char *preset, char *answer, size_t size);

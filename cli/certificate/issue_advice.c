@@ -3,6 +3,7 @@
 #include "cli/certificate/issue.h"
 #include "cli/certificate/records.h"
 #include "pki/renewal_request.h"
+#include "status/render.h"
 #include "wire/transport/identity.h"
 #include <stdlib.h>
 #include <string.h>
@@ -17,11 +18,6 @@ struct destination {
 	struct shell_word key, settings;
 	bool is_default; /* programs find the settings there by themselves */
 };
-
-struct date_text issue_format_date(int64_t wall_ms)
-{
-	return date_format(wall_ms, "%Y-%m-%d", "?");
-}
 
 static struct shell_word quote_file(const char *folder, const char *name, const char *suffix)
 {
@@ -52,7 +48,7 @@ static void print_summary(const struct issuance *issuance)
 	bool is_cut = !issuance->options->certificate && end_s < time(NULL) + wanted_s - DAY_S;
 	char identity[IDENTITY_TEXT_SIZE];
 	identity_format_short(&issuance->identity, identity);
-	printf("The certificate of %s is valid until %s%s.\nWrote %s", identity, issue_format_date(end_s * 1000).text, is_cut ? ", when its authority expires" : "",
+	printf("The certificate of %s is valid until %s%s.\nWrote %s", identity, status_format_date(end_s * 1000).text, is_cut ? ", when its authority expires" : "",
 	       output->path);
 	for (size_t i = 0; output->form != OUTPUT_CERTIFICATE && i < output->count; i++)
 		printf("%s%s", i ? ", " : ": ", output->files[i].name);

@@ -5,6 +5,7 @@
 #include "cli/certificate/records.h"
 #include "cli/certificate/renew_private.h"
 #include "pki/csr.h"
+#include "status/render.h"
 #include "wire/transport/tls_trust.h"
 #include <errno.h>
 #include <stdio.h>
@@ -49,7 +50,7 @@ void renew_print_line(const pki_certificates *chain)
 {
 	struct certificate_summary summary;
 	certificate_summarise(sk_X509_value(chain, 0), &summary);
-	printf("%s renewed, valid until %s\n", summary.identity, issue_format_date(summary.expires_ms).text);
+	printf("%s renewed, valid until %s\n", summary.identity, status_format_date(summary.expires_ms).text);
 	fflush(stdout);
 }
 

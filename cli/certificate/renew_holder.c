@@ -1,10 +1,10 @@
 /* Renews the certificate of one client, auditor or backup, on its host. Each run takes one step: it leaves a request, or installs the answer. */
 #include "base/file.h"
-#include "cli/certificate/issue.h"
 #include "cli/certificate/records.h"
 #include "cli/certificate/renew_private.h"
 #include "pki/authority_change.h"
 #include "pki/renewal_request.h"
+#include "status/render.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/tls_texts.h"
 #include "wire/transport/tls_trust.h"
@@ -152,7 +152,7 @@ static enum err take_step(struct holder *holder, const Craton__Renewal *renewal)
 	if (!is_waiting && (err = send_request(holder)) != ERR_OK)
 		return err;
 	printf("%s expires on %s; its request waits for `craton certificate renew --due` on the authority's machine\n", holder->name,
-	       issue_format_date(holder->present.not_after_s * 1000).text);
+	       status_format_date(holder->present.not_after_s * 1000).text);
 	report_state(holder, holder->own.chain, "requested");
 	return ERR_OK;
 }
@@ -191,7 +191,7 @@ static enum err run_holder(struct holder *holder)
 	if (state && err == ERR_OK && (state->renewal || is_due(holder))) {
 		err = take_step(holder, state->renewal);
 	} else if (err == ERR_OK) {
-		printf("%s is due for renewal on %s\n", holder->name, issue_format_date(renewal_find_due_s(&holder->present) * 1000).text);
+		printf("%s is due for renewal on %s\n", holder->name, status_format_date(renewal_find_due_s(&holder->present) * 1000).text);
 		report_state(holder, holder->own.chain, "not-due");
 	}
 	reply_free(reply);

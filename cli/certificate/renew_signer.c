@@ -1,7 +1,7 @@
 /* Decides which certificates are due, and has their successors signed: with the authority's key, or by the operator's command. */
-#include "cli/certificate/issue.h"
 #include "cli/certificate/renew_private.h"
 #include "pki/renewal_request.h"
+#include "status/render.h"
 #include "wire/transport/identity.h"
 #include <signal.h>
 #include <stdlib.h>
@@ -80,6 +80,6 @@ enum err renew_sign(struct renew_job *job, const struct renew_order *order, pki_
 		return err;
 	if (ASN1_TIME_cmp_time_t(X509_get0_notAfter(job->authority.issuer), present.not_after_s) <= 0)
 		return complain(complaint, ERR_REFUSED, "the certificate of %s cannot be prolonged, because the authority expires by %s; run `craton authority add "
-		                "--planned`", order->identity->name, issue_format_date(present.not_after_s * 1000).text);
+		                "--planned`", order->identity->name, status_format_date(present.not_after_s * 1000).text);
 	return authority_issue(&job->authority, order->identity, order->key, lifetime_s, chain, complaint);
 }
