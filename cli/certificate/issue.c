@@ -5,6 +5,7 @@
 #include "cli/approval/approval.h"
 #include "cli/certificate/records.h"
 #include "pki/csr.h"
+#include "wire/encoding/bytes.h"
 #include "wire/transport/identity.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -254,24 +255,19 @@ enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *c
 
 /* The files */
 
-static struct bytes view_text(const struct buf *text)
-{
-	return (struct bytes){ text->data, text->size };
-}
-
 /* The settings come last: once they exist, so does everything that they name. */
 static enum err compose_files(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	struct issue_output *output = &issuance->output;
 	enum err err = pki_certificates_encode(issuance->chain, &issuance->chain_text, complaint);
-	output_add(output, output->stem, ".pem", OUTPUT_ROLE_CERTIFICATE, view_text(&issuance->chain_text));
+	output_add(output, output->stem, ".pem", OUTPUT_ROLE_CERTIFICATE, bytes_of_buf(&issuance->chain_text));
 	if (err != ERR_OK || output->form == OUTPUT_CERTIFICATE)
 		return err;
 	if (issuance->key && (err = pki_key_encode(issuance->key, &issuance->key_text, complaint)) == ERR_OK)
 		output_add(output, output->stem, ".key", OUTPUT_ROLE_KEY, (struct bytes){ issuance->key_text->data, issuance->key_text->size });
 	if (err == ERR_OK)
 		err = pki_certificates_encode(issuance->trusted, &issuance->trusted_text, complaint);
-	output_add(output, "authority", ".pem", OUTPUT_ROLE_OTHER, view_text(&issuance->trusted_text));
+	output_add(output, "authority", ".pem", OUTPUT_ROLE_OTHER, bytes_of_buf(&issuance->trusted_text));
 	return err == ERR_OK ? issue_add_settings(issuance, slot, complaint) : err;
 }
 

@@ -4,6 +4,7 @@
 #include "base/path.h"
 #include "base/terminal/prompt.h"
 #include "cli/member/member.h"
+#include "wire/encoding/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -117,11 +118,6 @@ struct admission {
 	bool is_sponsor_old;                 /* it knows no codes */
 };
 
-static char *make_text_field(const char *text)
-{
-	return (char *)(uintptr_t)text; /* the strings of protobuf-c are not const, but packing only reads them */
-}
-
 static ProtobufCBinaryData make_code_field(const struct admission *admission)
 {
 	const struct secret *code = admission->task->code;
@@ -132,7 +128,7 @@ enum err member_probe(struct member_task *task, const char *name, bool *needs_co
 {
 	Craton__MemberProbe body = CRATON__MEMBER_PROBE__INIT;
 	Craton__Reply *reply = NULL;
-	body.name = make_text_field(name);
+	body.name = wire_text(name);
 	enum err err = admin_read(task->admin, REQUEST_FOR(member_probe, &body), &reply, complaint);
 	*needs_code = err == ERR_OK && reply->member_probe->needs_code;
 	reply_free(reply);
@@ -162,7 +158,7 @@ static enum err meet_once(struct admission *admission, Craton__Reply **out, stru
 	enum err err = choose_authentication(admission, complaint);
 	if (err != ERR_OK)
 		return err;
-	body.name = make_text_field(admission->name);
+	body.name = wire_text(admission->name);
 	body.code = make_code_field(admission);
 	err = admin_read(task->admin, REQUEST_FOR(member_meet, &body), out, complaint);
 	if (err == ERR_REFUSED && admission->is_sponsor_old) {
@@ -214,7 +210,7 @@ static enum err request_admission(struct admission *admission, const Craton__Mem
 	enum err err = sponsor_token_prepare(task->admin, task->options, &token, &pin, complaint);
 	if (err != ERR_OK)
 		return err;
-	body.name = make_text_field(admission->name);
+	body.name = wire_text(admission->name);
 	body.transport_key = met->transport_key;
 	body.accept_level = met->lower_level;
 	body.code = make_code_field(admission);

@@ -5,6 +5,7 @@
 #include "cli/audit/selection.h"
 #include "cli/member/member.h"
 #include "cli/status.h"
+#include "wire/encoding/bytes.h"
 #include "wire/levels.h"
 #include <inttypes.h>
 #include <poll.h>
@@ -44,12 +45,6 @@ ADMIN_COMMAND(spare_list_run)(struct admin *admin, const struct options *options
 	return err;
 }
 
-/* protobuf-c's strings are not const; packing only reads them. */
-static char *as_field(const char *text)
-{
-	return (char *)(uintptr_t)(text ? text : "");
-}
-
 /* Tells the cluster of a spare token, or has it forget one. */
 static enum err spare_set(struct admin *admin, Craton__SpareToken *token, bool is_removed, struct complaint *complaint)
 {
@@ -67,9 +62,9 @@ static enum err spare_set(struct admin *admin, Craton__SpareToken *token, bool i
 static enum err set_named(struct admin *admin, const struct options *options, bool is_removed, struct complaint *complaint)
 {
 	Craton__SpareToken token = CRATON__SPARE_TOKEN__INIT;
-	token.name = as_field(options->operand);
-	token.label = as_field(options->label);
-	token.serial = as_field(options->serial);
+	token.name = wire_text(options->operand);
+	token.label = wire_text(options->label);
+	token.serial = wire_text(options->serial);
 	return spare_set(admin, &token, is_removed, complaint);
 }
 
@@ -136,7 +131,7 @@ static enum err send_admission(struct admin *admin, const struct buf *text, cons
 	body.request = (ProtobufCBinaryData){ text->size, text->data };
 	if (pin)
 		body.so_pin = (ProtobufCBinaryData){ pin->size, pin->data };
-	body.accept_level = as_field(accept_level);
+	body.accept_level = wire_text(accept_level);
 	return admin_read(admin, REQUEST_FOR(spare_admit, &body), out, complaint);
 }
 

@@ -4,6 +4,7 @@
 #include "node/enrol/enrol_private.h"
 #include "node/node_secrets.h"
 #include "pki/csr.h"
+#include "wire/encoding/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -191,9 +192,9 @@ static enum err exchange_request(struct applicant *applicant, struct introductio
 	const struct enrol_reply reply = {
 		.is_enrolled = applicant->is_enrolled,
 		.is_witness = applicant->config->is_witness,
-		.request = enrol_view_buf(&text),
-		.certificate = enrol_view_buf(&applicant->certificate),
-		.csr = enrol_view_buf(&applicant->csr),
+		.request = bytes_of_buf(&text),
+		.certificate = bytes_of_buf(&applicant->certificate),
+		.csr = bytes_of_buf(&applicant->csr),
 	};
 	if (err == ERR_OK)
 		err = send_reply(introduction, &reply);

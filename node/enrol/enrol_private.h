@@ -4,11 +4,6 @@
 #include "node/enrol/message.h"
 #include "raft/peer/introduction.h"
 
-static inline struct bytes enrol_view_buf(const struct buf *buf)
-{
-	return (struct bytes){ buf->data, buf->size };
-}
-
 /* Sends the message and finishes `message`. */
 enum err enrol_send_message(struct introduction *introduction, struct buf *message);
 

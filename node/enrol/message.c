@@ -13,20 +13,10 @@
 #define LEVEL_REQUEST_CONTEXT "craton enrolment request 2"
 #define ANSWER_CONTEXT "craton enrolment answer 1"
 
-static struct bytes view_field(ProtobufCBinaryData field)
-{
-	return (struct bytes){ field.data, field.len };
-}
-
 /* The fields of protobuf-c are not const, but packing only reads them. */
 static ProtobufCBinaryData make_field(struct bytes bytes)
 {
 	return (ProtobufCBinaryData){ bytes.size, (uint8_t *)(uintptr_t)bytes.data };
-}
-
-static char *make_text_field(const char *text)
-{
-	return (char *)(uintptr_t)text;
 }
 
 /* The text is shown on an operator's terminal. */
@@ -110,12 +100,12 @@ enum err enrol_request_write(struct tls *tls, const struct enrol_request *reques
 	struct enrol_signature signature = { .value.size = 0 };
 	struct buf covered, storage;
 	message.transport_key = make_field((struct bytes){ request->transport_key, request->transport_key_size });
-	message.level = make_text_field(request->level == DOMAIN_TRUSTED ? "" : domain_level_name(request->level));
+	message.level = wire_text(request->level == DOMAIN_TRUSTED ? "" : domain_level_name(request->level));
 	message.takes_pair = true;
 	if (!tls) {
-		message.name = make_text_field(request->name);
-		message.token_label = make_text_field(request->label);
-		message.token_serial = make_text_field(request->serial);
+		message.name = wire_text(request->name);
+		message.token_label = wire_text(request->label);
+		message.token_serial = wire_text(request->serial);
 		message.is_spare = request->is_spare;
 	}
 	join_request_parts(&message, &covered);
@@ -132,7 +122,7 @@ enum err enrol_request_write(struct tls *tls, const struct enrol_request *reques
 
 static enum err verify_request(struct tls *tls, const Craton__EnrolmentRequest *message, struct enrol_request *out, struct complaint *complaint)
 {
-	const struct enrol_signature signature = { view_field(message->certificate), view_field(message->intermediates), view_field(message->signature) };
+	const struct enrol_signature signature = { bytes_of_field(message->certificate), bytes_of_field(message->intermediates), bytes_of_field(message->signature) };
 	struct buf covered;
 	join_request_parts(message, &covered);
 	enum err err = covered.failed ? complain(complaint, ERR_NO_MEMORY, "out of memory")
@@ -150,7 +140,7 @@ enum err enrol_request_read(struct tls *tls, const struct bytes *text, struct en
 	enum err err = ERR_OK;
 	if (!message)
 		return ERR_MALFORMED;
-	const struct bytes key = view_field(message->transport_key);
+	const struct bytes key = bytes_of_field(message->transport_key);
 	*out = (struct enrol_request){ .is_spare = message->is_spare, .takes_pair = message->takes_pair, .level = DOMAIN_TRUSTED };
 	copy_printable(message->name, out->name, sizeof out->name);
 	copy_printable(message->token_label, out->label, sizeof out->label);
@@ -197,7 +187,7 @@ enum err enrol_answer_write(struct tls *tls, const struct enrol_request *request
 
 static enum err verify_answer(struct tls *tls, const Craton__EnrolmentAnswer *message, struct identity *out, struct complaint *complaint)
 {
-	const struct enrol_signature signature = { view_field(message->certificate), view_field(message->intermediates), view_field(message->signature) };
+	const struct enrol_signature signature = { bytes_of_field(message->certificate), bytes_of_field(message->intermediates), bytes_of_field(message->signature) };
 	struct pki_description signer;
 	struct buf covered;
 	if (!signature.certificate.size)

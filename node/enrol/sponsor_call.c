@@ -3,6 +3,7 @@
 #include "node/enrol/enrol_private.h"
 #include "node/enrol/sponsor.h"
 #include "store/certificates.h"
+#include "wire/encoding/bytes.h"
 #include "wire/transport/tls_group.h"
 #include <stdio.h>
 #include <string.h>
@@ -163,8 +164,8 @@ static enum err write_grant(struct sponsor_call *call, const struct sponsor_term
 		err = sponsor_answer_by_worker(node, call->reply.is_enrolled ? NULL : &call->request, terms, &answer, complaint);
 	if (err == ERR_OK) {
 		struct enrol_grant grant = {
-			.answer = enrol_view_buf(&answer),
-			.authority = enrol_view_buf(&authorities),
+			.answer = bytes_of_buf(&answer),
+			.authority = bytes_of_buf(&authorities),
 			.certificate = { chain.data, given->size ? chain.size : 0 },
 			.secret = { node->cluster_secret->data, node->cluster_secret->size },
 		};

@@ -1,15 +1,10 @@
 #include "node/request/source.h"
-
-/* protobuf-c's strings are not const; packing only reads them. */
-static char *as_field(const char *text)
-{
-	return (char *)(uintptr_t)text;
-}
+#include "wire/encoding/bytes.h"
 
 static void describe_creation(const Craton__Request *request, struct request_source *out)
 {
 	const Craton__ObjectRef *parent = request_get_parent(request);
-	out->message.action = as_field(request_type(request)->action);
+	out->message.action = wire_text(request_type(request)->action);
 	if (parent && !parent->carried && parent->id.len == ID_SIZE)
 		audit_detail_add_hex(&out->detail, "parent=", parent->id.data, ID_SIZE);
 }
@@ -23,7 +18,7 @@ Craton__EventSource *source_describe(const struct context *context, struct reque
 	source->client = client->name;
 	source->origin = client->origin;
 	source->program = client->program;
-	source->node = as_field(context->node->config->name);
+	source->node = wire_text(context->node->config->name);
 	source->detail = out->detail.text;
 	source->is_authenticated = client->may_administer || !context_has_role(context, CRATON__ROLE__ROLE_NONE);
 	source->is_local = client->identity.kind == IDENTITY_LOCAL_USER;
@@ -36,7 +31,7 @@ Craton__EventSource *source_describe_choice(const struct context *context, struc
 {
 	const Craton__ClusterSetting *choice = context->request->cluster_set;
 	source_describe(context, out);
-	out->message.action = as_field("cluster.choose");
+	out->message.action = wire_text("cluster.choose");
 	audit_detail_add(&out->detail, "member=%s choice=%s", choice->value, choice->name);
 	return &out->message;
 }

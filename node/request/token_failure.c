@@ -3,6 +3,7 @@
 #include "node/health/health.h"
 #include "node/proof/proof.h"
 #include "node/request/context.h"
+#include "wire/encoding/bytes.h"
 #include <string.h>
 
 #define REPEATS_MAX 2 /* the second one only after another code: a passing fault may precede the operation's own error */
@@ -73,11 +74,6 @@ static CK_RV repeat_handler(struct context *context, request_handler *handler)
 
 /* ---- leaving it to other members */
 
-static struct bytes get_bytes(ProtobufCBinaryData data)
-{
-	return (struct bytes){ data.data, data.len };
-}
-
 static bool is_mutation(const Craton__Request *request)
 {
 	return request->request_id.len && request->body_case != CRATON__REQUEST__BODY_CRYPT && request->body_case != CRATON__REQUEST__BODY_WRAP_KEY;
@@ -90,12 +86,12 @@ static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE
 	const Craton__ObjectRef *key = crypt ? crypt->key : request->body_case == CRATON__REQUEST__BODY_WRAP_KEY ? request->wrap_key->key : NULL;
 	struct bytes parts[5] = { { &request->body_case, sizeof request->body_case } };
 	if (is_mutation(request))
-		parts[1] = get_bytes(request->request_id);
+		parts[1] = bytes_of_field(request->request_id);
 	if (key)
-		parts[2] = get_bytes(key->id);
+		parts[2] = bytes_of_field(key->id);
 	if (crypt) {
-		parts[3] = get_bytes(crypt->data);
-		parts[4] = get_bytes(crypt->signature);
+		parts[3] = bytes_of_field(crypt->data);
+		parts[4] = bytes_of_field(crypt->signature);
 	}
 	sha256(parts, sizeof parts / sizeof *parts, out);
 }

@@ -10,6 +10,7 @@
 #include "node/usage/spool.h"
 #include "store/audit.h"
 #include "store/level.h"
+#include "wire/encoding/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -278,22 +279,16 @@ void usage_count(struct usage *usage, const struct usage_call *call)
 		request_turn(usage);
 }
 
-/* protobuf-c's strings are not const; packing only reads them. */
-static char *view_text(const char *text)
-{
-	return (char *)(uintptr_t)(text ? text : "");
-}
-
 enum err usage_spool_change(struct usage *usage, const struct usage_call *call, const char *label, bool is_limited)
 {
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
-	record.client = view_text(call->client);
-	record.origin = view_text(call->origin);
-	record.program = view_text(call->program);
-	record.action = view_text(call->action);
-	record.detail = view_text(call->detail);
-	record.outcome = view_text(call->failure);
-	record.label = view_text(label);
+	record.client = wire_text(call->client);
+	record.origin = wire_text(call->origin);
+	record.program = wire_text(call->program);
+	record.action = wire_text(call->action);
+	record.detail = wire_text(call->detail);
+	record.outcome = wire_text(call->failure);
+	record.label = wire_text(label);
 	enum err err = spool_add_change(usage->node->config->state_folder, &record, is_limited);
 	if (err == ERR_OK)
 		request_turn(usage);

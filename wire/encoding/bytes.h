@@ -7,6 +7,22 @@
 #include <stddef.h>
 #include <stdint.h>
 
+static inline struct bytes bytes_of_buf(const struct buf *buf)
+{
+	return (struct bytes){ buf->data, buf->size };
+}
+
+static inline struct bytes bytes_of_field(ProtobufCBinaryData field)
+{
+	return (struct bytes){ field.data, field.len };
+}
+
+/* A text as a message's field, which is not const although packing only reads it. NULL gives an empty one. */
+static inline char *wire_text(const char *text)
+{
+	return (char *)(uintptr_t)(text ? text : "");
+}
+
 /* Not for secrets: the time depends on the bytes. */
 bool bytes_equal(struct bytes a, struct bytes b);
 /* A view of a big-endian number without its leading zeros; empty for 0. */
