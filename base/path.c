@@ -1,4 +1,5 @@
 #include "base/path.h"
+#include <errno.h>
 #include <libgen.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -38,4 +39,9 @@ struct path path_parent(const char *path)
 bool path_exists(struct path path)
 {
 	return access(path.text, F_OK) == 0;
+}
+
+bool path_is_absent(const char *path)
+{
+	return access(path, F_OK) != 0 && errno == ENOENT;
 }

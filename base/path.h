@@ -15,3 +15,5 @@ struct path path_absolute(const char *path);
 /* As dirname(3): "." for NULL or a bare name. */
 struct path path_parent(const char *path);
 bool path_exists(struct path path);
+/* Known not to exist. A file in a folder that cannot be searched neither exists nor is absent. */
+bool path_is_absent(const char *path);

@@ -1,6 +1,7 @@
 #include "pki/authority.h"
 #include "base/file.h"
 #include "base/id.h"
+#include "base/path.h"
 #include "pki/pki_private.h"
 #include "pki/outside_key.h"
 #include <errno.h>
@@ -213,9 +214,9 @@ static enum err create_root(struct authority *authority, const char *path, struc
 static enum err complete_folder(const struct authority *present, const struct authority_files *files, const char *passphrase_file, struct authority *out,
                                 struct complaint *complaint)
 {
-	bool is_new = access(files->certificates, F_OK) != 0 && errno == ENOENT;
+	bool is_new = path_is_absent(files->certificates);
 	enum err err = is_new ? ERR_OK : pki_certificates_read(files->certificates, &out->trusted, complaint);
-	if (is_new && access(files->key, F_OK) != 0 && errno == ENOENT)
+	if (is_new && path_is_absent(files->key))
 		err = authority_create_key(files->key, present, complaint);
 	if (err == ERR_OK)
 		err = authority_open_key(out, files->key, passphrase_file, present, complaint);

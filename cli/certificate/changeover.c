@@ -1,5 +1,6 @@
 #include "cli/certificate/changeover.h"
 #include "base/file.h"
+#include "base/path.h"
 #include "base/text/shell_word.h"
 #include "pki/authority_change.h"
 #include "wire/transport/tls_trust.h"
@@ -9,12 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
-
-static bool is_present(const char *path)
-{
-	return access(path, F_OK) == 0 || errno != ENOENT;
-}
 
 static void name_files(const struct authority_files *present, const char *name, struct authority_files *out)
 {
@@ -29,9 +24,9 @@ static void name_files(const struct authority_files *present, const char *name, 
 /* Does nothing if `from` does not exist, and never replaces a key. */
 static enum err move_key(const char *from, const char *to, struct complaint *complaint)
 {
-	if (!is_present(from))
+	if (path_is_absent(from))
 		return ERR_OK;
-	if (is_present(to))
+	if (!path_is_absent(to))
 		return complain(complaint, ERR_CONFIG, "%s is in the way of %s; move it out of the folder", to, from);
 	return file_rename(from, to) == ERR_OK ? ERR_OK : complain(complaint, ERR_IO, "%s: cannot be renamed: %s", from, strerror(errno));
 }
@@ -50,15 +45,15 @@ enum err changeover_open(const struct authority_files *files, const char *passph
 	name_files(files, "previous-authority", &out->previous);
 	name_files(files, "planned-authority", &out->planned);
 	enum err err = pki_certificates_read(files->certificates, &out->trusted, complaint);
-	if (err == ERR_OK && is_present(out->previous.certificates))
+	if (err == ERR_OK && !path_is_absent(out->previous.certificates))
 		err = pki_certificates_read(out->previous.certificates, &out->old, complaint);
 	return err;
 }
 
 enum err changeover_open_signer(struct changeover *changeover, struct complaint *complaint)
 {
-	const char *key_file = is_present(changeover->previous.key) ? changeover->previous.key : changeover->present.key;
-	if (changeover->signer.key || !is_present(key_file))
+	const char *key_file = path_is_absent(changeover->previous.key) ? changeover->present.key : changeover->previous.key;
+	if (changeover->signer.key || path_is_absent(key_file))
 		return ERR_OK;
 	changeover->signer.trusted = authority_list_combine(changeover->trusted, changeover->old, NULL);
 	return authority_open_key(&changeover->signer, key_file, changeover->passphrase_file, NULL, complaint);
@@ -99,7 +94,7 @@ static enum err read_added(const struct changeover *changeover, const char *file
 		return err;
 	if (is_under_way(changeover))
 		return complain(complaint, ERR_CONFIG, "another change of authority is under way; complete or undo it with `craton authority remove`");
-	if (is_present(changeover->next.certificates))
+	if (!path_is_absent(changeover->next.certificates))
 		return complain(complaint, ERR_CONFIG, "an earlier `craton authority add` was interrupted; repeat it, or undo it: craton authority remove %s",
 		                shell_word_quote(changeover->next.certificates).text);
 	return ERR_OK;
@@ -133,9 +128,9 @@ static enum err save_combined(const pki_certificates *present, const pki_certifi
 /* A key stays if the new certificate is a renewal of its own. */
 static enum err switch_keys(struct changeover *changeover, const pki_certificates *old, const pki_certificates *added, struct complaint *complaint)
 {
-	enum err err = is_present(changeover->previous.key) ? ERR_OK : changeover_open_signer(changeover, complaint);
+	enum err err = path_is_absent(changeover->previous.key) ? changeover_open_signer(changeover, complaint) : ERR_OK;
 	const EVP_PKEY *key = changeover->signer.key;
-	bool is_old_key = !is_present(changeover->previous.key) && pki_certificates_have_key(old, key) && !pki_certificates_have_key(added, key);
+	bool is_old_key = path_is_absent(changeover->previous.key) && pki_certificates_have_key(old, key) && !pki_certificates_have_key(added, key);
 	if (err == ERR_OK && is_old_key)
 		err = move_key(changeover->present.key, changeover->previous.key, complaint);
 	if (err == ERR_OK)
@@ -183,7 +178,7 @@ static enum err retire_key(const struct changeover *changeover, const char *path
 {
 	char name[64];
 	struct authority_files retired;
-	if (!is_present(path))
+	if (path_is_absent(path))
 		return ERR_OK;
 	snprintf(name, sizeof name, "withdrawn-%lld", (long long)clock_wall_ms());
 	name_files(&changeover->present, name, &retired);
@@ -195,7 +190,7 @@ static enum err retire_key(const struct changeover *changeover, const char *path
 
 static enum err restore_old_key(const struct changeover *changeover, struct complaint *complaint)
 {
-	enum err err = is_present(changeover->previous.key) ? retire_key(changeover, changeover->present.key, complaint) : ERR_OK;
+	enum err err = path_is_absent(changeover->previous.key) ? ERR_OK : retire_key(changeover, changeover->present.key, complaint);
 	return err == ERR_OK ? move_key(changeover->previous.key, changeover->present.key, complaint) : err;
 }
 

@@ -232,7 +232,7 @@ static enum err obtain_for_key(struct issuance *issuance, EVP_PKEY *public_key, 
 	bool has_folder = err == ERR_OK;
 	if (!has_folder && err != ERR_NOT_FOUND)
 		return err;
-	if (!options->certificate && (!has_folder || (access(files.key, F_OK) != 0 && errno == ENOENT)))
+	if (!options->certificate && (!has_folder || path_is_absent(files.key)))
 		return hand_out_request(issuance, complaint);
 	err = read_trusted(issuance, has_folder ? &files : NULL, complaint);
 	if (err != ERR_OK)

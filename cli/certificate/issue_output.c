@@ -163,7 +163,7 @@ static enum err check_writable(const struct issue_output *output, struct complai
 {
 	char copy[PATH_MAX];
 	char *folder = memcpy(copy, output->folder, sizeof copy);
-	while (output->form == OUTPUT_FOLDER && access(folder, F_OK) != 0 && errno == ENOENT && strcmp(folder, ".") != 0)
+	while (output->form == OUTPUT_FOLDER && path_is_absent(folder) && strcmp(folder, ".") != 0)
 		folder = dirname(folder);
 	if (access(folder, W_OK | X_OK) == 0)
 		return ERR_OK;

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 /* ---- files for a company's PKI */
 
@@ -236,7 +235,7 @@ static enum err open_authority(struct renew_job *job, struct complaint *complain
 	const struct options *options = job->options;
 	if (options->output || options->install)
 		return ERR_OK;
-	if (!job->view.has_folder || (!options->sign_command && access(job->view.folder.key, F_OK) != 0 && errno == ENOENT))
+	if (!job->view.has_folder || (!options->sign_command && path_is_absent(job->view.folder.key)))
 		return complain(complaint, ERR_NOT_FOUND, "no authority's key was found; name its folder with --authority DIR, or for a company's PKI write signing "
 		                "requests with --output DIR, or give --sign-command");
 	if (options->due || options->sign_command)

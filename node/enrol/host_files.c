@@ -16,11 +16,6 @@
 
 #define SECRET_FILE "cluster.secret"
 
-static bool is_absent(const char *path)
-{
-	return access(path, F_OK) != 0 && errno == ENOENT;
-}
-
 /* The file that the settings name, or else SECRET_FILE beside them. */
 static struct path locate_secret(const struct node_config *config)
 {
@@ -33,19 +28,19 @@ static bool is_secret_missing(const struct node_config *config)
 	const char *credentials = getenv("CREDENTIALS_DIRECTORY");
 	if (!config->secret_file && getenv("CRATON_CLUSTER_SECRET"))
 		return false;
-	if (!config->secret_file && credentials && !is_absent(path_format("%s/cluster-secret", credentials).text))
+	if (!config->secret_file && credentials && !path_is_absent(path_format("%s/cluster-secret", credentials).text))
 		return false;
-	return is_absent(locate_secret(config).text);
+	return path_is_absent(locate_secret(config).text);
 }
 
 bool host_files_are_missing(const struct node_config *config)
 {
-	return is_absent(config->certificate_file) || is_absent(config->authority_file) || is_secret_missing(config);
+	return path_is_absent(config->certificate_file) || path_is_absent(config->authority_file) || is_secret_missing(config);
 }
 
 static enum err check_folder(const char *path, struct complaint *complaint)
 {
-	if (!is_absent(path) || access(path_parent(path).text, W_OK | X_OK) == 0)
+	if (!path_is_absent(path) || access(path_parent(path).text, W_OK | X_OK) == 0)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "%s: is missing, and cannot be created: %s; check the path in the settings, or run the command as root", path,
 	                strerror(errno));
@@ -81,7 +76,7 @@ enum err host_files_try_grant(const struct node_config *config, const struct enr
 		return err;
 	buf_init(&texts.authority, INTRODUCTION_SIZE_MAX);
 	buf_init(&texts.certificate, INTRODUCTION_SIZE_MAX);
-	if (is_absent(config->authority_file))
+	if (path_is_absent(config->authority_file))
 		buf_add(&texts.authority, grant->authority.data, grant->authority.size);
 	buf_add(&texts.certificate, grant->certificate.data, grant->certificate.size);
 	err = tls_create_from(&(struct tls_source){ config->authority_file, config->certificate_file, config->key_file, .texts = &texts }, NULL, out, &why);
@@ -133,7 +128,7 @@ enum err host_files_store(const struct node_config *config, const struct enrol_g
 	enum err err = derive_client_address(config, grant, address) ? config_set(config->file, "listen", "advertise", address, "tls", complaint) : ERR_OK;
 	if (err == ERR_OK && grant->certificate.size)
 		err = store_file(config->certificate_file, &grant->certificate, 0644, NULL, complaint);
-	if (err == ERR_OK && is_absent(config->authority_file))
+	if (err == ERR_OK && path_is_absent(config->authority_file))
 		err = store_file(config->authority_file, &grant->authority, 0644, NULL, complaint);
 	return err == ERR_OK && is_secret_missing(config) ? store_secret(config, &grant->secret, complaint) : err;
 }
