@@ -1,0 +1,246 @@
+/* Every finding, for the ids in findings.h and the table in findings.c, which has the short names. Rows with the same code follow each other, and have
+ * the same severity.
+ *
+ * RULE(id, code, severity, traits, text, remedy), as in struct finding_rule. */
+/* clang-format off */
+
+/* A member, and the way to it */
+RULE(FINDING_FOREIGN, "member_foreign", WARNING, OUT,
+	"belongs to another cluster than the others",
+	"correct or remove [member $N] in $F: an application that reaches no other member uses that cluster")
+RULE(FINDING_LEFT_BEHIND, "member_left_behind", WARNING, OUT,
+	"was left behind when the cluster was restored or recovered",
+	"$E. The host can then join as a new member")
+RULE(FINDING_REMOVED, "member_removed", WARNING, OUT | TRAIT_NOT_DEV,
+	"was removed from the cluster",
+	"take [member $N] out of $F")
+RULE(FINDING_REVOKED, "member_revoked", WARNING, OUT | TRAIT_CLAUSE,
+	"its certificate is revoked, so the other nodes refuse it",
+	"run `craton member remove $N`. Its host can then join as a new member")
+RULE(FINDING_UNREACHABLE, "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV,
+	"is unreachable",
+	"$C. If it runs, check the network, the clocks and the certificates")
+RULE(FINDING_UNHEARD, "member_unreachable", WARNING, OUT,
+	"runs, but cannot reach node $1 at $2",
+	ADVICE_REACH("$1"))
+RULE(FINDING_UNANSWERED, "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"$1",
+	"$C")
+RULE(FINDING_UNANSWERED_HERE, "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"$1",
+	"node $2 still hears it, so compare [member $N] in $F with its [listen], and check the firewall")
+RULE(FINDING_UNLISTED, "member_unlisted", NOTE, TRAIT_NOT_DEV,
+	"is shown as node $1 sees it",
+	"to ask it directly, put [member $N] into $F, with an address that this host reaches")
+RULE(FINDING_SILENT, "member_silent", WARNING, 0,
+	"is connected, but does not report its state",
+	"it may be starting. If this lasts, check its disk, and " SEE_LOG)
+
+/* Its state */
+RULE(FINDING_STARTING, "member_starting", WARNING, OUT,
+	"is starting$1",
+	"it serves once its token is open and it has caught up. If this lasts, " SEE_LOG)
+RULE(FINDING_WITNESS_STARTING, "member_starting", WARNING, OUT,
+	"is starting",
+	"if this lasts, " SEE_LOG)
+RULE(FINDING_STOPPING, "member_stopping", WARNING, OUT,
+	"is stopping",
+	"$S")
+RULE(FINDING_TOKEN_OUT, "token_out", WARNING, OUT,
+	"cannot use its token$1",
+	"check the HSM and the connection to it, and " SEE_LOG ". The node retries by itself")
+RULE(FINDING_TOKEN_HANGS, "token_hangs", WARNING, OUT,
+	"gets no answer from its token$1",
+	"check the HSM and the connection to it. The node restarts itself after `[token] restart_after`")
+RULE(FINDING_NEEDS_ENROLMENT, "needs_enrolment", WARNING, OUT,
+	"has no token with the cluster's keys$1",
+	"check `[token] uri` and the PIN. If the token was wiped or replaced, stop the node, run `cratond -c FILE domain enroll` on its host, "
+	"and then `craton member admit $N`")
+RULE(FINDING_NOT_SERVING, "member_not_serving", WARNING, OUT,
+	"does not serve$1",
+	SEE_LOG)
+RULE(FINDING_WRITE_FAILED, "disk_write_failed", WARNING, OUT,
+	"cannot write to its disk and does not count towards the majority$1",
+	"free space on the file system of `[node] state`, or repair the disk. The node resumes by itself")
+
+/* Its part in consensus */
+RULE(FINDING_NOT_A_MEMBER, "not_a_member", CRITICAL, OUT,
+	"is not a member of a cluster yet",
+	"run `craton member add $N --address HOST`, and wait for it to finish")
+RULE(FINDING_NO_MAJORITY, "no_majority", CRITICAL, OUT,
+	"waits for a majority: it reaches $1 of $2 voters$3",
+	"start the missing nodes. If they run, check their clocks and that they reach each other's `[raft] listen`. If they are lost for good, "
+	"see `cratond recover` in recovery.md")
+RULE(FINDING_NO_MAJORITY_OF_DISKS, "no_majority", CRITICAL, OUT,
+	"waits for a majority: $1 of $2 voters cannot write to disk",
+	"free space on these nodes, or repair their disks")
+RULE(FINDING_ISOLATED, "member_isolated", WARNING, OUT,
+	"is out of contact with the leader, and does not learn of new or destroyed keys",
+	"check its clock and that it reaches the other nodes' `[raft] listen`, and " SEE_LOG)
+RULE(FINDING_MISADDRESSED, "member_misaddressed", WARNING, TRAIT_FAILS,
+	"runs, but does not answer node $2 at its recorded address $1",
+	ADVICE_REACH("$N"))
+RULE(FINDING_LINK_DOWN, "link_down", WARNING, 0,
+	"does not hear node $1, so these two could not elect a leader together",
+	"check that they reach each other's `[raft] listen`, and " SEE_LOG)
+RULE(FINDING_ABSTAINS, "member_abstains", WARNING, 0,
+	"does not vote yet: its state folder is not the one it last ran with",
+	"keep a majority of the other nodes running until it does")
+RULE(FINDING_BEHIND, "member_behind", WARNING, 0,
+	"is $1 log entries behind",
+	"it catches up by itself. If the lag grows, check its disk and its network")
+RULE(FINDING_DIRECTORY_DIFFERS, "directory_differs", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
+	"its directory differs from that of $1 at index $2",
+	"compare the digests in `craton status --json`, and replace the node that disagrees with the majority")
+RULE(FINDING_CLONED, "member_cloned", WARNING, TRAIT_CLAUSE,
+	"a clone of it, listening at $1, was refused in the last five minutes",
+	ADVICE_STOP_CLONE)
+RULE(FINDING_DRAINING, "member_draining", NOTE, TRAIT_PAGE_ONLY,
+	"is draining",
+	"`craton member set $N active` gives it requests again")
+RULE(FINDING_WITNESS_LEADS, "witness_leads", NOTE, 0,
+	"is a witness, and leads until a voter with a working token has caught up",
+	"if this lasts, run `craton transfer $1`, and " SEE_LOG)
+RULE(FINDING_OUTDATED, "member_outdated", NOTE, 0,
+	"runs $1",
+	"the formats of $2 wait until it is upgraded")
+RULE(FINDING_INVITED, "member_invited", NOTE, 0,
+	"is invited at $1, and has not joined yet",
+	"run `cratond join` on its host and repeat `craton member add $N --address $1`, or give it up with `craton member remove $N`")
+
+/* Its resources */
+RULE(FINDING_REQUESTS_FAILING, "requests_failing", WARNING, 0,
+	"answered an application with a token or device error in the last five minutes",
+	"its metric `craton_request_errors_total` has the return codes, and the syslog of the application's host the reasons")
+RULE(FINDING_DISK_LOW, "disk_low", WARNING, 0,
+	"has $1 MiB of disk space left",
+	"free space on the file system of `[node] state`. A node with a full disk takes no changes")
+RULE(FINDING_CONNECTIONS_HIGH, "connections_high", WARNING, 0,
+	"has $1 of at most $2 connections open",
+	"raise `[limits] connections`, then $R")
+
+/* Certificates and PINs */
+RULE(FINDING_CERTIFICATE_EXPIRED, "certificate_expired", CRITICAL, TRAIT_FAILS | TRAIT_CLAUSE,
+	"its certificate has expired: new TLS connections fail",
+	"keep the nodes running, and see \"Expired certificates\" in certificates.md for `craton certificate renew`")
+RULE(FINDING_AUTHORITY_EXPIRED, "certificate_expired", CRITICAL, TRAIT_FAILS | TRAIT_CLAUSE,
+	"its authority's certificate has expired: new TLS connections fail",
+	"keep the nodes running, and see \"Expired certificates\" in certificates.md")
+RULE(FINDING_CERTIFICATE_EXPIRING, "certificate_expiring", WARNING, TRAIT_CLAUSE,
+	"its certificate expires in $1",
+	"an administrator renews it with `craton certificate renew`")
+RULE(FINDING_AUTHORITY_EXPIRING, "certificate_expiring", WARNING, TRAIT_CLAUSE,
+	"its authority's certificate expires in $1",
+	"change to a new authority, beginning with `craton authority add --planned`")
+RULE(FINDING_CLIENTS_EXPIRED, "client_certificate_expired", WARNING, TRAIT_CLAUSE,
+	"the certificate of $1 expired on $2$3",
+	RENEW_CLIENT ". `craton certificate revoke` ends one that is no longer used")
+RULE(FINDING_CLIENTS_EXPIRING, "client_certificate_expiring", WARNING, TRAIT_CLAUSE,
+	"the certificate of $1 expires on $2$3",
+	RENEW_CLIENT)
+RULE(FINDING_CERTIFICATE_AGEING, "certificate_ageing", NOTE, TRAIT_CLAUSE,
+	"its certificate expires in $1",
+	RENEW_TIMER)
+RULE(FINDING_AUTHORITY_AGEING, "certificate_ageing", NOTE, TRAIT_CLAUSE,
+	"its authority's certificate expires in $1",
+	"change to a new authority, beginning with `craton authority add --planned`")
+RULE(FINDING_CLIENTS_AGEING, "certificate_ageing", NOTE, TRAIT_CLAUSE,
+	"the certificate of $1 expires on $2$3",
+	RENEW_TIMERS)
+RULE(FINDING_RENEWAL_OVERDUE, "renewal_overdue", NOTE, TRAIT_CLAUSE,
+	"its certificate is overdue for automatic renewal, and expires in $1",
+	RENEW_TIMER)
+RULE(FINDING_CLIENTS_OVERDUE, "renewal_overdue", NOTE, TRAIT_CLAUSE,
+	"the certificate of $1 is overdue for automatic renewal: it expires on $2$3",
+	RENEW_TIMERS ". `craton certificate list` shows whether its renewal was requested, or issued")
+RULE(FINDING_RENEWAL_CONTESTED, "renewal_contested", WARNING, TRAIT_CLAUSE,
+	"a key of $1 has asked for two successors, so two hosts have it, or it was stolen",
+	"give each rightful host its own new files with `craton client add` or `craton certificate issue`, then run `craton certificate revoke $1/$2`")
+RULE(FINDING_RELOAD_FAILED, "reload_failed", WARNING, TRAIT_FAILS,
+	"cannot use its changed TLS files$1",
+	"correct the file, and the node loads it by itself. Until then it uses the earlier files, but would not start again")
+RULE(FINDING_PIN_REFUSED, "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
+	"its token refuses the PIN in its PIN file, so the node will not start again",
+	"on its host, run `cratond -c FILE pin` and enter the token's PIN, or correct the file")
+RULE(FINDING_PIN_BLOCKED, "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
+	"its token's user PIN is locked, has expired or has one try left, so the node will not start again",
+	"log in once with the token's own tool, or unlock the PIN with the token's SO PIN")
+RULE(FINDING_PIN_UNREADABLE, "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
+	"its PIN file cannot be read, so the node will not start again",
+	"on its host, write the PIN into `[token] pin_file`, or else token.pin beside cratond.conf, with mode 0600. Then run `cratond -c FILE --check`")
+RULE(FINDING_PIN_UNCHECKED, "token_pin_changed", WARNING, TRAIT_CLAUSE,
+	"its PIN file has changed, and the service may not read it to check the PIN",
+	"on its host, run `cratond -c FILE --check` as root")
+RULE(FINDING_PIN_OLD, "token_pin_changed", WARNING, 0,
+	"still runs with its token's old PIN",
+	"$R")
+
+/* The cluster */
+RULE(FINDING_NONE_SERVES, "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"no reachable node serves applications",
+	"bring back any one of the nodes$1")
+RULE(FINDING_LAST_TOKEN, "last_token", WARNING, TRAIT_CLAUSE,
+	"one more token failure stops all keys: 1 of $1 tokens works, and a witness has none",
+	"bring back or replace a missing token before you stop the node with the last one")
+RULE(FINDING_ONE_TOKEN, "one_token", NOTE, 0,
+	"has one token, and a witness has none, so one token failure stops all keys",
+	"add a node with a token with `craton member add`")
+RULE(FINDING_NO_REDUNDANCY, "no_redundancy", WARNING, TRAIT_CLAUSE,
+	"the next failure stops all changes: $1 of $2 voters work, and $3 are needed",
+	"bring back or replace the missing voter before you stop another node")
+RULE(FINDING_FEW_VOTERS, "few_voters", NOTE, TRAIT_NOT_DEV,
+	"has $1, so the next failure stops all changes",
+	"add nodes with `craton member add` until three vote")
+RULE(FINDING_TOKENS_DISAGREE, "tokens_disagree", WARNING, TRAIT_FAILS,
+	"makes no keys of type $1: $2",
+	"new keys of these types are made only where two members open each other's")
+RULE(FINDING_CALLS_DISPUTED, "calls_disputed", WARNING, TRAIT_FAILS, "$1", LIST_CALLS)
+RULE(FINDING_CALLS_UNSERVED, "calls_unserved", WARNING, 0, "$1", LIST_CALLS)
+RULE(FINDING_CALLS_UNDECIDED, "calls_undecided", NOTE, 0, "$1", LIST_CALLS)
+RULE(FINDING_CALLS_ON_ONE_MEMBER, "calls_on_one_member", NOTE, 0, "$1", LIST_CALLS)
+RULE(FINDING_NEARLY_FULL, "directory_nearly_full", WARNING, TRAIT_CLAUSE,
+	"the directory holds $1 KiB, and the disk of $2 allows $3 KiB: at that size new objects are refused",
+	"destroy objects (with keep-destroyed also purge them), or give that node more space. `craton slot set` limits a slot")
+RULE(FINDING_UPGRADE_UNFINISHED, "upgrade_unfinished", NOTE, TRAIT_PAGE_ONLY,
+	"still uses the formats of 0.1.0, in which nodes do not report their state to each other",
+	"upgrade all nodes, then run `craton cluster upgrade`. Until then use `craton status`")
+RULE(FINDING_UPGRADE_READY, "upgrade_ready", NOTE, TRAIT_CLAUSE,
+	"every node supports the formats of $1",
+	"`craton cluster upgrade` switches them on now, otherwise that happens in $2 h; afterwards no node can be downgraded")
+RULE(FINDING_OLD_TICKETS, "old_tickets", NOTE, TRAIT_NOT_DEV,
+	"accepts login tickets of release 0.1.0, which can be forged with the cluster secret",
+	"$1`craton cluster end-old-logins` ends them")
+RULE(FINDING_AUDIT_LOWERED, "audit_lowered", NOTE, 0,
+	"will apply a lower audit-size or audit-retention in $1 h, which may prune audit records",
+	"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that command as root on a node to apply it now")
+
+/* Approvals */
+RULE(FINDING_APPROVALS_ENDING, "approvals_ending", WARNING, TRAIT_CLAUSE,
+	"root on a node has asked to switch approvals off, and needs no votes for it from $2",
+	"`craton audit` shows on which node. If it is not intended, secure that host, and run `craton approve $1 --withdraw` as root on a node")
+RULE(FINDING_ACT_WAITS, "act_waits", NOTE, TRAIT_CLAUSE,
+	"act $1 of $2 waits $3",
+	"`craton approve $1` shows it")
+
+/* Backups and spare tokens */
+RULE(FINDING_BACKUP_MISSING, "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"no backup was taken yet",
+	SAVE_BACKUP)
+RULE(FINDING_BACKUP_OLD, "backup_old", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"last backup $1 ago",
+	SAVE_BACKUP ", and `craton-backup.timer` one each night")
+RULE(FINDING_BACKUP_BEHIND, "backup_behind", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"a change of $1 ago is in no backup",
+	SAVE_BACKUP "; if a service takes them, see its log")
+RULE(FINDING_SPARE_MISSING, "spare_missing", NOTE, TRAIT_NOT_DEV,
+	"has no spare token: if the tokens of all nodes are lost, so is every key, backups included",
+	"see \"A spare token\" in recovery.md")
+RULE(FINDING_SPARE_IN_USE, "spare_in_use", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"token $1 is spare no longer, node $2 uses it",
+	"run `craton spare remove $1`")
+RULE(FINDING_SPARE_NEVER_CHECKED, "spare_check_due", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"$1 has never passed a recorded check",
+	CHECK_SPARE)
+RULE(FINDING_SPARE_CHECK_OLD, "spare_check_due", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"$1 last passed its check on $2",
+	CHECK_SPARE)
