@@ -50,7 +50,7 @@ static enum err renew_file(const char *file, struct complaint *complaint)
 static bool is_only_roots(const char *path)
 {
 	struct stat status;
-	return lstat(path, &status) == 0 && status.st_uid == 0 && (S_ISLNK(status.st_mode) || !(status.st_mode & S_IWOTH));
+	return lstat(path, &status) == 0 && status.st_uid == 0 && (S_ISLNK(status.st_mode) || !(status.st_mode & (status.st_gid ? S_IWGRP | S_IWOTH : S_IWOTH)));
 }
 
 /* Settings that another user can write would tell root which files to replace. */
@@ -58,7 +58,7 @@ static enum err renew_found_file(const char *file, struct complaint *complaint)
 {
 	if (is_only_roots(file) && is_only_roots(path_parent(file).text))
 		return renew_file(file, complaint);
-	return complain(complaint, ERR_REFUSED, "%s is left out, because it or its folder is not root's alone; give both to root", file);
+	return complain(complaint, ERR_REFUSED, "%s is left out, because it or its folder is not root's alone; let only root write both", file);
 }
 
 static enum err renew_system(struct complaint *complaint)
