@@ -85,7 +85,7 @@
 #define FIELD_OF_VALUE(field, ...) const char *field;
 #define FIELD_OF_LIST(field, ...) struct option_list field;
 
-/* What a command line may say; each command takes only those it lists. */
+/* The options of a command line; each command takes only those that it lists. */
 struct options {
 	OPTIONS(FIELD_OF_FLAG, FIELD_OF_VALUE, FIELD_OF_LIST)
 	const char *operand;     /* NODE, SLOT or NAME; NULL if there was none */

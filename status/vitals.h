@@ -36,8 +36,8 @@ enum vital {
 	VITAL_MISADDRESSED,   /* id of a running peer that does not answer this node at its recorded address; 0: none */
 	VITAL_PIN_STATE,      /* a TokenPinState */
 	VITAL_RUNNER,         /* an enum node_runner (base/terminal/advice.h) */
-	VITAL_LIFETIME_S,     /* of its certificate */
-	VITAL_UNHEARD,        /* of a leader: id of a peer that answers its probe, but does not connect to it; 0: none */
+	VITAL_LIFETIME_S,     /* the whole validity of its certificate */
+	VITAL_UNHEARD,        /* only from a leader: the id of a peer that answers its probe, but does not connect to it; 0: none */
 	VITAL_COUNT
 };
 #define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX /* release 0.2.0 sends so many */

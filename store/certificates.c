@@ -228,7 +228,7 @@ static enum err write_entry(struct directory *directory, const Craton__Certifica
 	struct setting_name name = name_entry(get_key(from), from->identity);
 	struct key_forms forms = get_known_forms(directory, from);
 	uint8_t packed[ENTRY_PACKED_MAX];
-	if (forms.count && memcmp(forms.hashes[0], from->key.data, SHA256_SIZE) != 0)
+	if (get_key(from) && forms.count && memcmp(forms.hashes[0], from->key.data, SHA256_SIZE) != 0)
 		entry.forms = (ProtobufCBinaryData){ SHA256_SIZE, forms.hashes[0] };
 	entry.identity = from->identity;
 	entry.key = from->key;

@@ -4,8 +4,8 @@
 #pragma once
 #include "store/directory.h"
 
-#define RENEWALS_OPEN_MAX 32  /* of one identity: those that wait for the authority or the holder, and have not expired */
-#define RENEWALS_KEPT_MAX 256 /* of one identity; the first to have expired makes room */
+#define RENEWALS_OPEN_MAX 32  /* renewals of one identity that wait for the authority or the holder, and have not expired */
+#define RENEWALS_KEPT_MAX 256 /* renewals of one identity; the first to have expired makes room */
 
 /* Appends the renewals of `identity`, or if that is NULL all, to out->renewals. certificates_release frees them, also after an error. */
 enum err renewals_read(struct directory *directory, const char *identity, Craton__CertificateListReply *out);

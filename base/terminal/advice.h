@@ -1,14 +1,14 @@
 /* What to do where it depends on what this release can do, so that it is said in one place. */
 #pragma once
 
-/* What runs a node. The numbers travel in its vitals. */
+/* The kind of manager that runs a node. The numbers travel in its vitals. */
 enum node_runner { RUNNER_UNKNOWN, RUNNER_SYSTEMD, RUNNER_POD, RUNNER_COUNT };
 enum advised_step { STEP_READ_LOG, STEP_CHECK, STEP_START, STEP_RESTART, STEP_RETIRE, STEP_COUNT };
 struct advice {
 	char text[400];
 };
 
-/* What runs this process, which is the node of that name. */
+/* The manager of this process, which is the node of that name. */
 enum node_runner advice_find_runner(const char *node);
 /* The step as a clause that holds on any host: "run `systemctl start cratond@a` on its host". Any other `runner` counts as unknown. */
 struct advice advice_format_step(long long runner, enum advised_step step, const char *node);

@@ -10,7 +10,7 @@
 
 #define SHOW_AFTER_MS 1000
 
-/* What is checked before any node is asked. `text` gets --address with its port. */
+/* The checks before any node is asked. `text` gets --address with its port. */
 static enum err check_options(const struct options *options, char text[ADDRESS_TEXT_SIZE], struct complaint *complaint)
 {
 	struct fingerprint fingerprint;

@@ -10,8 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define NEW(call, type, init) ((type *)memcpy(fake_alloc(call, sizeof(type)), &(type)init, sizeof(type)))
-
 struct fake_renewal fake_renewal;
 static char *node_chain;
 
@@ -69,6 +67,13 @@ void fake_renewal_begin(const char *socket)
 
 /* ---- the node */
 
+static void *create_message(struct fake_call *call, const ProtobufCMessageDescriptor *descriptor)
+{
+	void *message = fake_alloc(call, descriptor->sizeof_message);
+	protobuf_c_message_init(descriptor, message);
+	return message;
+}
+
 static char *copy_file(struct fake_call *call, const char *path)
 {
 	const char *text = runner_read(path);
@@ -77,7 +82,7 @@ static char *copy_file(struct fake_call *call, const char *path)
 
 static Craton__CertificateInfo *describe_key(struct fake_call *call, const struct key_forms *key)
 {
-	Craton__CertificateInfo *info = NEW(call, Craton__CertificateInfo, CRATON__CERTIFICATE_INFO__INIT);
+	Craton__CertificateInfo *info = create_message(call, &craton__certificate_info__descriptor);
 	info->key = fake_bytes(call, key->hashes[0], SHA256_SIZE);
 	info->expires_ms = INT64_MAX;
 	return info;
@@ -86,7 +91,7 @@ static Craton__CertificateInfo *describe_key(struct fake_call *call, const struc
 static Craton__Renewal *describe_renewal(struct fake_call *call)
 {
 	struct renewal_claim claim;
-	Craton__Renewal *renewal = NEW(call, Craton__Renewal, CRATON__RENEWAL__INIT);
+	Craton__Renewal *renewal = create_message(call, &craton__renewal__descriptor);
 	renewal_request_verify(fake_renewal.request, &claim, NULL);
 	renewal->holder = describe_key(call, &claim.holder.key);
 	renewal->successor = describe_key(call, &claim.next_forms);
@@ -103,14 +108,14 @@ static void answer_holder(struct fake_call *call, const Craton__RenewalRequest *
 		fake_renewal.request = wire_copy(&request->base);
 	}
 	reply->body_case = CRATON__REPLY__BODY_RENEWAL_STATE;
-	reply->renewal_state = NEW(call, Craton__RenewalState, CRATON__RENEWAL_STATE__INIT);
+	reply->renewal_state = create_message(call, &craton__renewal_state__descriptor);
 	reply->renewal_state->authorities = copy_file(call, "ca/authority.pem");
 	reply->renewal_state->renewal = fake_renewal.request ? describe_renewal(call) : NULL;
 }
 
 static void list_certificates(struct fake_call *call, Craton__Reply *reply)
 {
-	Craton__CertificateListReply *list = NEW(call, Craton__CertificateListReply, CRATON__CERTIFICATE_LIST_REPLY__INIT);
+	Craton__CertificateListReply *list = create_message(call, &craton__certificate_list_reply__descriptor);
 	reply->body_case = CRATON__REPLY__BODY_CERTIFICATE_LIST;
 	reply->certificate_list = list;
 	list->entries = &fake_renewal.revoked;
@@ -132,12 +137,12 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		list_certificates(call, reply);
 	} else if (request->body_case == CRATON__REQUEST__BODY_TLS_SHOW) {
 		reply->body_case = CRATON__REPLY__BODY_TLS_STATE;
-		reply->tls_state = NEW(call, Craton__TlsState, CRATON__TLS_STATE__INIT);
+		reply->tls_state = create_message(call, &craton__tls_state__descriptor);
 		reply->tls_state->chain = node_chain;
 		reply->tls_state->authorities = copy_file(call, "ca/authority.pem");
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST && !fake_renewal.refuses_member_list) {
 		reply->body_case = CRATON__REPLY__BODY_MEMBER_LIST;
-		reply->member_list = NEW(call, Craton__MemberListReply, CRATON__MEMBER_LIST_REPLY__INIT);
+		reply->member_list = create_message(call, &craton__member_list_reply__descriptor);
 		reply->member_list->members = &fake_renewal.listed;
 		reply->member_list->n_members = fake_renewal.listed != NULL;
 	} else {
