@@ -18,6 +18,11 @@ int64_t renewal_find_due_s(const struct pki_description *certificate)
 	return certificate->not_after_s - (certificate->not_after_s - certificate->not_before_s) / 3;
 }
 
+struct authority_change renewal_describe_answer(const char *identity, const Craton__RenewalAnswer *answer)
+{
+	return (struct authority_change){ identity, { answer->chain, strlen(answer->chain) }, { answer->authorities, strlen(answer->authorities) }, { "", 0 } };
+}
+
 static void encode_request(const Craton__RenewalRequest *request, struct buf *out)
 {
 	buf_init(out, (size_t)2 * RENEWAL_REQUEST_SIZE_MAX);

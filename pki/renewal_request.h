@@ -3,7 +3,7 @@
  *
  * The signed bytes are "craton renewal request 1\0", then the chain and the signing request, each after its u32 size. */
 #pragma once
-#include "pki/certificate.h"
+#include "pki/authority_change.h"
 #include "wire/transport/peer_certificate.h"
 
 #define RENEWAL_REQUEST_SIZE_MAX 16384 /* bytes, packed */
@@ -24,6 +24,9 @@ struct renewal_claim {
  * identity. Finish `out` in any case. */
 enum err renewal_request_verify(const Craton__RenewalRequest *request, struct renewal_claim *out, struct complaint *complaint);
 void renewal_claim_finish(struct renewal_claim *claim);
+
+/* The bytes of an answer that the holder's present authority signs: the list and the new chain. The result borrows both arguments. */
+struct authority_change renewal_describe_answer(const char *identity, const Craton__RenewalAnswer *answer);
 
 /* Nodes and administrators are renewed directly, beside the authority. */
 bool renewal_has_role(enum identity_kind kind);

@@ -2,9 +2,9 @@
 #include "base/file.h"
 #include "cli/certificate/records.h"
 #include "cli/certificate/renew_private.h"
-#include "pki/authority_change.h"
 #include "pki/renewal_request.h"
 #include "status/render.h"
+#include "wire/encoding/bytes.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/tls_texts.h"
 #include "wire/transport/tls_trust.h"
@@ -86,25 +86,29 @@ static enum err try_files(const struct holder *holder)
 	return err == ERR_OK ? ERR_OK : complain(holder->complaint, err, "%s keeps its present certificate: %s", holder->name, holder->complaint->text);
 }
 
-/* Only an authority of the present certificate may name others. Any node could send a list, and an earlier authority may have been stolen. */
-static void read_announced(struct holder *holder, const Craton__RenewalAnswer *answer)
+/* Only an authority of the present certificate may name others, or move the holder to one. An earlier one that is still trusted may have been stolen. */
+static enum err check_answer(struct holder *holder, const Craton__RenewalAnswer *answer)
 {
-	struct authority_change change = { holder->name, { holder->next_forms.hashes[0], SHA256_SIZE }, { answer->authorities, strlen(answer->authorities) }, { "", 0 } };
-	if (!authority_change_is_signed(&change, (struct bytes){ answer->signature.data, answer->signature.len }, holder->own.chain) ||
-	    pki_certificates_parse(change.added.data, change.added.size, "", &holder->announced, NULL) != ERR_OK)
-		return;
-	if (authority_list_has_all(holder->announced, holder->own.authorities) && authority_list_has_all(holder->own.authorities, holder->announced)) {
+	struct authority_change change = renewal_describe_answer(holder->name, answer);
+	bool is_signed = authority_change_is_signed(&change, bytes_of_field(answer->signature), holder->own.chain);
+	if (!is_signed && !tls_trust_covers(holder->own.chain, holder->chain))
+		return complain(holder->complaint, ERR_REFUSED, "%s keeps its present certificate: the new one is from another authority, and the present one has not "
+		                "signed that change; ask an administrator for new files", holder->name);
+	if (is_signed && pki_certificates_parse(change.added.data, change.added.size, "", &holder->announced, NULL) == ERR_OK &&
+	    authority_list_has_all(holder->announced, holder->own.authorities) && authority_list_has_all(holder->own.authorities, holder->announced)) {
 		pki_certificates_free(holder->announced);
 		holder->announced = NULL;
 	}
+	return ERR_OK;
 }
 
 /* The cluster learns of the use now, or else in the next run. */
 static enum err install_answer(struct holder *holder, const Craton__RenewalAnswer *answer)
 {
 	const struct holder_files *files = holder->files;
-	read_announced(holder, answer);
-	enum err err = try_files(holder);
+	enum err err = check_answer(holder, answer);
+	if (err == ERR_OK)
+		err = try_files(holder);
 	if (err == ERR_OK && holder->announced)
 		err = replace_file(files->authority.text, NULL, holder->announced, holder->complaint);
 	if (err == ERR_OK)

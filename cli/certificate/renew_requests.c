@@ -1,6 +1,5 @@
 /* Answers the requests that `craton client renew` has left in the cluster. A node may have made one up, so nothing counts but its signed parts. */
 #include "cli/certificate/renew_private.h"
-#include "pki/authority_change.h"
 #include "pki/renewal_request.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/tls_trust.h"
@@ -9,42 +8,48 @@
 
 #define AUTHORITIES_SIZE_MAX 24576 /* bytes; a longer list does not fit into an answer, and the holder keeps its own */
 
-/* A holder takes the list only from the authority of its present certificate, and only together with this new key. */
-static enum err sign_authorities(struct renew_job *job, const struct renewal_claim *claim, const char *list, struct buf *signature, struct complaint *complaint)
-{
-	char name[IDENTITY_TEXT_SIZE];
-	bool is_previous = changeover_judge(&job->changeover, claim->chain) == CHANGEOVER_PLANNED;
-	const struct authority *signer = is_previous ? &job->changeover.signer : &job->authority;
-	identity_format_short(&claim->holder.identity, name);
-	struct authority_change change = { name, { claim->next_forms.hashes[0], SHA256_SIZE }, { list, strlen(list) }, { "", 0 } };
-	enum err err = is_previous || !job->options->sign_command ? renew_open_key(job, is_previous, complaint) : ERR_OK;
-	return err == ERR_OK && signer->key && strlen(list) <= AUTHORITIES_SIZE_MAX ? authority_change_sign(&change, signer, signature, complaint) : err;
-}
-
-static enum err send_answer(struct renew_job *job, struct renewal_claim *claim, const char *request, struct complaint *complaint)
+/* `signer` is the authority of the present certificate; its key is NULL for a company's PKI. */
+static enum err send_answer(const struct renew_job *job, struct renewal_claim *claim, const pki_certificates *chain, const struct authority *signer,
+                            struct complaint *complaint)
 {
 	Craton__RenewalAnswer answer = CRATON__RENEWAL_ANSWER__INIT;
-	char *list = pki_certificates_format(job->changeover.trusted), *text = NULL;
-	pki_certificates *chain = NULL;
+	char *list = pki_certificates_format(job->changeover.trusted), *text = pki_certificates_format(chain), name[IDENTITY_TEXT_SIZE];
 	struct buf signature;
 	buf_init(&signature, AUTHORITY_SIGNATURE_SIZE_MAX);
-	enum err err = list ? sign_authorities(job, claim, list, &signature, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK)
-		err = renew_sign(job, &(struct renew_order){ &claim->holder.identity, claim->chain, claim->next_key, { request, strlen(request) } }, &chain, complaint);
-	if (err == ERR_OK)
-		err = trust_view_check_chain(&job->view, chain, claim->holder.identity.name, complaint);
+	identity_format_short(&claim->holder.identity, name);
 	answer.holder_key = (ProtobufCBinaryData){ SHA256_SIZE, claim->holder.key.hashes[0] };
-	answer.chain = text = pki_certificates_format(chain);
-	answer.authorities = signature.size ? list : NULL;
+	answer.chain = text;
+	if (list && signer->key && strlen(list) <= AUTHORITIES_SIZE_MAX)
+		answer.authorities = list;
+	enum err err = list && text ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK && signer->key) {
+		struct authority_change change = renewal_describe_answer(name, &answer);
+		err = authority_change_sign(&change, signer, &signature, complaint);
+	}
 	answer.signature = (ProtobufCBinaryData){ signature.size, signature.data };
 	if (err == ERR_OK)
 		err = admin_mutate_retrying(job->view.admin, REQUEST_FOR(renewal_answer, &answer), NULL, complaint);
-	if (err == ERR_OK)
-		renew_print_result(chain);
 	buf_finish(&signature);
-	pki_certificates_free(chain);
 	free(text);
 	free(list);
+	return err;
+}
+
+static enum err issue_successor(struct renew_job *job, struct renewal_claim *claim, const char *request, struct complaint *complaint)
+{
+	struct renew_order order = { &claim->holder.identity, claim->chain, claim->next_key, { request, strlen(request) } };
+	pki_certificates *chain = NULL;
+	bool is_previous = changeover_judge(&job->changeover, claim->chain) == CHANGEOVER_PLANNED;
+	enum err err = is_previous ? renew_open_key(job, true, complaint) : ERR_OK;
+	if (err == ERR_OK)
+		err = renew_sign(job, &order, &chain, complaint);
+	if (err == ERR_OK)
+		err = trust_view_check_chain(&job->view, chain, claim->holder.identity.name, complaint);
+	if (err == ERR_OK)
+		err = send_answer(job, claim, chain, is_previous ? &job->changeover.signer : &job->authority, complaint);
+	if (err == ERR_OK)
+		renew_print_result(chain);
+	pki_certificates_free(chain);
 	return err;
 }
 
@@ -72,7 +77,7 @@ static bool answer_request(struct renew_job *job, const struct trust_member *sou
 	if (err == ERR_OK && (err = check_request(job, source, &claim, &complaint)) == ERR_NOT_YET)
 		err = ERR_OK;
 	else if (err == ERR_OK)
-		err = send_answer(job, &claim, request->signing_request, &complaint);
+		err = issue_successor(job, &claim, request->signing_request, &complaint);
 	renewal_claim_finish(&claim);
 	if (err != ERR_OK)
 		command_failed(&complaint);

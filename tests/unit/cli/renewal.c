@@ -1,7 +1,6 @@
 /* Automatic renewal through a node that lies: what the authority signs, and what the holder installs. */
 #include "base/path.h"
 #include "cli/certificate/changeover.h"
-#include "pki/authority_change.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/unit/cli/fake_renewal.h"
@@ -244,39 +243,46 @@ static void replace_text(char **field, char *text)
 	*field = text;
 }
 
-/* Makes the answer announce the other authority too. `key` is the challenge; NULL: the request's next key. */
-static void forge_list(const struct authority *signer, EVP_PKEY *key)
+static void forge_chain(const struct authority *issuer, const char *identity, EVP_PKEY *key)
 {
 	struct renewal_claim claim;
+	CHECK_EQUAL(renewal_request_verify(fake_renewal.request, &claim, NULL), ERR_OK);
+	pki_certificates *chain = fake_renewal_issue(issuer, identity, key ? key : claim.next_key, 1, 100);
+	replace_text(&fake_renewal.answer->chain, pki_certificates_format(chain));
+	pki_certificates_free(chain);
+	renewal_claim_finish(&claim);
+}
+
+/* Makes the answer announce the other authority too. */
+static void forge_list(const struct authority *signer)
+{
 	struct buf signature;
 	pki_certificates *both = authority_list_combine(fake_renewal.authority.trusted, other.trusted, NULL);
 	replace_text(&fake_renewal.answer->authorities, pki_certificates_format(both));
-	CHECK_EQUAL(renewal_request_verify(fake_renewal.request, &claim, NULL), ERR_OK);
-	CU_ASSERT_TRUE(!key || pki_key_get_forms(key, &claim.next_forms));
-	const char *list = fake_renewal.answer->authorities;
 	buf_init(&signature, AUTHORITY_SIGNATURE_SIZE_MAX);
-	struct authority_change change = { "client:web", { claim.next_forms.hashes[0], SHA256_SIZE }, { list, strlen(list) }, { "", 0 } };
+	struct authority_change change = renewal_describe_answer("client:web", fake_renewal.answer);
 	CHECK_EQUAL(authority_change_sign(&change, signer, &signature, NULL), ERR_OK);
 	CU_ASSERT_TRUE(wire_set_bytes(&fake_renewal.answer->signature, signature.data, signature.size));
 	buf_finish(&signature);
-	renewal_claim_finish(&claim);
 	pki_certificates_free(both);
 }
 
-static void check_list(const struct authority *signer, EVP_PKEY *const *key, bool is_taken)
+static void check_list(const struct authority *signer, bool is_for_other_chain, bool is_taken)
 {
 	begin_case();
 	request_and_answer();
-	forge_list(signer, key ? *key : NULL);
+	forge_list(signer);
+	if (is_for_other_chain)
+		forge_chain(&fake_renewal.authority, "client:web", NULL);
 	check_command(HOLDER, 0, "client:web renewed");
 	CHECK_EQUAL(strcmp(runner_read("web/authority.pem"), runner_read("ca/authority.pem")) != 0, is_taken);
 }
 
-static void list_of_authorities_needs_the_issuers_signature_for_this_key(void)
+static void list_of_authorities_needs_the_issuers_signature_for_this_chain(void)
 {
-	check_list(&fake_renewal.authority, NULL, true);
-	check_list(&other, NULL, false);
-	check_list(&fake_renewal.authority, &keys[0], false);
+	check_list(&fake_renewal.authority, false, true);
+	check_list(&other, false, false);
+	check_list(&fake_renewal.authority, true, false);
 }
 
 /* After a theft the holder has a new certificate, but still trusts the old authority. */
@@ -287,7 +293,7 @@ static void trusted_authority_that_is_not_the_issuer_changes_no_list(void)
 	create_authority("stolen", &stolen);
 	request_and_answer();
 	runner_write("web/authority.pem", path_format("%s%s", runner_read("stolen/authority.pem"), runner_read("ca/authority.pem")).text);
-	forge_list(&stolen, NULL);
+	forge_list(&stolen);
 	check_command(HOLDER, 0, "client:web renewed");
 	CU_ASSERT_PTR_NULL(strstr(runner_read("web/authority.pem"), runner_read("other/authority.pem")));
 	authority_close(&stolen);
@@ -302,27 +308,28 @@ static void check_kept(const char *expected)
 	CU_ASSERT_STRING_EQUAL(runner_read("web/web.key"), key.text);
 }
 
-static void forge_chain(const char *identity, EVP_PKEY *key)
+/* Its next answer could then name any authority. */
+static void trusted_authority_that_is_not_the_issuer_does_not_become_it(void)
 {
-	pki_certificates *chain = fake_renewal_issue(&fake_renewal.authority, identity, key, 1, 100);
-	replace_text(&fake_renewal.answer->chain, pki_certificates_format(chain));
-	pki_certificates_free(chain);
+	begin_case();
+	runner_write("ca/authority.pem", path_format("%s%s", runner_read("other/authority.pem"), runner_read("ca/authority.pem")).text);
+	runner_write("web/authority.pem", runner_read("ca/authority.pem"));
+	request_and_answer();
+	forge_chain(&other, "client:web", NULL);
+	check_kept("the present one has not signed that change");
 }
 
 static void certificate_that_does_not_work_replaces_no_file(void)
 {
-	struct renewal_claim claim;
 	begin_case();
 	request_and_answer();
 	fake_renewal.refuses_member_list = true;
 	check_kept("keeps its present certificate");
 	fake_renewal.refuses_member_list = false;
-	forge_chain("client:web", keys[0]);
+	forge_chain(&fake_renewal.authority, "client:web", keys[0]);
 	check_kept("does not belong");
-	CHECK_EQUAL(renewal_request_verify(fake_renewal.request, &claim, NULL), ERR_OK);
-	forge_chain("client:other", claim.next_key);
+	forge_chain(&fake_renewal.authority, "client:other", NULL);
 	check_kept("craton:client:web is wanted");
-	renewal_claim_finish(&claim);
 }
 
 static void key_that_is_given_by_hand_gets_a_successor_of_its_own(void)
@@ -377,8 +384,9 @@ TESTS_WITH("cli: renewal", NULL, tear_down,
 	SAY(certificate_that_ends_with_its_authority_asks_for_a_new_one),
 	SAY(successor_has_the_span_of_its_predecessor),
 	SAY(only_a_plan_for_this_change_lets_a_request_cross_it),
-	SAY(list_of_authorities_needs_the_issuers_signature_for_this_key),
+	SAY(list_of_authorities_needs_the_issuers_signature_for_this_chain),
 	SAY(trusted_authority_that_is_not_the_issuer_changes_no_list),
+	SAY(trusted_authority_that_is_not_the_issuer_does_not_become_it),
 	SAY(certificate_that_does_not_work_replaces_no_file),
 	SAY(key_that_is_given_by_hand_gets_a_successor_of_its_own),
 	SAY(renewal_keeps_links_modes_and_the_span),
