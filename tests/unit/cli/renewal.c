@@ -97,6 +97,7 @@ static void request_needs_the_signatures_of_both_keys(void)
 	plant_request(fake_renewal_issue(&fake_renewal.authority, "client:web", keys[0], 80, 20), keys[2], "client:web");
 	check_unanswered(1, "not signed with the key of its certificate");
 	plant_request_of(&fake_renewal.authority, "client:web", 80, 20);
+	free(fake_renewal.request->next_signature.data);
 	CU_ASSERT_TRUE(wire_set_bytes(&fake_renewal.request->next_signature, fake_renewal.request->signature.data, fake_renewal.request->signature.len));
 	check_unanswered(1, "not signed with a new key");
 	plant_request(fake_renewal_issue(&fake_renewal.authority, "client:web", keys[1], 80, 20), keys[1], "client:web");
@@ -262,6 +263,7 @@ static void forge_list(const struct authority *signer)
 	buf_init(&signature, AUTHORITY_SIGNATURE_SIZE_MAX);
 	struct authority_change change = renewal_describe_answer("client:web", fake_renewal.answer);
 	CHECK_EQUAL(authority_change_sign(&change, signer, &signature, NULL), ERR_OK);
+	free(fake_renewal.answer->signature.data);
 	CU_ASSERT_TRUE(wire_set_bytes(&fake_renewal.answer->signature, signature.data, signature.size));
 	buf_finish(&signature);
 	pki_certificates_free(both);

@@ -4,6 +4,7 @@
 #include "base/array.h"
 #include "node/crypt/crypt.h"
 #include "store/audit.h"
+#include "pki/renewal_request.h"
 #include "tests/support/manual.h"
 #include "tests/unit/node/key_asks.h"
 
@@ -424,6 +425,12 @@ static const char *describe_right(unsigned request, enum rights rights)
 static void describe_row(unsigned request, char *out, size_t size)
 {
 	unsigned needs = request_types[request].needs;
+	if (request == BODY(RENEWAL_REQUEST)) { /* it goes by the certificate's role alone, and root has none */
+		const char *client = renewal_has_role(IDENTITY_CLIENT) ? "yes" : "no";
+		snprintf(out, size, "| %s | %s | %s | %s | %s | %s | no |", client, client, client, renewal_has_role(IDENTITY_ADMIN) ? "yes" : "no",
+		         renewal_has_role(IDENTITY_AUDITOR) ? "yes" : "no", renewal_has_role(IDENTITY_BACKUP) ? "yes" : "no");
+		return;
+	}
 	snprintf(out, size, "| %s | %s | %s | %s | %s | %s | yes |", describe_right(request, RIGHTS_ALL), describe_right(request, RIGHTS_USE),
 	         describe_right(request, RIGHTS_SIGN), (needs & NEEDS_SLOT) || request == BODY(PURGE) || request == BODY(CERTIFICATE_FORGET) ? "no" : "yes", needs & SERVES_AUDITOR ? "yes" : "no",
 	         needs & SERVES_BACKUP ? "yes" : "no");
