@@ -84,8 +84,10 @@ static struct token *token_create(const struct token_config *config)
 enum err token_load(const struct token_config *config, struct token **out, struct complaint *complaint)
 {
 	struct token *token = token_create(config);
-	if (!token)
-		return complain(complaint, ERR_NO_MEMORY, "no memory to open a token");
+	if (!token) {
+		complain(complaint, ERR_NO_MEMORY, "no memory to open a token");
+		return ERR_NO_MEMORY;
+	}
 	token->module = (struct module){
 		.path = token->path, .entry_point = token->entry_point, .uri = token->uri, .init_arguments = token->init_arguments,
 		.wrap_mechanism = config->wrap_mechanism, .has_worked = config->has_worked,

@@ -1,6 +1,5 @@
 #include "raft/peer/introduction.h"
 #include "wire/transport/channel.h"
-#include "wire/transport/socket.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/peer_certificate.h"
 #include "wire/transport/socket.h"

@@ -17,7 +17,7 @@ static enum err parse_unix(struct address *address, const char *path, const char
 	if (strlen(path) >= sizeof un.sun_path)
 		return complain(complaint, ERR_CONFIG, "\"%.100s\": a socket's path has at most 107 characters; choose a shorter one", text);
 	address->is_unix = true;
-	strcpy(address->host, path);
+	memcpy(address->host, path, strlen(path) + 1);
 	return ERR_OK;
 }
 

@@ -58,7 +58,7 @@ static void help_is_an_answer(void)
 	CU_ASSERT_EQUAL(RUN("dev", "--help"), COMMAND_OK);
 	for (const struct command *command = commands; command->name; command++) {
 		char words[64], *second;
-		strcpy(words, command->name);
+		snprintf(words, sizeof words, "%s", command->name);
 		if ((second = strchr(words, ' ')))
 			*second++ = '\0';
 		CU_ASSERT_EQUAL(second ? RUN(words, second, "--help") : RUN(words, "--help"), COMMAND_OK);
