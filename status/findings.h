@@ -6,7 +6,7 @@
 
 #define STATUS_DAY_S    INT64_C(86400)
 #define STATUS_EXPIRY_S (14 * STATUS_DAY_S) /* a certificate with less time left is a warning */
-#define STATUS_NOTICE_S (90 * STATUS_DAY_S) /* and before that a note */
+#define STATUS_NOTICE_S (90 * STATUS_DAY_S) /* a certificate with less time left is at least a note */
 
 enum severity {
 	SEVERITY_NOTE,     /* as the operator wants it, or passing */

@@ -39,7 +39,7 @@
 /* "certificate.KEY.IDENTITY": a CertificateInfo. The name has the first 24 hex digits of the SHA-256 of each; KEY is empty for a revoked identity. */
 #define SETTING_CERTIFICATE       "certificate."
 #define SETTING_CERTIFICATES      "certificates"      /* u64 number of these entries ‖ u64 number of revocations so far */
-#define SETTING_RENEWAL           "renewal."          /* and IDENTITY and KEY of its holder, without a dot: a Renewal */
+#define SETTING_RENEWAL           "renewal."          /* a Renewal; the name ends with its holder's IDENTITY and KEY, without a dot */
 #define SETTING_RESERVE_USED      "reserve-used."     /* and an administrator's KEY: u64 number of entries that it has added to the full list */
 #define SETTING_REVOKED_NODE_KEYS "revoked-node-keys" /* the key hashes of the last 256 revoked node certificates, as Reply.revoked_keys has them */
 #define SETTING_GUESSES           "guesses."          /* and SLOT.ROLE, where ROLE is "user" or "so": a Guesses */

@@ -200,11 +200,11 @@ COMMAND(dev_add_run)(const struct options *options, struct complaint *complaint)
 }
 
 /* To one node, through the supervisor, which does one thing at a time: nothing to hold. */
-static enum err order(const struct options *options, const char *deed, struct complaint *complaint)
+static enum err control_node(const struct options *options, const char *action, struct complaint *complaint)
 {
 	struct dev dev = { 0 };
 	const struct dev_node *node = dev_open(options, &dev, complaint) == ERR_OK ? dev_find_node(&dev, options->operand, complaint) : NULL;
-	enum err err = node ? control_ask(&dev, deed, node, complaint) : ERR_NOT_FOUND;
+	enum err err = node ? control_ask(&dev, action, node, complaint) : ERR_NOT_FOUND;
 	json_put_text(json_result(), "name", options->operand);
 	dev_release(&dev);
 	return err;
@@ -212,14 +212,14 @@ static enum err order(const struct options *options, const char *deed, struct co
 
 COMMAND(dev_kill_run)(const struct options *options, struct complaint *complaint)
 {
-	return order(options, "kill", complaint);
+	return control_node(options, "kill", complaint);
 }
 
 COMMAND(dev_stop_run)(const struct options *options, struct complaint *complaint)
 {
 	struct held held;
 	if (options->operand)
-		return order(options, "stop", complaint);
+		return control_node(options, "stop", complaint);
 	enum err err = held_open(options, &held, complaint);
 	if (err == ERR_OK)
 		err = dev_halt(&held.dev, complaint);

@@ -87,7 +87,7 @@ static void forget_locked(struct backup *backup)
 static int open_file(struct node *node, struct complaint *complaint)
 {
 	struct path path = path_join(node->config->state_folder, FILE_NAME);
-	unlink(path.text); /* of a process that was killed at this point */
+	unlink(path.text); /* a process that was killed here has left this file */
 	int fd = open(path.text, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		complain(complaint, ERR_IO, "%s: cannot create: %s", path.text, strerror(errno));

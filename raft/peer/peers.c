@@ -95,7 +95,7 @@ static void configure_one(struct peers *peers, const struct consensus_node *node
 }
 
 /* A node learns this one's address only from a greeting. So the nodes that do not reach this one get a new connection. */
-static void advertise(struct peers *peers, const struct address *address)
+static void advertise_address(struct peers *peers, const struct address *address)
 {
 	pthread_mutex_lock(&peers->lock);
 	bool has_moved = peers->advertised.port && !peer_address_equal(&peers->advertised, address);
@@ -116,7 +116,7 @@ void peers_configure(struct peers *peers, const struct configuration *configurat
 	pthread_mutex_unlock(&peers->lock);
 	const struct consensus_node *self = configuration_find(configuration, peers->config.self);
 	if (self)
-		advertise(peers, &self->address);
+		advertise_address(peers, &self->address);
 	for (size_t i = 0; i < configuration->count; i++)
 		if (configuration->nodes[i].id != peers->config.self)
 			configure_one(peers, &configuration->nodes[i]);
@@ -127,7 +127,7 @@ void peers_redirect(struct peers *peers, uint64_t id, const struct address *addr
 {
 	struct peer *peer = peers_find(peers, id);
 	if (id == peers->config.self)
-		advertise(peers, address);
+		advertise_address(peers, address);
 	if (!peer)
 		return;
 	pthread_mutex_lock(&peers->lock);

@@ -68,5 +68,5 @@ enum err socket_dial(const struct place *place, int *fd, uint64_t *cookie);
 int socket_dialled(int fd);
 /* Leaves the number alone if it is the application's by now. */
 void socket_close_dialled(int fd, uint64_t cookie);
-/* Connected at once. ERR_TIMEOUT if the listener's queue is full, ERR_CLOSED if nobody listens; errno is set. */
+/* Connected at once. ERR_TIMEOUT if the listener's queue is full, ERR_CLOSED if there is no listener; errno is set. */
 enum err socket_dial_unix(const struct address *address, int *fd, uint64_t *cookie);
