@@ -12,7 +12,7 @@ wire_sources = files(
   'transport/descriptors.c', 'transport/dial.c', 'transport/envelope.c', 'transport/identity.c', 'transport/peer_certificate.c', 'transport/revoked_keys.c', 'transport/pem.c', 'transport/socket.c', 'transport/tls.c', 'transport/tls_group.c', 'transport/tls_policy.c', 'transport/tls_refusal.c',
   'transport/tls_stream.c', 'transport/tls_texts.c', 'transport/tls_trust.c', 'transport/unpacking.c',
   'encoding/attribute_form.c', 'encoding/attribute_match.c', 'encoding/attributes.c', 'encoding/attributes_native.c', 'encoding/bytes.c',
-  'encoding/curve.c', 'encoding/der.c', 'encoding/key_forms.c', 'encoding/key_state.c', 'encoding/key_types.c', 'encoding/mechanism.c', 'encoding/mechanism_field.c', 'encoding/mechanism_form.c',
+  'encoding/curve.c', 'encoding/der.c', 'encoding/key_forms.c', 'encoding/key_state.c', 'encoding/key_types.c', 'encoding/kmip_head.c', 'encoding/mechanism.c', 'encoding/mechanism_field.c', 'encoding/mechanism_form.c',
   'encoding/mechanism_kdf.c', 'encoding/mechanism_layout.c', 'encoding/mechanism_table.c', 'encoding/openssl_key.c',
   'encoding/parameter_set.c',
   'access_list.c', 'client_config.c', 'client_config_search.c', 'duty.c', 'eviction.c', 'requests.c',
