@@ -8,6 +8,8 @@
 
 /* No member is in contact with a majority. */
 #define CKR_CRATON_NOT_CURRENT (CKR_VENDOR_DEFINED | 0x43720001UL)
+/* Another KMIP object of the slot has this label. */
+#define CKR_CRATON_NAME_TAKEN (CKR_VENDOR_DEFINED | 0x43720002UL)
 
 /* A token object and the cluster's latest backup. */
 #define CK_CRATON_BACKUP_UNKNOWN 0UL /* the cluster or the library cannot tell */

@@ -1,4 +1,5 @@
 #include "node/request_stats.h"
+#include "keys/interface.h"
 #include "backend/token/answer.h"
 #include "base/clock.h"
 #include <stdio.h>
@@ -31,6 +32,7 @@ static enum stats_result classify_rv(CK_RV rv)
 {
 	switch (rv) {
 	case CKR_OK: return STATS_OK;
+	case CKR_CRATON_NAME_TAKEN: return STATS_REJECTED;
 	case CKR_GENERAL_ERROR:
 	case CKR_FUNCTION_FAILED:
 	case CKR_HOST_MEMORY:

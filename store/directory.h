@@ -38,6 +38,7 @@ enum outcome {
 	OUTCOME_WAITS,       /* for approval. This and the next two: store/approvals.h */
 	OUTCOME_TOO_MANY_ACTS,
 	OUTCOME_TOO_FEW_APPROVERS,
+	OUTCOME_NAME_TAKEN,  /* another KMIP object of the slot has the label */
 };
 
 struct request_record {

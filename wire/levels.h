@@ -41,6 +41,7 @@
 #define BACKUP_MARK_LEVEL            4 /* the directory knows which changes are in the latest backup (store/backup_mark.h) */
 #define CERTIFICATE_AUTHORS_LEVEL    4 /* entries of certificates have authors, and root can forget them (store/certificates.h) */
 #define KEY_FORMS_LEVEL              4 /* events and entries of certificates know the other forms of a key (wire/encoding/key_forms.h) */
+#define KMIP_LEVEL                   4 /* objects can have a KMIP record, and their names are unique (wire/encoding/kmip_head.h) */
 #define COPY_SOURCE_LEVEL            4 /* a session copy names its source (wire/encoding/key_state.h) */
 #define RENEWALS_LEVEL               4 /* certificates are renewed through the cluster (store/renewals.h), and their entries name their issuers */
 #define RIGHTS_LEVEL                 4 /* entries of access lists can name rights (wire/access_list.h) */

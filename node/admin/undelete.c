@@ -10,6 +10,8 @@ static const char *explain_refusal(const Craton__Undelete *body, enum outcome ou
 		return "it is not kept any more: it was undeleted or purged, or its grace period has ended";
 	if (outcome == OUTCOME_CONFLICT)
 		return body->is_slot ? "another slot has its label; choose a new one with --label" : "an object with the same id exists";
+	if (outcome == OUTCOME_NAME_TAKEN)
+		return "two KMIP objects would have the same name; first rename the other one with a KMIP client, or destroy it";
 	if (outcome != OUTCOME_STALE)
 		return NULL;
 	return body->is_slot ? "its id is in use; `craton slot list` shows by which slot" : "its slot was removed or initialised since; see `craton slot list`";

@@ -3,6 +3,7 @@
 #include "backend/token/answer.h"
 #include "base/array.h"
 #include "node/proof/proof.h"
+#include "wire/encoding/kmip_head.h"
 #include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
 
@@ -163,6 +164,7 @@ static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *cha
 	struct context *context = creation->context;
 	Craton__Event event = EVENT_OF(OBJECT_CREATED, object_created, (Craton__ObjectCreated *)(uintptr_t)change);
 	struct request_record record;
+	event.level = object_get_level(context, creation->objects[0]);
 	created->is_quick_leader = clock_us() - creation->begun_us < QUICK_US && consensus_leads(context->node->consensus);
 	context->deadline = deadline_in(context->patience_ms);
 	CK_RV rv = growth_commit(context, &creation->key, &event, quota_measure(change->objects, change->n_objects), &record);
@@ -268,6 +270,8 @@ static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done
 
 static CK_RV make_usable(struct creation *creation, creation_step *make_objects)
 {
+	if (attribute_list_get(&creation->templates[0], CKA_CRATON_KMIP) && directory_level(creation->context->node->directory) < KMIP_LEVEL)
+		return CKR_ATTRIBUTE_TYPE_INVALID;
 	CK_RV rv = make_objects(creation);
 	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
 		rv = check_usable(creation->context, creation->objects[i]);

@@ -1,5 +1,6 @@
 #include "node/object/object.h"
 #include "backend/key/physical.h"
+#include "wire/encoding/kmip_head.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +22,11 @@ Craton__Object *object_create(uint32_t slot, const struct id *id, struct attribu
 void object_destroy(Craton__Object *object)
 {
 	craton__object__free_unpacked(object, NULL);
+}
+
+uint32_t object_get_level(const struct context *context, const Craton__Object *object)
+{
+	return object_get(object, CKA_CRATON_KMIP) && directory_level(context->node->directory) >= KMIP_LEVEL ? KMIP_LEVEL : 0;
 }
 
 CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *items, size_t count)

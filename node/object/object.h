@@ -8,6 +8,8 @@
 /* Takes the list (empty afterwards). NULL without memory, the list freed as well. */
 Craton__Object *object_create(uint32_t slot, const struct id *id, struct attribute_list *attributes);
 void object_destroy(Craton__Object *object); /* accepts NULL */
+/* Event.level of an event that stores the object. */
+uint32_t object_get_level(const struct context *context, const Craton__Object *object);
 /* A template off the wire: CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, CKR_HOST_MEMORY. */
 CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *items, size_t count);
 

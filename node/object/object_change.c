@@ -91,6 +91,7 @@ static CK_RV store_change(struct context *context, const struct id *key, Craton_
 	Craton__Event event = EVENT_OF(OBJECT_UPDATED, object_updated, &change);
 	change.object = object;
 	change.version = before->version;
+	event.level = object_get_level(context, object);
 	return growth_commit(context, key, &event, quota_subtract(quota_measure(&object, 1), quota_measure(&before->object, 1)), record);
 }
 

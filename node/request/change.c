@@ -1,5 +1,6 @@
 #include "node/request/change.h"
 #include "base/crypto/digest.h"
+#include "keys/interface.h"
 #include "node/propose.h"
 #include "node/request/source.h"
 #include "store/approvals.h"
@@ -168,6 +169,8 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 		return CKR_DEVICE_MEMORY;
 	case OUTCOME_READ_ONLY:
 		return CKR_SESSION_READ_ONLY;
+	case OUTCOME_NAME_TAKEN:
+		return CKR_CRATON_NAME_TAKEN;
 	case OUTCOME_STALE:
 	case OUTCOME_CONFLICT:
 	case OUTCOME_MALFORMED:

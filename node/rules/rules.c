@@ -126,6 +126,8 @@ CK_RV rules_read(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type, co
 	const struct family *family = family_of_object(object);
 	const struct attribute_rule *rule = family ? family_rule(family, type) : NULL;
 	*out = attribute_get_or_implied(object, type);
+	if (type == CKA_CRATON_KMIP && kmip_head_of_object(object, NULL))
+		return CKR_OK;
 	if (!rule)
 		return *out && (!family || has_unlisted_attributes(family)) ? CKR_OK : CKR_ATTRIBUTE_TYPE_INVALID;
 	if (is_secret_part(object, rule) && !is_revealed(object)) {

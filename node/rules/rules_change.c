@@ -1,6 +1,7 @@
 /* Changing an object, and copying it with changes. */
 #include "node/rules/rules_private.h"
 #include "wire/encoding/attribute_match.h"
+#include "wire/encoding/key_state.h"
 #include <string.h>
 
 /* "Trusted certificates cannot be modified." Nor is one by being copied, for the copy is trusted too. */
@@ -15,6 +16,8 @@ static CK_RV check_one(const struct asker *asker, const struct family *family, c
 {
 	const struct attribute_rule *rule = family_rule(family, wanted->type);
 	const Craton__Attribute *was = attribute_list_get(before, wanted->type);
+	if (wanted->type == CKA_CRATON_KMIP && !copies && kmip_head_of_object(before, NULL))
+		return CKR_OK;
 	if (!rule)
 		return family->open && was ? CKR_ATTRIBUTE_READ_ONLY : CKR_ATTRIBUTE_TYPE_INVALID;
 	if (copies && attribute_matches(before, wanted))
@@ -49,6 +52,30 @@ static CK_RV apply(const struct asker *asker, const struct attribute_list *befor
 	return rv;
 }
 
+/* The record has a KMIP object's name, its state, which decides the uses, and facts about its value. */
+static bool follows_kmip_record(CK_ATTRIBUTE_TYPE type)
+{
+	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++)
+		if (key_use_flags[i].type == type)
+			return true;
+	return type == CKA_LABEL || type == CKA_VALUE;
+}
+
+static CK_RV check_kmip_change(const struct attribute_list *before, const struct attribute_list *changes, const struct attribute_list *after)
+{
+	struct kmip_head old, now;
+	if (!kmip_head_of_object(before, &old))
+		return CKR_OK;
+	if (!kmip_head_of_object(after, &now))
+		return CKR_TEMPLATE_INCONSISTENT;
+	if (attribute_list_get(changes, CKA_CRATON_KMIP))
+		return now.revision == old.revision + 1 ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
+	for (size_t i = 0; i < changes->count; i++)
+		if (follows_kmip_record(changes->items[i]->type) && !attribute_matches(before, changes->items[i]))
+			return CKR_ACTION_PROHIBITED;
+	return CKR_OK;
+}
+
 CK_RV rules_change(const struct asker *asker, const struct attribute_list *before,
                    const struct attribute_list *changes, struct attribute_list *out)
 {
@@ -60,6 +87,8 @@ CK_RV rules_change(const struct asker *asker, const struct attribute_list *befor
 		rv = CKR_ATTRIBUTE_READ_ONLY;
 	if (rv == CKR_OK)
 		rv = apply(asker, before, changes, false, out);
+	if (rv == CKR_OK)
+		rv = check_kmip_change(before, changes, out);
 	if (rv != CKR_OK)
 		attribute_list_finish(out);
 	return rv;
@@ -74,6 +103,7 @@ CK_RV rules_copy(const struct asker *asker, const struct attribute_list *before,
 		rv = CKR_ACTION_PROHIBITED;
 	if (rv == CKR_OK)
 		rv = apply(asker, before, wanted, true, out);
+	attribute_list_remove(out, CKA_CRATON_KMIP);
 	/* What was private stays so. */
 	if (rv == CKR_OK && attribute_list_bool(before, CKA_PRIVATE, false) && !attribute_list_bool(out, CKA_PRIVATE, false))
 		rv = CKR_TEMPLATE_INCONSISTENT;

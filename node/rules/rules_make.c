@@ -7,7 +7,12 @@
 #include "wire/encoding/parameter_set.h"
 #include <string.h>
 
-static const struct origin created = { .must = N1, .must_not = N2, .generated_by = CK_UNAVAILABLE_INFORMATION };
+static const struct origin created = { .must = N1, .must_not = N2, .takes_kmip_record = true, .generated_by = CK_UNAVAILABLE_INFORMATION };
+
+static bool may_be_unlisted(const struct origin *origin, const struct family *family, CK_ATTRIBUTE_TYPE type)
+{
+	return type == CKA_CRATON_KMIP ? origin->takes_kmip_record : family->open && type != CKA_CRATON_COPY_SOURCE;
+}
 
 /* Every attribute of the template (and of the template of the key it comes from): does such an object have it, and may it be said? */
 static CK_RV check_said(const struct asker *asker, const struct origin *origin, const struct family *family,
@@ -15,7 +20,7 @@ static CK_RV check_said(const struct asker *asker, const struct origin *origin, 
 {
 	for (size_t i = 0; i < wanted->count; i++) {
 		const struct attribute_rule *rule = family_rule(family, wanted->items[i]->type);
-		if (!rule && (!family->open || wanted->items[i]->type == CKA_CRATON_COPY_SOURCE))
+		if (!rule && !may_be_unlisted(origin, family, wanted->items[i]->type))
 			return CKR_ATTRIBUTE_TYPE_INVALID;
 		if (!rule)
 			continue;
@@ -101,6 +106,14 @@ static void remove_empty_seed(struct attribute_list *key)
 		attribute_list_remove(key, CKA_SEED);
 }
 
+static CK_RV check_first_record(const struct attribute_list *object)
+{
+	struct kmip_head head;
+	if (!attribute_list_get(object, CKA_CRATON_KMIP))
+		return CKR_OK;
+	return kmip_head_of_object(object, &head) && head.revision == 1 ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
+}
+
 /* `out` has the wanted attributes and the class and kind by now. */
 static CK_RV make(const struct asker *asker, const struct origin *origin, const struct id *id, struct attribute_list *out)
 {
@@ -114,6 +127,8 @@ static CK_RV make(const struct asker *asker, const struct origin *origin, const 
 		rv = check_said(asker, origin, family, out);
 	if (rv == CKR_OK)
 		rv = complete(origin, family, out);
+	if (rv == CKR_OK)
+		rv = check_first_record(out);
 	if (rv == CKR_OK && family->class == CKO_PRIVATE_KEY && family->kind == KEY_LAYOUT_RSA)
 		remove_zero_parts(out);
 	if (rv == CKR_OK && family->class == CKO_PRIVATE_KEY && family->kind == KEY_LAYOUT_PARAMETER_SET)
@@ -217,7 +232,8 @@ static CK_RV generate(const struct asker *asker, CK_MECHANISM_TYPE mechanism, CK
                       const struct attribute_list *wanted, const struct id *id, struct attribute_list *out)
 {
 	/* A private key gets its parameters from the public one, so none are asked for. */
-	struct origin origin = { .must = class == CKO_PRIVATE_KEY ? 0 : N3, .must_not = N4, .generated_by = mechanism };
+	struct origin origin = { .must = class == CKO_PRIVATE_KEY ? 0 : N3, .must_not = N4, .takes_kmip_record = use == CKF_GENERATE,
+	                         .generated_by = mechanism };
 	memset(out, 0, sizeof *out);
 	CK_RV rv = rules_add_all(out, wanted);
 	if (rv == CKR_OK)

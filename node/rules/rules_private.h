@@ -4,6 +4,7 @@
 #include "node/rules/rules.h"
 #include "node/rules/rules_tables.h"
 #include "wire/encoding/attribute_form.h"
+#include "wire/encoding/kmip_head.h"
 #include "wire/encoding/parameter_set.h"
 
 /* Into a session of that kind, by that role: an object that is a token object, or private. */
@@ -20,6 +21,7 @@ CK_RV rules_template(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type
 struct origin {
 	unsigned must, must_not;        /* footnotes */
 	bool unwraps;
+	bool takes_kmip_record;
 	CK_MECHANISM_TYPE generated_by; /* CK_UNAVAILABLE_INFORMATION if it was not */
 	const struct attribute_list *bases; /* the keys it is derived from */
 	size_t base_count;

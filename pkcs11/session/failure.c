@@ -1,6 +1,7 @@
 #include "pkcs11/session/failure.h"
 #include "base/array.h"
 #include "base/log/report.h"
+#include "keys/interface.h"
 #include <stdio.h>
 
 #define RV_TEXT_SIZE 32
@@ -79,7 +80,7 @@ static const char *explain_reply(const struct request *request, const Craton__Re
 		return explain_fault(reply->fault);
 	if (reply->rv == CKR_SLOT_ID_INVALID)
 		return "the slot does not exist, or this client may not use it";
-	if (reply->rv >= CKR_VENDOR_DEFINED)
+	if (reply->rv >= CKR_VENDOR_DEFINED && reply->rv != CKR_CRATON_NAME_TAKEN)
 		return FROM_TOKEN;
 	return code ? code->reason : NULL;
 }

@@ -71,6 +71,8 @@ static const char *name_refusal(enum outcome outcome)
 		return "not-found";
 	if (outcome == OUTCOME_LOCKED)
 		return "locked";
+	if (outcome == OUTCOME_NAME_TAKEN)
+		return "name-taken";
 	return outcome == OUTCOME_OVER_QUOTA ? "over-quota" : NULL;
 }
 

@@ -3,6 +3,7 @@
 #include "store/apply/audit_trail.h"
 #include "store/apply/event.h"
 #include "store/parts.h"
+#include "wire/encoding/kmip_head.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +20,7 @@ static const struct {
 	NAMED(CKA_ENCRYPT), NAMED(CKA_DECRYPT), NAMED(CKA_SIGN), NAMED(CKA_SIGN_RECOVER), NAMED(CKA_VERIFY), NAMED(CKA_VERIFY_RECOVER), NAMED(CKA_WRAP),
 	NAMED(CKA_UNWRAP), NAMED(CKA_DERIVE), NAMED(CKA_WRAP_WITH_TRUSTED), NAMED(CKA_MODIFIABLE), NAMED(CKA_COPYABLE), NAMED(CKA_DESTROYABLE),
 	NAMED(CKA_PUBLIC_KEY_INFO), NAMED(CKA_CHECK_VALUE), NAMED(CKA_ALWAYS_AUTHENTICATE), NAMED(CKA_ALLOWED_MECHANISMS),
-	NAMED(CKA_ENCAPSULATE), NAMED(CKA_DECAPSULATE),
+	NAMED(CKA_ENCAPSULATE), NAMED(CKA_DECAPSULATE), NAMED(CKA_CRATON_KMIP),
 };
 
 static uint64_t get_class(const Craton__Object *object)
@@ -85,6 +86,15 @@ static void add_changed_names(struct audit_detail *detail, const Craton__Object 
 		add_attribute_name(detail, CKA_VALUE);
 }
 
+/* The states are those stored: a date that passes is no change. */
+static void add_kmip_state(struct event_record *record, const Craton__Object *before, const Craton__Object *after)
+{
+	struct attribute_list old = object_list(before), now = object_list(after);
+	struct kmip_head old_head, head;
+	if (record->directory->level >= KMIP_LEVEL && kmip_head_of_object(&old, &old_head) && kmip_head_of_object(&now, &head) && head.state != old_head.state)
+		audit_detail_add(&record->detail, " kmip-state=%s", kmip_state_name(head.state));
+}
+
 /* The label is last, because it may hold blanks. */
 static void add_old_names(struct audit_detail *detail, const Craton__Object *before, const Craton__Object *after)
 {
@@ -105,8 +115,10 @@ enum err audit_record_update(struct event_record *record, const Craton__Event *e
 	const Craton__Object *before = record->before.object, *after = event->object_updated->object;
 	if (before) {
 		add_changed_names(&record->detail, before, after);
-		if (!record->outcome)
+		if (!record->outcome) {
+			add_kmip_state(record, before, after);
 			add_old_names(&record->detail, before, after);
+		}
 	}
 	struct audit_change change = { .action = "object.change", .object = record->outcome && before ? before : after,
 	                               .detail = record->detail.text, .outcome = record->outcome };

@@ -1,5 +1,6 @@
 /* Objects come, change and go. */
 #include "store/apply/event.h"
+#include "store/apply/kmip_names.h"
 #include "store/destroyed_private.h"
 #include "wire/encoding/bytes.h"
 #include <string.h>
@@ -84,6 +85,8 @@ static enum err apply_object_created(struct directory *directory, const Craton__
 		record->outcome = OUTCOME_MALFORMED;
 	else if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = check_slot(directory, change->objects[0]->slot, change->life, record);
+	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < change->n_objects; i++)
+		err = kmip_name_check(directory, change->objects[i], record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = quota_charge(directory, change->objects[0]->slot, NULL, quota_measure(change->objects, change->n_objects), record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE) {
@@ -122,6 +125,8 @@ static enum err apply_object_updated(struct directory *directory, const Craton__
 	}
 	record->outcome = OUTCOME_DONE;
 	if (err == ERR_OK)
+		err = kmip_name_check(directory, change->object, record);
+	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = quota_charge(directory, change->object->slot, &id, quota_measure(&change->object, 1), record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;

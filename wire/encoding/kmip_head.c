@@ -1,4 +1,5 @@
 #include "wire/encoding/kmip_head.h"
+#include "wire/encoding/key_types.h"
 
 #define FORMAT 1
 
@@ -13,6 +14,21 @@ bool kmip_head_parse(struct bytes record, struct kmip_head *out)
 	out->activation_s = (int64_t)cursor_u64(&cursor);
 	out->deactivation_s = (int64_t)cursor_u64(&cursor);
 	return id_from_bytes(&out->change, cursor_bytes(&cursor, ID_SIZE), ID_SIZE);
+}
+
+static bool may_have_record(const struct attribute_list *object)
+{
+	CK_OBJECT_CLASS class = attribute_list_ulong(object, CKA_CLASS, CK_UNAVAILABLE_INFORMATION);
+	enum key_layout layout = key_type_of(object)->layout;
+	bool is_known_secret = class == CKO_SECRET_KEY && (layout == KEY_LAYOUT_SIZED_SECRET || layout == KEY_LAYOUT_FIXED_SECRET);
+	return (class == CKO_DATA || is_known_secret) && attribute_list_bool(object, CKA_TOKEN, false) && attribute_list_bool(object, CKA_PRIVATE, false);
+}
+
+bool kmip_head_of_object(const struct attribute_list *object, struct kmip_head *out)
+{
+	struct kmip_head unused;
+	struct bytes record = attribute_list_bytes(object, CKA_CRATON_KMIP);
+	return record.size && record.size <= KMIP_RECORD_SIZE_MAX && may_have_record(object) && kmip_head_parse(record, out ? out : &unused);
 }
 
 void kmip_head_encode(const struct kmip_head *head, struct buf *out)

@@ -4,7 +4,7 @@
 #include "base/buf.h"
 #include "base/crypto/digest.h"
 #include "base/id.h"
-#include "wire/cryptoki.h"
+#include "wire/encoding/attributes.h"
 
 #define CKA_CRATON_KMIP (CKA_VENDOR_DEFINED | 0x03720010UL)
 
@@ -24,6 +24,9 @@ struct kmip_head {
 
 /* False unless `record` begins with a valid head. It does not check KMIP_RECORD_SIZE_MAX. */
 bool kmip_head_parse(struct bytes record, struct kmip_head *out);
+/* False unless this is a KMIP object: a private token object with a valid record, which is data or a secret key of a type that is not opaque. Earlier
+ * releases stored any attribute with a key of an opaque type. `out` may be NULL. */
+bool kmip_head_of_object(const struct attribute_list *object, struct kmip_head *out);
 void kmip_head_encode(const struct kmip_head *head, struct buf *out);
 /* The state at a time, by the dates. */
 enum kmip_state kmip_head_find_state(const struct kmip_head *head, int64_t now_s);
