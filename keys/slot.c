@@ -69,3 +69,11 @@ CK_RV key_slot_read(const struct key_slot *slot, CK_OBJECT_HANDLE object, CK_ATT
 	CK_RV rv = slot->p11->C_GetAttributeValue(slot->session, object, template, count);
 	return rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE || rv == CKR_BUFFER_TOO_SMALL ? CKR_OK : rv;
 }
+
+CK_RV key_slot_detect_kmip(const struct key_slot *slot, CK_OBJECT_HANDLE object, bool *is_kmip)
+{
+	CK_ATTRIBUTE record = KEY_ATTRIBUTE_KMIP_SIZE;
+	CK_RV rv = key_slot_read(slot, object, &record, 1);
+	*is_kmip = rv == CKR_OK && record.ulValueLen && record.ulValueLen != CK_UNAVAILABLE_INFORMATION;
+	return rv;
+}

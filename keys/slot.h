@@ -34,3 +34,7 @@ CK_RV key_slot_find(const struct key_slot *slot, CK_ATTRIBUTE *template, size_t 
 /* Several values of known sizes in one request. One that the object lacks, hides or has too long leaves its variable as it is, and has
  * ulValueLen CK_UNAVAILABLE_INFORMATION; that is no error. */
 CK_RV key_slot_read(const struct key_slot *slot, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template, size_t count);
+
+/* CKA_CRATON_KMIP of wire/encoding/kmip_head.h. An object that has it belongs to KMIP clients, and is no part of a master key. */
+#define KEY_ATTRIBUTE_KMIP_SIZE { CKA_VENDOR_DEFINED | 0x03720010UL, NULL, 0 }
+CK_RV key_slot_detect_kmip(const struct key_slot *slot, CK_OBJECT_HANDLE object, bool *is_kmip);

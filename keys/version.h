@@ -51,6 +51,7 @@ struct key_version {
 	bool is_started;                        /* it has a CKA_START_DATE */
 	bool is_proven;                         /* generated, always sensitive, never extractable, and without a use that no version gets */
 	bool marks_renaming;                    /* it has CKA_WRAP_WITH_TRUSTED, which a key that is not extractable has no other use for */
+	bool is_kmip;                           /* a search leaves such an object out */
 	struct key_mechanisms mechanisms;
 };
 
@@ -58,6 +59,7 @@ struct key_versions {
 	struct key_version *list; /* in creation order, but renamed ones last; not NULL after a search; free() */
 	size_t count;
 	bool renames;             /* a numbered version marks the key as one that renames its versions */
+	bool has_kmip_namesake;   /* a KMIP object has the label; it is not in the list */
 	uint32_t last_number;     /* version_read_last_number; a search leaves it 0 */
 };
 

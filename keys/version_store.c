@@ -63,7 +63,7 @@ static CK_RV read_version(const struct key_slot *slot, CK_OBJECT_HANDLE handle, 
 		KEY_ATTRIBUTE(CKA_NEVER_EXTRACTABLE, flags.was_never_extractable), KEY_ATTRIBUTE(CKA_WRAP_WITH_TRUSTED, flags.is_marked),
 		KEY_ATTRIBUTE(CKA_ENCRYPT, flags.encrypts), KEY_ATTRIBUTE(CKA_DECRYPT, flags.decrypts), KEY_ATTRIBUTE(CKA_SIGN, flags.signs),
 		KEY_ATTRIBUTE(ATTRIBUTE_DECAPSULATE, flags.decapsulates), KEY_ATTRIBUTE(CKA_DERIVE, flags.derives), KEY_ATTRIBUTE(CKA_WRAP, flags.wraps),
-		KEY_ATTRIBUTE(CKA_UNWRAP, flags.unwraps),
+		KEY_ATTRIBUTE(CKA_UNWRAP, flags.unwraps), KEY_ATTRIBUTE_KMIP_SIZE,
 	};
 	CK_RV rv = key_slot_read(slot, handle, KEY_TEMPLATE(wanted));
 	if (rv != CKR_OK)
@@ -72,6 +72,7 @@ static CK_RV read_version(const struct key_slot *slot, CK_OBJECT_HANDLE handle, 
 	out->is_started = find_length(&wanted[1]) > 0;
 	out->is_retired = find_length(&wanted[2]) > 0;
 	out->mechanisms.count = find_length(&wanted[3]) / sizeof *out->mechanisms.list;
+	out->is_kmip = flags.is_private && find_length(&wanted[sizeof wanted / sizeof *wanted - 1]);
 	judge_version(&flags, out);
 	return CKR_OK;
 }
@@ -101,7 +102,8 @@ static CK_RV add_version(const struct key_slot *slot, CK_OBJECT_HANDLE handle, b
 {
 	struct key_version *version = &versions->list[versions->count];
 	CK_RV rv = read_version(slot, handle, version);
-	if (rv != CKR_OK)
+	versions->has_kmip_namesake |= version->is_kmip && !is_renamed;
+	if (rv != CKR_OK || version->is_kmip)
 		return rv;
 	version->is_renamed = is_renamed;
 	versions->renames |= version->marks_renaming && version->number && (version->is_generated || !is_renamed); /* not one that was brought back */
@@ -267,11 +269,29 @@ static struct version_label label_record(const char *name)
 	return label;
 }
 
+/* A KMIP client may give its data any name. */
+static CK_RV drop_kmip_objects(const struct key_slot *slot, struct key_handles *found)
+{
+	size_t count = found->count;
+	found->count = 0;
+	for (size_t i = 0; i < count; i++) {
+		bool is_kmip;
+		CK_RV rv = key_slot_detect_kmip(slot, found->list[i], &is_kmip);
+		if (rv != CKR_OK && rv != CKR_OBJECT_HANDLE_INVALID)
+			return rv;
+		if (!is_kmip)
+			found->list[found->count++] = found->list[i];
+	}
+	return CKR_OK;
+}
+
 static CK_RV read_records(const struct key_slot *slot, const char *name, struct key_handles *records, uint32_t *highest)
 {
 	struct version_label label = label_record(name);
 	CK_ATTRIBUTE template[] = { RECORD(label) };
 	CK_RV rv = key_slot_find(slot, KEY_TEMPLATE(template), records);
+	if (rv == CKR_OK)
+		rv = drop_kmip_objects(slot, records);
 	*highest = 0;
 	for (size_t i = 0; rv == CKR_OK && i < records->count; i++) {
 		char text[NUMBER_TEXT_SIZE] = "";

@@ -40,7 +40,8 @@ enum err history_note_change(struct directory *directory, const Craton__Object *
 enum err history_remove(struct directory *directory, uint32_t slot, const struct id *id);
 enum err history_remove_all(struct directory *directory, uint32_t slot);
 
-/* The inventory: token objects with their histories, and with KEY_INVENTORY_ATTRIBUTES (wire/encoding/key_state.h) only. Any thread may read it. */
+/* The inventory: token objects with their histories, and with KEY_INVENTORY_ATTRIBUTES (wire/encoding/key_state.h) and the head of a KMIP record only.
+ * Any thread may read it. */
 #define INVENTORY_ENTRIES_MAX 1000 /* on one page */
 
 /* The next page (InventoryRequest in wire/craton.proto). A page is one short read transaction with bounded work, so it may be empty although `more` is

@@ -1,4 +1,5 @@
 #include "backend/token/answer.h"
+#include "keys/interface.h"
 #include <stddef.h>
 #include <stdio.h>
 
@@ -110,6 +111,7 @@ static const struct code {
 	CODE(CKR_OPERATION_CANCEL_FAILED, ANSWER_SESSION, "an operation could not be cancelled"),
 	CODE(CKR_KEY_EXHAUSTED, ANSWER_CALL, "the key's usage limit is reached"),
 	CODE(CKR_PARAMETER_SET_NOT_SUPPORTED, ANSWER_CALL, "the token does not have this parameter set"),
+	CODE(CKR_CRATON_NAME_TAKEN, ANSWER_CALL, "another KMIP object of the slot has this label"),
 };
 
 /* NULL for a code that is not in the standard. */

@@ -12,7 +12,7 @@ struct label_search {
 	deadline_ms deadline;
 	struct secret_key {
 		char *label;
-		bool is_master, is_version;
+		bool is_master, is_version, is_kmip;
 	} *keys;
 	size_t count;
 };
@@ -22,7 +22,7 @@ static enum err add_key(void *context, struct key_object *object, struct complai
 {
 	struct label_search *search = context;
 	struct bytes label = key_object_bytes(object, CKA_LABEL);
-	struct secret_key key = { .is_master = key_object_is_master(object), .is_version = key_object_version(object) };
+	struct secret_key key = { .is_master = key_object_is_master(object), .is_version = key_object_version(object), .is_kmip = key_object_is_kmip(object) };
 	if (label.size && (!(key.label = strndup(label.data, label.size)) || !ARRAY_APPEND(search->keys, search->count, key))) {
 		free(key.label);
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -63,6 +63,8 @@ static void report_first_pair(const struct label_search *search, struct finding 
 	if (key[0].is_version && key[1].is_master)
 		finding_advise(finding, "Run `craton key convert %s`, then the doctor again. Upgrade craton on all hosts first: `craton key unwrap %s` and `rewrap` "
 		               "of release 0.3.0 then refuse the files of earlier versions.", name.text, name.text);
+	else if (key[0].is_kmip || key[1].is_kmip)
+		finding_advise(finding, "One is a KMIP key. Change its Name with a KMIP client, or give craton-kmip a slot of its own. Then run the doctor again.");
 	else
 		finding_advise(finding, "Give all but one another label, or destroy them by the object ids in `craton key list --json`. Then run the doctor again.");
 }

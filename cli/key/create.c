@@ -272,6 +272,8 @@ static enum err run_steps(struct creation *creation, struct complaint *complaint
 		                         complaint);
 		if (err == ERR_OK && creation->run.is_rotation)
 			err = inherit_order(creation, &versions, complaint);
+		else if (err == ERR_OK && versions.has_kmip_namesake && !versions.count)
+			err = complain(complaint, ERR_REFUSED, "slot %lu already has a KMIP key \"%s\"; choose another label", creation->session.slot, creation->order.label);
 		if (err == ERR_OK) {
 			annotate_versions(creation, &versions);
 			struct version_step step = version_next(&creation->run, &versions);

@@ -78,12 +78,19 @@ static bool name_parameter_set(const struct attribute_list *key, struct key_text
 	return true;
 }
 
+static bool is_secret_data(const struct key_object *object)
+{
+	return key_object_class(object) == CKO_DATA && key_object_is_kmip(object);
+}
+
 struct key_text key_describe_type(const struct found_key *key)
 {
 	const struct attribute_list *attributes = &key->parts[0].object.attributes;
 	uint64_t type = attribute_list_ulong(attributes, CKA_KEY_TYPE, 0);
 	uint64_t size = type == CKK_RSA ? key_modulus_size(attributes) : attribute_list_ulong(attributes, CKA_VALUE_LEN, 0);
 	struct key_text out = { "-" };
+	if (is_secret_data(&key->parts[0].object))
+		return (struct key_text){ "secret-data" };
 	if (!key_object_is_key(&key->parts[0].object) || name_curve(key, &out) || name_parameter_set(attributes, &out))
 		return out;
 	snprintf(out.text, sizeof out.text, "0x%" PRIx64, type);
@@ -107,15 +114,25 @@ const char *key_describe_class(const struct key_object *object)
 		[CKO_DATA] = "object", [CKO_CERTIFICATE] = "certificate", [CKO_PUBLIC_KEY] = "public key", [CKO_PRIVATE_KEY] = "private key",
 		[CKO_SECRET_KEY] = "secret key",
 	};
+	if (is_secret_data(object))
+		return "secret data";
 	return words[key_object_class(object) < COUNT(words) ? key_object_class(object) : CKO_DATA];
 }
 
-const char *key_describe_state(enum key_state state)
+static const char *name_state(enum key_state state)
 {
 	static const char *const words[] = {
 		[KEY_ACTIVE] = "active", [KEY_OLD] = "old", [KEY_PENDING] = "pending", [KEY_RETIRED] = "retired", [KEY_DESTROYED] = "destroyed",
 	};
 	return words[state];
+}
+
+struct key_text key_describe_state(const struct found_key *key)
+{
+	struct key_text out;
+	enum kmip_state state = key->state == KEY_DESTROYED ? 0 : key_object_find_kmip_state(&key->parts[0].object);
+	snprintf(out.text, sizeof out.text, "%s%s", state ? "kmip:" : "", state ? kmip_state_name(state) : name_state(key->state));
+	return out;
 }
 
 const char *key_describe_backup(const struct key_object *object)
@@ -204,7 +221,7 @@ void key_describe_add_row(struct table *table, const struct catalog *catalog, co
 		table_add(table, "%" PRIu32, key_object_version(owner));
 	else
 		table_add(table, "-");
-	table_add(table, "%s", key_describe_state(key->state));
+	table_add(table, "%s", key_describe_state(key).text);
 	table_add(table, "%s", created ? key_describe_time(created->time_ms).text : "unknown");
 	table_add(table, "%s", created && *created->client ? audit_shorten_client(created->client) : "unknown");
 	table_add(table, "%s", used ? key_describe_time(used->time_ms).text : key_has_whole_history(key) ? "never" : "unknown");
@@ -266,7 +283,9 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 	json_put_text(object, "class", key_describe_class(owner));
 	json_put_text(object, "type", key_describe_type(key).text);
 	json_put_unsigned(object, "version", key_object_version(owner));
-	json_put_text(object, "state", key_describe_state(key->state));
+	json_put_text(object, "state", name_state(key->state));
+	if (key_object_is_kmip(owner))
+		json_put_text(object, "kmip_state", kmip_state_name(key_object_find_kmip_state(owner)));
 	json_put(object, "created", convert_step(find_creation(key)));
 	json_put(object, "last_use", convert_step(key_find_last_use(key)));
 	json_put(object, "retired", convert_step(owner->history ? owner->history->retired : NULL));

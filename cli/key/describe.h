@@ -17,7 +17,8 @@ struct key_text key_describe_label(const struct key_object *object);
 struct key_text key_describe_type(const struct found_key *key);
 /* "secret key", "certificate". */
 const char *key_describe_class(const struct key_object *object);
-const char *key_describe_state(enum key_state state);
+/* "active", "retired"; for a KMIP object "kmip:pre-active", "kmip:compromised". */
+struct key_text key_describe_state(const struct found_key *key);
 /* "saved", "older" (changed since the latest backup), "none" or "unknown". */
 const char *key_describe_backup(const struct key_object *object);
 /* In UTC, to the minute. */

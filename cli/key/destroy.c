@@ -133,7 +133,7 @@ static void print_key(const struct found_key *key)
 	printf("%s: %s %s, ", key_describe_label(owner).text, key_describe_type(key).text, key_describe_class(owner));
 	if (key_object_version(owner))
 		printf("version %" PRIu32 ", ", key_object_version(owner));
-	printf("%s, id %s\n", key_describe_state(key->state), key_describe_id(owner, false).text);
+	printf("%s, id %s\n", key_describe_state(key).text, key_describe_id(owner, false).text);
 	for (size_t i = 1; i < key->count; i++) {
 		const struct key_member *part = &key->parts[i];
 		const char *reason = part->is_shared ? ", which another key of this id also has" : is_destroyable(&part->object) ? "" : ", which forbids it";

@@ -84,8 +84,8 @@ static enum err add_match(void *context, struct key_object *object, struct compl
 {
 	struct lookup *lookup = context;
 	CK_OBJECT_CLASS class = key_object_class(object);
-	bool is_owner = class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY;
-	if (!key_object_is_key(object) && !lookup->search->is_destroyed)
+	bool is_owner = class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY || key_object_is_kmip(object);
+	if ((!key_object_is_key(object) && !lookup->search->is_destroyed) || (lookup->search->version && key_object_is_kmip(object)))
 		return ERR_OK;
 	if (!is_owner)
 		return lookup->others.count < PUBLIC_MATCHES_MAX ? add_key(&lookup->others, object, complaint) : ERR_OK;

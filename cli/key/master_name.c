@@ -4,6 +4,7 @@
 #include <string.h>
 
 #define RESTORE_HINT "A restore removes the keys that are newer than its backup"
+#define NO_MASTER "is a KMIP key, not a master key; manage it with a KMIP client, or make a master key of another label with `craton key create`"
 
 /* ---- versions */
 
@@ -30,6 +31,8 @@ enum err master_name_explain_missing(const struct key_session *session, const ch
 		                "`craton key create` makes one, or retire all but one by their ids (`craton key list`)", rivals, name);
 	if (masters.count)
 		return complain(complaint, ERR_NOT_FOUND, "no version of \"%s\" encrypts: it is retired or unfinished; `craton key rotate %s` gives it one", name, word.text);
+	if (all.has_kmip_namesake)
+		return complain(complaint, ERR_NOT_FOUND, "\"%s\" " NO_MASTER, name);
 	if (all.count)
 		return complain(complaint, ERR_NOT_FOUND, "\"%s\" is not a master key, which is a private AES key; `craton key create` makes one under another label", name);
 	return complain(complaint, ERR_NOT_FOUND, "slot %lu \"%s\" has no key \"%s\"; `craton key list` shows its keys, and `craton key create %s` makes this one. "
@@ -52,12 +55,18 @@ static enum err collect_label(const struct key_session *session, const struct ke
 	struct key_template template;
 	struct key_handles found;
 	struct version_label next;
-	bool is_ambiguous = false;
+	bool is_ambiguous = false, has_kmip = false;
 	key_name_fill_template(name, filter, &template);
 	template.attributes[template.count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true);
 	CK_RV rv = key_slot_find(KEY_SLOT(session), template.attributes, template.count, &found);
 	for (size_t i = 0; rv == CKR_OK && !is_ambiguous && i < found.count; i++) {
-		rv = version_read_name(KEY_SLOT(session), found.list[i], &next);
+		bool is_kmip;
+		rv = key_slot_detect_kmip(KEY_SLOT(session), found.list[i], &is_kmip);
+		has_kmip |= is_kmip;
+		if (is_kmip)
+			continue;
+		if (rv == CKR_OK)
+			rv = version_read_name(KEY_SLOT(session), found.list[i], &next);
 		is_ambiguous = rv == CKR_OK && label->is_set && strcmp(label->data, next.text) != 0;
 		if (rv == CKR_OK && !is_ambiguous)
 			set_name(label, next.text);
@@ -67,6 +76,8 @@ static enum err collect_label(const struct key_session *session, const struct ke
 	free(found.list);
 	if (is_ambiguous)
 		return complain(complaint, ERR_CONFIG, "the name fits the keys \"%s\" and \"%s\"; give one of these labels", label->data, next.text);
+	if (rv == CKR_OK && has_kmip && !label->is_set)
+		return complain(complaint, ERR_NOT_FOUND, "this " NO_MASTER);
 	return key_explain(rv, complaint, "the key cannot be looked up");
 }
 

@@ -1,4 +1,5 @@
 #include "cli/key/object.h"
+#include "base/clock.h"
 #include "keys/version_store.h"
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/bytes.h"
@@ -26,7 +27,18 @@ CK_OBJECT_CLASS key_object_class(const struct key_object *object)
 bool key_object_is_key(const struct key_object *object)
 {
 	CK_OBJECT_CLASS class = key_object_class(object);
-	return class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY || class == CKO_PUBLIC_KEY;
+	return class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY || class == CKO_PUBLIC_KEY || key_object_is_kmip(object);
+}
+
+bool key_object_is_kmip(const struct key_object *object)
+{
+	return kmip_head_of_object(&object->attributes, NULL);
+}
+
+enum kmip_state key_object_find_kmip_state(const struct key_object *object)
+{
+	struct kmip_head head;
+	return kmip_head_of_object(&object->attributes, &head) ? kmip_head_find_state(&head, clock_wall_ms() / 1000) : 0;
 }
 
 struct bytes key_object_bytes(const struct key_object *object, CK_ATTRIBUTE_TYPE type)
@@ -79,7 +91,7 @@ bool key_object_is_master(const struct key_object *object)
 {
 	const struct attribute_list *attributes = &object->attributes;
 	return key_object_class(object) == CKO_SECRET_KEY && attribute_list_ulong(attributes, CKA_KEY_TYPE, CKK_GENERIC_SECRET) == CKK_AES &&
-	       attribute_list_bool(attributes, CKA_PRIVATE, false) && key_object_bytes(object, CKA_LABEL).size;
+	       attribute_list_bool(attributes, CKA_PRIVATE, false) && key_object_bytes(object, CKA_LABEL).size && !key_object_is_kmip(object);
 }
 
 /* Empty unless it has the size of a version's. */
@@ -113,7 +125,7 @@ bool key_object_shares_versions(const struct key_object *a, const struct key_obj
 uint32_t key_object_version(const struct key_object *object)
 {
 	struct key_id id = read_version_id(object);
-	return attribute_list_bool(&object->attributes, CKA_PRIVATE, false) ? version_id_number(&id) : 0;
+	return attribute_list_bool(&object->attributes, CKA_PRIVATE, false) && !key_object_is_kmip(object) ? version_id_number(&id) : 0;
 }
 
 bool key_object_is_pending(const struct key_object *object)

@@ -2,13 +2,14 @@
 #pragma once
 #include "base/id.h"
 #include "wire/encoding/key_state.h"
+#include "wire/encoding/kmip_head.h"
 
 struct key_object {
 	uint32_t slot;
 	struct id id;
 	uint64_t place;                   /* in the order of creation; of a destroyed object, its number (Destroyed.number) */
 	CK_OBJECT_HANDLE handle;          /* only through the module */
-	struct attribute_list attributes; /* KEY_INVENTORY_ATTRIBUTES */
+	struct attribute_list attributes; /* KEY_INVENTORY_ATTRIBUTES, and at least the head of a KMIP record */
 	Craton__ObjectHistory *history;   /* NULL through the module */
 	CK_ULONG backup_state;            /* CK_CRATON_BACKUP_*; through the module, key_lookup_state sets it */
 	bool is_destroyed;
@@ -20,14 +21,18 @@ void key_object_finish(struct key_object *object);
 struct key_object key_object_move(struct key_object *object);
 
 CK_OBJECT_CLASS key_object_class(const struct key_object *object);
+/* KMIP's Secret Data counts as a key. */
 bool key_object_is_key(const struct key_object *object);
+bool key_object_is_kmip(const struct key_object *object);
+/* At the present time, by this host's clock. 0: it is no KMIP object. */
+enum kmip_state key_object_find_kmip_state(const struct key_object *object);
 /* Empty if the object does not have the attribute. */
 struct bytes key_object_bytes(const struct key_object *object, CK_ATTRIBUTE_TYPE type);
 
 /* Whether `part` is the public key or a certificate of the private key `owner`, or a certificate of the public key `owner`. They have the same CKA_ID,
  * without one the same label, their public values do not differ, and they have existed together. Any client can make an object that passes. */
 bool key_object_owns(const struct key_object *owner, const struct key_object *part);
-/* Whether it can be a version of a master key: a private AES key with a label. */
+/* Whether it can be a version of a master key: a private AES key with a label, and without a KMIP record. */
 bool key_object_is_master(const struct key_object *object);
 /* The label, without the ending of a renamed version (keys/naming.h). */
 struct bytes key_object_name(const struct key_object *object);

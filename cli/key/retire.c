@@ -21,6 +21,9 @@ static bool needs_change(const struct found_key *key, size_t index)
 static enum err check_key(const struct found_key *key, struct complaint *complaint)
 {
 	const struct key_object *owner = &key->parts[0].object;
+	if (key_object_is_kmip(owner))
+		return complain(complaint, ERR_REFUSED, "%s (id %s) is a KMIP key, so its KMIP state decides its uses; revoke it with a KMIP client",
+		                key_describe_label(owner).text, key_describe_id(owner, false).text);
 	if (key_is_producing(&owner->attributes) && !is_modifiable(owner))
 		return complain(complaint, ERR_REFUSED, "the %s %s (id %s) is not modifiable (CKA_MODIFIABLE is false), so it cannot be retired; nothing was changed",
 		                key_describe_class(owner), key_describe_label(owner).text, key_describe_id(owner, false).text);

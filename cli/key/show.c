@@ -151,7 +151,7 @@ static void print_key(const struct catalog *catalog, const struct found_key *key
 	printf("%-12s%s%s\n", "type:", key_describe_type(key).text, is_escrowed(owner) ? ", escrowed" : "");
 	if (key_object_version(owner))
 		printf("%-12s%" PRIu32 "\n", "version:", key_object_version(owner));
-	printf("%-12s%s\n", "state:", key_describe_state(key->state));
+	printf("%-12s%s\n", "state:", key_describe_state(key).text);
 	if (!owner->is_destroyed)
 		printf("%-12s%s%s\n", "backup:", key_describe_backup(owner),
 		       owner->backup_state == CK_CRATON_BACKUP_LACKS   ? "; the key is in no backup until `craton backup save` or `follow` makes one"

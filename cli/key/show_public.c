@@ -110,8 +110,9 @@ enum err show_public(struct catalog *catalog, const struct options *options, con
                      struct complaint *complaint)
 {
 	const struct key_object *owner = &key->parts[0].object;
-	if (key_object_class(owner) == CKO_SECRET_KEY)
-		return complain(complaint, ERR_CONFIG, "%s is a secret key, which has no public part", key_describe_label(owner).text);
+	if (key_object_class(owner) == CKO_SECRET_KEY || key_object_is_kmip(owner))
+		return complain(complaint, ERR_CONFIG, "%s is %s, which has no public part", key_describe_label(owner).text,
+		                key_object_class(owner) == CKO_DATA ? "secret data" : "a secret key");
 	if (!attribute_list_bool(&owner->attributes, CKA_PRIVATE, false) || key->is_named_by_part)
 		fprintf(stderr, "craton: warning: no private key that needs the PIN has this name, so any client of the slot may have chosen this key\n");
 	enum err err = print_half(options, owner, complaint);

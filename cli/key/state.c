@@ -41,11 +41,13 @@ static enum err look_for_versions(struct catalog *catalog, const struct key_obje
 	return catalog_walk(catalog, &(struct catalog_query){ object->slot, KEY_TEMPLATE(match), false, KEY_MATCHES_MAX }, note_version, cache, complaint);
 }
 
-/* A key that was made only to decrypt, verify or derive is active. */
+/* A key that was made only to decrypt, verify or derive is active. So is a pre-active KMIP key: some clients use theirs without ever activating it. */
 static enum key_state judge_state(const struct key_object *owner)
 {
 	if (owner->is_destroyed)
 		return KEY_DESTROYED;
+	if (key_object_is_kmip(owner))
+		return key_object_find_kmip_state(owner) <= KMIP_ACTIVE ? KEY_ACTIVE : KEY_RETIRED;
 	if (key_object_is_pending(owner))
 		return KEY_PENDING;
 	if (key_is_producing(&owner->attributes))

@@ -7,6 +7,7 @@
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/bytes.h"
 #include "wire/encoding/key_state.h"
+#include "wire/encoding/kmip_head.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,10 +40,20 @@ static bool is_shown(CK_ATTRIBUTE_TYPE type)
 	return false;
 }
 
+/* The rest of the record belongs to the KMIP clients. With CKA_TOKEN, kmip_head_of_object accepts the entry. */
+static enum err copy_kmip_head(const Craton__Object *object, struct attribute_list *shown)
+{
+	struct attribute_list attributes = object_list(object);
+	if (!kmip_head_of_object(&attributes, NULL))
+		return ERR_OK;
+	enum err err = attribute_list_set(shown, CKA_CRATON_KMIP, attribute_list_bytes(&attributes, CKA_CRATON_KMIP).data, KMIP_HEAD_SIZE);
+	return err == ERR_OK ? attribute_list_set_bool(shown, CKA_TOKEN, true) : err;
+}
+
 static enum err copy_shown(const Craton__Object *object, Craton__InventoryEntry *entry)
 {
 	struct attribute_list shown = { 0 };
-	enum err err = ERR_OK;
+	enum err err = copy_kmip_head(object, &shown);
 	for (size_t i = 0; err == ERR_OK && i < object->n_attributes; i++) {
 		const Craton__Attribute *attribute = object->attributes[i];
 		if (is_shown(attribute->type))

@@ -76,13 +76,17 @@ static CK_RV add_neighbour(struct neighbours *neighbours, const struct key_sessi
 	struct attribute_list object = { 0 };
 	CK_RV rv = neighbours_read_object(session, handle, &object);
 	CK_OBJECT_CLASS class = attribute_list_ulong(&object, CKA_CLASS, CKO_DATA);
+	enum likeness likeness = neighbours_compare(&object, mark);
+	bool is_kmip = false; /* its clients may revoke or destroy it, so it cannot stand in for the imported key */
+	if (rv == CKR_OK && class == CKO_SECRET_KEY && likeness == LIKENESS_SAME)
+		rv = key_slot_detect_kmip(KEY_SLOT(session), handle, &is_kmip);
 	if (rv != CKR_OK || class < CKO_CERTIFICATE || class > CKO_SECRET_KEY) {
 		attribute_list_finish(&object);
 		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv; /* destroyed since the search */
 	}
 	struct bytes value = attribute_list_bytes(&object, CKA_VALUE), label = attribute_list_bytes(&object, CKA_LABEL), id = attribute_list_bytes(&object, CKA_ID);
 	X509 *certificate = class == CKO_CERTIFICATE ? d2i_X509(NULL, &(const unsigned char *){ value.data }, (long)value.size) : NULL;
-	neighbours->list[neighbours->count++] = (struct neighbour){ class, label, id, neighbours_compare(&object, mark), object, handle, certificate };
+	neighbours->list[neighbours->count++] = (struct neighbour){ class, label, id, is_kmip ? LIKENESS_OTHER : likeness, object, handle, certificate };
 	return CKR_OK;
 }
 

@@ -171,7 +171,7 @@ static const char *look_up_among(const char *word, const char *version, bool is_
 	for (size_t i = 0; err == ERR_OK && i < keys.count; i++) {
 		for (size_t k = 0; k < keys.list[i].count; k++)
 			append_text(k == 0 ? "" : keys.list[i].parts[k].is_shared ? "~" : "+", key_describe_label(&keys.list[i].parts[k].object).text);
-		append_text(":", key_describe_state(keys.list[i].state));
+		append_text(":", key_describe_state(&keys.list[i]).text);
 		append_text(" ", "");
 	}
 	found_keys_finish(&keys);
