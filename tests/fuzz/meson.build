@@ -17,6 +17,7 @@ fuzzers = {
   'join_code': base_dep,
   'key_name': cli_dep,
   'key_file': cli_dep,
+  'kmip_head': wire_dep,
   'mariadb_keys': mariadb_keys_dep,
   'mechanism': wire_dep,
   'module_settings': node_setup_dep,

@@ -12,6 +12,8 @@ big_data_program = executable('big_data', 'big_data.c', link_with: bench_module_
   dependencies: [p11kit_header, crypto, cc.find_library('dl')])
 post_quantum_program = executable('post-quantum-program', 'post_quantum.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, cc.find_library('dl')], export_dynamic: true)
+kmip_objects_program = executable('kmip_objects', 'kmip_objects.c', link_with: bench_module_lib, include_directories: top,
+  dependencies: [wire_dep, cc.find_library('dl')])
 teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, threads, cc.find_library('dl')])
 clock_ahead = shared_library('clock-ahead', 'clock_ahead.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
@@ -50,6 +52,7 @@ system_needs = {
   'key-commands': standin_token,
   'key-faults': [kill_at_program, kill_at_send],
   'kinds-differ': standin_token,
+  'kmip-objects': kmip_objects_program,
   'leader-killed': keys_program,
   'logins': teller_program,
   'member-changes': keys_program,
@@ -150,6 +153,7 @@ system_tests = {
   'json, with every command': { 'run': ['json', '--all'], 'in': ['integration'], 'waits': 20 },
   'key-commands': {},
   'kinds-differ': {},
+  'kmip-objects': { 'in': ['integration'] },
   'idle-connections': {},
   'levels': {},
   'node-generated': { 'in': ['integration'] },

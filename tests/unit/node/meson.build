@@ -33,7 +33,7 @@ foreach file : ['last_run', 'signals']
 endforeach
 # Pure: links the rules and what is below them.
 unit_programs += { 'node-rules': { 'needs': rules_dep, 'files': [
-  'input', 'rules_keys', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_post_quantum', 'rules_rights', 'rules_use',
+  'input', 'rules_keys', 'rules_kmip', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_post_quantum', 'rules_rights', 'rules_use',
 ] } }
 test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [node_dep, manual_support_dep, cunit]),
   args: [meson.project_source_root()], suite: ['unit', 'node'], timeout: 300)
@@ -65,7 +65,7 @@ unit_programs += { 'node-requests': { 'needs': node_helpers['asks'], 'files': [
   'audit', 'contact', 'dispatch', 'domain_backup', 'members', 'objects', 'outcomes', 'policy', 'proofs', 'settings', 'slots', 'spare',
 ] } }
 unit_programs += { 'node-key-requests': { 'needs': [node_helpers['asks'], node_helpers['key_asks']], 'files': [
-  'agreement', 'copying', 'credentials', 'gate_members', 'given_curve', 'object_end', 'padded', 'usage', 'wrapping',
+  'agreement', 'copying', 'credentials', 'gate_members', 'given_curve', 'kmip', 'kmip_closed', 'object_end', 'padded', 'usage', 'wrapping',
 ] } }
 foreach file, link_args : { 'keys': patches_token, 'parts': [] }
   exe = executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['asks'], link_args: link_args)

@@ -1,0 +1,104 @@
+/* Requests about KMIP objects, with a real token. */
+#include "keys/interface.h"
+#include "tests/support/kmip_record.h"
+#include "tests/unit/node/key_asks.h"
+
+static struct key first;
+
+static Craton__Reply *generate_named(const char *name)
+{
+	struct template wanted = token_key(name);
+	template_bytes(&wanted, CKA_CRATON_KMIP, RECORD(KMIP_ACTIVE, 1));
+	return generate(&wanted);
+}
+
+static void begin_with_key(void)
+{
+	begin();
+	first.reply = generate_named("first");
+	CU_ASSERT_EQUAL_FATAL(first.reply->rv, CKR_OK);
+	first.ref = made_in(first.reply);
+}
+
+static CK_RV set_state(enum kmip_state state, uint64_t revision)
+{
+	struct template changes = { .count = 0 };
+	Craton__Reply *reply;
+	template_bytes(&changes, CKA_CRATON_KMIP, RECORD(state, revision));
+	template_bool(&changes, CKA_SIGN, state == KMIP_ACTIVE);
+	change(&first.ref, &changes, &reply);
+	return rv_of(reply);
+}
+
+static void check_record(const void *expected, size_t size)
+{
+	Craton__Reply *reply = read_one(&first.ref, CKA_CRATON_KMIP);
+	const ProtobufCBinaryData *value = &reply->attributes->list[0]->value;
+	CU_ASSERT_EQUAL_FATAL(value->len, size);
+	CHECK_EQUAL(memcmp(value->data, expected, size), 0);
+	reply_free(reply);
+}
+
+static void revoke_meanwhile(void *context)
+{
+	struct id request = talk.request;
+	(void)context;
+	CHECK_EQUAL(set_state(KMIP_COMPROMISED, 2), CKR_OK);
+	talk.request = request;
+}
+
+static void change_that_loses_a_race_does_not_undo_the_revocation(void)
+{
+	begin_with_key();
+	fake_before_next(revoke_meanwhile, NULL);
+	CHECK_EQUAL(set_state(KMIP_ACTIVE, 2), CKR_ATTRIBUTE_VALUE_INVALID);
+	check_record(RECORD(KMIP_COMPROMISED, 2));
+	CU_ASSERT(says(&first.ref, CKA_SIGN, false));
+	reply_free(first.reply);
+}
+
+static void repeated_change_is_no_conflict(void)
+{
+	begin_with_key();
+	CHECK_EQUAL(set_state(KMIP_DEACTIVATED, 2), CKR_OK);
+	talk.keep_request = true;
+	CHECK_EQUAL(set_state(KMIP_DEACTIVATED, 2), CKR_OK);
+	talk.keep_request = false;
+	CHECK_EQUAL(set_state(KMIP_DEACTIVATED, 2), CKR_ATTRIBUTE_VALUE_INVALID);
+	reply_free(first.reply);
+}
+
+static void taken_name_is_a_final_answer(void)
+{
+	begin_with_key();
+	unsigned proposals = fake_proposals();
+	Craton__Reply *reply = generate_named("first");
+	CHECK_EQUAL(reply->rv, CKR_CRATON_NAME_TAKEN);
+	CHECK_EQUAL(reply->fault, CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_FALSE(reply->may_differ);
+	CHECK_EQUAL(fake_proposals(), proposals + 1);
+	CHECK_EQUAL(count_of("first"), 1);
+	reply_free(reply);
+	reply_free(first.reply);
+}
+
+/* An administrator's event has no other reason for this level. */
+static void events_carry_the_level(void)
+{
+	begin_with_key();
+	CU_ASSERT_FATAL(talk.client.may_administer && !talk.client.certificate);
+	CHECK_EQUAL(fake_level(), KMIP_LEVEL);
+	CHECK_EQUAL(set_state(KMIP_DEACTIVATED, 2), CKR_OK);
+	CHECK_EQUAL(fake_level(), KMIP_LEVEL);
+	generate_token_key("plain");
+	CU_ASSERT(fake_level() < KMIP_LEVEL);
+	reply_free(first.reply);
+}
+
+static void stop_node(void)
+{
+	house_close(&house);
+}
+
+TESTS_WITH("node: kmip", NULL, stop_node, SAY(change_that_loses_a_race_does_not_undo_the_revocation), SAY(repeated_change_is_no_conflict),
+           SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level))
