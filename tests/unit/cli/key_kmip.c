@@ -54,7 +54,8 @@ static void secret_data_is_listed_shown_and_destroyed(void)
 
 static void kmip_key_is_no_master_key(void)
 {
-	static const char *const commands[] = { "key rotate db", "key convert db", "key wrap db <plain", "key rotate " KMIP_ID_TEXT, "key retire db", "key create db" };
+	static const char *const commands[] = { "key rotate db", "key convert db", "key wrap db <plain", "key retire db", "key create db",
+	                                        "key create db --escrow recipient", "key rewrap db plain" };
 	begin_case();
 	struct fake_object before = fake_slot->objects[add_kmip_key("db", record_of(KMIP_ACTIVE, 1))];
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
