@@ -47,7 +47,7 @@ softhsm = run_command('sh', '-c',
 
 # Each room is a static library of its own and names the rooms it may call, so that a call
 # upward does not link. docs/architecture.md has the picture.
-foreach room : ['base', 'keys', 'wire', 'audit', 'pki', 'status', 'client', 'backup', 'raft', 'store', 'backend', 'node', 'ha', 'pkcs11', 'cli']
+foreach room : ['base', 'keys', 'wire', 'audit', 'pki', 'status', 'client', 'backup', 'raft', 'store', 'backend', 'node', 'ha', 'pkcs11', 'cli', 'kmip']
   if fs.exists(room / 'meson.build')
     subdir(room)
   endif

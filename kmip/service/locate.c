@@ -1,0 +1,179 @@
+/* Locate (KMIP 1.4, 4.9). The directory's index narrows the search by name, identifier and type; the other filters cost a request for each object. */
+#include "base/array.h"
+#include "kmip/service/object.h"
+#include "wire/cryptoki3.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define STORAGE_ONLINE 1    /* a bit of the Storage Status Mask */
+#define PEER_CHECK_STEP 256 /* objects */
+
+struct search {
+	CK_ATTRIBUTE filter[3];
+	size_t count;
+	CK_OBJECT_CLASS class;
+	bool is_unique; /* at most one object can match */
+	bool needs_computed, needs_value;
+};
+
+/* ---- matching */
+
+/* A structure matches if it has all the given fields, and a mask if it has all the given bits. */
+static bool is_value_matching(struct ttlv value, struct ttlv wanted, enum attribute_kind kind)
+{
+	if (kind == ATTRIBUTE_USAGE_MASK)
+		return (ttlv_get_number(wanted, 0) & ~ttlv_get_number(value, 0)) == 0;
+	if (ttlv_is_equal(value, wanted))
+		return true;
+	if (wanted.type != TTLV_STRUCTURE || value.type != TTLV_STRUCTURE || wanted.value.size > value.value.size)
+		return false;
+	TTLV_FOR_EACH(field, wanted)
+		if (!ttlv_is_equal(ttlv_find(value, field.tag), field))
+			return false;
+	return true;
+}
+
+/* Two dates for one attribute are a range. */
+static bool is_in_range(struct ttlv filters, struct ttlv name, int64_t date)
+{
+	bool has_start = false, has_end = false;
+	ATTRIBUTE_FOR_EACH(each, filters) {
+		if (each.value.type != TTLV_DATE || !ttlv_is_equal(each.name, name))
+			continue;
+		has_start |= ttlv_get_number(each.value, 0) <= date;
+		has_end |= ttlv_get_number(each.value, 0) >= date;
+	}
+	return has_start && has_end;
+}
+
+static bool has_match(struct ttlv list, struct ttlv filters, struct attribute wanted)
+{
+	ATTRIBUTE_FOR_EACH(each, list) {
+		if (!ttlv_is_equal(each.name, wanted.name))
+			continue;
+		if (wanted.value.type == TTLV_DATE && each.value.type == TTLV_DATE ? is_in_range(filters, wanted.name, ttlv_get_number(each.value, 0))
+		                                                                   : is_value_matching(each.value, wanted.value, attribute_get_kind(attribute_find_rule(each.name))))
+			return true;
+	}
+	return false;
+}
+
+static bool is_object_matching(const struct object *object, struct ttlv filters)
+{
+	ATTRIBUTE_FOR_EACH(wanted, filters)
+		if (!has_match(ttlv_view_buffer(&object->attributes), filters, wanted))
+			return false;
+	return true;
+}
+
+/* ---- searching */
+
+static void add_filter(struct search *search, CK_ATTRIBUTE_TYPE type, struct bytes value)
+{
+	for (size_t i = 0; i < search->count; i++)
+		if (search->filter[i].type == type)
+			return;
+	search->filter[search->count++] = (CK_ATTRIBUTE){ type, (void *)value.data, value.size };
+	search->is_unique |= type != CKA_CLASS;
+}
+
+static enum reason plan_search(struct call *call, struct search *search)
+{
+	ATTRIBUTE_FOR_EACH(each, call->payload) {
+		const struct attribute_rule *rule = NULL;
+		enum reason reason = admission_check(call, each, &rule);
+		if (reason)
+			return reason;
+		enum attribute_kind kind = attribute_get_kind(rule);
+		search->needs_value |= kind == ATTRIBUTE_DIGEST;
+		search->needs_computed |= kind == ATTRIBUTE_DIGEST || (rule->flags & RULE_COMPUTED);
+		if (kind == ATTRIBUTE_NAME && attribute_get_unique_name(each.value).size)
+			add_filter(search, CKA_LABEL, attribute_get_unique_name(each.value));
+		if (kind == ATTRIBUTE_UNIQUE_IDENTIFIER)
+			add_filter(search, CKA_UNIQUE_ID, each.value.value);
+		if (kind == ATTRIBUTE_OBJECT_TYPE) {
+			search->class = ttlv_get_number(each.value, 0) == OBJECT_SYMMETRIC_KEY ? CKO_SECRET_KEY : CKO_DATA;
+			add_filter(search, CKA_CLASS, (struct bytes){ &search->class, sizeof search->class });
+		}
+	}
+	return REASON_NONE;
+}
+
+static enum reason examine_candidate(struct call *call, const struct search *search, CK_OBJECT_HANDLE handle, struct object *object)
+{
+	struct located *located = &call->session->located;
+	enum reason reason = object_read(call, handle, search->needs_value, object);
+	if (!reason && search->needs_computed)
+		reason = object_add_computed(call, object);
+	if (reason)
+		return reason == REASON_ITEM_NOT_FOUND ? REASON_NONE : reason;
+	bool is_out_of_memory = is_object_matching(object, call->payload) && !ARRAY_APPEND(located->ids, located->count, object->id);
+	return slot_check_read(call, is_out_of_memory ? CKR_HOST_MEMORY : CKR_OK);
+}
+
+/* Without a majority, only the one object that has a name or an identifier is a complete result. */
+static enum reason run_search(struct call *call, const struct search *search, struct object *object)
+{
+	struct service_session *session = call->session;
+	struct key_handles found = { NULL, 0 };
+	session->located.count = session->located.next = 0;
+	enum reason reason = search->is_unique ? REASON_NONE : slot_require_current(call);
+	if (!reason)
+		reason = object_search(call, search->filter, search->count, &found);
+	for (size_t i = 0; !reason && i < found.count; i++) {
+		bool has_peer = (i + 1) % PEER_CHECK_STEP || session->peer.wait(session->peer.context, 0);
+		reason = has_peer ? examine_candidate(call, search, found.list[i], object) : REASON_RETRY;
+	}
+	free(found.list);
+	return reason || (search->is_unique && session->located.count) ? reason : slot_require_complete(call);
+}
+
+/* ---- pages */
+
+static void hash_filters(struct ttlv filters, uint8_t hash[SHA256_SIZE])
+{
+	struct bytes parts[REQUEST_ATTRIBUTES_MAX];
+	size_t count = 0;
+	ATTRIBUTE_FOR_EACH(each, filters)
+		parts[count++] = each.item.value;
+	sha256(parts, count, hash);
+}
+
+static void write_page(struct call *call, size_t offset, size_t count_max)
+{
+	struct located *located = &call->session->located;
+	size_t left = offset < located->count ? located->count - offset : 0, count = left < count_max ? left : count_max;
+	if (call->minor >= 3 && ttlv_find(call->payload, TAG_OFFSET_ITEMS).type)
+		ttlv_add_number(call->reply, TAG_LOCATED_ITEMS, TTLV_INTEGER, (int64_t)located->count);
+	for (size_t i = 0; i < count; i++)
+		object_write_id(call, &located->ids[offset + i]);
+	*call->placeholder = count == 1 ? located->ids[offset] : (struct id){ { 0 } };
+	located->next = offset + count;
+}
+
+/* Offset Items belongs to 1.3, but Percona's MySQL sends it in 1.0. The pages of one list come from one search, so none skips an object. */
+enum reason operation_locate(struct call *call, struct object *object)
+{
+	struct located *located = &call->session->located;
+	struct search search = { .count = 0 };
+	uint8_t filter[SHA256_SIZE];
+	int64_t offset = ttlv_find_number(call->payload, TAG_OFFSET_ITEMS, 0), count_max = ttlv_find_number(call->payload, TAG_MAXIMUM_ITEMS, INT32_MAX);
+	int64_t storage = ttlv_find_number(call->payload, TAG_STORAGE_STATUS_MASK, 0);
+	*call->placeholder = (struct id){ { 0 } };
+	if (offset < 0 || count_max < 0)
+		return call_fail(call, REASON_INVALID_FIELD, "Offset Items and Maximum Items cannot be negative");
+	if (ttlv_count(call->payload, TAG_ATTRIBUTE) > REQUEST_ATTRIBUTES_MAX)
+		return call_fail(call, REASON_INVALID_FIELD, TOO_MANY_ATTRIBUTES);
+	if (ttlv_find(call->payload, TAG_OBJECT_GROUP_MEMBER).type)
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "this server has no fresh or default members of a group");
+	enum reason reason = plan_search(call, &search);
+	if (reason || (storage && !(storage & STORAGE_ONLINE)))
+		return reason;
+	hash_filters(call->payload, filter);
+	bool is_next_page = offset && (size_t)offset == located->next && located->next < located->count && memcmp(filter, located->filter, sizeof filter) == 0;
+	memcpy(located->filter, filter, sizeof filter);
+	reason = is_next_page ? REASON_NONE : run_search(call, &search, object);
+	if (!reason)
+		write_page(call, (size_t)offset, (size_t)count_max);
+	return reason;
+}
