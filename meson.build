@@ -47,17 +47,19 @@ softhsm = run_command('sh', '-c',
 
 # Each room is a static library of its own and names the rooms it may call, so that a call
 # upward does not link. docs/architecture.md has the picture.
-foreach room : ['base', 'keys', 'wire', 'audit', 'pki', 'status', 'client', 'backup', 'raft', 'store', 'backend', 'node', 'ha', 'pkcs11', 'cli', 'kmip']
+foreach room : ['base', 'keys', 'loader', 'wire', 'audit', 'pki', 'status', 'client', 'backup', 'raft', 'store', 'backend', 'node', 'ha', 'pkcs11', 'cli', 'kmip']
   if fs.exists(room / 'meson.build')
     subdir(room)
   endif
 endforeach
 
 # The programs, declared here so that they land at the top of the build folder.
-# (each: cratond, craton, libcraton-pkcs11.so)
+# (each: cratond, craton, craton-kmip, libcraton-pkcs11.so)
 cratond = executable('cratond', cratond_main, dependencies: node_dep, include_directories: top,
   c_args: escaped_output, install: true, install_dir: get_option('sbindir'))
 craton = executable('craton', 'cli/main.c', dependencies: cli_dep, include_directories: top, install: true)
+craton_kmip = executable('craton-kmip', 'kmip/main.c', dependencies: kmip_dep, include_directories: top,
+  c_args: escaped_output, install: get_option('install_kmip'), install_dir: get_option('sbindir'))
 # What an application loads. It stays mapped once loaded (nodelete): an application may call dlclose without
 # C_Finalize while another of its threads, or the one that probes lost members, is inside. Its function lists hold its own
 # functions (Bsymbolic), whatever else in the process has the same names.

@@ -235,7 +235,7 @@ const struct option_text command_option_texts[] = {
 	  "The domain keys in the token stay valid.") \
 	ROW(snapshot_run, ANY_VIEW, "snapshot", "[NODE]", "conf", "write a snapshot and shorten the Raft log, on NODE or on every member", NULL) \
 	ROW(transfer_run, CURRENT_VIEW, "transfer", "NODE", "conf", "make NODE the leader", NULL) \
-	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", "dir nodes module token transport witness", \
+	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", "dir nodes module token transport witness kmip", \
 	  "create a cluster on this machine, or start an existing one (or one node of it)", \
 	  "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, so\n" \
 	  "`cratond -c DIR/NODE/cratond.conf` also runs a node. Source DIR/env to use the cluster from a shell.\n" \

@@ -1,5 +1,5 @@
 cli_sources = files(
-  'cluster.c', 'command.c', 'commands.c', 'installation.c', 'print.c', 'status.c',
+  'cluster.c', 'command.c', 'commands.c', 'print.c', 'status.c',
   'approval/approve.c', 'approval/approver.c',
   'audit/check.c', 'audit/export.c', 'audit/flush.c', 'audit/head.c', 'audit/line.c', 'audit/line_parse.c', 'audit/list.c', 'audit/reader.c',
   'audit/selection.c', 'audit/session.c', 'audit/target.c', 'audit/text.c', 'audit/times.c', 'audit/verify.c',
@@ -11,7 +11,7 @@ cli_sources = files(
   'certificate/client_changes.c', 'certificate/client_facts.c', 'certificate/client_list.c', 'certificate/issue.c', 'certificate/issue_advice.c',
   'certificate/issue_output.c', 'certificate/issue_settings.c', 'tar.c',
   'debug/archive.c', 'debug/cluster.c', 'debug/command.c', 'debug/host.c', 'debug/redact.c',
-  'dev/control.c', 'dev/dev.c', 'dev/dev_add.c', 'dev/dev_configuration.c', 'dev/dev_domain.c', 'dev/dev_layout.c', 'dev/dev_nss.c', 'dev/dev_plan.c', 'dev/dev_run.c',
+  'dev/control.c', 'dev/dev.c', 'dev/dev_add.c', 'dev/dev_configuration.c', 'dev/dev_domain.c', 'dev/dev_kmip.c', 'dev/dev_layout.c', 'dev/dev_nss.c', 'dev/dev_plan.c', 'dev/dev_run.c',
   'dev/dev_status.c', 'dev/dev_tokens.c', 'dev/spawn.c', 'dev/supervisor.c',
   'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/exam.c', 'doctor/findings.c',
   'doctor/check_labels.c', 'doctor/reach.c',
@@ -29,10 +29,8 @@ cli_sources = files(
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c', 'member/spare_create.c',
   'key/undelete.c', 'purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_pin.c', 'slot/slots.c',
 )
-cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, keys_dep, pki_dep, cc.find_library('dl')],
+cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, keys_dep, loader_dep, pki_dep, cc.find_library('dl')],
   c_args: escaped_output + [
-    '-DCRATON_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
-    '-DCRATON_LIBDIR="@0@"'.format(get_option('prefix') / get_option('libdir') / 'pkcs11'),
     '-DCRATON_SOFTHSM="@0@"'.format(softhsm),
   ])
-cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, keys_dep, pki_dep])
+cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, keys_dep, loader_dep, pki_dep])

@@ -78,6 +78,7 @@
 	VALUE(user, "user", "USER", "the user who owns the key, on the host that gets the files") \
 	VALUE(version, "version", "N|all", "one version of a master key, or all") \
 	FLAG(withdraw, "withdraw", "take back your vote, or the whole act if you have asked for it") \
+	FLAG(kmip, "kmip", "also run craton-kmip, from now on; NODE may then be kmip") \
 	FLAG(witness, "witness", "add the node w, which votes and has no token") \
 	FLAG(yes, "yes", "do not ask for confirmation")
 

@@ -146,6 +146,25 @@ enum err authority_issue_files(const struct authority *authority, const struct i
 	return err;
 }
 
+/* It has no keyUsage: without keyCertSign there, OpenSSL before 1.1.1h would not take it as its own issuer. */
+enum err pki_save_self_signed(EVP_PKEY *key, const struct self_signed *wanted, const char *path, struct complaint *complaint)
+{
+	pki_certificates *chain = begin_chain(key, AUTHORITY_LIFETIME_MAX_S);
+	X509 *certificate = sk_X509_value(chain, 0);
+	X509_NAME *subject = pki_name_create(wanted->common_name);
+	bool is_filled = certificate && subject && X509_set_subject_name(certificate, subject) && X509_set_issuer_name(certificate, subject) &&
+	                 add_extension(certificate, certificate, NID_basic_constraints, "critical,CA:FALSE") &&
+	                 add_extension(certificate, certificate, NID_ext_key_usage, wanted->usage) &&
+	                 (!wanted->alternative_names || add_extension(certificate, certificate, NID_subject_alt_name, wanted->alternative_names));
+	enum err err = is_filled ? authority_sign_certificate(&(struct authority){ .key = key }, chain, complaint)
+	                         : pki_report_openssl(complaint, "making a certificate");
+	if (err == ERR_OK)
+		err = pki_certificates_save(chain, path, complaint);
+	X509_NAME_free(subject);
+	pki_certificates_free(chain);
+	return err;
+}
+
 /* Opening */
 
 static int verify_issuer(X509 *candidate, const pki_certificates *trusted)

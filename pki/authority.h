@@ -61,3 +61,10 @@ int64_t authority_find_lifetime_s(const pki_certificates *authorities, const str
 /* authority_issue into `certificate_file`, for the key in `key_file`, which is created if it does not exist. */
 enum err authority_issue_files(const struct authority *authority, const struct identity *identity, unsigned days, const char *certificate_file,
                                const char *key_file, struct complaint *complaint);
+
+/* A certificate that no cluster accepts, and that can issue none. The last two are as in openssl.cnf; `alternative_names` may be NULL. */
+struct self_signed {
+	const char *common_name, *usage, *alternative_names;
+};
+/* Valid for AUTHORITY_LIFETIME_MAX_S. */
+enum err pki_save_self_signed(EVP_PKEY *key, const struct self_signed *wanted, const char *path, struct complaint *complaint);

@@ -50,19 +50,11 @@ bool authority_change_is_signed(const struct authority_change *change, struct by
 
 /* Lists */
 
-static bool has_certificate(const pki_certificates *list, const X509 *certificate)
-{
-	for (int i = 0; i < sk_X509_num(list); i++)
-		if (X509_cmp(sk_X509_value(list, i), certificate) == 0)
-			return true;
-	return false;
-}
-
 static bool add_others(pki_certificates *list, const pki_certificates *added, const pki_certificates *except)
 {
 	for (int i = 0; i < sk_X509_num(added); i++) {
 		X509 *certificate = sk_X509_value(added, i);
-		if (!has_certificate(except, certificate) && !X509_add_cert(list, certificate, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP))
+		if (!pki_certificates_contain(except, certificate) && !X509_add_cert(list, certificate, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP))
 			return false;
 	}
 	return true;
@@ -80,7 +72,7 @@ pki_certificates *authority_list_combine(const pki_certificates *present, const 
 bool authority_list_has_any(const pki_certificates *list, const pki_certificates *wanted)
 {
 	for (int i = 0; i < sk_X509_num(wanted); i++)
-		if (has_certificate(list, sk_X509_value(wanted, i)))
+		if (pki_certificates_contain(list, sk_X509_value(wanted, i)))
 			return true;
 	return false;
 }
@@ -88,7 +80,7 @@ bool authority_list_has_any(const pki_certificates *list, const pki_certificates
 bool authority_list_has_all(const pki_certificates *list, const pki_certificates *wanted)
 {
 	for (int i = 0; i < sk_X509_num(wanted); i++)
-		if (!has_certificate(list, sk_X509_value(wanted, i)))
+		if (!pki_certificates_contain(list, sk_X509_value(wanted, i)))
 			return false;
 	return true;
 }

@@ -105,6 +105,14 @@ enum err pki_certificates_save(const pki_certificates *certificates, const char 
 	return err;
 }
 
+bool pki_certificates_contain(const pki_certificates *certificates, const X509 *certificate)
+{
+	for (int i = 0; i < sk_X509_num(certificates); i++)
+		if (X509_cmp(sk_X509_value(certificates, i), certificate) == 0)
+			return true;
+	return false;
+}
+
 void pki_certificates_free(pki_certificates *certificates)
 {
 	pem_free_certificates(certificates);

@@ -27,6 +27,8 @@ enum err pki_certificates_encode(const pki_certificates *certificates, struct bu
 char *pki_certificates_format(const pki_certificates *certificates);
 /* The same as a file with mode 0644, which is replaced atomically. */
 enum err pki_certificates_save(const pki_certificates *certificates, const char *path, struct complaint *complaint);
+/* Whether the list, which may be NULL, has exactly this certificate. */
+bool pki_certificates_contain(const pki_certificates *certificates, const X509 *certificate);
 void pki_certificates_free(pki_certificates *certificates); /* accepts NULL */
 
 struct pki_description {

@@ -1,5 +1,5 @@
 /* The supervisor's socket, DIR/control: one line asked ("status", "kill a", "start a", "stop a",
- * "quit"), lines answered until the end. The first says "ok" or what is wrong. Only for processes of the
+ * "check a", "quit"), lines answered until the end. The first says "ok" or what is wrong. Only for processes of the
  * same user: the folder is 0700. */
 #pragma once
 #include "cli/dev/dev.h"

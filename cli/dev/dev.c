@@ -171,6 +171,8 @@ COMMAND(dev_start_run)(const struct options *options, struct complaint *complain
 		err = dev_folder(options, dir, complaint);
 	if (err != ERR_OK)
 		return err;
+	if (options->kmip && access(programs.kmip, X_OK) != 0)
+		return complain(complaint, ERR_CONFIG, "craton-kmip is neither beside %s nor at %s; install it", programs.craton, programs.kmip);
 	if (!path_exists(path_format("%s/dev.conf", dir))) {
 		err = make_new(options, dir, &held, &programs, complaint);
 	} else {
@@ -178,6 +180,8 @@ COMMAND(dev_start_run)(const struct options *options, struct complaint *complain
 		if (err == ERR_OK)
 			err = start_existing(options, &held, &programs, complaint);
 	}
+	if (err == ERR_OK && (options->kmip || (held.dev.kmip.client_port && (!options->operand || strcmp(options->operand, held.dev.kmip.name) == 0))))
+		err = dev_kmip_start(&held.dev, &programs, complaint);
 	if (err == ERR_OK && options->operand)
 		say_node_serving(dev_find_node(&held.dev, options->operand, NULL));
 	else if (err == ERR_OK)
@@ -238,7 +242,7 @@ static enum err remove_folder(const struct dev *dev, struct complaint *complaint
 {
 	static const char *const files[] = { "env", "craton.conf", "admin.conf", "craton.module", "slot.pin",
 	                                     "slot.so-pin", "control", "supervisor.pid", "supervisor.log", "admin.conf.members", NULL };
-	static const char *const folders[] = { "authority", "certificates", NULL };
+	static const char *const folders[] = { "authority", "certificates", "kmip", NULL };
 	for (size_t i = 0; files[i]; i++)
 		unlink(dev_path(dev, NULL, files[i]));
 	for (size_t i = 0; folders[i]; i++)

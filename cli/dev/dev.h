@@ -8,6 +8,7 @@
  *	DIR/certificates/       of the application (client) and of the administrator (admin)
  *	DIR/slot.pin, slot.so-pin
  *	DIR/control             the supervisor's socket; supervisor.pid, supervisor.log
+ *	DIR/kmip/               the files of craton-kmip, with --kmip
  *	DIR/NODE/               all that one cratond has: cratond.conf, certificate, cluster secret,
  *	                        PINs of its token, the token itself, state, socket and log
  */
@@ -48,11 +49,12 @@ struct dev {
 	bool is_made;            /* false while `dev start` is still making it */
 	struct dev_node *nodes;
 	size_t node_count;
+	struct dev_node kmip;    /* the KMIP server, which is supervised like a node; client_port is 0 if there is none */
 };
 
 /* Where the programs are: beside this one, or where they were installed. */
 struct dev_programs {
-	char craton[DEV_PATH_MAX], cratond[DEV_PATH_MAX], module[DEV_PATH_MAX];
+	char craton[DEV_PATH_MAX], cratond[DEV_PATH_MAX], module[DEV_PATH_MAX], kmip[DEV_PATH_MAX];
 };
 enum err dev_find_programs(struct dev_programs *programs, struct complaint *complaint);
 
@@ -67,6 +69,8 @@ enum err dev_open(const struct options *options, struct dev *dev, struct complai
 enum err dev_plan(const struct options *options, const char *dir, struct dev *dev, struct complaint *complaint);
 /* One more node at the end, with a name and free ports. Without --token it has the token of the last node. --module is as for dev_plan_nss. */
 enum err dev_plan_node(struct dev *dev, const struct options *options, struct complaint *complaint);
+/* A port on 127.0.0.1 that is free, and reserved from now on; 0 if there is none. */
+uint16_t dev_find_port(const struct dev *dev);
 /* Keeps other dev clusters from choosing the node's ports while it is down, until this process ends. */
 void dev_reserve_ports(const struct dev_node *node);
 void dev_release(struct dev *dev);
@@ -81,6 +85,7 @@ const char *dev_node_environment(const struct dev *dev, const struct dev_node *n
 
 /* All files of a new cluster, with the nodes' tokens. The domain keys come next. */
 enum err dev_make_files(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint);
+enum err dev_write_environment(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint);
 enum err dev_make_domain(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint);
 /* A further client's certificate, and a craton.conf with it. */
 enum err dev_make_client(const struct dev *dev, const char *client, struct complaint *complaint);

@@ -193,7 +193,7 @@ static enum err print_secret(struct buf *out, const char *name, const char *path
 	return err;
 }
 
-static enum err write_environment(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint)
+enum err dev_write_environment(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint)
 {
 	struct buf text = DEV_EMPTY_TEXT;
 	buf_add_format(&text, "# For a shell: . %s\n", shell_word_quote(dev_path(dev, NULL, "env")).text);
@@ -201,6 +201,12 @@ static enum err write_environment(const struct dev *dev, const struct dev_progra
 	print_quoted(&text, "CRATON_ADMIN_CONF", dev_path(dev, NULL, "admin.conf"));
 	print_quoted(&text, "CRATON_MODULE", programs->module);
 	print_quoted(&text, "CRATON_SLOT_LABEL", "craton");
+	if (dev->kmip.client_port) {
+		print_quoted(&text, "CRATON_KMIP_PORT", path_format("%d", (int)dev->kmip.client_port).text);
+		print_quoted(&text, "CRATON_KMIP_CA", dev_path(dev, &dev->kmip, "server.pem"));
+		print_quoted(&text, "CRATON_KMIP_CERTIFICATE", dev_path(dev, &dev->kmip, "clients/db.pem"));
+		print_quoted(&text, "CRATON_KMIP_KEY", dev_path(dev, &dev->kmip, "clients/db.key"));
+	}
 	enum err err = print_secret(&text, "CRATON_PIN", dev_path(dev, NULL, "slot.pin"), complaint);
 	if (err == ERR_OK)
 		err = print_secret(&text, "CRATON_SO_PIN", dev_path(dev, NULL, "slot.so-pin"), complaint);
@@ -276,7 +282,7 @@ enum err dev_make_files(const struct dev *dev, const struct dev_programs *progra
 	if (err == ERR_OK)
 		err = dev_write_clients(dev, complaint);
 	if (err == ERR_OK)
-		err = write_environment(dev, programs, complaint);
+		err = dev_write_environment(dev, programs, complaint);
 	if (err == ERR_OK)
 		err = write_p11_kit(dev, programs, complaint);
 	/* One after the other: with a module whose tokens share a place, two could choose the same slot. */

@@ -21,6 +21,7 @@ static const struct config_key keys[] = {
 	ROW("dev", "softhsm", CONFIG_BOOL, dev, is_softhsm, "yes", .hint = "yes or no"),
 	ROW("dev", "transport", CONFIG_CHOICE, dev, transport, "unix", .choices = transports, .hint = "unix or tls"),
 	ROW("dev", "made", CONFIG_BOOL, dev, is_made, "no", .hint = "yes or no"),
+	ROW("dev", "kmip_port", CONFIG_NUMBER, dev, kmip.client_port, NULL, .min = 1, .max = 65535, .hint = "a port"),
 	ROW("node *", "peer_port", CONFIG_NUMBER, dev_node, peer_port, NULL, .min = 1, .max = 65535, .required = true, .hint = "a port"),
 	ROW("node *", "client_port", CONFIG_NUMBER, dev_node, client_port, NULL, .min = 1, .max = 65535, .required = true, .hint = "a port"),
 	ROW("node *", "origin", CONFIG_CHOICE, dev_node, origin, "founder", .choices = origins, .hint = "founder, joining or joined"),
@@ -66,7 +67,7 @@ enum err dev_folder(const struct options *options, char dir[DEV_PATH_MAX], struc
 
 enum err dev_load(const char *dir, struct dev *dev, struct complaint *complaint)
 {
-	*dev = (struct dev){ .dir = strdup(dir) };
+	*dev = (struct dev){ .dir = strdup(dir), .kmip.name = "kmip" };
 	if (!dev->dir)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	struct config_warnings warnings = { .count = 0 }; /* of a file that only we write */
@@ -98,6 +99,8 @@ enum err dev_save(const struct dev *dev, struct complaint *complaint)
 		buf_add_format(&text, "module = %s\n", dev->module);
 	if (dev->nss_module)
 		buf_add_format(&text, "nss_module = %s\n", dev->nss_module);
+	if (dev->kmip.client_port)
+		buf_add_format(&text, "kmip_port = %d\n", (int)dev->kmip.client_port);
 	buf_add_format(&text, "softhsm = %s\ntransport = %s\nmade = %s\n",
 	               dev->is_softhsm ? "yes" : "no", transports[dev->transport], dev->is_made ? "yes" : "no");
 	for (size_t i = 0; i < dev->node_count; i++) {
@@ -123,6 +126,8 @@ void dev_release(struct dev *dev)
 const struct dev_node *dev_find_node(const struct dev *dev, const char *name, struct complaint *complaint)
 {
 	char names[64] = "";
+	if (dev->kmip.client_port && strcmp(name, dev->kmip.name) == 0)
+		return &dev->kmip;
 	for (size_t i = 0; i < dev->node_count; i++) {
 		if (strcmp(dev->nodes[i].name, name) == 0)
 			return &dev->nodes[i];

@@ -2,7 +2,7 @@
 #include "base/array.h"
 #include "base/id.h"
 #include "cli/dev/dev.h"
-#include "cli/installation.h"
+#include "loader/installation.h"
 #include <arpa/inet.h>
 #include <errno.h>
 #include <limits.h>
@@ -24,6 +24,7 @@ enum err dev_find_programs(struct dev_programs *programs, struct complaint *comp
 	if (size < 0)
 		return complain(complaint, ERR_IO, "/proc/self/exe: %s", strerror(errno));
 	programs->craton[size] = '\0';
+	installation_find_kmip(programs->kmip, DEV_PATH_MAX); /* only --kmip needs it */
 	if (!installation_find_cratond(programs->cratond, DEV_PATH_MAX))
 		return complain(complaint, ERR_CONFIG, "cratond is neither beside %s nor at %s; install it", programs->craton, programs->cratond);
 	if (!installation_find_library(programs->module, DEV_PATH_MAX))
@@ -73,11 +74,10 @@ static bool is_taken(const struct dev *dev, uint16_t port)
 	for (size_t i = 0; i < dev->node_count; i++)
 		if (dev->nodes[i].peer_port == port || dev->nodes[i].client_port == port)
 			return true;
-	return false;
+	return dev->kmip.client_port == port;
 }
 
-/* A port on 127.0.0.1 that is free, and reserved from now on; 0 if there is none. */
-static uint16_t find_port(const struct dev *dev)
+uint16_t dev_find_port(const struct dev *dev)
 {
 	uint32_t end = port_end(), number;
 	for (size_t tries = 0; tries <= 10000; tries++) {
@@ -160,7 +160,7 @@ static enum err plan_token_list(const struct options *options, int tokens[DEV_NO
 /* With the next letter as its name, or w for a witness, and free ports. */
 static enum err append_node(struct dev *dev, enum dev_origin origin, int token, bool is_witness, struct complaint *complaint)
 {
-	struct dev_node node = { NULL, find_port(dev), find_port(dev), (int)origin, token, is_witness };
+	struct dev_node node = { NULL, dev_find_port(dev), dev_find_port(dev), (int)origin, token, is_witness };
 	if (!node.peer_port || !node.client_port)
 		return complain(complaint, ERR_BUSY, "no free ports on 127.0.0.1");
 	node.name = strdup(is_witness ? WITNESS_NAME : (char[]){ (char)('a' + dev->node_count), '\0' });
@@ -210,7 +210,7 @@ enum err dev_plan(const struct options *options, const char *dir, struct dev *de
 	size_t count = 0;
 	int tokens[DEV_NODES_MAX] = { 0 };
 	const char *module = options->token ? NULL : options->module; /* beside --token, --module names NSS */
-	*dev = (struct dev){ .dir = strdup(dir), .is_softhsm = !module };
+	*dev = (struct dev){ .dir = strdup(dir), .is_softhsm = !module, .kmip.name = "kmip" };
 	enum err err = dev->dir ? plan_count(options->nodes, &count, complaint) : ERR_NO_MEMORY;
 	if (err == ERR_OK)
 		err = plan_transport(options->transport, &dev->transport, complaint);

@@ -21,3 +21,7 @@ enum err dev_halt(const struct dev *dev, struct complaint *complaint);
 
 /* Has one more node join the running cluster, and reports when it serves; `dev` has it at the end. A run that was ended is gone on with. */
 enum err dev_add(struct dev *dev, const struct options *options, const struct dev_programs *programs, struct complaint *complaint);
+
+/* Sets up the KMIP server of the running cluster if it has none, starts it, and says where it serves. */
+enum err dev_kmip_start(struct dev *dev, const struct dev_programs *programs, struct complaint *complaint);
+bool dev_kmip_is_serving(const struct dev *dev);

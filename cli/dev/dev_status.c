@@ -36,6 +36,8 @@ static void print_table(const struct dev *dev, const struct process_status *proc
 	}
 	table_print(&table, stdout);
 	status_print_lines(stdout, view, true);
+	if (dev->kmip.client_port)
+		printf("KMIP at 127.0.0.1:%d: %s\n", (int)dev->kmip.client_port, dev_kmip_is_serving(dev) ? "serving" : "not serving");
 }
 
 static void print_json(const struct dev *dev, const struct process_status *processes, const struct cluster_view *view)
@@ -51,6 +53,10 @@ static void print_json(const struct dev *dev, const struct process_status *proce
 		json_put_unsigned(object, "restarts", processes[i].restarts);
 		json_put_text(object, "ending", processes[i].ending);
 		status_add_member_json(object, view, find_member(view, &dev->nodes[i]));
+	}
+	if (dev->kmip.client_port) {
+		json_put_signed(document, "kmip_port", dev->kmip.client_port);
+		json_put_bool(document, "kmip_serving", dev_kmip_is_serving(dev));
 	}
 	json_print(document);
 }
@@ -83,6 +89,8 @@ COMMAND(dev_status_run)(const struct options *options, struct complaint *complai
 	for (size_t i = 0; err == ERR_OK && i < dev.node_count; i++)
 		if (!is_serving(&status, &dev.nodes[i]) && !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
 			err = ERR_NOT_YET; /* without a complaint: the table says why */
+	if (err == ERR_OK && dev.kmip.client_port && !dev_kmip_is_serving(&dev))
+		err = ERR_NOT_YET;
 	cluster_status_release(&status);
 	admin_close(&admin);
 	dev_release(&dev);

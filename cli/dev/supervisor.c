@@ -38,7 +38,7 @@ struct process {
 struct supervisor {
 	struct dev dev;
 	struct dev_programs programs;
-	struct process processes[DEV_NODES_MAX];
+	struct process processes[DEV_NODES_MAX + 1]; /* the last is the KMIP server's */
 	int signals;             /* a signalfd */
 	bool is_over;
 };
@@ -46,7 +46,9 @@ struct supervisor {
 static void process_start(struct supervisor *supervisor, struct process *process)
 {
 	const struct dev *dev = &supervisor->dev;
-	const char *argv[] = { supervisor->programs.cratond, "-c", dev_path(dev, process->node, "cratond.conf"), NULL };
+	bool is_kmip = process->node == &dev->kmip;
+	const char *argv[] = { is_kmip ? supervisor->programs.kmip : supervisor->programs.cratond, "-c",
+	                       dev_path(dev, process->node, is_kmip ? "kmip.conf" : "cratond.conf"), NULL };
 	struct spawn spawn = { .argv = argv, .in = -1, .out = -1, .log = dev_path(dev, process->node, "log"),
 	                       .dies_with_us = true };
 	if (!process->started_ms)
@@ -79,7 +81,7 @@ static void process_ended(struct process *process, int wait_status)
 
 static void reap(struct supervisor *supervisor)
 {
-	for (size_t i = 0; i < supervisor->dev.node_count; i++) {
+	for (size_t i = 0; i <= DEV_NODES_MAX; i++) {
 		struct process *process = &supervisor->processes[i];
 		int status;
 		if (process->pid && waitpid(process->pid, &status, WNOHANG) == process->pid)
@@ -91,7 +93,7 @@ static void reap(struct supervisor *supervisor)
 static deadline_ms restart_due(struct supervisor *supervisor)
 {
 	deadline_ms next = DEADLINE_NEVER;
-	for (size_t i = 0; i < supervisor->dev.node_count; i++) {
+	for (size_t i = 0; i <= DEV_NODES_MAX; i++) {
 		struct process *process = &supervisor->processes[i];
 		if (process->is_wanted && !process->pid && clock_ms() >= process->restart_at_ms) {
 			process->restarts++;
@@ -139,7 +141,7 @@ static void process_stop(struct supervisor *supervisor, struct process *process,
 /* One after the other, so that each has somebody to hand the leadership over to. */
 static void stop_all(struct supervisor *supervisor)
 {
-	for (size_t i = 0; i < supervisor->dev.node_count; i++)
+	for (size_t i = 0; i <= DEV_NODES_MAX; i++)
 		process_stop(supervisor, &supervisor->processes[i], SIGTERM);
 }
 
@@ -165,8 +167,8 @@ static void answer_status(const struct supervisor *supervisor, int fd)
 
 static struct process *find_process(struct supervisor *supervisor, const char *name)
 {
-	for (size_t i = 0; i < supervisor->dev.node_count; i++)
-		if (strcmp(supervisor->processes[i].node->name, name) == 0)
+	for (size_t i = 0; i <= DEV_NODES_MAX; i++)
+		if (supervisor->processes[i].node && strcmp(supervisor->processes[i].node->name, name) == 0)
 			return &supervisor->processes[i];
 	return NULL;
 }
@@ -207,6 +209,8 @@ static void obey(struct supervisor *supervisor, char *line, int fd)
 		process_stop(supervisor, process, SIGTERM);
 	} else if (process && strcmp(deed, "start") == 0) {
 		start_wanted(supervisor, process);
+	} else if (process && strcmp(deed, "check") == 0) {
+		dprintf(fd, "%s", process->pid ? "" : "not running\n");
 	} else {
 		dprintf(fd, "unknown request: %s %s\n", deed, name ? name : "");
 		return;
@@ -288,6 +292,7 @@ COMMAND(dev_supervise_run)(const struct options *options, struct complaint *comp
 		supervisor.processes[i].node = &supervisor.dev.nodes[i];
 		start_wanted(&supervisor, &supervisor.processes[i]);
 	}
+	supervisor.processes[DEV_NODES_MAX].node = &supervisor.dev.kmip; /* `dev start` starts it once the nodes serve */
 	run(&supervisor);
 	unlink(dev_path(&supervisor.dev, NULL, "control"));
 	dev_release(&supervisor.dev);

@@ -1,7 +1,7 @@
 /* craton spare create. This program loads no token's module, so it checks the cluster and then becomes `cratond create-spare`. */
 #include "base/path.h"
 #include "base/text/format.h"
-#include "cli/installation.h"
+#include "loader/installation.h"
 #include "cli/status.h"
 #include "wire/levels.h"
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* The service's login, its view of the cluster, and the meaning of the library's return codes. */
 #include "base/clock.h"
 #include "base/log/log.h"
-#include "base/secret.h"
+#include "base/secret_text.h"
 #include "kmip/service/service_private.h"
 #include "wire/cryptoki3.h"
 #include <stdlib.h>
@@ -73,7 +73,7 @@ static CK_RV send_pin(struct service *service, const struct key_slot *slot, cons
 static enum err log_in(struct service_session *session, struct complaint *complaint)
 {
 	struct secret *pin = NULL;
-	if (secret_load(session->service->settings->pin_file, "CRATON_PIN", "pin", 1, PIN_SIZE_MAX, &pin, complaint) != ERR_OK)
+	if (secret_text_load(session->service->settings->pin_file, "CRATON_PIN", "pin", 1, PIN_SIZE_MAX, &pin, complaint) != ERR_OK)
 		return ERR_CONFIG;
 	CK_RV rv = open_session(session);
 	if (rv == CKR_OK)

@@ -7,7 +7,7 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-MODULES = ("base", "wire", "pki", "backup", "raft", "store", "backend", "node", "ha", "pkcs11", "cli")
+MODULES = ("base", "wire", "pki", "backup", "raft", "store", "backend", "node", "ha", "pkcs11", "cli", "kmip")
 LOGGER = ("log", "report")  # files of base/log/
 LEVELS = ("error", "warn", "info", "debug")
 FORMAT_POSITION = {"log_line": 2, "log_formatted": 2, "report_line": 3, "log_audit": 1, **{"log_" + level: 1 for level in LEVELS}}

@@ -97,3 +97,6 @@ bool tls_has_unread(const SSL *ssl);
 enum err tls_await(SSL *ssl, short *events);
 /* Says goodbye (never waits) and frees; accepts NULL. */
 void tls_close(SSL *ssl);
+
+/* Sets suites, groups and signatures (tls_policy.c). NULL, or the name in openssl.cnf of the list that OpenSSL refuses. */
+const char *tls_set_algorithms(SSL_CTX *context);

@@ -32,6 +32,3 @@ void tls_log_refusal(SSL *ssl, const char *reason);
 
 /* A socket as OpenSSL's own, but without SIGPIPE and without ever waiting; BIO_meth_free. */
 BIO_METHOD *tls_bio_method(void);
-
-/* Sets suites, groups and signatures (tls_policy.c). NULL, or the name in openssl.cnf of the list that OpenSSL refuses. */
-const char *tls_set_algorithms(SSL_CTX *context);

@@ -7,4 +7,5 @@
 #include <stddef.h>
 
 bool installation_find_cratond(char *path, size_t capacity);
+bool installation_find_kmip(char *path, size_t capacity);
 bool installation_find_library(char *path, size_t capacity);

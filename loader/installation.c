@@ -1,4 +1,4 @@
-#include "cli/installation.h"
+#include "loader/installation.h"
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -35,6 +35,11 @@ static bool find_file(const char *name, const char *below_prefix, const char *co
 bool installation_find_cratond(char *path, size_t capacity)
 {
 	return find_file("cratond", "/sbin", CRATON_SBINDIR, path, capacity);
+}
+
+bool installation_find_kmip(char *path, size_t capacity)
+{
+	return find_file("craton-kmip", "/sbin", CRATON_SBINDIR, path, capacity);
 }
 
 bool installation_find_library(char *path, size_t capacity)
