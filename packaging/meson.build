@@ -37,6 +37,14 @@ meson.add_install_script('sh', '-c', 'test -e "$DESTDIR$2" || install -D -m 644 
   meson.current_source_dir() / 'craton-backup.default', settings / 'craton-backup')
 install_data('sysusers.conf', rename: 'craton.conf', install_dir: get_option('prefix') / 'lib/sysusers.d')
 install_data('tmpfiles.conf', rename: 'craton.conf', install_dir: get_option('prefix') / 'lib/tmpfiles.d')
+if get_option('install_kmip')
+  configure_file(input: 'craton-kmip.service.in', output: 'craton-kmip.service', configuration: paths, install_dir: get_option('prefix') / 'lib/systemd/system')
+  install_data('craton-kmip.socket', install_dir: get_option('prefix') / 'lib/systemd/system')
+  configure_file(input: 'craton-kmip-generator.in', output: 'craton-kmip-generator', configuration: paths,
+    install_dir: get_option('prefix') / 'lib/systemd/system-generators', install_mode: 'rwxr-xr-x')
+  install_data('kmip-sysusers.conf', rename: 'craton-kmip.conf', install_dir: get_option('prefix') / 'lib/sysusers.d')
+  install_man('../man/craton-kmip.8')
+endif
 if is_system_prefix
   meson.add_install_script('set-up-system')
 endif

@@ -12,6 +12,6 @@ foreach token : ['cloudhsm', 'nss-fips']
     depends: [mariadb_plugin, craton, cratond, craton_pkcs11, standin_token], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 test('databases: manual', find_program('manual'), suite: ['databases', 'integration'], timeout: 900, priority: 60,
-  depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
+  depends: [craton, cratond, craton_kmip, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 test('databases: 100 kills', find_program('../clients/with-slot'), args: ['3', files('tde'), '100', '10'], suite: ['databases', 'soak'],
   timeout: 3600, depends: [tde_load_program, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])

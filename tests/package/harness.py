@@ -19,8 +19,9 @@ sys.path.append(str(SOURCES / "tests/fault"))
 from isolation import run_apart  # noqa: E402
 
 # Not the pages: the tests read those in the sources.
-PACKAGED = [BUILD / "craton", BUILD / "cratond", BUILD / "libcraton-pkcs11.so", SOURCES / "meson.build", SOURCES / "scripts/package",
+PACKAGED = [BUILD / "craton", BUILD / "cratond", BUILD / "craton-kmip", BUILD / "libcraton-pkcs11.so", SOURCES / "meson.build", SOURCES / "scripts/package",
             *(path for folder in ("debian", "examples", "integrations", "packaging") for path in sorted((SOURCES / folder).rglob("*")))]
+PAGE_OF_PACKAGE = {"mariadb-plugin-craton": "databases.md", "craton-kmip": "kmip.md"}    # only the hosts of that page get it
 
 
 def make_cached(name, inputs, make, key=None):
@@ -94,7 +95,7 @@ def run_on_hosts(page, test, release=None, source=None, more=()):
         print(f"skipped: {page} on hosts: booting them needs root and a writable cgroup2 hierarchy")
         return 77
     os.umask(0o022)
-    packages = [path for path in find_packages(source or build_packages()) if page == "databases.md" or not path.name.startswith("mariadb-")]
+    packages = [path for path in find_packages(source or build_packages()) if PAGE_OF_PACKAGE.get(path.name.split("_")[0], page) == page]
     wanted = [[name] for name in sorted(find_debian_packages("install.md") | find_debian_packages(page) | set(more))] + read_dependencies(packages)
     with tempfile.TemporaryDirectory(prefix="craton-image-") as folder:
         image = Path(folder, "image") if release else make_image(page, wanted)

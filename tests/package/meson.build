@@ -10,6 +10,7 @@ host_tests = {
   'keys': ['keys', [], ['manual', 'integration']],
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
   'apparmor': ['apparmor', [], ['package', 'integration']],
+  'kmip': ['kmip', [], ['package', 'integration']],
   'setup': ['setup', [], ['package', 'integration']],
   'renewal': ['renewal', [], ['package', 'renewal', 'integration']],
   'by hand': ['by-hand', [], ['package', 'integration']],
@@ -18,14 +19,14 @@ host_tests = {
 }
 foreach name, about : host_tests
   test('package: ' + name, find_program(about[0]), args: about[1], suite: about[2], timeout: 900, priority: 60,
-    depends: [craton, cratond, craton_pkcs11, teller_program], env: package_environment + ('soak' in about[2] ? [] : ['LOAD_PAUSE_MS=5']))
+    depends: [craton, cratond, craton_kmip, craton_pkcs11, teller_program], env: package_environment + ('soak' in about[2] ? [] : ['LOAD_PAUSE_MS=5']))
 endforeach
 test('package: clean builds on Debian 12 and 13', find_program('release'), suite: ['package', 'soak'], timeout: 7200, is_parallel: false)
 if has_portable
   test('package: portable', find_program('portable'), suite: ['package', 'integration'], timeout: 600,
-    depends: [craton, cratond, craton_pkcs11, craton_pkcs11_portable, teller_program], env: package_environment)
+    depends: [craton, cratond, craton_kmip, craton_pkcs11, craton_pkcs11_portable, teller_program], env: package_environment)
   foreach script : ['bundles', 'needs', 'old-system']
     test('package: ' + script, find_program(script), suite: ['package', 'integration'], timeout: 900,
-      depends: [craton, cratond, craton_pkcs11, teller_program], env: package_environment)
+      depends: [craton, cratond, craton_kmip, craton_pkcs11, teller_program], env: package_environment)
   endforeach
 endif
