@@ -1,0 +1,1 @@
+unit_programs += { 'kmip-program': { 'needs': [kmip_dep], 'files': ['roster'] } }
