@@ -105,6 +105,8 @@ def repack_package(name, mirror):
         with tarfile.open(folder + "/data.tar", "w", format=tarfile.GNU_FORMAT) as archive:
             for path, source in files.items():
                 archive.add(source, "." + path, recursive=False)
+            if "/usr/share" in files and all(map(os.path.isdir, files.values())):    # dpkg forgets a package that has no file of its own
+                archive.add(folder + "/control", f"./usr/share/{package.stem}.control")
         read_output("ar", "rcS", package, "debian-binary", "control.tar", "data.tar", cwd=folder)
     return f"{control}Filename: ./{package.name}\nSize: {package.stat().st_size}\nSHA256: {hashlib.sha256(package.read_bytes()).hexdigest()}\n"
 
