@@ -83,7 +83,6 @@ static enum err choose_owners(struct setup *setup)
 
 static enum err save_file(const char *path, const void *data, size_t size, struct file_access access, struct complaint *complaint)
 {
-	file_sweep(path);
 	enum err err = file_write_owned(path, data, size, access.mode, access.user, access.group);
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: cannot be written: %s", path, strerror(errno));
 }

@@ -227,7 +227,7 @@ static const char *find_foreign_option(const struct program *program, const stru
 	for (const struct option *option = program->options; option->name; option++)
 		if (line->given[option - program->options] && !command_takes(line->command, option->name))
 			return option->name;
-	return line->wants_version ? "version" : NULL;
+	return line->wants_version && *line->command->name ? "version" : NULL;
 }
 
 static bool report_second_word(const struct program *program, const struct command_line *line, FILE *messages)
