@@ -18,6 +18,7 @@ fuzzers = {
   'key_name': cli_dep,
   'key_file': cli_dep,
   'kmip_head': wire_dep,
+  'kmip_request': kmip_fake_slot_dep,
   'mariadb_keys': mariadb_keys_dep,
   'mechanism': wire_dep,
   'module_settings': node_setup_dep,
