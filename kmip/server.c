@@ -20,7 +20,7 @@ static int stop_fd = -1;
 static void note_stop(int signal_number)
 {
 	(void)signal_number;
-	eventfd_write(stop_fd, 1);
+	(void)!write(stop_fd, &(eventfd_t){ 1 }, sizeof(eventfd_t));
 }
 
 static bool await_stop(int ms)
