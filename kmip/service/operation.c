@@ -6,6 +6,8 @@
 #define PAUSE_MAX_MS 250
 
 enum query_function { QUERY_OPERATIONS = 1, QUERY_OBJECTS, QUERY_SERVER_INFORMATION };
+/* A search prefers the members in contact, and a change returns only when these have it. So an object that is found needs no barrier, but its absence
+ * does: a creation waits for fewer members. */
 enum operation_need { NEEDS_NOTHING, NEEDS_MEMBER, NEEDS_MAJORITY };
 
 static operation_attempt answer_query, discover_versions;
@@ -103,9 +105,12 @@ enum reason operation_run(struct call *call, int64_t number)
 			return call_fail(call, REASON_OPERATION_NOT_SUPPORTED, "this server does not have that operation; Query lists those that it has");
 	call->change = id_random();
 	call->reply_start = call->reply->size;
+	call->needs_current = operation->need == NEEDS_MAJORITY;
 	for (int pause_ms = PAUSE_MIN_MS;; pause_ms = pause_ms < PAUSE_MAX_MS / 2 ? 2 * pause_ms : PAUSE_MAX_MS) {
+		bool had_barrier = call->needs_current;
 		enum reason reason = make_attempt(call, operation);
-		if (reason != REASON_RETRY || !peer->wait(peer->context, pause_ms))
+		bool lacked_barrier = call->needs_current && !had_barrier;
+		if (reason != REASON_RETRY || (!lacked_barrier && !peer->wait(peer->context, pause_ms)))
 			return reason;
 	}
 }

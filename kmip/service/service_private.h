@@ -22,7 +22,7 @@ struct service {
 	struct secret *wrong_pin;    /* refused at `pin_generation`; another try would only lock the slot */
 	CK_ULONG pin_generation;
 	int64_t next_login_ms;
-	struct seldom wait_lines, login_lines, record_lines;
+	struct seldom wait_lines, refusal_lines, login_lines, record_lines;
 };
 
 /* The result of a connection's last Locate, for its next page. */
@@ -50,6 +50,7 @@ struct call {
 	const char *message; /* the Result Message of a failure */
 	struct id change;    /* marks the records that this call writes */
 	bool may_have_acted; /* an earlier attempt has sent a mutation */
+	bool needs_current;  /* each attempt begins with a barrier */
 
 	/* These belong to the present attempt. */
 	unsigned login_count;
@@ -65,10 +66,10 @@ static inline enum reason call_fail(struct call *call, enum reason reason, const
 
 /* ---- slot.c */
 
-/* Begins an attempt: logs in if necessary, and learns whether the view is current. */
+/* Begins an attempt: logs in if necessary, and with `needs_current` learns whether the view is current. */
 enum reason slot_begin(struct call *call);
 enum reason slot_synchronize(struct call *call);
-/* REASON_RETRY unless the view is current. */
+/* REASON_RETRY unless the view is current. It sets `needs_current` for the next attempt. */
 enum reason slot_require_current(struct call *call);
 /* REASON_RETRY unless the attempt has seen every object: its view is current, and its login has lasted. Without a login, a search finds nothing. */
 enum reason slot_require_complete(struct call *call);

@@ -3,11 +3,19 @@
 #include "base/log/log.h"
 #include "base/secret_text.h"
 #include "kmip/service/service_private.h"
+#include "loader/loader.h"
 #include "wire/cryptoki3.h"
 #include <stdlib.h>
 
 #define PIN_SIZE_MAX 4096   /* bytes */
 #define LOGIN_PAUSE_MS 5000 /* while the PIN is locked; each try leaves an audit record */
+
+static struct complaint explain_code(CK_RV rv)
+{
+	struct complaint words = { "" };
+	key_explain(rv, &words, "slot");
+	return words;
+}
 
 /* ---- sessions and the login */
 
@@ -81,10 +89,8 @@ static enum err log_in(struct service_session *session, struct complaint *compla
 	enum err err = ERR_OK;
 	if (rv == CKR_PIN_INCORRECT)
 		err = complain(complaint, ERR_CONFIG, "the PIN is wrong%s; give the slot's user PIN", secret_name_origin(pin).text);
-	else if (rv == CKR_PIN_LOCKED)
-		err = complain(complaint, ERR_CLOSED, "the PIN is locked; wait, or have an administrator run `craton slot unlock SLOT`");
 	else if (rv != CKR_OK)
-		err = complain(complaint, ERR_CLOSED, "the slot gives PKCS#11 code 0x%lx; `craton doctor` finds the cause", rv);
+		err = complain(complaint, ERR_CLOSED, "%s", explain_code(rv).text);
 	secret_destroy(pin);
 	return err;
 }
@@ -163,8 +169,8 @@ enum reason slot_check_read(struct call *call, CK_RV rv)
 	unsigned untold = 0;
 	if (rv == CKR_OK)
 		return REASON_NONE;
-	if (seldom_may_tell(&call->session->service->wait_lines, &untold))
-		log_warn("kmip", "request waits for the cluster rv=0x%lx do=\"run craton doctor\"", rv);
+	if (rv != CKR_USER_NOT_LOGGED_IN && seldom_may_tell(&call->session->service->wait_lines, &untold))
+		log_warn("kmip", "request waits for the cluster reason=\"%s\"", explain_code(rv).text);
 	return REASON_RETRY;
 }
 
@@ -184,14 +190,18 @@ enum reason slot_begin(struct call *call)
 	if (!is_logged_in(&session->slot))
 		restore_login(session);
 	call->login_count = atomic_load(&session->service->login_count);
-	reason = is_logged_in(&session->slot) ? slot_synchronize(call) : REASON_RETRY;
+	if (!is_logged_in(&session->slot))
+		return REASON_RETRY;
+	reason = call->needs_current ? slot_synchronize(call) : REASON_NONE;
 	call->now_s = clock_wall_ms() / 1000;
 	return reason;
 }
 
 enum reason slot_require_current(struct call *call)
 {
-	return slot_check_read(call, call->is_current ? CKR_OK : CKR_CRATON_NOT_CURRENT);
+	bool has_tried = call->needs_current;
+	call->needs_current = true;
+	return has_tried ? slot_check_read(call, call->is_current ? CKR_OK : CKR_CRATON_NOT_CURRENT) : REASON_RETRY;
 }
 
 enum reason slot_require_complete(struct call *call)
@@ -236,7 +246,8 @@ enum reason slot_check_result(struct call *call, CK_RV rv)
 	case CKR_ENCRYPTED_DATA_LEN_RANGE:
 		return call_fail(call, REASON_CRYPTOGRAPHIC_FAILURE, "the length of the data does not fit the mode");
 	default:
-		log_warn("kmip", "request refused by the slot rv=0x%lx", rv);
-		return call_fail(call, REASON_GENERAL_FAILURE, "the slot has refused the request; the server's log has the code");
+		if (seldom_may_tell(&call->session->service->refusal_lines, &(unsigned){ 0 }))
+			log_warn("kmip", "request refused by the slot reason=\"%s\"", explain_code(rv).text);
+		return call_fail(call, REASON_GENERAL_FAILURE, "the slot has refused the request; the server's log has the reason");
 	}
 }

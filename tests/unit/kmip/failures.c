@@ -19,9 +19,11 @@ static void cut_off_member(void)
 static void known_key_is_served_without_a_majority(void)
 {
 	cut_off_member();
+	fake.barriers = 0;
 	CHECK_REPLY(LOCATE, NAME("old"), ID(1));
 	CHECK_REPLY(GET, ID(1), "OBJECT_TYPE=2 " ID(1) " " KEY_BLOCK(VALUE_A));
 	CHECK_REPLY(GET_ATTRIBUTES, ID(1) STATE, ID(1) " [State]=1");
+	CHECK_EQUAL(fake.barriers, 0);
 }
 
 static void absence_is_never_reported_without_a_majority(void)

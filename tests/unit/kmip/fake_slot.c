@@ -60,6 +60,7 @@ static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR *p
 static CK_RV synchronize_view(CK_SESSION_HANDLE session, CK_BBOOL waits)
 {
 	(void)session, (void)waits;
+	fake.barriers++;
 	return fake.lacks_majority ? CKR_CRATON_NOT_CURRENT : CKR_OK;
 }
 
@@ -82,7 +83,6 @@ static CK_RV begin_search(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_
 	struct attribute_list wanted = { NULL, 0 };
 	run_once(&fake.before_search);
 	CK_RV rv = attributes_from_template(template, count, &wanted);
-	fake.searches++;
 	found_count = 0;
 	for (CK_OBJECT_HANDLE handle = 1; handle <= fake.count; handle++) {
 		bool matches = is_visible(handle);

@@ -10,7 +10,7 @@ struct fake_slot {
 	struct attribute_list objects[FAKE_OBJECTS_MAX + 1]; /* by handle, which is also the number in CKA_UNIQUE_ID; a destroyed one is empty */
 	size_t count;
 	bool is_logged_in;
-	unsigned logins, searches, value_reads;
+	unsigned logins, barriers, value_reads;
 	CK_ULONG pin_generation;
 
 	bool lacks_majority;
