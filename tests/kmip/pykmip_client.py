@@ -7,7 +7,7 @@ from kmip.pie.client import ProxyKmipClient
 from kmip.pie.exceptions import KmipOperationFailure
 
 warnings.filterwarnings("ignore", category=DeprecationWarning)
-logging.getLogger("kmip").setLevel(logging.CRITICAL)
+logging.disable()  # the clients log each refusal
 
 
 def connect(server, **options):
