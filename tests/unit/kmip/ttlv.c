@@ -1,6 +1,8 @@
 /* The encoding, against the examples of KMIP 1.4, 9.1.2, and against damage. */
 #include "kmip/service/ttlv.h"
 #include "tests/check.h"
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define BYTES(literal) ((struct bytes){ literal, sizeof(literal) - 1 })
 #define EXAMPLE_TAG 0x420020
@@ -42,11 +44,22 @@ static void structure_gives_its_children(void)
 	CHECK_EQUAL(ttlv_get_number(item, 0), -2);
 }
 
-static void every_truncation_is_refused(void)
+/* A read beyond the input crashes. */
+static bool parse_before_guard_page(struct bytes input)
 {
 	struct ttlv item;
+	size_t page = (size_t)sysconf(_SC_PAGESIZE);
+	uint8_t *pages = mmap(NULL, 2 * page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	CU_ASSERT_EQUAL_FATAL(mprotect(pages + page, page, PROT_NONE), 0);
+	bool is_valid = ttlv_parse((struct bytes){ memcpy(pages + page - input.size, input.data, input.size), input.size }, &item);
+	munmap(pages, 2 * page);
+	return is_valid;
+}
+
+static void every_truncation_is_refused(void)
+{
 	for (size_t size = 0; size < sizeof structure - 1; size++)
-		CHECK_EQUAL(ttlv_parse((struct bytes){ structure, size }, &item), false);
+		CHECK_EQUAL(parse_before_guard_page((struct bytes){ structure, size }), false);
 }
 
 static void wrong_lengths_and_types_are_refused(void)
@@ -60,9 +73,8 @@ static void wrong_lengths_and_types_are_refused(void)
 		BYTES("\x42\x00\x20\x07\0\0\0\0\x42\x00\x20\x07\0\0\0\0"),                     /* two items */
 		BYTES("\x42\x00\x20\x01\0\0\0\x08\x42\x00\x20\x07\0\0\0\x08........"),         /* a child that is longer than its parent */
 	};
-	struct ttlv item;
 	for (size_t i = 0; i < sizeof inputs / sizeof *inputs; i++)
-		CHECK_EQUAL(ttlv_parse(inputs[i], &item) ? i : SIZE_MAX, SIZE_MAX);
+		CHECK_EQUAL(parse_before_guard_page(inputs[i]) ? i : SIZE_MAX, SIZE_MAX);
 }
 
 static bool parse_nested(size_t depth)
