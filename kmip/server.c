@@ -28,12 +28,21 @@ static bool await_stop(int ms)
 	return poll(&(struct pollfd){ .fd = stop_fd, .events = POLLIN }, 1, ms) > 0;
 }
 
-/* Under a limit, locked memory would make allocations fail. */
+/* Under a limit, locked memory would make allocations fail. A mapping beyond the limit shows whether it binds this process: root is exempt. */
 static void lock_memory(void)
 {
-	const struct rlimit unlimited = { RLIM_INFINITY, RLIM_INFINITY };
-	if (setrlimit(RLIMIT_MEMLOCK, &unlimited) != 0 || mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0)
-		log_warn("kmip", "KMIP limit too low of=MEMLOCK");
+	struct rlimit limit = { RLIM_INFINITY, RLIM_INFINITY };
+	setrlimit(RLIMIT_MEMLOCK, &limit);
+	getrlimit(RLIMIT_MEMLOCK, &limit);
+	bool is_locked = mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0;
+	if (is_locked && limit.rlim_cur != RLIM_INFINITY) {
+		void *trial = mmap(NULL, limit.rlim_cur + 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+		is_locked = trial != MAP_FAILED && munmap(trial, limit.rlim_cur + 1) == 0;
+	}
+	if (is_locked)
+		return;
+	munlockall();
+	log_warn("kmip", "KMIP limit too low of=MEMLOCK");
 }
 
 static size_t fit_connections(size_t wanted)

@@ -154,7 +154,7 @@ system_tests = {
   'json, with every command': { 'run': ['json', '--all'], 'in': ['integration'], 'waits': 20 },
   'key-commands': {},
   'kinds-differ': {},
-  'kmip-program': {},
+  'kmip-program': { 'in': ['asan', 'tsan'] },
   'kmip-objects': { 'in': ['integration'] },
   'idle-connections': {},
   'levels': {},
