@@ -32,4 +32,7 @@ struct craton_functions {
 	CK_RV (*check_pin)(CK_SESSION_HANDLE session, CK_UTF8CHAR *pin, CK_ULONG size);
 	/* CKR_GENERAL_ERROR if C_Initialize would now refuse craton.conf or its TLS files. It sends no request. */
 	CK_RV (*check_settings)(void);
+
+	/* As C_DestroyObject, but CKR_ATTRIBUTE_VALUE_INVALID unless the object's KMIP record still has this revision. 0 takes any object. */
+	CK_RV (*destroy_kmip_object)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ULONG revision);
 };

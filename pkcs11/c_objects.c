@@ -1,4 +1,5 @@
 /* Object management (PKCS#11 2.40, 5.7). */
+#include "pkcs11/c_vendor.h"
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/objects.h"
 #include "pkcs11/session/request.h"
@@ -30,12 +31,13 @@ CK_RV C_CreateObject(CK_SESSION_HANDLE handle, CK_ATTRIBUTE_PTR template_, CK_UL
 	return session_leave(session, create_object(session, template_, count, object));
 }
 
-static CK_RV send_destroy_object(struct session *session, struct object *object)
+static CK_RV send_destroy_object(struct session *session, struct object *object, CK_ULONG kmip_revision)
 {
 	struct request request = REQUEST_INIT;
 	Craton__DestroyObject body = CRATON__DESTROY_OBJECT__INIT;
 	Craton__Reply *reply;
 	body.id = (ProtobufCBinaryData){ ID_SIZE, object->id.bytes };
+	body.kmip_revision = kmip_revision;
 	request.message.body_case = CRATON__REQUEST__BODY_DESTROY_OBJECT;
 	request.message.destroy_object = &body;
 	CK_RV rv = request_send(session->library, &request, ANY_BODY, &reply);
@@ -43,7 +45,7 @@ static CK_RV send_destroy_object(struct session *session, struct object *object)
 	return rv;
 }
 
-static CK_RV destroy_object(struct session *session, CK_OBJECT_HANDLE handle)
+static CK_RV destroy_object(struct session *session, CK_OBJECT_HANDLE handle, CK_ULONG kmip_revision)
 {
 	struct object *object = session_object(session, handle);
 	if (!object)
@@ -51,21 +53,28 @@ static CK_RV destroy_object(struct session *session, CK_OBJECT_HANDLE handle)
 	CK_RV rv = session_may_write(session, object);
 	if (rv == CKR_OK && object->carried && !attribute_list_bool(&object->attributes, CKA_DESTROYABLE, true))
 		rv = CKR_ACTION_PROHIBITED;
+	if (rv == CKR_OK && object->carried && kmip_revision)
+		rv = CKR_ATTRIBUTE_VALUE_INVALID;
 	if (rv == CKR_OK && !object->carried)
-		rv = send_destroy_object(session, object);
+		rv = send_destroy_object(session, object, kmip_revision);
 	if (rv == CKR_OK)
 		objects_forget(session->library->objects, handle);
 	object_release(object);
 	return rv;
 }
 
-CK_RV C_DestroyObject(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object)
+CK_RV vendor_destroy_kmip_object(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object, CK_ULONG revision)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	return session_leave(session, destroy_object(session, object));
+	return session_leave(session, destroy_object(session, object, revision));
+}
+
+CK_RV C_DestroyObject(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object)
+{
+	return vendor_destroy_kmip_object(handle, object, 0);
 }
 
 static CK_RV send_copy_object(struct session *session, struct object *object, const struct attribute_list *wanted, CK_OBJECT_HANDLE *copy)

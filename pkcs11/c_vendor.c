@@ -85,5 +85,5 @@ static CK_RV vendor_check_settings(void)
 }
 
 struct craton_functions vendor_functions = {
-	{ 1, 0 }, vendor_synchronize, vendor_get_backup_state, vendor_get_pin_generation, vendor_check_pin, vendor_check_settings,
+	{ 1, 0 }, vendor_synchronize, vendor_get_backup_state, vendor_get_pin_generation, vendor_check_pin, vendor_check_settings, vendor_destroy_kmip_object,
 };

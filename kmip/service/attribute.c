@@ -84,14 +84,15 @@ struct attribute attribute_find_next(struct ttlv parent, const struct attribute 
 
 struct attribute attribute_find(const struct buf *list, struct ttlv name, int64_t index)
 {
+	struct attribute found = { .index = 0 };
 	TTLV_FOR_EACH(item, ttlv_view_buffer(list)) {
 		if (item.tag != TAG_ATTRIBUTE || !ttlv_is_equal(ttlv_find(item, TAG_ATTRIBUTE_NAME), name))
 			continue;
-		int64_t found_index = ttlv_find_number(item, TAG_ATTRIBUTE_INDEX, 0);
-		if (index == ATTRIBUTE_ANY_INDEX || index == found_index)
-			return (struct attribute){ item, name, ttlv_find(item, TAG_ATTRIBUTE_VALUE), found_index };
+		int64_t own_index = ttlv_find_number(item, TAG_ATTRIBUTE_INDEX, 0);
+		if (index == ATTRIBUTE_ANY_INDEX ? !found.item.type || own_index < found.index : index == own_index)
+			found = (struct attribute){ item, name, ttlv_find(item, TAG_ATTRIBUTE_VALUE), own_index };
 	}
-	return (struct attribute){ .index = 0 };
+	return found;
 }
 
 struct ttlv attribute_get_value(const struct buf *list, enum attribute_kind kind)

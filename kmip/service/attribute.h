@@ -69,6 +69,7 @@ struct attribute attribute_find_next(struct ttlv parent, const struct attribute 
 #define ATTRIBUTE_FOR_EACH(each, parent) \
 	for (struct attribute each = attribute_find_next(parent, NULL); (each).item.type; (each) = attribute_find_next(parent, &(each)))
 #define ATTRIBUTE_ANY_INDEX INT64_MIN
+/* With ATTRIBUTE_ANY_INDEX it finds the first instance, which is that with the lowest index. */
 struct attribute attribute_find(const struct buf *list, struct ttlv name, int64_t index);
 /* The value of the first instance. */
 struct ttlv attribute_get_value(const struct buf *list, enum attribute_kind kind);

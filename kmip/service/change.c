@@ -9,6 +9,13 @@ enum revocation_code { REVOCATION_KEY_COMPROMISE = 2, REVOCATION_CA_COMPROMISE }
 /* Changes the object in memory, and writes the rest of the reply. */
 typedef enum reason object_edit(struct call *call, struct object *object);
 
+/* Brings the attributes back to `size`, as far as the reserve lasts. */
+static void draw_on_reserve(struct object *object, size_t size)
+{
+	size_t reserve = ttlv_find(ttlv_view_buffer(&object->attributes), TAG_DATA).value.size;
+	object_set_reserve(object, size + reserve > object->attributes.size ? size + reserve - object->attributes.size : 0);
+}
+
 /* If an earlier attempt turns out to have worked, its reply stands. */
 static enum reason change_object(struct call *call, struct object *object, object_edit *edit)
 {
@@ -17,7 +24,13 @@ static enum reason change_object(struct call *call, struct object *object, objec
 		return reason;
 	ttlv_truncate(call->reply, call->reply_start);
 	object_write_id(call, &object->id);
+	size_t size = object->attributes.size;
+	enum kmip_state state = object->head.state;
 	reason = edit(call, object);
+	if (!reason && object->head.state != state)
+		draw_on_reserve(object, size);
+	if (!reason && call->reply->size > call->reply_size_max)
+		reason = call_fail(call, REASON_RESPONSE_TOO_LARGE, REPLY_TOO_LARGE);
 	return reason ? reason : object_save(call, object);
 }
 
@@ -75,8 +88,10 @@ enum reason operation_destroy(struct call *call, struct object *object)
 		return call_fail(call, REASON_PERMISSION_DENIED, "an active object must be revoked before it is destroyed");
 	ttlv_truncate(call->reply, call->reply_start);
 	object_write_id(call, &object->id);
-	CK_RV rv = slot->p11->C_DestroyObject(slot->session, object->handle);
-	call->may_have_acted |= rv != CKR_OBJECT_HANDLE_INVALID;
+	CK_RV rv = slot->craton->destroy_kmip_object(slot->session, object->handle, (CK_ULONG)object->head.revision);
+	if (rv == CKR_OBJECT_HANDLE_INVALID || rv == CKR_ATTRIBUTE_VALUE_INVALID) /* another change came first */
+		return REASON_RETRY;
+	call->may_have_acted = true;
 	return slot_check_result(call, rv);
 }
 

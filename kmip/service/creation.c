@@ -120,8 +120,9 @@ static bool compare_secrets(struct object *found, struct object *object, struct 
 
 /* After a refusal. The name may belong to an earlier attempt's object, or to that of a Register whose reply the client has lost. Such an object may also
  * have filled the quota. */
-static enum reason adopt_namesake(struct call *call, struct object *object, struct bytes value, enum reason refusal)
+static enum reason adopt_namesake(struct call *call, struct object *object, const struct object_plan *plan, enum reason refusal)
 {
+	struct bytes value = plan->value;
 	struct bytes name = attribute_find_unique_name(ttlv_view_buffer(&object->attributes));
 	const char *message = call->message;
 	struct object found;
@@ -131,7 +132,8 @@ static enum reason adopt_namesake(struct call *call, struct object *object, stru
 	enum reason reason = slot_synchronize(call);
 	if (!reason)
 		reason = object_find(call, (CK_ATTRIBUTE){ CKA_LABEL, (void *)name.data, name.size }, value.size > 0, &found);
-	if (!reason && (object_has_change(call, &found) || (value.size && compare_secrets(&found, object, value))))
+	bool may_be_repeat = value.size && found.head.state <= KMIP_ACTIVE && found.is_sensitive == plan->is_closed;
+	if (!reason && (object_has_change(call, &found) || (may_be_repeat && compare_secrets(&found, object, value))))
 		object->id = found.id;
 	else if (reason != REASON_RETRY)
 		reason = call_fail(call, refusal == REASON_ILLEGAL_OPERATION ? REASON_INVALID_FIELD : refusal, message);
@@ -144,6 +146,7 @@ static enum reason store_object(struct call *call, struct object *object, struct
 {
 	struct object_plan plan = { .class = CKO_DATA, .value = value };
 	object->head.state = KMIP_PRE_ACTIVE;
+	object_set_reserve(object, OBJECT_RESERVE_SIZE);
 	attribute_set_number(&object->attributes, ATTRIBUTE_INITIAL_DATE, call->now_s);
 	enum reason reason = start_usage_limits(call, &object->attributes);
 	if (!reason)
@@ -153,7 +156,7 @@ static enum reason store_object(struct call *call, struct object *object, struct
 	if (!reason)
 		reason = object_create(call, object, &plan);
 	if (reason == REASON_ILLEGAL_OPERATION || reason == REASON_GENERAL_FAILURE)
-		reason = adopt_namesake(call, object, value, reason);
+		reason = adopt_namesake(call, object, &plan, reason);
 	if (!reason)
 		*call->placeholder = object->id;
 	return reason;

@@ -6,11 +6,20 @@
 #include <string.h>
 
 #define STORAGE_ONLINE 1    /* a bit of the Storage Status Mask */
-#define PEER_CHECK_STEP 256 /* objects */
+#define PEER_CHECK_STEP 256 /* objects, over all searches of a connection */
+#define FILTER_FIELDS_MAX 16
+
+struct filter {
+	struct attribute wanted;
+	enum attribute_kind kind;
+	int64_t first_s, last_s; /* of a date */
+};
 
 struct search {
-	CK_ATTRIBUTE filter[3];
-	size_t count;
+	struct filter filters[REQUEST_ATTRIBUTES_MAX];
+	size_t filter_count;
+	CK_ATTRIBUTE template[3]; /* the filters that the index knows */
+	size_t template_count;
 	CK_OBJECT_CLASS class;
 	bool is_unique; /* at most one object can match */
 	bool needs_computed, needs_value;
@@ -18,83 +27,102 @@ struct search {
 
 /* ---- matching */
 
-/* A structure matches if it has all the given fields, and a mask if it has all the given bits. */
-static bool is_value_matching(struct ttlv value, struct ttlv wanted, enum attribute_kind kind)
+static bool is_field_matching(struct ttlv value, struct ttlv wanted)
 {
-	if (kind == ATTRIBUTE_USAGE_MASK)
-		return (ttlv_get_number(wanted, 0) & ~ttlv_get_number(value, 0)) == 0;
-	if (ttlv_is_equal(value, wanted))
-		return true;
-	if (wanted.type != TTLV_STRUCTURE || value.type != TTLV_STRUCTURE || wanted.value.size > value.value.size)
+	bool is_minimum = wanted.tag == TAG_USAGE_LIMITS_TOTAL || wanted.tag == TAG_USAGE_LIMITS_COUNT;
+	return ttlv_is_equal(value, wanted) || (is_minimum && ttlv_get_number(value, -1) >= ttlv_get_number(wanted, INT64_MAX));
+}
+
+/* A structure matches if it has all the given fields, and a mask if it has all the given bits. */
+static bool is_value_matching(struct ttlv value, const struct filter *filter)
+{
+	struct ttlv wanted = filter->wanted.value;
+	if (value.type != wanted.type)
 		return false;
+	if (wanted.type == TTLV_DATE)
+		return ttlv_get_number(value, 0) >= filter->first_s && ttlv_get_number(value, 0) <= filter->last_s;
+	if (filter->kind == ATTRIBUTE_USAGE_MASK)
+		return (ttlv_get_number(wanted, 0) & ~ttlv_get_number(value, 0)) == 0;
+	if (wanted.type != TTLV_STRUCTURE || ttlv_is_equal(value, wanted))
+		return ttlv_is_equal(value, wanted);
 	TTLV_FOR_EACH(field, wanted)
-		if (!ttlv_is_equal(ttlv_find(value, field.tag), field))
+		if (!is_field_matching(ttlv_find(value, field.tag), field))
 			return false;
 	return true;
 }
 
-/* Two dates for one attribute are a range. */
-static bool is_in_range(struct ttlv filters, struct ttlv name, int64_t date)
+static bool has_match(const struct object *object, const struct filter *filter)
 {
-	bool has_start = false, has_end = false;
-	ATTRIBUTE_FOR_EACH(each, filters) {
-		if (each.value.type != TTLV_DATE || !ttlv_is_equal(each.name, name))
-			continue;
-		has_start |= ttlv_get_number(each.value, 0) <= date;
-		has_end |= ttlv_get_number(each.value, 0) >= date;
-	}
-	return has_start && has_end;
-}
-
-static bool has_match(struct ttlv list, struct ttlv filters, struct attribute wanted)
-{
-	ATTRIBUTE_FOR_EACH(each, list) {
-		if (!ttlv_is_equal(each.name, wanted.name))
-			continue;
-		if (wanted.value.type == TTLV_DATE && each.value.type == TTLV_DATE ? is_in_range(filters, wanted.name, ttlv_get_number(each.value, 0))
-		                                                                   : is_value_matching(each.value, wanted.value, attribute_get_kind(attribute_find_rule(each.name))))
+	ATTRIBUTE_FOR_EACH(each, ttlv_view_buffer(&object->attributes))
+		if (ttlv_is_equal(each.name, filter->wanted.name) && is_value_matching(each.value, filter))
 			return true;
-	}
 	return false;
 }
 
-static bool is_object_matching(const struct object *object, struct ttlv filters)
+static bool is_object_matching(const struct object *object, const struct search *search)
 {
-	ATTRIBUTE_FOR_EACH(wanted, filters)
-		if (!has_match(ttlv_view_buffer(&object->attributes), filters, wanted))
+	for (size_t i = 0; i < search->filter_count; i++)
+		if (!has_match(object, &search->filters[i]))
 			return false;
 	return true;
 }
 
 /* ---- searching */
 
-static void add_filter(struct search *search, CK_ATTRIBUTE_TYPE type, struct bytes value)
+static void narrow_search(struct search *search, CK_ATTRIBUTE_TYPE type, struct bytes value)
 {
-	for (size_t i = 0; i < search->count; i++)
-		if (search->filter[i].type == type)
+	for (size_t i = 0; i < search->template_count; i++)
+		if (search->template[i].type == type)
 			return;
-	search->filter[search->count++] = (CK_ATTRIBUTE){ type, (void *)value.data, value.size };
+	search->template[search->template_count++] = (CK_ATTRIBUTE){ type, (void *)value.data, value.size };
 	search->is_unique |= type != CKA_CLASS;
+}
+
+/* Two dates for one attribute are a range. */
+static void add_filter(struct search *search, struct attribute wanted, enum attribute_kind kind)
+{
+	int64_t date = ttlv_get_number(wanted.value, 0);
+	for (struct filter *other = search->filters; wanted.value.type == TTLV_DATE && other < search->filters + search->filter_count; other++) {
+		if (other->wanted.value.type != TTLV_DATE || !ttlv_is_equal(other->wanted.name, wanted.name))
+			continue;
+		other->first_s = date < other->first_s ? date : other->first_s;
+		other->last_s = date > other->last_s ? date : other->last_s;
+		return;
+	}
+	search->filters[search->filter_count++] = (struct filter){ wanted, kind, date, date };
+	if (kind == ATTRIBUTE_NAME && attribute_get_unique_name(wanted.value).size)
+		narrow_search(search, CKA_LABEL, attribute_get_unique_name(wanted.value));
+	if (kind == ATTRIBUTE_UNIQUE_IDENTIFIER && wanted.value.value.size < ID_TEXT_SIZE)
+		narrow_search(search, CKA_UNIQUE_ID, wanted.value.value);
+	if (kind == ATTRIBUTE_OBJECT_TYPE) {
+		search->class = ttlv_get_number(wanted.value, 0) == OBJECT_SYMMETRIC_KEY ? CKO_SECRET_KEY : CKO_DATA;
+		narrow_search(search, CKA_CLASS, (struct bytes){ &search->class, sizeof search->class });
+	}
+}
+
+static size_t count_fields(struct ttlv value)
+{
+	size_t count = 0;
+	TTLV_FOR_EACH(field, value)
+		count++;
+	return count;
 }
 
 static enum reason plan_search(struct call *call, struct search *search)
 {
+	if (ttlv_count(call->payload, TAG_ATTRIBUTE) > REQUEST_ATTRIBUTES_MAX)
+		return call_fail(call, REASON_INVALID_FIELD, TOO_MANY_ATTRIBUTES);
 	ATTRIBUTE_FOR_EACH(each, call->payload) {
 		const struct attribute_rule *rule = NULL;
 		enum reason reason = admission_check(call, each, &rule);
 		if (reason)
 			return reason;
+		if (count_fields(each.value) > FILTER_FIELDS_MAX)
+			return call_fail(call, REASON_INVALID_FIELD, "a structure in a Locate has at most 16 fields");
 		enum attribute_kind kind = attribute_get_kind(rule);
 		search->needs_value |= kind == ATTRIBUTE_DIGEST;
 		search->needs_computed |= kind == ATTRIBUTE_DIGEST || (rule->flags & RULE_COMPUTED);
-		if (kind == ATTRIBUTE_NAME && attribute_get_unique_name(each.value).size)
-			add_filter(search, CKA_LABEL, attribute_get_unique_name(each.value));
-		if (kind == ATTRIBUTE_UNIQUE_IDENTIFIER)
-			add_filter(search, CKA_UNIQUE_ID, each.value.value);
-		if (kind == ATTRIBUTE_OBJECT_TYPE) {
-			search->class = ttlv_get_number(each.value, 0) == OBJECT_SYMMETRIC_KEY ? CKO_SECRET_KEY : CKO_DATA;
-			add_filter(search, CKA_CLASS, (struct bytes){ &search->class, sizeof search->class });
-		}
+		add_filter(search, each, kind);
 	}
 	return REASON_NONE;
 }
@@ -107,7 +135,7 @@ static enum reason examine_candidate(struct call *call, const struct search *sea
 		reason = object_add_computed(call, object);
 	if (reason)
 		return reason == REASON_ITEM_NOT_FOUND ? REASON_NONE : reason;
-	bool is_out_of_memory = is_object_matching(object, call->payload) && !ARRAY_APPEND(located->ids, located->count, object->id);
+	bool is_out_of_memory = is_object_matching(object, search) && !ARRAY_APPEND(located->ids, located->count, object->id);
 	return slot_check_read(call, is_out_of_memory ? CKR_HOST_MEMORY : CKR_OK);
 }
 
@@ -119,9 +147,9 @@ static enum reason run_search(struct call *call, const struct search *search, st
 	session->located.count = session->located.next = 0;
 	enum reason reason = search->is_unique ? REASON_NONE : slot_require_current(call);
 	if (!reason)
-		reason = object_search(call, search->filter, search->count, &found);
+		reason = object_search(call, search->template, search->template_count, &found);
 	for (size_t i = 0; !reason && i < found.count; i++) {
-		bool has_peer = (i + 1) % PEER_CHECK_STEP || session->peer.wait(session->peer.context, 0);
+		bool has_peer = ++session->located.examined % PEER_CHECK_STEP || session->peer.wait(session->peer.context, 0);
 		reason = has_peer ? examine_candidate(call, search, found.list[i], object) : REASON_RETRY;
 	}
 	free(found.list);
@@ -130,11 +158,11 @@ static enum reason run_search(struct call *call, const struct search *search, st
 
 /* ---- pages */
 
-static void hash_filters(struct ttlv filters, uint8_t hash[SHA256_SIZE])
+static void hash_filters(struct ttlv payload, uint8_t hash[SHA256_SIZE])
 {
 	struct bytes parts[REQUEST_ATTRIBUTES_MAX];
 	size_t count = 0;
-	ATTRIBUTE_FOR_EACH(each, filters)
+	ATTRIBUTE_FOR_EACH(each, payload)
 		parts[count++] = each.item.value;
 	sha256(parts, count, hash);
 }
@@ -155,15 +183,13 @@ static void write_page(struct call *call, size_t offset, size_t count_max)
 enum reason operation_locate(struct call *call, struct object *object)
 {
 	struct located *located = &call->session->located;
-	struct search search = { .count = 0 };
+	struct search search = { .filter_count = 0 };
 	uint8_t filter[SHA256_SIZE];
 	int64_t offset = ttlv_find_number(call->payload, TAG_OFFSET_ITEMS, 0), count_max = ttlv_find_number(call->payload, TAG_MAXIMUM_ITEMS, INT32_MAX);
 	int64_t storage = ttlv_find_number(call->payload, TAG_STORAGE_STATUS_MASK, 0);
 	*call->placeholder = (struct id){ { 0 } };
 	if (offset < 0 || count_max < 0)
 		return call_fail(call, REASON_INVALID_FIELD, "Offset Items and Maximum Items cannot be negative");
-	if (ttlv_count(call->payload, TAG_ATTRIBUTE) > REQUEST_ATTRIBUTES_MAX)
-		return call_fail(call, REASON_INVALID_FIELD, TOO_MANY_ATTRIBUTES);
 	if (ttlv_find(call->payload, TAG_OBJECT_GROUP_MEMBER).type)
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "this server has no fresh or default members of a group");
 	enum reason reason = plan_search(call, &search);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define BATCH_ITEMS_MAX 256
+#define NEW_OBJECT_REPLY_SIZE 56      /* bytes of an Object Type and a Unique Identifier */
 #define FAILURES_SIZE_MAX (128 << 10) /* bytes at the end of a reply that stay free for failed items */
 
 enum batch_option { BATCH_CONTINUE = 1, BATCH_STOP, BATCH_UNDO };
@@ -99,6 +100,8 @@ static enum reason run_item(struct call *call, struct ttlv item)
 	TTLV_FOR_EACH(field, item)
 		if (field.tag == TAG_MESSAGE_EXTENSION && ttlv_find_number(field, TAG_CRITICALITY_INDICATOR, false))
 			return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "this server knows no Message Extension");
+	if (call->reply->size + NEW_OBJECT_REPLY_SIZE > call->reply_size_max) /* before anything is changed */
+		return call_fail(call, REASON_RESPONSE_TOO_LARGE, REPLY_TOO_LARGE);
 	return operation_run(call, ttlv_find_number(item, TAG_OPERATION, 0));
 }
 
@@ -106,13 +109,13 @@ static enum reason answer_item(struct batch *batch, struct ttlv item)
 {
 	struct buf *reply = batch->reply;
 	struct call call = { .session = batch->session, .minor = batch->minor, .payload = ttlv_find(item, TAG_REQUEST_PAYLOAD),
-	                     .placeholder = &batch->placeholder, .reply = reply };
+	                     .placeholder = &batch->placeholder, .reply = reply, .reply_size_max = batch->size_max };
 	size_t before = reply->size, start = begin_item(reply, item, RESULT_SUCCESS), payload = ttlv_begin(reply, TAG_RESPONSE_PAYLOAD);
 	enum reason reason = reply->failed ? REASON_RETRY : run_item(&call, item);
 	ttlv_end(reply, payload);
 	ttlv_end(reply, start);
 	if (!reason && (reply->failed || reply->size > batch->size_max))
-		reason = call_fail(&call, REASON_RESPONSE_TOO_LARGE, "the reply would exceed the Maximum Response Size, or 8 MiB");
+		reason = call_fail(&call, REASON_RESPONSE_TOO_LARGE, REPLY_TOO_LARGE);
 	if (reason > REASON_NONE) {
 		ttlv_truncate(reply, before);
 		write_failure(reply, item, reason, call.message);

@@ -6,12 +6,14 @@
 #define OBJECT_VALUE_SIZE_MAX 65536 /* bytes */
 /* The limit for attributes that a client adds, in bytes. The rest of a record stays free for Activate and Revoke. */
 #define OBJECT_ATTRIBUTES_SIZE_MAX (KMIP_RECORD_SIZE_MAX - 2048)
+/* The bytes of a Data field in a new record. Activate and Revoke take their room from it, because a full quota or disk refuses a record that grows. */
+#define OBJECT_RESERVE_SIZE 384
 
 struct object {
 	CK_OBJECT_HANDLE handle;
 	struct id id;
 	struct kmip_head head; /* with the state as of the attempt */
-	struct buf attributes; /* the record's, with the Secret Data Type and the Key Format Type as plain fields */
+	struct buf attributes; /* the record's, with the Secret Data Type, the Key Format Type and the reserve as plain fields */
 	struct buf value;      /* empty unless it was requested, and the object and the server are not closed */
 	CK_BBOOL is_sensitive, was_always_sensitive, is_extractable, was_never_extractable;
 };
@@ -45,6 +47,7 @@ void object_set_digest(struct object *object, struct bytes value);
 /* Adds the Unique Identifier to the reply. */
 void object_write_id(struct call *call, const struct id *id);
 
+void object_set_reserve(struct object *object, size_t size);
 /* Stores a new object once, over all attempts of the call, and sets its id. REASON_ILLEGAL_OPERATION if its name is taken. */
 enum reason object_create(struct call *call, struct object *object, const struct object_plan *plan);
 /* Stores the next revision. REASON_RETRY if another change came first; REASON_ILLEGAL_OPERATION if its name is taken. */

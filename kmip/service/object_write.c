@@ -87,6 +87,15 @@ enum reason object_save(struct call *call, struct object *object)
 	return reason;
 }
 
+void object_set_reserve(struct object *object, size_t size)
+{
+	static const uint8_t zeros[OBJECT_RESERVE_SIZE];
+	struct ttlv old = ttlv_find(ttlv_view_buffer(&object->attributes), TAG_DATA);
+	if (old.type)
+		ttlv_remove(&object->attributes, old);
+	ttlv_add_bytes(&object->attributes, TAG_DATA, TTLV_BYTES, (struct bytes){ zeros, size < sizeof zeros ? size : sizeof zeros });
+}
+
 bool object_has_change(const struct call *call, const struct object *object)
 {
 	return id_equal(&object->head.change, &call->change);

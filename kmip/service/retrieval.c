@@ -56,12 +56,16 @@ static bool is_shown(const struct call *call, struct attribute attribute, unsign
 	return rule && rule->since_minor <= call->minor && !(rule->flags & excluded);
 }
 
-/* A Digest has a Key Format Type only from 1.1 on. That is its last field. */
+/* A Digest has a Key Format Type only from 1.1 on. That is its last field. PyKMIP cannot read a Digest without it, so 1.0 gets one only by name. */
+static bool is_old_digest(const struct call *call, struct attribute attribute)
+{
+	return call->minor == 0 && attribute_get_kind(attribute_find_rule(attribute.name)) == ATTRIBUTE_DIGEST;
+}
+
 static void write_attribute(struct call *call, struct attribute attribute)
 {
-	bool is_old_digest = call->minor == 0 && attribute_get_kind(attribute_find_rule(attribute.name)) == ATTRIBUTE_DIGEST;
 	struct ttlv format = ttlv_find(attribute.value, TAG_KEY_FORMAT);
-	if (is_old_digest && format.type)
+	if (is_old_digest(call, attribute) && format.type)
 		attribute.value.value.size = (size_t)((const uint8_t *)format.value.data - (const uint8_t *)attribute.value.value.data) - TTLV_HEAD_SIZE;
 	attribute_add(call->reply, attribute.name, attribute.index, attribute.value);
 }
@@ -99,7 +103,7 @@ enum reason operation_get_attributes(struct call *call, struct object *object)
 		if (name.tag == TAG_ATTRIBUTE_NAME)
 			write_instances(call, list, name);
 	ATTRIBUTE_FOR_EACH(each, list)
-		if (!count && is_shown(call, each, RULE_BY_NAME))
+		if (!count && is_shown(call, each, RULE_BY_NAME) && !is_old_digest(call, each))
 			write_attribute(call, each);
 	return REASON_NONE;
 }

@@ -11,6 +11,7 @@
 /* Result Messages of several operations. */
 #define TOO_MANY_ATTRIBUTES "Locate and GetAttributes name at most 64 attributes"
 #define ATTRIBUTES_TOO_LARGE "the attributes of an object take at most 30 KiB"
+#define REPLY_TOO_LARGE "the reply would exceed the Maximum Response Size, or 8 MiB"
 #define KEY_FORMATS "a key is Raw or transparent, and Secret Data is Raw or Opaque"
 
 struct service {
@@ -30,6 +31,7 @@ struct located {
 	uint8_t filter[SHA256_SIZE];
 	struct id *ids;
 	size_t count, next;
+	size_t examined; /* objects, in all searches */
 };
 
 struct service_session {
@@ -46,7 +48,7 @@ struct call {
 	struct ttlv payload; /* its fields have the standard's types */
 	struct id *placeholder; /* the batch's ID Placeholder; zero: empty */
 	struct buf *reply;   /* for the fields of the response payload, which begin at `reply_start` */
-	size_t reply_start;
+	size_t reply_start, reply_size_max;
 	const char *message; /* the Result Message of a failure */
 	struct id change;    /* marks the records that this call writes */
 	bool may_have_acted; /* an earlier attempt has sent a mutation */

@@ -2,7 +2,21 @@
 #include "node/object/object.h"
 #include "node/request/audit.h"
 #include "store/history.h"
+#include "wire/encoding/kmip_head.h"
 #include <stdlib.h>
+
+/* With a revision, the event destroys only the version that has it. */
+static CK_RV require_revision(struct context *context, const struct found_object *found, Craton__Event *event)
+{
+	uint64_t revision = context->request->destroy_object->kmip_revision;
+	struct attribute_list view = object_list(found->object);
+	struct kmip_head head;
+	if (!revision)
+		return CKR_OK;
+	event->object_destroyed->version = found->version;
+	event->level = object_get_level(context, found->object);
+	return event->level && kmip_head_of_object(&view, &head) && head.revision == revision ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
+}
 
 static CK_RV destroy_found(struct context *context, const struct id *key, struct request_record *record)
 {
@@ -18,6 +32,8 @@ static CK_RV destroy_found(struct context *context, const struct id *key, struct
 		return rv;
 	struct attribute_list view = object_list(found.object);
 	rv = rules_destroy(&context->asker, &view);
+	if (rv == CKR_OK)
+		rv = require_revision(context, &found, &event);
 	object_destroy(found.object);
 	if (rv != CKR_OK)
 		return rv;
@@ -34,7 +50,7 @@ CK_RV answer_destroy_object(struct context *context)
 	CK_RV rv = change_is_known(context, &key, &record) ? CKR_OK : destroy_found(context, &key, &record);
 	rv = change_after_all(context, &key, rv, &record); /* it may not have been found because it is done */
 	if (rv == CKR_OK)
-		rv = change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
+		rv = record.outcome == OUTCOME_CONFLICT ? CKR_ATTRIBUTE_VALUE_INVALID : change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
 	if (rv == CKR_OK)
 		rv = change_settle_object(context, &record);
 	if (rv != CKR_OK)

@@ -151,6 +151,10 @@ static enum err apply_object_destroyed(struct directory *directory, const Craton
 	if (!id_from_bytes(&id, change->id.data, change->id.len))
 		return ERR_OK;
 	enum err err = find_object(directory, change->slot, &id, &version);
+	if (err == ERR_OK && change->version && change->version != version) {
+		record->outcome = OUTCOME_CONFLICT;
+		return ERR_OK;
+	}
 	if (err == ERR_OK)
 		err = destroyed_keep_object(directory, record->index, change->slot, &id, &is_kept);
 	if (err == ERR_OK && !is_kept)

@@ -32,6 +32,14 @@ static void encrypt_makes_a_new_iv_each_time(void)
 	CHECK_FAILURE(ENCRYPT, ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=9 IV_LENGTH=-8} DATA=a", INVALID_FIELD);
 }
 
+static void default_parameters_are_those_with_the_lowest_index(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE " [Cryptographic Parameters]{BLOCK_CIPHER_MODE=9} [Cryptographic Parameters]{BLOCK_CIPHER_MODE=2}", 1);
+	client_send(OPERATION_MODIFY_ATTRIBUTE, ID(1) " [Cryptographic Parameters]{BLOCK_CIPHER_MODE=9 TAG_LENGTH=12}");
+	CHECK_REPLY(ENCRYPT, ID(1) " IV=123456789012 DATA=a", ID(1) " DATA=b" TAG);
+}
+
 static void gcm_tag_has_its_own_field_from_1_4_on(void)
 {
 	client_start();
@@ -78,4 +86,4 @@ static void usage_is_charged_once_for_each_request(void)
 }
 
 TESTS_WITH("cipher", NULL, client_stop, SAY(padding_is_added_and_checked), SAY(encrypt_makes_a_new_iv_each_time), SAY(gcm_tag_has_its_own_field_from_1_4_on),
-           SAY(state_mask_and_dates_limit_the_use), SAY(usage_is_charged_once_for_each_request))
+           SAY(default_parameters_are_those_with_the_lowest_index), SAY(state_mask_and_dates_limit_the_use), SAY(usage_is_charged_once_for_each_request))

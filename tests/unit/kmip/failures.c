@@ -117,6 +117,20 @@ static void concurrent_change_does_not_undo_a_revocation(void)
 	CHECK_FAILURE(ACTIVATE, ID(1), PERMISSION_DENIED);
 }
 
+static void activate_by_other_instance(void)
+{
+	CU_ASSERT_STRING_EQUAL(client_send_to_other(OPERATION_ACTIVATE, ID(1)), ID(1));
+}
+
+static void key_that_has_just_been_activated_is_not_destroyed(void)
+{
+	client_start();
+	CREATE_KEY("", 1);
+	fake.before_change = activate_by_other_instance;
+	CHECK_FAILURE(DESTROY, ID(1), PERMISSION_DENIED);
+	CHECK_REPLY(LOCATE, "", ID(1));
+}
+
 static void refusal_of_the_slot_is_final(void)
 {
 	client_start();
@@ -129,4 +143,5 @@ static void refusal_of_the_slot_is_final(void)
 
 TESTS_WITH("failures", NULL, client_stop, SAY(known_key_is_served_without_a_majority), SAY(absence_is_never_reported_without_a_majority),
            SAY(failed_read_does_not_shorten_a_list), SAY(ended_login_does_not_empty_a_list), SAY(wrong_pin_is_tried_once_until_something_changes),
-           SAY(mutation_with_a_lost_reply_happens_once), SAY(concurrent_change_does_not_undo_a_revocation), SAY(refusal_of_the_slot_is_final))
+           SAY(mutation_with_a_lost_reply_happens_once), SAY(concurrent_change_does_not_undo_a_revocation),
+           SAY(key_that_has_just_been_activated_is_not_destroyed), SAY(refusal_of_the_slot_is_final))

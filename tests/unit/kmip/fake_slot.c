@@ -199,12 +199,14 @@ static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, 
 	return end_mutation(rv);
 }
 
-static CK_RV destroy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle)
+static CK_RV destroy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, CK_ULONG revision)
 {
 	CK_RV rv = begin_mutation();
 	(void)session;
 	if (rv == CKR_OK && !is_visible(handle))
 		rv = CKR_OBJECT_HANDLE_INVALID;
+	if (rv == CKR_OK && revision && revision != read_revision(&fake.objects[handle]))
+		rv = CKR_ATTRIBUTE_VALUE_INVALID;
 	if (rv == CKR_OK)
 		attribute_list_finish(&fake.objects[handle]);
 	return end_mutation(rv);
@@ -249,9 +251,9 @@ void fake_slot_reset(void)
 		.C_GetSlotList = get_slot_list, .C_OpenSession = open_session, .C_CloseSession = accept_session, .C_GetSessionInfo = get_session_info,
 		.C_Login = log_in, .C_FindObjectsInit = begin_search, .C_FindObjects = continue_search, .C_FindObjectsFinal = accept_session,
 		.C_GetAttributeValue = get_attributes, .C_CreateObject = create_object, .C_GenerateKey = generate_key, .C_SetAttributeValue = set_attributes,
-		.C_DestroyObject = destroy_object, .C_EncryptInit = begin_cipher, .C_DecryptInit = begin_cipher, .C_Encrypt = encrypt_data, .C_Decrypt = decrypt_data,
+		.C_EncryptInit = begin_cipher, .C_DecryptInit = begin_cipher, .C_Encrypt = encrypt_data, .C_Decrypt = decrypt_data,
 	};
-	static const struct craton_functions vendor = { .synchronize = synchronize_view, .get_pin_generation = get_pin_generation };
+	static const struct craton_functions vendor = { .synchronize = synchronize_view, .get_pin_generation = get_pin_generation, .destroy_kmip_object = destroy_object };
 	for (size_t i = 0; i <= fake.count; i++)
 		attribute_list_finish(&fake.objects[i]);
 	fake = (struct fake_slot){ .count = 0 };

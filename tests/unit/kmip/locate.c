@@ -5,7 +5,7 @@ static void create_objects(void)
 {
 	client_start();
 	CREATE_KEY(NAME("a") " [Object Group]=one [x-n]:2=1 [Cryptographic Usage Mask]=4 [Activation Date]=10", 1);
-	CREATE_KEY(NAME("b") " [Object Group]=one [Object Group]=two [x-n]=1 [Activation Date]=20", 2);
+	CREATE_KEY(NAME("b") " [Object Group]=one [Object Group]=two [x-n]=1 [Activation Date]=20 [Usage Limits]{USAGE_LIMITS_TOTAL=77 USAGE_LIMITS_UNIT=1}", 2);
 	CHECK_REPLY(REGISTER, GIVEN_SECRET(NAME("c") " [Object Group]=two", "pw"), ID(3));
 }
 
@@ -27,6 +27,8 @@ static void every_filter_must_match(void)
 	CHECK_REPLY(LOCATE, "[Cryptographic Usage Mask]=12", ID(2));
 	CHECK_REPLY(LOCATE, "[Activation Date]=10", ID(1));
 	CHECK_REPLY(LOCATE, "[Activation Date]=11 [Activation Date]=20", ID(2));
+	CHECK_REPLY(LOCATE, "[Usage Limits]{USAGE_LIMITS_COUNT=10}", ID(2));
+	CHECK_REPLY(LOCATE, "[Usage Limits]{USAGE_LIMITS_COUNT=78}", "");
 	CHECK_REPLY(LOCATE, "STORAGE_STATUS_MASK=1 " NAME("a"), ID(1));
 	CHECK_REPLY(LOCATE, "STORAGE_STATUS_MASK=2", "");
 	CHECK_EQUAL(fake.value_reads, 0);
@@ -38,6 +40,18 @@ static void unknown_filter_is_refused(void)
 	CHECK_FAILURE(LOCATE, "[CryptographicLength]=128", INVALID_FIELD);
 	CHECK_FAILURE(LOCATE, "OBJECT_GROUP_MEMBER=1", FEATURE_NOT_SUPPORTED);
 	CHECK_FAILURE(LOCATE, "OFFSET_ITEMS=-1", INVALID_FIELD);
+}
+
+#define FOUR(text) text " " text " " text " " text
+#define SIXTEEN(text) FOUR(FOUR(text))
+
+static void filters_and_their_fields_are_limited(void)
+{
+	create_objects();
+	CHECK_REPLY(LOCATE, FOUR(SIXTEEN("[x-n]=1")), ID(2));
+	CHECK_FAILURE(LOCATE, FOUR(SIXTEEN("[x-n]=1")) " [x-n]=1", INVALID_FIELD);
+	CHECK_REPLY(LOCATE, "[x-n]{" SIXTEEN("DATA=a") "}", "");
+	CHECK_FAILURE(LOCATE, "[x-n]{" SIXTEEN("DATA=a") " DATA=a}", INVALID_FIELD);
 }
 
 static void pages_come_from_one_search_and_end(void)
@@ -53,4 +67,5 @@ static void pages_come_from_one_search_and_end(void)
 	CHECK_REPLY(LOCATE, "MAXIMUM_ITEMS=1 OFFSET_ITEMS=1 [Object Type]=7", "LOCATED_ITEMS=1");
 }
 
-TESTS_WITH("locate", NULL, client_stop, SAY(every_filter_must_match), SAY(unknown_filter_is_refused), SAY(pages_come_from_one_search_and_end))
+TESTS_WITH("locate", NULL, client_stop, SAY(every_filter_must_match), SAY(unknown_filter_is_refused), SAY(filters_and_their_fields_are_limited),
+           SAY(pages_come_from_one_search_and_end))

@@ -78,6 +78,15 @@ static void malformed_requests_get_the_standard_refusal(void)
 	CU_ASSERT_STRING_EQUAL(client_send_bytes((struct bytes){ "\x42\x00\x78\x01\0\0\0\x08\x42\x00\x77\x01\0\0\0\x08", 16 }), "failed 4");
 }
 
+static void change_whose_reply_would_be_too_large_is_not_made(void)
+{
+	client_start();
+	CHECK_HAS(HEADER(2, "MAXIMUM_RESPONSE_SIZE=150", 1) ITEM(1, NEW_KEY("")), "RESULT_REASON=2 ");
+	CREATE_KEY("", 1);
+	CHECK_HAS(HEADER(2, "MAXIMUM_RESPONSE_SIZE=200", 1) ITEM(13, ID(1) " [x-a]=" VALUE_A), "RESULT_REASON=2 ");
+	CHECK_REPLY(LOCATE, "[x-a]=" VALUE_A, "");
+}
+
 static bool is_batch_answered(int count)
 {
 	struct buf fields;
@@ -120,4 +129,5 @@ static void size_is_refused_by_the_prefix(void)
 TESTS_WITH("messages", NULL, client_stop, SAY(reply_has_the_version_of_its_request_and_no_optional_field),
            SAY(discover_versions_gives_the_shared_ones_newest_first), SAY(query_answers_without_the_cluster), SAY(batch_passes_the_placeholder_on),
            SAY(failed_item_leaves_no_earlier_object_in_the_placeholder), SAY(batch_stops_at_a_failure_and_refuses_undo),
-           SAY(malformed_requests_get_the_standard_refusal), SAY(batch_length_is_limited), SAY(size_is_refused_by_the_prefix))
+           SAY(malformed_requests_get_the_standard_refusal), SAY(change_whose_reply_would_be_too_large_is_not_made),
+           SAY(batch_length_is_limited), SAY(size_is_refused_by_the_prefix))

@@ -72,6 +72,9 @@ static void repeated_register_returns_the_first_key_only_for_the_same_value(void
 	repeat_registration(false);
 	fake.refusal = CKR_OK;
 	CHECK_FAILURE(REGISTER, GIVEN_SECRET(NAME("a"), VALUE_A), INVALID_FIELD);
+	CHECK_FAILURE(REGISTER, GIVEN_KEY(NAME("a") " [Sensitive]=1", VALUE_A), INVALID_FIELD);
+	CHECK_REPLY(REVOKE, ID(1) COMPROMISE, ID(1));
+	CHECK_FAILURE(REGISTER, GIVEN_KEY(NAME("a"), VALUE_A), INVALID_FIELD);
 }
 
 static void closed_key_is_never_returned(void)
@@ -165,6 +168,8 @@ static void older_version_sees_no_newer_attribute(void)
 	client.minor = 3;
 	CU_ASSERT_PTR_NULL(strstr(client_send(OPERATION_GET_ATTRIBUTE_LIST, ID(1)), "Description"));
 	CU_ASSERT_PTR_NULL(strstr(client_send(OPERATION_GET_ATTRIBUTES, ID(1)), "Sensitive"));
+	client.minor = 0;
+	CU_ASSERT_PTR_NULL(strstr(client_send(OPERATION_GET_ATTRIBUTES, ID(1)), "Digest"));
 }
 
 static void full_record_can_still_be_revoked(void)
@@ -182,6 +187,17 @@ static void full_record_can_still_be_revoked(void)
 	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE, ID(1));
 	snprintf(payload, sizeof payload, ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=2 RESULT_MESSAGE=%01000d}", 0);
 	CHECK_REPLY(REVOKE, payload, ID(1));
+}
+
+static void changes_of_state_need_no_further_quota(void)
+{
+	client_start();
+	CREATE_KEY("", 1);
+	size_t size = attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP).size;
+	CHECK_REPLY(ACTIVATE, ID(1), ID(1));
+	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE, ID(1));
+	CHECK_REPLY(REVOKE, ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=2 RESULT_MESSAGE=The_host_of_the_database_was_stolen}", ID(1));
+	CHECK_EQUAL(attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP).size, size);
 }
 
 static void other_clients_objects_are_invisible(void)
@@ -204,4 +220,4 @@ TESTS_WITH("objects", NULL, client_stop, SAY(registered_values_come_back_before_
            SAY(name_is_unique_unless_pykmip_gave_it), SAY(repeated_register_returns_the_first_key_only_for_the_same_value), SAY(closed_key_is_never_returned),
            SAY(digest_of_a_secret_is_computed_and_not_stored), SAY(states_follow_the_standard_and_set_the_uses), SAY(dates_decide_the_state_and_cannot_undo_it),
            SAY(instances_of_an_attribute_keep_their_indexes), SAY(older_version_sees_no_newer_attribute), SAY(full_record_can_still_be_revoked),
-           SAY(other_clients_objects_are_invisible))
+           SAY(changes_of_state_need_no_further_quota), SAY(other_clients_objects_are_invisible))

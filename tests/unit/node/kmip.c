@@ -57,6 +57,28 @@ static void change_that_loses_a_race_does_not_undo_the_revocation(void)
 	reply_free(first.reply);
 }
 
+static CK_RV destroy_at_revision(uint64_t revision)
+{
+	Craton__DestroyObject body = CRATON__DESTROY_OBJECT__INIT;
+	body.id = first.ref.id;
+	body.kmip_revision = revision;
+	REQUEST(DESTROY_OBJECT, destroy_object, body);
+	return talk_rv(&talk, &request, NULL);
+}
+
+static void destruction_at_a_revision_spares_a_changed_object(void)
+{
+	begin_with_key();
+	fake_before_next(revoke_meanwhile, NULL);
+	CHECK_EQUAL(destroy_at_revision(1), CKR_ATTRIBUTE_VALUE_INVALID);
+	CHECK_EQUAL(destroy_at_revision(1), CKR_ATTRIBUTE_VALUE_INVALID);
+	CHECK_EQUAL(count_of("first"), 1);
+	CHECK_EQUAL(destroy_at_revision(2), CKR_OK);
+	CHECK_EQUAL(fake_level(), KMIP_LEVEL);
+	CHECK_EQUAL(count_of("first"), 0);
+	reply_free(first.reply);
+}
+
 static void repeated_change_is_no_conflict(void)
 {
 	begin_with_key();
@@ -101,4 +123,4 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: kmip", NULL, stop_node, SAY(change_that_loses_a_race_does_not_undo_the_revocation), SAY(repeated_change_is_no_conflict),
-           SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level))
+           SAY(destruction_at_a_revision_spares_a_changed_object), SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level))

@@ -191,7 +191,7 @@ enum outcome world_update(struct world *world, Craton__Object *object, uint64_t 
 enum outcome world_destroy(struct world *world, uint32_t slot, unsigned number)
 {
 	struct id id = id_of(number);
-	EVENT(ObjectDestroyed, object_destroyed, slot, { ID_SIZE, id.bytes });
+	EVENT(ObjectDestroyed, object_destroyed, slot, { ID_SIZE, id.bytes }, 0);
 	Craton__Event event = CRATON__EVENT__INIT;
 	event.change_case = CRATON__EVENT__CHANGE_OBJECT_DESTROYED;
 	event.object_destroyed = &change_;
