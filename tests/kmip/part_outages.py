@@ -158,12 +158,29 @@ def check_register_in_doubt(world, server):
     passed("a Register without a name that meets an outage makes one key")
 
 
+def check_older_backup(world, server):
+    """The server has seen changes that the backup lacks."""
+    kept, kept_value = add_key(server, "kept")
+    world.save_backup()
+    with server.connect() as kmip:
+        lost, lost_value = add_key(server, "later")
+        must_equal([kmip.get(kept), kmip.get(lost)], [kept_value, lost_value], "Get")
+        kmip.call(act("Destroy", kept))
+        must_refuse([ITEM_NOT_FOUND], kmip.get, kept)
+        world.restore_backup()
+        new, new_value = add_key(server, "later")
+        must_refuse([ITEM_NOT_FOUND], kmip.get, lost)
+        must_equal([kmip.get(kept), kmip.get(new), kmip.locate(named("later"))], [kept_value, new_value, [new]], "the keys after the restore")
+    passed("after the restore of an older backup, an open connection sees that backup's keys")
+
+
 def restarts(world):
     world.found()
     server = world.add_server(settings=IMPATIENT)
     check_start_without_cluster(world, server)
     check_lost_reply(server, world.add_server())
     check_register_in_doubt(world, server)
+    check_older_backup(world, server)
 
 
 def check_ended_logins(world, server, uid, value):

@@ -57,10 +57,12 @@ class World:
     def admin(self, *words, **how):
         return self.run(f"{BUILD}/craton", "-c", f"{self.cluster.folder}/admin.conf", *words, **how)
 
+    def save_backup(self):
+        self.admin("backup", "save", f"{self.folder}/backup")
+
     def restore_backup(self, meanwhile=lambda: None):
-        """All disks are lost after a backup. Node a goes on alone."""
+        """All disks are lost. Node a goes on alone."""
         backup, first = f"{self.folder}/backup", self.cluster.nodes[0]
-        self.admin("backup", "save", backup)
         for node in self.cluster.nodes:
             node.end(signal.SIGKILL)
             shutil.rmtree(node.path("state"))
@@ -148,6 +150,7 @@ class Clients:
     def check_failures(self, world, server):
         self.kill_nodes(world.cluster)
         self.kill_server(server)
+        world.save_backup()
         self.end_all(world.restore_backup(lambda: self.begin_all(self.load_all)))
         self.end_all(self.begin_all(self.take_turn))
         passed("clients that ask while all disks are lost wait for the restore, find all their keys, and make new ones")
