@@ -1,4 +1,5 @@
 #include "ha/request.h"
+#include "wire/encoding/kmip_head.h"
 #include "base/array.h"
 #include "wire/cryptoki.h"
 #include <assert.h>
@@ -9,9 +10,14 @@ bool request_is_mutation(enum request_kind kind)
 	return kind == REQUEST_SHORT_MUTATION || kind == REQUEST_LONG_MUTATION;
 }
 
+static bool is_kmip_read(const Craton__Request *request)
+{
+	return request->body_case == BODY(GET_ATTRIBUTES) && request->get_attributes->n_types && request->get_attributes->types[0] == CKA_CRATON_KMIP;
+}
+
 bool request_is_search(const Craton__Request *request)
 {
-	return request->body_case == BODY(FIND) || request->body_case == BODY(SLOT_LIST);
+	return request->body_case == BODY(FIND) || request->body_case == BODY(SLOT_LIST) || is_kmip_read(request);
 }
 
 /* Each signature with a stateful hash-based key takes one of its leaves for good, and two signatures with one leaf give the key away

@@ -54,7 +54,8 @@ struct request {
 /* Asserts that it is an application's request. */
 enum request_kind request_kind(const Craton__Request *request);
 bool request_is_mutation(enum request_kind kind);
-/* It looks for objects or slots that the process may not know yet, so index_min cannot tell that a member lacks them. */
+/* It looks for objects, slots or a KMIP object's state that the process may not know yet, so index_min cannot tell that a member lacks them. A read of
+ * attributes counts if the first is CKA_CRATON_KMIP. */
 bool request_is_search(const Craton__Request *request);
 /* Only a member in contact with the majority may answer it. With `is_look` each member is tried once. */
 static inline bool request_is_barrier(const Craton__Request *request)

@@ -34,6 +34,11 @@ enum reason object_search(struct call *call, const CK_ATTRIBUTE *filter, size_t 
 	return slot_check_read(call, key_slot_find(&call->session->slot, template, 3 + count, out));
 }
 
+static struct known_object *find_known(struct call *call, const struct id *id)
+{
+	return &call->session->known[(id->bytes[ID_SIZE - 2] << 8 | id->bytes[ID_SIZE - 1]) % KNOWN_OBJECTS_MAX];
+}
+
 static enum reason parse_record(struct call *call, struct bytes record, const char *id, struct object *out)
 {
 	struct ttlv list;
@@ -46,6 +51,7 @@ static enum reason parse_record(struct call *call, struct bytes record, const ch
 			log_warn("kmip", "object with invalid record ignored object=%s", id);
 		return REASON_ITEM_NOT_FOUND;
 	}
+	*find_known(call, &out->id) = (struct known_object){ out->id, out->handle };
 	out->head.state = kmip_head_find_state(&out->head, call->now_s);
 	buf_add(&out->attributes, list.value.data, list.value.size);
 	return slot_check_read(call, out->attributes.failed ? CKR_HOST_MEMORY : CKR_OK);
@@ -62,7 +68,7 @@ enum reason object_read(struct call *call, CK_OBJECT_HANDLE handle, bool wants_v
 	out->is_extractable = CK_TRUE;
 	uint8_t *value = wants_value && !call->session->service->settings->closes_keys ? buf_extend(&out->value, OBJECT_VALUE_SIZE_MAX) : NULL;
 	CK_ATTRIBUTE template[] = {
-		KEY_ATTRIBUTE(CKA_CRATON_KMIP, record),
+		KEY_ATTRIBUTE(CKA_CRATON_KMIP, record), /* first, so that the library prefers the members in contact */
 		{ CKA_UNIQUE_ID, id, sizeof id - 1 },
 		KEY_ATTRIBUTE(CKA_KEY_TYPE, type),
 		KEY_ATTRIBUTE(CKA_SENSITIVE, out->is_sensitive),
@@ -98,16 +104,18 @@ enum reason object_find(struct call *call, CK_ATTRIBUTE filter, bool wants_value
 enum reason object_load(struct call *call, bool wants_value, struct object *out)
 {
 	struct ttlv given = ttlv_find(call->payload, TAG_UNIQUE_IDENTIFIER);
-	char id[ID_TEXT_SIZE];
-	if (!given.type && id_is_zero(call->placeholder))
+	struct id id = *call->placeholder;
+	char text[ID_TEXT_SIZE] = "";
+	if (!given.type && id_is_zero(&id))
 		return call_fail(call, REASON_ITEM_NOT_FOUND, "the request has no Unique Identifier, and the ID Placeholder is empty");
-	if (given.type && given.value.size != sizeof id - 1)
+	if (given.value.size == sizeof text - 1)
+		memcpy(text, given.value.data, given.value.size);
+	if (given.type && !id_parse(&id, text))
 		return call_fail(call, REASON_ITEM_NOT_FOUND, "the identifiers of this server have 32 hex digits");
-	if (given.type)
-		memcpy(id, given.value.data, sizeof id - 1);
-	else
-		id_text(call->placeholder, id);
-	return object_find(call, (CK_ATTRIBUTE){ CKA_UNIQUE_ID, id, sizeof id - 1 }, wants_value, out);
+	const struct known_object *known = find_known(call, &id);
+	enum reason reason = known->handle && id_equal(&known->id, &id) ? object_read(call, known->handle, wants_value, out) : REASON_ITEM_NOT_FOUND;
+	id_text(&id, text);
+	return reason == REASON_ITEM_NOT_FOUND ? object_find(call, (CK_ATTRIBUTE){ CKA_UNIQUE_ID, text, sizeof text - 1 }, wants_value, out) : reason;
 }
 
 void object_set_digest(struct object *object, struct bytes value)

@@ -6,9 +6,9 @@
 #define PAUSE_MAX_MS 250
 
 enum query_function { QUERY_OPERATIONS = 1, QUERY_OBJECTS, QUERY_SERVER_INFORMATION };
-/* A search prefers the members in contact, and a change returns only when these have it. So an object that is found needs no barrier, but its absence
- * does: a creation waits for fewer members. */
-enum operation_need { NEEDS_NOTHING, NEEDS_MEMBER, NEEDS_MAJORITY };
+/* A search, and a read of a record, prefer the members in contact, and a change returns only when these have it. So an object that is found needs
+ * no barrier, but its absence does: a creation waits for fewer members. */
+enum operation_need { NEEDS_NOTHING, NEEDS_MEMBER, NEEDS_CURRENT };
 
 static operation_attempt answer_query, discover_versions;
 
@@ -20,17 +20,17 @@ static const struct operation {
 } operations[] = {
 	{ OPERATION_QUERY,              0, NEEDS_NOTHING,  answer_query },
 	{ OPERATION_LOCATE,             0, NEEDS_MEMBER,   operation_locate },
-	{ OPERATION_DESTROY,            0, NEEDS_MAJORITY, operation_destroy },
+	{ OPERATION_DESTROY,            0, NEEDS_CURRENT,  operation_destroy },
 	{ OPERATION_GET,                0, NEEDS_MEMBER,   operation_get },
-	{ OPERATION_CREATE,             0, NEEDS_MAJORITY, operation_create },
-	{ OPERATION_REGISTER,           0, NEEDS_MAJORITY, operation_register },
+	{ OPERATION_CREATE,             0, NEEDS_MEMBER,   operation_create },
+	{ OPERATION_REGISTER,           0, NEEDS_MEMBER,   operation_register },
 	{ OPERATION_GET_ATTRIBUTES,     0, NEEDS_MEMBER,   operation_get_attributes },
 	{ OPERATION_GET_ATTRIBUTE_LIST, 0, NEEDS_MEMBER,   operation_get_attribute_list },
-	{ OPERATION_ADD_ATTRIBUTE,      0, NEEDS_MAJORITY, operation_add_attribute },
-	{ OPERATION_MODIFY_ATTRIBUTE,   0, NEEDS_MAJORITY, operation_modify_attribute },
-	{ OPERATION_DELETE_ATTRIBUTE,   0, NEEDS_MAJORITY, operation_delete_attribute },
-	{ OPERATION_ACTIVATE,           0, NEEDS_MAJORITY, operation_activate },
-	{ OPERATION_REVOKE,             0, NEEDS_MAJORITY, operation_revoke },
+	{ OPERATION_ADD_ATTRIBUTE,      0, NEEDS_CURRENT,  operation_add_attribute },
+	{ OPERATION_MODIFY_ATTRIBUTE,   0, NEEDS_CURRENT,  operation_modify_attribute },
+	{ OPERATION_DELETE_ATTRIBUTE,   0, NEEDS_CURRENT,  operation_delete_attribute },
+	{ OPERATION_ACTIVATE,           0, NEEDS_CURRENT,  operation_activate },
+	{ OPERATION_REVOKE,             0, NEEDS_CURRENT,  operation_revoke },
 	{ OPERATION_DISCOVER_VERSIONS,  1, NEEDS_NOTHING,  discover_versions },
 	{ OPERATION_ENCRYPT,            2, NEEDS_MEMBER,   operation_encrypt },
 	{ OPERATION_DECRYPT,            2, NEEDS_MEMBER,   operation_decrypt },
@@ -87,7 +87,7 @@ static enum reason make_attempt(struct call *call, const struct operation *opera
 {
 	struct object object;
 	enum reason reason = operation->need == NEEDS_NOTHING ? REASON_NONE : slot_begin(call);
-	if (!reason && operation->need == NEEDS_MAJORITY)
+	if (!reason && operation->need == NEEDS_CURRENT)
 		reason = slot_require_current(call);
 	object_init(&object);
 	if (!reason)
@@ -105,7 +105,7 @@ enum reason operation_run(struct call *call, int64_t number)
 			return call_fail(call, REASON_OPERATION_NOT_SUPPORTED, "this server does not have that operation; Query lists those that it has");
 	call->change = id_random();
 	call->reply_start = call->reply->size;
-	call->needs_current = operation->need == NEEDS_MAJORITY;
+	call->needs_current = operation->need == NEEDS_CURRENT;
 	for (int pause_ms = PAUSE_MIN_MS;; pause_ms = pause_ms < PAUSE_MAX_MS / 2 ? 2 * pause_ms : PAUSE_MAX_MS) {
 		bool had_barrier = call->needs_current;
 		enum reason reason = make_attempt(call, operation);

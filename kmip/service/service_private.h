@@ -34,11 +34,19 @@ struct located {
 	size_t examined; /* objects, in all searches */
 };
 
+/* The handle of an object that a connection has read, which saves the search for it. */
+#define KNOWN_OBJECTS_MAX 1024
+struct known_object {
+	struct id id;
+	CK_OBJECT_HANDLE handle;
+};
+
 struct service_session {
 	struct service *service;
 	struct service_peer peer;
 	struct key_slot slot;
 	struct located located;
+	struct known_object known[KNOWN_OBJECTS_MAX]; /* by a hash of the id */
 };
 
 /* One batch item. */

@@ -177,6 +177,7 @@ enum reason slot_check_read(struct call *call, CK_RV rv)
 enum reason slot_synchronize(struct call *call)
 {
 	CK_RV rv = key_slot_synchronize(&call->session->slot, false);
+	call->needs_current = true;
 	call->is_current = rv == CKR_OK;
 	return rv == CKR_CRATON_NOT_CURRENT ? REASON_NONE : slot_check_read(call, rv);
 }

@@ -1,4 +1,6 @@
 /* Objects as such: destroyed, read, measured, found. */
+#include "backend/key/physical.h"
+#include "backend/key/use/operate.h"
 #include "node/object/object.h"
 #include "node/request/audit.h"
 #include "store/history.h"
@@ -65,6 +67,26 @@ void audit_destroy_object(struct audit *audit)
 	log_audit(audit, "destroy object slot=%u label=\"%s\" id=%s class=%s object=%s", target->slot, target->label, target->id, target->class, target->object);
 }
 
+/* Some KMIP clients fetch their key for each use, so it stays in the key cache. False after any error, which unsealing it will then find and classify. */
+static bool read_cached_value(struct context *context, const Craton__Object *object, struct buf *out)
+{
+	struct key_cache *cache = context->node->key_cache;
+	struct attribute_list view = object_list(object);
+	struct id id;
+	if (object_class(object) != CKO_SECRET_KEY || !kmip_head_of_object(&view, NULL) || !id_from_bytes(&id, object->id.data, object->id.len))
+		return false;
+	struct loaded_key *key = key_cache_borrow(cache, &id);
+	if (!key) {
+		uint64_t version, epoch = key_cache_epoch(cache);
+		Craton__Object *stored = NULL;
+		if (directory_object(context->node->directory, object->slot, &id, &stored, &version) != ERR_OK || key_cache_load(cache, epoch, stored, &key) != CKR_OK)
+			return false;
+	}
+	bool is_read = key->object->slot == object->slot && operate_read_value(context->node->token, key, out) == CKR_OK;
+	key_cache_return(cache, key);
+	return is_read;
+}
+
 static CK_RV answer_value(struct context *context, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
                           Craton__AttributeAnswer *answer)
 {
@@ -81,7 +103,7 @@ static CK_RV answer_value(struct context *context, const Craton__Object *object,
 		rv = deferred_check_read(context, object, &value);
 	else if (found)
 		buf_add(&value, found->value.data, found->value.len);
-	else
+	else if (type != CKA_VALUE || !read_cached_value(context, object, &value))
 		rv = unseal_value(context->node->domain, object, type, &value);
 	if (rv == CKR_OK && value.failed)
 		rv = CKR_HOST_MEMORY;

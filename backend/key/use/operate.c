@@ -1,4 +1,5 @@
 #include "backend/key/use/operate.h"
+#include "backend/key/transfer.h"
 #include "backend/key/use/operate_private.h"
 #include "wire/encoding/parameter_set.h"
 
@@ -126,6 +127,25 @@ CK_RV operate(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechani
 		return rv;
 	rv = operate_on(token_functions(token), session, kind, mechanism, key->handle, &input, &signed_, out);
 	token_return(token, session, rv);
+	return rv;
+}
+
+CK_RV operate_read_value(struct token *token, const struct loaded_key *key, struct buf *out)
+{
+	struct attribute_list view = object_list(key->object);
+	struct secret *value = NULL;
+	CK_SESSION_HANDLE session;
+	if (attribute_list_bool(&view, CKA_SENSITIVE, true) || !attribute_list_bool(&view, CKA_EXTRACTABLE, false))
+		return CKR_ATTRIBUTE_SENSITIVE;
+	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation }, &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = transfer_read_value(token_module(token), session, key->handle, CKA_VALUE, &value);
+	token_return(token, session, rv);
+	uint64_t size = attribute_list_ulong(&view, CKA_VALUE_LEN, UINT64_MAX); /* a token may have left zeros behind the key */
+	if (rv == CKR_OK)
+		buf_add(out, value->data, size < value->size ? (size_t)size : value->size);
+	secret_destroy(value);
 	return rv;
 }
 

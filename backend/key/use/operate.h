@@ -9,6 +9,8 @@
  * started afresh since the key was loaded. */
 CK_RV operate(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism, const struct loaded_key *key,
               const void *data, size_t size, const void *signature, size_t signature_size, struct buf *out);
+/* Adds the value of a loaded secret key to `out`. CKR_ATTRIBUTE_SENSITIVE unless the attributes under its seal allow that. */
+CK_RV operate_read_value(struct token *token, const struct loaded_key *key, struct buf *out);
 CK_RV operate_random(struct token *token, uint8_t *out, size_t size);
 
 /* CBC decryption with PKCS #7 padding, as plain CBC in the token and the padding removed here. Tokens differ in which paddings they accept, and some

@@ -3,6 +3,7 @@
 #include "tests/check.h"
 #include "tests/unit/ha/requests.h"
 #include "wire/cryptoki.h"
+#include "wire/encoding/kmip_head.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -429,6 +430,21 @@ static void search_takes_a_stale_reply_when_other_members_fail(void)
 	expect_result(true, 5);
 }
 
+static void read_of_a_kmip_record_prefers_a_member_in_contact(void)
+{
+	Craton__GetAttributes body = CRATON__GET_ATTRIBUTES__INIT;
+	struct request request = REQUEST_INIT;
+	body.types = &(uint64_t){ CKA_CRATON_KMIP };
+	body.n_types = 1;
+	request.message.body_case = BODY(GET_ATTRIBUTES);
+	request.message.get_attributes = &body;
+	start(2);
+	begin(request);
+	replies_stale(sends_to(&members[0], CONNECTION_FRESH), 0);
+	replies(sends_to(&members[1], CONNECTION_FRESH), CRATON__FAULT__FAULT_NONE);
+	expect_result(false, 0);
+}
+
 static void use_of_a_key_takes_a_stale_reply_at_once(void)
 {
 	start(2);
@@ -640,7 +656,7 @@ TESTS("ha call", SAY(loss_of_all_members_extends_the_deadline_once),
 	SAY(stale_reply_to_a_hedge_does_not_end_a_search),
       SAY(search_without_a_member_in_contact_takes_the_newest_reply), SAY(search_takes_a_stale_reply_when_other_members_fail),
       SAY(barrier_waits_for_a_member_in_contact), SAY(barrier_that_does_not_wait_tries_each_member_once),
-      SAY(use_of_a_key_takes_a_stale_reply_at_once), SAY(member_whose_token_is_unable_is_asked_once), SAY(call_ends_at_once_when_no_member_is_able), SAY(each_kind_of_request_has_its_time), SAY(recent_slow_replies_delay_a_hedge), SAY(distance_is_no_silence),
+      SAY(use_of_a_key_takes_a_stale_reply_at_once), SAY(read_of_a_kmip_record_prefers_a_member_in_contact), SAY(member_whose_token_is_unable_is_asked_once), SAY(call_ends_at_once_when_no_member_is_able), SAY(each_kind_of_request_has_its_time), SAY(recent_slow_replies_delay_a_hedge), SAY(distance_is_no_silence),
 	SAY(code_of_unable_members_is_the_result_once_all_have_replied),
 	SAY(call_that_one_token_refuses_goes_to_another), SAY(most_telling_refusal_is_the_result_in_any_order), SAY(lack_of_room_waits_for_the_other_attempt), SAY(refusal_waits_for_no_member_that_cannot_serve),
 	SAY(refusal_is_no_result_of_a_mutation_that_may_have_been_committed_since),

@@ -64,7 +64,7 @@ static void ended_login_does_not_empty_a_list(void)
 	fake.before_search = end_login;
 	CHECK_REPLY(LOCATE, "", ID(1));
 	fake.before_search = end_login;
-	CHECK_REPLY(GET_ATTRIBUTES, ID(1) STATE, ID(1) " [State]=1");
+	CU_ASSERT_STRING_EQUAL(client_send_to_other(OPERATION_GET_ATTRIBUTES, ID(1) STATE), ID(1) " [State]=1");
 }
 
 static void wrong_pin_is_tried_once_until_something_changes(void)

@@ -79,6 +79,29 @@ static void destruction_at_a_revision_spares_a_changed_object(void)
 	reply_free(first.reply);
 }
 
+static void value_comes_from_the_key_cache_until_it_is_sensitive(void)
+{
+	struct template wanted = { .count = 0 }, changes = { .count = 0 };
+	uint8_t values[2][64];
+	size_t size = 0;
+	Craton__Reply *reply = NULL;
+	begin();
+	aes_key(&wanted, true, FLAGS({ CKA_SENSITIVE, false }, { CKA_EXTRACTABLE, true }));
+	template_bytes(&wanted, CKA_CRATON_KMIP, RECORD(KMIP_ACTIVE, 1));
+	first.reply = generate_by(CKM_AES_KEY_GEN, &wanted);
+	first.ref = made_in(first.reply);
+	CHECK_EQUAL(value_of(&first.ref, CKA_VALUE, values[0], &size), CKR_OK);
+	uint64_t hits = key_cache_counts(house.node->key_cache).hits;
+	CHECK_EQUAL(value_of(&first.ref, CKA_VALUE, values[1], &size), CKR_OK);
+	CHECK_EQUAL(key_cache_counts(house.node->key_cache).hits, hits + 1);
+	CHECK_EQUAL(memcmp(values[0], values[1], size), 0);
+	template_bool(&changes, CKA_SENSITIVE, true);
+	change(&first.ref, &changes, &reply);
+	CHECK_EQUAL(rv_of(reply), CKR_OK);
+	CHECK_EQUAL(value_of(&first.ref, CKA_VALUE, values[1], &size), CKR_ATTRIBUTE_SENSITIVE);
+	reply_free(first.reply);
+}
+
 static void repeated_change_is_no_conflict(void)
 {
 	begin_with_key();
@@ -123,4 +146,5 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: kmip", NULL, stop_node, SAY(change_that_loses_a_race_does_not_undo_the_revocation), SAY(repeated_change_is_no_conflict),
-           SAY(destruction_at_a_revision_spares_a_changed_object), SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level))
+           SAY(destruction_at_a_revision_spares_a_changed_object), SAY(value_comes_from_the_key_cache_until_it_is_sensitive),
+           SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level))
