@@ -77,8 +77,8 @@ static bool refuse_message(struct batch *batch, enum reason reason, const char *
 
 #define FIELD_TYPE(name, number, type) [number] = TTLV_##type,
 
-/* The value of a custom attribute is the client's own. */
-static bool has_standard_types(struct ttlv item) /* NOLINT(misc-no-recursion): at most TTLV_DEPTH_MAX deep */
+/* The value of a custom attribute is the client's own. The recursion ends at TTLV_DEPTH_MAX. */
+static bool has_standard_types(struct ttlv item)
 {
 	static const uint8_t types[] = { KMIP_FIELDS(FIELD_TYPE) };
 	uint32_t number = item.tag - TAG_BASE;

@@ -49,6 +49,7 @@ static CK_RV get_session_info(CK_SESSION_HANDLE session, CK_SESSION_INFO *info)
 	return accept_session(session);
 }
 
+/* NOLINTNEXTLINE(readability-non-const-parameter): the type of C_Login */
 static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR *pin, CK_ULONG size)
 {
 	(void)session, (void)user;

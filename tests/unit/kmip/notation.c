@@ -48,7 +48,6 @@ static void encode_string(const char *text, size_t size, struct buf *out)
 	}
 }
 
-/* NOLINTBEGIN(misc-no-recursion) */
 static const char *encode_items(const char *text, struct buf *out);
 
 static const char *encode_value(const char *text, uint32_t tag, enum ttlv_type type, struct buf *out)
@@ -151,4 +150,3 @@ void notation_print(struct ttlv parent, struct buf *out)
 		print_value(ttlv_find(item, TAG_ATTRIBUTE_VALUE), find_attribute_type(name), out);
 	}
 }
-/* NOLINTEND(misc-no-recursion) */
