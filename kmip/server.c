@@ -118,7 +118,7 @@ enum err kmip_server_run(struct kmip_server *server, const struct service_settin
 	enum err err = trust_init(&server->trust, &server->settings, complaint);
 	if (err == ERR_OK && sd_listen_fds(1) < 1)
 		err = address_listen(&server->settings.listen, 0, &listener, complaint);
-	if (err == ERR_OK) /* a silent cluster delays this; meanwhile connections wait instead of being refused */
+	if (err == ERR_OK) /* a cluster that does not answer delays this; connections then wait in the backlog */
 		err = service_create(library, &server->service, complaint);
 	if (err != ERR_OK)
 		return err;

@@ -12,7 +12,7 @@
 struct filter {
 	struct attribute wanted;
 	enum attribute_kind kind;
-	int64_t first_s, last_s; /* of a date */
+	int64_t first_s, last_s; /* the range, if the value is a date */
 };
 
 struct search {

@@ -60,13 +60,13 @@ class World:
     def save_backup(self):
         self.admin("backup", "save", f"{self.folder}/backup")
 
-    def restore_backup(self, meanwhile=lambda: None):
+    def restore_backup(self, during_outage=lambda: None):
         """All disks are lost. Node a goes on alone."""
         backup, first = f"{self.folder}/backup", self.cluster.nodes[0]
         for node in self.cluster.nodes:
             node.end(signal.SIGKILL)
             shutil.rmtree(node.path("state"))
-        result = meanwhile()
+        result = during_outage()
         run(first.command("restore", backup, "--yes"))
         first.start()
         self.cluster.until("the restored node serves", lambda: self.cluster.serves(first))
