@@ -9,7 +9,7 @@ from world import BUILD, begin, passed
 
 # The library gives up soon, so that the server's own waiting is tested.
 IMPATIENT = "\n[timeouts]\nconnect = 500ms\ncommand = 1s\n[recovery]\ninterval = 200ms\n"
-WATCH_SECONDS = 4  # how long a request is watched that must get no reply; the library gives up several times during_outage
+WATCH_SECONDS = 4  # how long a request is watched that must get no reply; the library gives up several times in that span
 UNKNOWN_ID = "0123456789abcdef" * 2
 
 
