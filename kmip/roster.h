@@ -1,4 +1,4 @@
-/* The open connections, and which of them gives way at a limit. Connections in their handshake have a limit of their own, so strangers never take
+/* The open connections, and which of them gives way at a limit. Connections in their handshake have a limit of their own, so unverified peers never take
  * the place of an accepted client. Any thread. */
 #pragma once
 #include "base/clock.h"

@@ -1,4 +1,4 @@
-/* Which objects can have a KMIP record, and how it changes. */
+/* The rules for creating and changing a KMIP record. */
 #include "base/array.h"
 #include "tests/support/kmip_record.h"
 #include "tests/unit/node/rules_asks.h"
