@@ -35,6 +35,15 @@ def processor_us(pids):
     return total * 1e6 / TICKS, system * 1e6 / TICKS
 
 
+def has_children(pid):
+    """A child that has ended counts until its parent has waited for it."""
+    for path in glob.glob("/proc/[0-9]*/stat"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(path, encoding="utf-8", errors="replace") as file:
+            if int(file.read().rpartition(")")[2].split()[1]) == pid:
+                return True
+    return False
+
+
 def read_stolen_ticks():
     """The ticks of all processors that a virtual machine's host has given to others, and all ticks."""
     with open("/proc/stat", encoding="utf-8") as file:
@@ -58,6 +67,7 @@ class Layers:
         """The bench's own programs come from `build`, the product from there or from another build."""
         self.product = product or build
         self.build, self.server, self.environments, self.clusters, self.filled = build, None, {}, [], set()
+        self.pictures = {}   # the charts of the measured figures, by their file names in docs/pictures
         self.token = None    # its name and version, if it is not SoftHSM
         self.shim = build + "/tests/fault/fault-token.so"
         self.softhsm = find_module("/usr/lib/softhsm/libsofthsm2.so", "/usr/lib/*/softhsm/libsofthsm2.so")
@@ -193,6 +203,9 @@ class Layers:
         """The numbers that `bench WORDS` prints, by name."""
         environment = os.environ | (self.environment(layer) if layer else {}) | ({"CRATON_CONF": conf} if conf else {})
         line = subprocess.run([self.build + "/bench/bench", *map(str, words)], env=environment, stdout=subprocess.PIPE, check=True, text=True).stdout
+        if layer == "p11-kit":
+            # The server starts a child for each client. The child's processor time counts for the server only once the server has waited for it.
+            until("p11-kit server has no child", lambda: not has_children(self.server.pid), limit_seconds=PATIENCE_SECONDS)
         pairs = dict(pair.split("=", 1) for pair in line.split())
         return {name: float(value) for name, value in pairs.items() if name != "what"}
 

@@ -13,4 +13,5 @@ shared_module('callgrind-control', 'callgrind_control.c', build_by_default: fals
   dependencies: [threads, cc.find_library('dl')])
 if get_option('tests')
   test('bench: instructions', find_program('python3'), args: files('instructions_test.py'), suite: 'unit')
+  test('bench: figures', find_program('python3'), args: files('figures_test.py'), suite: 'unit')
 endif

@@ -1,6 +1,7 @@
 """The slot beside a bare round trip plus the token, and beside p11-kit's remoting."""
 import os
 
+import chart
 import tables
 
 SECONDS = 0.3
@@ -16,26 +17,30 @@ LATENCY = [
     ("unused-key", "session AES key: created and destroyed", 1),
 ]
 REMOTED = ("random", "hmac", "ecdsa", "unused-key")   # p11-kit does not pass on the parameters of AES modes
+PEERS = {"softhsm": "SoftHSM in process", "one": "Craton HA", "p11-kit": "p11-kit's remoting"}
 PROCESSOR = [("hmac", 16, "HMAC-SHA256, 16 threads"), ("ecdsa", 4, "ECDSA P-256, 4 threads")]
 
 
 def latency_round(layers, what, trips):
     words = [*(["--session"] if what == "unused-key" else []), what, 1, SECONDS]
-    found = {layer: layers.run(layer, *words)["p50_us"] for layer in ("one", "p11-kit") if layer == "one" or what in REMOTED}
+    found = {layer: layers.run(layer, *words)["p50_us"] for layer in PEERS if layer != "p11-kit" or what in REMOTED}
     with layers.one_processor("one"):
         pinned = layers.run("one", *words)["p50_us"]
         baseline = trips * layers.run(None, "floor", SECONDS)["floor_us"] + layers.run("softhsm", "--session", what, 1, SECONDS)["p50_us"]
     return found | {"pinned": pinned, "baseline": baseline, "ratio": pinned / baseline}
 
 
-def latency_row(layers, rounds, what, title, trips):
-    found = tables.medians([latency_round(layers, what, trips) for _ in range(rounds)])
-    return [title, *(tables.duration(found[name]) if name in found else "–" for name in ("one", "p11-kit", "pinned", "baseline")), tables.ratio(found["ratio"])]
+def latency_row(title, found):
+    times = [tables.duration(found[name]) if name in found else "–" for name in (*PEERS, "pinned", "baseline")]
+    return [title, *times, tables.ratio(found["ratio"])]
 
 
 def latency(layers, rounds):
-    return tables.table(["p50 of one thread, one local member", "slot", "p11-kit's remoting", "slot, pinned", "baseline, pinned", "slot / baseline"],
-                        [latency_row(layers, rounds, *row) for row in LATENCY])
+    rows = {title: tables.medians([latency_round(layers, what, trips) for _ in range(rounds)]) for what, title, trips in LATENCY}
+    groups = {title: {name: found[layer] for layer, name in PEERS.items()} for title, found in rows.items() if "p11-kit" in found}
+    layers.pictures["peers.svg"] = chart.draw_times("Median time of one operation; shorter is better", groups, PEERS["one"])
+    return tables.table(["p50 of one thread, one local member", "SoftHSM in process", "slot", "p11-kit's remoting", "slot, pinned", "baseline, pinned",
+                         "slot / baseline"], [latency_row(*row) for row in rows.items()])
 
 
 def persistent_round(layers, slot):
