@@ -23,7 +23,9 @@ PROCESSOR = [("hmac", 16, "HMAC-SHA256, 16 threads"), ("ecdsa", 4, "ECDSA P-256,
 
 def latency_round(layers, what, trips):
     words = [*(["--session"] if what == "unused-key" else []), what, 1, SECONDS]
-    found = {layer: layers.run(layer, *words)["p50_us"] for layer in PEERS if layer != "p11-kit" or what in REMOTED}
+    # The peers get session keys, with which SoftHSM is fastest: it checks the file of a persistent key at each use.
+    peers = ["softhsm", "p11-kit"] if what in REMOTED else ["softhsm"]
+    found = {"one": layers.run("one", *words)["p50_us"]} | {layer: layers.run(layer, "--session", what, 1, SECONDS)["p50_us"] for layer in peers}
     with layers.one_processor("one"):
         pinned = layers.run("one", *words)["p50_us"]
         baseline = trips * layers.run(None, "floor", SECONDS)["floor_us"] + layers.run("softhsm", "--session", what, 1, SECONDS)["p50_us"]
