@@ -27,7 +27,8 @@ static bool find_file(const char *name, const char *below_prefix, const char *co
 		return true;
 	/* From another folder, such as /tmp/copy, this would lead to folders that other users can create. */
 	const char *last = strrchr(folder, '/');
-	if (last && strcmp(last, "/bin") == 0 && cut_to_parent(folder) && try_path(folder, below_prefix, name, path, capacity))
+	bool is_below_prefix = last && (strcmp(last, "/bin") == 0 || strcmp(last, "/sbin") == 0);
+	if (is_below_prefix && cut_to_parent(folder) && try_path(folder, below_prefix, name, path, capacity))
 		return true;
 	return try_path(configured, "", name, path, capacity);
 }
