@@ -59,7 +59,7 @@ cratond = executable('cratond', cratond_main, dependencies: node_dep, include_di
   c_args: escaped_output, install: true, install_dir: get_option('sbindir'))
 craton = executable('craton', 'cli/main.c', dependencies: cli_dep, include_directories: top, install: true)
 craton_kmip = executable('craton-kmip', 'kmip/main.c', dependencies: kmip_dep, include_directories: top,
-  c_args: escaped_output, install: get_option('install_kmip'), install_dir: get_option('sbindir'))
+  c_args: escaped_output, install: true, install_dir: get_option('sbindir'))
 # What an application loads. It stays mapped once loaded (nodelete): an application may call dlclose without
 # C_Finalize while another of its threads, or the one that probes lost members, is inside. Its function lists hold its own
 # functions (Bsymbolic), whatever else in the process has the same names.

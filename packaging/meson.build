@@ -37,29 +37,28 @@ meson.add_install_script('sh', '-c', 'test -e "$DESTDIR$2" || install -D -m 644 
   meson.current_source_dir() / 'craton-backup.default', settings / 'craton-backup')
 install_data('sysusers.conf', rename: 'craton.conf', install_dir: get_option('prefix') / 'lib/sysusers.d')
 install_data('tmpfiles.conf', rename: 'craton.conf', install_dir: get_option('prefix') / 'lib/tmpfiles.d')
-if get_option('install_kmip')
-  configure_file(input: 'craton-kmip.service.in', output: 'craton-kmip.service', configuration: paths, install_dir: get_option('prefix') / 'lib/systemd/system')
-  install_data('craton-kmip.socket', install_dir: get_option('prefix') / 'lib/systemd/system')
-  configure_file(input: 'craton-kmip-generator.in', output: 'craton-kmip-generator', configuration: paths,
-    install_dir: get_option('prefix') / 'lib/systemd/system-generators', install_mode: 'rwxr-xr-x')
-  install_data('kmip-sysusers.conf', rename: 'craton-kmip.conf', install_dir: get_option('prefix') / 'lib/sysusers.d')
-  install_man('../man/craton-kmip.8')
-endif
+configure_file(input: 'craton-kmip.service.in', output: 'craton-kmip.service', configuration: paths, install_dir: get_option('prefix') / 'lib/systemd/system')
+install_data('craton-kmip.socket', install_dir: get_option('prefix') / 'lib/systemd/system')
+configure_file(input: 'craton-kmip-generator.in', output: 'craton-kmip-generator', configuration: paths,
+  install_dir: get_option('prefix') / 'lib/systemd/system-generators', install_mode: 'rwxr-xr-x')
+install_data('kmip-sysusers.conf', rename: 'craton-kmip.conf', install_dir: get_option('prefix') / 'lib/sysusers.d')
 if is_system_prefix
   meson.add_install_script('set-up-system')
+  meson.add_install_script('set-up-kmip')
 endif
 
-foreach manual : ['craton.1', 'craton.conf.5', 'cratond.8', 'cratond.conf.5']
+foreach manual : ['craton.1', 'craton.conf.5', 'craton-kmip.8', 'cratond.8', 'cratond.conf.5']
   install_man('../man' / manual)
 endforeach
 # The same layout as in the sources, so that the links between the pages work.
 doc_folder = get_option('datadir') / 'doc/craton'
-install_data('../README.md', '../CHANGELOG.md', install_dir: doc_folder)
+install_data('../README.md', '../CHANGELOG.md', '../SECURITY.md', install_dir: doc_folder)
 install_subdir('../docs', install_dir: doc_folder)
 install_subdir('../examples', install_dir: doc_folder)
 # Minimal systems leave out share/doc, and docs/install.md needs this script.
 install_data('../examples/make-certificates', install_dir: get_option('datadir') / 'craton')
 install_subdir('../monitoring', install_dir: get_option('datadir') / 'craton')
+meson.add_install_script('sh', '-c', 'exec "$0" "$DESTDIR$1"', meson.current_source_dir() / 'adapt-links', get_option('prefix') / doc_folder)
 
 # Debian's zsh reads site-functions only below /usr/local.
 zsh_folder = get_option('prefix') == '/usr' and fs.exists('/etc/debian_version') ? 'vendor-completions' : 'site-functions'

@@ -45,6 +45,21 @@ This package has the module that applications load, and registers it with
 p11-kit. It also has the command craton, which checks an application's host
 and administers a cluster.
 
+%package -n craton-kmip
+Summary: High-availability PKCS#11 provider - KMIP server
+License: Apache-2.0 AND BSD-2-Clause AND MIT
+Requires: libcraton-pkcs11 >= %{version}-%{release}
+Requires: systemd
+Requires(post): systemd
+Requires(preun): systemd
+
+%description -n craton-kmip
+Craton HA makes several PKCS#11 tokens look like one slot. When a node, its
+token or its network fails, calls go to another node.
+
+This server gives databases and storage systems their master keys from one
+slot, by KMIP. It does not run until craton-kmip init has set it up.
+
 %install
 cp -a '%{craton_root}/.' '%{buildroot}'
 cd '%{buildroot}'
@@ -52,9 +67,13 @@ gzip -9n usr/share/man/man?/*
 mkdir -p etc/craton usr/share/doc/libcraton-pkcs11/examples
 cp -a usr/share/doc/craton/docs usr/share/doc/libcraton-pkcs11
 cp -a usr/share/doc/craton/examples/craton.conf usr/share/doc/craton/examples/databases usr/share/doc/libcraton-pkcs11/examples
+'%{_sourcedir}/packaging/adapt-links' usr/share/doc/libcraton-pkcs11
 
 %post
 %include %{_sourcedir}/packaging/set-up-system
+
+%post -n craton-kmip
+%include %{_sourcedir}/packaging/set-up-kmip
 
 %preun
 # The argument is 0 for a removal, and 1 for an upgrade.
@@ -65,7 +84,14 @@ cp -a usr/share/doc/craton/examples/craton.conf usr/share/doc/craton/examples/da
 [ "$1" = 0 ] || exit 0
 %include %{_sourcedir}/packaging/tear-down-timers
 
+%preun -n craton-kmip
+[ "$1" = 0 ] || exit 0
+%include %{_sourcedir}/packaging/tear-down-kmip
+
 %postun
+[ "$1" != 0 ] || [ ! -d /run/systemd/system ] || systemctl daemon-reload || true
+
+%postun -n craton-kmip
 [ "$1" != 0 ] || [ ! -d /run/systemd/system ] || systemctl daemon-reload || true
 
 %files
@@ -96,3 +122,10 @@ cp -a usr/share/doc/craton/examples/craton.conf usr/share/doc/craton/examples/da
 %doc /usr/share/man/man1/craton.1.gz
 %doc /usr/share/man/man5/craton.conf.5.gz
 %license /usr/share/licenses/craton
+
+%files -n craton-kmip
+/usr/lib/systemd/system-generators/craton-kmip-generator
+/usr/lib/systemd/system/craton-kmip.*
+/usr/lib/sysusers.d/craton-kmip.conf
+/usr/sbin/craton-kmip
+%doc /usr/share/man/man8/craton-kmip.8.gz

@@ -48,6 +48,11 @@ def build_bundles():
     return build_packages("bundles", "rpm,tar")
 
 
+def create_kmip_key(folder, name, port=5696, pid="self"):
+    """The size of the fetched key, such as "32 bytes". The server listens in the network of that process, and `folder` has the files of its `init`."""
+    return read_output("nsenter", f"--net=/proc/{pid}/ns/net", sys.executable, SOURCES / "tests/package/create-kmip-key", folder, str(port), name).strip()
+
+
 def find_packages(folder):
     return sorted(path for path in Path(folder).resolve().glob("*.deb") if "-dbgsym_" not in path.name)
 

@@ -25,7 +25,7 @@ test('package: clean builds on Debian 12 and 13', find_program('release'), suite
 if has_portable
   test('package: portable', find_program('portable'), suite: ['package', 'integration'], timeout: 600,
     depends: [craton, cratond, craton_kmip, craton_pkcs11, craton_pkcs11_portable, teller_program], env: package_environment)
-  foreach script : ['bundles', 'needs', 'old-system']
+  foreach script : ['bundles', 'links', 'needs', 'old-system']
     test('package: ' + script, find_program(script), suite: ['package', 'integration'], timeout: 900,
       depends: [craton, cratond, craton_kmip, craton_pkcs11, teller_program], env: package_environment)
   endforeach
