@@ -9,6 +9,7 @@ host_tests = {
   'audit': ['audit', [], ['manual', 'integration']],
   'keys': ['keys', [], ['manual', 'integration']],
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
+  'upgrade': ['upgrade', [], ['package', 'integration']],
   'apparmor': ['apparmor', [], ['package', 'integration']],
   'kmip': ['kmip', [], ['package', 'integration']],
   'setup': ['setup', [], ['package', 'integration']],
