@@ -14,6 +14,7 @@ from isolation import run_apart  # noqa: E402
 CONTAINER = SOURCES / "container"
 WORK = Path("/run/test")    # on the tmpfs of run_apart
 LOCKED_BYTES = 65536        # the smallest limit that container engines set
+NAME_SERVER = "10.78.0.53"  # in the test's own network; Podman would replace 127.0.0.1 with public servers
 SETTINGS = f"""
 [containers]
 cgroups = "disabled"
@@ -66,7 +67,11 @@ def configure_podman():
     for folder in ("/dev/shm", "/var/lib", "/var/tmp"):
         run("mount", "-t", "tmpfs", "tmpfs", folder)
     WORK.mkdir()
-    (WORK / "resolv.conf").write_text("nameserver 127.0.0.1\n")    # Podman passes unknown names on to this server
+    run("ip", "address", "add", NAME_SERVER, "dev", "lo")
+    (WORK / "resolv.conf").write_text(f"nameserver {NAME_SERVER}\n")    # Podman passes unknown names on to this server
+    # Without udev a bridge has the lowest MAC address of its ports, which changes when that container stops. The others then lose Podman's DNS
+    # for seconds, unless the change is announced.
+    Path("/proc/sys/net/ipv4/conf/all/arp_notify").write_text("1")
     if os.path.exists("/etc/resolv.conf"):    # it may be a link into the machine's /run
         run("mount", "--bind", WORK / "resolv.conf", "/etc/resolv.conf")
     (WORK / "containers.conf").write_text(SETTINGS)
