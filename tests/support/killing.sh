@@ -11,7 +11,7 @@ keep_killing() {
 			[ -e "$dir/enough" ] && break
 			"$craton" dev kill $victim --dir "$cluster" && "$craton" dev start $victim --dir "$cluster" || return 1
 			echo $((kills += 1)) >"$dir/kills"
-			read -rt $killing_rest <> <(:) || true
+			sleep $killing_rest
 		done
 	done
 }

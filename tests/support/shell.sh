@@ -33,13 +33,14 @@ skip_without() { # skip_without PROGRAM...
 patience_seconds=$((120 * ${PATIENCE_FACTOR:-1}))
 
 # until_true WHAT COMMAND...: repeats the command until it succeeds. The pause grows with the wait, so that long waits cost little.
+# Keep process substitutions out of such loops: bash 5.2 can miss the end of one, and then waits for ever for a later child with the same process id.
 until_true() {
 	local until_start=$SECONDS until_what=$1 until_pause=0.05
 	shift
 	until "$@"; do
 		((SECONDS - until_start < patience_seconds)) || fail "waited $patience_seconds s for this: $until_what"
 		((SECONDS - until_start < 2)) || until_pause=0.2
-		read -rt $until_pause <> <(:) || true
+		sleep $until_pause
 	done
 }
 
