@@ -41,9 +41,10 @@ def greedy_client(world, dice):
     """Stores until it is refused, then sends large requests and slow generations on many connections. The others may be refused new objects, nothing else."""
     cluster = world.cluster
     world.begins("-")
-    stored = sum(run_greedy(cluster, "store", size, WRITERS) for size in OBJECT_SIZES)
+    # Just after a full disk, the nodes still go by that member's last report of its free space.
+    stored = cluster.until("there is room for an object", lambda: sum(run_greedy(cluster, "store", size, WRITERS) for size in OBJECT_SIZES))
     calls = run_greedy(cluster, "press", PRESS_SECONDS)
     cleared = run_greedy(cluster, "clear")
     world.detail = "stored=%d calls=%d" % (stored, calls)
-    if not stored or cleared != stored:
+    if cleared != stored:
         raise Trouble("the greedy client stored %d objects, and destroyed %d" % (stored, cleared))
