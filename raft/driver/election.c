@@ -13,7 +13,8 @@
 #define STAGGER_MS 20 /* between two voters */
 #define RETRY_MS 50
 
-/* A node goes last if it would rather not lead, or if its apply barriers would have to wait for the lease of a removed node. */
+/* A node goes last if it would rather not lead, or if its apply barriers would have to wait for the lease of a removed node.
+ * The other voters do not know that, so its usual turn stays empty. In a turn that two voters share, the vote would be split in every round. */
 static int64_t count_voters_ahead(struct driver *d)
 {
 	bool goes_last = d->declines || d->removed_ms + driver_contact_over_ms(d) > d->now.ms;
@@ -25,7 +26,7 @@ static int64_t count_voters_ahead(struct driver *d)
 		voters++;
 		ahead += node->id < d->raft.id;
 	}
-	return goes_last ? voters + ahead : ahead;
+	return goes_last ? voters + 1 + ahead : ahead;
 }
 
 /* The leader of this term. Before its first message, that is the candidate for which this node has just voted. */

@@ -3,6 +3,7 @@
 #include "tests/unit/raft/fake_contact.h"
 
 #define SOON_MS 10
+#define TURN_MS 20
 #define ROUND_MS 50
 
 static void lose(struct fake_world *world, uint64_t id)
@@ -103,9 +104,9 @@ static void voter_that_declines_stands_after_the_others(void)
 	struct fake_world *world = fake_following(1);
 	driver_decline(world->driver, true);
 	lose(world, 2);
-	run_for(world, SOON_MS);
+	run_for(world, SOON_MS + TURN_MS); /* node 3 leaves the first turn to this node, and takes the second */
 	CHECK_EQUAL(count_rounds(world), 0);
-	run_for(world, ROUND_MS - SOON_MS);
+	run_for(world, TURN_MS);
 	CHECK_EQUAL(count_rounds(world), 1);
 	fake_destroy(world);
 }
