@@ -3,7 +3,8 @@
 #include "raft/driver/envelope.h"
 #include "tests/sim/sim.h"
 
-#define LATE_ELECTIONS 5 /* two elections that fail, and one that doesn't */
+#define ROUNDS_MIN 2     /* of voting: the wait may always be as long as these take */
+#define ROUNDS_MAX 6     /* random timers split a few votes in a hundred, so more splits in a row are no accident */
 #define EARLY_MS 850     /* less than any election timeout leaves; a client takes a third of one to ask another node */
 
 enum manner { KILLED, HUNG, CUT_OFF, MANNERS };
@@ -17,6 +18,7 @@ static struct {
 	uint64_t request;        /* whose step it was; 0: nobody waits */
 	int64_t struck_ms, next_ms;
 	bool is_early;           /* the others have an early election */
+	uint64_t term;           /* of the stopped leader */
 	uint64_t snapshots;      /* sent until then; one more may take longer than an election */
 } stop = { .next_ms = 3000 };
 
@@ -35,6 +37,7 @@ static void strike(struct sim_node *node, uint64_t request)
 	stop.armed = false;
 	stop.request = stop.step == STOP_ANSWERED ? 0 : request;
 	stop.struck_ms = sim.now;
+	stop.term = node->disk.vote.term;
 	stop.next_ms = sim.now + (4 + roll(4)) * sim.profile.election_ms;
 	sim.count.stops++;
 	stop.is_early = stop.manner == KILLED && !sim.profile.mixed && sim.nodes_founding >= 3 && connection_are_all_made();
@@ -71,6 +74,16 @@ void stop_at_entries(enum stop_step step, struct sim_node *node, struct entry *c
 	}
 }
 
+/* The engine's timer runs for up to two election timeouts before each round of voting. One more is for the messages and the retry. */
+static int64_t compute_wait_max_ms(void)
+{
+	uint64_t rounds = ROUNDS_MIN;
+	for (uint64_t id = 1; id < sim.next_id; id++)
+		if (sim.nodes[id].disk.vote.term > stop.term + rounds)
+			rounds = sim.nodes[id].disk.vote.term - stop.term;
+	return (2 * (int64_t)(rounds < ROUNDS_MAX ? rounds : ROUNDS_MAX) + 1) * sim.profile.election_ms;
+}
+
 void stop_acked(uint64_t request)
 {
 	if (!request || request != stop.request)
@@ -81,7 +94,7 @@ void stop_acked(uint64_t request)
 	sim.count.stop_ms += (uint64_t)waited;
 	if ((uint64_t)waited > sim.count.stop_ms_max)
 		sim.count.stop_ms_max = (uint64_t)waited;
-	if (waited > (stop.is_early && stop.snapshots == sim.count.snapshots ? EARLY_MS : LATE_ELECTIONS * sim.profile.election_ms))
+	if (waited > (stop.is_early && stop.snapshots == sim.count.snapshots ? EARLY_MS : compute_wait_max_ms()))
 		violation("LATE: a request took %lld ms when the leader was %s (%s)", (long long)waited, manners[stop.manner],
 		          steps[stop.step]);
 }
@@ -92,7 +105,7 @@ void stop_events(void)
 		return;
 	network_heal();
 	stop.next_ms = sim.now + 100;
-	if (stop.request && sim.now - stop.struck_ms <= LATE_ELECTIONS * sim.profile.election_ms)
+	if (stop.request && sim.now - stop.struck_ms <= compute_wait_max_ms())
 		return;
 	if (stop.request)
 		violation("NO ANSWER: request %llu, when the leader was %s (%s)", (unsigned long long)stop.request,
