@@ -129,7 +129,8 @@ def _facts(path):
         return {name.strip(): value.strip() for name, _, value in (line.partition("=") for line in file)}
 
 
-FULL_DISK_KNOWN_US = 10_000_000  # nodes go by their peers' reports of free space for so long
+# A peer's last report of its free space is sent within 0.5 s and counts for 10 s, and a node looks at the reports every 2 s.
+FULL_DISK_KNOWN_US = 12_500_000
 
 
 def mark_full_disks(calls, faults):
