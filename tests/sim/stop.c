@@ -3,7 +3,7 @@
 #include "raft/driver/envelope.h"
 #include "tests/sim/sim.h"
 
-#define ROUNDS_MIN 2     /* of voting: the wait may always be as long as these take */
+#define ROUNDS_MIN 2     /* a request may always wait for this many rounds of voting */
 #define ROUNDS_MAX 6     /* random timers split a few votes in a hundred, so more splits in a row are no accident */
 #define EARLY_MS 850     /* less than any election timeout leaves; a client takes a third of one to ask another node */
 
@@ -18,7 +18,7 @@ static struct {
 	uint64_t request;        /* whose step it was; 0: nobody waits */
 	int64_t struck_ms, next_ms;
 	bool is_early;           /* the others have an early election */
-	uint64_t term;           /* of the stopped leader */
+	uint64_t term;           /* the stopped leader's term */
 	uint64_t snapshots;      /* sent until then; one more may take longer than an election */
 } stop = { .next_ms = 3000 };
 
