@@ -4,9 +4,10 @@ clients = {
   'commands': ['pkcs11-tool', 'gnutls', 'p11-kit', 'ssh', 'knot', 'nss'],
   'libraries': ['openssl-engine', 'openssl-provider', 'java', 'node', 'python', 'nginx-engine', 'nginx-provider'],
 }
+clients_tiers = { 'libraries': ['integration', 'servers'] }
 foreach name, families : clients
-  test('clients: ' + name, find_program('with-slot'), args: ['3', '--each', files(families)], suite: 'clients', timeout: 600, priority: 40,
-    depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
+  test('clients: ' + name, find_program('with-slot'), args: ['3', '--each', files(families)], suite: ['clients'] + clients_tiers.get(name, []),
+    timeout: 600, priority: 40, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 test('clients: nodes dying', find_program('with-slot'), args: ['3', '--killing', files('pkcs11-tool')], suite: 'clients',
   timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])

@@ -41,7 +41,7 @@ fault_cutting = ['partition-full', 'partition-minority', 'partition-leader', 'pa
 fault_runs = {
   'processes, tokens and power': [[], 0, 20261124, ['kill-leader', 'stop', 'token-error', 'token-restart', 'power-one', 'power-all', 'cut'], []],
   'network, disks, clocks and members': [[], 0, 20261222, ['partition-leader', 'half-open', 'fsync-error', 'disk-full', 'clock', 'member-replaced'], []],
-  'witness': [[], 0, 20261228, ['witness-ahead'], ['--witness']],
+  'witness': [['integration'], 0, 20261228, ['witness-ahead'], ['--witness']],
   'all disks full': [['integration'], 0, 20261226, ['disk-full-all'], []],
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
   'greedy client': [['integration'], 0, 20261227, ['greedy-client'], []],

@@ -16,8 +16,8 @@ power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'r
 # Name: suites, arguments.
 power_runs = {
   'three nodes': [[], ['--stride', '7', 'creation', 'installation']],
-  'joining node': [[], ['--stride', '37', 'join']],
-  'one node': [[], ['--stride', '19', 'snapshot', 'backup', 'restore', 'recovery', 'founding']],
+  'joining node': [['integration'], ['--stride', '37', 'join']],
+  'one node': [['integration'], ['--stride', '19', 'snapshot', 'backup', 'restore', 'recovery', 'founding']],
 }
 foreach name : power_procedures
   power_runs += {'every cut of ' + name: [['soak'], ['--stride', '1', '--all-survivors', name]]}
