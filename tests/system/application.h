@@ -48,6 +48,10 @@ void continue_node(void);
 void note_caller(void);
 void wait_until_callers_sleep(void);      /* all THREADS of them, which are forgotten then */
 
+/* Between these two calls no other thread opens a socket or begins to use one. */
+void hold_other_threads(void);
+void release_other_threads(void);
+
 /* The stories of application_pins.c, */
 void run_sessions(void);
 void run_pins(void);

@@ -1,8 +1,6 @@
 /* An application that closes every descriptor, also the library's, and has files and sockets of its own under the same numbers. The
  * library may neither write to, read from nor close them, and its calls succeed. */
 #include "tests/system/application.h"
-#include "tests/support/await.h"
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -16,12 +14,9 @@
 
 static struct stat own[LAST + 1];
 
-/* EBUSY: a thread of the library is just opening a socket, which gets that number. */
 static void place(int fd, int number)
 {
-	int placed;
-	AWAIT("the descriptor's number to be free", (placed = dup2(fd, number)) >= 0 || errno != EBUSY);
-	EXPECT_TRUE(placed == number);
+	EXPECT_TRUE(dup2(fd, number) == number);
 	close(fd);
 }
 
@@ -44,12 +39,14 @@ static void open_file(int number)
 
 static void replace_all_descriptors(void)
 {
+	hold_other_threads();
 	for (int number = FIRST; number <= FAR + LAST; number++)
 		close(number);
 	for (int number = FIRST; number <= LAST; number++) {
 		(number % 2 ? open_file : open_socket)(number);
 		EXPECT_TRUE(fstat(number, &own[number]) == 0);
 	}
+	release_other_threads();
 }
 
 /* Nothing was sent on it, and it can still send and receive: it is neither closed nor shut down. */

@@ -6,7 +6,8 @@ unreachable_program = executable('unreachable', 'unreachable.c', include_directo
 hostile_program = executable('hostile', 'hostile.c', 'hostile_any.c', 'hostile_slots.c', 'hostile_words.c', include_directories: top,
   dependencies: [wire_dep, threads])
 application_program = executable('application-program', 'application.c', 'application_load.c', 'application_loss.c',
-  'application_descriptors.c', 'application_pins.c', 'application_process.c', 'application_told.c', '../support/inventory.c', include_directories: top,
+  'application_descriptors.c', 'application_hold.c', 'application_pins.c', 'application_process.c', 'application_told.c',
+  '../support/inventory.c', '../support/thread_rest.c', include_directories: top,
   dependencies: [p11kit_header, threads, cc.find_library('dl')])
 big_data_program = executable('big_data', 'big_data.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, crypto, cc.find_library('dl')])
