@@ -379,6 +379,30 @@ static bool is_over(const struct call *call, const struct alive *alive, int64_t 
 	return now_ms >= call->deadline_ms && !alive->is_working;
 }
 
+/* An attempt with an unknown outcome may have committed the mutation. Members that refused it before would now find its record. */
+static void forget_refusals(struct call *call)
+{
+	reply_free(call->refusal);
+	call->refusal = NULL;
+	call->unable &= ~call->refused;
+	call->tried &= ~call->refused;
+	call->refused = 0;
+}
+
+static bool lacks_room(const struct call *call, const Craton__Reply *reply)
+{
+	return reply && reply->rv == CKR_DEVICE_MEMORY && request_is_mutation(call->kind);
+}
+
+/* CKR_DEVICE_MEMORY says that nothing was stored. But room differs between nodes and over time, so a silent member may still store the object. */
+static bool is_refusal_in_doubt(const struct call *call)
+{
+	for (size_t i = 0; i < call->count; i++)
+		if (call->attempts[i].is_sent)
+			return lacks_room(call, call->refusal);
+	return false;
+}
+
 static void fall_back_on_stale(struct call *call)
 {
 	bool has_result = call->is_done && call->reply && call->reply->fault != CRATON__FAULT__FAULT_REFUSED;
@@ -404,6 +428,8 @@ static void fall_back_on_refusal(struct call *call)
 
 static struct call_step end_step(struct call *call, int64_t now_ms)
 {
+	if (is_refusal_in_doubt(call))
+		forget_refusals(call);
 	if (call->refusal)
 		fall_back_on_refusal(call);
 	if (call->stale)
@@ -455,6 +481,8 @@ struct call_step call_next(struct call *call, int64_t now_us)
 		return wait_step(call, &alive, now_ms);
 	forget_silent_connections(call, now_ms);
 	struct member *member = pick_member(call, &alive, now_us);
+	if (!member && !alive.until_ms && is_refusal_in_doubt(call))
+		forget_refusals(call); /* their members are asked again after a pause */
 	if (!member && (call->stale || call->refusal) && !alive.until_ms)
 		return end_step(call, now_ms);
 	return member ? send_step(call, member, &alive, now_us) : wait_for_member(call, &alive, now_ms);
@@ -645,16 +673,6 @@ static struct member_change keep_refusal(struct call *call, const struct attempt
 	return change;
 }
 
-/* An attempt with an unknown outcome may have committed the mutation. Members that refused it before would now find its record. */
-static void forget_refusals(struct call *call)
-{
-	reply_free(call->refusal);
-	call->refusal = NULL;
-	call->unable &= ~call->refused;
-	call->tried &= ~call->refused;
-	call->refused = 0;
-}
-
 struct member_change call_replied(struct call *call, struct attempt *attempt, Craton__Reply *reply, bool is_refused, int64_t now_us)
 {
 	struct attempt ended = end_attempt(call, attempt);
@@ -666,10 +684,12 @@ struct member_change call_replied(struct call *call, struct attempt *attempt, Cr
 	if (call->is_search && reply->may_be_stale && reply->fault == CRATON__FAULT__FAULT_NONE)
 		return keep_stale(call, &ended, reply, now_us);
 	/* One node may have no room for an object while another attempt, still under way, stores it. */
-	bool may_differ = reply->may_differ || (reply->rv == CKR_DEVICE_MEMORY && request_is_mutation(call->kind) && call->count);
+	bool may_differ = reply->may_differ || (lacks_room(call, reply) && call->count);
 	if (may_differ && reply->fault == CRATON__FAULT__FAULT_NONE && !call->bound && call->kind != REQUEST_ONCE)
 		return keep_refusal(call, &ended, reply, now_us);
 	if (request_is_mutation(call->kind) && reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY)
+		forget_refusals(call);
+	if (rule->action == FAULT_RETRY && lacks_room(call, call->refusal)) /* the member may have failed after its proposal */
 		forget_refusals(call);
 	reply_free(call->reply);
 	call->reply = reply;

@@ -571,6 +571,14 @@ static void most_telling_refusal_is_the_result_in_any_order(void)
 	}
 }
 
+static void reply_without_room(struct attempt *attempt)
+{
+	Craton__Reply *reply = malloc(sizeof *reply);
+	craton__reply__init(reply);
+	reply->rv = CKR_DEVICE_MEMORY;
+	call_replied(&one, attempt, reply, false, now_ms * 1000);
+}
+
 static void lack_of_room_waits_for_the_other_attempt(void)
 {
 	start(2);
@@ -578,12 +586,66 @@ static void lack_of_room_waits_for_the_other_attempt(void)
 	sends_to(&members[0], CONNECTION_FRESH);
 	now_ms += 1000;
 	sends_to(&members[1], CONNECTION_FRESH);
-	Craton__Reply *reply = malloc(sizeof *reply);
-	craton__reply__init(reply);
-	reply->rv = CKR_DEVICE_MEMORY;
-	call_replied(&one, &one.attempts[0], reply, false, now_ms * 1000);
+	reply_without_room(&one.attempts[0]);
 	CU_ASSERT_FATAL(next().action != CALL_END);
 	replies(&one.attempts[0], CRATON__FAULT__FAULT_NONE);
+	expect_end_with(CKR_OK);
+}
+
+/* The first of two members is silent, and the second has no room. */
+static void begin_without_room(enum connection_state first)
+{
+	start(2);
+	begin(a_short_mutation());
+	sends_to(&members[0], first)->is_new = true;
+	waits();
+	reply_without_room(sends_to(&members[1], CONNECTION_FRESH));
+}
+
+static void lack_of_room_waits_for_a_silent_member(void)
+{
+	begin_without_room(CONNECTION_FRESH);
+	CU_ASSERT_EQUAL_FATAL(next().action, CALL_WAIT);
+	replies(&one.attempts[0], CRATON__FAULT__FAULT_NONE);
+	expect_end_with(CKR_OK);
+	begin_without_room(CONNECTION_FRESH);
+	CU_ASSERT_EQUAL_FATAL(next().action, CALL_WAIT);
+	reply_without_room(&one.attempts[0]);
+	expect_end_with(CKR_DEVICE_MEMORY);
+}
+
+static void lack_of_room_waits_for_no_member_without_the_request(void)
+{
+	begin_without_room(CONNECTION_CONNECTING);
+	expect_end_with(CKR_DEVICE_MEMORY);
+}
+
+static void member_without_room_is_asked_again_while_another_is_silent(void)
+{
+	begin_without_room(CONNECTION_FRESH);
+	waits();
+	replies(sends_to(&members[1], CONNECTION_FRESH), CRATON__FAULT__FAULT_NONE);
+	expect_end_with(CKR_OK);
+}
+
+static void outcome_is_unknown_if_a_member_stays_silent_beside_one_without_room(void)
+{
+	begin_without_room(CONNECTION_FRESH);
+	for (waits(); next().action == CALL_SEND; waits()) {
+		reply_without_room(sends_to(&members[1], CONNECTION_FRESH));
+		now_ms += 1000; /* the time is up with a refusal at hand */
+	}
+	CU_ASSERT_EQUAL(next().action, CALL_END);
+	CU_ASSERT_PTR_NULL(one.reply);
+	CHECK_EQUAL(one.err, ERR_TIMEOUT);
+	finish();
+}
+
+static void lack_of_room_is_no_result_after_the_other_attempt_has_failed(void)
+{
+	begin_without_room(CONNECTION_FRESH);
+	replies(&one.attempts[0], CRATON__FAULT__FAULT_NOT_SERVING);
+	replies(sends_to(&members[1], CONNECTION_FRESH), CRATON__FAULT__FAULT_NONE);
 	expect_end_with(CKR_OK);
 }
 
@@ -659,6 +721,9 @@ TESTS("ha call", SAY(loss_of_all_members_extends_the_deadline_once),
       SAY(use_of_a_key_takes_a_stale_reply_at_once), SAY(read_of_a_kmip_record_prefers_a_member_in_contact), SAY(member_whose_token_is_unable_is_asked_once), SAY(call_ends_at_once_when_no_member_is_able), SAY(each_kind_of_request_has_its_time), SAY(recent_slow_replies_delay_a_hedge), SAY(distance_is_no_silence),
 	SAY(code_of_unable_members_is_the_result_once_all_have_replied),
 	SAY(call_that_one_token_refuses_goes_to_another), SAY(most_telling_refusal_is_the_result_in_any_order), SAY(lack_of_room_waits_for_the_other_attempt), SAY(refusal_waits_for_no_member_that_cannot_serve),
+	SAY(lack_of_room_waits_for_a_silent_member), SAY(lack_of_room_waits_for_no_member_without_the_request),
+	SAY(member_without_room_is_asked_again_while_another_is_silent), SAY(outcome_is_unknown_if_a_member_stays_silent_beside_one_without_room),
+	SAY(lack_of_room_is_no_result_after_the_other_attempt_has_failed),
 	SAY(refusal_is_no_result_of_a_mutation_that_may_have_been_committed_since),
 	SAY(connecting_is_no_silence), SAY(heartbeat_is_a_sign_of_life_for_two_and_a_half_seconds),
 	SAY(silent_idle_connection_is_replaced_for_every_kind_of_request), SAY(once_only_request_does_not_go_out_on_an_idle_connection),
