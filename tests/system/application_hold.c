@@ -12,7 +12,7 @@
 static pthread_mutex_t hold = PTHREAD_MUTEX_INITIALIZER;
 static atomic_bool is_holding;
 static _Thread_local bool is_holder;
-static _Thread_local int cookies_unread; /* of this thread's new sockets; it must not wait before it has read them */
+static _Thread_local int cookies_unread; /* A thread must not wait before it has read the cookies of its new sockets. */
 
 void hold_other_threads(void)
 {
