@@ -46,11 +46,16 @@ static struct sim_node *any_node(void)
 	return NULL;
 }
 
-/* As the library does: a node that is cut off must not be asked again and again by chance. */
+/* The library does not retry on the same node, and it prefers near ones. A far learner's reply would measure its distance instead of the election. */
+static bool is_poor_retry(const struct sim_node *node, const struct sim_node *other)
+{
+	return other == node || (node && other && network_is_far(other));
+}
+
 static struct sim_node *another_node(const struct sim_node *node)
 {
 	struct sim_node *other = any_node();
-	for (unsigned tries = 0; tries < 20 && other == node; tries++)
+	for (unsigned tries = 0; tries < 20 && is_poor_retry(node, other); tries++)
 		other = any_node();
 	return other;
 }
