@@ -306,6 +306,18 @@ static void abandon_all(struct run *run)
 	}
 }
 
+/* True: the caller is to update the group's members. The lock is held. */
+static bool claim_member_update(struct group *group)
+{
+	return group->membership.told > group->membership.known && membership_claim_update(group);
+}
+
+/* A member cannot serve, and the call has no other to ask. The cluster's list may name one that craton.conf lacks. */
+static bool lacks_member(const struct call *call, const struct call_step *step)
+{
+	return step->action == CALL_WAIT && call->reply && call->is_replacement;
+}
+
 /* Called with the lock held, which it lets go of. */
 static void run_step(struct run *run, const struct call_step *step, int64_t now_us)
 {
@@ -314,6 +326,11 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 		cluster_choice_make(group, run->call.deadline_ms);
 		run->request->message.index_min = call_take_census_index(&run->call);
 		pthread_mutex_unlock(&group->lock);
+		return;
+	}
+	if (lacks_member(&run->call, step) && claim_member_update(group)) {
+		pthread_mutex_unlock(&group->lock);
+		membership_update(group);
 		return;
 	}
 	bool is_pause = step->action == CALL_WAIT && !run->call.count;
@@ -347,8 +364,7 @@ static bool end_call(struct run *run)
 	if (run->call.bound && run->call.has_sent)
 		atomic_fetch_sub(&run->call.bound->multiparts, 1);
 	members_release(group, run->phase);
-	bool is_outdated = group->membership.source.create && group->membership.told > group->membership.known;
-	bool has_update = is_outdated && membership_claim_update(group);
+	bool has_update = claim_member_update(group);
 	pthread_mutex_unlock(&group->lock);
 	return has_update;
 }

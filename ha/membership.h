@@ -3,7 +3,9 @@
  * craton.conf names the members to begin with. Each reply tells the version of the cluster's list (Reply.members); when that is newer than what the
  * group is as of, one member is asked for the list (MemberList): in a thread that ends with it, or by the call that noticed where the application
  * allows no threads. Members that the list has and the group lacks are added, removed ones are dropped, and a new address is tried beside the one
- * that worked. A member that the list does not mention stays. */
+ * that worked. A member that the list does not mention stays.
+ *
+ * A call notices a newer list when it ends, or earlier if none of the group's members can serve it. */
 #pragma once
 #include "ha/group.h"
 

@@ -17,6 +17,7 @@ static struct member *make_fake(const struct member_source *source, const struct
 	fake_init(fake, "", SAYS(GOOD));
 	fake->member.name = strcmp(node->name, "d") == 0 ? "d" : "e";
 	fake->address = node->address;
+	atomic_store(&fake->probe_err, ERR_OK);
 	atomic_fetch_add(&made_count, 1);
 	return &fake->member;
 }
@@ -212,6 +213,32 @@ static void list_is_followed_in_the_background(void)
 	group_destroy(group);
 }
 
+/* Neither a nor b can serve, and only the list has d. The process has just begun, so the list is not due yet. */
+static void check_first_call_finds_listed_member(Craton__Fault fault, bool may_start_threads)
+{
+	struct group *group = group_that_follows();
+	group->settings.may_start_threads = may_start_threads;
+	group_follow_list(group, &(struct member_source){ .create = make_fake });
+	a.script[0].fault = b.script[0].fault = fault;
+	list_begin(7);
+	list_add("d", "hsm-d:7400", ADMITTED);
+	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+	CU_ASSERT_EQUAL(atomic_load(&made[0].calls), 1);
+	group_destroy(group);
+}
+
+static void call_that_no_member_can_serve_goes_to_a_listed_one(void)
+{
+	check_first_call_finds_listed_member(CRATON__FAULT__FAULT_BEHIND, true);
+	check_first_call_finds_listed_member(CRATON__FAULT__FAULT_NOT_SERVING, true);
+}
+
+static void call_without_threads_asks_for_the_list_itself(void)
+{
+	check_first_call_finds_listed_member(CRATON__FAULT__FAULT_BEHIND, false);
+	check_first_call_finds_listed_member(CRATON__FAULT__FAULT_NO_MAJORITY, false);
+}
+
 /* Its first second has not passed. */
 static void process_that_ends_soon_asks_for_no_list(void)
 {
@@ -253,4 +280,5 @@ TESTS_WITH("ha membership", expire_waits, NULL, SAY(listed_member_is_added_and_s
 	SAY(all_members_can_be_replaced), SAY(name_of_a_removed_member_may_be_given_again), SAY(member_that_is_not_listed_stays),
 	SAY(changed_address_is_learned), SAY(node_that_applications_cannot_reach_is_not_added), SAY(older_list_is_not_followed),
 	SAY(node_without_a_list_is_not_asked_for_one), SAY(list_is_followed_in_the_background), SAY(process_that_ends_soon_asks_for_no_list),
+	SAY(call_that_no_member_can_serve_goes_to_a_listed_one), SAY(call_without_threads_asks_for_the_list_itself),
 	SAY(application_with_unix_sockets_only_learns_no_others), SAY(craton_conf_can_forbid_other_members))
