@@ -28,7 +28,7 @@ struct consensus_config {
 	const struct secret *secret; /* the cluster's, 32 bytes */
 	int64_t election_ms, heartbeat_ms;
 	int64_t message_age_ms_max;  /* 30000 */
-	bool is_witness;             /* only told to a node that admits this one (peer/introduction.h) */
+	bool is_witness;             /* told to a node that admits this one (peer/introduction.h); see also consensus_defer.c */
 	uint32_t level;              /* what this program knows (store/level.h), told to the peers */
 	int64_t contact_ms;          /* how long contact with the leader counts once it was confirmed (a lease); the same on every
 	                              * node; 0: election_ms */
@@ -81,8 +81,8 @@ void consensus_stop(struct consensus *consensus, deadline_ms deadline);
  * ERR_TIMEOUT at once. When the disk works again, consensus resumes from the disk by itself, as after a restart. consensus_start may succeed in this
  * state. `why` gets the write that failed; cheap if it is NULL. */
 bool consensus_is_suspended(struct consensus *consensus, struct complaint *why);
-/* True if this node must not serve, because it reaches a peer that is in contact, or one that has applied a revocation that this node lacks. Only
- * from a suspension until the node is in contact again; cheap at other times. */
+/* True if this node must not serve, because it reaches a peer that is in contact, or one with a token that has applied a revocation that this node
+ * lacks. Only from a suspension until the node is in contact again; cheap at other times. */
 bool consensus_defers(struct consensus *consensus);
 
 /* On any node: gets the entry committed, through the leader whoever that is, and returns once it is applied

@@ -6,7 +6,9 @@
  * - the report of a peer that is too old for these two messages.
  *
  * Both messages also carry machine_ops.revoked of the sender. That is never above the sender's applied index, so among nodes out of contact the one
- * that has applied most never defers. Messages are noted on the peers' threads, because the raft thread may be waiting for the disk. */
+ * that has applied most never defers. A witness sends 0, because it cannot take over requests.
+ *
+ * Messages are noted on the peers' threads, because the raft thread may be waiting for the disk. */
 #include "raft/consensus_private.h"
 
 #define REPORT_AGE_MS_MAX 5000
@@ -95,6 +97,8 @@ bool deferral_is_suspended(struct consensus *c, uint64_t id)
 
 static uint64_t get_revoked(const struct consensus *c)
 {
+	if (c->config.is_witness)
+		return 0;
 	const struct machine_ops *ops = c->config.machine_ops;
 	uint64_t applied = c->applied, revoked = ops->revoked ? ops->revoked(c->config.machine) : applied;
 	return revoked < applied ? revoked : applied;

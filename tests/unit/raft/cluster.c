@@ -117,6 +117,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	struct consensus_config config = {
 		.folder = node->state,
 		.self = node->id,
+		.is_witness = node->is_witness,
 		.listen = { .host = "127.0.0.1", .port = node->port },
 		.founders = founders,
 		.founder_count = node->id <= cluster->founders ? cluster->founders : 0,

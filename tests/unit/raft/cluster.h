@@ -13,6 +13,7 @@ struct node {
 	struct cluster *cluster;
 	uint64_t id;
 	char name[8];
+	bool is_witness;
 	uint16_t port;
 	struct scratch folder;
 	struct state_folder *state; /* NULL: not running */

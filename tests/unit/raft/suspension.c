@@ -221,6 +221,22 @@ static void suspended_node_defers_to_a_peer_out_of_contact_only_after_a_revocati
 	finish_cluster();
 }
 
+/* Otherwise no node would serve: a witness cannot. */
+static void suspended_node_does_not_defer_to_a_witness_out_of_contact(void)
+{
+	cluster_init(&cluster, 3, 0);
+	for (size_t i = 0; i < cluster.count; i++)
+		cluster.nodes[i].is_witness = true; /* any of them may be elected */
+	cluster_start(&cluster);
+	struct node *leader = cluster_leader(&cluster), *full = suspend_follower();
+	leader->machine.revoked = consensus_applied(leader->consensus);
+	CU_ASSERT(leader->machine.revoked > consensus_applied(full->consensus));
+	node_stop(find_third(leader, full));
+	AWAIT_EXPIRING("the witness to lose contact", !consensus_has_majority(leader->consensus));
+	AWAIT_EXPIRING("the node to serve", !consensus_defers(full->consensus));
+	finish_cluster();
+}
+
 static void all_nodes_serve_while_all_disks_are_full(void)
 {
 	start_cluster(3);
@@ -250,4 +266,5 @@ TESTS("suspension",
       SAY(suspended_node_defers_until_it_is_in_contact_again),
       SAY(suspended_node_defers_to_a_leader_of_an_older_version),
       SAY(suspended_node_defers_to_a_peer_out_of_contact_only_after_a_revocation),
+      SAY(suspended_node_does_not_defer_to_a_witness_out_of_contact),
       SAY(all_nodes_serve_while_all_disks_are_full))
