@@ -58,7 +58,7 @@ static CK_RV destroy_object(struct session *session, CK_OBJECT_HANDLE handle, CK
 	if (rv == CKR_OK && !object->carried)
 		rv = send_destroy_object(session, object, kmip_revision);
 	if (rv == CKR_OK)
-		objects_forget(session->library->objects, handle);
+		objects_forget_destroyed(session->library->objects, object);
 	object_release(object);
 	return rv;
 }

@@ -14,12 +14,19 @@ struct released {
 	uint32_t members; /* a bit for each member that has seen it and has not been told yet */
 };
 
+/* Not on the caller's stack, because its thread may be cancelled. */
+struct objects_watch {
+	struct table destroyed; /* token objects, by id; holds one reference each */
+	struct objects_watch *next;
+};
+
 struct objects {
 	pthread_mutex_t lock;
 	struct table by_handle; /* holds one reference each */
 	struct table by_id;     /* token objects, which may be found again */
 	struct table carried;   /* session objects, by handle */
 	struct briefs briefs;   /* of token objects */
+	struct objects_watch *watches;
 	struct released released[RELEASED_MAX]; /* the oldest gives way */
 	size_t released_next;
 	atomic_uint released_members;           /* at least those in `released`; read without the lock */
@@ -89,9 +96,9 @@ static uint64_t id_key(const struct id *id)
 	return key ? key : 1;
 }
 
-static struct object *known_locked(const struct objects *objects, const struct id *id)
+static struct object *find_by_id(const struct table *table, const struct id *id)
 {
-	struct object *object = table_get(&objects->by_id, id_key(id));
+	struct object *object = table_get(table, id_key(id));
 	return object && id_equal(&object->id, id) ? object : NULL;
 }
 
@@ -207,16 +214,17 @@ static CK_OBJECT_HANDLE renew_locked(struct objects *objects, struct object *kno
 }
 
 /* Takes over the caller's reference. */
-static CK_OBJECT_HANDLE learn_locked(struct objects *objects, struct object *object, struct brief *brief)
+static CK_OBJECT_HANDLE learn_locked(struct objects *objects, const struct objects_watch *watch, struct object *object, struct brief *brief)
 {
-	struct object *known = known_locked(objects, &object->id);
-	if (set_brief(object, brief))
+	struct object *known = find_by_id(&objects->by_id, &object->id);
+	bool is_destroyed = watch && find_by_id(&watch->destroyed, &object->id);
+	if (set_brief(object, brief) && !is_destroyed)
 		return known ? renew_locked(objects, known, object) : put_new_locked(objects, object);
 	object_release(object);
 	return CK_INVALID_HANDLE;
 }
 
-CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrief *brief, uint64_t index)
+CK_OBJECT_HANDLE objects_learn_found(struct objects *objects, const struct objects_watch *watch, const Craton__ObjectBrief *brief, uint64_t index)
 {
 	struct object *object = object_create(&brief->id, index);
 	if (!object)
@@ -224,9 +232,14 @@ CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrie
 	uint64_t hash = brief_hash(brief->attributes, brief->n_attributes);
 	pthread_mutex_lock(&objects->lock);
 	struct brief *shared = briefs_share(&objects->briefs, hash, brief->attributes, brief->n_attributes);
-	CK_OBJECT_HANDLE handle = learn_locked(objects, object, shared);
+	CK_OBJECT_HANDLE handle = learn_locked(objects, watch, object, shared);
 	pthread_mutex_unlock(&objects->lock);
 	return handle;
+}
+
+CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrief *brief, uint64_t index)
+{
+	return objects_learn_found(objects, NULL, brief, index);
 }
 
 static struct object *carried_create(CK_SESSION_HANDLE session, Craton__Object *carried, uint64_t index)
@@ -285,6 +298,46 @@ void objects_forget(struct objects *objects, CK_OBJECT_HANDLE handle)
 	if (object)
 		forget_locked(objects, object);
 	pthread_mutex_unlock(&objects->lock);
+}
+
+void objects_forget_destroyed(struct objects *objects, struct object *object)
+{
+	uint64_t key = id_key(&object->id);
+	pthread_mutex_lock(&objects->lock);
+	for (struct objects_watch *watch = object->carried ? NULL : objects->watches; watch; watch = watch->next)
+		if (!table_get(&watch->destroyed, key) && table_put(&watch->destroyed, key, object))
+			object_hold(object);
+	struct object *current = table_get(&objects->by_handle, object->handle);
+	if (current)
+		forget_locked(objects, current);
+	pthread_mutex_unlock(&objects->lock);
+}
+
+struct objects_watch *objects_watch_begin(struct objects *objects)
+{
+	struct objects_watch *watch = calloc(1, sizeof *watch);
+	if (!watch)
+		return NULL;
+	pthread_mutex_lock(&objects->lock);
+	watch->next = objects->watches;
+	objects->watches = watch;
+	pthread_mutex_unlock(&objects->lock);
+	return watch;
+}
+
+void objects_watch_end(struct objects *objects, struct objects_watch *watch)
+{
+	pthread_mutex_lock(&objects->lock);
+	struct objects_watch **at = &objects->watches;
+	while (*at != watch)
+		at = &(*at)->next;
+	*at = watch->next;
+	pthread_mutex_unlock(&objects->lock);
+	struct object *object;
+	for (size_t place = 0; (object = table_next(&watch->destroyed, &place));)
+		object_release(object);
+	table_finish(&watch->destroyed);
+	free(watch);
 }
 
 typedef bool object_test(const struct object *object, const void *context);

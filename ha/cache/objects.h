@@ -58,8 +58,18 @@ CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE sessio
 enum err objects_carry_changed(struct objects *objects, const struct object *before, Craton__Object *carried, uint64_t index);
 /* NULL if there is none. The caller releases it. */
 struct object *objects_look_up(struct objects *objects, CK_OBJECT_HANDLE handle);
-/* The object was destroyed: the handle is invalid from now on. */
+/* The handle is invalid from now on. */
 void objects_forget(struct objects *objects, CK_OBJECT_HANDLE handle);
+/* The same for an object that this process has destroyed. Each watch notes it. */
+void objects_forget_destroyed(struct objects *objects, struct object *object);
+
+/* A watch lasts from a search's request until its reply is taken. The reply may be older than a destruction by another thread, and must not give
+ * that object a new handle. */
+struct objects_watch;
+struct objects_watch *objects_watch_begin(struct objects *objects); /* NULL without memory */
+void objects_watch_end(struct objects *objects, struct objects_watch *watch);
+/* As objects_learn, but also CK_INVALID_HANDLE if the watch has noted the object. */
+CK_OBJECT_HANDLE objects_learn_found(struct objects *objects, const struct objects_watch *watch, const Craton__ObjectBrief *brief, uint64_t index);
 
 /* The ids of the latest session objects that have ended after this member (a bit) saw them, each once. The member can unload their keys. */
 #define RELEASED_MAX 32

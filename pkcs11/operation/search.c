@@ -37,7 +37,7 @@ static uint32_t page_size(const struct search *search)
 
 /* `is_logged_out`: the login has ended since the request was sent. Private objects are skipped then, because their handles must not outlive the
  * login. */
-static CK_RV take_page(struct session *session, struct search *search, const Craton__Reply *reply, bool is_logged_out)
+static CK_RV take_page(struct session *session, struct search *search, const Craton__Reply *reply, const struct objects_watch *watch, bool is_logged_out)
 {
 	const Craton__FindReply *page = reply->find;
 	if (!ARRAY_RESERVE(search->handles, search->count + page->n_list + 1))
@@ -45,7 +45,7 @@ static CK_RV take_page(struct session *session, struct search *search, const Cra
 	for (size_t i = 0; i < page->n_list; i++) {
 		if (is_logged_out && is_private(page->list[i]))
 			continue;
-		CK_OBJECT_HANDLE handle = objects_learn(session->library->objects, page->list[i], reply->index);
+		CK_OBJECT_HANDLE handle = objects_learn_found(session->library->objects, watch, page->list[i], reply->index);
 		if (handle != CK_INVALID_HANDLE)
 			search->handles[search->count++] = handle;
 	}
@@ -71,9 +71,13 @@ static CK_RV request_page(struct session *session, struct search *search)
 	request.message.body_case = CRATON__REQUEST__BODY_FIND;
 	request.message.find = &body;
 	unsigned logins_over = login_ends(&session->library->login);
+	struct objects_watch *watch = objects_watch_begin(session->library->objects);
+	if (!watch)
+		return CKR_HOST_MEMORY;
 	CK_RV rv = request_send(session->library, &request, CRATON__REPLY__BODY_FIND, &reply);
 	if (rv == CKR_OK)
-		rv = take_page(session, search, reply, login_ends(&session->library->login) != logins_over);
+		rv = take_page(session, search, reply, watch, login_ends(&session->library->login) != logins_over);
+	objects_watch_end(session->library->objects, watch);
 	reply_free(reply);
 	return rv;
 }

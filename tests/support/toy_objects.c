@@ -55,12 +55,25 @@ Craton__Object *toy_make(struct toy *toy, Craton__Attribute **items, size_t coun
 	return object;
 }
 
+/* The object may be destroyed before the reply is sent. */
+static Craton__Attribute **copy_attributes(struct fake_call *call, const Craton__Object *object)
+{
+	Craton__Attribute **copies = fake_alloc(call, object->n_attributes * sizeof(void *));
+	for (size_t i = 0; i < object->n_attributes; i++) {
+		const Craton__Attribute *attribute = object->attributes[i];
+		copies[i] = fake_alloc(call, sizeof *attribute);
+		*copies[i] = *attribute;
+		copies[i]->value = fake_bytes(call, attribute->value.data, attribute->value.len);
+	}
+	return copies;
+}
+
 Craton__ObjectBrief *toy_brief(struct fake_call *call, const Craton__Object *object)
 {
 	Craton__ObjectBrief *brief = fake_alloc(call, sizeof *brief);
 	craton__object_brief__init(brief);
 	brief->id = fake_bytes(call, object->id.data, object->id.len);
-	brief->attributes = object->attributes;
+	brief->attributes = copy_attributes(call, object);
 	brief->n_attributes = object->n_attributes;
 	return brief;
 }

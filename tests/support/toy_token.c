@@ -25,6 +25,7 @@ void toy_init(struct toy *toy)
 	pthread_mutex_init(&toy->lock, NULL);
 	pthread_mutex_init(&toy->silence, NULL);
 	pthread_mutex_init(&toy->afterthought, NULL);
+	pthread_mutex_init(&toy->late_find, NULL);
 	toy->index = 1;
 	buf_init(&toy->last_answer, FRAME_SIZE_MAX);
 	strcpy(toy->pin, TOY_PIN);
@@ -35,6 +36,7 @@ void toy_finish(struct toy *toy)
 	for (size_t i = 0; i < toy->count; i++)
 		craton__object__free_unpacked(toy->objects[i], NULL);
 	buf_finish(&toy->last_answer);
+	pthread_mutex_destroy(&toy->late_find);
 	pthread_mutex_destroy(&toy->afterthought);
 	pthread_mutex_destroy(&toy->silence);
 	pthread_mutex_destroy(&toy->lock);
@@ -248,5 +250,9 @@ void toy_answer(void *context, struct fake_call *call, const Craton__Request *re
 		atomic_fetch_add(&toy->done, 1);
 		pthread_mutex_lock(&toy->afterthought);
 		pthread_mutex_unlock(&toy->afterthought);
+	}
+	if (request->body_case == CRATON__REQUEST__BODY_FIND) {
+		pthread_mutex_lock(&toy->late_find);
+		pthread_mutex_unlock(&toy->late_find);
 	}
 }

@@ -30,6 +30,7 @@ struct toy {
 	atomic_uint asked;              /* however much is asked */
 	pthread_mutex_t afterthought;   /* while a test holds it deeds are done, and not answered, */
 	atomic_uint done;               /* however many */
+	pthread_mutex_t late_find;      /* while a test holds it, searches are made and their replies wait */
 	atomic_int fault;               /* instead of an answer to anything but Hello */
 	atomic_uint cut_at;             /* so manieth question from now: its connection breaks, and no answer comes to what was done */
 	atomic_int cut_stage;           /* of the operation that it was about, if it was about one in parts */

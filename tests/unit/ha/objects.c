@@ -126,6 +126,36 @@ static void handle_is_never_given_to_another_object(void)
 	objects_destroy(objects);
 }
 
+static CK_OBJECT_HANDLE learn_found(struct objects *objects, const struct objects_watch *watch, uint8_t n)
+{
+	struct id id = number(n);
+	Craton__ObjectBrief brief = CRATON__OBJECT_BRIEF__INIT;
+	brief.id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
+	return objects_learn_found(objects, watch, &brief, 5);
+}
+
+/* A search that begins later may find the object again, because it may have been undeleted. */
+static void destroyed_object_is_hidden_only_from_searches_under_way(void)
+{
+	struct objects *objects = objects_create();
+	CK_OBJECT_HANDLE handle = learn(objects, 1, "one", 5);
+	struct object *object = objects_look_up(objects, handle);
+	struct objects_watch *first = objects_watch_begin(objects);
+	struct objects_watch *second = objects_watch_begin(objects);
+	objects_forget_destroyed(objects, object);
+	object_release(object);
+	struct objects_watch *later = objects_watch_begin(objects);
+	CU_ASSERT(!knows(objects, handle));
+	CU_ASSERT_EQUAL(learn_found(objects, second, 1), CK_INVALID_HANDLE);
+	objects_watch_end(objects, second);
+	CU_ASSERT_EQUAL(learn_found(objects, first, 1), CK_INVALID_HANDLE);
+	CU_ASSERT_NOT_EQUAL(learn_found(objects, first, 2), CK_INVALID_HANDLE);
+	objects_watch_end(objects, first);
+	CU_ASSERT(learn_found(objects, later, 1) > handle);
+	objects_watch_end(objects, later);
+	objects_destroy(objects);
+}
+
 static void session_objects_end_with_their_session(void)
 {
 	struct objects *objects = objects_create();
@@ -304,4 +334,4 @@ TESTS("ha objects", SAY(object_found_again_keeps_its_handle), SAY(object_found_b
 	SAY(handle_is_never_given_to_another_object), SAY(session_objects_end_with_their_session),
 	SAY(session_object_is_wiped_at_its_end), SAY(handles_of_private_objects_end_with_the_login), SAY(session_objects_are_found_in_order_of_creation), SAY(changed_session_object_keeps_its_handle_and_is_shown_again),
 	SAY(session_objects_must_have_every_attribute_searched_for), SAY(object_with_malformed_id_is_refused),
-	SAY(found_object_takes_at_most_256_bytes))
+	SAY(destroyed_object_is_hidden_only_from_searches_under_way), SAY(found_object_takes_at_most_256_bytes))

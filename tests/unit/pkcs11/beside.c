@@ -184,6 +184,34 @@ static void what_is_made_while_the_login_ends_ends_with_it(void)
 	module_stop();
 }
 
+/* ---- a token object */
+
+static CK_RV search_all(CK_SESSION_HANDLE session)
+{
+	return C_FindObjectsInit(session, NULL, 0);
+}
+
+static void key_destroyed_during_a_search_gets_no_new_handle(void)
+{
+	struct caller finder;
+	CK_OBJECT_HANDLE found[2];
+	CK_ULONG count;
+	start();
+	CK_OBJECT_HANDLE kept = make_aes(main_session, true, "kept");
+	finder.session = open_session(RW);
+	pthread_mutex_lock(&module.toy.late_find);
+	unsigned finds = atomic_load(&module.toy.finds);
+	begin(&finder, search_all);
+	AWAIT("the search to be made", module.toy.finds > finds);
+	EXPECT(C_DestroyObject(main_session, key), CKR_OK);
+	pthread_mutex_unlock(&module.toy.late_find);
+	EXPECT(end_of(&finder), CKR_OK);
+	EXPECT(C_FindObjects(finder.session, found, COUNT(found), &count), CKR_OK);
+	CU_ASSERT_EQUAL(count, 1);
+	CU_ASSERT_EQUAL(found[0], kept);
+	module_stop();
+}
+
 /* ---- a session object */
 
 static CK_RV set(CK_SESSION_HANDLE session, CK_ATTRIBUTE_TYPE type)
@@ -247,4 +275,5 @@ TESTS("pkcs11 beside", SAY(a_change_of_pin_is_no_end_of_other_threads_calls), SA
 	SAY(a_change_of_pin_that_outlives_its_login_renews_no_other),
 	SAY(what_is_made_while_the_login_ends_ends_with_it), SAY(two_changes_of_a_session_object_both_stay),
 	SAY(a_length_that_was_asked_for_is_forgotten_when_the_value_is_changed),
+	SAY(key_destroyed_during_a_search_gets_no_new_handle),
 	SAY(late_refusal_of_an_old_ticket_does_not_end_the_next_login))
