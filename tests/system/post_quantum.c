@@ -5,6 +5,7 @@
  *	use LABEL             signs, verifies, encapsulates and decapsulates with these pairs
  *	lose-reply LABEL      encapsulates a token key; the first reply is lost
  *	lose-member LABEL     the same; all replies of the first member are lost */
+#undef _FORTIFY_SOURCE /* it defines recv */
 #include "base/array.h"
 #include "bench/module.h"
 #include <dlfcn.h>
