@@ -5,8 +5,8 @@
  * - MESSAGE_SUSPENDED_RESULT, with which a running peer answers each MESSAGE_SUSPENDED;
  * - the report of a peer that is too old for these two messages.
  *
- * Both messages also carry machine_ops.revoked of the sender. That is never above the sender's applied index, so among nodes out of contact the one
- * that has applied most never defers. A witness sends 0, because it cannot take over requests.
+ * Both messages also carry machine_ops.revoked of the sender. That is never above the sender's applied index, and a witness sends 0, because it
+ * cannot take over requests. So among the nodes with a token that are out of contact, the one that has applied most never defers.
  *
  * Messages are noted on the peers' threads, because the raft thread may be waiting for the disk. */
 #include "raft/consensus_private.h"
