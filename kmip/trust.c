@@ -20,7 +20,7 @@ enum err trust_check_client(struct trust *trust, const X509 *certificate, struct
 	enum err err = refresh_clients_locked(trust, complaint);
 	bool is_listed = pki_certificates_contain(trust->clients, certificate);
 	pthread_mutex_unlock(&trust->lock);
-	bool is_valid = X509_cmp_timeframe(NULL, X509_get0_notBefore(certificate), X509_get0_notAfter(certificate)) == 0;
+	bool is_valid = pki_is_valid_now(certificate);
 	if (err != ERR_OK || (is_listed && is_valid))
 		return err;
 	X509_NAME_oneline(X509_get_subject_name(certificate), subject, sizeof subject);

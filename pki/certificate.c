@@ -120,6 +120,13 @@ void pki_certificates_free(pki_certificates *certificates)
 
 /* Description */
 
+bool pki_is_valid_now(const X509 *certificate)
+{
+	time_t now = time(NULL);
+	int start = ASN1_TIME_cmp_time_t(X509_get0_notBefore(certificate), now); /* -2: unreadable */
+	return (start == -1 || start == 0) && ASN1_TIME_cmp_time_t(X509_get0_notAfter(certificate), now) > 0;
+}
+
 static enum err read_identity(const X509 *certificate, const struct identity *expected, const char *source, struct identity *out,
                               struct complaint *complaint)
 {

@@ -38,6 +38,8 @@ struct pki_description {
 	int64_t not_before_s, not_after_s; /* Unix time */
 };
 
+/* False also if a date cannot be read. */
+bool pki_is_valid_now(const X509 *certificate);
 /* Describes the first certificate of a chain. ERR_CONFIG if it has no Craton identity, or several. */
 enum err pki_chain_describe(const pki_certificates *chain, const char *source, struct pki_description *out, struct complaint *complaint);
 /* Whether `key`, private or public, is that of the chain's first certificate. */

@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <glob.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 struct holder {
@@ -138,7 +139,7 @@ static enum err send_request(const struct holder *holder)
 static bool read_answer(struct holder *holder, const Craton__RenewalAnswer *answer)
 {
 	return answer && pki_certificates_parse(answer->chain, strlen(answer->chain), "", &holder->chain, NULL) == ERR_OK &&
-	       tls_trust_covers(holder->of_nodes, holder->chain) && X509_cmp_current_time(X509_get0_notAfter(sk_X509_value(holder->chain, 0))) > 0;
+	       tls_trust_covers(holder->of_nodes, holder->chain) && ASN1_TIME_cmp_time_t(X509_get0_notAfter(sk_X509_value(holder->chain, 0)), time(NULL)) > 0;
 }
 
 static enum err take_step(struct holder *holder, const Craton__Renewal *renewal)

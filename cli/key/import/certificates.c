@@ -2,6 +2,7 @@
  * issuer's name as CKA_SUBJECT. A client needs no PIN to create a certificate, so one that cannot be destroyed only gives a note. */
 #include "base/text/format.h"
 #include "cli/key/import/import.h"
+#include "pki/certificate.h"
 #include "wire/encoding/bytes.h"
 #include <openssl/x509.h>
 
@@ -55,9 +56,9 @@ static CK_RV destroy_stored(const struct renewal *renewal, const char *verdict, 
 static bool is_meant(const struct chain *chain, X509 *stored, X509 *certificate)
 {
 	X509 *given = chain_find_issuer(chain, certificate), *above = given ? chain_find_issuer(chain, given) : NULL;
-	if (!stored || !chain_is_valid_now(stored))
+	if (!stored || !pki_is_valid_now(stored))
 		return false;
-	bool has_given = given && chain_is_valid_now(given);
+	bool has_given = given && pki_is_valid_now(given);
 	bool may_stand_in = !has_given || (X509_issuer_name_cmp(stored, given) == 0 && ASN1_TIME_compare(X509_get0_notAfter(stored), X509_get0_notAfter(given)) > 0);
 	if (has_given && may_stand_in && above && !chain_has_signed(above, stored))
 		return false;
@@ -77,7 +78,7 @@ static CK_RV place_authority(struct renewal *renewal, X509 *certificate)
 	for (; meant < rivals->count && !is_meant(&renewal->import->chain, rivals->list[meant].certificate, certificate); meant++) {
 		X509 *rival = rivals->list[meant].certificate;
 		may_move &= may_destroy(&rivals->list[meant].attributes) && attribute_list_bool(&rivals->list[meant].attributes, CKA_COPYABLE, true);
-		has_other_key |= rival && chain_is_valid_now(rival) && !chain_has_signed(rival, certificate);
+		has_other_key |= rival && pki_is_valid_now(rival) && !chain_has_signed(rival, certificate);
 	}
 	if (meant && (meant == rivals->count || !may_move)) {
 		report_stored(renewal->import->notes, may_move ? "the issuer is missing or not valid now; import the whole chain, or Java takes"
@@ -121,8 +122,8 @@ static void choose_predecessor(struct renewal *renewal, struct bytes key_label)
 
 static bool is_step_back(X509 *predecessor, X509 *certificate)
 {
-	return chain_is_valid_now(predecessor) &&
-	       (!chain_is_valid_now(certificate) || ASN1_TIME_compare(X509_get0_notBefore(predecessor), X509_get0_notBefore(certificate)) > 0);
+	return pki_is_valid_now(predecessor) &&
+	       (!pki_is_valid_now(certificate) || ASN1_TIME_compare(X509_get0_notBefore(predecessor), X509_get0_notBefore(certificate)) > 0);
 }
 
 static CK_RV remove_predecessors(const struct renewal *renewal, struct import_step *step)
@@ -154,7 +155,7 @@ static CK_RV store_chain(struct renewal *renewal)
 		bool is_created = false;
 		rv = import_create_certificate(import, renewal->session, certificate, i ? NULL : &renewal->label, &is_created);
 		import_add_step(import, i ? "authority" : "certificate", is_created, certificate);
-		if (!chain_is_valid_now(certificate))
+		if (!pki_is_valid_now(certificate))
 			import_say(import->notes, "the certificate of %s has expired, or is not valid yet", import_format_subject(certificate).text);
 	}
 	X509 *below = own->certificate;
@@ -174,7 +175,7 @@ enum err import_store_certificates(struct import *import, const struct key_sessi
 		err = complain(complaint, ERR_NOT_FOUND, "%s: the certificate fits no key in the slot that has this label; leave out --label", import->source);
 	if (err == ERR_OK && !import->may_go_back && renewal.predecessor && is_step_back(renewal.predecessor->certificate, import->chain.certificates[0])) {
 		report_stored(import->notes, "in the slot is", renewal.predecessor);
-		err = complain(complaint, ERR_REFUSED, "%s: %s; --force replaces it", import->source, chain_is_valid_now(import->chain.certificates[0])
+		err = complain(complaint, ERR_REFUSED, "%s: %s; --force replaces it", import->source, pki_is_valid_now(import->chain.certificates[0])
 		               ? "the slot has a newer certificate for this key" : "the certificate has expired or is not valid yet, and the slot has a valid one");
 	}
 	if (err == ERR_OK)

@@ -1,4 +1,5 @@
 #include "cli/key/import/chain.h"
+#include "pki/certificate.h"
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
@@ -13,11 +14,6 @@ static bool has_issued(X509 *authority, X509 *certificate)
 bool chain_has_signed(X509 *authority, X509 *certificate)
 {
 	return X509_get0_pubkey(authority) ? X509_verify(certificate, X509_get0_pubkey(authority)) == 1 : has_issued(authority, certificate);
-}
-
-bool chain_is_valid_now(const X509 *certificate)
-{
-	return X509_cmp_timeframe(NULL, X509_get0_notBefore(certificate), X509_get0_notAfter(certificate)) == 0;
 }
 
 bool chain_is_root(const X509 *certificate)
@@ -70,8 +66,8 @@ X509 *chain_find_leaf(const struct key_file *file)
 
 static bool is_better(const X509 *certificate, const X509 *other)
 {
-	if (chain_is_valid_now(certificate) != chain_is_valid_now(other))
-		return chain_is_valid_now(certificate);
+	if (pki_is_valid_now(certificate) != pki_is_valid_now(other))
+		return pki_is_valid_now(certificate);
 	return ASN1_TIME_compare(X509_get0_notBefore(certificate), X509_get0_notBefore(other)) > 0;
 }
 
@@ -105,7 +101,7 @@ X509 *chain_find_issuer(const struct chain *chain, X509 *certificate)
 /* A root beats its cross-certificates, which may form a circle. */
 static unsigned rate_authority(X509 *authority, X509 *certificate)
 {
-	return (chain_has_signed(authority, certificate) ? 4U : 0U) + (chain_is_valid_now(authority) ? 2U : 0U) + chain_is_root(authority);
+	return (chain_has_signed(authority, certificate) ? 4U : 0U) + (pki_is_valid_now(authority) ? 2U : 0U) + chain_is_root(authority);
 }
 
 /* The better of `best` and the file's best. Of two paths that are as good, the first is taken. */
@@ -114,7 +110,7 @@ static X509 *find_next_authority(const struct chain *chain, const struct key_fil
 	for (size_t i = 0; i < file->certificate_count; i++) {
 		X509 *authority = file->certificates[i];
 		if (!has_issued(authority, certificate) || is_in_chain(chain, authority) || has_same_key(authority, chain->certificates[0]) ||
-		    (!chain_is_valid_now(authority) && chain_find_issuer(chain, certificate)))
+		    (!pki_is_valid_now(authority) && chain_find_issuer(chain, certificate)))
 			continue;
 		unsigned rate = rate_authority(authority, certificate), best_rate = best ? rate_authority(best, certificate) : 0;
 		if (!best || rate > best_rate || (rate == best_rate && X509_issuer_name_cmp(authority, best) == 0 && is_better(authority, best)))

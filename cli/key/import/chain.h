@@ -22,7 +22,6 @@ bool chain_fits_file(const struct chain *chain, const struct key_file *file);
 /* The chain's best authority for a certificate, or NULL. */
 X509 *chain_find_issuer(const struct chain *chain, X509 *certificate);
 
-bool chain_is_valid_now(const X509 *certificate);
 bool chain_is_root(const X509 *certificate);
 /* By the signature, where this host's OpenSSL has the algorithm. */
 bool chain_has_signed(X509 *authority, X509 *certificate);

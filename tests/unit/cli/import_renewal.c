@@ -37,14 +37,21 @@ static const struct {
 static EVP_PKEY *keys[KEYS];
 static X509 *certificates[CERTIFICATES];
 
+static bool set_name(int (*set)(X509 *, const X509_NAME *), X509 *certificate, const char *common_name)
+{
+	X509_NAME *name = X509_NAME_new();
+	bool is_set = name && X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, (const uint8_t *)common_name, -1, -1, 0) && set(certificate, name);
+	X509_NAME_free(name);
+	return is_set;
+}
+
 static void set_up(void)
 {
 	for (size_t i = 0; i < KEYS; i++)
 		keys[i] = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
 	for (size_t i = 0; i < CERTIFICATES; i++) {
 		X509 *made = certificates[i] = X509_new();
-		CU_ASSERT_TRUE_FATAL(X509_NAME_add_entry_by_txt(X509_get_subject_name(made), "CN", MBSTRING_ASC, (const uint8_t *)plans[i].subject, -1, -1, 0) &&
-		                     X509_NAME_add_entry_by_txt(X509_get_issuer_name(made), "CN", MBSTRING_ASC, (const uint8_t *)plans[i].issuer, -1, -1, 0) &&
+		CU_ASSERT_TRUE_FATAL(set_name(X509_set_subject_name, made, plans[i].subject) && set_name(X509_set_issuer_name, made, plans[i].issuer) &&
 		                     ASN1_INTEGER_set(X509_get_serialNumber(made), (long)i + 1) && X509_gmtime_adj(X509_getm_notBefore(made), plans[i].first_day * DAY) &&
 		                     X509_gmtime_adj(X509_getm_notAfter(made), plans[i].last_day * DAY) && X509_set_pubkey(made, keys[plans[i].key]) &&
 		                     X509_sign(made, keys[plans[i].signer], EVP_sha256()));

@@ -1,5 +1,6 @@
 /* pki/ with its own authority and with a company's, which the openssl command makes. Each case runs in an empty folder. */
 #include "pki/authority.h"
+#include "base/array.h"
 #include "pki/csr.h"
 #include "tests/check.h"
 #include <sys/stat.h>
@@ -248,6 +249,28 @@ static void search_prefers_option_then_variable_then_settings_then_home(void)
 	unsetenv("CRATON_AUTHORITY");
 }
 
+/* The first call makes it a GeneralizedTime, and the second takes any text. */
+static bool set_date(ASN1_TIME *date, const char *text)
+{
+	return ASN1_GENERALIZEDTIME_set(date, 0) && ASN1_STRING_set(date, text, (int)strlen(text));
+}
+
+static void certificate_is_valid_only_between_two_readable_dates(void)
+{
+	static const char past[] = "20000101000000Z", future[] = "99991231235959Z", unreadable[] = "never";
+	static const struct {
+		const char *start, *end;
+		bool is_valid;
+	} periods[] = { { past, future, true }, { past, past, false }, { future, future, false }, { unreadable, future, false }, { past, unreadable, false } };
+	for (size_t i = 0; i < COUNT(periods); i++) {
+		X509 *certificate = X509_new();
+		CU_ASSERT_TRUE_FATAL(certificate && set_date(X509_getm_notBefore(certificate), periods[i].start) &&
+		                     set_date(X509_getm_notAfter(certificate), periods[i].end));
+		CHECK_EQUAL(pki_is_valid_now(certificate), periods[i].is_valid);
+		X509_free(certificate);
+	}
+}
+
 TESTS_WITH("pki authority", make_top, remove_top,
            SAY(new_authority_issues_for_the_longest_name),
            SAY(repeated_creation_keeps_key_and_certificate),
@@ -256,5 +279,6 @@ TESTS_WITH("pki authority", make_top, remove_top,
            SAY(intermediate_without_its_root_issues_for_peers_that_know_either),
            SAY(encrypted_key_opens_with_its_passphrase_only),
            SAY(chain_is_verified_for_authority_identity_and_purpose),
+           SAY(certificate_is_valid_only_between_two_readable_dates),
            SAY(request_gives_its_key_unless_weak_or_altered),
            SAY(search_prefers_option_then_variable_then_settings_then_home))
