@@ -96,12 +96,14 @@ def minority(world):
     check_outage(world, server, known, lambda: signal_nodes(others, signal.SIGCONT))
     passed("with two nodes stopped, the same")
 
+    # An instance that has seen a change takes no answer from a member that lacks it. Even an idle one can see it, when its library probes a lost member.
+    server.kill()
     left.end(signal.SIGKILL)
-    new = {"new": add_key(world.add_server(), "new")}  # an instance that has seen a change takes no answer from a member that lacks it
+    new = {"new": add_key(world.add_server(), "new")}
     kill_nodes(others)
     left.start()
     await_isolation(cluster, left)
-    check_outage(world, server, known, lambda: start_nodes(others), new)
+    check_outage(world, server.start(), known, lambda: start_nodes(others), new)
     passed("through a member that is out of date, a key that it lacks is waited for")
 
     kill_nodes(others)
