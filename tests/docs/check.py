@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""tests/docs/check.py: checks the manual's links, index, rendered man pages and length, and the references to it in all other files. Needs no build."""
+"""tests/docs/check.py: checks the manual's links, index and rendered man pages, and the references to it in all other files. Needs no build."""
 import functools
 import os
 import pathlib
@@ -10,7 +10,6 @@ import sys
 import tempfile
 import urllib.parse
 
-WORDS_MAX = 60000
 SKIPPED_FOLDERS = re.compile(r"\.git|\.cache|build[^/]*|debian/[^/]+/usr|tests/docs|tests/fuzz/corpus|(.*/)?(__pycache__|node_modules)")
 MADE_BY_TESTS = {"page.md"}
 
@@ -136,25 +135,15 @@ def check_rendered_pages(tree):
             yield f"{page}: it differs from its source; run scripts/render-man-pages"
 
 
-def count_words(tree):
-    """As `wc -w` counts them."""
-    return sum(len(tree.texts[page].split()) for page in tree.pages if page.startswith("docs/") and not page.startswith("docs/results/"))
-
-
-def check_length(tree):
-    if (words := count_words(tree)) > WORDS_MAX:
-        yield f"docs/: {words} words outside docs/results/, and the limit is {WORDS_MAX}"
-
-
 def find_problems(tree):
-    checks = (check_links, check_page_references, check_man_references, check_index, check_rendered_pages, check_length)
+    checks = (check_links, check_page_references, check_man_references, check_index, check_rendered_pages)
     return [problem for check in checks for problem in check(tree)]
 
 
 def main():
     tree = Tree(pathlib.Path(__file__).resolve().parents[2])
     problems = find_problems(tree)
-    print(*problems, f"{len(tree.pages)} pages, {count_words(tree)} words in the manual, {len(problems)} problems", sep="\n")
+    print(*problems, f"{len(tree.pages)} pages, {len(problems)} problems", sep="\n")
     return 1 if problems else 0
 
 

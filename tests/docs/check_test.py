@@ -16,7 +16,7 @@ FILES = {
     "README.md": "[a](docs/a.md#a-nodes-states-1) [b](https://example.org/b.md) `[c](code.md)`\n```\n[d](code.md)\n```\n",
     "docs/README.md": "[a](a.md) [b](results/b.md) [cratond(8)](man/cratond.8.md#exit-status)\n",
     "docs/a.md": "# A node's `states`\n## A node's states\n```sh\n# comment\n```\n",
-    "docs/results/b.md": "word " * check.WORDS_MAX,
+    "docs/results/b.md": "# Results\n",
     "man/cratond.8": ".Dd May 1, 2026\n.Dt CRATOND 8\n.Os\n.Sh NAME\n.Nm cratond\n.Nd node\n.Sh EXIT STATUS\nSee\n.Pa a.md#a-nodes-states .\n",
     "a.c": '/* docs/a.md, "A node\'s states"; /usr/share/doc/craton/docs/a.md; EXIT STATUS in cratond(8) */\n',
 }
@@ -59,12 +59,6 @@ class CheckTest(unittest.TestCase):
             self.append_text(name, text + "\n")
         problems = [re.sub(r":\d+:", ":", problem) for problem in check.find_problems(check.Tree(self.top))]
         self.assertCountEqual(problems, [problem for _, _, problem in MISTAKES])
-
-    def test_the_limit_of_words_is_exact(self):
-        self.append_text("docs/a.md", "word " * (check.WORDS_MAX - check.count_words(check.Tree(self.top))))
-        self.assertEqual(check.find_problems(check.Tree(self.top)), [])
-        self.append_text("docs/a.md", "word")
-        self.assertEqual(check.find_problems(check.Tree(self.top)), ["docs/: 60001 words outside docs/results/, and the limit is 60000"])
 
 
 if __name__ == "__main__":
