@@ -192,6 +192,7 @@ system_tests = {
   'rights': {},
   'rights, beside 0.2.0': { 'run': ['rights', '0.2.0'], 'in': ['upgrade', 'integration'] },
   'rights, beside 0.3.0': { 'run': ['rights', '0.3.0'], 'in': ['upgrade', 'integration'] },
+  'rights, beside 0.4.0': { 'run': ['rights', '0.4.0'], 'in': ['upgrade', 'integration'] },
   'service': { 'env': plain_env },
   'setup': {},
   'seven commands on cloudhsm': { 'run': ['../standin/seven-commands', 'cloudhsm'], 'in': ['integration'] },
@@ -256,23 +257,28 @@ foreach token : ['nss-fips', 'luna-export', 'cloudhsm']
 endforeach
 
 # Mixed versions; tests/support/build-released has the commit of each release. .ci/run has only the latest.
-system_tests += { 'upgrade from 0.3.0': { 'run': ['upgrade', '0.3.0'], 'in': ['upgrade'], 'waits': 30 } }
-system_tests += { 'going back to 0.3.0': { 'run': ['going-back', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
-system_tests += { 'revocation beside 0.3.0': { 'run': ['revocation-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 10 } }
-system_tests += { 'master keys beside 0.3.0': { 'run': ['master-keys-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
-system_tests += { 'renewal beside 0.3.0': { 'run': ['renewal-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 20 } }
-foreach release : ['0.1.0', '0.2.0', '0.3.0']
+latest_release = '0.4.0'
+foreach release : ['0.1.0', '0.2.0', '0.3.0', latest_release]
+  upgrade_suites = release == latest_release ? ['upgrade'] : ['upgrade', 'integration']
+  system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'in': upgrade_suites, 'waits': 30 } }
+  system_tests += { 'going back to ' + release: { 'run': ['going-back', release], 'in': ['upgrade', 'integration'], 'waits': 30 } }
   system_tests += { 'approvals beside ' + release: { 'run': ['approvals-release', release], 'in': ['upgrade', 'integration'], 'waits': 20 } }
   system_tests += { 'witness after ' + release: { 'run': ['witness-release', release], 'in': ['upgrade', 'integration'], 'waits': 20 } }
-endforeach
-system_soak_runs += { 'upgrade from 0.3.0, at full load': ['upgrade', '0.3.0'], 'going back to 0.3.0, at full load': ['going-back', '0.3.0'] }
-foreach release : ['0.1.0', '0.2.0']
-  system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'in': ['upgrade', 'integration'], 'waits': 30 } }
-  system_tests += { 'going back to ' + release: { 'run': ['going-back', release], 'in': ['upgrade', 'integration'], 'waits': 30 } }
-  system_tests += { 'post-quantum beside ' + release: { 'run': ['post-quantum-release', release], 'in': ['upgrade', 'integration'], 'waits': 10 } }
   system_soak_runs += {
     'upgrade from @0@, at full load'.format(release): ['upgrade', release],
     'going back to @0@, at full load'.format(release): ['going-back', release],
+  }
+endforeach
+foreach release : ['0.3.0', '0.4.0']
+  system_tests += { 'revocation beside ' + release: { 'run': ['revocation-release', release], 'in': ['upgrade', 'integration'], 'waits': 10 } }
+endforeach
+
+# These test features that the release lacks.
+system_tests += { 'master keys beside 0.3.0': { 'run': ['master-keys-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
+system_tests += { 'renewal beside 0.3.0': { 'run': ['renewal-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 20 } }
+foreach release : ['0.1.0', '0.2.0']
+  system_tests += { 'post-quantum beside ' + release: { 'run': ['post-quantum-release', release], 'in': ['upgrade', 'integration'], 'waits': 10 } }
+  system_soak_runs += {
     'full disk beside ' + release: ['full-disks', release],
     'recover a cluster of ' + release: ['recover', '--release', release],
   }
