@@ -31,7 +31,7 @@ def run_start(w):
     w.fail("craton dev start --dir dev --transport smoke")
     w.fail("craton dev status --dir dev", "no cluster")
     w.succeed("craton dev start --dir dev --nodes 3 --module {softhsm} --transport tls")
-    w.succeed("craton dev client web --dir dev")
+    w.succeed(f"craton dev client web{w.json} --dir dev")
     w.fail("craton dev client 'no name' --dir dev")
     w.await_output(STATUS).record()
     w.succeed(f"craton status {ADMIN}")
@@ -57,27 +57,27 @@ def run_slots(w):
     w.fail(f"craton slot access second --allow everyone {ADMIN}", "two slots have the label")
     w.fail(f"craton slot remove 3 {ADMIN}", "no terminal")
     w.succeed(f"craton slot remove 3 --yes {ADMIN}")
-    w.succeed(f"craton slot access second --allow everyone {ADMIN}")
+    w.succeed(f"craton slot access second --allow everyone{w.json} {ADMIN}")
     w.fail(f"craton slot access 2 --allow web {ADMIN}")
     w.fail(f"craton slot access 2 {ADMIN}")
     w.fail(f"craton slot access none --allow everyone {ADMIN}")
     w.fail(f"craton slot remove none --yes {ADMIN}")
-    w.succeed(f"craton slot remove second --yes {ADMIN}")
+    w.succeed(f"craton slot remove second --yes{w.json} {ADMIN}")
 
 
 def run_cluster(w):
     for setting in ("minority refuse", "minority serve", "reads linearizable", "reads session"):
-        w.succeed(f"craton cluster set {setting} {ADMIN}")
+        w.succeed(f"craton cluster set {setting}{w.json} {ADMIN}")
     w.succeed(f"craton cluster show {ADMIN}")
     w.succeed(f"craton cluster show --json {ADMIN}")
-    w.succeed(f"craton member set a draining {ADMIN}")
+    w.succeed(f"craton member set a draining{w.json} {ADMIN}")
     w.succeed(f"craton member set b standby {ADMIN}")
     w.await_output(STATUS, "standby").record(when="duties")
     w.succeed(f"craton member set a active {ADMIN}")
     w.succeed(f"craton member set b active {ADMIN}")
     w.succeed(f"craton snapshot {ADMIN}")
-    w.succeed(f"craton snapshot a {ADMIN}")
-    w.await_output(f"craton transfer a {ADMIN}").record()
+    w.succeed(f"craton snapshot a{w.json} {ADMIN}")
+    w.await_output(f"craton transfer a{w.json} {ADMIN}").record()
     for words in ("cluster set minority maybe", "cluster set nothing 1", "cluster set reads", "member set a asleep", "member set z active",
                   "snapshot z", "transfer z", "transfer"):
         w.fail(f"craton {words} {ADMIN}")
@@ -88,7 +88,7 @@ def run_logins_0_2_0(w):
         w.succeed(f"craton slot {verb} craton {ADMIN}")
         w.succeed(f"craton slot {verb} 1 --json {ADMIN}")
         w.fail(f"craton slot {verb} none {ADMIN}")
-    w.await_output(f"craton cluster upgrade {ADMIN}").record()
+    w.await_output(f"craton cluster upgrade{w.json} {ADMIN}").record()
 
 
 def run_diagnosis_0_2_0(w):
@@ -98,7 +98,7 @@ def run_diagnosis_0_2_0(w):
     w.fail("craton doctor --json --conf none")
     w.succeed(f"craton debug debug.tar {ADMIN}")
     w.fail(f"craton debug debug.tar {ADMIN}", "the file exists")
-    w.succeed(f"craton debug debug.tar --force {ADMIN}")
+    w.succeed(f"craton debug debug.tar --force{w.json} {ADMIN}")
     with tarfile.open(w.folder + "/debug.tar") as archive:
         for entry in archive:
             if found := re.search(r"cluster/\w+\.json$", entry.name):
@@ -151,7 +151,7 @@ def run_monitoring_0_2_0(w):
 
 def run_growth_0_2_0(w):
     shutil.copy(w.folder + "/dev/admin.conf", w.folder + "/dev/three.conf")
-    w.succeed("craton dev add --dir dev")
+    w.succeed(f"craton dev add --dir dev{w.json}")
     w.await_output("craton status --json --conf dev/three.conf", r'"unnamed":\[\{').record(when="d is not named")
     w.prepare("craton dev kill d --dir dev")
     w.await_output("craton status --json --conf dev/three.conf", r'"name":"d"[^{}]*"connected":false', None).record(
@@ -165,20 +165,20 @@ def run_growth_0_2_0(w):
 
 def run_outage(w):
     w.fail("craton dev kill z --dir dev")
-    w.succeed("craton dev kill b --dir dev")
+    w.succeed(f"craton dev kill b --dir dev{w.json}")
     w.await_output(STATUS, '"reachable":false', None).record(False, "b is down")
     w.fail("craton dev status --dir dev --json", "b is down")
     if "doctor" in w.release.commands["craton"]:
         w.await_output("craton doctor --json --conf dev/craton.conf", '"usable":true', None).record(False, "b is down")
-    w.succeed("craton dev stop c --dir dev")
+    w.succeed(f"craton dev stop c --dir dev{w.json}")
     w.write("dev/hasty.conf", w.read("dev/admin.conf") + "\n[timeouts]\ncommand = 1s\n")
     w.fail("craton cluster set reads session --conf dev/hasty.conf", "no majority")
-    w.succeed("craton dev start c --dir dev")
+    w.succeed(f"craton dev start c --dir dev{w.json}")
     w.succeed("craton dev stop --dir dev")
     w.fail("craton dev destroy --dir output")
     for file in glob.glob(w.folder + "/dev/three.conf*") + glob.glob(w.folder + "/dev/hasty.conf*"):
         os.remove(file)
-    w.succeed("craton dev destroy --dir dev")
+    w.succeed(f"craton dev destroy --dir dev{w.json}")
 
 
 def run_dev_tokens_0_3_0(w):
@@ -189,3 +189,16 @@ def run_dev_tokens_0_3_0(w):
     w.covered |= refused.list_items()
     w.fail("craton dev add --dir dev --token nothing")
     w.prepare("craton dev destroy --dir dev")
+
+
+def run_dev_witness_0_4_0(w):
+    """The chapters of 0.4.0 that follow use the second cluster."""
+    w.succeed("craton dev start --dir dev --nodes 2 --witness --json")
+    w.prepare("craton dev destroy --dir dev")
+
+    w.succeed("craton dev start --dir dev --nodes 2 --transport tls --kmip --json")
+    w.succeed("craton dev add --dir dev --witness --json")
+    w.await_output(STATUS, '"voters_working":3').record(when="a witness")
+    w.await_output("craton dev status --dir dev --json", '"kmip_serving":true').record(when="a witness and craton-kmip")
+    w.await_output("craton doctor --json --conf dev/craton.conf").record(when="a witness")
+    w.succeed(f"craton member list --json {ADMIN}", "a witness")

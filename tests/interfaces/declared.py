@@ -11,11 +11,11 @@ def read_file(*parts):
 
 
 def read_section(page, title):
-    return re.search(rf"^\.Sh {title}\n(.*?)^\.Sh ", page, re.M | re.S)[1]
+    return re.search(rf"^\.Sh {title}\n(.*?)(?:^\.Sh |\Z)", page, re.M | re.S)[1]
 
 
 def list_written_fields(sources):
-    files = [file for part in ("cli", "client", "status", "node/commands") for file in glob.glob(f"{sources}/{part}/**/*.c", recursive=True)]
+    files = [file for part in ("cli", "client", "status", "node/commands", "kmip") for file in glob.glob(f"{sources}/{part}/**/*.c", recursive=True)]
     return {"JSON field " + name for file in files for name in re.findall(r'json_put\w*\(\w+, "(\w+)"', read_file(file))}
 
 
@@ -23,6 +23,8 @@ class Release:
     def __init__(self, version, sources):
         self.version, self.sources, self.build = version, sources, sources + "/build"
         self.commands = {"craton": self.list_commands("craton"), "cratond": self.list_cratond_commands()}
+        if self.has("0.4.0"):
+            self.commands["craton-kmip"] = self.list_commands("craton-kmip")
 
     def read_help(self, program, *words):
         return subprocess.run([f"{self.build}/{program}", *words, "--help"], check=True, capture_output=True, text=True).stdout
@@ -38,7 +40,7 @@ class Release:
         """Each command with its options. The command "" of cratond runs the node."""
         names = [re.match(r"[a-z-]+( [a-z-]+)?", line[2:24])[0] for line in self.read_help(program).splitlines() if re.match(r"  [a-z]", line)]
         commands = {name: set(re.findall(r"^  (--[a-z-]+)", self.read_help(program, *name.split()), re.M)) for name in names}
-        if program == "craton":
+        if program != "cratond":
             return commands
         return {"": {"-c", "--config", "--check"}} | {name: options - {"--config", "--help"} for name, options in commands.items()}
 
@@ -58,7 +60,9 @@ class Release:
         return commands
 
     def list_exit_codes(self):
-        return ({"craton exits with " + code for code in re.findall(r"\b\d+\b", read_section(self.read_manual("craton.1"), "EXIT STATUS"))} |
+        pages = {"craton": "craton.1", "craton-kmip": "craton-kmip.8"}
+        return ({f"{program} exits with {code}" for program in pages.keys() & self.commands
+                 for code in re.findall(r"\b\d+\b", read_section(self.read_manual(pages[program]), "EXIT STATUS"))} |
                 {"cratond exits with " + code for code in re.findall(r"^\.It (\d+)$", read_section(self.read_manual("cratond.8"), "EXIT STATUS"), re.M)})
 
     def list_json_fields(self):
@@ -77,8 +81,10 @@ class Release:
 
     def list_settings(self):
         """The man pages are a second source, beside the tables from which setting_cases.py takes its cases."""
-        return {f"{file} {key}" for file in ("craton.conf", "cratond.conf")
-                for key in re.findall(r"^\.It Cm (\w+)", self.read_manual(file + ".5"), re.M)}
+        pages = {file: self.read_manual(file + ".5") for file in ("craton.conf", "cratond.conf")}
+        if "craton-kmip" in self.commands:
+            pages["kmip.conf"] = read_section(self.read_manual("craton-kmip.8"), "SETTINGS")
+        return {f"{file} {key}" for file, page in pages.items() for key in re.findall(r"^\.It Cm (\w+)", page, re.M)}
 
     def list_items(self):
         commands = {" ".join(filter(None, (program, name, option))) for program, table in self.commands.items()

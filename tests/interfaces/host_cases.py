@@ -91,7 +91,7 @@ def run_domain(w):
     carry_keys(w, f"cratond -c y.conf domain enroll {SO_PIN}", f"cratond -c x.conf domain admit {SO_PIN}")
     w.fail(f"cratond -c y.conf domain enroll {SO_PIN}", "again")
     make_host(w, "z")
-    w.succeed("cratond -c z.conf domain create", "CRATON_SO_PIN", env={"CRATON_SO_PIN": w.read("dev/a/token.so-pin").strip()})
+    w.succeed(f"cratond -c z.conf domain create{w.json}", "CRATON_SO_PIN", env={"CRATON_SO_PIN": w.read("dev/a/token.so-pin").strip()})
     edit_settings(w, "z", "absent", "token=z", "token=absent")
     w.fail("cratond -c absent.conf domain show")
 
@@ -150,14 +150,14 @@ def run_tokens_0_2_0(w):
     w.fail(f"cratond -c plain.conf domain renew {SO_PIN}")
     w.fail("cratond -c plain.conf domain create --level adopted")
     w.succeed("cratond -c plain.conf domain create --level user")
-    w.succeed("cratond -c plain.conf domain renew --level user")
+    w.succeed(f"cratond -c plain.conf domain renew --level user{w.json}")
     for half in ("privkey", "pubkey"):
         call_token(w, "y", f"--delete-object --type {half} --label 'craton domain pair'")
     w.succeed(f"cratond -c y.conf domain renew {SO_PIN}")
     w.fail("cratond -c adopted.conf domain adopt", "no keys")
     for label, kind in (("closed", "AES:32 --usage-wrap"), ("open", "AES:32 --usage-wrap"), ("mac", "GENERIC:32 --usage-sign")):
         call_token(w, "adopted", f"--keygen --sensitive --private --label craton-adopted-{label} --key-type {kind}")
-    w.succeed("cratond -c adopted.conf domain adopt")
+    w.succeed(f"cratond -c adopted.conf domain adopt{w.json}")
 
 
 def run_spares_0_2_0(w):
@@ -168,14 +168,14 @@ def run_spares_0_2_0(w):
     carry_keys(w, "cratond -c safe-3.conf domain enroll --level user",
                f"cratond -c dev/a/cratond.conf domain admit --fingerprint {{fingerprint}} --accept-level user {SO_PIN}")
     w.fail(f"craton spare admit {SPONSOR}", "no request")
-    w.succeed(f"craton spare add safe-4 --label safe --serial 123 {ADMIN}")
+    w.succeed(f"craton spare add safe-4{w.json} --label safe --serial 123 {ADMIN}")
     w.fail(f"craton spare add safe-5 {ADMIN}")
     w.succeed(f"craton spare list {ADMIN}")
     w.succeed(f"craton spare list --json {ADMIN}")
     w.await_output(STATUS, "safe-4").record(when="spare tokens")
-    w.succeed(f"craton spare remove safe-4 {ADMIN}")
+    w.succeed(f"craton spare remove safe-4{w.json} {ADMIN}")
     w.fail(f"craton spare remove none {ADMIN}")
-    w.succeed("cratond -c safe-1.conf domain show backup")
+    w.succeed(f"cratond -c safe-1.conf domain show backup{w.json}")
     w.fail("cratond -c safe-1.conf domain show cut")
     w.fail("cratond -c plain.conf domain show backup", "another domain")
 
@@ -223,8 +223,25 @@ def run_disasters_0_2_0(w):
         w.fail("cratond -c z.conf " + words)
     w.succeed("cratond -c z.conf restore z.backup --address {z} --yes")
     shutil.rmtree(w.folder + "/z/state")
-    w.succeed("cratond -c z.conf restore z.backup --copy --yes")
+    w.succeed(f"cratond -c z.conf restore z.backup --copy --yes{w.json}")
     w.start("cratond -c z.conf recover --copy --yes").record(not w.release.has("0.3.0"))
     if w.release.has("0.3.0"):
         shutil.rmtree(w.folder + "/z/state")
         w.succeed("cratond -c z.conf restore z.backup --end-logins --yes")
+
+
+def run_spare_creation_0_4_0(w):
+    pins = f"--pin-file dev/a/token.pin {SO_PIN}"
+    sponsor = f"--through a --from-pin-file dev/a/token.pin --from-so-pin-file dev/a/token.so-pin {ADMIN}"
+    for name in ("safe-8", "safe-9", "safe-10"):
+        make_token(w, name)
+
+    w.succeed(f"craton spare create safe-7 --dir spares --softhsm --json {pins} {sponsor}")
+    w.succeed("craton spare create safe-8 --dir spares --module {softhsm} --token safe-8 --environment SOFTHSM2_CONF={here}/safe-8/softhsm2.conf "
+              f"--set sessions=4 --level user --accept-level user --json {pins} {sponsor}")
+    w.fail(f"craton spare create 'no name' --dir spares --softhsm {pins} {sponsor}")
+
+    w.succeed(f"cratond -c safe-9.conf domain enroll {SO_PIN} --from spares/safe-7/cratond.conf --from-pin-file dev/a/token.pin "
+              "--from-so-pin-file dev/a/token.so-pin --json")
+    carry_keys(w, f"cratond -c safe-10.conf domain enroll {SO_PIN}",
+               f"cratond -c spares/safe-7/cratond.conf domain admit --fingerprint {{fingerprint}} {pins}")

@@ -1,5 +1,6 @@
 """Cases of the commands for keys, PINs, clients and the audit trail, on the cluster of `craton dev`. cluster_cases.py has the conventions."""
 import glob
+import os
 
 from cluster_cases import ADMIN, PINS, STATUS
 from host_cases import make_token
@@ -34,10 +35,10 @@ def run_master_keys_0_3_0(w):
     w.fail(f"craton key destroy master --version 1 {SLOT}", "no terminal")
     w.succeed(f"craton key destroy master --version 1 --yes --json {SLOT}")
     w.succeed(f"craton key list --json {ADMIN}")
-    w.succeed(f"craton key undelete master --version 1 --slot craton {ADMIN}")
+    w.succeed(f"craton key undelete master{w.json} --version 1 --slot craton {ADMIN}")
     w.fail(f"craton key undelete none {ADMIN}")
     w.prepare(f"craton key destroy master --version 1 --yes {SLOT}")
-    w.succeed(f"craton key purge master --version 1 --slot craton {SOCKET} {ADMIN}")
+    w.succeed(f"craton key purge master{w.json} --version 1 --slot craton {SOCKET} {ADMIN}")
 
 
 def run_key_pairs_0_3_0(w):
@@ -60,7 +61,7 @@ def run_key_pairs_0_3_0(w):
 
 def run_slot_changes_0_3_0(w):
     w.prepare(f"craton slot create --label third {PINS} {ADMIN}")
-    w.succeed(f"craton slot set third --max-objects 10 --max-bytes 1MiB --require-login yes {ADMIN}")
+    w.succeed(f"craton slot set third{w.json} --max-objects 10 --max-bytes 1MiB --require-login yes {ADMIN}")
     w.fail(f"craton slot set third --max-objects many {ADMIN}")
     w.write("new.pin", "another-pin\n")
     w.succeed(f"craton slot pin third --pin-file dev/slot.pin --new-pin-file new.pin --json {ADMIN}")
@@ -74,19 +75,19 @@ def run_slot_changes_0_3_0(w):
     w.await_output(STATUS, "next_period_ms").record(when="a shorter period waits")
     w.fail(f"craton slot undelete third --number 999999 {ADMIN}")
     w.names["number"] = w.succeed(f"craton slot list --json {ADMIN}", "for its number").split('"number":')[1].split(",")[0].rstrip("}]\n")
-    w.succeed(f"craton slot undelete third --number {{number}} --label fourth {ADMIN}")
+    w.succeed(f"craton slot undelete third --number {{number}}{w.json} --label fourth {ADMIN}")
     w.succeed(f"craton slot list --json {ADMIN}", "a slot has limits")
-    w.succeed(f"craton slot purge fourth {SOCKET} {ADMIN}")
+    w.succeed(f"craton slot purge fourth{w.json} {SOCKET} {ADMIN}")
     w.prepare(f"craton slot remove fourth --yes {ADMIN}")
     w.fail(f"craton cluster purge --socket dev/a/socket {ADMIN}", "no terminal")
-    w.succeed(f"craton cluster purge {SOCKET} {ADMIN}")
-    w.succeed(f"craton cluster end-old-logins {ADMIN}")
-    choice = w.start(f"craton cluster choose CKM_AES_CTR a --force {ADMIN}")
+    w.succeed(f"craton cluster purge {SOCKET}{w.json} {ADMIN}")
+    w.succeed(f"craton cluster end-old-logins{w.json} {ADMIN}")
+    choice = w.start(f"craton cluster choose CKM_AES_CTR a{w.json} --force {ADMIN}")
     choice.record(False, "all tokens agree")
     w.covered |= choice.list_items()
     w.fail(f"craton cluster choose nothing a {ADMIN}")
     w.prepare(f"craton spare add safe-6 --label safe --serial 456 {ADMIN}")
-    w.succeed(f"craton spare passed safe-6 --serial 456 --date 2026-01-01 {ADMIN}")
+    w.succeed(f"craton spare passed safe-6 --serial 456{w.json} --date 2026-01-01 {ADMIN}")
     w.fail(f"craton spare passed safe-6 --serial 789 {ADMIN}")
     w.prepare(f"craton spare remove safe-6 {ADMIN}")
 
@@ -98,18 +99,18 @@ def run_clients_0_3_0(w):
         w.prepare(f"openssl req -new {NEW_KEY} -subj /CN={name} -keyout {name}-asked.key -out {name}.csr")
         w.prepare(f"openssl req -x509 {NEW_KEY} -subj /CN={name} {SIGNER} -addext subjectAltName=URI:craton:client:{name}-own "
                   f"-keyout {name}-own.key -out {name}-own.pem")
-        w.succeed(f"craton {command} {prefix}{name} --output {name}.tar {issue}")
+        w.succeed(f"craton {command} {prefix}{name} --output {name}.tar{w.json} {issue}")
         w.succeed(f"craton {command} {prefix}{name}-asked --csr {name}.csr --output {name}-asked.pem {ADMIN}")
         w.succeed(f"craton {command} {prefix}{name}-own --certificate {name}-own.pem --key {name}-own.key --output {name}-own {ADMIN}")
         w.fail(f"craton {command} {prefix}{name} --output {name}.tar {ADMIN}", "the file exists")
     w.succeed(f"craton client add add --slot craton --output add {ADMIN}")
     w.prepare("pkcs11-tool --module {library} --list-slots", env={"CRATON_CONF": "add/craton.conf"})
     w.succeed(f"craton client list --json {ADMIN}")
-    w.succeed(f"craton certificate record issue-own.pem --yes {ADMIN}")
+    w.succeed(f"craton certificate record issue-own.pem{w.json} --yes {ADMIN}")
     w.fail(f"craton certificate record secret {ADMIN}")
-    w.succeed(f"craton certificate revoke client:issue --yes {ADMIN}")
+    w.succeed(f"craton certificate revoke client:issue{w.json} --yes {ADMIN}")
     w.fail(f"craton certificate revoke nothing {ADMIN}")
-    w.succeed(f"craton client remove add --yes {ADMIN}")
+    w.succeed(f"craton client remove add{w.json} --yes {ADMIN}")
     w.fail(f"craton client remove unknown --yes {ADMIN}")
     w.succeed(f"craton client remove unknown --force --yes {ADMIN}")
     w.succeed(f"craton certificate list --json {ADMIN}")
@@ -120,12 +121,12 @@ def run_audit_0_3_0(w):
     w.succeed(f"craton audit --json {ADMIN}")
     w.succeed(f"craton audit --since 1h --until now --slot craton --key pair --client uid:0 {ADMIN}")
     w.fail(f"craton audit --since never {ADMIN}")
-    w.succeed(f"craton audit export --head first.head --output first.json {ADMIN}")
+    w.succeed(f"craton audit export --head first.head --output first.json{w.json} {ADMIN}")
     w.write("second.head", w.read("first.head"))
     w.prepare(f"craton slot unlock craton {ADMIN}")
     w.succeed(f"craton audit export --head second.head --output second.csv --format csv {ADMIN}")
-    w.succeed(f"craton audit head {ADMIN}")
-    w.succeed("craton audit verify first.json second.csv --head second.head")
+    w.succeed(f"craton audit head{w.json} {ADMIN}")
+    w.succeed(f"craton audit verify first.json second.csv{w.json} --head second.head")
     w.succeed("craton audit verify second.csv --after first.head --allow-gaps")
     w.write("forged.json", w.read("first.json").replace("third", "other"))
     w.fail("craton audit verify forged.json --head first.head")
@@ -136,3 +137,44 @@ def run_audit_0_3_0(w):
         follower.record(is_success=False)
         w.covered |= follower.list_items()
     w.record("escrow files", {f"are {len(glob.glob(w.folder + '/output/master-*.escrow'))}"})
+
+
+def run_key_options_0_4_0(w):
+    w.await_output(f"craton key create limited --mechanisms aes-gcm --json {SLOT}").record()
+    w.succeed(f"craton key rotate limited --mechanisms aes-gcm --json {SLOT}")
+    w.fail(f"craton key create other --mechanisms nothing {SLOT}")
+    w.succeed(f"craton key convert limited --json {SLOT}")
+    w.fail(f"craton key convert none {SLOT}")
+    w.succeed(f"craton key show limited --version 1 --json {SLOT}")
+    pipe_file(w, f"craton key wrap limited --force --json {SLOT}", "secret")
+
+    w.write("aes.hex", "0123456789abcdef" * 4)
+    w.succeed(f"craton key import aes.hex --type aes-256 --format hex --mechanisms aes-gcm --json {SLOT}")
+    w.fail(f"craton key import aes.hex --type aes-128 --format hex --label short {SLOT}")
+
+
+def run_rights_0_4_0(w):
+    w.succeed(f"craton slot create --label pay --allow client:batch=use --max-objects 10 --max-bytes 1MiB --require-login yes --json {PINS} {ADMIN}")
+    w.succeed(f"craton slot access pay --allow client:batch=sign,client:db=all --json {ADMIN}")
+    w.fail(f"craton slot access pay --allow client:batch=nothing {ADMIN}")
+    w.succeed(f"craton client add signer --slot pay --rights sign --lifetime 12h --output signer --json {ADMIN}")
+    w.fail(f"craton client add other --slot pay --rights nothing --output other {ADMIN}")
+    w.succeed(f"craton client list --json {ADMIN}", "a client has rights")
+    w.succeed("craton client renew --json --conf signer/craton.conf")
+    w.fail("craton client renew --conf none")
+
+    w.succeed(f"craton certificate issue auditor:eve --lifetime 12h --output eve --json {ADMIN}")
+    w.succeed(f"craton certificate record eve/auditor-eve.pem --passphrase-file passphrase --json {ADMIN}")
+    w.succeed(f"craton certificate revoke eve/auditor-eve.pem --passphrase-file passphrase --yes --json {ADMIN}")
+    w.succeed(f"craton certificate forget eve/auditor-eve.pem --passphrase-file passphrase --since 1h --until now --json {SOCKET} {ADMIN}")
+    w.fail(f"craton certificate forget {SOCKET} {ADMIN}")
+
+
+def run_follower_0_4_0(w):
+    os.mkdir(w.folder + "/followed")
+    follower = w.start(f"craton backup follow followed --keep 2 --json {ADMIN}")
+    w.await_true("backup follow reports a backup", lambda: follower.read(".out").endswith("\n"))
+    follower.process.terminate()
+    follower.record(is_success=False)
+    w.covered |= follower.list_items()
+    w.fail(f"craton backup follow followed --keep 0 {ADMIN}")

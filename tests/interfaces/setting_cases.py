@@ -10,13 +10,13 @@ from declared import read_file
 from host_cases import make_host
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
-CONSTANTS = {"INT32_MAX": 2**31 - 1, "DAY_MS": 86400000, "1 << 30": 2**30}
+CONSTANTS = {"INT32_MAX": 2**31 - 1, "DAY_MS": 86400000, "1 << 30": 2**30, "TIME_MAX_MS": "8760h", "ROSTER_CONNECTIONS_MAX": 4096}
 SECTIONS = {"founder *": "founder s", "environment *": "environment SOFTHSM2_CONF", "mechanism *": "mechanism 0x80000001", "member *": "member a"}
 # Values for the settings whose rows suggest none, and that the files of the cases lack.
 SAMPLES = {"token init_arguments": ["configdir='sql:/none'"], "token wrap_mechanism": ["0x80000001"], "token node_generated": ["ed25519, ed448, x25519, x448"],
            "listen unix_mode": ["0600", "0666"], "listen users": ["root, @root"], "listen tls": ["127.0.0.1:{port}", "localhost:{port}"],
            "listen advertise": ["localhost:{port}"], "http listen": ["{port}", "127.0.0.1:{port}"], "slot label": ["two words"],
-           "token entry_point": ["C_GetFunctionList"]}
+           "token entry_point": ["C_GetFunctionList"], "slot conf": ["dev/craton.conf"], "slot module": ["{library}"], "slot pin_file": ["dev/slot.pin"]}
 INITIALIZE = """
 import ctypes, os, sys
 library, functions = ctypes.CDLL(sys.argv[1]), ctypes.POINTER(ctypes.c_void_p * 3)()
@@ -28,9 +28,16 @@ for os.environ["CRATON_CONF"] in sys.argv[2:]:
 """
 
 
+def expand_row(match):
+    """A row of craton-kmip's table, in the form of the other tables."""
+    preset = f" .preset = {match[2]}," if match[2] else ""
+    return "{ " + match[1] + "," + preset
+
+
 def read_table(sources, *candidates):
     """The fields of each row, by section and key."""
     text = read_file(next(path for name in candidates if os.path.exists(path := f"{sources}/{name}")))
+    text = re.sub(r'ROW\(("\w+", "\w+", \w+), \w+, (?:NULL|("[^"]*")),', expand_row, text)
     rows = {}
     for section, key, kind, rest in re.findall(r'\{ (?:\.section = )?"([^"]+)", (?:\.key = )?"(\w+)", (?:\.type = )?CONFIG_(\w+),(.*?)\.hint', text, re.S):
         row = rows[section, key] = {"type": kind, **dict(re.findall(r"\.(preset|min|max|choices) = ([^,]+),", rest))}

@@ -1,5 +1,6 @@
 """Cases of `cratond init` and `join`, and of the certificates of the cluster that they make. cluster_cases.py has the conventions."""
 import fcntl
+import json
 import os
 import shutil
 import signal
@@ -56,7 +57,7 @@ def join_node(w, name, options, admission):
 def run_setup_0_3_0(w):
     first = f"{place_node(w, 'p')} --softhsm --authority home --admin alice --keep-destroyed 7d"
     w.fail("cratond init --dir nodes --name 'no name' --softhsm")
-    w.succeed(f"cratond init {first}")
+    w.succeed(f"cratond init {first}{w.json}")
     w.detached.append(find_node(w, "p"))
     second = f"{place_node(w, 'q')} --softhsm"
     join_node(w, "q", second, AUTHORITY)
@@ -66,28 +67,28 @@ def run_setup_0_3_0(w):
 
 
 def run_renewal_0_3_0(w):
-    w.await_output(f"craton certificate renew --days 30 --force {AUTHORITY}").record()
+    w.await_output(f"craton certificate renew --days 30{w.json} --force {AUTHORITY}").record()
     w.succeed(f"craton certificate renew q --output requests {ADMIN}")
     w.prepare("openssl x509 -req -in requests/node-q.csr -CA home/authority.pem -CAkey home/authority.key -copy_extensions copy -out requests/node-q.pem")
     w.succeed(f"craton certificate renew q --install requests {ADMIN}")
     w.write("q.csr", w.succeed("cratond -c nodes/q/cratond.conf certificate request"))
     w.prepare(f"craton certificate issue node:q --csr q.csr --output renewed.pem {ADMIN}")
     w.fail("cratond -c nodes/q/cratond.conf certificate install escrow.pem")
-    w.succeed("cratond -c nodes/q/cratond.conf certificate install renewed.pem")
+    w.succeed(f"cratond -c nodes/q/cratond.conf certificate install renewed.pem{w.json}")
     w.names["pid"] = find_node(w, "q")
-    w.succeed("cratond -c nodes/q/cratond.conf reload {pid}")
-    w.succeed(f"craton authority add {AUTHORITY}")
+    w.succeed("cratond -c nodes/q/cratond.conf reload {pid}" + w.json)
+    w.succeed(f"craton authority add{w.json} {AUTHORITY}")
     w.fail(f"craton authority remove {ADMIN}", "the nodes have not been renewed")
     w.prepare(f"craton certificate renew {ADMIN}")
-    w.succeed(f"craton authority remove --force {AUTHORITY}")
+    w.succeed(f"craton authority remove --force{w.json} {AUTHORITY}")
     w.succeed(f"craton member move q --address {{q}} --force {ADMIN}")
     for name in "qp":
         end_node(w, name)
-    w.succeed("cratond -c nodes/p/cratond.conf pin --new-pin-file new.pin")
-    w.succeed("cratond -c nodes/p/cratond.conf recover --end-logins --yes")
+    w.succeed(f"cratond -c nodes/p/cratond.conf pin --new-pin-file new.pin{w.json}")
+    w.succeed(f"cratond -c nodes/p/cratond.conf recover --end-logins --yes{w.json}")
     w.fail("cratond -c nodes/p/cratond.conf found --yes", "the state folder is not empty")
     shutil.rmtree(w.folder + "/nodes/p/state")
-    w.succeed("cratond -c nodes/p/cratond.conf found --yes")
+    w.succeed(f"cratond -c nodes/p/cratond.conf found --yes{w.json}")
     for shell in ("bash", "zsh", "fish"):
         w.succeed("cratond completion " + shell)
 
@@ -108,3 +109,36 @@ def run_company_setup_0_3_0(w):
         refused = w.start(f"cratond {command} {place_node(w, 'v')} {give_token(w, 'v')} --init-arguments text")
         refused.record(False, "SoftHSM takes no arguments")
         w.covered.add(f"cratond {command} --init-arguments")
+
+
+def run_witness_setup_0_4_0(w):
+    """The first host begins with the wrong command."""
+    admin = "--conf site/admin.conf"
+    first = f"{place_node(w, 'k')} --softhsm --set sessions=4"
+    mistaken = w.start(f"cratond join {first}")
+    w.await_true("k shows its code, or ends", lambda: mistaken.read(".out") or mistaken.process.poll() is not None)
+    mistaken.process.terminate()
+    mistaken.wait()
+    w.await_output("flock --nonblock nodes/k/state/node.lock true")
+
+    w.succeed(f"cratond init {first} --authority site --again --json")
+    w.detached.append(find_node(w, "k"))
+    join_node(w, "l", f"{place_node(w, 'l')} --softhsm --set sessions=4", admin)
+
+    join = w.start(f"cratond join {place_node(w, 'm')} --witness --json")
+    w.await_true("the witness shows its code, or ends", lambda: join.read(".out").endswith("\n") or join.process.poll() is not None)
+    w.write("m.code", json.loads(join.read(".out"))["code"])
+    w.prepare(f"craton member promote l {admin}")
+    w.succeed(f"craton member add m --address {{m}} --code-file m.code --json {admin}")
+    join.record()
+    w.detached.append(find_node(w, "m"))
+
+    signer = "openssl x509 -req -CA site/authority.pem -CAkey site/authority.key -copy_extensions copy -days 30"
+    w.succeed(f"craton certificate renew --due --json {admin}")
+    w.succeed(f"craton certificate renew l --lifetime 30d --sign-command '{signer}' --json {admin}")
+    w.write("l.csr", json.loads(w.succeed("cratond -c nodes/l/cratond.conf certificate request --json"))["request"])
+    w.prepare(f"craton certificate issue node:l --csr l.csr --output l.pem {admin}")
+    w.succeed("cratond -c nodes/l/cratond.conf certificate install l.pem --passphrase-file passphrase")
+    w.succeed(f"craton authority add --planned --json {admin}")
+    for name in "mlk":
+        end_node(w, name)

@@ -14,6 +14,8 @@ from clusters import PATIENCE_SECONDS, DevCluster, Trouble, read, request, reser
 # Scripts compare the values of these fields and labels, so the values count as well. They do not depend on timing.
 FIXED_FIELDS = re.compile(r"(member|ok|usable|levels\.\w+|keys\[\]|requirements\[\]\.(name|result)|findings\[\]\.check|.*\.(duty|process|protection_level))$")
 FIXED_LABELS = {"state", "duty", "reason", "certificate", "le"}
+# Commands with one of these words print a JSON document on each line.
+PRINT_LINES = {"audit", "follow", "join"}
 
 
 def describe_json(value, path=""):
@@ -75,7 +77,8 @@ class Invocation:
             world.mistakes.append(f"{case}: the release exits with {code}: {self.read('.err')[-400:]}")
         facts = {f"exits with {code}"}
         if "--json" in self.words and (text := self.read(".out")):
-            facts = facts.union(*(describe_json(json.loads(document)) for document in (text.splitlines() if "audit" in self.words else [text])))
+            documents = text.splitlines() if PRINT_LINES.intersection(self.words) else [text]
+            facts = facts.union(*(describe_json(json.loads(document)) for document in documents))
         world.record(case, facts)
         world.errors[case] = self.read(".err")[-400:]
         world.covered.add(f"{self.words[0]} exits with {code}")
@@ -100,10 +103,11 @@ class World:
         self.invocations, self.holders, self.detached = [], [], []
         self.names = {"here": folder, "softhsm": os.environ["CRATON_SOFTHSM"], "library": build + "/libcraton-pkcs11.so"}
         self.env = {"HOME": folder, "LC_ALL": "C", **{name: os.environ[name] for name in ("PATH", "LD_PRELOAD", "TMPDIR") if name in os.environ}}
+        self.json = " --json" if release.has("0.4.0") else ""    # for the commands that have the option since then
         os.makedirs(folder + "/output", 0o700)
 
     def find_program(self, words):
-        return f"{self.build}/{words[0]}" if words[0] in ("craton", "cratond") else words[0]
+        return f"{self.build}/{words[0]}" if words[0] in self.release.commands else words[0]
 
     def record(self, case, facts):
         if case in self.facts:
