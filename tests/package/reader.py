@@ -137,6 +137,10 @@ class Reader:
             self.follow_section("install.md", heading)
         check_contains("the application has only the rights `sign`", self.hosts["app"].try_run(f"CRATON_PIN={PIN} craton key create refused").stdout,
                        "CKR_SESSION_READ_ONLY")
+        self.lift_limits()
+
+    def lift_limits(self):
+        """The application gets all rights, and its slot has no quota."""
         self.hosts["admin"].run("craton slot access payments --allow client:first,client:web=all && "
                                 "craton slot set payments --max-objects none --max-bytes none", is_root=False)
 
