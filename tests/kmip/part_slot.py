@@ -1,4 +1,4 @@
-"""The parts about KMIP objects beside the rest of the product: PKCS#11 programs, `craton key`, and an older release."""
+"""The parts about KMIP objects beside the rest of the product: PKCS#11 programs, `craton key`, and older releases."""
 import os
 import signal
 import subprocess
@@ -12,7 +12,7 @@ from world import BUILD, passed
 
 MODULE = f"{BUILD}/libcraton-pkcs11.so"
 SENSITIVE, NOT_EXTRACTABLE = 0x16, 0x17  # Result Reasons of KMIP 1.4
-RELEASE = "0.3.0"
+LATEST_RELEASE, RELEASE_BEFORE_KMIP = "0.4.0", "0.3.0"
 
 
 def run_tool(world, *words, is_logged_in=True, **how):
@@ -110,23 +110,65 @@ def slot(world):
         check(world, server)
 
 
+def build_release(version):
+    run([os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/build-released"), version])
+    return f"{BUILD}/released-{version}/build"
+
+
+def replace_node(cluster, node, build):
+    node.end(signal.SIGTERM)
+    node.cratond = f"{build}/cratond"
+    node.start()
+    cluster.settle()
+
+
+def open_gate(cluster):
+    upgrade = [f"{BUILD}/craton", "-c", f"{cluster.folder}/admin.conf", "cluster", "upgrade"]
+    cluster.until("the gate opens", lambda: subprocess.run(upgrade, capture_output=True).returncode == 0)
+
+
+def exchange_keys(servers, values):
+    """Each server adds a key to `values`, and then reads all of them."""
+    for server in servers:
+        uid, value = add_key(server, f"key-{len(values)}")
+        values[uid] = value
+
+    for server in servers:
+        with server.connect() as kmip:
+            must_equal(sorted(kmip.locate()), sorted(values), f"the keys that {server.program} finds")
+            for uid, value in values.items():
+                must_equal(kmip.get(uid), value, f"the key that {server.program} reads")
+
+
 def release(world):
-    run([os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/build-released"), RELEASE])
-    cluster = world.found(f"{BUILD}/released-{RELEASE}/build")
+    released = build_release(LATEST_RELEASE)
+    cluster = world.found(released)
+    servers, values = [world.add_server(build=released), world.add_server()], {}
+    exchange_keys(servers, values)
+
+    for build in (BUILD, released, BUILD):
+        for node in cluster.nodes:
+            replace_node(cluster, node, build)
+            exchange_keys(servers, values)
+    passed(f"the servers of {LATEST_RELEASE} and of this build share their keys while the nodes are upgraded, go back and are upgraded again")
+
+    open_gate(cluster)
+    exchange_keys(servers, values)
+    passed("so they do after `craton cluster upgrade`")
+
+
+def gate(world):
+    cluster = world.found(build_release(RELEASE_BEFORE_KMIP))
     server, item = world.add_server(), register_key(os.urandom(32), aes_attributes(), named("key"))
     for node in (None, *cluster.nodes):
         if node:
-            node.end(signal.SIGTERM)
-            node.cratond = f"{BUILD}/cratond"
-            node.start()
-            cluster.settle()
+            replace_node(cluster, node, BUILD)
         with server.connect() as kmip:
             for each in (item, create(aes_attributes()), register_secret(b"secret", PASSWORD)):
                 message = must_refuse([GENERAL_FAILURE], kmip.call, each)
                 must("upgrade" in message, f"the refusal does not say what to do: {message}")
-    passed(f"with three, two, one and no node of {RELEASE}, the closed gate gives a refusal: {message}")
-    upgrade = [f"{BUILD}/craton", "-c", f"{cluster.folder}/admin.conf", "cluster", "upgrade"]
-    cluster.until("the gate opens", lambda: subprocess.run(upgrade, capture_output=True).returncode == 0)
+    passed(f"with three, two, one and no node of {RELEASE_BEFORE_KMIP}, the closed gate gives a refusal: {message}")
+    open_gate(cluster)
     with server.connect() as kmip:
         uid = kmip.make(item)
         kmip.call(act("Activate", uid))

@@ -43,11 +43,11 @@ class World:
         self.cluster.settle()
         return self.cluster
 
-    def add_server(self, conf="craton.conf", *, keys="readable", settings=""):
+    def add_server(self, conf="craton.conf", *, keys="readable", settings="", build=BUILD):
         """`conf` is a file in the cluster's folder, to which `settings` are added."""
         path = f"{self.cluster.folder}/{conf}.{len(self.servers)}"
         write(path, read(f"{self.cluster.folder}/{conf}") + settings)
-        self.servers.append(Server(f"{self.folder}/server-{len(self.servers)}", BUILD, path, self.cluster.environment["CRATON_PIN"], keys))
+        self.servers.append(Server(f"{self.folder}/server-{len(self.servers)}", build, path, self.cluster.environment["CRATON_PIN"], keys))
         return self.servers[-1].start()
 
     def run(self, *command, environment={}, **how):
