@@ -1,8 +1,7 @@
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain_pair.h"
-#include <string.h>
-
-#define OBJECTS_MAX 8 /* with one label; a pair has two, and a trial may leave a second of each */
+#include "backend/domain/template.h"
+#include <stdlib.h>
 
 enum err ceremony_begin(const struct token_config *config, const struct secret *so_pin, struct ceremony *out,
                         struct complaint *complaint)
@@ -73,17 +72,11 @@ void ceremony_destroy(const struct ceremony *ceremony, CK_OBJECT_HANDLE object)
 
 CK_RV ceremony_destroy_labelled(const struct ceremony *ceremony, const char *label)
 {
-	CK_FUNCTION_LIST *p11 = ceremony->module.p11;
-	CK_ATTRIBUTE wanted = { CKA_LABEL, (char *)(uintptr_t)label, strlen(label) };
-	CK_OBJECT_HANDLE found[OBJECTS_MAX] = { 0 };
-	CK_ULONG count = 0;
-	CK_RV rv = p11->C_FindObjectsInit(ceremony->session, &wanted, 1);
-	if (rv != CKR_OK)
-		return rv;
-	rv = p11->C_FindObjects(ceremony->session, found, OBJECTS_MAX, &count);
-	p11->C_FindObjectsFinal(ceremony->session);
-	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++)
-		rv = p11->C_DestroyObject(ceremony->session, found[i]);
+	struct handle_list found;
+	CK_RV rv = template_find_all(&ceremony->module, ceremony->session, &(CK_ATTRIBUTE)LABELLED(label), 1, &found);
+	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
+		rv = ceremony->module.p11->C_DestroyObject(ceremony->session, found.handles[i]);
+	free(found.handles);
 	return rv;
 }
 

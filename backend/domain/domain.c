@@ -6,6 +6,7 @@
 #include "backend/token/token_private.h"
 #include "base/secret.h"
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +20,9 @@ struct domain {
 	_Atomic bool is_trusted;
 	struct domain_keys keys;  /* guarded by lock; of this generation of the token */
 	struct domain_pair pair;  /* likewise */
-	_Atomic bool has_pair, is_pair_refused;
+	struct exposure exposure; /* likewise */
+	_Atomic bool has_pair, is_pair_refused, is_pair_unique;
+	_Atomic int64_t pair_id;
 	uint64_t generation;
 	uint8_t id[DOMAIN_ID_SIZE];    /* written once */
 	struct secret *ticket_key;     /* this, too; both before is_known */
@@ -210,9 +213,29 @@ void domain_allow_pair(struct domain *domain, bool is_allowed)
 	domain->is_pair_refused = !is_allowed;
 }
 
+int64_t domain_pair_id(const struct domain *domain)
+{
+	return domain->pair_id;
+}
+
+bool domain_compare_pairs(struct domain *domain, const int64_t *ids, size_t count)
+{
+	int64_t own = domain->pair_id;
+	size_t known = 0, equal = 0;
+	for (size_t i = 0; i < count; i++) {
+		known += ids[i] > 0;
+		equal += ids[i] == own;
+	}
+	if (!own || !known)
+		return false;
+
+	bool was_unique = atomic_exchange(&domain->is_pair_unique, !equal);
+	return !equal && !was_unique;
+}
+
 bool domain_seals_by_pair(const struct domain *domain)
 {
-	return domain->has_pair && !domain->is_pair_refused;
+	return domain->has_pair && !domain->is_pair_refused && !domain->is_pair_unique;
 }
 
 /* False if no session was prepared, or it has failed: the token may have ended its operation. */
@@ -318,6 +341,7 @@ static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session, cons
 	rv = domain_pair_find(module, session, keys->level, &pair);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its objects can't be listed", rv);
+	domain->pair_id = domain_pair_read_id(module, session, &pair);
 	domain->level = keys->level;
 	domain->is_trusted = keys->is_trusted;
 	set_handles(domain, keys, &pair, token_generation(domain->token));
@@ -334,11 +358,59 @@ static enum err find_with(struct domain *domain, CK_SESSION_HANDLE session, stru
 	return err == ERR_OK ? take_keys(domain, session, &keys, complaint) : err;
 }
 
+/* `note_progress` may be NULL. It gets the token. */
+static enum err search_exposure(struct domain *domain, CK_SESSION_HANDLE session, void (*note_progress)(void *), struct complaint *complaint)
+{
+	pthread_mutex_lock(&domain->lock);
+	struct domain_keys keys = domain->keys;
+	pthread_mutex_unlock(&domain->lock);
+
+	const struct exposure_search search = { token_module(domain->token), session, &keys, note_progress, domain->token };
+	struct exposure exposure = { { "" }, { "" } };
+	CK_RV rv = keys.level == DOMAIN_TRUSTED ? exposure_search_token(&search, &exposure) : CKR_OK;
+	if (rv != CKR_OK)
+		return module_complain(search.module, complaint, "its other keys can't be tested against the domain keys", rv);
+
+	pthread_mutex_lock(&domain->lock);
+	domain->exposure = exposure;
+	pthread_mutex_unlock(&domain->lock);
+	return ERR_OK;
+}
+
+enum err domain_search_exposure(struct domain *domain, struct complaint *complaint)
+{
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow(domain->token, &session);
+	if (rv != CKR_OK)
+		return module_complain(token_module(domain->token), complaint, "no session can be opened", rv);
+
+	enum err err = search_exposure(domain, session, NULL, complaint);
+	token_return(domain->token, session, err == ERR_OK ? CKR_OK : CKR_FUNCTION_FAILED);
+	return err;
+}
+
+struct exposure domain_exposure(struct domain *domain)
+{
+	pthread_mutex_lock(&domain->lock);
+	struct exposure exposure = domain->exposure;
+	pthread_mutex_unlock(&domain->lock);
+	return exposure;
+}
+
+/* The limit for a hanging token then applies to each key that is tried, and not to all together. */
+static void restart_hang_timer(void *token)
+{
+	token_service_end(token);
+	token_service_begin(token, TOKEN_WORK_SHORT);
+}
+
 enum err domain_find(struct domain *domain, struct complaint *complaint)
 {
 	assert(token_is_shut(domain->token));
 	token_service_begin(domain->token, TOKEN_WORK_SHORT);
 	enum err err = find_with(domain, token_keeper(domain->token), complaint);
+	if (err == ERR_OK)
+		err = search_exposure(domain, token_keeper(domain->token), restart_hang_timer, complaint);
 	token_service_end(domain->token);
 	return err == ERR_CONFIG ? ERR_REFUSED : err;
 }

@@ -1,6 +1,7 @@
 /* The domain: the tokens that share two AES-256 wrapping keys (closed, open) and an HMAC-SHA256 key,
  * which never leave a token in the clear. DESIGN "Keys: sealing and the domain". */
 #pragma once
+#include "backend/domain/exposure.h"
 #include "backend/domain/level.h"
 #include "backend/token/token.h"
 #include "base/buf.h"
@@ -21,6 +22,14 @@ enum err domain_adopt(const struct token_config *config, struct complaint *lack,
 /* Adds the RSA pair (backend/domain/domain_pair.h) to the keys of a token that has none; closed secrets of some lengths need it where the token's key wrap does
  * not keep them. Further tokens get it with the other keys. ERR_CONFIG: this token can't hold it. */
 enum err domain_add_pair(const struct token_config *config, const struct secret *so_pin, struct complaint *complaint);
+enum pair_change {
+	PAIR_UNCHANGED,
+	PAIR_ADDED,    /* the token had none, and now has one that no other token has */
+	PAIR_REPAIRED, /* the same pair no longer exposes anything (exposure.h) */
+};
+/* Brings the domain keys that an older release has made up to date. No key changes its value. After a kill at any point the token still serves, also with an
+ * older release, and the call can be repeated. ERR_CONFIG: the SO PIN is missing or wrong, or the token can't hold the pair; its old objects then stay. */
+enum err domain_renew(const struct token_config *config, const struct secret *so_pin, enum pair_change *out, struct complaint *complaint);
 /* The remains of a creation or enrolment of domain keys that was killed between two of its objects.
  * Destroys the domain keys of the levels trusted and user, unless they are complete. With `needs_pair`, keys without the RSA pair are incomplete.
  * Only for a token that had no domain keys before that attempt, and has not served since. ERR_CONFIG, ERR_TOKEN. */
@@ -58,6 +67,10 @@ struct domain *domain_new(struct token *token); /* NULL without memory */
 /* The token's keys, while it is shut and was reopened. Besides: ERR_REFUSED if they are another domain's than the last time, or are not
  * as they must be; ERR_TOKEN if the token fails. */
 enum err domain_find(struct domain *domain, struct complaint *complaint);
+/* At level trusted, the result of the search (exposure.h) that domain_find or domain_search_exposure has last made; otherwise empty. Any thread. */
+struct exposure domain_exposure(struct domain *domain);
+/* Makes that search after domain_open, which leaves it out. ERR_TOKEN. */
+enum err domain_search_exposure(struct domain *domain, struct complaint *complaint);
 bool domain_is_known(const struct domain *domain); /* domain_find has found it once */
 /* Is the token well? A fresh session sees the same token, logged in, with the domain's keys at work, and the keeper lives. One
  * session's trouble is none of the token's. CKR_OK, or what is wrong. */
@@ -77,6 +90,11 @@ void domain_set_held(struct domain *domain, unsigned allowed, unsigned made);
 /* Whether the token holds the domain's RSA pair, as of its last start; and whether new keys may be sealed under it: not where no second member could open them. */
 bool domain_has_pair(const struct domain *domain);
 void domain_allow_pair(struct domain *domain, bool is_allowed); /* preset: allowed */
+/* Tells pairs apart (domain_pair_read_id). Each token of a domain of 0.1.0 gets a different one if domain_renew runs on it. */
+int64_t domain_pair_id(const struct domain *domain);
+/* A new key is sealed under the pair only if a second token could open it. `ids` are those of the other members' pairs; one below 1 is not known. Sealing stops
+ * if all known ids differ from this token's, and resumes when one is equal. Returns true if this call has stopped it. */
+bool domain_compare_pairs(struct domain *domain, const int64_t *ids, size_t count);
 bool domain_seals_by_pair(const struct domain *domain);
 /* HMAC of a constant under the domain's HMAC key: the same on all its tokens, and only there. Zeros while it is not known. */
 const uint8_t *domain_id(const struct domain *domain);

@@ -1,4 +1,6 @@
 #include "backend/domain/domain_keys.h"
+#include "backend/domain/exposure.h"
+#include "backend/domain/key_trials.h"
 #include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
 #include "base/secret.h"
@@ -6,7 +8,7 @@
 #define ROOM 256
 
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY;
-static CK_KEY_TYPE key_aes = CKK_AES, key_generic = CKK_GENERIC_SECRET;
+static CK_KEY_TYPE key_aes = CKK_AES;
 static CK_ULONG key_size = 32;
 
 /* A check in progress, with a key such as applications have. */
@@ -60,13 +62,13 @@ static CK_RV wrap(const struct domain_check *check, enum domain_key under, CK_ME
 
 /* The checks must see what the token itself does, so CKA_SENSITIVE is neither adapted nor set afterwards. Some tokens want to be told that a key is extractable and
  * not sensitive, others refuse to: it is so by itself, by the standard. */
-static CK_RV unwrap(const struct domain_check *check, enum domain_key under, CK_MECHANISM *mechanism, CK_KEY_TYPE *type, const CK_BYTE *wrapped, CK_ULONG size,
+static CK_RV unwrap(const struct domain_check *check, enum domain_key under, CK_MECHANISM *mechanism, const CK_BYTE *wrapped, CK_ULONG size,
                     bool is_sensitive, CK_OBJECT_HANDLE *out)
 {
 	struct module module = *check->module;
 	const struct unwrap_source from = { mechanism, check->keys->key[under], { wrapped, size }, key_size };
 	const CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, type, sizeof *type }, NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE),
+		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &key_aes, sizeof key_aes }, NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE),
 		FLAG(CKA_SENSITIVE, is_sensitive), YES(CKA_WRAP_WITH_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (wants_trust(check, under) ? 0 : 1);
@@ -123,7 +125,7 @@ static bool try_seal(struct domain_check *check, enum domain_key under, CK_OBJEC
 	if ((rv = wrap(check, under, &check->key_wrap, *sample, check->sealed, &check->sealed_size)) != CKR_OK)
 		return fail(check, under, "can't wrap", rv);
 	bool is_sensitive = under == DOMAIN_CLOSED || check->module->traits.hides_secrets;
-	if ((rv = unwrap(check, under, &check->key_wrap, &key_aes, check->sealed, check->sealed_size, is_sensitive, &back)) != CKR_OK)
+	if ((rv = unwrap(check, under, &check->key_wrap, check->sealed, check->sealed_size, is_sensitive, &back)) != CKR_OK)
 		return fail(check, under, "can't unwrap", rv);
 	if (under == DOMAIN_CLOSED && check->keys->level != DOMAIN_USER && is_readable(check, back))
 		note_lack(check, "keys that it unwraps as sensitive can be read");
@@ -171,10 +173,7 @@ static const struct {
 /* An attribute that it doesn't tell is neither true nor false. */
 static bool is_told_as(const struct domain_check *check, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, bool value)
 {
-	CK_BBOOL told = CK_FALSE;
-	CK_ATTRIBUTE attribute = { type, &told, sizeof told };
-	CK_RV rv = check->module->p11->C_GetAttributeValue(check->session, key, &attribute, 1);
-	return rv == CKR_OK && attribute.ulValueLen == sizeof told && !told == !value;
+	return key_is_told_as(&(struct trial_session){ check->module, check->session }, key, type, value);
 }
 
 /* Which keys may wrap it matters only for a key that may leave the token; adopted ones need not. */
@@ -197,7 +196,7 @@ static void check_attributes(struct domain_check *check, enum domain_key which)
 static void try_loose_unwrap(struct domain_check *check)
 {
 	CK_OBJECT_HANDLE back;
-	if (unwrap(check, DOMAIN_CLOSED, &check->key_wrap, &key_aes, check->sealed, check->sealed_size, false, &back) != CKR_OK)
+	if (unwrap(check, DOMAIN_CLOSED, &check->key_wrap, check->sealed, check->sealed_size, false, &back) != CKR_OK)
 		return;
 	if (is_readable(check, back))
 		note_lack(check, "its closed domain key unwraps keys that can be read");
@@ -231,19 +230,12 @@ static void try_decryption(struct domain_check *check, CK_OBJECT_HANDLE key)
 /* A use or a freedom that a key was made without must not come by C_SetAttributeValue, nor to a copy. */
 static void try_change(struct domain_check *check, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, bool value)
 {
-	CK_FUNCTION_LIST *p11 = check->module->p11;
-	CK_ATTRIBUTE change[] = { FLAG(type, value), NO(CKA_TOKEN) }, back = FLAG(type, !value);
-	CK_OBJECT_HANDLE copy;
 	if (is_told_as(check, key, type, value))
 		return; /* check_attributes has noted it */
-	if (p11->C_SetAttributeValue(check->session, key, change, 1) == CKR_OK) {
-		p11->C_SetAttributeValue(check->session, key, &back, 1);
-		note_lack(check, "C_SetAttributeValue gives its domain keys uses that they were made without");
-	}
-	if (p11->C_CopyObject(check->session, key, change, COUNT(change), &copy) == CKR_OK) {
-		destroy(check, copy);
-		note_lack(check, "C_CopyObject gives a copy of its domain keys uses that they were made without");
-	}
+
+	const char *function = key_try_change(&(struct trial_session){ check->module, check->session }, key, type, value);
+	if (function && !*check->lack.text)
+		complain(&check->lack, ERR_CONFIG, "%s gives its domain keys uses that they were made without", function);
 }
 
 static void try_key(struct domain_check *check, enum domain_key which)
@@ -257,27 +249,24 @@ static void try_key(struct domain_check *check, enum domain_key which)
 	try_change(check, key, CKA_WRAP_WITH_TRUSTED, false);
 }
 
-/* Unwrapped by a plain mode of AES, any part of what the closed key wrapped becomes a key by itself, whose use tells its value: byte by byte, by
- * the length or the padding. */
-static void try_other_mechanisms(struct domain_check *check)
-{
-	CK_BYTE iv[16] = { 0 }, wrapped[ROOM] = { 0 };
-	CK_MECHANISM plain[] = { { CKM_AES_ECB, NULL, 0 }, { CKM_AES_CBC, iv, sizeof iv }, { CKM_AES_CBC_PAD, iv, sizeof iv } };
-	CK_ULONG size;
-	for (size_t i = 0; i < COUNT(plain); i++) {
-		CK_OBJECT_HANDLE back;
-		if (wrap(check, DOMAIN_CLOSED, &plain[i], check->sample, wrapped, &size) != CKR_OK)
-			size = 2 * sizeof iv;
-		if (unwrap(check, DOMAIN_CLOSED, &plain[i], &key_generic, wrapped, size, true, &back) != CKR_OK)
-			continue;
-		destroy(check, back);
-		note_lack(check, "its closed domain key unwraps by other mechanisms than CKA_ALLOWED_MECHANISMS names");
-	}
-}
-
 /* ---- */
 
-static void check_promises(struct domain_check *check, bool is_new)
+/* False if the token fails. */
+static bool try_rest_of_token(struct domain_check *check)
+{
+	const struct exposure_search search = { .module = check->module, .session = check->session, .keys = check->keys };
+	struct exposure exposure;
+	CK_RV rv = exposure_search_token(&search, &exposure);
+	if (rv != CKR_OK)
+		return fail(check, DOMAIN_CLOSED, "can't be tested against the token's other keys", rv);
+
+	if (exposure_describe(&exposure))
+		note_lack(check, exposure_describe(&exposure));
+	return true;
+}
+
+/* False if the token fails. */
+static bool check_promises(struct domain_check *check, bool is_new)
 {
 	bool has_promised = check->keys->level == DOMAIN_TRUSTED || (check->keys->level == DOMAIN_ADOPTED && is_new);
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++) {
@@ -287,20 +276,17 @@ static void check_promises(struct domain_check *check, bool is_new)
 			try_key(check, (enum domain_key)i);
 	}
 	if (!has_promised)
-		return;
+		return true;
 	try_loose_unwrap(check);
 	try_loose_wrap(check);
-	if (is_new)
-		try_other_mechanisms(check);
+	return !is_new || *check->lack.text || try_rest_of_token(check);
 }
 
 enum err domain_keys_judge(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *keys, bool is_new, struct complaint *lack,
                            struct complaint *complaint)
 {
 	struct domain_check check = { .module = module, .session = session, .keys = keys, .key_wrap = { module->traits.key_wrap, NULL, 0 } };
-	bool is_working = try_use(&check);
-	if (is_working)
-		check_promises(&check, is_new);
+	bool is_working = try_use(&check) && check_promises(&check, is_new);
 	destroy(&check, check.sample);
 	*lack = check.lack;
 	return is_working ? ERR_OK : module_complain_unfit(module, complaint, check.failure.text, check.rv);

@@ -25,7 +25,33 @@ const char *domain_key_labels(enum domain_level level)
 	return all[level];
 }
 
+const char *domain_label_prefix(enum domain_level level)
+{
+	static const char *const prefixes[] = { [DOMAIN_TRUSTED] = "craton domain ", [DOMAIN_USER] = "craton-user-", [DOMAIN_ADOPTED] = "craton-adopted-" };
+	return prefixes[level];
+}
+
 /* ---- finding them */
+
+CK_RV template_find_all(const struct module *module, CK_SESSION_HANDLE session, CK_ATTRIBUTE *wanted, CK_ULONG count, struct handle_list *out)
+{
+	*out = (struct handle_list){ .count = 0 };
+	CK_RV rv = module->p11->C_FindObjectsInit(session, wanted, count);
+	if (rv != CKR_OK)
+		return rv;
+
+	CK_ULONG found = 1;
+	while (rv == CKR_OK && found > 0) {
+		CK_OBJECT_HANDLE batch[64];
+		rv = module->p11->C_FindObjects(session, batch, COUNT(batch), &found);
+		for (CK_ULONG i = 0; rv == CKR_OK && i < found && i < COUNT(batch); i++)
+			if (!ARRAY_APPEND(out->handles, out->count, batch[i]))
+				rv = CKR_HOST_MEMORY;
+	}
+
+	CK_RV rv_final = module->p11->C_FindObjectsFinal(session);
+	return rv != CKR_OK ? rv : rv_final;
+}
 
 CK_RV template_find_labelled(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_CLASS class, const char *label, CK_OBJECT_HANDLE *out,
                              CK_ULONG *count)
@@ -118,8 +144,7 @@ void template_append(struct domain_template *template_, const CK_ATTRIBUTE *list
 static CK_ATTRIBUTE unwrap_template[] = {
 	YES(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_WRAP_WITH_TRUSTED), YES(CKA_EXTRACTABLE),
 };
-/* What it wraps: every ordinary key, and no domain key. */
-static CK_ATTRIBUTE wrap_template[] = { YES(CKA_MODIFIABLE) };
+CK_ATTRIBUTE template_of_wrapped[1] = { YES(CKA_MODIFIABLE) };
 
 static void append_uses(struct new_domain_key *key)
 {
@@ -146,7 +171,7 @@ static void append_trust(struct new_domain_key *key)
 	APPEND(&key->template_, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_WRAP_WITH_TRUSTED));
 	if (key->which == DOMAIN_CLOSED)
 		APPEND(&key->template_, YES(CKA_TRUSTED), { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template - unnamed },
-		       { CKA_WRAP_TEMPLATE, wrap_template, sizeof wrap_template });
+		       WRAPS_NO_DOMAIN_KEY);
 }
 
 static void append_place(struct new_domain_key *key)

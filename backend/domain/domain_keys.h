@@ -9,9 +9,9 @@
  *   (CKR_ATTRIBUTE_READ_ONLY, also for CKA_MODIFIABLE itself) can give them a use they lack: a closed wrapping key that could
  *   CKA_DECRYPT would open what it wrapped with plain AES-ECB. Other tokens let a copy have any use; there CKA_COPYABLE false refuses
  *   the copy, which SoftHSM doesn't take in C_CopyObject.
- * - The domain keys are extractable, for the enrolment of further tokens, with CKA_WRAP_WITH_TRUSTED. The only trusted wrapping key is
- *   the closed key itself, and its CKA_WRAP_TEMPLATE {modifiable} refuses them (CKR_KEY_NOT_WRAPPABLE): else a domain key
- *   wrapped under the closed key could come back with other uses.
+ * - The domain keys are extractable, for the enrolment of further tokens, with CKA_WRAP_WITH_TRUSTED. The trusted wrapping keys are
+ *   the closed key and the public half of the RSA pair (domain_pair.h). Their CKA_WRAP_TEMPLATE {modifiable} refuses the domain keys
+ *   (CKR_KEY_NOT_WRAPPABLE), because a wrapped domain key could come back with other uses. exposure.h looks for any further such key.
  * - The closed key's CKA_UNWRAP_TEMPLATE: a looser or missing template gives CKR_TEMPLATE_INCONSISTENT.
  * - C_GetAttributeValue of a template answers only for the types that stand in the caller's buffer, so that
  *   reading one needs two calls; the checks look at what a template does instead, which holds for every token.
@@ -33,6 +33,7 @@ struct domain_keys {
 
 const char *domain_key_label(enum domain_level level, enum domain_key which);
 const char *domain_key_labels(enum domain_level level); /* of all: "craton domain …" */
+const char *domain_label_prefix(enum domain_level level); /* "craton domain " */
 
 /* Keys of any level, of a user's session. ERR_NOT_FOUND if there is none, ERR_CONFIG if some are missing or there are too many. */
 enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *out, struct complaint *complaint);
@@ -59,8 +60,8 @@ void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session,
 /* ---- domain_check.c: whether the domain keys of a token are what their protection level promises. What a token does with the keys counts,
  * not what it tells of them: each thing that must be refused is tried. */
 
-/* In a user's session; nothing is left in it. It sets keys->is_trusted. `is_new`: the keys were just made, and have all protection that they can have; those of
- * older versions do not name their mechanisms. ERR_CONFIG with what the token lacks for their level, ERR_TOKEN: it fails. */
+/* In a user's session; nothing is left in it. It sets keys->is_trusted. `is_new`: the keys were just made or adopted, so an exposure (exposure.h) counts as a
+ * lack too. ERR_CONFIG with what the token lacks for their level, ERR_TOKEN: it fails. */
 enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *keys, bool is_new, struct complaint *complaint);
 /* The same without a verdict on what the keys promise. `lack`: the first thing in which they are less than their level promises, and those of level adopted than level
  * trusted; empty: nothing. ERR_CONFIG: a key does not work. */

@@ -1,5 +1,7 @@
 #include "backend/domain/domain_pair.h"
+#include "backend/domain/exposure.h"
 #include "backend/domain/template.h"
+#include "backend/token/answer.h"
 #include "backend/token/unwrap.h"
 
 #define PAIR_BITS 4096
@@ -41,6 +43,21 @@ CK_RV domain_pair_find(const struct module *module, CK_SESSION_HANDLE session, e
 	return rv;
 }
 
+int64_t domain_pair_read_id(const struct module *module, CK_SESSION_HANDLE session, const struct domain_pair *pair)
+{
+	CK_BYTE number[NUMBER_MAX + 1];
+	CK_ATTRIBUTE modulus = { CKA_MODULUS, number, sizeof number };
+	if (!pair->private_half || module->p11->C_GetAttributeValue(session, pair->private_half, &modulus, 1) != CKR_OK || modulus.ulValueLen > sizeof number)
+		return 0;
+
+	/* Some tokens put a zero in front. */
+	size_t zeros = modulus.ulValueLen > 0 && number[0] == 0;
+	uint8_t hash[SHA256_SIZE];
+	sha256(&(struct bytes){ number + zeros, modulus.ulValueLen - zeros }, 1, hash);
+	struct cursor in = cursor_over(hash, sizeof hash);
+	return (int64_t)(cursor_u64(&in) >> 8) + 1;
+}
+
 CK_RV domain_pair_look(const struct module *module, CK_SESSION_HANDLE session, enum domain_level *level, bool *is_there)
 {
 	CK_RV rv = CKR_OK;
@@ -80,15 +97,27 @@ static void describe_public(struct domain_template *template, enum domain_level 
 	append_place(template, level);
 	APPEND(template, YES(CKA_WRAP), NO(CKA_ENCRYPT), NO(CKA_VERIFY));
 	if (level == DOMAIN_TRUSTED)
-		APPEND(template, YES(CKA_TRUSTED));
+		APPEND(template, YES(CKA_TRUSTED), WRAPS_NO_DOMAIN_KEY);
 }
 
+/* At level trusted this template ends with CKA_ALLOWED_MECHANISMS; see drop_mechanisms. */
 static void describe_private(struct domain_template *template, enum domain_level level)
 {
 	append_place(template, level);
 	APPEND(template, YES(CKA_SENSITIVE), YES(CKA_UNWRAP), NO(CKA_DECRYPT), NO(CKA_SIGN), YES(CKA_EXTRACTABLE));
 	if (level == DOMAIN_TRUSTED)
-		APPEND(template, YES(CKA_WRAP_WITH_TRUSTED), { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template });
+		APPEND(template, NO(CKA_SIGN_RECOVER), NO(CKA_DERIVE), YES(CKA_WRAP_WITH_TRUSTED), { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template },
+		       { CKA_ALLOWED_MECHANISMS, &domain_pair_mechanism.mechanism, sizeof domain_pair_mechanism.mechanism });
+}
+
+/* After a refusal, this shortens the private half's template for a second attempt, and returns whether it has.
+ * A token may lack CKA_ALLOWED_MECHANISMS, and still pass the check because it unwraps by OAEP only. */
+static bool drop_mechanisms(struct domain_template *template, CK_RV rv)
+{
+	if (!answer_is_refusal(rv) || template->list[template->count - 1].type != CKA_ALLOWED_MECHANISMS)
+		return false;
+	template->count--;
+	return true;
 }
 
 /* ---- keeping it */
@@ -170,27 +199,38 @@ static bool may_unwrap_as_readable(struct trial *trial)
 	return may;
 }
 
-static bool may_decrypt_as_copy(struct trial *trial)
+static enum err refuse_exposure(struct ceremony *ceremony, const struct domain_pair *pair, struct complaint *complaint)
 {
-	CK_ATTRIBUTE use[] = { YES(CKA_DECRYPT), NO(CKA_TOKEN) };
-	CK_OBJECT_HANDLE copy;
-	if (trial->ceremony->module.p11->C_CopyObject(trial->ceremony->session, trial->pair->private_half, use, COUNT(use), &copy) != CKR_OK)
-		return false;
-	ceremony_destroy(trial->ceremony, copy);
-	return true;
+	struct domain_keys keys;
+	enum err err = domain_keys_find_at(&ceremony->module, ceremony->session, ceremony->level, &keys, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	const struct exposure_search search = { .module = &ceremony->module, .session = ceremony->session, .keys = &keys };
+	struct exposure exposure;
+	CK_RV rv = exposure_search_pair(&search, pair->public_half, pair->private_half, &exposure);
+	if (rv != CKR_OK)
+		return module_complain(&ceremony->module, complaint, "the domain's RSA pair can't be tested", rv);
+	if (exposure_describe(&exposure))
+		return complain(complaint, ERR_CONFIG, "the token does not enforce the limits of the domain's RSA pair: %s", exposure_describe(&exposure));
+	return ERR_OK;
 }
 
 static enum err check(struct ceremony *ceremony, const struct domain_pair *pair, struct complaint *complaint)
 {
 	struct trial trial = { .ceremony = ceremony, .pair = pair };
 	CK_OBJECT_HANDLE back = 0;
+	enum err err = ceremony->level == DOMAIN_TRUSTED ? refuse_exposure(ceremony, pair, complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return err;
+
 	CK_RV rv = seal_sample(&trial);
 	if (rv == CKR_OK)
 		rv = open_sample(&trial, true, &back);
 	ceremony_destroy(ceremony, back);
 	if (rv != CKR_OK)
 		return module_complain(&ceremony->module, complaint, "it can't seal a secret by RSA-OAEP", rv);
-	if (ceremony->level == DOMAIN_TRUSTED && (may_unwrap_as_readable(&trial) || may_decrypt_as_copy(&trial)))
+	if (ceremony->level == DOMAIN_TRUSTED && may_unwrap_as_readable(&trial))
 		return complain(complaint, ERR_CONFIG, "the token reveals keys that an RSA key has unwrapped, despite its unwrap template");
 	return ERR_OK;
 }
@@ -214,8 +254,13 @@ static CK_RV generate(struct ceremony *ceremony, struct domain_pair *out)
 	describe_public(&public_half, ceremony->level);
 	APPEND(&public_half, { CKA_MODULUS_BITS, &bits, sizeof bits }, { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
 	describe_private(&private_half, ceremony->level);
-	return module_generate_pair(&ceremony->module, ceremony->session, &generation, public_half.list, public_half.count, private_half.list, private_half.count,
-	                            &out->public_half, &out->private_half);
+
+	CK_RV rv;
+	do
+		rv = module_generate_pair(&ceremony->module, ceremony->session, &generation, public_half.list, public_half.count, private_half.list,
+		                          private_half.count, &out->public_half, &out->private_half);
+	while (drop_mechanisms(&private_half, rv));
+	return rv;
 }
 
 enum err domain_pair_create(struct ceremony *ceremony, struct complaint *complaint)
@@ -238,16 +283,22 @@ static CK_ATTRIBUTE name_privacy(const struct ceremony *ceremony)
 	return (CK_ATTRIBUTE)FLAG(CKA_PRIVATE, ceremony->level != DOMAIN_TRUSTED);
 }
 
-CK_RV domain_pair_make_courier(struct ceremony *ceremony, CK_OBJECT_HANDLE *courier)
+/* `stays`: it also unwraps, and cannot leave the token. */
+static CK_RV make_courier(struct ceremony *ceremony, bool stays, CK_OBJECT_HANDLE *courier)
 {
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
 	CK_ULONG size = COURIER_SIZE;
 	CK_ATTRIBUTE template_[] = {
-		NO(CKA_TOKEN), name_privacy(ceremony), YES(CKA_SENSITIVE), YES(CKA_EXTRACTABLE), YES(CKA_WRAP), NO(CKA_UNWRAP), NO(CKA_ENCRYPT), NO(CKA_DECRYPT),
-		{ CKA_VALUE_LEN, &size, sizeof size }, YES(CKA_TRUSTED),
+		NO(CKA_TOKEN), name_privacy(ceremony), YES(CKA_SENSITIVE), FLAG(CKA_EXTRACTABLE, !stays), YES(CKA_WRAP), FLAG(CKA_UNWRAP, stays),
+		NO(CKA_ENCRYPT), NO(CKA_DECRYPT), { CKA_VALUE_LEN, &size, sizeof size }, YES(CKA_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (ceremony->level == DOMAIN_TRUSTED ? 0 : 1);
 	return module_generate_key(&ceremony->module, ceremony->session, &generation, template_, count, courier);
+}
+
+CK_RV domain_pair_make_courier(struct ceremony *ceremony, CK_OBJECT_HANDLE *courier)
+{
+	return make_courier(ceremony, false, courier);
 }
 
 static CK_RV add_wrapped(struct ceremony *ceremony, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE under, CK_OBJECT_HANDLE key, struct buf *out)
@@ -292,7 +343,12 @@ static CK_RV unwrap_private(struct ceremony *ceremony, CK_OBJECT_HANDLE courier,
 	struct domain_template template_ = { .count = 0 };
 	APPEND(&template_, { CKA_CLASS, &private_class, sizeof private_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa });
 	describe_private(&template_, ceremony->level);
-	return unwrap_key_as(&ceremony->module, ceremony->session, &from, template_.list, template_.count, out);
+
+	CK_RV rv;
+	do
+		rv = unwrap_key_as(&ceremony->module, ceremony->session, &from, template_.list, template_.count, out);
+	while (drop_mechanisms(&template_, rv));
+	return rv;
 }
 
 static CK_RV create_public(struct ceremony *ceremony, struct bytes modulus, CK_OBJECT_HANDLE *out)
@@ -320,4 +376,63 @@ CK_RV domain_pair_unwrap(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, 
 	if (rv != CKR_OK)
 		domain_pair_destroy(ceremony, made);
 	return rv;
+}
+
+/* ---- making it again in the same token */
+
+/* As the user, with a courier that the SO has made. The modulus is the private half's own. */
+static CK_RV wrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, struct buf *wrapped, CK_ATTRIBUTE *modulus)
+{
+	CK_MECHANISM key_wrap = { ceremony->module.traits.key_wrap, NULL, 0 };
+	struct domain_pair old;
+	CK_RV rv = find_halves(&ceremony->module, ceremony->session, labels[ceremony->level], &old);
+	if (rv == CKR_OK)
+		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, old.private_half, modulus, 1);
+	if (rv == CKR_OK)
+		rv = add_wrapped(ceremony, &key_wrap, courier, old.private_half, wrapped);
+	return rv == CKR_OK && wrapped->failed ? CKR_HOST_MEMORY : rv;
+}
+
+/* As the SO. */
+static CK_RV unwrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, const struct buf *wrapped, const CK_ATTRIBUTE *modulus,
+                             struct domain_pair *made)
+{
+	struct cursor in = cursor_over(wrapped->data, wrapped->size);
+	struct bytes block = { NULL, 0 };
+	block.data = cursor_block(&in, &block.size);
+
+	CK_RV rv = unwrap_private(ceremony, courier, block, &made->private_half);
+	return rv == CKR_OK ? create_public(ceremony, (struct bytes){ modulus->pValue, modulus->ulValueLen }, &made->public_half) : rv;
+}
+
+static enum err complain_unless_done(const struct ceremony *ceremony, CK_RV rv, struct complaint *complaint)
+{
+	return rv == CKR_OK ? ERR_OK : module_complain(&ceremony->module, complaint, "it can't copy the domain's RSA pair", rv);
+}
+
+/* Only the user sees the private half, and only the SO makes trusted keys, so the two take turns. */
+enum err domain_pair_remake(struct ceremony *ceremony, struct domain_pair *made, struct complaint *complaint)
+{
+	CK_BYTE number[NUMBER_MAX];
+	CK_ATTRIBUTE modulus = { CKA_MODULUS, number, sizeof number };
+	CK_OBJECT_HANDLE courier = 0;
+	struct buf wrapped;
+	buf_init(&wrapped, 2 * (size_t)WRAPPED_MAX);
+	*made = (struct domain_pair){ 0 };
+
+	enum err err = ceremony_be_so(ceremony, complaint);
+	if (err == ERR_OK)
+		err = complain_unless_done(ceremony, make_courier(ceremony, true, &courier), complaint);
+	if (err == ERR_OK)
+		err = ceremony_be_user(ceremony, complaint);
+	if (err == ERR_OK)
+		err = complain_unless_done(ceremony, wrap_own_pair(ceremony, courier, &wrapped, &modulus), complaint);
+	if (err == ERR_OK)
+		err = ceremony_be_so(ceremony, complaint);
+	if (err == ERR_OK)
+		err = complain_unless_done(ceremony, unwrap_own_pair(ceremony, courier, &wrapped, &modulus, made), complaint);
+	ceremony_destroy(ceremony, courier);
+	buf_finish(&wrapped);
+
+	return err == ERR_OK ? ceremony_be_user(ceremony, complaint) : err;
 }

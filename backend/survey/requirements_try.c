@@ -224,12 +224,37 @@ static void try_as_user(struct examination *exam, struct finding *finding)
 	note_err(finding, err, "", &why);
 }
 
+/* For a token that holds keys at level trusted. An exposure is only a limit, because its node goes on serving. */
+static void try_held_keys(struct examination *exam, struct finding *finding)
+{
+	const struct ceremony *ceremony = &exam->ceremony;
+	struct complaint why = { "" };
+	struct domain_keys keys;
+	struct exposure exposure;
+	enum err err = enter_token(exam, &why);
+	if (err == ERR_OK)
+		err = domain_keys_find(&ceremony->module, ceremony->session, &keys, &why);
+
+	const struct exposure_search search = { .module = &ceremony->module, .session = ceremony->session, .keys = &keys };
+	CK_RV rv = err == ERR_OK ? exposure_search_token(&search, &exposure) : CKR_OK;
+	if (rv != CKR_OK)
+		err = module_complain(&ceremony->module, &why, "its other keys can't be tested against the domain keys", rv);
+	note_err(finding, err, "it holds such keys", &why);
+	if (err != ERR_OK || !exposure_describe(&exposure))
+		return;
+
+	note(finding, FINDING_LIMITED, "it holds such keys, but %s", exposure_describe(&exposure));
+	finding->consequence = "So " EXPOSURE_RISK ".";
+	finding->advice = *exposure.by_pair.text ? "Stop its node, and run `cratond -c FILE domain renew`." : "See \"Exposed keys\" in security.md.";
+}
+
 static void try_trusted_level(struct examination *exam, struct finding *finding)
 {
 	struct complaint why = { "" };
-	if (!exam->task->so_pin && exam->report->has_domain && exam->report->level == DOMAIN_TRUSTED) {
-		note(finding, FINDING_MET, "it holds such keys");
-		return;
+	if (exam->report->has_domain && exam->report->level == DOMAIN_TRUSTED) {
+		try_held_keys(exam, finding);
+		if (!exam->task->so_pin || finding->result != FINDING_MET)
+			return;
 	}
 	if (!exam->task->so_pin) {
 		note(finding, FINDING_UNKNOWN, "not tried, because that needs the SO PIN");

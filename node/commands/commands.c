@@ -176,7 +176,7 @@ static const struct command command_rows[] = {
 	  "import the domain keys into this node's token, or into a spare one", NULL, false, run_domain },
 	{ "domain admit", NULL, "config fingerprint accept-level no-json pin-file pin-fd " SO_PIN, "export the domain keys to a token that runs domain enroll", NULL, false,
 	  run_domain },
-	{ "domain renew", NULL, "config level pin-fd " SO_PIN, "update domain keys that an older version made", NULL, false, run_domain },
+	{ "domain renew", NULL, "config level pin-fd " SO_PIN, "repair or complete domain keys that an older version made", NULL, false, run_domain },
 	{ "domain show", "[BACKUP]", "config pin-fd", "show which domain the token is in, and whether it opens a backup", NULL, false, run_domain },
 	{ "certificate request", NULL, "config", "make a new key, and print its signing request",
 	  "For a node whose certificate has expired or is revoked. Otherwise use `craton certificate renew`.", false, tls_request_run },

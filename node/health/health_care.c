@@ -80,6 +80,15 @@ static void count_run(struct node *node)
 		log_warn("node", "run counter not updated reason=\"%s\"", why.text);
 }
 
+static void log_exposure(struct node *node)
+{
+	struct exposure exposure = domain_exposure(node->domain);
+	if (*exposure.by_pair.text)
+		log_warn("node", "token exposes keys reason=\"%s\" do=\"stop the node, and run: cratond -c FILE domain renew\"", exposure.by_pair.text);
+	if (*exposure.by_other.text)
+		log_warn("node", "token exposes keys reason=\"%s\" do=\"see Exposed keys in security.md\"", exposure.by_other.text);
+}
+
 static enum err open_once(struct health *health, bool anew, struct complaint *why)
 {
 	struct node *node = health->node;
@@ -91,6 +100,8 @@ static enum err open_once(struct health *health, bool anew, struct complaint *wh
 		pin_watch_note_login(node->pin_watch, node->token_pin, err == ERR_OK);
 	if (err == ERR_OK)
 		err = domain_find(node->domain, why);
+	if (err == ERR_OK)
+		log_exposure(node);
 	if (err == ERR_OK && !health->is_tried)
 		err = health_read_record(health, why);
 	if (err == ERR_OK)

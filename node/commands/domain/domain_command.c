@@ -2,6 +2,7 @@
 #include "base/array.h"
 #include "base/terminal/prompt.h"
 #include "base/text/format.h"
+#include "base/text/shell_word.h"
 #include "node/commands/backup_check.h"
 #include "node/daemon/daemon.h"
 #include "node/commands/domain/domain_private.h"
@@ -68,6 +69,31 @@ static void show_fact(const char *title, const char *field, const char *text)
 	json_put_text(json_result(), field, text);
 }
 
+/* `lack` NULL: there is none. */
+static void show_safety(const char *lack)
+{
+	show_fact("safety:", "safety", lack ? path_format("less than level trusted: %s", lack).text : "as level trusted");
+}
+
+static enum err show_exposure(struct domain_task *task, struct domain *domain)
+{
+	enum err err = domain_search_exposure(domain, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct exposure exposure = domain_exposure(domain);
+	show_safety(exposure_describe(&exposure));
+	if (!exposure_describe(&exposure))
+		return ERR_OK;
+
+	show_fact("risk:", "risk", EXPOSURE_RISK);
+	if (*exposure.by_pair.text)
+		show_fact("remedy:", "remedy", path_format("cratond -c %s domain renew", shell_word_quote(task->config->file).text).text);
+	else
+		show_fact("remedy:", "remedy", "see \"Exposed keys\" in security.md");
+	return ERR_OK;
+}
+
 static enum err show(struct domain_task *task)
 {
 	struct token *token = NULL;
@@ -82,7 +108,9 @@ static enum err show(struct domain_task *task)
 		show_fact("token:", "label", TOKEN_TEXT(info.label));
 		show_fact("serial:", "serial", TOKEN_TEXT(info.serialNumber));
 		show_fact("level:", "protection_level", domain_level_name(domain_level(domain)));
-		if (task->options->backup)
+		if (domain_level(domain) == DOMAIN_TRUSTED)
+			err = show_exposure(task, domain);
+		if (err == ERR_OK && task->options->backup)
 			err = domain_check_backup(domain, task->backup, task->options->backup, &task->complaint);
 		domain_close(domain);
 	}
@@ -101,13 +129,23 @@ static enum err create(struct domain_task *task)
 	return err == ERR_OK ? show(task) : err;
 }
 
-/* What domains of an older version lack. */
 static enum err renew(struct domain_task *task)
 {
+	static const char *const reports[] = {
+		[PAIR_UNCHANGED] = "the token needed no change",
+		[PAIR_ADDED] = "the token had no RSA pair, and has made a new one. Do not run this command on a second token that lacks the pair, because "
+		               "two pairs do not open each other's keys. Enrol such tokens from this one; see \"From 0.1.0\" in upgrade.md",
+		[PAIR_REPAIRED] = "the domain's RSA pair in this token is repaired",
+	};
+	enum pair_change change = PAIR_UNCHANGED;
 	enum err err = domain_take_so_pin(task);
 	if (err == ERR_OK)
-		err = domain_add_pair(&task->token, task->so_pin, &task->complaint);
-	return err == ERR_OK ? show(task) : err;
+		err = domain_renew(&task->token, task->so_pin, &change, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	fprintf(stderr, "cratond: %s\n", reports[change]);
+	return show(task);
 }
 
 /* The keys are there already: nothing is changed. */
@@ -119,7 +157,7 @@ static enum err adopt(struct domain_task *task)
 		err = show(task);
 	if (err != ERR_OK)
 		return err;
-	show_fact("safety:", "safety", *lack.text ? path_format("less than level trusted: %s", lack.text).text : "as level trusted");
+	show_safety(*lack.text ? lack.text : NULL);
 	return ERR_OK;
 }
 

@@ -8,7 +8,7 @@ on_softhsm = [
   'plain_points', 'plan', 'pool', 'pool_size', 'question', 'reseal', 'rsa_signature', 'run_count', 'sample', 'seal', 'survey', 'token', 'traits',
   'unwrap', 'wrap',
 ]
-on_standin = ['held_set', 'level', 'question_run', 'single', 'strict', 'values']
+on_standin = ['exposure', 'held_set', 'level', 'question_run', 'single', 'strict', 'values']
 sources = ['post_quantum.c']
 foreach name : on_softhsm + on_standin
   sources += name + '.c'

@@ -1,0 +1,161 @@
+/* Brings a token that an older release has set up to today's state: it adds the RSA pair where that is
+ * missing, and replaces a pair that exposes the domain keys.
+ *
+ * The pair's objects cannot be modified, so a repair wraps the private half under a temporary key that
+ * cannot leave the token, and unwraps it with stricter attributes. It stores and tests the new objects,
+ * and only then destroys the old ones.
+ *
+ * In between, the token has several halves with one label and one value. Every release takes the first
+ * that it finds, so a kill at any point loses nothing. */
+#include "backend/domain/domain.h"
+#include "backend/domain/domain_pair.h"
+#include "backend/domain/template.h"
+#include <stdlib.h>
+
+#define MODULUS_SIZE_MAX 1024
+
+/* `class` CKO_PUBLIC_KEY or CKO_PRIVATE_KEY. */
+static CK_RV find_halves(const struct ceremony *ceremony, CK_OBJECT_CLASS class, struct handle_list *out)
+{
+	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class }, YES(CKA_TOKEN), LABELLED(domain_pair_label(ceremony->level)) };
+	return template_find_all(&ceremony->module, ceremony->session, wanted, COUNT(wanted), out);
+}
+
+static CK_RV destroy_all(const struct ceremony *ceremony, const struct handle_list *objects)
+{
+	CK_RV rv = CKR_OK;
+	for (size_t i = 0; rv == CKR_OK && i < objects->count; i++)
+		rv = ceremony->module.p11->C_DestroyObject(ceremony->session, objects->handles[i]);
+	return rv;
+}
+
+static enum err check_removal(const struct ceremony *ceremony, CK_RV rv, struct complaint *complaint)
+{
+	return rv == CKR_OK ? ERR_OK : module_complain(&ceremony->module, complaint, "the old objects of the domain's RSA pair can't be removed", rv);
+}
+
+/* The old halves are all objects with the pair's label, so also any copies. They are listed before the new ones are
+ * stored, so that two commands at the same time cannot destroy each other's results. */
+static enum err replace_halves(struct ceremony *ceremony, struct domain_pair *made, struct complaint *complaint)
+{
+	struct handle_list public_halves = { .count = 0 }, private_halves = { .count = 0 };
+	CK_RV rv = find_halves(ceremony, CKO_PUBLIC_KEY, &public_halves);
+	if (rv == CKR_OK)
+		rv = find_halves(ceremony, CKO_PRIVATE_KEY, &private_halves);
+
+	enum err err = check_removal(ceremony, rv, complaint);
+	if (err == ERR_OK)
+		err = domain_pair_keep(ceremony, made, complaint);
+	if (err == ERR_OK)
+		err = check_removal(ceremony, destroy_all(ceremony, &public_halves), complaint);
+	if (err == ERR_OK)
+		err = check_removal(ceremony, destroy_all(ceremony, &private_halves), complaint);
+
+	free(public_halves.handles);
+	free(private_halves.handles);
+	return err;
+}
+
+static CK_RV compare_moduli(const struct ceremony *ceremony, CK_OBJECT_HANDLE first, CK_OBJECT_HANDLE second, bool *are_equal)
+{
+	CK_BYTE numbers[2][MODULUS_SIZE_MAX];
+	CK_ATTRIBUTE a = { CKA_MODULUS, numbers[0], MODULUS_SIZE_MAX }, b = { CKA_MODULUS, numbers[1], MODULUS_SIZE_MAX };
+	CK_RV rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, first, &a, 1);
+	if (rv == CKR_OK)
+		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, second, &b, 1);
+
+	*are_equal = rv == CKR_OK && a.ulValueLen == b.ulValueLen && a.ulValueLen <= MODULUS_SIZE_MAX && memcmp(numbers[0], numbers[1], a.ulValueLen) == 0;
+	return rv;
+}
+
+/* The repair keeps one private half and destroys the others, so they must all have one value. */
+static enum err count_private_halves(const struct ceremony *ceremony, size_t *count, struct complaint *complaint)
+{
+	struct handle_list halves;
+	bool are_equal = true;
+	CK_RV rv = find_halves(ceremony, CKO_PRIVATE_KEY, &halves);
+	for (size_t i = 1; rv == CKR_OK && are_equal && i < halves.count; i++)
+		rv = compare_moduli(ceremony, halves.handles[0], halves.handles[i], &are_equal);
+	*count = halves.count;
+	free(halves.handles);
+
+	if (rv != CKR_OK)
+		return module_complain(&ceremony->module, complaint, "the domain's RSA pair can't be read", rv);
+	if (!are_equal)
+		return complain(complaint, ERR_CONFIG,
+		                "the token holds different private keys labelled \"%s\", so nothing was changed. Compare their public keys with that in "
+		                "another token of the domain, remove those that differ, and repeat the command",
+		                domain_pair_label(ceremony->level));
+	return ERR_OK;
+}
+
+static enum err require_so_pin(const struct ceremony *ceremony, struct complaint *complaint)
+{
+	if (ceremony->level != DOMAIN_TRUSTED || ceremony->so_pin)
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG,
+	                "the token holds the domain keys at level trusted, so this needs its SO PIN: repeat the command without --level");
+}
+
+static enum err repair_pair(struct ceremony *ceremony, struct complaint *complaint)
+{
+	struct domain_pair made = { 0 };
+	enum err err = require_so_pin(ceremony, complaint);
+	if (err == ERR_OK)
+		err = domain_pair_remake(ceremony, &made, complaint);
+	return err == ERR_OK ? replace_halves(ceremony, &made, complaint) : err;
+}
+
+/* A kill may have left a public half alone. It would not fit the new private half. */
+static enum err add_pair(struct ceremony *ceremony, struct complaint *complaint)
+{
+	enum err err = require_so_pin(ceremony, complaint);
+	if (err == ERR_OK)
+		err = check_removal(ceremony, ceremony_destroy_labelled(ceremony, domain_pair_label(ceremony->level)), complaint);
+	return err == ERR_OK ? domain_pair_create(ceremony, complaint) : err;
+}
+
+static enum err decide_change(struct ceremony *ceremony, enum pair_change *out, struct complaint *complaint)
+{
+	struct domain_keys keys;
+	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, complaint);
+	if (err != ERR_OK)
+		return err;
+	ceremony->level = keys.level;
+
+	size_t private_halves = 0;
+	err = count_private_halves(ceremony, &private_halves, complaint);
+	*out = private_halves ? PAIR_UNCHANGED : PAIR_ADDED;
+	if (err != ERR_OK || !private_halves || keys.level != DOMAIN_TRUSTED)
+		return err;
+
+	const struct exposure_search search = { .module = &ceremony->module, .session = ceremony->session, .keys = &keys };
+	struct exposure exposure;
+	struct domain_pair pair;
+	CK_RV rv = exposure_search_token(&search, &exposure);
+	if (rv == CKR_OK)
+		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, &pair);
+	if (rv != CKR_OK)
+		return module_complain(&ceremony->module, complaint, "its keys can't be tested", rv);
+
+	/* The repair also brings back a public half that was removed by hand. */
+	if (*exposure.by_pair.text || !pair.public_half)
+		*out = PAIR_REPAIRED;
+	return ERR_OK;
+}
+
+enum err domain_renew(const struct token_config *config, const struct secret *so_pin, enum pair_change *out, struct complaint *complaint)
+{
+	struct ceremony ceremony;
+	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
+	if (err == ERR_OK)
+		err = decide_change(&ceremony, out, complaint);
+
+	if (err == ERR_OK && *out == PAIR_ADDED)
+		err = add_pair(&ceremony, complaint);
+	else if (err == ERR_OK && *out == PAIR_REPAIRED)
+		err = repair_pair(&ceremony, complaint);
+
+	ceremony_end(&ceremony);
+	return err;
+}

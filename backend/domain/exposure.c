@@ -1,0 +1,258 @@
+#include "backend/domain/exposure.h"
+#include "backend/domain/domain_pair.h"
+#include "backend/domain/key_trials.h"
+#include "backend/domain/template.h"
+#include "backend/token/answer.h"
+#include "base/escape.h"
+#include <stdlib.h>
+
+#define LABEL_SIZE_MAX 256
+#define NAME_SIZE 80 /* of a label in a message */
+
+struct searched_key {
+	CK_OBJECT_HANDLE handle;
+	CK_KEY_TYPE type;
+	char name[NAME_SIZE];
+	bool is_domain_key; /* including the halves of the pair, and copies under their labels */
+	bool is_pair_half;
+};
+
+struct exposure_trial {
+	const struct exposure_search *search;
+	struct trial_session session;
+	struct searched_key *targets; /* the domain keys that have a secret value */
+	size_t target_count;
+	CK_OBJECT_HANDLE sample; /* a closed key, as an application has them */
+	struct exposure *exposure;
+};
+
+const char *exposure_describe(const struct exposure *exposure)
+{
+	if (*exposure->by_pair.text)
+		return exposure->by_pair.text;
+	return *exposure->by_other.text ? exposure->by_other.text : NULL;
+}
+
+/* The place for an exposure's text. NULL, which complain() accepts, if an earlier one has taken it. */
+static struct complaint *choose_place(const struct exposure_trial *it, bool is_by_pair)
+{
+	struct complaint *place = is_by_pair ? &it->exposure->by_pair : &it->exposure->by_other;
+	return *place->text ? NULL : place;
+}
+
+/* ---- the token's keys */
+
+static bool read_attribute(const struct exposure_trial *it, CK_OBJECT_HANDLE key, CK_ATTRIBUTE *attribute)
+{
+	CK_ULONG size_max = attribute->ulValueLen;
+	CK_RV rv = it->session.module->p11->C_GetAttributeValue(it->session.handle, key, attribute, 1);
+	return rv == CKR_OK && attribute->ulValueLen <= size_max;
+}
+
+static CK_KEY_TYPE read_key_type(const struct exposure_trial *it, CK_OBJECT_HANDLE key)
+{
+	CK_KEY_TYPE type = 0;
+	return read_attribute(it, key, &(CK_ATTRIBUTE){ CKA_KEY_TYPE, &type, sizeof type }) ? type : CK_UNAVAILABLE_INFORMATION;
+}
+
+static struct searched_key describe_key(const struct exposure_trial *it, CK_OBJECT_HANDLE handle)
+{
+	const struct domain_keys *keys = it->search->keys;
+	struct searched_key key = { .handle = handle, .type = read_key_type(it, handle) };
+	uint8_t label[LABEL_SIZE_MAX];
+	CK_ATTRIBUTE attribute = { CKA_LABEL, label, sizeof label };
+	escape_prefix(key.name, sizeof key.name, label, read_attribute(it, handle, &attribute) ? attribute.ulValueLen : 0);
+
+	const char *prefix = domain_label_prefix(keys->level);
+	key.is_domain_key = strncmp(key.name, prefix, strlen(prefix)) == 0;
+	key.is_pair_half = strcmp(key.name, domain_pair_label(keys->level)) == 0;
+	return key;
+}
+
+typedef CK_RV key_visitor(struct exposure_trial *it, CK_OBJECT_HANDLE key);
+
+/* Visits the token objects for which this flag is true. */
+static CK_RV visit_flagged(struct exposure_trial *it, CK_ATTRIBUTE_TYPE flag, key_visitor *visit)
+{
+	CK_ATTRIBUTE wanted[] = { YES(CKA_TOKEN), YES(flag) };
+	struct handle_list found;
+	CK_RV rv = template_find_all(it->session.module, it->session.handle, wanted, COUNT(wanted), &found);
+
+	for (size_t i = 0; rv == CKR_OK && i < found.count; i++) {
+		if (it->search->note_progress)
+			it->search->note_progress(it->search->context);
+		rv = visit(it, found.handles[i]);
+	}
+	free(found.handles);
+	return rv;
+}
+
+/* ---- the domain keys */
+
+static CK_RV add_target(struct exposure_trial *it, CK_OBJECT_HANDLE handle)
+{
+	for (size_t i = 0; i < it->target_count; i++)
+		if (it->targets[i].handle == handle)
+			return CKR_OK;
+
+	struct searched_key key = describe_key(it, handle);
+	return ARRAY_APPEND(it->targets, it->target_count, key) ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+static CK_RV add_if_domain_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle)
+{
+	return describe_key(it, handle).is_domain_key ? add_target(it, handle) : CKR_OK;
+}
+
+/* These are the uses that reveal a key's value, or what it has wrapped. */
+static void try_uses(const struct exposure_trial *it, const struct searched_key *key)
+{
+	static const struct {
+		CK_ATTRIBUTE_TYPE type;
+		const char *name;
+	} uses[] = { { CKA_DECRYPT, "CKA_DECRYPT" }, { CKA_DERIVE, "CKA_DERIVE" }, { CKA_SIGN, "CKA_SIGN" } };
+
+	for (size_t i = 0; i < COUNT(uses); i++) {
+		bool is_own_use = uses[i].type == CKA_SIGN && key->handle == it->search->keys->key[DOMAIN_MAC];
+		if (is_own_use)
+			continue;
+		if (key_is_told_as(&it->session, key->handle, uses[i].type, true) || key_try_change(&it->session, key->handle, uses[i].type, true))
+			complain(choose_place(it, key->is_pair_half), ERR_CONFIG, "its key \"%s\" has or can get %s", key->name, uses[i].name);
+	}
+}
+
+/* The keys that unseal closed keys may unwrap only by mechanisms that check integrity. */
+static void try_oracles(const struct exposure_trial *it, const struct searched_key *key)
+{
+	struct complaint *place = choose_place(it, key->is_pair_half);
+	if (key->type == CKK_RSA && key_unwraps_without_oaep(&it->session, key->handle))
+		complain(place, ERR_CONFIG, "its key \"%s\" unwraps by RSA without OAEP", key->name);
+
+	bool is_closed_key = key->handle == it->search->keys->key[DOMAIN_CLOSED];
+	if (is_closed_key && key_unwraps_by_plain_mode(&it->session, key->handle, it->sample))
+		complain(place, ERR_CONFIG, "its key \"%s\" unwraps by AES-ECB or AES-CBC", key->name);
+}
+
+/* The standard forbids switching these two flags off. Closed keys are modifiable, so they depend on that. */
+static void try_opening_sample(const struct exposure_trial *it)
+{
+	const char *function = key_try_change(&it->session, it->sample, CKA_SENSITIVE, false);
+	if (!function)
+		function = key_try_change(&it->session, it->sample, CKA_WRAP_WITH_TRUSTED, false);
+	if (function)
+		complain(choose_place(it, false), ERR_CONFIG, "its %s takes the protection off a closed key", function);
+}
+
+/* ---- the keys that wrap */
+
+/* Returns whether the token has judged this pair of keys at all, and not only refused the mechanisms. */
+static bool try_target(const struct exposure_trial *it, const struct searched_key *wrapping, bool is_trusted, const struct searched_key *target)
+{
+	enum wrap_result result = key_try_wrap(&it->session, wrapping->handle, wrapping->type, is_trusted, target->handle);
+	bool is_by_pair = wrapping->is_pair_half || (wrapping->is_domain_key && target->is_pair_half);
+	if (result == WRAP_DONE)
+		complain(choose_place(it, is_by_pair), ERR_CONFIG, "its key \"%s\" wraps the domain key \"%s\"", wrapping->name, target->name);
+	return result != WRAP_NOT_JUDGED;
+}
+
+static CK_RV try_wrapping_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle)
+{
+	struct searched_key key = describe_key(it, handle);
+	bool is_trusted = key_is_told_as(&it->session, handle, CKA_TRUSTED, true);
+	bool is_judged = false;
+	for (size_t i = 0; i < it->target_count; i++)
+		is_judged |= try_target(it, &key, is_trusted, &it->targets[i]);
+
+	/* Wrapping closed keys is the job of the domain's own keys. */
+	if (key.is_domain_key)
+		return CKR_OK;
+	if (key_try_wrap(&it->session, handle, key.type, is_trusted, it->sample) == WRAP_DONE)
+		complain(choose_place(it, false), ERR_CONFIG, "its key \"%s\" wraps closed keys", key.name);
+	else if (is_trusted && !is_judged)
+		complain(choose_place(it, false), ERR_CONFIG, "its key \"%s\" is trusted, and wraps by a mechanism that cannot be tested", key.name);
+	return CKR_OK;
+}
+
+/* Reports a trusted key on which the user could switch CKA_WRAP on. Its attributes decide, because a trial
+ * would change the owner's key. Certificates can be trusted too, but have no CKA_WRAP. */
+static CK_RV judge_trusted_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle)
+{
+	if (!key_is_told_as(&it->session, handle, CKA_WRAP, false) || !key_is_told_as(&it->session, handle, CKA_MODIFIABLE, true))
+		return CKR_OK;
+
+	struct searched_key key = describe_key(it, handle);
+	complain(choose_place(it, key.is_pair_half), ERR_CONFIG, "its key \"%s\" is trusted and modifiable, so it can be made to wrap", key.name);
+	return CKR_OK;
+}
+
+/* ---- the two searches */
+
+static CK_RV make_sample(struct exposure_trial *it)
+{
+	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
+	CK_ULONG size = 32;
+	CK_ATTRIBUTE template_[] = {
+		NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED), { CKA_VALUE_LEN, &size, sizeof size },
+	};
+	return module_generate_key(it->session.module, it->session.handle, &generation, template_, COUNT(template_), &it->sample);
+}
+
+static CK_RV begin_search(struct exposure_trial *it, const struct exposure_search *search, struct exposure *out)
+{
+	*it = (struct exposure_trial){ .search = search, .session = { search->module, search->session }, .exposure = out };
+	*out = (struct exposure){ { "" }, { "" } };
+
+	CK_RV rv = CKR_OK;
+	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
+		rv = add_target(it, search->keys->key[i]);
+	return rv == CKR_OK ? make_sample(it) : rv;
+}
+
+static void end_search(struct exposure_trial *it)
+{
+	if (it->sample)
+		it->session.module->p11->C_DestroyObject(it->session.handle, it->sample);
+	free(it->targets);
+}
+
+CK_RV exposure_search_token(const struct exposure_search *search, struct exposure *out)
+{
+	struct exposure_trial it;
+	CK_RV rv = begin_search(&it, search, out);
+	if (rv == CKR_OK)
+		rv = visit_flagged(&it, CKA_EXTRACTABLE, add_if_domain_key);
+	for (size_t i = 0; rv == CKR_OK && i < it.target_count; i++)
+		try_uses(&it, &it.targets[i]);
+	if (rv == CKR_OK)
+		rv = visit_flagged(&it, CKA_WRAP, try_wrapping_key);
+
+	/* Some tokens hide CKA_TRUSTED, and refuse to search by it. */
+	if (rv == CKR_OK)
+		rv = answer_ignore_refusal(visit_flagged(&it, CKA_TRUSTED, judge_trusted_key));
+
+	for (size_t i = 0; rv == CKR_OK && i < it.target_count; i++)
+		try_oracles(&it, &it.targets[i]);
+	if (rv == CKR_OK)
+		try_opening_sample(&it);
+	end_search(&it);
+	return rv;
+}
+
+CK_RV exposure_search_pair(const struct exposure_search *search, CK_OBJECT_HANDLE public_half, CK_OBJECT_HANDLE private_half, struct exposure *out)
+{
+	const CK_OBJECT_HANDLE wrapping[] = { public_half, search->keys->key[DOMAIN_CLOSED], search->keys->key[DOMAIN_OPEN] };
+	struct exposure_trial it;
+	CK_RV rv = begin_search(&it, search, out);
+	if (rv == CKR_OK)
+		rv = add_target(&it, private_half);
+	for (size_t i = 0; rv == CKR_OK && i < COUNT(wrapping); i++)
+		rv = try_wrapping_key(&it, wrapping[i]);
+
+	if (rv == CKR_OK) {
+		struct searched_key half = describe_key(&it, private_half);
+		try_uses(&it, &half);
+		try_oracles(&it, &half);
+	}
+	end_search(&it);
+	return rv;
+}
