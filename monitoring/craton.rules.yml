@@ -83,6 +83,14 @@ groups:
           summary: "A node of {{ $labels.job }} could not log in to its token at its next start"
           description: "`craton status` names the node and the remedy. Do not restart the node before that."
 
+      - alert: CratonTokenExposesKeys
+        expr: max by (job) (craton_findings{code="token_exposes_keys"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Root on a node of {{ $labels.job }} can export the domain keys and read every key"
+          description: "`craton status` names the node and the remedy. If release 0.2.0 to 0.4.0 set up its token, stop the node and run `cratond -c FILE domain renew`."
+
       - alert: CratonTokenErrors
         expr: increase(craton_token_errors_total[10m]) > 5
         labels: {severity: warning}

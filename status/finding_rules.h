@@ -175,6 +175,18 @@ RULE(FINDING_PIN_OLD, "token_pin_changed", WARNING, 0,
 	"still runs with its token's old PIN",
 	"$R")
 
+/* The protection of its token's keys */
+RULE(FINDING_PAIR_EXPOSES, "token_exposes_keys", WARNING, TRAIT_CLAUSE,
+	"root on its host can export the domain keys and read every key, because an older release set up its token",
+	"one node at a time: stop the node, run `cratond -c FILE domain renew` on its host with the token's SO PIN, and start it. Repair spare "
+	"tokens too; see \"Exposed keys\" in security.md")
+RULE(FINDING_TOKEN_EXPOSES, "token_exposes_keys", WARNING, TRAIT_CLAUSE,
+	"root on its host may be able to export the domain keys and read every key, because its token, or a key in it, allows too much",
+	"`cratond -c FILE domain check` on its host names the cause; see \"Exposed keys\" in security.md")
+RULE(FINDING_TOKEN_UNTESTED, "token_untested", NOTE, 0,
+	"runs a release that cannot tell whether root on its host can export the domain keys",
+	"upgrade it. Root can do that if release 0.2.0 to 0.4.0 set up its token, unless `cratond domain renew` of a later release has repaired it")
+
 /* The cluster */
 RULE(FINDING_NONE_SERVES, "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"no reachable node serves applications",

@@ -192,6 +192,19 @@ static void judge_pin(const struct judging *judging, const struct view_member *m
 		judge_report(judging, ids[state], member->answer.name, NO_DETAILS);
 }
 
+static void judge_exposure(const struct judging *judging, const struct view_member *member)
+{
+	const int64_t *numbers = member->vitals.numbers;
+	if (numbers[VITAL_PAIR_EXPOSES] > 0)
+		judge_report(judging, FINDING_PAIR_EXPOSES, member->answer.name, NO_DETAILS);
+	if (numbers[VITAL_TOKEN_EXPOSES] > 0)
+		judge_report(judging, FINDING_TOKEN_EXPOSES, member->answer.name, NO_DETAILS);
+
+	bool is_of_older_release = member->has_vitals && numbers[VITAL_PAIR_EXPOSES] < 0;
+	if (is_of_older_release && strcmp(view_find_protection(judging->view, member), "trusted") == 0)
+		judge_report(judging, FINDING_TOKEN_UNTESTED, member->answer.name, NO_DETAILS);
+}
+
 static void judge_credentials(const struct judging *judging, const struct view_member *member)
 {
 	judge_expiry(judging, member, VITAL_CERTIFICATE_S, FINDING_CERTIFICATE_EXPIRED, FINDING_CERTIFICATE_EXPIRING, FINDING_CERTIFICATE_AGEING);
@@ -199,6 +212,7 @@ static void judge_credentials(const struct judging *judging, const struct view_m
 	if (*member->vitals.texts[VITAL_RELOAD_FAILURE])
 		add_with_reason(judging, FINDING_RELOAD_FAILED, member, VITAL_RELOAD_FAILURE);
 	judge_pin(judging, member);
+	judge_exposure(judging, member);
 }
 
 static void judge_resources(const struct judging *judging, const struct view_member *member)

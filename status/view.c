@@ -323,3 +323,11 @@ const char *view_name_member_duty(const struct view_member *member)
 {
 	return member->is_witness ? "witness" : view_name_duty(member->duty);
 }
+
+const char *view_find_protection(const struct cluster_view *view, const struct view_member *member)
+{
+	for (size_t i = 0; view->facts && i < view->facts->n_tokens; i++)
+		if (strcmp(view->facts->tokens[i]->node, view_get_node(member)) == 0)
+			return view->facts->tokens[i]->level;
+	return "";
+}

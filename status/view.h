@@ -78,3 +78,5 @@ const char *view_name_role(const struct cluster_view *view, const struct view_me
 const char *view_name_duty(Craton__Duty duty);
 /* The duty, or "witness". */
 const char *view_name_member_duty(const struct view_member *member);
+/* The protection level of the member's token, such as "trusted". Empty if it is not known. */
+const char *view_find_protection(const struct cluster_view *view, const struct view_member *member);

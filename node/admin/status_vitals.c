@@ -16,6 +16,11 @@ static void describe_token(struct node *node, struct vitals *out)
 	vitals_set_text(out, VITAL_TOKEN_MODEL, info.model, token_text_size(info.model, sizeof info.model));
 	vitals_set_text(out, VITAL_TOKEN_SERIAL, info.serialNumber, token_text_size(info.serialNumber, sizeof info.serialNumber));
 	vitals_set_text(out, VITAL_TOKEN_TROUBLE, why.text, strlen(why.text));
+
+	struct exposure exposure = domain_exposure(node->domain);
+	out->numbers[VITAL_PAIR_EXPOSES] = *exposure.by_pair.text != '\0';
+	out->numbers[VITAL_TOKEN_EXPOSES] = *exposure.by_other.text != '\0';
+	out->numbers[VITAL_PAIR_ID] = domain_pair_id(node->domain);
 }
 
 static void describe_consensus(struct node *node, const struct consensus_status *consensus, struct vitals *out)

@@ -65,6 +65,7 @@ static bool serve_until_sample(struct monitor *monitor, deadline_ms reports_due)
 			return false;
 		consensus_status(node->consensus, &consensus);
 		peer_disks_update(node, &consensus);
+		peer_pairs_update(node, &consensus);
 	}
 	return http_serve_until(monitor->http, monitor->listening, monitor->stop_fd, sample_due);
 }

@@ -65,6 +65,9 @@ bool http_is_own_host(const char *header);
 /* peer_disks.c: passes the other voters' disk budgets from their reports on to node/space.h. */
 void peer_disks_update(struct node *node, const struct consensus_status *consensus);
 
+/* peer_pairs.c: stops sealing under the domain's RSA pair if the other nodes' reports show that their tokens have different ones. */
+void peer_pairs_update(struct node *node, const struct consensus_status *consensus);
+
 /* addresses.c: watches that each running peer answers at its recorded address. A peer that does not is still reached at the address that it names when it connects, so
  * the mistake would show only after later restarts. The result is node->misaddressed_id, and for the other direction node->unheard_id. */
 struct address_check {

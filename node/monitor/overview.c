@@ -106,6 +106,7 @@ static void exchange_vitals(struct sampler *sampler)
 	struct vitals vitals;
 	consensus_status(node->consensus, &consensus);
 	peer_disks_update(node, &consensus);
+	peer_pairs_update(node, &consensus);
 	if (!sampler->first_term && consensus.leader) /* terms that passed while the node was away are not its elections */
 		sampler->first_term = consensus.term;
 	node_measure_vitals(node, &consensus, &vitals);

@@ -65,14 +65,6 @@ static void add_plots(json_t *object, const struct member_history *history)
 	}
 }
 
-static const char *find_protection(const Craton__Status *status, const char *name)
-{
-	for (size_t i = 0; i < status->n_tokens; i++)
-		if (strcmp(status->tokens[i]->node, name) == 0)
-			return status->tokens[i]->level;
-	return "";
-}
-
 static void add_member(json_t *object, const struct sampler *sampler, const struct cluster_view *view, const struct view_member *member)
 {
 	put_shown(object, "name", member->answer.name);
@@ -81,7 +73,7 @@ static void add_member(json_t *object, const struct sampler *sampler, const stru
 	put_shown(object, "state", view_name_state(member));
 	put_shown(object, "duty", view_name_member_duty(member));
 	put_shown(object, "version", member->version);
-	put_shown(object, "protection", find_protection(view->facts, member->answer.name));
+	put_shown(object, "protection", view_find_protection(view, member));
 	json_put_signed(object, "heard_ms_ago", member->peer ? member->peer->heard_ms_ago : 0);
 	if (member->has_vitals)
 		add_vitals(json_put(object, "vitals", json_object()), &member->vitals);

@@ -69,6 +69,10 @@ static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
 		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FILE_CHANGED, "c:token_pin_changed" },
 		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART, "c:token_pin_changed" },
 		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART + 1, "" },
+		{ VITAL_PAIR_EXPOSES, 1, "c:token_exposes_keys" },
+		{ VITAL_PAIR_EXPOSES, -1, "" },
+		{ VITAL_TOKEN_EXPOSES, 1, "c:token_exposes_keys" },
+		{ VITAL_TOKEN_EXPOSES, -1, "" },
 		{ VITAL_MISADDRESSED, 2, "b:member_misaddressed!" },
 		{ VITAL_MISADDRESSED, 1, "a:member_misaddressed!" },
 		{ VITAL_MISADDRESSED, -1, "" },
@@ -78,6 +82,23 @@ static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
 		c->vitals.numbers[cases[i].vital] = cases[i].value;
 		CHECK_BOTH(cases[i].codes);
 	}
+}
+
+static void trusted_token_of_an_older_release_is_noted_as_untested(void)
+{
+	Craton__MemberToken token = CRATON__MEMBER_TOKEN__INIT, *tokens[] = { &token };
+	token.node = TEXT("c");
+	token.level = TEXT("trusted");
+	cluster_reset(3);
+	a->status.tokens = b->status.tokens = c->status.tokens = tokens;
+	a->status.n_tokens = b->status.n_tokens = c->status.n_tokens = 1;
+	CHECK_BOTH("");
+
+	c->vitals.numbers[VITAL_PAIR_EXPOSES] = -1;
+	CHECK_BOTH("c:token_untested");
+
+	token.level = TEXT("user");
+	CHECK_BOTH("");
 }
 
 static void failed_reload_fails(void)
@@ -560,7 +581,7 @@ static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
 
 TESTS("status findings",
       SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
-      SAY(failed_reload_fails),
+      SAY(trusted_token_of_an_older_release_is_noted_as_untested), SAY(failed_reload_fails),
       SAY(only_the_last_usable_certificate_of_an_identity_is_due),
       SAY(certificate_is_overdue_until_its_holder_has_fetched_the_successor),
       SAY(member_that_is_down_leaves_no_redundancy),
