@@ -1,0 +1,19 @@
+# shellcheck shell=bash
+# The common part of the tests in this folder; sourced.
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../system/lib.sh"
+export PYTHONDONTWRITEBYTECODE=1
+search=$here/../exposure/search
+
+expect() { grep -q -- "$1" "$dir/out" || { cat "$dir/out"; fail "the output lacks: $1"; }; }
+
+# check_search WHAT CRATOND.CONF: the search finds no fault in four steps.
+check_search() {
+	must_run "$search" "$2"
+	passed "the user PIN gets nothing from $1: $(tail -n 1 "$dir/out")"
+}
+
+# make_odd_key: a closed secret that only the domain's RSA pair can seal. A node allows that once it knows of a second token with the pair.
+make_odd_key() {
+	pkcs11-tool --module "$CRATON_MODULE" --login --pin env:CRATON_PIN --keygen --key-type GENERIC:100 --sensitive --private --usage-sign --id 0a >"$dir/out" 2>&1
+}

@@ -1,0 +1,18 @@
+# What the user PIN can do on a node's token (search), and the repair of the tokens that older releases set up.
+foreach name, about : {
+  'new token': { 'run': ['fresh'], 'in': [] },
+  'tokens of 0.4.0 are repaired': { 'run': ['repair', '0.4.0'], 'in': ['upgrade'] },
+  'tokens of 0.2.0 are repaired and searched': { 'run': ['repair', '0.2.0', '--all'], 'in': ['upgrade', 'integration'] },
+  'tokens of 0.3.0 are repaired and searched': { 'run': ['repair', '0.3.0', '--all'], 'in': ['upgrade', 'integration'] },
+  'tokens of 0.4.0 are repaired and searched': { 'run': ['repair', '0.4.0', '--all'], 'in': ['upgrade', 'integration'] },
+  'repair is killed at each change': { 'run': ['repair-kills', '0.4.0'], 'in': ['upgrade', 'integration'] },
+  'renewal on each token without a pair': { 'run': ['two-pairs'], 'in': ['integration'] },
+  'profiles of the stand-in': { 'run': ['fresh', '--profiles'], 'in': ['soak'] },
+}
+  arguments = []
+  foreach i : range(1, about['run'].length())
+    arguments += about['run'][i]
+  endforeach
+  test('exposure: ' + name, find_program(about['run'][0]), args: arguments, suite: ['exposure'] + about['in'], env: paced_env, timeout: 900, priority: 30,
+    depends: [prime_pool, craton, cratond, craton_pkcs11, keys_program, kill_at_program, standin_token])
+endforeach
