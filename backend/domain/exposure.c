@@ -14,7 +14,7 @@ struct searched_key {
 	CK_KEY_TYPE type;
 	char name[NAME_SIZE];
 	bool is_domain_key; /* including the halves of the pair, and copies under their labels */
-	bool is_pair_half;
+	bool is_pair_half, is_mac_key;
 };
 
 struct exposure_trial {
@@ -66,6 +66,7 @@ static struct searched_key describe_key(const struct exposure_trial *it, CK_OBJE
 	const char *prefix = domain_label_prefix(keys->level);
 	key.is_domain_key = strncmp(key.name, prefix, strlen(prefix)) == 0;
 	key.is_pair_half = strcmp(key.name, domain_pair_label(keys->level)) == 0;
+	key.is_mac_key = handle == keys->key[DOMAIN_MAC] || strcmp(key.name, domain_key_label(keys->level, DOMAIN_MAC)) == 0;
 	return key;
 }
 
@@ -113,7 +114,7 @@ static void try_uses(const struct exposure_trial *it, const struct searched_key 
 	} uses[] = { { CKA_DECRYPT, "CKA_DECRYPT" }, { CKA_DERIVE, "CKA_DERIVE" }, { CKA_SIGN, "CKA_SIGN" } };
 
 	for (size_t i = 0; i < COUNT(uses); i++) {
-		bool is_own_use = uses[i].type == CKA_SIGN && key->handle == it->search->keys->key[DOMAIN_MAC];
+		bool is_own_use = uses[i].type == CKA_SIGN && key->is_mac_key;
 		if (is_own_use)
 			continue;
 		if (key_is_told_as(&it->session, key->handle, uses[i].type, true) || key_try_change(&it->session, key->handle, uses[i].type, true))
