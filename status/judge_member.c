@@ -200,7 +200,9 @@ static void judge_exposure(const struct judging *judging, const struct view_memb
 	if (numbers[VITAL_TOKEN_EXPOSES] > 0)
 		judge_report(judging, FINDING_TOKEN_EXPOSES, member->answer.name, NO_DETAILS);
 
-	bool is_of_older_release = member->has_vitals && numbers[VITAL_PAIR_EXPOSES] < 0;
+	/* The status of release 0.2.0 has no vitals at all. */
+	const Craton__Status *status = member->answer.status;
+	bool is_of_older_release = (member->has_vitals && numbers[VITAL_PAIR_EXPOSES] < 0) || (status && !status->vitals.len);
 	if (is_of_older_release && strcmp(view_find_protection(judging->view, member), "trusted") == 0)
 		judge_report(judging, FINDING_TOKEN_UNTESTED, member->answer.name, NO_DETAILS);
 }
