@@ -40,7 +40,7 @@ enum vital {
 	VITAL_UNHEARD,        /* only from a leader: the id of a peer that answers its probe, but does not connect to it; 0: none */
 	VITAL_PAIR_EXPOSES,   /* the domain's RSA pair in its token exposes keys (backend/domain/exposure.h) */
 	VITAL_TOKEN_EXPOSES,  /* something else in its token exposes keys */
-	VITAL_PAIR_ID,        /* of the RSA pair in its token (backend/domain/domain.h); 0: it has none, or its token was not open yet */
+	VITAL_PAIR_ID,        /* the id of the RSA pair in its token (backend/domain/domain.h); 0: it has none, or its token was not open yet */
 	VITAL_COUNT
 };
 #define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX /* release 0.2.0 sends so many */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #define LABEL_SIZE_MAX 256
-#define NAME_SIZE 80 /* of a label in a message */
+#define NAME_SIZE 80 /* A message shows at most this many bytes of a label. */
 
 struct searched_key {
 	CK_OBJECT_HANDLE handle;
