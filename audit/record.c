@@ -56,7 +56,9 @@ static char *bound_origin(char out[AUDIT_NAME_SIZE], const char *origin)
 	static const char prefix[] = "[::ffff:";
 	bound_text(out, AUDIT_NAME_SIZE, origin);
 	char *address = out + strlen(prefix);
-	char *end = strncmp(out, prefix, strlen(prefix)) == 0 ? address + strspn(address, "0123456789.") : NULL;
+	char *end = strncmp(out, prefix, strlen(prefix)) == 0
+	                    ? address + strspn(address, "0123456789.")
+	                    : NULL;
 	if (end && *end == ']') {
 		memmove(end, end + 1, strlen(end));
 		memmove(out, address, strlen(address) + 1);
@@ -64,7 +66,8 @@ static char *bound_origin(char out[AUDIT_NAME_SIZE], const char *origin)
 	return out;
 }
 
-Craton__AuditRecord audit_bound_record(const Craton__AuditRecord *record, struct audit_fields *fields)
+Craton__AuditRecord audit_bound_record(const Craton__AuditRecord *record,
+                                       struct audit_fields *fields)
 {
 	Craton__AuditRecord out = *record;
 	out.base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&craton__audit_record__descriptor);
@@ -76,7 +79,9 @@ Craton__AuditRecord audit_bound_record(const Craton__AuditRecord *record, struct
 	out.label = bound_text(fields->label, sizeof fields->label, record->label);
 	out.detail = bound_text(fields->detail, sizeof fields->detail, record->detail);
 	out.outcome = bound_text(fields->outcome, sizeof fields->outcome, record->outcome);
-	out.key_id = (ProtobufCBinaryData){ audit_bound_key_id(fields->key_id, record->key_id.data, record->key_id.len), fields->key_id };
+	out.key_id = (ProtobufCBinaryData){ audit_bound_key_id(fields->key_id, record->key_id.data,
+		                                               record->key_id.len),
+		                            fields->key_id };
 	if (out.object.len != ID_SIZE)
 		out.object = (ProtobufCBinaryData){ 0, NULL };
 	return out;
@@ -94,12 +99,14 @@ void audit_detail_add(struct audit_detail *detail, const char *format, ...)
 {
 	va_list arguments;
 	va_start(arguments, format);
-	vsnprintf(detail->text + detail->size, sizeof detail->text - detail->size, format, arguments);
+	vsnprintf(detail->text + detail->size, sizeof detail->text - detail->size, format,
+	          arguments);
 	va_end(arguments);
 	detail->size += strlen(detail->text + detail->size);
 }
 
-void audit_detail_add_hex(struct audit_detail *detail, const char *prefix, const uint8_t *data, size_t size)
+void audit_detail_add_hex(struct audit_detail *detail, const char *prefix, const uint8_t *data,
+                          size_t size)
 {
 	audit_detail_add(detail, "%s", prefix);
 	for (size_t i = 0; i < size; i++)
@@ -109,15 +116,19 @@ void audit_detail_add_hex(struct audit_detail *detail, const char *prefix, const
 const char *audit_describe_class(uint64_t class)
 {
 	static const char *const texts[] = {
-		[CKO_DATA] = "class=data", [CKO_CERTIFICATE] = "class=certificate", [CKO_PUBLIC_KEY] = "class=public-key",
-		[CKO_PRIVATE_KEY] = "class=private-key", [CKO_SECRET_KEY] = "class=secret-key",
+		[CKO_DATA] = "class=data",
+		[CKO_CERTIFICATE] = "class=certificate",
+		[CKO_PUBLIC_KEY] = "class=public-key",
+		[CKO_PRIVATE_KEY] = "class=private-key",
+		[CKO_SECRET_KEY] = "class=secret-key",
 	};
 	return class < COUNT(texts) ? texts[class] : "class=other";
 }
 
 /* ------------------------------------------------------------------ the hash */
 
-#define CANONICAL_FIXED_SIZE_MAX 256 /* the prefix, `previous`, the integers, the sizes and the object's id */
+/* the prefix, `previous`, the integers, the sizes and the object's id */
+#define CANONICAL_FIXED_SIZE_MAX 256
 
 static void add_text(struct buf *out, const char *text)
 {
@@ -127,7 +138,10 @@ static void add_text(struct buf *out, const char *text)
 bool audit_hash_record(const Craton__AuditRecord *record, uint8_t out[SHA256_SIZE])
 {
 	uint8_t bytes[CANONICAL_FIXED_SIZE_MAX + sizeof(struct audit_fields)];
-	struct buf canonical = { .data = bytes, .capacity = sizeof bytes, .size_max = sizeof bytes }; /* it cannot grow, so it never allocates */
+	/* it cannot grow, so it never allocates */
+	struct buf canonical = { .data = bytes,
+		                 .capacity = sizeof bytes,
+		                 .size_max = sizeof bytes };
 	buf_add(&canonical, HASH_PREFIX, strlen(HASH_PREFIX));
 	buf_add(&canonical, record->previous.data, record->previous.len);
 	buf_add_u32(&canonical, (uint32_t)record->chain);

@@ -5,12 +5,16 @@
 
 /* In the order of the file. */
 static const Craton__BackupRecord__ContentCase kinds[BACKUP_KINDS] = {
-	CRATON__BACKUP_RECORD__CONTENT_SETTING, CRATON__BACKUP_RECORD__CONTENT_SLOT, CRATON__BACKUP_RECORD__CONTENT_DESTROYED, CRATON__BACKUP_RECORD__CONTENT_OBJECT,
+	CRATON__BACKUP_RECORD__CONTENT_SETTING,
+	CRATON__BACKUP_RECORD__CONTENT_SLOT,
+	CRATON__BACKUP_RECORD__CONTENT_DESTROYED,
+	CRATON__BACKUP_RECORD__CONTENT_OBJECT,
 };
 
 struct backup_count backup_count_begin(const Craton__BackupHead *head)
 {
-	return (struct backup_count){ { head->settings, head->slots, head->destroyed, head->objects } };
+	return (struct backup_count){ { head->settings, head->slots, head->destroyed,
+		                        head->objects } };
 }
 
 /* BACKUP_KINDS: no record is left. */
@@ -45,7 +49,8 @@ EVP_MD_CTX *backup_hash_begin(void)
 	return NULL;
 }
 
-void backup_hash_seal(const uint8_t hash[SHA256_SIZE], const uint8_t mac[SHA256_SIZE], uint8_t out[SHA256_SIZE])
+void backup_hash_seal(const uint8_t hash[SHA256_SIZE], const uint8_t mac[SHA256_SIZE],
+                      uint8_t out[SHA256_SIZE])
 {
 	sha256((struct bytes[]){ { hash, SHA256_SIZE }, { mac, SHA256_SIZE } }, 2, out);
 }
@@ -56,6 +61,7 @@ enum err backup_unpack_destroyed(const Craton__BackupRecord *record, Craton__Des
 {
 	struct unpacking unpacking;
 	unpacking_begin(&unpacking, DESTROYED_MEMORY(record->destroyed.len));
-	*out = craton__destroyed__unpack(&unpacking.allocator, record->destroyed.len, record->destroyed.data);
+	*out = craton__destroyed__unpack(&unpacking.allocator, record->destroyed.len,
+	                                 record->destroyed.data);
 	return *out ? ERR_OK : unpacking_failure(&unpacking);
 }

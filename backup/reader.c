@@ -21,14 +21,14 @@ struct backup_reader {
 	int fd;
 	bool is_fd_ours;
 	char *name;
-	uint64_t size, place;   /* of the file; bytes read */
-	EVP_MD_CTX *hash;       /* of all that was read */
+	uint64_t size, place; /* of the file; bytes read */
+	EVP_MD_CTX *hash;     /* of all that was read */
 	ZSTD_DCtx *zstd;
 	Craton__BackupHead *head;
 	struct backup_count count;
-	struct buf block;       /* compressed */
+	struct buf block; /* compressed */
 	struct buf plain;
-	struct cursor records;  /* of `plain`, not handed out yet */
+	struct cursor records; /* of `plain`, not handed out yet */
 	Craton__BackupRecord *record;
 	bool is_complete;
 	uint8_t hash_value[SHA256_SIZE], mac[SHA256_SIZE];
@@ -38,14 +38,18 @@ struct backup_reader {
 
 static enum err complain_of_end(const struct backup_reader *reader, struct complaint *complaint)
 {
-	return complain(complaint, ERR_DAMAGED, "%s is cut short or was altered: it ends after %llu bytes, in the middle of the backup. " ADVICE, reader->name,
-	                (unsigned long long)reader->size);
+	return complain(complaint, ERR_DAMAGED,
+	                "%s is cut short or was altered: it ends after %llu bytes, in the middle "
+	                "of the backup. " ADVICE,
+	                reader->name, (unsigned long long)reader->size);
 }
 
 static enum err complain_of_change(const struct backup_reader *reader, struct complaint *complaint)
 {
-	return complain(complaint, ERR_DAMAGED, "%s was altered: the checksum of the data before byte %llu does not match. " ADVICE, reader->name,
-	                (unsigned long long)reader->place);
+	return complain(
+		complaint, ERR_DAMAGED,
+		"%s was altered: the checksum of the data before byte %llu does not match. " ADVICE,
+		reader->name, (unsigned long long)reader->place);
 }
 
 static enum err complain_of_memory(const struct backup_reader *reader, struct complaint *complaint)
@@ -53,21 +57,29 @@ static enum err complain_of_memory(const struct backup_reader *reader, struct co
 	return complain(complaint, ERR_NO_MEMORY, "%s can't be read: out of memory", reader->name);
 }
 
-static enum err complain_of_unpacking(const struct backup_reader *reader, const struct unpacking *unpacking, struct complaint *complaint)
+static enum err complain_of_unpacking(const struct backup_reader *reader,
+                                      const struct unpacking *unpacking,
+                                      struct complaint *complaint)
 {
-	return unpacking_failure(unpacking) == ERR_NO_MEMORY ? complain_of_memory(reader, complaint) : complain_of_change(reader, complaint);
+	return unpacking_failure(unpacking) == ERR_NO_MEMORY
+	               ? complain_of_memory(reader, complaint)
+	               : complain_of_change(reader, complaint);
 }
 
-static enum err complain_of_version(const struct backup_reader *reader, const char *what, struct complaint *complaint)
+static enum err complain_of_version(const struct backup_reader *reader, const char *what,
+                                    struct complaint *complaint)
 {
 	char version[VERSION_SHOWN_MAX];
 	escape_controls(version, sizeof version, reader->head->version);
-	return complain(complaint, ERR_REFUSED, "%s %s. It was written by cratond %s: use that version, or a later one", reader->name, what, version);
+	return complain(complaint, ERR_REFUSED,
+	                "%s %s. It was written by cratond %s: use that version, or a later one",
+	                reader->name, what, version);
 }
 
 /* ------------------------------------------------------------------ bytes */
 
-static enum err read_all(struct backup_reader *reader, uint8_t *data, size_t size, struct complaint *complaint)
+static enum err read_all(struct backup_reader *reader, uint8_t *data, size_t size,
+                         struct complaint *complaint)
 {
 	if (size > reader->size - reader->place)
 		return complain_of_end(reader, complaint);
@@ -76,7 +88,8 @@ static enum err read_all(struct backup_reader *reader, uint8_t *data, size_t siz
 		if (got < 0 && errno == EINTR)
 			continue;
 		if (got < 0)
-			return complain(complaint, ERR_IO, "%s can't be read: %s", reader->name, strerror(errno));
+			return complain(complaint, ERR_IO, "%s can't be read: %s", reader->name,
+			                strerror(errno));
 		if (got == 0)
 			return complain_of_end(reader, complaint);
 		done += (size_t)got;
@@ -85,8 +98,10 @@ static enum err read_all(struct backup_reader *reader, uint8_t *data, size_t siz
 	return ERR_OK;
 }
 
-/* So many bytes in `out`, which had others. Sizes are checked against the file's before memory is taken. */
-static enum err take(struct backup_reader *reader, struct buf *out, size_t size, struct complaint *complaint)
+/* So many bytes in `out`, which had others. Sizes are checked against the file's before memory is
+ * taken. */
+static enum err take(struct backup_reader *reader, struct buf *out, size_t size,
+                     struct complaint *complaint)
 {
 	buf_reset(out);
 	if (size > reader->size - reader->place)
@@ -109,7 +124,10 @@ static enum err read_magic(struct backup_reader *reader, struct complaint *compl
 		return complain(complaint, ERR_DAMAGED, "%s is empty. " ADVICE, reader->name);
 	enum err err = take(reader, &reader->block, size, complaint);
 	if (err == ERR_OK && memcmp(reader->block.data, BACKUP_MAGIC, size) != 0)
-		return complain(complaint, ERR_DAMAGED, "%s is not a backup of Craton. Name a file that `craton backup save` has written", reader->name);
+		return complain(complaint, ERR_DAMAGED,
+		                "%s is not a backup of Craton. Name a file that `craton backup "
+		                "save` has written",
+		                reader->name);
 	return err == ERR_OK && size < BACKUP_MAGIC_SIZE ? complain_of_end(reader, complaint) : err;
 }
 
@@ -144,11 +162,15 @@ static enum err check_kind(struct backup_reader *reader, struct complaint *compl
 {
 	struct stat about;
 	if (fstat(reader->fd, &about) != 0)
-		return complain(complaint, ERR_IO, "%s can't be read: %s", reader->name, strerror(errno));
+		return complain(complaint, ERR_IO, "%s can't be read: %s", reader->name,
+		                strerror(errno));
 	if (S_ISDIR(about.st_mode))
-		return complain(complaint, ERR_DAMAGED, "%s is a folder. Name the backup's file", reader->name);
+		return complain(complaint, ERR_DAMAGED, "%s is a folder. Name the backup's file",
+		                reader->name);
 	if (!S_ISREG(about.st_mode))
-		return complain(complaint, ERR_DAMAGED, "%s is not a regular file. Copy the backup into one first", reader->name);
+		return complain(complaint, ERR_DAMAGED,
+		                "%s is not a regular file. Copy the backup into one first",
+		                reader->name);
 	reader->size = (uint64_t)about.st_size;
 	return ERR_OK;
 }
@@ -165,12 +187,14 @@ static enum err begin(struct backup_reader *reader, struct complaint *complaint)
 	if (err != ERR_OK)
 		return err;
 	if (reader->head->format > BACKUP_FORMAT)
-		return complain_of_version(reader, "has a format that this program does not know", complaint);
+		return complain_of_version(reader, "has a format that this program does not know",
+		                           complaint);
 	reader->count = backup_count_begin(reader->head);
 	return ERR_OK;
 }
 
-enum err backup_reader_begin(int fd, const char *name, struct backup_reader **out, struct complaint *complaint)
+enum err backup_reader_begin(int fd, const char *name, struct backup_reader **out,
+                             struct complaint *complaint)
 {
 	struct backup_reader *reader = calloc(1, sizeof *reader);
 	*out = NULL;
@@ -192,10 +216,12 @@ enum err backup_reader_begin(int fd, const char *name, struct backup_reader **ou
 	return ERR_OK;
 }
 
-enum err backup_reader_open(const char *path, struct backup_reader **out, struct complaint *complaint)
+enum err backup_reader_open(const char *path, struct backup_reader **out,
+                            struct complaint *complaint)
 {
 	*out = NULL;
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC); /* a pipe without a writer is refused, not waited for */
+	/* a pipe without a writer is refused, not waited for */
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
 		return complain(complaint, ERR_IO, "%s can't be opened: %s", path, strerror(errno));
 	enum err err = backup_reader_begin(fd, path, out, complaint);
@@ -218,7 +244,9 @@ static enum err read_last_checksum(struct backup_reader *reader, struct complain
 	uint8_t expected[SHA256_SIZE], found[SHA256_SIZE];
 	backup_hash_seal(reader->hash_value, reader->mac, expected);
 	enum err err = read_all(reader, found, sizeof found, complaint);
-	return err == ERR_OK && memcmp(found, expected, sizeof found) != 0 ? complain_of_change(reader, complaint) : err;
+	return err == ERR_OK && memcmp(found, expected, sizeof found) != 0
+	               ? complain_of_change(reader, complaint)
+	               : err;
 }
 
 static enum err read_end(struct backup_reader *reader, struct complaint *complaint)
@@ -236,10 +264,13 @@ static enum err read_end(struct backup_reader *reader, struct complaint *complai
 	if (memcmp(hash, reader->hash_value, sizeof hash) != 0)
 		return complain_of_change(reader, complaint);
 	if (reader->place != reader->size)
-		return complain(complaint, ERR_DAMAGED, "%s was altered: after the end of the backup there are %llu more bytes. " ADVICE, reader->name,
-		                (unsigned long long)(reader->size - reader->place));
+		return complain(complaint, ERR_DAMAGED,
+		                "%s was altered: after the end of the backup there are %llu more "
+		                "bytes. " ADVICE,
+		                reader->name, (unsigned long long)(reader->size - reader->place));
 	if (!backup_count_is_complete(&reader->count))
-		return complain(complaint, ERR_DAMAGED, "%s holds fewer records than it announces. " ADVICE, reader->name);
+		return complain(complaint, ERR_DAMAGED,
+		                "%s holds fewer records than it announces. " ADVICE, reader->name);
 	reader->is_complete = true;
 	return ERR_OK;
 }
@@ -254,7 +285,8 @@ static enum err read_block(struct backup_reader *reader, struct complaint *compl
 	uint32_t plain_size = cursor_u32(&cursor), size = cursor_u32(&cursor);
 	if (plain_size == 0 && size == 0)
 		return read_end(reader, complaint);
-	if (plain_size == 0 || plain_size > BACKUP_BLOCK_MAX || size > ZSTD_compressBound(plain_size))
+	if (plain_size == 0 || plain_size > BACKUP_BLOCK_MAX ||
+	    size > ZSTD_compressBound(plain_size))
 		return complain_of_change(reader, complaint);
 	err = take(reader, &reader->block, size, complaint);
 	if (err != ERR_OK)
@@ -263,7 +295,8 @@ static enum err read_block(struct backup_reader *reader, struct complaint *compl
 	uint8_t *plain = buf_extend(&reader->plain, plain_size);
 	if (!plain)
 		return complain_of_memory(reader, complaint);
-	if (ZSTD_decompressDCtx(reader->zstd, plain, plain_size, reader->block.data, size) != plain_size)
+	if (ZSTD_decompressDCtx(reader->zstd, plain, plain_size, reader->block.data, size) !=
+	    plain_size)
 		return complain_of_change(reader, complaint);
 	reader->records = cursor_over(plain, plain_size);
 	return ERR_OK;
@@ -281,9 +314,12 @@ static enum err read_record(struct backup_reader *reader, struct complaint *comp
 	if (!reader->record)
 		return complain_of_unpacking(reader, &unpacking, complaint);
 	if (reader->record->content_case == CRATON__BACKUP_RECORD__CONTENT__NOT_SET)
-		return complain_of_version(reader, "holds a kind of record that this program does not know", complaint);
+		return complain_of_version(reader,
+		                           "holds a kind of record that this program does not know",
+		                           complaint);
 	if (!backup_count_record(&reader->count, reader->record))
-		return complain(complaint, ERR_DAMAGED, "%s holds other records than it announces. " ADVICE, reader->name);
+		return complain(complaint, ERR_DAMAGED,
+		                "%s holds other records than it announces. " ADVICE, reader->name);
 	return ERR_OK;
 }
 
@@ -293,7 +329,8 @@ static void release_record(struct backup_reader *reader)
 	reader->record = NULL;
 }
 
-enum err backup_reader_next(struct backup_reader *reader, const Craton__BackupRecord **out, struct complaint *complaint)
+enum err backup_reader_next(struct backup_reader *reader, const Craton__BackupRecord **out,
+                            struct complaint *complaint)
 {
 	enum err err = ERR_OK;
 	release_record(reader);
@@ -307,7 +344,8 @@ enum err backup_reader_next(struct backup_reader *reader, const Craton__BackupRe
 	return err;
 }
 
-void backup_reader_seal(const struct backup_reader *reader, uint8_t hash[SHA256_SIZE], uint8_t mac[SHA256_SIZE])
+void backup_reader_seal(const struct backup_reader *reader, uint8_t hash[SHA256_SIZE],
+                        uint8_t mac[SHA256_SIZE])
 {
 	memcpy(hash, reader->hash_value, SHA256_SIZE);
 	memcpy(mac, reader->mac, SHA256_SIZE);

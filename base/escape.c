@@ -10,7 +10,11 @@
 static uint32_t decode(const uint8_t *at, size_t *size)
 {
 	static const uint32_t lowest[] = { 0, 0, 0x80, 0x800, 0x10000 };
-	*size = *at < 0x80 ? 1 : *at >= 0xf0 && *at < 0xf8 ? 4 : *at >= 0xe0 && *at < 0xf0 ? 3 : *at >= 0xc0 && *at < 0xe0 ? 2 : 0;
+	*size = *at < 0x80                  ? 1
+	        : *at >= 0xf0 && *at < 0xf8 ? 4
+	        : *at >= 0xe0 && *at < 0xf0 ? 3
+	        : *at >= 0xc0 && *at < 0xe0 ? 2
+	                                    : 0;
 	uint32_t code = *size > 1 ? *at & (0x7fu >> *size) : *at;
 	for (size_t i = 1; i < *size; i++) {
 		if ((at[i] & 0xc0) != 0x80) {
@@ -27,8 +31,9 @@ static uint32_t decode(const uint8_t *at, size_t *size)
 /* ISO 6429's two rows and DEL; Unicode's line ends and marks of direction. */
 static bool is_control(uint32_t code)
 {
-	return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x61c || code == 0x200e || code == 0x200f ||
-	       (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x206f);
+	return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x61c || code == 0x200e ||
+	       code == 0x200f || (code >= 0x2028 && code <= 0x202e) ||
+	       (code >= 0x2066 && code <= 0x206f);
 }
 
 struct text_character escape_read_character(const char *text)
@@ -37,7 +42,9 @@ struct text_character escape_read_character(const char *text)
 	uint32_t code = decode((const uint8_t *)text, &size);
 	if (!size)
 		return (struct text_character){ .code = (uint8_t)*text, .size = 1 };
-	return (struct text_character){ .code = code, .size = size, .is_utf8 = true, .is_plain = !is_control(code) };
+	return (struct text_character){
+		.code = code, .size = size, .is_utf8 = true, .is_plain = !is_control(code)
+	};
 }
 
 bool escape_is_utf8(const char *text)
@@ -70,7 +77,8 @@ bool escape_prefix(char *out, size_t out_size, const uint8_t *data, size_t size)
 			if (character.is_plain)
 				out[used++] = (char)data[at];
 			else
-				used += (size_t)snprintf(out + used, ESCAPE_SIZE + 1, "\\x%02x", data[at]);
+				used += (size_t)snprintf(out + used, ESCAPE_SIZE + 1, "\\x%02x",
+				                         data[at]);
 		}
 	}
 	out[used] = '\0';

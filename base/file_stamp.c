@@ -11,5 +11,6 @@ struct file_stamp file_stamp_take(const char *path)
 
 bool file_stamp_equal(const struct file_stamp *a, const struct file_stamp *b)
 {
-	return a->inode == b->inode && a->size == b->size && a->changed.tv_sec == b->changed.tv_sec && a->changed.tv_nsec == b->changed.tv_nsec;
+	return a->inode == b->inode && a->size == b->size &&
+	       a->changed.tv_sec == b->changed.tv_sec && a->changed.tv_nsec == b->changed.tv_nsec;
 }

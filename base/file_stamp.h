@@ -1,4 +1,5 @@
-/* Whether a file has changed, without opening it. Symbolic links are followed, so a link that points elsewhere counts as a change. */
+/* Whether a file has changed, without opening it. Symbolic links are followed, so a link that
+ * points elsewhere counts as a change. */
 #pragma once
 #include <stdbool.h>
 #include <sys/types.h>

@@ -18,13 +18,16 @@ struct path path_format(const char *format, ...)
 
 struct path path_join(const char *folder, const char *name)
 {
-	return path_format("%s%s%s", folder, *folder && folder[strlen(folder) - 1] != '/' ? "/" : "", name);
+	return path_format("%s%s%s", folder,
+	                   *folder && folder[strlen(folder) - 1] != '/' ? "/" : "", name);
 }
 
 struct path path_absolute(const char *path)
 {
 	char here[PATH_MAX];
-	struct path whole = *path == '/' || !getcwd(here, sizeof here) ? path_format("%s", path) : path_format("%s/%s", here, path);
+	struct path whole = *path == '/' || !getcwd(here, sizeof here)
+	                            ? path_format("%s", path)
+	                            : path_format("%s/%s", here, path);
 	for (size_t size = strlen(whole.text); size > 1 && whole.text[size - 1] == '/'; size--)
 		whole.text[size - 1] = '\0';
 	return whole;

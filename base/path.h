@@ -1,4 +1,5 @@
-/* Paths as values, which need no buffer of the caller and no free(). A text of PATH_MAX bytes or more is cut. */
+/* Paths as values, which need no buffer of the caller and no free(). A text of PATH_MAX bytes or
+ * more is cut. */
 #pragma once
 #include <limits.h>
 #include <stdbool.h>

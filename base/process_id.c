@@ -7,7 +7,8 @@
 
 #define NO_SUCH_ADVICE (-1)
 
-/* The kernel gives a child this page zeroed, however the child was forked: a pthread_atfork handler would miss _Fork and clone. */
+/* The kernel gives a child this page zeroed, however the child was forked: a pthread_atfork handler
+ * would miss _Fork and clone. */
 struct id_page {
 	_Atomic pid_t id; /* 0: not read yet in this process */
 };
@@ -18,10 +19,12 @@ static atomic_bool is_tried;
 /* Some emulators accept every advice and follow none. */
 static struct id_page *map_page(void)
 {
-	struct id_page *made = mmap(NULL, sizeof *made, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	struct id_page *made = mmap(NULL, sizeof *made, PROT_READ | PROT_WRITE,
+	                            MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (made == MAP_FAILED)
 		return NULL;
-	if (madvise(made, sizeof *made, NO_SUCH_ADVICE) != 0 && madvise(made, sizeof *made, MADV_WIPEONFORK) == 0)
+	if (madvise(made, sizeof *made, NO_SUCH_ADVICE) != 0 &&
+	    madvise(made, sizeof *made, MADV_WIPEONFORK) == 0)
 		return made;
 	munmap(made, sizeof *made);
 	return NULL;

@@ -9,7 +9,7 @@ struct routine {
 	routine_work *work;
 	void *context;
 	pthread_t thread;
-	bool has_thread;         /* the owner's */
+	bool has_thread; /* the owner's */
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
 	bool is_stopping, is_awake; /* under the lock */
@@ -38,7 +38,8 @@ static void *run(void *context)
 		pthread_mutex_unlock(&routine->lock);
 		deadline_ms until = deadline_in(routine->work(routine->context));
 		pthread_mutex_lock(&routine->lock);
-		while (!routine->is_stopping && !routine->is_awake && wait_until(&routine->changed, &routine->lock, until))
+		while (!routine->is_stopping && !routine->is_awake &&
+		       wait_until(&routine->changed, &routine->lock, until))
 			;
 	}
 	pthread_mutex_unlock(&routine->lock);

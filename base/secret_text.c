@@ -21,7 +21,9 @@ static enum byte_order find_byte_order(const struct secret *raw)
 {
 	if (text_has_prefix(raw->data, raw->size, "\xff\xfe") || has_zero_bytes(raw, 1))
 		return UTF16_LITTLE;
-	return text_has_prefix(raw->data, raw->size, "\xfe\xff") || has_zero_bytes(raw, 0) ? UTF16_BIG : NOT_UTF16;
+	return text_has_prefix(raw->data, raw->size, "\xfe\xff") || has_zero_bytes(raw, 0)
+	               ? UTF16_BIG
+	               : NOT_UTF16;
 }
 
 /* secret_load has removed a last byte 0x0a, which was half of a unit. */
@@ -44,7 +46,8 @@ static void append_utf8(struct secret *out, uint32_t code)
 static bool convert_utf16(const struct secret *raw, enum byte_order order, struct secret *out)
 {
 	for (size_t at = 0; at < raw->size; at += 2) {
-		uint32_t code = read_unit(raw, at, order), next = at + 2 < raw->size ? read_unit(raw, at + 2, order) : 0;
+		uint32_t code = read_unit(raw, at, order),
+			 next = at + 2 < raw->size ? read_unit(raw, at + 2, order) : 0;
 		if ((code & 0xfc00) == 0xd800 && (next & 0xfc00) == 0xdc00) {
 			code = 0x10000 + ((code & 0x3ff) << 10 | (next & 0x3ff));
 			at += 2;
@@ -68,7 +71,8 @@ static bool is_blank(uint8_t byte)
 	return byte == ' ' || byte == '\t' || is_line_end(byte);
 }
 
-/* The only line of `text` that is not blank, as a view. False: there is none, or another, or a control character. */
+/* The only line of `text` that is not blank, as a view. False: there is none, or another, or a
+ * control character. */
 static bool find_line(const struct secret *text, struct secret *line)
 {
 	size_t first = bom_size(text->data, text->size), begin = first, end = text->size;
@@ -116,24 +120,31 @@ const char *secret_text_find_addition(const struct secret *raw)
 	if (is_same)
 		return NULL;
 	if (find_byte_order(raw) != NOT_UTF16)
-		return bom_is_utf16(raw->data, raw->size) ? "a byte-order mark and the encoding UTF-16" : "the encoding UTF-16";
+		return bom_is_utf16(raw->data, raw->size)
+		               ? "a byte-order mark and the encoding UTF-16"
+		               : "the encoding UTF-16";
 	if (bom_size(raw->data, raw->size))
 		return "a byte-order mark";
-	return memchr(raw->data, '\r', raw->size) ? "a carriage return (CRLF line end)" : "blank lines (more than one line end)";
+	return memchr(raw->data, '\r', raw->size) ? "a carriage return (CRLF line end)"
+	                                          : "blank lines (more than one line end)";
 }
 
-enum err secret_text_load(const char *file, const char *variable, const char *credential, size_t size_min, size_t size_max, struct secret **out,
+enum err secret_text_load(const char *file, const char *variable, const char *credential,
+                          size_t size_min, size_t size_max, struct secret **out,
                           struct complaint *complaint)
 {
 	struct secret *raw = NULL;
-	if (secret_load(file, variable, credential, 0, RAW_SIZE_MAX, &raw, NULL) != ERR_OK || !secret_text_find_addition(raw)) {
+	if (secret_load(file, variable, credential, 0, RAW_SIZE_MAX, &raw, NULL) != ERR_OK ||
+	    !secret_text_find_addition(raw)) {
 		secret_destroy(raw);
 		return secret_load(file, variable, credential, size_min, size_max, out, complaint);
 	}
 	struct secret *trimmed = secret_text_trim(raw);
 	enum err err = trimmed ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (trimmed && (trimmed->size < size_min || trimmed->size > size_max))
-		err = complain(complaint, ERR_CONFIG, "%s: holds %zu bytes apart from %s, but must hold %zu to %zu", file ? file : "its value", trimmed->size,
+		err = complain(complaint, ERR_CONFIG,
+		               "%s: holds %zu bytes apart from %s, but must hold %zu to %zu",
+		               file ? file : "its value", trimmed->size,
 		               secret_text_find_addition(raw), size_min, size_max);
 	secret_destroy(raw);
 	if (err == ERR_OK)

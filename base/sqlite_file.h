@@ -1,12 +1,14 @@
-/* For the modules that keep their data in SQLite. It has no object file, so that `base` does not depend on SQLite. */
+/* For the modules that keep their data in SQLite. It has no object file, so that `base` does not
+ * depend on SQLite. */
 #pragma once
 #include <sqlite3.h>
 #include <stdint.h>
 
-/* Writes the file's contents over themselves, and returns SQLite's result. No other thread may write to the file.
+/* Writes the file's contents over themselves, and returns SQLite's result. No other thread may
+ * write to the file.
  *
- * After a failed fsync, Linux keeps the unwritten pages readable and marks them clean. A second fsync then succeeds without writing them. It covers
- * them only after this call. */
+ * After a failed fsync, Linux keeps the unwritten pages readable and marks them clean. A second
+ * fsync then succeeds without writing them. It covers them only after this call. */
 static inline int sqlite_file_rewrite(sqlite3_file *file)
 {
 	uint8_t piece[32 << 10];

@@ -1,6 +1,7 @@
-/* A frame is a header of 24 bytes and a page, and SQLite writes each of them separately. Bytes 4 to 7 of the header are the database's page count
- * in the last frame of a transaction, and else zero (https://www.sqlite.org/fileformat.html#wal_file_format).
- * Only writes that must be followed by another one are buffered. */
+/* A frame is a header of 24 bytes and a page, and SQLite writes each of them separately. Bytes 4 to
+ * 7 of the header are the database's page count in the last frame of a transaction, and else zero
+ * (https://www.sqlite.org/fileformat.html#wal_file_format). Only writes that must be followed by
+ * another one are buffered. */
 #include "base/sqlite_wal.h"
 #include <pthread.h>
 #include <stdbool.h>
@@ -15,9 +16,9 @@ struct wal_file {
 	uint8_t *buffer;      /* NULL until the first frame */
 	sqlite3_int64 offset; /* the buffer's position in the file */
 	int size;
-	bool has_open_frame;  /* the last write was the header of a frame that does not commit */
-	uint32_t page_count;  /* the database's size, from the last commit header */
-	sqlite3_file real[];  /* the default VFS's */
+	bool has_open_frame; /* the last write was the header of a frame that does not commit */
+	uint32_t page_count; /* the database's size, from the last commit header */
+	sqlite3_file real[]; /* the default VFS's */
 };
 
 static sqlite3_vfs *default_vfs;
@@ -40,7 +41,8 @@ static int flush_buffer(struct wal_file *wal)
 
 static uint32_t parse_page_count(const uint8_t *header)
 {
-	return (uint32_t)header[4] << 24 | (uint32_t)header[5] << 16 | (uint32_t)header[6] << 8 | header[7];
+	return (uint32_t)header[4] << 24 | (uint32_t)header[5] << 16 | (uint32_t)header[6] << 8 |
+	       header[7];
 }
 
 static bool is_commit_header(const uint8_t *header)
@@ -48,8 +50,8 @@ static bool is_commit_header(const uint8_t *header)
 	return parse_page_count(header) != 0;
 }
 
-/* A commit header directly behind buffered frames is followed by its page. Elsewhere it may be the last write: SQLite rewrites the checksums of a
- * transaction that has outgrown its cache. */
+/* A commit header directly behind buffered frames is followed by its page. Elsewhere it may be the
+ * last write: SQLite rewrites the checksums of a transaction that has outgrown its cache. */
 static bool may_defer(const struct wal_file *wal, const uint8_t *data, int size, bool is_adjacent)
 {
 	if (size == FRAME_HEADER_SIZE)
@@ -83,7 +85,8 @@ static int read_wal(sqlite3_file *file, void *data, int size, sqlite3_int64 offs
 {
 	struct wal_file *wal = get_wal(file);
 	int result = flush_buffer(wal);
-	return result == SQLITE_OK ? wal->real->pMethods->xRead(wal->real, data, size, offset) : result;
+	return result == SQLITE_OK ? wal->real->pMethods->xRead(wal->real, data, size, offset)
+	                           : result;
 }
 
 static int truncate_wal(sqlite3_file *file, sqlite3_int64 size)
@@ -167,7 +170,8 @@ static const sqlite3_io_methods wal_methods = {
 	.xDeviceCharacteristics = get_characteristics,
 };
 
-static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *flags_out)
+static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags,
+                     int *flags_out)
 {
 	(void)vfs;
 	if (!(flags & SQLITE_OPEN_WAL))
@@ -180,7 +184,8 @@ static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int
 	return result;
 }
 
-/* Memory statistics take a global lock for each allocation. They stay on if a token's module has used SQLite first. */
+/* Memory statistics take a global lock for each allocation. They stay on if a token's module has
+ * used SQLite first. */
 static void register_vfs(void)
 {
 	sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
@@ -205,6 +210,8 @@ const char *sqlite_wal_get_vfs(void)
 uint32_t sqlite_wal_get_page_count(sqlite3 *db)
 {
 	sqlite3_file *file = NULL;
-	bool is_ours = sqlite3_file_control(db, "main", SQLITE_FCNTL_JOURNAL_POINTER, (void *)&file) == SQLITE_OK && file && file->pMethods == &wal_methods;
+	bool is_ours = sqlite3_file_control(db, "main", SQLITE_FCNTL_JOURNAL_POINTER,
+	                                    (void *)&file) == SQLITE_OK &&
+	               file && file->pMethods == &wal_methods;
 	return is_ours ? get_wal(file)->page_count : 0;
 }

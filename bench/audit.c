@@ -1,6 +1,8 @@
-/* craton-audit-bench FOLDER RECORDS: fills a new directory in FOLDER with that many audit records, then times its start and queries for one key.
+/* craton-audit-bench FOLDER RECORDS: fills a new directory in FOLDER with that many audit records,
+ * then times its start and queries for one key.
  *
- * Nine in ten records are uses of a thousand keys, each used once a minute. The others are changes: keys that are generated and later destroyed. */
+ * Nine in ten records are uses of a thousand keys, each used once a minute. The others are changes:
+ * keys that are generated and later destroyed. */
 #include "base/clock.h"
 #include "base/log/log.h"
 #include "store/parts.h"
@@ -48,19 +50,24 @@ static void apply_setting(struct directory *directory, const char *name, const c
 	change.value = (ProtobufCBinaryData){ strlen(value), (uint8_t *)(uintptr_t)value };
 	event.change_case = CRATON__EVENT__CHANGE_SETTING_CHANGED;
 	event.setting_changed = &change;
-	struct committed entry = { .index = directory->state.applied + 1, .time_ms = START_MS, .data = packed, .size = craton__event__pack(&event, packed) };
+	struct committed entry = { .index = directory->state.applied + 1,
+		                   .time_ms = START_MS,
+		                   .data = packed,
+		                   .size = craton__event__pack(&event, packed) };
 	require_ok(directory_apply(directory, &entry), name);
 }
 
 static void append_record(struct directory *directory, uint64_t number)
 {
-	static char client[] = "craton:client:web-01", origin[] = "192.0.2.10:49152", program[] = "nginx", node[] = "node-a";
+	static char client[] = "craton:client:web-01", origin[] = "192.0.2.10:49152",
+		    program[] = "nginx", node[] = "node-a";
 	static char sign[] = "sign", generate[] = "object.generate", destroy[] = "object.destroy";
 	uint64_t changes = number / (USES_PER_CHANGE + 1), uses = number - changes;
 	bool is_change = number % (USES_PER_CHANGE + 1) == 0;
 	struct key_names key = name_key(is_change ? BUSY_KEYS + changes / 2 : uses % BUSY_KEYS);
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
-	record.chain = is_change ? CRATON__AUDIT_CHAIN__AUDIT_CHANGES : CRATON__AUDIT_CHAIN__AUDIT_USES;
+	record.chain = is_change ? CRATON__AUDIT_CHAIN__AUDIT_CHANGES
+	                         : CRATON__AUDIT_CHAIN__AUDIT_USES;
 	record.time_ms = START_MS + (int64_t)(uses / BUSY_KEYS) * MINUTE_MS;
 	record.client = client;
 	record.origin = origin;
@@ -81,8 +88,10 @@ static void fill_directory(struct directory *directory, uint64_t records)
 	apply_setting(directory, SETTING_LEVEL, "3");
 	for (uint64_t i = 0; i < records; i++) {
 		if (i % RECORDS_PER_COMMIT == 0) {
-			require_ok(directory_flush(directory, directory->state.applied), "committing");
-			apply_setting(directory, "audit-size", "16GiB"); /* begins the next transaction */
+			require_ok(directory_flush(directory, directory->state.applied),
+			           "committing");
+			/* begins the next transaction */
+			apply_setting(directory, "audit-size", "16GiB");
 		}
 		append_record(directory, i);
 	}
@@ -90,7 +99,8 @@ static void fill_directory(struct directory *directory, uint64_t records)
 }
 
 /* Reads both chains to their ends. */
-static void time_query(struct directory *directory, const char *name, const Craton__AuditFilter *filter)
+static void time_query(struct directory *directory, const char *name,
+                       const Craton__AuditFilter *filter)
 {
 	int64_t start_ms = clock_ms();
 	size_t records = 0, pages = 0;
@@ -105,12 +115,15 @@ static void time_query(struct directory *directory, const char *name, const Crat
 			craton__audit_page__free_unpacked(page, NULL);
 		}
 	}
-	printf("%-28s %7" PRId64 " ms  %zu records, %zu pages\n", name, clock_ms() - start_ms, records, pages);
+	printf("%-28s %7" PRId64 " ms  %zu records, %zu pages\n", name, clock_ms() - start_ms,
+	       records, pages);
 }
 
 static void time_key_queries(struct directory *directory, const char *kind, uint64_t number)
 {
-	static const char *const names[AUDIT_KEY_KIND_COUNT] = { [AUDIT_KEY_OBJECT] = "object id", [AUDIT_KEY_LABEL] = "label", [AUDIT_KEY_ID] = "CKA_ID" };
+	static const char *const names[AUDIT_KEY_KIND_COUNT] = { [AUDIT_KEY_OBJECT] = "object id",
+		                                                 [AUDIT_KEY_LABEL] = "label",
+		                                                 [AUDIT_KEY_ID] = "CKA_ID" };
 	struct key_names key = name_key(number);
 	Craton__AuditFilter filter = CRATON__AUDIT_FILTER__INIT;
 	filter.objects = &(ProtobufCBinaryData){ ID_SIZE, key.object.bytes };
@@ -131,7 +144,8 @@ static struct directory *open_directory(const char *folder, bool is_new)
 	struct complaint complaint = { "" };
 	struct directory *directory = NULL;
 	struct secret *key = secret_create("the secret of the audit's bench.", 32);
-	enum err err = key ? directory_open(folder, key, is_new, &directory, &complaint) : ERR_NO_MEMORY;
+	enum err err = key ? directory_open(folder, key, is_new, &directory, &complaint)
+	                   : ERR_NO_MEMORY;
 	secret_destroy(key);
 	require_ok(err, complaint.text);
 	return directory;
@@ -152,7 +166,8 @@ int main(int argc, char **argv)
 	printf("%-28s %7" PRId64 " ms\n", "fill", clock_ms() - start_ms);
 	start_ms = clock_ms();
 	directory = open_directory(argv[1], false);
-	printf("%-28s %7" PRId64 " ms  %" PRIu64 " MiB on disk\n", "start", clock_ms() - start_ms, directory_size(directory) >> 20);
+	printf("%-28s %7" PRId64 " ms  %" PRIu64 " MiB on disk\n", "start", clock_ms() - start_ms,
+	       directory_size(directory) >> 20);
 	time_key_queries(directory, "busy", BUSY_KEYS / 2);
 	time_key_queries(directory, "destroyed", BUSY_KEYS);
 	Craton__AuditFilter filter = CRATON__AUDIT_FILTER__INIT;

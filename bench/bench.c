@@ -1,4 +1,5 @@
-/* bench: how fast a PKCS#11 module is, through its public API, and what a round trip and a sync cost on this machine. */
+/* bench: how fast a PKCS#11 module is, through its public API, and what a round trip and a sync
+ * cost on this machine. */
 #include "bench/floor.h"
 #include "bench/keys.h"
 #include "bench/samples.h"
@@ -19,23 +20,33 @@
 #define SIZE_MAX_BYTES (1L << 30)
 
 static const char help[] =
-	"usage: bench latency WHAT [SECONDS] | cpu WHAT THREADS SECONDS | floor [SECONDS [FOLDER]] | WHAT [THREADS [SECONDS [OBJECTS]]] | fill OBJECTS | list\n"
+	"usage: bench latency WHAT [SECONDS] | cpu WHAT THREADS SECONDS | floor [SECONDS [FOLDER]] "
+	"| WHAT [THREADS [SECONDS [OBJECTS]]] | fill OBJECTS | list\n"
 	"       bench keys PAIRS | try-keys COUNT PAIRS | stalls WHAT | repeat WHAT...\n"
 	"  latency  one thread: p50_us, p99_us\n"
-	"  cpu      cpu_us: processor time of this process a call, in microseconds, without that of the daemons; system_us: the kernel's part of it\n"
-	"  floor    round trip of two processes over a Unix socket and over TCP, fdatasync in FOLDER, in microseconds\n"
+	"  cpu      cpu_us: processor time of this process a call, in microseconds, without that "
+	"of the daemons; system_us: the kernel's part of it\n"
+	"  floor    round trip of two processes over a Unix socket and over TCP, fdatasync in "
+	"FOLDER, in microseconds\n"
 	"  fill     makes the data objects among which `find` looks\n"
-	"  keys     makes the RSA pairs of which craton-objects makes copies; try-keys signs and decrypts with COUNT of PAIRS of them\n"
-	"  list     one search that returns all data objects: microseconds and bytes of this process's memory for each\n"
-	"  stalls   repeats WHAT until its input ends; answers each line with longest_us, the longest call since the line before\n"
-	"  repeat   prepares each WHAT; for each line `WHAT COUNT` of its input, makes the calls and answers with an empty line\n"
-	"WHAT: random (32 bytes), hmac (64 bytes), gcm (1 KiB), ecdsa (P-256), session-key (an AES key made, used once, destroyed),\n"
-	"      unwrapped-key (the same, but unwrapped), unused-key (an AES key made and destroyed),\n"
+	"  keys     makes the RSA pairs of which craton-objects makes copies; try-keys signs and "
+	"decrypts with COUNT of PAIRS of them\n"
+	"  list     one search that returns all data objects: microseconds and bytes of this "
+	"process's memory for each\n"
+	"  stalls   repeats WHAT until its input ends; answers each line with longest_us, the "
+	"longest call since the line before\n"
+	"  repeat   prepares each WHAT; for each line `WHAT COUNT` of its input, makes the calls "
+	"and answers with an empty line\n"
+	"WHAT: random (32 bytes), hmac (64 bytes), gcm (1 KiB), ecdsa (P-256), session-key (an AES "
+	"key made, used once, destroyed),\n"
+	"      unwrapped-key (the same, but unwrapped), unused-key (an AES key made and "
+	"destroyed),\n"
 	"      create (an EC pair), create-aes (an AES key), seal (an EC pair made, wrapped and\n"
 	"      authenticated), cbc, parts (HMAC in three parts), find (an object by its label),\n"
 	"      ml-dsa (ML-DSA-65), ml-kem (an AES key decapsulated with ML-KEM-768 and destroyed)\n"
 	"options: --session: session keys instead of persistent ones; --size BYTES of data a call\n"
-	"CRATON_MODULE, CRATON_SLOT_LABEL and CRATON_PIN name module, token and PIN, as after `. ~/.local/share/craton-dev/env`.\n";
+	"CRATON_MODULE, CRATON_SLOT_LABEL and CRATON_PIN name module, token and PIN, as after `. "
+	"~/.local/share/craton-dev/env`.\n";
 
 struct worker {
 	pthread_t thread;
@@ -69,10 +80,13 @@ static struct used time_used(void)
 	struct rusage usage;
 	getrusage(RUSAGE_SELF, &usage);
 	double system = (double)usage.ru_stime.tv_sec + (double)usage.ru_stime.tv_usec * 1e-6;
-	return (struct used){ (double)usage.ru_utime.tv_sec + (double)usage.ru_utime.tv_usec * 1e-6 + system, system };
+	return (struct used){ (double)usage.ru_utime.tv_sec +
+		                      (double)usage.ru_utime.tv_usec * 1e-6 + system,
+		              system };
 }
 
-static void report(const struct task *task, struct worker *workers, size_t threads, double seconds, const struct used *before)
+static void report(const struct task *task, struct worker *workers, size_t threads, double seconds,
+                   const struct used *before)
 {
 	struct used used = time_used();
 	struct samples all;
@@ -85,17 +99,23 @@ static void report(const struct task *task, struct worker *workers, size_t threa
 		task_release(&workers[i].context);
 	}
 	samples_sort(&all);
-	printf("what=%s threads=%zu per_second=%.1f p50_us=%.1f p99_us=%.1f cpu_us=%.1f system_us=%.1f calls=%zu\n", task->name, threads,
-	       (double)count / seconds, samples_percentile(&all, 50), samples_percentile(&all, 99), (used.all - before->all) * 1e6 / (double)count,
+	printf("what=%s threads=%zu per_second=%.1f p50_us=%.1f p99_us=%.1f cpu_us=%.1f "
+	       "system_us=%.1f calls=%zu\n",
+	       task->name, threads, (double)count / seconds, samples_percentile(&all, 50),
+	       samples_percentile(&all, 99), (used.all - before->all) * 1e6 / (double)count,
 	       (used.system - before->system) * 1e6 / (double)count, count);
 	samples_free(&all);
 }
 
-static void measure(struct module *module, const struct task *task, const struct task_options *options, size_t threads, double seconds)
+static void measure(struct module *module, const struct task *task,
+                    const struct task_options *options, size_t threads, double seconds)
 {
 	static struct worker workers[THREADS_MAX];
 	for (size_t i = 0; i < threads; i++) {
-		workers[i] = (struct worker){ .task = task, .context = { .module = module, .options = options, .seed = (unsigned)i + 1 } };
+		workers[i] = (struct worker){
+			.task = task,
+			.context = { .module = module, .options = options, .seed = (unsigned)i + 1 }
+		};
 		samples_init(&workers[i].samples);
 		task_prepare(task, &workers[i].context);
 		task->run(&workers[i].context); /* the first call may load the key */
@@ -116,7 +136,8 @@ static int run_task(const char *name, struct task_options options, long threads,
 {
 	const struct task *task = task_find(name);
 	struct module module;
-	if (!task || threads < 1 || threads > THREADS_MAX || seconds <= 0 || options.objects < 1 || options.size > SIZE_MAX_BYTES) {
+	if (!task || threads < 1 || threads > THREADS_MAX || seconds <= 0 || options.objects < 1 ||
+	    options.size > SIZE_MAX_BYTES) {
 		fputs(help, stderr);
 		return 2;
 	}
@@ -128,7 +149,8 @@ static int run_task(const char *name, struct task_options options, long threads,
 	return 0;
 }
 
-/* A line is answered after one more call, so that the answer covers all that happened before the line. */
+/* A line is answered after one more call, so that the answer covers all that happened before the
+ * line. */
 static void report_stalls(const struct task *task, struct task_context *context)
 {
 	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
@@ -177,7 +199,8 @@ static void repeat_calls(struct prepared_task *prepared, int count, char *line)
 {
 	const char *name = strsep(&line, " ");
 	for (int i = 0; i < count && line; i++)
-		for (long calls = prepared[i].task == task_find(name) ? strtol(line, NULL, 10) : 0; calls > 0; calls--)
+		for (long calls = prepared[i].task == task_find(name) ? strtol(line, NULL, 10) : 0;
+		     calls > 0; calls--)
 			prepared[i].task->run(&prepared[i].context);
 	putchar('\n');
 	fflush(stdout);
@@ -197,7 +220,8 @@ static int run_repeat(char **names, int count, struct task_options options)
 	for (struct prepared_task *each = prepared; each < prepared + count; each++) {
 		each->options = options;
 		each->options.size = each->task->size;
-		each->context = (struct task_context){ .module = &module, .options = &each->options };
+		each->context = (struct task_context){ .module = &module,
+			                               .options = &each->options };
 		task_prepare(each->task, &each->context);
 	}
 	while (fgets(line, sizeof line, stdin))
@@ -238,9 +262,11 @@ static int run_list(void)
 	CK_ULONG objects = task_list(&module);
 	double seconds = time_now() - start;
 	struct mallinfo2 after = mallinfo2();
-	double bytes = (double)(after.uordblks + after.hblkhd) - (double)(before.uordblks + before.hblkhd);
+	double bytes = (double)(after.uordblks + after.hblkhd) -
+	               (double)(before.uordblks + before.hblkhd);
 	if (objects)
-		printf("objects=%lu object_us=%.2f object_bytes=%.0f\n", objects, seconds * 1e6 / (double)objects, bytes / (double)objects);
+		printf("objects=%lu object_us=%.2f object_bytes=%.0f\n", objects,
+		       seconds * 1e6 / (double)objects, bytes / (double)objects);
 	module_close(&module);
 	return objects ? 0 : 1;
 }
@@ -248,7 +274,9 @@ static int run_list(void)
 static int run_floor(double seconds, const char *folder)
 {
 	struct floor floor = floor_measure(seconds);
-	printf("floor_us=%.1f unix_us=%.1f tcp_us=%.1f", floor.unix_us < floor.tcp_us ? floor.unix_us : floor.tcp_us, floor.unix_us, floor.tcp_us);
+	printf("floor_us=%.1f unix_us=%.1f tcp_us=%.1f",
+	       floor.unix_us < floor.tcp_us ? floor.unix_us : floor.tcp_us, floor.unix_us,
+	       floor.tcp_us);
 	if (folder)
 		printf(" fdatasync_us=%.1f", floor_measure_disk(folder, seconds / 2));
 	printf("\n");
@@ -256,7 +284,10 @@ static int run_floor(double seconds, const char *folder)
 }
 
 /* Where arguments end, `otherwise`. */
-static double number(char **words, int count, int at, double otherwise) { return at < count ? strtod(words[at], NULL) : otherwise; }
+static double number(char **words, int count, int at, double otherwise)
+{
+	return at < count ? strtod(words[at], NULL) : otherwise;
+}
 
 static int run(char **words, int count, struct task_options options)
 {
@@ -278,22 +309,34 @@ static int run(char **words, int count, struct task_options options)
 	if (strcmp(command, "latency") == 0 && count > 1)
 		return run_task(words[1], options, 1, number(words, count, 2, 3));
 	if (strcmp(command, "cpu") == 0 && count > 1)
-		return run_task(words[1], options, (long)number(words, count, 2, 1), number(words, count, 3, 3));
+		return run_task(words[1], options, (long)number(words, count, 2, 1),
+		                number(words, count, 3, 3));
 	options.objects = (long)number(words, count, 3, (double)options.objects);
-	return run_task(command, options, (long)number(words, count, 1, 1), number(words, count, 2, 3));
+	return run_task(command, options, (long)number(words, count, 1, 1),
+	                number(words, count, 2, 3));
 }
 
 int main(int argc, char **argv)
 {
-	static const struct option known[] = { { "help", no_argument, NULL, 'h' }, { "session", no_argument, NULL, 's' },
-		{ "size", required_argument, NULL, 'b' }, { 0 } };
+	static const struct option known[] = { { "help", no_argument, NULL, 'h' },
+		                               { "session", no_argument, NULL, 's' },
+		                               { "size", required_argument, NULL, 'b' },
+		                               { 0 } };
 	struct task_options options = { .persistent = CK_TRUE, .objects = 10000 };
 	for (int option; (option = getopt_long(argc, argv, "h", known, NULL)) != -1;)
 		switch (option) {
-		case 's': options.persistent = CK_FALSE; break;
-		case 'b': options.size = strtoul(optarg, NULL, 10); break;
-		case 'h': fputs(help, stdout); return 0;
-		default: fputs(help, stderr); return 2;
+		case 's':
+			options.persistent = CK_FALSE;
+			break;
+		case 'b':
+			options.size = strtoul(optarg, NULL, 10);
+			break;
+		case 'h':
+			fputs(help, stdout);
+			return 0;
+		default:
+			fputs(help, stderr);
+			return 2;
 		}
 	return run(argv + optind, argc - optind, options);
 }

@@ -1,10 +1,12 @@
-/* Preloaded by bench/instructions.py into a process that runs under callgrind. It takes commands of one byte from the socket $CALLGRIND_CONTROL_FD:
+/* Preloaded by bench/instructions.py into a process that runs under callgrind. It takes commands of
+ * one byte from the socket $CALLGRIND_CONTROL_FD:
  *
- *	s	stop the clocks and start to count
- *	d	write the profile since the last one
+ *   s    stop the clocks and start to count
+ *   d    write the profile since the last one
  *
- * A stopped clock advances by a microsecond for each reading, and no timeout expires. So no heartbeat, health check or other periodic work
- * is counted, and the token seems fast, however slow callgrind and the host are. */
+ * A stopped clock advances by a microsecond for each reading, and no timeout expires. So no
+ * heartbeat, health check or other periodic work is counted, and the token seems fast, however slow
+ * callgrind and the host are. */
 #undef _FORTIFY_SOURCE /* it defines poll */
 #include <dlfcn.h>
 #include <errno.h>
@@ -64,12 +66,14 @@ static void stop_clocks(void)
 EXPORTED int poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
 	struct timespec timeout = { timeout_ms / 1000, timeout_ms % 1000 * 1000000L };
-	int ready = ppoll(fds, count, timeout_ms < 0 || (is_stopped && timeout_ms) ? NULL : &timeout, NULL);
+	int ready = ppoll(fds, count,
+	                  timeout_ms < 0 || (is_stopped && timeout_ms) ? NULL : &timeout, NULL);
 	return !ready && is_stopped && timeout_ms ? ppoll(fds, count, NULL, NULL) : ready;
 }
 
 /* The name of poll in a program built with _FORTIFY_SOURCE. */
-EXPORTED int poll_checked(struct pollfd *fds, nfds_t count, int timeout_ms, size_t size) __asm__("__poll_chk");
+EXPORTED int poll_checked(struct pollfd *fds, nfds_t count, int timeout_ms,
+                          size_t size) __asm__("__poll_chk");
 int poll_checked(struct pollfd *fds, nfds_t count, int timeout_ms, size_t size)
 {
 	(void)size;
@@ -77,10 +81,13 @@ int poll_checked(struct pollfd *fds, nfds_t count, int timeout_ms, size_t size)
 }
 
 /* A wait that began before the stop ends as a spurious wake-up. */
-EXPORTED int pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *lock, clockid_t clock, const struct timespec *until)
+EXPORTED int pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *lock,
+                                    clockid_t clock, const struct timespec *until)
 {
 	if (is_stopped)
-		return convert_to_ns(until) <= stopped_at_ns[clock] + elapsed_ns ? ETIMEDOUT : pthread_cond_wait(condition, lock);
+		return convert_to_ns(until) <= stopped_at_ns[clock] + elapsed_ns
+		               ? ETIMEDOUT
+		               : pthread_cond_wait(condition, lock);
 	__typeof__(pthread_cond_clockwait) *wait = dlsym(RTLD_NEXT, "pthread_cond_clockwait");
 	int result = wait(condition, lock, clock, until);
 	return is_stopped ? 0 : result;
@@ -88,11 +95,13 @@ EXPORTED int pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *
 
 /* ---- workers */
 
-/* A node starts its workers through /proc/self/exe, which is valgrind's own program. Valgrind gives the node's path to readlink. */
+/* A node starts its workers through /proc/self/exe, which is valgrind's own program. Valgrind gives
+ * the node's path to readlink. */
 EXPORTED int execv(const char *path, char *const arguments[])
 {
 	char program[PATH_MAX] = "";
-	bool is_own = strcmp(path, "/proc/self/exe") == 0 && readlink(path, program, sizeof program - 1) > 0;
+	bool is_own = strcmp(path, "/proc/self/exe") == 0 &&
+	              readlink(path, program, sizeof program - 1) > 0;
 	return execve(is_own ? program : path, arguments, environ);
 }
 
@@ -112,11 +121,13 @@ static void *serve_commands(void *unused)
 		if (write(control_fd, &command, 1) != 1)
 			break;
 	}
-	kill(getpid(), SIGKILL); /* the harness has gone, and with stopped clocks the process could not end in order */
+	/* the harness has gone, and with stopped clocks the process could not end in order */
+	kill(getpid(), SIGKILL);
 	return unused;
 }
 
-/* Valgrind's launcher and the node's workers load this library too, but do not run under valgrind. */
+/* Valgrind's launcher and the node's workers load this library too, but do not run under
+ * valgrind. */
 __attribute__((constructor)) static void start_control_thread(void)
 {
 	const char *fd = getenv("CALLGRIND_CONTROL_FD");

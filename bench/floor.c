@@ -23,15 +23,20 @@ static void must(int good, const char *what)
 	exit(1);
 }
 
-static void connect_unix(int pair[2]) { must(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0, "socketpair"); }
+static void connect_unix(int pair[2])
+{
+	must(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0, "socketpair");
+}
 
 static void connect_tcp(int pair[2])
 {
-	struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	struct sockaddr_in address = { .sin_family = AF_INET,
+		                       .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	socklen_t size = sizeof address;
 	int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), yes = 1;
 	must(bind(listener, (struct sockaddr *)&address, size) == 0 && listen(listener, 1) == 0 &&
-	     getsockname(listener, (struct sockaddr *)&address, &size) == 0, "listen");
+	             getsockname(listener, (struct sockaddr *)&address, &size) == 0,
+	     "listen");
 	pair[0] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	must(connect(pair[0], (struct sockaddr *)&address, size) == 0, "connect");
 	pair[1] = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
@@ -45,7 +50,8 @@ static void connect_tcp(int pair[2])
 static void answer(int fd)
 {
 	char request[REQUEST_SIZE], reply[REPLY_SIZE] = { 0 };
-	while (recv(fd, request, sizeof request, MSG_WAITALL) == sizeof request && send(fd, reply, sizeof reply, 0) == sizeof reply)
+	while (recv(fd, request, sizeof request, MSG_WAITALL) == sizeof request &&
+	       send(fd, reply, sizeof reply, 0) == sizeof reply)
 		;
 	_exit(0);
 }
@@ -58,7 +64,8 @@ static double ask(int fd, double seconds)
 	double start = time_now(), until = start + seconds, end = start;
 	do {
 		start = end;
-		must(send(fd, request, sizeof request, 0) == sizeof request && recv(fd, reply, sizeof reply, MSG_WAITALL) == sizeof reply,
+		must(send(fd, request, sizeof request, 0) == sizeof request &&
+		             recv(fd, reply, sizeof reply, MSG_WAITALL) == sizeof reply,
 		     "round trip");
 		end = time_now();
 	} while (samples_add(&samples, end - start) && end < until);
@@ -98,7 +105,8 @@ static double lowest(void (*connect_pair)(int pair[2]), double seconds)
 
 struct floor floor_measure(double seconds)
 {
-	return (struct floor){ .unix_us = lowest(connect_unix, seconds / 2), .tcp_us = lowest(connect_tcp, seconds / 2) };
+	return (struct floor){ .unix_us = lowest(connect_unix, seconds / 2),
+		               .tcp_us = lowest(connect_tcp, seconds / 2) };
 }
 
 double floor_measure_disk(const char *folder, double seconds)
@@ -115,7 +123,9 @@ double floor_measure_disk(const char *folder, double seconds)
 	double start = time_now(), until = start + seconds, end = start;
 	do {
 		start = end;
-		must(pwrite(fd, block, sizeof block, (off_t)(samples.count % FILE_BLOCKS) * BLOCK_SIZE) == BLOCK_SIZE && fdatasync(fd) == 0,
+		must(pwrite(fd, block, sizeof block,
+		            (off_t)(samples.count % FILE_BLOCKS) * BLOCK_SIZE) == BLOCK_SIZE &&
+		             fdatasync(fd) == 0,
 		     "fdatasync");
 		end = time_now();
 	} while (samples_add(&samples, end - start) && end < until);

@@ -21,7 +21,10 @@ void samples_init(struct samples *samples)
 	}
 }
 
-void samples_free(struct samples *samples) { free(samples->us); }
+void samples_free(struct samples *samples)
+{
+	free(samples->us);
+}
 
 int samples_add(struct samples *samples, double seconds)
 {
@@ -42,7 +45,10 @@ static int by_size(const void *a, const void *b)
 	return one < two ? -1 : one > two;
 }
 
-void samples_sort(struct samples *samples) { qsort(samples->us, samples->count, sizeof *samples->us, by_size); }
+void samples_sort(struct samples *samples)
+{
+	qsort(samples->us, samples->count, sizeof *samples->us, by_size);
+}
 
 double samples_percentile(const struct samples *samples, size_t percent)
 {

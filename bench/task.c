@@ -9,53 +9,66 @@
 #define ML_DSA_MESSAGES 32
 #define SIGNATURE_SIZE_MAX 3309 /* ML-DSA-65 */
 
-static CK_OBJECT_HANDLE make_secret(struct task_context *context, CK_MECHANISM_TYPE type, CK_ATTRIBUTE_TYPE usage,
-                                    CK_BBOOL persistent, const char *label)
+static CK_OBJECT_HANDLE make_secret(struct task_context *context, CK_MECHANISM_TYPE type,
+                                    CK_ATTRIBUTE_TYPE usage, CK_BBOOL persistent, const char *label)
 {
 	CK_MECHANISM mechanism = { type, NULL, 0 };
 	CK_BBOOL yes = CK_TRUE;
 	CK_ULONG size = KEY_SIZE;
 	CK_OBJECT_HANDLE key;
-	CK_ATTRIBUTE template_[] = { { CKA_VALUE_LEN, &size, sizeof size }, { usage, &yes, 1 }, { CKA_TOKEN, &persistent, 1 },
-		{ CKA_SENSITIVE, &yes, 1 }, { CKA_LABEL, (void *)(uintptr_t)label, strlen(label) } };
-	module_must(context->module->p11->C_GenerateKey(context->session, &mechanism, template_, 5, &key), "C_GenerateKey");
+	CK_ATTRIBUTE template_[] = { { CKA_VALUE_LEN, &size, sizeof size },
+		                     { usage, &yes, 1 },
+		                     { CKA_TOKEN, &persistent, 1 },
+		                     { CKA_SENSITIVE, &yes, 1 },
+		                     { CKA_LABEL, (void *)(uintptr_t)label, strlen(label) } };
+	module_must(context->module->p11->C_GenerateKey(context->session, &mechanism, template_, 5,
+	                                                &key),
+	            "C_GenerateKey");
 	return key;
 }
 
 static void destroy_key(struct task_context *context)
 {
-	module_must(context->module->p11->C_DestroyObject(context->session, context->key), "C_DestroyObject");
+	module_must(context->module->p11->C_DestroyObject(context->session, context->key),
+	            "C_DestroyObject");
 }
 
 static void find_persistent(struct task_context *context, CK_OBJECT_CLASS class, const char *label)
 {
-	context->key = context->options->persistent ? module_find(context->module, context->session, class, label) : CK_INVALID_HANDLE;
+	context->key = context->options->persistent
+	                       ? module_find(context->module, context->session, class, label)
+	                       : CK_INVALID_HANDLE;
 }
 
 static void prepare_ecdsa(struct task_context *context)
 {
 	find_persistent(context, CKO_PRIVATE_KEY, "bench-sign");
 	if (context->key == CK_INVALID_HANDLE)
-		context->key = module_make_ec(context->module, context->session, context->options->persistent, "bench-sign").private_key;
+		context->key = module_make_ec(context->module, context->session,
+		                              context->options->persistent, "bench-sign")
+		                       .private_key;
 }
 
 static void prepare_hmac(struct task_context *context)
 {
 	find_persistent(context, CKO_SECRET_KEY, "bench-hmac");
 	if (context->key == CK_INVALID_HANDLE)
-		context->key = make_secret(context, CKM_GENERIC_SECRET_KEY_GEN, CKA_SIGN, context->options->persistent, "bench-hmac");
+		context->key = make_secret(context, CKM_GENERIC_SECRET_KEY_GEN, CKA_SIGN,
+		                           context->options->persistent, "bench-hmac");
 }
 
 static void prepare_aes(struct task_context *context)
 {
 	find_persistent(context, CKO_SECRET_KEY, "bench-aes");
 	if (context->key == CK_INVALID_HANDLE)
-		context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT, context->options->persistent, "bench-aes");
+		context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT,
+		                           context->options->persistent, "bench-aes");
 }
 
 static void prepare_seal(struct task_context *context)
 {
-	context->wrapping_key = make_secret(context, CKM_AES_KEY_GEN, CKA_WRAP, CK_FALSE, "bench-wrap");
+	context->wrapping_key = make_secret(context, CKM_AES_KEY_GEN, CKA_WRAP, CK_FALSE,
+	                                    "bench-wrap");
 	prepare_hmac(context);
 }
 
@@ -67,21 +80,31 @@ static void prepare_unwrap(struct task_context *context)
 	CK_BBOOL yes = CK_TRUE, persistent = context->options->persistent;
 	CK_ULONG size = KEY_SIZE;
 	char label[] = "bench-master";
-	CK_ATTRIBUTE master[] = { { CKA_VALUE_LEN, &size, sizeof size }, { CKA_WRAP, &yes, 1 }, { CKA_UNWRAP, &yes, 1 }, { CKA_TOKEN, &persistent, 1 },
-		{ CKA_SENSITIVE, &yes, 1 }, { CKA_LABEL, label, strlen(label) } };
-	CK_ATTRIBUTE data_key[] = { { CKA_VALUE_LEN, &size, sizeof size }, { CKA_EXTRACTABLE, &yes, 1 } };
+	CK_ATTRIBUTE master[] = { { CKA_VALUE_LEN, &size, sizeof size },
+		                  { CKA_WRAP, &yes, 1 },
+		                  { CKA_UNWRAP, &yes, 1 },
+		                  { CKA_TOKEN, &persistent, 1 },
+		                  { CKA_SENSITIVE, &yes, 1 },
+		                  { CKA_LABEL, label, strlen(label) } };
+	CK_ATTRIBUTE data_key[] = { { CKA_VALUE_LEN, &size, sizeof size },
+		                    { CKA_EXTRACTABLE, &yes, 1 } };
 	find_persistent(context, CKO_SECRET_KEY, label);
 	context->wrapping_key = context->key;
 	if (context->wrapping_key == CK_INVALID_HANDLE)
-		module_must(p11->C_GenerateKey(context->session, &generate, master, 6, &context->wrapping_key), "C_GenerateKey");
-	module_must(p11->C_GenerateKey(context->session, &generate, data_key, 2, &context->key), "C_GenerateKey");
+		module_must(p11->C_GenerateKey(context->session, &generate, master, 6,
+		                               &context->wrapping_key),
+		            "C_GenerateKey");
+	module_must(p11->C_GenerateKey(context->session, &generate, data_key, 2, &context->key),
+	            "C_GenerateKey");
 	context->wrapped_size = sizeof context->wrapped;
-	module_must(p11->C_WrapKey(context->session, &wrap, context->wrapping_key, context->key, context->wrapped, &context->wrapped_size), "C_WrapKey");
+	module_must(p11->C_WrapKey(context->session, &wrap, context->wrapping_key, context->key,
+	                           context->wrapped, &context->wrapped_size),
+	            "C_WrapKey");
 	destroy_key(context);
 }
 
-/* A signature takes a number of attempts that depends on the key and the message. A fixed key, deterministic signatures and a short cycle of
- * messages give every module the same work. */
+/* A signature takes a number of attempts that depends on the key and the message. A fixed key,
+ * deterministic signatures and a short cycle of messages give every module the same work. */
 static void prepare_ml_dsa(struct task_context *context)
 {
 	CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
@@ -89,9 +112,16 @@ static void prepare_ml_dsa(struct task_context *context)
 	CK_ULONG set = CKP_ML_DSA_65;
 	CK_BBOOL yes = CK_TRUE, persistent = context->options->persistent;
 	CK_BYTE seed[32] = { 0 };
-	CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class }, { CKA_KEY_TYPE, &type, sizeof type }, { CKA_PARAMETER_SET, &set, sizeof set },
-		{ CKA_SEED, seed, sizeof seed }, { CKA_TOKEN, &persistent, 1 }, { CKA_SIGN, &yes, 1 }, { CKA_SENSITIVE, &yes, 1 } };
-	module_must(context->module->p11->C_CreateObject(context->session, template_, 7, &context->key), "C_CreateObject");
+	CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class },
+		                     { CKA_KEY_TYPE, &type, sizeof type },
+		                     { CKA_PARAMETER_SET, &set, sizeof set },
+		                     { CKA_SEED, seed, sizeof seed },
+		                     { CKA_TOKEN, &persistent, 1 },
+		                     { CKA_SIGN, &yes, 1 },
+		                     { CKA_SENSITIVE, &yes, 1 } };
+	module_must(
+		context->module->p11->C_CreateObject(context->session, template_, 7, &context->key),
+		"C_CreateObject");
 }
 
 /* The private key becomes the context's key. Returns the public key. */
@@ -100,17 +130,24 @@ static CK_OBJECT_HANDLE make_ml_kem_pair(struct task_context *context)
 	CK_MECHANISM mechanism = { CKM_ML_KEM_KEY_PAIR_GEN, NULL, 0 };
 	CK_ULONG set = CKP_ML_KEM_768;
 	CK_BBOOL yes = CK_TRUE, persistent = context->options->persistent;
-	CK_ATTRIBUTE public_template[] = { { CKA_PARAMETER_SET, &set, sizeof set }, { CKA_ENCAPSULATE, &yes, 1 } };
-	CK_ATTRIBUTE private_template[] = { { CKA_TOKEN, &persistent, 1 }, { CKA_DECAPSULATE, &yes, 1 }, { CKA_SENSITIVE, &yes, 1 } };
+	CK_ATTRIBUTE public_template[] = { { CKA_PARAMETER_SET, &set, sizeof set },
+		                           { CKA_ENCAPSULATE, &yes, 1 } };
+	CK_ATTRIBUTE private_template[] = { { CKA_TOKEN, &persistent, 1 },
+		                            { CKA_DECAPSULATE, &yes, 1 },
+		                            { CKA_SENSITIVE, &yes, 1 } };
 	CK_OBJECT_HANDLE public_key;
-	module_must(context->module->p11->C_GenerateKeyPair(context->session, &mechanism, public_template, 2, private_template, 3, &public_key, &context->key),
-		"C_GenerateKeyPair");
+	module_must(context->module->p11->C_GenerateKeyPair(context->session, &mechanism,
+	                                                    public_template, 2, private_template, 3,
+	                                                    &public_key, &context->key),
+	            "C_GenerateKeyPair");
 	return public_key;
 }
 
-#define SHARED_KEY_TEMPLATE                                                                                                         \
-	{ { CKA_CLASS, &(CK_OBJECT_CLASS){ CKO_SECRET_KEY }, sizeof(CK_ULONG) }, { CKA_KEY_TYPE, &(CK_KEY_TYPE){ CKK_AES }, sizeof(CK_ULONG) }, \
-		{ CKA_VALUE_LEN, &(CK_ULONG){ KEY_SIZE }, sizeof(CK_ULONG) }, { CKA_SENSITIVE, &(CK_BBOOL){ CK_TRUE }, 1 } }
+#define SHARED_KEY_TEMPLATE \
+	{ { CKA_CLASS, &(CK_OBJECT_CLASS){ CKO_SECRET_KEY }, sizeof(CK_ULONG) }, \
+	  { CKA_KEY_TYPE, &(CK_KEY_TYPE){ CKK_AES }, sizeof(CK_ULONG) }, \
+	  { CKA_VALUE_LEN, &(CK_ULONG){ KEY_SIZE }, sizeof(CK_ULONG) }, \
+	  { CKA_SENSITIVE, &(CK_BBOOL){ CK_TRUE }, 1 } }
 
 static void prepare_ml_kem(struct task_context *context)
 {
@@ -119,15 +156,23 @@ static void prepare_ml_kem(struct task_context *context)
 	CK_OBJECT_HANDLE public_key = make_ml_kem_pair(context), shared_key;
 	const CK_FUNCTION_LIST_3_2 *p11 = context->module->p11_3_2;
 	context->wrapped_size = sizeof context->wrapped;
-	module_must(p11 ? p11->C_EncapsulateKey(context->session, &mechanism, public_key, template_, 4, context->wrapped, &context->wrapped_size, &shared_key)
-	                : CKR_FUNCTION_NOT_SUPPORTED, "C_EncapsulateKey");
+	module_must(p11 ? p11->C_EncapsulateKey(context->session, &mechanism, public_key, template_,
+	                                        4, context->wrapped, &context->wrapped_size,
+	                                        &shared_key)
+	                : CKR_FUNCTION_NOT_SUPPORTED,
+	            "C_EncapsulateKey");
 }
 
-static void prepare_nothing(struct task_context *context) { (void)context; }
+static void prepare_nothing(struct task_context *context)
+{
+	(void)context;
+}
 
 static void run_random(struct task_context *context)
 {
-	module_must(context->module->p11->C_GenerateRandom(context->session, context->output, context->options->size), "C_GenerateRandom");
+	module_must(context->module->p11->C_GenerateRandom(context->session, context->output,
+	                                                   context->options->size),
+	            "C_GenerateRandom");
 }
 
 static void run_sign(struct task_context *context, CK_MECHANISM *mechanism)
@@ -136,10 +181,15 @@ static void run_sign(struct task_context *context, CK_MECHANISM *mechanism)
 	CK_BYTE signature[SIGNATURE_SIZE_MAX];
 	CK_ULONG size = sizeof signature;
 	module_must(p11->C_SignInit(context->session, mechanism, context->key), "C_SignInit");
-	module_must(p11->C_Sign(context->session, context->data, context->options->size, signature, &size), "C_Sign");
+	module_must(p11->C_Sign(context->session, context->data, context->options->size, signature,
+	                        &size),
+	            "C_Sign");
 }
 
-static void run_ecdsa(struct task_context *context) { run_sign(context, &(CK_MECHANISM){ CKM_ECDSA, NULL, 0 }); }
+static void run_ecdsa(struct task_context *context)
+{
+	run_sign(context, &(CK_MECHANISM){ CKM_ECDSA, NULL, 0 });
+}
 
 static void run_ml_dsa(struct task_context *context)
 {
@@ -154,12 +204,16 @@ static void run_ml_kem(struct task_context *context)
 	CK_MECHANISM mechanism = { CKM_ML_KEM, NULL, 0 };
 	CK_ATTRIBUTE template_[] = SHARED_KEY_TEMPLATE;
 	CK_OBJECT_HANDLE shared_key;
-	module_must(p11->C_DecapsulateKey(context->session, &mechanism, context->key, template_, 4, context->wrapped, context->wrapped_size, &shared_key),
-		"C_DecapsulateKey");
+	module_must(p11->C_DecapsulateKey(context->session, &mechanism, context->key, template_, 4,
+	                                  context->wrapped, context->wrapped_size, &shared_key),
+	            "C_DecapsulateKey");
 	module_must(p11->C_DestroyObject(context->session, shared_key), "C_DestroyObject");
 }
 
-static void run_hmac(struct task_context *context) { run_sign(context, &(CK_MECHANISM){ CKM_SHA256_HMAC, NULL, 0 }); }
+static void run_hmac(struct task_context *context)
+{
+	run_sign(context, &(CK_MECHANISM){ CKM_SHA256_HMAC, NULL, 0 });
+}
 
 static void run_hmac_parts(struct task_context *context)
 {
@@ -169,7 +223,9 @@ static void run_hmac_parts(struct task_context *context)
 	CK_ULONG size = sizeof mac;
 	module_must(p11->C_SignInit(context->session, &mechanism, context->key), "C_SignInit");
 	for (int i = 0; i < 3; i++)
-		module_must(p11->C_SignUpdate(context->session, context->data, context->options->size), "C_SignUpdate");
+		module_must(
+			p11->C_SignUpdate(context->session, context->data, context->options->size),
+			"C_SignUpdate");
 	module_must(p11->C_SignFinal(context->session, mac, &size), "C_SignFinal");
 }
 
@@ -178,7 +234,9 @@ static void encrypt(struct task_context *context, CK_MECHANISM *mechanism)
 	CK_FUNCTION_LIST *p11 = context->module->p11;
 	CK_ULONG size = context->options->size + TAG_SIZE;
 	module_must(p11->C_EncryptInit(context->session, mechanism, context->key), "C_EncryptInit");
-	module_must(p11->C_Encrypt(context->session, context->data, context->options->size, context->output, &size), "C_Encrypt");
+	module_must(p11->C_Encrypt(context->session, context->data, context->options->size,
+	                           context->output, &size),
+	            "C_Encrypt");
 }
 
 static void run_gcm(struct task_context *context)
@@ -186,7 +244,10 @@ static void run_gcm(struct task_context *context)
 	CK_BYTE iv[12] = { 0 };
 	unsigned number = ++context->seed;
 	memcpy(iv, &number, sizeof number);
-	CK_GCM_PARAMS parameters = { .pIv = iv, .ulIvLen = sizeof iv, .ulIvBits = sizeof iv * 8, .ulTagBits = TAG_SIZE * 8 };
+	CK_GCM_PARAMS parameters = { .pIv = iv,
+		                     .ulIvLen = sizeof iv,
+		                     .ulIvBits = sizeof iv * 8,
+		                     .ulTagBits = TAG_SIZE * 8 };
 	encrypt(context, &(CK_MECHANISM){ CKM_AES_GCM, &parameters, sizeof parameters });
 }
 
@@ -198,7 +259,8 @@ static void run_cbc(struct task_context *context)
 
 static void run_session_key(struct task_context *context)
 {
-	context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT, CK_FALSE, "bench-session");
+	context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT, CK_FALSE,
+	                           "bench-session");
 	run_gcm(context);
 	destroy_key(context);
 }
@@ -209,45 +271,59 @@ static void run_unwrapped_key(struct task_context *context)
 	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
 	CK_KEY_TYPE type = CKK_AES;
 	CK_BBOOL yes = CK_TRUE;
-	CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class }, { CKA_KEY_TYPE, &type, sizeof type }, { CKA_ENCRYPT, &yes, 1 },
-		{ CKA_SENSITIVE, &yes, 1 } };
-	module_must(context->module->p11->C_UnwrapKey(context->session, &mechanism, context->wrapping_key, context->wrapped, context->wrapped_size,
-	                                              template_, 4, &context->key), "C_UnwrapKey");
+	CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class },
+		                     { CKA_KEY_TYPE, &type, sizeof type },
+		                     { CKA_ENCRYPT, &yes, 1 },
+		                     { CKA_SENSITIVE, &yes, 1 } };
+	module_must(context->module->p11->C_UnwrapKey(
+			    context->session, &mechanism, context->wrapping_key, context->wrapped,
+			    context->wrapped_size, template_, 4, &context->key),
+	            "C_UnwrapKey");
 	run_gcm(context);
 	destroy_key(context);
 }
 
 static void run_unused_key(struct task_context *context)
 {
-	context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT, context->options->persistent, "bench-unused");
+	context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT,
+	                           context->options->persistent, "bench-unused");
 	destroy_key(context);
 }
 
 static void run_create(struct task_context *context)
 {
-	module_make_ec(context->module, context->session, context->options->persistent, "bench-create");
+	module_make_ec(context->module, context->session, context->options->persistent,
+	               "bench-create");
 }
 
 static void run_create_aes(struct task_context *context)
 {
-	make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT, context->options->persistent, "bench-create");
+	make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT, context->options->persistent,
+	            "bench-create");
 }
 
-/* All that a node has its token do for a persistent EC pair: made, wrapped, authenticated, and out of the token again. */
+/* All that a node has its token do for a persistent EC pair: made, wrapped, authenticated, and out
+ * of the token again. */
 static void run_seal(struct task_context *context)
 {
 	CK_FUNCTION_LIST *p11 = context->module->p11;
 	CK_MECHANISM wrap = { CKM_AES_KEY_WRAP_PAD, NULL, 0 };
 	CK_BYTE wrapped[512];
 	CK_ULONG size = sizeof wrapped;
-	struct module_pair pair = module_make_ec(context->module, context->session, CK_FALSE, "bench-seal");
-	module_must(p11->C_WrapKey(context->session, &wrap, context->wrapping_key, pair.private_key, wrapped, &size), "C_WrapKey");
+	struct module_pair pair = module_make_ec(context->module, context->session, CK_FALSE,
+	                                         "bench-seal");
+	module_must(p11->C_WrapKey(context->session, &wrap, context->wrapping_key, pair.private_key,
+	                           wrapped, &size),
+	            "C_WrapKey");
 	run_hmac(context);
 	module_must(p11->C_DestroyObject(context->session, pair.private_key), "C_DestroyObject");
 	module_must(p11->C_DestroyObject(context->session, pair.public_key), "C_DestroyObject");
 }
 
-static void data_label(char label[32], long number) { snprintf(label, 32, "bench-data-%06ld", number); }
+static void data_label(char label[32], long number)
+{
+	snprintf(label, 32, "bench-data-%06ld", number);
+}
 
 static void run_find(struct task_context *context)
 {
@@ -308,9 +384,13 @@ void task_fill(struct module *module, long objects)
 		char label[32];
 		data_label(label, i);
 		CK_OBJECT_HANDLE object;
-		CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class }, { CKA_TOKEN, &yes, 1 }, { CKA_PRIVATE, &no, 1 },
-			{ CKA_LABEL, label, strlen(label) }, { CKA_VALUE, label, strlen(label) } };
-		module_must(module->p11->C_CreateObject(module->session, template_, 5, &object), "C_CreateObject");
+		CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class },
+			                     { CKA_TOKEN, &yes, 1 },
+			                     { CKA_PRIVATE, &no, 1 },
+			                     { CKA_LABEL, label, strlen(label) },
+			                     { CKA_VALUE, label, strlen(label) } };
+		module_must(module->p11->C_CreateObject(module->session, template_, 5, &object),
+		            "C_CreateObject");
 	}
 }
 
@@ -320,9 +400,11 @@ CK_ULONG task_list(struct module *module)
 	CK_ATTRIBUTE wanted = { CKA_CLASS, &class, sizeof class };
 	CK_OBJECT_HANDLE found[1000];
 	CK_ULONG count, all = 0;
-	module_must(module->p11->C_FindObjectsInit(module->session, &wanted, 1), "C_FindObjectsInit");
+	module_must(module->p11->C_FindObjectsInit(module->session, &wanted, 1),
+	            "C_FindObjectsInit");
 	do {
-		module_must(module->p11->C_FindObjects(module->session, found, 1000, &count), "C_FindObjects");
+		module_must(module->p11->C_FindObjects(module->session, found, 1000, &count),
+		            "C_FindObjects");
 		all += count;
 	} while (count);
 	module_must(module->p11->C_FindObjectsFinal(module->session), "C_FindObjectsFinal");

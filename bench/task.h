@@ -1,11 +1,13 @@
-/* What bench can measure: one call of a PKCS#11 module, or the few that belong together, as an application makes them. */
+/* What bench can measure: one call of a PKCS#11 module, or the few that belong together, as an
+ * application makes them. */
 #pragma once
 #include "bench/module.h"
 
 struct task_options {
-	CK_BBOOL persistent; /* the keys are token objects; else each thread makes session objects */
-	CK_ULONG size;       /* bytes of data a call, where that may be chosen; 0: as the task has it */
-	long objects;        /* how many `find` looks among */
+	/* the keys are token objects; else each thread makes session objects */
+	CK_BBOOL persistent;
+	CK_ULONG size; /* bytes of data a call, where that may be chosen; 0: as the task has it */
+	long objects;  /* how many `find` looks among */
 };
 
 /* Of one thread. */
@@ -24,7 +26,7 @@ struct task {
 	const char *name;
 	CK_ULONG size; /* of the data, if options say nothing else */
 	void (*prepare)(struct task_context *context); /* finds or makes the key */
-	void (*run)(struct task_context *context);     /* what is measured; an error ends the process */
+	void (*run)(struct task_context *context); /* what is measured; an error ends the process */
 };
 
 /* NULL: no such task. */
@@ -34,5 +36,6 @@ void task_prepare(const struct task *task, struct task_context *context);
 void task_release(struct task_context *context);
 /* The data objects that the task `find` looks for. */
 void task_fill(struct module *module, long objects);
-/* Has one search return all data objects, to none of which the process had a handle; how many there were. */
+/* Has one search return all data objects, to none of which the process had a handle; how many there
+ * were. */
 CK_ULONG task_list(struct module *module);

@@ -16,14 +16,17 @@ static void print_settings(const Craton__Status *status)
 	table_print(&table, stdout);
 }
 
-ADMIN_COMMAND(cluster_show_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(cluster_show_run)(struct admin *admin, const struct options *options,
+                                struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	struct complaint why = { "" };
 	enum err err = cluster_facts_fetch(admin, &reply, &why);
-	const char *first = admin->standings[0].err != ERR_OK ? admin->standings[0].complaint.text : why.text;
+	const char *first = admin->standings[0].err != ERR_OK ? admin->standings[0].complaint.text
+	                                                      : why.text;
 	if (err != ERR_OK)
-		return complain(complaint, ERR_CLOSED, "no member answers; first error: %s", admin->config.member_count ? first : "craton.conf lists no member");
+		return complain(complaint, ERR_CLOSED, "no member answers; first error: %s",
+		                admin->config.member_count ? first : "craton.conf lists no member");
 	if (options->json)
 		json_print(status_settings_to_json(reply->status));
 	else
@@ -45,33 +48,42 @@ static void print_delay(struct admin *admin, const char *name)
 	if (is_grace ? facts->grace && facts->grace->next_period_at_ms : facts->audit_hold_seconds)
 		json_put_bool(json_result(), "delayed", true);
 	if (is_grace && facts->grace && facts->grace->next_period_at_ms)
-		printf("The present period runs out first: %s.\n", status_describe_grace(facts).text);
+		printf("The present period runs out first: %s.\n",
+		       status_describe_grace(facts).text);
 	if (is_audit && facts->audit_hold_seconds)
-		printf("The lower value takes effect in %" PRIu64 " h. To apply it now, set it as root on a node.\n",
+		printf("The lower value takes effect in %" PRIu64
+		       " h. To apply it now, set it as root on a node.\n",
 		       (facts->audit_hold_seconds + 3599) / 3600);
 	reply_free(reply);
 }
 
-static enum err change_setting(struct admin *admin, const char *name, const char *value, struct complaint *complaint)
+static enum err change_setting(struct admin *admin, const char *name, const char *value,
+                               struct complaint *complaint)
 {
 	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
-	body.name = (char *)(uintptr_t)name; /* protobuf-c's strings are not const; packing only reads them */
+	/* protobuf-c's strings are not const; packing only reads them */
+	body.name = (char *)(uintptr_t)name;
 	body.value = (char *)(uintptr_t)value;
 	return admin_mutate(admin, REQUEST_FOR(cluster_set, &body), NULL, complaint);
 }
 
-ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
 {
 	enum err err = change_setting(admin, options->operand, options->value, complaint);
 	json_put_text(json_result(), options->operand, options->value);
 	if (err == ERR_OK)
 		print_delay(admin, options->operand);
-	else if (admin->codes.waiting_act && !admin->tls && strcmp(options->operand, "approvals") == 0 && strcmp(options->value, "off") == 0)
-		complain(complaint, err, "%s. Root needs no votes after a wait, whose end `craton status` shows", complaint->text);
+	else if (admin->codes.waiting_act && !admin->tls &&
+	         strcmp(options->operand, "approvals") == 0 && strcmp(options->value, "off") == 0)
+		complain(complaint, err,
+		         "%s. Root needs no votes after a wait, whose end `craton status` shows",
+		         complaint->text);
 	return err;
 }
 
-ADMIN_COMMAND(cluster_end_old_logins_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(cluster_end_old_logins_run)(struct admin *admin, const struct options *options,
+                                          struct complaint *complaint)
 {
 	(void)options;
 	json_put_text(json_result(), "old-tickets", "refuse");
@@ -79,16 +91,19 @@ ADMIN_COMMAND(cluster_end_old_logins_run)(struct admin *admin, const struct opti
 }
 
 /* The node reads the mechanism's name, because it may know more of them. */
-ADMIN_COMMAND(cluster_choose_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(cluster_choose_run)(struct admin *admin, const struct options *options,
+                                  struct complaint *complaint)
 {
 	char name[128];
-	snprintf(name, sizeof name, "meaning %.80s%s", options->operand, options->force ? " forced" : "");
+	snprintf(name, sizeof name, "meaning %.80s%s", options->operand,
+	         options->force ? " forced" : "");
 	json_put_text(json_result(), "mechanism", options->operand);
 	json_put_text(json_result(), "node", options->value);
 	return change_setting(admin, name, options->value, complaint);
 }
 
-ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *options,
+                                   struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = admin_mutate(admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, complaint);
@@ -98,11 +113,15 @@ ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *op
 	return err;
 }
 
-ADMIN_COMMAND(member_set_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(member_set_run)(struct admin *admin, const struct options *options,
+                              struct complaint *complaint)
 {
 	Craton__MemberSet body = CRATON__MEMBER_SET__INIT;
 	if (!duty_named(options->value, &body.duty))
-		return complain(complaint, ERR_CONFIG, "member set: the duty must be active, standby or draining, not \"%s\"", options->value);
+		return complain(
+			complaint, ERR_CONFIG,
+			"member set: the duty must be active, standby or draining, not \"%s\"",
+			options->value);
 	body.node = (char *)(uintptr_t)options->operand;
 	json_put_text(json_result(), "name", options->operand);
 	json_put_text(json_result(), "duty", options->value);

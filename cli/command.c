@@ -40,7 +40,8 @@ static const char *read_variable(const char *name)
 
 static bool find_file(const char *folder, const char *name, char path[PATH_MAX])
 {
-	return snprintf(path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX && access(path, F_OK) == 0;
+	return snprintf(path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX &&
+	       access(path, F_OK) == 0;
 }
 
 const char *admin_conf_find(const char *given, char path[PATH_MAX])
@@ -53,10 +54,13 @@ const char *admin_conf_find(const char *given, char path[PATH_MAX])
 	if (!folder && authority_default_folder(usual, &(struct complaint){ "" }) != ERR_OK)
 		return NULL;
 	folder = folder ? folder : usual;
-	return find_file(folder, "admin.conf", path) || find_file(folder, "auditor.conf", path) ? path : NULL;
+	return find_file(folder, "admin.conf", path) || find_file(folder, "auditor.conf", path)
+	               ? path
+	               : NULL;
 }
 
-enum err admin_conf_open(const char *given, enum identity_kind other_role, struct admin *admin, struct complaint *complaint)
+enum err admin_conf_open(const char *given, enum identity_kind other_role, struct admin *admin,
+                         struct complaint *complaint)
 {
 	char path[PATH_MAX];
 	const char *file = admin_conf_find(given, path);
@@ -83,7 +87,8 @@ int command_run_plain(const struct options *options, plain_command *command)
 	return err == ERR_OK ? COMMAND_OK : err == ERR_USAGE ? COMMAND_USAGE : COMMAND_FAILED;
 }
 
-enum err command_run(const struct options *options, enum command_view view, admin_command *command, struct complaint *complaint)
+enum err command_run(const struct options *options, enum command_view view, admin_command *command,
+                     struct complaint *complaint)
 {
 	struct admin admin;
 	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, complaint);
@@ -102,18 +107,25 @@ COMMAND(completion_run)(const struct options *options, struct complaint *complai
 	return command_print_completion(&program, options->operand);
 }
 
-static int run_on_socket(const struct options *options, const char *socket, const struct command *command)
+static int run_on_socket(const struct options *options, const char *socket,
+                         const struct command *command)
 {
 	struct complaint complaint = { "out of memory" };
 	struct options local = *options;
 	char conf[32], *path = realpath(socket, NULL);
 	if (!path || strchr(path, '\n')) {
 		free(path);
-		complain(&complaint, ERR_CONFIG, "%s is not there, or this user may not reach it; name the socket of [listen] unix in cratond.conf", socket);
+		complain(&complaint, ERR_CONFIG,
+		         "%s is not there, or this user may not reach it; name the socket of "
+		         "[listen] unix in cratond.conf",
+		         socket);
 		return command_failed(&complaint);
 	}
 	int fd = memfd_create("craton.conf", MFD_CLOEXEC);
-	bool is_written = fd >= 0 && dprintf(fd, "[member local]\naddress = \"unix:%s\"\n[members]\nlearn = no\n", path) > 0;
+	bool is_written = fd >= 0 &&
+	                  dprintf(fd,
+	                          "[member local]\naddress = \"unix:%s\"\n[members]\nlearn = no\n",
+	                          path) > 0;
 	snprintf(conf, sizeof conf, "/proc/self/fd/%d", fd);
 	local.conf = conf;
 	int status = is_written ? command->run(&local) : command_failed(&complaint);
@@ -123,13 +135,15 @@ static int run_on_socket(const struct options *options, const char *socket, cons
 	return status;
 }
 
-/* The settings lead to a node's socket: --socket, the settings that --conf or the environment name, or the socket of this host's only node. */
+/* The settings lead to a node's socket: --socket, the settings that --conf or the environment name,
+ * or the socket of this host's only node. */
 static int run_on_node(const struct options *options, const struct command *command)
 {
 	glob_t found = { 0 };
 	const char *socket = options->socket;
 	bool has_settings = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
-	if (!socket && !has_settings && glob(NODE_SOCKETS, 0, NULL, &found) == 0 && found.gl_pathc == 1)
+	if (!socket && !has_settings && glob(NODE_SOCKETS, 0, NULL, &found) == 0 &&
+	    found.gl_pathc == 1)
 		socket = found.gl_pathv[0];
 	int status = socket ? run_on_socket(options, socket, command) : command->run(options);
 	globfree(&found);
@@ -151,7 +165,8 @@ int command_main(int argc, char **argv)
 	options.operand_count = (size_t)(line.words + line.word_count - line.operands);
 	admin_conf_set_authority(options.authority);
 	json_result_begin(options.json);
-	int status = command_takes(line.command, "socket") ? run_on_node(&options, line.command) : line.command->run(&options);
+	int status = command_takes(line.command, "socket") ? run_on_node(&options, line.command)
+	                                                   : line.command->run(&options);
 	if (status != COMMAND_OK)
 		json_result_drop();
 	return json_result_print() ? status : COMMAND_FAILED;

@@ -23,7 +23,8 @@ void table_init(struct table *table, const char *titles)
 	for (const char *at = titles; at; at = strchr(at, ' ')) {
 		at += *at == ' ';
 		assert(table->columns < TABLE_COLUMNS_MAX);
-		snprintf(table->cells[0][table->columns++], TABLE_CELL_SIZE, "%.*s", (int)strcspn(at, " "), at);
+		snprintf(table->cells[0][table->columns++], TABLE_CELL_SIZE, "%.*s",
+		         (int)strcspn(at, " "), at);
 	}
 	table->filled = table->columns;
 }
@@ -34,17 +35,20 @@ void table_add(struct table *table, const char *format, ...)
 	if (table->filled == table->columns)
 		add_row(table);
 	va_start(arguments, format);
-	vsnprintf(table->cells[table->rows - 1][table->filled++], TABLE_CELL_SIZE, format, arguments);
+	vsnprintf(table->cells[table->rows - 1][table->filled++], TABLE_CELL_SIZE, format,
+	          arguments);
 	va_end(arguments);
 }
 
-/* The columns that a cell takes on a terminal. Without the locale C.UTF-8, each character counts as one. */
+/* The columns that a cell takes on a terminal. Without the locale C.UTF-8, each character counts as
+ * one. */
 static int measure_width(const char *text)
 {
 	int width = 0;
 	while (*text) {
 		struct text_character character = escape_read_character(text);
-		int columns = character.is_plain ? wcwidth((wchar_t)character.code) : (int)(character.size * strlen("\\xNN"));
+		int columns = character.is_plain ? wcwidth((wchar_t)character.code)
+		                                 : (int)(character.size * strlen("\\xNN"));
 		width += columns < 0 ? 1 : columns;
 		text += character.size;
 	}

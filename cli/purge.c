@@ -16,14 +16,18 @@ static bool has_unix_member(struct admin *admin, size_t *first)
 }
 
 /* The node decides. This check only spares a question whose answer would not count. */
-enum err purge_confirm(struct admin *admin, const struct options *options, const char *subject, struct complaint *complaint)
+enum err purge_confirm(struct admin *admin, const struct options *options, const char *subject,
+                       struct complaint *complaint)
 {
 	char question[256];
 	size_t first;
 	if (geteuid() != 0 || !has_unix_member(admin, &first))
-		return complain(complaint, ERR_REFUSED, "only root on a node may purge before the grace period ends; run this as root there, with --socket "
+		return complain(complaint, ERR_REFUSED,
+		                "only root on a node may purge before the grace period ends; run "
+		                "this as root there, with --socket "
 		                "and the path of [listen] unix in cratond.conf");
-	snprintf(question, sizeof question, "%s will be lost permanently. Purge? (yes/no)", subject);
+	snprintf(question, sizeof question, "%s will be lost permanently. Purge? (yes/no)",
+	         subject);
 	return options->yes ? ERR_OK : prompt_yes(question, complaint);
 }
 
@@ -44,15 +48,20 @@ enum err purge_send(struct admin *admin, Craton__Purge *purge, struct complaint 
 
 /* ---- slots, and the whole cluster */
 
-static enum err note_candidate(uint32_t *slot, uint32_t candidate, const char *name, struct complaint *complaint)
+static enum err note_candidate(uint32_t *slot, uint32_t candidate, const char *name,
+                               struct complaint *complaint)
 {
 	if (*slot && *slot != candidate)
-		return complain(complaint, ERR_CONFIG, "several slots have or had the label %s; use the id that `craton slot list` shows", name);
+		return complain(complaint, ERR_CONFIG,
+		                "several slots have or had the label %s; use the id that `craton "
+		                "slot list` shows",
+		                name);
 	*slot = candidate;
 	return ERR_OK;
 }
 
-static enum err choose_slot(const struct removed_slots *slots, const char *name, uint32_t *slot, struct complaint *complaint)
+static enum err choose_slot(const struct removed_slots *slots, const char *name, uint32_t *slot,
+                            struct complaint *complaint)
 {
 	const Craton__SlotListReply *present = slots->reply->slot_list;
 	enum err err = ERR_OK;
@@ -62,32 +71,42 @@ static enum err choose_slot(const struct removed_slots *slots, const char *name,
 	for (size_t i = 0; err == ERR_OK && i < slots->count; i++)
 		if (removed_slot_is_named(slots->list[i], name))
 			err = note_candidate(slot, slots->list[i]->slot, name, complaint);
-	return *slot ? err : complain(complaint, ERR_NOT_FOUND, "there is no slot %s; `craton slot list` shows all", name);
+	return *slot ? err
+	             : complain(complaint, ERR_NOT_FOUND,
+	                        "there is no slot %s; `craton slot list` shows all", name);
 }
 
 /* Nothing that is destroyed after the question is purged. */
-static enum err purge_listed(struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
+static enum err purge_listed(struct admin *admin, const struct options *options,
+                             const struct removed_slots *slots, struct complaint *complaint)
 {
 	Craton__Purge purge = CRATON__PURGE__INIT;
 	char subject[128] = "All destroyed keys and removed slots of the cluster";
 	purge.last = slots->reply->index;
 	purge.ends_longer_period = !options->operand;
-	enum err err = options->operand ? choose_slot(slots, options->operand, &purge.slot, complaint) : ERR_OK;
+	enum err err = options->operand
+	                       ? choose_slot(slots, options->operand, &purge.slot, complaint)
+	                       : ERR_OK;
 	if (purge.slot)
-		snprintf(subject, sizeof subject, "The destroyed keys of slot %" PRIu32 ", with those from before a removal or C_InitToken,", purge.slot);
+		snprintf(subject, sizeof subject,
+		         "The destroyed keys of slot %" PRIu32
+		         ", with those from before a removal or C_InitToken,",
+		         purge.slot);
 	json_put(json_result(), "slot", purge.slot ? json_integer(purge.slot) : json_null());
 	if (err == ERR_OK)
 		err = purge_confirm(admin, options, subject, complaint);
 	return err == ERR_OK ? purge_send(admin, &purge, complaint) : err;
 }
 
-ADMIN_COMMAND(slot_purge_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(slot_purge_run)(struct admin *admin, const struct options *options,
+                              struct complaint *complaint)
 {
 	return removed_slots_run(admin, options, purge_listed, complaint);
 }
 
 /* It has no operand, and so purges all slots. */
-ADMIN_COMMAND(cluster_purge_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(cluster_purge_run)(struct admin *admin, const struct options *options,
+                                 struct complaint *complaint)
 {
 	return removed_slots_run(admin, options, purge_listed, complaint);
 }

@@ -5,7 +5,8 @@
 
 #define STATUS_PATIENCE_MS 3000
 
-static enum err build_view(struct admin *admin, struct cluster_status *status, struct complaint *complaint)
+static enum err build_view(struct admin *admin, struct cluster_status *status,
+                           struct complaint *complaint)
 {
 	struct view_answer answers[MEMBERS_MAX];
 	for (size_t i = 0; i < status->count; i++) {
@@ -22,7 +23,9 @@ static enum err build_view(struct admin *admin, struct cluster_status *status, s
 		};
 	}
 	view_finish(&status->view);
-	if (!view_init(&status->view, answers, status->count, status->list ? status->list->member_list : NULL, admin->config.file, clock_wall_ms()))
+	if (!view_init(&status->view, answers, status->count,
+	               status->list ? status->list->member_list : NULL, admin->config.file,
+	               clock_wall_ms()))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	return ERR_OK;
 }
@@ -38,11 +41,14 @@ static bool needs_list(const struct cluster_view *view)
 /* Release 0.2.0 sends the list only on request, and 0.1.0 has none. */
 static void fetch_list(struct admin *admin, struct cluster_status *status)
 {
-	const struct client_member *informed = &admin->config.members[status->view.informed - status->view.members];
-	admin_call_member(admin, informed, REQUEST_FOR_MEMBERS, STATUS_PATIENCE_MS, &status->list, NULL);
+	const struct client_member *informed =
+		&admin->config.members[status->view.informed - status->view.members];
+	admin_call_member(admin, informed, REQUEST_FOR_MEMBERS, STATUS_PATIENCE_MS, &status->list,
+	                  NULL);
 }
 
-enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out, struct complaint *complaint)
+enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out,
+                              struct complaint *complaint)
 {
 	*out = (struct cluster_status){ .count = admin->config.member_count };
 	member_status_fetch(admin, out->replies);
@@ -53,20 +59,26 @@ enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out, s
 	return build_view(admin, out, complaint);
 }
 
-/* Whether a member that the file does not list was left out, was asked at an old address, or has left the cluster. */
+/* Whether a member that the file does not list was left out, was asked at an old address, or has
+ * left the cluster. */
 static bool has_outdated_members(const struct cluster_status *status)
 {
 	struct client_member listed;
 	for (size_t i = 0; status->view.record_count && i < status->view.count; i++) {
 		const struct view_member *member = &status->view.members[i];
-		bool was_asked = i < status->count, can_be_asked = member->record && client_member_from_list(member->record, &listed);
-		if (!member->answer.is_listed && (was_asked != can_be_asked || (was_asked && strcmp(member->answer.address, listed.address_text) != 0)))
+		bool was_asked = i < status->count,
+		     can_be_asked = member->record &&
+		                    client_member_from_list(member->record, &listed);
+		if (!member->answer.is_listed &&
+		    (was_asked != can_be_asked ||
+		     (was_asked && strcmp(member->answer.address, listed.address_text) != 0)))
 			return true;
 	}
 	return false;
 }
 
-enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out, struct complaint *complaint)
+enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out,
+                                  struct complaint *complaint)
 {
 	enum err err = cluster_status_fetch(admin, out, complaint);
 	if (err != ERR_OK || !admin->can_learn || !has_outdated_members(out))
@@ -95,7 +107,8 @@ enum err cluster_facts_fetch(struct admin *admin, Craton__Reply **out, struct co
 	return admin_read(admin, request, out, complaint);
 }
 
-void cluster_status_add_cells(struct table *table, const struct cluster_view *view, const struct view_member *member)
+void cluster_status_add_cells(struct table *table, const struct cluster_view *view,
+                              const struct view_member *member)
 {
 	struct status_row row = status_format_row(view, member);
 	for (size_t i = 0; i < STATUS_COLUMNS; i++)
@@ -106,7 +119,8 @@ static void print_text(const struct cluster_view *view)
 {
 	static struct table table;
 	table_init(&table, "MEMBER ADDRESS " STATUS_TITLES);
-	for (const struct view_member *member = view->members; member < view->members + view->count; member++) {
+	for (const struct view_member *member = view->members; member < view->members + view->count;
+	     member++) {
 		table_add(&table, "%s", member->answer.name);
 		table_add(&table, "%s", *member->answer.address ? member->answer.address : "-");
 		cluster_status_add_cells(&table, view, member);
@@ -115,19 +129,26 @@ static void print_text(const struct cluster_view *view)
 	status_print_lines(stdout, view, false);
 }
 
-/* A certificate that may not read the status learns nothing about the nodes, so no table is shown. */
-static enum err check_certificate(struct admin *admin, const struct cluster_status *status, struct complaint *complaint)
+/* A certificate that may not read the status learns nothing about the nodes, so no table is
+ * shown. */
+static enum err check_certificate(struct admin *admin, const struct cluster_status *status,
+                                  struct complaint *complaint)
 {
 	const Craton__Status *facts = status->view.facts;
 	if (facts && !facts->digest.len) /* answer_backup_status in node/admin/status.c */
-		return complain(complaint, ERR_REFUSED, "the certificate in %s may only take backups; -c FILE selects an administrator's file", admin->config.file);
+		return complain(complaint, ERR_REFUSED,
+		                "the certificate in %s may only take backups; -c FILE selects an "
+		                "administrator's file",
+		                admin->config.file);
 	for (size_t i = 0; !facts && i < status->count; i++)
 		if (status->replies[i].is_revoked)
-			return complain(complaint, ERR_REFUSED, "%s", status->replies[i].complaint.text);
+			return complain(complaint, ERR_REFUSED, "%s",
+			                status->replies[i].complaint.text);
 	return ERR_OK;
 }
 
-ADMIN_COMMAND(status_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(status_run)(struct admin *admin, const struct options *options,
+                          struct complaint *complaint)
 {
 	struct cluster_status status;
 	admin->checks_pin = true;

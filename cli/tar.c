@@ -7,7 +7,8 @@
 
 /* Numbers are octal. */
 struct tar_header {
-	char name[100], mode[8], uid[8], gid[8], size[12], time[12], checksum[8], type, link[100], magic[6], version[2];
+	char name[100], mode[8], uid[8], gid[8], size[12], time[12], checksum[8], type, link[100],
+		magic[6], version[2];
 	char user[32], group[32], device[16], prefix[155], padding[12];
 };
 _Static_assert(sizeof(struct tar_header) == BLOCK_SIZE, "a header is one block");
@@ -26,7 +27,9 @@ static void set_checksum(struct tar_header *header)
 
 void tar_add_file(struct buf *archive, const struct tar_file *file)
 {
-	struct tar_header header = { .gid = "0000000", .type = '0', .magic = "ustar", .version = { '0', '0' } };
+	struct tar_header header = {
+		.gid = "0000000", .type = '0', .magic = "ustar", .version = { '0', '0' }
+	};
 	escape_controls(header.name, sizeof header.name, file->name);
 	snprintf(header.prefix, sizeof header.prefix, "%s", file->folder ? file->folder : "");
 	snprintf(header.mode, sizeof header.mode, "%07o", file->mode & 0777);

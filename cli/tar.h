@@ -10,7 +10,8 @@ struct tar_file {
 	const char *folder; /* NULL: none */
 	const char *name;   /* control characters are escaped, and the result is cut to 99 bytes */
 	unsigned mode;
-	const char *user;   /* the owner after root has unpacked it; NULL, or unknown on that host: `uid` */
+	/* the owner after root has unpacked it; NULL, or unknown on that host: `uid` */
+	const char *user;
 	unsigned uid;
 	struct bytes content;
 };

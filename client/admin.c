@@ -3,19 +3,25 @@
 #include <stdio.h>
 #include <string.h>
 
-enum err admin_open(const char *file, enum identity_kind other_role, struct admin *admin, struct complaint *complaint)
+enum err admin_open(const char *file, enum identity_kind other_role, struct admin *admin,
+                    struct complaint *complaint)
 {
 	*admin = (struct admin){ 0 };
 	enum err err = client_config_load(file, &admin->config, complaint);
 	if (err == ERR_OK && admin->config.certificate_file) {
 		struct identity expected = { .kind = IDENTITY_ADMIN };
-		err = tls_create(admin->config.authority_file, admin->config.certificate_file, admin->config.key_file,
-		                 &expected, &admin->tls, complaint);
+		err = tls_create(admin->config.authority_file, admin->config.certificate_file,
+		                 admin->config.key_file, &expected, &admin->tls, complaint);
 		if (err != ERR_OK && other_role != IDENTITY_ADMIN)
-			err = tls_create(admin->config.authority_file, admin->config.certificate_file, admin->config.key_file,
-			                 &(struct identity){ .kind = other_role }, &admin->tls, complaint);
+			err = tls_create(admin->config.authority_file,
+			                 admin->config.certificate_file, admin->config.key_file,
+			                 &(struct identity){ .kind = other_role }, &admin->tls,
+			                 complaint);
 		if (err != ERR_OK)
-			complain(complaint, err, "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an administrator's file)", complaint->text, admin->config.file);
+			complain(complaint, err,
+			         "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an "
+			         "administrator's file)",
+			         complaint->text, admin->config.file);
 	}
 	if (err == ERR_OK)
 		learned_members_load(admin);
@@ -31,7 +37,8 @@ void admin_close(struct admin *admin)
 	*admin = (struct admin){ 0 };
 }
 
-const struct client_member *admin_member(const struct admin *admin, const char *name, struct complaint *complaint)
+const struct client_member *admin_member(const struct admin *admin, const char *name,
+                                         struct complaint *complaint)
 {
 	char names[256] = "";
 	for (size_t i = 0; i < admin->config.member_count; i++) {
@@ -41,7 +48,8 @@ const struct client_member *admin_member(const struct admin *admin, const char *
 		size_t used = strlen(names);
 		snprintf(names + used, sizeof names - used, " %s", member->name);
 	}
-	complain(complaint, ERR_NOT_FOUND, "unknown member %s; the members in %s are:%s", name, admin->config.file, names);
+	complain(complaint, ERR_NOT_FOUND, "unknown member %s; the members in %s are:%s", name,
+	         admin->config.file, names);
 	return NULL;
 }
 
@@ -75,5 +83,6 @@ void admin_warn_if_stale(const struct admin *admin)
 	if (!admin->is_stale)
 		return;
 	fflush(stdout);
-	fprintf(stderr, "craton: warning: no member that answered is in contact with a majority, so the result may be out of date; see `craton status`\n");
+	fprintf(stderr, "craton: warning: no member that answered is in contact with a majority, "
+	                "so the result may be out of date; see `craton status`\n");
 }

@@ -1,5 +1,6 @@
-/* The census of a command: it connects to all members side by side, chooses the cluster that most members of its craton.conf belong to
- * (wire/transport/census.h), and notes each member's standing. */
+/* The census of a command: it connects to all members side by side, chooses the cluster that most
+ * members of its craton.conf belong to (wire/transport/census.h), and notes each member's
+ * standing. */
 #include "wire/transport/census.h"
 #include "client/client_private.h"
 #include "client/learned_members.h"
@@ -23,13 +24,16 @@ static enum err receive_hello(struct census_run *run, size_t i)
 {
 	struct admin_connection *connection = &run->connections[i];
 	enum received received = RECEIVED_NOTHING;
-	enum err err = run->has_sent_hello[i] ? ERR_OK : channel_dial_on(connection->channel, &run->events[i]);
+	enum err err = run->has_sent_hello[i]
+	                       ? ERR_OK
+	                       : channel_dial_on(connection->channel, &run->events[i]);
 	if (err == ERR_OK && !run->has_sent_hello[i] && !run->events[i]) {
 		run->has_sent_hello[i] = true;
 		err = call_send_hello_for_health(connection->channel, PROGRAM);
 	}
 	if (err == ERR_OK && run->has_sent_hello[i])
-		err = call_receive_reply(connection->channel, FRAME_SIZE_MAX_EARLY, 0, &received, &connection->hello, &run->events[i]);
+		err = call_receive_reply(connection->channel, FRAME_SIZE_MAX_EARLY, 0, &received,
+		                         &connection->hello, &run->events[i]);
 	return err == ERR_OK && received == RECEIVED_HEARTBEAT ? ERR_MALFORMED : err;
 }
 
@@ -49,7 +53,8 @@ static void begin_connection(struct census_run *run, size_t i)
 	struct admin_connection *connection = &run->connections[i];
 	struct identity expected = connection_expect(connection->member);
 	struct channel *channel = NULL;
-	enum err err = channel_dial(&connection->member->address, NULL, run->admin->tls, &expected, &channel);
+	enum err err = channel_dial(&connection->member->address, NULL, run->admin->tls, &expected,
+	                            &channel);
 	connection->channel = err == ERR_OK ? channel : NULL;
 	census_note_asked(&run->census, i, clock_ms());
 	note_progress(run, i, err == ERR_OK ? receive_hello(run, i) : err);
@@ -60,8 +65,11 @@ static void wait_for_connections(struct census_run *run, deadline_ms until)
 	const struct census *census = &run->census;
 	struct pollfd wanted[MEMBERS_MAX];
 	for (size_t i = 0; i < census->count; i++) {
-		const struct channel *channel = census->votes[i].state == CENSUS_PENDING ? run->connections[i].channel : NULL;
-		wanted[i] = (struct pollfd){ .fd = channel ? channel_fd(channel) : -1, .events = run->events[i] };
+		const struct channel *channel = census->votes[i].state == CENSUS_PENDING
+		                                        ? run->connections[i].channel
+		                                        : NULL;
+		wanted[i] = (struct pollfd){ .fd = channel ? channel_fd(channel) : -1,
+			                     .events = run->events[i] };
 		if (channel && channel_dial_until(channel) < until)
 			until = channel_dial_until(channel);
 	}
@@ -87,15 +95,22 @@ static bool has_only_silent_left(const struct census_run *run)
 	return run->census.has_reply;
 }
 
-/* A slow member may be the only one in contact, so it gets more time than the choice of the cluster needs. */
+/* A slow member may be the only one in contact, so it gets more time than the choice of the cluster
+ * needs. */
 static struct census_step choose_step(const struct census_run *run, int64_t now_ms)
 {
 	struct census_step step = census_next(&run->census, now_ms);
 	if (run->admin->is_hasty)
-		return step.action == CENSUS_WAIT && has_only_silent_left(run) ? (struct census_step){ .action = CENSUS_END } : step;
+		return step.action == CENSUS_WAIT && has_only_silent_left(run)
+		               ? (struct census_step){ .action = CENSUS_END }
+		               : step;
 	deadline_ms until = run->census.begun_ms + SUSPECT_MS;
-	bool lacks_contact = !run->admin->is_stale && !count_standing(run->admin, STANDING_IN_CONTACT) && count_standing(run->admin, STANDING_SUSPECT);
-	return step.action == CENSUS_END && lacks_contact && now_ms < until ? (struct census_step){ .action = CENSUS_WAIT, .until = until } : step;
+	bool lacks_contact = !run->admin->is_stale &&
+	                     !count_standing(run->admin, STANDING_IN_CONTACT) &&
+	                     count_standing(run->admin, STANDING_SUSPECT);
+	return step.action == CENSUS_END && lacks_contact && now_ms < until
+	               ? (struct census_step){ .action = CENSUS_WAIT, .until = until }
+	               : step;
 }
 
 static void connect_all(struct census_run *run)
@@ -105,7 +120,8 @@ static void connect_all(struct census_run *run)
 	for (size_t i = 0; i < run->census.count; i++) {
 		run->connections[i].member = &run->admin->config.members[i];
 		run->was_silent[i] = members[i].standing == STANDING_SUSPECT;
-		members[i] = (struct member_standing){ .standing = STANDING_SUSPECT, .is_foreign = members[i].is_foreign };
+		members[i] = (struct member_standing){ .standing = STANDING_SUSPECT,
+			                               .is_foreign = members[i].is_foreign };
 	}
 	while ((step = choose_step(run, clock_ms())).action != CENSUS_END) {
 		if (step.action == CENSUS_ASK)
@@ -116,7 +132,8 @@ static void connect_all(struct census_run *run)
 	for (size_t i = 0; i < run->census.count; i++) {
 		if (members[i].standing != STANDING_SUSPECT)
 			continue;
-		members[i].err = connection_finish_hello(&run->connections[i], ERR_TIMEOUT, &members[i].complaint);
+		members[i].err = connection_finish_hello(&run->connections[i], ERR_TIMEOUT,
+		                                         &members[i].complaint);
 		if (deadline_passed(run->census.deadline))
 			members[i].standing = STANDING_LOST;
 	}
@@ -124,7 +141,8 @@ static void connect_all(struct census_run *run)
 
 /* ---- the members of the cluster */
 
-/* Each such member of the file is reported once. If no member of the file has voted, the saved list decides, or else this member. */
+/* Each such member of the file is reported once. If no member of the file has voted, the saved list
+ * decides, or else this member. */
 static bool report_if_foreign(struct admin *admin, const struct admin_connection *connection)
 {
 	const struct client_member *member = connection->member;
@@ -139,36 +157,47 @@ static bool report_if_foreign(struct admin *admin, const struct admin_connection
 	if (id_equal(&connection->cluster, &admin->cluster))
 		return false;
 	if (!standing->is_foreign && !is_learned)
-		fprintf(stderr, "craton: %s belongs to another cluster than the others, and is left out; stop its node, or correct [member %s] in %s\n", member->name,
-		        member->name, admin->config.file);
+		fprintf(stderr,
+		        "craton: %s belongs to another cluster than the others, and is left out; "
+		        "stop its node, or correct [member %s] in %s\n",
+		        member->name, member->name, admin->config.file);
 	standing->is_foreign = true;
 	return true;
 }
 
-static enum err check_identity(struct admin *admin, const struct admin_connection *connection, struct complaint *complaint)
+static enum err check_identity(struct admin *admin, const struct admin_connection *connection,
+                               struct complaint *complaint)
 {
 	if (report_if_foreign(admin, connection))
-		return complain(complaint, ERR_CLOSED, "%s: belongs to another cluster than the others", connection->member->name);
+		return complain(complaint, ERR_CLOSED,
+		                "%s: belongs to another cluster than the others",
+		                connection->member->name);
 	if (revoked_keys_check_peer(connection->channel))
-		return complain(complaint, ERR_CLOSED, "%s: its certificate is revoked", connection->member->name);
+		return complain(complaint, ERR_CLOSED, "%s: its certificate is revoked",
+		                connection->member->name);
 	return ERR_OK;
 }
 
-enum err census_check_era(const struct admin *admin, const struct admin_connection *connection, struct complaint *complaint)
+enum err census_check_era(const struct admin *admin, const struct admin_connection *connection,
+                          struct complaint *complaint)
 {
 	if (connection->hello->hello->era >= admin->era || id_is_zero(&connection->cluster))
 		return ERR_OK;
-	return complain(complaint, ERR_CLOSED, "%s: was left behind when the cluster was restored or recovered", connection->member->name);
+	return complain(complaint, ERR_CLOSED,
+	                "%s: was left behind when the cluster was restored or recovered",
+	                connection->member->name);
 }
 
-/* The members tell of each other's revocation and of later eras, so none is judged before all have replied. */
+/* The members tell of each other's revocation and of later eras, so none is judged before all have
+ * replied. */
 static void judge_members(struct census_run *run)
 {
 	struct admin *admin = run->admin;
 	for (size_t i = 0; i < run->census.count; i++) {
 		struct member_standing *member = &admin->standings[i];
 		if (member->err == ERR_OK)
-			member->err = check_identity(admin, &run->connections[i], &member->complaint);
+			member->err = check_identity(admin, &run->connections[i],
+			                             &member->complaint);
 		if (member->err == ERR_OK && run->census.votes[i].era > admin->era)
 			admin->era = run->census.votes[i].era;
 	}
@@ -177,7 +206,9 @@ static void judge_members(struct census_run *run)
 		struct admin_connection *connection = &run->connections[i];
 		if (!connection->channel)
 			continue;
-		if (member->err == ERR_OK && (member->err = census_check_era(admin, connection, &member->complaint)) == ERR_OK)
+		if (member->err == ERR_OK &&
+		    (member->err = census_check_era(admin, connection, &member->complaint)) ==
+		            ERR_OK)
 			member->err = admin_check_contact(admin, connection, &member->complaint);
 		member->standing = member->err == ERR_OK ? connection->standing : STANDING_LOST;
 		member->index = member->err == ERR_OK ? run->census.votes[i].index : 0;
@@ -186,7 +217,8 @@ static void judge_members(struct census_run *run)
 	}
 }
 
-/* Every majority has a member that has applied all acknowledged changes. Fewer members may all have been cut off a moment ago. */
+/* Every majority has a member that has applied all acknowledged changes. Fewer members may all have
+ * been cut off a moment ago. */
 static void learn_unless_majority(struct census_run *run)
 {
 	struct admin *admin = run->admin;
@@ -195,7 +227,9 @@ static void learn_unless_majority(struct census_run *run)
 	size_t in_contact = count_standing(admin, STANDING_IN_CONTACT);
 	for (size_t i = 0; i < run->census.count; i++) {
 		struct admin_connection *connection = &run->connections[i];
-		bool has_list = admin->standings[i].err == ERR_OK && connection->hello->hello->health; /* 0.1.0 has none */
+		/* 0.1.0 has none */
+		bool has_list = admin->standings[i].err == ERR_OK &&
+		                connection->hello->hello->health;
 		if (has_list && (!best || connection->hello->index > best->hello->index))
 			best = connection;
 	}
@@ -210,7 +244,10 @@ static void run_census(struct admin *admin, bool learns)
 {
 	struct census_run run = {
 		.admin = admin,
-		.census = { .count = admin->config.member_count, .asks_all = true, .begun_ms = clock_ms(), .deadline = deadline_in(admin->config.connect_ms) },
+		.census = { .count = admin->config.member_count,
+		            .asks_all = true,
+		            .begun_ms = clock_ms(),
+		            .deadline = deadline_in(admin->config.connect_ms) },
 	};
 	connect_all(&run);
 	admin->has_census = true;
@@ -236,11 +273,14 @@ void admin_inherit_haste(struct admin *admin, const struct admin *from)
 	admin->is_hasty = from->is_hasty;
 	for (size_t i = 0; i < admin->config.member_count && admin->is_hasty; i++)
 		for (size_t k = 0; k < from->config.member_count; k++)
-			if (from->standings[k].standing == STANDING_SUSPECT && strcmp(from->config.members[k].name, admin->config.members[i].name) == 0)
+			if (from->standings[k].standing == STANDING_SUSPECT &&
+			    strcmp(from->config.members[k].name, admin->config.members[i].name) ==
+			            0)
 				admin->standings[i].standing = STANDING_SUSPECT;
 }
 
-enum err census_check_member(struct admin *admin, const struct admin_connection *connection, struct complaint *complaint)
+enum err census_check_member(struct admin *admin, const struct admin_connection *connection,
+                             struct complaint *complaint)
 {
 	if (!admin->has_census && id_is_zero(&admin->cluster) && admin->config.member_count > 1)
 		run_census(admin, false);

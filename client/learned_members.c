@@ -1,4 +1,5 @@
-/* FILE.members: the SHA-256 of the file's own members, the cluster's id, and a packed MemberListReply. */
+/* FILE.members: the SHA-256 of the file's own members, the cluster's id, and a packed
+ * MemberListReply. */
 #include "client/learned_members.h"
 #include "base/crypto/digest.h"
 #include "base/file.h"
@@ -25,7 +26,8 @@ static void hash_listed(const struct admin *admin, uint8_t out[SHA256_SIZE])
 	for (size_t i = 0; i < admin_count_listed(admin); i++) {
 		const struct client_member *member = &admin->config.members[i];
 		parts[count++] = (struct bytes){ member->name, strlen(member->name) + 1 };
-		parts[count++] = (struct bytes){ member->address_text, strlen(member->address_text) + 1 };
+		parts[count++] = (struct bytes){ member->address_text,
+			                         strlen(member->address_text) + 1 };
 	}
 	sha256(parts, count, out);
 }
@@ -45,12 +47,14 @@ static void free_member(struct client_member *member)
 static void append_member(struct admin *admin, const struct client_member *member)
 {
 	struct client_config *config = &admin->config;
-	struct client_member copy = { strdup(member->name), strdup(member->address_text), member->address };
+	struct client_member copy = { strdup(member->name), strdup(member->address_text),
+		                      member->address };
 	if (!copy.name || !copy.address_text) {
 		free_member(&copy);
 		return;
 	}
-	admin->standings[config->member_count] = (struct member_standing){ .standing = STANDING_UNKNOWN };
+	admin->standings[config->member_count] =
+		(struct member_standing){ .standing = STANDING_UNKNOWN };
 	config->members[config->member_count++] = copy;
 	admin->learned_count++;
 }
@@ -58,8 +62,11 @@ static void append_member(struct admin *admin, const struct client_member *membe
 void learned_members_append(struct admin *admin, const Craton__MemberListReply *list)
 {
 	struct client_member member;
-	for (size_t i = 0; admin->can_learn && i < list->n_members && admin->config.member_count < MEMBERS_MAX; i++)
-		if (client_member_from_list(list->members[i], &member) && !admin_member(admin, member.name, NULL))
+	for (size_t i = 0;
+	     admin->can_learn && i < list->n_members && admin->config.member_count < MEMBERS_MAX;
+	     i++)
+		if (client_member_from_list(list->members[i], &member) &&
+		    !admin_member(admin, member.name, NULL))
 			append_member(admin, &member);
 }
 
@@ -76,7 +83,8 @@ void learned_members_replace(struct admin *admin, const Craton__MemberListReply 
 static bool has_trusted_owner(const struct admin *admin, const char *path)
 {
 	struct stat saved, settings;
-	return lstat(path, &saved) == 0 && stat(admin->config.file, &settings) == 0 && S_ISREG(saved.st_mode) &&
+	return lstat(path, &saved) == 0 && stat(admin->config.file, &settings) == 0 &&
+	       S_ISREG(saved.st_mode) &&
 	       (saved.st_uid == 0 || saved.st_uid == geteuid() || saved.st_uid == settings.st_uid);
 }
 
@@ -84,11 +92,13 @@ static void unpack_saved(struct admin *admin, const struct buf *saved)
 {
 	uint8_t expected[SHA256_SIZE];
 	struct cursor cursor = cursor_over(saved->data, saved->size);
-	const uint8_t *hash = cursor_bytes(&cursor, SHA256_SIZE), *cluster = cursor_bytes(&cursor, ID_SIZE);
+	const uint8_t *hash = cursor_bytes(&cursor, SHA256_SIZE),
+		      *cluster = cursor_bytes(&cursor, ID_SIZE);
 	hash_listed(admin, expected);
 	if (cursor.failed || memcmp(hash, expected, SHA256_SIZE) != 0)
 		return;
-	Craton__MemberListReply *list = craton__member_list_reply__unpack(NULL, cursor.size, cursor.data);
+	Craton__MemberListReply *list = craton__member_list_reply__unpack(NULL, cursor.size,
+	                                                                  cursor.data);
 	if (!list)
 		return;
 	id_from_bytes(&admin->saved_id, cluster, ID_SIZE);
@@ -101,7 +111,9 @@ void learned_members_load(struct admin *admin)
 {
 	char path[PATH_MAX];
 	struct buf saved;
-	struct client_member *members = is_wanted(admin) ? reallocarray(admin->config.members, MEMBERS_MAX, sizeof *members) : NULL;
+	struct client_member *members =
+		is_wanted(admin) ? reallocarray(admin->config.members, MEMBERS_MAX, sizeof *members)
+				 : NULL;
 	if (!members)
 		return;
 	admin->config.members = members;
@@ -114,7 +126,8 @@ void learned_members_load(struct admin *admin)
 	buf_finish(&saved);
 }
 
-bool learned_members_are_stale(const struct admin *admin, const struct id *cluster, uint64_t version)
+bool learned_members_are_stale(const struct admin *admin, const struct id *cluster,
+                               uint64_t version)
 {
 	char path[PATH_MAX];
 	if (!is_wanted(admin) || !version || id_is_zero(cluster))
@@ -137,7 +150,8 @@ static bool has_unlisted(const struct admin *admin, const Craton__MemberListRepl
 	return false;
 }
 
-static void write_saved(const struct admin *admin, const char *path, const Craton__MemberListReply *list)
+static void write_saved(const struct admin *admin, const char *path,
+                        const Craton__MemberListReply *list)
 {
 	uint8_t hash[SHA256_SIZE];
 	struct buf saved;
@@ -151,7 +165,8 @@ static void write_saved(const struct admin *admin, const char *path, const Crato
 }
 
 /* A craton.conf that lists every member gets no file beside it. */
-void learned_members_save(struct admin *admin, const struct id *cluster, const Craton__MemberListReply *list)
+void learned_members_save(struct admin *admin, const struct id *cluster,
+                          const Craton__MemberListReply *list)
 {
 	char path[PATH_MAX];
 	if (!find_path(admin, path))

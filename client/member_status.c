@@ -4,18 +4,21 @@
 #include "wire/transport/census.h"
 #include <poll.h>
 
-#define LAPSE_MS 300 /* a lease that lapsed after an election, or on a busy host, is renewed by then */
+/* a lease that lapsed after an election, or on a busy host, is renewed by then */
+#define LAPSE_MS 300
 
 /* Members of an earlier era may still be a majority of the old cluster, and serve. */
 static void find_left_behind(struct member_status *statuses, size_t count)
 {
 	uint64_t latest = 0;
 	for (size_t i = 0; i < count; i++) {
-		const Craton__Status *body = statuses[i].is_excluded ? NULL : member_status(&statuses[i]);
+		const Craton__Status *body = statuses[i].is_excluded ? NULL
+		                                                     : member_status(&statuses[i]);
 		latest = body && body->era > latest ? body->era : latest;
 	}
 	for (size_t i = 0; i < count; i++) {
-		const Craton__Status *body = statuses[i].is_excluded ? NULL : member_status(&statuses[i]);
+		const Craton__Status *body = statuses[i].is_excluded ? NULL
+		                                                     : member_status(&statuses[i]);
 		statuses[i].is_left_behind = body && body->era < latest;
 		statuses[i].is_excluded |= statuses[i].is_left_behind;
 	}
@@ -26,7 +29,9 @@ static struct id count_votes(const struct member_status *statuses, size_t count)
 	struct census_vote votes[MEMBERS_MAX] = { 0 };
 	for (size_t i = 0; i < count; i++) {
 		const Craton__Status *body = member_status(&statuses[i]);
-		votes[i] = (struct census_vote){ CENSUS_DONE, statuses[i].cluster, body ? body->era : 0, body ? body->applied_index : 0 };
+		votes[i] = (struct census_vote){ CENSUS_DONE, statuses[i].cluster,
+			                         body ? body->era : 0,
+			                         body ? body->applied_index : 0 };
 	}
 	return census_find_winner(votes, count);
 }
@@ -45,7 +50,8 @@ void member_status_mark_excluded(struct member_status *statuses, size_t count)
 {
 	struct id meant = find_cluster(statuses, count);
 	for (size_t i = 0; i < count; i++)
-		statuses[i].is_excluded = !id_is_zero(&statuses[i].cluster) && !id_equal(&statuses[i].cluster, &meant);
+		statuses[i].is_excluded = !id_is_zero(&statuses[i].cluster) &&
+		                          !id_equal(&statuses[i].cluster, &meant);
 	find_left_behind(statuses, count);
 }
 
@@ -106,11 +112,13 @@ const Craton__Status *member_status(const struct member_status *status)
 bool member_is_serving(const struct member_status *status)
 {
 	const Craton__Status *body = member_status(status);
-	return body && !status->is_excluded && node_state_parse(body->state) == NODE_SERVING && body->leader[0] && view_hears_leader(body);
+	return body && !status->is_excluded && node_state_parse(body->state) == NODE_SERVING &&
+	       body->leader[0] && view_hears_leader(body);
 }
 
 bool member_is_stuck(const struct member_status *status)
 {
 	const Craton__Status *body = member_status(status);
-	return body && (node_state_parse(body->state) == NODE_TOKEN_HANGS || node_state_parse(body->state) == NODE_NEEDS_ENROLMENT);
+	return body && (node_state_parse(body->state) == NODE_TOKEN_HANGS ||
+	                node_state_parse(body->state) == NODE_NEEDS_ENROLMENT);
 }

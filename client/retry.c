@@ -14,7 +14,8 @@ static bool is_final(struct retry_result result)
 struct retry_step retry_next(const struct retry *retry, int64_t now_ms)
 {
 	size_t member = (retry->first + retry->attempts) % retry->count;
-	const struct retry_step attempt = { .action = RETRY_ATTEMPT, .member = member }, end = { .action = RETRY_END };
+	const struct retry_step attempt = { .action = RETRY_ATTEMPT, .member = member },
+				end = { .action = RETRY_END };
 	deadline_ms next_round = retry->attempted_ms + RETRY_PAUSE_MS;
 	if (retry->attempts && is_final(retry->result))
 		return end;
@@ -22,7 +23,9 @@ struct retry_step retry_next(const struct retry *retry, int64_t now_ms)
 		return attempt;
 	if (!retry_is_transient(retry->result.err) || retry->attempted_ms >= retry->deadline)
 		return end;
-	return now_ms < next_round ? (struct retry_step){ .action = RETRY_WAIT, .until = next_round } : attempt;
+	return now_ms < next_round
+	               ? (struct retry_step){ .action = RETRY_WAIT, .until = next_round }
+	               : attempt;
 }
 
 static int rank_result(struct retry_result result)
@@ -37,7 +40,8 @@ static int rank_result(struct retry_result result)
 bool retry_note_result(struct retry *retry, struct retry_result result, int64_t now_ms)
 {
 	retry->attempts %= retry->count;
-	bool is_reported = retry->attempts == 0 || rank_result(result) >= rank_result(retry->result);
+	bool is_reported = retry->attempts == 0 ||
+	                   rank_result(result) >= rank_result(retry->result);
 	if (is_reported)
 		retry->result = result;
 	retry->attempts++;
@@ -45,7 +49,8 @@ bool retry_note_result(struct retry *retry, struct retry_result result, int64_t 
 	return is_reported;
 }
 
-enum err retry_run(struct retry *retry, retry_attempt *attempt, void *data, struct complaint *complaint)
+enum err retry_run(struct retry *retry, retry_attempt *attempt, void *data,
+                   struct complaint *complaint)
 {
 	struct retry_step step;
 	while ((step = retry_next(retry, clock_ms())).action != RETRY_END) {

@@ -1,5 +1,5 @@
-/* The retry loop of `craton`. A round makes one attempt at each member, until one has a final result. Further rounds follow while the error may pass and
- * the deadline has not. */
+/* The retry loop of `craton`. A round makes one attempt at each member, until one has a final
+ * result. Further rounds follow while the error may pass and the deadline has not. */
 #pragma once
 #include "base/clock.h"
 #include "base/err.h"
@@ -29,11 +29,13 @@ struct retry_step {
 
 /* Pure: no clock, no socket. */
 struct retry_step retry_next(const struct retry *retry, int64_t now_ms);
-/* Records the attempt that retry_next asked for. True if its result is now the one to report: a member's reply says more than another's silence. */
+/* Records the attempt that retry_next asked for. True if its result is now the one to report: a
+ * member's reply says more than another's silence. */
 bool retry_note_result(struct retry *retry, struct retry_result result, int64_t now_ms);
 /* Whether the same request may succeed later after this error. */
 bool retry_is_transient(enum err err);
 
 typedef struct retry_result retry_attempt(void *data, size_t member, struct complaint *complaint);
 /* Makes the attempts and waits. Returns retry->result.err, with the complaint of that attempt. */
-enum err retry_run(struct retry *retry, retry_attempt *attempt, void *data, struct complaint *complaint);
+enum err retry_run(struct retry *retry, retry_attempt *attempt, void *data,
+                   struct complaint *complaint);

@@ -7,13 +7,17 @@
 
 #define PAUSE_FIRST_MS 10
 #define PAUSE_LAST_MS 250
-#define HEDGE_TIMES 3     /* what a member takes, peaks counted: where many wait for one token, second requests only make the queue longer */
+/* what a member takes, peaks counted: where many wait for one token, second requests only make the
+ * queue longer */
+#define HEDGE_TIMES 3
 
 /* When a second member is asked, for each kind of request. */
 static const struct {
-	int64_t silence_ms; /* once the first is silent for so long, and for the way to it, up to SILENCE_MS; */
-	bool is_hedged;     /* once it is slow: HEDGE_TIMES what it takes, within [hedge] least and most; */
-	bool is_sent_once;  /* never, if it may have the request */
+	/* once the first is silent for so long, and for the way to it, up to SILENCE_MS; */
+	int64_t silence_ms;
+	/* once it is slow: HEDGE_TIMES what it takes, within [hedge] least and most; */
+	bool is_hedged;
+	bool is_sent_once; /* never, if it may have the request */
 } timings[] = {
 	[REQUEST_READ] = { .silence_ms = HEARTBEAT_DUE_MS, .is_hedged = true },
 	[REQUEST_SHORT_MUTATION] = { .silence_ms = HEARTBEAT_DUE_MS },
@@ -31,17 +35,23 @@ static int64_t max_of(int64_t a, int64_t b)
 	return a > b ? a : b;
 }
 
-/* The use of a key asks for no more than its creation. But once a member has told that the key is gone, one that is behind must not find it.
- * While this process destroys the key, a search may already have missed it, so a use asks for all that the process has seen. */
+/* The use of a key asks for no more than its creation. But once a member has told that the key is
+ * gone, one that is behind must not find it. While this process destroys the key, a search may
+ * already have missed it, so a use asks for all that the process has seen. */
 static uint64_t find_index_min(const struct group *group, const struct request *request)
 {
-	uint64_t gone = request->about && !request->about->carried ? atomic_load(&request->about->gone_by) : 0;
-	if (!request->index_min || (request->about && !request->about->carried && atomic_load(&request->about->mutations)))
-		return group->index_seen > request->index_min ? group->index_seen : request->index_min;
+	uint64_t gone = request->about && !request->about->carried
+	                        ? atomic_load(&request->about->gone_by)
+	                        : 0;
+	if (!request->index_min ||
+	    (request->about && !request->about->carried && atomic_load(&request->about->mutations)))
+		return group->index_seen > request->index_min ? group->index_seen
+		                                              : request->index_min;
 	return request->index_min > gone ? request->index_min : gone;
 }
 
-void call_begin(struct call *call, struct group *group, const struct request *request, int64_t now_ms)
+void call_begin(struct call *call, struct group *group, const struct request *request,
+                int64_t now_ms)
 {
 	const struct multipart *multipart = request->multipart;
 	int64_t command_ms = group->settings.command_ms;
@@ -64,7 +74,9 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->pause_ms = PAUSE_FIRST_MS;
 	call->end_ms = now_ms + (request->most_ms ? request->most_ms : command_ms * COMMANDS_MAX);
 	call->deadline_ms = min_of(now_ms + command_ms, call->end_ms);
-	call->outage_ms = request->is_look || request->most_ms || call->bound ? 0 : group->settings.outage_ms;
+	call->outage_ms = request->is_look || request->most_ms || call->bound
+	                          ? 0
+	                          : group->settings.outage_ms;
 	call->err = ERR_CLOSED;
 	if (group->hedge_credit < HEDGE_CREDIT_MAX)
 		group->hedge_credit++;
@@ -85,36 +97,43 @@ static int64_t silence_ms(const struct call *call, const struct attempt *attempt
 	const struct group_settings *settings = &call->group->settings;
 	if (attempt->is_working)
 		return HEARTBEAT_MISSED_MS;
-	if (call->stale && !attempt->member->is_suspect) /* a key that is not found is worse than a stall */
+	/* a key that is not found is worse than a stall */
+	if (call->stale && !attempt->member->is_suspect)
 		return SILENCE_MS;
 	if (attempt->is_idle || call->has_forgotten)
 		return min_of(HEARTBEAT_DUE_MS + attempt->usual_ms, SILENCE_MS);
 	if (call->bound)
 		return SILENCE_MS;
-	int64_t limit_ms = settings->may_hedge ? min_of(timings[call->kind].silence_ms + attempt->usual_ms, SILENCE_MS) : SILENCE_MS;
+	int64_t limit_ms = settings->may_hedge
+	                           ? min_of(timings[call->kind].silence_ms + attempt->usual_ms,
+	                                    SILENCE_MS)
+	                           : SILENCE_MS;
 	return max_of(limit_ms, settings->hedge_most_ms);
 }
 
 static int64_t hedge_ms(const struct call *call, const struct member *member)
 {
 	const struct group_settings *settings = &call->group->settings;
-	int64_t slow_ms = member->latency_at_ms ? HEDGE_TIMES * member->latency_us / 1000 : settings->hedge_most_ms;
+	int64_t slow_ms = member->latency_at_ms ? HEDGE_TIMES * member->latency_us / 1000
+	                                        : settings->hedge_most_ms;
 	return min_of(max_of(slow_ms, settings->hedge_least_ms), settings->hedge_most_ms);
 }
 
 static void plan_next(struct call *call, struct attempt *attempt, int64_t now_ms)
 {
 	attempt->heard_ms = now_ms;
-	attempt->slow_at_ms = now_ms + (call->is_hedged ? attempt->hedge_ms : silence_ms(call, attempt));
+	attempt->slow_at_ms = now_ms +
+	                      (call->is_hedged ? attempt->hedge_ms : silence_ms(call, attempt));
 	if (!call->is_replacement) /* which is due earlier */
-		call->next_at_ms = timings[call->kind].is_sent_once ? DEADLINE_NEVER : attempt->slow_at_ms;
+		call->next_at_ms = timings[call->kind].is_sent_once ? DEADLINE_NEVER
+		                                                    : attempt->slow_at_ms;
 }
 
 /* The attempts that may yet end well: their members are slow, not silent. */
 struct alive {
-	int64_t until_ms;   /* without another sign of life; 0: there is none */
-	unsigned rank_end;  /* members of higher ranks are not asked because these are slow */
-	bool is_working;    /* one has sent heartbeats */
+	int64_t until_ms;  /* without another sign of life; 0: there is none */
+	unsigned rank_end; /* members of higher ranks are not asked because these are slow */
+	bool is_working;   /* one has sent heartbeats */
 };
 
 static struct alive find_alive(const struct call *call, int64_t now_ms)
@@ -126,7 +145,10 @@ static struct alive find_alive(const struct call *call, int64_t now_ms)
 		if (until_ms <= now_ms)
 			continue;
 		alive.until_ms = max_of(alive.until_ms, until_ms);
-		alive.rank_end = (member_rank(attempt->member, call->index_min, now_ms) / RANKS_PER_DUTY + 1) * RANKS_PER_DUTY;
+		alive.rank_end =
+			(member_rank(attempt->member, call->index_min, now_ms) / RANKS_PER_DUTY +
+		         1) *
+			RANKS_PER_DUTY;
 		alive.is_working |= attempt->is_working;
 	}
 	return alive;
@@ -136,16 +158,19 @@ static struct alive find_alive(const struct call *call, int64_t now_ms)
 static void renew_deadline(struct call *call, const struct attempt *attempt, int64_t now_ms)
 {
 	uint32_t bit = attempt->member->bit;
-	if (!attempt->is_working || call->renewed & bit || call->bound || call->kind == REQUEST_ONCE)
+	if (!attempt->is_working || call->renewed & bit || call->bound ||
+	    call->kind == REQUEST_ONCE)
 		return;
 	call->renewed |= bit;
-	call->deadline_ms = min_of(max_of(call->deadline_ms, now_ms + call->group->settings.command_ms), call->end_ms);
+	call->deadline_ms = min_of(
+		max_of(call->deadline_ms, now_ms + call->group->settings.command_ms), call->end_ms);
 }
 
 static void renew_deadline_for_silent(struct call *call, int64_t now_ms)
 {
 	for (size_t i = 0; i < call->count; i++)
-		if (call->attempts[i].is_working && now_ms >= call->attempts[i].heard_ms + HEARTBEAT_MISSED_MS)
+		if (call->attempts[i].is_working &&
+		    now_ms >= call->attempts[i].heard_ms + HEARTBEAT_MISSED_MS)
 			renew_deadline(call, &call->attempts[i], now_ms);
 }
 
@@ -163,7 +188,8 @@ static void extend_deadline_for_outage(struct call *call)
 static bool is_at_work(const struct call *call, const struct member *member, int64_t now_ms)
 {
 	for (size_t i = 0; i < call->count; i++)
-		if (call->attempts[i].member == member && now_ms < call->attempts[i].heard_ms + silence_ms(call, &call->attempts[i]))
+		if (call->attempts[i].member == member &&
+		    now_ms < call->attempts[i].heard_ms + silence_ms(call, &call->attempts[i]))
 			return true;
 	return false;
 }
@@ -172,10 +198,12 @@ static bool is_at_work(const struct call *call, const struct member *member, int
 static bool is_worth_waiting(const struct call *call, const struct member *member, int64_t now_ms)
 {
 	if (member->release == MEMBER_OUTDATED) /* it may have been upgraded */
-		return !member->is_lost && !member->is_suspect && !(call->checked & member->bit) && now_ms >= member->release_check_at_ms;
+		return !member->is_lost && !member->is_suspect && !(call->checked & member->bit) &&
+		       now_ms >= member->release_check_at_ms;
 	if (call->demand.level == DEMAND_REQUIRED)
 		return member->release == MEMBER_CURRENT || !member->is_lost;
-	return !member->is_lost && !member->is_suspect && (!(call->tried & member->bit) || is_at_work(call, member, now_ms));
+	return !member->is_lost && !member->is_suspect &&
+	       (!(call->tried & member->bit) || is_at_work(call, member, now_ms));
 }
 
 static bool has_current_member(const struct call *call, int64_t now_ms)
@@ -190,12 +218,16 @@ static void bar_outdated(struct call *call, int64_t now_ms)
 {
 	const struct group *group = call->group;
 	call->outdated = call->barred = 0;
-	if (call->demand.level == DEMAND_NONE || (call->demand.refusal == CKR_OK && !has_current_member(call, now_ms)))
+	if (call->demand.level == DEMAND_NONE ||
+	    (call->demand.refusal == CKR_OK && !has_current_member(call, now_ms)))
 		return;
 	for (size_t i = 0; i < group->count; i++) {
 		const struct member *member = group->members[i];
 		call->outdated |= member->release == MEMBER_OUTDATED ? member->bit : 0;
-		call->barred |= member->release == MEMBER_OUTDATED && now_ms < member->release_check_at_ms ? member->bit : 0;
+		call->barred |= member->release == MEMBER_OUTDATED &&
+		                                now_ms < member->release_check_at_ms
+		                        ? member->bit
+		                        : 0;
 	}
 }
 
@@ -217,7 +249,8 @@ static struct member *pick_probe(const struct call *call, int64_t now_ms)
 	const struct group *group = call->group;
 	for (size_t i = 0; i < group->count && !group->has_thread; i++) {
 		struct member *member = group->members[i];
-		bool is_due = (member->is_lost || member->is_suspect) && !member->is_probed && member->probe_at_ms <= now_ms;
+		bool is_due = (member->is_lost || member->is_suspect) && !member->is_probed &&
+		              member->probe_at_ms <= now_ms;
 		if (is_due && !((call->tried | call->barred) & member->bit))
 			return member;
 	}
@@ -242,7 +275,8 @@ static struct member *pick_best(const struct call *call, const struct picking *p
 	return cluster_choice_pick_member(group, &at_site, call->kind);
 }
 
-/* A call that has a stale reply does not wait again for the members that the census has just waited for. */
+/* A call that has a stale reply does not wait again for the members that the census has just waited
+ * for. */
 static uint32_t find_absent(const struct call *call)
 {
 	uint32_t absent = 0;
@@ -252,19 +286,27 @@ static uint32_t find_absent(const struct call *call)
 }
 
 /* A member that was lately unable comes last, and gets no hedge. */
-static struct member *pick_able(const struct call *call, const struct picking *picking, bool is_hedge)
+static struct member *pick_able(const struct call *call, const struct picking *picking,
+                                bool is_hedge)
 {
 	struct picking able = *picking;
-	able.tried |= call->unlike | demand_find_unable(call->group->members, call->group->count, &call->demand, picking->now_us / 1000);
+	able.tried |= call->unlike | demand_find_unable(call->group->members, call->group->count,
+	                                                &call->demand, picking->now_us / 1000);
 	struct member *member = pick_best(call, &able);
-	return member || is_hedge || able.tried == picking->tried ? member : pick_best(call, picking);
+	return member || is_hedge || able.tried == picking->tried ? member
+	                                                          : pick_best(call, picking);
 }
 
-static struct member *pick_member(const struct call *call, const struct alive *alive, int64_t now_us)
+static struct member *pick_member(const struct call *call, const struct alive *alive,
+                                  int64_t now_us)
 {
 	const struct group *group = call->group;
 	bool is_hedge = alive->until_ms && !call->is_replacement;
-	struct picking picking = { call->index_min, call->tried | call->barred | members_at_it(call), alive->rank_end, group->turn, now_us, call->preferred };
+	struct picking picking = {
+		call->index_min, call->tried | call->barred | members_at_it(call),
+		alive->rank_end, group->turn,
+		now_us,          call->preferred
+	};
 	if (call->bound)
 		return call->has_sent ? NULL : call->bound;
 	if (is_hedge && (!call->is_hedged || group->hedge_credit < HEDGE_PRICE))
@@ -281,14 +323,19 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 static uint32_t share_ms(const struct call *call, const struct member *member, int64_t now_us)
 {
 	const struct group *group = call->group;
-	struct picking others = { 0, call->tried | call->outdated | member->bit, RANK_ANY, 0, now_us, 0 };
+	struct picking others = { 0,        call->tried | call->outdated | member->bit,
+		                  RANK_ANY, 0,
+		                  now_us,   0 };
 	int64_t all = group->settings.command_ms, left = call->deadline_ms - now_us / 1000;
-	int64_t share = max_of(all / max_of((int64_t)group->count, 4), min_of(all / 2, HEARTBEAT_MISSED_MS));
-	bool has_others = call->bound ? call->is_repeatable : members_pick(group->members, group->count, &others) != NULL;
+	int64_t share = max_of(all / max_of((int64_t)group->count, 4),
+	                       min_of(all / 2, HEARTBEAT_MISSED_MS));
+	bool has_others = call->bound ? call->is_repeatable
+	                              : members_pick(group->members, group->count, &others) != NULL;
 	return (uint32_t)(has_others ? share : max_of(left, share));
 }
 
-static struct call_step send_step(const struct call *call, struct member *member, const struct alive *alive, int64_t now_us)
+static struct call_step send_step(const struct call *call, struct member *member,
+                                  const struct alive *alive, int64_t now_us)
 {
 	bool needs_hello = call->has_forgotten || call->outdated & member->bit;
 	return (struct call_step){
@@ -296,7 +343,9 @@ static struct call_step send_step(const struct call *call, struct member *member
 		.member = member,
 		.timeout_ms = share_ms(call, member, now_us),
 		.is_hedge = alive->until_ms && !call->is_replacement,
-		.reuse = needs_hello ? REUSE_NONE : call->has_sent || call->kind == REQUEST_ONCE ? REUSE_FRESH : REUSE_ANY,
+		.reuse = needs_hello                                    ? REUSE_NONE
+		         : call->has_sent || call->kind == REQUEST_ONCE ? REUSE_FRESH
+		                                                        : REUSE_ANY,
 	};
 }
 
@@ -308,30 +357,38 @@ static void begin_round(struct call *call)
 	call->tried = members_at_it(call) | call->unable;
 }
 
-/* A firewall or NAT on the way may have forgotten the connections that were made before: silence on one tells nothing of its member, which may be asked
- * once more, on a new one. Where something came within the last second it is more likely that the member is overloaded: that is given a second. */
+/* A firewall or NAT on the way may have forgotten the connections that were made before: silence on
+ * one tells nothing of its member, which may be asked once more, on a new one. Where something came
+ * within the last second it is more likely that the member is overloaded: that is given a
+ * second. */
 static void forget_silent_connections(struct call *call, int64_t now_ms)
 {
 	for (size_t i = 0; i < call->count; i++) {
 		struct attempt *attempt = &call->attempts[i];
-		int64_t limit_ms = attempt->is_idle ? silence_ms(call, attempt) : max_of(silence_ms(call, attempt), SILENCE_MS);
-		if (attempt->is_new || attempt->is_forgotten || now_ms < attempt->heard_ms + limit_ms)
+		int64_t limit_ms = attempt->is_idle ? silence_ms(call, attempt)
+		                                    : max_of(silence_ms(call, attempt), SILENCE_MS);
+		if (attempt->is_new || attempt->is_forgotten ||
+		    now_ms < attempt->heard_ms + limit_ms)
 			continue;
 		attempt->is_forgotten = call->has_forgotten = true;
 		begin_round(call);
 	}
 }
 
-static struct call_step wait_step(const struct call *call, const struct alive *alive, int64_t now_ms)
+static struct call_step wait_step(const struct call *call, const struct alive *alive,
+                                  int64_t now_ms)
 {
-	int64_t until = now_ms < call->deadline_ms ? min_of(call->next_at_ms, call->deadline_ms) : alive->until_ms;
+	int64_t until = now_ms < call->deadline_ms ? min_of(call->next_at_ms, call->deadline_ms)
+	                                           : alive->until_ms;
 	if (call->bound)
-		until = call->is_repeatable ? alive->until_ms : max_of(call->deadline_ms, alive->until_ms);
+		until = call->is_repeatable ? alive->until_ms
+		                            : max_of(call->deadline_ms, alive->until_ms);
 	return (struct call_step){ .action = CALL_WAIT, .until = min_of(until, call->end_ms) };
 }
 
 /* Members that could not serve may soon be able to. */
-static struct call_step pause_before_round(struct call *call, const struct alive *alive, int64_t now_ms)
+static struct call_step pause_before_round(struct call *call, const struct alive *alive,
+                                           int64_t now_ms)
 {
 	begin_round(call);
 	call->is_replacement = true;
@@ -342,7 +399,8 @@ static struct call_step pause_before_round(struct call *call, const struct alive
 	return step;
 }
 
-static struct call_step wait_for_member(struct call *call, const struct alive *alive, int64_t now_ms)
+static struct call_step wait_for_member(struct call *call, const struct alive *alive,
+                                        int64_t now_ms)
 {
 	const struct group *group = call->group;
 	if (!call->count && group->lost_count == group->count)
@@ -361,7 +419,8 @@ static bool is_beyond_all(const struct call *call)
 	const struct group *group = call->group;
 	for (size_t i = 0; i < group->count; i++) {
 		const struct member *member = group->members[i];
-		bool is_excluded = call->demand.level == DEMAND_REQUIRED && (member->is_lost ? call->outdated : call->barred) & member->bit;
+		bool is_excluded = call->demand.level == DEMAND_REQUIRED &&
+		                   (member->is_lost ? call->outdated : call->barred) & member->bit;
 		if (!is_excluded && !(call->unable & member->bit))
 			return false;
 	}
@@ -372,14 +431,18 @@ static bool is_over(const struct call *call, const struct alive *alive, int64_t 
 {
 	if (call->is_done || call->group->is_stopping || now_ms >= call->end_ms)
 		return true;
-	if (call->outdated && !call->count && ((call->unable && is_beyond_all(call)) || is_all_outdated(call, now_ms)))
+	if (call->outdated && !call->count &&
+	    ((call->unable && is_beyond_all(call)) || is_all_outdated(call, now_ms)))
 		return true;
 	if (call->bound && call->has_sent)
-		return !call->count || (call->is_repeatable ? !alive->until_ms : now_ms >= call->deadline_ms && !alive->is_working);
+		return !call->count ||
+		       (call->is_repeatable ? !alive->until_ms
+		                            : now_ms >= call->deadline_ms && !alive->is_working);
 	return now_ms >= call->deadline_ms && !alive->is_working;
 }
 
-/* An attempt with an unknown outcome may have committed the mutation. Members that refused it before would now find its record. */
+/* An attempt with an unknown outcome may have committed the mutation. Members that refused it
+ * before would now find its record. */
 static void forget_refusals(struct call *call)
 {
 	reply_free(call->refusal);
@@ -394,7 +457,8 @@ static bool lacks_room(const struct call *call, const Craton__Reply *reply)
 	return reply && reply->rv == CKR_DEVICE_MEMORY && request_is_mutation(call->kind);
 }
 
-/* CKR_DEVICE_MEMORY says that nothing was stored. But room differs between nodes and over time, so a silent member may still store the object. */
+/* CKR_DEVICE_MEMORY says that nothing was stored. But room differs between nodes and over time, so
+ * a silent member may still store the object. */
 static bool is_refusal_in_doubt(const struct call *call)
 {
 	for (size_t i = 0; i < call->count; i++)
@@ -405,7 +469,8 @@ static bool is_refusal_in_doubt(const struct call *call)
 
 static void fall_back_on_stale(struct call *call)
 {
-	bool has_result = call->is_done && call->reply && call->reply->fault != CRATON__FAULT__FAULT_REFUSED;
+	bool has_result = call->is_done && call->reply &&
+	                  call->reply->fault != CRATON__FAULT__FAULT_REFUSED;
 	reply_free(has_result ? call->stale : call->reply);
 	if (!has_result)
 		call->reply = call->stale;
@@ -415,7 +480,8 @@ static void fall_back_on_stale(struct call *call)
 
 static void fall_back_on_refusal(struct call *call)
 {
-	bool has_result = call->is_done && call->reply && fault_rule(call->reply->fault)->action != FAULT_RETRY;
+	bool has_result = call->is_done && call->reply &&
+	                  fault_rule(call->reply->fault)->action != FAULT_RETRY;
 	if (has_result) {
 		reply_free(call->refusal);
 	} else {
@@ -440,12 +506,17 @@ static struct call_step end_step(struct call *call, int64_t now_ms)
 	}
 	if (call->group->is_stopping)
 		call->err = ERR_CLOSED;
-	else if (call->outdated && !call->is_done && !call->reply && call->group->lost_count < call->group->count)
+	else if (call->outdated && !call->is_done && !call->reply &&
+	         call->group->lost_count < call->group->count)
 		call->rv = is_all_outdated(call, now_ms) ? call->demand.refusal : CKR_DEVICE_ERROR;
-	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE && call->reply->may_differ && is_beyond_all(call))
-		call->reply->fault = CRATON__FAULT__FAULT_NONE; /* each member has tried its format of a wrapped key, or has given other output */
-	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE && !is_beyond_all(call))
-		call->reply->fault = CRATON__FAULT__FAULT_NOT_SERVING; /* a member that may be able did not reply */
+	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE &&
+	    call->reply->may_differ && is_beyond_all(call))
+		/* each member has tried its format of a wrapped key, or has given other output */
+		call->reply->fault = CRATON__FAULT__FAULT_NONE;
+	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE &&
+	    !is_beyond_all(call))
+		/* a member that may be able did not reply */
+		call->reply->fault = CRATON__FAULT__FAULT_NOT_SERVING;
 	return (struct call_step){ .action = CALL_END };
 }
 
@@ -459,7 +530,9 @@ static struct call_step trial_step(struct call *call, int64_t now_ms)
 {
 	struct attempt *attempt = &call->attempts[0];
 	if (now_ms < attempt->trial_end_ms)
-		return (struct call_step){ .action = CALL_WAIT, .until = min_of(attempt->trial_end_ms, call->deadline_ms) };
+		return (struct call_step){ .action = CALL_WAIT,
+			                   .until = min_of(attempt->trial_end_ms,
+			                                   call->deadline_ms) };
 	attempt->slow_at_ms = call->next_at_ms = now_ms;
 	call->tried &= ~attempt->member->bit;
 	call->is_replacement = true;
@@ -485,16 +558,19 @@ struct call_step call_next(struct call *call, int64_t now_us)
 		forget_refusals(call); /* their members are asked again after a pause */
 	if (!member && (call->stale || call->refusal) && !alive.until_ms)
 		return end_step(call, now_ms);
-	return member ? send_step(call, member, &alive, now_us) : wait_for_member(call, &alive, now_ms);
+	return member ? send_step(call, member, &alive, now_us)
+	              : wait_for_member(call, &alive, now_ms);
 }
 
 /* ---- what came of it */
 
-/* A connection takes three round trips. Without a thread to measure the member, the call has to wait for it. */
+/* A connection takes three round trips. Without a thread to measure the member, the call has to
+ * wait for it. */
 static int64_t plan_trial(const struct call *call, const struct member *member, int64_t now_ms)
 {
 	const struct group *group = call->group;
-	if (!group->settings.may_start_threads || call->count > 1 || call->stale || member->is_lost || member->is_suspect)
+	if (!group->settings.may_start_threads || call->count > 1 || call->stale ||
+	    member->is_lost || member->is_suspect)
 		return 0;
 	int64_t least_us = distance_find_least(group);
 	return least_us ? now_ms + TRIAL_MS + 4 * least_us / 1000 : 0;
@@ -506,8 +582,15 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 	struct member *member = step->member;
 	assert(call->count < ATTEMPTS_MAX);
 	struct attempt *attempt = &call->attempts[call->count++];
-	*attempt = (struct attempt){ .member = member, .taken_us = now_us, .hedge_ms = hedge_ms(call, member), .usual_ms = member->usual_us / 1000,
-	                             .timeout_ms = step->timeout_ms, .duty = member->duty, .is_probe = member->is_lost, .is_new = step->reuse == REUSE_NONE, .fd = -1 };
+	*attempt = (struct attempt){ .member = member,
+		                     .taken_us = now_us,
+		                     .hedge_ms = hedge_ms(call, member),
+		                     .usual_ms = member->usual_us / 1000,
+		                     .timeout_ms = step->timeout_ms,
+		                     .duty = member->duty,
+		                     .is_probe = member->is_lost,
+		                     .is_new = step->reuse == REUSE_NONE,
+		                     .fd = -1 };
 	call->tried |= member->bit;
 	call->has_sent = true;
 	call->is_replacement = false;
@@ -519,10 +602,12 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 		attempt->trial_end_ms = plan_trial(call, member, now_us / 1000);
 	call->checked |= member->bit;
 	if (call->outdated & member->bit)
-		member->release_check_at_ms = now_us / 1000 + RELEASE_CHECK_MS; /* one call checks, not all of them */
+		/* one call checks, not all of them */
+		member->release_check_at_ms = now_us / 1000 + RELEASE_CHECK_MS;
 	member->outstanding_since_us += now_us;
 	if (member->rest_ms)
-		member->rests_until_ms = now_us / 1000 + member->rest_ms; /* one call tries whether it can serve again, not all of them */
+		/* one call tries whether it can serve again, not all of them */
+		member->rests_until_ms = now_us / 1000 + member->rest_ms;
 	if (!group->has_thread && (member->is_lost || member->is_suspect)) {
 		member->probe_at_ms = DEADLINE_NEVER;
 		member->sought_at_ms = now_us / 1000;
@@ -532,7 +617,8 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 	return attempt;
 }
 
-void call_sent(struct call *call, struct attempt *attempt, enum connection_state state, int64_t now_us)
+void call_sent(struct call *call, struct attempt *attempt, enum connection_state state,
+               int64_t now_us)
 {
 	attempt->is_sent = state != CONNECTION_CONNECTING;
 	attempt->is_new |= !attempt->is_sent;
@@ -569,8 +655,12 @@ static void plan_replacement(struct call *call, int64_t now_ms)
 static bool has_proved_far(const struct call *call, const struct attempt *attempt, int64_t now_ms)
 {
 	const struct group *group = call->group;
-	struct picking picking = { 0, call->tried & ~attempt->member->bit, RANK_ANY, 0, now_ms * 1000, 0 };
-	return attempt->is_unmeasured && !attempt->is_probe && distance_find_elsewhere(group->members, group->count, &picking) & attempt->member->bit;
+	struct picking picking = {
+		0, call->tried & ~attempt->member->bit, RANK_ANY, 0, now_ms * 1000, 0
+	};
+	return attempt->is_unmeasured && !attempt->is_probe &&
+	       distance_find_elsewhere(group->members, group->count, &picking) &
+	               attempt->member->bit;
 }
 
 bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
@@ -579,9 +669,15 @@ bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 	struct member *member = attempt->member;
 	unsigned rank = member_rank(member, call->index_min, now_ms);
 	bar_outdated(call, now_ms);
-	struct picking picking = { call->index_min, call->tried | call->outdated, rank / RANKS_PER_DUTY * RANKS_PER_DUTY, 0, now_ms * 1000, 0 };
+	struct picking picking = { call->index_min,
+		                   call->tried | call->outdated,
+		                   rank / RANKS_PER_DUTY * RANKS_PER_DUTY,
+		                   0,
+		                   now_ms * 1000,
+		                   0 };
 	bool is_as_known = member->duty <= attempt->duty;
-	bool is_wanted = is_as_known || member->is_lost || member->is_suspect || call->bound || !members_pick(group->members, group->count, &picking);
+	bool is_wanted = is_as_known || member->is_lost || member->is_suspect || call->bound ||
+	                 !members_pick(group->members, group->count, &picking);
 	if (is_wanted && !(call->outdated & member->bit) && !has_proved_far(call, attempt, now_ms))
 		return true;
 	end_attempt(call, attempt);
@@ -591,8 +687,10 @@ bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 	return false;
 }
 
-/* A member that can't serve at all is left alone for longer each time, up to the interval between probes. */
-static void rest_member(const struct group *group, struct member *member, Craton__Fault fault, int64_t rest_ms, int64_t now_ms)
+/* A member that can't serve at all is left alone for longer each time, up to the interval between
+ * probes. */
+static void rest_member(const struct group *group, struct member *member, Craton__Fault fault,
+                        int64_t rest_ms, int64_t now_ms)
 {
 	int64_t interval_ms = group->settings.recovery_interval_ms;
 	if (fault == CRATON__FAULT__FAULT_NOT_SERVING) {
@@ -605,11 +703,14 @@ static void rest_member(const struct group *group, struct member *member, Craton
 static void measure_attempt(const struct attempt *attempt, int64_t now_us)
 {
 	member_measured(attempt->member, now_us - attempt->sent_us, now_us);
-	distance_note_reply(&attempt->member->distance, now_us - attempt->sent_us, attempt->depth, now_us);
+	distance_note_reply(&attempt->member->distance, now_us - attempt->sent_us, attempt->depth,
+	                    now_us);
 }
 
 /* What a reply tells of its member. */
-static struct member_change learn_from_reply(struct call *call, const struct attempt *attempt, const Craton__Reply *reply, bool is_refused, int64_t now_us)
+static struct member_change learn_from_reply(struct call *call, const struct attempt *attempt,
+                                             const Craton__Reply *reply, bool is_refused,
+                                             int64_t now_us)
 {
 	struct group *group = call->group;
 	struct member *member = attempt->member;
@@ -623,24 +724,31 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 		rest_member(group, member, reply->fault, rest_ms, now_us / 1000);
 	else if (reply->fault == CRATON__FAULT__FAULT_NONE)
 		member->rests_until_ms = member->rest_ms = 0;
-	if (!rest_ms && !request_is_mutation(call->kind) && reply->fault != CRATON__FAULT__FAULT_UNABLE)
+	if (!rest_ms && !request_is_mutation(call->kind) &&
+	    reply->fault != CRATON__FAULT__FAULT_UNABLE)
 		measure_attempt(attempt, now_us);
 	if (member->distance.least_us)
 		distance_note_round_trip(&member->distance, now_us - attempt->taken_us);
 	if (now_us / 1000 >= group->measure_at_ms)
 		distance_plan_probes(group, now_us / 1000);
 	/* A reply that was on its way before the member was lost is no sign of life. */
-	bool is_recovered = member->is_suspect || (member->is_lost && attempt->sent_us / 1000 >= member->failed_at_ms);
-	return is_recovered ? member_recover(group, member) : (struct member_change){ .what = CHANGE_NONE };
+	bool is_recovered = member->is_suspect ||
+	                    (member->is_lost && attempt->sent_us / 1000 >= member->failed_at_ms);
+	return is_recovered ? member_recover(group, member)
+	                    : (struct member_change){ .what = CHANGE_NONE };
 }
 
-/* Heartbeats also come while a member waits for a majority, but for that it was given its share of the time. */
-static bool was_only_waiting(const struct attempt *attempt, const Craton__Reply *reply, int64_t now_us)
+/* Heartbeats also come while a member waits for a majority, but for that it was given its share of
+ * the time. */
+static bool was_only_waiting(const struct attempt *attempt, const Craton__Reply *reply,
+                             int64_t now_us)
 {
-	return reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY && now_us - attempt->sent_us < 2000 * (int64_t)attempt->timeout_ms;
+	return reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY &&
+	       now_us - attempt->sent_us < 2000 * (int64_t)attempt->timeout_ms;
 }
 
-static struct member_change keep_stale(struct call *call, const struct attempt *ended, Craton__Reply *reply, int64_t now_us)
+static struct member_change keep_stale(struct call *call, const struct attempt *ended,
+                                       Craton__Reply *reply, int64_t now_us)
 {
 	struct member_change change = learn_from_reply(call, ended, reply, false, now_us);
 	bool is_newer = !call->stale || reply->index > call->stale->index;
@@ -651,15 +759,19 @@ static struct member_change keep_stale(struct call *call, const struct attempt *
 	return change;
 }
 
-/* Lower is more telling. The order is total, so the result does not depend on which member was tried first. */
+/* Lower is more telling. The order is total, so the result does not depend on which member was
+ * tried first. */
 static uint64_t rank_refusal(const Craton__Reply *reply)
 {
 	uint64_t rv = reply->rv;
-	bool has_no_reason = rv == CKR_GENERAL_ERROR || rv == CKR_FUNCTION_FAILED || rv == CKR_DEVICE_ERROR || rv == CKR_HOST_MEMORY || rv >= CKR_VENDOR_DEFINED;
+	bool has_no_reason = rv == CKR_GENERAL_ERROR || rv == CKR_FUNCTION_FAILED ||
+	                     rv == CKR_DEVICE_ERROR || rv == CKR_HOST_MEMORY ||
+	                     rv >= CKR_VENDOR_DEFINED;
 	return (uint32_t)rv | (uint64_t)has_no_reason << 32;
 }
 
-static struct member_change keep_refusal(struct call *call, const struct attempt *ended, Craton__Reply *reply, int64_t now_us)
+static struct member_change keep_refusal(struct call *call, const struct attempt *ended,
+                                         Craton__Reply *reply, int64_t now_us)
 {
 	struct member_change change = learn_from_reply(call, ended, reply, false, now_us);
 	bool is_better = !call->refusal || rank_refusal(reply) < rank_refusal(call->refusal);
@@ -673,42 +785,51 @@ static struct member_change keep_refusal(struct call *call, const struct attempt
 	return change;
 }
 
-struct member_change call_replied(struct call *call, struct attempt *attempt, Craton__Reply *reply, bool is_refused, int64_t now_us)
+struct member_change call_replied(struct call *call, struct attempt *attempt, Craton__Reply *reply,
+                                  bool is_refused, int64_t now_us)
 {
 	struct attempt ended = end_attempt(call, attempt);
-	if (call->is_barrier && (reply->may_be_stale || reply->fault == CRATON__FAULT__FAULT_BEHIND))
+	if (call->is_barrier &&
+	    (reply->may_be_stale || reply->fault == CRATON__FAULT__FAULT_BEHIND))
 		reply->fault = CRATON__FAULT__FAULT_NO_MAJORITY;
 	if (call->is_barrier && call->is_look && reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY)
 		return keep_stale(call, &ended, reply, now_us);
 	const struct fault_rule *rule = fault_rule(reply->fault);
 	if (call->is_search && reply->may_be_stale && reply->fault == CRATON__FAULT__FAULT_NONE)
 		return keep_stale(call, &ended, reply, now_us);
-	/* One node may have no room for an object while another attempt, still under way, stores it. */
+	/* One node may have no room for an object while another attempt, still under way, stores
+	 * it. */
 	bool may_differ = reply->may_differ || (lacks_room(call, reply) && call->count);
-	if (may_differ && reply->fault == CRATON__FAULT__FAULT_NONE && !call->bound && call->kind != REQUEST_ONCE)
+	if (may_differ && reply->fault == CRATON__FAULT__FAULT_NONE && !call->bound &&
+	    call->kind != REQUEST_ONCE)
 		return keep_refusal(call, &ended, reply, now_us);
 	if (request_is_mutation(call->kind) && reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY)
 		forget_refusals(call);
-	if (rule->action == FAULT_RETRY && lacks_room(call, call->refusal)) /* the member may have failed after its proposal */
+	/* the member may have failed after its proposal */
+	if (rule->action == FAULT_RETRY && lacks_room(call, call->refusal))
 		forget_refusals(call);
 	reply_free(call->reply);
 	call->reply = reply;
 	call->unable |= reply->fault == CRATON__FAULT__FAULT_UNABLE ? ended.member->bit : 0;
-	call->is_done = rule->action != FAULT_RETRY || call->bound || (call->kind == REQUEST_ONCE && !rule->is_before_token) || is_beyond_all(call);
+	call->is_done = rule->action != FAULT_RETRY || call->bound ||
+	                (call->kind == REQUEST_ONCE && !rule->is_before_token) ||
+	                is_beyond_all(call);
 	if (!call->is_done && !was_only_waiting(&ended, reply, now_us))
 		renew_deadline(call, &ended, now_us / 1000);
 	plan_replacement(call, now_us / 1000);
 	return learn_from_reply(call, &ended, reply, is_refused, now_us);
 }
 
-struct member_change call_lost(struct call *call, struct attempt *attempt, enum err err, const struct connection_poll *poll, int64_t now_ms)
+struct member_change call_lost(struct call *call, struct attempt *attempt, enum err err,
+                               const struct connection_poll *poll, int64_t now_ms)
 {
 	struct group *group = call->group;
 	struct attempt ended = end_attempt(call, attempt);
 	struct member *member = ended.member;
 	call->err = err;
 	plan_replacement(call, now_ms);
-	if (err == ERR_TOO_BIG || err == ERR_NO_MEMORY) { /* about the request: no member would fare better */
+	/* about the request: no member would fare better */
+	if (err == ERR_TOO_BIG || err == ERR_NO_MEMORY) {
 		reply_free(call->reply);
 		call->reply = NULL;
 		call->is_done = true;
@@ -728,10 +849,13 @@ struct member_change call_lost(struct call *call, struct attempt *attempt, enum 
 	renew_deadline(call, &ended, now_ms);
 	member->loss = err;
 	if (member->is_lost && ended.is_probe)
-		return member_probe_failed(group, member, member->loss_seen, now_ms); /* it may have begun before the last loss */
+		/* it may have begun before the last loss */
+		return member_probe_failed(group, member, member->loss_seen, now_ms);
 	if (err == ERR_TIMEOUT && member->heard_at_ms > ended.taken_us / 1000)
-		return (struct member_change){ .what = CHANGE_NONE }; /* overloaded, but there: another connection tells */
-	return group->is_stopping ? (struct member_change){ .what = CHANGE_NONE } : member_lose(group, member, err, now_ms);
+		/* overloaded, but there: another connection tells */
+		return (struct member_change){ .what = CHANGE_NONE };
+	return group->is_stopping ? (struct member_change){ .what = CHANGE_NONE }
+	                          : member_lose(group, member, err, now_ms);
 }
 
 struct member_change call_abandon(struct call *call, struct attempt *attempt, int64_t now_us)
@@ -742,7 +866,8 @@ struct member_change call_abandon(struct call *call, struct attempt *attempt, in
 	int64_t took_us = now_us - ended.sent_us;
 	bool is_slow = now_us / 1000 >= ended.slow_at_ms;
 	struct member_change change = { .what = CHANGE_NONE };
-	if (is_slow && !ended.is_idle && (ended.is_sent || !ended.trial_end_ms) && !request_is_mutation(call->kind) && took_us > member->latency_us)
+	if (is_slow && !ended.is_idle && (ended.is_sent || !ended.trial_end_ms) &&
+	    !request_is_mutation(call->kind) && took_us > member->latency_us)
 		measure_attempt(&ended, now_us); /* so long at least */
 	if (is_slow && !ended.is_working && !group->is_stopping)
 		change = member_suspect(group, member);

@@ -11,7 +11,7 @@
 
 struct run {
 	struct group *group;
-	unsigned phase;          /* of the group, when the call began */
+	unsigned phase; /* of the group, when the call began */
 	struct request *request;
 	struct call call;
 	struct id released[RELEASED_MAX];
@@ -24,13 +24,15 @@ static bool fill_object(struct request *request, const struct member *member, bo
 	struct object *about = request->about;
 	if (!request->object || !about || !about->carried)
 		return false;
-	bool is_key_use = request->message.body_case == CRATON__REQUEST__BODY_CRYPT; /* of other objects a node keeps nothing */
+	/* of other objects a node keeps nothing */
+	bool is_key_use = request->message.body_case == CRATON__REQUEST__BODY_CRYPT;
 	is_whole |= !is_key_use || !(atomic_load(&about->shown) & member->bit);
 	request->object->carried = is_whole ? about->carried : NULL;
 	return is_whole;
 }
 
-static void note_object(const struct request *request, const struct member *member, const Craton__Reply *reply)
+static void note_object(const struct request *request, const struct member *member,
+                        const Craton__Reply *reply)
 {
 	struct object *about = request->about;
 	if (!about || !request->object)
@@ -39,14 +41,17 @@ static void note_object(const struct request *request, const struct member *memb
 		atomic_fetch_or(&about->shown, member->bit);
 	if (about->carried || reply->fault != CRATON__FAULT__FAULT_UNKNOWN_OBJECT)
 		return;
-	uint_fast64_t known = atomic_load(&about->gone_by); /* never less than another thread was told */
-	while (reply->index > known && !atomic_compare_exchange_weak(&about->gone_by, &known, reply->index))
+	/* never less than another thread was told */
+	uint_fast64_t known = atomic_load(&about->gone_by);
+	while (reply->index > known &&
+	       !atomic_compare_exchange_weak(&about->gone_by, &known, reply->index))
 		;
 }
 
 /* ---- operations in parts */
 
-/* An error, a fault, a refusal of the token: whatever it is, the node has ended the operation too. */
+/* An error, a fault, a refusal of the token: whatever it is, the node has ended the operation
+ * too. */
 static bool is_still_open(const struct request *request, const Craton__Reply *reply)
 {
 	bool has_more = reply->body_case == CRATON__REPLY__BODY_CRYPT && reply->crypt->more;
@@ -82,33 +87,42 @@ static struct member_connection *multipart_take(struct multipart *multipart)
 
 /* ---- operations that have returned output */
 
-static bool repeats_known(const struct continuation *continuation, const ProtobufCBinaryData *output)
+static bool repeats_known(const struct continuation *continuation,
+                          const ProtobufCBinaryData *output)
 {
-	size_t size = output->len > continuation->offset ? output->len - (size_t)continuation->offset : 0;
+	size_t size = output->len > continuation->offset
+	                      ? output->len - (size_t)continuation->offset
+	                      : 0;
 	if (size > continuation->known.size)
 		size = continuation->known.size;
-	return !size || secret_equal(output->data + continuation->offset, size, continuation->known.data, size);
+	return !size || secret_equal(output->data + continuation->offset, size,
+	                             continuation->known.data, size);
 }
 
 /* False if the member has given other output. Its reply is then FAULT_UNABLE. */
-static bool check_output(struct continuation *continuation, const struct member *member, Craton__Reply *reply)
+static bool check_output(struct continuation *continuation, const struct member *member,
+                         Craton__Reply *reply)
 {
-	if (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK || reply->body_case != CRATON__REPLY__BODY_CRYPT)
+	if (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK ||
+	    reply->body_case != CRATON__REPLY__BODY_CRYPT)
 		return true;
 	if (repeats_known(continuation, &reply->crypt->data)) {
 		continuation->source = member->bit;
 		continuation->unlike &= ~member->bit;
 		return true;
 	}
-	report_line(LOG_WARN_LINE, "ha", NULL, "member gives other output name=%s do=\"run craton status\"", member->name);
+	report_line(LOG_WARN_LINE, "ha", NULL,
+	            "member gives other output name=%s do=\"run craton status\"", member->name);
 	continuation->unlike |= member->bit;
 	reply->fault = CRATON__FAULT__FAULT_UNABLE;
 	return false;
 }
 
-/* An error of another member than the source proves nothing: a token that decrypts differently finds a wrong padding. Lost members are waited for, unless
- * the source itself has given other output. */
-static void classify_failure(const struct request *request, const struct member *member, Craton__Reply *reply)
+/* An error of another member than the source proves nothing: a token that decrypts differently
+ * finds a wrong padding. Lost members are waited for, unless the source itself has given other
+ * output. */
+static void classify_failure(const struct request *request, const struct member *member,
+                             Craton__Reply *reply)
 {
 	const struct continuation *continuation = request->continuation;
 	if (continuation->unlike && reply->fault == CRATON__FAULT__FAULT_UNABLE) {
@@ -116,20 +130,23 @@ static void classify_failure(const struct request *request, const struct member 
 		reply->may_differ = true;
 		if (continuation->unlike & continuation->source && !request->multipart)
 			reply->fault = CRATON__FAULT__FAULT_NONE;
-	} else if (continuation->known.size && reply->rv != CKR_OK && member->bit != continuation->source) {
+	} else if (continuation->known.size && reply->rv != CKR_OK &&
+	           member->bit != continuation->source) {
 		reply->may_differ |= reply->fault == CRATON__FAULT__FAULT_NONE;
 	}
 }
 
 /* ---- one attempt */
 
-static void release_connection(struct member *member, struct member_connection *connection, enum connection_release how)
+static void release_connection(struct member *member, struct member_connection *connection,
+                               enum connection_release how)
 {
 	if (connection)
 		member->ops->release(member, connection, how);
 }
 
-static void end_lost(struct run *run, struct attempt *attempt, enum err err, const struct connection_poll *poll)
+static void end_lost(struct run *run, struct attempt *attempt, enum err err,
+                     const struct connection_poll *poll)
 {
 	struct attempt ended = *attempt;
 	pthread_mutex_lock(&run->group->lock);
@@ -148,17 +165,23 @@ static void send_request(struct run *run, struct attempt *attempt, enum connecti
 	attempt->events = 0; /* nothing has come of this reply */
 	attempt->is_whole = fill_object(request, attempt->member, attempt->is_whole);
 	request->message.timeout_ms = attempt->timeout_ms;
-	size_t released = request->objects ? objects_take_released(request->objects, attempt->member->bit, run->released) : 0;
-	request->message.released_keys = (ProtobufCBinaryData){ released * ID_SIZE, (uint8_t *)run->released };
+	size_t released = request->objects
+	                          ? objects_take_released(request->objects, attempt->member->bit,
+	                                                  run->released)
+	                          : 0;
+	request->message.released_keys = (ProtobufCBinaryData){ released * ID_SIZE,
+		                                                (uint8_t *)run->released };
 	attempt->poll_at = 0; /* what to poll for has changed */
-	enum err err = attempt->member->ops->send(attempt->member, &attempt->connection, &request->message, reuse, &state);
+	enum err err = attempt->member->ops->send(attempt->member, &attempt->connection,
+	                                          &request->message, reuse, &state);
 	if (err == ERR_OK)
 		call_sent(&run->call, attempt, state, clock_us());
 	else
 		end_lost(run, attempt, err, &(struct connection_poll){ .is_unsent = true });
 }
 
-static void end_connecting(struct run *run, struct attempt *attempt, const struct connection_poll *welcome)
+static void end_connecting(struct run *run, struct attempt *attempt,
+                           const struct connection_poll *welcome)
 {
 	struct group *group = run->group;
 	struct attempt before = *attempt;
@@ -180,20 +203,24 @@ static void end_connecting(struct run *run, struct attempt *attempt, const struc
 		release_connection(before.member, before.connection, RELEASE_FREE);
 }
 
-static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply *reply, bool is_refused)
+static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply *reply,
+                        bool is_refused)
 {
 	struct request *request = run->request;
 	const struct fault_rule *rule = fault_rule(reply->fault);
 	struct attempt ended = *attempt;
-	if (rule->action == FAULT_SHOW && request->object && request->about && request->about->carried && !attempt->is_whole) {
+	if (rule->action == FAULT_SHOW && request->object && request->about &&
+	    request->about->carried && !attempt->is_whole) {
 		reply_free(reply); /* the node has forgotten it */
 		attempt->is_whole = true;
 		send_request(run, attempt, REUSE_NONE);
 		return;
 	}
 	if (rule->action == FAULT_RETRY)
-		log_debug("ha", "member cannot serve name=%s fault=%s reason=\"%s\"", ended.member->name, rule->name, reply->complaint);
-	bool is_unlike = request->continuation && !check_output(request->continuation, ended.member, reply);
+		log_debug("ha", "member cannot serve name=%s fault=%s reason=\"%s\"",
+		          ended.member->name, rule->name, reply->complaint);
+	bool is_unlike = request->continuation &&
+	                 !check_output(request->continuation, ended.member, reply);
 	if (request->continuation)
 		classify_failure(request, ended.member, reply);
 	if (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK)
@@ -210,8 +237,10 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 	window_note_reply(&ended.member->pace, reply, now_us);
 	struct member_change change = call_replied(&run->call, attempt, reply, is_refused, now_us);
 	pthread_mutex_unlock(&run->group->lock);
-	bool is_left_open = is_unlike && request->multipart; /* the node ends the operation with its connection */
-	release_connection(ended.member, ended.connection, is_left_open ? RELEASE_BROKEN : RELEASE_FREE);
+	/* the node ends the operation with its connection */
+	bool is_left_open = is_unlike && request->multipart;
+	release_connection(ended.member, ended.connection,
+	                   is_left_open ? RELEASE_BROKEN : RELEASE_FREE);
 	member_change_report(&change);
 }
 
@@ -219,7 +248,8 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 static void receive_event(struct run *run, struct attempt *attempt, int64_t wait_ms)
 {
 	struct connection_poll poll;
-	enum err err = attempt->member->ops->poll(attempt->member, &attempt->connection, wait_ms, &poll);
+	enum err err = attempt->member->ops->poll(attempt->member, &attempt->connection, wait_ms,
+	                                          &poll);
 	if (err != ERR_OK) {
 		end_lost(run, attempt, err, &poll);
 		return;
@@ -260,11 +290,13 @@ static void poll_all(struct run *run, deadline_ms until)
 	int ready = poll(wanted, call->count, deadline_left(until));
 	if (ready < 0)
 		return; /* a signal */
-	for (size_t i = call->count; i-- && !call->is_done;) { /* backwards: one that ends is taken out */
+	/* backwards: one that ends is taken out */
+	for (size_t i = call->count; i-- && !call->is_done;) {
 		struct attempt *attempt = &call->attempts[i];
 		if (wanted[i].revents & POLLOUT)
 			attempt->heard_ms = clock_ms(); /* a large request goes out */
-		if (!ready || wanted[i].revents || deadline_passed(attempt->poll_at)) /* after a silence the descriptor may not be ours any more */
+		/* after a silence the descriptor may not be ours any more */
+		if (!ready || wanted[i].revents || deadline_passed(attempt->poll_at))
 			receive_event(run, attempt, 0);
 	}
 }
@@ -272,7 +304,9 @@ static void poll_all(struct run *run, deadline_ms until)
 static void wait_for_event(struct run *run, deadline_ms until)
 {
 	struct attempt *first = &run->call.attempts[0];
-	bool is_partial = first->events; /* the request has not gone out whole, or part of the reply has come: receiving does not wait for the rest */
+	/* the request has not gone out whole, or part of the reply has come: receiving does not
+	 * wait for the rest */
+	bool is_partial = first->events;
 	if (run->call.count == 1 && first->is_sent && !is_partial)
 		receive_event(run, first, deadline_left(until));
 	else
@@ -282,7 +316,8 @@ static void wait_for_event(struct run *run, deadline_ms until)
 static void wait_for_members(struct run *run, deadline_ms until)
 {
 	struct group *group = run->group;
-	bool is_recovered = recovery_wait(group, until, run->request->is_look ? 0 : group->settings.recovery_wait_ms);
+	bool is_recovered = recovery_wait(
+		group, until, run->request->is_look ? 0 : group->settings.recovery_wait_ms);
 	pthread_mutex_lock(&group->lock);
 	call_recovered(&run->call, is_recovered, clock_ms());
 	pthread_mutex_unlock(&group->lock);
@@ -293,12 +328,17 @@ static void abandon_all(struct run *run)
 {
 	while (run->call.count) {
 		struct attempt ended = run->call.attempts[run->call.count - 1];
-		bool is_open = !ended.is_forgotten && !ended.is_idle && !run->request->multipart; /* a node ends an operation in parts with its connection */
+		/* a node ends an operation in parts with its connection */
+		bool is_open = !ended.is_forgotten && !ended.is_idle && !run->request->multipart;
 		pthread_mutex_lock(&run->group->lock);
-		struct member_change change = call_abandon(&run->call, &run->call.attempts[run->call.count - 1], clock_us());
+		struct member_change change = call_abandon(
+			&run->call, &run->call.attempts[run->call.count - 1], clock_us());
 		pthread_mutex_unlock(&run->group->lock);
-		release_connection(ended.member, ended.connection, is_open ? RELEASE_OWING : RELEASE_BROKEN);
-		if (ended.is_forgotten) /* the way to a member has forgotten a connection, and so perhaps all on which nothing has come since, to any member */
+		release_connection(ended.member, ended.connection,
+		                   is_open ? RELEASE_OWING : RELEASE_BROKEN);
+		/* the way to a member has forgotten a connection, and so perhaps all on which
+		 * nothing has come since, to any member */
+		if (ended.is_forgotten)
 			group_close_free(run->group, ended.sent_us / 1000);
 		else if (ended.is_idle)
 			ended.member->ops->close_free(ended.member, ended.sent_us / 1000);
@@ -312,7 +352,8 @@ static bool claim_member_update(struct group *group)
 	return group->membership.told > group->membership.known && membership_claim_update(group);
 }
 
-/* A member cannot serve, and the call has no other to ask. The cluster's list may name one that craton.conf lacks. */
+/* A member cannot serve, and the call has no other to ask. The cluster's list may name one that
+ * craton.conf lacks. */
 static bool lacks_member(const struct call *call, const struct call_step *step)
 {
 	return step->action == CALL_WAIT && call->reply && call->is_replacement;
@@ -334,7 +375,8 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 		return;
 	}
 	bool is_pause = step->action == CALL_WAIT && !run->call.count;
-	struct attempt *attempt = step->action == CALL_SEND ? call_take(&run->call, step, now_us) : NULL;
+	struct attempt *attempt = step->action == CALL_SEND ? call_take(&run->call, step, now_us)
+	                                                    : NULL;
 	if (step->is_urgent)
 		recovery_hurry(group, now_us / 1000);
 	if (is_pause) {
@@ -352,7 +394,8 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 		wait_for_event(run, step->until);
 }
 
-/* Called with the lock held, which it lets go of. True: the caller is to update the group's members. */
+/* Called with the lock held, which it lets go of. True: the caller is to update the group's
+ * members. */
 static bool end_call(struct run *run)
 {
 	struct group *group = run->group;
@@ -377,7 +420,8 @@ static void fill_message(const struct group *group, struct request *request)
 	if (is_mutation && id_is_zero(&request->request_id))
 		request->request_id = id_random();
 	if (is_mutation)
-		request->message.request_id = (ProtobufCBinaryData){ ID_SIZE, request->request_id.bytes };
+		request->message.request_id = (ProtobufCBinaryData){ ID_SIZE,
+			                                             request->request_id.bytes };
 	request->message.slot = group->settings.slot;
 	request->message.knows_may_differ = true;
 	request->message.knows_deferred_check = is_mutation;
@@ -395,7 +439,8 @@ static Craton__Reply *make_reply(CK_RV rv)
 
 static enum err take_result(struct call *call, Craton__Reply **out)
 {
-	/* For the application the token has failed: the request may have been done, and must not be done twice. */
+	/* For the application the token has failed: the request may have been done, and must not be
+	 * done twice. */
 	CK_RV rv = call->is_ambiguous ? CKR_DEVICE_ERROR : call->rv;
 	if (rv != CKR_OK) {
 		reply_free(call->reply);
@@ -413,13 +458,16 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 	run.group = group;
 	run.request = request;
 	fill_message(group, request);
-	struct object *mutated = request_is_mutation(request_kind(&request->message)) ? request->about : NULL;
+	struct object *mutated = request_is_mutation(request_kind(&request->message))
+	                                 ? request->about
+	                                 : NULL;
 	if (mutated)
 		atomic_fetch_add(&mutated->mutations, 1);
 	int64_t now_us = clock_us();
 	settings_file_renew(group->settings_file, group, now_us / 1000);
 	pthread_mutex_lock(&group->lock);
-	struct window_seat seat = request->multipart ? (struct window_seat){ 0, 0 } : window_enter(group, &now_us);
+	struct window_seat seat = request->multipart ? (struct window_seat){ 0, 0 }
+	                                             : window_enter(group, &now_us);
 	run.phase = members_hold(group);
 	call_begin(&run.call, group, request, now_us / 1000);
 	request->message.index_min = run.call.index_min;

@@ -1,14 +1,19 @@
-/* The choice of the cluster, before a process sends its first request: a census of the members (wire/transport/census.h). The choice lasts as long as the group.
+/* The choice of the cluster, before a process sends its first request: a census of the members
+ * (wire/transport/census.h). The choice lasts as long as the group.
  *
- * The connections are made in parallel and go into the pools, where the first calls find them. Those calls would have made them one after the other. */
+ * The connections are made in parallel and go into the pools, where the first calls find them.
+ * Those calls would have made them one after the other. */
 #include "ha/group_private.h"
 #include "wire/transport/call.h"
 #include "wire/transport/census.h"
 #include <poll.h>
 
 #define EARLY_REQUESTS 32 /* most programs that run for one operation send fewer */
-#define HANDSHAKE_US 5000 /* a member that takes longer for a reply is not worth sparing a handshake */
-#define STRAGGLER_MS 50   /* a member that the census leaves unanswered after so long may be far: a probe measures it, not a call */
+/* a member that takes longer for a reply is not worth sparing a handshake */
+#define HANDSHAKE_US 5000
+/* a member that the census leaves unanswered after so long may be far: a probe measures it, not a
+ * call */
+#define STRAGGLER_MS 50
 
 struct census_attempt {
 	struct member *member;
@@ -31,7 +36,8 @@ static void continue_attempt(struct cluster_choice *choice, size_t i)
 {
 	struct census_attempt *attempt = &choice->attempts[i];
 	if (attempt->err == ERR_OK)
-		attempt->err = attempt->member->ops->poll(attempt->member, &attempt->connection, 0, &attempt->poll);
+		attempt->err = attempt->member->ops->poll(attempt->member, &attempt->connection, 0,
+		                                          &attempt->poll);
 	if (attempt->err == ERR_OK && attempt->poll.event == CONNECTION_SILENT)
 		return;
 	bool is_welcome = attempt->err == ERR_OK && attempt->poll.event == CONNECTION_WELCOME;
@@ -44,7 +50,8 @@ static void begin_attempt(struct cluster_choice *choice, size_t i)
 	enum connection_state state;
 	attempt->asked_ms = clock_ms();
 	census_note_asked(&choice->census, i, attempt->asked_ms);
-	attempt->err = attempt->member->ops->send(attempt->member, &attempt->connection, NULL, REUSE_NONE, &state);
+	attempt->err = attempt->member->ops->send(attempt->member, &attempt->connection, NULL,
+	                                          REUSE_NONE, &state);
 	continue_attempt(choice, i);
 }
 
@@ -55,7 +62,8 @@ static void wait_for_attempts(struct cluster_choice *choice, deadline_ms until)
 	for (size_t i = 0; i < census->count; i++) {
 		const struct connection_poll *last = &choice->attempts[i].poll;
 		bool is_pending = census->votes[i].state == CENSUS_PENDING;
-		wanted[i] = (struct pollfd){ .fd = is_pending ? last->fd : -1, .events = last->events };
+		wanted[i] = (struct pollfd){ .fd = is_pending ? last->fd : -1,
+			                     .events = last->events };
 		until = is_pending && last->until < until ? last->until : until;
 	}
 	poll(wanted, census->count, deadline_left(until));
@@ -78,7 +86,8 @@ static void run_census(struct cluster_choice *choice)
 /* ---- the result */
 
 /* As after a call's attempt. The lock is held. */
-static struct member_change judge_member(const struct cluster_choice *choice, const struct census_attempt *attempt, enum err err)
+static struct member_change judge_member(const struct cluster_choice *choice,
+                                         const struct census_attempt *attempt, enum err err)
 {
 	struct group *group = choice->group;
 	struct member *member = attempt->member;
@@ -87,14 +96,17 @@ static struct member_change judge_member(const struct cluster_choice *choice, co
 		return (struct member_change){ .what = CHANGE_NONE };
 	if (err != ERR_OK) {
 		member->loss = err;
-		return member->is_lost ? member_probe_failed(group, member, choice->losses, now_ms) : member_lose(group, member, err, now_ms);
+		return member->is_lost ? member_probe_failed(group, member, choice->losses, now_ms)
+		                       : member_lose(group, member, err, now_ms);
 	}
 	if (attempt->poll.event != CONNECTION_SILENT)
 		return member_recover(group, member);
 	int64_t waited_ms = now_ms - attempt->asked_ms;
-	bool is_slow = waited_ms >= group->settings.hedge_most_ms || (waited_ms >= STRAGGLER_MS && group->settings.may_start_threads);
+	bool is_slow = waited_ms >= group->settings.hedge_most_ms ||
+	               (waited_ms >= STRAGGLER_MS && group->settings.may_start_threads);
 	member->is_absent = is_slow && waited_ms >= CENSUS_GRACE_MS && !member->is_lost;
-	return is_slow ? member_suspect(group, member) : (struct member_change){ .what = CHANGE_NONE };
+	return is_slow ? member_suspect(group, member)
+	               : (struct member_change){ .what = CHANGE_NONE };
 }
 
 static void end_attempt(const struct cluster_choice *choice, const struct census_attempt *attempt)
@@ -103,19 +115,27 @@ static void end_attempt(const struct cluster_choice *choice, const struct census
 	struct member_change greeted = { .what = CHANGE_NONE };
 	bool is_welcome = attempt->err == ERR_OK && attempt->poll.event == CONNECTION_WELCOME;
 	pthread_mutex_lock(&group->lock);
-	enum err err = is_welcome ? member_welcome(group, attempt->member, &attempt->poll, clock_ms(), &greeted) : attempt->err;
+	enum err err = is_welcome ? member_welcome(group, attempt->member, &attempt->poll,
+	                                           clock_ms(), &greeted)
+	                          : attempt->err;
 	struct member_change change = judge_member(choice, attempt, err);
 	pthread_mutex_unlock(&group->lock);
 	reply_free(attempt->poll.reply);
 	if (attempt->connection)
-		attempt->member->ops->release(attempt->member, attempt->connection, is_welcome && err == ERR_OK ? RELEASE_FREE : RELEASE_BROKEN);
+		attempt->member->ops->release(attempt->member, attempt->connection,
+		                              is_welcome && err == ERR_OK ? RELEASE_FREE
+		                                                          : RELEASE_BROKEN);
 	member_change_report(&greeted);
 	member_change_report(&change);
 }
 
 static void choose_cluster(struct group *group, deadline_ms deadline)
 {
-	struct cluster_choice choice = { .group = group, .losses = group->losses, .census = { .count = group->count, .begun_ms = clock_ms(), .deadline = deadline } };
+	struct cluster_choice choice = {
+		.group = group,
+		.losses = group->losses,
+		.census = { .count = group->count, .begun_ms = clock_ms(), .deadline = deadline }
+	};
 	for (size_t i = 0; i < group->count; i++)
 		choice.attempts[i].member = group->members[i];
 	pthread_mutex_unlock(&group->lock);
@@ -152,17 +172,21 @@ bool cluster_choice_claim(struct group *group, const Craton__Reply *welcome)
 	return !id_is_zero(&vote.cluster);
 }
 
-/* Keys are generated wherever the choice falls: many short processes together may keep all tokens busy with that. */
-struct member *cluster_choice_pick_member(const struct group *group, const struct picking *picking, enum request_kind kind)
+/* Keys are generated wherever the choice falls: many short processes together may keep all tokens
+ * busy with that. */
+struct member *cluster_choice_pick_member(const struct group *group, const struct picking *picking,
+                                          enum request_kind kind)
 {
 	struct member *best = members_pick(group->members, group->count, picking);
-	if (!best || best->heard_at_ms || !group->takes_census || group->turn >= EARLY_REQUESTS || kind == REQUEST_LONG_MUTATION)
+	if (!best || best->heard_at_ms || !group->takes_census || group->turn >= EARLY_REQUESTS ||
+	    kind == REQUEST_LONG_MUTATION)
 		return best;
 	struct picking connected = *picking;
 	connected.rank_end = member_rank(best, picking->index_min, picking->now_us / 1000) + 1;
 	for (size_t i = 0; i < group->count; i++) {
 		const struct member *member = group->members[i];
-		if (!member->heard_at_ms || member->outstanding || member_expected(member, 0, picking->now_us) > HANDSHAKE_US)
+		if (!member->heard_at_ms || member->outstanding ||
+		    member_expected(member, 0, picking->now_us) > HANDSHAKE_US)
 			connected.tried |= member->bit;
 	}
 	struct member *idle = members_pick(group->members, group->count, &connected);

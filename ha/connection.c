@@ -9,8 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define FREE_MAX 64  /* connections kept open */
-#define SPARE_MAX 4  /* the same, of those that no request has used: what probes leave must not add up */
+#define FREE_MAX 64 /* connections kept open */
+/* the same, of those that no request has used: what probes leave must not add up */
+#define SPARE_MAX 4
 #define OWING_MAX 16 /* connections kept for a reply that nothing waits for */
 
 /* ---- lists of connections */
@@ -46,7 +47,8 @@ static struct member_connection *remove_older(struct pool *pool, int64_t heard_m
 		older = &(*older)->next;
 	first = *older;
 	*older = NULL;
-	for (struct member_connection *connection = first; connection; connection = connection->next)
+	for (struct member_connection *connection = first; connection;
+	     connection = connection->next)
 		pool->free_count--;
 	return first;
 }
@@ -61,7 +63,8 @@ static void close_list(struct member_connection *connection)
 	}
 }
 
-static void pool_return(struct pool *pool, struct member_connection *connection, enum connection_release how)
+static void pool_return(struct pool *pool, struct member_connection *connection,
+                        enum connection_release how)
 {
 	struct member_connection *closed = NULL;
 	size_t free_max = connection->is_used ? FREE_MAX : SPARE_MAX;
@@ -82,7 +85,8 @@ static void pool_return(struct pool *pool, struct member_connection *connection,
 	close_list(closed);
 }
 
-static struct member_connection *take_first(struct pool *pool, struct member_connection **list, size_t *count, int64_t heard_after_ms)
+static struct member_connection *take_first(struct pool *pool, struct member_connection **list,
+                                            size_t *count, int64_t heard_after_ms)
 {
 	struct member_connection *connection = NULL;
 	pthread_mutex_lock(&pool->lock);
@@ -97,7 +101,8 @@ static struct member_connection *take_first(struct pool *pool, struct member_con
 }
 
 /* The cluster was restored or recovered since, and has left the node behind. */
-static bool is_left_behind(const struct node_member *node, const struct member_connection *connection)
+static bool is_left_behind(const struct node_member *node,
+                           const struct member_connection *connection)
 {
 	return connection->era < atomic_load_explicit(&node->member.era, memory_order_relaxed);
 }
@@ -108,17 +113,21 @@ static bool check_exclusion(const struct node_member *node, struct member_connec
 	return is_left_behind(node, connection) || revoked_keys_check_peer(connection->channel);
 }
 
-static bool is_usable(const struct node_member *node, struct member_connection *connection, enum connection_reuse reuse)
+static bool is_usable(const struct node_member *node, struct member_connection *connection,
+                      enum connection_reuse reuse)
 {
-	return channel_has_socket(connection->channel) && !check_exclusion(node, connection) && (reuse == REUSE_ANY || channel_is_idle(connection->channel));
+	return channel_has_socket(connection->channel) && !check_exclusion(node, connection) &&
+	       (reuse == REUSE_ANY || channel_is_idle(connection->channel));
 }
 
-static struct member_connection *take_free(struct node_member *node, enum connection_reuse reuse, int64_t now_ms)
+static struct member_connection *take_free(struct node_member *node, enum connection_reuse reuse,
+                                           int64_t now_ms)
 {
 	struct pool *pool = &node->pool;
 	struct member_connection *connection;
 	int64_t after_ms = reuse == REUSE_ANY ? INT64_MIN : now_ms - IDLE_MS;
-	while ((connection = take_first(pool, &pool->free, &pool->free_count, after_ms)) && !is_usable(node, connection, reuse))
+	while ((connection = take_first(pool, &pool->free, &pool->free_count, after_ms)) &&
+	       !is_usable(node, connection, reuse))
 		pool_return(pool, connection, RELEASE_BROKEN);
 	return connection;
 }
@@ -132,7 +141,8 @@ static enum err collect_reply(struct member_connection *connection, enum receive
 	if (err != ERR_OK)
 		return err;
 	do
-		err = call_receive_reply(connection->channel, FRAME_SIZE_MAX, 0, received, &reply, &events);
+		err = call_receive_reply(connection->channel, FRAME_SIZE_MAX, 0, received, &reply,
+		                         &events);
 	while (err == ERR_OK && *received == RECEIVED_HEARTBEAT);
 	reply_free(reply);
 	return err;
@@ -151,23 +161,30 @@ static struct member_connection *take_owing(struct node_member *node)
 {
 	struct pool *pool = &node->pool;
 	struct member_connection *connection;
-	for (size_t left = owing_count(pool); left && (connection = take_first(pool, &pool->owing, &pool->owing_count, INT64_MIN)); left--) {
+	for (size_t left = owing_count(pool);
+	     left && (connection = take_first(pool, &pool->owing, &pool->owing_count, INT64_MIN));
+	     left--) {
 		enum received received;
-		enum err err = check_exclusion(node, connection) ? ERR_REFUSED : collect_reply(connection, &received);
+		enum err err = check_exclusion(node, connection)
+		                       ? ERR_REFUSED
+		                       : collect_reply(connection, &received);
 		if (err == ERR_OK && received == RECEIVED_REPLY) {
 			connection->stage = STAGE_READY;
 			return connection;
 		}
-		pool_return(pool, connection, err == ERR_OK ? RELEASE_OWING : RELEASE_BROKEN); /* behind the others */
+		/* behind the others */
+		pool_return(pool, connection, err == ERR_OK ? RELEASE_OWING : RELEASE_BROKEN);
 	}
 	return NULL;
 }
 
-/* The free connection used last: the most likely to be alive, and its node's caches are warm. Or, with REUSE_ANY, one whose outstanding reply has come. NULL
- * if there is none. */
-static struct member_connection *pool_take(struct node_member *node, enum connection_reuse reuse, int64_t now_ms)
+/* The free connection used last: the most likely to be alive, and its node's caches are warm. Or,
+ * with REUSE_ANY, one whose outstanding reply has come. NULL if there is none. */
+static struct member_connection *pool_take(struct node_member *node, enum connection_reuse reuse,
+                                           int64_t now_ms)
 {
-	struct member_connection *connection = reuse == REUSE_NONE ? NULL : take_free(node, reuse, now_ms);
+	struct member_connection *connection = reuse == REUSE_NONE ? NULL
+	                                                           : take_free(node, reuse, now_ms);
 	if (!connection && reuse == REUSE_ANY)
 		connection = take_owing(node);
 	if (connection)
@@ -185,7 +202,8 @@ static enum err pool_add(struct pool *pool, struct member_connection *connection
 	return is_interrupted ? ERR_CLOSED : ERR_OK;
 }
 
-static enum err pool_add_channel(struct pool *pool, struct member_connection *connection, struct channel *channel)
+static enum err pool_add_channel(struct pool *pool, struct member_connection *connection,
+                                 struct channel *channel)
 {
 	pthread_mutex_lock(&pool->lock);
 	bool is_interrupted = pool->is_interrupted;
@@ -201,38 +219,50 @@ static struct node_member *node_of_member(struct member *member)
 
 /* ---- making a connection */
 
-/* For failures that need an operator, unlike a node that is down. Once, until a connection succeeds. */
-static void report_obstacle(struct node_member *node, const struct address *address, const char *reason)
+/* For failures that need an operator, unlike a node that is down. Once, until a connection
+ * succeeds. */
+static void report_obstacle(struct node_member *node, const struct address *address,
+                            const char *reason)
 {
 	char text[ADDRESS_TEXT_SIZE];
 	if (atomic_exchange(&node->has_obstacle, true))
 		return;
 	address_text(address, text);
-	report_line(LOG_WARN_LINE, "ha", reason, "cannot connect to member name=%s address=%s reason=\"%s\"", node->member.name, text, reason);
+	report_line(LOG_WARN_LINE, "ha", reason,
+	            "cannot connect to member name=%s address=%s reason=\"%s\"", node->member.name,
+	            text, reason);
 }
 
 /* Reports why dialing failed, and returns the error for the call. */
-static enum err explain_dialing(struct node_member *node, const struct address *address, enum err err)
+static enum err explain_dialing(struct node_member *node, const struct address *address,
+                                enum err err)
 {
 	if (err == ERR_NOT_FOUND)
 		report_obstacle(node, address, "the host name cannot be resolved");
 	else if (err == ERR_IO)
-		report_obstacle(node, address, "the process cannot open a socket; it may be out of file descriptors");
+		report_obstacle(
+			node, address,
+			"the process cannot open a socket; it may be out of file descriptors");
 	else if (address->is_unix && err == ERR_REFUSED)
-		report_obstacle(node, address, "the listening process does not run as root, as this user or as the owner of the socket's folder");
-	else if (address->is_unix && err == ERR_CLOSED && faccessat(AT_FDCWD, address->host, W_OK, AT_EACCESS) != 0 && errno == EACCES)
+		report_obstacle(node, address,
+		                "the listening process does not run as root, as this user or as "
+		                "the owner of the socket's folder");
+	else if (address->is_unix && err == ERR_CLOSED &&
+	         faccessat(AT_FDCWD, address->host, W_OK, AT_EACCESS) != 0 && errno == EACCES)
 		report_obstacle(node, address, "this user has no permission to open the socket");
 	return err == ERR_NOT_FOUND ? ERR_CLOSED : err;
 }
 
 /* Does nothing while the host's address is not known. */
-static enum err dial_node(struct node_member *node, struct member_connection *connection, const struct resolved *where)
+static enum err dial_node(struct node_member *node, struct member_connection *connection,
+                          const struct resolved *where)
 {
 	const struct endpoint *endpoint = connection->endpoint;
 	struct channel *channel;
 	if (endpoint->names && !where->count)
 		return ERR_OK;
-	enum err err = channel_dial(&endpoint->address, where, node->tls, &node->expected, &channel);
+	enum err err = channel_dial(&endpoint->address, where, node->tls, &node->expected,
+	                            &channel);
 	if (err != ERR_OK)
 		return err;
 	connection->stage = STAGE_CONNECTING;
@@ -263,7 +293,8 @@ static enum err begin_connection(struct node_member *node, struct member_connect
 	return err;
 }
 
-static enum err resolve_address(struct node_member *node, struct member_connection *connection, short *events)
+static enum err resolve_address(struct node_member *node, struct member_connection *connection,
+                                short *events)
 {
 	struct resolved where;
 	enum err err = names_result(connection->endpoint->names, &where);
@@ -273,7 +304,8 @@ static enum err resolve_address(struct node_member *node, struct member_connecti
 	return explain_dialing(node, &connection->endpoint->address, err);
 }
 
-static enum err finish_dialing(struct node_member *node, struct member_connection *connection, short *events)
+static enum err finish_dialing(struct node_member *node, struct member_connection *connection,
+                               short *events)
 {
 	char program[128];
 	int64_t before_us = clock_us();
@@ -296,7 +328,9 @@ static enum err check_name(struct node_member *node, const Craton__HelloReply *h
 	const char *name = node->member.name;
 	bool is_misnamed = strcmp(hello->node, name) != 0;
 	if (!atomic_exchange(&node->is_misnamed, is_misnamed) && is_misnamed)
-		report_line(LOG_ERROR_LINE, "ha", "misnamed", "member has another name name=%s node=%s do=\"correct [member %s] in craton.conf\"",
+		report_line(LOG_ERROR_LINE, "ha", "misnamed",
+		            "member has another name name=%s node=%s do=\"correct [member %s] in "
+		            "craton.conf\"",
 		            name, hello->node, name);
 	return is_misnamed ? ERR_REFUSED : ERR_OK;
 }
@@ -305,13 +339,17 @@ static enum err check_name(struct node_member *node, const Craton__HelloReply *h
 static int64_t measure_round_trip(const struct member_connection *connection)
 {
 	int64_t hello_us = clock_us() - connection->asked_us;
-	return connection->handshake_us && connection->handshake_us < hello_us ? connection->handshake_us : hello_us;
+	return connection->handshake_us && connection->handshake_us < hello_us
+	               ? connection->handshake_us
+	               : hello_us;
 }
 
-static enum err receive_hello(struct node_member *node, struct member_connection *connection, struct connection_poll *out)
+static enum err receive_hello(struct node_member *node, struct member_connection *connection,
+                              struct connection_poll *out)
 {
 	enum received received;
-	enum err err = call_receive_reply(connection->channel, FRAME_SIZE_MAX_EARLY, 0, &received, &out->reply, &out->events);
+	enum err err = call_receive_reply(connection->channel, FRAME_SIZE_MAX_EARLY, 0, &received,
+	                                  &out->reply, &out->events);
 	if (err != ERR_OK || received == RECEIVED_NOTHING)
 		return err;
 	connection->stage = STAGE_READY;
@@ -333,40 +371,48 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 	return err;
 }
 
-static enum err poll_connecting(struct node_member *node, struct member_connection *connection, struct connection_poll *out)
+static enum err poll_connecting(struct node_member *node, struct member_connection *connection,
+                                struct connection_poll *out)
 {
-	enum err err = connection->channel && !channel_has_socket(connection->channel) ? ERR_CLOSED : ERR_OK;
+	enum err err = connection->channel && !channel_has_socket(connection->channel) ? ERR_CLOSED
+	                                                                               : ERR_OK;
 	out->until = connection->deadline;
 	if (err == ERR_OK && connection->stage == STAGE_RESOLVING)
 		err = resolve_address(node, connection, &out->events);
 	if (err == ERR_OK && connection->stage == STAGE_CONNECTING)
 		err = finish_dialing(node, connection, &out->events);
-	if (err == ERR_OK && connection->stage == STAGE_CONNECTING && channel_dial_until(connection->channel) < out->until)
+	if (err == ERR_OK && connection->stage == STAGE_CONNECTING &&
+	    channel_dial_until(connection->channel) < out->until)
 		out->until = channel_dial_until(connection->channel);
 	if (err == ERR_OK && connection->stage == STAGE_GREETING)
 		err = receive_hello(node, connection, out);
-	if (err == ERR_OK && out->event == CONNECTION_SILENT && deadline_passed(connection->deadline))
+	if (err == ERR_OK && out->event == CONNECTION_SILENT &&
+	    deadline_passed(connection->deadline))
 		err = ERR_TIMEOUT;
 	if (err != ERR_OK || out->event != CONNECTION_SILENT)
-		endpoints_judge(&node->endpoints, connection->endpoint, err == ERR_OK || out->event == CONNECTION_REFUSED);
+		endpoints_judge(&node->endpoints, connection->endpoint,
+		                err == ERR_OK || out->event == CONNECTION_REFUSED);
 	return err;
 }
 
 /* ---- requests */
 
-static enum err node_send(struct member *member, struct member_connection **at, const Craton__Request *request,
-                          enum connection_reuse reuse, enum connection_state *state)
+static enum err node_send(struct member *member, struct member_connection **at,
+                          const Craton__Request *request, enum connection_reuse reuse,
+                          enum connection_state *state)
 {
 	struct node_member *node = node_of_member(member);
 	struct pool *pool = &node->pool;
 	struct member_connection *connection = *at;
 	int64_t now_ms = clock_ms();
-	if (connection && (!channel_has_socket(connection->channel) || check_exclusion(node, connection)))
+	if (connection &&
+	    (!channel_has_socket(connection->channel) || check_exclusion(node, connection)))
 		return ERR_CLOSED;
 	while (request && (connection || (connection = pool_take(node, reuse, now_ms)))) {
 		enum err err = call_send_request(connection->channel, request);
 		if (err == ERR_OK) {
-			*state = now_ms - connection->heard_ms < IDLE_MS ? CONNECTION_FRESH : CONNECTION_IDLE;
+			*state = now_ms - connection->heard_ms < IDLE_MS ? CONNECTION_FRESH
+			                                                 : CONNECTION_IDLE;
 			connection->stage = STAGE_SENT;
 			connection->is_just_sent = true;
 			*at = connection;
@@ -374,7 +420,8 @@ static enum err node_send(struct member *member, struct member_connection **at, 
 		if (err == ERR_OK || *at)
 			return err;
 		bool is_about_request = err == ERR_TOO_BIG || err == ERR_NO_MEMORY;
-		pool_return(pool, connection, is_about_request ? RELEASE_FREE : RELEASE_BROKEN); /* the node had closed it */
+		/* the node had closed it */
+		pool_return(pool, connection, is_about_request ? RELEASE_FREE : RELEASE_BROKEN);
 		if (is_about_request)
 			return err;
 		connection = NULL;
@@ -383,13 +430,15 @@ static enum err node_send(struct member *member, struct member_connection **at, 
 	return begin_connection(node, at);
 }
 
-static enum err poll_ready(const struct node_member *node, struct member_connection *connection, int64_t wait_ms, struct connection_poll *out)
+static enum err poll_ready(const struct node_member *node, struct member_connection *connection,
+                           int64_t wait_ms, struct connection_poll *out)
 {
 	enum received received;
 	if (!connection->is_just_sent && !channel_has_socket(connection->channel))
 		return ERR_CLOSED;
 	connection->is_just_sent = false;
-	enum err err = call_receive_reply(connection->channel, FRAME_SIZE_MAX, wait_ms, &received, &out->reply, &out->events);
+	enum err err = call_receive_reply(connection->channel, FRAME_SIZE_MAX, wait_ms, &received,
+	                                  &out->reply, &out->events);
 	if (err != ERR_OK || received == RECEIVED_NOTHING)
 		return err;
 	if (check_exclusion(node, connection))
@@ -403,16 +452,21 @@ static enum err poll_ready(const struct node_member *node, struct member_connect
 	return ERR_OK;
 }
 
-static enum err node_poll(struct member *member, struct member_connection **at, int64_t wait_ms, struct connection_poll *out)
+static enum err node_poll(struct member *member, struct member_connection **at, int64_t wait_ms,
+                          struct connection_poll *out)
 {
 	struct node_member *node = node_of_member(member);
 	struct member_connection *connection = *at;
 	*out = (struct connection_poll){ .event = CONNECTION_SILENT, .until = DEADLINE_NEVER };
-	enum err err = connection->stage < STAGE_READY ? poll_connecting(node, connection, out) : poll_ready(node, connection, wait_ms, out);
-	out->fd = connection->channel ? channel_fd(connection->channel) : names_fd(connection->endpoint->names);
+	enum err err = connection->stage < STAGE_READY ? poll_connecting(node, connection, out)
+	                                               : poll_ready(node, connection, wait_ms, out);
+	out->fd = connection->channel ? channel_fd(connection->channel)
+	                              : names_fd(connection->endpoint->names);
 	if (err == ERR_OK)
 		return ERR_OK;
-	out->is_stale = err == ERR_CLOSED && (connection->was_free || (connection->channel && !channel_has_socket(connection->channel)));
+	out->is_stale = err == ERR_CLOSED &&
+	                (connection->was_free ||
+	                 (connection->channel && !channel_has_socket(connection->channel)));
 	out->is_unsent = connection->stage < STAGE_SENT || channel_is_sending(connection->channel);
 	pool_return(&node->pool, connection, RELEASE_BROKEN);
 	*at = NULL;
@@ -423,12 +477,18 @@ static enum err node_poll(struct member *member, struct member_connection **at, 
 	return err;
 }
 
-static void node_release(struct member *member, struct member_connection *connection, enum connection_release how)
+static void node_release(struct member *member, struct member_connection *connection,
+                         enum connection_release how)
 {
-	bool is_outstanding = connection->stage == STAGE_SENT && !channel_is_sending(connection->channel);
+	bool is_outstanding = connection->stage == STAGE_SENT &&
+	                      !channel_is_sending(connection->channel);
 	struct node_member *node = node_of_member(member);
-	bool has_old_certificate = node->tls && connection->tls_generation != tls_generation(node->tls);
-	pool_return(&node->pool, connection, has_old_certificate || (how == RELEASE_OWING && !is_outstanding) ? RELEASE_BROKEN : how);
+	bool has_old_certificate = node->tls &&
+	                           connection->tls_generation != tls_generation(node->tls);
+	pool_return(&node->pool, connection,
+	            has_old_certificate || (how == RELEASE_OWING && !is_outstanding)
+	                    ? RELEASE_BROKEN
+	                    : how);
 }
 
 /* ---- the member */
@@ -468,7 +528,8 @@ static void node_interrupt(struct member *member)
 	struct node_member *node = node_of_member(member);
 	pthread_mutex_lock(&node->pool.lock);
 	node->pool.is_interrupted = true;
-	for (struct member_connection *connection = node->pool.busy; connection; connection = connection->next)
+	for (struct member_connection *connection = node->pool.busy; connection;
+	     connection = connection->next)
 		if (connection->channel)
 			channel_interrupt(connection->channel);
 	pthread_mutex_unlock(&node->pool.lock);
@@ -496,11 +557,13 @@ static const struct member_ops node_ops = {
 	.destroy = node_destroy,
 };
 
-struct member *node_member_create(const struct client_member *config, struct tls *tls, int64_t connect_ms, bool may_start_threads)
+struct member *node_member_create(const struct client_member *config, struct tls *tls,
+                                  int64_t connect_ms, bool may_start_threads)
 {
 	struct node_member *node = calloc(1, sizeof *node);
 	char *name = strdup(config->name);
-	if (!node || !name || !endpoints_init(&node->endpoints, &config->address, may_start_threads)) {
+	if (!node || !name ||
+	    !endpoints_init(&node->endpoints, &config->address, may_start_threads)) {
 		free(node);
 		free(name);
 		return NULL;

@@ -38,10 +38,15 @@ static bool has_template_of_3_2(const struct request *request, size_t index)
 static uint64_t hash_subject(const Craton__Request *message, const struct attribute_list *key)
 {
 	const Craton__Mechanism *mechanism = request_get_mechanism(message);
-	bool has_context = mechanism && mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT;
+	bool has_context = mechanism &&
+	                   mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT;
 	uint64_t words[] = {
-		message->body_case, get_key_type(key), attribute_list_ulong(key, CKA_PARAMETER_SET, 0), mechanism ? mechanism->type : 0,
-		has_context ? mechanism->sign_context->hedge : 0, message->body_case == BODY(CRYPT) ? message->crypt->kind : 0,
+		message->body_case,
+		get_key_type(key),
+		attribute_list_ulong(key, CKA_PARAMETER_SET, 0),
+		mechanism ? mechanism->type : 0,
+		has_context ? mechanism->sign_context->hedge : 0,
+		message->body_case == BODY(CRYPT) ? message->crypt->kind : 0,
 	};
 	uint64_t hash = 0;
 	for (size_t i = 0; i < COUNT(words); i++)
@@ -50,19 +55,23 @@ static uint64_t hash_subject(const Craton__Request *message, const struct attrib
 }
 
 /* A token has to make or use the post-quantum key with these attributes. */
-static struct demand demand_token(const struct request *request, const struct attribute_list *key, CK_RV refusal)
+static struct demand demand_token(const struct request *request, const struct attribute_list *key,
+                                  CK_RV refusal)
 {
 	return (struct demand){ DEMAND_REQUIRED, refusal, hash_subject(&request->message, key) };
 }
 
 static struct demand demand_of_use(const struct request *request, CK_RV refusal)
 {
-	return is_about_post_quantum(request) ? demand_token(request, &request->about->attributes, refusal) : no_demand;
+	return is_about_post_quantum(request)
+	               ? demand_token(request, &request->about->attributes, refusal)
+	               : no_demand;
 }
 
 static struct demand demand_of_templates(const struct request *request)
 {
-	bool is_new = is_about_post_quantum(request) || has_template_of_3_2(request, 0) || has_template_of_3_2(request, 1);
+	bool is_new = is_about_post_quantum(request) || has_template_of_3_2(request, 0) ||
+	              has_template_of_3_2(request, 1);
 	return is_new ? (struct demand){ .level = DEMAND_REQUIRED } : no_demand;
 }
 
@@ -70,7 +79,8 @@ static struct demand demand_of_templates(const struct request *request)
 static struct demand demand_of_import(const struct request *request)
 {
 	struct attribute_list wanted = request_get_template(&request->message, 0);
-	if (is_post_quantum(get_key_type(&wanted)) && attribute_list_ulong(&wanted, CKA_CLASS, CKO_PRIVATE_KEY) == CKO_PRIVATE_KEY)
+	if (is_post_quantum(get_key_type(&wanted)) &&
+	    attribute_list_ulong(&wanted, CKA_CLASS, CKO_PRIVATE_KEY) == CKO_PRIVATE_KEY)
 		return demand_token(request, &wanted, CKR_ATTRIBUTE_VALUE_INVALID);
 	return demand_of_templates(request);
 }
@@ -79,8 +89,11 @@ static struct demand demand_of_pair(const struct request *request)
 {
 	struct attribute_list public_wanted = request_get_template(&request->message, 0);
 	const Craton__Mechanism *mechanism = request_get_mechanism(&request->message);
-	const struct mechanism_facts *facts = mechanism ? mechanism_facts((CK_MECHANISM_TYPE)mechanism->type) : NULL;
-	return facts && is_post_quantum(facts->key_type) ? demand_token(request, &public_wanted, CKR_MECHANISM_INVALID) : demand_of_templates(request);
+	const struct mechanism_facts *facts =
+		mechanism ? mechanism_facts((CK_MECHANISM_TYPE)mechanism->type) : NULL;
+	return facts && is_post_quantum(facts->key_type)
+	               ? demand_token(request, &public_wanted, CKR_MECHANISM_INVALID)
+	               : demand_of_templates(request);
 }
 
 static struct demand demand_of_read(bool is_new)
@@ -112,7 +125,8 @@ struct demand demand_of(const struct request *request)
 	case DEMAND_BY_TEMPLATE:
 		return demand_of_templates(request);
 	case DEMAND_BY_READ:
-		return demand_of_read(is_about_post_quantum(request) || has_attribute_of_3_2(request->message.get_attributes));
+		return demand_of_read(is_about_post_quantum(request) ||
+		                      has_attribute_of_3_2(request->message.get_attributes));
 	case DEMAND_BY_SEARCH:
 		return demand_of_read(has_template_of_3_2(request, 0));
 	case DEMAND_BY_OFFER:
@@ -129,7 +143,8 @@ struct demand demand_of(const struct request *request)
 static struct inability *find_entry(struct member *member, uint64_t subject)
 {
 	struct inability *oldest = &member->inabilities[0];
-	for (struct inability *entry = member->inabilities; entry < member->inabilities + INABILITIES_MAX; entry++) {
+	for (struct inability *entry = member->inabilities;
+	     entry < member->inabilities + INABILITIES_MAX; entry++) {
 		if (entry->subject == subject)
 			return entry;
 		oldest = entry->until_ms < oldest->until_ms ? entry : oldest;
@@ -138,23 +153,28 @@ static struct inability *find_entry(struct member *member, uint64_t subject)
 }
 
 /* With Reply.may_differ, the member is unable only for this input. */
-void demand_learn(struct member *member, const struct demand *demand, const Craton__Reply *reply, int64_t now_ms)
+void demand_learn(struct member *member, const struct demand *demand, const Craton__Reply *reply,
+                  int64_t now_ms)
 {
 	if (!demand->subject)
 		return;
 	struct inability *entry = find_entry(member, demand->subject);
 	if (reply->fault == CRATON__FAULT__FAULT_UNABLE && !reply->may_differ)
 		*entry = (struct inability){ demand->subject, now_ms + INABILITY_MS };
-	else if (reply->fault == CRATON__FAULT__FAULT_NONE && reply->rv == CKR_OK && entry->subject == demand->subject)
+	else if (reply->fault == CRATON__FAULT__FAULT_NONE && reply->rv == CKR_OK &&
+	         entry->subject == demand->subject)
 		entry->until_ms = 0;
 }
 
-uint32_t demand_find_unable(struct member *const *members, size_t count, const struct demand *demand, int64_t now_ms)
+uint32_t demand_find_unable(struct member *const *members, size_t count,
+                            const struct demand *demand, int64_t now_ms)
 {
 	uint32_t unable = 0;
 	for (size_t i = 0; i < count && demand->subject; i++) {
 		const struct inability *entry = find_entry(members[i], demand->subject);
-		unable |= entry->subject == demand->subject && now_ms < entry->until_ms ? members[i]->bit : 0;
+		unable |= entry->subject == demand->subject && now_ms < entry->until_ms
+		                  ? members[i]->bit
+		                  : 0;
 	}
 	return unable;
 }

@@ -1,10 +1,12 @@
 #include "ha/distance.h"
 #include "ha/group_private.h"
 
-#define RISE_US 1000    /* lets each_us double from nothing: six slow replies in a row outweigh a distance of 40 ms */
+/* lets each_us double from nothing: six slow replies in a row outweigh a distance of 40 ms */
+#define RISE_US 1000
 #define HALF_LIFE_US 1000000
 #define SHIFT_MAX 30
-#define STALL_SHARE 4   /* a mutation waits for other sites itself, so only a quarter of its age counts */
+/* a mutation waits for other sites itself, so only a quarter of its age counts */
+#define STALL_SHARE 4
 #define MEASURE_FIRST_MS 1000
 #define MEASURE_LAST_MS 1000000
 #define MEASURE_GROWTH 4
@@ -27,11 +29,14 @@ void distance_note_round_trip(struct distance *distance, int64_t round_trip_us)
 		distance->least_us = round_trip_us;
 }
 
-/* A far member may rise by its distance, so that one or two calls show that its token is as slow as the near one. */
-void distance_note_reply(struct distance *distance, int64_t latency_us, unsigned depth, int64_t now_us)
+/* A far member may rise by its distance, so that one or two calls show that its token is as slow as
+ * the near one. */
+void distance_note_reply(struct distance *distance, int64_t latency_us, unsigned depth,
+                         int64_t now_us)
 {
 	int64_t each_us = max_of(latency_us - distance->least_us, 0) / depth;
-	distance->each_us = min_of(each_us, 2 * distance->each_us + max_of(distance->least_us, RISE_US));
+	distance->each_us = min_of(each_us,
+	                           2 * distance->each_us + max_of(distance->least_us, RISE_US));
 	distance->replied_at_us = now_us;
 }
 
@@ -42,7 +47,8 @@ static bool is_within_site(int64_t nearer_us, int64_t farther_us)
 
 bool distance_is_same_site(const struct distance *a, const struct distance *b)
 {
-	return !a->least_us || !b->least_us || is_within_site(min_of(a->least_us, b->least_us), max_of(a->least_us, b->least_us));
+	return !a->least_us || !b->least_us ||
+	       is_within_site(min_of(a->least_us, b->least_us), max_of(a->least_us, b->least_us));
 }
 
 /* ---- the choice of a site */
@@ -67,15 +73,16 @@ static int64_t find_fastest_each(struct member *const *members, size_t count)
 	return fastest_us;
 }
 
-/* A measurement halves with each second, so that a slow member is tried again. It stays at the fastest member's, or else slow tokens at both sites
- * would take turns. */
+/* A measurement halves with each second, so that a slow member is tried again. It stays at the
+ * fastest member's, or else slow tokens at both sites would take turns. */
 static int64_t estimate_each(const struct distance *distance, int64_t fastest_us, int64_t now_us)
 {
 	int64_t age = min_of(max_of(now_us - distance->replied_at_us, 0) / HALF_LIFE_US, SHIFT_MAX);
 	return max_of(distance->each_us >> age, min_of(distance->each_us, fastest_us));
 }
 
-/* Long operations are not measured. Their age counts while the member answers no reads beside them. */
+/* Long operations are not measured. Their age counts while the member answers no reads beside
+ * them. */
 static int64_t estimate_stall(const struct member *member, int64_t now_us)
 {
 	if (!member->outstanding)
@@ -86,12 +93,14 @@ static int64_t estimate_stall(const struct member *member, int64_t now_us)
 
 static int64_t estimate_reply(const struct member *member, int64_t fastest_us, int64_t now_us)
 {
-	int64_t queue_us = estimate_each(&member->distance, fastest_us, now_us) * (member->outstanding + 1);
+	int64_t queue_us = estimate_each(&member->distance, fastest_us, now_us) *
+	                   (member->outstanding + 1);
 	return member->distance.least_us + max_of(queue_us, estimate_stall(member, now_us));
 }
 
 /* Being behind does not count: a near member catches up sooner than a far one replies. */
-static const struct member *find_earliest(struct member *const *members, size_t count, const struct picking *picking)
+static const struct member *find_earliest(struct member *const *members, size_t count,
+                                          const struct picking *picking)
 {
 	const struct member *best = NULL;
 	int64_t best_us = 0, fastest_us = find_fastest_each(members, count);
@@ -111,14 +120,17 @@ static const struct member *find_earliest(struct member *const *members, size_t 
 	return best;
 }
 
-uint32_t distance_find_elsewhere(struct member *const *members, size_t count, const struct picking *picking)
+uint32_t distance_find_elsewhere(struct member *const *members, size_t count,
+                                 const struct picking *picking)
 {
 	if (has_one_site(members, count))
 		return 0;
 	const struct member *best = find_earliest(members, count, picking);
 	uint32_t elsewhere = 0;
 	for (size_t i = 0; best && i < count; i++)
-		elsewhere |= distance_is_same_site(&best->distance, &members[i]->distance) ? 0 : members[i]->bit;
+		elsewhere |= distance_is_same_site(&best->distance, &members[i]->distance)
+		                     ? 0
+		                     : members[i]->bit;
 	return elsewhere;
 }
 
@@ -127,7 +139,8 @@ int64_t distance_find_least(const struct group *group)
 	int64_t least_us = 0;
 	for (size_t i = 0; i < group->count; i++) {
 		const struct member *member = group->members[i];
-		if (!member->is_lost && !member->is_suspect && member->distance.least_us && (!least_us || member->distance.least_us < least_us))
+		if (!member->is_lost && !member->is_suspect && member->distance.least_us &&
+		    (!least_us || member->distance.least_us < least_us))
 			least_us = member->distance.least_us;
 	}
 	return least_us;
@@ -140,7 +153,8 @@ static void probe_far_members(struct group *group)
 	const struct distance nearest = { .least_us = distance_find_least(group) };
 	for (size_t i = 0; i < group->count; i++) {
 		struct member *member = group->members[i];
-		if (member->is_lost || member->is_suspect || distance_is_same_site(&nearest, &member->distance))
+		if (member->is_lost || member->is_suspect ||
+		    distance_is_same_site(&nearest, &member->distance))
 			continue;
 		member->distance.is_probe_due = true;
 		member->probe_at_ms = 0;
@@ -152,6 +166,8 @@ void distance_plan_probes(struct group *group, int64_t now_ms)
 {
 	if (group->measure_pause_ms && group->settings.may_start_threads)
 		probe_far_members(group);
-	group->measure_pause_ms = min_of(max_of(group->measure_pause_ms * MEASURE_GROWTH, MEASURE_FIRST_MS), MEASURE_LAST_MS);
+	group->measure_pause_ms =
+		min_of(max_of(group->measure_pause_ms * MEASURE_GROWTH, MEASURE_FIRST_MS),
+	               MEASURE_LAST_MS);
 	group->measure_at_ms = now_ms + group->measure_pause_ms;
 }

@@ -5,7 +5,8 @@
 static struct endpoint *add_endpoint(struct endpoints *endpoints, const struct address *address)
 {
 	struct endpoint *endpoint = calloc(1, sizeof *endpoint);
-	if (!endpoint || (!address->is_unix && !(endpoint->names = names_create(address, endpoints->may_start_threads)))) {
+	if (!endpoint || (!address->is_unix && !(endpoint->names = names_create(
+							 address, endpoints->may_start_threads)))) {
 		free(endpoint);
 		return NULL;
 	}
@@ -14,7 +15,8 @@ static struct endpoint *add_endpoint(struct endpoints *endpoints, const struct a
 	return endpoints->all = endpoint;
 }
 
-bool endpoints_init(struct endpoints *endpoints, const struct address *address, bool may_start_threads)
+bool endpoints_init(struct endpoints *endpoints, const struct address *address,
+                    bool may_start_threads)
 {
 	*endpoints = (struct endpoints){ .may_start_threads = may_start_threads };
 	endpoints->current = add_endpoint(endpoints, address);
@@ -43,10 +45,12 @@ void endpoints_interrupt(struct endpoints *endpoints)
 	pthread_mutex_unlock(&endpoints->lock);
 }
 
-static struct endpoint *find_endpoint(const struct endpoints *endpoints, const struct address *address)
+static struct endpoint *find_endpoint(const struct endpoints *endpoints,
+                                      const struct address *address)
 {
 	struct endpoint *endpoint = endpoints->all;
-	while (endpoint && (endpoint->address.is_unix != address->is_unix || endpoint->address.port != address->port ||
+	while (endpoint && (endpoint->address.is_unix != address->is_unix ||
+	                    endpoint->address.port != address->port ||
 	                    strcmp(endpoint->address.host, address->host) != 0))
 		endpoint = endpoint->next;
 	return endpoint;
@@ -71,7 +75,8 @@ bool endpoints_learn(struct endpoints *endpoints, const struct address *address)
 struct endpoint *endpoints_choose(struct endpoints *endpoints)
 {
 	pthread_mutex_lock(&endpoints->lock);
-	bool is_turn_of_other = endpoints->other && endpoints->failures % ADDRESS_TRIES == ADDRESS_TRIES - 1;
+	bool is_turn_of_other = endpoints->other &&
+	                        endpoints->failures % ADDRESS_TRIES == ADDRESS_TRIES - 1;
 	struct endpoint *endpoint = is_turn_of_other ? endpoints->other : endpoints->current;
 	pthread_mutex_unlock(&endpoints->lock);
 	return endpoint;

@@ -25,7 +25,8 @@ void group_set_slot(struct group *group, uint32_t slot)
 	group->settings.slot = slot;
 }
 
-struct group *group_create(const struct group_settings *settings, struct member *const *members, size_t count)
+struct group *group_create(const struct group_settings *settings, struct member *const *members,
+                           size_t count)
 {
 	assert(count >= 1 && count <= MEMBERS_MAX);
 	struct group *group = calloc(1, sizeof *group);
@@ -50,7 +51,8 @@ struct group *group_create(const struct group_settings *settings, struct member 
 
 /* ---- members come and go */
 
-/* A phase begins once no call is left of the one before the present. So when two have begun, no call is left that began before the member was dropped. */
+/* A phase begins once no call is left of the one before the present. So when two have begun, no
+ * call is left that began before the member was dropped. */
 static void begin_phase(struct group *group)
 {
 	if (group->running[!group->phase])

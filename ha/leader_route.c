@@ -9,9 +9,12 @@ uint64_t leader_route_classify(const Craton__Request *request)
 	return (uint64_t)request->body_case << 32 | (mechanism ? (uint32_t)mechanism->type : 0);
 }
 
-void leader_route_learn(struct member *member, uint64_t creation, const Craton__Reply *reply, int64_t now_ms)
+void leader_route_learn(struct member *member, uint64_t creation, const Craton__Reply *reply,
+                        int64_t now_ms)
 {
-	bool is_quick = reply->fault == CRATON__FAULT__FAULT_NONE && reply->body_case == CRATON__REPLY__BODY_CREATED && reply->created->is_quick_leader;
+	bool is_quick = reply->fault == CRATON__FAULT__FAULT_NONE &&
+	                reply->body_case == CRATON__REPLY__BODY_CREATED &&
+	                reply->created->is_quick_leader;
 	if (!is_quick && creation != member->quick_creation)
 		return;
 	member->quick_creation = creation;
@@ -21,12 +24,14 @@ void leader_route_learn(struct member *member, uint64_t creation, const Craton__
 static bool is_quick_leader(const struct member *member, uint64_t creation, int64_t now_us)
 {
 	int64_t waited_us = member->outstanding * now_us - member->outstanding_since_us;
-	return member->quick_creation == creation && now_us / 1000 < member->quick_until_ms && waited_us <= (int64_t)member->outstanding * LEADER_BACKLOG_US;
+	return member->quick_creation == creation && now_us / 1000 < member->quick_until_ms &&
+	       waited_us <= (int64_t)member->outstanding * LEADER_BACKLOG_US;
 }
 
-/* Each creation raises the index, so all members but the last to reply would seem to be behind, and one token would do all the work. They are not:
- * the reply has waited for them. */
-struct member *leader_route_pick(struct member *const *members, size_t count, const struct picking *picking, uint64_t creation)
+/* Each creation raises the index, so all members but the last to reply would seem to be behind, and
+ * one token would do all the work. They are not: the reply has waited for them. */
+struct member *leader_route_pick(struct member *const *members, size_t count,
+                                 const struct picking *picking, uint64_t creation)
 {
 	struct picking any_index = *picking;
 	int64_t now_ms = picking->now_us / 1000;
@@ -35,7 +40,8 @@ struct member *leader_route_pick(struct member *const *members, size_t count, co
 	for (size_t i = 0; best && i < count; i++) {
 		struct member *member = members[i];
 		bool is_available = !member->is_lost && !(picking->tried & member->bit);
-		if (is_available && is_quick_leader(member, creation, picking->now_us) && member_rank(member, 0, now_ms) <= member_rank(best, 0, now_ms))
+		if (is_available && is_quick_leader(member, creation, picking->now_us) &&
+		    member_rank(member, 0, now_ms) <= member_rank(best, 0, now_ms))
 			return member;
 	}
 	return best;

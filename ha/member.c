@@ -4,13 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BACKOFF_FIRST_SHIFT 3  /* an eighth of the interval */
-#define BACKOFF_LAST_SHIFT 6   /* eight intervals */
+#define BACKOFF_FIRST_SHIFT 3 /* an eighth of the interval */
+#define BACKOFF_LAST_SHIFT 6  /* eight intervals */
 #define HALF_LIFE_US 1000000
 #define SHIFT_MAX 30
-#define MEASURED_SHARE 8     /* a new measurement is an eighth of what is known */
-#define PREFERENCE 4         /* loading a key takes a member about as long as using it a few times */
-#define COST_FLOOR_US 100    /* so that outstanding requests count even before anything was measured */
+#define MEASURED_SHARE 8 /* a new measurement is an eighth of what is known */
+#define PREFERENCE 4     /* loading a key takes a member about as long as using it a few times */
+/* so that outstanding requests count even before anything was measured */
+#define COST_FLOOR_US 100
 
 unsigned members_hold(struct group *group)
 {
@@ -39,7 +40,9 @@ static int64_t backoff_ms(struct group *group, unsigned probes)
 {
 	unsigned shift = probes < BACKOFF_LAST_SHIFT ? probes : BACKOFF_LAST_SHIFT;
 	int64_t interval = group->settings.recovery_interval_ms;
-	return add_jitter(group, group->lost_count == group->count ? interval : (interval << shift) >> BACKOFF_FIRST_SHIFT);
+	return add_jitter(group, group->lost_count == group->count
+	                                 ? interval
+	                                 : (interval << shift) >> BACKOFF_FIRST_SHIFT);
 }
 
 static void plan_probe(struct group *group, struct member *member, int64_t now_ms)
@@ -47,7 +50,8 @@ static void plan_probe(struct group *group, struct member *member, int64_t now_m
 	int64_t retries = group->settings.recovery_retries;
 	bool is_given_up = retries >= 0 && (int64_t)member->probes >= retries;
 	member->failed_at_ms = now_ms;
-	member->probe_at_ms = is_given_up ? DEADLINE_NEVER : now_ms + backoff_ms(group, member->probes);
+	member->probe_at_ms = is_given_up ? DEADLINE_NEVER
+	                                  : now_ms + backoff_ms(group, member->probes);
 }
 
 void members_probe_now(struct group *group)
@@ -79,7 +83,8 @@ static struct member_change declare_all_lost(struct group *group, int64_t now_ms
 	return (struct member_change){ .what = CHANGE_ALL_LOST, .group = group };
 }
 
-struct member_change member_probe_failed(struct group *group, struct member *member, uint64_t losses, int64_t now_ms)
+struct member_change member_probe_failed(struct group *group, struct member *member,
+                                         uint64_t losses, int64_t now_ms)
 {
 	member->probes++;
 	member->loss_seen = losses;
@@ -91,13 +96,15 @@ struct member_change member_probe_failed(struct group *group, struct member *mem
 	return declare_all_lost(group, now_ms);
 }
 
-struct member_change member_lose(struct group *group, struct member *member, enum err err, int64_t now_ms)
+struct member_change member_lose(struct group *group, struct member *member, enum err err,
+                                 int64_t now_ms)
 {
 	if (member->is_lost || member->is_dropped)
 		return (struct member_change){ .what = CHANGE_NONE };
 	member->is_lost = true;
 	member->is_suspect = member->is_absent = false;
-	member->distance = (struct distance){ .least_us = 0 }; /* it may come back at another place */
+	/* it may come back at another place */
+	member->distance = (struct distance){ .least_us = 0 };
 	member->probes = 0;
 	group->losses++;
 	group->lost_count++;
@@ -107,14 +114,19 @@ struct member_change member_lose(struct group *group, struct member *member, enu
 	else
 		recovery_start(group);
 	pthread_cond_broadcast(&group->changed);
-	return (struct member_change){ .what = CHANGE_LOST, .member = member, .err = err, .outstanding = member->outstanding };
+	return (struct member_change){ .what = CHANGE_LOST,
+		                       .member = member,
+		                       .err = err,
+		                       .outstanding = member->outstanding };
 }
 
 void member_probe_again(struct group *group, struct member *member, int64_t now_ms)
 {
-	bool is_unplanned = member->probe_at_ms == DEADLINE_NEVER && !member->is_probed && !group->has_thread;
+	bool is_unplanned = member->probe_at_ms == DEADLINE_NEVER && !member->is_probed &&
+	                    !group->has_thread;
 	if ((member->is_lost || member->is_suspect) && is_unplanned)
-		member->probe_at_ms = now_ms + add_jitter(group, group->settings.recovery_interval_ms);
+		member->probe_at_ms = now_ms +
+		                      add_jitter(group, group->settings.recovery_interval_ms);
 }
 
 struct member_change member_suspect(struct group *group, struct member *member)
@@ -124,10 +136,13 @@ struct member_change member_suspect(struct group *group, struct member *member)
 	member->is_suspect = true;
 	member->probe_at_ms = 0;
 	recovery_start(group);
-	return (struct member_change){ .what = CHANGE_SUSPECT, .member = member, .outstanding = member->outstanding };
+	return (struct member_change){ .what = CHANGE_SUSPECT,
+		                       .member = member,
+		                       .outstanding = member->outstanding };
 }
 
-/* When one recovers after all were lost, the others may be about to: they are probed at once, and the backoff begins again. */
+/* When one recovers after all were lost, the others may be about to: they are probed at once, and
+ * the backoff begins again. */
 static void restart_backoff(struct group *group)
 {
 	for (size_t i = 0; i < group->count; i++)
@@ -149,7 +164,9 @@ struct member_change member_recover(struct group *group, struct member *member)
 	if (was_none)
 		restart_backoff(group);
 	pthread_cond_broadcast(&group->changed);
-	return (struct member_change){ .what = CHANGE_RECOVERED, .member = member, .was_all_lost = was_all_lost };
+	return (struct member_change){ .what = CHANGE_RECOVERED,
+		                       .member = member,
+		                       .was_all_lost = was_all_lost };
 }
 
 /* ---- reports */
@@ -174,10 +191,12 @@ static void report_all_lost(struct group *group)
 	size_t used = 0;
 	pthread_mutex_lock(&group->lock);
 	for (size_t i = 0; i < group->count && used < sizeof reasons; i++)
-		used += (size_t)snprintf(reasons + used, sizeof reasons - used, "%s%s: %s", i ? ", " : "", group->members[i]->name,
+		used += (size_t)snprintf(reasons + used, sizeof reasons - used, "%s%s: %s",
+		                         i ? ", " : "", group->members[i]->name,
 		                         loss_text(group->members[i]->loss));
 	pthread_mutex_unlock(&group->lock);
-	report_line(LOG_ERROR_LINE, "ha", "no member", "no member reachable reason=\"%s\" do=\"run craton doctor\"", reasons);
+	report_line(LOG_ERROR_LINE, "ha", "no member",
+	            "no member reachable reason=\"%s\" do=\"run craton doctor\"", reasons);
 }
 
 /* Certain only once craton.conf names no others, either. */
@@ -201,7 +220,8 @@ void member_change_report(const struct member_change *change)
 		end_search(change->group);
 		break;
 	case CHANGE_LOST:
-		log_warn("ha", "member lost name=%s err=%s in_flight=%u", change->member->name, err_name(change->err), change->outstanding);
+		log_warn("ha", "member lost name=%s err=%s in_flight=%u", change->member->name,
+		         err_name(change->err), change->outstanding);
 		change->member->ops->close_free(change->member, INT64_MAX);
 		break;
 	case CHANGE_ALL_LOST:
@@ -209,19 +229,24 @@ void member_change_report(const struct member_change *change)
 		break;
 	case CHANGE_RECOVERED:
 		if (change->was_all_lost)
-			report_line(LOG_INFO_LINE, "ha", "back", "cluster reachable again name=%s", change->member->name);
+			report_line(LOG_INFO_LINE, "ha", "back", "cluster reachable again name=%s",
+			            change->member->name);
 		else
 			log_info("ha", "member recovered name=%s", change->member->name);
 		break;
 	case CHANGE_SUSPECT:
-		log_debug("ha", "member suspect name=%s in_flight=%u", change->member->name, change->outstanding);
+		log_debug("ha", "member suspect name=%s in_flight=%u", change->member->name,
+		          change->outstanding);
 		break;
 	case CHANGE_FOREIGN:
-		report_line(LOG_ERROR_LINE, "ha", NULL, "member belongs to a foreign cluster name=%s do=\"correct [member %s] in craton.conf\"",
+		report_line(LOG_ERROR_LINE, "ha", NULL,
+		            "member belongs to a foreign cluster name=%s do=\"correct [member %s] "
+		            "in craton.conf\"",
 		            change->member->name, change->member->name);
 		break;
 	case CHANGE_LEFT_BEHIND:
-		report_line(LOG_ERROR_LINE, "ha", NULL, "member predates restore or recovery name=%s do=\"stop its node\"",
+		report_line(LOG_ERROR_LINE, "ha", NULL,
+		            "member predates restore or recovery name=%s do=\"stop its node\"",
 		            change->member->name);
 		break;
 	}
@@ -229,7 +254,8 @@ void member_change_report(const struct member_change *change)
 
 /* ---- what a member tells of itself */
 
-void member_told(struct group *group, struct member *member, const Craton__Reply *reply, int64_t now_ms)
+void member_told(struct group *group, struct member *member, const Craton__Reply *reply,
+                 int64_t now_ms)
 {
 	member->duty = reply->duty;
 	member->heard_at_ms = now_ms;
@@ -251,7 +277,8 @@ static bool is_foreign(struct group *group, const ProtobufCBinaryData *cluster)
 	return !id_equal(&group->cluster, &id);
 }
 
-/* Of one cluster the latest era counts. From here on all connections to nodes of earlier ones are broken, also those that are in use. */
+/* Of one cluster the latest era counts. From here on all connections to nodes of earlier ones are
+ * broken, also those that are in use. */
 static bool is_left_behind(struct group *group, uint64_t era)
 {
 	if (era <= group->era)
@@ -264,7 +291,9 @@ static bool is_left_behind(struct group *group, uint64_t era)
 	return false;
 }
 
-enum err member_welcome(struct group *group, struct member *member, const struct connection_poll *welcome, int64_t now_ms, struct member_change *change)
+enum err member_welcome(struct group *group, struct member *member,
+                        const struct connection_poll *welcome, int64_t now_ms,
+                        struct member_change *change)
 {
 	const Craton__HelloReply *hello = welcome->reply->hello;
 	bool was_foreign = member->is_foreign, was_left_behind = member->is_left_behind;
@@ -300,14 +329,19 @@ int64_t member_expected(const struct member *member, int64_t floor_us, int64_t n
 int64_t member_cost(const struct member *member, int64_t floor_us, int64_t now_us)
 {
 	int64_t spent = member->outstanding * now_us - member->outstanding_since_us;
-	return member_expected(member, floor_us, now_us) * (int64_t)(member->outstanding + 1) + (spent > 0 ? spent : 0);
+	return member_expected(member, floor_us, now_us) * (int64_t)(member->outstanding + 1) +
+	       (spent > 0 ? spent : 0);
 }
 
 void member_measured(struct member *member, int64_t latency_us, int64_t now_us)
 {
 	int64_t before = decayed(member, now_us);
-	member->latency_us = latency_us >= before ? latency_us : before - (before - latency_us) / MEASURED_SHARE;
-	member->usual_us = member->latency_at_ms ? member->usual_us + (latency_us - member->usual_us) / MEASURED_SHARE : latency_us;
+	member->latency_us = latency_us >= before ? latency_us
+	                                          : before - (before - latency_us) / MEASURED_SHARE;
+	member->usual_us = member->latency_at_ms
+	                           ? member->usual_us +
+	                                     (latency_us - member->usual_us) / MEASURED_SHARE
+	                           : latency_us;
 	member->latency_at_ms = now_us / 1000;
 }
 
@@ -340,7 +374,8 @@ static unsigned duty_rank(Craton__Duty duty)
 unsigned member_rank(const struct member *member, uint64_t index_min, int64_t now_ms)
 {
 	bool is_unfit = member->is_suspect || member->rests_until_ms > now_ms;
-	return (unsigned)is_unfit * 3 * RANKS_PER_DUTY + duty_rank(member->duty) * RANKS_PER_DUTY + member_is_behind(member, index_min, now_ms);
+	return (unsigned)is_unfit * 3 * RANKS_PER_DUTY + duty_rank(member->duty) * RANKS_PER_DUTY +
+	       member_is_behind(member, index_min, now_ms);
 }
 
 /* What the fastest member takes. */
@@ -348,12 +383,14 @@ static int64_t fastest_us(struct member *const *members, size_t count)
 {
 	int64_t least = 0;
 	for (size_t i = 0; i < count; i++)
-		if (!members[i]->is_lost && members[i]->latency_at_ms && (!least || members[i]->latency_us < least))
+		if (!members[i]->is_lost && members[i]->latency_at_ms &&
+		    (!least || members[i]->latency_us < least))
 			least = members[i]->latency_us;
 	return least > COST_FLOOR_US ? least : COST_FLOOR_US;
 }
 
-struct member *members_pick(struct member *const *members, size_t count, const struct picking *picking)
+struct member *members_pick(struct member *const *members, size_t count,
+                            const struct picking *picking)
 {
 	struct member *best = NULL;
 	int64_t best_cost = 0, floor_us = fastest_us(members, count);
@@ -363,8 +400,10 @@ struct member *members_pick(struct member *const *members, size_t count, const s
 		if (member->is_lost || picking->tried & member->bit)
 			continue;
 		unsigned rank = member_rank(member, picking->index_min, picking->now_us / 1000);
-		int64_t cost = member_cost(member, floor_us, picking->now_us) / (picking->preferred & member->bit ? PREFERENCE : 1);
-		if (rank > best_rank || rank >= picking->rank_end || (best && rank == best_rank && best_cost <= cost))
+		int64_t cost = member_cost(member, floor_us, picking->now_us) /
+		               (picking->preferred & member->bit ? PREFERENCE : 1);
+		if (rank > best_rank || rank >= picking->rank_end ||
+		    (best && rank == best_rank && best_cost <= cost))
 			continue;
 		best = member;
 		best_cost = cost;

@@ -12,7 +12,8 @@
 #define ASK_AGAIN_MS 10000 /* after a failure */
 #define ASK_MOST_MS 2000   /* that a member may take */
 
-/* ---- the group follows. Only one thread at a time changes its members, so that thread reads them without the lock. */
+/* ---- the group follows. Only one thread at a time changes its members, so that thread reads them
+ * without the lock. */
 
 static struct member *find_member(const struct group *group, const char *name)
 {
@@ -28,7 +29,8 @@ static enum err add_node(struct group *group, const struct client_member *node)
 	struct member *member = source->create(source, node);
 	if (!member)
 		return ERR_NO_MEMORY;
-	member->ops->learn_address(member, &node->address); /* it has that of the list, not of craton.conf */
+	/* it has that of the list, not of craton.conf */
+	member->ops->learn_address(member, &node->address);
 	enum err err = group_add(group, member);
 	if (err == ERR_OK)
 		log_info("ha", "member learned name=%s address=%s", node->name, node->address_text);
@@ -41,7 +43,8 @@ static enum err follow_node(struct group *group, const struct client_member *nod
 	if (!member)
 		return add_node(group, node);
 	if (member->ops->learn_address(member, &node->address))
-		log_info("ha", "member address learned name=%s address=%s", node->name, node->address_text);
+		log_info("ha", "member address learned name=%s address=%s", node->name,
+		         node->address_text);
 	return ERR_OK;
 }
 
@@ -80,7 +83,8 @@ static enum err ask_for_list(struct group *group, uint64_t version, Craton__Repl
 	enum err err = group_call(group, &request, reply);
 	if (err != ERR_OK)
 		return err;
-	bool is_list = (*reply)->fault == CRATON__FAULT__FAULT_NONE && (*reply)->body_case == CRATON__REPLY__BODY_MEMBER_LIST;
+	bool is_list = (*reply)->fault == CRATON__FAULT__FAULT_NONE &&
+	               (*reply)->body_case == CRATON__REPLY__BODY_MEMBER_LIST;
 	return is_list && (*reply)->member_list->version >= version ? ERR_OK : ERR_REFUSED;
 }
 
@@ -169,8 +173,10 @@ void membership_update(struct group *group)
 bool membership_claim_update(struct group *group)
 {
 	struct membership *membership = &group->membership;
-	bool is_possible = membership->source.create && !membership->is_updating && !membership->is_reading && !group->is_stopping;
-	if (!is_possible || !(group->settings.may_start_threads || deadline_passed(membership->ask_at_ms)))
+	bool is_possible = membership->source.create && !membership->is_updating &&
+	                   !membership->is_reading && !group->is_stopping;
+	if (!is_possible ||
+	    !(group->settings.may_start_threads || deadline_passed(membership->ask_at_ms)))
 		return false;
 	return membership->is_updating = true;
 }
@@ -180,7 +186,8 @@ bool membership_read_settings(struct group *group)
 	struct membership *membership = &group->membership;
 	pthread_mutex_lock(&group->lock);
 	bool is_being_read = membership->is_reading;
-	bool is_possible = !is_being_read && (!membership->is_updating || membership->is_waiting) && !group->is_stopping;
+	bool is_possible = !is_being_read && (!membership->is_updating || membership->is_waiting) &&
+	                   !group->is_stopping;
 	if (is_possible)
 		membership->is_reading = true;
 	pthread_mutex_unlock(&group->lock);
@@ -215,20 +222,26 @@ void group_follow_list(struct group *group, const struct member_source *source)
 	group->membership.ask_at_ms = clock_ms() + ASK_PAUSE_MS;
 }
 
-static struct member *create_node(const struct member_source *source, const struct client_member *node)
+static struct member *create_node(const struct member_source *source,
+                                  const struct client_member *node)
 {
 	return node_member_create(node, source->tls, source->connect_ms, source->may_start_threads);
 }
 
-struct group *group_create_configured(const struct client_config *config, struct tls *tls, bool may_start_threads)
+struct group *group_create_configured(const struct client_config *config, struct tls *tls,
+                                      bool may_start_threads)
 {
 	const struct group_settings settings = group_settings_of(config, may_start_threads);
-	const struct member_source source = { create_node, tls, config->connect_ms, may_start_threads };
+	const struct member_source source = { create_node, tls, config->connect_ms,
+		                              may_start_threads };
 	struct member *members[MEMBERS_MAX];
 	size_t count = 0;
-	while (count < config->member_count && (members[count] = create_node(&source, &config->members[count])))
+	while (count < config->member_count &&
+	       (members[count] = create_node(&source, &config->members[count])))
 		count++;
-	struct group *group = count == config->member_count ? group_create(&settings, members, count) : NULL;
+	struct group *group = count == config->member_count
+	                              ? group_create(&settings, members, count)
+	                              : NULL;
 	while (count < config->member_count && count--)
 		members[count]->ops->destroy(members[count]);
 	if (group)

@@ -12,16 +12,18 @@ bool request_is_mutation(enum request_kind kind)
 
 static bool is_kmip_read(const Craton__Request *request)
 {
-	return request->body_case == BODY(GET_ATTRIBUTES) && request->get_attributes->n_types && request->get_attributes->types[0] == CKA_CRATON_KMIP;
+	return request->body_case == BODY(GET_ATTRIBUTES) && request->get_attributes->n_types &&
+	       request->get_attributes->types[0] == CKA_CRATON_KMIP;
 }
 
 bool request_is_search(const Craton__Request *request)
 {
-	return request->body_case == BODY(FIND) || request->body_case == BODY(SLOT_LIST) || is_kmip_read(request);
+	return request->body_case == BODY(FIND) || request->body_case == BODY(SLOT_LIST) ||
+	       is_kmip_read(request);
 }
 
-/* Each signature with a stateful hash-based key takes one of its leaves for good, and two signatures with one leaf give the key away
- * (NIST SP 800-208, 7). */
+/* Each signature with a stateful hash-based key takes one of its leaves for good, and two
+ * signatures with one leaf give the key away (NIST SP 800-208, 7). */
 bool crypt_is_once(Craton__CryptKind kind, uint64_t mechanism)
 {
 	bool is_stateful = mechanism == CKM_HSS || mechanism == CKM_XMSS || mechanism == CKM_XMSSMT;
@@ -40,13 +42,16 @@ enum request_kind request_kind(const Craton__Request *request)
 static const struct fault_rule rules[] = {
 	[CRATON__FAULT__FAULT_NONE] = { "none", FAULT_IS_REPLY, 0, false },
 	[CRATON__FAULT__FAULT_BEHIND] = { "behind", FAULT_RETRY, 50, true },
-	[CRATON__FAULT__FAULT_NOT_SERVING] = { "not-serving", FAULT_RETRY, 200, false }, /* its token may have failed in the middle */
-	[CRATON__FAULT__FAULT_NO_MAJORITY] = { "no-majority", FAULT_RETRY, 0, false },   /* for cryptography it is as good as before */
+	/* its token may have failed in the middle */
+	[CRATON__FAULT__FAULT_NOT_SERVING] = { "not-serving", FAULT_RETRY, 200, false },
+	/* for cryptography it is as good as before */
+	[CRATON__FAULT__FAULT_NO_MAJORITY] = { "no-majority", FAULT_RETRY, 0, false },
 	[CRATON__FAULT__FAULT_UNKNOWN_OBJECT] = { "unknown-object", FAULT_SHOW, 0, true },
 	[CRATON__FAULT__FAULT_MALFORMED] = { "malformed", FAULT_IS_REPLY, 0, false },
 	[CRATON__FAULT__FAULT_REFUSED] = { "refused", FAULT_IS_REPLY, 0, false },
 	[CRATON__FAULT__FAULT_BUSY] = { "busy", FAULT_RETRY, 50, true },
-	[CRATON__FAULT__FAULT_TICKET] = { "ticket", FAULT_IS_REPLY, 0, false },          /* judged against an index that the request names */
+	/* judged against an index that the request names */
+	[CRATON__FAULT__FAULT_TICKET] = { "ticket", FAULT_IS_REPLY, 0, false },
 	[CRATON__FAULT__FAULT_UNABLE] = { "unable", FAULT_RETRY, 0, true },
 };
 static const struct fault_rule unknown = { "unknown", FAULT_RETRY, 200, false };

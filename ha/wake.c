@@ -37,7 +37,8 @@ bool wake_open(struct wake *wake)
 void wake_signal(const struct wake *wake)
 {
 	if (is_open(wake, 1))
-		send(wake->fds[1], "", 1, MSG_DONTWAIT | MSG_NOSIGNAL); /* if it is full, the thread is awake */
+		/* if it is full, the thread is awake */
+		send(wake->fds[1], "", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 void wake_drain(const struct wake *wake)

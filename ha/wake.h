@@ -2,11 +2,12 @@
 #pragma once
 #include "wire/transport/descriptors.h"
 
-/* Wakes a thread that waits in poll. The application may close the descriptors at any time: wake_open then opens new ones, and a thread that is
- * polling the old ones wakes up. Callers hold the lock that guards it. */
+/* Wakes a thread that waits in poll. The application may close the descriptors at any time:
+ * wake_open then opens new ones, and a thread that is polling the old ones wakes up. Callers hold
+ * the lock that guards it. */
 struct wake {
-	int fds[2];              /* two ends of a socket: the first is polled, the second is written to */
-	uint64_t cookies[2];     /* of each; 0: not open */
+	int fds[2]; /* two ends of a socket: the first is polled, the second is written to */
+	uint64_t cookies[2]; /* of each; 0: not open */
 };
 
 /* False also once the application has closed it. */

@@ -3,10 +3,13 @@
 #include <semaphore.h>
 
 #define SCORE_MAX 16
-#define SCORE_OF_SLEEP 2 /* a third of the requests may sleep: threads of the node also wait for each other's locks */
+/* a third of the requests may sleep: threads of the node also wait for each other's locks */
+#define SCORE_OF_SLEEP 2
 
 struct window_waiter {
-	sem_t posted;             /* once, when it is admitted or becomes the watcher. Unlike a condition, this wakes it without the lock */
+	/* once, when it is admitted or becomes the watcher. Unlike a condition, this wakes it
+	 * without the lock */
+	sem_t posted;
 	pthread_cond_t signalled; /* when it is admitted as the watcher */
 	bool is_admitted;
 	struct window_seat seat;
@@ -42,7 +45,8 @@ static size_t count_seats(const struct group *group, int64_t now_us)
 		const struct member_pace *pace = &member->pace;
 		if (member->is_lost)
 			continue;
-		if (pace->score < WINDOW_SCORE_MIN || now_us >= pace->until_us || pace->processors > WINDOW_SEATS_MAX / WINDOW_SEATS_EACH)
+		if (pace->score < WINDOW_SCORE_MIN || now_us >= pace->until_us ||
+		    pace->processors > WINDOW_SEATS_MAX / WINDOW_SEATS_EACH)
 			return 0;
 		processors = pace->processors > processors ? pace->processors : processors;
 	}
@@ -65,7 +69,8 @@ static bool take_seat(struct window *window, size_t seats, int64_t now_us, struc
 	for (size_t i = 0; i < seats; i++) {
 		if (window->taken_until_us[i] > now_us)
 			continue;
-		*out = (struct window_seat){ i, window->taken_until_us[i] = now_us + WINDOW_SEAT_US };
+		*out = (struct window_seat){ i,
+			                     window->taken_until_us[i] = now_us + WINDOW_SEAT_US };
 		return true;
 	}
 	return !seats;
@@ -80,7 +85,8 @@ void window_wake(struct window_waiter *waiter)
 }
 
 /* False if no thread waits, or no seat is free. *to_wake is for window_wake. */
-static bool admit_oldest(struct window *window, size_t seats, int64_t now_us, struct window_waiter **to_wake)
+static bool admit_oldest(struct window *window, size_t seats, int64_t now_us,
+                         struct window_waiter **to_wake)
 {
 	struct window_waiter *waiter = window->oldest;
 	if (!waiter || !take_seat(window, seats, now_us, &waiter->seat))
@@ -148,7 +154,8 @@ static struct window_seat await_seat(struct group *group)
 /* Handing over seats has a cost too, which only a crowd makes up for. */
 static bool is_crowded(const struct group *group, size_t seats)
 {
-	return group->window.oldest || group->running[0] + group->running[1] >= WINDOW_CROWD * seats;
+	return group->window.oldest ||
+	       group->running[0] + group->running[1] >= WINDOW_CROWD * seats;
 }
 
 struct window_seat window_enter(struct group *group, int64_t *now_us)
@@ -157,7 +164,8 @@ struct window_seat window_enter(struct group *group, int64_t *now_us)
 	size_t seats = count_seats(group, *now_us);
 	if (*now_us >= series.until_us)
 		series.calls = 0;
-	if (take_seat(&group->window, seats, *now_us, &seat) || series.calls < WINDOW_TURN_CALLS || !is_crowded(group, seats))
+	if (take_seat(&group->window, seats, *now_us, &seat) || series.calls < WINDOW_TURN_CALLS ||
+	    !is_crowded(group, seats))
 		return seat;
 	seat = await_seat(group);
 	*now_us = clock_us();
@@ -176,7 +184,8 @@ struct window_waiter *window_leave(struct group *group, struct window_seat seat,
 	if (!window->oldest)
 		return NULL;
 	size_t seats = count_seats(group, now_us);
-	bool is_turn_over = ++window->turn_calls >= WINDOW_TURN_CALLS || now_us >= window->turn_until_us;
+	bool is_turn_over = ++window->turn_calls >= WINDOW_TURN_CALLS ||
+	                    now_us >= window->turn_until_us;
 	if (is_turn_over || !seats || count_taken(window, seats, now_us) < seats / 2)
 		admit_oldest(window, seats, now_us, &to_wake);
 	return to_wake;

@@ -1,10 +1,14 @@
-/* The window: a limit on the calls in flight, for members that only compute, on the application's own host.
+/* The window: a limit on the calls in flight, for members that only compute, on the application's
+ * own host.
  *
- * Such members are saturated by a few calls for each processor. Further threads add no work but cold caches and context switches, so they wait here, and
- * the threads that have a seat make several calls in a row. Waiting threads get a seat in the order of their arrival.
+ * Such members are saturated by a few calls for each processor. Further threads add no work but
+ * cold caches and context switches, so they wait here, and the threads that have a seat make
+ * several calls in a row. Waiting threads get a seat in the order of their arrival.
  *
- * There is no limit unless every member reports that its requests do not sleep (node/server/pace.h). A call keeps its seat for WINDOW_SEAT_US at most, so
- * slow calls and silent members hold up no others. A thread needs no seat for its first WINDOW_TURN_CALLS calls after a pause.
+ * There is no limit unless every member reports that its requests do not sleep
+ * (node/server/pace.h). A call keeps its seat for WINDOW_SEAT_US at most, so slow calls and silent
+ * members hold up no others. A thread needs no seat for its first WINDOW_TURN_CALLS calls after a
+ * pause.
  *
  * The group's lock is held in every function but window_wake. */
 #pragma once
@@ -13,15 +17,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define WINDOW_SEATS_EACH 4    /* for each processor */
-#define WINDOW_SEATS_MAX 64    /* a host with more processors has no limit */
-#define WINDOW_CROWD 3         /* threads begin to wait at so many calls in flight for each seat */
+#define WINDOW_SEATS_EACH 4 /* for each processor */
+#define WINDOW_SEATS_MAX 64 /* a host with more processors has no limit */
+#define WINDOW_CROWD 3      /* threads begin to wait at so many calls in flight for each seat */
 #define WINDOW_SEAT_US 2000
-#define WINDOW_PAUSE_US 1000   /* between two calls of a thread */
-#define WINDOW_TURN_CALLS 16   /* a seat goes to the oldest waiting thread after so many calls, */
-#define WINDOW_TURN_US 500     /* or after so long */
-#define WINDOW_SCORE_MIN 4     /* from this score on, a member counts as one that only computes */
-#define WINDOW_PACE_US 1000000 /* a member's reports are forgotten after so long without another */
+#define WINDOW_PAUSE_US 1000 /* between two calls of a thread */
+#define WINDOW_TURN_CALLS 16 /* a seat goes to the oldest waiting thread after so many calls, */
+#define WINDOW_TURN_US 500   /* or after so long */
+#define WINDOW_SCORE_MIN 4   /* from this score on, a member counts as one that only computes */
+/* a member's reports are forgotten after so long without another */
+#define WINDOW_PACE_US 1000000
 
 struct group;
 struct window_waiter;
@@ -29,15 +34,17 @@ struct window_waiter;
 /* A member's reports of how it serves requests. */
 struct member_pace {
 	unsigned processors;
-	unsigned score;       /* rises with each request that did not sleep, and falls faster with each that did */
+	/* rises with each request that did not sleep, and falls faster with each that did */
+	unsigned score;
 	int64_t until_us;
 };
 
 struct window {
 	int64_t taken_until_us[WINDOW_SEATS_MAX];
 	struct window_waiter *oldest, *newest;
-	struct window_waiter *watcher; /* the one waiter with a timeout: it gives out the seats of slow calls */
-	unsigned turn_calls;           /* ended since a waiter last got a seat */
+	/* the one waiter with a timeout: it gives out the seats of slow calls */
+	struct window_waiter *watcher;
+	unsigned turn_calls; /* ended since a waiter last got a seat */
 	int64_t turn_until_us;
 };
 

@@ -14,7 +14,8 @@ bool scan_literal(struct scan *scan, const char *literal)
 bool scan_number(struct scan *scan, uint32_t *number)
 {
 	uint64_t value = 0;
-	while (scan->next < scan->end && *scan->next >= '0' && *scan->next <= '9' && value < UINT32_MAX)
+	while (scan->next < scan->end && *scan->next >= '0' && *scan->next <= '9' &&
+	       value < UINT32_MAX)
 		value = value * 10 + (uint64_t)(*scan->next++ - '0');
 	*number = (uint32_t)value;
 	return value > 0 && value < UINT32_MAX;
@@ -45,7 +46,8 @@ size_t scan_hex(struct scan *scan, uint8_t *bytes, size_t size_max)
 struct scan scan_span(struct scan *scan, const char *characters, bool is_member)
 {
 	const char *start = scan->next;
-	while (scan->next < scan->end && (*scan->next && strchr(characters, *scan->next)) == is_member)
+	while (scan->next < scan->end &&
+	       (*scan->next && strchr(characters, *scan->next)) == is_member)
 		scan->next++;
 	return (struct scan){ start, scan->next };
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
-/* Reading a text from its beginning. A function that returns false or 0 may have consumed a part of it. */
+/* Reading a text from its beginning. A function that returns false or 0 may have consumed a part of
+ * it. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,7 +16,8 @@ bool scan_literal(struct scan *scan, const char *literal);
 bool scan_number(struct scan *scan, uint32_t *number);
 /* The number of bytes; 0 for none, or for more than `size_max`. */
 size_t scan_hex(struct scan *scan, uint8_t *bytes, size_t size_max);
-/* The longest run of these characters, or with `is_member` false of others. NUL is never one of them. */
+/* The longest run of these characters, or with `is_member` false of others. NUL is never one of
+ * them. */
 struct scan scan_span(struct scan *scan, const char *characters, bool is_member);
 /* Drops the byte-order mark and the line ends that an editor may have put around the text. */
 void scan_trim(struct scan *scan);

@@ -14,10 +14,14 @@ struct module_interface {
 
 const struct craton_functions *key_slot_find_interface(void *library)
 {
-	CK_RV (*get_interface)(const char *name, CK_VERSION *version, struct module_interface **out, CK_FLAGS flags) = NULL;
+	CK_RV (*get_interface)(const char *name, CK_VERSION *version, struct module_interface **out,
+	                       CK_FLAGS flags) = NULL;
 	struct module_interface *found = NULL;
 	*(void **)&get_interface = dlsym(library, "C_GetInterface");
-	return get_interface && get_interface(CRATON_INTERFACE_NAME, NULL, &found, 0) == CKR_OK && found ? found->functions : NULL;
+	return get_interface && get_interface(CRATON_INTERFACE_NAME, NULL, &found, 0) == CKR_OK &&
+	                       found
+	               ? found->functions
+	               : NULL;
 }
 
 CK_RV key_slot_synchronize(const struct key_slot *slot, bool waits)
@@ -25,7 +29,8 @@ CK_RV key_slot_synchronize(const struct key_slot *slot, bool waits)
 	return slot->craton ? slot->craton->synchronize(slot->session, waits) : CKR_OK;
 }
 
-CK_RV key_slot_get_backup_state(const struct key_slot *slot, CK_OBJECT_HANDLE object, CK_ULONG *state)
+CK_RV key_slot_get_backup_state(const struct key_slot *slot, CK_OBJECT_HANDLE object,
+                                CK_ULONG *state)
 {
 	*state = CK_CRATON_BACKUP_UNKNOWN;
 	return slot->craton ? slot->craton->get_backup_state(slot->session, object, state) : CKR_OK;
@@ -42,14 +47,16 @@ static CK_RV fetch_handles(const struct key_slot *slot, struct key_handles *out)
 				return CKR_HOST_MEMORY;
 			out->list = list;
 		}
-		CK_RV rv = slot->p11->C_FindObjects(slot->session, out->list + out->count, FIND_STEP, &found);
+		CK_RV rv = slot->p11->C_FindObjects(slot->session, out->list + out->count,
+		                                    FIND_STEP, &found);
 		if (rv != CKR_OK || !found)
 			return rv;
 		out->count += found;
 	}
 }
 
-CK_RV key_slot_find(const struct key_slot *slot, CK_ATTRIBUTE *template, size_t count, struct key_handles *out)
+CK_RV key_slot_find(const struct key_slot *slot, CK_ATTRIBUTE *template, size_t count,
+                    struct key_handles *out)
 {
 	*out = (struct key_handles){ .list = NULL };
 	CK_RV rv = slot->p11->C_FindObjectsInit(slot->session, template, count);
@@ -64,16 +71,21 @@ CK_RV key_slot_find(const struct key_slot *slot, CK_ATTRIBUTE *template, size_t 
 	return rv;
 }
 
-CK_RV key_slot_read(const struct key_slot *slot, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template, size_t count)
+CK_RV key_slot_read(const struct key_slot *slot, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template,
+                    size_t count)
 {
 	CK_RV rv = slot->p11->C_GetAttributeValue(slot->session, object, template, count);
-	return rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE || rv == CKR_BUFFER_TOO_SMALL ? CKR_OK : rv;
+	return rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE ||
+	                       rv == CKR_BUFFER_TOO_SMALL
+	               ? CKR_OK
+	               : rv;
 }
 
 CK_RV key_slot_detect_kmip(const struct key_slot *slot, CK_OBJECT_HANDLE object, bool *is_kmip)
 {
 	CK_ATTRIBUTE record = KEY_ATTRIBUTE_KMIP_SIZE;
 	CK_RV rv = key_slot_read(slot, object, &record, 1);
-	*is_kmip = rv == CKR_OK && record.ulValueLen && record.ulValueLen != CK_UNAVAILABLE_INFORMATION;
+	*is_kmip = rv == CKR_OK && record.ulValueLen &&
+	           record.ulValueLen != CK_UNAVAILABLE_INFORMATION;
 	return rv;
 }

@@ -8,7 +8,8 @@
 #define MAGIC_STEM "craton-wrapped-"
 #define BLANKS " \t\r"
 
-static const char base64_digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+static const char base64_digits[] =
+	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 void wrapped_file_finish(struct wrapped_file *file)
 {
@@ -78,9 +79,13 @@ static bool decode_base64(struct scan field, struct wrapped_file *out)
 	for (const char *group = field.next; group < field.end; group += 4) {
 		char again[4];
 		uint32_t bits = 0;
-		size_t size = group + 4 < field.end || group[3] != '=' ? 3 : group[2] != '=' ? 2 : 1;
+		size_t size = group + 4 < field.end || group[3] != '=' ? 3
+		              : group[2] != '='                        ? 2
+		                                                       : 1;
 		for (size_t i = 0; i < 4; i++)
-			bits = bits << 6 | ((uint32_t)(strchrnul(base64_digits, group[i]) - base64_digits) & 63);
+			bits = bits << 6 |
+			       ((uint32_t)(strchrnul(base64_digits, group[i]) - base64_digits) &
+			        63);
 		for (size_t i = 0; i < size; i++)
 			out->ciphertext[out->size + i] = (uint8_t)(bits >> (16 - 8 * i));
 		encode_group(out->ciphertext + out->size, size, again);
@@ -95,9 +100,11 @@ static bool parse_fields(struct scan id, struct scan *text, struct wrapped_file 
 {
 	size_t iv_size = out->is_slot_secret ? SLOT_SECRET_BLOCK_SIZE : WRAPPED_IV_SIZE;
 	out->id.size = decode_hex(id, out->id.bytes, sizeof out->id.bytes);
-	if (!out->id.size || decode_hex(take_field(text), out->iv, iv_size) != iv_size || !decode_base64(take_field(text), out))
+	if (!out->id.size || decode_hex(take_field(text), out->iv, iv_size) != iv_size ||
+	    !decode_base64(take_field(text), out))
 		return false;
-	if (!is_empty(take_field(text)) || out->size < WRAPPED_TAG_SIZE || out->size > WRAPPED_PLAIN_SIZE_MAX + WRAPPED_TAG_SIZE)
+	if (!is_empty(take_field(text)) || out->size < WRAPPED_TAG_SIZE ||
+	    out->size > WRAPPED_PLAIN_SIZE_MAX + WRAPPED_TAG_SIZE)
 		return false;
 	return !out->is_slot_secret || out->size % SLOT_SECRET_BLOCK_SIZE == 0;
 }
@@ -118,11 +125,16 @@ const char *wrapped_file_parse(const void *text, size_t size, struct wrapped_fil
 		return "it is empty; give a file that `craton key wrap` has written";
 	out->is_slot_secret = !scan_literal(&first, MAGIC_STEM);
 	if (out->is_slot_secret) /* the script reads only the first line */
-		return parse_fields(first, &rest, out) ? NULL : "it was not written by `craton key wrap` or slot-secret, or is damaged";
+		return parse_fields(first, &rest, out) ? NULL
+		                                       : "it was not written by `craton key wrap` "
+		                                         "or slot-secret, or is damaged";
 	if (!scan_literal(&first, &WRAPPED_MAGIC[strlen(MAGIC_STEM)]) || !is_empty(first))
 		return "its format is not " WRAPPED_MAGIC "; upgrade craton";
 	if (!parse_fields(take_field(&rest), &rest, out))
-		return "its line is damaged, cut off or broken into several; restore the file from a copy";
+		return "its line is damaged, cut off or broken into several; restore the file from "
+		       "a copy";
 	scan_span(&rest, BLANKS "\n", true);
-	return is_empty(rest) ? NULL : "it has a second line; a wrapped file is one line, so join or remove the rest";
+	return is_empty(rest) ? NULL
+	                      : "it has a second line; a wrapped file is one line, so join or "
+	                        "remove the rest";
 }

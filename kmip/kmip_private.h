@@ -26,25 +26,35 @@ struct kmip_settings {
 };
 
 /* Logs the file's warnings. `out` is zeroed, and is kept until the process ends. ERR_CONFIG. */
-enum err kmip_settings_load(const char *file, struct kmip_settings *out, struct complaint *complaint);
+enum err kmip_settings_load(const char *file, struct kmip_settings *out,
+                            struct complaint *complaint);
 /* An IP address with an optional port. The complaint begins with the text. */
-enum err kmip_settings_parse_listen(const char *text, struct address *out, struct complaint *complaint);
-/* Loads and initialises it, also while the cluster is down. C_Finalize is the caller's. ERR_CONFIG, ERR_NOT_YET. */
-enum err kmip_settings_open_library(const struct kmip_settings *settings, struct service_settings *out, struct complaint *complaint);
+enum err kmip_settings_parse_listen(const char *text, struct address *out,
+                                    struct complaint *complaint);
+/* Loads and initialises it, also while the cluster is down. C_Finalize is the caller's. ERR_CONFIG,
+ * ERR_NOT_YET. */
+enum err kmip_settings_open_library(const struct kmip_settings *settings,
+                                    struct service_settings *out, struct complaint *complaint);
 
 /* ---- trust.c: the server's side of mutual TLS 1.2 and 1.3. Any thread. */
 
 struct trust {
-	SSL_CTX *context; /* the app data of each SSL is a struct complaint, which gets the reason for a refused certificate */
+	/* the app data of each SSL is a struct complaint, which gets the reason for a refused
+	 * certificate */
+	SSL_CTX *context;
 	const char *clients_file;
 	pthread_mutex_t lock;      /* guards the fields below */
 	pki_certificates *clients; /* NULL while the file cannot be read */
 	struct file_stamp stamp;
 };
 
-enum err trust_init(struct trust *trust, const struct kmip_settings *settings, struct complaint *complaint); /* ERR_CONFIG */
-/* ERR_OK only if this very certificate is in the clients' file now, and within its dates. An authority there admits none that it has issued. */
-enum err trust_check_client(struct trust *trust, const X509 *certificate, struct complaint *complaint);
+/* ERR_CONFIG */
+enum err trust_init(struct trust *trust, const struct kmip_settings *settings,
+                    struct complaint *complaint);
+/* ERR_OK only if this very certificate is in the clients' file now, and within its dates. An
+ * authority there admits none that it has issued. */
+enum err trust_check_client(struct trust *trust, const X509 *certificate,
+                            struct complaint *complaint);
 
 /* ---- server.c, connection.c: the listening socket, and a thread for each connection */
 
@@ -55,11 +65,16 @@ struct kmip_server {
 	struct roster roster;
 };
 
-/* Sets up all but `settings`, and serves until SIGTERM or SIGINT. If a request then stays inside the library, the process exits with 0. */
-enum err kmip_server_run(struct kmip_server *server, const struct service_settings *library, struct complaint *complaint);
+/* Sets up all but `settings`, and serves until SIGTERM or SIGINT. If a request then stays inside
+ * the library, the process exits with 0. */
+enum err kmip_server_run(struct kmip_server *server, const struct service_settings *library,
+                         struct complaint *complaint);
 /* Starts the thread that serves the entry's socket, and then leaves the roster. */
-void kmip_connection_start(struct kmip_server *server, struct roster_entry *entry, const struct address *peer);
+void kmip_connection_start(struct kmip_server *server, struct roster_entry *entry,
+                           const struct address *peer);
 
-/* ---- init.c: makes what is missing and overwrites no key, so it can be repeated, also after a kill */
+/* ---- init.c: makes what is missing and overwrites no key, so it can be repeated, also after a
+ * kill */
 
-enum err kmip_init(const struct options *options, struct kmip_settings *settings, struct complaint *complaint);
+enum err kmip_init(const struct options *options, struct kmip_settings *settings,
+                   struct complaint *complaint);

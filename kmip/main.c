@@ -18,7 +18,8 @@ static struct complaint failure;
 static enum err open_library(const struct options *options)
 {
 	enum err err = kmip_settings_load(options->conf, &server.settings, &failure);
-	return err == ERR_OK ? kmip_settings_open_library(&server.settings, &library, &failure) : err;
+	return err == ERR_OK ? kmip_settings_open_library(&server.settings, &library, &failure)
+	                     : err;
 }
 
 static int run_serve(const struct options *options)
@@ -43,11 +44,15 @@ static int run_create(const struct options *options)
 	enum err err = open_library(options);
 	if (err != ERR_OK || (err = service_create(&library, &server.service, &failure)) != ERR_OK)
 		return (int)err;
-	struct service_session *session = service_session_create(server.service, (struct service_peer){ wait_before_deadline, &deadline });
-	err = session ? service_create_key(session, options->operand, id, &failure) : complain(&failure, ERR_NO_MEMORY, "out of memory");
+	struct service_session *session = service_session_create(
+		server.service, (struct service_peer){ wait_before_deadline, &deadline });
+	err = session ? service_create_key(session, options->operand, id, &failure)
+	              : complain(&failure, ERR_NO_MEMORY, "out of memory");
 	service_session_destroy(session);
 	if (err == ERR_CLOSED)
-		complain(&failure, err, "the cluster did not confirm the key in time; see `craton doctor`, then repeat the command");
+		complain(&failure, err,
+		         "the cluster did not confirm the key in time; see `craton doctor`, then "
+		         "repeat the command");
 	if (err != ERR_OK)
 		return (int)err;
 	json_put_text(json_result(), "name", options->operand);
@@ -72,12 +77,19 @@ static int run_address(const struct options *options)
 }
 
 static const struct option option_rows[] = {
-	{ "conf", "FILE", offsetof(struct options, conf), .summary = "the settings (-c); default " KMIP_FOLDER "/kmip.conf" },
-	{ "user", "USER", offsetof(struct options, user), .summary = "the database's user, who gets the client's key" },
-	{ "client", "NAME", offsetof(struct options, client), .summary = "the name of the client's files; default db. Another name adds a client" },
-	{ "listen", "ADDRESS", offsetof(struct options, listen), .summary = "the IP address and port; default 127.0.0.1:5696" },
-	{ "name", "HOST", offsetof(struct options, names), .summary = "a further name or address for the server's certificate; may be repeated", .is_list = true },
-	{ "keys", "readable|closed", offsetof(struct options, keys), .summary = "whether clients can fetch new keys; default readable" },
+	{ "conf", "FILE", offsetof(struct options, conf),
+	  .summary = "the settings (-c); default " KMIP_FOLDER "/kmip.conf" },
+	{ "user", "USER", offsetof(struct options, user),
+	  .summary = "the database's user, who gets the client's key" },
+	{ "client", "NAME", offsetof(struct options, client),
+	  .summary = "the name of the client's files; default db. Another name adds a client" },
+	{ "listen", "ADDRESS", offsetof(struct options, listen),
+	  .summary = "the IP address and port; default 127.0.0.1:5696" },
+	{ "name", "HOST", offsetof(struct options, names),
+	  .summary = "a further name or address for the server's certificate; may be repeated",
+	  .is_list = true },
+	{ "keys", "readable|closed", offsetof(struct options, keys),
+	  .summary = "whether clients can fetch new keys; default readable" },
 	{ "json", NULL, offsetof(struct options, json), .summary = "print the result as JSON" },
 	{ .name = NULL },
 };
@@ -85,11 +97,16 @@ static const struct option option_rows[] = {
 static const struct command command_rows[] = {
 	{ "", NULL, "conf no-json", "the same as serve", .run = run_serve },
 	{ "serve", NULL, "conf no-json", "serve KMIP until SIGTERM", .run = run_serve },
-	{ "init", NULL, "conf user client listen name keys", "write the settings and TLS files, and print the database's settings",
-	  "It uses the craton.conf beside the settings, or else that of any application. It asks for the slot's PIN unless $CRATON_PIN is set.\n"
-	  "It can be repeated, and overwrites no key.", .run = run_init },
-	{ "create", "NAME", "conf", "create an active AES-256 key, and print its Unique Identifier", .run = run_create },
-	{ "address", NULL, "conf no-json", "print the address for the socket unit", .hidden = true, .run = run_address },
+	{ "init", NULL, "conf user client listen name keys",
+	  "write the settings and TLS files, and print the database's settings",
+	  "It uses the craton.conf beside the settings, or else that of any application. It asks "
+	  "for the slot's PIN unless $CRATON_PIN is set.\n"
+	  "It can be repeated, and overwrites no key.",
+	  .run = run_init },
+	{ "create", "NAME", "conf", "create an active AES-256 key, and print its Unique Identifier",
+	  .run = run_create },
+	{ "address", NULL, "conf no-json", "print the address for the socket unit", .hidden = true,
+	  .run = run_address },
 	{ .name = NULL },
 };
 
@@ -114,7 +131,9 @@ static int run_command(const struct command *command, const struct options *opti
 		return json_result_print() ? STATUS_OK : STATUS_FAILED;
 	json_result_drop();
 	fprintf(stderr, "craton-kmip: %s\n", failure.text);
-	return err == ERR_USAGE ? STATUS_USAGE : err == ERR_CONFIG && command->run == run_serve ? EX_CONFIG : STATUS_FAILED;
+	return err == ERR_USAGE                                 ? STATUS_USAGE
+	       : err == ERR_CONFIG && command->run == run_serve ? EX_CONFIG
+	                                                        : STATUS_FAILED;
 }
 
 int main(int argc, char **argv)

@@ -5,9 +5,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define HANDSHAKE_GRACE_MS 500 /* a flood from the client's own host cannot evict its handshake sooner */
+/* a flood from the client's own host cannot evict its handshake sooner */
+#define HANDSHAKE_GRACE_MS 500
 
-static size_t count_share(const struct roster_entry *entries, size_t count, const struct roster_entry *newcomer, uint64_t owner)
+static size_t count_share(const struct roster_entry *entries, size_t count,
+                          const struct roster_entry *newcomer, uint64_t owner)
 {
 	size_t share = newcomer->owner == owner;
 	for (size_t i = 0; i < count; i++)
@@ -15,14 +17,18 @@ static size_t count_share(const struct roster_entry *entries, size_t count, cons
 	return share;
 }
 
-struct roster_entry *roster_choose(struct roster_entry *entries, size_t count, const struct roster_entry *newcomer, int64_t now_ms)
+struct roster_entry *roster_choose(struct roster_entry *entries, size_t count,
+                                   const struct roster_entry *newcomer, int64_t now_ms)
 {
 	struct roster_entry *chosen = NULL;
 	size_t own = count_share(entries, count, newcomer, newcomer->owner), most = 0;
 	for (struct roster_entry *entry = entries; entry < entries + count; entry++) {
-		size_t share = entry->stage == newcomer->stage ? count_share(entries, count, newcomer, entry->owner) : 0;
+		size_t share = entry->stage == newcomer->stage
+		                       ? count_share(entries, count, newcomer, entry->owner)
+		                       : 0;
 		bool gives_way = entry->idle_ms <= now_ms ? share >= own : share > own;
-		if (gives_way && (!chosen || share > most || (share == most && entry->idle_ms < chosen->idle_ms))) {
+		if (gives_way && (!chosen || share > most ||
+		                  (share == most && entry->idle_ms < chosen->idle_ms))) {
 			chosen = entry;
 			most = share;
 		}
@@ -32,11 +38,13 @@ struct roster_entry *roster_choose(struct roster_entry *entries, size_t count, c
 
 void roster_init(struct roster *roster, size_t connections_max)
 {
-	*roster = (struct roster){ PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, connections_max, .capacity = connections_max + ROSTER_SPARE };
+	*roster = (struct roster){ PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER,
+		                   connections_max, .capacity = connections_max + ROSTER_SPARE };
 	roster->counts[ROSTER_FREE] = roster->capacity;
 }
 
-static void set_stage_locked(struct roster *roster, struct roster_entry *entry, enum roster_stage stage)
+static void set_stage_locked(struct roster *roster, struct roster_entry *entry,
+                             enum roster_stage stage)
 {
 	roster->counts[entry->stage]--;
 	roster->counts[stage]++;
@@ -44,14 +52,18 @@ static void set_stage_locked(struct roster *roster, struct roster_entry *entry, 
 }
 
 /* `entry` becomes `newcomer` if its stage has a place, or a connection gives way. */
-static bool place_locked(struct roster *roster, struct roster_entry *entry, struct roster_entry newcomer, size_t limit)
+static bool place_locked(struct roster *roster, struct roster_entry *entry,
+                         struct roster_entry newcomer, size_t limit)
 {
 	static struct seldom seldom;
 	unsigned suppressed;
 	if (roster->counts[newcomer.stage] >= limit) {
 		if (seldom_may_tell(&seldom, &suppressed))
-			log_warn("kmip", "KMIP limit reached of=%s limit=%zu", newcomer.stage == ROSTER_ADMITTED ? "connections" : "handshakes", limit);
-		struct roster_entry *evicted = roster_choose(roster->entries, roster->capacity, &newcomer, clock_ms());
+			log_warn("kmip", "KMIP limit reached of=%s limit=%zu",
+			         newcomer.stage == ROSTER_ADMITTED ? "connections" : "handshakes",
+			         limit);
+		struct roster_entry *evicted = roster_choose(roster->entries, roster->capacity,
+		                                             &newcomer, clock_ms());
 		if (!evicted)
 			return false;
 		shutdown(evicted->fd, SHUT_RDWR);
@@ -64,11 +76,14 @@ static bool place_locked(struct roster *roster, struct roster_entry *entry, stru
 
 struct roster_entry *roster_enter(struct roster *roster, int fd, uint64_t host)
 {
-	struct roster_entry newcomer = { ROSTER_HANDSHAKE, host, deadline_in(HANDSHAKE_GRACE_MS), fd }, *entry = roster->entries;
+	struct roster_entry newcomer = { ROSTER_HANDSHAKE, host, deadline_in(HANDSHAKE_GRACE_MS),
+		                         fd },
+			    *entry = roster->entries;
 	pthread_mutex_lock(&roster->lock);
 	while (roster->counts[ROSTER_FREE] && entry->stage != ROSTER_FREE)
 		entry++;
-	bool is_placed = roster->counts[ROSTER_FREE] && place_locked(roster, entry, newcomer, ROSTER_HANDSHAKES_MAX);
+	bool is_placed = roster->counts[ROSTER_FREE] &&
+	                 place_locked(roster, entry, newcomer, ROSTER_HANDSHAKES_MAX);
 	pthread_mutex_unlock(&roster->lock);
 	return is_placed ? entry : NULL;
 }
@@ -77,7 +92,8 @@ bool roster_admit(struct roster *roster, struct roster_entry *entry, uint64_t ce
 {
 	struct roster_entry newcomer = { ROSTER_ADMITTED, certificate, clock_ms(), entry->fd };
 	pthread_mutex_lock(&roster->lock);
-	bool is_placed = entry->stage == ROSTER_HANDSHAKE && place_locked(roster, entry, newcomer, roster->connections_max);
+	bool is_placed = entry->stage == ROSTER_HANDSHAKE &&
+	                 place_locked(roster, entry, newcomer, roster->connections_max);
 	pthread_mutex_unlock(&roster->lock);
 	return is_placed;
 }
@@ -97,7 +113,8 @@ bool roster_drain(struct roster *roster, deadline_ms deadline)
 	for (size_t i = 0; i < roster->capacity; i++)
 		if (roster->entries[i].stage != ROSTER_FREE)
 			shutdown(roster->entries[i].fd, SHUT_RD);
-	while (roster->counts[ROSTER_FREE] < roster->capacity && wait_until(&roster->left, &roster->lock, deadline))
+	while (roster->counts[ROSTER_FREE] < roster->capacity &&
+	       wait_until(&roster->left, &roster->lock, deadline))
 		;
 	bool is_empty = roster->counts[ROSTER_FREE] == roster->capacity;
 	pthread_mutex_unlock(&roster->lock);

@@ -10,8 +10,8 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-#define STOP_MS 1000           /* for requests in flight */
-#define PAUSE_MS 10            /* while there is no place or descriptor for a connection */
+#define STOP_MS 1000 /* for requests in flight */
+#define PAUSE_MS 10  /* while there is no place or descriptor for a connection */
 #define FILES_SPARE (ROSTER_SPARE + 64)
 #define FILES_PER_CONNECTION 4 /* its socket, and the library's to the members */
 
@@ -28,7 +28,8 @@ static bool await_stop(int ms)
 	return poll(&(struct pollfd){ .fd = stop_fd, .events = POLLIN }, 1, ms) > 0;
 }
 
-/* Under a limit, locked memory would make allocations fail. A mapping beyond the limit shows whether it binds this process: root is exempt. */
+/* Under a limit, locked memory would make allocations fail. A mapping beyond the limit shows
+ * whether it binds this process: root is exempt. */
 static void lock_memory(void)
 {
 	struct rlimit limit = { RLIM_INFINITY, RLIM_INFINITY };
@@ -36,7 +37,8 @@ static void lock_memory(void)
 	getrlimit(RLIMIT_MEMLOCK, &limit);
 	bool is_locked = mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0;
 	if (is_locked && limit.rlim_cur != RLIM_INFINITY) {
-		void *trial = mmap(NULL, limit.rlim_cur + 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+		void *trial = mmap(NULL, limit.rlim_cur + 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS,
+		                   -1, 0);
 		is_locked = trial != MAP_FAILED && munmap(trial, limit.rlim_cur + 1) == 0;
 	}
 	if (is_locked)
@@ -51,7 +53,9 @@ static size_t fit_connections(size_t wanted)
 	getrlimit(RLIMIT_NOFILE, &files);
 	files.rlim_cur = files.rlim_max;
 	setrlimit(RLIMIT_NOFILE, &files);
-	size_t possible = files.rlim_cur >= FILES_SPARE + FILES_PER_CONNECTION ? (files.rlim_cur - FILES_SPARE) / FILES_PER_CONNECTION : 1;
+	size_t possible = files.rlim_cur >= FILES_SPARE + FILES_PER_CONNECTION
+	                          ? (files.rlim_cur - FILES_SPARE) / FILES_PER_CONNECTION
+	                          : 1;
 	if (possible < wanted)
 		log_warn("kmip", "KMIP limit too low of=NOFILE connections=%zu", possible);
 	return possible < wanted ? possible : wanted;
@@ -61,7 +65,9 @@ static struct address describe_place(const struct place *place)
 {
 	struct address address = { .host = "unknown" };
 	char port[8];
-	if (getnameinfo((const struct sockaddr *)&place->name, place->size, address.host, sizeof address.host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0)
+	if (getnameinfo((const struct sockaddr *)&place->name, place->size, address.host,
+	                sizeof address.host, port, sizeof port,
+	                NI_NUMERICHOST | NI_NUMERICSERV) == 0)
 		address_parse_port(port, &address.port);
 	return address;
 }
@@ -88,7 +94,9 @@ static void accept_connection(struct kmip_server *server, int listener)
 		return;
 	}
 	socket_tune(fd);
-	while (!(entry = roster_enter(&server->roster, fd, eviction_source_of_address(&place.name))) && !await_stop(PAUSE_MS))
+	while (!(entry = roster_enter(&server->roster, fd,
+	                              eviction_source_of_address(&place.name))) &&
+	       !await_stop(PAUSE_MS))
 		;
 	struct address peer = describe_place(&place);
 	if (entry)
@@ -99,7 +107,8 @@ static void accept_connection(struct kmip_server *server, int listener)
 
 static void serve_until_stop(struct kmip_server *server, int listener)
 {
-	struct pollfd wanted[] = { { .fd = stop_fd, .events = POLLIN }, { .fd = listener, .events = POLLIN } };
+	struct pollfd wanted[] = { { .fd = stop_fd, .events = POLLIN },
+		                   { .fd = listener, .events = POLLIN } };
 	signal(SIGTERM, note_stop);
 	signal(SIGINT, note_stop);
 	lock_memory();
@@ -112,13 +121,15 @@ static void serve_until_stop(struct kmip_server *server, int listener)
 		_exit(0);
 }
 
-enum err kmip_server_run(struct kmip_server *server, const struct service_settings *library, struct complaint *complaint)
+enum err kmip_server_run(struct kmip_server *server, const struct service_settings *library,
+                         struct complaint *complaint)
 {
 	int listener = SD_LISTEN_FDS_START;
 	enum err err = trust_init(&server->trust, &server->settings, complaint);
 	if (err == ERR_OK && sd_listen_fds(1) < 1)
 		err = address_listen(&server->settings.listen, 0, &listener, complaint);
-	if (err == ERR_OK) /* a cluster that does not answer delays this; connections then wait in the backlog */
+	/* a cluster that does not answer delays this; connections then wait in the backlog */
+	if (err == ERR_OK)
 		err = service_create(library, &server->service, complaint);
 	if (err != ERR_OK)
 		return err;

@@ -23,7 +23,8 @@ static bool is_own(uid_t uid)
 	return uid == 0 || uid == geteuid();
 }
 
-/* Directories keep long lists of a group's members, so the buffer grows. -1: there is none; *error is not 0 if that is not certain. */
+/* Directories keep long lists of a group's members, so the buffer grows. -1: there is none; *error
+ * is not 0 if that is not certain. */
 #define LOOKUP_SIZE_MAX (1u << 20)
 static int64_t look_up(const struct node_visitor *visitor, int *error)
 {
@@ -35,8 +36,9 @@ static int64_t look_up(const struct node_visitor *visitor, int *error)
 		char *text = malloc(size);
 		if (!text)
 			return -1;
-		*error = visitor->is_group ? getgrnam_r(visitor->name, &group, text, size, &found_group)
-		                           : getpwnam_r(visitor->name, &user, text, size, &found_user);
+		*error = visitor->is_group
+		                 ? getgrnam_r(visitor->name, &group, text, size, &found_group)
+		                 : getpwnam_r(visitor->name, &user, text, size, &found_user);
 		if (found_group)
 			id = found_group->gr_gid;
 		if (found_user)
@@ -68,10 +70,12 @@ enum err access_find_users(const struct node_config *config, struct complaint *c
 		if (find(visitor, &error) >= 0)
 			continue;
 		if (error)
-			return complain(complaint, ERR_NOT_YET, "%s: the %s \"%s\" can't be looked up: %s",
+			return complain(complaint, ERR_NOT_YET,
+			                "%s: the %s \"%s\" can't be looked up: %s",
 			                node_config_locate(config, "[listen] users").text, kind,
 			                visitor->name, strerror(error));
-		return complain(complaint, ERR_NOT_YET, "%s: there is no %s \"%s\"; create it or remove it here",
+		return complain(complaint, ERR_NOT_YET,
+		                "%s: there is no %s \"%s\"; create it or remove it here",
 		                node_config_locate(config, "[listen] users").text, kind,
 		                visitor->name);
 	}
@@ -143,7 +147,8 @@ static bool user_name(const struct identity *identity, char name[ACCESS_NAME_SIZ
 	struct passwd entry, *user = NULL;
 	char text[4096];
 	uid_t uid;
-	return uid_of(identity, &uid) && getpwuid_r(uid, &entry, text, sizeof text, &user) == 0 && user &&
+	return uid_of(identity, &uid) && getpwuid_r(uid, &entry, text, sizeof text, &user) == 0 &&
+	       user &&
 	       snprintf(name, ACCESS_NAME_SIZE, "user:%s", user->pw_name) < ACCESS_NAME_SIZE;
 }
 
@@ -155,15 +160,18 @@ void access_name(const struct identity *identity, char name[ACCESS_NAME_SIZE])
 		snprintf(name, ACCESS_NAME_SIZE, "-");
 }
 
-bool access_sees(const struct identity *identity, const char *name, const struct slot_access *access)
+bool access_sees(const struct identity *identity, const char *name,
+                 const struct slot_access *access)
 {
 	uid_t uid;
 	if (identity->kind != IDENTITY_CLIENT && identity->kind != IDENTITY_LOCAL_USER)
 		return false;
-	return access->count == 0 || slot_access_has(access, name) || (uid_of(identity, &uid) && is_own(uid));
+	return access->count == 0 || slot_access_has(access, name) ||
+	       (uid_of(identity, &uid) && is_own(uid));
 }
 
-enum rights access_get_rights(const struct identity *identity, const char *name, const struct slot_access *access)
+enum rights access_get_rights(const struct identity *identity, const char *name,
+                              const struct slot_access *access)
 {
 	if (!access_sees(identity, name, access))
 		return RIGHTS_NONE;

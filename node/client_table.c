@@ -53,7 +53,9 @@ static struct client_entry *claim_entry_locked(struct client_table *table, const
 		if (!entry->connections && (!oldest || entry->last_ms < oldest->last_ms))
 			oldest = entry;
 	}
-	struct client_entry *entry = table->count < CLIENT_TABLE_MAX ? &table->entries[table->count++] : oldest;
+	struct client_entry *entry = table->count < CLIENT_TABLE_MAX
+	                                     ? &table->entries[table->count++]
+	                                     : oldest;
 	if (entry) {
 		*entry = (struct client_entry){ .connections = 0 };
 		snprintf(entry->name, sizeof entry->name, "%s", name);
@@ -61,37 +63,45 @@ static struct client_entry *claim_entry_locked(struct client_table *table, const
 	return entry;
 }
 
-/* Libraries up to 0.2.0 tell no version. Only 0.2.0 knows eras, and an earlier connection may have shown which of the two it is. */
+/* Libraries up to 0.2.0 tell no version. Only 0.2.0 knows eras, and an earlier connection may have
+ * shown which of the two it is. */
 static Craton__Library classify_library(const Craton__Hello *hello, Craton__Library before)
 {
 	if (*hello->version)
 		return CRATON__LIBRARY__LIBRARY_VERSIONED;
-	return hello->era || before == CRATON__LIBRARY__LIBRARY_0_2_0 ? CRATON__LIBRARY__LIBRARY_0_2_0 : CRATON__LIBRARY__LIBRARY_UNVERSIONED;
+	return hello->era || before == CRATON__LIBRARY__LIBRARY_0_2_0
+	               ? CRATON__LIBRARY__LIBRARY_0_2_0
+	               : CRATON__LIBRARY__LIBRARY_UNVERSIONED;
 }
 
-/* Returns whether the library has changed. `craton doctor` uses a client's certificate too, and is no library. */
+/* Returns whether the library has changed. `craton doctor` uses a client's certificate too, and is
+ * no library. */
 static bool note_library(struct client_entry *entry, const Craton__Hello *hello)
 {
 	if (strncmp(hello->program, LIBRARY_PROGRAM, strlen(LIBRARY_PROGRAM)) != 0)
 		return false;
 	Craton__Library library = classify_library(hello, entry->library);
-	bool is_changed = library != entry->library || strncmp(entry->version, hello->version, sizeof entry->version - 1) != 0;
+	bool is_changed = library != entry->library ||
+	                  strncmp(entry->version, hello->version, sizeof entry->version - 1) != 0;
 	entry->library = library;
 	snprintf(entry->version, sizeof entry->version, "%s", hello->version);
 	snprintf(entry->program, sizeof entry->program, "%s", hello->program);
 	return is_changed;
 }
 
-struct client_entry *client_table_connect(struct client_table *table, const struct certificate_summary *certificate, const Craton__Hello *hello,
-                                          const char *origin)
+struct client_entry *client_table_connect(struct client_table *table,
+                                          const struct certificate_summary *certificate,
+                                          const Craton__Hello *hello, const char *origin)
 {
 	if (!table || strncmp(certificate->identity, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) != 0)
 		return NULL;
 	bool is_urgent = false;
 	pthread_mutex_lock(&table->lock);
-	struct client_entry *entry = claim_entry_locked(table, certificate->identity + strlen(CLIENT_PREFIX));
+	struct client_entry *entry =
+		claim_entry_locked(table, certificate->identity + strlen(CLIENT_PREFIX));
 	if (entry) {
-		is_urgent = note_library(entry, hello) || entry->expires_ms != certificate->expires_ms;
+		is_urgent = note_library(entry, hello) ||
+		            entry->expires_ms != certificate->expires_ms;
 		snprintf(entry->origin, sizeof entry->origin, "%s", origin);
 		memcpy(entry->key, certificate->key, sizeof entry->key);
 		entry->expires_ms = certificate->expires_ms;
@@ -132,7 +142,8 @@ void client_table_disconnect(struct client_table *table, struct client_entry *en
 
 /* Messages */
 
-static bool append_entry(Craton__ClientListReply *list, const struct client_entry *entry, int64_t now_ms)
+static bool append_entry(Craton__ClientListReply *list, const struct client_entry *entry,
+                         int64_t now_ms)
 {
 	Craton__ClientInfo *info = MESSAGE_APPEND(list, clients);
 	if (!info)
@@ -145,7 +156,8 @@ static bool append_entry(Craton__ClientListReply *list, const struct client_entr
 	info->expires_ms = entry->expires_ms;
 	info->last_ms = entry->connections ? now_ms : entry->last_ms;
 	info->connections = entry->connections;
-	return info->name && info->origin && info->version && info->program && wire_set_bytes(&info->key, entry->key, sizeof entry->key);
+	return info->name && info->origin && info->version && info->program &&
+	       wire_set_bytes(&info->key, entry->key, sizeof entry->key);
 }
 
 bool client_table_list(struct client_table *table, Craton__ClientListReply *out)
@@ -163,7 +175,8 @@ bool client_table_list(struct client_table *table, Craton__ClientListReply *out)
 
 static void restore_entry_locked(struct client_table *table, const Craton__ClientInfo *info)
 {
-	bool is_valid = *info->name && strlen(info->name) <= IDENTITY_NAME_MAX && info->key.len == SHA256_SIZE;
+	bool is_valid = *info->name && strlen(info->name) <= IDENTITY_NAME_MAX &&
+	                info->key.len == SHA256_SIZE;
 	struct client_entry *entry = is_valid ? claim_entry_locked(table, info->name) : NULL;
 	if (!entry)
 		return;
@@ -178,7 +191,8 @@ static void restore_entry_locked(struct client_table *table, const Craton__Clien
 
 bool client_table_parse(struct client_table *table, struct bytes file)
 {
-	Craton__ClientListReply *list = table ? craton__client_list_reply__unpack(NULL, file.size, file.data) : NULL;
+	Craton__ClientListReply *list =
+		table ? craton__client_list_reply__unpack(NULL, file.size, file.data) : NULL;
 	if (!list)
 		return false;
 	pthread_mutex_lock(&table->lock);
@@ -200,7 +214,8 @@ static void read_file(struct client_table *table)
 	if (err == ERR_OK && !client_table_parse(table, (struct bytes){ file.data, file.size }))
 		err = ERR_DAMAGED;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
-		log_warn("node", "client history not read file=\"%s\" err=%s", table->path, err_name(err));
+		log_warn("node", "client history not read file=\"%s\" err=%s", table->path,
+		         err_name(err));
 	buf_finish(&file);
 }
 
@@ -211,9 +226,11 @@ static enum err write_file(struct client_table *table)
 	if (!list)
 		return ERR_NO_MEMORY;
 	bool is_packed = client_table_list(table, list) && wire_pack(&list->base, &packed);
-	enum err err = is_packed ? file_write(table->path, packed.data, packed.len, 0600) : ERR_NO_MEMORY;
+	enum err err = is_packed ? file_write(table->path, packed.data, packed.len, 0600)
+	                         : ERR_NO_MEMORY;
 	if (err != ERR_OK && reminder_is_due(&table->failure, err_name(err)))
-		log_warn("node", "client history not saved file=\"%s\" reason=\"%s\"", table->path, strerror(errno));
+		log_warn("node", "client history not saved file=\"%s\" reason=\"%s\"", table->path,
+		         strerror(errno));
 	free(packed.data);
 	craton__client_list_reply__free_unpacked(list, NULL);
 	return err;

@@ -1,12 +1,16 @@
-/* The clients that have connected to this node with a certificate, for `craton client list`. The table is the node's own, and decides nothing.
+/* The clients that have connected to this node with a certificate, for `craton client list`. The
+ * table is the node's own, and decides nothing.
  *
- * Connections change it only in memory. A thread writes it to the file `clients` in the state folder: a new client, library or certificate within
- * seconds, other times within a minute. A lost or damaged file costs only the history. All functions are for any thread, and accept NULL for the table. */
+ * Connections change it only in memory. A thread writes it to the file `clients` in the state
+ * folder: a new client, library or certificate within seconds, other times within a minute. A lost
+ * or damaged file costs only the history. All functions are for any thread, and accept NULL for the
+ * table. */
 #pragma once
 #include "base/crypto/digest.h"
 #include "wire/transport/peer_certificate.h"
 
-#define CLIENT_TABLE_MAX 4096 /* clients; a further one replaces the client that has been disconnected longest */
+/* clients; a further one replaces the client that has been disconnected longest */
+#define CLIENT_TABLE_MAX 4096
 
 struct client_table;
 struct client_entry;
@@ -18,10 +22,11 @@ bool client_table_start(struct client_table *table);
 /* Ends the thread, and writes the last changes. All connections have ended by now. */
 void client_table_destroy(struct client_table *table);
 
-/* Notes a connection that was accepted. The result is for the next two functions, which accept NULL: the certificate is not a client's, or all
- * entries have connections. */
-struct client_entry *client_table_connect(struct client_table *table, const struct certificate_summary *certificate, const Craton__Hello *hello,
-                                          const char *origin);
+/* Notes a connection that was accepted. The result is for the next two functions, which accept
+ * NULL: the certificate is not a client's, or all entries have connections. */
+struct client_entry *client_table_connect(struct client_table *table,
+                                          const struct certificate_summary *certificate,
+                                          const Craton__Hello *hello, const char *origin);
 /* The client has asked for the list of members, which a library of 0.1.0 cannot. */
 void client_table_note_member_list(struct client_table *table, struct client_entry *entry);
 void client_table_disconnect(struct client_table *table, struct client_entry *entry);

@@ -16,7 +16,8 @@
 #define FILE_NAME "last-run"
 #define TEXT_SIZE_MAX STATE_RECORD_SIZE_MAX
 
-/* Of a file: a copy has another. All zeros: there is none yet. A file system that keeps no time of birth says 0. */
+/* Of a file: a copy has another. All zeros: there is none yet. A file system that keeps no time of
+ * birth says 0. */
 struct identity {
 	uint64_t inode;
 	int64_t born_s;
@@ -33,10 +34,10 @@ struct record {
 struct last_run {
 	struct path path, log_path;
 	struct secret *secret;
-	pthread_mutex_t lock;    /* guards what follows */
+	pthread_mutex_t lock; /* guards what follows */
 	struct record record;
-	const char *wrong;       /* with the folder, as far as it can tell by itself; NULL: nothing */
-	bool is_known;           /* there was a file */
+	const char *wrong; /* with the folder, as far as it can tell by itself; NULL: nothing */
+	bool is_known;     /* there was a file */
 	bool is_fresh, has_begun, is_copied;
 };
 
@@ -49,7 +50,9 @@ static struct identity identify(const char *path)
 		return (struct identity){ .inode = 0 };
 	if (!(found.stx_mask & STATX_BTIME))
 		return (struct identity){ .inode = found.stx_ino };
-	return (struct identity){ .inode = found.stx_ino, .born_s = found.stx_btime.tv_sec, .born_ns = found.stx_btime.tv_nsec };
+	return (struct identity){ .inode = found.stx_ino,
+		                  .born_s = found.stx_btime.tv_sec,
+		                  .born_ns = found.stx_btime.tv_nsec };
 }
 
 static bool is_same(const struct identity *a, const struct identity *b)
@@ -58,11 +61,14 @@ static bool is_same(const struct identity *a, const struct identity *b)
 }
 
 /* Returns the size of the text. */
-static size_t encode_record(const struct secret *secret, const struct record *record, char text[TEXT_SIZE_MAX])
+static size_t encode_record(const struct secret *secret, const struct record *record,
+                            char text[TEXT_SIZE_MAX])
 {
-	snprintf(text, TEXT_SIZE_MAX, "craton 1\nfolder %s\nrun %" PRIu64 "\nlog %" PRIu64 " %" PRId64 " %" PRIu32 "\nended %d\nvotes %d\n",
-	         hex_format(record->folder.bytes, ID_SIZE).text, record->run, record->log.inode, record->log.born_s, record->log.born_ns,
-	         record->has_ended, record->votes);
+	snprintf(text, TEXT_SIZE_MAX,
+	         "craton 1\nfolder %s\nrun %" PRIu64 "\nlog %" PRIu64 " %" PRId64 " %" PRIu32
+	         "\nended %d\nvotes %d\n",
+	         hex_format(record->folder.bytes, ID_SIZE).text, record->run, record->log.inode,
+	         record->log.born_s, record->log.born_ns, record->has_ended, record->votes);
 	return state_record_seal(secret, "craton last run", text);
 }
 
@@ -73,17 +79,22 @@ static enum err save(const struct last_run *last_run)
 	return file_write(last_run->path.text, text, size, 0600);
 }
 
-/* There is one way to write a record, so the text is right if the record gives it again, up to the end of the seal. */
+/* There is one way to write a record, so the text is right if the record gives it again, up to the
+ * end of the seal. */
 static bool parse(const struct last_run *last_run, struct buf *text, struct record *out)
 {
-	char folder[ID_TEXT_SIZE], run[21], inode[21], born_s[21], born_ns[11], has_ended, votes, expected[TEXT_SIZE_MAX];
+	char folder[ID_TEXT_SIZE], run[21], inode[21], born_s[21], born_ns[11], has_ended, votes,
+		expected[TEXT_SIZE_MAX];
 	buf_add_u8(text, 0);
 	const char *found = text->failed ? "" : (const char *)text->data;
-	int count = sscanf(found, "craton 1 folder %32s run %20s log %20s %20s %10s ended %c votes %c", folder, run, inode, born_s, born_ns, &has_ended, &votes);
+	int count = sscanf(found,
+	                   "craton 1 folder %32s run %20s log %20s %20s %10s ended %c votes %c",
+	                   folder, run, inode, born_s, born_ns, &has_ended, &votes);
 	if (count != 7 || !id_parse(&out->folder, folder))
 		return false;
 	out->run = strtoull(run, NULL, 10);
-	out->log = (struct identity){ strtoull(inode, NULL, 10), strtoll(born_s, NULL, 10), (uint32_t)strtoul(born_ns, NULL, 10) };
+	out->log = (struct identity){ strtoull(inode, NULL, 10), strtoll(born_s, NULL, 10),
+		                      (uint32_t)strtoul(born_ns, NULL, 10) };
 	out->has_ended = has_ended == '1';
 	out->votes = votes == '1';
 	size_t size = encode_record(last_run->secret, out, expected);
@@ -107,14 +118,15 @@ static enum err load(struct last_run *last_run, struct complaint *complaint)
 	} else if (err == ERR_NOT_FOUND) {
 		err = ERR_OK;
 	} else {
-		complain(complaint, err, "%s cannot be read: %s", last_run->path.text, strerror(errno));
+		complain(complaint, err, "%s cannot be read: %s", last_run->path.text,
+		         strerror(errno));
 	}
 	buf_finish(&text);
 	return err;
 }
 
-enum err last_run_open(const char *folder, const struct secret *secret, bool is_fresh, struct last_run **out,
-                       struct complaint *complaint)
+enum err last_run_open(const char *folder, const struct secret *secret, bool is_fresh,
+                       struct last_run **out, struct complaint *complaint)
 {
 	struct last_run *last_run = calloc(1, sizeof *last_run);
 	*out = NULL;
@@ -125,7 +137,8 @@ enum err last_run_open(const char *folder, const struct secret *secret, bool is_
 	last_run->path = path_join(folder, FILE_NAME);
 	last_run->log_path = path_join(folder, "log.db");
 	last_run->secret = secret_create(secret->data, secret->size);
-	enum err err = last_run->secret ? load(last_run, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	enum err err = last_run->secret ? load(last_run, complaint)
+	                                : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
 		*out = last_run;
 	else
@@ -144,17 +157,22 @@ void last_run_close(struct last_run *last_run)
 
 /* ------------------------------------------------------------------ judgement */
 
-/* What speaks against the folder; NULL: nothing. `count` is NULL if the token can't be asked. The table is in last_run.h. */
-static const char *judge(const struct last_run *last_run, const struct identity *log, const struct run_count *count)
+/* What speaks against the folder; NULL: nothing. `count` is NULL if the token can't be asked. The
+ * table is in last_run.h. */
+static const char *judge(const struct last_run *last_run, const struct identity *log,
+                         const struct run_count *count)
 {
 	const struct record *record = &last_run->record;
 	bool is_counted = count && !id_is_zero(&count->folder);
 	if (last_run->is_fresh || last_run->wrong)
 		return last_run->wrong;
 	if (!last_run->is_known)
-		return is_counted ? "the state folder is a copy from before the node's runs were counted" : NULL;
+		return is_counted ? "the state folder is a copy from before the node's runs were "
+		                    "counted"
+		                  : NULL;
 	if (!record->votes)
-		return "the state folder was a copy at an earlier start, and no leader was elected since";
+		return "the state folder was a copy at an earlier start, and no leader was elected "
+		       "since";
 	is_counted = is_counted && id_equal(&count->folder, &record->folder);
 	if (is_counted && count->runs > record->run)
 		return "the state folder is an old copy: the node has run since this copy was made";
@@ -162,10 +180,13 @@ static const char *judge(const struct last_run *last_run, const struct identity 
 		return NULL;
 	if (!record->has_ended)
 		return "the state folder was moved or copied without the node having been stopped";
-	return is_counted ? NULL : "the state folder was moved or copied, and the token can't confirm that it is the newest";
+	return is_counted ? NULL
+	                  : "the state folder was moved or copied, and the token can't confirm "
+	                    "that it is the newest";
 }
 
-enum err last_run_begin(struct last_run *last_run, const struct run_count *count, struct complaint *complaint)
+enum err last_run_begin(struct last_run *last_run, const struct run_count *count,
+                        struct complaint *complaint)
 {
 	enum err err = ERR_OK;
 	pthread_mutex_lock(&last_run->lock);
@@ -174,8 +195,11 @@ enum err last_run_begin(struct last_run *last_run, const struct run_count *count
 		struct identity log = identify(last_run->log_path.text);
 		const char *wrong = judge(last_run, &log, count);
 		if (wrong)
-			log_warn("node", "voting suspended file=%s reason=\"%s\" do=\"keep a majority of the other nodes running: this node votes again "
-			         "once they have elected a leader\"", last_run->log_path.text, wrong);
+			log_warn("node",
+			         "voting suspended file=%s reason=\"%s\" do=\"keep a majority of "
+			         "the other nodes running: this node votes again "
+			         "once they have elected a leader\"",
+			         last_run->log_path.text, wrong);
 		if (count && id_equal(&count->folder, &record->folder) && count->runs > record->run)
 			record->run = count->runs;
 		last_run->is_copied = record->log.inode && !is_same(&log, &record->log);
@@ -186,7 +210,8 @@ enum err last_run_begin(struct last_run *last_run, const struct run_count *count
 		last_run->has_begun = true;
 		err = save(last_run);
 		if (err != ERR_OK)
-			complain(complaint, err, "%s cannot be written: %s", last_run->path.text, strerror(errno));
+			complain(complaint, err, "%s cannot be written: %s", last_run->path.text,
+			         strerror(errno));
 	}
 	pthread_mutex_unlock(&last_run->lock);
 	return err;
@@ -220,7 +245,8 @@ bool last_run_is_copied(struct last_run *last_run)
 static void save_or_say(const struct last_run *last_run)
 {
 	if (save(last_run) != ERR_OK)
-		log_warn("node", "file write failed file=%s reason=\"%s\"", last_run->path.text, strerror(errno));
+		log_warn("node", "file write failed file=%s reason=\"%s\"", last_run->path.text,
+		         strerror(errno));
 }
 
 void last_run_note_log(struct last_run *last_run)

@@ -20,7 +20,8 @@ enum err left_behind_read(const char *folder, uint64_t *era, struct complaint *c
 	buf_add_u8(&text, 0);
 	*era = err == ERR_OK && !text.failed ? strtoull((const char *)text.data, NULL, 10) : 0;
 	buf_finish(&text);
-	return err == ERR_IO ? complain(complaint, err, "%s/" FILE_NAME " can't be read", folder) : ERR_OK;
+	return err == ERR_IO ? complain(complaint, err, "%s/" FILE_NAME " can't be read", folder)
+	                     : ERR_OK;
 }
 
 enum err left_behind_open(struct node *node, struct complaint *complaint)
@@ -47,9 +48,12 @@ enum err left_behind_check(struct node *node, struct complaint *complaint)
 	const struct node_config *config = node->config;
 	if (atomic_load(&node->later_era) <= directory_era(node->directory))
 		return ERR_OK;
-	return complain(complaint, ERR_REFUSED, "node %s (id %lld) was left behind when the cluster was restored or recovered: the cluster goes on "
+	return complain(complaint, ERR_REFUSED,
+	                "node %s (id %lld) was left behind when the cluster was restored or "
+	                "recovered: the cluster goes on "
 	                "without it, and the state in %s is outdated. " ADVICE_JOIN_AGAIN,
-	                config->name, (long long)config->id, config->state_folder, config->name, config->state_folder, config->name);
+	                config->name, (long long)config->id, config->state_folder, config->name,
+	                config->state_folder, config->name);
 }
 
 bool left_behind_is_known_to(struct node *node, uint64_t era)
@@ -61,8 +65,11 @@ bool left_behind_is_known_to(struct node *node, uint64_t era)
 	bool is_due = reminder_is_due(&node->left_behind, reason);
 	pthread_mutex_unlock(&node->state_lock);
 	if (is_due)
-		log_error("node", "client knows a later era era=%" PRIu64 " own=%" PRIu64 " do=\"if the cluster was restored or recovered without this "
-		          "node, stop it and add its host as a new node; if not, remove the nodes of a copy of the cluster from craton.conf\"",
+		log_error("node",
+		          "client knows a later era era=%" PRIu64 " own=%" PRIu64
+		          " do=\"if the cluster was restored or recovered without this "
+		          "node, stop it and add its host as a new node; if not, remove the nodes "
+		          "of a copy of the cluster from craton.conf\"",
 		          era, directory_era(node->directory));
 	return true;
 }

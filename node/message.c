@@ -32,7 +32,9 @@ bool message_append_text(char ***list, size_t *count, const char *text)
 /* All bodies share one pointer. */
 void *reply_create_body(Craton__Reply *reply, Craton__Reply__BodyCase body_case)
 {
-	reply->done = message_create(protobuf_c_message_descriptor_get_field(&craton__reply__descriptor, body_case)->descriptor);
+	reply->done = message_create(
+		protobuf_c_message_descriptor_get_field(&craton__reply__descriptor, body_case)
+			->descriptor);
 	reply->body_case = reply->done ? body_case : CRATON__REPLY__BODY__NOT_SET;
 	return reply->done;
 }

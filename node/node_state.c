@@ -17,7 +17,8 @@ bool node_is_up(const struct node *node)
 
 enum node_state node_state(const struct node *node)
 {
-	enum node_state life = (enum node_state)atomic_load(&node->life), token = node_token_state(node);
+	enum node_state life = (enum node_state)atomic_load(&node->life),
+			token = node_token_state(node);
 	return life == NODE_STOPPING || token == NODE_SERVING ? life : token;
 }
 
@@ -26,12 +27,18 @@ static void say_state(enum node_state before, enum node_state now, const char *w
 	if (now == before)
 		return;
 	if (now == NODE_NEEDS_ENROLMENT)
-		log_error("node", "state changed state=\"%s\" was=\"%s\" reason=\"%s\" do=\"correct what reason names; only if the token was wiped "
-		          "or replaced: initialise it, stop the node, and run cratond -c FILE domain enroll\"", node_state_name(now), node_state_name(before), why);
+		log_error("node",
+		          "state changed state=\"%s\" was=\"%s\" reason=\"%s\" do=\"correct what "
+		          "reason names; only if the token was wiped "
+		          "or replaced: initialise it, stop the node, and run cratond -c FILE "
+		          "domain enroll\"",
+		          node_state_name(now), node_state_name(before), why);
 	else if (*why)
-		log_warn("node", "state changed state=\"%s\" was=\"%s\" reason=\"%s\"", node_state_name(now), node_state_name(before), why);
+		log_warn("node", "state changed state=\"%s\" was=\"%s\" reason=\"%s\"",
+		         node_state_name(now), node_state_name(before), why);
 	else
-		log_info("node", "state changed state=\"%s\" was=\"%s\"", node_state_name(now), node_state_name(before));
+		log_info("node", "state changed state=\"%s\" was=\"%s\"", node_state_name(now),
+		         node_state_name(before));
 }
 
 void node_set_state(struct node *node, enum node_state state)
@@ -60,7 +67,8 @@ void node_set_token(struct node *node, enum node_state state, const char *why)
 	pthread_mutex_unlock(&node->state_lock);
 	say_state(before, now, why);
 	if (now == before && is_due)
-		log_warn("node", "token still unavailable state=\"%s\" reason=\"%s\"", node_state_name(now), why);
+		log_warn("node", "token still unavailable state=\"%s\" reason=\"%s\"",
+		         node_state_name(now), why);
 }
 
 void node_explain_token(struct node *node, const char *why)

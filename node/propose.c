@@ -7,7 +7,8 @@
 
 #define PUBLISH_MS 1000
 
-enum err node_propose(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline)
+enum err node_propose(struct node *node, const struct id *request, const Craton__Event *event,
+                      deadline_ms deadline)
 {
 	struct id id = request ? *request : id_random();
 	uint64_t index;
@@ -21,7 +22,10 @@ enum err node_propose(struct node *node, const struct id *request, const Craton_
 	}
 	if (!wire_pack(&complete.base, &packed))
 		return ERR_NO_MEMORY;
-	enum err err = packed.len > ENTRY_SIZE_MAX ? ERR_TOO_BIG : consensus_propose(node->consensus, &id, packed.data, packed.len, deadline, &index);
+	enum err err = packed.len > ENTRY_SIZE_MAX
+	                       ? ERR_TOO_BIG
+	                       : consensus_propose(node->consensus, &id, packed.data, packed.len,
+	                                           deadline, &index);
 	free(packed.data);
 	return err;
 }
@@ -29,7 +33,8 @@ enum err node_propose(struct node *node, const struct id *request, const Craton_
 void setting_event_init(struct setting_event *out, const char *name, const void *value, size_t size)
 {
 	craton__setting_changed__init(&out->change);
-	out->change.name = (char *)(uintptr_t)name; /* protobuf-c's strings are not const; packing only reads them */
+	/* protobuf-c's strings are not const; packing only reads them */
+	out->change.name = (char *)(uintptr_t)name;
 	out->change.value = (ProtobufCBinaryData){ size, (uint8_t *)(uintptr_t)value };
 	out->event = EVENT_OF(SETTING_CHANGED, setting_changed, &out->change);
 }
@@ -48,13 +53,16 @@ static bool has_value(struct node *node, const char *name, const struct buf *val
 	struct buf found;
 	buf_init(&found, SETTING_SIZE_MAX);
 	enum err err = directory_setting(node->directory, name, &found);
-	bool is_equal = found.size == value->size && (!value->size || memcmp(found.data, value->data, value->size) == 0);
+	bool is_equal = found.size == value->size &&
+	                (!value->size || memcmp(found.data, value->data, value->size) == 0);
 	buf_finish(&found);
 	return is_equal && (err == ERR_OK || err == ERR_NOT_FOUND);
 }
 
-/* It looks again after a barrier, because the value may be in the log and not be applied here yet. */
-enum err node_publish_record(struct node *node, const char *type_name, uint64_t member, const struct buf *value, bool *has_changed)
+/* It looks again after a barrier, because the value may be in the log and not be applied here
+ * yet. */
+enum err node_publish_record(struct node *node, const char *type_name, uint64_t member,
+                             const struct buf *value, bool *has_changed)
 {
 	struct setting_name name = setting_name_member(type_name, member);
 	struct setting_event setting;
@@ -70,10 +78,12 @@ enum err node_publish_record(struct node *node, const char *type_name, uint64_t 
 	return node_propose(node, NULL, &setting.event, deadline_in(PUBLISH_MS));
 }
 
-enum err node_clear_records(struct node *node, const char *type_name, const uint64_t *members, size_t count, bool *has_changed)
+enum err node_clear_records(struct node *node, const char *type_name, const uint64_t *members,
+                            size_t count, bool *has_changed)
 {
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
-		err = node_publish_record(node, type_name, members[i], &(struct buf){ .size = 0 }, has_changed);
+		err = node_publish_record(node, type_name, members[i], &(struct buf){ .size = 0 },
+		                          has_changed);
 	return err;
 }

@@ -1,5 +1,6 @@
-/* The requests that a node has answered since it started: how many of each kind, with which result, and how long they took. All zeros is a valid
- * beginning. Any thread records and reads, without a lock. */
+/* The requests that a node has answered since it started: how many of each kind, with which result,
+ * and how long they took. All zeros is a valid beginning. Any thread records and reads, without a
+ * lock. */
 #pragma once
 #include "wire/requests.h"
 #include "wire/transport/call.h"
@@ -7,13 +8,16 @@
 
 enum stats_result {
 	STATS_OK,
-	STATS_REJECTED, /* the client's mistake: a wrong PIN, a bad template, a signature that does not verify */
-	STATS_RETRY,    /* this node can't answer: the library sends the request again, mostly to another member */
-	STATS_FAILED,   /* a failure of node or token that the application gets to see, like CKR_GENERAL_ERROR */
+	/* the client's mistake: a wrong PIN, a bad template, a signature that does not verify */
+	STATS_REJECTED,
+	/* this node can't answer: the library sends the request again, mostly to another member */
+	STATS_RETRY,
+	/* a failure of node or token that the application gets to see, like CKR_GENERAL_ERROR */
+	STATS_FAILED,
 	STATS_RESULT_COUNT
 };
 
-#define STATS_BUCKETS 18 /* the last one has no upper bound */
+#define STATS_BUCKETS 18     /* the last one has no upper bound */
 #define STATS_ERRORS_MAX 256 /* pairs of kind and code; further ones count as a result only */
 extern const int64_t stats_bounds_us[STATS_BUCKETS - 1];
 
@@ -24,10 +28,12 @@ struct request_stats {
 	struct {
 		_Atomic uint64_t key, count; /* key 0: free */
 	} errors[STATS_ERRORS_MAX];
-	_Atomic int64_t failed_ms; /* clock_ms() of an application's last request with STATS_FAILED; 0: none */
+	/* clock_ms() of an application's last request with STATS_FAILED; 0: none */
+	_Atomic int64_t failed_ms;
 };
 
-void stats_record(struct request_stats *stats, const Craton__Request *request, const Craton__Reply *reply, int64_t duration_us);
+void stats_record(struct request_stats *stats, const Craton__Request *request,
+                  const Craton__Reply *reply, int64_t duration_us);
 
 const char *stats_kind_name(enum stats_kind kind);
 const char *stats_result_name(enum stats_result result);
@@ -45,5 +51,7 @@ struct stats_totals {
 	uint64_t results[STATS_RESULT_COUNT], buckets[STATS_BUCKETS];
 };
 struct stats_totals stats_sum(struct request_stats *stats);
-/* The time within which `percent` of the requests between two sums were answered, interpolated within its bucket. 0 if there were none. */
-int64_t stats_percentile_us(const struct stats_totals *before, const struct stats_totals *after, unsigned percent);
+/* The time within which `percent` of the requests between two sums were answered, interpolated
+ * within its bucket. 0 if there were none. */
+int64_t stats_percentile_us(const struct stats_totals *before, const struct stats_totals *after,
+                            unsigned percent);

@@ -6,8 +6,10 @@
 #include <stdio.h>
 
 #define FULL_BELOW (UINT64_C(1) << 20) /* bytes free */
-#define ENTRY_OVERHEAD 4096            /* bytes: search rows, the request's record, the unused rest of a page */
-#define WINDOW_PARTS 8                 /* entries of this part of the limit may be in flight: one commit writes them all to the logs */
+/* bytes: search rows, the request's record, the unused rest of a page */
+#define ENTRY_OVERHEAD 4096
+/* entries of this part of the limit may be in flight: one commit writes them all to the logs */
+#define WINDOW_PARTS 8
 #define AMPLE_MARGIN (UINT64_C(64) << 20)
 #define AMPLE_MS 100
 #define RECENT_MS 1000
@@ -35,12 +37,15 @@ void space_set_view(struct space *space, const struct space_view *view)
 
 /* ---- the limit */
 
-const struct space_disk *space_find_least(const struct space_view *view, const struct space_disk *own)
+const struct space_disk *space_find_least(const struct space_view *view,
+                                          const struct space_disk *own)
 {
 	const struct space_disk *least = NULL, *full = NULL;
 	size_t voter_count = view->peer_voter_count + !view->is_learner, full_count = 0;
 	for (size_t i = 0; i <= view->disk_count; i++) {
-		const struct space_disk *disk = i < view->disk_count ? &view->disks[i] : view->is_learner ? NULL : own;
+		const struct space_disk *disk = i < view->disk_count ? &view->disks[i]
+		                                : view->is_learner   ? NULL
+		                                                     : own;
 		if (!disk)
 			continue;
 		if (disk->free < FULL_BELOW) {
@@ -57,11 +62,14 @@ struct space_disk space_measure_least(struct node *node)
 {
 	struct disk_usage usage;
 	bool is_known = disk_usage_measure(node->config->state_folder, &usage);
-	struct space_disk own = { .free = usage.free, .directory_max = disk_budget_directory(&usage) };
+	struct space_disk own = { .free = usage.free,
+		                  .directory_max = disk_budget_directory(&usage) };
 	snprintf(own.name, sizeof own.name, "%s", node->config->name);
 	pthread_mutex_lock(&node->space.lock);
-	const struct space_disk *least = space_find_least(&node->space.view, is_known ? &own : NULL);
-	struct space_disk result = least ? *least : (struct space_disk){ .directory_max = UINT64_MAX };
+	const struct space_disk *least = space_find_least(&node->space.view,
+	                                                  is_known ? &own : NULL);
+	struct space_disk result = least ? *least
+	                                 : (struct space_disk){ .directory_max = UINT64_MAX };
 	pthread_mutex_unlock(&node->space.lock);
 	return result;
 }
@@ -78,9 +86,10 @@ uint64_t space_get_recent_limit(struct node *node)
 
 /* ---- reservations */
 
-/* Nodes do not know each other's reservations, so each takes only its share of the room that is left. A single node takes half, because a large entry
- * is also in the logs. */
-static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t used, uint64_t limit)
+/* Nodes do not know each other's reservations, so each takes only its share of the room that is
+ * left. A single node takes half, because a large entry is also in the logs. */
+static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t used,
+                                   uint64_t limit)
 {
 	uint64_t shares = space->view.peer_count ? space->view.peer_count + 1 : 2;
 	uint64_t share = (limit > used ? limit - used : 0) / shares;
@@ -92,13 +101,16 @@ static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t 
 	return ERR_OK;
 }
 
-/* Measuring the disk takes a dozen system calls. Far below the limit a recent result is enough, and it can only admit: a refusal is always measured. */
+/* Measuring the disk takes a dozen system calls. Far below the limit a recent result is enough, and
+ * it can only admit: a refusal is always measured. */
 static bool try_reserve_ample(struct node *node, uint64_t size)
 {
 	struct space *space = &node->space;
 	pthread_mutex_lock(&space->lock);
 	bool is_reserved = !deadline_passed(space->ample_until_ms) &&
-	                   try_reserve_locked(space, size + ENTRY_OVERHEAD, directory_used(node->directory), space->ample) == ERR_OK;
+	                   try_reserve_locked(space, size + ENTRY_OVERHEAD,
+	                                      directory_used(node->directory),
+	                                      space->ample) == ERR_OK;
 	pthread_mutex_unlock(&space->lock);
 	return is_reserved;
 }
@@ -108,7 +120,8 @@ enum err space_reserve(struct node *node, uint64_t size, bool grows, deadline_ms
 	struct space *space = &node->space;
 	if (try_reserve_ample(node, size))
 		return ERR_OK;
-	uint64_t limit = space_measure_least(node).directory_max, ample = limit > AMPLE_MARGIN ? limit - AMPLE_MARGIN : 0;
+	uint64_t limit = space_measure_least(node).directory_max,
+		 ample = limit > AMPLE_MARGIN ? limit - AMPLE_MARGIN : 0;
 	enum err err;
 	if (!grows && limit < UINT64_MAX / 2)
 		limit += limit / 8;
@@ -116,7 +129,8 @@ enum err space_reserve(struct node *node, uint64_t size, bool grows, deadline_ms
 	space->ample = ample;
 	space->ample_until_ms = deadline_in(AMPLE_MS);
 	do
-		err = try_reserve_locked(space, size + ENTRY_OVERHEAD, directory_used(node->directory), limit);
+		err = try_reserve_locked(space, size + ENTRY_OVERHEAD,
+		                         directory_used(node->directory), limit);
 	while (err == ERR_BUSY && wait_until(&space->released, &space->lock, deadline));
 	pthread_mutex_unlock(&space->lock);
 	return err;

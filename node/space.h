@@ -1,5 +1,6 @@
-/* The limit of the directory's size: the lowest of the voters' disk budgets (base/state/disk_budget.h). Every change that stores an object reserves its bytes
- * here before it is proposed. All functions are for any thread. */
+/* The limit of the directory's size: the lowest of the voters' disk budgets
+ * (base/state/disk_budget.h). Every change that stores an object reserves its bytes here before it
+ * is proposed. All functions are for any thread. */
 #pragma once
 #include "base/clock.h"
 #include "base/err.h"
@@ -18,7 +19,8 @@ struct space_disk {
 struct space_view {
 	bool is_learner;                     /* this node */
 	size_t peer_count, peer_voter_count; /* of the configuration */
-	struct space_disk disks[VOTERS_MAX]; /* of the other voters, as far as they have reported lately */
+	/* of the other voters, as far as they have reported lately */
+	struct space_disk disks[VOTERS_MAX];
 	size_t disk_count;
 };
 
@@ -37,16 +39,20 @@ void space_init(struct space *space);
 void space_finish(struct space *space);
 void space_set_view(struct space *space, const struct space_view *view);
 
-/* The disk that limits the directory; NULL if none does. `own` is NULL if unknown. A voter whose disk is already full is as good as down: it does
- * not count while the others are a majority. Pure. */
-const struct space_disk *space_find_least(const struct space_view *view, const struct space_disk *own);
-/* The same of this node's disk now and the last view. Without a limit directory_max is UINT64_MAX. */
+/* The disk that limits the directory; NULL if none does. `own` is NULL if unknown. A voter whose
+ * disk is already full is as good as down: it does not count while the others are a majority.
+ * Pure. */
+const struct space_disk *space_find_least(const struct space_view *view,
+                                          const struct space_disk *own);
+/* The same of this node's disk now and the last view. Without a limit directory_max is
+ * UINT64_MAX. */
 struct space_disk space_measure_least(struct node *node);
 /* Its directory_max, measured at most a second ago. */
 uint64_t space_get_recent_limit(struct node *node);
 
-/* Reserves room for a log entry of `size` bytes; waits while too many others are reserved. An entry that replaces an object without growing it may
- * exceed the limit by an eighth, so that a key can still be restricted. ERR_TOO_BIG: no room; ERR_BUSY at the deadline. After ERR_OK call space_release,
- * once the entry is applied here. */
+/* Reserves room for a log entry of `size` bytes; waits while too many others are reserved. An entry
+ * that replaces an object without growing it may exceed the limit by an eighth, so that a key can
+ * still be restricted. ERR_TOO_BIG: no room; ERR_BUSY at the deadline. After ERR_OK call
+ * space_release, once the entry is applied here. */
 enum err space_reserve(struct node *node, uint64_t size, bool grows, deadline_ms deadline);
 void space_release(struct node *node, uint64_t size);

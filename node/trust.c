@@ -5,13 +5,17 @@
 
 /* ---- clients */
 
-struct trust_verdict trust_check_revocations(struct node *node, const struct peer_certificate *certificate, struct trust_stamp *stamp)
+struct trust_verdict trust_check_revocations(struct node *node,
+                                             const struct peer_certificate *certificate,
+                                             struct trust_stamp *stamp)
 {
 	struct trust_verdict verdict = { .rejection = NULL };
-	uint64_t revocations = directory_revocations(node->directory); /* before the entries are read */
+	/* before the entries are read */
+	uint64_t revocations = directory_revocations(node->directory);
 	if (!certificate || revocations == stamp->revocations)
 		return verdict;
-	if (certificates_judge(node->directory, certificate->summary.identity, &certificate->summary.forms, &verdict.revocation) != ERR_OK)
+	if (certificates_judge(node->directory, certificate->summary.identity,
+	                       &certificate->summary.forms, &verdict.revocation) != ERR_OK)
 		return (struct trust_verdict){ .rejection = "the revocations cannot be read" };
 	if (verdict.revocation == CRATON__REVOCATION__NOT_REVOKED)
 		stamp->revocations = revocations;
@@ -20,16 +24,20 @@ struct trust_verdict trust_check_revocations(struct node *node, const struct pee
 	return verdict;
 }
 
-struct trust_verdict trust_check_client(struct node *node, const struct peer_certificate *certificate, struct trust_stamp *stamp)
+struct trust_verdict trust_check_client(struct node *node,
+                                        const struct peer_certificate *certificate,
+                                        struct trust_stamp *stamp)
 {
 	if (!certificate)
 		return (struct trust_verdict){ .rejection = NULL };
 	uint64_t generation = tls_generation(node->tls);
 	int64_t now_ms = clock_wall_ms();
 	if (generation != stamp->tls_generation || now_ms >= stamp->expires_ms) {
-		int result = peer_certificate_verify(certificate, node->tls, now_ms, &stamp->expires_ms);
+		int result = peer_certificate_verify(certificate, node->tls, now_ms,
+		                                     &stamp->expires_ms);
 		if (result != X509_V_OK)
-			return (struct trust_verdict){ .rejection = X509_verify_cert_error_string(result) };
+			return (struct trust_verdict){ .rejection = X509_verify_cert_error_string(
+							       result) };
 		stamp->tls_generation = generation;
 	}
 	return trust_check_revocations(node, certificate, stamp);
@@ -48,11 +56,15 @@ static bool may_be_successor(struct node *node, uint64_t id)
 	return may;
 }
 
-/* A node that is behind may know that a name was revoked, but not that a new node has joined under it. If that one leads, only it can tell. */
-enum peer_standing trust_judge_peer(struct node *node, uint64_t id, const struct certificate_summary *certificate, bool is_in_contact)
+/* A node that is behind may know that a name was revoked, but not that a new node has joined under
+ * it. If that one leads, only it can tell. */
+enum peer_standing trust_judge_peer(struct node *node, uint64_t id,
+                                    const struct certificate_summary *certificate,
+                                    bool is_in_contact)
 {
 	Craton__Revocation revocation;
-	if (certificates_judge(node->directory, certificate->identity, &certificate->forms, &revocation) != ERR_OK)
+	if (certificates_judge(node->directory, certificate->identity, &certificate->forms,
+	                       &revocation) != ERR_OK)
 		return PEER_REFUSED;
 	if (revocation == CRATON__REVOCATION__NOT_REVOKED)
 		return PEER_ACCEPTED;
@@ -65,6 +77,9 @@ bool trust_is_own_key_revoked(struct node *node)
 {
 	struct certificate_summary own;
 	Craton__Revocation revocation;
-	return directory_revocations(node->directory) && certificate_summarise_own(node->tls, &own) &&
-	       certificates_judge(node->directory, own.identity, &own.forms, &revocation) == ERR_OK && revocation == CRATON__REVOCATION__REVOKED_KEY;
+	return directory_revocations(node->directory) &&
+	       certificate_summarise_own(node->tls, &own) &&
+	       certificates_judge(node->directory, own.identity, &own.forms, &revocation) ==
+	               ERR_OK &&
+	       revocation == CRATON__REVOCATION__REVOKED_KEY;
 }

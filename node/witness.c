@@ -9,9 +9,13 @@
 enum err witness_check_cluster(struct node *node, struct complaint *complaint)
 {
 	if (directory_level(node->directory) < WITNESS_LEVEL)
-		return complain(complaint, ERR_REFUSED, "a witness needs the version gate open: upgrade every node, then run `craton cluster upgrade`");
+		return complain(complaint, ERR_REFUSED,
+		                "a witness needs the version gate open: upgrade every node, then "
+		                "run `craton cluster upgrade`");
 	if (directory_has_old_tickets(node->directory))
-		return complain(complaint, ERR_REFUSED, "this cluster still accepts the logins of release 0.1.0, which a witness could forge; run "
+		return complain(complaint, ERR_REFUSED,
+		                "this cluster still accepts the logins of release 0.1.0, which a "
+		                "witness could forge; run "
 		                "`craton cluster end-old-logins` first");
 	return ERR_OK;
 }
@@ -24,9 +28,13 @@ enum err witness_check_settings(struct node *node, struct complaint *complaint)
 	if (err != ERR_OK)
 		return complain(complaint, err, "the members cannot be read (%s)", err_name(err));
 	const Craton__MemberRecord *record = members_find_id(&members, (uint64_t)config->id);
-	if (record && record->member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && record->member->is_witness != config->is_witness)
-		err = complain(complaint, ERR_CONFIG, "%s: %s joined %s; correct the settings, or run `craton member remove %s` and let the host join again",
-		               node_config_locate(config, "[node] witness").text, config->name, config->is_witness ? "with a token" : "as a witness", config->name);
+	if (record && record->member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED &&
+	    record->member->is_witness != config->is_witness)
+		err = complain(complaint, ERR_CONFIG,
+		               "%s: %s joined %s; correct the settings, or run `craton member "
+		               "remove %s` and let the host join again",
+		               node_config_locate(config, "[node] witness").text, config->name,
+		               config->is_witness ? "with a token" : "as a witness", config->name);
 	members_release(&members);
 	return err;
 }
@@ -35,7 +43,9 @@ int64_t witness_take_turn(void *context)
 {
 	struct node *node = context;
 	struct complaint why = { "" };
-	if (node_leads(node) && consensus_transfer(node->consensus, 0, deadline_in(node->config->election_ms), &why) == ERR_OK)
+	if (node_leads(node) &&
+	    consensus_transfer(node->consensus, 0, deadline_in(node->config->election_ms), &why) ==
+	            ERR_OK)
 		log_info("node", "leadership handed over reason=\"this node is a witness\"");
 	return LOOK_MS;
 }

@@ -1,8 +1,10 @@
 /* All memory that the module frees comes from the malloc that the module itself is bound to.
  *
- * An application with a malloc of its own (BIND has jemalloc) may load the module with RTLD_DEEPBIND. The module then calls glibc's malloc and free,
- * while glibc's strdup and an already loaded protobuf-c call the application's. So the linker sends the module's calls of such functions here
- * (--wrap in meson.build), and tests/system/own-malloc fails if the module imports another one. OpenSSL's memory goes back to OpenSSL. */
+ * An application with a malloc of its own (BIND has jemalloc) may load the module with
+ * RTLD_DEEPBIND. The module then calls glibc's malloc and free, while glibc's strdup and an already
+ * loaded protobuf-c call the application's. So the linker sends the module's calls of such
+ * functions here (--wrap in meson.build), and tests/system/own-malloc fails if the module imports
+ * another one. OpenSSL's memory goes back to OpenSSL. */
 #include <errno.h>
 #include <protobuf-c/protobuf-c.h>
 #include <stdarg.h>
@@ -14,9 +16,12 @@ char *__wrap_strdup(const char *text);
 char *__wrap_strndup(const char *text, size_t size_max);
 void *__wrap_reallocarray(void *array, size_t count, size_t element_size);
 int __wrap_asprintf(char **out, const char *format, ...) __attribute__((format(printf, 2, 3)));
-int __wrap___asprintf_chk(char **out, int level, const char *format, ...) __attribute__((format(printf, 3, 4)));
-__typeof__(protobuf_c_message_unpack) __wrap_protobuf_c_message_unpack, __real_protobuf_c_message_unpack;
-__typeof__(protobuf_c_message_free_unpacked) __wrap_protobuf_c_message_free_unpacked, __real_protobuf_c_message_free_unpacked;
+int __wrap___asprintf_chk(char **out, int level, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+__typeof__(protobuf_c_message_unpack) __wrap_protobuf_c_message_unpack,
+	__real_protobuf_c_message_unpack;
+__typeof__(protobuf_c_message_free_unpacked) __wrap_protobuf_c_message_free_unpacked,
+	__real_protobuf_c_message_free_unpacked;
 
 /* ---- the C library */
 
@@ -45,7 +50,8 @@ void *__wrap_reallocarray(void *array, size_t count, size_t element_size)
 	return NULL;
 }
 
-__attribute__((format(printf, 2, 0))) static int format_text(char **out, const char *format, va_list arguments)
+__attribute__((format(printf, 2, 0))) static int format_text(char **out, const char *format,
+                                                             va_list arguments)
 {
 	va_list copy;
 	va_copy(copy, arguments);
@@ -91,13 +97,16 @@ static void free_memory(void *context, void *memory)
 
 static ProtobufCAllocator own_allocator = { .alloc = allocate_memory, .free = free_memory };
 
-ProtobufCMessage *__wrap_protobuf_c_message_unpack(const ProtobufCMessageDescriptor *descriptor, ProtobufCAllocator *allocator, size_t size,
+ProtobufCMessage *__wrap_protobuf_c_message_unpack(const ProtobufCMessageDescriptor *descriptor,
+                                                   ProtobufCAllocator *allocator, size_t size,
                                                    const uint8_t *data)
 {
-	return __real_protobuf_c_message_unpack(descriptor, allocator ? allocator : &own_allocator, size, data);
+	return __real_protobuf_c_message_unpack(descriptor, allocator ? allocator : &own_allocator,
+	                                        size, data);
 }
 
-void __wrap_protobuf_c_message_free_unpacked(ProtobufCMessage *message, ProtobufCAllocator *allocator)
+void __wrap_protobuf_c_message_free_unpacked(ProtobufCMessage *message,
+                                             ProtobufCAllocator *allocator)
 {
 	__real_protobuf_c_message_free_unpacked(message, allocator ? allocator : &own_allocator);
 }

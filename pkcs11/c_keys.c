@@ -1,5 +1,5 @@
-/* Key management (PKCS#11 2.40, 5.14; 3.2, 5.18), except wrapping (c_wrap.c). One round trip generates a key or key pair on a member; token objects
- * are then stored for all members. */
+/* Key management (PKCS#11 2.40, 5.14; 3.2, 5.18), except wrapping (c_wrap.c). One round trip
+ * generates a key or key pair on a member; token objects are then stored for all members. */
 #include "pkcs11/operation/operation.h"
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
@@ -8,8 +8,8 @@
 #include "wire/encoding/parameter_set.h"
 #include <string.h>
 
-static CK_RV send_generate_key(struct session *session, Craton__Mechanism *mechanism, const struct attribute_list *wanted,
-                               CK_OBJECT_HANDLE *key)
+static CK_RV send_generate_key(struct session *session, Craton__Mechanism *mechanism,
+                               const struct attribute_list *wanted, CK_OBJECT_HANDLE *key)
 {
 	struct request request = REQUEST_INIT;
 	Craton__GenerateKey body = CRATON__GENERATE_KEY__INIT;
@@ -21,8 +21,8 @@ static CK_RV send_generate_key(struct session *session, Craton__Mechanism *mecha
 	return session_create_object(session, &request, key);
 }
 
-static CK_RV generate_key(struct session *session, const CK_MECHANISM *mechanism, const CK_ATTRIBUTE *template_, CK_ULONG count,
-                          CK_OBJECT_HANDLE *key)
+static CK_RV generate_key(struct session *session, const CK_MECHANISM *mechanism,
+                          const CK_ATTRIBUTE *template_, CK_ULONG count, CK_OBJECT_HANDLE *key)
 {
 	struct mechanism_argument argument = { .wire = NULL };
 	struct attribute_list wanted = { NULL, 0 };
@@ -38,8 +38,8 @@ static CK_RV generate_key(struct session *session, const CK_MECHANISM *mechanism
 	return rv;
 }
 
-CK_RV C_GenerateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_ATTRIBUTE_PTR template_, CK_ULONG count,
-                    CK_OBJECT_HANDLE_PTR key)
+CK_RV C_GenerateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
+                    CK_ATTRIBUTE_PTR template_, CK_ULONG count, CK_OBJECT_HANDLE_PTR key)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
@@ -54,7 +54,8 @@ struct key_pair_request {
 	CK_OBJECT_HANDLE *public_key, *private_key;
 };
 
-static CK_RV send_generate_key_pair(struct session *session, Craton__Mechanism *mechanism, const struct key_pair_request *pair)
+static CK_RV send_generate_key_pair(struct session *session, Craton__Mechanism *mechanism,
+                                    const struct key_pair_request *pair)
 {
 	struct request request = REQUEST_INIT;
 	Craton__GenerateKeyPair body = CRATON__GENERATE_KEY_PAIR__INIT;
@@ -75,9 +76,10 @@ static CK_RV send_generate_key_pair(struct session *session, Craton__Mechanism *
 	return rv;
 }
 
-CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_ATTRIBUTE_PTR public_template, CK_ULONG public_count,
-                        CK_ATTRIBUTE_PTR private_template, CK_ULONG private_count, CK_OBJECT_HANDLE_PTR public_key,
-                        CK_OBJECT_HANDLE_PTR private_key)
+CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
+                        CK_ATTRIBUTE_PTR public_template, CK_ULONG public_count,
+                        CK_ATTRIBUTE_PTR private_template, CK_ULONG private_count,
+                        CK_OBJECT_HANDLE_PTR public_key, CK_OBJECT_HANDLE_PTR private_key)
 {
 	struct session *session;
 	struct key_pair_request pair = { .public_key = public_key, .private_key = private_key };
@@ -85,7 +87,8 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	if (!public_key || !private_key || (!public_template && public_count) || (!private_template && private_count))
+	if (!public_key || !private_key || (!public_template && public_count) ||
+	    (!private_template && private_count))
 		rv = CKR_ARGUMENTS_BAD;
 	if (rv == CKR_OK)
 		rv = mechanism_argument_read(session, mechanism, CKF_GENERATE_KEY_PAIR, &argument);
@@ -101,8 +104,8 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK
 	return session_leave(session, rv);
 }
 
-/* ---- deriving and unwrapping. One round trip makes the new key on a member, and stores it for all members unless it is a
- * session object. */
+/* ---- deriving and unwrapping. One round trip makes the new key on a member, and stores it for all
+ * members unless it is a session object. */
 
 /* A key to be made, and its source: the base key, the unwrapping key, or a key of a KEM. */
 struct new_key_request {
@@ -111,8 +114,10 @@ struct new_key_request {
 	struct object *source;
 };
 
-static CK_RV read_new_key_request(struct session *session, const CK_MECHANISM *mechanism, CK_FLAGS use, CK_OBJECT_HANDLE source,
-                                  const CK_ATTRIBUTE *template_, CK_ULONG count, struct new_key_request *out)
+static CK_RV read_new_key_request(struct session *session, const CK_MECHANISM *mechanism,
+                                  CK_FLAGS use, CK_OBJECT_HANDLE source,
+                                  const CK_ATTRIBUTE *template_, CK_ULONG count,
+                                  struct new_key_request *out)
 {
 	*out = (struct new_key_request){ .source = NULL };
 	if (!template_ && count)
@@ -130,7 +135,8 @@ static void finish_new_key_request(struct new_key_request *key)
 	object_release(key->source);
 }
 
-static CK_RV derive_key(struct session *session, const struct new_key_request *new_key, CK_OBJECT_HANDLE *key)
+static CK_RV derive_key(struct session *session, const struct new_key_request *new_key,
+                        CK_OBJECT_HANDLE *key)
 {
 	struct request request = REQUEST_INIT;
 	Craton__DeriveKey body = CRATON__DERIVE_KEY__INIT;
@@ -145,9 +151,10 @@ static CK_RV derive_key(struct session *session, const struct new_key_request *n
 	return rv_for_key(session_create_object(session, &request, key));
 }
 
-/* Mechanisms that derive several keys return the handles through their parameter. They are not offered. */
-CK_RV C_DeriveKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE base_key, CK_ATTRIBUTE_PTR template_,
-                  CK_ULONG count, CK_OBJECT_HANDLE_PTR key)
+/* Mechanisms that derive several keys return the handles through their parameter. They are not
+ * offered. */
+CK_RV C_DeriveKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE base_key,
+                  CK_ATTRIBUTE_PTR template_, CK_ULONG count, CK_OBJECT_HANDLE_PTR key)
 {
 	struct session *session;
 	struct new_key_request new_key;
@@ -156,7 +163,8 @@ CK_RV C_DeriveKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJEC
 		return rv;
 	if (!key)
 		return session_leave(session, CKR_ARGUMENTS_BAD);
-	rv = read_new_key_request(session, mechanism, CKF_DERIVE, base_key, template_, count, &new_key);
+	rv = read_new_key_request(session, mechanism, CKF_DERIVE, base_key, template_, count,
+	                          &new_key);
 	if (rv == CKR_OK)
 		rv = derive_key(session, &new_key, key);
 	finish_new_key_request(&new_key);
@@ -169,7 +177,8 @@ static CK_RV rv_for_unwrapping_key(CK_RV rv)
 	return is_gone ? CKR_UNWRAPPING_KEY_HANDLE_INVALID : rv;
 }
 
-static CK_RV unwrap_key(struct session *session, const struct new_key_request *new_key, struct bytes wrapped, CK_OBJECT_HANDLE *key)
+static CK_RV unwrap_key(struct session *session, const struct new_key_request *new_key,
+                        struct bytes wrapped, CK_OBJECT_HANDLE *key)
 {
 	struct request request = REQUEST_INIT;
 	Craton__UnwrapKey body = CRATON__UNWRAP_KEY__INIT;
@@ -177,7 +186,8 @@ static CK_RV unwrap_key(struct session *session, const struct new_key_request *n
 	request_set_object(&request, new_key->source, &ref);
 	body.unwrapping_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
-	body.wrapped = (ProtobufCBinaryData){ wrapped.size, (uint8_t *)(uintptr_t)wrapped.data }; /* read only */
+	/* read only */
+	body.wrapped = (ProtobufCBinaryData){ wrapped.size, (uint8_t *)(uintptr_t)wrapped.data };
 	body.attributes = new_key->wanted.items;
 	body.n_attributes = new_key->wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_UNWRAP_KEY;
@@ -185,8 +195,9 @@ static CK_RV unwrap_key(struct session *session, const struct new_key_request *n
 	return session_create_object(session, &request, key);
 }
 
-CK_RV C_UnwrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE unwrapping_key, CK_BYTE_PTR wrapped,
-                  CK_ULONG size, CK_ATTRIBUTE_PTR template_, CK_ULONG count, CK_OBJECT_HANDLE_PTR key)
+CK_RV C_UnwrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
+                  CK_OBJECT_HANDLE unwrapping_key, CK_BYTE_PTR wrapped, CK_ULONG size,
+                  CK_ATTRIBUTE_PTR template_, CK_ULONG count, CK_OBJECT_HANDLE_PTR key)
 {
 	struct session *session;
 	struct new_key_request new_key;
@@ -195,7 +206,8 @@ CK_RV C_UnwrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJEC
 		return rv;
 	if (!key || !wrapped || check_bytes(wrapped, size) != CKR_OK)
 		return session_leave(session, CKR_ARGUMENTS_BAD);
-	rv = read_new_key_request(session, mechanism, CKF_UNWRAP, unwrapping_key, template_, count, &new_key);
+	rv = read_new_key_request(session, mechanism, CKF_UNWRAP, unwrapping_key, template_, count,
+	                          &new_key);
 	if (rv == CKR_OK)
 		rv = unwrap_key(session, &new_key, (struct bytes){ wrapped, size }, key);
 	finish_new_key_request(&new_key);
@@ -205,12 +217,15 @@ CK_RV C_UnwrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJEC
 /* ---- encapsulating and decapsulating */
 
 /* The brief from a node of 0.2.0 or earlier lacks CKA_PARAMETER_SET. */
-static CK_RV request_parameter_set(struct session *session, struct object *key, const struct parameter_set **set)
+static CK_RV request_parameter_set(struct session *session, struct object *key,
+                                   const struct parameter_set **set)
 {
 	Craton__Reply *reply;
 	const ProtobufCBinaryData *value;
 	CK_RV rv = session_read_value(session, key, CKA_PARAMETER_SET, &reply, &value);
-	*set = value && value->len == CANONICAL_ULONG_SIZE ? parameter_set_find(CKK_ML_KEM, canonical_get(value->data)) : NULL;
+	*set = value && value->len == CANONICAL_ULONG_SIZE
+	               ? parameter_set_find(CKK_ML_KEM, canonical_get(value->data))
+	               : NULL;
 	reply_free(reply);
 	return rv;
 }
@@ -225,8 +240,8 @@ static CK_RV find_ciphertext_size(struct session *session, struct object *public
 	return set ? CKR_OK : CKR_PARAMETER_SET_NOT_SUPPORTED;
 }
 
-static CK_RV send_encapsulate_key(struct session *session, const struct new_key_request *new_key, CK_BYTE_PTR ciphertext, size_t size,
-                                  CK_OBJECT_HANDLE *key)
+static CK_RV send_encapsulate_key(struct session *session, const struct new_key_request *new_key,
+                                  CK_BYTE_PTR ciphertext, size_t size, CK_OBJECT_HANDLE *key)
 {
 	struct request request = REQUEST_INIT;
 	Craton__EncapsulateKey body = CRATON__ENCAPSULATE_KEY__INIT;
@@ -241,19 +256,24 @@ static CK_RV send_encapsulate_key(struct session *session, const struct new_key_
 	request.message.encapsulate_key = &body;
 	CK_RV rv = session_create_objects(session, &request, &reply);
 	if (rv == CKR_OK)
-		rv = reply->created->ciphertext.len == size ? session_take_object(session, reply, ANY_CLASS, key) : failure_reject_length();
+		rv = reply->created->ciphertext.len == size
+		             ? session_take_object(session, reply, ANY_CLASS, key)
+		             : failure_reject_length();
 	if (rv == CKR_OK)
 		memcpy(ciphertext, reply->created->ciphertext.data, size);
 	reply_free(reply);
 	return rv_for_key(rv);
 }
 
-/* The length follows from the public key, so a length query and CKR_BUFFER_TOO_SMALL create no key. */
-static CK_RV encapsulate_key(struct session *session, const struct new_key_request *new_key, CK_BYTE_PTR ciphertext, CK_ULONG_PTR size,
-                             CK_OBJECT_HANDLE *key)
+/* The length follows from the public key, so a length query and CKR_BUFFER_TOO_SMALL create no
+ * key. */
+static CK_RV encapsulate_key(struct session *session, const struct new_key_request *new_key,
+                             CK_BYTE_PTR ciphertext, CK_ULONG_PTR size, CK_OBJECT_HANDLE *key)
 {
 	size_t needed = 0;
-	CK_RV rv = operation_check_key(session, CKA_ENCAPSULATE, (CK_MECHANISM_TYPE)new_key->mechanism.wire->type, new_key->source);
+	CK_RV rv = operation_check_key(session, CKA_ENCAPSULATE,
+	                               (CK_MECHANISM_TYPE)new_key->mechanism.wire->type,
+	                               new_key->source);
 	if (rv == CKR_OK)
 		rv = find_ciphertext_size(session, new_key->source, &needed);
 	if (rv != CKR_OK || report_length(needed, ciphertext, size, &rv))
@@ -262,7 +282,8 @@ static CK_RV encapsulate_key(struct session *session, const struct new_key_reque
 	return send_encapsulate_key(session, new_key, ciphertext, needed, key);
 }
 
-CK_RV C_EncapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE public_key, CK_ATTRIBUTE_PTR template_, CK_ULONG count,
+CK_RV C_EncapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
+                       CK_OBJECT_HANDLE public_key, CK_ATTRIBUTE_PTR template_, CK_ULONG count,
                        CK_BYTE_PTR ciphertext, CK_ULONG_PTR size, CK_OBJECT_HANDLE_PTR key)
 {
 	struct session *session;
@@ -272,14 +293,16 @@ CK_RV C_EncapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_
 		return rv;
 	if (!size || (ciphertext && !key))
 		return session_leave(session, CKR_ARGUMENTS_BAD);
-	rv = read_new_key_request(session, mechanism, CKF_ENCAPSULATE, public_key, template_, count, &new_key);
+	rv = read_new_key_request(session, mechanism, CKF_ENCAPSULATE, public_key, template_, count,
+	                          &new_key);
 	if (rv == CKR_OK)
 		rv = encapsulate_key(session, &new_key, ciphertext, size, key);
 	finish_new_key_request(&new_key);
 	return session_leave(session, rv);
 }
 
-static CK_RV decapsulate_key(struct session *session, const struct new_key_request *new_key, struct bytes ciphertext, CK_OBJECT_HANDLE *key)
+static CK_RV decapsulate_key(struct session *session, const struct new_key_request *new_key,
+                             struct bytes ciphertext, CK_OBJECT_HANDLE *key)
 {
 	struct request request = REQUEST_INIT;
 	Craton__DecapsulateKey body = CRATON__DECAPSULATE_KEY__INIT;
@@ -289,7 +312,9 @@ static CK_RV decapsulate_key(struct session *session, const struct new_key_reque
 	request_set_object(&request, new_key->source, &ref);
 	body.private_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
-	body.ciphertext = (ProtobufCBinaryData){ ciphertext.size, (uint8_t *)(uintptr_t)ciphertext.data }; /* read only */
+	/* read only */
+	body.ciphertext = (ProtobufCBinaryData){ ciphertext.size,
+		                                 (uint8_t *)(uintptr_t)ciphertext.data };
 	body.attributes = new_key->wanted.items;
 	body.n_attributes = new_key->wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_DECAPSULATE_KEY;
@@ -298,7 +323,8 @@ static CK_RV decapsulate_key(struct session *session, const struct new_key_reque
 }
 
 /* The standard gives this function the return codes of C_UnwrapKey. */
-CK_RV C_DecapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE private_key, CK_ATTRIBUTE_PTR template_, CK_ULONG count,
+CK_RV C_DecapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
+                       CK_OBJECT_HANDLE private_key, CK_ATTRIBUTE_PTR template_, CK_ULONG count,
                        CK_BYTE_PTR ciphertext, CK_ULONG size, CK_OBJECT_HANDLE_PTR key)
 {
 	struct session *session;
@@ -308,7 +334,8 @@ CK_RV C_DecapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_
 		return rv;
 	if (!key || !ciphertext || check_bytes(ciphertext, size) != CKR_OK)
 		return session_leave(session, CKR_ARGUMENTS_BAD);
-	rv = read_new_key_request(session, mechanism, CKF_DECAPSULATE, private_key, template_, count, &new_key);
+	rv = read_new_key_request(session, mechanism, CKF_DECAPSULATE, private_key, template_,
+	                          count, &new_key);
 	if (rv == CKR_OK)
 		rv = decapsulate_key(session, &new_key, (struct bytes){ ciphertext, size }, key);
 	finish_new_key_request(&new_key);

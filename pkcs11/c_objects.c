@@ -4,7 +4,8 @@
 #include "pkcs11/session/objects.h"
 #include "pkcs11/session/request.h"
 
-static CK_RV create_object(struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count, CK_OBJECT_HANDLE *object)
+static CK_RV create_object(struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count,
+                           CK_OBJECT_HANDLE *object)
 {
 	struct request request = REQUEST_INIT;
 	Craton__CreateObject body = CRATON__CREATE_OBJECT__INIT;
@@ -22,7 +23,8 @@ static CK_RV create_object(struct session *session, const CK_ATTRIBUTE *template
 	return rv;
 }
 
-CK_RV C_CreateObject(CK_SESSION_HANDLE handle, CK_ATTRIBUTE_PTR template_, CK_ULONG count, CK_OBJECT_HANDLE_PTR object)
+CK_RV C_CreateObject(CK_SESSION_HANDLE handle, CK_ATTRIBUTE_PTR template_, CK_ULONG count,
+                     CK_OBJECT_HANDLE_PTR object)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
@@ -31,7 +33,8 @@ CK_RV C_CreateObject(CK_SESSION_HANDLE handle, CK_ATTRIBUTE_PTR template_, CK_UL
 	return session_leave(session, create_object(session, template_, count, object));
 }
 
-static CK_RV send_destroy_object(struct session *session, struct object *object, CK_ULONG kmip_revision)
+static CK_RV send_destroy_object(struct session *session, struct object *object,
+                                 CK_ULONG kmip_revision)
 {
 	struct request request = REQUEST_INIT;
 	Craton__DestroyObject body = CRATON__DESTROY_OBJECT__INIT;
@@ -45,13 +48,15 @@ static CK_RV send_destroy_object(struct session *session, struct object *object,
 	return rv;
 }
 
-static CK_RV destroy_object(struct session *session, CK_OBJECT_HANDLE handle, CK_ULONG kmip_revision)
+static CK_RV destroy_object(struct session *session, CK_OBJECT_HANDLE handle,
+                            CK_ULONG kmip_revision)
 {
 	struct object *object = session_object(session, handle);
 	if (!object)
 		return CKR_OBJECT_HANDLE_INVALID;
 	CK_RV rv = session_may_write(session, object);
-	if (rv == CKR_OK && object->carried && !attribute_list_bool(&object->attributes, CKA_DESTROYABLE, true))
+	if (rv == CKR_OK && object->carried &&
+	    !attribute_list_bool(&object->attributes, CKA_DESTROYABLE, true))
 		rv = CKR_ACTION_PROHIBITED;
 	if (rv == CKR_OK && object->carried && kmip_revision)
 		rv = CKR_ATTRIBUTE_VALUE_INVALID;
@@ -63,7 +68,8 @@ static CK_RV destroy_object(struct session *session, CK_OBJECT_HANDLE handle, CK
 	return rv;
 }
 
-CK_RV vendor_destroy_kmip_object(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object, CK_ULONG revision)
+CK_RV vendor_destroy_kmip_object(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object,
+                                 CK_ULONG revision)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
@@ -77,7 +83,8 @@ CK_RV C_DestroyObject(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object)
 	return vendor_destroy_kmip_object(handle, object, 0);
 }
 
-static CK_RV send_copy_object(struct session *session, struct object *object, const struct attribute_list *wanted, CK_OBJECT_HANDLE *copy)
+static CK_RV send_copy_object(struct session *session, struct object *object,
+                              const struct attribute_list *wanted, CK_OBJECT_HANDLE *copy)
 {
 	struct request request = REQUEST_INIT;
 	Craton__CopyObject body = CRATON__COPY_OBJECT__INIT;
@@ -92,8 +99,8 @@ static CK_RV send_copy_object(struct session *session, struct object *object, co
 }
 
 /* The copy is a token object if the original is one, unless the template has CKA_TOKEN. */
-static CK_RV copy_object(struct session *session, CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE *template_, CK_ULONG count,
-                         CK_OBJECT_HANDLE *copy)
+static CK_RV copy_object(struct session *session, CK_OBJECT_HANDLE handle,
+                         const CK_ATTRIBUTE *template_, CK_ULONG count, CK_OBJECT_HANDLE *copy)
 {
 	struct attribute_list wanted = { NULL, 0 };
 	if (!copy || (!template_ && count))
@@ -102,7 +109,8 @@ static CK_RV copy_object(struct session *session, CK_OBJECT_HANDLE handle, const
 	if (!object)
 		return CKR_OBJECT_HANDLE_INVALID;
 	CK_RV rv = template_read(session, template_, count, &wanted);
-	if (rv == CKR_OK && !session->is_writable && attribute_list_bool(&wanted, CKA_TOKEN, !object->carried))
+	if (rv == CKR_OK && !session->is_writable &&
+	    attribute_list_bool(&wanted, CKA_TOKEN, !object->carried))
 		rv = CKR_SESSION_READ_ONLY;
 	if (rv == CKR_OK)
 		rv = send_copy_object(session, object, &wanted, copy);
@@ -111,8 +119,8 @@ static CK_RV copy_object(struct session *session, CK_OBJECT_HANDLE handle, const
 	return rv;
 }
 
-CK_RV C_CopyObject(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_PTR template_, CK_ULONG count,
-                   CK_OBJECT_HANDLE_PTR copy)
+CK_RV C_CopyObject(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_PTR template_,
+                   CK_ULONG count, CK_OBJECT_HANDLE_PTR copy)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
@@ -131,14 +139,16 @@ static CK_RV get_object_size(struct session *session, struct object *object, CK_
 	body.object = &ref;
 	request.message.body_case = CRATON__REQUEST__BODY_OBJECT_SIZE;
 	request.message.object_size = &body;
-	CK_RV rv = request_send(session->library, &request, CRATON__REPLY__BODY_OBJECT_SIZE, &reply);
+	CK_RV rv = request_send(session->library, &request, CRATON__REPLY__BODY_OBJECT_SIZE,
+	                        &reply);
 	if (rv == CKR_OK)
 		*size = (CK_ULONG)reply->object_size->size;
 	reply_free(reply);
 	return rv;
 }
 
-/* "The size is … a measure of how much token memory the object takes up": here the object's size in the directory. */
+/* "The size is … a measure of how much token memory the object takes up": here the object's size in
+ * the directory. */
 CK_RV C_GetObjectSize(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object_handle, CK_ULONG_PTR size)
 {
 	struct session *session;
@@ -146,14 +156,17 @@ CK_RV C_GetObjectSize(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object_handle, 
 	if (rv != CKR_OK)
 		return rv;
 	struct object *object = size ? session_object(session, object_handle) : NULL;
-	rv = object ? get_object_size(session, object, size) : size ? CKR_OBJECT_HANDLE_INVALID : CKR_ARGUMENTS_BAD;
+	rv = object ? get_object_size(session, object, size)
+	     : size ? CKR_OBJECT_HANDLE_INVALID
+	            : CKR_ARGUMENTS_BAD;
 	object_release(object);
 	return session_leave(session, rv);
 }
 
 /* ---- attributes. One round trip reads or changes all attributes of a template. */
 
-static CK_RV send_get_attributes(struct session *session, struct object *object, const CK_ATTRIBUTE *template_, CK_ULONG count,
+static CK_RV send_get_attributes(struct session *session, struct object *object,
+                                 const CK_ATTRIBUTE *template_, CK_ULONG count,
                                  Craton__Reply **reply)
 {
 	uint64_t types[ATTRIBUTES_MAX];
@@ -170,7 +183,8 @@ static const Craton__AttributeAnswer *find_value(const Craton__Reply *reply, CK_
 	return NULL;
 }
 
-static bool has_all_values(const Craton__Reply *reply, const CK_ATTRIBUTE *template_, CK_ULONG count)
+static bool has_all_values(const Craton__Reply *reply, const CK_ATTRIBUTE *template_,
+                           CK_ULONG count)
 {
 	for (CK_ULONG i = 0; i < count; i++)
 		if (!find_value(reply, template_[i].type))
@@ -178,8 +192,8 @@ static bool has_all_values(const Craton__Reply *reply, const CK_ATTRIBUTE *templ
 	return true;
 }
 
-/* "the ulValueLen field in that triple is modified to hold the value CK_UNAVAILABLE_INFORMATION" if the
- * attribute cannot be revealed or the object does not have it. */
+/* "the ulValueLen field in that triple is modified to hold the value CK_UNAVAILABLE_INFORMATION" if
+ * the attribute cannot be revealed or the object does not have it. */
 static CK_RV copy_value(const Craton__AttributeAnswer *value, CK_ATTRIBUTE *out)
 {
 	Craton__Attribute attribute = CRATON__ATTRIBUTE__INIT;
@@ -204,8 +218,8 @@ static CK_RV copy_values(const Craton__Reply *reply, CK_ATTRIBUTE *template_, CK
 	return rv;
 }
 
-/* Most applications call twice: for the lengths, then for the values. The session keeps the reply to a length query, so the second
- * call needs no request. */
+/* Most applications call twice: for the lengths, then for the values. The session keeps the reply
+ * to a length query, so the second call needs no request. */
 static bool is_length_query(const CK_ATTRIBUTE *template_, CK_ULONG count)
 {
 	for (CK_ULONG i = 0; i < count; i++)
@@ -214,16 +228,20 @@ static bool is_length_query(const CK_ATTRIBUTE *template_, CK_ULONG count)
 	return false;
 }
 
-/* The kept reply is valid only for the same `struct object`: a change that this process learns of replaces the struct. */
-static Craton__Reply *take_kept_reply(struct session *session, const struct object *object, const CK_ATTRIBUTE *template_, CK_ULONG count)
+/* The kept reply is valid only for the same `struct object`: a change that this process learns of
+ * replaces the struct. */
+static Craton__Reply *take_kept_reply(struct session *session, const struct object *object,
+                                      const CK_ATTRIBUTE *template_, CK_ULONG count)
 {
 	const Craton__Reply *kept = session->kept.reply;
-	bool is_good = session_has_reply(session) && kept->body_case == CRATON__REPLY__BODY_ATTRIBUTES &&
+	bool is_good = session_has_reply(session) &&
+	               kept->body_case == CRATON__REPLY__BODY_ATTRIBUTES &&
 	               session->kept.object == object && has_all_values(kept, template_, count);
 	return session_take_reply(session, is_good);
 }
 
-static CK_RV get_values(struct session *session, CK_OBJECT_HANDLE handle, CK_ATTRIBUTE *template_, CK_ULONG count)
+static CK_RV get_values(struct session *session, CK_OBJECT_HANDLE handle, CK_ATTRIBUTE *template_,
+                        CK_ULONG count)
 {
 	if (!template_ || count > ATTRIBUTES_MAX)
 		return CKR_ARGUMENTS_BAD;
@@ -243,7 +261,8 @@ static CK_RV get_values(struct session *session, CK_OBJECT_HANDLE handle, CK_ATT
 	return rv;
 }
 
-CK_RV C_GetAttributeValue(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_PTR template_, CK_ULONG count)
+CK_RV C_GetAttributeValue(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object,
+                          CK_ATTRIBUTE_PTR template_, CK_ULONG count)
 {
 	struct session *session;
 	CK_RV rv = session_enter_with_reply(handle, &session);
@@ -252,12 +271,14 @@ CK_RV C_GetAttributeValue(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object, CK_
 	return session_leave(session, get_values(session, object, template_, count));
 }
 
-/* Stores the changed object: the new brief of a token object, or the new form of a session object. ERR_BUSY if another thread has
- * changed the session object since the request was sent. */
-static enum err store_changed_object(struct session *session, struct object *object, Craton__Reply *reply)
+/* Stores the changed object: the new brief of a token object, or the new form of a session object.
+ * ERR_BUSY if another thread has changed the session object since the request was sent. */
+static enum err store_changed_object(struct session *session, struct object *object,
+                                     Craton__Reply *reply)
 {
 	struct objects *objects = session->library->objects;
-	Craton__Created *created = reply->body_case == CRATON__REPLY__BODY_CREATED ? reply->created : NULL;
+	Craton__Created *created = reply->body_case == CRATON__REPLY__BODY_CREATED ? reply->created
+	                                                                           : NULL;
 	if (created && object->carried && created->n_carried == 1) {
 		Craton__Object *carried = created->carried[0];
 		created->carried[0] = NULL;
@@ -268,7 +289,8 @@ static enum err store_changed_object(struct session *session, struct object *obj
 	return ERR_OK;
 }
 
-static CK_RV send_set_attributes(struct session *session, struct object *object, const struct attribute_list *changes, bool *is_done)
+static CK_RV send_set_attributes(struct session *session, struct object *object,
+                                 const struct attribute_list *changes, bool *is_done)
 {
 	struct request request = REQUEST_INIT;
 	Craton__SetAttributes body = CRATON__SET_ATTRIBUTES__INIT;
@@ -287,7 +309,8 @@ static CK_RV send_set_attributes(struct session *session, struct object *object,
 	return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : rv;
 }
 
-static CK_RV change_object(struct session *session, CK_OBJECT_HANDLE handle, const struct attribute_list *changes, bool *is_done)
+static CK_RV change_object(struct session *session, CK_OBJECT_HANDLE handle,
+                           const struct attribute_list *changes, bool *is_done)
 {
 	struct object *object = session_object(session, handle);
 	if (!object)
@@ -299,8 +322,10 @@ static CK_RV change_object(struct session *session, CK_OBJECT_HANDLE handle, con
 	return rv;
 }
 
-/* If another thread has changed the session object during the request, the request is repeated with the object's new form. */
-static CK_RV set_values(struct session *session, CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE *template_, CK_ULONG count)
+/* If another thread has changed the session object during the request, the request is repeated with
+ * the object's new form. */
+static CK_RV set_values(struct session *session, CK_OBJECT_HANDLE handle,
+                        const CK_ATTRIBUTE *template_, CK_ULONG count)
 {
 	struct attribute_list changes = { NULL, 0 };
 	bool is_done = false;
@@ -313,7 +338,8 @@ static CK_RV set_values(struct session *session, CK_OBJECT_HANDLE handle, const 
 	return rv;
 }
 
-CK_RV C_SetAttributeValue(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_PTR template_, CK_ULONG count)
+CK_RV C_SetAttributeValue(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object,
+                          CK_ATTRIBUTE_PTR template_, CK_ULONG count)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
@@ -339,7 +365,8 @@ CK_RV C_FindObjectsInit(CK_SESSION_HANDLE handle, CK_ATTRIBUTE_PTR template_, CK
 	return session_leave(session, rv);
 }
 
-CK_RV C_FindObjects(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE_PTR objects, CK_ULONG count_max, CK_ULONG_PTR count)
+CK_RV C_FindObjects(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE_PTR objects, CK_ULONG count_max,
+                    CK_ULONG_PTR count)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);

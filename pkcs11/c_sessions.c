@@ -1,4 +1,5 @@
-/* Session management (PKCS#11 2.40 and 3.0, 5.6): functions that take a session, except C_Login and C_Logout (c_login.c). */
+/* Session management (PKCS#11 2.40 and 3.0, 5.6): functions that take a session, except C_Login and
+ * C_Logout (c_login.c). */
 #include "pkcs11/operation/operations.h"
 #include "base/array.h"
 #include "pkcs11/session/gate.h"
@@ -17,9 +18,12 @@ CK_RV C_CloseSession(CK_SESSION_HANDLE session)
 static CK_STATE session_state(const struct session *session)
 {
 	switch (login_role(&session->library->login)) {
-	case CRATON__ROLE__ROLE_SO: return CKS_RW_SO_FUNCTIONS;
-	case CRATON__ROLE__ROLE_USER: return session->is_writable ? CKS_RW_USER_FUNCTIONS : CKS_RO_USER_FUNCTIONS;
-	default: return session->is_writable ? CKS_RW_PUBLIC_SESSION : CKS_RO_PUBLIC_SESSION;
+	case CRATON__ROLE__ROLE_SO:
+		return CKS_RW_SO_FUNCTIONS;
+	case CRATON__ROLE__ROLE_USER:
+		return session->is_writable ? CKS_RW_USER_FUNCTIONS : CKS_RO_USER_FUNCTIONS;
+	default:
+		return session->is_writable ? CKS_RW_PUBLIC_SESSION : CKS_RO_PUBLIC_SESSION;
 	}
 }
 
@@ -46,9 +50,10 @@ CK_RV C_GetSessionInfo(CK_SESSION_HANDLE handle, CK_SESSION_INFO_PTR info)
 
 /* ---- added by 3.0: C_LoginUser and C_SessionCancel */
 
-/* The SO and the user of a slot have no names, so only an empty name is valid. The call is then the same as C_Login. */
-CK_RV C_LoginUser(CK_SESSION_HANDLE handle, CK_USER_TYPE type, CK_UTF8CHAR_PTR pin, CK_ULONG pin_size, CK_UTF8CHAR_PTR name,
-                  CK_ULONG name_size)
+/* The SO and the user of a slot have no names, so only an empty name is valid. The call is then the
+ * same as C_Login. */
+CK_RV C_LoginUser(CK_SESSION_HANDLE handle, CK_USER_TYPE type, CK_UTF8CHAR_PTR pin,
+                  CK_ULONG pin_size, CK_UTF8CHAR_PTR name, CK_ULONG name_size)
 {
 	struct session *session;
 	(void)name;
@@ -70,7 +75,8 @@ static const struct {
 	{ CKF_VERIFY_RECOVER, 0, CRATON__CRYPT_KIND__VERIFY_RECOVER },
 };
 
-/* "If a flag is set for an operation that has not been initialized in the session, the operation flag will be ignored". */
+/* "If a flag is set for an operation that has not been initialized in the session, the operation
+ * flag will be ignored". */
 static void cancel_operations(struct session *session, CK_FLAGS flags)
 {
 	for (size_t i = 0; i < COUNT(kinds); i++) {
@@ -100,7 +106,8 @@ CK_RV C_SessionCancel(CK_SESSION_HANDLE handle, CK_FLAGS flags)
 /* ---- added by 3.2: validation flags and asynchronous calls */
 
 /* The slot has no validation object (CKO_VALIDATION), so no flag is ever set. */
-CK_RV C_GetSessionValidationFlags(CK_SESSION_HANDLE handle, CK_SESSION_VALIDATION_FLAGS_TYPE type, CK_FLAGS *flags)
+CK_RV C_GetSessionValidationFlags(CK_SESSION_HANDLE handle, CK_SESSION_VALIDATION_FLAGS_TYPE type,
+                                  CK_FLAGS *flags)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
@@ -132,7 +139,8 @@ CK_RV C_AsyncGetID(CK_SESSION_HANDLE handle, CK_UTF8CHAR_PTR function, CK_ULONG_
 	return refuse_async(handle);
 }
 
-CK_RV C_AsyncJoin(CK_SESSION_HANDLE handle, CK_UTF8CHAR_PTR function, CK_ULONG id, CK_BYTE_PTR data, CK_ULONG data_size)
+CK_RV C_AsyncJoin(CK_SESSION_HANDLE handle, CK_UTF8CHAR_PTR function, CK_ULONG id, CK_BYTE_PTR data,
+                  CK_ULONG data_size)
 {
 	(void)function, (void)id, (void)data, (void)data_size;
 	return refuse_async(handle);
@@ -149,12 +157,13 @@ CK_RV C_GetOperationState(CK_SESSION_HANDLE handle, CK_BYTE_PTR state, CK_ULONG_
 	return session_leave(session, state_save(session, state, size));
 }
 
-CK_RV C_SetOperationState(CK_SESSION_HANDLE handle, CK_BYTE_PTR state, CK_ULONG size, CK_OBJECT_HANDLE encryption_key,
-                          CK_OBJECT_HANDLE authentication_key)
+CK_RV C_SetOperationState(CK_SESSION_HANDLE handle, CK_BYTE_PTR state, CK_ULONG size,
+                          CK_OBJECT_HANDLE encryption_key, CK_OBJECT_HANDLE authentication_key)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	return session_leave(session, state_restore(session, state, size, encryption_key, authentication_key));
+	return session_leave(
+		session, state_restore(session, state, size, encryption_key, authentication_key));
 }

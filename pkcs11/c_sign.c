@@ -2,7 +2,8 @@
 #include "pkcs11/operation/operation.h"
 #include "pkcs11/session/request.h"
 
-static CK_RV run_whole(CK_SESSION_HANDLE handle, Craton__CryptKind kind, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR size)
+static CK_RV run_whole(CK_SESSION_HANDLE handle, Craton__CryptKind kind, struct bytes data,
+                       CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
 	struct session *session;
 	struct operation *operation;
@@ -20,11 +21,13 @@ CK_RV C_SignInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT
 	return operation_init(handle, CRATON__CRYPT_KIND__SIGN, mechanism, key);
 }
 
-/* "A call to C_Sign always terminates the active signing operation unless it returns CKR_BUFFER_TOO_SMALL or is a
- * successful call … to determine the length". */
-CK_RV C_Sign(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR signature, CK_ULONG_PTR size)
+/* "A call to C_Sign always terminates the active signing operation unless it returns
+ * CKR_BUFFER_TOO_SMALL or is a successful call … to determine the length". */
+CK_RV C_Sign(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR signature,
+             CK_ULONG_PTR size)
 {
-	return run_whole(handle, CRATON__CRYPT_KIND__SIGN, (struct bytes){ data, data_size }, signature, size);
+	return run_whole(handle, CRATON__CRYPT_KIND__SIGN, (struct bytes){ data, data_size },
+	                 signature, size);
 }
 
 CK_RV C_SignUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size)
@@ -68,9 +71,11 @@ CK_RV C_SignRecoverInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK
 	return operation_init(handle, CRATON__CRYPT_KIND__SIGN_RECOVER, mechanism, key);
 }
 
-CK_RV C_SignRecover(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR signature, CK_ULONG_PTR size)
+CK_RV C_SignRecover(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size,
+                    CK_BYTE_PTR signature, CK_ULONG_PTR size)
 {
-	return run_whole(handle, CRATON__CRYPT_KIND__SIGN_RECOVER, (struct bytes){ data, data_size }, signature, size);
+	return run_whole(handle, CRATON__CRYPT_KIND__SIGN_RECOVER,
+	                 (struct bytes){ data, data_size }, signature, size);
 }
 
 /* ---- verifying */
@@ -80,8 +85,10 @@ CK_RV C_VerifyInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJE
 	return operation_init(handle, CRATON__CRYPT_KIND__VERIFY, mechanism, key);
 }
 
-/* A session has one verification. The functions of C_VerifyInit and of C_VerifySignatureInit leave each other's operation as it is. */
-static CK_RV enter_verification(struct session *session, bool has_signature, struct operation **operation)
+/* A session has one verification. The functions of C_VerifyInit and of C_VerifySignatureInit leave
+ * each other's operation as it is. */
+static CK_RV enter_verification(struct session *session, bool has_signature,
+                                struct operation **operation)
 {
 	const struct operation *active = operation_find(session, CRATON__CRYPT_KIND__VERIFY);
 	if (active && (active->signature != NULL) != has_signature)
@@ -102,33 +109,43 @@ static CK_RV update_verification(CK_SESSION_HANDLE handle, bool has_signature, s
 	return session_leave(session, rv);
 }
 
-/* "A call to C_Verify always terminates the active verification operation." `given` NULL: the operation has the signature. */
-static CK_RV verify_signature(struct session *session, struct bytes data, const struct bytes *given, bool is_final)
+/* "A call to C_Verify always terminates the active verification operation." `given` NULL: the
+ * operation has the signature. */
+static CK_RV verify_signature(struct session *session, struct bytes data, const struct bytes *given,
+                              bool is_final)
 {
 	struct operation *operation;
 	CK_RV rv = enter_verification(session, !given, &operation);
 	if (rv != CKR_OK)
 		return rv;
-	struct bytes signature = given ? *given : (struct bytes){ operation->signature, operation->signature_size };
+	struct bytes signature =
+		given ? *given : (struct bytes){ operation->signature, operation->signature_size };
 	if (operation->has_parts && !is_final)
 		return operation_end_with(operation, CKR_OPERATION_NOT_INITIALIZED);
-	if (check_bytes(data.data, data.size) != CKR_OK || check_bytes(signature.data, signature.size) != CKR_OK)
+	if (check_bytes(data.data, data.size) != CKR_OK ||
+	    check_bytes(signature.data, signature.size) != CKR_OK)
 		return operation_end_with(operation, CKR_ARGUMENTS_BAD);
 	if (is_final)
 		operation_begin_parts(operation);
-	return operation_verify(session, operation, is_final ? operation_parts(operation) : data, signature);
+	return operation_verify(session, operation, is_final ? operation_parts(operation) : data,
+	                        signature);
 }
 
-static CK_RV run_verification(CK_SESSION_HANDLE handle, struct bytes data, const struct bytes *given, bool is_final)
+static CK_RV run_verification(CK_SESSION_HANDLE handle, struct bytes data,
+                              const struct bytes *given, bool is_final)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, verify_signature(session, data, given, is_final)) : rv;
+	return rv == CKR_OK
+	               ? session_leave(session, verify_signature(session, data, given, is_final))
+	               : rv;
 }
 
-CK_RV C_Verify(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR signature, CK_ULONG signature_size)
+CK_RV C_Verify(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size,
+               CK_BYTE_PTR signature, CK_ULONG signature_size)
 {
-	return run_verification(handle, (struct bytes){ data, data_size }, &(struct bytes){ signature, signature_size }, false);
+	return run_verification(handle, (struct bytes){ data, data_size },
+	                        &(struct bytes){ signature, signature_size }, false);
 }
 
 CK_RV C_VerifyUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size)
@@ -138,12 +155,15 @@ CK_RV C_VerifyUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_s
 
 CK_RV C_VerifyFinal(CK_SESSION_HANDLE handle, CK_BYTE_PTR signature, CK_ULONG signature_size)
 {
-	return run_verification(handle, (struct bytes){ NULL, 0 }, &(struct bytes){ signature, signature_size }, true);
+	return run_verification(handle, (struct bytes){ NULL, 0 },
+	                        &(struct bytes){ signature, signature_size }, true);
 }
 
-/* ---- verifying with the signature before the data. The library keeps the signature, so members and tokens need not know these functions. */
+/* ---- verifying with the signature before the data. The library keeps the signature, so members
+ * and tokens need not know these functions. */
 
-static CK_RV begin_with_signature(struct session *session, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key, struct bytes signature)
+static CK_RV begin_with_signature(struct session *session, const CK_MECHANISM *mechanism,
+                                  CK_OBJECT_HANDLE key, struct bytes signature)
 {
 	CK_RV rv = operation_begin(session, CRATON__CRYPT_KIND__VERIFY, mechanism, key);
 	if (rv != CKR_OK || !mechanism)
@@ -153,13 +173,16 @@ static CK_RV begin_with_signature(struct session *session, const CK_MECHANISM *m
 	return rv == CKR_OK ? CKR_OK : operation_end_with(operation, rv);
 }
 
-CK_RV C_VerifySignatureInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key, CK_BYTE_PTR signature, CK_ULONG signature_size)
+CK_RV C_VerifySignatureInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
+                            CK_OBJECT_HANDLE key, CK_BYTE_PTR signature, CK_ULONG signature_size)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	return session_leave(session, begin_with_signature(session, mechanism, key, (struct bytes){ signature, signature_size }));
+	return session_leave(session,
+	                     begin_with_signature(session, mechanism, key,
+	                                          (struct bytes){ signature, signature_size }));
 }
 
 CK_RV C_VerifySignature(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size)
@@ -179,14 +202,17 @@ CK_RV C_VerifySignatureFinal(CK_SESSION_HANDLE handle)
 
 /* ---- verifying with data recovery: the output is the signed data */
 
-CK_RV C_VerifyRecoverInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
+CK_RV C_VerifyRecoverInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
+                          CK_OBJECT_HANDLE key)
 {
 	return operation_init(handle, CRATON__CRYPT_KIND__VERIFY_RECOVER, mechanism, key);
 }
 
-/* "A call to C_VerifyRecover always terminates the active verification operation unless it returns CKR_BUFFER_TOO_SMALL or is a
- * successful call … to determine the length". */
-CK_RV C_VerifyRecover(CK_SESSION_HANDLE handle, CK_BYTE_PTR signature, CK_ULONG signature_size, CK_BYTE_PTR data, CK_ULONG_PTR size)
+/* "A call to C_VerifyRecover always terminates the active verification operation unless it returns
+ * CKR_BUFFER_TOO_SMALL or is a successful call … to determine the length". */
+CK_RV C_VerifyRecover(CK_SESSION_HANDLE handle, CK_BYTE_PTR signature, CK_ULONG signature_size,
+                      CK_BYTE_PTR data, CK_ULONG_PTR size)
 {
-	return run_whole(handle, CRATON__CRYPT_KIND__VERIFY_RECOVER, (struct bytes){ signature, signature_size }, data, size);
+	return run_whole(handle, CRATON__CRYPT_KIND__VERIFY_RECOVER,
+	                 (struct bytes){ signature, signature_size }, data, size);
 }

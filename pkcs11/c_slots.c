@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The library has one slot, which is present even while no member is available. The list is empty only if craton.conf names the
- * slot by a label, and no slot or more than one has it. */
+/* The library has one slot, which is present even while no member is available. The list is empty
+ * only if craton.conf names the slot by a label, and no slot or more than one has it. */
 CK_RV C_GetSlotList(CK_BBOOL token_present, CK_SLOT_ID_PTR slots, CK_ULONG_PTR count)
 {
 	struct library *library;
@@ -25,7 +25,8 @@ CK_RV C_GetSlotList(CK_BBOOL token_present, CK_SLOT_ID_PTR slots, CK_ULONG_PTR c
 	return rv;
 }
 
-/* CKF_HW_SLOT depends on the cluster's tokens, and is requested once. While no member replies, the slot is present without it. */
+/* CKF_HW_SLOT depends on the cluster's tokens, and is requested once. While no member replies, the
+ * slot is present without it. */
 static CK_FLAGS get_slot_flags(struct library *library)
 {
 	struct request request = REQUEST_INIT;
@@ -62,15 +63,18 @@ CK_RV C_GetSlotInfo(CK_SLOT_ID slot, CK_SLOT_INFO_PTR info)
 /* A CK_ULONG may have 32 bits, and its highest value means CK_UNAVAILABLE_INFORMATION. */
 static CK_ULONG clamp_memory(uint64_t bytes)
 {
-	return bytes < CK_UNAVAILABLE_INFORMATION ? (CK_ULONG)bytes : CK_UNAVAILABLE_INFORMATION - 1;
+	return bytes < CK_UNAVAILABLE_INFORMATION ? (CK_ULONG)bytes
+	                                          : CK_UNAVAILABLE_INFORMATION - 1;
 }
 
-/* Public and private objects share the quota. CK_TOKEN_INFO has no number of objects: a slot that takes no further one has no free memory. */
+/* Public and private objects share the quota. CK_TOKEN_INFO has no number of objects: a slot that
+ * takes no further one has no free memory. */
 static void fill_quota(const Craton__SlotInfo *slot, CK_TOKEN_INFO *info)
 {
 	if (slot->bytes_max) {
 		info->ulTotalPublicMemory = clamp_memory(slot->bytes_max);
-		info->ulFreePublicMemory = clamp_memory(slot->bytes < slot->bytes_max ? slot->bytes_max - slot->bytes : 0);
+		info->ulFreePublicMemory = clamp_memory(
+			slot->bytes < slot->bytes_max ? slot->bytes_max - slot->bytes : 0);
 	}
 	if (slot->objects_max && slot->objects >= slot->objects_max)
 		info->ulFreePublicMemory = 0;
@@ -78,7 +82,8 @@ static void fill_quota(const Craton__SlotInfo *slot, CK_TOKEN_INFO *info)
 	info->ulFreePrivateMemory = info->ulFreePublicMemory;
 }
 
-static void fill_token_info(struct library *library, const Craton__SlotInfo *slot, CK_TOKEN_INFO *info)
+static void fill_token_info(struct library *library, const Craton__SlotInfo *slot,
+                            CK_TOKEN_INFO *info)
 {
 	size_t count, read_only;
 	sessions_count(library, &count, &read_only);
@@ -146,7 +151,8 @@ CK_RV C_GetMechanismInfo(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_I
 
 /* ---- sessions (5.6) */
 
-CK_RV C_OpenSession(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify, CK_SESSION_HANDLE_PTR session)
+CK_RV C_OpenSession(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify,
+                    CK_SESSION_HANDLE_PTR session)
 {
 	struct library *library;
 	CK_RV rv = slot_enter(slot, session, &library);
@@ -173,13 +179,15 @@ CK_RV C_CloseAllSessions(CK_SLOT_ID slot)
 
 #define PROBE_INTERVAL_MS 1000 /* between probes while C_WaitForSlotEvent waits */
 
-/* "If … more than one event …, the events are reported one at a time": here all changes since the last report are one event, and
- * only one of several waiting threads reports it. Nothing is reported before the slot's label has been resolved to its id. */
+/* "If … more than one event …, the events are reported one at a time": here all changes since the
+ * last report are one event, and only one of several waiting threads reports it. Nothing is
+ * reported before the slot's label has been resolved to its id. */
 static bool take_event(struct library *library, CK_SLOT_ID *slot)
 {
 	uint64_t now = group_changes(library->group), seen = atomic_load(&library->changes_seen);
 	*slot = atomic_load(&library->slot);
-	return now != seen && *slot && atomic_compare_exchange_strong(&library->changes_seen, &seen, now);
+	return now != seen && *slot &&
+	       atomic_compare_exchange_strong(&library->changes_seen, &seen, now);
 }
 
 /* The loss of a member shows only when a request is sent to it. */
@@ -190,20 +198,22 @@ static void probe_member(struct library *library)
 	reply_free(reply);
 }
 
-/* Waits for a change, and probes a member if none came in time. While the slot's id is unknown, earlier changes cannot be reported
- * and only a new one ends the wait; the probe is then sent in any case, because it also looks up the id. */
+/* Waits for a change, and probes a member if none came in time. While the slot's id is unknown,
+ * earlier changes cannot be reported and only a new one ends the wait; the probe is then sent in
+ * any case, because it also looks up the id. */
 static void wait_or_probe(struct library *library)
 {
 	bool has_slot = atomic_load(&library->slot) != 0;
-	uint64_t known = has_slot ? atomic_load(&library->changes_seen) : group_changes(library->group);
+	uint64_t known = has_slot ? atomic_load(&library->changes_seen)
+	                          : group_changes(library->group);
 	group_wait_for_change(library->group, known, deadline_in(PROBE_INTERVAL_MS));
 	bool is_changed = group_changes(library->group) != known;
 	if (!group_is_stopping(library->group) && !(has_slot && is_changed))
 		probe_member(library);
 }
 
-/* "If C_Finalize is called while a thread blocks …, the C_WaitForSlotEvent call returns with CKR_CRYPTOKI_NOT_INITIALIZED."
- * The caller is outside the gate afterwards. */
+/* "If C_Finalize is called while a thread blocks …, the C_WaitForSlotEvent call returns with
+ * CKR_CRYPTOKI_NOT_INITIALIZED." The caller is outside the gate afterwards. */
 static CK_RV wait_for_event(struct library *library, CK_SLOT_ID *slot)
 {
 	bool is_over = false;

@@ -1,5 +1,6 @@
-/* Wrapping (PKCS#11 2.40, 5.14), and the authenticated wrapping and unwrapping of 3.2 (5.18). Only a token can tell how long the wrapped key is. So a
- * length query wraps the key, and the session keeps the reply for the next call. */
+/* Wrapping (PKCS#11 2.40, 5.14), and the authenticated wrapping and unwrapping of 3.2 (5.18). Only
+ * a token can tell how long the wrapped key is. So a length query wraps the key, and the session
+ * keeps the reply for the next call. */
 #include "pkcs11/operation/message.h"
 #include "base/array.h"
 #include "pkcs11/session/failure.h"
@@ -19,7 +20,8 @@ struct wrap_output {
 struct wrap_request {
 	struct mechanism_argument mechanism;
 	struct object *wrapping_key, *key;
-	uint8_t digest[SHA256_SIZE];      /* covers mechanism and keys, and tells whether the next call is the same */
+	/* covers mechanism and keys, and tells whether the next call is the same */
+	uint8_t digest[SHA256_SIZE];
 };
 
 static CK_RV digest_wrap_request(struct wrap_request *wrapping)
@@ -27,14 +29,17 @@ static CK_RV digest_wrap_request(struct wrap_request *wrapping)
 	ProtobufCBinaryData packed;
 	if (!wire_pack(&wrapping->mechanism.wire->base, &packed))
 		return CKR_HOST_MEMORY;
-	struct bytes parts[] = { { wrapping->wrapping_key->id.bytes, ID_SIZE }, { wrapping->key->id.bytes, ID_SIZE }, { packed.data, packed.len } };
+	struct bytes parts[] = { { wrapping->wrapping_key->id.bytes, ID_SIZE },
+		                 { wrapping->key->id.bytes, ID_SIZE },
+		                 { packed.data, packed.len } };
 	sha256(parts, COUNT(parts), wrapping->digest);
 	free(packed.data);
 	return CKR_OK;
 }
 
-static CK_RV read_wrap_request(struct session *session, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping_key,
-                               CK_OBJECT_HANDLE key, struct wrap_request *out)
+static CK_RV read_wrap_request(struct session *session, const CK_MECHANISM *mechanism,
+                               CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key,
+                               struct wrap_request *out)
 {
 	CK_RV rv = mechanism_argument_read(session, mechanism, CKF_WRAP, &out->mechanism);
 	if (rv == CKR_OK && !(out->wrapping_key = session_object(session, wrapping_key)))
@@ -44,7 +49,8 @@ static CK_RV read_wrap_request(struct session *session, const CK_MECHANISM *mech
 	return rv == CKR_OK ? digest_wrap_request(out) : rv;
 }
 
-static CK_RV send_wrap_key(struct session *session, const struct wrap_request *wrapping, Craton__Reply **reply)
+static CK_RV send_wrap_key(struct session *session, const struct wrap_request *wrapping,
+                           Craton__Reply **reply)
 {
 	struct request request = REQUEST_INIT;
 	Craton__WrapKey body = CRATON__WRAP_KEY__INIT;
@@ -56,24 +62,28 @@ static CK_RV send_wrap_key(struct session *session, const struct wrap_request *w
 	body.key = &key_ref;
 	request.message.body_case = CRATON__REQUEST__BODY_WRAP_KEY;
 	request.message.wrap_key = &body;
-	return rv_for_key(request_send(session->library, &request, CRATON__REPLY__BODY_CRYPT, reply));
+	return rv_for_key(
+		request_send(session->library, &request, CRATON__REPLY__BODY_CRYPT, reply));
 }
 
 static Craton__Reply *take_kept_reply(struct session *session, const struct wrap_request *wrapping)
 {
 	const Craton__Reply *kept = session->kept.reply;
 	bool is_good = session_has_reply(session) && kept->body_case == CRATON__REPLY__BODY_CRYPT &&
-	               memcmp(session->kept.request_digest, wrapping->digest, sizeof wrapping->digest) == 0;
+	               memcmp(session->kept.request_digest, wrapping->digest,
+	                      sizeof wrapping->digest) == 0;
 	return session_take_reply(session, is_good);
 }
 
-static void keep_reply(struct session *session, const struct wrap_request *wrapping, Craton__Reply *reply)
+static void keep_reply(struct session *session, const struct wrap_request *wrapping,
+                       Craton__Reply *reply)
 {
 	memcpy(session->kept.request_digest, wrapping->digest, sizeof session->kept.request_digest);
 	session_keep_reply(session, NULL, reply);
 }
 
-static CK_RV copy_wrapped_key(const CK_MECHANISM *mechanism, const Craton__CryptReply *reply, const struct wrap_output *output)
+static CK_RV copy_wrapped_key(const CK_MECHANISM *mechanism, const Craton__CryptReply *reply,
+                              const struct wrap_output *output)
 {
 	struct iv_place iv = mechanism_iv(mechanism);
 	size_t size = reply->data.len - output->tag_size;
@@ -85,8 +95,10 @@ static CK_RV copy_wrapped_key(const CK_MECHANISM *mechanism, const Craton__Crypt
 	return rv;
 }
 
-/* PKCS#11 5.2: a NULL output buffer is a length query; one that is too small gives CKR_BUFFER_TOO_SMALL and the length. */
-static CK_RV run_wrap_request(struct session *session, const CK_MECHANISM *mechanism, const struct wrap_request *wrapping, const struct wrap_output *output)
+/* PKCS#11 5.2: a NULL output buffer is a length query; one that is too small gives
+ * CKR_BUFFER_TOO_SMALL and the length. */
+static CK_RV run_wrap_request(struct session *session, const CK_MECHANISM *mechanism,
+                              const struct wrap_request *wrapping, const struct wrap_output *output)
 {
 	Craton__Reply *reply = take_kept_reply(session, wrapping);
 	CK_RV rv = reply ? CKR_OK : send_wrap_key(session, wrapping, &reply);
@@ -107,11 +119,14 @@ static CK_RV run_wrap_request(struct session *session, const CK_MECHANISM *mecha
 	return rv;
 }
 
-static CK_RV wrap_key(struct session *session, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key,
+static CK_RV wrap_key(struct session *session, const CK_MECHANISM *mechanism,
+                      CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key,
                       const struct wrap_output *output)
 {
 	struct wrap_request wrapping = { .key = NULL };
-	CK_RV rv = output->size ? read_wrap_request(session, mechanism, wrapping_key, key, &wrapping) : CKR_ARGUMENTS_BAD;
+	CK_RV rv = output->size
+	                   ? read_wrap_request(session, mechanism, wrapping_key, key, &wrapping)
+	                   : CKR_ARGUMENTS_BAD;
 	if (rv == CKR_OK)
 		rv = run_wrap_request(session, mechanism, &wrapping, output);
 	mechanism_argument_finish(&wrapping.mechanism);
@@ -120,19 +135,24 @@ static CK_RV wrap_key(struct session *session, const CK_MECHANISM *mechanism, CK
 	return rv;
 }
 
-CK_RV C_WrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key,
-                CK_BYTE_PTR wrapped, CK_ULONG_PTR size)
+CK_RV C_WrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE wrapping_key,
+                CK_OBJECT_HANDLE key, CK_BYTE_PTR wrapped, CK_ULONG_PTR size)
 {
 	struct session *session;
 	CK_RV rv = session_enter_with_reply(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	return session_leave(session, wrap_key(session, mechanism, wrapping_key, key, &(struct wrap_output){ .wrapped = wrapped, .size = size }));
+	return session_leave(session,
+	                     wrap_key(session, mechanism, wrapping_key, key,
+	                              &(struct wrap_output){ .wrapped = wrapped, .size = size }));
 }
 
-/* ---- authenticated wrapping (3.2, 6.13.3): C_WrapKey and C_UnwrapKey with AES-GCM, but the tag is in the parameter and not behind the wrapped key */
+/* ---- authenticated wrapping (3.2, 6.13.3): C_WrapKey and C_UnwrapKey with AES-GCM, but the tag is
+ * in the parameter and not behind the wrapped key */
 
-static CK_RV read_aead_parameter(struct session *session, const CK_MECHANISM *mechanism, CK_FLAGS use, struct bytes aad, struct message_parameter *parameter)
+static CK_RV read_aead_parameter(struct session *session, const CK_MECHANISM *mechanism,
+                                 CK_FLAGS use, struct bytes aad,
+                                 struct message_parameter *parameter)
 {
 	struct offered offered;
 	if (!mechanism || check_bytes(aad.data, aad.size) != CKR_OK)
@@ -141,11 +161,13 @@ static CK_RV read_aead_parameter(struct session *session, const CK_MECHANISM *me
 	if (rv == CKR_OK && (mechanism->mechanism != CKM_AES_GCM || !(offered.info.flags & use)))
 		rv = CKR_MECHANISM_INVALID;
 	if (rv == CKR_OK)
-		rv = message_parameter_read(CKM_AES_GCM, mechanism->pParameter, mechanism->ulParameterLen, parameter);
+		rv = message_parameter_read(CKM_AES_GCM, mechanism->pParameter,
+		                            mechanism->ulParameterLen, parameter);
 	return rv == CKR_OK && !parameter->tag_size ? CKR_MECHANISM_PARAM_INVALID : rv;
 }
 
-CK_RV C_WrapKeyAuthenticated(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE_PTR aad,
+CK_RV C_WrapKeyAuthenticated(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
+                             CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE_PTR aad,
                              CK_ULONG aad_size, CK_BYTE_PTR wrapped, CK_ULONG_PTR size)
 {
 	struct session *session;
@@ -153,18 +175,22 @@ CK_RV C_WrapKeyAuthenticated(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanis
 	CK_RV rv = session_enter_with_reply(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = read_aead_parameter(session, mechanism, CKF_WRAP, (struct bytes){ aad, aad_size }, &parameter);
+	rv = read_aead_parameter(session, mechanism, CKF_WRAP, (struct bytes){ aad, aad_size },
+	                         &parameter);
 	if (rv == CKR_OK && wrapped)
 		rv = message_make_iv(session, NULL, &parameter);
 	if (rv != CKR_OK)
 		return session_leave(session, rv);
 	CK_GCM_PARAMS gcm = message_gcm_parameter(&parameter, (struct bytes){ aad, aad_size });
 	struct wrap_output output = { wrapped, size, parameter.tag, parameter.tag_size };
-	return session_leave(session, wrap_key(session, &(CK_MECHANISM){ CKM_AES_GCM, &gcm, sizeof gcm }, wrapping_key, key, &output));
+	return session_leave(session,
+	                     wrap_key(session, &(CK_MECHANISM){ CKM_AES_GCM, &gcm, sizeof gcm },
+	                              wrapping_key, key, &output));
 }
 
 /* The caller frees *joined. */
-static CK_RV join_tag(struct bytes wrapped, const struct message_parameter *parameter, CK_BYTE_PTR *joined)
+static CK_RV join_tag(struct bytes wrapped, const struct message_parameter *parameter,
+                      CK_BYTE_PTR *joined)
 {
 	if (!wrapped.data || check_bytes(wrapped.data, wrapped.size) != CKR_OK)
 		return CKR_ARGUMENTS_BAD;
@@ -178,8 +204,10 @@ static CK_RV join_tag(struct bytes wrapped, const struct message_parameter *para
 	return CKR_OK;
 }
 
-CK_RV C_UnwrapKeyAuthenticated(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE unwrapping_key, CK_BYTE_PTR wrapped, CK_ULONG size,
-                               CK_ATTRIBUTE_PTR template_, CK_ULONG count, CK_BYTE_PTR aad, CK_ULONG aad_size, CK_OBJECT_HANDLE_PTR key)
+CK_RV C_UnwrapKeyAuthenticated(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
+                               CK_OBJECT_HANDLE unwrapping_key, CK_BYTE_PTR wrapped, CK_ULONG size,
+                               CK_ATTRIBUTE_PTR template_, CK_ULONG count, CK_BYTE_PTR aad,
+                               CK_ULONG aad_size, CK_OBJECT_HANDLE_PTR key)
 {
 	struct session *session;
 	struct message_parameter parameter;
@@ -187,14 +215,16 @@ CK_RV C_UnwrapKeyAuthenticated(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechan
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = read_aead_parameter(session, mechanism, CKF_UNWRAP, (struct bytes){ aad, aad_size }, &parameter);
+	rv = read_aead_parameter(session, mechanism, CKF_UNWRAP, (struct bytes){ aad, aad_size },
+	                         &parameter);
 	if (rv == CKR_OK)
 		rv = join_tag((struct bytes){ wrapped, size }, &parameter, &joined);
 	session_leave(session, rv);
 	if (rv != CKR_OK)
 		return rv;
 	CK_GCM_PARAMS gcm = message_gcm_parameter(&parameter, (struct bytes){ aad, aad_size });
-	rv = C_UnwrapKey(handle, &(CK_MECHANISM){ CKM_AES_GCM, &gcm, sizeof gcm }, unwrapping_key, joined, size + parameter.tag_size, template_, count, key);
+	rv = C_UnwrapKey(handle, &(CK_MECHANISM){ CKM_AES_GCM, &gcm, sizeof gcm }, unwrapping_key,
+	                 joined, size + parameter.tag_size, template_, count, key);
 	free(joined);
 	return rv;
 }

@@ -18,30 +18,40 @@ static void encode_change(const struct authority_change *change, struct buf *out
 	buf_add_block(out, change->removed.data, change->removed.size);
 }
 
-enum err authority_change_sign(const struct authority_change *change, const struct authority *signer, struct buf *out, struct complaint *complaint)
+enum err authority_change_sign(const struct authority_change *change,
+                               const struct authority *signer, struct buf *out,
+                               struct complaint *complaint)
 {
 	struct buf message;
 	encode_change(change, &message);
-	enum err err = message.failed ? pki_report_openssl(complaint, "signing the change of authorities")
-	                              : authority_sign(signer, (struct bytes){ message.data, message.size }, out, complaint);
+	enum err err = message.failed
+	                       ? pki_report_openssl(complaint, "signing the change of authorities")
+	                       : authority_sign(signer,
+	                                        (struct bytes){ message.data, message.size }, out,
+	                                        complaint);
 	buf_finish(&message);
 	return err;
 }
 
 static bool may_issue(X509 *authority)
 {
-	return X509_check_ca(authority) && ASN1_TIME_cmp_time_t(X509_get0_notAfter(authority), time(NULL)) > 0;
+	return X509_check_ca(authority) &&
+	       ASN1_TIME_cmp_time_t(X509_get0_notAfter(authority), time(NULL)) > 0;
 }
 
-bool authority_change_is_signed(const struct authority_change *change, struct bytes signature, const pki_certificates *authorities)
+bool authority_change_is_signed(const struct authority_change *change, struct bytes signature,
+                                const pki_certificates *authorities)
 {
 	struct buf message;
 	bool is_signed = false;
 	encode_change(change, &message);
-	for (int i = 0; signature.size && !message.failed && !is_signed && i < sk_X509_num(authorities); i++) {
+	for (int i = 0;
+	     signature.size && !message.failed && !is_signed && i < sk_X509_num(authorities); i++) {
 		X509 *authority = sk_X509_value(authorities, i);
 		EVP_PKEY *key = may_issue(authority) ? X509_get0_pubkey(authority) : NULL;
-		is_signed = key && pki_key_has_signed(key, pki_name_digest(key), (struct bytes){ message.data, message.size }, signature);
+		is_signed = key && pki_key_has_signed(key, pki_name_digest(key),
+		                                      (struct bytes){ message.data, message.size },
+		                                      signature);
 	}
 	ERR_clear_error();
 	buf_finish(&message);
@@ -50,17 +60,21 @@ bool authority_change_is_signed(const struct authority_change *change, struct by
 
 /* Lists */
 
-static bool add_others(pki_certificates *list, const pki_certificates *added, const pki_certificates *except)
+static bool add_others(pki_certificates *list, const pki_certificates *added,
+                       const pki_certificates *except)
 {
 	for (int i = 0; i < sk_X509_num(added); i++) {
 		X509 *certificate = sk_X509_value(added, i);
-		if (!pki_certificates_contain(except, certificate) && !X509_add_cert(list, certificate, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP))
+		if (!pki_certificates_contain(except, certificate) &&
+		    !X509_add_cert(list, certificate, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP))
 			return false;
 	}
 	return true;
 }
 
-pki_certificates *authority_list_combine(const pki_certificates *present, const pki_certificates *added, const pki_certificates *removed)
+pki_certificates *authority_list_combine(const pki_certificates *present,
+                                         const pki_certificates *added,
+                                         const pki_certificates *removed)
 {
 	pki_certificates *list = sk_X509_new_null();
 	if (list && add_others(list, present, removed) && add_others(list, added, removed))

@@ -29,28 +29,39 @@ static void move_leaf_first(pki_certificates *certificates)
 	}
 }
 
-enum err pki_certificates_parse(const void *data, size_t size, const char *source, pki_certificates **out, struct complaint *complaint)
+enum err pki_certificates_parse(const void *data, size_t size, const char *source,
+                                pki_certificates **out, struct complaint *complaint)
 {
 	*out = NULL;
 	if (!size || size > PKI_CERTIFICATES_SIZE_MAX)
-		return complain(complaint, ERR_CONFIG, "%s: is empty, or larger than %d bytes", source, PKI_CERTIFICATES_SIZE_MAX);
-	enum err err = pem_read_certificates((struct bytes){ data, size }, source, digest_context(), out, complaint);
+		return complain(complaint, ERR_CONFIG, "%s: is empty, or larger than %d bytes",
+		                source, PKI_CERTIFICATES_SIZE_MAX);
+	enum err err = pem_read_certificates((struct bytes){ data, size }, source, digest_context(),
+	                                     out, complaint);
 	if (err == ERR_OK)
 		move_leaf_first(*out);
 	return err;
 }
 
-/* By way of PEM, so that a command checks exactly what TLS will read, without the settings of a TRUSTED CERTIFICATE. */
-static enum err load_certificates(const char *path, const char *passphrase_file, bool must_be_public, pki_certificates **out, struct complaint *complaint)
+/* By way of PEM, so that a command checks exactly what TLS will read, without the settings of a
+ * TRUSTED CERTIFICATE. */
+static enum err load_certificates(const char *path, const char *passphrase_file,
+                                  bool must_be_public, pki_certificates **out,
+                                  struct complaint *complaint)
 {
-	struct key_file file = { .path = path, .passphrase_file = passphrase_file, .use = KEY_FILE_FOR_CERTIFICATES };
+	struct key_file file = { .path = path,
+		                 .passphrase_file = passphrase_file,
+		                 .use = KEY_FILE_FOR_CERTIFICATES };
 	pki_certificates *found = sk_X509_new_null();
 	struct buf text;
 	buf_init(&text, (size_t)2 * PKI_CERTIFICATES_SIZE_MAX);
 	*out = NULL;
 	enum err err = key_file_read(&file, complaint);
 	if (must_be_public && file.has_private_part)
-		err = complain(complaint, ERR_CONFIG, "%s: holds a private key, which only its owner may have; give the certificate alone", path);
+		err = complain(complaint, ERR_CONFIG,
+		               "%s: holds a private key, which only its owner may have; give the "
+		               "certificate alone",
+		               path);
 	for (size_t i = 0; i < file.certificate_count; i++)
 		text.failed |= sk_X509_push(found, file.certificates[i]) <= 0;
 	if (err == ERR_OK)
@@ -63,22 +74,26 @@ static enum err load_certificates(const char *path, const char *passphrase_file,
 	return err;
 }
 
-enum err pki_certificates_load(const char *path, const char *passphrase_file, pki_certificates **out, struct complaint *complaint)
+enum err pki_certificates_load(const char *path, const char *passphrase_file,
+                               pki_certificates **out, struct complaint *complaint)
 {
 	return load_certificates(path, passphrase_file, false, out, complaint);
 }
 
-enum err pki_certificates_load_public(const char *path, pki_certificates **out, struct complaint *complaint)
+enum err pki_certificates_load_public(const char *path, pki_certificates **out,
+                                      struct complaint *complaint)
 {
 	return load_certificates(path, NULL, true, out, complaint);
 }
 
-enum err pki_certificates_read(const char *path, pki_certificates **out, struct complaint *complaint)
+enum err pki_certificates_read(const char *path, pki_certificates **out,
+                               struct complaint *complaint)
 {
 	return pki_certificates_load(path, NULL, out, complaint);
 }
 
-enum err pki_certificates_encode(const pki_certificates *certificates, struct buf *out, struct complaint *complaint)
+enum err pki_certificates_encode(const pki_certificates *certificates, struct buf *out,
+                                 struct complaint *complaint)
 {
 	pem_write_certificates(out, certificates);
 	return out->failed ? pki_report_openssl(complaint, "encoding certificates") : ERR_OK;
@@ -94,7 +109,8 @@ char *pki_certificates_format(const pki_certificates *certificates)
 	return copy;
 }
 
-enum err pki_certificates_save(const pki_certificates *certificates, const char *path, struct complaint *complaint)
+enum err pki_certificates_save(const pki_certificates *certificates, const char *path,
+                               struct complaint *complaint)
 {
 	struct buf text;
 	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
@@ -123,27 +139,33 @@ void pki_certificates_free(pki_certificates *certificates)
 bool pki_is_valid_now(const X509 *certificate)
 {
 	time_t now = time(NULL);
-	int start = ASN1_TIME_cmp_time_t(X509_get0_notBefore(certificate), now); /* -2: unreadable */
-	return (start == -1 || start == 0) && ASN1_TIME_cmp_time_t(X509_get0_notAfter(certificate), now) > 0;
+	/* -2: unreadable */
+	int start = ASN1_TIME_cmp_time_t(X509_get0_notBefore(certificate), now);
+	return (start == -1 || start == 0) &&
+	       ASN1_TIME_cmp_time_t(X509_get0_notAfter(certificate), now) > 0;
 }
 
-static enum err read_identity(const X509 *certificate, const struct identity *expected, const char *source, struct identity *out,
-                              struct complaint *complaint)
+static enum err read_identity(const X509 *certificate, const struct identity *expected,
+                              const char *source, struct identity *out, struct complaint *complaint)
 {
 	char found[IDENTITY_TEXT_SIZE], wanted[IDENTITY_TEXT_SIZE] = "craton:KIND:NAME";
 	if (expected)
 		identity_text(expected, wanted);
 	const char *placeholder = expected && !expected->name[0] ? "NAME" : "";
 	if (!identity_of_certificate(out, certificate))
-		return complain(complaint, ERR_CONFIG, "%s: the first certificate must have exactly one Craton identity; issue it with subjectAltName = URI:%s%s",
+		return complain(complaint, ERR_CONFIG,
+		                "%s: the first certificate must have exactly one Craton identity; "
+		                "issue it with subjectAltName = URI:%s%s",
 		                source, wanted, placeholder);
 	if (identity_is(out, expected))
 		return ERR_OK;
 	identity_text(out, found);
-	return complain(complaint, ERR_CONFIG, "%s: the certificate is for %s, not for %s%s", source, found, wanted, placeholder);
+	return complain(complaint, ERR_CONFIG, "%s: the certificate is for %s, not for %s%s",
+	                source, found, wanted, placeholder);
 }
 
-enum err pki_chain_describe(const pki_certificates *chain, const char *source, struct pki_description *out, struct complaint *complaint)
+enum err pki_chain_describe(const pki_certificates *chain, const char *source,
+                            struct pki_description *out, struct complaint *complaint)
 {
 	const X509 *certificate = sk_X509_value(chain, 0);
 	*out = (struct pki_description){ .not_after_s = 0 };
@@ -152,9 +174,11 @@ enum err pki_chain_describe(const pki_certificates *chain, const char *source, s
 		return err;
 	struct certificate_summary summary;
 	struct tm start;
-	if (!X509_get0_pubkey(certificate) || !certificate_summarise(certificate, &summary) || !ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &start)) {
+	if (!X509_get0_pubkey(certificate) || !certificate_summarise(certificate, &summary) ||
+	    !ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &start)) {
 		ERR_clear_error();
-		return complain(complaint, ERR_CONFIG, "%s: the certificate's key or dates cannot be read", source);
+		return complain(complaint, ERR_CONFIG,
+		                "%s: the certificate's key or dates cannot be read", source);
 	}
 	out->key = summary.forms;
 	hex_write_upper(out->serial, summary.serial, summary.serial_size);
@@ -173,14 +197,18 @@ bool pki_chain_has_key(const pki_certificates *chain, const EVP_PKEY *key)
 
 /* Verification */
 
-pki_certificates *pki_build_path(X509 *certificate, pki_certificates *between, const pki_certificates *authorities, const char *purpose, int *error)
+pki_certificates *pki_build_path(X509 *certificate, pki_certificates *between,
+                                 const pki_certificates *authorities, const char *purpose,
+                                 int *error)
 {
-	OSSL_LIB_CTX *outer = OSSL_LIB_CTX_set0_default(digest_context()); /* parts of the verification know only the default context */
+	/* parts of the verification know only the default context */
+	OSSL_LIB_CTX *outer = OSSL_LIB_CTX_set0_default(digest_context());
 	X509_STORE *store = X509_STORE_new();
 	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
 	pki_certificates *path = NULL;
 	*error = X509_V_ERR_OUT_OF_MEM;
-	if (store && check && tls_trust_add(store, authorities) && X509_STORE_CTX_init(check, store, certificate, between) &&
+	if (store && check && tls_trust_add(store, authorities) &&
+	    X509_STORE_CTX_init(check, store, certificate, between) &&
 	    (!purpose || X509_STORE_CTX_set_default(check, purpose))) {
 		X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check), SECURITY_LEVEL);
 		if (X509_verify_cert(check) == 1)
@@ -199,7 +227,9 @@ static const char *choose_remedy(int error, bool is_node)
 {
 	switch (error) {
 	case X509_V_ERR_INVALID_PURPOSE:
-		return is_node ? "it and its authorities need extendedKeyUsage = serverAuth, clientAuth" : "it and its authorities need extendedKeyUsage = clientAuth";
+		return is_node ? "it and its authorities need extendedKeyUsage = serverAuth, "
+		                 "clientAuth"
+		               : "it and its authorities need extendedKeyUsage = clientAuth";
 	case X509_V_ERR_CERT_HAS_EXPIRED:
 	case X509_V_ERR_CERT_NOT_YET_VALID:
 		return "check its dates, those of its authorities, and this machine's clock";
@@ -208,7 +238,8 @@ static const char *choose_remedy(int error, bool is_node)
 	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
 	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 	case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-		return "it must come from one of the cluster's authorities, with any intermediate certificates after it";
+		return "it must come from one of the cluster's authorities, with any intermediate "
+		       "certificates after it";
 	default:
 		return "ask its issuer for a new one";
 	}
@@ -220,25 +251,31 @@ static bool adopt_path(pki_certificates *chain, const pki_certificates *path)
 	while (sk_X509_num(chain) > 1)
 		X509_free(sk_X509_pop(chain));
 	for (int i = 1; i < sk_X509_num(path); i++)
-		if (!X509_add_cert(chain, sk_X509_value(path, i), X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_SS))
+		if (!X509_add_cert(chain, sk_X509_value(path, i),
+		                   X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_SS))
 			return false;
 	return true;
 }
 
-static enum err verify_purpose(pki_certificates *chain, const pki_certificates *authorities, const char *purpose, bool is_node, const char *source,
+static enum err verify_purpose(pki_certificates *chain, const pki_certificates *authorities,
+                               const char *purpose, bool is_node, const char *source,
                                struct complaint *complaint)
 {
 	int error = 0;
-	pki_certificates *path = pki_build_path(sk_X509_value(chain, 0), chain, authorities, purpose, &error);
+	pki_certificates *path = pki_build_path(sk_X509_value(chain, 0), chain, authorities,
+	                                        purpose, &error);
 	if (!path)
-		return complain(complaint, ERR_CONFIG, "%s: the certificate would be refused (%s); %s", source, X509_verify_cert_error_string(error),
+		return complain(complaint, ERR_CONFIG,
+		                "%s: the certificate would be refused (%s); %s", source,
+		                X509_verify_cert_error_string(error),
 		                choose_remedy(error, is_node));
 	bool is_adopted = adopt_path(chain, path);
 	pki_certificates_free(path);
 	return is_adopted ? ERR_OK : pki_report_openssl(complaint, "completing a chain");
 }
 
-enum err pki_chain_verify(pki_certificates *chain, const pki_certificates *authorities, const struct identity *expected, const char *source,
+enum err pki_chain_verify(pki_certificates *chain, const pki_certificates *authorities,
+                          const struct identity *expected, const char *source,
                           struct complaint *complaint)
 {
 	const X509 *certificate = sk_X509_value(chain, 0);
@@ -250,5 +287,6 @@ enum err pki_chain_verify(pki_certificates *chain, const pki_certificates *autho
 	err = verify_purpose(chain, authorities, "ssl_client", is_node, source, complaint);
 	if (err == ERR_OK && is_node)
 		err = verify_purpose(chain, authorities, "ssl_server", is_node, source, complaint);
-	return err == ERR_OK ? pki_key_check(X509_get0_pubkey(certificate), source, complaint) : err;
+	return err == ERR_OK ? pki_key_check(X509_get0_pubkey(certificate), source, complaint)
+	                     : err;
 }

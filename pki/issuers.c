@@ -4,9 +4,11 @@
 
 #define MARK_SIZE 8
 
-static void add_mark(struct issuer_marks *marks, const X509_NAME *name, const ASN1_OCTET_STRING *key_id)
+static void add_mark(struct issuer_marks *marks, const X509_NAME *name,
+                     const ASN1_OCTET_STRING *key_id)
 {
-	const unsigned char *data = key_id ? ASN1_STRING_get0_data(key_id) : (const unsigned char *)"";
+	const unsigned char *data = key_id ? ASN1_STRING_get0_data(key_id)
+	                                   : (const unsigned char *)"";
 	size_t size = key_id ? (size_t)ASN1_STRING_length(key_id) : 0;
 	uint8_t hash[SHA256_SIZE];
 	if (!key_id)
@@ -20,7 +22,8 @@ struct issuer_marks issuers_mark_chain(const pki_certificates *chain)
 {
 	struct issuer_marks marks = { .size = 0 };
 	for (int i = 0; i < sk_X509_num(chain) && marks.size < sizeof marks.bytes; i++)
-		add_mark(&marks, X509_get_issuer_name(sk_X509_value(chain, i)), X509_get0_authority_key_id(sk_X509_value(chain, i)));
+		add_mark(&marks, X509_get_issuer_name(sk_X509_value(chain, i)),
+		         X509_get0_authority_key_id(sk_X509_value(chain, i)));
 	return marks;
 }
 

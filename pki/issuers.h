@@ -1,5 +1,7 @@
-/* Short marks of the authorities above a certificate. The cluster's record keeps them, to tell later whether the nodes still trust one of them. A mark is
- * a hash of an issuer's key identifier (RFC 5280, 4.2.1.1), or else of its name. It informs an administrator, and never admits a certificate. */
+/* Short marks of the authorities above a certificate. The cluster's record keeps them, to tell
+ * later whether the nodes still trust one of them. A mark is a hash of an issuer's key identifier
+ * (RFC 5280, 4.2.1.1), or else of its name. It informs an administrator, and never admits a
+ * certificate. */
 #pragma once
 #include "pki/certificate.h"
 #include "wire/transport/peer_certificate.h"

@@ -1,4 +1,5 @@
-/* The name of a key on a command line: a label, an id in hex digits, or a PKCS#11 URI (RFC 7512). */
+/* The name of a key on a command line: a label, an id in hex digits, or a PKCS#11 URI (RFC
+ * 7512). */
 #pragma once
 #include "base/err.h"
 #include "base/id.h"
@@ -26,8 +27,8 @@ struct key_filter {
 
 struct key_name {
 	const char *text; /* as it was given; the caller's */
-	/* An object has the name if it matches one of these. A URI has one. A word such as "cafe" is read as a label, as a CKA_ID, and with 32 digits as
-	 * an object's id. */
+	/* An object has the name if it matches one of these. A URI has one. A word such as "cafe"
+	 * is read as a label, as a CKA_ID, and with 32 digits as an object's id. */
 	struct key_filter filters[KEY_FILTERS_MAX];
 	size_t filter_count;
 	/* Only a URI sets the rest. */
@@ -35,16 +36,18 @@ struct key_name {
 	struct name_part token, serial; /* the slot's label and serial number */
 	bool has_slot_id;
 	CK_SLOT_ID slot_id;
-	struct name_part pin_file;      /* pin-source, without "file:" */
-	struct name_part module;        /* module-path, which only the authority's key uses */
+	struct name_part pin_file; /* pin-source, without "file:" */
+	struct name_part module;   /* module-path, which only the authority's key uses */
 };
 
-/* ERR_CONFIG for an empty or overlong name, an invalid URI, one that names no key, and one with pin-value. The complaint never repeats a URI. Attributes
- * that describe the library or the token's maker and model are ignored. */
+/* ERR_CONFIG for an empty or overlong name, an invalid URI, one that names no key, and one with
+ * pin-value. The complaint never repeats a URI. Attributes that describe the library or the token's
+ * maker and model are ignored. */
 enum err key_name_parse(const char *text, struct key_name *out, struct complaint *complaint);
 bool key_name_has_slot(const struct key_name *name);
 /* True also if the name says nothing about the slot. `label` and `serial` are without padding. */
-bool key_name_fits_slot(const struct key_name *name, CK_SLOT_ID slot_id, const char *label, const char *serial);
+bool key_name_fits_slot(const struct key_name *name, CK_SLOT_ID slot_id, const char *label,
+                        const char *serial);
 
 /* A template for C_FindObjectsInit. It points into itself and into the name. */
 struct key_template {
@@ -53,7 +56,9 @@ struct key_template {
 	CK_OBJECT_CLASS class;
 	char unique_id[ID_TEXT_SIZE];
 };
-void key_name_fill_template(const struct key_name *name, size_t filter_index, struct key_template *out);
+void key_name_fill_template(const struct key_name *name, size_t filter_index,
+                            struct key_template *out);
 
 /* The URI of a key, for free(); NULL without memory. An empty label or id is left out. */
-char *key_name_format_uri(const char *token, const void *label, size_t label_size, const void *id, size_t id_size, CK_OBJECT_CLASS class);
+char *key_name_format_uri(const char *token, const void *label, size_t label_size, const void *id,
+                          size_t id_size, CK_OBJECT_CLASS class);

@@ -12,10 +12,13 @@ enum err pki_report_openssl(struct complaint *complaint, const char *action)
 	return ERR_IO;
 }
 
-enum err pki_write_file(const char *path, const void *data, size_t size, unsigned mode, struct complaint *complaint)
+enum err pki_write_file(const char *path, const void *data, size_t size, unsigned mode,
+                        struct complaint *complaint)
 {
 	enum err err = file_write(path, data, size, mode);
-	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: cannot be written: %s", path, strerror(errno));
+	return err == ERR_OK ? ERR_OK
+	                     : complain(complaint, err, "%s: cannot be written: %s", path,
+	                                strerror(errno));
 }
 
 int pki_give_passphrase(char *out, int size, int is_writing, void *passphrase)
@@ -44,13 +47,15 @@ const char *pki_name_digest(const EVP_PKEY *key)
 X509_NAME *pki_name_create(const char *common_name)
 {
 	X509_NAME *name = X509_NAME_new();
-	if (name && X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, (const unsigned char *)common_name, -1, -1, 0))
+	if (name && X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8,
+	                                       (const unsigned char *)common_name, -1, -1, 0))
 		return name;
 	X509_NAME_free(name);
 	return NULL;
 }
 
-/* The subject is only for display. A common name has at most 64 characters (RFC 5280, A.1), which a name without its kind never exceeds. */
+/* The subject is only for display. A common name has at most 64 characters (RFC 5280, A.1), which a
+ * name without its kind never exceeds. */
 X509_NAME *pki_subject_create(const struct identity *identity)
 {
 	char text[IDENTITY_TEXT_SIZE];
@@ -73,12 +78,14 @@ X509_EXTENSIONS *pki_extensions_create(const struct identity *identity)
 	char *text = uri + strlen(uri);
 	struct identity parsed;
 	identity_text(identity, text);
-	if (!identity_parse(&parsed, text, strlen(text))) /* OpenSSL would take a comma for the start of a second name */
+	/* OpenSSL would take a comma for the start of a second name */
+	if (!identity_parse(&parsed, text, strlen(text)))
 		return NULL;
 	X509_EXTENSIONS *extensions = sk_X509_EXTENSION_new_null();
 	if (extensions && push_extension(extensions, NID_basic_constraints, "critical,CA:FALSE") &&
 	    push_extension(extensions, NID_key_usage, "critical,digitalSignature") &&
-	    push_extension(extensions, NID_ext_key_usage, "serverAuth,clientAuth") && push_extension(extensions, NID_subject_alt_name, uri))
+	    push_extension(extensions, NID_ext_key_usage, "serverAuth,clientAuth") &&
+	    push_extension(extensions, NID_subject_alt_name, uri))
 		return extensions;
 	pki_extensions_free(extensions);
 	return NULL;

@@ -1,12 +1,14 @@
 /* Deferral: a suspended node leaves requests to a peer that knows better (consensus_defers).
  *
  * It learns that a peer is in contact from
- * - a leader's messages, of any version. A leader without a majority stops sending them within two election timeouts;
+ * - a leader's messages, of any version. A leader without a majority stops sending them within two
+ *   election timeouts;
  * - MESSAGE_SUSPENDED_RESULT, with which a running peer answers each MESSAGE_SUSPENDED;
  * - the report of a peer that is too old for these two messages.
  *
- * Both messages also carry machine_ops.revoked of the sender. That is never above the sender's applied index, and a witness sends 0, because it
- * cannot take over requests. So among the nodes with a token that are out of contact, the one that has applied most never defers.
+ * Both messages also carry machine_ops.revoked of the sender. That is never above the sender's
+ * applied index, and a witness sends 0, because it cannot take over requests. So among the nodes
+ * with a token that are out of contact, the one that has applied most never defers.
  *
  * Messages are noted on the peers' threads, because the raft thread may be waiting for the disk. */
 #include "raft/consensus_private.h"
@@ -40,7 +42,8 @@ static void note_service(struct consensus *c, struct peer_service service, int64
 
 static void note_contact(struct consensus *c, uint64_t id)
 {
-	note_service(c, (struct peer_service){ .id = id, .is_in_contact = true }, c->config.election_ms);
+	note_service(c, (struct peer_service){ .id = id, .is_in_contact = true },
+	             c->config.election_ms);
 }
 
 bool deferral_owns(const struct message *m)
@@ -65,7 +68,8 @@ void deferral_note(struct consensus *c, const struct message *m)
 
 void deferral_await_peers(struct consensus *c)
 {
-	note_service(c, (struct peer_service){ .id = c->config.self, .is_in_contact = true }, START_ELECTIONS * c->config.election_ms);
+	note_service(c, (struct peer_service){ .id = c->config.self, .is_in_contact = true },
+	             START_ELECTIONS * c->config.election_ms);
 }
 
 bool consensus_defers(struct consensus *c)
@@ -78,7 +82,8 @@ bool consensus_defers(struct consensus *c)
 	pthread_mutex_lock(&c->service_lock);
 	for (size_t i = 0; i < NODES_MAX && !defers; i++) {
 		const struct peer_service *service = &c->services[i];
-		defers = now_ms < service->until_ms && (service->is_in_contact || service->revoked > applied);
+		defers = now_ms < service->until_ms &&
+		         (service->is_in_contact || service->revoked > applied);
 	}
 	pthread_mutex_unlock(&c->service_lock);
 	return defers;
@@ -88,7 +93,8 @@ bool deferral_is_suspended(struct consensus *c, uint64_t id)
 {
 	pthread_mutex_lock(&c->service_lock);
 	const struct peer_service *service = find_service_locked(c, id);
-	bool is_suspended = service->id == id && service->is_suspended && clock_ms() < service->until_ms;
+	bool is_suspended = service->id == id && service->is_suspended &&
+	                    clock_ms() < service->until_ms;
 	pthread_mutex_unlock(&c->service_lock);
 	return is_suspended;
 }
@@ -100,7 +106,8 @@ static uint64_t get_revoked(const struct consensus *c)
 	if (c->config.is_witness)
 		return 0;
 	const struct machine_ops *ops = c->config.machine_ops;
-	uint64_t applied = c->applied, revoked = ops->revoked ? ops->revoked(c->config.machine) : applied;
+	uint64_t applied = c->applied,
+		 revoked = ops->revoked ? ops->revoked(c->config.machine) : applied;
 	return revoked < applied ? revoked : applied;
 }
 
@@ -116,7 +123,8 @@ void deferral_answer(struct consensus *c, uint64_t to)
 static void read_report(struct consensus *c, uint64_t id)
 {
 	struct peer_report report;
-	if (c->config.report_has_contact && peers_get_report(c->peers, id, &report) && clock_ms() - report.received_ms < REPORT_AGE_MS_MAX &&
+	if (c->config.report_has_contact && peers_get_report(c->peers, id, &report) &&
+	    clock_ms() - report.received_ms < REPORT_AGE_MS_MAX &&
 	    c->config.report_has_contact(&report))
 		note_contact(c, id);
 }

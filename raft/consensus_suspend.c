@@ -1,7 +1,8 @@
 /* Suspension: the time between a failed write and a disk that works again.
  *
- * The raft thread destroys the driver, closes the log and ends the snapshot thread, so nothing that they knew about the disk survives. The connections
- * to the peers and the machine's readers stay. To resume, it opens the log and starts a new driver as a new process does: to the other nodes, a
+ * The raft thread destroys the driver, closes the log and ends the snapshot thread, so nothing that
+ * they knew about the disk survives. The connections to the peers and the machine's readers stay.
+ * To resume, it opens the log and starts a new driver as a new process does: to the other nodes, a
  * suspension is a crash and a restart. All of this runs on the raft thread, except where noted. */
 #include "raft/consensus_private.h"
 #include "base/log/log.h"
@@ -11,7 +12,7 @@
 
 #define PAUSE_FIRST_MS 500 /* before an attempt to resume; it doubles with each attempt */
 #define PAUSE_LAST_MS 5000
-#define STABLE_MS 10000    /* after running for so long, the pause begins again at PAUSE_FIRST_MS */
+#define STABLE_MS 10000 /* after running for so long, the pause begins again at PAUSE_FIRST_MS */
 #define ROOM_BYTES (1u << 20)
 
 /* ------------------------------------------------------------------ from any thread */
@@ -80,7 +81,8 @@ static enum err suspend_machine(struct consensus *c)
 	const struct machine_ops *ops = c->config.machine_ops;
 	struct complaint why = { "" };
 	enum err err = ops->suspend ? ops->suspend(c->config.machine, &why) : ERR_OK;
-	keep_first_reason(c, *why.text ? why.text : "a file of the state folder could not be written");
+	keep_first_reason(c,
+	                  *why.text ? why.text : "a file of the state folder could not be written");
 	c->applied = c->suspension.status.applied_index = ops->applied(c->config.machine);
 	return err == ERR_IO ? ERR_OK : err;
 }
@@ -103,7 +105,9 @@ static void plan_attempt(struct suspension *suspension, int64_t least_ms)
 {
 	int64_t pause_ms = suspension->pause_ms ? 2 * suspension->pause_ms : PAUSE_FIRST_MS;
 	suspension->pause_ms = pause_ms < PAUSE_LAST_MS ? pause_ms : PAUSE_LAST_MS;
-	suspension->attempt_ms = clock_boot_ms() + (suspension->pause_ms > least_ms ? suspension->pause_ms : least_ms);
+	suspension->attempt_ms = clock_boot_ms() + (suspension->pause_ms > least_ms
+	                                                    ? suspension->pause_ms
+	                                                    : least_ms);
 }
 
 enum err suspension_begin(struct consensus *c)
@@ -111,15 +115,19 @@ enum err suspension_begin(struct consensus *c)
 	struct complaint why;
 	c->may_defer = true;
 	c->contact_until = c->asks_until = 0;
-	c->heard = 0; /* commits that it cannot apply must not keep every node from serving: see consensus_defer.c */
+	/* commits that it cannot apply must not keep every node from serving: see
+	 * consensus_defer.c */
+	c->heard = 0;
 	consensus_tell_suspended(c, true);
 	keep_status(c);
 	enum err err = close_storage(c);
 	if (err != ERR_OK || c->has_failed)
 		return err;
 	consensus_is_suspended(c, &why);
-	log_error("raft", "consensus suspended reason=\"%s\" do=\"free space in %s, or repair its disk: the node resumes by itself\"", why.text,
-	          c->config.folder->path);
+	log_error("raft",
+	          "consensus suspended reason=\"%s\" do=\"free space in %s, or repair its disk: "
+	          "the node resumes by itself\"",
+	          why.text, c->config.folder->path);
 	if (clock_boot_ms() - c->suspension.resumed_ms >= STABLE_MS)
 		c->suspension.pause_ms = 0;
 	plan_attempt(&c->suspension, 0);
@@ -139,11 +147,13 @@ void suspension_remember_log(struct consensus *c)
 	c->suspension.log_fd = open(make_log_path(c).text, O_PATH | O_CLOEXEC);
 }
 
-/* The folder may have been copied to a larger disk. A copy may lack votes and entries, which only a new process checks (has_forgotten). */
+/* The folder may have been copied to a larger disk. A copy may lack votes and entries, which only a
+ * new process checks (has_forgotten). */
 static bool is_log_replaced(const struct consensus *c)
 {
 	struct stat before, now;
-	bool is_known = fstat(c->suspension.log_fd, &before) == 0 && stat(make_log_path(c).text, &now) == 0;
+	bool is_known = fstat(c->suspension.log_fd, &before) == 0 &&
+	                stat(make_log_path(c).text, &now) == 0;
 	return is_known && (before.st_dev != now.st_dev || before.st_ino != now.st_ino);
 }
 
@@ -151,7 +161,9 @@ static enum err open_storage(struct consensus *c, struct complaint *complaint)
 {
 	const struct machine_ops *ops = c->config.machine_ops;
 	if (is_log_replaced(c))
-		return complain(complaint, ERR_CONFIG, "%s/log.db was replaced while the node ran; start the node again", c->config.folder->path);
+		return complain(complaint, ERR_CONFIG,
+		                "%s/log.db was replaced while the node ran; start the node again",
+		                c->config.folder->path);
 	enum err err = ops->resume ? ops->resume(c->config.machine, complaint) : ERR_OK;
 	return err == ERR_OK ? consensus_restart_driver(c, complaint) : err;
 }
@@ -159,14 +171,16 @@ static enum err open_storage(struct consensus *c, struct complaint *complaint)
 static void end_suspension(struct consensus *c)
 {
 	struct moment now = consensus_moment();
-	driver_postpone_snapshot(c->driver, now); /* a snapshot that does not fit would suspend the node again at once */
+	/* a snapshot that does not fit would suspend the node again at once */
+	driver_postpone_snapshot(c->driver, now);
 	c->suspension.resumed_ms = now.ms;
 	reminder_reset(&c->suspension.reminder);
 	consensus_tell_suspended(c, false);
 	log_info("raft", "consensus resumed node=%llu", (unsigned long long)c->config.self);
 }
 
-/* Opening reads the whole log and its snapshot, so the pause after a failure is at least as long as the attempt. */
+/* Opening reads the whole log and its snapshot, so the pause after a failure is at least as long as
+ * the attempt. */
 static enum err try_resuming(struct consensus *c)
 {
 	struct complaint why = { "" };
@@ -190,7 +204,8 @@ static enum err try_resuming(struct consensus *c)
 int64_t suspension_timeout(const struct consensus *c)
 {
 	const struct suspension *suspension = &c->suspension;
-	return suspension->announce_ms < suspension->attempt_ms ? suspension->announce_ms : suspension->attempt_ms;
+	return suspension->announce_ms < suspension->attempt_ms ? suspension->announce_ms
+	                                                        : suspension->attempt_ms;
 }
 
 enum err suspension_tick(struct consensus *c)

@@ -13,11 +13,14 @@ struct opened {
 	struct snapshots *snapshots;
 };
 
-static enum err open_folder(struct opened *opened, const char *folder, uint64_t self, const struct secret *secret, struct complaint *complaint)
+static enum err open_folder(struct opened *opened, const char *folder, uint64_t self,
+                            const struct secret *secret, struct complaint *complaint)
 {
 	char *path = file_path(folder, "snapshots");
 	*opened = (struct opened){ .chain = chain_create(secret, self) };
-	enum err err = path && opened->chain ? snapshots_open(path, secret, &opened->snapshots, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	enum err err = path && opened->chain
+	                       ? snapshots_open(path, secret, &opened->snapshots, complaint)
+	                       : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	free(path);
 	return err;
 }
@@ -30,34 +33,44 @@ static void close_folder(struct opened *opened)
 
 /* ------------------------------------------------------------------ the old log */
 
-static enum err restore_snapshot(const struct opened *opened, const struct snapshot_meta *meta, const struct machine_ops *ops, void *machine,
+static enum err restore_snapshot(const struct opened *opened, const struct snapshot_meta *meta,
+                                 const struct machine_ops *ops, void *machine,
                                  struct complaint *complaint)
 {
 	char *plain = snapshots_scratch(opened->snapshots);
-	enum err err = plain ? snapshots_unwrap(opened->snapshots, meta->index, meta->term, plain, complaint) : ERR_NO_MEMORY;
+	enum err err = plain ? snapshots_unwrap(opened->snapshots, meta->index, meta->term, plain,
+	                                        complaint)
+	                     : ERR_NO_MEMORY;
 	if (err == ERR_OK)
 		err = ops->restore(machine, plain, meta->index);
 	file_remove(plain);
 	return err;
 }
 
-static enum err apply_entry(const struct machine_ops *ops, void *machine, uint64_t index, const struct entry *entry)
+static enum err apply_entry(const struct machine_ops *ops, void *machine, uint64_t index,
+                            const struct entry *entry)
 {
 	struct envelope envelope;
 	if (entry->type != ENTRY_COMMAND || index <= ops->applied(machine))
 		return ERR_OK;
 	enum err err = envelope_open(entry, &envelope);
 	struct committed committed = {
-		.index = index, .time_ms = envelope.time_ms, .request = envelope.request, .data = envelope.data, .size = envelope.size,
+		.index = index,
+		.time_ms = envelope.time_ms,
+		.request = envelope.request,
+		.data = envelope.data,
+		.size = envelope.size,
 	};
 	return err == ERR_OK ? ops->apply(machine, &committed) : err;
 }
 
-static enum err apply_entries(const struct log_loaded *log, const struct machine_ops *ops, void *machine, struct consensus_past *out)
+static enum err apply_entries(const struct log_loaded *log, const struct machine_ops *ops,
+                              void *machine, struct consensus_past *out)
 {
 	const struct log_record *record = &log->record;
 	enum err err = ERR_OK;
-	for (uint64_t index = record->base_index + 1; err == ERR_OK && index <= record->last_index; index++) {
+	for (uint64_t index = record->base_index + 1; err == ERR_OK && index <= record->last_index;
+	     index++) {
 		const struct entry *entry = log->entries[index - record->base_index - 1];
 		if (entry->type == ENTRY_CONFIGURATION)
 			err = configuration_decode(entry->data, entry->size, &out->configuration);
@@ -67,31 +80,43 @@ static enum err apply_entries(const struct log_loaded *log, const struct machine
 	return err == ERR_OK ? ops->flush(machine, record->last_index) : err;
 }
 
-static enum err replay(const struct opened *opened, const struct log_loaded *log, const struct machine_ops *ops, void *machine, struct consensus_past *out,
+static enum err replay(const struct opened *opened, const struct log_loaded *log,
+                       const struct machine_ops *ops, void *machine, struct consensus_past *out,
                        struct complaint *complaint)
 {
 	const struct log_record *record = &log->record;
 	uint64_t applied = ops->applied(machine);
 	if (applied > record->last_index)
-		return complain(complaint, ERR_DAMAGED, "log.db ends at entry %llu, but directory.db has entries up to %llu",
-		                (unsigned long long)record->last_index, (unsigned long long)applied);
-	*out = (struct consensus_past){ .index = record->last_index, .term = record->term, .configuration = log->snapshot.configuration };
+		return complain(
+			complaint, ERR_DAMAGED,
+			"log.db ends at entry %llu, but directory.db has entries up to %llu",
+			(unsigned long long)record->last_index, (unsigned long long)applied);
+	*out = (struct consensus_past){ .index = record->last_index,
+		                        .term = record->term,
+		                        .configuration = log->snapshot.configuration };
 	enum err err = ERR_OK;
 	if (record->has_snapshot && applied < log->snapshot.index)
 		err = restore_snapshot(opened, &log->snapshot, ops, machine, complaint);
 	if (err == ERR_OK)
 		err = apply_entries(log, ops, machine, out);
-	return err == ERR_OK ? err : complain(complaint, err, "the entries of log.db can't be applied (%s)", err_name(err));
+	return err == ERR_OK
+	               ? err
+	               : complain(complaint, err, "the entries of log.db can't be applied (%s)",
+	                          err_name(err));
 }
 
-static enum err load(const char *folder, const struct opened *opened, struct log_loaded *out, struct complaint *complaint)
+static enum err load(const char *folder, const struct opened *opened, struct log_loaded *out,
+                     struct complaint *complaint)
 {
-	char *log_path = file_path(folder, "log.db"), *watermark_path = file_path(folder, "watermark");
+	char *log_path = file_path(folder, "log.db"),
+	     *watermark_path = file_path(folder, "watermark");
 	struct log_table table = { .path = NULL };
 	struct watermark *watermark = NULL;
 	struct watermark_mark mark;
-	enum err err = log_path && watermark_path ? watermark_open(watermark_path, opened->chain, &watermark, &mark, complaint)
-	                                          : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	enum err err = log_path && watermark_path
+	                       ? watermark_open(watermark_path, opened->chain, &watermark, &mark,
+	                                        complaint)
+	                       : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
 		err = log_table_open(log_path, opened->chain, &table, complaint);
 	if (err == ERR_OK)
@@ -104,8 +129,9 @@ static enum err load(const char *folder, const struct opened *opened, struct log
 	return err == ERR_NOT_FOUND ? ERR_DAMAGED : err;
 }
 
-enum err consensus_replay(const char *folder, uint64_t self, const struct secret *secret, const struct machine_ops *ops, void *machine,
-                          struct consensus_past *out, struct complaint *complaint)
+enum err consensus_replay(const char *folder, uint64_t self, const struct secret *secret,
+                          const struct machine_ops *ops, void *machine, struct consensus_past *out,
+                          struct complaint *complaint)
 {
 	struct opened opened;
 	struct log_loaded log = { .entries = NULL };
@@ -122,30 +148,39 @@ enum err consensus_replay(const char *folder, uint64_t self, const struct secret
 
 /* ------------------------------------------------------------------ the new one */
 
-static enum err take_snapshot(const struct opened *opened, const char *folder, const struct snapshot_meta *meta, const struct machine_ops *ops, void *machine,
-                              struct complaint *complaint)
+static enum err take_snapshot(const struct opened *opened, const char *folder,
+                              const struct snapshot_meta *meta, const struct machine_ops *ops,
+                              void *machine, struct complaint *complaint)
 {
-	char *plain = snapshots_scratch(opened->snapshots), *wrapped = snapshots_scratch(opened->snapshots);
+	char *plain = snapshots_scratch(opened->snapshots),
+	     *wrapped = snapshots_scratch(opened->snapshots);
 	uint64_t index = 0;
 	enum err err = plain && wrapped ? ops->snapshot(machine, plain, &index) : ERR_NO_MEMORY;
 	if (err == ERR_OK && index != meta->index)
 		err = ERR_BEHIND;
 	if (err != ERR_OK)
-		complain(complaint, err, "no snapshot can be made in %s (%s): is the disk full?", folder, err_name(err));
+		complain(complaint, err, "no snapshot can be made in %s (%s): is the disk full?",
+		         folder, err_name(err));
 	if (err == ERR_OK)
 		err = snapshots_wrap(opened->snapshots, meta, plain, wrapped, complaint);
 	if (err == ERR_OK)
-		err = snapshots_place(opened->snapshots, wrapped, meta->index, meta->term, complaint);
+		err = snapshots_place(opened->snapshots, wrapped, meta->index, meta->term,
+		                      complaint);
 	file_remove(plain);
 	file_remove(wrapped);
 	return err;
 }
 
-enum err consensus_refound(const char *folder, const struct secret *secret, const struct consensus_node *self, const struct machine_ops *ops, void *machine,
-                           uint64_t index, uint64_t term, struct complaint *complaint)
+enum err consensus_refound(const char *folder, const struct secret *secret,
+                           const struct consensus_node *self, const struct machine_ops *ops,
+                           void *machine, uint64_t index, uint64_t term,
+                           struct complaint *complaint)
 {
 	struct opened opened;
-	struct snapshot_meta meta = { .index = index, .term = term, .configuration_index = index, .configuration = { .nodes = { *self }, .count = 1 } };
+	struct snapshot_meta meta = { .index = index,
+		                      .term = term,
+		                      .configuration_index = index,
+		                      .configuration = { .nodes = { *self }, .count = 1 } };
 	meta.configuration.nodes[0].voter = true;
 	enum err err = open_folder(&opened, folder, self->id, secret, complaint);
 	if (err == ERR_OK)

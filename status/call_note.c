@@ -14,15 +14,23 @@ static const struct note_kind {
 	const char *advice;
 } kinds[] = {
 	[CRATON__CALL_NOTE_KIND__CALLS_NONE] = { "unknown", "reports", "", "" },
-	[CRATON__CALL_NOTE_KIND__CALLS_DISPUTED] = { "disputed", "gives two results for", "", "; decide with " CHOOSE },
-	[CRATON__CALL_NOTE_KIND__CALLS_UNSERVED] = { "unserved", "refuses", "", "; add a member that gives the recorded result, or accept a member's with " CHOOSE },
-	[CRATON__CALL_NOTE_KIND__CALLS_UNDECIDED] = { "undecided", "has given two results for", "", "; decide with " CHOOSE },
+	[CRATON__CALL_NOTE_KIND__CALLS_DISPUTED] = { "disputed", "gives two results for", "",
+	                                             "; decide with " CHOOSE },
+	[CRATON__CALL_NOTE_KIND__CALLS_UNSERVED] = { "unserved", "refuses", "",
+	                                             "; add a member that gives the recorded "
+	                                             "result, or accept a member's with " CHOOSE },
+	[CRATON__CALL_NOTE_KIND__CALLS_UNDECIDED] = { "undecided", "has given two results for", "",
+	                                              "; decide with " CHOOSE },
 	[CRATON__CALL_NOTE_KIND__CALLS_SOLE] = { "sole", "is the only member that serves", "", "" },
 	[CRATON__CALL_NOTE_KIND__CALLS_LEFT] = { "left", "leaves", " to other members", "" },
-	[CRATON__CALL_NOTE_KIND__CALLS_TRANSLATED] = { "translated", "serves", " by another mechanism", "" },
-	[CRATON__CALL_NOTE_KIND__CALLS_TRIED_BOTH] = { "tried_both", "tries two formats of wrapped keys for", "", "" },
+	[CRATON__CALL_NOTE_KIND__CALLS_TRANSLATED] = { "translated", "serves",
+	                                               " by another mechanism", "" },
+	[CRATON__CALL_NOTE_KIND__CALLS_TRIED_BOTH] = { "tried_both",
+	                                               "tries two formats of wrapped keys for", "",
+	                                               "" },
 	[CRATON__CALL_NOTE_KIND__CALLS_REFUSED] = { "refused", "refuses", "", "" },
-	[CRATON__CALL_NOTE_KIND__CALLS_NOT_STANDARD] = { "not_standard", "departs from the standard in", "", "" },
+	[CRATON__CALL_NOTE_KIND__CALLS_NOT_STANDARD] = { "not_standard",
+	                                                 "departs from the standard in", "", "" },
 };
 
 static const struct note_kind *find_kind(const Craton__CallNote *note)
@@ -41,13 +49,18 @@ static struct mechanism_names name_mechanisms(const Craton__CallNote *note)
 	size_t count = 0, size = 0;
 	for (size_t i = 0; i < note->n_calls; i++) {
 		size_t length = strcspn(note->calls[i], "/");
-		bool is_repeated = i && strncmp(note->calls[i], note->calls[i - 1], length + 1) == 0;
+		bool is_repeated = i &&
+		                   strncmp(note->calls[i], note->calls[i - 1], length + 1) == 0;
 		if (!is_repeated && count++ < MECHANISMS_SHOWN)
-			size += (size_t)snprintf(names.text + size, sizeof names.text - size, "%s%.*s", size ? ", " : "",
-			                         length < MECHANISM_NAME_MAX ? (int)length : MECHANISM_NAME_MAX, note->calls[i]);
+			size += (size_t)snprintf(names.text + size, sizeof names.text - size,
+			                         "%s%.*s", size ? ", " : "",
+			                         length < MECHANISM_NAME_MAX ? (int)length
+			                                                     : MECHANISM_NAME_MAX,
+			                         note->calls[i]);
 	}
 	if (count > MECHANISMS_SHOWN)
-		snprintf(names.text + size, sizeof names.text - size, " and %zu more", count - MECHANISMS_SHOWN);
+		snprintf(names.text + size, sizeof names.text - size, " and %zu more",
+		         count - MECHANISMS_SHOWN);
 	return names;
 }
 
@@ -55,8 +68,9 @@ struct call_note_text call_note_describe(const Craton__CallNote *note)
 {
 	const struct note_kind *kind = find_kind(note);
 	struct call_note_text out;
-	snprintf(out.text, sizeof out.text, "%s %zu kind%s of call%s%s (%s): %.400s%s", kind->verb, note->n_calls, note->n_calls == 1 ? "" : "s",
-	         note->n_calls == 1 ? "" : "s", kind->rest, name_mechanisms(note).text, note->why, kind->advice);
+	snprintf(out.text, sizeof out.text, "%s %zu kind%s of call%s%s (%s): %.400s%s", kind->verb,
+	         note->n_calls, note->n_calls == 1 ? "" : "s", note->n_calls == 1 ? "" : "s",
+	         kind->rest, name_mechanisms(note).text, note->why, kind->advice);
 	return out;
 }
 

@@ -1,10 +1,11 @@
-/* A CallNote for people and for programs: the same in `craton status`, `cratond domain check` and the status page. */
+/* A CallNote for people and for programs: the same in `craton status`, `cratond domain check` and
+ * the status page. */
 #pragma once
 #include "base/text/json_output.h"
 #include "wire/craton.pb-c.h"
 
-/* A sentence without its subject, which is the note's nodes or the cluster: "leaves 2 kinds of calls to other members (CKM_AES_CTR): …".
- * It names the first few mechanisms. */
+/* A sentence without its subject, which is the note's nodes or the cluster: "leaves 2 kinds of
+ * calls to other members (CKM_AES_CTR): …". It names the first few mechanisms. */
 struct call_note_text {
 	char text[1024];
 };

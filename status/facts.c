@@ -6,13 +6,14 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define HOUR_MS           (INT64_C(3600) * 1000)
-#define DAY_MS            (24 * HOUR_MS)
-#define BACKUP_AGE_MS_MAX (8 * DAY_MS)   /* weekly backups need no reminder */
-#define CHECK_AGE_MS_MAX  (400 * DAY_MS) /* nor do yearly checks of a spare token */
-#define LAG_MS_MAX        (2 * DAY_MS)   /* for a change in no backup: nightly backups stay below it */
-#define FOLLOW_LAG_MS_MAX (HOUR_MS / 6)  /* the same with `craton backup follow` */
-#define FOLLOW_EXPECTED_MS (3 * DAY_MS)  /* after its last audit record; it has one at least each day */
+#define HOUR_MS (INT64_C(3600) * 1000)
+#define DAY_MS (24 * HOUR_MS)
+#define BACKUP_AGE_MS_MAX (8 * DAY_MS)  /* weekly backups need no reminder */
+#define CHECK_AGE_MS_MAX (400 * DAY_MS) /* nor do yearly checks of a spare token */
+#define LAG_MS_MAX (2 * DAY_MS) /* for a change in no backup: nightly backups stay below it */
+#define FOLLOW_LAG_MS_MAX (HOUR_MS / 6) /* the same with `craton backup follow` */
+/* after its last audit record; it has one at least each day */
+#define FOLLOW_EXPECTED_MS (3 * DAY_MS)
 
 struct status_words status_format_number(uint64_t number)
 {
@@ -56,9 +57,14 @@ struct status_sentence status_describe_grace(const Craton__Status *facts)
 	if (!grace || !(grace->period_ms || grace->objects || grace->slots))
 		return out;
 	if (grace->next_period_at_ms)
-		snprintf(next, sizeof next, " until %.24s, then %s", status_format_time(grace->next_period_at_ms).text, format_period(grace->next_period_ms, period));
-	snprintf(out.text, sizeof out.text, "keep-destroyed is %s%s; %" PRIu64 " object%s and %" PRIu64 " slot%s can be undeleted", format_period(grace->period_ms, period),
-	         next, grace->objects, grace->objects == 1 ? "" : "s", grace->slots, grace->slots == 1 ? "" : "s");
+		snprintf(next, sizeof next, " until %.24s, then %s",
+		         status_format_time(grace->next_period_at_ms).text,
+		         format_period(grace->next_period_ms, period));
+	snprintf(out.text, sizeof out.text,
+	         "keep-destroyed is %s%s; %" PRIu64 " object%s and %" PRIu64
+	         " slot%s can be undeleted",
+	         format_period(grace->period_ms, period), next, grace->objects,
+	         grace->objects == 1 ? "" : "s", grace->slots, grace->slots == 1 ? "" : "s");
 	return out;
 }
 
@@ -66,7 +72,8 @@ bool status_are_approvals_well_formed(const Craton__Approvals *approvals)
 {
 	bool are = approvals != NULL;
 	for (size_t i = 0; are && i < approvals->n_approvers; i++)
-		are = approvals->approvers[i]->certificate && approvals->approvers[i]->certificate->key.len == SHA256_SIZE;
+		are = approvals->approvers[i]->certificate &&
+		      approvals->approvers[i]->certificate->key.len == SHA256_SIZE;
 	for (size_t i = 0; are && i < approvals->n_acts; i++)
 		are = approvals->acts[i]->asker != NULL;
 	return are;
@@ -76,7 +83,8 @@ struct status_words status_join_texts(char *const *texts, size_t count, const ch
 {
 	struct status_words out = { "" };
 	for (size_t i = 0, size = 0; i < count && size < sizeof out.text; i++)
-		size += (size_t)snprintf(out.text + size, sizeof out.text - size, "%s%s", i ? separator : "", texts[i]);
+		size += (size_t)snprintf(out.text + size, sizeof out.text - size, "%s%s",
+		                         i ? separator : "", texts[i]);
 	return out;
 }
 
@@ -89,12 +97,15 @@ int64_t status_measure_backup_age_ms(const struct cluster_view *view)
 /* Without an object there is nothing to lose. */
 bool status_is_backup_due(const struct cluster_view *view)
 {
-	return view->facts->objects && (!view->facts->backup_ms || status_measure_backup_age_ms(view) > BACKUP_AGE_MS_MAX);
+	return view->facts->objects &&
+	       (!view->facts->backup_ms || status_measure_backup_age_ms(view) > BACKUP_AGE_MS_MAX);
 }
 
 int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_ms)
 {
-	return facts->unsaved_since_ms > 0 && facts->unsaved_since_ms < wall_ms ? wall_ms - facts->unsaved_since_ms : 0;
+	return facts->unsaved_since_ms > 0 && facts->unsaved_since_ms < wall_ms
+	               ? wall_ms - facts->unsaved_since_ms
+	               : 0;
 }
 
 /* Without a follower, a missing or old backup is reported as such. */
@@ -108,7 +119,9 @@ bool status_is_backup_behind(const struct cluster_view *view)
 
 bool status_is_nearly_full(const Craton__Status *facts)
 {
-	return *facts->least_space && facts->directory_bytes >= facts->directory_bytes_max - facts->directory_bytes_max / 5;
+	return *facts->least_space &&
+	       facts->directory_bytes >=
+	               facts->directory_bytes_max - facts->directory_bytes_max / 5;
 }
 
 bool status_is_check_due(const Craton__SpareToken *spare, int64_t wall_ms)
@@ -120,11 +133,13 @@ static bool uses_token(const struct view_member *member, const Craton__SpareToke
 {
 	const Craton__Status *status = member->answer.status;
 	const char *label = status ? status->token_label : member->vitals.texts[VITAL_TOKEN_LABEL];
-	const char *serial = status ? status->token_serial : member->vitals.texts[VITAL_TOKEN_SERIAL];
+	const char *serial = status ? status->token_serial
+	                            : member->vitals.texts[VITAL_TOKEN_SERIAL];
 	return strcmp(label, spare->label) == 0 && strcmp(serial, spare->serial) == 0;
 }
 
-const struct view_member *status_find_spare_user(const struct cluster_view *view, const Craton__SpareToken *spare)
+const struct view_member *status_find_spare_user(const struct cluster_view *view,
+                                                 const Craton__SpareToken *spare)
 {
 	for (size_t i = 0; i < view->count && *spare->serial; i++)
 		if (uses_token(&view->members[i], spare))

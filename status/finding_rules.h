@@ -1,5 +1,5 @@
-/* Every finding, for the ids in findings.h and the table in findings.c, which has the short names. Rows with the same code follow each other, and have
- * the same severity.
+/* Every finding, for the ids in findings.h and the table in findings.c, which has the short names.
+ * Rows with the same code follow each other, and have the same severity.
  *
  * RULE(id, code, severity, traits, text, remedy), as in struct finding_rule. */
 /* clang-format off */
@@ -7,7 +7,8 @@
 /* A member, and the way to it */
 RULE(FINDING_FOREIGN, "member_foreign", WARNING, OUT,
 	"belongs to another cluster than the others",
-	"correct or remove [member $N] in $F: an application that reaches no other member uses that cluster")
+	"correct or remove [member $N] in $F: an application that reaches no other member uses "
+	"that cluster")
 RULE(FINDING_LEFT_BEHIND, "member_left_behind", WARNING, OUT,
 	"was left behind when the cluster was restored or recovered",
 	"$E. The host can then join as a new member")
@@ -28,7 +29,8 @@ RULE(FINDING_UNANSWERED, "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TR
 	"$C")
 RULE(FINDING_UNANSWERED_HERE, "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"$1",
-	"node $2 still hears it, so compare [member $N] in $F with its [listen], and check the firewall")
+	"node $2 still hears it, so compare [member $N] in $F with its [listen], and check the "
+	"firewall")
 RULE(FINDING_UNLISTED, "member_unlisted", NOTE, TRAIT_NOT_DEV,
 	"is shown as node $1 sees it",
 	"to ask it directly, put [member $N] into $F, with an address that this host reaches")
@@ -51,17 +53,20 @@ RULE(FINDING_TOKEN_OUT, "token_out", WARNING, OUT,
 	"check the HSM and the connection to it, and " SEE_LOG ". The node retries by itself")
 RULE(FINDING_TOKEN_HANGS, "token_hangs", WARNING, OUT,
 	"gets no answer from its token$1",
-	"check the HSM and the connection to it. The node restarts itself after `[token] restart_after`")
+	"check the HSM and the connection to it. The node restarts itself after `[token] "
+	"restart_after`")
 RULE(FINDING_NEEDS_ENROLMENT, "needs_enrolment", WARNING, OUT,
 	"has no token with the cluster's keys$1",
-	"check `[token] uri` and the PIN. If the token was wiped or replaced, stop the node, run `cratond -c FILE domain enroll` on its host, "
+	"check `[token] uri` and the PIN. If the token was wiped or replaced, stop the node, run "
+	"`cratond -c FILE domain enroll` on its host, "
 	"and then `craton member admit $N`")
 RULE(FINDING_NOT_SERVING, "member_not_serving", WARNING, OUT,
 	"does not serve$1",
 	SEE_LOG)
 RULE(FINDING_WRITE_FAILED, "disk_write_failed", WARNING, OUT,
 	"cannot write to its disk and does not count towards the majority$1",
-	"free space on the file system of `[node] state`, or repair the disk. The node resumes by itself")
+	"free space on the file system of `[node] state`, or repair the disk. The node resumes by "
+	"itself")
 
 /* Its part in consensus */
 RULE(FINDING_NOT_A_MEMBER, "not_a_member", CRITICAL, OUT,
@@ -69,7 +74,8 @@ RULE(FINDING_NOT_A_MEMBER, "not_a_member", CRITICAL, OUT,
 	"run `craton member add $N --address HOST`, and wait for it to finish")
 RULE(FINDING_NO_MAJORITY, "no_majority", CRITICAL, OUT,
 	"waits for a majority: it reaches $1 of $2 voters$3",
-	"start the missing nodes. If they run, check their clocks and that they reach each other's `[raft] listen`. If they are lost for good, "
+	"start the missing nodes. If they run, check their clocks and that they reach each other's "
+	"`[raft] listen`. If they are lost for good, "
 	"see `cratond recover` in recovery.md")
 RULE(FINDING_NO_MAJORITY_OF_DISKS, "no_majority", CRITICAL, OUT,
 	"waits for a majority: $1 of $2 voters cannot write to disk",
@@ -91,7 +97,8 @@ RULE(FINDING_BEHIND, "member_behind", WARNING, 0,
 	"it catches up by itself. If the lag grows, check its disk and its network")
 RULE(FINDING_DIRECTORY_DIFFERS, "directory_differs", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
 	"its directory differs from that of $1 at index $2",
-	"compare the digests in `craton status --json`, and replace the node that disagrees with the majority")
+	"compare the digests in `craton status --json`, and replace the node that disagrees with "
+	"the majority")
 RULE(FINDING_CLONED, "member_cloned", WARNING, TRAIT_CLAUSE,
 	"a clone of it, listening at $1, was refused in the last five minutes",
 	ADVICE_STOP_CLONE)
@@ -106,12 +113,14 @@ RULE(FINDING_OUTDATED, "member_outdated", NOTE, 0,
 	"the formats of $2 wait until it is upgraded")
 RULE(FINDING_INVITED, "member_invited", NOTE, 0,
 	"is invited at $1, and has not joined yet",
-	"run `cratond join` on its host and repeat `craton member add $N --address $1`, or give it up with `craton member remove $N`")
+	"run `cratond join` on its host and repeat `craton member add $N --address $1`, or give it "
+	"up with `craton member remove $N`")
 
 /* Its resources */
 RULE(FINDING_REQUESTS_FAILING, "requests_failing", WARNING, 0,
 	"answered an application with a token or device error in the last five minutes",
-	"its metric `craton_request_errors_total` has the return codes, and the syslog of the application's host the reasons")
+	"its metric `craton_request_errors_total` has the return codes, and the syslog of the "
+	"application's host the reasons")
 RULE(FINDING_DISK_LOW, "disk_low", WARNING, 0,
 	"has $1 MiB of disk space left",
 	"free space on the file system of `[node] state`. A node with a full disk takes no changes")
@@ -122,7 +131,8 @@ RULE(FINDING_CONNECTIONS_HIGH, "connections_high", WARNING, 0,
 /* Certificates and PINs */
 RULE(FINDING_CERTIFICATE_EXPIRED, "certificate_expired", CRITICAL, TRAIT_FAILS | TRAIT_CLAUSE,
 	"its certificate has expired: new TLS connections fail",
-	"keep the nodes running, and see \"Expired certificates\" in certificates.md for `craton certificate renew`")
+	"keep the nodes running, and see \"Expired certificates\" in certificates.md for `craton "
+	"certificate renew`")
 RULE(FINDING_AUTHORITY_EXPIRED, "certificate_expired", CRITICAL, TRAIT_FAILS | TRAIT_CLAUSE,
 	"its authority's certificate has expired: new TLS connections fail",
 	"keep the nodes running, and see \"Expired certificates\" in certificates.md")
@@ -152,22 +162,27 @@ RULE(FINDING_RENEWAL_OVERDUE, "renewal_overdue", NOTE, TRAIT_CLAUSE,
 	RENEW_TIMER)
 RULE(FINDING_CLIENTS_OVERDUE, "renewal_overdue", NOTE, TRAIT_CLAUSE,
 	"the certificate of $1 is overdue for automatic renewal: it expires on $2$3",
-	RENEW_TIMERS ". `craton certificate list` shows whether its renewal was requested, or issued")
+	RENEW_TIMERS ". `craton certificate list` shows whether its renewal was requested, or "
+	             "issued")
 RULE(FINDING_RENEWAL_CONTESTED, "renewal_contested", WARNING, TRAIT_CLAUSE,
 	"a key of $1 has asked for two successors, so two hosts have it, or it was stolen",
-	"give each rightful host its own new files with `craton client add` or `craton certificate issue`, then run `craton certificate revoke $1/$2`")
+	"give each rightful host its own new files with `craton client add` or `craton certificate "
+	"issue`, then run `craton certificate revoke $1/$2`")
 RULE(FINDING_RELOAD_FAILED, "reload_failed", WARNING, TRAIT_FAILS,
 	"cannot use its changed TLS files$1",
-	"correct the file, and the node loads it by itself. Until then it uses the earlier files, but would not start again")
+	"correct the file, and the node loads it by itself. Until then it uses the earlier files, "
+	"but would not start again")
 RULE(FINDING_PIN_REFUSED, "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
 	"its token refuses the PIN in its PIN file, so the node will not start again",
 	"on its host, run `cratond -c FILE pin` and enter the token's PIN, or correct the file")
 RULE(FINDING_PIN_BLOCKED, "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
-	"its token's user PIN is locked, has expired or has one try left, so the node will not start again",
+	"its token's user PIN is locked, has expired or has one try left, so the node will not "
+	"start again",
 	"log in once with the token's own tool, or unlock the PIN with the token's SO PIN")
 RULE(FINDING_PIN_UNREADABLE, "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
 	"its PIN file cannot be read, so the node will not start again",
-	"on its host, write the PIN into `[token] pin_file`, or else token.pin beside cratond.conf, with mode 0600. Then run `cratond -c FILE --check`")
+	"on its host, write the PIN into `[token] pin_file`, or else token.pin beside "
+	"cratond.conf, with mode 0600. Then run `cratond -c FILE --check`")
 RULE(FINDING_PIN_UNCHECKED, "token_pin_changed", WARNING, TRAIT_CLAUSE,
 	"its PIN file has changed, and the service may not read it to check the PIN",
 	"on its host, run `cratond -c FILE --check` as root")
@@ -177,15 +192,20 @@ RULE(FINDING_PIN_OLD, "token_pin_changed", WARNING, 0,
 
 /* The protection of its token's keys */
 RULE(FINDING_PAIR_EXPOSES, "token_exposes_keys", WARNING, TRAIT_CLAUSE,
-	"root on its host can export the domain keys and read every key, because an older release set up its token",
-	"one node at a time: stop the node, run `cratond -c FILE domain renew` on its host with the token's SO PIN, and start it. Repair spare "
+	"root on its host can export the domain keys and read every key, because an older release "
+	"set up its token",
+	"one node at a time: stop the node, run `cratond -c FILE domain renew` on its host with "
+	"the token's SO PIN, and start it. Repair spare "
 	"tokens too; see \"Exposed keys\" in security.md")
 RULE(FINDING_TOKEN_EXPOSES, "token_exposes_keys", WARNING, TRAIT_CLAUSE,
-	"root on its host may be able to export the domain keys and read every key, because its token, or a key in it, allows too much",
-	"`cratond -c FILE domain check` on its host names the cause; see \"Exposed keys\" in security.md")
+	"root on its host may be able to export the domain keys and read every key, because its "
+	"token, or a key in it, allows too much",
+	"`cratond -c FILE domain check` on its host names the cause; see \"Exposed keys\" in "
+	"security.md")
 RULE(FINDING_TOKEN_UNTESTED, "token_untested", NOTE, 0,
 	"runs a release that cannot tell whether root on its host can export the domain keys",
-	"upgrade it. Root can do that if release 0.2.0 to 0.4.0 set up its token, unless `cratond domain renew` of a later release has repaired it")
+	"upgrade it. Root can do that if release 0.2.0 to 0.4.0 set up its token, unless `cratond "
+	"domain renew` of a later release has repaired it")
 
 /* The cluster */
 RULE(FINDING_NONE_SERVES, "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_NOT_DEV | TRAIT_CLAUSE,
@@ -211,25 +231,30 @@ RULE(FINDING_CALLS_UNSERVED, "calls_unserved", WARNING, 0, "$1", LIST_CALLS)
 RULE(FINDING_CALLS_UNDECIDED, "calls_undecided", NOTE, 0, "$1", LIST_CALLS)
 RULE(FINDING_CALLS_ON_ONE_MEMBER, "calls_on_one_member", NOTE, 0, "$1", LIST_CALLS)
 RULE(FINDING_NEARLY_FULL, "directory_nearly_full", WARNING, TRAIT_CLAUSE,
-	"the directory holds $1 KiB, and the disk of $2 allows $3 KiB: at that size new objects are refused",
-	"destroy objects (with keep-destroyed also purge them), or give that node more space. `craton slot set` limits a slot")
+	"the directory holds $1 KiB, and the disk of $2 allows $3 KiB: at that size new objects "
+	"are refused",
+	"destroy objects (with keep-destroyed also purge them), or give that node more space. "
+	"`craton slot set` limits a slot")
 RULE(FINDING_UPGRADE_UNFINISHED, "upgrade_unfinished", NOTE, TRAIT_PAGE_ONLY,
 	"still uses the formats of 0.1.0, in which nodes do not report their state to each other",
 	"upgrade all nodes, then run `craton cluster upgrade`. Until then use `craton status`")
 RULE(FINDING_UPGRADE_READY, "upgrade_ready", NOTE, TRAIT_CLAUSE,
 	"every node supports the formats of $1",
-	"`craton cluster upgrade` switches them on now, otherwise that happens in $2 h; afterwards no node can be downgraded")
+	"`craton cluster upgrade` switches them on now, otherwise that happens in $2 h; afterwards "
+	"no node can be downgraded")
 RULE(FINDING_OLD_TICKETS, "old_tickets", NOTE, TRAIT_NOT_DEV,
 	"accepts login tickets of release 0.1.0, which can be forged with the cluster secret",
 	"$1`craton cluster end-old-logins` ends them")
 RULE(FINDING_AUDIT_LOWERED, "audit_lowered", NOTE, 0,
 	"will apply a lower audit-size or audit-retention in $1 h, which may prune audit records",
-	"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that command as root on a node to apply it now")
+	"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that "
+	"command as root on a node to apply it now")
 
 /* Approvals */
 RULE(FINDING_APPROVALS_ENDING, "approvals_ending", WARNING, TRAIT_CLAUSE,
 	"root on a node has asked to switch approvals off, and needs no votes for it from $2",
-	"`craton audit` shows on which node. If it is not intended, secure that host, and run `craton approve $1 --withdraw` as root on a node")
+	"`craton audit` shows on which node. If it is not intended, secure that host, and run "
+	"`craton approve $1 --withdraw` as root on a node")
 RULE(FINDING_ACT_WAITS, "act_waits", NOTE, TRAIT_CLAUSE,
 	"act $1 of $2 waits $3",
 	"`craton approve $1` shows it")
@@ -245,7 +270,8 @@ RULE(FINDING_BACKUP_BEHIND, "backup_behind", WARNING, TRAIT_NOT_DEV | TRAIT_CLAU
 	"a change of $1 ago is in no backup",
 	SAVE_BACKUP "; if a service takes them, see its log")
 RULE(FINDING_SPARE_MISSING, "spare_missing", NOTE, TRAIT_NOT_DEV,
-	"has no spare token: if the tokens of all nodes are lost, so is every key, backups included",
+	"has no spare token: if the tokens of all nodes are lost, so is every key, backups "
+	"included",
 	"see \"A spare token\" in recovery.md")
 RULE(FINDING_SPARE_IN_USE, "spare_in_use", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"token $1 is spare no longer, node $2 uses it",

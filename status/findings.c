@@ -5,18 +5,23 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NOTE     SEVERITY_NOTE
-#define WARNING  SEVERITY_WARNING
+#define NOTE SEVERITY_NOTE
+#define WARNING SEVERITY_WARNING
 #define CRITICAL SEVERITY_CRITICAL
-#define OUT      (TRAIT_OUT | TRAIT_FAILS)
+#define OUT (TRAIT_OUT | TRAIT_FAILS)
 
-#define RENEW_TIMER "on the authority's machine, `craton certificate renew --due` must run regularly (craton-certificate-renew@USER.timer)"
-#define RENEW_TIMERS RENEW_TIMER ", and on a client's host `craton client renew` (craton-client-renew.timer)"
-#define RENEW_CLIENT "renew a client's with `craton client add`, your own with `craton certificate renew`, others with `craton certificate issue`"
-#define SEE_LOG      "$L"
-#define LIST_CALLS   "`craton status --json` lists the calls"
-#define CHECK_SPARE  "run `cratond -c FILE domain show BACKUP` with it"
-#define SAVE_BACKUP  "`craton backup save FILE` takes one"
+#define RENEW_TIMER \
+	"on the authority's machine, `craton certificate renew --due` must run regularly " \
+	"(craton-certificate-renew@USER.timer)"
+#define RENEW_TIMERS \
+	RENEW_TIMER ", and on a client's host `craton client renew` (craton-client-renew.timer)"
+#define RENEW_CLIENT \
+	"renew a client's with `craton client add`, your own with `craton certificate renew`, " \
+	"others with `craton certificate issue`"
+#define SEE_LOG "$L"
+#define LIST_CALLS "`craton status --json` lists the calls"
+#define CHECK_SPARE "run `cratond -c FILE domain show BACKUP` with it"
+#define SAVE_BACKUP "`craton backup save FILE` takes one"
 
 static const struct finding_rule rules[FINDING_ID_COUNT] = {
 #define RULE(id, ...) [id] = { __VA_ARGS__ },
@@ -26,7 +31,9 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 
 const char *severity_name(enum severity severity)
 {
-	static const char *const names[] = { [SEVERITY_NOTE] = "note", [SEVERITY_WARNING] = "warning", [SEVERITY_CRITICAL] = "critical" };
+	static const char *const names[] = { [SEVERITY_NOTE] = "note",
+		                             [SEVERITY_WARNING] = "warning",
+		                             [SEVERITY_CRITICAL] = "critical" };
 	return names[severity];
 }
 
@@ -56,7 +63,8 @@ static void fill_in(char *out, size_t size_max, const char *pattern, const char 
 	out[size] = '\0';
 }
 
-void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject, int64_t runner, const char *file, const char *const *details)
+void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject,
+                  int64_t runner, const char *file, const char *const *details)
 {
 	struct advice steps[STEP_COUNT];
 	const char *values[sizeof PLACEHOLDERS] = { subject, file ? file : "craton.conf" };
@@ -78,9 +86,11 @@ struct finding_words finding_state_text(const struct cluster_finding *finding)
 	struct finding_words out;
 	bool is_clause = finding->rule->traits & TRAIT_CLAUSE;
 	if (*finding->subject)
-		snprintf(out.text, sizeof out.text, "Node %s%s %s", finding->subject, is_clause ? ":" : "", finding->text);
+		snprintf(out.text, sizeof out.text, "Node %s%s %s", finding->subject,
+		         is_clause ? ":" : "", finding->text);
 	else
-		snprintf(out.text, sizeof out.text, "%s%s", is_clause ? "" : "The cluster ", finding->text);
+		snprintf(out.text, sizeof out.text, "%s%s", is_clause ? "" : "The cluster ",
+		         finding->text);
 	if (*finding->rule->text != '$') /* a name keeps its case */
 		*out.text = (char)toupper((unsigned char)*out.text);
 	return out;

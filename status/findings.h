@@ -1,12 +1,14 @@
-/* Findings: what is wrong in a view of the cluster, and what the operator can do about it. finding_rules.h has the table, judge.c and judge_member.c
- * the conditions. All of it is pure. docs/monitoring.md lists the codes, and monitoring/craton.rules.yml has the same thresholds. */
+/* Findings: what is wrong in a view of the cluster, and what the operator can do about it.
+ * finding_rules.h has the table, judge.c and judge_member.c the conditions. All of it is pure.
+ * docs/monitoring.md lists the codes, and monitoring/craton.rules.yml has the same thresholds. */
 #pragma once
 #include "status/view.h"
 #include "wire/craton.pb-c.h"
 
-#define STATUS_DAY_S    INT64_C(86400)
+#define STATUS_DAY_S INT64_C(86400)
 #define STATUS_EXPIRY_S (14 * STATUS_DAY_S) /* a certificate with less time left is a warning */
-#define STATUS_NOTICE_S (90 * STATUS_DAY_S) /* a certificate with less time left is at least a note */
+/* a certificate with less time left is at least a note */
+#define STATUS_NOTICE_S (90 * STATUS_DAY_S)
 
 enum severity {
 	SEVERITY_NOTE,     /* as the operator wants it, or passing */
@@ -30,8 +32,10 @@ enum finding_id {
 	FINDING_ID_COUNT
 };
 
-/* In text and remedy, $N stands for the subject, $F for the craton.conf, and $1 to $3 for the finding's details. Commands stand in `backticks`.
- * $L, $C, $S, $R and $E are the steps that read the subject's log, check, start, restart and end it, as its runner needs (base/terminal/advice.h). */
+/* In text and remedy, $N stands for the subject, $F for the craton.conf, and $1 to $3 for the
+ * finding's details. Commands stand in `backticks`. $L, $C, $S, $R and $E are the steps that read
+ * the subject's log, check, start, restart and end it, as its runner needs
+ * (base/terminal/advice.h). */
 struct finding_rule {
 	const char *code; /* for programs, and never changed: "member_unreachable" */
 	enum severity severity;
@@ -41,15 +45,17 @@ struct finding_rule {
 const struct finding_rule *finding_get_rule(enum finding_id id);
 
 #define FINDING_SUBJECT_SIZE 272
-#define FINDING_DETAILS_MAX  3
+#define FINDING_DETAILS_MAX 3
 struct cluster_finding {
 	enum finding_id id;
 	const struct finding_rule *rule;
-	char subject[FINDING_SUBJECT_SIZE]; /* the name of a member, or several with commas; empty: the cluster */
-	char text[1280], remedy[1024];      /* they may have any bytes of a name, label or path */
+	/* the name of a member, or several with commas; empty: the cluster */
+	char subject[FINDING_SUBJECT_SIZE];
+	char text[1280], remedy[1024]; /* they may have any bytes of a name, label or path */
 };
 /* `details` ends with NULL. Texts that do not fit are cut. */
-void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject, int64_t runner, const char *file, const char *const *details);
+void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject,
+                  int64_t runner, const char *file, const char *const *details);
 
 struct finding_words {
 	char text[1600];
@@ -64,9 +70,11 @@ typedef void finding_visitor(void *context, const struct cluster_finding *findin
 /* Visits the findings of each member, then those of the cluster. */
 void status_judge(const struct cluster_view *view, finding_visitor *visit, void *context);
 /* The reason why the member does not serve comes first. */
-void status_judge_member(const struct cluster_view *view, const struct view_member *member, finding_visitor *visit, void *context);
+void status_judge_member(const struct cluster_view *view, const struct view_member *member,
+                         finding_visitor *visit, void *context);
 /* Why the member does not serve. False if it serves, as far as is known. */
-bool status_find_trouble(const struct cluster_view *view, const struct view_member *member, struct cluster_finding *out);
+bool status_find_trouble(const struct cluster_view *view, const struct view_member *member,
+                         struct cluster_finding *out);
 /* The number of findings of each id. */
 void status_count_findings(const struct cluster_view *view, size_t counts[FINDING_ID_COUNT]);
 /* Whether a finding has TRAIT_FAILS. */
@@ -79,10 +87,13 @@ int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_m
 
 /* The recorded certificates of clients, administrators and backups that need renewal. Pure. */
 
-/* Renewal is due in the last third of a lifetime, and overdue in the last quarter. A lifetime that is not known is 0 or less. */
+/* Renewal is due in the last third of a lifetime, and overdue in the last quarter. A lifetime that
+ * is not known is 0 or less. */
 bool expiry_is_overdue(int64_t left_s, int64_t lifetime_s);
 /* The same for an entry, which is recorded when it is issued. */
 bool expiry_is_entry_overdue(const Craton__CertificateInfo *entry, int64_t wall_ms);
-/* Keeps for each identity the certificate that was recorded last, is not revoked and does not wait for its holder in list->renewals, if it is overdue or has
- * less than STATUS_NOTICE_S left; frees all other entries. The earliest expiry comes first. Nodes are left out: each reports the certificate that it uses. */
+/* Keeps for each identity the certificate that was recorded last, is not revoked and does not wait
+ * for its holder in list->renewals, if it is overdue or has less than STATUS_NOTICE_S left; frees
+ * all other entries. The earliest expiry comes first. Nodes are left out: each reports the
+ * certificate that it uses. */
 void expiry_keep_due(Craton__CertificateListReply *list, int64_t wall_ms);

@@ -9,12 +9,14 @@
 static const char *name_peer_duty(const struct cluster_view *view, const Craton__PeerStatus *peer)
 {
 	for (size_t i = 0; i < view->count; i++)
-		if (view->members[i].is_witness && strcmp(view_get_node(&view->members[i]), peer->name) == 0)
+		if (view->members[i].is_witness &&
+		    strcmp(view_get_node(&view->members[i]), peer->name) == 0)
 			return view_name_member_duty(&view->members[i]);
 	return view_name_duty(peer->duty);
 }
 
-static void add_peer(json_t *object, const struct cluster_view *view, const Craton__PeerStatus *peer)
+static void add_peer(json_t *object, const struct cluster_view *view,
+                     const Craton__PeerStatus *peer)
 {
 	json_put_text(object, "name", peer->name);
 	json_put_bool(object, "voter", peer->voter);
@@ -34,7 +36,10 @@ static void add_standing(json_t *object, const struct view_member *member)
 	char cluster[ID_TEXT_SIZE];
 	id_text(&answer->cluster, cluster);
 	json_put_text(object, "role", status->role);
-	json_put_text(object, "state", member->is_witness ? view_name_own_state(node_state_parse(status->state), true) : status->state);
+	json_put_text(object, "state",
+	              member->is_witness
+	                      ? view_name_own_state(node_state_parse(status->state), true)
+	                      : status->state);
 	json_put_text(object, "duty", view_name_member_duty(member));
 	json_put_bool(object, "in_contact", status->in_contact);
 	json_put_bool(object, "abstains", status->abstains);
@@ -90,12 +95,15 @@ static void add_audit(json_t *object, const Craton__Status *status)
 	if (status->n_audit_chains <= CRATON__AUDIT_CHAIN__AUDIT_USES)
 		return;
 	json_t *audit = json_put(object, "audit", json_object());
-	add_audit_chain(json_put(audit, "changes", json_object()), status->audit_chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES]);
-	add_audit_chain(json_put(audit, "uses", json_object()), status->audit_chains[CRATON__AUDIT_CHAIN__AUDIT_USES]);
+	add_audit_chain(json_put(audit, "changes", json_object()),
+	                status->audit_chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES]);
+	add_audit_chain(json_put(audit, "uses", json_object()),
+	                status->audit_chains[CRATON__AUDIT_CHAIN__AUDIT_USES]);
 	json_put_unsigned(audit, "hold_seconds", status->audit_hold_seconds);
 }
 
-static void add_trouble(json_t *object, const struct cluster_view *view, const struct view_member *member)
+static void add_trouble(json_t *object, const struct cluster_view *view,
+                        const struct view_member *member)
 {
 	struct cluster_finding trouble;
 	char line[sizeof trouble.text + sizeof trouble.remedy + 2] = "";
@@ -106,14 +114,16 @@ static void add_trouble(json_t *object, const struct cluster_view *view, const s
 	json_put_text(object, "trouble", line);
 }
 
-void status_add_member_json(json_t *object, const struct cluster_view *view, const struct view_member *member)
+void status_add_member_json(json_t *object, const struct cluster_view *view,
+                            const struct view_member *member)
 {
 	const Craton__Status *status = member->answer.status;
 	json_put_bool(object, "reachable", status != NULL);
 	if (member->is_witness)
 		json_put_bool(object, "witness", true);
 	if (!status) {
-		json_put_text(object, "complaint", member->answer.complaint ? member->answer.complaint : "");
+		json_put_text(object, "complaint",
+		              member->answer.complaint ? member->answer.complaint : "");
 		return;
 	}
 	add_standing(object, member);
@@ -121,7 +131,8 @@ void status_add_member_json(json_t *object, const struct cluster_view *view, con
 	add_resources(object, status);
 	json_put(object, "digest", json_from_bytes(status->digest.data, status->digest.len));
 	add_audit(object, status);
-	json_t *peers = json_put(object, "peers", json_array()), *counters = json_put(object, "counters", json_object());
+	json_t *peers = json_put(object, "peers", json_array()),
+	       *counters = json_put(object, "counters", json_object());
 	for (size_t i = 0; i < status->n_peers; i++)
 		add_peer(json_append(peers, json_object()), view, status->peers[i]);
 	for (size_t i = 0; i < status->n_counters; i++)
@@ -129,7 +140,8 @@ void status_add_member_json(json_t *object, const struct cluster_view *view, con
 	add_trouble(object, view, member);
 }
 
-static void add_listed(json_t *object, const struct cluster_view *view, const struct view_member *member)
+static void add_listed(json_t *object, const struct cluster_view *view,
+                       const struct view_member *member)
 {
 	json_put_text(object, "name", member->answer.name);
 	json_put_text(object, "address", member->answer.address);
@@ -139,7 +151,8 @@ static void add_listed(json_t *object, const struct cluster_view *view, const st
 }
 
 /* The informed member is no peer of its own. */
-static void add_unlisted(json_t *object, const struct cluster_view *view, const struct view_member *member)
+static void add_unlisted(json_t *object, const struct cluster_view *view,
+                         const struct view_member *member)
 {
 	Craton__PeerStatus own = CRATON__PEER_STATUS__INIT;
 	own.name = (char *)(uintptr_t)member->answer.name;
@@ -167,7 +180,8 @@ static void add_token(json_t *object, const Craton__MemberToken *token)
 	json_t *troubles = json_put(object, "keys_not_made", json_array());
 	for (size_t i = 0; i < token->n_troubles; i++) {
 		json_t *trouble = json_append(troubles, json_object());
-		json_put(trouble, "kinds", json_from_texts(token->troubles[i]->kinds, token->troubles[i]->n_kinds));
+		json_put(trouble, "kinds",
+		         json_from_texts(token->troubles[i]->kinds, token->troubles[i]->n_kinds));
 		json_put_text(trouble, "why", token->troubles[i]->why);
 		json_put_bool(trouble, "needs_attention", token->troubles[i]->needs_attention);
 	}
@@ -206,7 +220,8 @@ static void add_approver(json_t *object, const Craton__Approver *approver)
 {
 	json_put_text(object, "name", approver->name);
 	json_put_text(object, "identity", approver->certificate->identity);
-	json_put(object, "key", json_from_bytes(approver->certificate->key.data, approver->certificate->key.len));
+	json_put(object, "key",
+	         json_from_bytes(approver->certificate->key.data, approver->certificate->key.len));
 	json_put_bool(object, "revoked", approver->is_revoked);
 }
 
@@ -229,7 +244,8 @@ json_t *status_approvals_to_json(const Craton__Approvals *approvals)
 {
 	json_t *document = json_object();
 	json_put_unsigned(document, "required", approvals->required);
-	json_t *approvers = json_put(document, "approvers", json_array()), *acts = json_put(document, "acts", json_array());
+	json_t *approvers = json_put(document, "approvers", json_array()),
+	       *acts = json_put(document, "acts", json_array());
 	for (size_t i = 0; i < approvals->n_approvers; i++)
 		add_approver(json_append(approvers, json_object()), approvals->approvers[i]);
 	for (size_t i = 0; i < approvals->n_acts; i++)
@@ -248,10 +264,12 @@ static json_t *count_members(const struct cluster_view *view)
 	return object;
 }
 
-static void add_facts(json_t *document, const struct cluster_view *view, const Craton__Status *facts)
+static void add_facts(json_t *document, const struct cluster_view *view,
+                      const Craton__Status *facts)
 {
 	json_put(document, "counts", count_members(view));
-	if (facts->level_known >= OLD_TICKETS_LEVEL) /* an older node accepts them in every cluster, and does not say so */
+	/* an older node accepts them in every cluster, and does not say so */
+	if (facts->level_known >= OLD_TICKETS_LEVEL)
 		json_put_bool(document, "accepts_old_tickets", facts->accepts_old_tickets);
 	if (*facts->protection_level)
 		json_put_text(document, "protection_level", facts->protection_level);
@@ -266,7 +284,8 @@ static void add_facts(json_t *document, const struct cluster_view *view, const C
 	if (facts->level >= BACKUP_LEVEL)
 		add_backup(json_put(document, "backup", json_object()), view);
 	if (facts->level >= BACKUP_MARK_LEVEL)
-		json_put_signed(document, "backup_lag_seconds", status_measure_backup_lag_ms(facts, view->wall_ms) / 1000);
+		json_put_signed(document, "backup_lag_seconds",
+		                status_measure_backup_lag_ms(facts, view->wall_ms) / 1000);
 	if (facts->grace)
 		add_grace(json_put(document, "keep_destroyed", json_object()), facts->grace);
 	if (status_are_approvals_well_formed(facts->approvals))
@@ -313,16 +332,22 @@ json_t *status_to_json(const struct cluster_view *view)
 {
 	const Craton__Status *facts = view->facts;
 	bool knows_spares = facts && facts->level >= SPARE_LEVEL;
-	json_t *document = json_object(), *listed = json_put(document, "members", json_array()), *unlisted = json_put(document, "unnamed", json_array());
-	for (const struct view_member *member = view->members; member < view->members + view->count; member++)
+	json_t *document = json_object(), *listed = json_put(document, "members", json_array()),
+	       *unlisted = json_put(document, "unnamed", json_array());
+	for (const struct view_member *member = view->members; member < view->members + view->count;
+	     member++)
 		if (member->answer.is_listed)
 			add_listed(json_append(listed, json_object()), view, member);
-		else if (member->peer || member->has_answered) /* only the name of another member is known, which a finding has */
+		/* only the name of another member is known, which a finding has */
+		else if (member->peer || member->has_answered)
 			add_unlisted(json_append(unlisted, json_object()), view, member);
 	if (facts)
 		add_facts(document, view, facts);
-	json_put(document, "domain", knows_spares ? json_from_bytes(facts->domain.data, facts->domain.len) : json_from_text(""));
-	json_put(document, "spares", knows_spares ? status_spares_to_json(facts, view->wall_ms) : json_array());
+	json_put(document, "domain",
+	         knows_spares ? json_from_bytes(facts->domain.data, facts->domain.len)
+	                      : json_from_text(""));
+	json_put(document, "spares",
+	         knows_spares ? status_spares_to_json(facts, view->wall_ms) : json_array());
 	status_judge(view, add_finding, json_put(document, "findings", json_array()));
 	return document;
 }

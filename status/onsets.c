@@ -5,7 +5,8 @@
 static size_t find_index(const struct onsets *onsets, const struct cluster_finding *finding)
 {
 	size_t i = 0;
-	while (i < onsets->count && (onsets->list[i].id != finding->id || strcmp(onsets->list[i].subject, finding->subject) != 0))
+	while (i < onsets->count && (onsets->list[i].id != finding->id ||
+	                             strcmp(onsets->list[i].subject, finding->subject) != 0))
 		i++;
 	return i;
 }
@@ -23,7 +24,8 @@ static void note_finding(void *context, const struct cluster_finding *finding)
 	if (index == ONSETS_MAX)
 		return;
 	if (index == onsets->count) {
-		onsets->list[onsets->count++] = (struct onset){ .id = finding->id, .since_ms = update->now_ms };
+		onsets->list[onsets->count++] = (struct onset){ .id = finding->id,
+			                                        .since_ms = update->now_ms };
 		memcpy(onsets->list[index].subject, finding->subject, strlen(finding->subject) + 1);
 	}
 	onsets->list[index].is_current = true;
@@ -41,7 +43,8 @@ void onsets_update(struct onsets *onsets, const struct cluster_view *view, int64
 	onsets->count = kept;
 }
 
-int64_t onsets_find(const struct onsets *onsets, const struct cluster_finding *finding, int64_t now_ms)
+int64_t onsets_find(const struct onsets *onsets, const struct cluster_finding *finding,
+                    int64_t now_ms)
 {
 	size_t index = find_index(onsets, finding);
 	return index < onsets->count ? onsets->list[index].since_ms : now_ms;

@@ -1,4 +1,5 @@
-/* Since when each finding has held, as one node has seen it. Pure: the caller passes views and the monotonic time. */
+/* Since when each finding has held, as one node has seen it. Pure: the caller passes views and the
+ * monotonic time. */
 #pragma once
 #include "status/findings.h"
 
@@ -20,4 +21,5 @@ struct onsets {
 /* Notes the findings of the view that are new, and forgets those that have ended. */
 void onsets_update(struct onsets *onsets, const struct cluster_view *view, int64_t now_ms);
 /* `now_ms` for a finding that the last update did not see. */
-int64_t onsets_find(const struct onsets *onsets, const struct cluster_finding *finding, int64_t now_ms);
+int64_t onsets_find(const struct onsets *onsets, const struct cluster_finding *finding,
+                    int64_t now_ms);

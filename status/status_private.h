@@ -1,4 +1,5 @@
-/* Shared by the files of status/. The findings use the same thresholds as the lines and fields about the same facts. */
+/* Shared by the files of status/. The findings use the same thresholds as the lines and fields
+ * about the same facts. */
 #pragma once
 #include "status/findings.h"
 
@@ -19,7 +20,8 @@ bool status_is_backup_behind(const struct cluster_view *view);
 bool status_is_nearly_full(const Craton__Status *facts);
 bool status_is_check_due(const Craton__SpareToken *spare, int64_t wall_ms);
 /* The member that uses the token by now, as after a disaster; NULL: it is spare. */
-const struct view_member *status_find_spare_user(const struct cluster_view *view, const Craton__SpareToken *spare);
+const struct view_member *status_find_spare_user(const struct cluster_view *view,
+                                                 const Craton__SpareToken *spare);
 /* False for calls that a member merely leaves to others, or serves in another way. */
 bool status_find_call_finding(const Craton__CallNote *note, enum finding_id *out);
 
@@ -29,8 +31,9 @@ struct judging {
 	finding_visitor *visit;
 	void *context;
 };
-void judge_report(const struct judging *judging, enum finding_id id, const char *subject, const char *const *details);
+void judge_report(const struct judging *judging, enum finding_id id, const char *subject,
+                  const char *const *details);
 
-#define DETAILS(...)   ((const char *const[]){ __VA_ARGS__, NULL })
-#define NO_DETAILS     DETAILS(NULL)
+#define DETAILS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+#define NO_DETAILS DETAILS(NULL)
 #define NUMBER(number) (status_format_number((uint64_t)(number)).text)

@@ -33,7 +33,8 @@ const char *view_name_version(const char *version)
 
 const char *view_get_node(const struct view_member *member)
 {
-	return member->answer.status && *member->answer.status->node ? member->answer.status->node : member->answer.name;
+	return member->answer.status && *member->answer.status->node ? member->answer.status->node
+	                                                             : member->answer.name;
 }
 
 bool view_belongs(const struct view_member *member)
@@ -48,7 +49,8 @@ bool view_is_removed(const struct view_member *member)
 
 bool view_may_serve(const struct view_member *member)
 {
-	return view_belongs(member) && !member->is_witness && member->is_running && (!member->has_vitals || member->vitals.numbers[VITAL_STATE] == NODE_SERVING);
+	return view_belongs(member) && !member->is_witness && member->is_running &&
+	       (!member->has_vitals || member->vitals.numbers[VITAL_STATE] == NODE_SERVING);
 }
 
 /* ---- one member, from its own answer */
@@ -60,7 +62,9 @@ static bool is_heard(const Craton__PeerStatus *peer)
 
 static void begin_vitals(struct vitals *vitals, const char *state, bool has_majority)
 {
-	*vitals = (struct vitals){ .numbers = { [VITAL_STATE] = node_state_parse(state), [VITAL_HAS_MAJORITY] = has_majority, [VITAL_FAILED_AGO_S] = -1 } };
+	*vitals = (struct vitals){ .numbers = { [VITAL_STATE] = node_state_parse(state),
+		                                [VITAL_HAS_MAJORITY] = has_majority,
+		                                [VITAL_FAILED_AGO_S] = -1 } };
 }
 
 /* For releases up to 0.2.0, whose Status has no vitals. */
@@ -70,14 +74,16 @@ static void convert_status(const Craton__Status *status, struct vitals *out)
 	out->numbers[VITAL_ABSTAINS] = status->abstains;
 	out->numbers[VITAL_CERTIFICATE_S] = status->certificate_seconds;
 	out->numbers[VITAL_AUTHORITY_S] = status->authority_seconds;
-	vitals_set_text(out, status->is_suspended ? VITAL_WRITE_FAILURE : VITAL_TOKEN_TROUBLE, status->waits_for, strlen(status->waits_for));
+	vitals_set_text(out, status->is_suspended ? VITAL_WRITE_FAILURE : VITAL_TOKEN_TROUBLE,
+	                status->waits_for, strlen(status->waits_for));
 }
 
 static void read_status(const Craton__Status *status, struct view_member *member)
 {
 	if (!vitals_unpack(status->vitals.data, status->vitals.len, &member->vitals))
 		convert_status(status, &member->vitals);
-	member->is_voter = strcmp(status->role, "learner") != 0 && member->vitals.numbers[VITAL_IS_OUTSIDE] <= 0;
+	member->is_voter = strcmp(status->role, "learner") != 0 &&
+	                   member->vitals.numbers[VITAL_IS_OUTSIDE] <= 0;
 	member->is_witness = status->is_witness;
 	member->is_suspended = status->is_suspended;
 	member->is_isolated = !*status->leader || !view_hears_leader(status);
@@ -102,8 +108,11 @@ static void read_health(const Craton__NodeHealth *health, struct view_member *me
 
 static void read_answer(const struct view_answer *answer, struct view_member *member)
 {
-	*member = (struct view_member){ .answer = *answer, .lag = -1, .version = view_name_version("") };
-	member->has_answered = member->is_running = member->has_vitals = answer->status || answer->health;
+	*member = (struct view_member){ .answer = *answer,
+		                        .lag = -1,
+		                        .version = view_name_version("") };
+	member->has_answered = member->is_running = member->has_vitals = answer->status ||
+	                                                                 answer->health;
 	if (answer->status)
 		read_status(answer->status, member);
 	else if (answer->health)
@@ -116,20 +125,27 @@ static void read_answer(const struct view_answer *answer, struct view_member *me
 
 static int64_t count_entries(uint64_t applied, uint64_t committed)
 {
-	return committed > applied && committed - applied < INT64_MAX ? (int64_t)(committed - applied) : 0;
+	return committed > applied && committed - applied < INT64_MAX
+	               ? (int64_t)(committed - applied)
+	               : 0;
 }
 
-/* A report is up to a sample old, so its index is compared with the informed member's only if the peer does not hear the leader itself. */
-static void read_peer(const Craton__Status *facts, const Craton__PeerStatus *peer, struct view_member *member)
+/* A report is up to a sample old, so its index is compared with the informed member's only if the
+ * peer does not hear the leader itself. */
+static void read_peer(const Craton__Status *facts, const Craton__PeerStatus *peer,
+                      struct view_member *member)
 {
 	const int64_t *numbers = member->vitals.numbers;
 	member->is_running = is_heard(peer);
 	bool has_report = vitals_unpack(peer->vitals.data, peer->vitals.len, &member->vitals);
 	member->has_vitals = member->is_running && has_report;
 	if (!member->has_vitals)
-		member->vitals = (struct vitals){ .numbers = { [VITAL_RUNNER] = has_report ? numbers[VITAL_RUNNER] : 0 } };
+		member->vitals = (struct vitals){
+			.numbers = { [VITAL_RUNNER] = has_report ? numbers[VITAL_RUNNER] : 0 }
+		};
 	member->is_suspended = member->is_running && peer->is_suspended;
-	member->is_isolated = member->has_vitals && !numbers[VITAL_HAS_MAJORITY] && numbers[VITAL_FOLLOWS_LEADER] <= 0;
+	member->is_isolated = member->has_vitals && !numbers[VITAL_HAS_MAJORITY] &&
+	                      numbers[VITAL_FOLLOWS_LEADER] <= 0;
 	member->duty = peer->duty;
 	member->version = view_name_version(peer->version);
 	if (numbers[VITAL_HAS_MAJORITY])
@@ -147,8 +163,11 @@ static int64_t rank_answer(const struct view_answer *answer)
 	if (answer->is_foreign || answer->is_left_behind)
 		return 0;
 	if (answer->health)
-		return 1 + (int64_t)answer->health->voters_connected + (answer->health->in_contact ? INT64_C(1) << 32 : 0);
-	return answer->status ? 1 + 2 * (answer->status->in_contact != 0) + (strcmp(answer->status->role, "leader") == 0) : 0;
+		return 1 + (int64_t)answer->health->voters_connected +
+		       (answer->health->in_contact ? INT64_C(1) << 32 : 0);
+	return answer->status ? 1 + 2 * (answer->status->in_contact != 0) +
+	                                (strcmp(answer->status->role, "leader") == 0)
+	                      : 0;
 }
 
 /* `count` if there is none. */
@@ -174,14 +193,16 @@ static const Craton__Member *find_record(const struct cluster_view *view, const 
 {
 	const Craton__Member *found = NULL;
 	for (size_t i = 0; i < view->record_count; i++)
-		if (strcmp(view->records[i]->name, name) == 0 && (!found || found->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED))
+		if (strcmp(view->records[i]->name, name) == 0 &&
+		    (!found || found->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED))
 			found = view->records[i];
 	return found;
 }
 
 static bool is_working(const struct view_member *member)
 {
-	return view_belongs(member) && member->is_running && !member->is_suspended && !member->is_isolated && member->vitals.numbers[VITAL_ABSTAINS] <= 0;
+	return view_belongs(member) && member->is_running && !member->is_suspended &&
+	       !member->is_isolated && member->vitals.numbers[VITAL_ABSTAINS] <= 0;
 }
 
 static void add_peer(struct cluster_view *view, const Craton__PeerStatus *peer)
@@ -190,7 +211,10 @@ static void add_peer(struct cluster_view *view, const Craton__PeerStatus *peer)
 	if (!member) {
 		const Craton__Member *record = find_record(view, peer->name);
 		member = &view->members[view->count++];
-		read_answer(&(struct view_answer){ .name = peer->name, .address = record ? record->client_address : "" }, member);
+		read_answer(
+			&(struct view_answer){ .name = peer->name,
+		                               .address = record ? record->client_address : "" },
+			member);
 	}
 	member->peer = peer;
 	member->is_voter = peer->voter;
@@ -244,11 +268,17 @@ static void count_token(struct cluster_view *view, const struct view_member *mem
 	view->tokens_working += view_may_serve(member);
 }
 
-bool view_init(struct cluster_view *view, const struct view_answer *answers, size_t count, const Craton__MemberListReply *list, const char *file, int64_t wall_ms)
+bool view_init(struct cluster_view *view, const struct view_answer *answers, size_t count,
+               const Craton__MemberListReply *list, const char *file, int64_t wall_ms)
 {
 	size_t informed = find_informed(answers, count);
-	size_t peer_count = informed < count && answers[informed].status ? answers[informed].status->n_peers : 0;
-	*view = (struct cluster_view){ .records = list ? list->members : NULL, .record_count = list ? list->n_members : 0, .file = file, .wall_ms = wall_ms };
+	size_t peer_count = informed < count && answers[informed].status
+	                            ? answers[informed].status->n_peers
+	                            : 0;
+	*view = (struct cluster_view){ .records = list ? list->members : NULL,
+		                       .record_count = list ? list->n_members : 0,
+		                       .file = file,
+		                       .wall_ms = wall_ms };
 	view->members = calloc(count + peer_count + 1, sizeof *view->members);
 	if (!view->members)
 		return false;
@@ -256,12 +286,16 @@ bool view_init(struct cluster_view *view, const struct view_answer *answers, siz
 		read_answer(&answers[view->count], &view->members[view->count]);
 	if (informed < count)
 		add_informed(view, &view->members[informed]);
-	for (struct view_member *member = view->members; member < view->members + view->count; member++) {
-		member->record = view_belongs(member) ? find_record(view, view_get_node(member)) : NULL;
+	for (struct view_member *member = view->members; member < view->members + view->count;
+	     member++) {
+		member->record = view_belongs(member) ? find_record(view, view_get_node(member))
+		                                      : NULL;
 		if (!member->has_answered && member->record)
 			member->is_witness = member->record->is_witness;
 		count_token(view, member);
-		view->has_majority |= view_belongs(member) && member->vitals.numbers[VITAL_HAS_MAJORITY] && !member->is_isolated;
+		view->has_majority |= view_belongs(member) &&
+		                      member->vitals.numbers[VITAL_HAS_MAJORITY] &&
+		                      !member->is_isolated;
 	}
 	return true;
 }
@@ -299,7 +333,9 @@ const char *view_name_state(const struct view_member *member)
 		return "connected";
 	if (state == NODE_SERVING && member->is_isolated)
 		return "isolated";
-	return member->answer.status && !member->is_witness ? member->answer.status->state : view_name_own_state((enum node_state)state, member->is_witness);
+	return member->answer.status && !member->is_witness
+	               ? member->answer.status->state
+	               : view_name_own_state((enum node_state)state, member->is_witness);
 }
 
 const char *view_name_role(const struct cluster_view *view, const struct view_member *member)
@@ -310,7 +346,8 @@ const char *view_name_role(const struct cluster_view *view, const struct view_me
 		return "learner";
 	if (!member->is_running)
 		return "voter";
-	return view->facts && strcmp(view->facts->leader, member->answer.name) == 0 ? "leader" : "follower";
+	return view->facts && strcmp(view->facts->leader, member->answer.name) == 0 ? "leader"
+	                                                                            : "follower";
 }
 
 const char *view_name_duty(Craton__Duty duty)

@@ -5,13 +5,18 @@
 
 #define NUMBER_MAX (INT64_C(1) << 60) /* so that sums and differences do not overflow */
 
-#define NAMES_SIZE_MAX 256 /* bytes of label, model and serial together, if all their bytes are escaped */
-_Static_assert(2 + VITAL_COUNT * 8 + VITAL_TEXT_COUNT * 4 + NAMES_SIZE_MAX + (VITAL_TEXT_COUNT - VITAL_TOKEN_TROUBLE) * VITAL_TEXT_SIZE <= VITALS_SIZE_MAX,
+/* bytes of label, model and serial together, if all their bytes are escaped */
+#define NAMES_SIZE_MAX 256
+_Static_assert(2 + VITAL_COUNT * 8 + VITAL_TEXT_COUNT * 4 + NAMES_SIZE_MAX +
+                               (VITAL_TEXT_COUNT - VITAL_TOKEN_TROUBLE) * VITAL_TEXT_SIZE <=
+                       VITALS_SIZE_MAX,
                "vitals do not fit a report");
 
 static const char *const state_names[] = {
-	[NODE_STARTING] = "starting",       [NODE_SERVING] = "serving",                 [NODE_STOPPING] = "stopping",   [NODE_TOKEN_OUT] = "token out",
-	[NODE_TOKEN_HANGS] = "token hangs", [NODE_NEEDS_ENROLMENT] = "needs enrolment", [NODE_STATE_COUNT] = "unknown",
+	[NODE_STARTING] = "starting",       [NODE_SERVING] = "serving",
+	[NODE_STOPPING] = "stopping",       [NODE_TOKEN_OUT] = "token out",
+	[NODE_TOKEN_HANGS] = "token hangs", [NODE_NEEDS_ENROLMENT] = "needs enrolment",
+	[NODE_STATE_COUNT] = "unknown",
 };
 
 const char *node_state_name(enum node_state state)
@@ -75,5 +80,6 @@ bool vitals_unpack(const uint8_t *data, size_t size, struct vitals *out)
 		const uint8_t *text = i < count ? cursor_block(&in, &text_size) : NULL;
 		vitals_set_text(out, (enum vital_text)i, text, text ? text_size : 0);
 	}
-	return !in.failed && out->numbers[VITAL_STATE] >= 0 && out->numbers[VITAL_STATE] < NODE_STATE_COUNT;
+	return !in.failed && out->numbers[VITAL_STATE] >= 0 &&
+	       out->numbers[VITAL_STATE] < NODE_STATE_COUNT;
 }

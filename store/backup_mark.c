@@ -13,8 +13,12 @@ static enum err read_mark(struct database *database, struct backup_mark *out)
 
 static enum err write_mark(struct directory *directory, const struct backup_mark *mark)
 {
-	uint64_t numbers[] = { mark->first_index, mark->backup_index, mark->change_index, (uint64_t)mark->unsaved_ms };
-	return directory->level < BACKUP_MARK_LEVEL ? ERR_OK : table_setting_write_numbers(directory, SETTING_BACKUP_MARK, numbers, COUNT(numbers));
+	uint64_t numbers[] = { mark->first_index, mark->backup_index, mark->change_index,
+		               (uint64_t)mark->unsaved_ms };
+	return directory->level < BACKUP_MARK_LEVEL
+	               ? ERR_OK
+	               : table_setting_write_numbers(directory, SETTING_BACKUP_MARK, numbers,
+	                                             COUNT(numbers));
 }
 
 enum err backup_mark_begin(struct directory *directory)
@@ -29,7 +33,8 @@ enum err backup_mark_begin(struct directory *directory)
 
 enum err backup_mark_note_restore(struct directory *directory)
 {
-	return write_mark(directory, &(struct backup_mark){ directory->index, directory->index, directory->index, 0 });
+	return write_mark(directory, &(struct backup_mark){ directory->index, directory->index,
+	                                                    directory->index, 0 });
 }
 
 static enum err note_change(struct directory *directory)
@@ -37,19 +42,24 @@ static enum err note_change(struct directory *directory)
 	struct backup_mark mark;
 	enum err err = read_mark(&directory->writer, &mark);
 	mark.change_index = directory->index;
-	if (!mark.unsaved_ms || mark.unsaved_ms > directory->now_ms) /* a time in the future is from a clock that was ahead */
+	/* a time in the future is from a clock that was ahead */
+	if (!mark.unsaved_ms || mark.unsaved_ms > directory->now_ms)
 		mark.unsaved_ms = directory->now_ms;
 	return err == ERR_OK ? write_mark(directory, &mark) : err;
 }
 
-/* Changes have raced with the backup. Each was a request, so none is older than the first request after the backup, unless records were pruned since. */
+/* Changes have raced with the backup. Each was a request, so none is older than the first request
+ * after the backup, unless records were pruned since. */
 static enum err advance_unsaved_time(struct directory *directory, struct backup_mark *mark)
 {
 	bool is_pruned;
 	uint64_t time_ms = 0;
 	enum err err = table_request_forgotten(directory, mark->backup_index, &is_pruned);
 	if (err == ERR_OK && !is_pruned)
-		err = database_read_number(&directory->writer, DATABASE_BIND(&directory->writer, REQUEST_TIME_AFTER, SQL_INT(mark->backup_index)), &time_ms);
+		err = database_read_number(&directory->writer,
+		                           DATABASE_BIND(&directory->writer, REQUEST_TIME_AFTER,
+		                                         SQL_INT(mark->backup_index)),
+		                           &time_ms);
 	if ((int64_t)time_ms > mark->unsaved_ms)
 		mark->unsaved_ms = (int64_t)time_ms;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -59,7 +69,8 @@ static enum err note_backup(struct directory *directory, uint64_t index)
 {
 	struct backup_mark mark;
 	enum err err = read_mark(&directory->writer, &mark);
-	if (err != ERR_OK || index <= mark.backup_index || index < mark.first_index || index >= directory->index)
+	if (err != ERR_OK || index <= mark.backup_index || index < mark.first_index ||
+	    index >= directory->index)
 		return err;
 	mark.backup_index = index;
 	if (mark.change_index <= index)
@@ -73,14 +84,22 @@ static enum err note_backup(struct directory *directory, uint64_t index)
 enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event)
 {
 	static const Craton__Event__ChangeCase without_keys[] = {
-		CRATON__EVENT__CHANGE_LOGIN_FAILED, CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED, CRATON__EVENT__CHANGE_SLOT_UNLOCKED,
-		CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED, CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED, CRATON__EVENT__CHANGE_MEMBER_CHANGED,
-		CRATON__EVENT__CHANGE_USAGE_COUNTED, CRATON__EVENT__CHANGE_TICK, CRATON__EVENT__CHANGE_RENEWAL_CHANGED,
+		CRATON__EVENT__CHANGE_LOGIN_FAILED,
+		CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED,
+		CRATON__EVENT__CHANGE_SLOT_UNLOCKED,
+		CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED,
+		CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED,
+		CRATON__EVENT__CHANGE_MEMBER_CHANGED,
+		CRATON__EVENT__CHANGE_USAGE_COUNTED,
+		CRATON__EVENT__CHANGE_TICK,
+		CRATON__EVENT__CHANGE_RENEWAL_CHANGED,
 	};
 	if (directory->level < BACKUP_MARK_LEVEL)
 		return ERR_OK;
 	if (event->change_case == CRATON__EVENT__CHANGE_SETTING_CHANGED)
-		return strcmp(event->setting_changed->name, SETTING_BACKUP) == 0 ? note_backup(directory, event->setting_changed->backup_index) : ERR_OK;
+		return strcmp(event->setting_changed->name, SETTING_BACKUP) == 0
+		               ? note_backup(directory, event->setting_changed->backup_index)
+		               : ERR_OK;
 	for (size_t i = 0; i < COUNT(without_keys); i++)
 		if (event->change_case == without_keys[i])
 			return ERR_OK;

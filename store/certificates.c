@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAME_PART_SIZE 12  /* bytes of each hash */
+#define NAME_PART_SIZE 12 /* bytes of each hash */
 #define ENTRY_PACKED_MAX 320
 
 /* ---- entries */
@@ -42,15 +42,18 @@ static const uint8_t *get_key(const Craton__CertificateInfo *entry)
 bool certificate_entry_is_well_formed(const Craton__CertificateInfo *entry)
 {
 	struct identity identity;
-	return entry && identity_parse_short(&identity, entry->identity) && (entry->key.len == 0 || entry->key.len == SHA256_SIZE) &&
-	       entry->serial.len <= CERTIFICATE_SERIAL_MAX && (!entry->author.len || entry->author.len == SHA256_SIZE);
+	return entry && identity_parse_short(&identity, entry->identity) &&
+	       (entry->key.len == 0 || entry->key.len == SHA256_SIZE) &&
+	       entry->serial.len <= CERTIFICATE_SERIAL_MAX &&
+	       (!entry->author.len || entry->author.len == SHA256_SIZE);
 }
 
 Craton__CertificateInfo *certificates_unpack_setting(const char *name, const struct bytes *value)
 {
 	if (!setting_is_of_type(name, SETTING_CERTIFICATE))
 		return NULL;
-	Craton__CertificateInfo *entry = craton__certificate_info__unpack(NULL, value->size, value->data);
+	Craton__CertificateInfo *entry = craton__certificate_info__unpack(NULL, value->size,
+	                                                                  value->data);
 	if (!entry || certificate_entry_is_well_formed(entry))
 		return entry;
 	craton__certificate_info__free_unpacked(entry, NULL);
@@ -87,12 +90,14 @@ static enum err add_entry(void *list, const char *name, const struct bytes *valu
 	return entry ? certificates_append(list, entry) : ERR_NO_MEMORY;
 }
 
-enum err certificates_load(struct database *database, const char *prefix, Craton__CertificateListReply *list)
+enum err certificates_load(struct database *database, const char *prefix,
+                           Craton__CertificateListReply *list)
 {
 	return settings_visit(database, prefix, add_entry, list);
 }
 
-enum err certificates_find_entry(struct database *database, const uint8_t *key, const char *identity, bool *is_there)
+enum err certificates_find_entry(struct database *database, const uint8_t *key,
+                                 const char *identity, bool *is_there)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	struct setting_name name = name_entry(key, identity);
@@ -102,8 +107,10 @@ enum err certificates_find_entry(struct database *database, const uint8_t *key, 
 	return err;
 }
 
-/* The identity is read first: a revocation that commits between the two reads is then seen by its keys. */
-static enum err judge_key(struct database *database, const char *identity, const struct key_forms *key, Craton__Revocation *out)
+/* The identity is read first: a revocation that commits between the two reads is then seen by its
+ * keys. */
+static enum err judge_key(struct database *database, const char *identity,
+                          const struct key_forms *key, Craton__Revocation *out)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	enum err err = certificates_load(database, name_entry(NULL, identity).text, &list);
@@ -119,7 +126,8 @@ uint64_t directory_revocations(struct directory *directory)
 	return atomic_load(&directory->open_revocations);
 }
 
-enum err certificates_judge(struct directory *directory, const char *identity, const struct key_forms *key, Craton__Revocation *out)
+enum err certificates_judge(struct directory *directory, const char *identity,
+                            const struct key_forms *key, Craton__Revocation *out)
 {
 	struct database *reader = NULL;
 	*out = CRATON__REVOCATION__NOT_REVOKED;
@@ -140,15 +148,18 @@ enum err certificates_read(struct directory *directory, Craton__CertificateListR
 static bool is_of_cluster(struct database *database, const struct bytes *cluster)
 {
 	bool is_same;
-	return cluster->size == ID_SIZE && setting_compare(database, SETTING_CLUSTER, cluster, &is_same) == ERR_OK && is_same;
+	return cluster->size == ID_SIZE &&
+	       setting_compare(database, SETTING_CLUSTER, cluster, &is_same) == ERR_OK && is_same;
 }
 
-void certificates_read_folder(const char *folder, const struct bytes *cluster, Craton__CertificateListReply *out)
+void certificates_read_folder(const char *folder, const struct bytes *cluster,
+                              Craton__CertificateListReply *out)
 {
 	struct database database = { .db = NULL };
 	struct complaint ignored;
 	char *path = file_path(folder, DIRECTORY_FILE);
-	if (path && database_open(&database, path, DATABASE_READ, &ignored) == ERR_OK && is_of_cluster(&database, cluster))
+	if (path && database_open(&database, path, DATABASE_READ, &ignored) == ERR_OK &&
+	    is_of_cluster(&database, cluster))
 		certificates_load(&database, SETTING_CERTIFICATE, out);
 	database_close(&database);
 	free(path);
@@ -159,7 +170,8 @@ bool certificates_setting_is_well_formed(const char *name, const struct bytes *v
 	if (strcmp(name, SETTING_REVOKED_NODE_KEYS) == 0)
 		return value->size <= (size_t)REVOKED_KEYS_MAX * SHA256_SIZE;
 	if (!setting_is_of_type(name, SETTING_CERTIFICATE))
-		return !setting_is_of_type(name, SETTING_RENEWAL) || renewals_setting_is_well_formed(value);
+		return !setting_is_of_type(name, SETTING_RENEWAL) ||
+		       renewals_setting_is_well_formed(value);
 	Craton__CertificateInfo *entry = certificates_unpack_setting(name, value);
 	craton__certificate_info__free_unpacked(entry, NULL);
 	return entry != NULL;
@@ -191,7 +203,8 @@ static enum err write_totals(struct directory *directory)
 
 /* ---- applying */
 
-static struct key_forms get_known_forms(const struct directory *directory, const Craton__CertificateInfo *entry)
+static struct key_forms get_known_forms(const struct directory *directory,
+                                        const Craton__CertificateInfo *entry)
 {
 	Craton__CertificateInfo known = *entry;
 	if (directory->level < KEY_FORMS_LEVEL)
@@ -203,7 +216,9 @@ static struct key_forms get_known_forms(const struct directory *directory, const
 static const char *get_node_name(const Craton__CertificateInfo *entry)
 {
 	static const char kind[] = "node:";
-	return strncmp(entry->identity, kind, sizeof kind - 1) == 0 ? entry->identity + sizeof kind - 1 : NULL;
+	return strncmp(entry->identity, kind, sizeof kind - 1) == 0
+	               ? entry->identity + sizeof kind - 1
+	               : NULL;
 }
 
 static enum err add_revoked_node_key(struct directory *directory, const uint8_t *key)
@@ -215,20 +230,23 @@ static enum err add_revoked_node_key(struct directory *directory, const uint8_t 
 		buf_consume(&keys, SHA256_SIZE);
 	buf_add(&keys, key, SHA256_SIZE);
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
-		err = keys.failed ? ERR_NO_MEMORY : table_setting_write(directory, SETTING_REVOKED_NODE_KEYS, &(struct bytes){ keys.data, keys.size });
+		err = keys.failed ? ERR_NO_MEMORY
+		                  : table_setting_write(directory, SETTING_REVOKED_NODE_KEYS,
+		                                        &(struct bytes){ keys.data, keys.size });
 	buf_finish(&keys);
 	return err;
 }
 
 /* Only the fields that this level knows are stored. */
-static enum err write_entry(struct directory *directory, const Craton__CertificateInfo *from, ProtobufCBinaryData author, int64_t recorded_ms,
-                            int64_t revoked_ms)
+static enum err write_entry(struct directory *directory, const Craton__CertificateInfo *from,
+                            ProtobufCBinaryData author, int64_t recorded_ms, int64_t revoked_ms)
 {
 	Craton__CertificateInfo entry = CRATON__CERTIFICATE_INFO__INIT;
 	struct setting_name name = name_entry(get_key(from), from->identity);
 	struct key_forms forms = get_known_forms(directory, from);
 	uint8_t packed[ENTRY_PACKED_MAX];
-	if (get_key(from) && forms.count && memcmp(forms.hashes[0], from->key.data, SHA256_SIZE) != 0)
+	if (get_key(from) && forms.count &&
+	    memcmp(forms.hashes[0], from->key.data, SHA256_SIZE) != 0)
 		entry.forms = (ProtobufCBinaryData){ SHA256_SIZE, forms.hashes[0] };
 	entry.identity = from->identity;
 	entry.key = from->key;
@@ -239,8 +257,12 @@ static enum err write_entry(struct directory *directory, const Craton__Certifica
 	entry.author = author;
 	entry.recorded_ms = recorded_ms;
 	entry.revoked_ms = revoked_ms;
-	enum err err = table_setting_write(directory, name.text, &(struct bytes){ packed, craton__certificate_info__pack(&entry, packed) });
-	return err == ERR_OK && revoked_ms && get_key(from) && get_node_name(from) ? add_revoked_node_key(directory, get_key(from)) : err;
+	enum err err = table_setting_write(
+		directory, name.text,
+		&(struct bytes){ packed, craton__certificate_info__pack(&entry, packed) });
+	return err == ERR_OK && revoked_ms && get_key(from) && get_node_name(from)
+	               ? add_revoked_node_key(directory, get_key(from))
+	               : err;
 }
 
 /* Never 0, which stands for "not". */
@@ -252,12 +274,15 @@ static int64_t get_entry_time_ms(const struct directory *directory)
 /* Empty for root, and below the level. */
 static ProtobufCBinaryData get_author(const struct directory *directory, const Craton__Event *event)
 {
-	bool has_author = directory->level >= CERTIFICATE_AUTHORS_LEVEL && event->actor && event->actor->key.len == SHA256_SIZE;
+	bool has_author = directory->level >= CERTIFICATE_AUTHORS_LEVEL && event->actor &&
+	                  event->actor->key.len == SHA256_SIZE;
 	return has_author ? event->actor->key : (ProtobufCBinaryData){ 0, NULL };
 }
 
-/* Sets the outcome: whether `added` entries fit below `limit`, or else into the reserve, of which they then use up the author's share. */
-static enum err take_room(struct directory *directory, ProtobufCBinaryData author, uint64_t added, uint64_t limit, struct request_record *record)
+/* Sets the outcome: whether `added` entries fit below `limit`, or else into the reserve, of which
+ * they then use up the author's share. */
+static enum err take_room(struct directory *directory, ProtobufCBinaryData author, uint64_t added,
+                          uint64_t limit, struct request_record *record)
 {
 	struct setting_name name = { SETTING_RESERVE_USED };
 	uint64_t used = 0, total = directory->certificates + added;
@@ -275,13 +300,15 @@ static enum err take_room(struct directory *directory, ProtobufCBinaryData autho
 	return table_setting_write_numbers(directory, name.text, &used, 1);
 }
 
-/* The record of a key under a revoked identity stays: it also admits later certificates of that key. */
+/* The record of a key under a revoked identity stays: it also admits later certificates of that
+ * key. */
 static enum err drop_if_expired(struct directory *directory, const Craton__CertificateInfo *entry)
 {
 	bool is_needed;
 	if (entry->revoked_ms || entry->expires_ms >= directory->now_ms)
 		return ERR_OK;
-	enum err err = certificates_find_entry(&directory->writer, NULL, entry->identity, &is_needed);
+	enum err err = certificates_find_entry(&directory->writer, NULL, entry->identity,
+	                                       &is_needed);
 	if (err != ERR_OK || is_needed)
 		return err;
 	struct setting_name name = name_entry(get_key(entry), entry->identity);
@@ -299,7 +326,8 @@ static enum err drop_expired(struct directory *directory)
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
-enum err certificates_record(struct directory *directory, const Craton__Event *event, const Craton__CertificateInfo *entry, struct request_record *record)
+enum err certificates_record(struct directory *directory, const Craton__Event *event,
+                             const Craton__CertificateInfo *entry, struct request_record *record)
 {
 	Craton__Revocation revocation;
 	bool is_there = false;
@@ -308,36 +336,45 @@ enum err certificates_record(struct directory *directory, const Craton__Event *e
 	record->outcome = OUTCOME_CONFLICT;
 	if (err != ERR_OK || revocation == CRATON__REVOCATION__REVOKED_KEY)
 		return err;
-	err = certificates_find_entry(&directory->writer, get_key(entry), entry->identity, &is_there);
+	err = certificates_find_entry(&directory->writer, get_key(entry), entry->identity,
+	                              &is_there);
 	if (err == ERR_OK && !is_there && directory->certificates >= CERTIFICATES_RECORDED_MAX)
 		err = drop_expired(directory);
 	if (err == ERR_OK)
-		err = take_room(directory, get_author(directory, event), !is_there, CERTIFICATES_RECORDED_MAX, record);
+		err = take_room(directory, get_author(directory, event), !is_there,
+		                CERTIFICATES_RECORDED_MAX, record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
 	directory->certificates += !is_there;
-	err = write_entry(directory, entry, get_author(directory, event), get_entry_time_ms(directory), 0);
+	err = write_entry(directory, entry, get_author(directory, event),
+	                  get_entry_time_ms(directory), 0);
 	if (err == ERR_OK && get_node_name(entry))
-		err = table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED, record->index);
+		err = table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED,
+		                        record->index);
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
-static enum err apply_certificate_recorded(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_certificate_recorded(struct directory *directory, const Craton__Event *event,
+                                           struct request_record *record)
 {
 	const Craton__CertificateInfo *entry = event->certificate_recorded;
-	bool is_applicable = directory->level >= CERTIFICATES_LEVEL && certificate_entry_is_well_formed(entry) && get_key(entry);
+	bool is_applicable = directory->level >= CERTIFICATES_LEVEL &&
+	                     certificate_entry_is_well_formed(entry) && get_key(entry);
 	return is_applicable ? certificates_record(directory, event, entry, record) : ERR_OK;
 }
 
-static enum err record_certificates(struct event_record *record, const char *action, Craton__CertificateInfo *const *list, size_t count)
+static enum err record_certificates(struct event_record *record, const char *action,
+                                    Craton__CertificateInfo *const *list, size_t count)
 {
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < count; i++) {
 		audit_detail_begin(&record->detail);
 		if (list[i]->key.len)
-			audit_detail_add_hex(&record->detail, "key=", list[i]->key.data, list[i]->key.len);
+			audit_detail_add_hex(&record->detail, "key=", list[i]->key.data,
+			                     list[i]->key.len);
 		if (list[i]->serial.len)
-			audit_detail_add_hex(&record->detail, " serial=", list[i]->serial.data, list[i]->serial.len);
+			audit_detail_add_hex(&record->detail, " serial=", list[i]->serial.data,
+			                     list[i]->serial.len);
 		err = audit_record_named(record, action, list[i]->identity);
 	}
 	return err;
@@ -348,25 +385,32 @@ static enum err record_recording(struct event_record *record, const Craton__Even
 	return record_certificates(record, "certificate.record", &event->certificate_recorded, 1);
 }
 
-const struct event_kind event_certificate_recorded = { apply_certificate_recorded, NULL, record_recording, EVENT_MAY_REVOKE };
+const struct event_kind event_certificate_recorded = { apply_certificate_recorded, NULL,
+	                                               record_recording, EVENT_MAY_REVOKE };
 
-/* Revokes the entries of the target's key, or without one those of its identity. Adds the target if it has no entry.
- * A revocation that another administrator repeats has no author any more, so it is not forgotten with the entries of either. */
-static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target, ProtobufCBinaryData author)
+/* Revokes the entries of the target's key, or without one those of its identity. Adds the target if
+ * it has no entry. A revocation that another administrator repeats has no author any more, so it is
+ * not forgotten with the entries of either. */
+static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target,
+                              ProtobufCBinaryData author)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	struct setting_name prefix = name_entry(get_key(target), NULL);
 	bool is_there = false;
-	enum err err = certificates_load(&directory->writer, get_key(target) ? prefix.text : SETTING_CERTIFICATE, &list);
+	enum err err = certificates_load(
+		&directory->writer, get_key(target) ? prefix.text : SETTING_CERTIFICATE, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
 		const Craton__CertificateInfo *entry = list.entries[i];
 		bool is_of_identity = strcmp(entry->identity, target->identity) == 0;
 		is_there |= is_of_identity && entry->key.len == target->key.len;
 		bool is_named = get_key(target) || (is_of_identity && !get_key(entry));
 		if (!entry->revoked_ms && (get_key(target) || is_of_identity))
-			err = write_entry(directory, entry, is_named ? author : entry->author, entry->recorded_ms, get_entry_time_ms(directory));
-		else if (is_named && entry->author.len && !(author.len && memcmp(entry->author.data, author.data, SHA256_SIZE) == 0))
-			err = write_entry(directory, entry, (ProtobufCBinaryData){ 0, NULL }, entry->recorded_ms, entry->revoked_ms);
+			err = write_entry(directory, entry, is_named ? author : entry->author,
+			                  entry->recorded_ms, get_entry_time_ms(directory));
+		else if (is_named && entry->author.len &&
+		         !(author.len && memcmp(entry->author.data, author.data, SHA256_SIZE) == 0))
+			err = write_entry(directory, entry, (ProtobufCBinaryData){ 0, NULL },
+			                  entry->recorded_ms, entry->revoked_ms);
 	}
 	certificates_release(&list);
 	if (err != ERR_OK || is_there)
@@ -375,39 +419,46 @@ static enum err revoke_target(struct directory *directory, const Craton__Certifi
 	return write_entry(directory, target, author, 0, get_entry_time_ms(directory));
 }
 
-/* Also one that was only requested: the authority may have signed it already. The renewals that end make room for the entries. */
+/* Also one that was only requested: the authority may have signed it already. The renewals that end
+ * make room for the entries. */
 static enum err revoke_successors(struct directory *directory, const Craton__Event *event)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	enum err err = renewals_take_successors(directory, event->certificates_revoked, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_renewals; i++)
-		err = revoke_target(directory, list.renewals[i]->successor, get_author(directory, event));
+		err = revoke_target(directory, list.renewals[i]->successor,
+		                    get_author(directory, event));
 	certificates_release(&list);
 	return err;
 }
 
-static enum err count_new_entries(struct directory *directory, const Craton__CertificatesRevoked *event, uint64_t *count)
+static enum err count_new_entries(struct directory *directory,
+                                  const Craton__CertificatesRevoked *event, uint64_t *count)
 {
 	enum err err = ERR_OK;
 	*count = 0;
 	for (size_t i = 0; err == ERR_OK && i < event->n_targets; i++) {
 		bool is_there;
-		err = certificates_find_entry(&directory->writer, get_key(event->targets[i]), event->targets[i]->identity, &is_there);
+		err = certificates_find_entry(&directory->writer, get_key(event->targets[i]),
+		                              event->targets[i]->identity, &is_there);
 		*count += !is_there;
 	}
 	return err;
 }
 
-bool certificates_revocation_is_applicable(const struct directory *directory, const Craton__CertificatesRevoked *event)
+bool certificates_revocation_is_applicable(const struct directory *directory,
+                                           const Craton__CertificatesRevoked *event)
 {
 	for (size_t i = 0; i < event->n_targets; i++)
 		if (!certificate_entry_is_well_formed(event->targets[i]))
 			return false;
-	return directory->level >= CERTIFICATES_LEVEL && event->n_targets > 0 && event->n_targets <= REVOCATION_TARGETS_MAX;
+	return directory->level >= CERTIFICATES_LEVEL && event->n_targets > 0 &&
+	       event->n_targets <= REVOCATION_TARGETS_MAX;
 }
 
 /* OUTCOME_CONFLICT: its condition fails. OUTCOME_OVER_QUOTA. */
-static enum err apply_certificates_revoked(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_certificates_revoked(struct directory *directory, const Craton__Event *event,
+                                           struct request_record *record)
 {
 	const Craton__CertificatesRevoked *change = event->certificates_revoked;
 	uint64_t added;
@@ -418,15 +469,18 @@ static enum err apply_certificates_revoked(struct directory *directory, const Cr
 		return ERR_OK;
 	enum err err = count_new_entries(directory, change, &added);
 	if (err == ERR_OK)
-		err = take_room(directory, get_author(directory, event), added, CERTIFICATES_MAX, record);
+		err = take_room(directory, get_author(directory, event), added, CERTIFICATES_MAX,
+		                record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
 	for (size_t i = 0; err == ERR_OK && i < change->n_targets; i++) {
 		const Craton__CertificateInfo *target = change->targets[i];
-		enum member_mark mark = get_key(target) ? MEMBER_MARK_KEY_REVOKED : MEMBER_MARK_REVOKED;
+		enum member_mark mark = get_key(target) ? MEMBER_MARK_KEY_REVOKED
+		                                        : MEMBER_MARK_REVOKED;
 		err = revoke_target(directory, target, get_author(directory, event));
 		if (err == ERR_OK && get_node_name(target))
-			err = table_member_mark(directory, get_node_name(target), mark, record->index);
+			err = table_member_mark(directory, get_node_name(target), mark,
+			                        record->index);
 	}
 	if (err == ERR_OK)
 		err = revoke_successors(directory, event);
@@ -436,27 +490,38 @@ static enum err apply_certificates_revoked(struct directory *directory, const Cr
 
 static enum err record_revocation(struct event_record *record, const Craton__Event *event)
 {
-	return record_certificates(record, "certificate.revoke", event->certificates_revoked->targets, event->certificates_revoked->n_targets);
+	return record_certificates(record, "certificate.revoke",
+	                           event->certificates_revoked->targets,
+	                           event->certificates_revoked->n_targets);
 }
 
-const struct event_kind event_certificates_revoked = { apply_certificates_revoked, NULL, record_revocation, EVENT_MAY_REVOKE };
+const struct event_kind event_certificates_revoked = { apply_certificates_revoked, NULL,
+	                                               record_revocation, EVENT_MAY_REVOKE };
 
-static enum err forget_entry(struct directory *directory, const Craton__CertificateInfo *entry, uint64_t index)
+static enum err forget_entry(struct directory *directory, const Craton__CertificateInfo *entry,
+                             uint64_t index)
 {
-	enum err err = table_setting_remove(directory, name_entry(get_key(entry), entry->identity).text);
+	enum err err = table_setting_remove(directory,
+	                                    name_entry(get_key(entry), entry->identity).text);
 	directory->certificates--;
-	return err == ERR_OK && !get_key(entry) && get_node_name(entry) ? table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED, index) : err;
+	return err == ERR_OK && !get_key(entry) && get_node_name(entry)
+	               ? table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED,
+	                                   index)
+	               : err;
 }
 
-/* The keys of nodes for clients are collected again: made-up ones may have pushed out the others. */
-static enum err apply_certificate_forget(struct directory *directory, const Craton__Event *event, struct request_record *record)
+/* The keys of nodes for clients are collected again: made-up ones may have pushed out the
+ * others. */
+static enum err apply_certificate_forget(struct directory *directory, const Craton__Event *event,
+                                         struct request_record *record)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	if (directory->level < CERTIFICATE_AUTHORS_LEVEL || event->actor)
 		return ERR_OK;
 	enum err err = certificates_load(&directory->writer, SETTING_CERTIFICATE, &list);
 	if (err == ERR_OK)
-		err = table_setting_write(directory, SETTING_REVOKED_NODE_KEYS, &(struct bytes){ "", 0 });
+		err = table_setting_write(directory, SETTING_REVOKED_NODE_KEYS,
+		                          &(struct bytes){ "", 0 });
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
 		const Craton__CertificateInfo *entry = list.entries[i];
 		if (certificate_is_to_forget(entry, event->certificate_forget))
@@ -466,22 +531,28 @@ static enum err apply_certificate_forget(struct directory *directory, const Crat
 	}
 	certificates_release(&list);
 	record->outcome = OUTCOME_DONE;
-	directory->revocations++; /* under a revoked identity, a key without its record is refused */
+	/* under a revoked identity, a key without its record is refused */
+	directory->revocations++;
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
 static enum err record_forgetting(struct event_record *record, const Craton__Event *event)
 {
 	const Craton__CertificateForget *forget = event->certificate_forget;
-	audit_detail_add(&record->detail, "since_ms=%lld until_ms=%lld", (long long)forget->since_ms, (long long)forget->until_ms);
+	audit_detail_add(&record->detail, "since_ms=%lld until_ms=%lld",
+	                 (long long)forget->since_ms, (long long)forget->until_ms);
 	if (forget->author)
-		audit_detail_add_hex(&record->detail, " key=", forget->author->key.data, forget->author->key.len);
-	return audit_record_named(record, "certificate.forget", forget->author ? forget->author->identity : NULL);
+		audit_detail_add_hex(&record->detail, " key=", forget->author->key.data,
+		                     forget->author->key.len);
+	return audit_record_named(record, "certificate.forget",
+	                          forget->author ? forget->author->identity : NULL);
 }
 
-const struct event_kind event_certificate_forget = { apply_certificate_forget, NULL, record_forgetting, EVENT_MAY_REVOKE };
+const struct event_kind event_certificate_forget = { apply_certificate_forget, NULL,
+	                                             record_forgetting, EVENT_MAY_REVOKE };
 
-enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor, bool *is_revoked)
+enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor,
+                                  bool *is_revoked)
 {
 	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
 	enum err err = ERR_OK;
@@ -493,7 +564,8 @@ enum err certificates_judge_actor(struct directory *directory, const Craton__Cer
 	return err;
 }
 
-enum err certificates_judge_entry(struct database *database, const Craton__CertificateInfo *entry, Craton__Revocation *out)
+enum err certificates_judge_entry(struct database *database, const Craton__CertificateInfo *entry,
+                                  Craton__Revocation *out)
 {
 	struct key_forms forms = certificate_get_forms(entry);
 	return judge_key(database, entry->identity, &forms, out);

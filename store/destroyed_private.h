@@ -1,4 +1,5 @@
-/* The parts of the grace period (destroyed.h), for the files of this module. Functions that take a directory are for the writer's thread. */
+/* The parts of the grace period (destroyed.h), for the files of this module. Functions that take a
+ * directory are for the writer's thread. */
 #pragma once
 #include "store/destroyed.h"
 #include "store/parts.h"
@@ -12,18 +13,20 @@
 /* All on the clock of retention. */
 struct grace {
 	int64_t now_ms;
-	uint64_t setting_ms;    /* keep-destroyed */
-	uint64_t longer_ms;     /* the earlier period that holds after the setting was shortened, */
-	int64_t longer_end_ms;  /* and until when; 0: there is none */
-	int64_t hold_ms;        /* nothing expires before this time, because the cluster was restored */
+	uint64_t setting_ms;   /* keep-destroyed */
+	uint64_t longer_ms;    /* the earlier period that holds after the setting was shortened, */
+	int64_t longer_end_ms; /* and until when; 0: there is none */
+	int64_t hold_ms; /* nothing expires before this time, because the cluster was restored */
 };
 enum err grace_read(struct database *database, int64_t now_ms, struct grace *out);
-enum err grace_get(struct directory *directory, struct grace *out); /* all zero below DESTROYED_LEVEL */
+/* all zero below DESTROYED_LEVEL */
+enum err grace_get(struct directory *directory, struct grace *out);
 uint64_t grace_get_period_ms(const struct grace *grace);
 /* When a row with this expires_ms can be pruned, and no longer undeleted. */
 int64_t grace_get_end_ms(const struct grace *grace, int64_t expires_ms);
 /* Before a setting is written. */
-enum err grace_note_setting(struct directory *directory, const char *name, const struct bytes *value);
+enum err grace_note_setting(struct directory *directory, const char *name,
+                            const struct bytes *value);
 /* Lets the setting take effect, if it waits for an earlier period. */
 enum err grace_end_longer(struct directory *directory, const struct grace *grace);
 /* For a restore or a recovery: all that is kept gets a whole period from now. */
@@ -38,8 +41,10 @@ enum err destroyed_unpack(sqlite3_stmt *statement, Craton__Destroyed **out);
 enum err table_destroyed_add(struct directory *directory, const Craton__Destroyed *destroyed);
 enum err table_destroyed_change(struct directory *directory, const Craton__Destroyed *destroyed);
 enum err table_destroyed_remove(struct directory *directory, uint64_t number);
-/* For the check of a file: whether the columns of DESTROYED_CHECK_SQL agree with the body. *hash gets the hash that the row must have. */
-#define DESTROYED_CHECK_SQL "SELECT body, hash, number, slot, is_slot, shelf, expires, objects, bytes FROM destroyed"
+/* For the check of a file: whether the columns of DESTROYED_CHECK_SQL agree with the body. *hash
+ * gets the hash that the row must have. */
+#define DESTROYED_CHECK_SQL \
+	"SELECT body, hash, number, slot, is_slot, shelf, expires, objects, bytes FROM destroyed"
 bool destroyed_check_row(sqlite3_stmt *statement, const struct row_key *key, struct hash *hash);
 
 /* Runs a query that takes up to three numbers and gives up to two. ERR_NOT_FOUND: no row. */
@@ -51,7 +56,8 @@ struct number_query {
 };
 enum err destroyed_query(struct database *database, struct number_query *query);
 /* The lowest number that the purge names. ERR_NOT_FOUND. */
-enum err destroyed_find_purged(struct database *database, const Craton__Purge *purge, uint64_t *number);
+enum err destroyed_find_purged(struct database *database, const Craton__Purge *purge,
+                               uint64_t *number);
 
 /* ---- sql/shelf.c */
 
@@ -65,11 +71,14 @@ enum err shelf_remove_object(struct directory *directory, uint32_t shelf, uint64
 /* ---- apply/destroyed.c */
 
 /* Both keep nothing while there is no period. The object is still in its table. ERR_NOT_FOUND. */
-enum err destroyed_keep_object(struct directory *directory, uint64_t index, uint32_t slot, const struct id *id, bool *is_kept);
+enum err destroyed_keep_object(struct directory *directory, uint64_t index, uint32_t slot,
+                               const struct id *id, bool *is_kept);
 /* Before the slot's row is changed. If it is kept, so are its objects. */
-enum err destroyed_keep_slot(struct directory *directory, uint64_t index, uint32_t slot, bool is_removed, bool *is_kept);
+enum err destroyed_keep_slot(struct directory *directory, uint64_t index, uint32_t slot,
+                             bool is_removed, bool *is_kept);
 /* Appends the record object.VERB or slot.VERB to the audit trail. */
-enum err destroyed_record(struct directory *directory, const Craton__Destroyed *destroyed, const char *verb, bool is_automatic);
+enum err destroyed_record(struct directory *directory, const Craton__Destroyed *destroyed,
+                          const char *verb, bool is_automatic);
 
 /* ---- read/destroyed.c. In a read transaction, at any level. */
 

@@ -87,14 +87,16 @@ void guesses_fail(struct guesses *guesses, const uint8_t *client, int64_t now_ms
 {
 	struct guesser *guesser = client ? find(guesses, client) : NULL;
 	if (!guesser || !is_known(guesser))
-		guesses->strangers_ms = extend(guesses->strangers_ms, now_ms, STRANGERS_MS, 2 * PLACES_MS);
+		guesses->strangers_ms = extend(guesses->strangers_ms, now_ms, STRANGERS_MS,
+		                               2 * PLACES_MS);
 	if (client && !guesser)
 		guesser = add(guesses, client, 0);
 	if (!guesser)
 		return;
 	guesser->failures += guesser->failures < UINT32_MAX;
 	if (guesser->failures >= GUESSES_FREE)
-		guesser->locked_until_ms = extend(guesser->locked_until_ms, now_ms, lock_ms(guesser->failures), LOCK_SUM_MS_MAX);
+		guesser->locked_until_ms = extend(guesser->locked_until_ms, now_ms,
+		                                  lock_ms(guesser->failures), LOCK_SUM_MS_MAX);
 }
 
 void guesses_login(struct guesses *guesses, const uint8_t *client, int64_t now_ms)
@@ -126,16 +128,22 @@ void guesses_unlock(struct guesses *guesses)
 	guesses->strangers_ms = 0;
 }
 
-static struct guess_state state_of(const struct guesses *guesses, const struct guesser *guesser, int64_t now_ms)
+static struct guess_state state_of(const struct guesses *guesses, const struct guesser *guesser,
+                                   int64_t now_ms)
 {
-	int64_t taken_ms = is_known(guesser) ? 0 : time_left(guesses->strangers_ms, now_ms, 2 * PLACES_MS);
-	bool is_locked = time_left(guesser->locked_until_ms, now_ms, LOCK_SUM_MS_MAX) > 0 || taken_ms > PLACES_MS - STRANGERS_MS;
+	int64_t taken_ms = is_known(guesser)
+	                           ? 0
+	                           : time_left(guesses->strangers_ms, now_ms, 2 * PLACES_MS);
+	bool is_locked = time_left(guesser->locked_until_ms, now_ms, LOCK_SUM_MS_MAX) > 0 ||
+	                 taken_ms > PLACES_MS - STRANGERS_MS;
 	return (struct guess_state){
 		.is_known = is_known(guesser),
 		.failures = guesser->failures,
 		.is_locked = is_locked,
-		.is_final = !is_locked && (guesser->failures + 1 >= GUESSES_FREE || taken_ms > PLACES_MS - 2 * STRANGERS_MS),
-		.needs_login = guesser->failures > 0 || now_ms - guesser->login_ms > GUESSES_LOGIN_AGE_MS,
+		.is_final = !is_locked && (guesser->failures + 1 >= GUESSES_FREE ||
+		                           taken_ms > PLACES_MS - 2 * STRANGERS_MS),
+		.needs_login = guesser->failures > 0 ||
+		               now_ms - guesser->login_ms > GUESSES_LOGIN_AGE_MS,
 	};
 }
 
@@ -172,7 +180,8 @@ enum err guesses_pack(const struct guesses *guesses, struct buf *out)
 	for (size_t i = 0; i < guesses->count; i++) {
 		const struct guesser *guesser = &guesses->list[i];
 		craton__guesser__init(&items[i]);
-		items[i].client = (ProtobufCBinaryData){ GUESSER_SIZE, (uint8_t *)(uintptr_t)guesser->client };
+		items[i].client = (ProtobufCBinaryData){ GUESSER_SIZE,
+			                                 (uint8_t *)(uintptr_t)guesser->client };
 		items[i].failures = guesser->failures;
 		items[i].locked_until_ms = guesser->locked_until_ms;
 		items[i].login_ms = guesser->login_ms;
@@ -212,6 +221,7 @@ enum err guesses_unpack(const struct bytes *packed, struct guesses *out)
 struct setting_name guesses_name(uint32_t slot, Craton__Role role)
 {
 	struct setting_name name;
-	snprintf(name.text, sizeof name.text, SETTING_GUESSES "%" PRIu32 ".%s", slot, role == CRATON__ROLE__ROLE_SO ? "so" : "user");
+	snprintf(name.text, sizeof name.text, SETTING_GUESSES "%" PRIu32 ".%s", slot,
+	         role == CRATON__ROLE__ROLE_SO ? "so" : "user");
 	return name;
 }

@@ -39,11 +39,14 @@ enum err directory_take_level(struct directory *directory)
 	return err == ERR_OK ? schema_add_tables(&directory->writer, directory->level) : err;
 }
 
-enum err apply_level(struct directory *directory, const struct bytes *text, struct request_record *record)
+enum err apply_level(struct directory *directory, const struct bytes *text,
+                     struct request_record *record)
 {
 	uint32_t level;
 	if (!level_parse(text, &level) || level > LEVEL_KNOWN)
-		return ERR_OK; /* malformed: a level above LEVEL_KNOWN comes in an event that this program refuses */
+		/* malformed: a level above LEVEL_KNOWN comes in an event that this program
+		 * refuses */
+		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
 	if (level <= directory->level)
 		return ERR_OK;

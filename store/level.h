@@ -1,16 +1,18 @@
-/* The version gate. A level names everything that programs of one release write for each other: events and what applying
- * them does, the directory's tables, sealed objects, messages between nodes, and files that an older program must
- * open after a node went back to it.
+/* The version gate. A level names everything that programs of one release write for each other:
+ * events and what applying them does, the directory's tables, sealed objects, messages between
+ * nodes, and files that an older program must open after a node went back to it.
  *
- * The cluster works at the level that all its nodes know. A program that knows a higher one writes at the cluster's level until
- * the gate opens: by `craton cluster upgrade`, or by itself a day after the last node's upgrade (node/reconcile/gate.h). It never
- * closes again.
+ * The cluster works at the level that all its nodes know. A program that knows a higher one writes
+ * at the cluster's level until the gate opens: by `craton cluster upgrade`, or by itself a day
+ * after the last node's upgrade (node/reconcile/gate.h). It never closes again.
  *
  * How to change what nodes write for each other:
  *   - give the feature a constant in wire/levels.h;
- *   - propose the new event, or an old one with a new field, only if directory_level() is high enough, and set its
- *     Event.level, so that a node that went back to an older program stops there instead of misreading it;
- *   - in apply functions `directory->level` is the cluster's level as of the entry being applied: the same on every node. */
+ *   - propose the new event, or an old one with a new field, only if directory_level() is high
+ *     enough, and set its Event.level, so that a node that went back to an older program stops
+ *     there instead of misreading it;
+ *   - in apply functions `directory->level` is the cluster's level as of the entry being applied:
+ *     the same on every node. */
 #pragma once
 #include "base/crypto/digest.h"
 #include "store/setting_types.h"

@@ -26,7 +26,8 @@ const Craton__MemberRecord *members_find_id(const struct members *members, uint6
 const Craton__MemberRecord *members_find_name(const struct members *members, const char *name)
 {
 	for (size_t i = 0; i < members->count; i++)
-		if (!member_is_removed(members->list[i]->member) && strcmp(members->list[i]->member->name, name) == 0)
+		if (!member_is_removed(members->list[i]->member) &&
+		    strcmp(members->list[i]->member->name, name) == 0)
 			return members->list[i];
 	return NULL;
 }
@@ -44,7 +45,8 @@ void members_release(struct members *members)
 /* Records are checked before they are stored, so one that can't be unpacked means no memory. */
 static enum err add_record(sqlite3_stmt *statement, struct members *members)
 {
-	Craton__MemberRecord *record = column_unpack(statement, 0, &craton__member_record__descriptor);
+	Craton__MemberRecord *record = column_unpack(statement, 0,
+	                                             &craton__member_record__descriptor);
 	if (!record || !record->member || !ARRAY_APPEND(members->list, members->count, record)) {
 		craton__member_record__free_unpacked(record, NULL);
 		return ERR_NO_MEMORY;
@@ -79,7 +81,8 @@ enum err members_read(struct directory *directory, struct members *out)
 	return err;
 }
 
-static bool test_member(struct directory *directory, uint64_t id, bool (*test)(const Craton__Member *member))
+static bool test_member(struct directory *directory, uint64_t id,
+                        bool (*test)(const Craton__Member *member))
 {
 	struct members members;
 	if (members_read(directory, &members) != ERR_OK)
@@ -132,7 +135,8 @@ static void load_witnesses(struct directory *directory)
 		return;
 	for (size_t i = 0; i < members.count; i++) {
 		const Craton__Member *member = members.list[i]->member;
-		if (member->is_witness && !member_is_removed(member) && witnesses->count < WITNESSES_MAX)
+		if (member->is_witness && !member_is_removed(member) &&
+		    witnesses->count < WITNESSES_MAX)
 			witnesses->ids[witnesses->count++] = member->id;
 	}
 	witnesses->version = directory->members;
@@ -152,7 +156,8 @@ bool directory_is_witness(void *machine, uint64_t id)
 
 /* ------------------------------------------------------------------ applying */
 
-enum err table_member_write(struct directory *directory, const Craton__Member *member, uint64_t index)
+enum err table_member_write(struct directory *directory, const Craton__Member *member,
+                            uint64_t index)
 {
 	Craton__Member kept = CRATON__MEMBER__INIT; /* the fields of a record only */
 	Craton__MemberRecord record = CRATON__MEMBER_RECORD__INIT;
@@ -166,13 +171,15 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	kept.is_witness = member->is_witness;
 	record.member = &kept;
 	record.version = index;
-	enum err err = table_setting_write_message(directory, setting_name_member(SETTING_MEMBER, kept.id).text, &record.base);
+	enum err err = table_setting_write_message(
+		directory, setting_name_member(SETTING_MEMBER, kept.id).text, &record.base);
 	directory->members = index;
 	directory->news.has_setting = true;
 	return err;
 }
 
-enum err table_member_mark(struct directory *directory, const char *name, enum member_mark mark, uint64_t index)
+enum err table_member_mark(struct directory *directory, const char *name, enum member_mark mark,
+                           uint64_t index)
 {
 	struct members members;
 	enum err err = members_load(&directory->writer, &members);
@@ -190,7 +197,8 @@ enum err table_member_mark(struct directory *directory, const char *name, enum m
 
 bool member_is_well_formed(const Craton__Member *member)
 {
-	return member->name[0] && strlen(member->name) <= IDENTITY_NAME_MAX && member->address[0] && strlen(member->address) <= MEMBER_ADDRESS_MAX &&
+	return member->name[0] && strlen(member->name) <= IDENTITY_NAME_MAX && member->address[0] &&
+	       strlen(member->address) <= MEMBER_ADDRESS_MAX &&
 	       strlen(member->client_address) <= MEMBER_ADDRESS_MAX && member->id <= INT64_MAX &&
 	       (unsigned)member->stage <= CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 }
@@ -201,7 +209,8 @@ static bool is_taken(const struct members *members, const Craton__Member *member
 	for (size_t i = 0; i < members->count; i++) {
 		const Craton__Member *other = members->list[i]->member;
 		if (other->id != member->id && !member_is_removed(other) &&
-		    (strcmp(other->name, member->name) == 0 || strcmp(other->address, member->address) == 0))
+		    (strcmp(other->name, member->name) == 0 ||
+		     strcmp(other->address, member->address) == 0))
 			return true;
 	}
 	return false;
@@ -221,8 +230,10 @@ static bool is_to_vote(const Craton__Member *member)
 	return member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !member->learner;
 }
 
-/* Several nodes may be asked to remove members at the same time; here their removals have an order. */
-static bool costs_too_many_voters(const struct members *members, const Craton__Member *before, const Craton__Member *after)
+/* Several nodes may be asked to remove members at the same time; here their removals have an
+ * order. */
+static bool costs_too_many_voters(const struct members *members, const Craton__Member *before,
+                                  const Craton__Member *after)
 {
 	size_t left = 0;
 	for (size_t i = 0; i < members->count; i++)
@@ -233,20 +244,24 @@ static bool costs_too_many_voters(const struct members *members, const Craton__M
 bool members_is_last_token(const struct members *members, const Craton__Member *member)
 {
 	for (size_t i = 0; i < members->count; i++)
-		if (members->list[i]->member->id != member->id && member_has_token(members->list[i]->member))
+		if (members->list[i]->member->id != member->id &&
+		    member_has_token(members->list[i]->member))
 			return false;
 	return member_has_token(member);
 }
 
 /* The admission decides it. Below the gate, older nodes drop the field. */
-static bool is_witness_after(const struct directory *directory, const Craton__Member *before, const Craton__Member *after)
+static bool is_witness_after(const struct directory *directory, const Craton__Member *before,
+                             const Craton__Member *after)
 {
-	if (before->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED || after->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+	if (before->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED ||
+	    after->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
 		return before->is_witness;
 	return after->is_witness && directory->level >= WITNESS_LEVEL;
 }
 
-static enum err add_member(struct directory *directory, uint64_t index, const Craton__MemberChanged *event, const struct members *members,
+static enum err add_member(struct directory *directory, uint64_t index,
+                           const Craton__MemberChanged *event, const struct members *members,
                            struct request_record *record)
 {
 	Craton__Member member = *event->member;
@@ -259,22 +274,28 @@ static enum err add_member(struct directory *directory, uint64_t index, const Cr
 	member.is_revoked = is_same && present->member->is_revoked;
 	member.id = is_same ? present->member->id : next_id(members, event->above);
 	record->outcome = is_taken(members, &member) ? OUTCOME_CONFLICT : OUTCOME_DONE;
-	if (record->outcome == OUTCOME_CONFLICT || (is_same && !(is_invited && present->member->learner != member.learner)))
+	if (record->outcome == OUTCOME_CONFLICT ||
+	    (is_same && !(is_invited && present->member->learner != member.learner)))
 		return ERR_OK;
 	return table_member_write(directory, &member, index);
 }
 
-static enum err change_member(struct directory *directory, uint64_t index, const Craton__MemberChanged *event, const struct members *members,
+static enum err change_member(struct directory *directory, uint64_t index,
+                              const Craton__MemberChanged *event, const struct members *members,
                               struct request_record *record)
 {
 	const Craton__Member *member = event->member;
 	const Craton__MemberRecord *present = members_find_id(members, member->id);
-	if (present && (strcmp(present->member->name, member->name) != 0 || member->stage < present->member->stage))
+	if (present && (strcmp(present->member->name, member->name) != 0 ||
+	                member->stage < present->member->stage))
 		return ERR_OK;
-	bool is_current = event->version == (present ? present->version : 0) && !(present && member_is_removed(present->member));
-	bool is_conflict = !is_current || (!member_is_removed(member) && is_taken(members, member)) ||
-	                   (present && costs_too_many_voters(members, present->member, member)) ||
-	                   (present && member_is_removed(member) && directory->level >= WITNESS_LEVEL && members_is_last_token(members, present->member));
+	bool is_current = event->version == (present ? present->version : 0) &&
+	                  !(present && member_is_removed(present->member));
+	bool is_conflict =
+		!is_current || (!member_is_removed(member) && is_taken(members, member)) ||
+		(present && costs_too_many_voters(members, present->member, member)) ||
+		(present && member_is_removed(member) && directory->level >= WITNESS_LEVEL &&
+	         members_is_last_token(members, present->member));
 	record->outcome = is_conflict ? OUTCOME_CONFLICT : OUTCOME_DONE;
 	Craton__Member changed = *member;
 	changed.is_revoked = present && present->member->is_revoked;
@@ -282,11 +303,13 @@ static enum err change_member(struct directory *directory, uint64_t index, const
 	return is_conflict ? ERR_OK : table_member_write(directory, &changed, index);
 }
 
-static enum err apply_member_changed(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_member_changed(struct directory *directory, const Craton__Event *event,
+                                     struct request_record *record)
 {
 	const Craton__MemberChanged *change = event->member_changed;
 	struct members members;
-	if (directory->level < MEMBERS_LEVEL || !change->member || !member_is_well_formed(change->member))
+	if (directory->level < MEMBERS_LEVEL || !change->member ||
+	    !member_is_well_formed(change->member))
 		return ERR_OK;
 	enum err err = members_load(&directory->writer, &members);
 	if (err != ERR_OK)
@@ -301,7 +324,9 @@ static enum err apply_member_changed(struct directory *directory, const Craton__
 
 static enum err read_before_change(struct event_record *record, const Craton__Event *event)
 {
-	return event->member_changed->member ? audit_read_member(record, event->member_changed->member->id) : ERR_OK;
+	return event->member_changed->member
+	               ? audit_read_member(record, event->member_changed->member->id)
+	               : ERR_OK;
 }
 
 /* NULL: a node has written a founder's record, or announced its own address for clients. */
@@ -324,15 +349,19 @@ static enum err record_change(struct event_record *record, const Craton__Event *
 	const char *action = name_member_change(record->before.member, member);
 	if (!action && !record->directory->source)
 		return ERR_OK;
-	audit_detail_add(&record->detail, "address=%s learner=%s", member->address, member->learner ? "yes" : "no");
-	if (record->before.member && is_witness_after(record->directory, record->before.member, member))
+	audit_detail_add(&record->detail, "address=%s learner=%s", member->address,
+	                 member->learner ? "yes" : "no");
+	if (record->before.member &&
+	    is_witness_after(record->directory, record->before.member, member))
 		audit_detail_add(&record->detail, " witness=yes");
 	return audit_record_named(record, action ? action : "member.set", member->name);
 }
 
-const struct event_kind event_member_changed = { apply_member_changed, read_before_change, record_change, EVENT_MAY_REVOKE };
+const struct event_kind event_member_changed = { apply_member_changed, read_before_change,
+	                                         record_change, EVENT_MAY_REVOKE };
 
-void member_event_init(struct member_event *out, const Craton__Member *member, uint64_t version, uint64_t above)
+void member_event_init(struct member_event *out, const Craton__Member *member, uint64_t version,
+                       uint64_t above)
 {
 	craton__member_changed__init(&out->change);
 	craton__event__init(&out->event);

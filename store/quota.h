@@ -1,5 +1,5 @@
-/* Limits that an administrator gives a slot. They are part of the slot's row, and are enforced as events are applied, so they are exact however many nodes
- * propose at once. */
+/* Limits that an administrator gives a slot. They are part of the slot's row, and are enforced as
+ * events are applied, so they are exact however many nodes propose at once. */
 #pragma once
 #include "wire/craton.pb-c.h"
 #include <stdbool.h>
@@ -7,7 +7,7 @@
 
 struct slot_limits {
 	uint64_t objects_max, bytes_max; /* the quota; 0: none */
-	bool requires_login;             /* for every request that creates, changes or destroys an object */
+	bool requires_login; /* for every request that creates, changes or destroys an object */
 };
 
 /* Token objects, and their packed size as C_GetObjectSize reports it. */

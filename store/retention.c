@@ -13,7 +13,8 @@ static enum err read_clock(struct database *database, int64_t log_ms, struct ret
 {
 	uint64_t offset_ms;
 	enum err err = setting_read_numbers(database, SETTING_RETENTION_OFFSET, &offset_ms, 1);
-	*out = (struct retention_time){ limit_time((uint64_t)log_ms + offset_ms), limit_time((uint64_t)log_ms) };
+	*out = (struct retention_time){ limit_time((uint64_t)log_ms + offset_ms),
+		                        limit_time((uint64_t)log_ms) };
 	return err;
 }
 
@@ -21,7 +22,9 @@ struct retention_time retention_step(struct retention_time last, int64_t wall_ms
 {
 	int64_t log_ms = limit_time((uint64_t)wall_ms);
 	int64_t step_ms = log_ms > last.log_ms ? log_ms - last.log_ms : 0;
-	return (struct retention_time){ last.now_ms + (step_ms < RETENTION_STEP_MS ? step_ms : RETENTION_STEP_MS), log_ms };
+	return (struct retention_time){
+		last.now_ms + (step_ms < RETENTION_STEP_MS ? step_ms : RETENTION_STEP_MS), log_ms
+	};
 }
 
 int64_t retention_to_wall_ms(struct retention_time time, int64_t due_ms)
@@ -38,7 +41,8 @@ enum err retention_read(struct database *database, struct retention_time *out)
 	return err == ERR_OK ? read_clock(database, state.time_ms, out) : err;
 }
 
-enum err directory_retention(struct directory *directory, struct retention_time *out, int64_t *due_ms)
+enum err directory_retention(struct directory *directory, struct retention_time *out,
+                             int64_t *due_ms)
 {
 	struct database *reader = NULL;
 	*due_ms = RETENTION_NEVER;
@@ -60,11 +64,14 @@ enum err retention_advance(struct directory *directory, int64_t log_ms)
 	struct retention_time last;
 	int64_t last_ms = directory->state.time_ms;
 	directory->state.time_ms = log_ms;
-	if (directory->level < RETENTION_LEVEL || (log_ms >= last_ms && log_ms - last_ms <= RETENTION_STEP_MS))
+	if (directory->level < RETENTION_LEVEL ||
+	    (log_ms >= last_ms && log_ms - last_ms <= RETENTION_STEP_MS))
 		return ERR_OK;
 	enum err err = read_clock(&directory->writer, last_ms, &last);
 	uint64_t offset_ms = (uint64_t)retention_step(last, log_ms).now_ms - (uint64_t)log_ms;
-	return err == ERR_OK ? table_setting_write_numbers(directory, SETTING_RETENTION_OFFSET, &offset_ms, 1) : err;
+	return err == ERR_OK ? table_setting_write_numbers(directory, SETTING_RETENTION_OFFSET,
+	                                                   &offset_ms, 1)
+	                     : err;
 }
 
 enum err retention_get_now(struct directory *directory, int64_t *now_ms)

@@ -4,31 +4,36 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct setting_audit cluster_set = { "cluster.set", NULL, "value", SETTING_LABEL_NAME };
-static const struct setting_audit backup_save = { "backup.save", NULL, "taken-ms", SETTING_LABEL_NONE };
+static const struct setting_audit cluster_set = { "cluster.set", NULL, "value",
+	                                          SETTING_LABEL_NAME };
+static const struct setting_audit backup_save = { "backup.save", NULL, "taken-ms",
+	                                          SETTING_LABEL_NONE };
 static const struct setting_audit member_set = { "member.set", NULL, "duty", SETTING_LABEL_MEMBER };
-static const struct setting_audit spare_set = { "spare.set", "spare.remove", NULL, SETTING_LABEL_KEY };
+static const struct setting_audit spare_set = { "spare.set", "spare.remove", NULL,
+	                                        SETTING_LABEL_KEY };
 
 static const struct setting_type types[] = {
-	{ SETTING_ACT,         APPROVALS_LEVEL,    &craton__act__descriptor,              &cluster_set },
-	{ SETTING_APPROVER,    APPROVALS_LEVEL,    &craton__approver__descriptor,         &cluster_set },
-	{ SETTING_ANSWERS,     AGREEMENT_LEVEL,    &craton__member_answers__descriptor,   &cluster_set },
-	{ SETTING_BACKUP,      BACKUP_LEVEL,       NULL,                                  &backup_save },
-	{ SETTING_CERTIFICATE, CERTIFICATES_LEVEL, &craton__certificate_info__descriptor, &cluster_set },
-	{ SETTING_DUTY,        LEVEL_FIRST,        NULL,                                  &member_set },
-	{ SETTING_GUESSES,     LOGINS_LEVEL,       &craton__guesses__descriptor,          &cluster_set },
-	{ SETTING_MEANINGS,    AGREEMENT_LEVEL,    &craton__meanings__descriptor,         &cluster_set },
-	{ SETTING_MEMBER,      MEMBERS_LEVEL,      &craton__member_record__descriptor,    &cluster_set },
-	{ SETTING_RENEWAL,     RENEWALS_LEVEL,     &craton__renewal__descriptor,          &cluster_set },
-	{ SETTING_SPARE,       SPARE_LEVEL,        &craton__spare_token__descriptor,      &spare_set },
-	{ SETTING_TOKEN,       PROOF_LEVEL,        &craton__token_record__descriptor,     &cluster_set },
+	{ SETTING_ACT, APPROVALS_LEVEL, &craton__act__descriptor, &cluster_set },
+	{ SETTING_APPROVER, APPROVALS_LEVEL, &craton__approver__descriptor, &cluster_set },
+	{ SETTING_ANSWERS, AGREEMENT_LEVEL, &craton__member_answers__descriptor, &cluster_set },
+	{ SETTING_BACKUP, BACKUP_LEVEL, NULL, &backup_save },
+	{ SETTING_CERTIFICATE, CERTIFICATES_LEVEL, &craton__certificate_info__descriptor,
+	  &cluster_set },
+	{ SETTING_DUTY, LEVEL_FIRST, NULL, &member_set },
+	{ SETTING_GUESSES, LOGINS_LEVEL, &craton__guesses__descriptor, &cluster_set },
+	{ SETTING_MEANINGS, AGREEMENT_LEVEL, &craton__meanings__descriptor, &cluster_set },
+	{ SETTING_MEMBER, MEMBERS_LEVEL, &craton__member_record__descriptor, &cluster_set },
+	{ SETTING_RENEWAL, RENEWALS_LEVEL, &craton__renewal__descriptor, &cluster_set },
+	{ SETTING_SPARE, SPARE_LEVEL, &craton__spare_token__descriptor, &spare_set },
+	{ SETTING_TOKEN, PROOF_LEVEL, &craton__token_record__descriptor, &cluster_set },
 };
 static const struct setting_type plain_type = { "", LEVEL_FIRST, NULL, &cluster_set };
 
 bool setting_is_of_type(const char *name, const char *type_name)
 {
 	size_t size = strlen(type_name);
-	return strncmp(name, type_name, size) == 0 && (name[size] == '\0' || type_name[size - 1] == '.');
+	return strncmp(name, type_name, size) == 0 &&
+	       (name[size] == '\0' || type_name[size - 1] == '.');
 }
 
 const struct setting_type *setting_type_find(const char *name)

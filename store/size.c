@@ -41,11 +41,15 @@ static uint64_t get_wal_size_max(struct directory *directory)
 static enum err measure_disk(struct directory *directory)
 {
 	char pragma[64];
-	atomic_store(&directory->disk_unit, disk_budget_measure_unit(path_parent(directory->path).text));
+	atomic_store(&directory->disk_unit,
+	             disk_budget_measure_unit(path_parent(directory->path).text));
 	directory->disk_look_ms = deadline_in(DISK_LOOK_MS);
 	uint64_t kept = get_wal_size_max(directory);
-	snprintf(pragma, sizeof pragma, "PRAGMA journal_size_limit = %" PRIu64, kept < WAL_KEPT_MAX ? kept : WAL_KEPT_MAX);
-	return database_exec(&directory->writer, pragma) ? ERR_OK : database_failure(&directory->writer, "size");
+	snprintf(pragma, sizeof pragma, "PRAGMA journal_size_limit = %" PRIu64,
+	         kept < WAL_KEPT_MAX ? kept : WAL_KEPT_MAX);
+	return database_exec(&directory->writer, pragma)
+	               ? ERR_OK
+	               : database_failure(&directory->writer, "size");
 }
 
 enum err size_measure(struct directory *directory)
@@ -86,7 +90,10 @@ bool size_is_wal_full(struct directory *directory, int pages)
 static int64_t read_oldest_ms(struct database *reader, enum statement which)
 {
 	sqlite3_stmt *statement = DATABASE_BIND(reader, which, SQL_INT(0));
-	int64_t time_ms = database_step(reader, statement) == ERR_OK ? (int64_t)column_u64(statement, which == REQUEST_CARRYING ? 2 : 1) : INT64_MAX;
+	int64_t time_ms = database_step(reader, statement) == ERR_OK
+	                          ? (int64_t)column_u64(statement,
+	                                                which == REQUEST_CARRYING ? 2 : 1)
+	                          : INT64_MAX;
 	sqlite3_reset(statement);
 	return time_ms;
 }
@@ -98,7 +105,8 @@ bool directory_has_expired_records(struct directory *directory, int64_t now_ms)
 	if (readers_borrow(directory->readers, &reader) != ERR_OK)
 		return false;
 	bool has_many = state_read(reader, &state) == ERR_OK && state.requests > REQUESTS_MIN;
-	bool has_expired = (has_many && read_oldest_ms(reader, REQUEST_OLDEST) < now_ms - REQUEST_AGE_MS) ||
+	bool has_expired = (has_many &&
+	                    read_oldest_ms(reader, REQUEST_OLDEST) < now_ms - REQUEST_AGE_MS) ||
 	                   read_oldest_ms(reader, REQUEST_CARRYING) < now_ms - CARRIED_AGE_MS;
 	readers_return(directory->readers, reader);
 	return has_expired;
@@ -106,20 +114,27 @@ bool directory_has_expired_records(struct directory *directory, int64_t now_ms)
 
 bool directory_is_full(struct directory *directory)
 {
-	uint64_t limit = directory->size_limits.now - directory->size_limits.now / 16, used = directory_used(directory);
+	uint64_t limit = directory->size_limits.now - directory->size_limits.now / 16,
+		 used = directory_used(directory);
 	if (used < limit)
 		return false;
-	log_warn("store", "directory is full size_mib=%" PRIu64 " limit_mib=%" PRIu64, used >> 20, limit >> 20);
+	log_warn("store", "directory is full size_mib=%" PRIu64 " limit_mib=%" PRIu64, used >> 20,
+	         limit >> 20);
 	return true;
 }
 
 enum err size_check_copy(struct directory *directory)
 {
 	bool is_first = directory_level(directory) == LEVEL_FIRST;
-	uint64_t limit = is_first ? directory->size_limits.first : directory->size_limits.now, used = directory_used(directory);
+	uint64_t limit = is_first ? directory->size_limits.first : directory->size_limits.now,
+		 used = directory_used(directory);
 	if (used <= limit)
 		return ERR_OK;
-	log_error("store", "directory too large for snapshot size_mib=%" PRIu64 " limit_mib=%" PRIu64 " do=\"%s\"", used >> 20, limit >> 20,
-	          is_first ? "upgrade all nodes, then run `craton cluster upgrade`" : "destroy objects that are not needed any more");
+	log_error("store",
+	          "directory too large for snapshot size_mib=%" PRIu64 " limit_mib=%" PRIu64
+	          " do=\"%s\"",
+	          used >> 20, limit >> 20,
+	          is_first ? "upgrade all nodes, then run `craton cluster upgrade`"
+	                   : "destroy objects that are not needed any more");
 	return ERR_TOO_BIG;
 }

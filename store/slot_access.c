@@ -3,14 +3,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Those of certificates' names (wire/transport/identity.c), and what names of users have besides. */
-static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@+$\\";
+/* Those of certificates' names (wire/transport/identity.c), and what names of users have
+ * besides. */
+static const char letters[] =
+	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@+$\\";
 
 bool slot_access_name_ok(const char *name)
 {
-	const char *who = !strncmp(name, "client:", 7) ? name + 7 : !strncmp(name, "user:", 5) ? name + 5 : "";
+	const char *who = !strncmp(name, "client:", 7) ? name + 7
+	                  : !strncmp(name, "user:", 5) ? name + 5
+	                                               : "";
 	size_t size = access_entry_get_name_size(who);
-	return size && size <= SLOT_ACCESS_NAME_MAX && strspn(who, letters) == size && (!who[size] || access_entry_get_rights(who) != RIGHTS_NONE);
+	return size && size <= SLOT_ACCESS_NAME_MAX && strspn(who, letters) == size &&
+	       (!who[size] || access_entry_get_rights(who) != RIGHTS_NONE);
 }
 
 static int compare_names(const char *a, const char *b)
@@ -28,7 +33,9 @@ static int by_name(const void *a, const void *b)
 /* NULL if the list does not have the name. */
 static const char *find_entry(const struct slot_access *access, const char *name)
 {
-	char *const *found = access->count ? bsearch(&name, access->allowed, access->count, sizeof *access->allowed, by_name) : NULL;
+	char *const *found = access->count ? bsearch(&name, access->allowed, access->count,
+	                                             sizeof *access->allowed, by_name)
+	                                   : NULL;
 	return found ? *found : NULL;
 }
 
@@ -64,7 +71,8 @@ enum err slot_access_copy(struct slot_access *out, char *const *names, size_t co
 	if (count)
 		qsort(out->allowed, out->count, sizeof *out->allowed, by_name);
 	for (size_t i = 1; i < count; i++)
-		if (compare_names(out->allowed[i - 1], out->allowed[i]) == 0 && strcmp(out->allowed[i - 1], out->allowed[i]) != 0) {
+		if (compare_names(out->allowed[i - 1], out->allowed[i]) == 0 &&
+		    strcmp(out->allowed[i - 1], out->allowed[i]) != 0) {
 			slot_access_finish(out);
 			return ERR_MALFORMED;
 		}
@@ -90,7 +98,8 @@ bool slot_access_is_raised(const struct slot_access *before, const struct slot_a
 {
 	for (size_t i = 0; i < after->count; i++) {
 		const char *entry = after->allowed[i];
-		if (compare_names(entry, ACCESS_LIST_NONE) != 0 && slot_access_get_rights(after, entry) > slot_access_get_rights(before, entry))
+		if (compare_names(entry, ACCESS_LIST_NONE) != 0 &&
+		    slot_access_get_rights(after, entry) > slot_access_get_rights(before, entry))
 			return true;
 	}
 	return before->count && !after->count;
@@ -110,7 +119,8 @@ static enum err resolve_entry(const struct slot_access *before, char **entry)
 	return *entry ? ERR_OK : ERR_NO_MEMORY;
 }
 
-enum err slot_access_replace(const struct slot_access *before, char *const *entries, size_t count, struct slot_access *out)
+enum err slot_access_replace(const struct slot_access *before, char *const *entries, size_t count,
+                             struct slot_access *out)
 {
 	enum err err = slot_access_copy(out, entries, count);
 	for (size_t i = 0; err == ERR_OK && i < out->count; i++)
@@ -121,14 +131,16 @@ enum err slot_access_replace(const struct slot_access *before, char *const *entr
 }
 
 /* Returns the number of entries in `out`, which borrows them. */
-static size_t edit_entries(const struct slot_access *before, const Craton__SlotAccessEdit *event, char *out[SLOT_ACCESS_MAX + 1])
+static size_t edit_entries(const struct slot_access *before, const Craton__SlotAccessEdit *event,
+                           char *out[SLOT_ACCESS_MAX + 1])
 {
 	static char none[] = ACCESS_LIST_NONE;
 	size_t count = 0;
 	if (!before->count)
 		return 0;
 	for (size_t i = 0; i < before->count; i++)
-		if (compare_names(before->allowed[i], event->name) != 0 && compare_names(before->allowed[i], none) != 0)
+		if (compare_names(before->allowed[i], event->name) != 0 &&
+		    compare_names(before->allowed[i], none) != 0)
 			out[count++] = before->allowed[i];
 	if (!event->is_removed)
 		out[count++] = event->name;
@@ -137,7 +149,8 @@ static size_t edit_entries(const struct slot_access *before, const Craton__SlotA
 	return count;
 }
 
-enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAccessEdit *edit, struct slot_access *out)
+enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAccessEdit *edit,
+                          struct slot_access *out)
 {
 	char *entries[SLOT_ACCESS_MAX + 1];
 	enum rights rights = access_entry_get_rights(edit->name);
@@ -145,7 +158,8 @@ enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAc
 	if (!before->count && !edit->is_removed && rights != RIGHTS_NONE && rights != RIGHTS_ALL)
 		return ERR_REFUSED;
 	size_t count = edit_entries(before, edit, entries);
-	return count > SLOT_ACCESS_MAX ? ERR_TOO_BIG : slot_access_replace(before, entries, count, out);
+	return count > SLOT_ACCESS_MAX ? ERR_TOO_BIG
+	                               : slot_access_replace(before, entries, count, out);
 }
 
 void slot_access_finish(struct slot_access *access)

@@ -2,10 +2,12 @@
 #include "store/parts.h"
 #include "store/sql/schema.h"
 
-/* Closing the writer copies the WAL into the file and removes it. That must not rest on a sync that has failed before. */
+/* Closing the writer copies the WAL into the file and removes it. That must not rest on a sync that
+ * has failed before. */
 void directory_keep_wal(struct directory *directory, bool keeps)
 {
-	sqlite3_db_config(directory->writer.db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, (int)keeps, (int *)NULL);
+	sqlite3_db_config(directory->writer.db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, (int)keeps,
+	                  (int *)NULL);
 }
 
 /* SQLite has rolled back by itself after most errors of the disk. */
@@ -19,7 +21,8 @@ static enum err drop_batch(struct directory *directory)
 	return sqlite3_get_autocommit(writer->db) ? ERR_OK : database_do(writer, ROLLBACK);
 }
 
-/* A batch or a snapshot is committed although it failed, if the error came from the checkpoint after the commit. */
+/* A batch or a snapshot is committed although it failed, if the error came from the checkpoint
+ * after the commit. */
 static enum err reload_state(struct directory *directory)
 {
 	struct state_row state;
@@ -43,14 +46,16 @@ enum err directory_suspend(void *machine, struct complaint *complaint)
 	return err == ERR_OK || err == ERR_IO ? reload_state(directory) : err;
 }
 
-/* The kernel may have dropped pages that it could not write. So every row is checked, as at a start. */
+/* The kernel may have dropped pages that it could not write. So every row is checked, as at a
+ * start. */
 static enum err repair_files(struct directory *directory, struct complaint *complaint)
 {
 	struct state_row state;
 	if (checkpoint_rewrite(directory->checkpoint, &directory->writer) != ERR_OK)
 		return complain(complaint, ERR_IO, "%s cannot be flushed to disk", directory->path);
 	sqlite3_db_release_memory(directory->writer.db);
-	return schema_check(&directory->writer, directory->path, &directory->key, ADVICE_DAMAGED_FOLDER, &state, complaint);
+	return schema_check(&directory->writer, directory->path, &directory->key,
+	                    ADVICE_DAMAGED_FOLDER, &state, complaint);
 }
 
 enum err directory_resume(void *machine, struct complaint *complaint)

@@ -1,7 +1,9 @@
 #include "wire/access_list.h"
 #include <string.h>
 
-static const char *const names[] = { [RIGHTS_NONE] = "none", [RIGHTS_SIGN] = "sign", [RIGHTS_USE] = "use", [RIGHTS_ALL] = "all" };
+static const char *const names[] = {
+	[RIGHTS_NONE] = "none", [RIGHTS_SIGN] = "sign", [RIGHTS_USE] = "use", [RIGHTS_ALL] = "all"
+};
 
 const char *rights_name(enum rights rights)
 {

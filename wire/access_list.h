@@ -1,12 +1,16 @@
-/* A slot's access list, as nodes and `craton` both read it. An empty list admits every client, with all rights.
+/* A slot's access list, as nodes and `craton` both read it. An empty list admits every client, with
+ * all rights.
  *
- * An entry is a name, or from RIGHTS_LEVEL on a name with its rights: "client:web=sign". Nodes of 0.3.0 and earlier refuse such an entry as malformed,
- * so none of them can admit a client and ignore its rights. In a request or event, a name alone keeps its present rights, and gets all if it is new. */
+ * An entry is a name, or from RIGHTS_LEVEL on a name with its rights: "client:web=sign". Nodes of
+ * 0.3.0 and earlier refuse such an entry as malformed, so none of them can admit a client and
+ * ignore its rights. In a request or event, a name alone keeps its present rights, and gets all if
+ * it is new. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The only name in a list that admits no client. Every release accepts it in a list, and no certificate can have it. */
+/* The only name in a list that admits no client. Every release accepts it in a list, and no
+ * certificate can have it. */
 #define ACCESS_LIST_NONE "client:@none"
 
 /* Each includes those before it (docs/security.md). SlotInfo.rights has these numbers. */

@@ -9,12 +9,14 @@
 
 const char *config_system_file = CONFIG_SYSTEM_FILE;
 
-/* From the environment only what is an absolute path (XDG Base Directory Specification): no other is the same for all of a program's life. */
+/* From the environment only what is an absolute path (XDG Base Directory Specification): no other
+ * is the same for all of a program's life. */
 static bool in_folder(struct config_place *place, const char *variable, const char *name)
 {
 	const char *folder = secure_getenv(variable);
 	bool is_absolute = folder && *folder == '/';
-	return is_absolute && snprintf(place->path, sizeof place->path, "%s/%s", folder, name) < (int)sizeof place->path;
+	return is_absolute && snprintf(place->path, sizeof place->path, "%s/%s", folder, name) <
+	                              (int)sizeof place->path;
 }
 
 static bool find_path(size_t number, struct config_place *place)
@@ -36,7 +38,10 @@ static int try_to_read(struct config_place *place)
 	int fd = open(place->path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 	if (fd < 0)
 		return errno;
-	int trouble = fstat(fd, &status) < 0 ? errno : S_ISDIR(status.st_mode) ? EISDIR : !S_ISREG(status.st_mode) ? EINVAL : 0;
+	int trouble = fstat(fd, &status) < 0     ? errno
+	              : S_ISDIR(status.st_mode)  ? EISDIR
+	              : !S_ISREG(status.st_mode) ? EINVAL
+	                                         : 0;
 	if (!trouble && read(fd, &byte, 1) < 0)
 		trouble = errno;
 	place->is_foreign = !trouble && status.st_uid != 0 && status.st_uid != geteuid();
@@ -59,6 +64,8 @@ enum err config_place_look(size_t number, struct config_place *place, struct com
 	bool is_there = trouble != ENOTDIR && place->path[0] && lstat(place->path, &status) == 0;
 	if (is_there || (trouble != ENOENT && trouble != ENOTDIR))
 		complain(why, ERR_IO, "%s: cannot be read: %s", place->path,
-		         trouble == ENOENT ? "a link to a file that is not there" : trouble == EINVAL ? "not a file" : strerror(trouble));
+		         trouble == ENOENT   ? "a link to a file that is not there"
+		         : trouble == EINVAL ? "not a file"
+		                             : strerror(trouble));
 	return is_passing(trouble) ? ERR_IO : is_there ? ERR_REFUSED : ERR_NOT_FOUND;
 }

@@ -1,5 +1,5 @@
-/* The additions of PKCS#11 3.2, with the numbers of the OASIS Standard's headers. p11-kit 0.25 declares none of them.
- * Include wire/cryptoki.h instead of this. */
+/* The additions of PKCS#11 3.2, with the numbers of the OASIS Standard's headers. p11-kit 0.25
+ * declares none of them. Include wire/cryptoki.h instead of this. */
 #pragma once
 
 #define CKR_PENDING (0x204UL)
@@ -124,27 +124,36 @@ typedef struct {
 } CK_HASH_SIGN_ADDITIONAL_CONTEXT;
 
 /* Functions */
-#define CRATON_DECLARE(name, ...)         \
+#define CRATON_DECLARE(name, ...) \
 	typedef CK_RV (*CK_##name)(__VA_ARGS__); \
 	CK_RV name(__VA_ARGS__)
 
-CRATON_DECLARE(C_EncapsulateKey, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE public_key, CK_ATTRIBUTE_PTR attributes,
-	       CK_ULONG attribute_count, CK_BYTE_PTR ciphertext, CK_ULONG_PTR ciphertext_size, CK_OBJECT_HANDLE_PTR key);
-CRATON_DECLARE(C_DecapsulateKey, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE private_key, CK_ATTRIBUTE_PTR attributes,
-	       CK_ULONG attribute_count, CK_BYTE_PTR ciphertext, CK_ULONG ciphertext_size, CK_OBJECT_HANDLE_PTR key);
-CRATON_DECLARE(C_VerifySignatureInit, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key, CK_BYTE_PTR signature,
-	       CK_ULONG signature_size);
+CRATON_DECLARE(C_EncapsulateKey, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+               CK_OBJECT_HANDLE public_key, CK_ATTRIBUTE_PTR attributes, CK_ULONG attribute_count,
+               CK_BYTE_PTR ciphertext, CK_ULONG_PTR ciphertext_size, CK_OBJECT_HANDLE_PTR key);
+CRATON_DECLARE(C_DecapsulateKey, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+               CK_OBJECT_HANDLE private_key, CK_ATTRIBUTE_PTR attributes, CK_ULONG attribute_count,
+               CK_BYTE_PTR ciphertext, CK_ULONG ciphertext_size, CK_OBJECT_HANDLE_PTR key);
+CRATON_DECLARE(C_VerifySignatureInit, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+               CK_OBJECT_HANDLE key, CK_BYTE_PTR signature, CK_ULONG signature_size);
 CRATON_DECLARE(C_VerifySignature, CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG data_size);
-CRATON_DECLARE(C_VerifySignatureUpdate, CK_SESSION_HANDLE session, CK_BYTE_PTR part, CK_ULONG part_size);
+CRATON_DECLARE(C_VerifySignatureUpdate, CK_SESSION_HANDLE session, CK_BYTE_PTR part,
+               CK_ULONG part_size);
 CRATON_DECLARE(C_VerifySignatureFinal, CK_SESSION_HANDLE session);
-CRATON_DECLARE(C_GetSessionValidationFlags, CK_SESSION_HANDLE session, CK_SESSION_VALIDATION_FLAGS_TYPE type, CK_FLAGS *flags);
-CRATON_DECLARE(C_AsyncComplete, CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR function, CK_ASYNC_DATA_PTR result);
+CRATON_DECLARE(C_GetSessionValidationFlags, CK_SESSION_HANDLE session,
+               CK_SESSION_VALIDATION_FLAGS_TYPE type, CK_FLAGS *flags);
+CRATON_DECLARE(C_AsyncComplete, CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR function,
+               CK_ASYNC_DATA_PTR result);
 CRATON_DECLARE(C_AsyncGetID, CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR function, CK_ULONG_PTR id);
-CRATON_DECLARE(C_AsyncJoin, CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR function, CK_ULONG id, CK_BYTE_PTR data, CK_ULONG data_size);
-CRATON_DECLARE(C_WrapKeyAuthenticated, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key,
-	       CK_BYTE_PTR aad, CK_ULONG aad_size, CK_BYTE_PTR wrapped, CK_ULONG_PTR wrapped_size);
-CRATON_DECLARE(C_UnwrapKeyAuthenticated, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE unwrapping_key, CK_BYTE_PTR wrapped,
-	       CK_ULONG wrapped_size, CK_ATTRIBUTE_PTR attributes, CK_ULONG attribute_count, CK_BYTE_PTR aad, CK_ULONG aad_size, CK_OBJECT_HANDLE_PTR key);
+CRATON_DECLARE(C_AsyncJoin, CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR function, CK_ULONG id,
+               CK_BYTE_PTR data, CK_ULONG data_size);
+CRATON_DECLARE(C_WrapKeyAuthenticated, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+               CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE_PTR aad,
+               CK_ULONG aad_size, CK_BYTE_PTR wrapped, CK_ULONG_PTR wrapped_size);
+CRATON_DECLARE(C_UnwrapKeyAuthenticated, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+               CK_OBJECT_HANDLE unwrapping_key, CK_BYTE_PTR wrapped, CK_ULONG wrapped_size,
+               CK_ATTRIBUTE_PTR attributes, CK_ULONG attribute_count, CK_BYTE_PTR aad,
+               CK_ULONG aad_size, CK_OBJECT_HANDLE_PTR key);
 
 #undef CRATON_DECLARE
 
@@ -152,29 +161,111 @@ CRATON_DECLARE(C_UnwrapKeyAuthenticated, CK_SESSION_HANDLE session, CK_MECHANISM
 #define CRATON_MEMBER(name) CK_##name name;
 typedef struct {
 	CK_VERSION version;
-	CRATON_MEMBER(C_Initialize) CRATON_MEMBER(C_Finalize) CRATON_MEMBER(C_GetInfo) CRATON_MEMBER(C_GetFunctionList) CRATON_MEMBER(C_GetSlotList)
-	CRATON_MEMBER(C_GetSlotInfo) CRATON_MEMBER(C_GetTokenInfo) CRATON_MEMBER(C_GetMechanismList) CRATON_MEMBER(C_GetMechanismInfo)
-	CRATON_MEMBER(C_InitToken) CRATON_MEMBER(C_InitPIN) CRATON_MEMBER(C_SetPIN) CRATON_MEMBER(C_OpenSession) CRATON_MEMBER(C_CloseSession)
-	CRATON_MEMBER(C_CloseAllSessions) CRATON_MEMBER(C_GetSessionInfo) CRATON_MEMBER(C_GetOperationState) CRATON_MEMBER(C_SetOperationState)
-	CRATON_MEMBER(C_Login) CRATON_MEMBER(C_Logout) CRATON_MEMBER(C_CreateObject) CRATON_MEMBER(C_CopyObject) CRATON_MEMBER(C_DestroyObject)
-	CRATON_MEMBER(C_GetObjectSize) CRATON_MEMBER(C_GetAttributeValue) CRATON_MEMBER(C_SetAttributeValue) CRATON_MEMBER(C_FindObjectsInit)
-	CRATON_MEMBER(C_FindObjects) CRATON_MEMBER(C_FindObjectsFinal) CRATON_MEMBER(C_EncryptInit) CRATON_MEMBER(C_Encrypt) CRATON_MEMBER(C_EncryptUpdate)
-	CRATON_MEMBER(C_EncryptFinal) CRATON_MEMBER(C_DecryptInit) CRATON_MEMBER(C_Decrypt) CRATON_MEMBER(C_DecryptUpdate) CRATON_MEMBER(C_DecryptFinal)
-	CRATON_MEMBER(C_DigestInit) CRATON_MEMBER(C_Digest) CRATON_MEMBER(C_DigestUpdate) CRATON_MEMBER(C_DigestKey) CRATON_MEMBER(C_DigestFinal)
-	CRATON_MEMBER(C_SignInit) CRATON_MEMBER(C_Sign) CRATON_MEMBER(C_SignUpdate) CRATON_MEMBER(C_SignFinal) CRATON_MEMBER(C_SignRecoverInit)
-	CRATON_MEMBER(C_SignRecover) CRATON_MEMBER(C_VerifyInit) CRATON_MEMBER(C_Verify) CRATON_MEMBER(C_VerifyUpdate) CRATON_MEMBER(C_VerifyFinal)
-	CRATON_MEMBER(C_VerifyRecoverInit) CRATON_MEMBER(C_VerifyRecover) CRATON_MEMBER(C_DigestEncryptUpdate) CRATON_MEMBER(C_DecryptDigestUpdate)
-	CRATON_MEMBER(C_SignEncryptUpdate) CRATON_MEMBER(C_DecryptVerifyUpdate) CRATON_MEMBER(C_GenerateKey) CRATON_MEMBER(C_GenerateKeyPair)
-	CRATON_MEMBER(C_WrapKey) CRATON_MEMBER(C_UnwrapKey) CRATON_MEMBER(C_DeriveKey) CRATON_MEMBER(C_SeedRandom) CRATON_MEMBER(C_GenerateRandom)
-	CRATON_MEMBER(C_GetFunctionStatus) CRATON_MEMBER(C_CancelFunction) CRATON_MEMBER(C_WaitForSlotEvent) CRATON_MEMBER(C_GetInterfaceList)
-	CRATON_MEMBER(C_GetInterface) CRATON_MEMBER(C_LoginUser) CRATON_MEMBER(C_SessionCancel) CRATON_MEMBER(C_MessageEncryptInit)
-	CRATON_MEMBER(C_EncryptMessage) CRATON_MEMBER(C_EncryptMessageBegin) CRATON_MEMBER(C_EncryptMessageNext) CRATON_MEMBER(C_MessageEncryptFinal)
-	CRATON_MEMBER(C_MessageDecryptInit) CRATON_MEMBER(C_DecryptMessage) CRATON_MEMBER(C_DecryptMessageBegin) CRATON_MEMBER(C_DecryptMessageNext)
-	CRATON_MEMBER(C_MessageDecryptFinal) CRATON_MEMBER(C_MessageSignInit) CRATON_MEMBER(C_SignMessage) CRATON_MEMBER(C_SignMessageBegin)
-	CRATON_MEMBER(C_SignMessageNext) CRATON_MEMBER(C_MessageSignFinal) CRATON_MEMBER(C_MessageVerifyInit) CRATON_MEMBER(C_VerifyMessage)
-	CRATON_MEMBER(C_VerifyMessageBegin) CRATON_MEMBER(C_VerifyMessageNext) CRATON_MEMBER(C_MessageVerifyFinal) CRATON_MEMBER(C_EncapsulateKey)
-	CRATON_MEMBER(C_DecapsulateKey) CRATON_MEMBER(C_VerifySignatureInit) CRATON_MEMBER(C_VerifySignature) CRATON_MEMBER(C_VerifySignatureUpdate)
-	CRATON_MEMBER(C_VerifySignatureFinal) CRATON_MEMBER(C_GetSessionValidationFlags) CRATON_MEMBER(C_AsyncComplete) CRATON_MEMBER(C_AsyncGetID)
-	CRATON_MEMBER(C_AsyncJoin) CRATON_MEMBER(C_WrapKeyAuthenticated) CRATON_MEMBER(C_UnwrapKeyAuthenticated)
+	/* clang-format off */
+	CRATON_MEMBER(C_Initialize)
+	CRATON_MEMBER(C_Finalize)
+	CRATON_MEMBER(C_GetInfo)
+	CRATON_MEMBER(C_GetFunctionList)
+	CRATON_MEMBER(C_GetSlotList)
+	CRATON_MEMBER(C_GetSlotInfo)
+	CRATON_MEMBER(C_GetTokenInfo)
+	CRATON_MEMBER(C_GetMechanismList)
+	CRATON_MEMBER(C_GetMechanismInfo)
+	CRATON_MEMBER(C_InitToken)
+	CRATON_MEMBER(C_InitPIN)
+	CRATON_MEMBER(C_SetPIN)
+	CRATON_MEMBER(C_OpenSession)
+	CRATON_MEMBER(C_CloseSession)
+	CRATON_MEMBER(C_CloseAllSessions)
+	CRATON_MEMBER(C_GetSessionInfo)
+	CRATON_MEMBER(C_GetOperationState)
+	CRATON_MEMBER(C_SetOperationState)
+	CRATON_MEMBER(C_Login)
+	CRATON_MEMBER(C_Logout)
+	CRATON_MEMBER(C_CreateObject)
+	CRATON_MEMBER(C_CopyObject)
+	CRATON_MEMBER(C_DestroyObject)
+	CRATON_MEMBER(C_GetObjectSize)
+	CRATON_MEMBER(C_GetAttributeValue)
+	CRATON_MEMBER(C_SetAttributeValue)
+	CRATON_MEMBER(C_FindObjectsInit)
+	CRATON_MEMBER(C_FindObjects)
+	CRATON_MEMBER(C_FindObjectsFinal)
+	CRATON_MEMBER(C_EncryptInit)
+	CRATON_MEMBER(C_Encrypt)
+	CRATON_MEMBER(C_EncryptUpdate)
+	CRATON_MEMBER(C_EncryptFinal)
+	CRATON_MEMBER(C_DecryptInit)
+	CRATON_MEMBER(C_Decrypt)
+	CRATON_MEMBER(C_DecryptUpdate)
+	CRATON_MEMBER(C_DecryptFinal)
+	CRATON_MEMBER(C_DigestInit)
+	CRATON_MEMBER(C_Digest)
+	CRATON_MEMBER(C_DigestUpdate)
+	CRATON_MEMBER(C_DigestKey)
+	CRATON_MEMBER(C_DigestFinal)
+	CRATON_MEMBER(C_SignInit)
+	CRATON_MEMBER(C_Sign)
+	CRATON_MEMBER(C_SignUpdate)
+	CRATON_MEMBER(C_SignFinal)
+	CRATON_MEMBER(C_SignRecoverInit)
+	CRATON_MEMBER(C_SignRecover)
+	CRATON_MEMBER(C_VerifyInit)
+	CRATON_MEMBER(C_Verify)
+	CRATON_MEMBER(C_VerifyUpdate)
+	CRATON_MEMBER(C_VerifyFinal)
+	CRATON_MEMBER(C_VerifyRecoverInit)
+	CRATON_MEMBER(C_VerifyRecover)
+	CRATON_MEMBER(C_DigestEncryptUpdate)
+	CRATON_MEMBER(C_DecryptDigestUpdate)
+	CRATON_MEMBER(C_SignEncryptUpdate)
+	CRATON_MEMBER(C_DecryptVerifyUpdate)
+	CRATON_MEMBER(C_GenerateKey)
+	CRATON_MEMBER(C_GenerateKeyPair)
+	CRATON_MEMBER(C_WrapKey)
+	CRATON_MEMBER(C_UnwrapKey)
+	CRATON_MEMBER(C_DeriveKey)
+	CRATON_MEMBER(C_SeedRandom)
+	CRATON_MEMBER(C_GenerateRandom)
+	CRATON_MEMBER(C_GetFunctionStatus)
+	CRATON_MEMBER(C_CancelFunction)
+	CRATON_MEMBER(C_WaitForSlotEvent)
+	CRATON_MEMBER(C_GetInterfaceList)
+	CRATON_MEMBER(C_GetInterface)
+	CRATON_MEMBER(C_LoginUser)
+	CRATON_MEMBER(C_SessionCancel)
+	CRATON_MEMBER(C_MessageEncryptInit)
+	CRATON_MEMBER(C_EncryptMessage)
+	CRATON_MEMBER(C_EncryptMessageBegin)
+	CRATON_MEMBER(C_EncryptMessageNext)
+	CRATON_MEMBER(C_MessageEncryptFinal)
+	CRATON_MEMBER(C_MessageDecryptInit)
+	CRATON_MEMBER(C_DecryptMessage)
+	CRATON_MEMBER(C_DecryptMessageBegin)
+	CRATON_MEMBER(C_DecryptMessageNext)
+	CRATON_MEMBER(C_MessageDecryptFinal)
+	CRATON_MEMBER(C_MessageSignInit)
+	CRATON_MEMBER(C_SignMessage)
+	CRATON_MEMBER(C_SignMessageBegin)
+	CRATON_MEMBER(C_SignMessageNext)
+	CRATON_MEMBER(C_MessageSignFinal)
+	CRATON_MEMBER(C_MessageVerifyInit)
+	CRATON_MEMBER(C_VerifyMessage)
+	CRATON_MEMBER(C_VerifyMessageBegin)
+	CRATON_MEMBER(C_VerifyMessageNext)
+	CRATON_MEMBER(C_MessageVerifyFinal)
+	CRATON_MEMBER(C_EncapsulateKey)
+	CRATON_MEMBER(C_DecapsulateKey)
+	CRATON_MEMBER(C_VerifySignatureInit)
+	CRATON_MEMBER(C_VerifySignature)
+	CRATON_MEMBER(C_VerifySignatureUpdate)
+	CRATON_MEMBER(C_VerifySignatureFinal)
+	CRATON_MEMBER(C_GetSessionValidationFlags)
+	CRATON_MEMBER(C_AsyncComplete)
+	CRATON_MEMBER(C_AsyncGetID)
+	CRATON_MEMBER(C_AsyncJoin)
+	CRATON_MEMBER(C_WrapKeyAuthenticated)
+	CRATON_MEMBER(C_UnwrapKeyAuthenticated)
+	/* clang-format on */
 } CK_FUNCTION_LIST_3_2, *CK_FUNCTION_LIST_3_2_PTR;
 #undef CRATON_MEMBER

@@ -19,10 +19,13 @@ uint64_t eviction_source_of_socket(int fd)
 	struct ucred user;
 	if (socket_get_peer(fd, &peer) && peer.name.ss_family != AF_UNIX)
 		return eviction_source_of_address(&peer.name);
-	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &user, &(socklen_t){ sizeof user }) == 0 ? user.uid : UINT64_MAX;
+	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &user, &(socklen_t){ sizeof user }) == 0
+	               ? user.uid
+	               : UINT64_MAX;
 }
 
-void *eviction_choose(const struct eviction_candidate *newest_first, size_t count, uint64_t newcomer)
+void *eviction_choose(const struct eviction_candidate *newest_first, size_t count,
+                      uint64_t newcomer)
 {
 	size_t chosen = 0, most = 0;
 	for (size_t i = 0; i < count; i++) {

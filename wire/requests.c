@@ -3,20 +3,28 @@
 #include <limits.h>
 
 /* The offset of a field in a body. It does not compile if the field has another type. */
-#define FIELD_AT(body, field, type) _Generic(((Craton__Request *)0)->body->field, __typeof__(type): offsetof(__typeof__(*((Craton__Request *)0)->body), field))
+#define FIELD_AT(body, field, type) \
+	_Generic(((Craton__Request *)0)->body->field, \
+	        __typeof__(type): offsetof(__typeof__(*((Craton__Request *)0)->body), field))
 
 #define SLOT_IN(body) .slot_at = FIELD_AT(body, slot, uint32_t)
 #define MECHANISM_IN(body) .mechanism_at = FIELD_AT(body, mechanism, Craton__Mechanism *)
 #define PARENT_IN(body, field) .parent_at = FIELD_AT(body, field, Craton__ObjectRef *)
-#define TEMPLATE_AT(body, field) { FIELD_AT(body, field, Craton__Attribute **), FIELD_AT(body, n_##field, size_t) }
+#define TEMPLATE_AT(body, field) \
+	{ FIELD_AT(body, field, Craton__Attribute **), FIELD_AT(body, n_##field, size_t) }
 #define TEMPLATE_IN(body) .templates_at = { TEMPLATE_AT(body, attributes) }
-#define PAIR_TEMPLATES_IN(body) .templates_at = { TEMPLATE_AT(body, public_attributes), TEMPLATE_AT(body, private_attributes) }
-#define LIBRARY(retry_class, label) .is_from_library = true, .kind = (retry_class), .metric = (label)
+#define PAIR_TEMPLATES_IN(body) \
+	.templates_at = { TEMPLATE_AT(body, public_attributes), \
+		          TEMPLATE_AT(body, private_attributes) }
+#define LIBRARY(retry_class, label) \
+	.is_from_library = true, .kind = (retry_class), .metric = (label)
 
-#define ROW(name, handler, preconditions, log_request, ...) [BODY(name)] = { .needs = (preconditions), __VA_ARGS__ },
+#define ROW(name, handler, preconditions, log_request, ...) \
+	[BODY(name)] = { .needs = (preconditions), __VA_ARGS__ },
 const struct request_type request_types[REQUEST_NUMBERS] = { REQUEST_TABLE(ROW) };
 
-/* Never called: the compiler names a request that has no row. The connection answers Hello itself, and protobuf-c ends each enum with INT_MAX. */
+/* Never called: the compiler names a request that has no row. The connection answers Hello itself,
+ * and protobuf-c ends each enum with INT_MAX. */
 #define CASE(name, ...) case BODY(name):
 __attribute__((unused)) static void check_rows(Craton__Request__BodyCase body)
 {
@@ -33,10 +41,14 @@ static enum stats_kind classify_crypt(const Craton__Crypt *crypt)
 {
 	switch (crypt->kind) {
 	case CRATON__CRYPT_KIND__VERIFY:
-	case CRATON__CRYPT_KIND__VERIFY_RECOVER: return STATS_VERIFY;
-	case CRATON__CRYPT_KIND__ENCRYPT: return STATS_ENCRYPT;
-	case CRATON__CRYPT_KIND__DECRYPT: return STATS_DECRYPT;
-	default: return STATS_SIGN;
+	case CRATON__CRYPT_KIND__VERIFY_RECOVER:
+		return STATS_VERIFY;
+	case CRATON__CRYPT_KIND__ENCRYPT:
+		return STATS_ENCRYPT;
+	case CRATON__CRYPT_KIND__DECRYPT:
+		return STATS_DECRYPT;
+	default:
+		return STATS_SIGN;
 	}
 }
 
@@ -75,8 +87,11 @@ const Craton__ObjectRef *request_get_parent(const Craton__Request *request)
 struct attribute_list request_get_template(const Craton__Request *request, size_t index)
 {
 	const struct request_type *type = request_type(request);
-	size_t items_at = type->templates_at[index].items, count_at = type->templates_at[index].count;
+	size_t items_at = type->templates_at[index].items,
+	       count_at = type->templates_at[index].count;
 	if (!items_at)
 		return (struct attribute_list){ NULL, 0 };
-	return (struct attribute_list){ *(Craton__Attribute **const *)find_field(request, items_at), *(const size_t *)find_field(request, count_at) };
+	return (struct attribute_list){ *(Craton__Attribute * *const *)find_field(request,
+		                                                                  items_at),
+		                        *(const size_t *)find_field(request, count_at) };
 }

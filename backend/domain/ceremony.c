@@ -3,12 +3,15 @@
 #include "backend/domain/template.h"
 #include <stdlib.h>
 
-enum err ceremony_begin(const struct token_config *config, const struct secret *so_pin, struct ceremony *out,
-                        struct complaint *complaint)
+enum err ceremony_begin(const struct token_config *config, const struct secret *so_pin,
+                        struct ceremony *out, struct complaint *complaint)
 {
 	struct token_config own = *config;
 	own.has_worked = false; /* a token that is unfit is reported as such */
-	*out = (struct ceremony){ .level = so_pin ? DOMAIN_TRUSTED : DOMAIN_USER, .user = CK_UNAVAILABLE_INFORMATION, .so_pin = so_pin, .pin = config->pin };
+	*out = (struct ceremony){ .level = so_pin ? DOMAIN_TRUSTED : DOMAIN_USER,
+		                  .user = CK_UNAVAILABLE_INFORMATION,
+		                  .so_pin = so_pin,
+		                  .pin = config->pin };
 	enum err err = module_open(&own, &out->module, complaint);
 	if (err == ERR_OK)
 		err = module_session(&out->module, &out->session, complaint);
@@ -17,7 +20,8 @@ enum err ceremony_begin(const struct token_config *config, const struct secret *
 	return err;
 }
 
-static enum err become(struct ceremony *ceremony, CK_USER_TYPE user, const struct secret *pin, struct complaint *complaint)
+static enum err become(struct ceremony *ceremony, CK_USER_TYPE user, const struct secret *pin,
+                       struct complaint *complaint)
 {
 	if (ceremony->user == user)
 		return ERR_OK;
@@ -40,10 +44,12 @@ enum err ceremony_be_user(struct ceremony *ceremony, struct complaint *complaint
 	enum err err = become(ceremony, CKU_USER, ceremony->pin, complaint);
 	if (err != ERR_OK || ceremony->module.traits.key_wrap)
 		return err;
-	return traits_find(&ceremony->module, ceremony->session, ceremony->module.wrap_mechanism, &ceremony->module.traits, complaint);
+	return traits_find(&ceremony->module, ceremony->session, ceremony->module.wrap_mechanism,
+	                   &ceremony->module.traits, complaint);
 }
 
-enum err ceremony_begin_as_user(const struct token_config *config, const struct secret *so_pin, struct ceremony *out, struct complaint *complaint)
+enum err ceremony_begin_as_user(const struct token_config *config, const struct secret *so_pin,
+                                struct ceremony *out, struct complaint *complaint)
 {
 	enum err err = ceremony_begin(config, so_pin, out, complaint);
 	return err == ERR_OK ? ceremony_be_user(out, complaint) : err;
@@ -51,7 +57,8 @@ enum err ceremony_begin_as_user(const struct token_config *config, const struct 
 
 enum err ceremony_be_maker(struct ceremony *ceremony, struct complaint *complaint)
 {
-	return ceremony->level == DOMAIN_TRUSTED ? ceremony_be_so(ceremony, complaint) : ceremony_be_user(ceremony, complaint);
+	return ceremony->level == DOMAIN_TRUSTED ? ceremony_be_so(ceremony, complaint)
+	                                         : ceremony_be_user(ceremony, complaint);
 }
 
 void ceremony_end(struct ceremony *ceremony)
@@ -73,7 +80,8 @@ void ceremony_destroy(const struct ceremony *ceremony, CK_OBJECT_HANDLE object)
 CK_RV ceremony_destroy_labelled(const struct ceremony *ceremony, const char *label)
 {
 	struct handle_list found;
-	CK_RV rv = template_find_all(&ceremony->module, ceremony->session, &(CK_ATTRIBUTE)LABELLED(label), 1, &found);
+	CK_RV rv = template_find_all(&ceremony->module, ceremony->session,
+	                             &(CK_ATTRIBUTE)LABELLED(label), 1, &found);
 	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
 		rv = ceremony->module.p11->C_DestroyObject(ceremony->session, found.handles[i]);
 	free(found.handles);
@@ -87,21 +95,29 @@ static enum err expect_no_pair(struct ceremony *ceremony, struct complaint *comp
 	bool is_there;
 	CK_RV rv = domain_pair_look(&ceremony->module, ceremony->session, &level, &is_there);
 	if (rv != CKR_OK)
-		return module_complain(&ceremony->module, complaint, "its objects can't be listed", rv);
-	return !is_there ? ERR_OK : complain(complaint, ERR_BUSY, "the token still holds the RSA pair of an earlier domain; remove its objects labelled \"%s\" first",
-	                                     domain_key_labels(level));
+		return module_complain(&ceremony->module, complaint, "its objects can't be listed",
+		                       rv);
+	return !is_there ? ERR_OK
+	                 : complain(complaint, ERR_BUSY,
+	                            "the token still holds the RSA pair of an earlier domain; "
+	                            "remove its objects labelled \"%s\" first",
+	                            domain_key_labels(level));
 }
 
 enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *complaint)
 {
 	struct domain_keys keys;
 	struct complaint none;
-	ceremony_destroy_labelled(ceremony, CEREMONY_TRIAL_LABEL); /* left by a trial that was killed */
+	/* left by a trial that was killed */
+	ceremony_destroy_labelled(ceremony, CEREMONY_TRIAL_LABEL);
 	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, &none);
 	if (err == ERR_NOT_FOUND)
 		return expect_no_pair(ceremony, complaint);
 	if (err != ERR_OK)
 		return complain(complaint, err, "%s", none.text);
-	return complain(complaint, ERR_BUSY, "the token is in a domain already; to move it to another one, remove its objects labelled \"%s\" first (it "
-	                "can then no longer open the keys of the old domain)", domain_key_labels(keys.level));
+	return complain(complaint, ERR_BUSY,
+	                "the token is in a domain already; to move it to another one, remove its "
+	                "objects labelled \"%s\" first (it "
+	                "can then no longer open the keys of the old domain)",
+	                domain_key_labels(keys.level));
 }

@@ -1,5 +1,6 @@
-/* How domain keys come to be in the first token of a cluster: the SO makes them as public session objects, and the user keeps copies as private token objects. At
- * level user the user makes the latter at once. */
+/* How domain keys come to be in the first token of a cluster: the SO makes them as public session
+ * objects, and the user keeps copies as private token objects. At level user the user makes the
+ * latter at once. */
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
@@ -7,7 +8,8 @@
 #include "backend/token/marker.h"
 
 /* None is left after a failure. */
-static enum err make_keys(struct ceremony *ceremony, struct domain_keys *made, struct complaint *complaint)
+static enum err make_keys(struct ceremony *ceremony, struct domain_keys *made,
+                          struct complaint *complaint)
 {
 	enum err err = ceremony_be_maker(ceremony, complaint);
 	if (err == ERR_OK)
@@ -42,7 +44,8 @@ static bool try_user_level(struct ceremony *ceremony)
 	return is_able;
 }
 
-static enum err make_keys_or_advise(struct ceremony *ceremony, struct domain_keys *made, struct complaint *complaint)
+static enum err make_keys_or_advise(struct ceremony *ceremony, struct domain_keys *made,
+                                    struct complaint *complaint)
 {
 	struct complaint why = { "" };
 	enum err err = make_keys(ceremony, made, &why);
@@ -50,8 +53,11 @@ static enum err make_keys_or_advise(struct ceremony *ceremony, struct domain_key
 		return ERR_OK;
 	if (!try_user_level(ceremony))
 		return complain(complaint, err, "%s", why.text);
-	return complain(complaint, ERR_CONFIG, "%s. It can hold the domain keys at level user, where a holder of its user PIN can read the keys of "
-	                "applications: to accept that, repeat the command with --level user", why.text);
+	return complain(complaint, ERR_CONFIG,
+	                "%s. It can hold the domain keys at level user, where a holder of its user "
+	                "PIN can read the keys of "
+	                "applications: to accept that, repeat the command with --level user",
+	                why.text);
 }
 
 enum err ceremony_try_level(struct ceremony *ceremony, struct complaint *complaint)
@@ -64,30 +70,36 @@ enum err ceremony_try_level(struct ceremony *ceremony, struct complaint *complai
 
 /* ---- */
 
-enum err domain_create(const struct token_config *config, const struct secret *so_pin, struct complaint *complaint)
+enum err domain_create(const struct token_config *config, const struct secret *so_pin,
+                       struct complaint *complaint)
 {
 	struct ceremony ceremony;
 	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
 	if (err == ERR_OK)
 		err = ceremony_expect_no_domain(&ceremony, complaint);
 	if (err == ERR_OK)
-		err = make_keys_or_advise(&ceremony, &(struct domain_keys){ .level = ceremony.level }, complaint);
+		err = make_keys_or_advise(
+			&ceremony, &(struct domain_keys){ .level = ceremony.level }, complaint);
 	ceremony_end(&ceremony);
 	return err;
 }
 
 /* As the user. `ceremony` goes on at the level of the keys that it finds. */
-static enum err find_pair(struct ceremony *ceremony, struct domain_keys *keys, struct domain_pair *pair, struct complaint *complaint)
+static enum err find_pair(struct ceremony *ceremony, struct domain_keys *keys,
+                          struct domain_pair *pair, struct complaint *complaint)
 {
 	enum err err = domain_keys_find(&ceremony->module, ceremony->session, keys, complaint);
 	if (err != ERR_OK)
 		return err;
 	ceremony->level = keys->level;
 	CK_RV rv = domain_pair_find(&ceremony->module, ceremony->session, keys->level, pair);
-	return rv == CKR_OK ? ERR_OK : module_complain(&ceremony->module, complaint, "its objects can't be listed", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain(&ceremony->module, complaint,
+	                                      "its objects can't be listed", rv);
 }
 
-enum err domain_add_pair(const struct token_config *config, const struct secret *so_pin, struct complaint *complaint)
+enum err domain_add_pair(const struct token_config *config, const struct secret *so_pin,
+                         struct complaint *complaint)
 {
 	struct ceremony ceremony;
 	struct domain_keys keys;
@@ -101,7 +113,8 @@ enum err domain_add_pair(const struct token_config *config, const struct secret 
 	return err;
 }
 
-/* ---- Domain keys that the operator made with the tool of the token's maker: Craton only looks at them. */
+/* ---- Domain keys that the operator made with the tool of the token's maker: Craton only looks at
+ * them. */
 
 /* The keys are told by their labels, so those of another level would hide them, or be hidden. */
 static enum err expect_no_others(const struct ceremony *ceremony, struct complaint *complaint)
@@ -110,28 +123,40 @@ static enum err expect_no_others(const struct ceremony *ceremony, struct complai
 	struct domain_keys keys;
 	enum err err = ERR_NOT_FOUND;
 	for (size_t i = 0; err == ERR_NOT_FOUND && i < sizeof others / sizeof *others; i++)
-		err = domain_keys_find_at(&ceremony->module, ceremony->session, others[i], &keys, complaint);
+		err = domain_keys_find_at(&ceremony->module, ceremony->session, others[i], &keys,
+		                          complaint);
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
-	return err != ERR_OK ? err : complain(complaint, ERR_BUSY, "the token is in a domain already, at level %s; to adopt keys in its place, remove its objects labelled \"%s\" first",
-	                                      domain_level_name(keys.level), domain_key_labels(keys.level));
+	return err != ERR_OK
+	               ? err
+	               : complain(complaint, ERR_BUSY,
+	                          "the token is in a domain already, at level %s; to adopt keys in "
+	                          "its place, remove its objects labelled \"%s\" first",
+	                          domain_level_name(keys.level), domain_key_labels(keys.level));
 }
 
-static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack, struct complaint *complaint)
+static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack,
+                         struct complaint *complaint)
 {
 	struct domain_keys keys;
 	struct complaint why = { "" };
 	enum err err = expect_no_others(ceremony, complaint);
 	if (err == ERR_OK)
-		err = domain_keys_find_at(&ceremony->module, ceremony->session, DOMAIN_ADOPTED, &keys, complaint);
+		err = domain_keys_find_at(&ceremony->module, ceremony->session, DOMAIN_ADOPTED,
+		                          &keys, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = domain_keys_judge(&ceremony->module, ceremony->session, &keys, true, lack, &why);
-	return err != ERR_CONFIG ? (err == ERR_OK ? ERR_OK : complain(complaint, err, "%s", why.text))
-	                         : complain(complaint, err, "%s. Create the key again as described under \"Adopting keys\" in security.md", why.text);
+	return err != ERR_CONFIG
+	               ? (err == ERR_OK ? ERR_OK : complain(complaint, err, "%s", why.text))
+	               : complain(complaint, err,
+	                          "%s. Create the key again as described under \"Adopting keys\" "
+	                          "in security.md",
+	                          why.text);
 }
 
-enum err domain_adopt(const struct token_config *config, struct complaint *lack, struct complaint *complaint)
+enum err domain_adopt(const struct token_config *config, struct complaint *lack,
+                      struct complaint *complaint)
 {
 	struct ceremony ceremony;
 	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
@@ -147,12 +172,14 @@ static CK_RV destroy_level(const struct ceremony *ceremony, enum domain_level le
 {
 	CK_RV rv = CKR_OK;
 	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
-		rv = ceremony_destroy_labelled(ceremony, domain_key_label(level, (enum domain_key)i));
+		rv = ceremony_destroy_labelled(ceremony,
+		                               domain_key_label(level, (enum domain_key)i));
 	return rv == CKR_OK ? ceremony_destroy_labelled(ceremony, domain_pair_label(level)) : rv;
 }
 
 /* A token that fails to answer keeps its keys. */
-static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair, struct complaint *complaint)
+static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair,
+                             struct complaint *complaint)
 {
 	struct domain_keys keys;
 	struct domain_pair pair = { 0 };
@@ -170,10 +197,13 @@ static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair, s
 		rv = destroy_level(ceremony, DOMAIN_TRUSTED);
 	if (rv == CKR_OK)
 		rv = destroy_level(ceremony, DOMAIN_USER);
-	return rv == CKR_OK ? ERR_OK : module_complain(&ceremony->module, complaint, "incomplete domain keys cannot be removed", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain(&ceremony->module, complaint,
+	                                      "incomplete domain keys cannot be removed", rv);
 }
 
-enum err domain_discard_incomplete(const struct token_config *config, bool needs_pair, struct complaint *complaint)
+enum err domain_discard_incomplete(const struct token_config *config, bool needs_pair,
+                                   struct complaint *complaint)
 {
 	struct ceremony ceremony;
 	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
@@ -192,43 +222,56 @@ enum err domain_discard(const struct token_config *config, struct complaint *com
 		err = domain_keys_find(&ceremony.module, ceremony.session, &keys, complaint);
 	CK_RV rv = err == ERR_OK ? destroy_level(&ceremony, keys.level) : CKR_OK;
 	if (rv != CKR_OK)
-		err = module_complain(&ceremony.module, complaint, "the domain keys cannot be removed", rv);
+		err = module_complain(&ceremony.module, complaint,
+		                      "the domain keys cannot be removed", rv);
 	ceremony_end(&ceremony);
 	return err;
 }
 
-/* ---- A trial of the token objects that a member keeps: a domain key and a record, made with the real templates under a label of their own. */
+/* ---- A trial of the token objects that a member keeps: a domain key and a record, made with the
+ * real templates under a label of their own. */
 
 /* Also those of an earlier trial that was cut short. */
 static enum err remove_objects(const struct ceremony *ceremony, struct complaint *complaint)
 {
 	CK_RV rv = ceremony_destroy_labelled(ceremony, CEREMONY_TRIAL_LABEL);
-	return rv == CKR_OK ? ERR_OK : module_complain_unfit(&ceremony->module, complaint, "the objects labelled " CEREMONY_TRIAL_LABEL " can't be removed", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain_unfit(&ceremony->module, complaint,
+	                                            "the objects labelled " CEREMONY_TRIAL_LABEL
+	                                            " can't be removed",
+	                                            rv);
 }
 
 static enum err store_key(const struct ceremony *ceremony, struct complaint *complaint)
 {
 	static const struct domain_key_origin generated = { .how = DOMAIN_KEY_GENERATED };
 	struct domain_keys keys = { .level = DOMAIN_USER, .trial_label = CEREMONY_TRIAL_LABEL };
-	CK_RV rv = domain_key_make(&ceremony->module, ceremony->session, DOMAIN_CLOSED, &generated, &keys);
+	CK_RV rv = domain_key_make(&ceremony->module, ceremony->session, DOMAIN_CLOSED, &generated,
+	                           &keys);
 	domain_keys_destroy(&ceremony->module, ceremony->session, &keys);
-	return rv == CKR_OK ? ERR_OK : module_complain_unfit(&ceremony->module, complaint, "C_GenerateKey", rv);
+	return rv == CKR_OK
+	               ? ERR_OK
+	               : module_complain_unfit(&ceremony->module, complaint, "C_GenerateKey", rv);
 }
 
 static void store_record(const struct ceremony *ceremony, struct complaint *lack)
 {
 	const struct marker written = { id_random(), 1 };
 	struct marker found;
-	CK_RV rv = marker_write(&ceremony->module, ceremony->session, CEREMONY_TRIAL_LABEL, &written);
+	CK_RV rv = marker_write(&ceremony->module, ceremony->session, CEREMONY_TRIAL_LABEL,
+	                        &written);
 	if (rv == CKR_OK)
-		rv = marker_read(ceremony->module.p11, ceremony->session, CEREMONY_TRIAL_LABEL, &found);
+		rv = marker_read(ceremony->module.p11, ceremony->session, CEREMONY_TRIAL_LABEL,
+		                 &found);
 	if (rv != CKR_OK)
 		module_complain(&ceremony->module, lack, "it can't store the node's records", rv);
 	else if (!id_equal(&found.id, &written.id))
-		complain(lack, ERR_CONFIG, "it does not return the node's records as they were stored");
+		complain(lack, ERR_CONFIG,
+		         "it does not return the node's records as they were stored");
 }
 
-enum err ceremony_try_storage(const struct ceremony *ceremony, struct complaint *lack, struct complaint *complaint)
+enum err ceremony_try_storage(const struct ceremony *ceremony, struct complaint *lack,
+                              struct complaint *complaint)
 {
 	struct complaint unheeded;
 	enum err err = remove_objects(ceremony, complaint);

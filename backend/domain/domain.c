@@ -24,12 +24,13 @@ struct domain {
 	_Atomic bool has_pair, is_pair_refused, is_pair_unique;
 	_Atomic int64_t pair_id;
 	uint64_t generation;
-	uint8_t id[DOMAIN_ID_SIZE];    /* written once */
-	struct secret *ticket_key;     /* this, too; both before is_known */
+	uint8_t id[DOMAIN_ID_SIZE]; /* written once */
+	struct secret *ticket_key;  /* this, too; both before is_known */
 	_Atomic bool is_known;
 	_Atomic unsigned held_allowed, held_made;
 	_Atomic uint32_t cluster_level;
-	_Atomic uint64_t observations[OBSERVATION_COUNT]; /* twice the token's generation, plus 1 for true */
+	/* twice the token's generation, plus 1 for true */
+	_Atomic uint64_t observations[OBSERVATION_COUNT];
 };
 
 struct token *domain_token(struct domain *domain)
@@ -114,8 +115,9 @@ const struct secret *domain_ticket_key(const struct domain *domain)
 	return domain->is_known ? domain->ticket_key : NULL;
 }
 
-/* Purpose and parts are hashed apart and the hashes, all of one length, set side by side: no two lists of
- * parts look alike, whatever is in them, and what goes into the token is short, however long the parts. */
+/* Purpose and parts are hashed apart and the hashes, all of one length, set side by side: no two
+ * lists of parts look alike, whatever is in them, and what goes into the token is short, however
+ * long the parts. */
 static void frame(const char *purpose, const struct bytes *parts, size_t count, struct buf *out)
 {
 	struct bytes name = { purpose, strlen(purpose) };
@@ -128,15 +130,18 @@ static void frame(const char *purpose, const struct bytes *parts, size_t count, 
 }
 
 /* `key` 0: C_SignInit has been done on the session. */
-static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, const char *purpose,
-                      const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE])
+static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                      const char *purpose, const struct bytes *parts, size_t count,
+                      uint8_t out[SHA256_SIZE])
 {
 	CK_MECHANISM mechanism = { CKM_SHA256_HMAC, NULL, 0 };
 	CK_ULONG size = SHA256_SIZE;
 	struct buf framed;
 	buf_init(&framed, (count + 1) * SHA256_SIZE);
 	frame(purpose, parts, count, &framed);
-	CK_RV rv = framed.failed ? CKR_HOST_MEMORY : key ? p11->C_SignInit(session, &mechanism, key) : CKR_OK;
+	CK_RV rv = framed.failed ? CKR_HOST_MEMORY
+	           : key         ? p11->C_SignInit(session, &mechanism, key)
+	                         : CKR_OK;
 	if (rv == CKR_OK)
 		rv = p11->C_Sign(session, framed.data, framed.size, out, &size);
 	if (rv == CKR_OK && size != SHA256_SIZE)
@@ -145,19 +150,22 @@ static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJEC
 	return rv;
 }
 
-CK_RV domain_keys_mac(const struct module *module, CK_SESSION_HANDLE session, const struct domain_keys *keys, const char *purpose, const struct bytes *part,
+CK_RV domain_keys_mac(const struct module *module, CK_SESSION_HANDLE session,
+                      const struct domain_keys *keys, const char *purpose, const struct bytes *part,
                       uint8_t out[SHA256_SIZE])
 {
-	return mac_with(module->p11, session, keys->key[DOMAIN_MAC], purpose, part, part ? 1 : 0, out);
+	return mac_with(module->p11, session, keys->key[DOMAIN_MAC], purpose, part, part ? 1 : 0,
+	                out);
 }
 
-CK_RV domain_keys_id(const struct module *module, CK_SESSION_HANDLE session, const struct domain_keys *keys,
-                     uint8_t out[SHA256_SIZE])
+CK_RV domain_keys_id(const struct module *module, CK_SESSION_HANDLE session,
+                     const struct domain_keys *keys, uint8_t out[SHA256_SIZE])
 {
 	return domain_keys_mac(module, session, keys, "domain id", NULL, out);
 }
 
-static void set_handles(struct domain *domain, const struct domain_keys *keys, const struct domain_pair *pair, uint64_t generation)
+static void set_handles(struct domain *domain, const struct domain_keys *keys,
+                        const struct domain_pair *pair, uint64_t generation)
 {
 	pthread_mutex_lock(&domain->lock);
 	domain->keys = *keys;
@@ -179,13 +187,15 @@ static CK_RV find_handles(struct domain *domain, CK_SESSION_HANDLE session)
 	pthread_mutex_unlock(&domain->lock);
 	if (is_known)
 		return CKR_OK;
-	if (domain_keys_find_at(module, session, domain->level, &keys, NULL) != ERR_OK || domain_pair_find(module, session, domain->level, &pair) != CKR_OK)
+	if (domain_keys_find_at(module, session, domain->level, &keys, NULL) != ERR_OK ||
+	    domain_pair_find(module, session, domain->level, &pair) != CKR_OK)
 		return CKR_DEVICE_ERROR;
 	set_handles(domain, &keys, &pair, generation);
 	return CKR_OK;
 }
 
-CK_RV domain_key_handle(struct domain *domain, CK_SESSION_HANDLE session, enum domain_key which, CK_OBJECT_HANDLE *out)
+CK_RV domain_key_handle(struct domain *domain, CK_SESSION_HANDLE session, enum domain_key which,
+                        CK_OBJECT_HANDLE *out)
 {
 	CK_RV rv = find_handles(domain, session);
 	pthread_mutex_lock(&domain->lock);
@@ -239,7 +249,8 @@ bool domain_seals_by_pair(const struct domain *domain)
 }
 
 /* False if no session was prepared, or it has failed: the token may have ended its operation. */
-static bool mac_on_prepared(struct domain *domain, const char *purpose, const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE])
+static bool mac_on_prepared(struct domain *domain, const char *purpose, const struct bytes *parts,
+                            size_t count, uint8_t out[SHA256_SIZE])
 {
 	CK_SESSION_HANDLE session;
 	if (!mac_sessions_take(domain->mac_sessions, &session))
@@ -256,11 +267,13 @@ CK_RV domain_mac_on(struct domain *domain, CK_SESSION_HANDLE session, const char
 	if (mac_on_prepared(domain, purpose, parts, count, out))
 		return CKR_OK;
 	CK_RV rv = domain_key_handle(domain, session, DOMAIN_MAC, &key);
-	return rv == CKR_OK ? mac_with(token_functions(domain->token), session, key, purpose, parts, count, out) : rv;
+	return rv == CKR_OK ? mac_with(token_functions(domain->token), session, key, purpose, parts,
+	                               count, out)
+	                    : rv;
 }
 
-CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes *parts, size_t count,
-                 uint8_t out[SHA256_SIZE])
+CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes *parts,
+                 size_t count, uint8_t out[SHA256_SIZE])
 {
 	CK_SESSION_HANDLE session;
 	CK_RV rv = token_borrow(domain->token, &session);
@@ -271,8 +284,8 @@ CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes 
 	return rv;
 }
 
-CK_RV domain_mac_check(struct domain *domain, const char *purpose, const struct bytes *parts, size_t count,
-                       const uint8_t mac[SHA256_SIZE])
+CK_RV domain_mac_check(struct domain *domain, const char *purpose, const struct bytes *parts,
+                       size_t count, const uint8_t mac[SHA256_SIZE])
 {
 	uint8_t expected[SHA256_SIZE];
 	CK_RV rv = domain_mac(domain, purpose, parts, count, expected);
@@ -305,10 +318,13 @@ struct domain *domain_new(struct token *token)
 }
 
 /* A domain once known is not given up for another: objects were sealed in it. */
-static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE], struct complaint *complaint)
+static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
+                        struct complaint *complaint)
 {
 	if (domain->is_known && memcmp(id, domain->id, DOMAIN_ID_SIZE) != 0)
-		return complain(complaint, ERR_REFUSED, "the token is in another domain now: initialise it again, then enrol it in this cluster's "
+		return complain(complaint, ERR_REFUSED,
+		                "the token is in another domain now: initialise it again, then "
+		                "enrol it in this cluster's "
 		                "domain with `cratond -c FILE domain enroll`");
 	if (!domain->is_known)
 		memcpy(domain->id, id, DOMAIN_ID_SIZE);
@@ -316,19 +332,23 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
 	return ERR_OK;
 }
 
-static CK_RV make_ticket_key(struct domain *domain, CK_SESSION_HANDLE session, const struct domain_keys *keys)
+static CK_RV make_ticket_key(struct domain *domain, CK_SESSION_HANDLE session,
+                             const struct domain_keys *keys)
 {
 	struct secret *key = domain->is_known ? NULL : secret_create(NULL, SHA256_SIZE);
 	if (domain->is_known)
 		return CKR_OK;
-	CK_RV rv = key ? mac_with(token_module(domain->token)->p11, session, keys->key[DOMAIN_MAC], "ticket", NULL, 0, key->data) : CKR_HOST_MEMORY;
+	CK_RV rv = key ? mac_with(token_module(domain->token)->p11, session, keys->key[DOMAIN_MAC],
+	                          "ticket", NULL, 0, key->data)
+	               : CKR_HOST_MEMORY;
 	secret_destroy(domain->ticket_key); /* of an earlier attempt that failed later */
 	domain->ticket_key = key;
 	return rv;
 }
 
 /* Keys that were checked. */
-static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session, const struct domain_keys *keys, struct complaint *complaint)
+static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session,
+                          const struct domain_keys *keys, struct complaint *complaint)
 {
 	const struct module *module = token_module(domain->token);
 	struct domain_pair pair;
@@ -348,7 +368,8 @@ static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session, cons
 	return take_id(domain, id, complaint);
 }
 
-static enum err find_with(struct domain *domain, CK_SESSION_HANDLE session, struct complaint *complaint)
+static enum err find_with(struct domain *domain, CK_SESSION_HANDLE session,
+                          struct complaint *complaint)
 {
 	const struct module *module = token_module(domain->token);
 	struct domain_keys keys;
@@ -359,17 +380,22 @@ static enum err find_with(struct domain *domain, CK_SESSION_HANDLE session, stru
 }
 
 /* `note_progress` may be NULL. It gets the token. */
-static enum err search_exposure(struct domain *domain, CK_SESSION_HANDLE session, void (*note_progress)(void *), struct complaint *complaint)
+static enum err search_exposure(struct domain *domain, CK_SESSION_HANDLE session,
+                                void (*note_progress)(void *), struct complaint *complaint)
 {
 	pthread_mutex_lock(&domain->lock);
 	struct domain_keys keys = domain->keys;
 	pthread_mutex_unlock(&domain->lock);
 
-	const struct exposure_search search = { token_module(domain->token), session, &keys, note_progress, domain->token };
+	const struct exposure_search search = { token_module(domain->token), session, &keys,
+		                                note_progress, domain->token };
 	struct exposure exposure = { { "" }, { "" } };
-	CK_RV rv = keys.level == DOMAIN_TRUSTED ? exposure_search_token(&search, &exposure) : CKR_OK;
+	CK_RV rv = keys.level == DOMAIN_TRUSTED ? exposure_search_token(&search, &exposure)
+	                                        : CKR_OK;
 	if (rv != CKR_OK)
-		return module_complain(search.module, complaint, "its other keys can't be tested against the domain keys", rv);
+		return module_complain(search.module, complaint,
+		                       "its other keys can't be tested against the domain keys",
+		                       rv);
 
 	pthread_mutex_lock(&domain->lock);
 	domain->exposure = exposure;
@@ -382,7 +408,8 @@ enum err domain_search_exposure(struct domain *domain, struct complaint *complai
 	CK_SESSION_HANDLE session;
 	CK_RV rv = token_borrow(domain->token, &session);
 	if (rv != CKR_OK)
-		return module_complain(token_module(domain->token), complaint, "no session can be opened", rv);
+		return module_complain(token_module(domain->token), complaint,
+		                       "no session can be opened", rv);
 
 	enum err err = search_exposure(domain, session, NULL, complaint);
 	token_return(domain->token, session, err == ERR_OK ? CKR_OK : CKR_FUNCTION_FAILED);
@@ -410,7 +437,8 @@ enum err domain_find(struct domain *domain, struct complaint *complaint)
 	token_service_begin(domain->token, TOKEN_WORK_SHORT);
 	enum err err = find_with(domain, token_keeper(domain->token), complaint);
 	if (err == ERR_OK)
-		err = search_exposure(domain, token_keeper(domain->token), restart_hang_timer, complaint);
+		err = search_exposure(domain, token_keeper(domain->token), restart_hang_timer,
+		                      complaint);
 	token_service_end(domain->token);
 	return err == ERR_CONFIG ? ERR_REFUSED : err;
 }
@@ -423,7 +451,8 @@ enum err domain_open(struct token *token, struct domain **out, struct complaint 
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	CK_RV rv = token_borrow(token, &session);
 	enum err err = rv == CKR_OK ? find_with(domain, session, complaint)
-	                            : module_complain(token_module(token), complaint, "no session can be opened", rv);
+	                            : module_complain(token_module(token), complaint,
+	                                              "no session can be opened", rv);
 	if (rv == CKR_OK)
 		token_return(token, session, err == ERR_OK ? CKR_OK : CKR_FUNCTION_FAILED);
 	if (err == ERR_OK)
@@ -433,7 +462,8 @@ enum err domain_open(struct token *token, struct domain **out, struct complaint 
 	return err;
 }
 
-static enum err make_trial_keys(struct domain *domain, CK_SESSION_HANDLE session, struct complaint *complaint)
+static enum err make_trial_keys(struct domain *domain, CK_SESSION_HANDLE session,
+                                struct complaint *complaint)
 {
 	const struct module *module = token_module(domain->token);
 	struct domain_keys keys = { .level = DOMAIN_USER, .is_trial = true };
@@ -451,7 +481,9 @@ enum err domain_open_trial(struct token *token, struct domain **out, struct comp
 	if (!domain)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	CK_RV rv = token_keeper_enter(token, &keeper);
-	enum err err = rv == CKR_OK ? make_trial_keys(domain, keeper, complaint) : module_complain(token_module(token), complaint, "no session can be opened", rv);
+	enum err err = rv == CKR_OK ? make_trial_keys(domain, keeper, complaint)
+	                            : module_complain(token_module(token), complaint,
+	                                              "no session can be opened", rv);
 	if (rv == CKR_OK)
 		token_keeper_leave(token);
 	if (err == ERR_OK)
@@ -474,7 +506,8 @@ static CK_RV probe_keys(struct domain *domain, CK_SESSION_HANDLE session)
 	if (err != ERR_OK)
 		return err == ERR_TOKEN ? CKR_DEVICE_ERROR : CKR_TOKEN_NOT_RECOGNIZED;
 	CK_RV rv = domain_keys_id(module, session, &keys, id);
-	return rv == CKR_OK && memcmp(id, domain->id, sizeof id) != 0 ? CKR_TOKEN_NOT_RECOGNIZED : rv;
+	return rv == CKR_OK && memcmp(id, domain->id, sizeof id) != 0 ? CKR_TOKEN_NOT_RECOGNIZED
+	                                                              : rv;
 }
 
 static CK_RV probe_keeper(struct token *token, size_t index)
@@ -492,7 +525,8 @@ static CK_RV probe_keeper(struct token *token, size_t index)
 CK_RV domain_probe(struct domain *domain)
 {
 	CK_SESSION_HANDLE session;
-	CK_RV rv = token_borrow_for(domain->token, &(struct token_need){ .is_fresh = true }, &session);
+	CK_RV rv = token_borrow_for(domain->token, &(struct token_need){ .is_fresh = true },
+	                            &session);
 	if (rv != CKR_OK)
 		return rv;
 	rv = token_recognize(domain->token);

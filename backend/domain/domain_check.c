@@ -18,11 +18,11 @@ struct domain_check {
 	struct domain_keys *keys;
 	CK_MECHANISM key_wrap;
 	CK_OBJECT_HANDLE sample;
-	CK_BYTE sealed[ROOM];    /* the sample under the closed key */
+	CK_BYTE sealed[ROOM]; /* the sample under the closed key */
 	CK_ULONG sealed_size;
 	struct complaint failure; /* what doesn't work at all, */
-	CK_RV rv;                /* and how the token answered */
-	struct complaint lack;   /* what the token lacks for the level; empty: nothing */
+	CK_RV rv;                 /* and how the token answered */
+	struct complaint lack;    /* what the token lacks for the level; empty: nothing */
 };
 
 /* The first counts. */
@@ -41,7 +41,8 @@ static void destroy(const struct domain_check *check, CK_OBJECT_HANDLE object)
 /* False, for its caller to return. */
 static bool fail(struct domain_check *check, enum domain_key which, const char *what, CK_RV rv)
 {
-	complain(&check->failure, ERR_CONFIG, "its key \"%s\" %s", domain_key_label(check->keys->level, which), what);
+	complain(&check->failure, ERR_CONFIG, "its key \"%s\" %s",
+	         domain_key_label(check->keys->level, which), what);
 	check->rv = rv;
 	return false;
 }
@@ -54,42 +55,58 @@ static bool wants_trust(const struct domain_check *check, enum domain_key under)
 	return under == DOMAIN_CLOSED && check->keys->is_trusted;
 }
 
-static CK_RV wrap(const struct domain_check *check, enum domain_key under, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key, CK_BYTE out[ROOM], CK_ULONG *size)
+static CK_RV wrap(const struct domain_check *check, enum domain_key under, CK_MECHANISM *mechanism,
+                  CK_OBJECT_HANDLE key, CK_BYTE out[ROOM], CK_ULONG *size)
 {
 	*size = ROOM;
-	return check->module->p11->C_WrapKey(check->session, mechanism, check->keys->key[under], key, out, size);
+	return check->module->p11->C_WrapKey(check->session, mechanism, check->keys->key[under],
+	                                     key, out, size);
 }
 
-/* The checks must see what the token itself does, so CKA_SENSITIVE is neither adapted nor set afterwards. Some tokens want to be told that a key is extractable and
- * not sensitive, others refuse to: it is so by itself, by the standard. */
-static CK_RV unwrap(const struct domain_check *check, enum domain_key under, CK_MECHANISM *mechanism, const CK_BYTE *wrapped, CK_ULONG size,
+/* The checks must see what the token itself does, so CKA_SENSITIVE is neither adapted nor set
+ * afterwards. Some tokens want to be told that a key is extractable and not sensitive, others
+ * refuse to: it is so by itself, by the standard. */
+static CK_RV unwrap(const struct domain_check *check, enum domain_key under,
+                    CK_MECHANISM *mechanism, const CK_BYTE *wrapped, CK_ULONG size,
                     bool is_sensitive, CK_OBJECT_HANDLE *out)
 {
 	struct module module = *check->module;
-	const struct unwrap_source from = { mechanism, check->keys->key[under], { wrapped, size }, key_size };
+	const struct unwrap_source from = {
+		mechanism, check->keys->key[under], { wrapped, size }, key_size
+	};
 	const CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &key_aes, sizeof key_aes }, NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE),
-		FLAG(CKA_SENSITIVE, is_sensitive), YES(CKA_WRAP_WITH_TRUSTED),
+		{ CKA_CLASS, &secret_class, sizeof secret_class },
+		{ CKA_KEY_TYPE, &key_aes, sizeof key_aes },
+		NO(CKA_TOKEN),
+		YES(CKA_PRIVATE),
+		YES(CKA_EXTRACTABLE),
+		FLAG(CKA_SENSITIVE, is_sensitive),
+		YES(CKA_WRAP_WITH_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (wants_trust(check, under) ? 0 : 1);
 	module.traits.hides_secrets = false;
 	module.traits.unwraps_sensitive = module.traits.unwraps_named_open = true;
 	CK_RV rv = unwrap_key_as(&module, check->session, &from, template_, count, out);
-	if (rv != CKR_ATTRIBUTE_READ_ONLY && (rv == CKR_OK || check->module->traits.unwraps_named_open))
+	if (rv != CKR_ATTRIBUTE_READ_ONLY &&
+	    (rv == CKR_OK || check->module->traits.unwraps_named_open))
 		return rv;
 	module.traits.unwraps_named_open = false;
 	return unwrap_key_as(&module, check->session, &from, template_, count, out);
 }
 
 /* To be sealed under that domain key. */
-static CK_RV make_sample(const struct domain_check *check, enum domain_key under, CK_OBJECT_HANDLE *out)
+static CK_RV make_sample(const struct domain_check *check, enum domain_key under,
+                         CK_OBJECT_HANDLE *out)
 {
 	CK_MECHANISM mechanism = { CKM_AES_KEY_GEN, NULL, 0 };
 	CK_ATTRIBUTE template_[] = {
-		NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE), { CKA_VALUE_LEN, &key_size, sizeof key_size }, YES(CKA_SENSITIVE), YES(CKA_WRAP_WITH_TRUSTED),
+		NO(CKA_TOKEN),        YES(CKA_PRIVATE),
+		YES(CKA_EXTRACTABLE), { CKA_VALUE_LEN, &key_size, sizeof key_size },
+		YES(CKA_SENSITIVE),   YES(CKA_WRAP_WITH_TRUSTED),
 	};
 	CK_ULONG count = under == DOMAIN_OPEN ? 4 : wants_trust(check, under) ? 6 : 5;
-	return module_generate_key(check->module, check->session, &mechanism, template_, count, out);
+	return module_generate_key(check->module, check->session, &mechanism, template_, count,
+	                           out);
 }
 
 static bool is_readable(const struct domain_check *check, CK_OBJECT_HANDLE key)
@@ -97,14 +114,16 @@ static bool is_readable(const struct domain_check *check, CK_OBJECT_HANDLE key)
 	CK_BYTE value[ROOM];
 	CK_ATTRIBUTE attribute = { CKA_VALUE, value, sizeof value };
 	CK_RV rv = check->module->p11->C_GetAttributeValue(check->session, key, &attribute, 1);
-	bool is = rv == CKR_OK && attribute.ulValueLen != CK_UNAVAILABLE_INFORMATION && attribute.ulValueLen > 0;
+	bool is = rv == CKR_OK && attribute.ulValueLen != CK_UNAVAILABLE_INFORMATION &&
+	          attribute.ulValueLen > 0;
 	secret_wipe(value, sizeof value);
 	return is;
 }
 
 /* ---- at every level */
 
-/* What level adopted promises is up to the operator, who may have made the closed key trusted, or not. */
+/* What level adopted promises is up to the operator, who may have made the closed key trusted, or
+ * not. */
 static void find_trust(struct domain_check *check)
 {
 	CK_OBJECT_HANDLE sample = 0;
@@ -112,7 +131,8 @@ static void find_trust(struct domain_check *check)
 	if (check->keys->level != DOMAIN_ADOPTED)
 		return;
 	check->keys->is_trusted = make_sample(check, DOMAIN_CLOSED, &sample) == CKR_OK &&
-	                          wrap(check, DOMAIN_CLOSED, &check->key_wrap, sample, check->sealed, &check->sealed_size) == CKR_OK;
+	                          wrap(check, DOMAIN_CLOSED, &check->key_wrap, sample,
+	                               check->sealed, &check->sealed_size) == CKR_OK;
 	destroy(check, sample);
 }
 
@@ -121,11 +141,14 @@ static bool try_seal(struct domain_check *check, enum domain_key under, CK_OBJEC
 	CK_OBJECT_HANDLE back;
 	CK_RV rv = make_sample(check, under, sample);
 	if (rv != CKR_OK)
-		return fail(check, under, "can't be tested: the token fails to generate an AES key", rv);
-	if ((rv = wrap(check, under, &check->key_wrap, *sample, check->sealed, &check->sealed_size)) != CKR_OK)
+		return fail(check, under, "can't be tested: the token fails to generate an AES key",
+		            rv);
+	if ((rv = wrap(check, under, &check->key_wrap, *sample, check->sealed,
+	               &check->sealed_size)) != CKR_OK)
 		return fail(check, under, "can't wrap", rv);
 	bool is_sensitive = under == DOMAIN_CLOSED || check->module->traits.hides_secrets;
-	if ((rv = unwrap(check, under, &check->key_wrap, check->sealed, check->sealed_size, is_sensitive, &back)) != CKR_OK)
+	if ((rv = unwrap(check, under, &check->key_wrap, check->sealed, check->sealed_size,
+	                 is_sensitive, &back)) != CKR_OK)
 		return fail(check, under, "can't unwrap", rv);
 	if (under == DOMAIN_CLOSED && check->keys->level != DOMAIN_USER && is_readable(check, back))
 		note_lack(check, "keys that it unwraps as sensitive can be read");
@@ -150,7 +173,8 @@ static bool try_use(struct domain_check *check)
 {
 	CK_OBJECT_HANDLE open_sample = 0;
 	find_trust(check);
-	bool is_working = try_mac(check) && try_seal(check, DOMAIN_OPEN, &open_sample) && try_seal(check, DOMAIN_CLOSED, &check->sample);
+	bool is_working = try_mac(check) && try_seal(check, DOMAIN_OPEN, &open_sample) &&
+	                  try_seal(check, DOMAIN_CLOSED, &check->sample);
 	destroy(check, open_sample);
 	return is_working;
 }
@@ -163,17 +187,24 @@ static const struct {
 	bool mac, open, closed;
 	bool is_of_trusted; /* the other levels promise nothing of it */
 } facts[] = {
-	{ CKA_PRIVATE, "private", 1, 1, 1, false },          { CKA_SENSITIVE, "sensitive", 1, 1, 1, true },
-	{ CKA_WRAP_WITH_TRUSTED, "wrap-with-trusted", 1, 1, 1, true }, { CKA_MODIFIABLE, "modifiable", 0, 0, 0, true },
-	{ CKA_TRUSTED, "trusted", 0, 0, 1, true },           { CKA_WRAP, "wrap", 0, 1, 1, true },
-	{ CKA_UNWRAP, "unwrap", 0, 1, 1, true },             { CKA_SIGN, "sign", 1, 0, 0, true },
-	{ CKA_ENCRYPT, "encrypt", 0, 0, 0, true },           { CKA_DECRYPT, "decrypt", 0, 0, 0, true },
+	{ CKA_PRIVATE, "private", 1, 1, 1, false },
+	{ CKA_SENSITIVE, "sensitive", 1, 1, 1, true },
+	{ CKA_WRAP_WITH_TRUSTED, "wrap-with-trusted", 1, 1, 1, true },
+	{ CKA_MODIFIABLE, "modifiable", 0, 0, 0, true },
+	{ CKA_TRUSTED, "trusted", 0, 0, 1, true },
+	{ CKA_WRAP, "wrap", 0, 1, 1, true },
+	{ CKA_UNWRAP, "unwrap", 0, 1, 1, true },
+	{ CKA_SIGN, "sign", 1, 0, 0, true },
+	{ CKA_ENCRYPT, "encrypt", 0, 0, 0, true },
+	{ CKA_DECRYPT, "decrypt", 0, 0, 0, true },
 };
 
 /* An attribute that it doesn't tell is neither true nor false. */
-static bool is_told_as(const struct domain_check *check, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, bool value)
+static bool is_told_as(const struct domain_check *check, CK_OBJECT_HANDLE key,
+                       CK_ATTRIBUTE_TYPE type, bool value)
 {
-	return key_is_told_as(&(struct trial_session){ check->module, check->session }, key, type, value);
+	return key_is_told_as(&(struct trial_session){ check->module, check->session }, key, type,
+	                      value);
 }
 
 /* Which keys may wrap it matters only for a key that may leave the token; adopted ones need not. */
@@ -183,10 +214,15 @@ static void check_attributes(struct domain_check *check, enum domain_key which)
 	for (size_t i = 0; i < COUNT(facts); i++) {
 		if (stays && facts[i].type == CKA_WRAP_WITH_TRUSTED)
 			continue;
-		bool wanted = which == DOMAIN_MAC ? facts[i].mac : which == DOMAIN_OPEN ? facts[i].open : facts[i].closed;
+		bool wanted = which == DOMAIN_MAC    ? facts[i].mac
+		              : which == DOMAIN_OPEN ? facts[i].open
+		                                     : facts[i].closed;
 		bool is_promised = check->keys->level != DOMAIN_USER || !facts[i].is_of_trusted;
-		if (is_promised && is_told_as(check, check->keys->key[which], facts[i].type, !wanted) && !*check->lack.text)
-			complain(&check->lack, ERR_CONFIG, "its key \"%s\" is %s%s", domain_key_label(check->keys->level, which), wanted ? "not " : "",
+		if (is_promised &&
+		    is_told_as(check, check->keys->key[which], facts[i].type, !wanted) &&
+		    !*check->lack.text)
+			complain(&check->lack, ERR_CONFIG, "its key \"%s\" is %s%s",
+			         domain_key_label(check->keys->level, which), wanted ? "not " : "",
 			         facts[i].name);
 	}
 }
@@ -196,7 +232,8 @@ static void check_attributes(struct domain_check *check, enum domain_key which)
 static void try_loose_unwrap(struct domain_check *check)
 {
 	CK_OBJECT_HANDLE back;
-	if (unwrap(check, DOMAIN_CLOSED, &check->key_wrap, check->sealed, check->sealed_size, false, &back) != CKR_OK)
+	if (unwrap(check, DOMAIN_CLOSED, &check->key_wrap, check->sealed, check->sealed_size, false,
+	           &back) != CKR_OK)
 		return;
 	if (is_readable(check, back))
 		note_lack(check, "its closed domain key unwraps keys that can be read");
@@ -208,9 +245,12 @@ static void try_loose_wrap(struct domain_check *check)
 	CK_BYTE wrapped[ROOM];
 	CK_ULONG size;
 	if (wrap(check, DOMAIN_OPEN, &check->key_wrap, check->sample, wrapped, &size) == CKR_OK)
-		note_lack(check, "it wraps a key with CKA_WRAP_WITH_TRUSTED under one that is not trusted");
+		note_lack(
+			check,
+			"it wraps a key with CKA_WRAP_WITH_TRUSTED under one that is not trusted");
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++)
-		if (check->keys->key[i] && wrap(check, DOMAIN_CLOSED, &check->key_wrap, check->keys->key[i], wrapped, &size) == CKR_OK)
+		if (check->keys->key[i] && wrap(check, DOMAIN_CLOSED, &check->key_wrap,
+		                                check->keys->key[i], wrapped, &size) == CKR_OK)
 			note_lack(check, "it wraps a domain key under the closed one");
 }
 
@@ -227,15 +267,19 @@ static void try_decryption(struct domain_check *check, CK_OBJECT_HANDLE key)
 	note_lack(check, "its domain keys decrypt");
 }
 
-/* A use or a freedom that a key was made without must not come by C_SetAttributeValue, nor to a copy. */
-static void try_change(struct domain_check *check, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, bool value)
+/* A use or a freedom that a key was made without must not come by C_SetAttributeValue, nor to a
+ * copy. */
+static void try_change(struct domain_check *check, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type,
+                       bool value)
 {
 	if (is_told_as(check, key, type, value))
 		return; /* check_attributes has noted it */
 
-	const char *function = key_try_change(&(struct trial_session){ check->module, check->session }, key, type, value);
+	const char *function = key_try_change(
+		&(struct trial_session){ check->module, check->session }, key, type, value);
 	if (function && !*check->lack.text)
-		complain(&check->lack, ERR_CONFIG, "%s gives its domain keys uses that they were made without", function);
+		complain(&check->lack, ERR_CONFIG,
+		         "%s gives its domain keys uses that they were made without", function);
 }
 
 static void try_key(struct domain_check *check, enum domain_key which)
@@ -254,11 +298,14 @@ static void try_key(struct domain_check *check, enum domain_key which)
 /* False if the token fails. */
 static bool try_rest_of_token(struct domain_check *check)
 {
-	const struct exposure_search search = { .module = check->module, .session = check->session, .keys = check->keys };
+	const struct exposure_search search = { .module = check->module,
+		                                .session = check->session,
+		                                .keys = check->keys };
 	struct exposure exposure;
 	CK_RV rv = exposure_search_token(&search, &exposure);
 	if (rv != CKR_OK)
-		return fail(check, DOMAIN_CLOSED, "can't be tested against the token's other keys", rv);
+		return fail(check, DOMAIN_CLOSED, "can't be tested against the token's other keys",
+		            rv);
 
 	if (exposure_describe(&exposure))
 		note_lack(check, exposure_describe(&exposure));
@@ -268,7 +315,8 @@ static bool try_rest_of_token(struct domain_check *check)
 /* False if the token fails. */
 static bool check_promises(struct domain_check *check, bool is_new)
 {
-	bool has_promised = check->keys->level == DOMAIN_TRUSTED || (check->keys->level == DOMAIN_ADOPTED && is_new);
+	bool has_promised = check->keys->level == DOMAIN_TRUSTED ||
+	                    (check->keys->level == DOMAIN_ADOPTED && is_new);
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++) {
 		if (check->keys->key[i])
 			check_attributes(check, (enum domain_key)i);
@@ -282,25 +330,38 @@ static bool check_promises(struct domain_check *check, bool is_new)
 	return !is_new || *check->lack.text || try_rest_of_token(check);
 }
 
-enum err domain_keys_judge(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *keys, bool is_new, struct complaint *lack,
+enum err domain_keys_judge(const struct module *module, CK_SESSION_HANDLE session,
+                           struct domain_keys *keys, bool is_new, struct complaint *lack,
                            struct complaint *complaint)
 {
-	struct domain_check check = { .module = module, .session = session, .keys = keys, .key_wrap = { module->traits.key_wrap, NULL, 0 } };
+	struct domain_check check = { .module = module,
+		                      .session = session,
+		                      .keys = keys,
+		                      .key_wrap = { module->traits.key_wrap, NULL, 0 } };
 	bool is_working = try_use(&check) && check_promises(&check, is_new);
 	destroy(&check, check.sample);
 	*lack = check.lack;
-	return is_working ? ERR_OK : module_complain_unfit(module, complaint, check.failure.text, check.rv);
+	return is_working ? ERR_OK
+	                  : module_complain_unfit(module, complaint, check.failure.text, check.rv);
 }
 
-enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *keys, bool is_new, struct complaint *complaint)
+enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE session,
+                           struct domain_keys *keys, bool is_new, struct complaint *complaint)
 {
 	struct complaint lack;
 	enum err err = domain_keys_judge(module, session, keys, is_new, &lack, complaint);
 	if (err != ERR_OK || !*lack.text || keys->level == DOMAIN_ADOPTED)
 		return err;
-	const char *level = domain_level_name(keys->level), *labels = domain_key_labels(keys->level);
+	const char *level = domain_level_name(keys->level),
+		   *labels = domain_key_labels(keys->level);
 	if (is_new)
-		return complain(complaint, ERR_CONFIG, "the token does not protect the domain keys as level %s promises: %s", level, lack.text);
-	return complain(complaint, ERR_CONFIG, "the token no longer protects the domain keys as level %s promises: %s. Remove its objects labelled \"%s\", and take the keys "
-	                "again: cratond -c FILE domain enroll", level, lack.text, labels);
+		return complain(
+			complaint, ERR_CONFIG,
+			"the token does not protect the domain keys as level %s promises: %s",
+			level, lack.text);
+	return complain(complaint, ERR_CONFIG,
+	                "the token no longer protects the domain keys as level %s promises: %s. "
+	                "Remove its objects labelled \"%s\", and take the keys "
+	                "again: cratond -c FILE domain enroll",
+	                level, lack.text, labels);
 }

@@ -9,9 +9,15 @@ static CK_KEY_TYPE key_aes = CKK_AES, key_generic = CKK_GENERIC_SECRET;
 static CK_ULONG key_size = 32;
 
 static const char *const labels[DOMAIN_KEY_COUNT][DOMAIN_LEVEL_COUNT] = {
-	[DOMAIN_CLOSED] = { [DOMAIN_TRUSTED] = "craton domain closed", [DOMAIN_USER] = "craton-user-closed", [DOMAIN_ADOPTED] = "craton-adopted-closed" },
-	[DOMAIN_OPEN] = { [DOMAIN_TRUSTED] = "craton domain open", [DOMAIN_USER] = "craton-user-open", [DOMAIN_ADOPTED] = "craton-adopted-open" },
-	[DOMAIN_MAC] = { [DOMAIN_TRUSTED] = "craton domain mac", [DOMAIN_USER] = "craton-user-mac", [DOMAIN_ADOPTED] = "craton-adopted-mac" },
+	[DOMAIN_CLOSED] = { [DOMAIN_TRUSTED] = "craton domain closed",
+	                    [DOMAIN_USER] = "craton-user-closed",
+	                    [DOMAIN_ADOPTED] = "craton-adopted-closed" },
+	[DOMAIN_OPEN] = { [DOMAIN_TRUSTED] = "craton domain open",
+	                  [DOMAIN_USER] = "craton-user-open",
+	                  [DOMAIN_ADOPTED] = "craton-adopted-open" },
+	[DOMAIN_MAC] = { [DOMAIN_TRUSTED] = "craton domain mac",
+	                 [DOMAIN_USER] = "craton-user-mac",
+	                 [DOMAIN_ADOPTED] = "craton-adopted-mac" },
 };
 
 const char *domain_key_label(enum domain_level level, enum domain_key which)
@@ -21,19 +27,24 @@ const char *domain_key_label(enum domain_level level, enum domain_key which)
 
 const char *domain_key_labels(enum domain_level level)
 {
-	static const char *const all[] = { [DOMAIN_TRUSTED] = "craton domain …", [DOMAIN_USER] = "craton-user-…", [DOMAIN_ADOPTED] = "craton-adopted-…" };
+	static const char *const all[] = { [DOMAIN_TRUSTED] = "craton domain …",
+		                           [DOMAIN_USER] = "craton-user-…",
+		                           [DOMAIN_ADOPTED] = "craton-adopted-…" };
 	return all[level];
 }
 
 const char *domain_label_prefix(enum domain_level level)
 {
-	static const char *const prefixes[] = { [DOMAIN_TRUSTED] = "craton domain ", [DOMAIN_USER] = "craton-user-", [DOMAIN_ADOPTED] = "craton-adopted-" };
+	static const char *const prefixes[] = { [DOMAIN_TRUSTED] = "craton domain ",
+		                                [DOMAIN_USER] = "craton-user-",
+		                                [DOMAIN_ADOPTED] = "craton-adopted-" };
 	return prefixes[level];
 }
 
 /* ---- finding them */
 
-CK_RV template_find_all(const struct module *module, CK_SESSION_HANDLE session, CK_ATTRIBUTE *wanted, CK_ULONG count, struct handle_list *out)
+CK_RV template_find_all(const struct module *module, CK_SESSION_HANDLE session,
+                        CK_ATTRIBUTE *wanted, CK_ULONG count, struct handle_list *out)
 {
 	*out = (struct handle_list){ .count = 0 };
 	CK_RV rv = module->p11->C_FindObjectsInit(session, wanted, count);
@@ -53,11 +64,14 @@ CK_RV template_find_all(const struct module *module, CK_SESSION_HANDLE session, 
 	return rv != CKR_OK ? rv : rv_final;
 }
 
-CK_RV template_find_labelled(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_CLASS class, const char *label, CK_OBJECT_HANDLE *out,
+CK_RV template_find_labelled(const struct module *module, CK_SESSION_HANDLE session,
+                             CK_OBJECT_CLASS class, const char *label, CK_OBJECT_HANDLE *out,
                              CK_ULONG *count)
 {
 	CK_OBJECT_HANDLE found[2] = { 0 };
-	CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class }, YES(CKA_TOKEN), LABELLED(label) };
+	CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class },
+		                     YES(CKA_TOKEN),
+		                     LABELLED(label) };
 	*out = *count = 0;
 	CK_RV rv = module->p11->C_FindObjectsInit(session, template_, COUNT(template_));
 	if (rv != CKR_OK)
@@ -70,42 +84,60 @@ CK_RV template_find_labelled(const struct module *module, CK_SESSION_HANDLE sess
 
 static enum err complain_missing(enum domain_key which, enum err err, struct complaint *complaint)
 {
-	return complain(complaint, err, "the token has no key labelled \"%s\": make a %s key of 256 bits with this label and the uses %s, with the tool of the token's maker; on "
-	                "every further token it must be the same key", labels[which][DOMAIN_ADOPTED], which == DOMAIN_MAC ? "generic secret" : "secret AES",
+	return complain(complaint, err,
+	                "the token has no key labelled \"%s\": make a %s key of 256 bits with this "
+	                "label and the uses %s, with the tool of the token's maker; on "
+	                "every further token it must be the same key",
+	                labels[which][DOMAIN_ADOPTED],
+	                which == DOMAIN_MAC ? "generic secret" : "secret AES",
 	                which == DOMAIN_MAC ? "sign and verify" : "wrap and unwrap");
 }
 
-enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE session, enum domain_level level, struct domain_keys *out,
+enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE session,
+                             enum domain_level level, struct domain_keys *out,
                              struct complaint *complaint)
 {
 	int present = 0, missing = 0, first_missing = 0;
 	*out = (struct domain_keys){ .level = level };
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++) {
 		CK_ULONG count;
-		CK_RV rv = template_find_labelled(module, session, CKO_SECRET_KEY, labels[i][level], &out->key[i], &count);
+		CK_RV rv = template_find_labelled(module, session, CKO_SECRET_KEY, labels[i][level],
+		                                  &out->key[i], &count);
 		if (rv != CKR_OK)
-			return module_complain(module, complaint, "its objects can't be listed", rv);
+			return module_complain(module, complaint, "its objects can't be listed",
+			                       rv);
 		if (count > 1 && level == DOMAIN_ADOPTED)
-			return complain(complaint, ERR_CONFIG, "the token holds more than one key labelled \"%s\": remove all but the domain's",
+			return complain(complaint, ERR_CONFIG,
+			                "the token holds more than one key labelled \"%s\": remove "
+			                "all but the domain's",
 			                labels[i][level]);
 		if (count > 1)
-			return complain(complaint, ERR_CONFIG, "the token holds more than one key labelled \"%s\": it was enrolled twice; "
-			                "remove all objects labelled \"%s\" and enrol it again", labels[i][level], domain_key_labels(level));
+			return complain(complaint, ERR_CONFIG,
+			                "the token holds more than one key labelled \"%s\": it was "
+			                "enrolled twice; "
+			                "remove all objects labelled \"%s\" and enrol it again",
+			                labels[i][level], domain_key_labels(level));
 		present += count == 1;
 		if (count == 0 && missing++ == 0)
 			first_missing = i;
 	}
 	if (missing && level == DOMAIN_ADOPTED)
-		return complain_missing((enum domain_key)first_missing, present ? ERR_CONFIG : ERR_NOT_FOUND, complaint);
+		return complain_missing((enum domain_key)first_missing,
+		                        present ? ERR_CONFIG : ERR_NOT_FOUND, complaint);
 	if (present && missing)
-		return complain(complaint, ERR_CONFIG, "the token holds only some of the domain keys: its enrolment was cut short; "
-		                "remove all objects labelled \"%s\" and enrol it again", domain_key_labels(level));
+		return complain(complaint, ERR_CONFIG,
+		                "the token holds only some of the domain keys: its enrolment was "
+		                "cut short; "
+		                "remove all objects labelled \"%s\" and enrol it again",
+		                domain_key_labels(level));
 	if (present)
 		return ERR_OK;
-	return complain(complaint, ERR_NOT_FOUND, "the token holds no key labelled \"%s\"", domain_key_labels(level));
+	return complain(complaint, ERR_NOT_FOUND, "the token holds no key labelled \"%s\"",
+	                domain_key_labels(level));
 }
 
-enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *out, struct complaint *complaint)
+enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session,
+                          struct domain_keys *out, struct complaint *complaint)
 {
 	static const enum domain_level order[] = { DOMAIN_TRUSTED, DOMAIN_USER, DOMAIN_ADOPTED };
 	struct complaint why;
@@ -113,7 +145,9 @@ enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session
 	for (size_t i = 0; err == ERR_NOT_FOUND && i < COUNT(order); i++)
 		err = domain_keys_find_at(module, session, order[i], out, &why);
 	if (err == ERR_NOT_FOUND)
-		return complain(complaint, err, "the token is not in a domain: take the keys of one with `cratond -c FILE domain enroll`, or, for the first token of a new cluster, "
+		return complain(complaint, err,
+		                "the token is not in a domain: take the keys of one with `cratond "
+		                "-c FILE domain enroll`, or, for the first token of a new cluster, "
 		                "make them with `cratond -c FILE domain create`");
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s", why.text);
 }
@@ -142,73 +176,94 @@ void template_append(struct domain_template *template_, const CK_ATTRIBUTE *list
 
 /* What the closed key unwraps at level trusted is born like this, or not at all. */
 static CK_ATTRIBUTE unwrap_template[] = {
-	YES(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_WRAP_WITH_TRUSTED), YES(CKA_EXTRACTABLE),
+	YES(CKA_PRIVATE),
+	YES(CKA_SENSITIVE),
+	YES(CKA_WRAP_WITH_TRUSTED),
+	YES(CKA_EXTRACTABLE),
 };
 CK_ATTRIBUTE template_of_wrapped[1] = { YES(CKA_MODIFIABLE) };
 
 static void append_uses(struct new_domain_key *key)
 {
 	bool is_mac = key->which == DOMAIN_MAC;
-	APPEND(&key->template_, { CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, is_mac ? &key_generic : &key_aes, sizeof key_aes },
-	       NO(CKA_DERIVE));
+	APPEND(&key->template_, { CKA_CLASS, &secret_class, sizeof secret_class },
+	       { CKA_KEY_TYPE, is_mac ? &key_generic : &key_aes, sizeof key_aes }, NO(CKA_DERIVE));
 	if (is_mac)
 		APPEND(&key->template_, YES(CKA_SIGN), YES(CKA_VERIFY));
 	else
-		APPEND(&key->template_, NO(CKA_ENCRYPT), NO(CKA_DECRYPT), YES(CKA_WRAP), YES(CKA_UNWRAP), NO(CKA_SIGN), NO(CKA_VERIFY));
+		APPEND(&key->template_, NO(CKA_ENCRYPT), NO(CKA_DECRYPT), YES(CKA_WRAP),
+		       YES(CKA_UNWRAP), NO(CKA_SIGN), NO(CKA_VERIFY));
 	if (key->origin->how == DOMAIN_KEY_GENERATED)
 		APPEND(&key->template_, { CKA_VALUE_LEN, &key_size, sizeof key_size });
 }
 
-/* Uses that a generic secret does not have by the standard. Some tokens preset them to true, others refuse to hear of them. They begin a list of wanted
- * attributes, and concern the MAC key alone. */
+/* Uses that a generic secret does not have by the standard. Some tokens preset them to true, others
+ * refuse to hear of them. They begin a list of wanted attributes, and concern the MAC key alone. */
 #define FOREIGN_USES NO(CKA_ENCRYPT), NO(CKA_DECRYPT), NO(CKA_WRAP), NO(CKA_UNWRAP)
 #define FOREIGN_USE_COUNT 4
 
 /* Of a public session object: the SO sees no others. */
 static void append_trust(struct new_domain_key *key)
 {
-	size_t unnamed = key->module->traits.unwraps_named_open ? 0 : sizeof *unwrap_template; /* CKA_EXTRACTABLE, the last */
-	APPEND(&key->template_, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_WRAP_WITH_TRUSTED));
+	/* CKA_EXTRACTABLE, the last */
+	size_t unnamed = key->module->traits.unwraps_named_open ? 0 : sizeof *unwrap_template;
+	APPEND(&key->template_, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE),
+	       YES(CKA_WRAP_WITH_TRUSTED));
 	if (key->which == DOMAIN_CLOSED)
-		APPEND(&key->template_, YES(CKA_TRUSTED), { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template - unnamed },
+		APPEND(&key->template_, YES(CKA_TRUSTED),
+		       { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template - unnamed },
 		       WRAPS_NO_DOMAIN_KEY);
 }
 
 static void append_place(struct new_domain_key *key)
 {
-	const char *label = key->others->trial_label ? key->others->trial_label : labels[key->which][key->others->level];
-	APPEND(&key->template_, FLAG(CKA_TOKEN, !key->others->is_trial), YES(CKA_PRIVATE), LABELLED(label));
+	const char *label = key->others->trial_label ? key->others->trial_label
+	                                             : labels[key->which][key->others->level];
+	APPEND(&key->template_, FLAG(CKA_TOKEN, !key->others->is_trial), YES(CKA_PRIVATE),
+	       LABELLED(label));
 }
 
-/* Another mechanism under a domain key can tell its holder what the key wrapped: CKM_AES_CBC_PAD does, byte by byte. Both standard numbers of RFC 5649 are
- * allowed, for a later firmware may have the other one. */
+/* Another mechanism under a domain key can tell its holder what the key wrapped: CKM_AES_CBC_PAD
+ * does, byte by byte. Both standard numbers of RFC 5649 are allowed, for a later firmware may have
+ * the other one. */
 static CK_ATTRIBUTE allow_mechanisms(struct new_domain_key *key)
 {
-	const CK_MECHANISM_TYPE wraps[MECHANISMS_MAX] = { CKM_AES_KEY_WRAP_KWP, CKM_AES_KEY_WRAP_PAD, key->module->traits.key_wrap };
+	const CK_MECHANISM_TYPE wraps[MECHANISMS_MAX] = { CKM_AES_KEY_WRAP_KWP,
+		                                          CKM_AES_KEY_WRAP_PAD,
+		                                          key->module->traits.key_wrap };
 	bool is_standard = wraps[2] == wraps[0] || wraps[2] == wraps[1];
 	memcpy(key->mechanisms, wraps, sizeof wraps);
 	if (key->which == DOMAIN_MAC)
 		key->mechanisms[0] = CKM_SHA256_HMAC;
 	CK_ULONG count = key->which == DOMAIN_MAC ? 1 : is_standard ? 2 : 3;
-	return (CK_ATTRIBUTE){ CKA_ALLOWED_MECHANISMS, key->mechanisms, count * sizeof *key->mechanisms };
+	return (CK_ATTRIBUTE){ CKA_ALLOWED_MECHANISMS, key->mechanisms,
+		               count * sizeof *key->mechanisms };
 }
 
 static CK_RV make(struct new_domain_key *key, CK_OBJECT_HANDLE *out)
 {
 	const struct domain_key_origin *origin = key->origin;
-	CK_MECHANISM generation = { key->which == DOMAIN_MAC ? CKM_GENERIC_SECRET_KEY_GEN : CKM_AES_KEY_GEN, NULL, 0 };
+	CK_MECHANISM generation = { key->which == DOMAIN_MAC ? CKM_GENERIC_SECRET_KEY_GEN
+		                                             : CKM_AES_KEY_GEN,
+		                    NULL, 0 };
 	if (origin->how == DOMAIN_KEY_GENERATED)
-		return module_generate_key(key->module, key->session, &generation, key->template_.list, key->template_.count, out);
+		return module_generate_key(key->module, key->session, &generation,
+		                           key->template_.list, key->template_.count, out);
 	if (origin->how == DOMAIN_KEY_COPIED)
-		return module_copy_object(key->module, key->session, CKO_SECRET_KEY, origin->key, key->template_.list, key->template_.count, out);
-	const struct unwrap_source from = { origin->mechanism, origin->key, origin->wrapped, key_size };
+		return module_copy_object(key->module, key->session, CKO_SECRET_KEY, origin->key,
+		                          key->template_.list, key->template_.count, out);
+	const struct unwrap_source from = { origin->mechanism, origin->key, origin->wrapped,
+		                            key_size };
 	struct module module = *key->module;
-	module.traits.unwraps_sensitive = true; /* a key that stays readable is for domain_keys_check to judge, by its level */
-	return unwrap_key_as(&module, key->session, &from, key->template_.list, key->template_.count, out);
+	/* a key that stays readable is for domain_keys_check to judge, by its level */
+	module.traits.unwraps_sensitive = true;
+	return unwrap_key_as(&module, key->session, &from, key->template_.list,
+	                     key->template_.count, out);
 }
 
 /* With all of `wanted`, or else with each that the token takes beside those before it. */
-static CK_RV make_protected(struct new_domain_key *key, const CK_ATTRIBUTE *wanted, size_t count, CK_OBJECT_HANDLE *out)
+static CK_RV make_protected(struct new_domain_key *key, const CK_ATTRIBUTE *wanted, size_t count,
+                            CK_OBJECT_HANDLE *out)
 {
 	CK_ULONG required = key->template_.count;
 	CK_OBJECT_HANDLE better;
@@ -229,45 +284,58 @@ static CK_RV make_protected(struct new_domain_key *key, const CK_ATTRIBUTE *want
 	return rv;
 }
 
-/* What is unwrapped is extractable by itself, by the standard, and some tokens refuse to be told. Some heed CKA_SENSITIVE only when it is set again, which
- * CKA_MODIFIABLE false would prevent. */
+/* What is unwrapped is extractable by itself, by the standard, and some tokens refuse to be told.
+ * Some heed CKA_SENSITIVE only when it is set again, which CKA_MODIFIABLE false would prevent. */
 static CK_RV make_of_user(struct new_domain_key *key, CK_OBJECT_HANDLE *out)
 {
-	const CK_ATTRIBUTE wanted[] = { FOREIGN_USES, YES(CKA_EXTRACTABLE), allow_mechanisms(key), YES(CKA_SENSITIVE), NO(CKA_COPYABLE), NO(CKA_MODIFIABLE) };
+	const CK_ATTRIBUTE wanted[] = { FOREIGN_USES,          YES(CKA_EXTRACTABLE),
+		                        allow_mechanisms(key), YES(CKA_SENSITIVE),
+		                        NO(CKA_COPYABLE),      NO(CKA_MODIFIABLE) };
 	size_t first = key->which == DOMAIN_MAC ? 0 : FOREIGN_USE_COUNT;
-	bool is_readable = key->origin->how == DOMAIN_KEY_UNWRAPPED && !key->module->traits.unwraps_sensitive;
+	bool is_readable = key->origin->how == DOMAIN_KEY_UNWRAPPED &&
+	                   !key->module->traits.unwraps_sensitive;
 	append_place(key);
 	CK_RV rv = make_protected(key, wanted + first, COUNT(wanted) - first - is_readable, out);
 	if (rv == CKR_OK && is_readable)
-		key->module->p11->C_SetAttributeValue(key->session, *out, &(CK_ATTRIBUTE)YES(CKA_SENSITIVE), 1);
+		key->module->p11->C_SetAttributeValue(key->session, *out,
+		                                      &(CK_ATTRIBUTE)YES(CKA_SENSITIVE), 1);
 	return rv;
 }
 
-CK_RV domain_key_make(const struct module *module, CK_SESSION_HANDLE session, enum domain_key which, const struct domain_key_origin *origin,
-                      struct domain_keys *keys)
+CK_RV domain_key_make(const struct module *module, CK_SESSION_HANDLE session, enum domain_key which,
+                      const struct domain_key_origin *origin, struct domain_keys *keys)
 {
-	struct new_domain_key key = { .module = module, .session = session, .others = keys, .which = which, .origin = origin };
+	struct new_domain_key key = { .module = module,
+		                      .session = session,
+		                      .others = keys,
+		                      .which = which,
+		                      .origin = origin };
 	append_uses(&key);
 	if (keys->level == DOMAIN_USER)
 		return make_of_user(&key, &keys->key[which]);
 	append_trust(&key);
-	const CK_ATTRIBUTE wanted[] = { FOREIGN_USES, YES(CKA_EXTRACTABLE), allow_mechanisms(&key) };
+	const CK_ATTRIBUTE wanted[] = { FOREIGN_USES, YES(CKA_EXTRACTABLE),
+		                        allow_mechanisms(&key) };
 	size_t first = which == DOMAIN_MAC ? 0 : FOREIGN_USE_COUNT;
 	return make_protected(&key, wanted + first, COUNT(wanted) - first, &keys->key[which]);
 }
 
-enum err domain_keys_generate(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *made, struct complaint *complaint)
+enum err domain_keys_generate(const struct module *module, CK_SESSION_HANDLE session,
+                              struct domain_keys *made, struct complaint *complaint)
 {
 	static const struct domain_key_origin generated = { .how = DOMAIN_KEY_GENERATED };
 	CK_RV rv = CKR_OK;
 	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
 		rv = domain_key_make(module, session, (enum domain_key)i, &generated, made);
-	return rv == CKR_OK ? ERR_OK : module_complain_unfit(module, complaint, "it can't make the domain keys", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain_unfit(module, complaint,
+	                                            "it can't make the domain keys", rv);
 }
 
 /* ---- keeping them */
 
-void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *keys)
+void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session,
+                         struct domain_keys *keys)
 {
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++)
 		if (keys->key[i])
@@ -275,17 +343,24 @@ void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session,
 	*keys = (struct domain_keys){ .level = keys->level, .is_trial = keys->is_trial };
 }
 
-static CK_RV keep_copy(const struct module *module, CK_SESSION_HANDLE session, enum domain_key which, const struct domain_keys *made, CK_OBJECT_HANDLE *out)
+static CK_RV keep_copy(const struct module *module, CK_SESSION_HANDLE session,
+                       enum domain_key which, const struct domain_keys *made, CK_OBJECT_HANDLE *out)
 {
-	const struct domain_key_origin original = { .how = DOMAIN_KEY_COPIED, .key = made->key[which] };
-	struct new_domain_key key = { .module = module, .session = session, .others = made, .which = which, .origin = &original };
+	const struct domain_key_origin original = { .how = DOMAIN_KEY_COPIED,
+		                                    .key = made->key[which] };
+	struct new_domain_key key = { .module = module,
+		                      .session = session,
+		                      .others = made,
+		                      .which = which,
+		                      .origin = &original };
 	append_place(&key);
 	APPEND(&key.template_, NO(CKA_MODIFIABLE));
 	return make_protected(&key, &(const CK_ATTRIBUTE)NO(CKA_COPYABLE), 1, out);
 }
 
 /* In place of the SO's session objects. */
-static CK_RV keep_copies(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *keys)
+static CK_RV keep_copies(const struct module *module, CK_SESSION_HANDLE session,
+                         struct domain_keys *keys)
 {
 	struct domain_keys kept = { .level = keys->level, .is_trial = keys->is_trial };
 	CK_RV rv = CKR_OK;
@@ -297,11 +372,13 @@ static CK_RV keep_copies(const struct module *module, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-enum err domain_keys_keep(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *made, struct complaint *complaint)
+enum err domain_keys_keep(const struct module *module, CK_SESSION_HANDLE session,
+                          struct domain_keys *made, struct complaint *complaint)
 {
 	CK_RV rv = made->level == DOMAIN_TRUSTED ? keep_copies(module, session, made) : CKR_OK;
 	enum err err = rv == CKR_OK ? domain_keys_check(module, session, made, true, complaint)
-	                            : module_complain_unfit(module, complaint, "it can't store the domain keys", rv);
+	                            : module_complain_unfit(module, complaint,
+	                                                    "it can't store the domain keys", rv);
 	if (err != ERR_OK)
 		domain_keys_destroy(module, session, made);
 	return err;
@@ -309,7 +386,9 @@ enum err domain_keys_keep(const struct module *module, CK_SESSION_HANDLE session
 
 /* ---- levels */
 
-static const char *const level_names[DOMAIN_LEVEL_COUNT] = { [DOMAIN_USER] = "user", [DOMAIN_ADOPTED] = "adopted", [DOMAIN_TRUSTED] = "trusted" };
+static const char *const level_names[DOMAIN_LEVEL_COUNT] = {
+	[DOMAIN_USER] = "user", [DOMAIN_ADOPTED] = "adopted", [DOMAIN_TRUSTED] = "trusted"
+};
 
 const char *domain_level_name(enum domain_level level)
 {

@@ -8,17 +8,22 @@
 #define NUMBER_MAX (PAIR_BITS / 8)
 #define WRAPPED_MAX 4096 /* bytes of the private half */
 #define COURIER_SIZE 32
-#define ODD_SIZE 70      /* of the secret to try with: longer than what an HMAC key may grow by, and no multiple of eight */
+/* of the secret to try with: longer than what an HMAC key may grow by, and no multiple of eight */
+#define ODD_SIZE 70
 
-static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY, public_class = CKO_PUBLIC_KEY;
+static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY,
+		       public_class = CKO_PUBLIC_KEY;
 static CK_KEY_TYPE key_rsa = CKK_RSA, key_aes = CKK_AES, key_generic = CKK_GENERIC_SECRET;
 static CK_BYTE exponent[] = { 1, 0, 1 };
 
-static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL, 0 };
+static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED,
+	                                          NULL, 0 };
 CK_MECHANISM domain_pair_mechanism = { CKM_RSA_PKCS_OAEP, &oaep_parameter, sizeof oaep_parameter };
 
 static const char *const labels[DOMAIN_LEVEL_COUNT] = {
-	[DOMAIN_TRUSTED] = "craton domain pair", [DOMAIN_USER] = "craton-user-pair", [DOMAIN_ADOPTED] = "craton-adopted-pair",
+	[DOMAIN_TRUSTED] = "craton domain pair",
+	[DOMAIN_USER] = "craton-user-pair",
+	[DOMAIN_ADOPTED] = "craton-adopted-pair",
 };
 
 const char *domain_pair_label(enum domain_level level)
@@ -28,14 +33,19 @@ const char *domain_pair_label(enum domain_level level)
 
 /* ---- finding it */
 
-static CK_RV find_halves(const struct module *module, CK_SESSION_HANDLE session, const char *label, struct domain_pair *out)
+static CK_RV find_halves(const struct module *module, CK_SESSION_HANDLE session, const char *label,
+                         struct domain_pair *out)
 {
 	CK_ULONG count;
-	CK_RV rv = template_find_labelled(module, session, CKO_PUBLIC_KEY, label, &out->public_half, &count);
-	return rv == CKR_OK ? template_find_labelled(module, session, CKO_PRIVATE_KEY, label, &out->private_half, &count) : rv;
+	CK_RV rv = template_find_labelled(module, session, CKO_PUBLIC_KEY, label, &out->public_half,
+	                                  &count);
+	return rv == CKR_OK ? template_find_labelled(module, session, CKO_PRIVATE_KEY, label,
+	                                             &out->private_half, &count)
+	                    : rv;
 }
 
-CK_RV domain_pair_find(const struct module *module, CK_SESSION_HANDLE session, enum domain_level level, struct domain_pair *out)
+CK_RV domain_pair_find(const struct module *module, CK_SESSION_HANDLE session,
+                       enum domain_level level, struct domain_pair *out)
 {
 	CK_RV rv = find_halves(module, session, labels[level], out);
 	if (rv != CKR_OK || !out->public_half || !out->private_half)
@@ -43,11 +53,14 @@ CK_RV domain_pair_find(const struct module *module, CK_SESSION_HANDLE session, e
 	return rv;
 }
 
-int64_t domain_pair_read_id(const struct module *module, CK_SESSION_HANDLE session, const struct domain_pair *pair)
+int64_t domain_pair_read_id(const struct module *module, CK_SESSION_HANDLE session,
+                            const struct domain_pair *pair)
 {
 	CK_BYTE number[NUMBER_MAX + 1];
 	CK_ATTRIBUTE modulus = { CKA_MODULUS, number, sizeof number };
-	if (!pair->private_half || module->p11->C_GetAttributeValue(session, pair->private_half, &modulus, 1) != CKR_OK || modulus.ulValueLen > sizeof number)
+	if (!pair->private_half ||
+	    module->p11->C_GetAttributeValue(session, pair->private_half, &modulus, 1) != CKR_OK ||
+	    modulus.ulValueLen > sizeof number)
 		return 0;
 
 	/* Some tokens put a zero in front. */
@@ -58,7 +71,8 @@ int64_t domain_pair_read_id(const struct module *module, CK_SESSION_HANDLE sessi
 	return (int64_t)(cursor_u64(&in) >> 8) + 1;
 }
 
-CK_RV domain_pair_look(const struct module *module, CK_SESSION_HANDLE session, enum domain_level *level, bool *is_there)
+CK_RV domain_pair_look(const struct module *module, CK_SESSION_HANDLE session,
+                       enum domain_level *level, bool *is_there)
 {
 	CK_RV rv = CKR_OK;
 	*is_there = false;
@@ -81,7 +95,8 @@ void domain_pair_destroy(struct ceremony *ceremony, struct domain_pair *pair)
 /* ---- templates */
 
 /* What the pair unwraps at level trusted, as what the closed key unwraps. */
-static CK_ATTRIBUTE unwrap_template[] = { YES(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED) };
+static CK_ATTRIBUTE unwrap_template[] = { YES(CKA_PRIVATE), YES(CKA_SENSITIVE),
+	                                  YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED) };
 
 /* A public session object of the SO, or a private token object of the user. */
 static void append_place(struct domain_template *template, enum domain_level level)
@@ -104,17 +119,22 @@ static void describe_public(struct domain_template *template, enum domain_level 
 static void describe_private(struct domain_template *template, enum domain_level level)
 {
 	append_place(template, level);
-	APPEND(template, YES(CKA_SENSITIVE), YES(CKA_UNWRAP), NO(CKA_DECRYPT), NO(CKA_SIGN), YES(CKA_EXTRACTABLE));
+	APPEND(template, YES(CKA_SENSITIVE), YES(CKA_UNWRAP), NO(CKA_DECRYPT), NO(CKA_SIGN),
+	       YES(CKA_EXTRACTABLE));
 	if (level == DOMAIN_TRUSTED)
-		APPEND(template, NO(CKA_SIGN_RECOVER), NO(CKA_DERIVE), YES(CKA_WRAP_WITH_TRUSTED), { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template },
-		       { CKA_ALLOWED_MECHANISMS, &domain_pair_mechanism.mechanism, sizeof domain_pair_mechanism.mechanism });
+		APPEND(template, NO(CKA_SIGN_RECOVER), NO(CKA_DERIVE), YES(CKA_WRAP_WITH_TRUSTED),
+		       { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template },
+		       { CKA_ALLOWED_MECHANISMS, &domain_pair_mechanism.mechanism,
+		         sizeof domain_pair_mechanism.mechanism });
 }
 
-/* After a refusal, this shortens the private half's template for a second attempt, and returns whether it has.
- * A token may lack CKA_ALLOWED_MECHANISMS, and still pass the check because it unwraps by OAEP only. */
+/* After a refusal, this shortens the private half's template for a second attempt, and returns
+ * whether it has. A token may lack CKA_ALLOWED_MECHANISMS, and still pass the check because it
+ * unwraps by OAEP only. */
 static bool drop_mechanisms(struct domain_template *template, CK_RV rv)
 {
-	if (!answer_is_refusal(rv) || template->list[template->count - 1].type != CKA_ALLOWED_MECHANISMS)
+	if (!answer_is_refusal(rv) ||
+	    template->list[template->count - 1].type != CKA_ALLOWED_MECHANISMS)
 		return false;
 	template->count--;
 	return true;
@@ -122,14 +142,19 @@ static bool drop_mechanisms(struct domain_template *template, CK_RV rv)
 
 /* ---- keeping it */
 
-static CK_RV keep_half(struct ceremony *ceremony, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE made, CK_OBJECT_HANDLE *out)
+static CK_RV keep_half(struct ceremony *ceremony, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE made,
+                       CK_OBJECT_HANDLE *out)
 {
 	const char *label = labels[ceremony->level];
 	CK_ATTRIBUTE template_[] = {
-		YES(CKA_TOKEN), YES(CKA_PRIVATE), LABELLED(label), NO(CKA_MODIFIABLE), NO(CKA_COPYABLE),
+		YES(CKA_TOKEN),     YES(CKA_PRIVATE), LABELLED(label),
+		NO(CKA_MODIFIABLE), NO(CKA_COPYABLE),
 	};
-	CK_RV rv = module_copy_object(&ceremony->module, ceremony->session, class, made, template_, COUNT(template_), out);
-	return rv == CKR_OK ? rv : module_copy_object(&ceremony->module, ceremony->session, class, made, template_, COUNT(template_) - 1, out);
+	CK_RV rv = module_copy_object(&ceremony->module, ceremony->session, class, made, template_,
+	                              COUNT(template_), out);
+	return rv == CKR_OK ? rv
+	                    : module_copy_object(&ceremony->module, ceremony->session, class, made,
+	                                         template_, COUNT(template_) - 1, out);
 }
 
 static CK_RV keep_copies(struct ceremony *ceremony, struct domain_pair *pair)
@@ -159,14 +184,21 @@ static CK_RV seal_sample(struct trial *trial)
 	CK_ULONG length = ODD_SIZE;
 	CK_OBJECT_HANDLE sample;
 	CK_ATTRIBUTE template_[] = {
-		NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_EXTRACTABLE), { CKA_VALUE_LEN, &length, sizeof length }, YES(CKA_WRAP_WITH_TRUSTED),
+		NO(CKA_TOKEN),
+		YES(CKA_PRIVATE),
+		YES(CKA_SENSITIVE),
+		YES(CKA_EXTRACTABLE),
+		{ CKA_VALUE_LEN, &length, sizeof length },
+		YES(CKA_WRAP_WITH_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (trial->ceremony->level == DOMAIN_TRUSTED ? 0 : 1);
-	CK_RV rv = module_generate_key(&trial->ceremony->module, session, &generation, template_, count, &sample);
+	CK_RV rv = module_generate_key(&trial->ceremony->module, session, &generation, template_,
+	                               count, &sample);
 	if (rv != CKR_OK)
 		return rv;
 	trial->size = sizeof trial->sealed;
-	rv = p11->C_WrapKey(session, &domain_pair_mechanism, trial->pair->public_half, sample, trial->sealed, &trial->size);
+	rv = p11->C_WrapKey(session, &domain_pair_mechanism, trial->pair->public_half, sample,
+	                    trial->sealed, &trial->size);
 	ceremony_destroy(trial->ceremony, sample);
 	return rv;
 }
@@ -175,14 +207,24 @@ static CK_RV seal_sample(struct trial *trial)
 static CK_RV open_sample(struct trial *trial, bool is_sensitive, CK_OBJECT_HANDLE *out)
 {
 	struct module module = trial->ceremony->module;
-	const struct unwrap_source from = { &domain_pair_mechanism, trial->pair->private_half, { trial->sealed, trial->size }, ODD_SIZE };
+	const struct unwrap_source from = { &domain_pair_mechanism,
+		                            trial->pair->private_half,
+		                            { trial->sealed, trial->size },
+		                            ODD_SIZE };
 	const CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &key_generic, sizeof key_generic }, NO(CKA_TOKEN), YES(CKA_PRIVATE),
-		FLAG(CKA_SENSITIVE, is_sensitive), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED),
+		{ CKA_CLASS, &secret_class, sizeof secret_class },
+		{ CKA_KEY_TYPE, &key_generic, sizeof key_generic },
+		NO(CKA_TOKEN),
+		YES(CKA_PRIVATE),
+		FLAG(CKA_SENSITIVE, is_sensitive),
+		YES(CKA_EXTRACTABLE),
+		YES(CKA_WRAP_WITH_TRUSTED),
 	};
 	module.traits.hides_secrets = false;
 	module.traits.unwraps_sensitive = true;
-	return unwrap_key_as(&module, trial->ceremony->session, &from, template_, COUNT(template_) - (trial->ceremony->level == DOMAIN_TRUSTED ? 0 : 1), out);
+	return unwrap_key_as(&module, trial->ceremony->session, &from, template_,
+	                     COUNT(template_) - (trial->ceremony->level == DOMAIN_TRUSTED ? 0 : 1),
+	                     out);
 }
 
 /* A token that takes CKA_SENSITIVE false for true accepts the template, and still hides the key. */
@@ -194,33 +236,46 @@ static bool may_unwrap_as_readable(struct trial *trial)
 	CK_OBJECT_HANDLE back;
 	if (open_sample(trial, false, &back) != CKR_OK)
 		return false;
-	bool may = !module->traits.hides_secrets || module->p11->C_GetAttributeValue(trial->ceremony->session, back, &value, 1) == CKR_OK;
+	bool may = !module->traits.hides_secrets ||
+	           module->p11->C_GetAttributeValue(trial->ceremony->session, back, &value, 1) ==
+	                   CKR_OK;
 	ceremony_destroy(trial->ceremony, back);
 	return may;
 }
 
-static enum err refuse_exposure(struct ceremony *ceremony, const struct domain_pair *pair, struct complaint *complaint)
+static enum err refuse_exposure(struct ceremony *ceremony, const struct domain_pair *pair,
+                                struct complaint *complaint)
 {
 	struct domain_keys keys;
-	enum err err = domain_keys_find_at(&ceremony->module, ceremony->session, ceremony->level, &keys, complaint);
+	enum err err = domain_keys_find_at(&ceremony->module, ceremony->session, ceremony->level,
+	                                   &keys, complaint);
 	if (err != ERR_OK)
 		return err;
 
-	const struct exposure_search search = { .module = &ceremony->module, .session = ceremony->session, .keys = &keys };
+	const struct exposure_search search = { .module = &ceremony->module,
+		                                .session = ceremony->session,
+		                                .keys = &keys };
 	struct exposure exposure;
 	CK_RV rv = exposure_search_pair(&search, pair->public_half, pair->private_half, &exposure);
 	if (rv != CKR_OK)
-		return module_complain(&ceremony->module, complaint, "the domain's RSA pair can't be tested", rv);
+		return module_complain(&ceremony->module, complaint,
+		                       "the domain's RSA pair can't be tested", rv);
 	if (exposure_describe(&exposure))
-		return complain(complaint, ERR_CONFIG, "the token does not enforce the limits of the domain's RSA pair: %s", exposure_describe(&exposure));
+		return complain(
+			complaint, ERR_CONFIG,
+			"the token does not enforce the limits of the domain's RSA pair: %s",
+			exposure_describe(&exposure));
 	return ERR_OK;
 }
 
-static enum err check(struct ceremony *ceremony, const struct domain_pair *pair, struct complaint *complaint)
+static enum err check(struct ceremony *ceremony, const struct domain_pair *pair,
+                      struct complaint *complaint)
 {
 	struct trial trial = { .ceremony = ceremony, .pair = pair };
 	CK_OBJECT_HANDLE back = 0;
-	enum err err = ceremony->level == DOMAIN_TRUSTED ? refuse_exposure(ceremony, pair, complaint) : ERR_OK;
+	enum err err = ceremony->level == DOMAIN_TRUSTED
+	                       ? refuse_exposure(ceremony, pair, complaint)
+	                       : ERR_OK;
 	if (err != ERR_OK)
 		return err;
 
@@ -229,16 +284,22 @@ static enum err check(struct ceremony *ceremony, const struct domain_pair *pair,
 		rv = open_sample(&trial, true, &back);
 	ceremony_destroy(ceremony, back);
 	if (rv != CKR_OK)
-		return module_complain(&ceremony->module, complaint, "it can't seal a secret by RSA-OAEP", rv);
+		return module_complain(&ceremony->module, complaint,
+		                       "it can't seal a secret by RSA-OAEP", rv);
 	if (ceremony->level == DOMAIN_TRUSTED && may_unwrap_as_readable(&trial))
-		return complain(complaint, ERR_CONFIG, "the token reveals keys that an RSA key has unwrapped, despite its unwrap template");
+		return complain(complaint, ERR_CONFIG,
+		                "the token reveals keys that an RSA key has unwrapped, despite its "
+		                "unwrap template");
 	return ERR_OK;
 }
 
-enum err domain_pair_keep(struct ceremony *ceremony, struct domain_pair *made, struct complaint *complaint)
+enum err domain_pair_keep(struct ceremony *ceremony, struct domain_pair *made,
+                          struct complaint *complaint)
 {
 	CK_RV rv = ceremony->level == DOMAIN_TRUSTED ? keep_copies(ceremony, made) : CKR_OK;
-	enum err err = rv == CKR_OK ? check(ceremony, made, complaint) : module_complain(&ceremony->module, complaint, "it can't store the domain's RSA pair", rv);
+	enum err err = rv == CKR_OK ? check(ceremony, made, complaint)
+	                            : module_complain(&ceremony->module, complaint,
+	                                              "it can't store the domain's RSA pair", rv);
 	if (err != ERR_OK)
 		domain_pair_destroy(ceremony, made);
 	return err;
@@ -252,13 +313,16 @@ static CK_RV generate(struct ceremony *ceremony, struct domain_pair *out)
 	CK_ULONG bits = PAIR_BITS;
 	struct domain_template public_half = { .count = 0 }, private_half = { .count = 0 };
 	describe_public(&public_half, ceremony->level);
-	APPEND(&public_half, { CKA_MODULUS_BITS, &bits, sizeof bits }, { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
+	APPEND(&public_half, { CKA_MODULUS_BITS, &bits, sizeof bits },
+	       { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
 	describe_private(&private_half, ceremony->level);
 
 	CK_RV rv;
 	do
-		rv = module_generate_pair(&ceremony->module, ceremony->session, &generation, public_half.list, public_half.count, private_half.list,
-		                          private_half.count, &out->public_half, &out->private_half);
+		rv = module_generate_pair(&ceremony->module, ceremony->session, &generation,
+		                          public_half.list, public_half.count, private_half.list,
+		                          private_half.count, &out->public_half,
+		                          &out->private_half);
 	while (drop_mechanisms(&private_half, rv));
 	return rv;
 }
@@ -269,7 +333,8 @@ enum err domain_pair_create(struct ceremony *ceremony, struct complaint *complai
 	enum err err = ceremony_be_maker(ceremony, complaint);
 	CK_RV rv = err == ERR_OK ? generate(ceremony, &made) : CKR_OK;
 	if (rv != CKR_OK)
-		return module_complain(&ceremony->module, complaint, "it can't make the domain's RSA pair", rv);
+		return module_complain(&ceremony->module, complaint,
+		                       "it can't make the domain's RSA pair", rv);
 	if (err == ERR_OK)
 		err = ceremony_be_user(ceremony, complaint);
 	return err == ERR_OK ? domain_pair_keep(ceremony, &made, complaint) : err;
@@ -289,11 +354,20 @@ static CK_RV make_courier(struct ceremony *ceremony, bool stays, CK_OBJECT_HANDL
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
 	CK_ULONG size = COURIER_SIZE;
 	CK_ATTRIBUTE template_[] = {
-		NO(CKA_TOKEN), name_privacy(ceremony), YES(CKA_SENSITIVE), FLAG(CKA_EXTRACTABLE, !stays), YES(CKA_WRAP), FLAG(CKA_UNWRAP, stays),
-		NO(CKA_ENCRYPT), NO(CKA_DECRYPT), { CKA_VALUE_LEN, &size, sizeof size }, YES(CKA_TRUSTED),
+		NO(CKA_TOKEN),
+		name_privacy(ceremony),
+		YES(CKA_SENSITIVE),
+		FLAG(CKA_EXTRACTABLE, !stays),
+		YES(CKA_WRAP),
+		FLAG(CKA_UNWRAP, stays),
+		NO(CKA_ENCRYPT),
+		NO(CKA_DECRYPT),
+		{ CKA_VALUE_LEN, &size, sizeof size },
+		YES(CKA_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (ceremony->level == DOMAIN_TRUSTED ? 0 : 1);
-	return module_generate_key(&ceremony->module, ceremony->session, &generation, template_, count, courier);
+	return module_generate_key(&ceremony->module, ceremony->session, &generation, template_,
+	                           count, courier);
 }
 
 CK_RV domain_pair_make_courier(struct ceremony *ceremony, CK_OBJECT_HANDLE *courier)
@@ -301,17 +375,20 @@ CK_RV domain_pair_make_courier(struct ceremony *ceremony, CK_OBJECT_HANDLE *cour
 	return make_courier(ceremony, false, courier);
 }
 
-static CK_RV add_wrapped(struct ceremony *ceremony, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE under, CK_OBJECT_HANDLE key, struct buf *out)
+static CK_RV add_wrapped(struct ceremony *ceremony, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE under,
+                         CK_OBJECT_HANDLE key, struct buf *out)
 {
 	CK_BYTE wrapped[WRAPPED_MAX];
 	CK_ULONG size = sizeof wrapped;
-	CK_RV rv = ceremony->module.p11->C_WrapKey(ceremony->session, mechanism, under, key, wrapped, &size);
+	CK_RV rv = ceremony->module.p11->C_WrapKey(ceremony->session, mechanism, under, key,
+	                                           wrapped, &size);
 	if (rv == CKR_OK)
 		buf_add_block(out, wrapped, size);
 	return rv;
 }
 
-CK_RV domain_pair_wrap(struct ceremony *ceremony, const struct domain_pair *pair, CK_OBJECT_HANDLE courier, CK_OBJECT_HANDLE transport, struct buf *out)
+CK_RV domain_pair_wrap(struct ceremony *ceremony, const struct domain_pair *pair,
+                       CK_OBJECT_HANDLE courier, CK_OBJECT_HANDLE transport, struct buf *out)
 {
 	CK_MECHANISM key_wrap = { ceremony->module.traits.key_wrap, NULL, 0 };
 	CK_BYTE modulus[NUMBER_MAX];
@@ -320,33 +397,47 @@ CK_RV domain_pair_wrap(struct ceremony *ceremony, const struct domain_pair *pair
 	if (rv == CKR_OK)
 		rv = add_wrapped(ceremony, &key_wrap, courier, pair->private_half, out);
 	if (rv == CKR_OK)
-		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, pair->public_half, &number, 1);
+		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, pair->public_half,
+		                                               &number, 1);
 	if (rv == CKR_OK)
 		buf_add_block(out, modulus, number.ulValueLen);
 	return rv;
 }
 
-static CK_RV unwrap_courier(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, struct bytes wrapped, CK_OBJECT_HANDLE *courier)
+static CK_RV unwrap_courier(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
+                            struct bytes wrapped, CK_OBJECT_HANDLE *courier)
 {
-	const struct unwrap_source from = { &domain_pair_mechanism, transport, wrapped, COURIER_SIZE };
+	const struct unwrap_source from = { &domain_pair_mechanism, transport, wrapped,
+		                            COURIER_SIZE };
 	const CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &key_aes, sizeof key_aes }, NO(CKA_TOKEN), name_privacy(ceremony), YES(CKA_SENSITIVE),
-		YES(CKA_UNWRAP), NO(CKA_WRAP), NO(CKA_ENCRYPT), NO(CKA_DECRYPT),
+		{ CKA_CLASS, &secret_class, sizeof secret_class },
+		{ CKA_KEY_TYPE, &key_aes, sizeof key_aes },
+		NO(CKA_TOKEN),
+		name_privacy(ceremony),
+		YES(CKA_SENSITIVE),
+		YES(CKA_UNWRAP),
+		NO(CKA_WRAP),
+		NO(CKA_ENCRYPT),
+		NO(CKA_DECRYPT),
 	};
-	return unwrap_key_as(&ceremony->module, ceremony->session, &from, template_, COUNT(template_), courier);
+	return unwrap_key_as(&ceremony->module, ceremony->session, &from, template_,
+	                     COUNT(template_), courier);
 }
 
-static CK_RV unwrap_private(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, struct bytes wrapped, CK_OBJECT_HANDLE *out)
+static CK_RV unwrap_private(struct ceremony *ceremony, CK_OBJECT_HANDLE courier,
+                            struct bytes wrapped, CK_OBJECT_HANDLE *out)
 {
 	CK_MECHANISM key_wrap = { ceremony->module.traits.key_wrap, NULL, 0 };
 	const struct unwrap_source from = { &key_wrap, courier, wrapped, 0 };
 	struct domain_template template_ = { .count = 0 };
-	APPEND(&template_, { CKA_CLASS, &private_class, sizeof private_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa });
+	APPEND(&template_, { CKA_CLASS, &private_class, sizeof private_class },
+	       { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa });
 	describe_private(&template_, ceremony->level);
 
 	CK_RV rv;
 	do
-		rv = unwrap_key_as(&ceremony->module, ceremony->session, &from, template_.list, template_.count, out);
+		rv = unwrap_key_as(&ceremony->module, ceremony->session, &from, template_.list,
+		                   template_.count, out);
 	while (drop_mechanisms(&template_, rv));
 	return rv;
 }
@@ -354,13 +445,17 @@ static CK_RV unwrap_private(struct ceremony *ceremony, CK_OBJECT_HANDLE courier,
 static CK_RV create_public(struct ceremony *ceremony, struct bytes modulus, CK_OBJECT_HANDLE *out)
 {
 	struct domain_template template_ = { .count = 0 };
-	APPEND(&template_, { CKA_CLASS, &public_class, sizeof public_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
-	       { CKA_MODULUS, (CK_BYTE *)(uintptr_t)modulus.data, modulus.size }, { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
+	APPEND(&template_, { CKA_CLASS, &public_class, sizeof public_class },
+	       { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
+	       { CKA_MODULUS, (CK_BYTE *)(uintptr_t)modulus.data, modulus.size },
+	       { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
 	describe_public(&template_, ceremony->level);
-	return module_create_object(&ceremony->module, ceremony->session, template_.list, template_.count, out);
+	return module_create_object(&ceremony->module, ceremony->session, template_.list,
+	                            template_.count, out);
 }
 
-CK_RV domain_pair_unwrap(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, struct cursor *in, struct domain_pair *made)
+CK_RV domain_pair_unwrap(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, struct cursor *in,
+                         struct domain_pair *made)
 {
 	struct bytes block[3];
 	CK_OBJECT_HANDLE courier = 0;
@@ -381,20 +476,23 @@ CK_RV domain_pair_unwrap(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, 
 /* ---- making it again in the same token */
 
 /* As the user, with a courier that the SO has made. The modulus is the private half's own. */
-static CK_RV wrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, struct buf *wrapped, CK_ATTRIBUTE *modulus)
+static CK_RV wrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, struct buf *wrapped,
+                           CK_ATTRIBUTE *modulus)
 {
 	CK_MECHANISM key_wrap = { ceremony->module.traits.key_wrap, NULL, 0 };
 	struct domain_pair old;
 	CK_RV rv = find_halves(&ceremony->module, ceremony->session, labels[ceremony->level], &old);
 	if (rv == CKR_OK)
-		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, old.private_half, modulus, 1);
+		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, old.private_half,
+		                                               modulus, 1);
 	if (rv == CKR_OK)
 		rv = add_wrapped(ceremony, &key_wrap, courier, old.private_half, wrapped);
 	return rv == CKR_OK && wrapped->failed ? CKR_HOST_MEMORY : rv;
 }
 
 /* As the SO. */
-static CK_RV unwrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, const struct buf *wrapped, const CK_ATTRIBUTE *modulus,
+static CK_RV unwrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier,
+                             const struct buf *wrapped, const CK_ATTRIBUTE *modulus,
                              struct domain_pair *made)
 {
 	struct cursor in = cursor_over(wrapped->data, wrapped->size);
@@ -402,16 +500,24 @@ static CK_RV unwrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier
 	block.data = cursor_block(&in, &block.size);
 
 	CK_RV rv = unwrap_private(ceremony, courier, block, &made->private_half);
-	return rv == CKR_OK ? create_public(ceremony, (struct bytes){ modulus->pValue, modulus->ulValueLen }, &made->public_half) : rv;
+	return rv == CKR_OK ? create_public(ceremony,
+	                                    (struct bytes){ modulus->pValue, modulus->ulValueLen },
+	                                    &made->public_half)
+	                    : rv;
 }
 
-static enum err complain_unless_done(const struct ceremony *ceremony, CK_RV rv, struct complaint *complaint)
+static enum err complain_unless_done(const struct ceremony *ceremony, CK_RV rv,
+                                     struct complaint *complaint)
 {
-	return rv == CKR_OK ? ERR_OK : module_complain(&ceremony->module, complaint, "it can't copy the domain's RSA pair", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain(&ceremony->module, complaint,
+	                                      "it can't copy the domain's RSA pair", rv);
 }
 
-/* Only the user sees the private half, and only the SO makes trusted keys, so the two take turns. */
-enum err domain_pair_remake(struct ceremony *ceremony, struct domain_pair *made, struct complaint *complaint)
+/* Only the user sees the private half, and only the SO makes trusted keys, so the two take
+ * turns. */
+enum err domain_pair_remake(struct ceremony *ceremony, struct domain_pair *made,
+                            struct complaint *complaint)
 {
 	CK_BYTE number[NUMBER_MAX];
 	CK_ATTRIBUTE modulus = { CKA_MODULUS, number, sizeof number };
@@ -422,15 +528,19 @@ enum err domain_pair_remake(struct ceremony *ceremony, struct domain_pair *made,
 
 	enum err err = ceremony_be_so(ceremony, complaint);
 	if (err == ERR_OK)
-		err = complain_unless_done(ceremony, make_courier(ceremony, true, &courier), complaint);
+		err = complain_unless_done(ceremony, make_courier(ceremony, true, &courier),
+		                           complaint);
 	if (err == ERR_OK)
 		err = ceremony_be_user(ceremony, complaint);
 	if (err == ERR_OK)
-		err = complain_unless_done(ceremony, wrap_own_pair(ceremony, courier, &wrapped, &modulus), complaint);
+		err = complain_unless_done(
+			ceremony, wrap_own_pair(ceremony, courier, &wrapped, &modulus), complaint);
 	if (err == ERR_OK)
 		err = ceremony_be_so(ceremony, complaint);
 	if (err == ERR_OK)
-		err = complain_unless_done(ceremony, unwrap_own_pair(ceremony, courier, &wrapped, &modulus, made), complaint);
+		err = complain_unless_done(
+			ceremony, unwrap_own_pair(ceremony, courier, &wrapped, &modulus, made),
+			complaint);
 	ceremony_destroy(ceremony, courier);
 	buf_finish(&wrapped);
 

@@ -1,12 +1,12 @@
-/* Brings a token that an older release has set up to today's state: it adds the RSA pair where that is
- * missing, and replaces a pair that exposes the domain keys.
+/* Brings a token that an older release has set up to today's state: it adds the RSA pair where that
+ * is missing, and replaces a pair that exposes the domain keys.
  *
- * The pair's objects cannot be modified, so a repair wraps the private half under a temporary key that
- * cannot leave the token, and unwraps it with stricter attributes. It stores and tests the new objects,
- * and only then destroys the old ones.
+ * The pair's objects cannot be modified, so a repair wraps the private half under a temporary key
+ * that cannot leave the token, and unwraps it with stricter attributes. It stores and tests the new
+ * objects, and only then destroys the old ones.
  *
- * In between, the token has several halves with one label and one value. Every release takes the first
- * that it finds, so a kill at any point loses nothing. */
+ * In between, the token has several halves with one label and one value. Every release takes the
+ * first that it finds, so a kill at any point loses nothing. */
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_pair.h"
 #include "backend/domain/template.h"
@@ -15,9 +15,12 @@
 #define MODULUS_SIZE_MAX 1024
 
 /* `class` CKO_PUBLIC_KEY or CKO_PRIVATE_KEY. */
-static CK_RV find_halves(const struct ceremony *ceremony, CK_OBJECT_CLASS class, struct handle_list *out)
+static CK_RV find_halves(const struct ceremony *ceremony, CK_OBJECT_CLASS class,
+                         struct handle_list *out)
 {
-	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class }, YES(CKA_TOKEN), LABELLED(domain_pair_label(ceremony->level)) };
+	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class },
+		                  YES(CKA_TOKEN),
+		                  LABELLED(domain_pair_label(ceremony->level)) };
 	return template_find_all(&ceremony->module, ceremony->session, wanted, COUNT(wanted), out);
 }
 
@@ -29,14 +32,21 @@ static CK_RV destroy_all(const struct ceremony *ceremony, const struct handle_li
 	return rv;
 }
 
-static enum err check_removal(const struct ceremony *ceremony, CK_RV rv, struct complaint *complaint)
+static enum err check_removal(const struct ceremony *ceremony, CK_RV rv,
+                              struct complaint *complaint)
 {
-	return rv == CKR_OK ? ERR_OK : module_complain(&ceremony->module, complaint, "the old objects of the domain's RSA pair can't be removed", rv);
+	return rv == CKR_OK
+	               ? ERR_OK
+	               : module_complain(
+				 &ceremony->module, complaint,
+				 "the old objects of the domain's RSA pair can't be removed", rv);
 }
 
-/* The old halves are all objects with the pair's label, so also any copies. They are listed before the new ones are
- * stored, so that two commands at the same time cannot destroy each other's results. */
-static enum err replace_halves(struct ceremony *ceremony, struct domain_pair *made, struct complaint *complaint)
+/* The old halves are all objects with the pair's label, so also any copies. They are listed before
+ * the new ones are stored, so that two commands at the same time cannot destroy each other's
+ * results. */
+static enum err replace_halves(struct ceremony *ceremony, struct domain_pair *made,
+                               struct complaint *complaint)
 {
 	struct handle_list public_halves = { .count = 0 }, private_halves = { .count = 0 };
 	CK_RV rv = find_halves(ceremony, CKO_PUBLIC_KEY, &public_halves);
@@ -56,20 +66,25 @@ static enum err replace_halves(struct ceremony *ceremony, struct domain_pair *ma
 	return err;
 }
 
-static CK_RV compare_moduli(const struct ceremony *ceremony, CK_OBJECT_HANDLE first, CK_OBJECT_HANDLE second, bool *are_equal)
+static CK_RV compare_moduli(const struct ceremony *ceremony, CK_OBJECT_HANDLE first,
+                            CK_OBJECT_HANDLE second, bool *are_equal)
 {
 	CK_BYTE numbers[2][MODULUS_SIZE_MAX];
-	CK_ATTRIBUTE a = { CKA_MODULUS, numbers[0], MODULUS_SIZE_MAX }, b = { CKA_MODULUS, numbers[1], MODULUS_SIZE_MAX };
+	CK_ATTRIBUTE a = { CKA_MODULUS, numbers[0], MODULUS_SIZE_MAX },
+		     b = { CKA_MODULUS, numbers[1], MODULUS_SIZE_MAX };
 	CK_RV rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, first, &a, 1);
 	if (rv == CKR_OK)
 		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, second, &b, 1);
 
-	*are_equal = rv == CKR_OK && a.ulValueLen == b.ulValueLen && a.ulValueLen <= MODULUS_SIZE_MAX && memcmp(numbers[0], numbers[1], a.ulValueLen) == 0;
+	*are_equal = rv == CKR_OK && a.ulValueLen == b.ulValueLen &&
+	             a.ulValueLen <= MODULUS_SIZE_MAX &&
+	             memcmp(numbers[0], numbers[1], a.ulValueLen) == 0;
 	return rv;
 }
 
 /* The repair keeps one private half and destroys the others, so they must all have one value. */
-static enum err count_private_halves(const struct ceremony *ceremony, size_t *count, struct complaint *complaint)
+static enum err count_private_halves(const struct ceremony *ceremony, size_t *count,
+                                     struct complaint *complaint)
 {
 	struct handle_list halves;
 	bool are_equal = true;
@@ -80,11 +95,14 @@ static enum err count_private_halves(const struct ceremony *ceremony, size_t *co
 	free(halves.handles);
 
 	if (rv != CKR_OK)
-		return module_complain(&ceremony->module, complaint, "the domain's RSA pair can't be read", rv);
+		return module_complain(&ceremony->module, complaint,
+		                       "the domain's RSA pair can't be read", rv);
 	if (!are_equal)
 		return complain(complaint, ERR_CONFIG,
-		                "the token holds different private keys labelled \"%s\", so nothing was changed. Compare their public keys with that in "
-		                "another token of the domain, remove those that differ, and repeat the command",
+		                "the token holds different private keys labelled \"%s\", so "
+		                "nothing was changed. Compare their public keys with that in "
+		                "another token of the domain, remove those that differ, and repeat "
+		                "the command",
 		                domain_pair_label(ceremony->level));
 	return ERR_OK;
 }
@@ -94,7 +112,8 @@ static enum err require_so_pin(const struct ceremony *ceremony, struct complaint
 	if (ceremony->level != DOMAIN_TRUSTED || ceremony->so_pin)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG,
-	                "the token holds the domain keys at level trusted, so this needs its SO PIN: repeat the command without --level");
+	                "the token holds the domain keys at level trusted, so this needs its SO "
+	                "PIN: repeat the command without --level");
 }
 
 static enum err repair_pair(struct ceremony *ceremony, struct complaint *complaint)
@@ -111,11 +130,15 @@ static enum err add_pair(struct ceremony *ceremony, struct complaint *complaint)
 {
 	enum err err = require_so_pin(ceremony, complaint);
 	if (err == ERR_OK)
-		err = check_removal(ceremony, ceremony_destroy_labelled(ceremony, domain_pair_label(ceremony->level)), complaint);
+		err = check_removal(
+			ceremony,
+			ceremony_destroy_labelled(ceremony, domain_pair_label(ceremony->level)),
+			complaint);
 	return err == ERR_OK ? domain_pair_create(ceremony, complaint) : err;
 }
 
-static enum err decide_change(struct ceremony *ceremony, enum pair_change *out, struct complaint *complaint)
+static enum err decide_change(struct ceremony *ceremony, enum pair_change *out,
+                              struct complaint *complaint)
 {
 	struct domain_keys keys;
 	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, complaint);
@@ -129,14 +152,17 @@ static enum err decide_change(struct ceremony *ceremony, enum pair_change *out, 
 	if (err != ERR_OK || !private_halves || keys.level != DOMAIN_TRUSTED)
 		return err;
 
-	const struct exposure_search search = { .module = &ceremony->module, .session = ceremony->session, .keys = &keys };
+	const struct exposure_search search = { .module = &ceremony->module,
+		                                .session = ceremony->session,
+		                                .keys = &keys };
 	struct exposure exposure;
 	struct domain_pair pair;
 	CK_RV rv = exposure_search_token(&search, &exposure);
 	if (rv == CKR_OK)
 		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, &pair);
 	if (rv != CKR_OK)
-		return module_complain(&ceremony->module, complaint, "its keys can't be tested", rv);
+		return module_complain(&ceremony->module, complaint, "its keys can't be tested",
+		                       rv);
 
 	/* The repair also brings back a public half that was removed by hand. */
 	if (*exposure.by_pair.text || !pair.public_half)
@@ -144,7 +170,8 @@ static enum err decide_change(struct ceremony *ceremony, enum pair_change *out, 
 	return ERR_OK;
 }
 
-enum err domain_renew(const struct token_config *config, const struct secret *so_pin, enum pair_change *out, struct complaint *complaint)
+enum err domain_renew(const struct token_config *config, const struct secret *so_pin,
+                      enum pair_change *out, struct complaint *complaint)
 {
 	struct ceremony ceremony;
 	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);

@@ -1,14 +1,16 @@
 /* How domain keys reach a further token. domain_keys.h says what was checked.
  *
- *	new token       SO:   RSA-4096 pair, session objects         → its public half, SubjectPublicKeyInfo
- *	domain's token  SO:   that public half, trusted, a session object
- *	                user: wraps the domain keys under it         → three wrapped keys and the domain's id
- *	new token       SO:   unwraps, public session objects        → user: copies, private token objects; same id?
+ *   new token       SO:   RSA-4096 pair, session objects → its public half, SubjectPublicKeyInfo
+ *   domain's token  SO:   that public half, trusted, a session object user: wraps the domain keys
+ *                   under it → three wrapped keys and the domain's id
+ *   new token       SO:   unwraps, public session objects user: copies, private token objects; same
+ *                   id?
  *
- * A role change in a session destroys its private objects and keeps its public ones, so each line is one session.
- * At level user there is no SO: the user does all of it, and makes the domain keys as private token objects at once.
- * OAEP is used with SHA-1, whose collisions do not matter there, because that is what tokens have in common
- * (SoftHSM 2.6.1 wraps with no other: CKR_ARGUMENTS_BAD). */
+ * A role change in a session destroys its private objects and keeps its public ones, so each line
+ * is one session. At level user there is no SO: the user does all of it, and makes the domain keys
+ * as private token objects at once. OAEP is used with SHA-1, whose collisions do not matter there,
+ * because that is what tokens have in common (SoftHSM 2.6.1 wraps with no other:
+ * CKR_ARGUMENTS_BAD). */
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
@@ -42,25 +44,36 @@ static CK_RV make_transport(struct enrolment *enrolment, CK_OBJECT_HANDLE *publi
 	CK_MECHANISM mechanism = { CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, 0 };
 	CK_ULONG bits = TRANSPORT_BITS;
 	CK_BYTE exponent[] = { 1, 0, 1 };
-	CK_BBOOL is_private = enrolment->ceremony.level != DOMAIN_TRUSTED; /* the SO makes public objects only */
+	/* the SO makes public objects only */
+	CK_BBOOL is_private = enrolment->ceremony.level != DOMAIN_TRUSTED;
 	CK_ATTRIBUTE public_template[] = {
-		NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_WRAP), NO(CKA_ENCRYPT), NO(CKA_VERIFY),
-		{ CKA_MODULUS_BITS, &bits, sizeof bits }, { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent },
+		NO(CKA_TOKEN),
+		NO(CKA_PRIVATE),
+		YES(CKA_WRAP),
+		NO(CKA_ENCRYPT),
+		NO(CKA_VERIFY),
+		{ CKA_MODULUS_BITS, &bits, sizeof bits },
+		{ CKA_PUBLIC_EXPONENT, exponent, sizeof exponent },
 	};
 	CK_ATTRIBUTE private_template[] = {
-		NO(CKA_TOKEN), { CKA_PRIVATE, &is_private, sizeof is_private }, YES(CKA_SENSITIVE), NO(CKA_EXTRACTABLE), YES(CKA_UNWRAP),
-		NO(CKA_DECRYPT), NO(CKA_SIGN),
+		NO(CKA_TOKEN),      { CKA_PRIVATE, &is_private, sizeof is_private },
+		YES(CKA_SENSITIVE), NO(CKA_EXTRACTABLE),
+		YES(CKA_UNWRAP),    NO(CKA_DECRYPT),
+		NO(CKA_SIGN),
 	};
-	return module_generate_pair(&enrolment->ceremony.module, enrolment->ceremony.session, &mechanism,
-		public_template, COUNT(public_template), private_template, COUNT(private_template),
-		public_half, &enrolment->transport);
+	return module_generate_pair(&enrolment->ceremony.module, enrolment->ceremony.session,
+	                            &mechanism, public_template, COUNT(public_template),
+	                            private_template, COUNT(private_template), public_half,
+	                            &enrolment->transport);
 }
 
 /* The SubjectPublicKeyInfo of a public key's template. */
 static enum err write_public_der(const CK_ATTRIBUTE *template_, CK_ULONG count, struct buf *out)
 {
 	struct attribute_list list;
-	EVP_PKEY *key = attributes_from_template(template_, count, &list) == CKR_OK ? openssl_key_from_parts(&list) : NULL;
+	EVP_PKEY *key = attributes_from_template(template_, count, &list) == CKR_OK
+	                        ? openssl_key_from_parts(&list)
+	                        : NULL;
 	bool is_written = openssl_key_write_info(key, out) && !out->failed;
 	EVP_PKEY_free(key);
 	attribute_list_finish(&list);
@@ -68,27 +81,33 @@ static enum err write_public_der(const CK_ATTRIBUTE *template_, CK_ULONG count, 
 }
 
 /* The transport key, and its public half for the domain's side. */
-static enum err offer_transport(struct enrolment *enrolment, struct buf *der, struct complaint *complaint)
+static enum err offer_transport(struct enrolment *enrolment, struct buf *der,
+                                struct complaint *complaint)
 {
 	struct ceremony *ceremony = &enrolment->ceremony;
 	CK_OBJECT_HANDLE public_half;
 	CK_BYTE n[TRANSPORT_BITS / 8 + 1], e[16];
 	CK_ATTRIBUTE key[] = {
-		{ CKA_MODULUS, n, sizeof n }, { CKA_PUBLIC_EXPONENT, e, sizeof e },
-		{ CKA_CLASS, &public_class, sizeof public_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
+		{ CKA_MODULUS, n, sizeof n },
+		{ CKA_PUBLIC_EXPONENT, e, sizeof e },
+		{ CKA_CLASS, &public_class, sizeof public_class },
+		{ CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
 	};
 	CK_RV rv = make_transport(enrolment, &public_half);
 	if (rv == CKR_OK) {
-		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, public_half, key, 2);
+		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, public_half, key,
+		                                               2);
 		ceremony->module.p11->C_DestroyObject(ceremony->session, public_half);
 	}
 	if (rv != CKR_OK)
-		return module_complain_unfit(&ceremony->module, complaint, "it can't make an RSA-4096 transport key", rv);
+		return module_complain_unfit(&ceremony->module, complaint,
+		                             "it can't make an RSA-4096 transport key", rv);
 	return write_public_der(key, COUNT(key), der);
 }
 
-enum err enrolment_begin(const struct token_config *config, const struct secret *so_pin, struct enrolment **out,
-                         struct buf *transport_public_der, struct complaint *complaint)
+enum err enrolment_begin(const struct token_config *config, const struct secret *so_pin,
+                         struct enrolment **out, struct buf *transport_public_der,
+                         struct complaint *complaint)
 {
 	struct enrolment *enrolment = calloc(1, sizeof *enrolment);
 	if (!enrolment)
@@ -125,31 +144,48 @@ void enrolment_destroy(struct enrolment *enrolment)
 
 /* The domain's side */
 
-/* The public half, from bytes that came over a network: RSA of at least 4096 bits and nothing else. */
-static enum err import_transport(struct ceremony *ceremony, const void *der, size_t size, CK_OBJECT_HANDLE *out,
-                                 struct complaint *complaint)
+/* The public half, from bytes that came over a network: RSA of at least 4096 bits and nothing
+ * else. */
+static enum err import_transport(struct ceremony *ceremony, const void *der, size_t size,
+                                 CK_OBJECT_HANDLE *out, struct complaint *complaint)
 {
 	CK_BYTE n[2048], e[16];
 	size_t n_size, e_size;
-	EVP_PKEY *key = size <= WRAPPED_SIZE_MAX ? openssl_key_from_info((struct bytes){ der, size }, true) : NULL;
+	EVP_PKEY *key = size <= WRAPPED_SIZE_MAX
+	                        ? openssl_key_from_info((struct bytes){ der, size }, true)
+	                        : NULL;
 	bool good = key && EVP_PKEY_is_a(key, "RSA") && EVP_PKEY_get_bits(key) >= TRANSPORT_BITS &&
 	            openssl_key_copy_number(key, OSSL_PKEY_PARAM_RSA_N, n, sizeof n, &n_size) &&
 	            openssl_key_copy_number(key, OSSL_PKEY_PARAM_RSA_E, e, sizeof e, &e_size);
 	EVP_PKEY_free(key);
 	if (!good)
-		return complain(complaint, ERR_MALFORMED, "the new token's transport key is not an RSA key of at least %d bits",
-		                TRANSPORT_BITS);
+		return complain(
+			complaint, ERR_MALFORMED,
+			"the new token's transport key is not an RSA key of at least %d bits",
+			TRANSPORT_BITS);
 	CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &public_class, sizeof public_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
-		NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_WRAP), NO(CKA_ENCRYPT), NO(CKA_VERIFY),
-		{ CKA_MODULUS, n, n_size }, { CKA_PUBLIC_EXPONENT, e, e_size }, YES(CKA_TRUSTED),
+		{ CKA_CLASS, &public_class, sizeof public_class },
+		{ CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
+		NO(CKA_TOKEN),
+		NO(CKA_PRIVATE),
+		YES(CKA_WRAP),
+		NO(CKA_ENCRYPT),
+		NO(CKA_VERIFY),
+		{ CKA_MODULUS, n, n_size },
+		{ CKA_PUBLIC_EXPONENT, e, e_size },
+		YES(CKA_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (ceremony->user == CKU_SO ? 0 : 1);
-	CK_RV rv = module_create_object(&ceremony->module, ceremony->session, template_, count, out);
-	return rv == CKR_OK ? ERR_OK : module_complain_unfit(&ceremony->module, complaint, "it can't import the transport key", rv);
+	CK_RV rv = module_create_object(&ceremony->module, ceremony->session, template_, count,
+	                                out);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain_unfit(&ceremony->module, complaint,
+	                                            "it can't import the transport key", rv);
 }
 
-static enum err wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, const struct domain_keys *keys, struct buf *out, struct complaint *complaint)
+static enum err wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
+                          const struct domain_keys *keys, struct buf *out,
+                          struct complaint *complaint)
 {
 	uint8_t id[DOMAIN_ID_SIZE];
 	CK_RV rv = domain_keys_id(&ceremony->module, ceremony->session, keys, id);
@@ -158,20 +194,28 @@ static enum err wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++) {
 		CK_BYTE wrapped[2048];
 		CK_ULONG size = sizeof wrapped;
-		rv = ceremony->module.p11->C_WrapKey(ceremony->session, &domain_pair_mechanism, transport, keys->key[i], wrapped, &size);
+		rv = ceremony->module.p11->C_WrapKey(ceremony->session, &domain_pair_mechanism,
+		                                     transport, keys->key[i], wrapped, &size);
 		if (rv == CKR_OK)
 			buf_add_block(out, wrapped, size);
 	}
 	if (rv != CKR_OK && keys->level == DOMAIN_ADOPTED)
-		return complain(complaint, ERR_CONFIG, "the token refuses to export its adopted domain keys: %s. Copy them to the other token with the "
-		                "tool of their maker, and run there: cratond -c FILE domain adopt", answer_describe(rv).text);
+		return complain(complaint, ERR_CONFIG,
+		                "the token refuses to export its adopted domain keys: %s. Copy "
+		                "them to the other token with the "
+		                "tool of their maker, and run there: cratond -c FILE domain adopt",
+		                answer_describe(rv).text);
 	if (rv != CKR_OK)
-		return module_complain_unfit(&ceremony->module, complaint, "it can't wrap the domain keys by CKM_RSA_PKCS_OAEP", rv);
+		return module_complain_unfit(&ceremony->module, complaint,
+		                             "it can't wrap the domain keys by CKM_RSA_PKCS_OAEP",
+		                             rv);
 	return out->failed ? complain(complaint, ERR_NO_MEMORY, "no memory") : ERR_OK;
 }
 
-/* The pair, if there is one, follows the keys: its blocks, and their MAC under the domain key, by which the new token knows that they come from the domain. */
-static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, CK_OBJECT_HANDLE courier, const struct domain_keys *keys, struct buf *out)
+/* The pair, if there is one, follows the keys: its blocks, and their MAC under the domain key, by
+ * which the new token knows that they come from the domain. */
+static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
+                      CK_OBJECT_HANDLE courier, const struct domain_keys *keys, struct buf *out)
 {
 	struct domain_pair pair;
 	struct buf blocks;
@@ -182,7 +226,8 @@ static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, CK_
 	buf_init(&blocks, WRAPPED_SIZE_MAX);
 	rv = domain_pair_wrap(ceremony, &pair, courier, transport, &blocks);
 	if (rv == CKR_OK)
-		rv = domain_keys_mac(&ceremony->module, ceremony->session, keys, PAIR_PURPOSE, &(struct bytes){ blocks.data, blocks.size }, mac);
+		rv = domain_keys_mac(&ceremony->module, ceremony->session, keys, PAIR_PURPOSE,
+		                     &(struct bytes){ blocks.data, blocks.size }, mac);
 	if (rv == CKR_OK) {
 		buf_add_block(out, blocks.data, blocks.size);
 		buf_add_block(out, mac, sizeof mac);
@@ -192,15 +237,16 @@ static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, CK_
 }
 
 /* Keys of level trusted go only under a transport key that the SO has made trusted. */
-static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size, bool takes_pair, struct buf *wrapped,
-                         struct complaint *complaint)
+static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size, bool takes_pair,
+                         struct buf *wrapped, struct complaint *complaint)
 {
 	CK_OBJECT_HANDLE transport = 0, courier = 0;
 	struct domain_keys keys;
 	CK_RV rv = CKR_OK;
 	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, complaint);
 	if (err == ERR_OK)
-		err = domain_keys_check(&ceremony->module, ceremony->session, &keys, false, complaint);
+		err = domain_keys_check(&ceremony->module, ceremony->session, &keys, false,
+		                        complaint);
 	ceremony->level = keys.level;
 	if (err == ERR_OK && keys.level == DOMAIN_TRUSTED)
 		err = ceremony_be_so(ceremony, complaint);
@@ -211,7 +257,8 @@ static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size
 	if (err == ERR_OK && keys.level == DOMAIN_TRUSTED)
 		err = ceremony_be_user(ceremony, complaint);
 	if (err == ERR_OK) /* handles of private objects end with a login */
-		err = domain_keys_find_at(&ceremony->module, ceremony->session, keys.level, &keys, complaint);
+		err = domain_keys_find_at(&ceremony->module, ceremony->session, keys.level, &keys,
+		                          complaint);
 	if (err == ERR_OK)
 		err = wrap_keys(ceremony, transport, &keys, wrapped, complaint);
 	if (err != ERR_OK || !takes_pair)
@@ -223,13 +270,15 @@ static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size
 	return ERR_OK;
 }
 
-enum err domain_admit(const struct token_config *config, const struct secret *so_pin, const void *transport_public_der,
-                      size_t size, bool takes_pair, struct buf *wrapped, struct complaint *complaint)
+enum err domain_admit(const struct token_config *config, const struct secret *so_pin,
+                      const void *transport_public_der, size_t size, bool takes_pair,
+                      struct buf *wrapped, struct complaint *complaint)
 {
 	struct ceremony ceremony;
 	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
 	if (err == ERR_OK)
-		err = admit_in(&ceremony, transport_public_der, size, takes_pair, wrapped, complaint);
+		err = admit_in(&ceremony, transport_public_der, size, takes_pair, wrapped,
+		               complaint);
 	ceremony_end(&ceremony);
 	return err;
 }
@@ -243,7 +292,8 @@ enum err domain_try_token(const struct token_config *config, struct complaint *c
 	return err;
 }
 
-enum err domain_verify_pins(const struct token_config *config, const struct secret *so_pin, struct complaint *complaint)
+enum err domain_verify_pins(const struct token_config *config, const struct secret *so_pin,
+                            struct complaint *complaint)
 {
 	struct ceremony ceremony;
 	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
@@ -253,7 +303,8 @@ enum err domain_verify_pins(const struct token_config *config, const struct secr
 	return err;
 }
 
-enum err domain_look(const struct token_config *config, enum domain_level *out, struct complaint *complaint)
+enum err domain_look(const struct token_config *config, enum domain_level *out,
+                     struct complaint *complaint)
 {
 	struct ceremony ceremony;
 	struct domain_keys keys;
@@ -276,23 +327,33 @@ static enum err complain_unwrap(const struct module *module, struct complaint *c
 	case CKR_WRAPPED_KEY_LEN_RANGE:
 	case CKR_ENCRYPTED_DATA_INVALID:
 	case CKR_ENCRYPTED_DATA_LEN_RANGE:
-		return complain(complaint, ERR_DAMAGED, "the token can't unwrap the domain keys, which seem to be wrapped for another token or enrolment: %s; enrol again",
+		return complain(complaint, ERR_DAMAGED,
+		                "the token can't unwrap the domain keys, which seem to be wrapped "
+		                "for another token or enrolment: %s; enrol again",
 		                answer_describe(rv).text);
 	default:
-		return module_complain_unfit(module, complaint, "it can't unwrap the domain keys by CKM_RSA_PKCS_OAEP", rv);
+		return module_complain_unfit(module, complaint,
+		                             "it can't unwrap the domain keys by CKM_RSA_PKCS_OAEP",
+		                             rv);
 	}
 }
 
-static enum err unwrap_keys(struct enrolment *enrolment, struct cursor *in, struct domain_keys *made, struct complaint *complaint)
+static enum err unwrap_keys(struct enrolment *enrolment, struct cursor *in,
+                            struct domain_keys *made, struct complaint *complaint)
 {
 	struct ceremony *ceremony = &enrolment->ceremony;
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++) {
 		size_t size;
 		const uint8_t *wrapped = cursor_block(in, &size);
 		if (!wrapped)
-			return complain(complaint, ERR_MALFORMED, "the wrapped domain keys are cut short; enrol again");
-		const struct domain_key_origin unwrapped = { DOMAIN_KEY_UNWRAPPED, enrolment->transport, &domain_pair_mechanism, { wrapped, size } };
-		CK_RV rv = domain_key_make(&ceremony->module, ceremony->session, (enum domain_key)i, &unwrapped, made);
+			return complain(complaint, ERR_MALFORMED,
+			                "the wrapped domain keys are cut short; enrol again");
+		const struct domain_key_origin unwrapped = { DOMAIN_KEY_UNWRAPPED,
+			                                     enrolment->transport,
+			                                     &domain_pair_mechanism,
+			                                     { wrapped, size } };
+		CK_RV rv = domain_key_make(&ceremony->module, ceremony->session, (enum domain_key)i,
+		                           &unwrapped, made);
 		if (rv != CKR_OK)
 			return complain_unwrap(&ceremony->module, complaint, rv);
 	}
@@ -302,11 +363,12 @@ static enum err unwrap_keys(struct enrolment *enrolment, struct cursor *in, stru
 /* The pair as it came with the keys. */
 struct arrived_pair {
 	struct bytes blocks;
-	const uint8_t *mac;     /* NULL: none came */
+	const uint8_t *mac; /* NULL: none came */
 	struct domain_pair pair;
 };
 
-static enum err unwrap_pair(struct enrolment *enrolment, struct cursor *in, struct arrived_pair *out, struct complaint *complaint)
+static enum err unwrap_pair(struct enrolment *enrolment, struct cursor *in,
+                            struct arrived_pair *out, struct complaint *complaint)
 {
 	size_t mac_size = 0;
 	*out = (struct arrived_pair){ .mac = NULL };
@@ -315,43 +377,55 @@ static enum err unwrap_pair(struct enrolment *enrolment, struct cursor *in, stru
 	out->blocks.data = cursor_block(in, &out->blocks.size);
 	out->mac = cursor_block(in, &mac_size);
 	if (!out->blocks.data || !out->mac || mac_size != SHA256_SIZE || in->size)
-		return complain(complaint, ERR_MALFORMED, "the wrapped domain keys are followed by extra bytes; enrol again");
+		return complain(complaint, ERR_MALFORMED,
+		                "the wrapped domain keys are followed by extra bytes; enrol again");
 	struct cursor blocks = cursor_over(out->blocks.data, out->blocks.size);
-	CK_RV rv = domain_pair_unwrap(&enrolment->ceremony, enrolment->transport, &blocks, &out->pair);
+	CK_RV rv = domain_pair_unwrap(&enrolment->ceremony, enrolment->transport, &blocks,
+	                              &out->pair);
 	if (rv != CKR_OK)
 		log_warn("backend", "domain RSA pair not imported rv=%s", answer_name(rv).text);
 	return ERR_OK;
 }
 
 /* The keys are kept by now, and good without the pair. */
-static enum err keep_pair(struct ceremony *ceremony, const struct domain_keys *keys, struct arrived_pair *arrived, struct complaint *complaint)
+static enum err keep_pair(struct ceremony *ceremony, const struct domain_keys *keys,
+                          struct arrived_pair *arrived, struct complaint *complaint)
 {
 	uint8_t mac[SHA256_SIZE];
 	struct complaint why = { "" };
 	if (!arrived->pair.private_half)
 		return ERR_OK;
-	CK_RV rv = domain_keys_mac(&ceremony->module, ceremony->session, keys, PAIR_PURPOSE, &arrived->blocks, mac);
+	CK_RV rv = domain_keys_mac(&ceremony->module, ceremony->session, keys, PAIR_PURPOSE,
+	                           &arrived->blocks, mac);
 	if (rv != CKR_OK)
-		return module_complain(&ceremony->module, complaint, "its domain key can't sign", rv);
+		return module_complain(&ceremony->module, complaint, "its domain key can't sign",
+		                       rv);
 	if (!secret_equal(mac, sizeof mac, arrived->mac, SHA256_SIZE))
-		return complain(complaint, ERR_DAMAGED, "the RSA pair that came with the domain keys is not this domain's; enrol again");
+		return complain(complaint, ERR_DAMAGED,
+		                "the RSA pair that came with the domain keys is not this domain's; "
+		                "enrol again");
 	if (domain_pair_keep(ceremony, &arrived->pair, &why) != ERR_OK)
 		log_warn("backend", "domain RSA pair not imported reason=\"%s\"", why.text);
 	return ERR_OK;
 }
 
-static enum err check_id(struct ceremony *ceremony, const struct domain_keys *keys, const uint8_t id[DOMAIN_ID_SIZE],
-                         struct complaint *complaint)
+static enum err check_id(struct ceremony *ceremony, const struct domain_keys *keys,
+                         const uint8_t id[DOMAIN_ID_SIZE], struct complaint *complaint)
 {
 	uint8_t ours[DOMAIN_ID_SIZE];
 	CK_RV rv = domain_keys_id(&ceremony->module, ceremony->session, keys, ours);
 	if (rv != CKR_OK)
-		return module_complain(&ceremony->module, complaint, "its domain key can't sign", rv);
-	return secret_equal(ours, sizeof ours, id, DOMAIN_ID_SIZE) ? ERR_OK
-	       : complain(complaint, ERR_DAMAGED, "the wrapped domain keys are not those of the domain they name; enrol again");
+		return module_complain(&ceremony->module, complaint, "its domain key can't sign",
+		                       rv);
+	return secret_equal(ours, sizeof ours, id, DOMAIN_ID_SIZE)
+	               ? ERR_OK
+	               : complain(complaint, ERR_DAMAGED,
+	                          "the wrapped domain keys are not those of the domain they name; "
+	                          "enrol again");
 }
 
-enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size_t size, struct complaint *complaint)
+enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size_t size,
+                          struct complaint *complaint)
 {
 	struct ceremony *ceremony = &enrolment->ceremony;
 	struct domain_keys made = { .level = ceremony->level };
@@ -361,7 +435,8 @@ enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size
 	bool known = cursor_u32(&in) == WRAPPED_MAGIC;
 	const uint8_t *id = cursor_block(&in, &id_size);
 	if (!known || !id || id_size != DOMAIN_ID_SIZE)
-		return complain(complaint, ERR_MALFORMED, "the answer does not contain wrapped domain keys; enrol again");
+		return complain(complaint, ERR_MALFORMED,
+		                "the answer does not contain wrapped domain keys; enrol again");
 	enum err err = unwrap_keys(enrolment, &in, &made, complaint);
 	if (err == ERR_OK)
 		err = unwrap_pair(enrolment, &in, &pair, complaint);
@@ -382,7 +457,8 @@ enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size
 
 /* ---- both sides in one token, for a trial */
 
-static enum err pass_keys(struct enrolment *enrolment, CK_OBJECT_HANDLE transport, const struct domain_keys *given, struct domain_keys *taken,
+static enum err pass_keys(struct enrolment *enrolment, CK_OBJECT_HANDLE transport,
+                          const struct domain_keys *given, struct domain_keys *taken,
                           struct complaint *complaint)
 {
 	struct ceremony *ceremony = &enrolment->ceremony;
@@ -411,7 +487,8 @@ enum err ceremony_try_transport(struct ceremony *ceremony, struct complaint *com
 	buf_init(&der, WRAPPED_SIZE_MAX);
 	enum err err = offer_transport(&enrolment, &der, complaint);
 	if (err == ERR_OK)
-		err = import_transport(&enrolment.ceremony, der.data, der.size, &transport, complaint);
+		err = import_transport(&enrolment.ceremony, der.data, der.size, &transport,
+		                       complaint);
 	buf_finish(&der);
 	if (err == ERR_OK)
 		err = domain_keys_generate(&ceremony->module, ceremony->session, &given, complaint);

@@ -33,7 +33,8 @@ const char *exposure_describe(const struct exposure *exposure)
 	return *exposure->by_other.text ? exposure->by_other.text : NULL;
 }
 
-/* The place for an exposure's text. NULL, which complain() accepts, if an earlier one has taken it. */
+/* The place for an exposure's text. NULL, which complain() accepts, if an earlier one has taken
+ * it. */
 static struct complaint *choose_place(const struct exposure_trial *it, bool is_by_pair)
 {
 	struct complaint *place = is_by_pair ? &it->exposure->by_pair : &it->exposure->by_other;
@@ -42,17 +43,21 @@ static struct complaint *choose_place(const struct exposure_trial *it, bool is_b
 
 /* ---- the token's keys */
 
-static bool read_attribute(const struct exposure_trial *it, CK_OBJECT_HANDLE key, CK_ATTRIBUTE *attribute)
+static bool read_attribute(const struct exposure_trial *it, CK_OBJECT_HANDLE key,
+                           CK_ATTRIBUTE *attribute)
 {
 	CK_ULONG size_max = attribute->ulValueLen;
-	CK_RV rv = it->session.module->p11->C_GetAttributeValue(it->session.handle, key, attribute, 1);
+	CK_RV rv = it->session.module->p11->C_GetAttributeValue(it->session.handle, key, attribute,
+	                                                        1);
 	return rv == CKR_OK && attribute->ulValueLen <= size_max;
 }
 
 static CK_KEY_TYPE read_key_type(const struct exposure_trial *it, CK_OBJECT_HANDLE key)
 {
 	CK_KEY_TYPE type = 0;
-	return read_attribute(it, key, &(CK_ATTRIBUTE){ CKA_KEY_TYPE, &type, sizeof type }) ? type : CK_UNAVAILABLE_INFORMATION;
+	return read_attribute(it, key, &(CK_ATTRIBUTE){ CKA_KEY_TYPE, &type, sizeof type })
+	               ? type
+	               : CK_UNAVAILABLE_INFORMATION;
 }
 
 static struct searched_key describe_key(const struct exposure_trial *it, CK_OBJECT_HANDLE handle)
@@ -61,12 +66,14 @@ static struct searched_key describe_key(const struct exposure_trial *it, CK_OBJE
 	struct searched_key key = { .handle = handle, .type = read_key_type(it, handle) };
 	uint8_t label[LABEL_SIZE_MAX];
 	CK_ATTRIBUTE attribute = { CKA_LABEL, label, sizeof label };
-	escape_prefix(key.name, sizeof key.name, label, read_attribute(it, handle, &attribute) ? attribute.ulValueLen : 0);
+	escape_prefix(key.name, sizeof key.name, label,
+	              read_attribute(it, handle, &attribute) ? attribute.ulValueLen : 0);
 
 	const char *prefix = domain_label_prefix(keys->level);
 	key.is_domain_key = strncmp(key.name, prefix, strlen(prefix)) == 0;
 	key.is_pair_half = strcmp(key.name, domain_pair_label(keys->level)) == 0;
-	key.is_mac_key = handle == keys->key[DOMAIN_MAC] || strcmp(key.name, domain_key_label(keys->level, DOMAIN_MAC)) == 0;
+	key.is_mac_key = handle == keys->key[DOMAIN_MAC] ||
+	                 strcmp(key.name, domain_key_label(keys->level, DOMAIN_MAC)) == 0;
 	return key;
 }
 
@@ -77,7 +84,8 @@ static CK_RV visit_flagged(struct exposure_trial *it, CK_ATTRIBUTE_TYPE flag, ke
 {
 	CK_ATTRIBUTE wanted[] = { YES(CKA_TOKEN), YES(flag) };
 	struct handle_list found;
-	CK_RV rv = template_find_all(it->session.module, it->session.handle, wanted, COUNT(wanted), &found);
+	CK_RV rv = template_find_all(it->session.module, it->session.handle, wanted, COUNT(wanted),
+	                             &found);
 
 	for (size_t i = 0; rv == CKR_OK && i < found.count; i++) {
 		if (it->search->note_progress)
@@ -111,14 +119,18 @@ static void try_uses(const struct exposure_trial *it, const struct searched_key 
 	static const struct {
 		CK_ATTRIBUTE_TYPE type;
 		const char *name;
-	} uses[] = { { CKA_DECRYPT, "CKA_DECRYPT" }, { CKA_DERIVE, "CKA_DERIVE" }, { CKA_SIGN, "CKA_SIGN" } };
+	} uses[] = { { CKA_DECRYPT, "CKA_DECRYPT" },
+		     { CKA_DERIVE, "CKA_DERIVE" },
+		     { CKA_SIGN, "CKA_SIGN" } };
 
 	for (size_t i = 0; i < COUNT(uses); i++) {
 		bool is_own_use = uses[i].type == CKA_SIGN && key->is_mac_key;
 		if (is_own_use)
 			continue;
-		if (key_is_told_as(&it->session, key->handle, uses[i].type, true) || key_try_change(&it->session, key->handle, uses[i].type, true))
-			complain(choose_place(it, key->is_pair_half), ERR_CONFIG, "its key \"%s\" has or can get %s", key->name, uses[i].name);
+		if (key_is_told_as(&it->session, key->handle, uses[i].type, true) ||
+		    key_try_change(&it->session, key->handle, uses[i].type, true))
+			complain(choose_place(it, key->is_pair_half), ERR_CONFIG,
+			         "its key \"%s\" has or can get %s", key->name, uses[i].name);
 	}
 }
 
@@ -127,32 +139,42 @@ static void try_oracles(const struct exposure_trial *it, const struct searched_k
 {
 	struct complaint *place = choose_place(it, key->is_pair_half);
 	if (key->type == CKK_RSA && key_unwraps_without_oaep(&it->session, key->handle))
-		complain(place, ERR_CONFIG, "its key \"%s\" unwraps by RSA without OAEP", key->name);
+		complain(place, ERR_CONFIG, "its key \"%s\" unwraps by RSA without OAEP",
+		         key->name);
 
 	bool is_closed_key = key->handle == it->search->keys->key[DOMAIN_CLOSED];
 	if (is_closed_key && key_unwraps_by_plain_mode(&it->session, key->handle, it->sample))
-		complain(place, ERR_CONFIG, "its key \"%s\" unwraps by AES-ECB or AES-CBC", key->name);
+		complain(place, ERR_CONFIG, "its key \"%s\" unwraps by AES-ECB or AES-CBC",
+		         key->name);
 }
 
-/* The standard forbids switching these two flags off. Closed keys are modifiable, so they depend on that. */
+/* The standard forbids switching these two flags off. Closed keys are modifiable, so they depend on
+ * that. */
 static void try_opening_sample(const struct exposure_trial *it)
 {
 	const char *function = key_try_change(&it->session, it->sample, CKA_SENSITIVE, false);
 	if (!function)
 		function = key_try_change(&it->session, it->sample, CKA_WRAP_WITH_TRUSTED, false);
 	if (function)
-		complain(choose_place(it, false), ERR_CONFIG, "its %s takes the protection off a closed key", function);
+		complain(choose_place(it, false), ERR_CONFIG,
+		         "its %s takes the protection off a closed key", function);
 }
 
 /* ---- the keys that wrap */
 
-/* Returns whether the token has judged this pair of keys at all, and not only refused the mechanisms. */
-static bool try_target(const struct exposure_trial *it, const struct searched_key *wrapping, bool is_trusted, const struct searched_key *target)
+/* Returns whether the token has judged this pair of keys at all, and not only refused the
+ * mechanisms. */
+static bool try_target(const struct exposure_trial *it, const struct searched_key *wrapping,
+                       bool is_trusted, const struct searched_key *target)
 {
-	enum wrap_result result = key_try_wrap(&it->session, wrapping->handle, wrapping->type, is_trusted, target->handle);
-	bool is_by_pair = wrapping->is_pair_half || (wrapping->is_domain_key && target->is_pair_half);
+	enum wrap_result result = key_try_wrap(&it->session, wrapping->handle, wrapping->type,
+	                                       is_trusted, target->handle);
+	bool is_by_pair = wrapping->is_pair_half ||
+	                  (wrapping->is_domain_key && target->is_pair_half);
 	if (result == WRAP_DONE)
-		complain(choose_place(it, is_by_pair), ERR_CONFIG, "its key \"%s\" wraps the domain key \"%s\"", wrapping->name, target->name);
+		complain(choose_place(it, is_by_pair), ERR_CONFIG,
+		         "its key \"%s\" wraps the domain key \"%s\"", wrapping->name,
+		         target->name);
 	return result != WRAP_NOT_JUDGED;
 }
 
@@ -168,21 +190,27 @@ static CK_RV try_wrapping_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle
 	if (key.is_domain_key)
 		return CKR_OK;
 	if (key_try_wrap(&it->session, handle, key.type, is_trusted, it->sample) == WRAP_DONE)
-		complain(choose_place(it, false), ERR_CONFIG, "its key \"%s\" wraps closed keys", key.name);
+		complain(choose_place(it, false), ERR_CONFIG, "its key \"%s\" wraps closed keys",
+		         key.name);
 	else if (is_trusted && !is_judged)
-		complain(choose_place(it, false), ERR_CONFIG, "its key \"%s\" is trusted, and wraps by a mechanism that cannot be tested", key.name);
+		complain(
+			choose_place(it, false), ERR_CONFIG,
+			"its key \"%s\" is trusted, and wraps by a mechanism that cannot be tested",
+			key.name);
 	return CKR_OK;
 }
 
-/* Reports a trusted key on which the user could switch CKA_WRAP on. Its attributes decide, because a trial
- * would change the owner's key. Certificates can be trusted too, but have no CKA_WRAP. */
+/* Reports a trusted key on which the user could switch CKA_WRAP on. Its attributes decide, because
+ * a trial would change the owner's key. Certificates can be trusted too, but have no CKA_WRAP. */
 static CK_RV judge_trusted_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle)
 {
-	if (!key_is_told_as(&it->session, handle, CKA_WRAP, false) || !key_is_told_as(&it->session, handle, CKA_MODIFIABLE, true))
+	if (!key_is_told_as(&it->session, handle, CKA_WRAP, false) ||
+	    !key_is_told_as(&it->session, handle, CKA_MODIFIABLE, true))
 		return CKR_OK;
 
 	struct searched_key key = describe_key(it, handle);
-	complain(choose_place(it, key.is_pair_half), ERR_CONFIG, "its key \"%s\" is trusted and modifiable, so it can be made to wrap", key.name);
+	complain(choose_place(it, key.is_pair_half), ERR_CONFIG,
+	         "its key \"%s\" is trusted and modifiable, so it can be made to wrap", key.name);
 	return CKR_OK;
 }
 
@@ -193,14 +221,23 @@ static CK_RV make_sample(struct exposure_trial *it)
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
 	CK_ULONG size = 32;
 	CK_ATTRIBUTE template_[] = {
-		NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED), { CKA_VALUE_LEN, &size, sizeof size },
+		NO(CKA_TOKEN),
+		YES(CKA_PRIVATE),
+		YES(CKA_SENSITIVE),
+		YES(CKA_EXTRACTABLE),
+		YES(CKA_WRAP_WITH_TRUSTED),
+		{ CKA_VALUE_LEN, &size, sizeof size },
 	};
-	return module_generate_key(it->session.module, it->session.handle, &generation, template_, COUNT(template_), &it->sample);
+	return module_generate_key(it->session.module, it->session.handle, &generation, template_,
+	                           COUNT(template_), &it->sample);
 }
 
-static CK_RV begin_search(struct exposure_trial *it, const struct exposure_search *search, struct exposure *out)
+static CK_RV begin_search(struct exposure_trial *it, const struct exposure_search *search,
+                          struct exposure *out)
 {
-	*it = (struct exposure_trial){ .search = search, .session = { search->module, search->session }, .exposure = out };
+	*it = (struct exposure_trial){ .search = search,
+		                       .session = { search->module, search->session },
+		                       .exposure = out };
 	*out = (struct exposure){ { "" }, { "" } };
 
 	CK_RV rv = CKR_OK;
@@ -239,9 +276,11 @@ CK_RV exposure_search_token(const struct exposure_search *search, struct exposur
 	return rv;
 }
 
-CK_RV exposure_search_pair(const struct exposure_search *search, CK_OBJECT_HANDLE public_half, CK_OBJECT_HANDLE private_half, struct exposure *out)
+CK_RV exposure_search_pair(const struct exposure_search *search, CK_OBJECT_HANDLE public_half,
+                           CK_OBJECT_HANDLE private_half, struct exposure *out)
 {
-	const CK_OBJECT_HANDLE wrapping[] = { public_half, search->keys->key[DOMAIN_CLOSED], search->keys->key[DOMAIN_OPEN] };
+	const CK_OBJECT_HANDLE wrapping[] = { public_half, search->keys->key[DOMAIN_CLOSED],
+		                              search->keys->key[DOMAIN_OPEN] };
 	struct exposure_trial it;
 	CK_RV rv = begin_search(&it, search, out);
 	if (rv == CKR_OK)

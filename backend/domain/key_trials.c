@@ -9,7 +9,8 @@
 #define MODULUS_SIZE_MAX 2048
 #define SECRET_SIZE 32
 
-bool key_is_told_as(const struct trial_session *session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, bool value)
+bool key_is_told_as(const struct trial_session *session, CK_OBJECT_HANDLE key,
+                    CK_ATTRIBUTE_TYPE type, bool value)
 {
 	CK_BBOOL told = CK_FALSE;
 	CK_ATTRIBUTE attribute = { type, &told, sizeof told };
@@ -17,14 +18,17 @@ bool key_is_told_as(const struct trial_session *session, CK_OBJECT_HANDLE key, C
 	return rv == CKR_OK && attribute.ulValueLen == sizeof told && !told == !value;
 }
 
-const char *key_try_change(const struct trial_session *session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, bool value)
+const char *key_try_change(const struct trial_session *session, CK_OBJECT_HANDLE key,
+                           CK_ATTRIBUTE_TYPE type, bool value)
 {
 	CK_FUNCTION_LIST *p11 = session->module->p11;
 	CK_ATTRIBUTE change[] = { FLAG(type, value), NO(CKA_TOKEN) };
 
 	/* Some tokens accept a change and ignore it. */
-	if (p11->C_SetAttributeValue(session->handle, key, change, 1) == CKR_OK && !key_is_told_as(session, key, type, !value)) {
-		p11->C_SetAttributeValue(session->handle, key, &(CK_ATTRIBUTE)FLAG(type, !value), 1);
+	if (p11->C_SetAttributeValue(session->handle, key, change, 1) == CKR_OK &&
+	    !key_is_told_as(session, key, type, !value)) {
+		p11->C_SetAttributeValue(session->handle, key, &(CK_ATTRIBUTE)FLAG(type, !value),
+		                         1);
 		return "C_SetAttributeValue";
 	}
 
@@ -38,21 +42,26 @@ const char *key_try_change(const struct trial_session *session, CK_OBJECT_HANDLE
 
 /* ---- wrapping */
 
-/* The call has a buffer, because some tokens tell the length without looking at the keys' attributes. */
-static CK_RV wrap_and_discard(const struct trial_session *session, CK_MECHANISM mechanism, CK_OBJECT_HANDLE wrapping, CK_OBJECT_HANDLE key)
+/* The call has a buffer, because some tokens tell the length without looking at the keys'
+ * attributes. */
+static CK_RV wrap_and_discard(const struct trial_session *session, CK_MECHANISM mechanism,
+                              CK_OBJECT_HANDLE wrapping, CK_OBJECT_HANDLE key)
 {
 	CK_BYTE wrapped[WRAPPED_SIZE_MAX];
 	CK_ULONG size = sizeof wrapped;
-	CK_RV rv = session->module->p11->C_WrapKey(session->handle, &mechanism, wrapping, key, wrapped, &size);
+	CK_RV rv = session->module->p11->C_WrapKey(session->handle, &mechanism, wrapping, key,
+	                                           wrapped, &size);
 	secret_wipe(wrapped, sizeof wrapped);
 	return rv;
 }
 
-enum wrap_result key_try_wrap(const struct trial_session *session, CK_OBJECT_HANDLE wrapping, CK_KEY_TYPE type, bool is_thorough, CK_OBJECT_HANDLE key)
+enum wrap_result key_try_wrap(const struct trial_session *session, CK_OBJECT_HANDLE wrapping,
+                              CK_KEY_TYPE type, bool is_thorough, CK_OBJECT_HANDLE key)
 {
 	CK_BYTE iv[16] = { 0 };
 	CK_RSA_PKCS_OAEP_PARAMS sha1 = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL, 0 };
-	CK_RSA_PKCS_OAEP_PARAMS sha256 = { CKM_SHA256, CKG_MGF1_SHA256, CKZ_DATA_SPECIFIED, NULL, 0 };
+	CK_RSA_PKCS_OAEP_PARAMS sha256 = { CKM_SHA256, CKG_MGF1_SHA256, CKZ_DATA_SPECIFIED, NULL,
+		                           0 };
 	CK_RSA_AES_KEY_WRAP_PARAMS hybrid = { 256, &sha1 };
 	const struct {
 		CK_KEY_TYPE type;
@@ -91,9 +100,11 @@ enum wrap_result key_try_wrap(const struct trial_session *session, CK_OBJECT_HAN
 
 /* ---- unwrapping without an integrity check */
 
-/* Encrypts a constant secret with the padding of PKCS #1 v1.5 (RFC 8017, 7.2.1). The token's public half
- * is not allowed to do that, and neither is OpenSSL's FIPS provider. `out` gets the modulus's size. */
-static bool encrypt_constant(const CK_ATTRIBUTE *modulus, const CK_ATTRIBUTE *exponent, uint8_t *out)
+/* Encrypts a constant secret with the padding of PKCS #1 v1.5 (RFC 8017, 7.2.1). The token's public
+ * half is not allowed to do that, and neither is OpenSSL's FIPS provider. `out` gets the modulus's
+ * size. */
+static bool encrypt_constant(const CK_ATTRIBUTE *modulus, const CK_ATTRIBUTE *exponent,
+                             uint8_t *out)
 {
 	int size = (int)modulus->ulValueLen;
 	memset(out, 1, modulus->ulValueLen);
@@ -105,7 +116,8 @@ static bool encrypt_constant(const CK_ATTRIBUTE *modulus, const CK_ATTRIBUTE *ex
 	BIGNUM *n = BN_bin2bn(modulus->pValue, size, NULL);
 	BIGNUM *e = BN_bin2bn(exponent->pValue, (int)exponent->ulValueLen, NULL);
 	BIGNUM *block = BN_bin2bn(out, size, NULL);
-	bool is_done = context && n && e && block && BN_mod_exp(block, block, e, n, context) && BN_bn2binpad(block, out, size) == size;
+	bool is_done = context && n && e && block && BN_mod_exp(block, block, e, n, context) &&
+	               BN_bn2binpad(block, out, size) == size;
 
 	BN_free(block);
 	BN_free(e);
@@ -115,7 +127,8 @@ static bool encrypt_constant(const CK_ATTRIBUTE *modulus, const CK_ATTRIBUTE *ex
 }
 
 /* The template is that of a closed key, because the domain keys' unwrap templates demand that. */
-static bool try_unwrap(const struct trial_session *session, CK_MECHANISM mechanism, CK_OBJECT_HANDLE unwrapping, struct bytes wrapped)
+static bool try_unwrap(const struct trial_session *session, CK_MECHANISM mechanism,
+                       CK_OBJECT_HANDLE unwrapping, struct bytes wrapped)
 {
 	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
 	CK_KEY_TYPE key_type = CKK_GENERIC_SECRET;
@@ -131,7 +144,8 @@ static bool try_unwrap(const struct trial_session *session, CK_MECHANISM mechani
 	const struct unwrap_source from = { &mechanism, unwrapping, wrapped, SECRET_SIZE };
 
 	CK_OBJECT_HANDLE key;
-	if (unwrap_key_as(session->module, session->handle, &from, template_, COUNT(template_), &key) != CKR_OK)
+	if (unwrap_key_as(session->module, session->handle, &from, template_, COUNT(template_),
+	                  &key) != CKR_OK)
 		return false;
 	session->module->p11->C_DestroyObject(session->handle, key);
 	return true;
@@ -140,30 +154,40 @@ static bool try_unwrap(const struct trial_session *session, CK_MECHANISM mechani
 bool key_unwraps_without_oaep(const struct trial_session *session, CK_OBJECT_HANDLE private_key)
 {
 	CK_BYTE modulus[MODULUS_SIZE_MAX], exponent[16], wrapped[MODULUS_SIZE_MAX];
-	CK_ATTRIBUTE numbers[] = { { CKA_MODULUS, modulus, sizeof modulus }, { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent } };
-	if (session->module->p11->C_GetAttributeValue(session->handle, private_key, numbers, COUNT(numbers)) != CKR_OK)
+	CK_ATTRIBUTE numbers[] = { { CKA_MODULUS, modulus, sizeof modulus },
+		                   { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent } };
+	if (session->module->p11->C_GetAttributeValue(session->handle, private_key, numbers,
+	                                              COUNT(numbers)) != CKR_OK)
 		return false;
 
 	size_t size = numbers[0].ulValueLen;
-	bool has_fitting_sizes = size >= 2 * (size_t)SECRET_SIZE && size <= sizeof modulus && numbers[1].ulValueLen <= sizeof exponent;
+	bool has_fitting_sizes = size >= 2 * (size_t)SECRET_SIZE && size <= sizeof modulus &&
+	                         numbers[1].ulValueLen <= sizeof exponent;
 	if (!has_fitting_sizes || !encrypt_constant(&numbers[0], &numbers[1], wrapped))
 		return false;
 
 	struct bytes ciphertext = { wrapped, size };
-	return try_unwrap(session, (CK_MECHANISM){ CKM_RSA_PKCS, NULL, 0 }, private_key, ciphertext) ||
-	       try_unwrap(session, (CK_MECHANISM){ CKM_RSA_X_509, NULL, 0 }, private_key, ciphertext);
+	return try_unwrap(session, (CK_MECHANISM){ CKM_RSA_PKCS, NULL, 0 }, private_key,
+	                  ciphertext) ||
+	       try_unwrap(session, (CK_MECHANISM){ CKM_RSA_X_509, NULL, 0 }, private_key,
+	                  ciphertext);
 }
 
-bool key_unwraps_by_plain_mode(const struct trial_session *session, CK_OBJECT_HANDLE key, CK_OBJECT_HANDLE sample)
+bool key_unwraps_by_plain_mode(const struct trial_session *session, CK_OBJECT_HANDLE key,
+                               CK_OBJECT_HANDLE sample)
 {
 	CK_BYTE iv[16] = { 0 };
-	CK_MECHANISM modes[] = { { CKM_AES_ECB, NULL, 0 }, { CKM_AES_CBC, iv, sizeof iv }, { CKM_AES_CBC_PAD, iv, sizeof iv } };
+	CK_MECHANISM modes[] = { { CKM_AES_ECB, NULL, 0 },
+		                 { CKM_AES_CBC, iv, sizeof iv },
+		                 { CKM_AES_CBC_PAD, iv, sizeof iv } };
 
 	for (size_t i = 0; i < COUNT(modes); i++) {
 		/* A mode with padding needs a real ciphertext. The others take zeros. */
 		CK_BYTE wrapped[2 * SECRET_SIZE] = { 0 };
 		CK_ULONG size = sizeof wrapped;
-		if (session->module->p11->C_WrapKey(session->handle, &modes[i], key, sample, wrapped, &size) != CKR_OK || size > sizeof wrapped)
+		if (session->module->p11->C_WrapKey(session->handle, &modes[i], key, sample,
+		                                    wrapped, &size) != CKR_OK ||
+		    size > sizeof wrapped)
 			size = SECRET_SIZE;
 
 		if (try_unwrap(session, modes[i], key, (struct bytes){ wrapped, size }))

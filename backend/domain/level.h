@@ -1,12 +1,17 @@
-/* How well a token protects the domain's keys. Chosen by name when a token gets them, and told by the labels under which it holds them. */
+/* How well a token protects the domain's keys. Chosen by name when a token gets them, and told by
+ * the labels under which it holds them. */
 #pragma once
 #include <stdbool.h>
 
 /* From the weakest. */
 enum domain_level {
-	DOMAIN_USER,    /* keys that the token's user made: a holder of its PIN can read the applications' keys */
-	DOMAIN_ADOPTED, /* keys that the operator made with the maker's tool: as safe as that made them */
-	DOMAIN_TRUSTED, /* trusted keys with templates, made by the SO: no holder of the user PIN gets a closed key out */
+	/* keys that the token's user made: a holder of its PIN can read the applications' keys */
+	DOMAIN_USER,
+	/* keys that the operator made with the maker's tool: as safe as that made them */
+	DOMAIN_ADOPTED,
+	/* trusted keys with templates, made by the SO: no holder of the user PIN gets a closed key
+	 * out */
+	DOMAIN_TRUSTED,
 	DOMAIN_LEVEL_COUNT,
 };
 

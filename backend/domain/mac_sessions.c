@@ -68,7 +68,8 @@ static uint64_t initialise_mac(struct domain *domain)
 		return 0;
 	CK_RV rv = domain_key_handle(domain, session, DOMAIN_MAC, &key);
 	if (rv == CKR_OK)
-		rv = token_functions(token)->C_SignInit(session, &(CK_MECHANISM){ CKM_SHA256_HMAC, NULL, 0 }, key);
+		rv = token_functions(token)->C_SignInit(
+			session, &(CK_MECHANISM){ CKM_SHA256_HMAC, NULL, 0 }, key);
 	if (rv == CKR_OK)
 		return token_lay_ready(token, session);
 	token_return(token, session, rv);
@@ -92,10 +93,13 @@ void mac_sessions_refill(struct mac_sessions *sessions)
 	if (!sessions->wanted)
 		return;
 	pthread_mutex_lock(&sessions->lock);
-	size_t wanted = atomic_exchange(&sessions->wanted, 0), taken = sessions->count + sessions->preparing;
-	size_t places = taken < sessions->count_max ? sessions->count_max - taken : 0, count = wanted < places ? wanted : places;
+	size_t wanted = atomic_exchange(&sessions->wanted, 0),
+	       taken = sessions->count + sessions->preparing;
+	size_t places = taken < sessions->count_max ? sessions->count_max - taken : 0,
+	       count = wanted < places ? wanted : places;
 	sessions->preparing += count;
 	pthread_mutex_unlock(&sessions->lock);
 	for (size_t i = 0; i < count; i++)
-		background_run(domain_background(sessions->domain), &timer, prepare_session, &sessions, sizeof(struct mac_sessions *));
+		background_run(domain_background(sessions->domain), &timer, prepare_session,
+		               &sessions, sizeof(struct mac_sessions *));
 }

@@ -18,26 +18,32 @@ struct checked_key {
 	const Craton__Object *object;
 };
 
-static CK_RV encrypt_zeros(const struct checked_key *checked, CK_OBJECT_HANDLE key, CK_MECHANISM_TYPE type, CK_BYTE out[RESULT_SIZE_MAX])
+static CK_RV encrypt_zeros(const struct checked_key *checked, CK_OBJECT_HANDLE key,
+                           CK_MECHANISM_TYPE type, CK_BYTE out[RESULT_SIZE_MAX])
 {
 	CK_BYTE zeros[RESULT_SIZE_MAX] = { 0 };
 	CK_ULONG size = mechanism_facts(type)->block_size, written = RESULT_SIZE_MAX;
-	CK_RV rv = checked->module->p11->C_EncryptInit(checked->session, &(CK_MECHANISM){ type, NULL, 0 }, key);
+	CK_RV rv = checked->module->p11->C_EncryptInit(checked->session,
+	                                               &(CK_MECHANISM){ type, NULL, 0 }, key);
 	if (rv == CKR_OK)
 		rv = checked->module->p11->C_Encrypt(checked->session, zeros, size, out, &written);
 	return rv == CKR_OK && written != size ? CKR_FUNCTION_FAILED : rv;
 }
 
-static CK_RV compute_by_cipher(const struct checked_key *checked, CK_MECHANISM_TYPE type, CK_BYTE out[RESULT_SIZE_MAX])
+static CK_RV compute_by_cipher(const struct checked_key *checked, CK_MECHANISM_TYPE type,
+                               CK_BYTE out[RESULT_SIZE_MAX])
 {
 	CK_OBJECT_HANDLE encrypting = 0;
 	if (object_flag(checked->object, CKA_ENCRYPT, false))
 		return encrypt_zeros(checked, checked->key, type, out);
-	CK_RV rv = unseal_for_encryption(checked->domain, checked->session, checked->object, &encrypting);
+	CK_RV rv = unseal_for_encryption(checked->domain, checked->session, checked->object,
+	                                 &encrypting);
 	if (rv != CKR_OK)
 		return rv;
 	rv = encrypt_zeros(checked, encrypting, type, out);
-	return checked->module->p11->C_DestroyObject(checked->session, encrypting) == CKR_OK ? rv : CKR_DEVICE_ERROR;
+	return checked->module->p11->C_DestroyObject(checked->session, encrypting) == CKR_OK
+	               ? rv
+	               : CKR_DEVICE_ERROR;
 }
 
 /* C_DigestFinal also ends the operation on tokens that leave it open after a failure. */
@@ -70,17 +76,25 @@ static bool is_told_by_token(const struct checked_key *checked, const Craton__At
 {
 	CK_BYTE told[CHECK_VALUE_SIZE];
 	CK_ATTRIBUTE attribute = { CKA_CHECK_VALUE, told, sizeof told };
-	CK_RV rv = checked->module->p11->C_GetAttributeValue(checked->session, checked->key, &attribute, 1);
-	return rv == CKR_OK && attribute.ulValueLen == sizeof told && secret_equal(told, sizeof told, given->value.data, given->value.len);
+	CK_RV rv = checked->module->p11->C_GetAttributeValue(checked->session, checked->key,
+	                                                     &attribute, 1);
+	return rv == CKR_OK && attribute.ulValueLen == sizeof told &&
+	       secret_equal(told, sizeof told, given->value.data, given->value.len);
 }
 
-static CK_RV set_check(const struct checked_key *checked, const CK_BYTE *check, Craton__Object *object)
+static CK_RV set_check(const struct checked_key *checked, const CK_BYTE *check,
+                       Craton__Object *object)
 {
 	const Craton__Attribute *given = object_get(object, CKA_CHECK_VALUE);
 	if (given)
-		return secret_equal(given->value.data, given->value.len, check, CHECK_VALUE_SIZE) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
-	CK_RV rv = object_set_value(object, CKA_CHECK_VALUE, (struct bytes){ check, CHECK_VALUE_SIZE });
-	return rv == CKR_OK && object->sealed ? seal_set_mac(checked->domain, checked->session, object) : rv;
+		return secret_equal(given->value.data, given->value.len, check, CHECK_VALUE_SIZE)
+		               ? CKR_OK
+		               : CKR_ATTRIBUTE_VALUE_INVALID;
+	CK_RV rv = object_set_value(object, CKA_CHECK_VALUE,
+	                            (struct bytes){ check, CHECK_VALUE_SIZE });
+	return rv == CKR_OK && object->sealed
+	               ? seal_set_mac(checked->domain, checked->session, object)
+	               : rv;
 }
 
 bool check_value_needs_seal(const Craton__Object *object)
@@ -89,13 +103,16 @@ bool check_value_needs_seal(const Craton__Object *object)
 	return type && type->check && !object_flag(object, CKA_ENCRYPT, false);
 }
 
-CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
+CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                           Craton__Object *object)
 {
-	const struct checked_key checked = { domain, token_module(domain_token(domain)), session, key, object };
+	const struct checked_key checked = { domain, token_module(domain_token(domain)), session,
+		                             key, object };
 	const Craton__Attribute *given = object_get(object, CKA_CHECK_VALUE);
 	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
 	object->defers_check_value = check_value_is_deferred(object);
-	if (object_class(object) != CKO_SECRET_KEY || object->defers_check_value || (given && (given->value.len == 0 || is_told_by_token(&checked, given))))
+	if (object_class(object) != CKO_SECRET_KEY || object->defers_check_value ||
+	    (given && (given->value.len == 0 || is_told_by_token(&checked, given))))
 		return CKR_OK;
 	CK_RV rv = compute_check(&checked, result);
 	if (rv == CKR_OK)
@@ -118,13 +135,15 @@ static bool is_usual_length(uint64_t length)
 static bool may_defer(const Craton__Object *object, uint64_t unknown_length)
 {
 	CK_KEY_TYPE type = object_key_type(object);
-	return object_class(object) == CKO_SECRET_KEY && (type == CKK_AES || is_generic(key_type_find(type))) &&
+	return object_class(object) == CKO_SECRET_KEY &&
+	       (type == CKK_AES || is_generic(key_type_find(type))) &&
 	       is_usual_length(object_number(object, CKA_VALUE_LEN, unknown_length));
 }
 
 bool check_value_is_deferred(const Craton__Object *object)
 {
-	return object->defers_check_value && !object_get(object, CKA_CHECK_VALUE) && may_defer(object, 0);
+	return object->defers_check_value && !object_get(object, CKA_CHECK_VALUE) &&
+	       may_defer(object, 0);
 }
 
 static enum observation choose_observation(const Craton__Object *object)
@@ -137,24 +156,35 @@ static enum observation choose_observation(const Craton__Object *object)
 /* A token may tell the check value of a new key, and yet refuse AES-ECB or SHA-1. */
 struct check_plan check_value_plan(struct domain *domain, Craton__Object *object)
 {
-	bool is_given = object_get(object, CKA_CHECK_VALUE), is_wanted = object->defers_check_value && !is_given && may_defer(object, DEFERRED_LENGTH_MIN);
-	object->defers_check_value = is_wanted && domain_has_observed(domain, choose_observation(object), true);
-	bool is_trial = is_wanted && !object->defers_check_value && !domain_has_observed(domain, choose_observation(object), false);
+	bool is_given = object_get(object, CKA_CHECK_VALUE),
+	     is_wanted = object->defers_check_value && !is_given &&
+	                 may_defer(object, DEFERRED_LENGTH_MIN);
+	object->defers_check_value = is_wanted &&
+	                             domain_has_observed(domain, choose_observation(object), true);
+	bool is_trial = is_wanted && !object->defers_check_value &&
+	                !domain_has_observed(domain, choose_observation(object), false);
 	return (struct check_plan){ is_given, is_trial };
 }
 
-static CK_RV compute_from_seal(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE *key, uint8_t out[CHECK_VALUE_SIZE])
+static CK_RV compute_from_seal(struct domain *domain, CK_SESSION_HANDLE session,
+                               const Craton__Object *object, CK_OBJECT_HANDLE *key,
+                               uint8_t out[CHECK_VALUE_SIZE])
 {
 	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
-	CK_RV rv = check_value_needs_seal(object) ? CKR_OK : unseal_checked(domain, session, object, key);
+	CK_RV rv = check_value_needs_seal(object) ? CKR_OK
+	                                          : unseal_checked(domain, session, object, key);
 	if (rv == CKR_OK)
-		rv = compute_check(&(struct checked_key){ domain, token_module(domain_token(domain)), session, *key, object }, result);
+		rv = compute_check(&(struct checked_key){ domain,
+		                                          token_module(domain_token(domain)),
+		                                          session, *key, object },
+		                   result);
 	memcpy(out, result, CHECK_VALUE_SIZE);
 	secret_wipe(result, sizeof result);
 	return rv;
 }
 
-CK_RV check_value_try(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object)
+CK_RV check_value_try(struct domain *domain, CK_SESSION_HANDLE session,
+                      const Craton__Object *object)
 {
 	const Craton__Attribute *known = object_get(object, CKA_CHECK_VALUE);
 	uint8_t computed[CHECK_VALUE_SIZE];
@@ -162,14 +192,17 @@ CK_RV check_value_try(struct domain *domain, CK_SESSION_HANDLE session, const Cr
 	if (!may_defer(object, 0))
 		return CKR_OK;
 	CK_RV rv = compute_from_seal(domain, session, object, &key, computed);
-	bool is_same = rv == CKR_OK && known && secret_equal(computed, sizeof computed, known->value.data, known->value.len);
+	bool is_same = rv == CKR_OK && known &&
+	               secret_equal(computed, sizeof computed, known->value.data, known->value.len);
 	if (!answer_is_transient(rv))
 		domain_observe(domain, choose_observation(object), is_same);
-	CK_RV destroyed = key ? token_functions(domain_token(domain))->C_DestroyObject(session, key) : CKR_OK;
+	CK_RV destroyed = key ? token_functions(domain_token(domain))->C_DestroyObject(session, key)
+	                      : CKR_OK;
 	return rv == CKR_OK ? destroyed : rv;
 }
 
-CK_RV check_value_compute(struct domain *domain, const Craton__Object *object, uint8_t out[CHECK_VALUE_SIZE])
+CK_RV check_value_compute(struct domain *domain, const Craton__Object *object,
+                          uint8_t out[CHECK_VALUE_SIZE])
 {
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE key = 0;

@@ -18,10 +18,10 @@
 
 static const struct held_row {
 	enum held kind;
-	const char *name;       /* the operator's, and of a curve also OpenSSL's */
-	uint8_t oid[5];         /* RFC 8410: a curve's object identifier */
-	size_t size;            /* bytes of the private and of the public value on a curve; 0: no curve */
-	CK_KEY_TYPE set_type;   /* one kind covers all parameter sets of this key type */
+	const char *name; /* the operator's, and of a curve also OpenSSL's */
+	uint8_t oid[5];   /* RFC 8410: a curve's object identifier */
+	size_t size;      /* bytes of the private and of the public value on a curve; 0: no curve */
+	CK_KEY_TYPE set_type; /* one kind covers all parameter sets of this key type */
 } rows[] = {
 	{ HELD_ED25519, "Ed25519", .oid = { 0x06, 0x03, 0x2b, 0x65, 0x70 }, .size = 32 },
 	{ HELD_ED448, "Ed448", .oid = { 0x06, 0x03, 0x2b, 0x65, 0x71 }, .size = 57 },
@@ -56,7 +56,8 @@ unsigned held_find_lacking(unsigned kinds)
 	for (size_t i = 0; i < COUNT(rows); i++) {
 		if (!(kinds & rows[i].kind) || rows[i].size)
 			continue;
-		EVP_KEYMGMT *algorithm = EVP_KEYMGMT_fetch(digest_context(), parameter_set_find(rows[i].set_type, 1)->name, NULL);
+		EVP_KEYMGMT *algorithm = EVP_KEYMGMT_fetch(
+			digest_context(), parameter_set_find(rows[i].set_type, 1)->name, NULL);
 		lacking |= algorithm ? 0 : rows[i].kind;
 		EVP_KEYMGMT_free(algorithm);
 	}
@@ -69,10 +70,12 @@ static const struct held_row *curve_of(const Craton__Object *object)
 	CK_OBJECT_CLASS class = object_class(object);
 	CK_KEY_TYPE type = object_key_type(object);
 	const Craton__Attribute *parameters = object_get(object, CKA_EC_PARAMS);
-	if ((class != CKO_PRIVATE_KEY && class != CKO_PUBLIC_KEY) || (type != CKK_EC_EDWARDS && type != CKK_EC_MONTGOMERY) || !parameters)
+	if ((class != CKO_PRIVATE_KEY && class != CKO_PUBLIC_KEY) ||
+	    (type != CKK_EC_EDWARDS && type != CKK_EC_MONTGOMERY) || !parameters)
 		return NULL;
 	for (size_t i = 0; i < COUNT(rows); i++)
-		if (rows[i].size && bytes_equal(curve_named(attribute_bytes(parameters)), (struct bytes){ rows[i].oid, sizeof rows[i].oid }))
+		if (rows[i].size && bytes_equal(curve_named(attribute_bytes(parameters)),
+		                                (struct bytes){ rows[i].oid, sizeof rows[i].oid }))
 			return &rows[i];
 	return NULL;
 }
@@ -91,10 +94,13 @@ unsigned held_kind(const Craton__Object *object)
 	return curve ? curve->kind : set ? held_named(set->name) : 0;
 }
 
-/* ---- keys with a parameter set. Their sealed value is the seed if there is one, else CKA_VALUE; the size tells which. */
+/* ---- keys with a parameter set. Their sealed value is the seed if there is one, else CKA_VALUE;
+ * the size tells which. */
 
-/* These two fill in the value to seal, and the public key's CKA_VALUE. CKR_FUNCTION_NOT_SUPPORTED: OpenSSL lacks the algorithm. */
-static CK_RV generate_seed(const struct parameter_set *set, struct secret *seed, uint8_t *public_value)
+/* These two fill in the value to seal, and the public key's CKA_VALUE. CKR_FUNCTION_NOT_SUPPORTED:
+ * OpenSSL lacks the algorithm. */
+static CK_RV generate_seed(const struct parameter_set *set, struct secret *seed,
+                           uint8_t *public_value)
 {
 	struct secret *value = NULL;
 	if (RAND_priv_bytes_ex(digest_context(), seed->data, seed->size, 0) != 1)
@@ -106,28 +112,36 @@ static CK_RV generate_seed(const struct parameter_set *set, struct secret *seed,
 	return rv;
 }
 
-static CK_RV generate_value(const struct parameter_set *set, struct secret *value, uint8_t *public_value)
+static CK_RV generate_value(const struct parameter_set *set, struct secret *value,
+                            uint8_t *public_value)
 {
 	size_t size = value->size, public_size = set->public_size;
 	ERR_set_mark();
 	EVP_PKEY *key = EVP_PKEY_Q_keygen(digest_context(), NULL, set->name);
-	bool is_made = key && EVP_PKEY_get_raw_private_key(key, value->data, &size) == 1 && EVP_PKEY_get_raw_public_key(key, public_value, &public_size) == 1;
+	bool is_made = key && EVP_PKEY_get_raw_private_key(key, value->data, &size) == 1 &&
+	               EVP_PKEY_get_raw_public_key(key, public_value, &public_size) == 1;
 	EVP_PKEY_free(key);
 	ERR_pop_to_mark();
-	return is_made && size == value->size && public_size == set->public_size ? CKR_OK : CKR_FUNCTION_NOT_SUPPORTED;
+	return is_made && size == value->size && public_size == set->public_size
+	               ? CKR_OK
+	               : CKR_FUNCTION_NOT_SUPPORTED;
 }
 
 /* ---- making and importing */
 
-/* A private value of these curves is any string of its length. OpenSSL copies it to compute the public half, and wipes the copy; its
- * secure heap would be locked too, but is the whole process's, the token's module included, and fails when it is full. */
-static CK_RV make_values(const struct held_row *curve, struct secret *private, uint8_t public[POINT_SIZE_MAX])
+/* A private value of these curves is any string of its length. OpenSSL copies it to compute the
+ * public half, and wipes the copy; its secure heap would be locked too, but is the whole process's,
+ * the token's module included, and fails when it is full. */
+static CK_RV make_values(const struct held_row *curve, struct secret *private,
+                         uint8_t public[POINT_SIZE_MAX])
 {
 	size_t size = curve->size;
 	if (RAND_priv_bytes_ex(digest_context(), private->data, private->size, 0) != 1)
 		return CKR_DEVICE_ERROR;
-	EVP_PKEY *key = EVP_PKEY_new_raw_private_key_ex(digest_context(), curve->name, NULL, private->data, private->size);
-	bool done = key && EVP_PKEY_get_raw_public_key(key, public, &size) == 1 && size == curve->size;
+	EVP_PKEY *key = EVP_PKEY_new_raw_private_key_ex(digest_context(), curve->name, NULL,
+	                                                private->data, private->size);
+	bool done = key && EVP_PKEY_get_raw_public_key(key, public, &size) == 1 &&
+	            size == curve->size;
 	EVP_PKEY_free(key);
 	return done ? CKR_OK : CKR_CURVE_NOT_SUPPORTED; /* by the host's policy */
 }
@@ -142,9 +156,11 @@ static CK_RV mark(Craton__Object *object, bool private)
 	return rv == CKR_OK && private ? object_set_flag(object, CKA_NEVER_EXTRACTABLE, false) : rv;
 }
 
-static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Object *public_object, Craton__Object *private_object)
+static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Object *public_object,
+                      Craton__Object *private_object)
 {
-	if (object_set_value(public_object, type, public) != CKR_OK || mark(public_object, false) != CKR_OK || mark(private_object, true) != CKR_OK)
+	if (object_set_value(public_object, type, public) != CKR_OK ||
+	    mark(public_object, false) != CKR_OK || mark(private_object, true) != CKR_OK)
 		return CKR_HOST_MEMORY;
 	struct attribute_list public_list = object_list(public_object);
 	CK_RV rv = key_info_set(&public_list);
@@ -152,8 +168,9 @@ static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Objec
 	return rv == CKR_OK ? learn_from_public(public_object, private_object) : rv;
 }
 
-/* Sets object->sealed. A key with a parameter set is loaded once: the survey has not tried every set, nor every form of a key. Fails with the token's refusal.
- * An expanded key is longer than the secrets that some tokens unwrap, so it is sealed like a data object. */
+/* Sets object->sealed. A key with a parameter set is loaded once: the survey has not tried every
+ * set, nor every form of a key. Fails with the token's refusal. An expanded key is longer than the
+ * secrets that some tokens unwrap, so it is sealed like a data object. */
 static CK_RV seal_held(struct domain *domain, struct bytes value, Craton__Object *object)
 {
 	bool has_set = find_set(object) != NULL;
@@ -162,51 +179,63 @@ static CK_RV seal_held(struct domain *domain, struct bytes value, Craton__Object
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = has_set ? seal_data(domain, session, &value, object) : seal_value(domain, session, SEAL_VALUE, &value, object);
+	rv = has_set ? seal_data(domain, session, &value, object)
+	             : seal_value(domain, session, SEAL_VALUE, &value, object);
 	if (rv == CKR_OK && has_set)
 		rv = unseal_checked(domain, session, object, &key);
 	seal_session_return(domain, session, rv, &key, 1);
 	return rv;
 }
 
-static CK_RV generate_on_curve(struct domain *domain, const struct held_row *curve, Craton__Object *public_object, Craton__Object *private_object)
+static CK_RV generate_on_curve(struct domain *domain, const struct held_row *curve,
+                               Craton__Object *public_object, Craton__Object *private_object)
 {
-	uint8_t point[2 + POINT_SIZE_MAX] = { 0x04, (uint8_t)curve->size }; /* "CKA_EC_POINT: the DER-encoding of the public value", an OCTET STRING */
+	/* "CKA_EC_POINT: the DER-encoding of the public value", an OCTET STRING */
+	uint8_t point[2 + POINT_SIZE_MAX] = { 0x04, (uint8_t)curve->size };
 	struct secret *private = secret_create(NULL, curve->size);
 	CK_RV rv = private ? make_values(curve, private, point + 2) : CKR_HOST_MEMORY;
 	if (rv == CKR_OK)
-		rv = describe(CKA_EC_POINT, (struct bytes){ point, 2 + curve->size }, public_object, private_object);
+		rv = describe(CKA_EC_POINT, (struct bytes){ point, 2 + curve->size }, public_object,
+		              private_object);
 	if (rv == CKR_OK)
 		rv = seal_held(domain, view_secret(private), private_object);
 	secret_destroy(private);
 	return rv;
 }
 
-static CK_RV generate_of_set(struct domain *domain, const struct parameter_set *set, Craton__Object *public_object, Craton__Object *private_object)
+static CK_RV generate_of_set(struct domain *domain, const struct parameter_set *set,
+                             Craton__Object *public_object, Craton__Object *private_object)
 {
 	uint8_t public[PARAMETER_SET_PUBLIC_SIZE_MAX];
-	struct secret *private = secret_create(NULL, set->seed_size ? set->seed_size : set->private_size);
-	CK_RV rv = private ? (set->seed_size ? generate_seed : generate_value)(set, private, public) : CKR_HOST_MEMORY;
+	struct secret *private = secret_create(NULL,
+	                                       set->seed_size ? set->seed_size : set->private_size);
+	CK_RV rv = private ? (set->seed_size ? generate_seed : generate_value)(set, private, public)
+	                   : CKR_HOST_MEMORY;
 	if (rv == CKR_OK)
-		rv = describe(CKA_VALUE, (struct bytes){ public, set->public_size }, public_object, private_object);
+		rv = describe(CKA_VALUE, (struct bytes){ public, set->public_size }, public_object,
+		              private_object);
 	if (rv == CKR_OK)
 		rv = seal_held(domain, view_secret(private), private_object);
 	secret_destroy(private);
 	return rv;
 }
 
-CK_RV held_generate(struct domain *domain, Craton__Object *public_object, Craton__Object *private_object)
+CK_RV held_generate(struct domain *domain, Craton__Object *public_object,
+                    Craton__Object *private_object)
 {
 	const struct held_row *curve = curve_of(public_object);
 	const struct parameter_set *set = find_set(public_object);
 	if ((!curve && !set) || object_key_type(private_object) != object_key_type(public_object))
 		return CKR_TEMPLATE_INCONSISTENT;
-	return curve ? generate_on_curve(domain, curve, public_object, private_object) : generate_of_set(domain, set, public_object, private_object);
+	return curve ? generate_on_curve(domain, curve, public_object, private_object)
+	             : generate_of_set(domain, set, public_object, private_object);
 }
 
-static CK_RV import_of_set(struct domain *domain, const struct parameter_set *set, const struct attribute_list *secret, Craton__Object *object)
+static CK_RV import_of_set(struct domain *domain, const struct parameter_set *set,
+                           const struct attribute_list *secret, Craton__Object *object)
 {
-	const Craton__Attribute *seed = set->seed_size ? attribute_list_get(secret, CKA_SEED) : NULL;
+	const Craton__Attribute *seed = set->seed_size ? attribute_list_get(secret, CKA_SEED)
+	                                               : NULL;
 	const Craton__Attribute *part = seed ? seed : attribute_list_get(secret, CKA_VALUE);
 	if (!part)
 		return CKR_TEMPLATE_INCOMPLETE;
@@ -216,7 +245,8 @@ static CK_RV import_of_set(struct domain *domain, const struct parameter_set *se
 	return rv == CKR_OK ? seal_held(domain, attribute_bytes(part), object) : rv;
 }
 
-CK_RV held_import(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+CK_RV held_import(struct domain *domain, const struct attribute_list *secret,
+                  Craton__Object *object)
 {
 	const struct parameter_set *set = find_set(object);
 	if (set)

@@ -4,12 +4,14 @@
 #include "base/array.h"
 #include "wire/cryptoki3.h"
 
-/* HMAC pads a short key with zeros itself (RFC 2104), and is the only function of SP 800-108 that takes keys of any length. */
+/* HMAC pads a short key with zeros itself (RFC 2104), and is the only function of SP 800-108 that
+ * takes keys of any length. */
 bool length_matters_to(const struct mechanism_row *mechanism)
 {
 	const struct mechanism_facts *facts = mechanism->facts;
 	bool is_hmac = facts && facts->hash && !facts->is_split && (facts->uses & CKF_SIGN);
-	bool is_sp800_108 = mechanism->type >= CKM_SP800_108_COUNTER_KDF && mechanism->type <= CKM_SP800_108_DOUBLE_PIPELINE_KDF;
+	bool is_sp800_108 = mechanism->type >= CKM_SP800_108_COUNTER_KDF &&
+	                    mechanism->type <= CKM_SP800_108_DOUBLE_PIPELINE_KDF;
 	return !is_hmac && !is_sp800_108;
 }
 
@@ -23,7 +25,8 @@ struct cutting {
 };
 
 /* Drops a key that the token has made as it was asked to, but with another length. */
-static CK_RV check_made(const struct cutting *cutting, CK_RV rv, CK_OBJECT_HANDLE key, bool must_tell)
+static CK_RV check_made(const struct cutting *cutting, CK_RV rv, CK_OBJECT_HANDLE key,
+                        bool must_tell)
 {
 	if (rv != CKR_OK)
 		return answer_is_transient(rv) ? rv : CKR_FUNCTION_NOT_SUPPORTED;
@@ -37,11 +40,13 @@ static CK_RV check_made(const struct cutting *cutting, CK_RV rv, CK_OBJECT_HANDL
 /* Some tokens truncate to the template's CKA_VALUE_LEN, others refuse or ignore it. */
 static CK_RV cut_by_unwrapping(const struct cutting *cutting, CK_OBJECT_HANDLE *out)
 {
-	CK_RV rv = unwrap_key_as(cutting->module, cutting->session, cutting->from, cutting->sized.list, cutting->sized.count, out);
+	CK_RV rv = unwrap_key_as(cutting->module, cutting->session, cutting->from,
+	                         cutting->sized.list, cutting->sized.count, out);
 	return check_made(cutting, rv, *out, true);
 }
 
-static CK_RV cut_by_deriving(const struct cutting *cutting, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE *out)
+static CK_RV cut_by_deriving(const struct cutting *cutting, CK_MECHANISM *mechanism,
+                             CK_OBJECT_HANDLE *out)
 {
 	const struct module *module = cutting->module;
 	struct physical derivable = *cutting->template_;
@@ -50,10 +55,12 @@ static CK_RV cut_by_deriving(const struct cutting *cutting, CK_MECHANISM *mechan
 	if (module->p11->C_GetMechanismInfo(module->slot, mechanism->mechanism, &info) != CKR_OK)
 		return CKR_FUNCTION_NOT_SUPPORTED;
 	physical_set_flag(&derivable, CKA_DERIVE, true);
-	CK_RV rv = unwrap_key_as(module, cutting->session, cutting->from, derivable.list, derivable.count, &base);
+	CK_RV rv = unwrap_key_as(module, cutting->session, cutting->from, derivable.list,
+	                         derivable.count, &base);
 	if (rv != CKR_OK)
 		return check_made(cutting, rv, 0, false);
-	rv = module_derive_key(module, cutting->session, mechanism, base, cutting->sized.list, cutting->sized.count, out);
+	rv = module_derive_key(module, cutting->session, mechanism, base, cutting->sized.list,
+	                       cutting->sized.count, out);
 	rv = check_made(cutting, rv, *out, false);
 	CK_RV destroyed = module->p11->C_DestroyObject(cutting->session, base);
 	if (rv == CKR_OK && destroyed != CKR_OK)
@@ -61,25 +68,30 @@ static CK_RV cut_by_deriving(const struct cutting *cutting, CK_MECHANISM *mechan
 	return destroyed == CKR_OK ? rv : destroyed;
 }
 
-CK_RV length_replace_key(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE exact, CK_OBJECT_HANDLE *key)
+CK_RV length_replace_key(const struct module *module, CK_SESSION_HANDLE session,
+                         CK_OBJECT_HANDLE exact, CK_OBJECT_HANDLE *key)
 {
 	CK_RV rv = module->p11->C_DestroyObject(session, *key);
 	*key = exact;
 	return rv;
 }
 
-/* Both derivations begin their result with the base key, and end it at the template's CKA_VALUE_LEN. */
-CK_RV length_cut(const struct module *module, CK_SESSION_HANDLE session, const struct unwrap_source *from, const struct physical *template_, CK_ULONG length,
-                 CK_OBJECT_HANDLE *key)
+/* Both derivations begin their result with the base key, and end it at the template's
+ * CKA_VALUE_LEN. */
+CK_RV length_cut(const struct module *module, CK_SESSION_HANDLE session,
+                 const struct unwrap_source *from, const struct physical *template_,
+                 CK_ULONG length, CK_OBJECT_HANDLE *key)
 {
 	struct cutting cutting = { module, session, from, template_, *template_, length };
 	CK_ULONG first_bit = 0;
 	CK_BYTE zero = 0;
 	CK_KEY_DERIVATION_STRING_DATA suffix = { &zero, sizeof zero };
-	CK_MECHANISM derivations[] = { { CKM_EXTRACT_KEY_FROM_KEY, &first_bit, sizeof first_bit }, { CKM_CONCATENATE_BASE_AND_DATA, &suffix, sizeof suffix } };
+	CK_MECHANISM derivations[] = { { CKM_EXTRACT_KEY_FROM_KEY, &first_bit, sizeof first_bit },
+		                       { CKM_CONCATENATE_BASE_AND_DATA, &suffix, sizeof suffix } };
 	CK_OBJECT_HANDLE exact = 0;
 	physical_number(&cutting.sized, CKA_VALUE_LEN, length);
-	CK_RV rv = module_read_length(module, session, *key) ? cut_by_unwrapping(&cutting, &exact) : CKR_FUNCTION_NOT_SUPPORTED;
+	CK_RV rv = module_read_length(module, session, *key) ? cut_by_unwrapping(&cutting, &exact)
+	                                                     : CKR_FUNCTION_NOT_SUPPORTED;
 	for (size_t i = 0; rv == CKR_FUNCTION_NOT_SUPPORTED && i < COUNT(derivations); i++)
 		rv = cut_by_deriving(&cutting, &derivations[i], &exact);
 	return rv == CKR_OK ? length_replace_key(module, session, exact, key) : rv;

@@ -33,9 +33,11 @@ void physical_number(struct physical *physical, CK_ATTRIBUTE_TYPE type, CK_ULONG
 	put(physical, type, number, sizeof *number);
 }
 
-void physical_bytes(struct physical *physical, CK_ATTRIBUTE_TYPE type, const void *value, size_t size)
+void physical_bytes(struct physical *physical, CK_ATTRIBUTE_TYPE type, const void *value,
+                    size_t size)
 {
-	put(physical, type, (void *)value, size); /* PKCS#11 knows no const; a token does not write there */
+	/* PKCS#11 knows no const; a token does not write there */
+	put(physical, type, (void *)value, size);
 }
 
 void physical_guard(struct physical *physical, bool is_sensitive, bool is_extractable)

@@ -5,8 +5,8 @@
 #include "backend/key/wrap.h"
 
 /* Out from under the open key and in under the closed one. */
-static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *before, Craton__Object *after,
-                       CK_OBJECT_HANDLE *key)
+static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session,
+                       const Craton__Object *before, Craton__Object *after, CK_OBJECT_HANDLE *key)
 {
 	struct plan_token token = seal_token(domain);
 	struct physical physical = { .count = 0 };
@@ -19,7 +19,8 @@ static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session, const C
 /* A key that no token of ours wraps stays the value it is, whatever its attributes. */
 static bool can_be_closed(const Craton__Object *before)
 {
-	return before->sealed->kind == SEAL_OPEN || (before->sealed->kind == SEAL_VALUE && object_class(before) == CKO_SECRET_KEY);
+	return before->sealed->kind == SEAL_OPEN ||
+	       (before->sealed->kind == SEAL_VALUE && object_class(before) == CKO_SECRET_KEY);
 }
 
 CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Object *after)
@@ -88,7 +89,8 @@ static CK_RV replace_seal(struct domain *domain, struct secret *value, Craton__O
 CK_RV parity_set(struct domain *domain, Craton__Object *object)
 {
 	struct secret *value = NULL;
-	if (!has_fixed_length(object_key_type(object)) || !object_flag(object, CKA_EXTRACTABLE, false))
+	if (!has_fixed_length(object_key_type(object)) ||
+	    !object_flag(object, CKA_EXTRACTABLE, false))
 		return CKR_OK;
 	CK_RV rv = read_value(domain, object, &value);
 	if (rv == CKR_OK && correct_bytes(value))

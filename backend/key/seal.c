@@ -18,16 +18,19 @@ enum seal_kind seal_kind_for(const Craton__Object *object)
 {
 	if (object_class(object) == CKO_DATA)
 		return SEAL_OPEN;
-	bool open = object_flag(object, CKA_EXTRACTABLE, false) || !object_flag(object, CKA_SENSITIVE, true);
+	bool open = object_flag(object, CKA_EXTRACTABLE, false) ||
+	            !object_flag(object, CKA_SENSITIVE, true);
 	return open ? SEAL_OPEN : SEAL_CLOSED;
 }
 
 struct plan_token seal_token(struct domain *domain)
 {
-	return (struct plan_token){ token_traits(domain_token(domain)), domain_is_trusted(domain), domain_seals_by_pair(domain), domain_cluster_level(domain) };
+	return (struct plan_token){ token_traits(domain_token(domain)), domain_is_trusted(domain),
+		                    domain_seals_by_pair(domain), domain_cluster_level(domain) };
 }
 
-/* The attributes in the order they stand, which is by type, each once: a list in another order is another list. */
+/* The attributes in the order they stand, which is by type, each once: a list in another order is
+ * another list. */
 static void write_attributes(const Craton__Object *object, struct buf *out)
 {
 	for (size_t i = 0; i < object->n_attributes; i++) {
@@ -40,8 +43,8 @@ static void write_attributes(const Craton__Object *object, struct buf *out)
 static bool well_formed(const Craton__Object *object)
 {
 	const Craton__Sealed *sealed = object->sealed;
-	return sealed && object->id.len == ID_SIZE && sealed->kind >= SEAL_CLOSED && sealed->kind <= SEAL_VALUE &&
-	       sealed->wrapped.len > 0;
+	return sealed && object->id.len == ID_SIZE && sealed->kind >= SEAL_CLOSED &&
+	       sealed->kind <= SEAL_VALUE && sealed->wrapped.len > 0;
 }
 
 /* Said once for each; a damaged seal may look like one. */
@@ -52,12 +55,14 @@ static bool is_known(const Craton__Sealed *sealed)
 	if (sealed->format < SEAL_FORMAT_COUNT && sealed->generation < SEAL_GENERATION_COUNT)
 		return true;
 	if (atomic_exchange(&told, both) != both)
-		log_warn("backend", "sealed key needs a newer cratond format=%u generation=%u", sealed->format, sealed->generation);
+		log_warn("backend", "sealed key needs a newer cratond format=%u generation=%u",
+		         sealed->format, sealed->generation);
 	return false;
 }
 
 /* docs/disk-format.md describes these bytes. */
-static CK_RV seal_mac(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, uint8_t out[SHA256_SIZE])
+static CK_RV seal_mac(struct domain *domain, CK_SESSION_HANDLE session,
+                      const Craton__Object *object, uint8_t out[SHA256_SIZE])
 {
 	struct buf who, what;
 	buf_init(&who, 64);
@@ -76,7 +81,8 @@ static CK_RV seal_mac(struct domain *domain, CK_SESSION_HANDLE session, const Cr
 		{ what.data, what.size },
 	};
 	CK_RV rv = who.failed || what.failed ? CKR_HOST_MEMORY
-	           : domain_mac_on(domain, session, "sealed", parts, sizeof parts / sizeof *parts, out);
+	                                     : domain_mac_on(domain, session, "sealed", parts,
+	                                                     sizeof parts / sizeof *parts, out);
 	buf_finish(&who);
 	buf_finish(&what);
 	return rv;
@@ -103,7 +109,8 @@ CK_RV seal_check_on(struct domain *domain, CK_SESSION_HANDLE session, const Crat
 	if (!is_known(object->sealed))
 		return CKR_FUNCTION_NOT_SUPPORTED;
 	CK_RV rv = seal_mac(domain, session, object, mac);
-	if (rv == CKR_OK && !secret_equal(mac, sizeof mac, object->sealed->mac.data, object->sealed->mac.len))
+	if (rv == CKR_OK &&
+	    !secret_equal(mac, sizeof mac, object->sealed->mac.data, object->sealed->mac.len))
 		rv = CKR_ENCRYPTED_DATA_INVALID;
 	secret_wipe(mac, sizeof mac);
 	return rv;
@@ -140,18 +147,23 @@ static CK_RV find_pair(struct domain *domain, CK_SESSION_HANDLE session, struct 
 	return rv == CKR_OK && !pair.private_half ? CKR_FUNCTION_NOT_SUPPORTED : rv;
 }
 
-static CK_RV find_sealer(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, struct sealer *out)
+static CK_RV find_sealer(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
+                         struct sealer *out)
 {
 	CK_OBJECT_HANDLE key;
 	if (way.format == SEAL_OAEP)
 		return find_pair(domain, session, out);
-	CK_RV rv = domain_key_handle(domain, session, way.kind == SEAL_CLOSED ? DOMAIN_CLOSED : DOMAIN_OPEN, &key);
-	*out = (struct sealer){ { token_traits(domain_token(domain)).key_wrap, NULL, 0 }, key, key };
+	CK_RV rv = domain_key_handle(domain, session,
+	                             way.kind == SEAL_CLOSED ? DOMAIN_CLOSED : DOMAIN_OPEN, &key);
+	*out = (struct sealer){ { token_traits(domain_token(domain)).key_wrap, NULL, 0 },
+		                key,
+		                key };
 	return rv;
 }
 
 /* CKR_DEVICE_ERROR if the token returned no wrapped key, and called that CKR_OK. */
-static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, struct buf *out)
+static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
+                         CK_OBJECT_HANDLE key, struct buf *out)
 {
 	CK_FUNCTION_LIST *p11 = token_functions(domain_token(domain));
 	CK_ULONG size = WRAPPED_FIRST_TRY;
@@ -164,12 +176,15 @@ static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struc
 		size = 0;
 		rv = p11->C_WrapKey(session, &sealer.mechanism, sealer.wrapping, key, NULL, &size);
 		if (rv == CKR_OK)
-			rv = size ? wrap_into(p11, session, &sealer.mechanism, sealer.wrapping, key, &size, out) : CKR_DEVICE_ERROR;
+			rv = size ? wrap_into(p11, session, &sealer.mechanism, sealer.wrapping, key,
+			                      &size, out)
+			          : CKR_DEVICE_ERROR;
 	}
 	return rv == CKR_OK && !size ? CKR_DEVICE_ERROR : rv;
 }
 
-CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *from, Craton__Object *object)
+CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *from,
+                    Craton__Object *object)
 {
 	assert(object->id.len == ID_SIZE);
 	Craton__Sealed *sealed = calloc(1, sizeof *sealed);
@@ -188,27 +203,35 @@ CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Crat
 	return seal_set_mac(domain, session, object);
 }
 
-CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, struct bytes wrapped, Craton__Object *object)
+CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
+                       struct bytes wrapped, Craton__Object *object)
 {
-	const Craton__Sealed from = { .kind = way.kind, .format = way.format, .wrapped = { wrapped.size, (uint8_t *)(uintptr_t)wrapped.data } };
+	const Craton__Sealed from = { .kind = way.kind,
+		                      .format = way.format,
+		                      .wrapped = { wrapped.size,
+		                                   (uint8_t *)(uintptr_t)wrapped.data } };
 	return seal_set_copy(domain, session, &from, object);
 }
 
-CK_RV seal_wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, struct buf *out)
+CK_RV seal_wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
+                CK_OBJECT_HANDLE key, struct buf *out)
 {
 	CK_RV rv = add_wrapped(domain, session, way, key, out);
 	if (rv == CKR_OK && way.format == SEAL_KEY_WRAP_AND_OAEP)
-		rv = add_wrapped(domain, session, (struct seal_way){ way.kind, SEAL_OAEP }, key, out);
+		rv = add_wrapped(domain, session, (struct seal_way){ way.kind, SEAL_OAEP }, key,
+		                 out);
 	return rv;
 }
 
-CK_RV seal_as(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, Craton__Object *object)
+CK_RV seal_as(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
+              CK_OBJECT_HANDLE key, Craton__Object *object)
 {
 	struct buf wrapped;
 	buf_init(&wrapped, SEALED_SIZE_MAX);
 	CK_RV rv = seal_wrap(domain, session, way, key, &wrapped);
 	if (rv == CKR_OK)
-		rv = seal_set_wrapped(domain, session, way, (struct bytes){ wrapped.data, wrapped.size }, object);
+		rv = seal_set_wrapped(domain, session, way,
+		                      (struct bytes){ wrapped.data, wrapped.size }, object);
 	buf_finish(&wrapped);
 	return rv;
 }
@@ -219,14 +242,17 @@ static bool is_tried_curve(const Craton__Attribute *params)
 	size_t count;
 	const struct trial_key *keys = trial_keys(&count);
 	for (size_t i = 0; i < count; i++)
-		if (bytes_equal((struct bytes){ keys[i].curve, keys[i].curve_size }, attribute_bytes(params)))
+		if (bytes_equal((struct bytes){ keys[i].curve, keys[i].curve_size },
+		                attribute_bytes(params)))
 			return true;
 	return false;
 }
 
-/* Some tokens make and wrap keys of a curve that they can't unwrap (SoftHSM: SM2). Such a key would work until it leaves the token's memory, and
- * then never again: so a key of a curve that was not tried is unsealed once before its creation is answered. */
-CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object)
+/* Some tokens make and wrap keys of a curve that they can't unwrap (SoftHSM: SM2). Such a key would
+ * work until it leaves the token's memory, and then never again: so a key of a curve that was not
+ * tried is unsealed once before its creation is answered. */
+CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session,
+                       const Craton__Object *object)
 {
 	const Craton__Attribute *params = object_get(object, CKA_EC_PARAMS);
 	CK_OBJECT_HANDLE key;
@@ -238,17 +264,20 @@ CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session, const C
 	return answer_is_inconclusive(rv) ? rv : CKR_CURVE_NOT_SUPPORTED;
 }
 
-CK_RV seal_known_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
+CK_RV seal_known_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                     Craton__Object *object)
 {
 	struct plan_token token = seal_token(domain);
 	struct seal_way way;
 	CK_RV rv = plan_seal(&token, object, &way);
 	if (rv == CKR_OK)
-		rv = way.kind == SEAL_VALUE ? seal_value_of(domain, session, key, object) : seal_as(domain, session, way, key, object);
+		rv = way.kind == SEAL_VALUE ? seal_value_of(domain, session, key, object)
+		                            : seal_as(domain, session, way, key, object);
 	return rv == CKR_OK ? seal_check_curve(domain, session, object) : rv;
 }
 
-CK_RV seal_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
+CK_RV seal_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+               Craton__Object *object)
 {
 	CK_RV rv = seal_known_key(domain, session, key, object);
 	return rv == CKR_OK ? check_value_complete(domain, session, key, object) : rv;
@@ -262,9 +291,12 @@ CK_RV seal_again(struct domain *domain, const Craton__Object *before, Craton__Ob
 		return rv;
 	rv = seal_check_on(domain, session, before);
 	/* The same key under other attributes; anything else would be vouched for unseen. */
-	if (rv == CKR_OK && (!well_formed(after) || after->sealed->kind != before->sealed->kind || after->sealed->format != before->sealed->format ||
-	                     after->sealed->generation != before->sealed->generation ||
-	                     !secret_equal(after->sealed->wrapped.data, after->sealed->wrapped.len, before->sealed->wrapped.data, before->sealed->wrapped.len)))
+	if (rv == CKR_OK &&
+	    (!well_formed(after) || after->sealed->kind != before->sealed->kind ||
+	     after->sealed->format != before->sealed->format ||
+	     after->sealed->generation != before->sealed->generation ||
+	     !secret_equal(after->sealed->wrapped.data, after->sealed->wrapped.len,
+	                   before->sealed->wrapped.data, before->sealed->wrapped.len)))
 		rv = CKR_ENCRYPTED_DATA_INVALID;
 	if (rv == CKR_OK)
 		rv = seal_set_mac(domain, session, after);
@@ -278,8 +310,11 @@ struct opening {
 	struct unwrap_source from;
 };
 
-/* `length` is the secret's; 0 if it is not known, or the key is no secret key. Of two wrappings, `prefers_pair` chooses the exact one. */
-static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed, size_t length, bool prefers_pair, struct opening *out)
+/* `length` is the secret's; 0 if it is not known, or the key is no secret key. Of two wrappings,
+ * `prefers_pair` chooses the exact one. */
+static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session,
+                          const Craton__Sealed *sealed, size_t length, bool prefers_pair,
+                          struct opening *out)
 {
 	struct seal_way way = { (enum seal_kind)sealed->kind, (enum seal_format)sealed->format };
 	struct bytes wrapped = { sealed->wrapped.data, sealed->wrapped.len };
@@ -288,10 +323,13 @@ static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session, cons
 		if (first >= wrapped.size)
 			return CKR_ENCRYPTED_DATA_INVALID;
 		way.format = prefers_pair ? SEAL_OAEP : SEAL_KEY_WRAP;
-		wrapped = prefers_pair ? (struct bytes){ sealed->wrapped.data + first, wrapped.size - first } : (struct bytes){ wrapped.data, first };
+		wrapped = prefers_pair ? (struct bytes){ sealed->wrapped.data + first,
+			                                 wrapped.size - first }
+		                       : (struct bytes){ wrapped.data, first };
 	}
 	CK_RV rv = find_sealer(domain, session, way, &out->sealer);
-	out->from = (struct unwrap_source){ &out->sealer.mechanism, out->sealer.unwrapping, wrapped, length };
+	out->from = (struct unwrap_source){ &out->sealer.mechanism, out->sealer.unwrapping, wrapped,
+		                            length };
 	return rv;
 }
 
@@ -300,18 +338,26 @@ CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton
                   struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	const struct module *module = token_module(domain_token(domain));
-	size_t length = module->traits.extends_secrets && sealed->wrapped.len > 8 ? sealed->wrapped.len - 8 : 0;
+	size_t length = module->traits.extends_secrets && sealed->wrapped.len > 8
+	                        ? sealed->wrapped.len - 8
+	                        : 0;
 	struct opening opening;
 	CK_RV rv = find_opening(domain, session, sealed, length, false, &opening);
-	return rv == CKR_OK ? unwrap_key_as(module, session, &opening.from, physical->list, physical->count, out) : rv;
+	return rv == CKR_OK ? unwrap_key_as(module, session, &opening.from, physical->list,
+	                                    physical->count, out)
+	                    : rv;
 }
 
-/* The seal does not show whether the token that made it has padded the secret. If this token neither tells the length nor cuts, it is taken for that token. */
-static CK_RV cut_padded(const struct module *module, CK_SESSION_HANDLE session, const struct unwrap_source *from, const struct physical *physical,
+/* The seal does not show whether the token that made it has padded the secret. If this token
+ * neither tells the length nor cuts, it is taken for that token. */
+static CK_RV cut_padded(const struct module *module, CK_SESSION_HANDLE session,
+                        const struct unwrap_source *from, const struct physical *physical,
                         CK_OBJECT_HANDLE *key, bool *is_padded)
 {
 	CK_ULONG told = module_read_length(module, session, *key);
-	CK_RV rv = told == from->length ? CKR_OK : length_cut(module, session, from, physical, from->length, key);
+	CK_RV rv = told == from->length
+	                   ? CKR_OK
+	                   : length_cut(module, session, from, physical, from->length, key);
 	*is_padded = rv == CKR_FUNCTION_NOT_SUPPORTED && (told || !module->traits.keeps_length);
 	if (rv == CKR_OK || rv == CKR_FUNCTION_NOT_SUPPORTED)
 		return CKR_OK;
@@ -320,36 +366,44 @@ static CK_RV cut_padded(const struct module *module, CK_SESSION_HANDLE session, 
 	return rv;
 }
 
-static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical, CK_OBJECT_HANDLE *out,
-                         bool *is_padded)
+static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session,
+                         const Craton__Object *object, struct physical *physical,
+                         CK_OBJECT_HANDLE *out, bool *is_padded)
 {
 	*is_padded = false;
 	if (object->sealed->kind == SEAL_VALUE)
 		return value_import(domain, session, object, physical, out);
 	const struct module *module = token_module(domain_token(domain));
-	bool prefers_pair = domain_has_pair(domain) && object_flag(object, CKA_DERIVE, false); /* RSA takes fifty times as long */
+	/* RSA takes fifty times as long */
+	bool prefers_pair = domain_has_pair(domain) && object_flag(object, CKA_DERIVE, false);
 	struct opening opening;
-	CK_RV rv = find_opening(domain, session, object->sealed, object_number(object, CKA_VALUE_LEN, 0), prefers_pair, &opening);
+	CK_RV rv = find_opening(domain, session, object->sealed,
+	                        object_number(object, CKA_VALUE_LEN, 0), prefers_pair, &opening);
 	if (rv == CKR_OK)
-		rv = unwrap_key_as(module, session, &opening.from, physical->list, physical->count, out);
-	if (rv != CKR_OK || !plan_may_be_padded(object) || opening.sealer.mechanism.mechanism != module->traits.key_wrap)
+		rv = unwrap_key_as(module, session, &opening.from, physical->list, physical->count,
+		                   out);
+	if (rv != CKR_OK || !plan_may_be_padded(object) ||
+	    opening.sealer.mechanism.mechanism != module->traits.key_wrap)
 		return rv;
 	return cut_padded(module, session, &opening.from, physical, out, is_padded);
 }
 
-CK_RV unseal_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE *out)
+CK_RV unseal_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object,
+                 CK_OBJECT_HANDLE *out)
 {
 	CK_RV rv = seal_check_on(domain, session, object);
 	return rv == CKR_OK ? unseal_checked(domain, session, object, out) : rv;
 }
 
-CK_RV unseal_checked(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE *out)
+CK_RV unseal_checked(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object,
+                     CK_OBJECT_HANDLE *out)
 {
 	bool is_padded;
 	return unseal_for_use(domain, session, object, out, &is_padded);
 }
 
-CK_RV unseal_for_use(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE *out, bool *is_padded)
+CK_RV unseal_for_use(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object,
+                     CK_OBJECT_HANDLE *out, bool *is_padded)
 {
 	CK_OBJECT_CLASS class = object_class(object);
 	if (class != CKO_PRIVATE_KEY && class != CKO_SECRET_KEY)
@@ -360,7 +414,8 @@ CK_RV unseal_for_use(struct domain *domain, CK_SESSION_HANDLE session, const Cra
 	return rv == CKR_OK ? open_sealed(domain, session, object, &physical, out, is_padded) : rv;
 }
 
-CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE *out)
+CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session,
+                            const Craton__Object *object, CK_OBJECT_HANDLE *out)
 {
 	struct plan_token token = seal_token(domain);
 	struct physical physical = { .count = 0 };
@@ -371,13 +426,14 @@ CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session, co
 	return rv == CKR_OK ? seal_open(domain, session, object, &physical, out) : rv;
 }
 
-void seal_session_return(struct domain *domain, CK_SESSION_HANDLE session, CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count)
+void seal_session_return(struct domain *domain, CK_SESSION_HANDLE session, CK_RV rv,
+                         const CK_OBJECT_HANDLE *made, size_t count)
 {
 	background_return_session(domain_background(domain), session, rv, made, count);
 }
 
-CK_RV seal_open(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical,
-                CK_OBJECT_HANDLE *out)
+CK_RV seal_open(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object,
+                struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	bool is_padded;
 	return open_sealed(domain, session, object, physical, out, &is_padded);

@@ -27,7 +27,8 @@ static EVP_PKEY *get_node_pair(void)
 	EVP_PKEY *first = atomic_load(&kept);
 	if (first)
 		return first;
-	EVP_PKEY *pair = EVP_PKEY_Q_keygen(digest_context(), NULL, "RSA", (size_t)(8 * MODULUS_SIZE));
+	EVP_PKEY *pair = EVP_PKEY_Q_keygen(digest_context(), NULL, "RSA",
+	                                   (size_t)(8 * MODULUS_SIZE));
 	if (atomic_compare_exchange_strong(&kept, &first, pair))
 		return pair;
 	EVP_PKEY_free(pair);
@@ -38,7 +39,9 @@ static bool get_modulus(uint8_t out[MODULUS_SIZE])
 {
 	EVP_PKEY *pair = get_node_pair();
 	size_t size;
-	return pair && openssl_key_copy_number(pair, OSSL_PKEY_PARAM_RSA_N, out, MODULUS_SIZE, &size) && size == MODULUS_SIZE;
+	return pair &&
+	       openssl_key_copy_number(pair, OSSL_PKEY_PARAM_RSA_N, out, MODULUS_SIZE, &size) &&
+	       size == MODULUS_SIZE;
 }
 
 static CK_RV decrypt_by_oaep(const char *hash, struct bytes wrapped, struct secret **out)
@@ -47,9 +50,11 @@ static CK_RV decrypt_by_oaep(const char *hash, struct bytes wrapped, struct secr
 	if (!value)
 		return CKR_HOST_MEMORY;
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), get_node_pair(), NULL);
-	bool is_done = context && EVP_PKEY_decrypt_init(context) == 1 && EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) == 1 &&
+	bool is_done = context && EVP_PKEY_decrypt_init(context) == 1 &&
+	               EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) == 1 &&
 	               EVP_PKEY_CTX_set_rsa_oaep_md_name(context, hash, NULL) == 1 &&
-	               EVP_PKEY_decrypt(context, value->data, &value->size, wrapped.data, wrapped.size) == 1;
+	               EVP_PKEY_decrypt(context, value->data, &value->size, wrapped.data,
+	                                wrapped.size) == 1;
 	EVP_PKEY_CTX_free(context);
 	if (!is_done) {
 		secret_destroy(value);
@@ -84,11 +89,13 @@ static CK_RV create_public_key(struct transfer *transfer)
 	physical_flag(&physical, CKA_VERIFY, false);
 	physical_bytes(&physical, CKA_MODULUS, modulus, sizeof modulus);
 	physical_bytes(&physical, CKA_PUBLIC_EXPONENT, exponent, sizeof exponent);
-	return module_create_object(transfer->module, transfer->session, physical.list, physical.count, &transfer->public_key);
+	return module_create_object(transfer->module, transfer->session, physical.list,
+	                            physical.count, &transfer->public_key);
 }
 
 /* Of a short secret key. Some tokens have OAEP only with SHA-1, others only without. */
-static CK_RV read_by_oaep(const struct transfer *transfer, CK_OBJECT_HANDLE key, struct secret **out)
+static CK_RV read_by_oaep(const struct transfer *transfer, CK_OBJECT_HANDLE key,
+                          struct secret **out)
 {
 	static const struct {
 		const char *name;
@@ -103,14 +110,19 @@ static CK_RV read_by_oaep(const struct transfer *transfer, CK_OBJECT_HANDLE key,
 		CK_MECHANISM oaep = { CKM_RSA_PKCS_OAEP, &parameter, sizeof parameter };
 		CK_BYTE wrapped[MODULUS_SIZE];
 		CK_ULONG size = sizeof wrapped;
-		rv = transfer->module->p11->C_WrapKey(transfer->session, &oaep, transfer->public_key, key, wrapped, &size);
+		rv = transfer->module->p11->C_WrapKey(transfer->session, &oaep,
+		                                      transfer->public_key, key, wrapped, &size);
 		if (rv == CKR_OK)
-			rv = size <= sizeof wrapped ? decrypt_by_oaep(hashes[i].name, (struct bytes){ wrapped, size }, out) : CKR_DEVICE_ERROR;
+			rv = size <= sizeof wrapped
+			             ? decrypt_by_oaep(hashes[i].name,
+			                               (struct bytes){ wrapped, size }, out)
+			             : CKR_DEVICE_ERROR;
 	}
 	return rv;
 }
 
-/* `use` is CKA_WRAP or CKA_UNWRAP. Strict tokens give no key one of these together with encryption or decryption. */
+/* `use` is CKA_WRAP or CKA_UNWRAP. Strict tokens give no key one of these together with encryption
+ * or decryption. */
 static CK_RV make_transfer_key(struct transfer *transfer, CK_ATTRIBUTE_TYPE use)
 {
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
@@ -124,17 +136,23 @@ static CK_RV make_transfer_key(struct transfer *transfer, CK_ATTRIBUTE_TYPE use)
 	physical_flag(&physical, CKA_DECRYPT, false);
 	physical_flag(&physical, CKA_WRAP, use == CKA_WRAP);
 	physical_flag(&physical, CKA_UNWRAP, use == CKA_UNWRAP);
-	CK_RV rv = module_generate_key(transfer->module, transfer->session, &generation, physical.list, physical.count, &transfer->transfer_key);
-	return rv == CKR_OK ? read_by_oaep(transfer, transfer->transfer_key, &transfer->transfer_value) : rv;
+	CK_RV rv = module_generate_key(transfer->module, transfer->session, &generation,
+	                               physical.list, physical.count, &transfer->transfer_key);
+	return rv == CKR_OK
+	               ? read_by_oaep(transfer, transfer->transfer_key, &transfer->transfer_value)
+	               : rv;
 }
 
-/* `rv` is how the transfer went. A key that stays in the session is a failure, after which the caller closes the session. */
+/* `rv` is how the transfer went. A key that stays in the session is a failure, after which the
+ * caller closes the session. */
 static CK_RV finish_transfer(struct transfer *transfer, CK_RV rv)
 {
 	const CK_OBJECT_HANDLE made[] = { transfer->transfer_key, transfer->public_key };
 	secret_destroy(transfer->transfer_value);
 	for (size_t i = 0; i < COUNT(made); i++) {
-		CK_RV destroyed = made[i] ? transfer->module->p11->C_DestroyObject(transfer->session, made[i]) : CKR_OK;
+		CK_RV destroyed =
+			made[i] ? transfer->module->p11->C_DestroyObject(transfer->session, made[i])
+				: CKR_OK;
 		rv = rv == CKR_OK ? destroyed : rv;
 	}
 	return answer_is_refusal(rv) ? CKR_FUNCTION_NOT_SUPPORTED : rv;
@@ -142,21 +160,27 @@ static CK_RV finish_transfer(struct transfer *transfer, CK_RV rv)
 
 /* ---- into the token */
 
-static CK_RV unwrap_encoded(const struct transfer *transfer, struct bytes encoded, CK_ULONG length, const struct physical *physical, CK_OBJECT_HANDLE *out)
+static CK_RV unwrap_encoded(const struct transfer *transfer, struct bytes encoded, CK_ULONG length,
+                            const struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	CK_MECHANISM key_wrap = { transfer->module->traits.key_wrap, NULL, 0 };
 	struct buf wrapped;
 	buf_init(&wrapped, VALUE_SIZE_MAX);
-	CK_RV rv = encoded.size ? rfc5649_wrap(transfer->transfer_value, encoded, &wrapped) : CKR_KEY_SIZE_RANGE;
-	const struct unwrap_source from = { &key_wrap, transfer->transfer_key, { wrapped.data, wrapped.size }, length };
+	CK_RV rv = encoded.size ? rfc5649_wrap(transfer->transfer_value, encoded, &wrapped)
+	                        : CKR_KEY_SIZE_RANGE;
+	const struct unwrap_source from = {
+		&key_wrap, transfer->transfer_key, { wrapped.data, wrapped.size }, length
+	};
 	if (rv == CKR_OK)
-		rv = unwrap_key_as(transfer->module, transfer->session, &from, physical->list, physical->count, out);
+		rv = unwrap_key_as(transfer->module, transfer->session, &from, physical->list,
+		                   physical->count, out);
 	buf_finish(&wrapped);
 	return rv;
 }
 
 /* Gives `key` the CKA_PUBLIC_KEY_INFO of an EC private key, if OpenSSL knows its curve. */
-static CK_RV compute_public_value(const CK_ATTRIBUTE *list, CK_ULONG count, struct attribute_list *key)
+static CK_RV compute_public_value(const CK_ATTRIBUTE *list, CK_ULONG count,
+                                  struct attribute_list *key)
 {
 	struct bytes params = template_find(list, count, CKA_EC_PARAMS);
 	if (!params.size)
@@ -166,7 +190,8 @@ static CK_RV compute_public_value(const CK_ATTRIBUTE *list, CK_ULONG count, stru
 	return key_info_set_private(key, template_find(list, count, CKA_VALUE));
 }
 
-static CK_RV unwrap_private_key(const struct transfer *transfer, const CK_ATTRIBUTE *list, CK_ULONG count, struct physical *physical, CK_OBJECT_HANDLE *out)
+static CK_RV unwrap_private_key(const struct transfer *transfer, const CK_ATTRIBUTE *list,
+                                CK_ULONG count, struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	CK_ATTRIBUTE_TYPE public_value = transfer->module->traits.ec_public_value;
 	struct attribute_list key = { 0 };
@@ -178,26 +203,31 @@ static CK_RV unwrap_private_key(const struct transfer *transfer, const CK_ATTRIB
 	if (rv == CKR_OK)
 		rv = pkcs8_encode(list, count, point, &encoded);
 	if (rv == CKR_OK)
-		rv = unwrap_encoded(transfer, (struct bytes){ encoded->data, encoded->size }, 0, physical, out);
+		rv = unwrap_encoded(transfer, (struct bytes){ encoded->data, encoded->size }, 0,
+		                    physical, out);
 	secret_destroy(encoded);
 	attribute_list_finish(&key);
 	return rv;
 }
 
-static CK_RV unwrap_template(const struct transfer *transfer, const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV unwrap_template(const struct transfer *transfer, const CK_ATTRIBUTE *list,
+                             CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	static const CK_OBJECT_CLASS private_class = CKO_PRIVATE_KEY;
-	struct bytes class = template_find(list, count, CKA_CLASS), value = template_find(list, count, CKA_VALUE);
+	struct bytes class = template_find(list, count, CKA_CLASS),
+		     value = template_find(list, count, CKA_VALUE);
 	struct physical physical = { .count = 0 };
 	for (CK_ULONG i = 0; i < count; i++)
 		if (!pkcs8_holds(list[i].type))
 			physical_bytes(&physical, list[i].type, list[i].pValue, list[i].ulValueLen);
-	if (class.size == sizeof private_class && memcmp(class.data, &private_class, class.size) == 0)
+	if (class.size == sizeof private_class &&
+	    memcmp(class.data, &private_class, class.size) == 0)
 		return unwrap_private_key(transfer, list, count, &physical, out);
 	return unwrap_encoded(transfer, value, value.size, &physical, out);
 }
 
-static CK_RV create_wrapped(const struct module *module, CK_SESSION_HANDLE session, const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV create_wrapped(const struct module *module, CK_SESSION_HANDLE session,
+                            const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	struct transfer transfer = { .module = module, .session = session };
 	CK_OBJECT_HANDLE key = 0;
@@ -218,12 +248,16 @@ static CK_RV create_wrapped(const struct module *module, CK_SESSION_HANDLE sessi
 /* The traits are found with short secret keys; a token's policy may differ for others. */
 static bool may_be_policy(CK_RV rv)
 {
-	return rv == CKR_FUNCTION_NOT_SUPPORTED || rv == CKR_ACTION_PROHIBITED || rv == CKR_FUNCTION_REJECTED || rv == CKR_TEMPLATE_INCONSISTENT;
+	return rv == CKR_FUNCTION_NOT_SUPPORTED || rv == CKR_ACTION_PROHIBITED ||
+	       rv == CKR_FUNCTION_REJECTED || rv == CKR_TEMPLATE_INCONSISTENT;
 }
 
-CK_RV transfer_create_key(const struct module *module, CK_SESSION_HANDLE session, const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
+CK_RV transfer_create_key(const struct module *module, CK_SESSION_HANDLE session,
+                          const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
-	CK_RV direct = module->traits.takes_clear_keys ? module_create_object(module, session, list, count, out) : CKR_FUNCTION_NOT_SUPPORTED;
+	CK_RV direct = module->traits.takes_clear_keys
+	                       ? module_create_object(module, session, list, count, out)
+	                       : CKR_FUNCTION_NOT_SUPPORTED;
 	if (!may_be_policy(direct))
 		return direct;
 	CK_RV rv = create_wrapped(module, session, list, count, out);
@@ -232,14 +266,16 @@ CK_RV transfer_create_key(const struct module *module, CK_SESSION_HANDLE session
 
 /* ---- out of the token */
 
-static CK_RV read_in_clear(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
+static CK_RV read_in_clear(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                           CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
 	CK_ATTRIBUTE attribute = { type, NULL, 0 };
 	CK_RV rv = p11->C_GetAttributeValue(session, key, &attribute, 1);
 	if (rv != CKR_OK)
 		return rv;
 	if (attribute.ulValueLen > VALUE_SIZE_MAX)
-		return attribute.ulValueLen == CK_UNAVAILABLE_INFORMATION ? CKR_ATTRIBUTE_SENSITIVE : CKR_DEVICE_ERROR;
+		return attribute.ulValueLen == CK_UNAVAILABLE_INFORMATION ? CKR_ATTRIBUTE_SENSITIVE
+		                                                          : CKR_DEVICE_ERROR;
 	struct secret *value = secret_create(NULL, attribute.ulValueLen);
 	if (!value)
 		return CKR_HOST_MEMORY;
@@ -264,19 +300,27 @@ static CK_RV read_by_key_wrap(struct transfer *transfer, CK_OBJECT_HANDLE key, s
 	struct buf wrapped;
 	CK_RV rv = make_transfer_key(transfer, CKA_WRAP);
 	if (rv == CKR_OK)
-		rv = p11->C_WrapKey(transfer->session, &key_wrap, transfer->transfer_key, key, NULL, &size);
+		rv = p11->C_WrapKey(transfer->session, &key_wrap, transfer->transfer_key, key, NULL,
+		                    &size);
 	if (rv != CKR_OK)
 		return rv;
 	size += WRAPPING_SIZE_MAX; /* NSS 3.87 tells the size of the key, not of its wrapping */
 	buf_init(&wrapped, VALUE_SIZE_MAX);
-	rv = buf_extend(&wrapped, size) ? p11->C_WrapKey(transfer->session, &key_wrap, transfer->transfer_key, key, wrapped.data, &size) : CKR_HOST_MEMORY;
+	rv = buf_extend(&wrapped, size)
+	             ? p11->C_WrapKey(transfer->session, &key_wrap, transfer->transfer_key, key,
+	                              wrapped.data, &size)
+	             : CKR_HOST_MEMORY;
 	if (rv == CKR_OK)
-		rv = size <= wrapped.size ? rfc5649_unwrap(transfer->transfer_value, (struct bytes){ wrapped.data, size }, out) : CKR_DEVICE_ERROR;
+		rv = size <= wrapped.size
+		             ? rfc5649_unwrap(transfer->transfer_value,
+		                              (struct bytes){ wrapped.data, size }, out)
+		             : CKR_DEVICE_ERROR;
 	buf_finish(&wrapped);
 	return rv;
 }
 
-static CK_RV read_private_key(struct transfer *transfer, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
+static CK_RV read_private_key(struct transfer *transfer, CK_OBJECT_HANDLE key,
+                              CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
 	struct secret *encoded = NULL;
 	CK_RV rv = read_by_key_wrap(transfer, key, &encoded);
@@ -298,16 +342,19 @@ static CK_RV read_secret_key(struct transfer *transfer, CK_OBJECT_HANDLE key, st
 	return answer_is_refusal(rv) ? read_by_key_wrap(transfer, key, out) : rv;
 }
 
-static CK_RV read_wrapped(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
+static CK_RV read_wrapped(const struct module *module, CK_SESSION_HANDLE session,
+                          CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
 	struct transfer transfer = { .module = module, .session = session };
 	struct secret *value = NULL;
 	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
-	CK_RV rv = module->p11->C_GetAttributeValue(session, key, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1);
+	CK_RV rv = module->p11->C_GetAttributeValue(
+		session, key, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1);
 	if (rv == CKR_OK)
 		rv = create_public_key(&transfer);
 	if (rv == CKR_OK)
-		rv = class == CKO_PRIVATE_KEY ? read_private_key(&transfer, key, type, &value) : read_secret_key(&transfer, key, &value);
+		rv = class == CKO_PRIVATE_KEY ? read_private_key(&transfer, key, type, &value)
+		                              : read_secret_key(&transfer, key, &value);
 	rv = finish_transfer(&transfer, rv);
 	if (rv == CKR_OK)
 		*out = value;
@@ -316,10 +363,12 @@ static CK_RV read_wrapped(const struct module *module, CK_SESSION_HANDLE session
 	return rv;
 }
 
-CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
+CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session,
+                          CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
 	CK_RV rv = read_in_clear(module->p11, session, key, type, out);
-	bool hides_values = module->traits.hides_secrets || module->traits.hides_private_keys; /* some then deny that the key has the attribute */
+	/* some then deny that the key has the attribute */
+	bool hides_values = module->traits.hides_secrets || module->traits.hides_private_keys;
 	bool is_hidden = rv == CKR_ATTRIBUTE_SENSITIVE || (hides_values && answer_is_refusal(rv));
 	return is_hidden ? read_wrapped(module, session, key, type, out) : rv;
 }

@@ -22,7 +22,10 @@ static void add_examples(const struct key_type *type)
 		const struct key_example *example = &type->examples[i];
 		assert(key_count < TRIAL_KEYS_MAX && example->curve.size <= sizeof keys->curve);
 		struct trial_key *key = &keys[key_count++];
-		*key = (struct trial_key){ example->name, type->generation, type->type, key_type_is_pair(type), example->size, { 0 }, example->curve.size, example->parameter_set };
+		*key = (struct trial_key){ example->name,       type->generation,
+			                   type->type,          key_type_is_pair(type),
+			                   example->size,       { 0 },
+			                   example->curve.size, example->parameter_set };
 		if (example->curve.size)
 			memcpy(key->curve, example->curve.data, example->curve.size);
 	}
@@ -52,17 +55,21 @@ static enum err create_object(CK_OBJECT_CLASS class, CK_KEY_TYPE type, Craton__O
 	if (!object)
 		return ERR_NO_MEMORY;
 	craton__object__init(object);
-	bool is_set = wire_set_bytes(&object->id, id.bytes, ID_SIZE) && object_set_number(object, CKA_CLASS, class) == CKR_OK &&
+	bool is_set = wire_set_bytes(&object->id, id.bytes, ID_SIZE) &&
+	              object_set_number(object, CKA_CLASS, class) == CKR_OK &&
 	              object_set_number(object, CKA_KEY_TYPE, type) == CKR_OK;
 	return is_set ? ERR_OK : ERR_NO_MEMORY;
 }
 
 /* Groups that everybody knows: RFC 5114's for DSA, RFC 3526's for Diffie-Hellman. */
-static enum err set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const EVP_PKEY *group, const char *name)
+static enum err set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
+                           const EVP_PKEY *group, const char *name)
 {
 	uint8_t bytes[512];
 	size_t size;
-	return openssl_key_copy_number(group, name, bytes, sizeof bytes, &size) ? attribute_list_set(list, type, bytes, size) : ERR_IO;
+	return openssl_key_copy_number(group, name, bytes, sizeof bytes, &size)
+	               ? attribute_list_set(list, type, bytes, size)
+	               : ERR_IO;
 }
 
 static EVP_PKEY *group_create(OSSL_LIB_CTX *library, bool dsa, CK_ULONG size)
@@ -70,13 +77,15 @@ static EVP_PKEY *group_create(OSSL_LIB_CTX *library, bool dsa, CK_ULONG size)
 	const char *name = !dsa ? "modp_2048" : size >= 2048 ? "dh_2048_256" : "dh_1024_160";
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(library, dsa ? "DHX" : "DH", NULL);
 	EVP_PKEY *group = NULL;
-	if (context && EVP_PKEY_paramgen_init(context) == 1 && EVP_PKEY_CTX_set_group_name(context, name) == 1)
+	if (context && EVP_PKEY_paramgen_init(context) == 1 &&
+	    EVP_PKEY_CTX_set_group_name(context, name) == 1)
 		EVP_PKEY_generate(context, &group);
 	EVP_PKEY_CTX_free(context);
 	return group;
 }
 
-/* The numbers are constants of OpenSSL's default provider, which a new context has under any policy. Nothing is computed with them here. */
+/* The numbers are constants of OpenSSL's default provider, which a new context has under any
+ * policy. Nothing is computed with them here. */
 static enum err fill_group(struct attribute_list *list, bool dsa, CK_ULONG size)
 {
 	OSSL_LIB_CTX *library = OSSL_LIB_CTX_new();
@@ -105,7 +114,8 @@ static enum err fill_public(struct attribute_list *list, const struct trial_key 
 		return fill_group(list, false, size);
 	case KEY_LAYOUT_RSA: {
 		enum err err = attribute_list_set_ulong(list, CKA_MODULUS_BITS, size);
-		return err == ERR_OK ? attribute_list_set(list, CKA_PUBLIC_EXPONENT, f4, sizeof f4) : err;
+		return err == ERR_OK ? attribute_list_set(list, CKA_PUBLIC_EXPONENT, f4, sizeof f4)
+		                     : err;
 	}
 	default:
 		return ERR_NOT_FOUND;
@@ -122,7 +132,8 @@ static enum err fill_guarded(struct attribute_list *list, CK_OBJECT_CLASS class,
 	return err;
 }
 
-static enum err create_filled(const struct trial_key *key, CK_OBJECT_CLASS class, CK_ULONG size, CK_FLAGS uses, Craton__Object **out)
+static enum err create_filled(const struct trial_key *key, CK_OBJECT_CLASS class, CK_ULONG size,
+                              CK_FLAGS uses, Craton__Object **out)
 {
 	enum err err = create_object(class, key->key_type, out);
 	if (err != ERR_OK)
@@ -132,16 +143,18 @@ static enum err create_filled(const struct trial_key *key, CK_OBJECT_CLASS class
 		if (uses & key_use_flags[i].use)
 			err = attribute_list_set_bool(&list, key_use_flags[i].type, true);
 	if (err == ERR_OK)
-		err = class == CKO_PUBLIC_KEY ? fill_public(&list, key, size) : fill_guarded(&list, class, size);
+		err = class == CKO_PUBLIC_KEY ? fill_public(&list, key, size)
+		                              : fill_guarded(&list, class, size);
 	object_take_list(*out, &list);
 	return err;
 }
 
-enum err trial_objects(const struct trial_key *key, CK_ULONG size, CK_FLAGS uses, Craton__Object **object,
-                       Craton__Object **public_object)
+enum err trial_objects(const struct trial_key *key, CK_ULONG size, CK_FLAGS uses,
+                       Craton__Object **object, Craton__Object **public_object)
 {
 	*public_object = NULL;
-	enum err err = create_filled(key, key->is_pair ? CKO_PRIVATE_KEY : CKO_SECRET_KEY, size, uses, object);
+	enum err err = create_filled(key, key->is_pair ? CKO_PRIVATE_KEY : CKO_SECRET_KEY, size,
+	                             uses, object);
 	if (err == ERR_OK && key->is_pair)
 		err = create_filled(key, CKO_PUBLIC_KEY, size, uses, public_object);
 	return err;
@@ -150,10 +163,13 @@ enum err trial_objects(const struct trial_key *key, CK_ULONG size, CK_FLAGS uses
 enum err trial_parameters(CK_KEY_TYPE key_type, CK_ULONG bits, Craton__Object **out)
 {
 	enum err err = create_object(CKO_DOMAIN_PARAMETERS, key_type, out);
-	return err == ERR_OK && object_set_number(*out, CKA_PRIME_BITS, bits) != CKR_OK ? ERR_NO_MEMORY : err;
+	return err == ERR_OK && object_set_number(*out, CKA_PRIME_BITS, bits) != CKR_OK
+	               ? ERR_NO_MEMORY
+	               : err;
 }
 
 bool trial_make_extractable(Craton__Object *object, bool is_sensitive)
 {
-	return object_set_flag(object, CKA_EXTRACTABLE, true) == CKR_OK && object_set_flag(object, CKA_SENSITIVE, is_sensitive) == CKR_OK;
+	return object_set_flag(object, CKA_EXTRACTABLE, true) == CKR_OK &&
+	       object_set_flag(object, CKA_SENSITIVE, is_sensitive) == CKR_OK;
 }

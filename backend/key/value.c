@@ -1,5 +1,6 @@
-/* A value by itself: a generic secret under the open key, with its length before it, for a secret of no length is none, and not every
- * token gives back the length it was given (traits.keeps_length). */
+/* A value by itself: a generic secret under the open key, with its length before it, for a secret
+ * of no length is none, and not every token gives back the length it was given
+ * (traits.keeps_length). */
 #include "backend/domain/domain_private.h"
 #include "backend/key/format/expansion.h"
 #include "backend/key/format/rfc5649.h"
@@ -17,7 +18,10 @@
 /* A token that refuses a value, mostly for its length, leaves it to other members. */
 static CK_RV decline_refused(CK_RV rv)
 {
-	return rv != CKR_OK && rv != CKR_ENCRYPTED_DATA_INVALID && answer_classify(rv) == ANSWER_CALL ? CKR_FUNCTION_NOT_SUPPORTED : rv;
+	return rv != CKR_OK && rv != CKR_ENCRYPTED_DATA_INVALID &&
+	                       answer_classify(rv) == ANSWER_CALL
+	               ? CKR_FUNCTION_NOT_SUPPORTED
+	               : rv;
 }
 
 /* A value with its length before it. NULL without memory. */
@@ -33,7 +37,8 @@ static struct secret *value_frame(const struct bytes *value)
 	return framed;
 }
 
-static CK_RV create_readable(const struct module *module, CK_SESSION_HANDLE session, const struct bytes *value, CK_OBJECT_HANDLE *out)
+static CK_RV create_readable(const struct module *module, CK_SESSION_HANDLE session,
+                             const struct bytes *value, CK_OBJECT_HANDLE *out)
 {
 	struct physical physical = { .count = 0 };
 	struct secret *framed = value_frame(value);
@@ -46,24 +51,28 @@ static CK_RV create_readable(const struct module *module, CK_SESSION_HANDLE sess
 	return rv;
 }
 
-CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kind kind, const struct bytes *value,
-                 Craton__Object *object)
+CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kind kind,
+                 const struct bytes *value, Craton__Object *object)
 {
 	const struct module *module = token_module(domain_token(domain));
 	CK_OBJECT_HANDLE framed;
 	CK_RV rv = create_readable(module, session, value, &framed);
 	if (rv != CKR_OK)
 		return decline_refused(rv);
-	rv = decline_refused(seal_as(domain, session, (struct seal_way){ .kind = kind }, framed, object));
+	rv = decline_refused(
+		seal_as(domain, session, (struct seal_way){ .kind = kind }, framed, object));
 	CK_RV destroyed = module->p11->C_DestroyObject(session, framed);
 	return rv == CKR_OK ? destroyed : rv;
 }
 
-/* Its owner asked for a key that may leave, and what is about to be sealed is extractable (plan_new_key). */
-CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
+/* Its owner asked for a key that may leave, and what is about to be sealed is extractable
+ * (plan_new_key). */
+CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                    Craton__Object *object)
 {
 	struct secret *secret = NULL;
-	CK_RV rv = transfer_read_value(token_module(domain_token(domain)), session, key, CKA_VALUE, &secret);
+	CK_RV rv = transfer_read_value(token_module(domain_token(domain)), session, key, CKA_VALUE,
+	                               &secret);
 	if (rv != CKR_OK)
 		return rv;
 	uint64_t length = object_number(object, CKA_VALUE_LEN, secret->size);
@@ -84,7 +93,8 @@ static CK_RV value_unframe(const struct secret *framed, struct secret **out)
 	return *out ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-CK_RV unseal_bare(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed, struct secret **out)
+CK_RV unseal_bare(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
+                  struct secret **out)
 {
 	const struct module *module = token_module(domain_token(domain));
 	CK_OBJECT_HANDLE key;
@@ -112,16 +122,18 @@ static void add_curve(struct physical *physical, const Craton__Object *object)
 		physical_bytes(physical, CKA_EC_PARAMS, oid.data, oid.size);
 }
 
-/* A held key with a parameter set may be sealed as its seed (held.c). PKCS#11 3.2 lets a token refuse a key that has only its seed or only its value, so it
- * gets both where possible. */
-static CK_RV create_from_value(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, const struct secret *value,
+/* A held key with a parameter set may be sealed as its seed (held.c). PKCS#11 3.2 lets a token
+ * refuse a key that has only its seed or only its value, so it gets both where possible. */
+static CK_RV create_from_value(struct domain *domain, CK_SESSION_HANDLE session,
+                               const Craton__Object *object, const struct secret *value,
                                struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	struct attribute_list list = object_list(object);
 	const struct parameter_set *set = parameter_set_of(&list);
 	struct secret *expanded = NULL;
 	bool is_seed = set && value->size == set->seed_size;
-	if (is_seed && expansion_compute_private(set, view_secret(value), &expanded) == CKR_HOST_MEMORY)
+	if (is_seed &&
+	    expansion_compute_private(set, view_secret(value), &expanded) == CKR_HOST_MEMORY)
 		return CKR_HOST_MEMORY;
 	if (set)
 		plan_parameter_set(physical, object);
@@ -130,17 +142,20 @@ static CK_RV create_from_value(struct domain *domain, CK_SESSION_HANDLE session,
 	physical_bytes(physical, is_seed ? CKA_SEED : CKA_VALUE, value->data, value->size);
 	if (expanded)
 		physical_bytes(physical, CKA_VALUE, expanded->data, expanded->size);
-	CK_RV rv = transfer_create_key(token_module(domain_token(domain)), session, physical->list, physical->count, out);
+	CK_RV rv = transfer_create_key(token_module(domain_token(domain)), session, physical->list,
+	                               physical->count, out);
 	secret_destroy(expanded);
 	return rv;
 }
 
-CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical,
-                   CK_OBJECT_HANDLE *out)
+CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object,
+                   struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	struct secret *value = NULL;
-	if (object_class(object) == CKO_PRIVATE_KEY && !(held_kind(object) & domain_held_allowed(domain)))
-		return CKR_KEY_FUNCTION_NOT_PERMITTED; /* this node's operator does not want to see it */
+	if (object_class(object) == CKO_PRIVATE_KEY &&
+	    !(held_kind(object) & domain_held_allowed(domain)))
+		/* this node's operator does not want to see it */
+		return CKR_KEY_FUNCTION_NOT_PERMITTED;
 	CK_RV rv = unseal_data(domain, session, object->sealed, &value);
 	if (rv == CKR_OK)
 		rv = create_from_value(domain, session, object, value, physical, out);
@@ -148,21 +163,26 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 	return rv;
 }
 
-/* ---- The value of a private data object. Tokens limit a secret key to a few hundred bytes, and some show none, so the node encrypts the value
- * itself, under a key for this value alone: the domain's HMAC of a random salt. Like the open domain key, that takes a token and its user PIN, and it
- * opens no closed key. */
+/* ---- The value of a private data object. Tokens limit a secret key to a few hundred bytes, and
+ * some show none, so the node encrypts the value itself, under a key for this value alone: the
+ * domain's HMAC of a random salt. Like the open domain key, that takes a token and its user PIN,
+ * and it opens no closed key. */
 
 #define SALT_SIZE 32
 #define ENCRYPTED_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 2 * SALT_SIZE)
 #define SURE_SIZE_MAX 56 /* bytes that every token unwraps, with the length before them */
 
-static CK_RV derive_data_key(struct domain *domain, CK_SESSION_HANDLE session, const uint8_t *salt, struct secret **out)
+static CK_RV derive_data_key(struct domain *domain, CK_SESSION_HANDLE session, const uint8_t *salt,
+                             struct secret **out)
 {
 	*out = secret_create(NULL, RFC5649_KEY_SIZE);
-	return *out ? domain_mac_on(domain, session, "data key", &(struct bytes){ salt, SALT_SIZE }, 1, (*out)->data) : CKR_HOST_MEMORY;
+	return *out ? domain_mac_on(domain, session, "data key", &(struct bytes){ salt, SALT_SIZE },
+	                            1, (*out)->data)
+	            : CKR_HOST_MEMORY;
 }
 
-static CK_RV encrypt_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value, struct buf *out)
+static CK_RV encrypt_data(struct domain *domain, CK_SESSION_HANDLE session,
+                          const struct bytes *value, struct buf *out)
 {
 	struct secret *key = NULL, *framed = value_frame(value);
 	uint8_t *salt = buf_extend(out, SALT_SIZE);
@@ -183,19 +203,23 @@ static enum seal_kind choose_kind(const Craton__Object *object)
 	return object_class(object) == CKO_DATA ? SEAL_OPEN : SEAL_VALUE;
 }
 
-static CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value, Craton__Object *object)
+static CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session,
+                            const struct bytes *value, Craton__Object *object)
 {
 	struct buf encrypted;
 	buf_init(&encrypted, ENCRYPTED_SIZE_MAX);
 	CK_RV rv = encrypt_data(domain, session, value, &encrypted);
 	if (rv == CKR_OK)
-		rv = seal_set_wrapped(domain, session, (struct seal_way){ choose_kind(object), SEAL_ENCRYPTED }, (struct bytes){ encrypted.data, encrypted.size }, object);
+		rv = seal_set_wrapped(domain, session,
+		                      (struct seal_way){ choose_kind(object), SEAL_ENCRYPTED },
+		                      (struct bytes){ encrypted.data, encrypted.size }, object);
 	buf_finish(&encrypted);
 	return rv;
 }
 
 /* Some tokens wrap longer secrets than they unwrap (NSS: 256 bytes). */
-static CK_RV seal_as_secret(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value, Craton__Object *object)
+static CK_RV seal_as_secret(struct domain *domain, CK_SESSION_HANDLE session,
+                            const struct bytes *value, Craton__Object *object)
 {
 	struct secret *again = NULL;
 	CK_RV rv = seal_value(domain, session, choose_kind(object), value, object);
@@ -205,13 +229,17 @@ static CK_RV seal_as_secret(struct domain *domain, CK_SESSION_HANDLE session, co
 	return rv;
 }
 
-CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value, Craton__Object *object)
+CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value,
+                Craton__Object *object)
 {
 	struct plan_token token = seal_token(domain);
-	return plan_data_format(&token) == SEAL_ENCRYPTED ? seal_encrypted(domain, session, value, object) : seal_as_secret(domain, session, value, object);
+	return plan_data_format(&token) == SEAL_ENCRYPTED
+	               ? seal_encrypted(domain, session, value, object)
+	               : seal_as_secret(domain, session, value, object);
 }
 
-CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed, struct secret **out)
+CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
+                  struct secret **out)
 {
 	if (sealed->format != SEAL_ENCRYPTED)
 		return unseal_bare(domain, session, sealed, out);

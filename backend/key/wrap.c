@@ -16,8 +16,8 @@
 
 #define CIPHER_KEY_WRAPPED_MAX 128
 
-CK_RV wrap_into(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping,
-                CK_OBJECT_HANDLE key, CK_ULONG *size, struct buf *out)
+CK_RV wrap_into(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                CK_OBJECT_HANDLE wrapping, CK_OBJECT_HANDLE key, CK_ULONG *size, struct buf *out)
 {
 	size_t before = out->size, room = *size;
 	CK_BYTE *wrapped = buf_extend(out, room);
@@ -30,8 +30,8 @@ CK_RV wrap_into(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_MECHANISM *
 	return rv;
 }
 
-CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *wrapping, const struct loaded_key *key,
-               struct buf *out)
+CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *wrapping,
+               const struct loaded_key *key, struct buf *out)
 {
 	struct token *token = domain_token(domain);
 	CK_FUNCTION_LIST *p11 = token_functions(token);
@@ -39,14 +39,16 @@ CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct load
 	CK_SESSION_HANDLE session;
 	if (wrapping->generation != key->generation)
 		return CKR_SESSION_CLOSED;
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation }, &session);
+	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation },
+	                            &session);
 	if (rv != CKR_OK)
 		return rv;
 	rv = wrap_into(p11, session, mechanism, wrapping->handle, key->handle, &size, out);
 	if (rv == CKR_BUFFER_TOO_SMALL && size > WRAPPED_FIRST_TRY)
 		rv = wrap_into(p11, session, mechanism, wrapping->handle, key->handle, &size, out);
 	if (rv == CKR_OK)
-		rv = wrap_make_exact(domain, session, mechanism, wrapping, key, out->data + out->size - size, size);
+		rv = wrap_make_exact(domain, session, mechanism, wrapping, key,
+		                     out->data + out->size - size, size);
 	token_return(token, session, rv);
 	return rv;
 }
@@ -60,21 +62,25 @@ struct making {
 	const struct loaded_key *from;
 	bool by_unwrapping;
 	struct bytes wrapped;
-	uint64_t length; /* CKA_VALUE_LEN as it was asked for; 0: not at all */
+	uint64_t length;                  /* CKA_VALUE_LEN as it was asked for; 0: not at all */
 	struct attribute_list public_key; /* of an unwrapped EC key */
 	struct made_key key;
 	bool is_readable; /* the new key, as it is made */
 };
 
-static CK_RV make_with_length(const struct making *making, const struct physical *physical, CK_ULONG length, CK_OBJECT_HANDLE *out)
+static CK_RV make_with_length(const struct making *making, const struct physical *physical,
+                              CK_ULONG length, CK_OBJECT_HANDLE *out)
 {
-	const struct unwrap_source from = { making->mechanism, making->from->handle, making->wrapped, 0 };
+	const struct unwrap_source from = { making->mechanism, making->from->handle,
+		                            making->wrapped, 0 };
 	struct physical sized = *physical;
 	if (length)
 		physical_number(&sized, CKA_VALUE_LEN, length);
 	if (making->by_unwrapping)
-		return unwrap_key_as(making->module, making->session, &from, sized.list, sized.count, out);
-	return module_derive_key(making->module, making->session, making->mechanism, making->from->handle, sized.list, sized.count, out);
+		return unwrap_key_as(making->module, making->session, &from, sized.list,
+		                     sized.count, out);
+	return module_derive_key(making->module, making->session, making->mechanism,
+	                         making->from->handle, sized.list, sized.count, out);
 }
 
 static bool may_be_padded(const struct making *making)
@@ -83,36 +89,45 @@ static bool may_be_padded(const struct making *making)
 }
 
 /* A token may insist on the length that it finds in what it unwraps. */
-static CK_RV make(const struct making *making, const struct physical *physical, CK_OBJECT_HANDLE *out)
+static CK_RV make(const struct making *making, const struct physical *physical,
+                  CK_OBJECT_HANDLE *out)
 {
 	CK_RV rv = make_with_length(making, physical, making->length, out);
 	if (rv == CKR_OK || answer_is_transient(rv) || !may_be_padded(making))
 		return rv;
-	return make_with_length(making, physical, rfc5649_pad_size(making->length), out) == CKR_OK ? CKR_OK : rv;
+	return make_with_length(making, physical, rfc5649_pad_size(making->length), out) == CKR_OK
+	               ? CKR_OK
+	               : rv;
 }
 
 static CK_RV add_public_point(struct making *making, struct physical *physical)
 {
-	const struct unwrap_source from = { making->mechanism, making->from->handle, making->wrapped, 0 };
-	CK_RV rv = public_point_recover(making->module, making->session, &from, physical, &making->public_key);
+	const struct unwrap_source from = { making->mechanism, making->from->handle,
+		                            making->wrapped, 0 };
+	CK_RV rv = public_point_recover(making->module, making->session, &from, physical,
+	                                &making->public_key);
 	struct bytes point = key_info_point(&making->public_key);
 	if (point.size && making->module->traits.ec_public_value)
-		physical_bytes(physical, making->module->traits.ec_public_value, point.data, point.size);
+		physical_bytes(physical, making->module->traits.ec_public_value, point.data,
+		               point.size);
 	return rv;
 }
 
 /* What is made is guarded from its first moment as a key that is about to be sealed. */
-static CK_RV make_guarded(struct domain *domain, struct making *making, const Craton__Object *object, CK_OBJECT_HANDLE *out)
+static CK_RV make_guarded(struct domain *domain, struct making *making,
+                          const Craton__Object *object, CK_OBJECT_HANDLE *out)
 {
 	struct plan_token token = seal_token(domain);
 	struct physical physical = { .count = 0 };
 	plan_new_key(&physical, &token, object);
-	bool has_point = making->by_unwrapping && object_class(object) == CKO_PRIVATE_KEY && object_key_type(object) == CKK_EC;
+	bool has_point = making->by_unwrapping && object_class(object) == CKO_PRIVATE_KEY &&
+	                 object_key_type(object) == CKK_EC;
 	CK_RV rv = has_point ? add_public_point(making, &physical) : CKR_OK;
 	return rv == CKR_OK ? make(making, &physical, out) : rv;
 }
 
-/* The same secret made once more, readable if the token allows it. A holder of the token's PIN could make it as well. */
+/* The same secret made once more, readable if the token allows it. A holder of the token's PIN
+ * could make it as well. */
 static CK_RV make_twin(const struct making *making, CK_KEY_TYPE type, CK_OBJECT_HANDLE *out)
 {
 	struct physical physical = { .count = 0 };
@@ -121,7 +136,8 @@ static CK_RV make_twin(const struct making *making, CK_KEY_TYPE type, CK_OBJECT_
 }
 
 /* RFC 5649 shows a key's length, rounded up to a multiple of eight bytes. 0: not known. */
-static CK_ULONG measure_by_wrapping(struct domain *domain, const struct making *making, CK_OBJECT_HANDLE twin)
+static CK_ULONG measure_by_wrapping(struct domain *domain, const struct making *making,
+                                    CK_OBJECT_HANDLE twin)
 {
 	CK_MECHANISM mechanism = { making->module->traits.key_wrap, NULL, 0 };
 	CK_BYTE wrapped[CIPHER_KEY_WRAPPED_MAX];
@@ -129,20 +145,26 @@ static CK_ULONG measure_by_wrapping(struct domain *domain, const struct making *
 	CK_OBJECT_HANDLE wrapping;
 	CK_RV rv = domain_key_handle(domain, making->session, DOMAIN_OPEN, &wrapping);
 	if (rv == CKR_OK)
-		rv = making->p11->C_WrapKey(making->session, &mechanism, wrapping, twin, wrapped, &size);
+		rv = making->p11->C_WrapKey(making->session, &mechanism, wrapping, twin, wrapped,
+		                            &size);
 	secret_wipe(wrapped, sizeof wrapped); /* the key may be a closed one */
 	return rv == CKR_OK && size > 8 && size <= sizeof wrapped ? size - 8 : 0;
 }
 
 /* Of a readable secret's value. 0: not known. */
-static CK_ULONG read_size(const struct making *making, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key)
+static CK_ULONG read_size(const struct making *making, CK_SESSION_HANDLE session,
+                          CK_OBJECT_HANDLE key)
 {
 	CK_ATTRIBUTE attribute = { CKA_VALUE, NULL, 0 };
-	return making->p11->C_GetAttributeValue(session, key, &attribute, 1) == CKR_OK && attribute.ulValueLen <= ATTRIBUTE_SIZE_MAX ? attribute.ulValueLen : 0;
+	return making->p11->C_GetAttributeValue(session, key, &attribute, 1) == CKR_OK &&
+	                       attribute.ulValueLen <= ATTRIBUTE_SIZE_MAX
+	               ? attribute.ulValueLen
+	               : 0;
 }
 
 /* 0: not known. The value stays in the token, unless that tells its length in no other way. */
-static CK_ULONG measure_twin(struct domain *domain, const struct making *making, CK_KEY_TYPE type, CK_OBJECT_HANDLE twin)
+static CK_ULONG measure_twin(struct domain *domain, const struct making *making, CK_KEY_TYPE type,
+                             CK_OBJECT_HANDLE twin)
 {
 	const struct key_type *row = key_type_find(type);
 	struct secret *value = NULL;
@@ -152,15 +174,18 @@ static CK_ULONG measure_twin(struct domain *domain, const struct making *making,
 		return size;
 	if (row && row->sizes[0]) /* whole blocks */
 		return measure_by_wrapping(domain, making, twin);
-	if ((making->length && !making->by_unwrapping) || transfer_read_value(making->module, making->session, twin, CKA_VALUE, &value) != CKR_OK)
+	if ((making->length && !making->by_unwrapping) ||
+	    transfer_read_value(making->module, making->session, twin, CKA_VALUE, &value) != CKR_OK)
 		return 0;
 	size = value->size;
 	secret_destroy(value);
 	return size;
 }
 
-/* SoftHSM 2.6.1 says 0 for the length of what it unwrapped or derived. It is no failure to learn nothing from the twin; not to get rid of it is one. */
-static CK_RV ask_twin(struct domain *domain, const struct making *making, const Craton__Object *object, CK_ULONG *size)
+/* SoftHSM 2.6.1 says 0 for the length of what it unwrapped or derived. It is no failure to learn
+ * nothing from the twin; not to get rid of it is one. */
+static CK_RV ask_twin(struct domain *domain, const struct making *making,
+                      const Craton__Object *object, CK_ULONG *size)
 {
 	CK_KEY_TYPE type = object_key_type(object);
 	CK_OBJECT_HANDLE twin;
@@ -179,7 +204,8 @@ struct early_twin {
 	CK_ULONG size;
 };
 
-static CK_RV measure_early_twin(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
+static CK_RV measure_early_twin(void *context, CK_SESSION_HANDLE session,
+                                CK_OBJECT_HANDLE *temporary)
 {
 	struct early_twin *twin = context;
 	CK_OBJECT_HANDLE handle;
@@ -196,10 +222,14 @@ static CK_RV measure_early_twin(void *context, CK_SESSION_HANDLE session, CK_OBJ
 static CK_ULONG infer_length(const struct making *making)
 {
 	const struct traits *traits = &making->module->traits;
-	bool is_rfc3394 = making->by_unwrapping && making->mechanism->mechanism == CKM_AES_KEY_WRAP && traits->key_wrap != CKM_AES_KEY_WRAP;
+	bool is_rfc3394 = making->by_unwrapping &&
+	                  making->mechanism->mechanism == CKM_AES_KEY_WRAP &&
+	                  traits->key_wrap != CKM_AES_KEY_WRAP;
 	if (!is_rfc3394 || traits->unwrap_needs_length || making->wrapped.size <= 8)
 		return 0;
-	return !making->length || making->length == making->wrapped.size - 8 ? making->wrapped.size - 8 : 0;
+	return !making->length || making->length == making->wrapped.size - 8
+	               ? making->wrapped.size - 8
+	               : 0;
 }
 
 static bool has_length(const Craton__Object *object)
@@ -207,23 +237,28 @@ static bool has_length(const Craton__Object *object)
 	return object_class(object) == CKO_SECRET_KEY && !has_fixed_length(object_key_type(object));
 }
 
-static void begin_twin(struct domain *domain, const struct making *making, const Craton__Object *object, struct early_twin *twin)
+static void begin_twin(struct domain *domain, const struct making *making,
+                       const Craton__Object *object, struct early_twin *twin)
 {
 	static struct job_timer timer;
-	bool is_needed = has_length(object) && !making->is_readable && !may_be_padded(making) && !infer_length(making);
+	bool is_needed = has_length(object) && !making->is_readable && !may_be_padded(making) &&
+	                 !infer_length(making);
 	twin->is_begun = is_needed && domain_has_observed(domain, OBSERVED_UNTOLD_LENGTH, true);
 	if (!twin->is_begun)
 		return;
 	twin->making = *making;
 	twin->type = object_key_type(object);
-	twin->overlap = (struct overlap){ .run = measure_early_twin, .context = twin, .timer = &timer };
+	twin->overlap =
+		(struct overlap){ .run = measure_early_twin, .context = twin, .timer = &timer };
 	overlap_begin(domain_background(domain), &twin->overlap);
 }
 
 /* Of a secret whose length the token has not told. */
-static CK_RV measure_secret(struct domain *domain, const struct making *making, struct early_twin *twin, const Craton__Object *object, CK_ULONG *size)
+static CK_RV measure_secret(struct domain *domain, const struct making *making,
+                            struct early_twin *twin, const Craton__Object *object, CK_ULONG *size)
 {
-	if (domain_has_observed(domain, OBSERVED_UNTOLD_LENGTH, true) && (*size = infer_length(making)))
+	if (domain_has_observed(domain, OBSERVED_UNTOLD_LENGTH, true) &&
+	    (*size = infer_length(making)))
 		return CKR_OK;
 	CK_RV rv = twin->is_begun ? overlap_end(&twin->overlap, making->session) : CKR_OK;
 	if (!twin->size)
@@ -233,7 +268,8 @@ static CK_RV measure_secret(struct domain *domain, const struct making *making, 
 }
 
 /* The value passes through the node's locked memory. */
-static CK_RV cut_in_node(const struct making *making, CK_KEY_TYPE type, struct physical *physical, CK_OBJECT_HANDLE *key)
+static CK_RV cut_in_node(const struct making *making, CK_KEY_TYPE type, struct physical *physical,
+                         CK_OBJECT_HANDLE *key)
 {
 	CK_OBJECT_HANDLE twin, exact = 0;
 	struct secret *value = NULL;
@@ -246,25 +282,30 @@ static CK_RV cut_in_node(const struct making *making, CK_KEY_TYPE type, struct p
 		rv = value->size < making->length ? CKR_TEMPLATE_INCONSISTENT : destroyed;
 	if (rv == CKR_OK) {
 		physical_bytes(physical, CKA_VALUE, value->data, making->length);
-		rv = transfer_create_key(making->module, making->session, physical->list, physical->count, &exact);
+		rv = transfer_create_key(making->module, making->session, physical->list,
+		                         physical->count, &exact);
 	}
 	secret_destroy(value);
 	return rv == CKR_OK ? length_replace_key(making->module, making->session, exact, key) : rv;
 }
 
 /* A secret that was wrapped with padding gets the length that the template names. */
-static CK_RV cut_padding(struct domain *domain, const struct making *making, const Craton__Object *object, CK_OBJECT_HANDLE *key)
+static CK_RV cut_padding(struct domain *domain, const struct making *making,
+                         const Craton__Object *object, CK_OBJECT_HANDLE *key)
 {
 	CK_ULONG found = module_read_length(making->module, making->session, *key);
 	CK_RV rv = found ? CKR_OK : ask_twin(domain, making, object, &found);
 	if (rv != CKR_OK || found != rfc5649_pad_size(making->length))
 		return rv;
-	const struct unwrap_source from = { making->mechanism, making->from->handle, making->wrapped, found };
+	const struct unwrap_source from = { making->mechanism, making->from->handle,
+		                            making->wrapped, found };
 	struct plan_token token = seal_token(domain);
 	struct physical physical = { .count = 0 };
 	plan_new_key(&physical, &token, object);
 	rv = length_cut(making->module, making->session, &from, &physical, making->length, key);
-	return rv == CKR_FUNCTION_NOT_SUPPORTED ? cut_in_node(making, object_key_type(object), &physical, key) : rv;
+	return rv == CKR_FUNCTION_NOT_SUPPORTED
+	               ? cut_in_node(making, object_key_type(object), &physical, key)
+	               : rv;
 }
 
 /* The length that was asked for, if this is it, or the twin has the padding that was cut off. */
@@ -279,7 +320,8 @@ static CK_RV settle_length(const struct making *making, uint64_t found, Craton__
 	return object_set_number(object, CKA_VALUE_LEN, asked);
 }
 
-static CK_RV learn_length(struct domain *domain, const struct making *making, struct early_twin *twin, Craton__Object *object)
+static CK_RV learn_length(struct domain *domain, const struct making *making,
+                          struct early_twin *twin, Craton__Object *object)
 {
 	if (!has_length(object))
 		return CKR_OK;
@@ -293,8 +335,11 @@ static CK_RV learn_length(struct domain *domain, const struct making *making, st
 /* An empty CKA_PUBLIC_KEY_INFO in the template stays. */
 static CK_RV learn_key_info(const struct making *making, Craton__Object *object)
 {
-	const Craton__Attribute *info = attribute_list_get(&making->public_key, CKA_PUBLIC_KEY_INFO);
-	return info && !object_get(object, CKA_PUBLIC_KEY_INFO) ? object_set_value(object, CKA_PUBLIC_KEY_INFO, attribute_bytes(info)) : CKR_OK;
+	const Craton__Attribute *info = attribute_list_get(&making->public_key,
+	                                                   CKA_PUBLIC_KEY_INFO);
+	return info && !object_get(object, CKA_PUBLIC_KEY_INFO)
+	               ? object_set_value(object, CKA_PUBLIC_KEY_INFO, attribute_bytes(info))
+	               : CKR_OK;
 }
 
 /* The length that stands in the template is a wish; what is learned is how it came. */
@@ -304,13 +349,16 @@ static void take_length(struct making *making, Craton__Object *object)
 	object_remove(object, CKA_VALUE_LEN);
 }
 
-/* Of a derived secret, only the length: SoftHSM gives an AES key the check value of a generic secret. */
+/* Of a derived secret, only the length: SoftHSM gives an AES key the check value of a generic
+ * secret. */
 static CK_RV learn_made(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
 {
 	const struct making *making = context;
 	Craton__Object *object = making->key.object;
 	bool is_derived_secret = !making->by_unwrapping && object_class(object) == CKO_SECRET_KEY;
-	CK_ULONG length = making->is_readable && has_length(object) && !may_be_padded(making) ? read_size(making, session, making->key.handle) : 0;
+	CK_ULONG length = making->is_readable && has_length(object) && !may_be_padded(making)
+	                          ? read_size(making, session, making->key.handle)
+	                          : 0;
 	*temporary = 0;
 	if (!length && is_derived_secret && has_length(object))
 		length = module_read_length(making->module, session, making->key.handle);
@@ -319,24 +367,29 @@ static CK_RV learn_made(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	return is_derived_secret ? CKR_OK : learn(making->p11, session, making->key.handle, object);
 }
 
-static CK_RV make_and_learn(struct domain *domain, struct making *making, struct early_twin *twin, Craton__Object *object)
+static CK_RV make_and_learn(struct domain *domain, struct making *making, struct early_twin *twin,
+                            Craton__Object *object)
 {
 	static struct job_timer timer;
 	CK_RV rv = make_guarded(domain, making, object, &making->key.handle);
 	if (rv == CKR_OK && object_class(object) == CKO_PRIVATE_KEY)
 		rv = usable_check_type(making->p11, making->session, object, making->key.handle);
 	if (rv == CKR_OK && post_quantum_is_private_key(object))
-		rv = post_quantum_learn_unwrapped(making->module, making->session, making->key.handle, object);
+		rv = post_quantum_learn_unwrapped(making->module, making->session,
+		                                  making->key.handle, object);
 	if (rv == CKR_OK && may_be_padded(making))
 		rv = cut_padding(domain, making, object, &making->key.handle);
 	if (rv == CKR_OK)
-		rv = made_key_wrap(&making->key, &(struct overlap){ .run = learn_made, .context = making, .timer = &timer });
+		rv = made_key_wrap(
+			&making->key,
+			&(struct overlap){ .run = learn_made, .context = making, .timer = &timer });
 	if (rv == CKR_OK)
 		rv = learn_length(domain, making, twin, object);
 	return rv == CKR_OK ? learn_key_info(making, object) : rv;
 }
 
-/* Not on the keeper's session: the input is the client's, and a call that fails half way may leave an operation behind. */
+/* Not on the keeper's session: the input is the client's, and a call that fails half way may leave
+ * an operation behind. */
 static CK_RV make_sealed(struct domain *domain, struct making *making, Craton__Object *object)
 {
 	struct token *token = domain_token(domain);
@@ -347,7 +400,9 @@ static CK_RV make_sealed(struct domain *domain, struct making *making, Craton__O
 	take_length(making, object);
 	making->is_readable = plan_is_made_readable(&plan, object) && !plan.traits.hides_secrets;
 	made_key_begin(&making->key, domain, object, KEEP_COPY);
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = making->from->generation }, &making->session);
+	CK_RV rv = token_borrow_for(token,
+	                            &(struct token_need){ .generation = making->from->generation },
+	                            &making->session);
 	if (rv != CKR_OK)
 		return rv;
 	making->key.session = making->session;
@@ -358,24 +413,34 @@ static CK_RV make_sealed(struct domain *domain, struct making *making, Craton__O
 	return made_key_end(&making->key, rv);
 }
 
-CK_RV unwrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *unwrapping, const void *wrapped,
-                 size_t size, Craton__Object *object)
+CK_RV unwrap_key(struct domain *domain, CK_MECHANISM *mechanism,
+                 const struct loaded_key *unwrapping, const void *wrapped, size_t size,
+                 Craton__Object *object)
 {
 	struct making making = {
-		.mechanism = mechanism, .from = unwrapping, .by_unwrapping = true, .wrapped = { wrapped, size },
+		.mechanism = mechanism,
+		.from = unwrapping,
+		.by_unwrapping = true,
+		.wrapped = { wrapped, size },
 	};
 	return make_sealed(domain, &making, object);
 }
 
-/* Of a generic secret that Diffie-Hellman gives, where no length is asked for: all of it, which is as long as the prime. SoftHSM wants to be told. */
-static CK_RV set_whole_length(const CK_MECHANISM *mechanism, const Craton__Object *base, Craton__Object *object)
+/* Of a generic secret that Diffie-Hellman gives, where no length is asked for: all of it, which is
+ * as long as the prime. SoftHSM wants to be told. */
+static CK_RV set_whole_length(const CK_MECHANISM *mechanism, const Craton__Object *base,
+                              Craton__Object *object)
 {
 	const Craton__Attribute *prime = object_get(base, CKA_PRIME);
-	bool is_open = mechanism->mechanism == CKM_DH_PKCS_DERIVE && object_key_type(object) == CKK_GENERIC_SECRET && !object_get(object, CKA_VALUE_LEN);
-	return is_open && prime ? object_set_number(object, CKA_VALUE_LEN, prime->value.len) : CKR_OK;
+	bool is_open = mechanism->mechanism == CKM_DH_PKCS_DERIVE &&
+	               object_key_type(object) == CKK_GENERIC_SECRET &&
+	               !object_get(object, CKA_VALUE_LEN);
+	return is_open && prime ? object_set_number(object, CKA_VALUE_LEN, prime->value.len)
+	                        : CKR_OK;
 }
 
-CK_RV derive_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *base, Craton__Object *object)
+CK_RV derive_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *base,
+                 Craton__Object *object)
 {
 	struct peer_value peer;
 	struct making making = { .mechanism = &peer.mechanism, .from = base };

@@ -1,5 +1,6 @@
-/* RFC 5649 for an application's secret that the token would wrap with zeros behind it, so that it would come back longer. The node computes the wrapping, and the
- * token encrypts the blocks. The secret is open; the wrapping key stays in the token. */
+/* RFC 5649 for an application's secret that the token would wrap with zeros behind it, so that it
+ * would come back longer. The node computes the wrapping, and the token encrypts the blocks. The
+ * secret is open; the wrapping key stays in the token. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/seal_private.h"
@@ -21,8 +22,10 @@ struct exact_wrap {
 static CK_RV read_padded(struct exact_wrap *wrap, const struct loaded_key *key)
 {
 	struct secret *value = NULL;
-	CK_RV rv = key->object->sealed->kind == SEAL_VALUE ? unseal_bare(wrap->domain, wrap->session, key->object->sealed, &value)
-	                                                   : transfer_read_value(wrap->module, wrap->session, key->handle, CKA_VALUE, &value);
+	CK_RV rv = key->object->sealed->kind == SEAL_VALUE
+	                   ? unseal_bare(wrap->domain, wrap->session, key->object->sealed, &value)
+	                   : transfer_read_value(wrap->module, wrap->session, key->handle,
+	                                         CKA_VALUE, &value);
 	if (rv == CKR_OK && value->size < wrap->size)
 		rv = CKR_KEY_SIZE_RANGE;
 	if (rv == CKR_OK && !(wrap->padded = secret_create(NULL, rfc5649_pad_size(wrap->size))))
@@ -36,7 +39,8 @@ static CK_RV read_padded(struct exact_wrap *wrap, const struct loaded_key *key)
 static CK_RV wrap_first_bytes(const struct exact_wrap *wrap, size_t size, struct buf *out)
 {
 	buf_reset(out);
-	return rfc5649_wrap_by_ecb(wrap->module->p11, wrap->session, wrap->cipher_key, (struct bytes){ wrap->padded->data, size }, out);
+	return rfc5649_wrap_by_ecb(wrap->module->p11, wrap->session, wrap->cipher_key,
+	                           (struct bytes){ wrap->padded->data, size }, out);
 }
 
 /* The token's result shows whether the mechanism is RFC 5649, whatever its number. */
@@ -54,19 +58,27 @@ static CK_RV replace_if_padded(const struct exact_wrap *wrap, uint8_t *wrapped, 
 	return rv;
 }
 
-static bool may_be_padded(const struct exact_wrap *wrap, const CK_MECHANISM *mechanism, const struct loaded_key *wrapping, size_t wrapped_size)
+static bool may_be_padded(const struct exact_wrap *wrap, const CK_MECHANISM *mechanism,
+                          const struct loaded_key *wrapping, size_t wrapped_size)
 {
-	return !wrap->module->traits.keeps_length && wrap->size % 8 != 0 && wrap->size <= EXACT_SIZE_MAX && wrapped_size == rfc5649_pad_size(wrap->size) + 8 &&
-	       object_key_type(wrapping->object) == CKK_AES && mechanism->mechanism != CKM_AES_KEY_WRAP && mechanism->ulParameterLen == 0;
+	return !wrap->module->traits.keeps_length && wrap->size % 8 != 0 &&
+	       wrap->size <= EXACT_SIZE_MAX && wrapped_size == rfc5649_pad_size(wrap->size) + 8 &&
+	       object_key_type(wrapping->object) == CKK_AES &&
+	       mechanism->mechanism != CKM_AES_KEY_WRAP && mechanism->ulParameterLen == 0;
 }
 
-CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism, const struct loaded_key *wrapping,
+CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session,
+                      const CK_MECHANISM *mechanism, const struct loaded_key *wrapping,
                       const struct loaded_key *key, uint8_t *wrapped, size_t size)
 {
 	struct exact_wrap wrap = {
-		.domain = domain, .module = token_module(domain_token(domain)), .session = session, .size = object_number(key->object, CKA_VALUE_LEN, 0),
+		.domain = domain,
+		.module = token_module(domain_token(domain)),
+		.session = session,
+		.size = object_number(key->object, CKA_VALUE_LEN, 0),
 	};
-	if (!may_be_padded(&wrap, mechanism, wrapping, size) || key->object->sealed->kind == SEAL_CLOSED)
+	if (!may_be_padded(&wrap, mechanism, wrapping, size) ||
+	    key->object->sealed->kind == SEAL_CLOSED)
 		return CKR_OK;
 	CK_RV rv = unseal_for_encryption(domain, session, wrapping->object, &wrap.cipher_key);
 	if (rv == CKR_OK)
@@ -74,6 +86,8 @@ CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session, const CK
 	if (rv == CKR_OK)
 		rv = replace_if_padded(&wrap, wrapped, size);
 	secret_destroy(wrap.padded);
-	CK_RV destroyed = wrap.cipher_key ? wrap.module->p11->C_DestroyObject(session, wrap.cipher_key) : CKR_OK;
+	CK_RV destroyed = wrap.cipher_key
+	                          ? wrap.module->p11->C_DestroyObject(session, wrap.cipher_key)
+	                          : CKR_OK;
 	return answer_classify(rv) == ANSWER_CALL ? destroyed : rv;
 }

@@ -35,15 +35,18 @@ struct survey_cache {
 	bool has_new_verdicts;
 };
 
-/* The program stands for the steps of the survey. The boot stands for the module's configuration and drivers, which the node does not see. */
-static void digest_subject(struct domain *domain, const uint8_t identity[SHA256_SIZE], const struct survey_settings *settings, uint8_t out[SHA256_SIZE])
+/* The program stands for the steps of the survey. The boot stands for the module's configuration
+ * and drivers, which the node does not see. */
+static void digest_subject(struct domain *domain, const uint8_t identity[SHA256_SIZE],
+                           const struct survey_settings *settings, uint8_t out[SHA256_SIZE])
 {
 	uint8_t program[SHA256_SIZE];
 	struct buf boot;
 	const struct module *module = token_module(domain_token(domain));
 	const char *arguments = module->init_arguments ? module->init_arguments : "";
 	bool follows_host = digest_host_policy(); /* OpenSSL judges fewer answers then */
-	unsigned lacking = held_find_lacking(settings->node_generated); /* changes when OpenSSL is upgraded */
+	/* changes when OpenSSL is upgraded */
+	unsigned lacking = held_find_lacking(settings->node_generated);
 	file_identify(PROGRAM_FILE, program);
 	buf_init(&boot, 64);
 	file_read(BOOT_FILE, &boot);
@@ -63,7 +66,8 @@ static void digest_subject(struct domain *domain, const uint8_t identity[SHA256_
 	buf_finish(&boot);
 }
 
-struct survey_cache *survey_cache_create(struct domain *domain, const uint8_t identity[SHA256_SIZE], const struct survey_settings *settings, const char *folder)
+struct survey_cache *survey_cache_create(struct domain *domain, const uint8_t identity[SHA256_SIZE],
+                                         const struct survey_settings *settings, const char *folder)
 {
 	struct survey_cache *cache = calloc(1, sizeof *cache);
 	if (!cache)
@@ -87,13 +91,15 @@ void survey_cache_destroy(struct survey_cache *cache)
 
 /* ---- verdicts */
 
-bool survey_cache_find_verdict(const struct survey_cache *cache, const Craton__KeySample *sample, CK_RV *rv)
+bool survey_cache_find_verdict(const struct survey_cache *cache, const Craton__KeySample *sample,
+                               CK_RV *rv)
 {
 	const ProtobufCBinaryData *mac = &sample->object->sealed->mac;
 	struct cursor verdicts = cursor_over(cache->verdicts.data, cache->verdicts.size);
 	unsigned begun = 0;
 	while (verdicts.size >= VERDICT_SIZE && mac->len == SHA256_SIZE) {
-		bool is_found = memcmp(cursor_bytes(&verdicts, SHA256_SIZE), mac->data, SHA256_SIZE) == 0;
+		bool is_found = memcmp(cursor_bytes(&verdicts, SHA256_SIZE), mac->data,
+		                       SHA256_SIZE) == 0;
 		uint64_t verdict = cursor_u64(&verdicts);
 		if (is_found && (verdict != VERDICT_BEGUN || ++begun == BEGUN_MAX)) {
 			*rv = verdict == VERDICT_BEGUN ? CKR_FUNCTION_FAILED : verdict;
@@ -103,7 +109,8 @@ bool survey_cache_find_verdict(const struct survey_cache *cache, const Craton__K
 	return false;
 }
 
-enum err survey_cache_add_verdict(struct survey_cache *cache, const Craton__KeySample *sample, uint64_t rv)
+enum err survey_cache_add_verdict(struct survey_cache *cache, const Craton__KeySample *sample,
+                                  uint64_t rv)
 {
 	const ProtobufCBinaryData *mac = &sample->object->sealed->mac;
 	if (mac->len != SHA256_SIZE)
@@ -127,7 +134,8 @@ static bool is_lasting(const struct capabilities *found)
 }
 
 /* Returns the reason for a failure, or NULL. */
-static const char *write_file(struct survey_cache *cache, const struct capabilities *found, CK_RV *rv)
+static const char *write_file(struct survey_cache *cache, const struct capabilities *found,
+                              CK_RV *rv)
 {
 	struct capabilities excluded = { .exclusion_count = found->exclusion_count };
 	uint8_t mac[SHA256_SIZE] = { 0 };
@@ -137,9 +145,14 @@ static const char *write_file(struct survey_cache *cache, const struct capabilit
 	buf_add(&file, cache->head, sizeof cache->head);
 	capabilities_write(is_lasting(found) ? found : &excluded, &file);
 	buf_add(&file, cache->verdicts.data, cache->verdicts.size);
-	*rv = file.failed ? CKR_HOST_MEMORY : domain_mac(cache->domain, MAC_PURPOSE, &(struct bytes){ file.data, file.size }, 1, mac);
+	*rv = file.failed ? CKR_HOST_MEMORY
+	                  : domain_mac(cache->domain, MAC_PURPOSE,
+	                               &(struct bytes){ file.data, file.size }, 1, mac);
 	buf_add(&file, mac, sizeof mac);
-	const char *reason = *rv != CKR_OK || file.failed ? "no HMAC" : file_write(cache->path.text, file.data, file.size, 0600) != ERR_OK ? strerror(errno) : NULL;
+	const char *reason = *rv != CKR_OK || file.failed ? "no HMAC"
+	                     : file_write(cache->path.text, file.data, file.size, 0600) != ERR_OK
+	                             ? strerror(errno)
+	                             : NULL;
 	cache->has_new_verdicts = cache->has_new_verdicts && reason;
 	buf_finish(&file);
 	return reason;
@@ -148,9 +161,12 @@ static const char *write_file(struct survey_cache *cache, const struct capabilit
 void survey_cache_save(struct survey_cache *cache, const struct capabilities *found)
 {
 	CK_RV rv = CKR_OK;
-	const char *reason = is_lasting(found) || found->exclusion_count ? write_file(cache, found, &rv) : NULL;
+	const char *reason = is_lasting(found) || found->exclusion_count
+	                             ? write_file(cache, found, &rv)
+	                             : NULL;
 	if (reason)
-		log_warn("backend", "probe results not saved file=%s rv=0x%lx reason=\"%s\"", cache->path.text, rv, reason);
+		log_warn("backend", "probe results not saved file=%s rv=0x%lx reason=\"%s\"",
+		         cache->path.text, rv, reason);
 }
 
 void survey_cache_save_verdicts(struct survey_cache *cache, const struct capabilities *found)
@@ -158,11 +174,13 @@ void survey_cache_save_verdicts(struct survey_cache *cache, const struct capabil
 	CK_RV rv = CKR_OK;
 	const char *reason = cache->has_new_verdicts ? write_file(cache, found, &rv) : NULL;
 	if (reason)
-		log_warn("backend", "sample results not saved file=%s rv=0x%lx reason=\"%s\"", cache->path.text, rv, reason);
+		log_warn("backend", "sample results not saved file=%s rv=0x%lx reason=\"%s\"",
+		         cache->path.text, rv, reason);
 }
 
 /* Only the file gets the mark, and the next save removes it. */
-void survey_cache_begin_verdict(struct survey_cache *cache, const struct capabilities *found, const Craton__KeySample *sample)
+void survey_cache_begin_verdict(struct survey_cache *cache, const struct capabilities *found,
+                                const Craton__KeySample *sample)
 {
 	if (survey_cache_add_verdict(cache, sample, VERDICT_BEGUN) != ERR_OK)
 		return;
@@ -175,19 +193,23 @@ void survey_cache_begin_verdict(struct survey_cache *cache, const struct capabil
 
 static enum err ignore_file(const struct survey_cache *cache, const char *reason)
 {
-	log_warn("backend", "saved probe results unusable file=%s reason=\"%s\"", cache->path.text, reason);
+	log_warn("backend", "saved probe results unusable file=%s reason=\"%s\"", cache->path.text,
+	         reason);
 	return ERR_NOT_FOUND;
 }
 
-static enum err parse_file(struct survey_cache *cache, const struct buf *file, struct capabilities *out)
+static enum err parse_file(struct survey_cache *cache, const struct buf *file,
+                           struct capabilities *out)
 {
-	if (file->size < HEAD_SIZE + SHA256_SIZE || memcmp(file->data, cache->head, HEAD_SIZE) != 0) {
+	if (file->size < HEAD_SIZE + SHA256_SIZE ||
+	    memcmp(file->data, cache->head, HEAD_SIZE) != 0) {
 		log_info("backend", "saved probe results outdated file=%s", cache->path.text);
 		return ERR_NOT_FOUND;
 	}
 	const struct bytes covered = { file->data, file->size - SHA256_SIZE };
 	struct cursor body = cursor_over(file->data + HEAD_SIZE, covered.size - HEAD_SIZE);
-	CK_RV rv = domain_mac_check(cache->domain, MAC_PURPOSE, &covered, 1, file->data + covered.size);
+	CK_RV rv = domain_mac_check(cache->domain, MAC_PURPOSE, &covered, 1,
+	                            file->data + covered.size);
 	if (rv != CKR_OK && rv != CKR_SIGNATURE_INVALID)
 		return ERR_IO;
 	if (rv != CKR_OK || capabilities_read(&body, out) != ERR_OK)

@@ -9,7 +9,9 @@
 
 const char *key_stage_name(enum key_stage stage)
 {
-	return stage == KEY_STAGE_MAKE ? "make and seal" : stage == KEY_STAGE_UNSEAL ? "unseal" : "use";
+	return stage == KEY_STAGE_MAKE     ? "make and seal"
+	       : stage == KEY_STAGE_UNSEAL ? "unseal"
+	                                   : "use";
 }
 
 void capabilities_finish(struct capabilities *capabilities)
@@ -23,14 +25,18 @@ void capabilities_finish(struct capabilities *capabilities)
 
 int capabilities_compare_types(const void *a, const void *b)
 {
-	uint64_t left = ((const Craton__MechanismInfo *)a)->type, right = ((const Craton__MechanismInfo *)b)->type;
+	uint64_t left = ((const Craton__MechanismInfo *)a)->type,
+		 right = ((const Craton__MechanismInfo *)b)->type;
 	return left < right ? -1 : left > right;
 }
 
-const Craton__MechanismInfo *capabilities_find(const struct capabilities *capabilities, CK_MECHANISM_TYPE type)
+const Craton__MechanismInfo *capabilities_find(const struct capabilities *capabilities,
+                                               CK_MECHANISM_TYPE type)
 {
 	Craton__MechanismInfo wanted = { .type = type };
-	return capabilities->count ? bsearch(&wanted, capabilities->list, capabilities->count, sizeof *capabilities->list, capabilities_compare_types) : NULL;
+	return capabilities->count ? bsearch(&wanted, capabilities->list, capabilities->count,
+	                                     sizeof *capabilities->list, capabilities_compare_types)
+	                           : NULL;
 }
 
 bool capabilities_take_bytes(const struct capabilities *capabilities, CK_MECHANISM_TYPE type)
@@ -54,13 +60,15 @@ bool capabilities_exclude(const struct capabilities *capabilities, const struct 
 	size_t other_keys = 0;
 	for (size_t i = 0; i < capabilities->exclusion_count; i++) {
 		const struct survey_step *excluded = &capabilities->exclusions[i];
-		if (excluded->mechanism != step->mechanism || excluded->uses != step->uses || excluded->question != step->question)
+		if (excluded->mechanism != step->mechanism || excluded->uses != step->uses ||
+		    excluded->question != step->question)
 			continue;
 		if (excluded->key == step->key)
 			return true;
 		other_keys++;
 	}
-	return other_keys >= KEYS_EXCLUDED && step->uses && !(step->uses & (CKF_GENERATE | CKF_GENERATE_KEY_PAIR));
+	return other_keys >= KEYS_EXCLUDED && step->uses &&
+	       !(step->uses & (CKF_GENERATE | CKF_GENERATE_KEY_PAIR));
 }
 
 void capabilities_set(struct capabilities *capabilities, const Craton__MechanismInfo *info)
@@ -73,7 +81,8 @@ void capabilities_set(struct capabilities *capabilities, const Craton__Mechanism
 			capabilities->is_doubtful = true;
 			return;
 		}
-		memmove(capabilities->list + at + 1, capabilities->list + at, (capabilities->count++ - at) * sizeof *info);
+		memmove(capabilities->list + at + 1, capabilities->list + at,
+		        (capabilities->count++ - at) * sizeof *info);
 	}
 	capabilities->list[at] = *info;
 }
@@ -91,7 +100,8 @@ static void *read_message(struct cursor *cursor, const ProtobufCMessageDescripto
 {
 	size_t size;
 	const uint8_t *packed = cursor_block(cursor, &size);
-	ProtobufCMessage *message = cursor->failed ? NULL : protobuf_c_message_unpack(descriptor, NULL, size, packed);
+	ProtobufCMessage *message =
+		cursor->failed ? NULL : protobuf_c_message_unpack(descriptor, NULL, size, packed);
 	cursor->failed = !message;
 	return message;
 }
@@ -116,7 +126,8 @@ void capabilities_write(const struct capabilities *capabilities, struct buf *out
 		buf_add_u64(out, capabilities->shortfalls[i].why);
 	}
 	buf_add_u32(out, (uint32_t)capabilities->exclusion_count);
-	buf_add(out, capabilities->exclusions, capabilities->exclusion_count * sizeof *capabilities->exclusions);
+	buf_add(out, capabilities->exclusions,
+	        capabilities->exclusion_count * sizeof *capabilities->exclusions);
 	buf_add_u32(out, (uint32_t)capabilities->count);
 	for (size_t i = 0; i < capabilities->count; i++)
 		write_message(&capabilities->list[i].base, out);
@@ -138,7 +149,8 @@ static void read_mechanisms(struct cursor *cursor, struct capabilities *out)
 {
 	size_t count = read_count(cursor, cursor->size);
 	for (size_t i = 0; i < count && !cursor->failed; i++) {
-		Craton__MechanismInfo *info = read_message(cursor, &craton__mechanism_info__descriptor);
+		Craton__MechanismInfo *info = read_message(cursor,
+		                                           &craton__mechanism_info__descriptor);
 		if (info && info->base.n_unknown_fields == 0)
 			capabilities_set(out, info);
 		craton__mechanism_info__free_unpacked(info, NULL);
@@ -167,7 +179,8 @@ enum err capabilities_read(struct cursor *cursor, struct capabilities *out)
 		out->shortfalls[i].why = cursor_u64(cursor);
 	}
 	out->exclusion_count = read_count(cursor, EXCLUSIONS_MAX);
-	const uint8_t *exclusions = cursor_bytes(cursor, out->exclusion_count * sizeof *out->exclusions);
+	const uint8_t *exclusions = cursor_bytes(cursor,
+	                                         out->exclusion_count * sizeof *out->exclusions);
 	if (exclusions)
 		memcpy(out->exclusions, exclusions, out->exclusion_count * sizeof *out->exclusions);
 	read_mechanisms(cursor, out);

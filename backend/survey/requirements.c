@@ -30,7 +30,8 @@ static const struct requirement requirements[REQUIREMENT_COUNT] = {
 	[REQUIREMENT_LENGTH] = {
 		.name = "length", .needs = REQUIREMENT_KEY_WRAP,
 		.text = "A secret key keeps its length when wrapped and unwrapped",
-		.consequence = "Secret keys of more than 64 bytes need the domain's RSA pair if their length is no multiple of 8.",
+		.consequence = "Secret keys of more than 64 bytes need the domain's RSA pair if "
+		               "their length is no multiple of 8.",
 	},
 	[REQUIREMENT_SENSITIVE] = {
 		.name = "sensitive", .needs = REQUIREMENT_KEY_WRAP,
@@ -40,7 +41,8 @@ static const struct requirement requirements[REQUIREMENT_COUNT] = {
 	[REQUIREMENT_SHARING] = {
 		.name = "sharing", .needs = REQUIREMENT_KEY_WRAP,
 		.text = "All sessions of a process see its session objects",
-		.consequence = "The node uses one session for all calls, which run one after the other.",
+		.consequence = "The node uses one session for all calls, which run one after the "
+		               "other.",
 	},
 	[REQUIREMENT_STORAGE] = {
 		.name = "storage", .needs = REQUIREMENT_KEY_WRAP, .is_needed = true,
@@ -51,18 +53,22 @@ static const struct requirement requirements[REQUIREMENT_COUNT] = {
 	[REQUIREMENT_TRANSPORT] = {
 		.name = "transport", .needs = REQUIREMENT_KEY_WRAP,
 		.text = "Gives and takes the domain keys by RSA-OAEP with 4096 bits",
-		.consequence = "`domain enroll` and `domain admit` don't work with it: only level adopted is left.",
-		.advice = "If the policy of the token or partition forbids wrapping or unwrapping by RSA keys, allow it.",
+		.consequence = "`domain enroll` and `domain admit` don't work with it: only level "
+		               "adopted is left.",
+		.advice = "If the policy of the token or partition forbids wrapping or unwrapping "
+		          "by RSA keys, allow it.",
 	},
 	[REQUIREMENT_USER_LEVEL] = {
 		.name = "level-user", .needs = REQUIREMENT_KEY_WRAP,
 		.text = "The user makes domain keys, and they work (level user)",
 		.consequence = "Level user is not available.",
-		.advice = "If the policy of the token or partition forbids extractable keys, allow them.",
+		.advice = "If the policy of the token or partition forbids extractable keys, allow "
+		          "them.",
 	},
 	[REQUIREMENT_TRUSTED_LEVEL] = {
 		.name = "level-trusted", .needs = REQUIREMENT_KEY_WRAP,
-		.text = "The SO makes trusted domain keys, and the token enforces their limits (level trusted)",
+		.text = "The SO makes trusted domain keys, and the token enforces their limits "
+		        "(level trusted)",
 		.consequence = "Level trusted is not available.",
 		.advice = "Take another level: see \"Protection levels\" in security.md.",
 	},
@@ -81,7 +87,9 @@ const struct requirement *requirement_get(enum requirement_id id)
 const char *finding_name(enum finding_result result)
 {
 	static const char *const names[] = {
-		[FINDING_NONE] = "untried", [FINDING_SKIPPED] = "untried", [FINDING_MET] = "ok", [FINDING_LIMITED] = "limited", [FINDING_MISSED] = "missing", [FINDING_UNKNOWN] = "unknown",
+		[FINDING_NONE] = "untried",   [FINDING_SKIPPED] = "untried",
+		[FINDING_MET] = "ok",         [FINDING_LIMITED] = "limited",
+		[FINDING_MISSED] = "missing", [FINDING_UNKNOWN] = "unknown",
 	};
 	return names[result];
 }
@@ -101,26 +109,34 @@ void requirements_note_end(struct requirements_report *report, const char *how, 
 
 static enum finding_result weaker(enum finding_result a, enum finding_result b)
 {
-	return a == FINDING_MISSED || b == FINDING_MISSED ? FINDING_MISSED : finding_is_met(a) && finding_is_met(b) ? FINDING_MET : FINDING_UNKNOWN;
+	return a == FINDING_MISSED || b == FINDING_MISSED ? FINDING_MISSED
+	       : finding_is_met(a) && finding_is_met(b)   ? FINDING_MET
+	                                                  : FINDING_UNKNOWN;
 }
 
-enum finding_result requirements_level(const struct requirements_report *report, enum domain_level level)
+enum finding_result requirements_level(const struct requirements_report *report,
+                                       enum domain_level level)
 {
 	const struct finding *findings = report->findings;
-	enum finding_result result = weaker(findings[REQUIREMENT_KEY_WRAP].result, findings[REQUIREMENT_KEYS].result);
+	enum finding_result result = weaker(findings[REQUIREMENT_KEY_WRAP].result,
+	                                    findings[REQUIREMENT_KEYS].result);
 	if (report->has_domain && report->level == level)
 		return result;
 	result = weaker(result, findings[REQUIREMENT_STORAGE].result);
 	if (level == DOMAIN_ADOPTED)
 		return result;
 	result = weaker(result, findings[REQUIREMENT_TRANSPORT].result);
-	return weaker(result, findings[level == DOMAIN_TRUSTED ? REQUIREMENT_TRUSTED_LEVEL : REQUIREMENT_USER_LEVEL].result);
+	return weaker(result, findings[level == DOMAIN_TRUSTED ? REQUIREMENT_TRUSTED_LEVEL
+	                                                       : REQUIREMENT_USER_LEVEL]
+	                              .result);
 }
 
 /* ---- The gaps of a token that can be a member, and yet fails at what most clusters need. */
 
-/* CKR_OK: the type is served, or the token does not list it. One curve stands for all: tokens list EC generation whatever curves they have. */
-static CK_RV find_failure(const struct requirements_report *report, CK_MECHANISM_TYPE generation, const char **name)
+/* CKR_OK: the type is served, or the token does not list it. One curve stands for all: tokens list
+ * EC generation whatever curves they have. */
+static CK_RV find_failure(const struct requirements_report *report, CK_MECHANISM_TYPE generation,
+                          const char **name)
 {
 	size_t count, row = 0;
 	const struct trial_key *keys = trial_keys(&count);
@@ -136,16 +152,19 @@ static CK_RV find_failure(const struct requirements_report *report, CK_MECHANISM
 
 bool requirements_find_gap(const struct requirements_report *report, char *text, size_t size)
 {
-	static const CK_MECHANISM_TYPE generations[] = { CKM_RSA_PKCS_KEY_PAIR_GEN, CKM_EC_KEY_PAIR_GEN };
+	static const CK_MECHANISM_TYPE generations[] = { CKM_RSA_PKCS_KEY_PAIR_GEN,
+		                                         CKM_EC_KEY_PAIR_GEN };
 	const char *name = "";
 	*text = '\0';
 	for (size_t i = 0; !*text && i < sizeof generations / sizeof *generations; i++) {
 		CK_RV rv = find_failure(report, generations[i], &name);
 		if (rv != CKR_OK)
-			snprintf(text, size, "it lists %s keys but serves none: %s", name, answer_describe(rv).text);
+			snprintf(text, size, "it lists %s keys but serves none: %s", name,
+			         answer_describe(rv).text);
 	}
 	bool is_adopted = report->has_domain && report->level == DOMAIN_ADOPTED;
-	if (!*text && !is_adopted && report->findings[REQUIREMENT_TRANSPORT].result == FINDING_MISSED)
+	if (!*text && !is_adopted &&
+	    report->findings[REQUIREMENT_TRANSPORT].result == FINDING_MISSED)
 		snprintf(text, size, "it can neither be enrolled nor enrol another token");
 	return *text;
 }

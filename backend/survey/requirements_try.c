@@ -24,7 +24,8 @@ struct examination {
 
 /* ---- findings */
 
-static void note(struct finding *finding, enum finding_result result, const char *format, ...) __attribute__((format(printf, 3, 4)));
+static void note(struct finding *finding, enum finding_result result, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
 
 static void note(struct finding *finding, enum finding_result result, const char *format, ...)
 {
@@ -36,13 +37,16 @@ static void note(struct finding *finding, enum finding_result result, const char
 }
 
 /* What may pass says nothing about what the token can do. */
-static void note_err(struct finding *finding, enum err err, const char *met, const struct complaint *why)
+static void note_err(struct finding *finding, enum err err, const char *met,
+                     const struct complaint *why)
 {
-	bool may_pass = err == ERR_TOKEN || err == ERR_CLOSED || err == ERR_BUSY || err == ERR_NO_MEMORY || err == ERR_IO;
+	bool may_pass = err == ERR_TOKEN || err == ERR_CLOSED || err == ERR_BUSY ||
+	                err == ERR_NO_MEMORY || err == ERR_IO;
 	if (err == ERR_OK)
 		note(finding, FINDING_MET, "%s", met);
 	else
-		note(finding, may_pass ? FINDING_UNKNOWN : FINDING_MISSED, "%s", *why->text ? why->text : err_name(err));
+		note(finding, may_pass ? FINDING_UNKNOWN : FINDING_MISSED, "%s",
+		     *why->text ? why->text : err_name(err));
 	finding->err = may_pass ? err : ERR_OK;
 }
 
@@ -73,12 +77,14 @@ static void read_description(const struct module *module, struct token_descripti
 	if (module->p11->C_GetInfo(&out->library) != CKR_OK)
 		out->library = (CK_INFO){ .flags = 0 };
 	out->is_hardware = module->is_hardware;
-	bool is_listed = module->p11->C_GetMechanismList(module->slot, types, &count) == CKR_OK && count <= MECHANISMS_MAX;
+	bool is_listed = module->p11->C_GetMechanismList(module->slot, types, &count) == CKR_OK &&
+	                 count <= MECHANISMS_MAX;
 	out->mechanism_count = is_listed ? count : 0;
 	for (size_t i = 0; i < out->mechanism_count; i++) {
 		struct mechanism *mechanism = &out->mechanisms[i];
 		mechanism->type = types[i];
-		if (module->p11->C_GetMechanismInfo(module->slot, types[i], &mechanism->info) != CKR_OK)
+		if (module->p11->C_GetMechanismInfo(module->slot, types[i], &mechanism->info) !=
+		    CKR_OK)
 			mechanism->info = (CK_MECHANISM_INFO){ .flags = 0 };
 	}
 }
@@ -105,7 +111,8 @@ static void try_login(struct examination *exam, struct finding *finding)
 	struct complaint why = { "" };
 	enum err err = open_token(exam, &why);
 	if (err == ERR_OK)
-		err = module_login(&ceremony->module, ceremony->session, CKU_USER, ceremony->pin, &why);
+		err = module_login(&ceremony->module, ceremony->session, CKU_USER, ceremony->pin,
+		                   &why);
 	if (err == ERR_OK)
 		ceremony->user = CKU_USER;
 	note_err(finding, err, "", &why);
@@ -123,7 +130,9 @@ static void try_sessions(struct examination *exam, struct finding *finding)
 	if (wanted > SESSIONS_MAX)
 		wanted = SESSIONS_MAX;
 	while (rv == CKR_OK && count + 1 < wanted)
-		if ((rv = module->p11->C_OpenSession(module->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &sessions[count])) == CKR_OK)
+		if ((rv = module->p11->C_OpenSession(module->slot,
+		                                     CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL,
+		                                     NULL, &sessions[count])) == CKR_OK)
 			count++;
 	for (size_t i = 0; i < count; i++)
 		module->p11->C_CloseSession(sessions[i]);
@@ -131,7 +140,8 @@ static void try_sessions(struct examination *exam, struct finding *finding)
 	if (rv == CKR_OK)
 		note(finding, FINDING_MET, "%zu", count + 1);
 	else
-		note(finding, FINDING_LIMITED, "%zu of %zu, then C_OpenSession gives %s", count + 1, wanted, answer_describe(rv).text);
+		note(finding, FINDING_LIMITED, "%zu of %zu, then C_OpenSession gives %s", count + 1,
+		     wanted, answer_describe(rv).text);
 }
 
 /* ---- what differs between tokens */
@@ -141,7 +151,8 @@ static void look_for_domain(struct examination *exam)
 	const struct ceremony *ceremony = &exam->ceremony;
 	struct domain_keys keys;
 	struct complaint unheeded;
-	exam->report->has_domain = domain_keys_find(&ceremony->module, ceremony->session, &keys, &unheeded) == ERR_OK;
+	exam->report->has_domain = domain_keys_find(&ceremony->module, ceremony->session, &keys,
+	                                            &unheeded) == ERR_OK;
 	exam->report->level = keys.level;
 }
 
@@ -156,16 +167,23 @@ static CK_MECHANISM_TYPE find_wrap_mechanism(const struct ceremony *ceremony, st
 	if (module->p11->C_GetMechanismList(module->slot, list, &count) != CKR_OK)
 		return 0;
 	for (CK_ULONG i = 0; i < count; i++)
-		if (list[i] & CKM_VENDOR_DEFINED && module->p11->C_GetMechanismInfo(module->slot, list[i], &info) == CKR_OK && info.flags & CKF_WRAP &&
+		if (list[i] & CKM_VENDOR_DEFINED &&
+		    module->p11->C_GetMechanismInfo(module->slot, list[i], &info) == CKR_OK &&
+		    info.flags & CKF_WRAP &&
 		    traits_find(module, ceremony->session, list[i], out, &unheeded) == ERR_OK)
 			return list[i];
 	return 0;
 }
 
-static void note_wrap_mechanism(struct examination *exam, struct finding *finding, CK_MECHANISM_TYPE type)
+static void note_wrap_mechanism(struct examination *exam, struct finding *finding,
+                                CK_MECHANISM_TYPE type)
 {
-	exam->config.wrap_mechanism = exam->ceremony.module.wrap_mechanism = exam->report->wrap_mechanism = type;
-	note(finding, FINDING_LIMITED, "only as mechanism 0x%lx, a number of its maker's. Set wrap_mechanism = 0x%lx in [token]", type, type);
+	exam->config.wrap_mechanism = exam->ceremony.module.wrap_mechanism =
+		exam->report->wrap_mechanism = type;
+	note(finding, FINDING_LIMITED,
+	     "only as mechanism 0x%lx, a number of its maker's. Set wrap_mechanism = 0x%lx in "
+	     "[token]",
+	     type, type);
 	finding->consequence = finding->advice = "";
 }
 
@@ -175,7 +193,9 @@ static void try_key_wrap(struct examination *exam, struct finding *finding)
 	char name[32];
 	enum err err = enter_token(exam, &why);
 	struct traits *traits = &exam->ceremony.module.traits;
-	CK_MECHANISM_TYPE own = err == ERR_CONFIG && !exam->config.wrap_mechanism ? find_wrap_mechanism(&exam->ceremony, traits) : 0;
+	CK_MECHANISM_TYPE own = err == ERR_CONFIG && !exam->config.wrap_mechanism
+	                                ? find_wrap_mechanism(&exam->ceremony, traits)
+	                                : 0;
 	snprintf(name, sizeof name, "as mechanism 0x%lx", traits->key_wrap);
 	note_err(finding, err, name, &why);
 	if (own)
@@ -192,7 +212,9 @@ static void try_trait(struct examination *exam, struct finding *finding)
 	enum err err = enter_token(exam, &why);
 	const struct traits *traits = &exam->ceremony.module.traits;
 	enum requirement_id id = exam->report->at;
-	bool does = id == REQUIREMENT_LENGTH ? traits->keeps_length : id == REQUIREMENT_SENSITIVE ? traits->unwraps_sensitive : traits->shares_objects;
+	bool does = id == REQUIREMENT_LENGTH      ? traits->keeps_length
+	            : id == REQUIREMENT_SENSITIVE ? traits->unwraps_sensitive
+	                                          : traits->shares_objects;
 	if (err != ERR_OK)
 		note_err(finding, err, "", &why);
 	else
@@ -211,7 +233,8 @@ static void try_storage(struct examination *exam, struct finding *finding)
 	if (err != ERR_OK || !*lack.text)
 		return;
 	note(finding, FINDING_LIMITED, "%s", lack.text);
-	finding->consequence = "The node can't tell from the token that its state folder was lost or replaced by an older copy.";
+	finding->consequence = "The node can't tell from the token that its state folder was lost "
+			       "or replaced by an older copy.";
 	finding->advice = "";
 }
 
@@ -220,11 +243,14 @@ static void try_as_user(struct examination *exam, struct finding *finding)
 	struct complaint why = { "" };
 	enum err err = enter_token(exam, &why);
 	if (err == ERR_OK)
-		err = (exam->report->at == REQUIREMENT_TRANSPORT ? ceremony_try_transport : ceremony_try_keys)(&exam->ceremony, &why);
+		err = (exam->report->at == REQUIREMENT_TRANSPORT
+		               ? ceremony_try_transport
+		               : ceremony_try_keys)(&exam->ceremony, &why);
 	note_err(finding, err, "", &why);
 }
 
-/* For a token that holds keys at level trusted. An exposure is only a limit, because its node goes on serving. */
+/* For a token that holds keys at level trusted. An exposure is only a limit, because its node goes
+ * on serving. */
 static void try_held_keys(struct examination *exam, struct finding *finding)
 {
 	const struct ceremony *ceremony = &exam->ceremony;
@@ -235,17 +261,22 @@ static void try_held_keys(struct examination *exam, struct finding *finding)
 	if (err == ERR_OK)
 		err = domain_keys_find(&ceremony->module, ceremony->session, &keys, &why);
 
-	const struct exposure_search search = { .module = &ceremony->module, .session = ceremony->session, .keys = &keys };
+	const struct exposure_search search = { .module = &ceremony->module,
+		                                .session = ceremony->session,
+		                                .keys = &keys };
 	CK_RV rv = err == ERR_OK ? exposure_search_token(&search, &exposure) : CKR_OK;
 	if (rv != CKR_OK)
-		err = module_complain(&ceremony->module, &why, "its other keys can't be tested against the domain keys", rv);
+		err = module_complain(&ceremony->module, &why,
+		                      "its other keys can't be tested against the domain keys", rv);
 	note_err(finding, err, "it holds such keys", &why);
 	if (err != ERR_OK || !exposure_describe(&exposure))
 		return;
 
 	note(finding, FINDING_LIMITED, "it holds such keys, but %s", exposure_describe(&exposure));
 	finding->consequence = "So " EXPOSURE_RISK ".";
-	finding->advice = *exposure.by_pair.text ? "Stop its node, and run `cratond -c FILE domain renew`." : "See \"Exposed keys\" in security.md.";
+	finding->advice = *exposure.by_pair.text
+	                          ? "Stop its node, and run `cratond -c FILE domain renew`."
+	                          : "See \"Exposed keys\" in security.md.";
 }
 
 static void try_trusted_level(struct examination *exam, struct finding *finding)
@@ -299,36 +330,45 @@ static void sort_kinds(const struct capabilities *found, struct requirements_rep
 	size_t count;
 	const struct trial_key *keys = trial_keys(&count);
 	for (size_t i = 0; i < count; i++)
-		if (capabilities_find(found, keys[i].generation) && find_shortfall(found, keys[i].name) == CKR_OK && report->served_count < REPORT_KINDS_MAX &&
+		if (capabilities_find(found, keys[i].generation) &&
+		    find_shortfall(found, keys[i].name) == CKR_OK &&
+		    report->served_count < REPORT_KINDS_MAX &&
 		    !is_named(report->served, report->served_count, keys[i].name))
 			report->served[report->served_count++] = keys[i].name;
 	for (size_t i = 0; i < count; i++)
-		if (!is_named(report->served, report->served_count, keys[i].name) && report->unserved_count < REPORT_KINDS_MAX &&
+		if (!is_named(report->served, report->served_count, keys[i].name) &&
+		    report->unserved_count < REPORT_KINDS_MAX &&
 		    !is_named(report->unserved, report->unserved_count, keys[i].name)) {
 			report->why[report->unserved_count] = find_shortfall(found, keys[i].name);
 			report->unserved[report->unserved_count++] = keys[i].name;
 		}
 }
 
-static void describe_first_shortfall(const struct capabilities *found, struct requirements_report *report)
+static void describe_first_shortfall(const struct capabilities *found,
+                                     struct requirements_report *report)
 {
 	for (size_t i = 0; i < SAMPLE_KINDS_MAX && !*report->shortfall; i++)
 		if (found->shortfalls[i].why != CKR_OK)
-			snprintf(report->shortfall, sizeof report->shortfall, "%s: the token can't %s it: %s", sample_kind_name(i),
-			         key_stage_name(found->shortfalls[i].stage), answer_describe(found->shortfalls[i].why).text);
+			snprintf(report->shortfall, sizeof report->shortfall,
+			         "%s: the token can't %s it: %s", sample_kind_name(i),
+			         key_stage_name(found->shortfalls[i].stage),
+			         answer_describe(found->shortfalls[i].why).text);
 }
 
 /* One mechanism may be left out with several kinds of keys. */
-static void note_exclusions(const struct capabilities *found, const struct requirements_report *report, struct finding *finding)
+static void note_exclusions(const struct capabilities *found,
+                            const struct requirements_report *report, struct finding *finding)
 {
 	char names[256] = "";
 	for (size_t i = 0; i < found->exclusion_count; i++) {
 		const char *name = mechanism_name(found->exclusions[i].mechanism);
 		size_t used = strlen(names);
 		if (!strstr(names, name ? name : "a mechanism of the maker's own"))
-			snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "", name ? name : "a mechanism of the maker's own");
+			snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "",
+			         name ? name : "a mechanism of the maker's own");
 	}
-	note(finding, FINDING_LIMITED, "%zu kinds, listed below; the module crashes or hangs at %s", report->served_count, names);
+	note(finding, FINDING_LIMITED, "%zu kinds, listed below; the module crashes or hangs at %s",
+	     report->served_count, names);
 	finding->consequence = "The node does not offer that.";
 }
 
@@ -336,12 +376,15 @@ static void try_keys(struct examination *exam, struct finding *finding)
 {
 	struct complaint why = { "" };
 	char text[64];
-	if (!exam->report->has_domain && exam->report->findings[REQUIREMENT_USER_LEVEL].result != FINDING_MET) {
-		note(finding, FINDING_UNKNOWN, "not tried, because the token has no domain keys and the user can't make any");
+	if (!exam->report->has_domain &&
+	    exam->report->findings[REQUIREMENT_USER_LEVEL].result != FINDING_MET) {
+		note(finding, FINDING_UNKNOWN,
+		     "not tried, because the token has no domain keys and the user can't make any");
 		return;
 	}
 	ceremony_end(&exam->ceremony); /* the login of one is the other's, too */
-	enum err err = survey_open_and_run(&exam->config, exam->report->has_domain, exam->task->settings, exam->task->found, &why);
+	enum err err = survey_open_and_run(&exam->config, exam->report->has_domain,
+	                                   exam->task->settings, exam->task->found, &why);
 	if (err == ERR_OK) {
 		sort_kinds(exam->task->found, exam->report);
 		describe_first_shortfall(exam->task->found, exam->report);
@@ -357,10 +400,19 @@ static void try_keys(struct examination *exam, struct finding *finding)
 
 /* ---- all of them */
 
-static void (*const trials[REQUIREMENT_COUNT])(struct examination *exam, struct finding *finding) = {
-	[REQUIREMENT_MODULE] = try_module, [REQUIREMENT_LOGIN] = try_login, [REQUIREMENT_SESSIONS] = try_sessions, [REQUIREMENT_KEY_WRAP] = try_key_wrap,
-	[REQUIREMENT_LENGTH] = try_trait, [REQUIREMENT_SENSITIVE] = try_trait, [REQUIREMENT_SHARING] = try_trait, [REQUIREMENT_STORAGE] = try_storage,
-	[REQUIREMENT_TRANSPORT] = try_as_user, [REQUIREMENT_USER_LEVEL] = try_as_user, [REQUIREMENT_TRUSTED_LEVEL] = try_trusted_level,
+static void (*const trials[REQUIREMENT_COUNT])(struct examination *exam,
+                                               struct finding *finding) = {
+	[REQUIREMENT_MODULE] = try_module,
+	[REQUIREMENT_LOGIN] = try_login,
+	[REQUIREMENT_SESSIONS] = try_sessions,
+	[REQUIREMENT_KEY_WRAP] = try_key_wrap,
+	[REQUIREMENT_LENGTH] = try_trait,
+	[REQUIREMENT_SENSITIVE] = try_trait,
+	[REQUIREMENT_SHARING] = try_trait,
+	[REQUIREMENT_STORAGE] = try_storage,
+	[REQUIREMENT_TRANSPORT] = try_as_user,
+	[REQUIREMENT_USER_LEVEL] = try_as_user,
+	[REQUIREMENT_TRUSTED_LEVEL] = try_trusted_level,
 	[REQUIREMENT_KEYS] = try_keys,
 };
 
@@ -370,8 +422,10 @@ static bool can_be_tried(const struct requirements_report *report, enum requirem
 	return needs == id || finding_is_met(report->findings[needs].result);
 }
 
-/* "General error" is what some tokens say of what they can't do, and others when they fail: what comes twice from a token that is well is meant. */
-static void try_requirement(struct examination *exam, enum requirement_id id, struct finding *finding)
+/* "General error" is what some tokens say of what they can't do, and others when they fail: what
+ * comes twice from a token that is well is meant. */
+static void try_requirement(struct examination *exam, enum requirement_id id,
+                            struct finding *finding)
 {
 	struct complaint why = { "" };
 	CK_TOKEN_INFO info;
@@ -380,7 +434,8 @@ static void try_requirement(struct examination *exam, enum requirement_id id, st
 		return;
 	*finding = (struct finding){ .result = FINDING_NONE };
 	trials[id](exam, finding);
-	if (finding->err == ERR_TOKEN && enter_token(exam, &why) == ERR_OK && module_recognize(&exam->ceremony.module, &info) == CKR_OK) {
+	if (finding->err == ERR_TOKEN && enter_token(exam, &why) == ERR_OK &&
+	    module_recognize(&exam->ceremony.module, &info) == CKR_OK) {
 		finding->result = FINDING_MISSED;
 		finding->err = ERR_OK;
 	}
@@ -399,7 +454,8 @@ void requirements_try(const struct requirements_task *task, struct requirements_
 		if (can_be_tried(report, report->at))
 			try_requirement(&exam, report->at, &finding);
 		else
-			note(&finding, FINDING_SKIPPED, "needs %s", requirement_get(requirement_get(report->at)->needs)->name);
+			note(&finding, FINDING_SKIPPED, "needs %s",
+			     requirement_get(requirement_get(report->at)->needs)->name);
 		report->findings[i] = finding;
 		if (!worker_try_send(TOKEN_WORK_LONG, NULL, 0))
 			break;

@@ -48,7 +48,8 @@ unsigned sample_kind_held(size_t kind)
 }
 
 /* The curves that a node may hold have a name besides their object identifier. */
-static bool has_curve(const struct trial_key *key, const Craton__Object *object, const struct attribute_list *list)
+static bool has_curve(const struct trial_key *key, const Craton__Object *object,
+                      const struct attribute_list *list)
 {
 	const Craton__Attribute *params = attribute_list_get(list, CKA_EC_PARAMS);
 	unsigned held = held_kind(object);
@@ -61,14 +62,16 @@ static bool has_curve(const struct trial_key *key, const Craton__Object *object,
 static bool is_like(const struct trial_key *key, const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
-	if (key->key_type != object_key_type(object) || key->is_pair != (object_class(object) != CKO_SECRET_KEY))
+	if (key->key_type != object_key_type(object) ||
+	    key->is_pair != (object_class(object) != CKO_SECRET_KEY))
 		return false;
 	if (key->parameter_set)
 		return question_find_set(&list) == key->parameter_set;
 	if (key->curve_size)
 		return has_curve(key, object, &list);
 	/* Of a type with several examples and no curve, the length tells. */
-	return !key_type_find(key->key_type)->examples[1].name || attribute_list_ulong(&list, CKA_VALUE_LEN, 0) == key->size;
+	return !key_type_find(key->key_type)->examples[1].name ||
+	       attribute_list_ulong(&list, CKA_VALUE_LEN, 0) == key->size;
 }
 
 size_t sample_kind(const Craton__Object *object)
@@ -90,7 +93,8 @@ uint64_t sample_possible_kinds(const Craton__Object *object)
 	size_t kind = sample_kind(object), count;
 	const struct trial_key *keys = trial_keys(&count);
 	uint64_t kinds = kind == SAMPLE_KIND_NONE ? 0 : UINT64_C(1) << kind;
-	for (size_t i = 0; object_class(object) == CKO_PRIVATE_KEY && !question_find_set(&list) && i < count; i++)
+	for (size_t i = 0;
+	     object_class(object) == CKO_PRIVATE_KEY && !question_find_set(&list) && i < count; i++)
 		if (keys[i].parameter_set && keys[i].key_type == object_key_type(object))
 			kinds |= UINT64_C(1) << i;
 	return kinds;
@@ -104,7 +108,9 @@ bool sample_proves_domain_keys(size_t kind)
 
 enum sample_way sample_way(const Craton__Object *sealed)
 {
-	return sealed->sealed->kind == SEAL_VALUE ? SAMPLE_HELD : sealed->sealed->kind == SEAL_OPEN ? SAMPLE_OPEN : SAMPLE_CLOSED;
+	return sealed->sealed->kind == SEAL_VALUE  ? SAMPLE_HELD
+	       : sealed->sealed->kind == SEAL_OPEN ? SAMPLE_OPEN
+	                                           : SAMPLE_CLOSED;
 }
 
 /* ---- steps */
@@ -113,7 +119,9 @@ enum sample_way sample_way(const Craton__Object *sealed)
 struct survey_step sample_make_step(size_t kind, enum sample_way way)
 {
 	const struct trial_key *key = find_kind(kind);
-	CK_FLAGS uses = way == SAMPLE_HELD ? 0 : key && key->is_pair ? CKF_GENERATE_KEY_PAIR : CKF_GENERATE;
+	CK_FLAGS uses = way == SAMPLE_HELD    ? 0
+	                : key && key->is_pair ? CKF_GENERATE_KEY_PAIR
+	                                      : CKF_GENERATE;
 	return (struct survey_step){ sample_kind_generation(kind), uses, kind, way == SAMPLE_OPEN };
 }
 
@@ -127,10 +135,14 @@ struct survey_step sample_unseal_step(size_t kind, enum sample_way way)
 static CK_MECHANISM_TYPE find_repeatable(const struct key_type *type)
 {
 	switch (type->type) {
-	case CKK_ML_KEM: return CKM_ML_KEM;
-	case CKK_ML_DSA: return CKM_ML_DSA;
-	case CKK_SLH_DSA: return CKM_SLH_DSA;
-	default: return type->repeatable;
+	case CKK_ML_KEM:
+		return CKM_ML_KEM;
+	case CKK_ML_DSA:
+		return CKM_ML_DSA;
+	case CKK_SLH_DSA:
+		return CKM_SLH_DSA;
+	default:
+		return type->repeatable;
 	}
 }
 
@@ -143,14 +155,16 @@ struct survey_step sample_use_step(size_t kind)
 
 /* ---- making */
 
-Craton__KeySample *sample_create(struct domain *domain, const struct capabilities *capabilities, CK_SESSION_HANDLE session, const Craton__Object *object,
+Craton__KeySample *sample_create(struct domain *domain, const struct capabilities *capabilities,
+                                 CK_SESSION_HANDLE session, const Craton__Object *object,
                                  CK_OBJECT_HANDLE key)
 {
 	Craton__KeySample sample = CRATON__KEY_SAMPLE__INIT;
 	struct buf result;
 	buf_init(&result, RESULT_SIZE_MAX);
 	sample.object = (Craton__Object *)(uintptr_t)object; /* packing only reads it */
-	if (sample_use_key(&(struct sample_use){ domain, capabilities, session, object, key }, &result) == CKR_OK)
+	if (sample_use_key(&(struct sample_use){ domain, capabilities, session, object, key },
+	                   &result) == CKR_OK)
 		sample.result = (ProtobufCBinaryData){ result.size, result.data };
 	Craton__KeySample *copy = wire_copy(&sample.base);
 	buf_finish(&result);
@@ -159,13 +173,15 @@ Craton__KeySample *sample_create(struct domain *domain, const struct capabilitie
 
 static void remove_other_uses(Craton__Object *object)
 {
-	CK_FLAGS kept = sample_use_step(sample_kind(object)).uses | CKF_ENCAPSULATE | CKF_DECAPSULATE;
+	CK_FLAGS kept = sample_use_step(sample_kind(object)).uses | CKF_ENCAPSULATE |
+	                CKF_DECAPSULATE;
 	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++)
 		if (!(kept & key_use_flags[i].use))
 			object_remove(object, key_use_flags[i].type);
 }
 
-/* A member's samples must fit into one setting, and these public keys would take a third of it. No token needs them to unseal. */
+/* A member's samples must fit into one setting, and these public keys would take a third of it. No
+ * token needs them to unseal. */
 static void remove_long_public_key(Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
@@ -189,7 +205,8 @@ CK_RV sample_restrict(struct domain *domain, Craton__KeySample *sample)
 /* ---- opening */
 
 /* *used: how the use ended, after CKR_OK. Without `result` the key is not used. */
-static CK_RV open_and_use(struct domain *domain, const struct capabilities *capabilities, const Craton__Object *object, struct buf *result, CK_RV *used)
+static CK_RV open_and_use(struct domain *domain, const struct capabilities *capabilities,
+                          const Craton__Object *object, struct buf *result, CK_RV *used)
 {
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE key = 0;
@@ -197,13 +214,18 @@ static CK_RV open_and_use(struct domain *domain, const struct capabilities *capa
 	if (rv != CKR_OK)
 		return rv;
 	rv = unseal_key(domain, session, object, &key);
-	*used = rv == CKR_OK && result ? sample_use_key(&(struct sample_use){ domain, capabilities, session, object, key }, result) : rv;
+	*used = rv == CKR_OK && result
+	                ? sample_use_key(&(struct sample_use){ domain, capabilities, session,
+	                                                       object, key },
+	                                 result)
+	                : rv;
 	seal_session_return(domain, session, *used, &key, 1);
 	return rv;
 }
 
 /* A token that opens the key and has not the mechanism for its use has nothing to compare. */
-static CK_RV open_once(struct domain *domain, const struct capabilities *capabilities, const Craton__KeySample *sample)
+static CK_RV open_once(struct domain *domain, const struct capabilities *capabilities,
+                       const Craton__KeySample *sample)
 {
 	struct buf result;
 	CK_RV used;
@@ -211,25 +233,33 @@ static CK_RV open_once(struct domain *domain, const struct capabilities *capabil
 	CK_RV rv = open_and_use(domain, capabilities, sample->object, &result, &used);
 	if (rv == CKR_OK && sample->result.len && used != CKR_MECHANISM_INVALID)
 		rv = used;
-	if (rv == CKR_OK && sample->result.len && used == CKR_OK && !secret_equal(result.data, result.size, sample->result.data, sample->result.len))
+	if (rv == CKR_OK && sample->result.len && used == CKR_OK &&
+	    !secret_equal(result.data, result.size, sample->result.data, sample->result.len))
 		rv = CKR_WRAPPED_KEY_INVALID;
 	buf_finish(&result);
 	return rv;
 }
 
-/* Most tokens have no post-quantum keys, and their modules are not given a key type that they may not survive. */
+/* Most tokens have no post-quantum keys, and their modules are not given a key type that they may
+ * not survive. */
 static bool is_unknown_to_token(const struct capabilities *capabilities, size_t kind)
 {
-	return sample_kind_is_post_quantum(kind) && !capabilities_find(capabilities, sample_kind_generation(kind)) && capabilities->shortfalls[kind].why == CKR_OK;
+	return sample_kind_is_post_quantum(kind) &&
+	       !capabilities_find(capabilities, sample_kind_generation(kind)) &&
+	       capabilities->shortfalls[kind].why == CKR_OK;
 }
 
-CK_RV sample_open(struct domain *domain, const struct capabilities *capabilities, const Craton__KeySample *sample, bool *is_final)
+CK_RV sample_open(struct domain *domain, const struct capabilities *capabilities,
+                  const Craton__KeySample *sample, bool *is_final)
 {
-	const struct survey_step step = sample_unseal_step(sample_kind(sample->object), sample_way(sample->object));
+	const struct survey_step step = sample_unseal_step(sample_kind(sample->object),
+	                                                   sample_way(sample->object));
 	*is_final = is_unknown_to_token(capabilities, step.key);
 	if (*is_final)
 		return CKR_MECHANISM_INVALID;
-	CK_RV rv = capabilities_exclude(capabilities, &step) ? CKR_FUNCTION_NOT_SUPPORTED : open_once(domain, capabilities, sample);
+	CK_RV rv = capabilities_exclude(capabilities, &step)
+	                   ? CKR_FUNCTION_NOT_SUPPORTED
+	                   : open_once(domain, capabilities, sample);
 	if (answer_classify(rv) == ANSWER_AMBIGUOUS)
 		rv = open_once(domain, capabilities, sample);
 	*is_final = rv == CKR_OK || (!answer_is_inconclusive(rv) && domain_probe(domain) == CKR_OK);
@@ -244,7 +274,8 @@ CK_RV sample_unseal(struct domain *domain, const Craton__Object *object)
 
 /* ---- models */
 
-void sample_model(struct token *token, const struct capabilities *capabilities, uint8_t out[SHA256_SIZE])
+void sample_model(struct token *token, const struct capabilities *capabilities,
+                  uint8_t out[SHA256_SIZE])
 {
 	struct traits traits = token_traits(token);
 	CK_TOKEN_INFO info = token_info(token);

@@ -42,27 +42,34 @@ static bool is_declared(const struct survey *survey, CK_MECHANISM_TYPE type)
 	return false;
 }
 
-/* A standard mechanism that is in no table may need a parameter, and some modules crash without it. The parameter of a declared one is unknown. */
+/* A standard mechanism that is in no table may need a parameter, and some modules crash without it.
+ * The parameter of a declared one is unknown. */
 static bool can_be_tried(const struct survey *survey, CK_MECHANISM_TYPE type)
 {
 	struct mechanism_row known = mechanism_find(type);
-	return !is_declared(survey, type) && (known.facts || known.form || type >= CKM_VENDOR_DEFINED);
+	return !is_declared(survey, type) &&
+	       (known.facts || known.form || type >= CKM_VENDOR_DEFINED);
 }
 
-/* A mechanism that takes any key takes secrets only. One without a row is not tried with post-quantum keys. */
-CK_FLAGS survey_uses(const struct survey *survey, CK_MECHANISM_TYPE type, const struct trial_key *key)
+/* A mechanism that takes any key takes secrets only. One without a row is not tried with
+ * post-quantum keys. */
+CK_FLAGS survey_uses(const struct survey *survey, CK_MECHANISM_TYPE type,
+                     const struct trial_key *key)
 {
 	const struct mechanism_facts *facts = mechanism_facts(type);
-	if (!can_be_tried(survey, type) || !facts_take_key_type(facts, key->key_type) || (facts && facts->key_type == KEY_TYPE_NONE && key->is_pair))
+	if (!can_be_tried(survey, type) || !facts_take_key_type(facts, key->key_type) ||
+	    (facts && facts->key_type == KEY_TYPE_NONE && key->is_pair))
 		return 0;
 	if (!facts && key->parameter_set)
 		return 0;
-	return survey_listed(survey, type).flags & (facts ? facts->uses & QUESTION_USES : SURVEY_USES);
+	return survey_listed(survey, type).flags &
+	       (facts ? facts->uses & QUESTION_USES : SURVEY_USES);
 }
 
 /* ---- the findings */
 
-static Craton__MechanismInfo make_info(CK_MECHANISM_TYPE type, uint64_t size_min, uint64_t size_max, CK_FLAGS flags)
+static Craton__MechanismInfo make_info(CK_MECHANISM_TYPE type, uint64_t size_min, uint64_t size_max,
+                                       CK_FLAGS flags)
 {
 	Craton__MechanismInfo info = CRATON__MECHANISM_INFO__INIT;
 	info.type = type;
@@ -72,15 +79,20 @@ static Craton__MechanismInfo make_info(CK_MECHANISM_TYPE type, uint64_t size_min
 	return info;
 }
 
-/* A token's range of sizes says little about curves, so their range is that of the keys that worked. A range of parameter sets is widened to
- * those that worked: NSS leaves out ML-KEM-512. */
-void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags, const struct trial_key *key)
+/* A token's range of sizes says little about curves, so their range is that of the keys that
+ * worked. A range of parameter sets is widened to those that worked: NSS leaves out ML-KEM-512. */
+void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags,
+                  const struct trial_key *key)
 {
 	CK_MECHANISM_INFO listed = survey_listed(survey, type);
 	const Craton__MechanismInfo *before = capabilities_find(survey->out, type);
 	bool is_curve = key && key->curve_size > 0;
-	Craton__MechanismInfo info = before ? *before : make_info(type, is_curve ? key->size : listed.ulMinKeySize, is_curve ? key->size : listed.ulMaxKeySize, 0);
-	const struct parameter_set *set = key ? parameter_set_find(key->key_type, key->parameter_set) : NULL;
+	Craton__MechanismInfo info =
+		before ? *before
+		       : make_info(type, is_curve ? key->size : listed.ulMinKeySize,
+	                           is_curve ? key->size : listed.ulMaxKeySize, 0);
+	const struct parameter_set *set =
+		key ? parameter_set_find(key->key_type, key->parameter_set) : NULL;
 	CK_ULONG size = is_curve ? key->size : set ? set->public_size : 0;
 	if (size && size < info.key_size_min)
 		info.key_size_min = size;
@@ -100,7 +112,8 @@ static void survey_note_failure(struct survey *survey, CK_RV rv)
 void survey_note_repeated_failure(struct survey *survey, CK_RV rv)
 {
 	const struct capabilities *found = survey->out;
-	if (rv != CKR_DEVICE_ERROR || !found->sample_count || seal_check(survey->domain, found->samples[0]->object) != CKR_OK)
+	if (rv != CKR_DEVICE_ERROR || !found->sample_count ||
+	    seal_check(survey->domain, found->samples[0]->object) != CKR_OK)
 		survey_note_failure(survey, rv);
 }
 
@@ -134,9 +147,14 @@ static void survey_parameters(struct survey *survey, CK_MECHANISM_TYPE type, CK_
 	Craton__Object *object = NULL;
 	CK_MECHANISM mechanism = { type, NULL, 0 };
 	CK_ULONG bits = survey_listed(survey, type).ulMinKeySize;
-	if (!find_listed(survey, type) || !survey_begin_step(survey, &(struct survey_step){ type, CKF_GENERATE, NO_TRIAL_KEY, 0 }, TOKEN_WORK_LONG))
+	if (!find_listed(survey, type) ||
+	    !survey_begin_step(survey, &(struct survey_step){ type, CKF_GENERATE, NO_TRIAL_KEY, 0 },
+	                       TOKEN_WORK_LONG))
 		return;
-	CK_RV rv = trial_parameters(key_type, bits > PARAMETER_BITS_MIN ? bits : PARAMETER_BITS_MIN, &object) == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	CK_RV rv = trial_parameters(key_type, bits > PARAMETER_BITS_MIN ? bits : PARAMETER_BITS_MIN,
+	                            &object) == ERR_OK
+	                   ? CKR_OK
+	                   : CKR_HOST_MEMORY;
 	if (rv == CKR_OK)
 		rv = generate_parameters(survey->domain, &mechanism, object);
 	if (answer_classify(rv) == ANSWER_AMBIGUOUS)
@@ -144,7 +162,8 @@ static void survey_parameters(struct survey *survey, CK_MECHANISM_TYPE type, CK_
 	if (rv == CKR_OK)
 		survey_offer(survey, type, CKF_GENERATE, NULL);
 	else
-		log_info("backend", "parameter generation not offered mechanism=%s reason=\"%s\"", mechanism_name(type) ? mechanism_name(type) : "?",
+		log_info("backend", "parameter generation not offered mechanism=%s reason=\"%s\"",
+		         mechanism_name(type) ? mechanism_name(type) : "?",
 		         answer_describe(rv).text);
 	survey_note_failure(survey, rv);
 	craton__object__free_unpacked(object, NULL);
@@ -155,7 +174,8 @@ static void offer_declared(struct survey *survey)
 {
 	for (size_t i = 0; i < survey->settings->bytes_count; i++) {
 		CK_MECHANISM_TYPE type = survey->settings->bytes[i];
-		CK_FLAGS flags = survey_listed(survey, type).flags & (SURVEY_USES | CKF_GENERATE | CKF_GENERATE_KEY_PAIR);
+		CK_FLAGS flags = survey_listed(survey, type).flags &
+		                 (SURVEY_USES | CKF_GENERATE | CKF_GENERATE_KEY_PAIR);
 		if (flags)
 			survey_offer(survey, type, flags, NULL);
 		else
@@ -169,18 +189,25 @@ static void offer_split(struct capabilities *out)
 	size_t count;
 	const struct mechanism_facts *all = mechanism_facts_all(&count);
 	for (size_t i = 0; i < count; i++) {
-		const Craton__MechanismInfo *raw = all[i].is_split ? capabilities_find(out, all[i].raw) : NULL;
+		const Craton__MechanismInfo *raw = all[i].is_split
+		                                           ? capabilities_find(out, all[i].raw)
+		                                           : NULL;
 		if (!raw || !(raw->flags & CKF_SIGN) || capabilities_find(out, all[i].type))
 			continue;
-		Craton__MechanismInfo info = make_info(all[i].type, raw->key_size_min, raw->key_size_max, raw->flags & (CKF_SIGN | CKF_VERIFY | PASSED_ON));
+		Craton__MechanismInfo info =
+			make_info(all[i].type, raw->key_size_min, raw->key_size_max,
+		                  raw->flags & (CKF_SIGN | CKF_VERIFY | PASSED_ON));
 		capabilities_set(out, &info);
 	}
 }
 
-enum err survey_token(struct domain *domain, const struct survey_settings *settings, struct capabilities *found)
+enum err survey_token(struct domain *domain, const struct survey_settings *settings,
+                      struct capabilities *found)
 {
 	static const struct survey_settings none;
-	struct survey survey = { .domain = domain, .settings = settings ? settings : &none, .out = found };
+	struct survey survey = { .domain = domain,
+		                 .settings = settings ? settings : &none,
+		                 .out = found };
 	domain_set_held(domain, survey.settings->node_generated, found->held);
 	CK_RV rv = token_mechanisms(domain_token(domain), &survey.offered, &survey.offered_count);
 	if (rv == CKR_OK) {
@@ -199,7 +226,8 @@ enum err survey_token(struct domain *domain, const struct survey_settings *setti
 	return rv == CKR_OK ? ERR_OK : rv == CKR_HOST_MEMORY ? ERR_NO_MEMORY : ERR_TOKEN;
 }
 
-enum err survey_open_and_run(const struct token_config *config, bool has_domain, const struct survey_settings *settings, struct capabilities *found,
+enum err survey_open_and_run(const struct token_config *config, bool has_domain,
+                             const struct survey_settings *settings, struct capabilities *found,
                              struct complaint *why)
 {
 	struct token *token;

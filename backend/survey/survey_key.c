@@ -16,10 +16,11 @@
 struct key_trial {
 	const struct trial_key *key;
 	enum sample_way way;
-	bool tries_mechanisms;     /* false: the key is only made for its sample */
-	bool is_usable;            /* a mechanism works with it */
-	enum key_stage stage;      /* the last one that began */
-	Craton__KeySample *sample; /* once the key was unsealed, also if no mechanism works with it */
+	bool tries_mechanisms; /* false: the key is only made for its sample */
+	bool is_usable;        /* a mechanism works with it */
+	enum key_stage stage;  /* the last one that began */
+	/* once the key was unsealed, also if no mechanism works with it */
+	Craton__KeySample *sample;
 };
 
 /* The smallest useful size. Curves and secrets have only one. */
@@ -27,70 +28,85 @@ static CK_ULONG choose_size(const struct survey *survey, const struct trial_key 
 {
 	CK_ULONG size_min = survey_listed(survey, key->generation).ulMinKeySize;
 	if (key->key_type == CKK_RSA)
-		return size_min > RSA_BITS_MIN && size_min <= RSA_BITS_MAX ? size_min : RSA_BITS_MIN;
+		return size_min > RSA_BITS_MIN && size_min <= RSA_BITS_MAX ? size_min
+		                                                           : RSA_BITS_MIN;
 	return key->key_type == CKK_DSA && size_min > key->size ? 2048 : key->size;
 }
 
 static CK_FLAGS gather_uses(const struct survey *survey, const struct trial_key *key)
 {
-	CK_FLAGS uses = key->is_pair ? 0 : key_type_find(key->key_type)->main_uses; /* Camellia's mechanisms have no rows */
+	/* Camellia's mechanisms have no rows */
+	CK_FLAGS uses = key->is_pair ? 0 : key_type_find(key->key_type)->main_uses;
 	for (size_t i = 0; i < survey->offered_count; i++)
 		if (mechanism_facts(survey->offered[i].type))
 			uses |= survey_uses(survey, survey->offered[i].type, key);
-	if (key->key_type == CKK_AES) /* every token wraps with these, some only under a number of the vendor's */
+	/* every token wraps with these, some only under a number of the vendor's */
+	if (key->key_type == CKK_AES)
 		uses |= CKF_WRAP | CKF_UNWRAP;
 	return uses;
 }
 
-static CK_RV make_key(struct survey *survey, const struct key_trial *trial, Craton__Object **object, Craton__Object **public_object)
+static CK_RV make_key(struct survey *survey, const struct key_trial *trial, Craton__Object **object,
+                      Craton__Object **public_object)
 {
 	const struct trial_key *key = trial->key;
 	const CK_MECHANISM mechanism = { key->generation, NULL, 0 };
 	const struct survey_step step = sample_make_step(survey_key_place(key), trial->way);
 	if (!survey_begin_step(survey, &step, TOKEN_WORK_LONG))
 		return CKR_FUNCTION_NOT_SUPPORTED;
-	if (trial_objects(key, choose_size(survey, key), gather_uses(survey, key), object, public_object) != ERR_OK ||
+	if (trial_objects(key, choose_size(survey, key), gather_uses(survey, key), object,
+	                  public_object) != ERR_OK ||
 	    (trial->way == SAMPLE_OPEN && !trial_make_extractable(*object, false)))
 		return CKR_HOST_MEMORY;
 	if (trial->way == SAMPLE_HELD)
 		return held_generate(survey->domain, *public_object, *object);
-	return key->is_pair ? generate_key_pair(survey->domain, &mechanism, *public_object, *object) : generate_key(survey->domain, &mechanism, *object);
+	return key->is_pair ? generate_key_pair(survey->domain, &mechanism, *public_object, *object)
+	                    : generate_key(survey->domain, &mechanism, *object);
 }
 
 static bool begin_unsealing(struct survey *survey, struct key_trial *trial)
 {
-	const struct survey_step step = sample_unseal_step(survey_key_place(trial->key), trial->way);
+	const struct survey_step step = sample_unseal_step(survey_key_place(trial->key),
+	                                                   trial->way);
 	trial->stage = KEY_STAGE_UNSEAL;
 	return survey_begin_step(survey, &step, TOKEN_WORK_LONG);
 }
 
-static CK_RV ask_questions(struct survey *survey, struct key_trial *trial, const Craton__Object *object, const Craton__Object *public_object)
+static CK_RV ask_questions(struct survey *survey, struct key_trial *trial,
+                           const Craton__Object *object, const Craton__Object *public_object)
 {
 	if (!begin_unsealing(survey, trial))
 		return CKR_FUNCTION_NOT_SUPPORTED;
-	return question_run(survey, trial->key, gather_uses(survey, trial->key), object, public_object, &trial->is_usable);
+	return question_run(survey, trial->key, gather_uses(survey, trial->key), object,
+	                    public_object, &trial->is_usable);
 }
 
-static CK_RV use_loaded(struct survey *survey, struct key_trial *trial, const Craton__Object *object, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key)
+static CK_RV use_loaded(struct survey *survey, struct key_trial *trial,
+                        const Craton__Object *object, CK_SESSION_HANDLE session,
+                        CK_OBJECT_HANDLE key)
 {
 	const struct survey_step step = sample_use_step(survey_key_place(trial->key));
 	CK_RV rv = trial->is_usable || !trial->tries_mechanisms ? CKR_OK : CKR_MECHANISM_INVALID;
 	trial->stage = KEY_STAGE_USE;
 	if (step.mechanism)
-		survey_begin_step(survey, &step, TOKEN_WORK_SHORT); /* sample_create heeds the exclusion */
+		/* sample_create heeds the exclusion */
+		survey_begin_step(survey, &step, TOKEN_WORK_SHORT);
 	trial->sample = sample_create(survey->domain, survey->out, session, object, key);
 	return trial->sample ? rv : CKR_HOST_MEMORY;
 }
 
-static CK_RV load_and_use(struct survey *survey, struct key_trial *trial, const Craton__Object *object, const Craton__Object *public_object)
+static CK_RV load_and_use(struct survey *survey, struct key_trial *trial,
+                          const Craton__Object *object, const Craton__Object *public_object)
 {
 	struct token *token = domain_token(survey->domain);
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE key = 0, public_key = 0;
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG }, &session);
+	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG },
+	                            &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = begin_unsealing(survey, trial) ? unseal_key(survey->domain, session, object, &key) : CKR_FUNCTION_NOT_SUPPORTED;
+	rv = begin_unsealing(survey, trial) ? unseal_key(survey->domain, session, object, &key)
+	                                    : CKR_FUNCTION_NOT_SUPPORTED;
 	if (rv == CKR_OK && public_object)
 		rv = load_public_key(token_module(token), session, public_object, &public_key);
 	if (rv == CKR_OK)
@@ -161,21 +177,25 @@ static CK_RV try_held(struct survey *survey, struct key_trial *trial)
 
 static void note_shortfall(struct survey *survey, const struct key_trial *trial, CK_RV rv)
 {
-	survey->out->shortfalls[survey_key_place(trial->key)] = (struct shortfall){ trial->stage, rv };
-	log_info("backend", "key type not offered failed_step=\"%s\" key=\"%s\" reason=\"%s\"", key_stage_name(trial->stage), trial->key->name,
-	         answer_describe(rv).text);
+	survey->out->shortfalls[survey_key_place(trial->key)] = (struct shortfall){ trial->stage,
+		                                                                    rv };
+	log_info("backend", "key type not offered failed_step=\"%s\" key=\"%s\" reason=\"%s\"",
+	         key_stage_name(trial->stage), trial->key->name, answer_describe(rv).text);
 }
 
 void survey_key(struct survey *survey, const struct trial_key *key)
 {
 	unsigned held = held_named(key->name) & survey->settings->node_generated;
 	held &= ~held_find_lacking(held);
-	struct key_trial trial = { .key = key, .way = held & survey->out->held ? SAMPLE_HELD : SAMPLE_CLOSED, .tries_mechanisms = true };
+	struct key_trial trial = { .key = key,
+		                   .way = held & survey->out->held ? SAMPLE_HELD : SAMPLE_CLOSED,
+		                   .tries_mechanisms = true };
 	CK_RV rv = try_key(survey, &trial);
 	if (rv != CKR_OK && held && trial.way != SAMPLE_HELD)
 		rv = try_held(survey, &trial);
 	if (rv == CKR_OK)
-		survey_offer(survey, key->generation, key->is_pair ? CKF_GENERATE_KEY_PAIR : CKF_GENERATE, key);
+		survey_offer(survey, key->generation,
+		             key->is_pair ? CKF_GENERATE_KEY_PAIR : CKF_GENERATE, key);
 	else if (!survey->is_abandoned)
 		note_shortfall(survey, &trial, rv);
 	keep_sample(survey, trial.sample);

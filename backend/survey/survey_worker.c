@@ -40,14 +40,17 @@ void survey_begin_part(struct survey *survey, uint32_t key)
 {
 	survey->part.number++;
 	survey->part.key = key;
-	survey->is_abandoned = survey->is_abandoned || !send_struct(TOKEN_WORK_LONG, MESSAGE_PART, &survey->part, sizeof survey->part);
+	survey->is_abandoned = survey->is_abandoned ||
+	                       !send_struct(TOKEN_WORK_LONG, MESSAGE_PART, &survey->part,
+	                                    sizeof survey->part);
 }
 
 bool survey_begin_step(struct survey *survey, const struct survey_step *step, enum token_work work)
 {
 	if (capabilities_exclude(survey->out, step))
 		return false;
-	survey->is_abandoned = survey->is_abandoned || !send_struct(work, MESSAGE_STEP, step, sizeof *step);
+	survey->is_abandoned = survey->is_abandoned ||
+	                       !send_struct(work, MESSAGE_STEP, step, sizeof *step);
 	return !survey->is_abandoned;
 }
 
@@ -57,7 +60,8 @@ void survey_save(struct survey *survey)
 	buf_init(&message, WORKER_MESSAGE_SIZE_MAX);
 	buf_add_u8(&message, MESSAGE_FINDINGS);
 	capabilities_write(survey->out, &message);
-	survey->is_abandoned = survey->is_abandoned || !worker_try_send(TOKEN_WORK_LONG, message.data, message.size);
+	survey->is_abandoned = survey->is_abandoned ||
+	                       !worker_try_send(TOKEN_WORK_LONG, message.data, message.size);
 	buf_finish(&message);
 }
 
@@ -108,7 +112,8 @@ void survey_progress_update(struct survey_progress *progress, struct cursor mess
 {
 	struct capabilities found;
 	uint8_t kind = cursor_u8(&message);
-	progress->is_in_step = kind == MESSAGE_STEP && read_struct(&message, &progress->step, sizeof progress->step);
+	progress->is_in_step = kind == MESSAGE_STEP &&
+	                       read_struct(&message, &progress->step, sizeof progress->step);
 	if (kind == MESSAGE_PART)
 		read_struct(&message, &progress->part, sizeof progress->part);
 	if (kind != MESSAGE_FINDINGS || capabilities_read(&message, &found) != ERR_OK)
@@ -122,8 +127,10 @@ struct survey_text survey_describe_part(const struct survey_part *part)
 	struct survey_text out = { "the survey begins, which takes minutes on some tokens" };
 	bool has_key = part->key != NO_TRIAL_KEY;
 	if (part->number)
-		snprintf(out.text, sizeof out.text, "the survey is at part %u of %u (%s %s)", part->number, part->count,
-		         has_key ? sample_kind_name(part->key) : "domain", has_key ? "keys" : "parameters");
+		snprintf(out.text, sizeof out.text, "the survey is at part %u of %u (%s %s)",
+		         part->number, part->count,
+		         has_key ? sample_kind_name(part->key) : "domain",
+		         has_key ? "keys" : "parameters");
 	return out;
 }
 
@@ -152,9 +159,12 @@ struct step_names {
 
 static struct step_names name_step(const struct survey_step *step)
 {
-	struct step_names names = { .key = step->key == NO_TRIAL_KEY ? "none" : sample_kind_name(step->key) };
+	struct step_names names = { .key = step->key == NO_TRIAL_KEY
+		                                   ? "none"
+		                                   : sample_kind_name(step->key) };
 	if (mechanism_name(step->mechanism))
-		snprintf(names.mechanism, sizeof names.mechanism, "%s", mechanism_name(step->mechanism));
+		snprintf(names.mechanism, sizeof names.mechanism, "%s",
+		         mechanism_name(step->mechanism));
 	else
 		snprintf(names.mechanism, sizeof names.mechanism, "0x%lx", step->mechanism);
 	return names;
@@ -189,30 +199,43 @@ static bool is_wanted(void *context)
 static bool resume_survey(void *context, const struct worker_end *end)
 {
 	struct survey_progress *progress = &((struct survey_supervisor *)context)->progress;
-	if (end->outcome == WORKER_CANCELLED || end->outcome == WORKER_KILLED || !survey_progress_exclude(progress))
+	if (end->outcome == WORKER_CANCELLED || end->outcome == WORKER_KILLED ||
+	    !survey_progress_exclude(progress))
 		return false;
 	struct step_names names = name_step(&progress->step);
 	if (end->outcome == WORKER_HUNG)
-		log_error("backend", "token module hung in probe mechanism=%s uses=0x%lx key=\"%s\" do=\"if it is only slow, raise answer_limit and "
-		          "generate_limit in [token]\"", names.mechanism, progress->step.uses, names.key);
+		log_error("backend",
+		          "token module hung in probe mechanism=%s uses=0x%lx key=\"%s\" do=\"if "
+		          "it is only slow, raise answer_limit and "
+		          "generate_limit in [token]\"",
+		          names.mechanism, progress->step.uses, names.key);
 	else
-		log_error("backend", "token module crashed in probe mechanism=%s uses=0x%lx key=\"%s\" ended_by=\"%s\"", names.mechanism, progress->step.uses,
-		          names.key, end->text);
+		log_error("backend",
+		          "token module crashed in probe mechanism=%s uses=0x%lx key=\"%s\" "
+		          "ended_by=\"%s\"",
+		          names.mechanism, progress->step.uses, names.key, end->text);
 	return true;
 }
 
-static enum err explain_failure(const struct survey_supervisor *supervisor, const struct worker_end *end, struct complaint *why)
+static enum err explain_failure(const struct survey_supervisor *supervisor,
+                                const struct worker_end *end, struct complaint *why)
 {
 	const struct survey_failure *failure = &supervisor->failure;
 	if (end->outcome == WORKER_CANCELLED)
 		return ERR_CLOSED;
 	if (failure->err != ERR_OK)
-		return complain(why, failure->err, "%.*s", (int)sizeof failure->why.text, *failure->why.text ? failure->why.text : err_name(failure->err));
+		return complain(why, failure->err, "%.*s", (int)sizeof failure->why.text,
+		                *failure->why.text ? failure->why.text : err_name(failure->err));
 	if (supervisor->progress.found.exclusion_count == EXCLUSIONS_MAX)
-		return complain(why, ERR_TOKEN, "its module crashed or hung %d times during the probe; the log names the mechanisms", EXCLUSIONS_MAX);
+		return complain(why, ERR_TOKEN,
+		                "its module crashed or hung %d times during the probe; the log "
+		                "names the mechanisms",
+		                EXCLUSIONS_MAX);
 	if (end->outcome == WORKER_HUNG)
-		return complain(why, ERR_TOKEN, "its module hangs when a second process opens the token");
-	return complain(why, ERR_TOKEN, "the process that probes the token ended with %s", end->text);
+		return complain(why, ERR_TOKEN,
+		                "its module hangs when a second process opens the token");
+	return complain(why, ERR_TOKEN, "the process that probes the token ended with %s",
+	                end->text);
 }
 
 enum err survey_run(const struct survey_job *job, struct capabilities *found, struct complaint *why)
@@ -220,11 +243,18 @@ enum err survey_run(const struct survey_job *job, struct capabilities *found, st
 	char *arguments[] = { "cratond", WORKER_VERB, NULL };
 	struct survey_supervisor supervisor = { .job = job, .progress.found = *found };
 	struct worker_job worker = {
-		.arguments = arguments, .write_request = write_request, .receive = receive_message, .is_wanted = is_wanted, .resume = resume_survey, .context = &supervisor,
+		.arguments = arguments,
+		.write_request = write_request,
+		.receive = receive_message,
+		.is_wanted = is_wanted,
+		.resume = resume_survey,
+		.context = &supervisor,
 	};
 	struct worker_end end;
 	memcpy(worker.limits_ms, job->settings->limits_ms, sizeof worker.limits_ms);
 	enum err err = worker_run(&worker, &end, why);
 	*found = supervisor.progress.found;
-	return err != ERR_OK || found->keys_tried == TRIED_ALL ? err : explain_failure(&supervisor, &end, why);
+	return err != ERR_OK || found->keys_tried == TRIED_ALL
+	               ? err
+	               : explain_failure(&supervisor, &end, why);
 }

@@ -20,10 +20,12 @@ static const CK_ATTRIBUTE *find_attribute(const struct adapted *template_, CK_AT
 bool adapted_has_flag(const struct adapted *template_, CK_ATTRIBUTE_TYPE type, bool value)
 {
 	const CK_ATTRIBUTE *flag = find_attribute(template_, type);
-	return flag && flag->ulValueLen == sizeof(CK_BBOOL) && !*(const CK_BBOOL *)flag->pValue == !value;
+	return flag && flag->ulValueLen == sizeof(CK_BBOOL) &&
+	       !*(const CK_BBOOL *)flag->pValue == !value;
 }
 
-CK_ULONG adapted_get_number(const struct adapted *template_, CK_ATTRIBUTE_TYPE type, CK_ULONG otherwise)
+CK_ULONG adapted_get_number(const struct adapted *template_, CK_ATTRIBUTE_TYPE type,
+                            CK_ULONG otherwise)
 {
 	const CK_ATTRIBUTE *number = find_attribute(template_, type);
 	if (number && number->ulValueLen == sizeof otherwise)
@@ -48,8 +50,10 @@ static void set_flag(struct adapted *template_, CK_ATTRIBUTE_TYPE type, bool val
 	template_->list[place] = (CK_ATTRIBUTE){ type, value ? &yes : &no, sizeof yes };
 }
 
-/* A flag that the token takes with one value only is named also where the caller left it out: the token's default may be the other value. */
-void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_CLASS class, const CK_ATTRIBUTE *list, CK_ULONG count)
+/* A flag that the token takes with one value only is named also where the caller left it out: the
+ * token's default may be the other value. */
+void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_CLASS class,
+                    const CK_ATTRIBUTE *list, CK_ULONG count)
 {
 	assert(count <= ADAPTED_MAX - ADDED_MAX);
 	adapt_count++;
@@ -59,7 +63,8 @@ void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_
 	bool is_key = class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY;
 	if (is_key && !find_attribute(out, CKA_PRIVATE))
 		set_flag(out, CKA_PRIVATE, true);
-	if (is_key && (class == CKO_SECRET_KEY ? traits->hides_secrets : traits->hides_private_keys))
+	if (is_key &&
+	    (class == CKO_SECRET_KEY ? traits->hides_secrets : traits->hides_private_keys))
 		set_flag(out, CKA_SENSITIVE, true);
 	if (class == CKO_PUBLIC_KEY && traits->public_keys != PUBLIC_KEYS_EITHER)
 		set_flag(out, CKA_PRIVATE, traits->public_keys == PUBLIC_KEYS_PRIVATE);
@@ -71,29 +76,36 @@ void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_
 
 /* ---- calls */
 
-/* Some tokens have their rule for CKA_PRIVATE only where they generate a public key, which is too slow to try when the token is opened, or do not take
- * the key that is tried then. So a refused template is tried once with the other value: a public key has nothing to hide. False: there is nothing to try. */
+/* Some tokens have their rule for CKA_PRIVATE only where they generate a public key, which is too
+ * slow to try when the token is opened, or do not take the key that is tried then. So a refused
+ * template is tried once with the other value: a public key has nothing to hide. False: there is
+ * nothing to try. */
 static bool flip_private(struct adapted *public_half, const struct traits *traits, CK_RV rv)
 {
-	bool is_refused = rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT || rv == CKR_ATTRIBUTE_READ_ONLY;
-	if (!is_refused || traits->public_keys != PUBLIC_KEYS_EITHER || !find_attribute(public_half, CKA_PRIVATE))
+	bool is_refused = rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT ||
+	                  rv == CKR_ATTRIBUTE_READ_ONLY;
+	if (!is_refused || traits->public_keys != PUBLIC_KEYS_EITHER ||
+	    !find_attribute(public_half, CKA_PRIVATE))
 		return false;
 	set_flag(public_half, CKA_PRIVATE, adapted_has_flag(public_half, CKA_PRIVATE, false));
 	return true;
 }
 
-CK_RV module_create_object(const struct module *module, CK_SESSION_HANDLE session, const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
+CK_RV module_create_object(const struct module *module, CK_SESSION_HANDLE session,
+                           const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	struct adapted template_;
 	adapt_template(&template_, &module->traits, CKO_DATA, list, count);
 	CK_RV rv = module->p11->C_CreateObject(session, template_.list, template_.count, out);
 	bool is_public = adapted_get_number(&template_, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY;
-	if (is_public && flip_private(&template_, &module->traits, rv) && module->p11->C_CreateObject(session, template_.list, template_.count, out) == CKR_OK)
+	if (is_public && flip_private(&template_, &module->traits, rv) &&
+	    module->p11->C_CreateObject(session, template_.list, template_.count, out) == CKR_OK)
 		return CKR_OK;
 	return rv;
 }
 
-CK_RV module_generate_key(const struct module *module, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, const CK_ATTRIBUTE *list, CK_ULONG count,
+CK_RV module_generate_key(const struct module *module, CK_SESSION_HANDLE session,
+                          CK_MECHANISM *mechanism, const CK_ATTRIBUTE *list, CK_ULONG count,
                           CK_OBJECT_HANDLE *out)
 {
 	struct adapted template_;
@@ -101,37 +113,49 @@ CK_RV module_generate_key(const struct module *module, CK_SESSION_HANDLE session
 	return module->p11->C_GenerateKey(session, mechanism, template_.list, template_.count, out);
 }
 
-CK_RV module_generate_pair(const struct module *module, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, const CK_ATTRIBUTE *public_list, CK_ULONG public_count,
-                           const CK_ATTRIBUTE *private_list, CK_ULONG private_count, CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
+CK_RV module_generate_pair(const struct module *module, CK_SESSION_HANDLE session,
+                           CK_MECHANISM *mechanism, const CK_ATTRIBUTE *public_list,
+                           CK_ULONG public_count, const CK_ATTRIBUTE *private_list,
+                           CK_ULONG private_count, CK_OBJECT_HANDLE *public_key,
+                           CK_OBJECT_HANDLE *private_key)
 {
 	CK_C_GenerateKeyPair generate = module->p11->C_GenerateKeyPair;
 	struct adapted public_half, private_half;
 	adapt_template(&public_half, &module->traits, CKO_PUBLIC_KEY, public_list, public_count);
-	adapt_template(&private_half, &module->traits, CKO_PRIVATE_KEY, private_list, private_count);
+	adapt_template(&private_half, &module->traits, CKO_PRIVATE_KEY, private_list,
+	               private_count);
 	set_flag(&private_half, CKA_SENSITIVE, true);
-	CK_RV rv = generate(session, mechanism, public_half.list, public_half.count, private_half.list, private_half.count, public_key, private_key);
+	CK_RV rv = generate(session, mechanism, public_half.list, public_half.count,
+	                    private_half.list, private_half.count, public_key, private_key);
 	if (flip_private(&public_half, &module->traits, rv) &&
-	    generate(session, mechanism, public_half.list, public_half.count, private_half.list, private_half.count, public_key, private_key) == CKR_OK)
+	    generate(session, mechanism, public_half.list, public_half.count, private_half.list,
+	             private_half.count, public_key, private_key) == CKR_OK)
 		return CKR_OK;
 	return rv;
 }
 
-CK_RV module_derive_key(const struct module *module, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE base, const CK_ATTRIBUTE *list,
+CK_RV module_derive_key(const struct module *module, CK_SESSION_HANDLE session,
+                        CK_MECHANISM *mechanism, CK_OBJECT_HANDLE base, const CK_ATTRIBUTE *list,
                         CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	struct adapted template_;
 	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, list, count);
-	return module->p11->C_DeriveKey(session, mechanism, base, template_.list, template_.count, out);
+	return module->p11->C_DeriveKey(session, mechanism, base, template_.list, template_.count,
+	                                out);
 }
 
-CK_RV module_copy_object(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE object, const CK_ATTRIBUTE *list,
+CK_RV module_copy_object(const struct module *module, CK_SESSION_HANDLE session,
+                         CK_OBJECT_CLASS class, CK_OBJECT_HANDLE object, const CK_ATTRIBUTE *list,
                          CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	struct adapted template_;
 	bool is_public = class == CKO_PUBLIC_KEY;
-	adapt_template(&template_, &module->traits, is_public ? class : CKO_DATA, list, count); /* another key has the flags that the token wants already */
+	/* another key has the flags that the token wants already */
+	adapt_template(&template_, &module->traits, is_public ? class : CKO_DATA, list, count);
 	CK_RV rv = module->p11->C_CopyObject(session, object, template_.list, template_.count, out);
-	if (is_public && flip_private(&template_, &module->traits, rv) && module->p11->C_CopyObject(session, object, template_.list, template_.count, out) == CKR_OK)
+	if (is_public && flip_private(&template_, &module->traits, rv) &&
+	    module->p11->C_CopyObject(session, object, template_.list, template_.count, out) ==
+	            CKR_OK)
 		return CKR_OK;
 	return rv;
 }

@@ -7,7 +7,8 @@
 #include <string.h>
 
 #define THREADS_MAX 64
-#define SCORE_SLOW 3 /* a thread that was preempted makes one run slow, but not several in a row */
+/* a thread that was preempted makes one run slow, but not several in a row */
+#define SCORE_SLOW 3
 #define SCORE_MAX 6
 #define MADE_MAX 2
 
@@ -44,7 +45,8 @@ static bool is_slow(const struct job_timer *timer)
 /* Of two updates at the same time one may be lost. */
 static void record_time(struct job_timer *timer, int64_t begun_us)
 {
-	int score = atomic_load_explicit(&timer->score, memory_order_relaxed) + (clock_us() - begun_us > JOB_SLOW_US ? 1 : -1);
+	int score = atomic_load_explicit(&timer->score, memory_order_relaxed) +
+	            (clock_us() - begun_us > JOB_SLOW_US ? 1 : -1);
 	if (score >= 0 && score <= SCORE_MAX)
 		atomic_store_explicit(&timer->score, score, memory_order_relaxed);
 }
@@ -112,7 +114,8 @@ static struct job_thread *hand_over(struct background *background, const struct 
 	return thread;
 }
 
-static struct job make_job(struct job_timer *timer, void (*run)(void *), const void *argument, size_t size)
+static struct job make_job(struct job_timer *timer, void (*run)(void *), const void *argument,
+                           size_t size)
 {
 	struct job job = { .run = run, .timer = timer };
 	assert(size <= sizeof job.argument);
@@ -120,7 +123,8 @@ static struct job make_job(struct job_timer *timer, void (*run)(void *), const v
 	return job;
 }
 
-void background_run(struct background *background, struct job_timer *timer, void (*run)(void *argument), const void *argument, size_t size)
+void background_run(struct background *background, struct job_timer *timer,
+                    void (*run)(void *argument), const void *argument, size_t size)
 {
 	struct job job = make_job(timer, run, argument, size);
 	if (!may_hand_over(background, timer) || !hand_over(background, &job))
@@ -182,13 +186,16 @@ struct used_session {
 	CK_OBJECT_HANDLE made[MADE_MAX];
 };
 
-/* A session that the pool has closed, or lost in a restart, has taken its objects with it. So does one that is closed here after a failure. */
+/* A session that the pool has closed, or lost in a restart, has taken its objects with it. So does
+ * one that is closed here after a failure. */
 static void clear_session(struct used_session *used, CK_RV rv)
 {
 	if (used->ticket && token_take_up(used->token, used->ticket, &used->session) != CKR_OK)
 		return;
 	for (size_t i = 0; i < MADE_MAX; i++)
-		if (used->made[i] && token_functions(used->token)->C_DestroyObject(used->session, used->made[i]) != CKR_OK)
+		if (used->made[i] &&
+		    token_functions(used->token)->C_DestroyObject(used->session, used->made[i]) !=
+		            CKR_OK)
 			rv = CKR_FUNCTION_FAILED;
 	token_return(used->token, used->session, rv);
 }
@@ -198,7 +205,8 @@ static void run_clearing(void *argument)
 	clear_session(argument, CKR_OK);
 }
 
-void background_return_session(struct background *background, CK_SESSION_HANDLE session, CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count)
+void background_return_session(struct background *background, CK_SESSION_HANDLE session, CK_RV rv,
+                               const CK_OBJECT_HANDLE *made, size_t count)
 {
 	static struct job_timer timer;
 	struct used_session used = { .token = background->token, .session = session };
@@ -217,7 +225,8 @@ void background_return_session(struct background *background, CK_SESSION_HANDLE 
 
 /* ---- overlaps */
 
-static CK_RV run_overlap(const struct overlap *overlap, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
+static CK_RV run_overlap(const struct overlap *overlap, CK_SESSION_HANDLE session,
+                         CK_OBJECT_HANDLE *temporary)
 {
 	int64_t begun_us = clock_us();
 	CK_RV rv = overlap->run(overlap->context, session, temporary);
@@ -231,7 +240,8 @@ static void run_on_spare_session(void *argument)
 	struct overlap *overlap = *(struct overlap **)argument;
 	struct background *background = overlap->background;
 	struct used_session used = { .token = background->token };
-	bool has_session = token_borrow_for(used.token, &(struct token_need){ .is_spare = true }, &used.session) == CKR_OK;
+	bool has_session = token_borrow_for(used.token, &(struct token_need){ .is_spare = true },
+	                                    &used.session) == CKR_OK;
 	CK_RV rv = has_session ? run_overlap(overlap, used.session, &used.made[0]) : CKR_OK;
 	pthread_mutex_lock(&background->lock);
 	overlap->state = has_session && rv == CKR_OK ? OVERLAP_DONE : OVERLAP_DUE;
@@ -246,7 +256,8 @@ void overlap_begin(struct background *background, struct overlap *overlap)
 	struct job job = make_job(NULL, run_on_spare_session, &overlap, sizeof(struct overlap *));
 	overlap->background = background;
 	overlap->state = OVERLAP_RUNNING;
-	overlap->thread = may_hand_over(background, overlap->timer) ? hand_over(background, &job) : NULL;
+	overlap->thread = may_hand_over(background, overlap->timer) ? hand_over(background, &job)
+	                                                            : NULL;
 	if (!overlap->thread)
 		overlap->state = OVERLAP_DUE;
 }
@@ -269,6 +280,8 @@ CK_RV overlap_end(struct overlap *overlap, CK_SESSION_HANDLE session)
 	if (overlap->state == OVERLAP_DONE)
 		return CKR_OK;
 	CK_RV rv = run_overlap(overlap, session, &temporary);
-	CK_RV destroyed = temporary ? token_functions(overlap->background->token)->C_DestroyObject(session, temporary) : CKR_OK;
+	CK_RV destroyed = temporary ? token_functions(overlap->background->token)
+	                                      ->C_DestroyObject(session, temporary)
+	                            : CKR_OK;
 	return rv == CKR_OK ? destroyed : rv;
 }

@@ -12,11 +12,14 @@ static char application[] = "Craton HA";
 
 /* The first attributes of each template: what it is found by. */
 #define FIND_COUNT 2
-#define NAME(label)                      \
+#define NAME(label) \
 	{ CKA_TOKEN, &yes, sizeof yes }, \
-	{ CKA_LABEL, (void *)(uintptr_t)(label), strlen(label) }
+	{ \
+		CKA_LABEL, (void *)(uintptr_t)(label), strlen(label) \
+	}
 
-static CK_RV find_objects(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *label, CK_OBJECT_HANDLE found[FOUND_MAX], CK_ULONG *count)
+static CK_RV find_objects(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *label,
+                          CK_OBJECT_HANDLE found[FOUND_MAX], CK_ULONG *count)
 {
 	CK_ATTRIBUTE name[FIND_COUNT] = { NAME(label) };
 	*count = 0;
@@ -28,13 +31,16 @@ static CK_RV find_objects(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, cons
 	return rv == CKR_OK ? rv_final : rv;
 }
 
-static bool read_value(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE wanted)
+static bool read_value(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
+                       CK_ATTRIBUTE wanted)
 {
-	return p11->C_GetAttributeValue(session, object, &wanted, 1) == CKR_OK && wanted.ulValueLen == VALUE_SIZE;
+	return p11->C_GetAttributeValue(session, object, &wanted, 1) == CKR_OK &&
+	       wanted.ulValueLen == VALUE_SIZE;
 }
 
 /* One that is not ours, or was left half-written, is as good as none. */
-static void read_one(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, struct marker *out)
+static void read_one(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
+                     struct marker *out)
 {
 	uint8_t value[VALUE_SIZE];
 	if (!read_value(p11, session, object, (CK_ATTRIBUTE){ CKA_ID, value, sizeof value }) &&
@@ -48,7 +54,8 @@ static void read_one(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT
 	out->number = number;
 }
 
-CK_RV marker_read(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *label, struct marker *out)
+CK_RV marker_read(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *label,
+                  struct marker *out)
 {
 	CK_OBJECT_HANDLE found[FOUND_MAX];
 	CK_ULONG count;
@@ -59,26 +66,38 @@ CK_RV marker_read(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *
 	return rv;
 }
 
-/* A data object, or else a key that is used for nothing and has the value as its id: some tokens keep only keys. */
-static CK_RV make_object(const struct module *module, CK_SESSION_HANDLE session, const char *label, uint8_t value[VALUE_SIZE])
+/* A data object, or else a key that is used for nothing and has the value as its id: some tokens
+ * keep only keys. */
+static CK_RV make_object(const struct module *module, CK_SESSION_HANDLE session, const char *label,
+                         uint8_t value[VALUE_SIZE])
 {
 	CK_OBJECT_HANDLE made;
 	CK_ULONG size = 32;
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
 	CK_ATTRIBUTE data[] = {
-		NAME(label), { CKA_CLASS, &class_data, sizeof class_data }, { CKA_APPLICATION, application, sizeof application - 1 },
-		{ CKA_PRIVATE, &yes, sizeof yes }, { CKA_VALUE, value, VALUE_SIZE },
+		NAME(label),
+		{ CKA_CLASS, &class_data, sizeof class_data },
+		{ CKA_APPLICATION, application, sizeof application - 1 },
+		{ CKA_PRIVATE, &yes, sizeof yes },
+		{ CKA_VALUE, value, VALUE_SIZE },
 	};
 	CK_ATTRIBUTE key[] = {
-		NAME(label), { CKA_PRIVATE, &yes, sizeof yes }, { CKA_SENSITIVE, &yes, sizeof yes }, { CKA_VALUE_LEN, &size, sizeof size }, { CKA_ID, value, VALUE_SIZE },
+		NAME(label),
+		{ CKA_PRIVATE, &yes, sizeof yes },
+		{ CKA_SENSITIVE, &yes, sizeof yes },
+		{ CKA_VALUE_LEN, &size, sizeof size },
+		{ CKA_ID, value, VALUE_SIZE },
 	};
-	if (module_create_object(module, session, data, sizeof data / sizeof *data, &made) == CKR_OK)
+	if (module_create_object(module, session, data, sizeof data / sizeof *data, &made) ==
+	    CKR_OK)
 		return CKR_OK;
-	return module_generate_key(module, session, &generation, key, sizeof key / sizeof *key, &made);
+	return module_generate_key(module, session, &generation, key, sizeof key / sizeof *key,
+	                           &made);
 }
 
 /* The new one first: a process that is killed in between leaves two, of which the higher counts. */
-CK_RV marker_write(const struct module *module, CK_SESSION_HANDLE session, const char *label, const struct marker *marker)
+CK_RV marker_write(const struct module *module, CK_SESSION_HANDLE session, const char *label,
+                   const struct marker *marker)
 {
 	CK_FUNCTION_LIST *p11 = module->p11;
 	CK_OBJECT_HANDLE found[FOUND_MAX];

@@ -20,8 +20,8 @@ static int width(const unsigned char *text, size_t size_max)
 	return (int)p11_kit_space_strlen(text, size_max);
 }
 
-/* What is on the disk afterwards need not be what was loaded. By another name than its path p11-kit finds it in a folder of its own: then only
- * what is there afterwards is known. */
+/* What is on the disk afterwards need not be what was loaded. By another name than its path p11-kit
+ * finds it in a folder of its own: then only what is there afterwards is known. */
 static void identify_files(struct module *module, const uint8_t before[SHA256_SIZE])
 {
 	uint8_t now[SHA256_SIZE], found[SHA256_SIZE], objects[SHA256_SIZE];
@@ -32,8 +32,10 @@ static void identify_files(struct module *module, const uint8_t before[SHA256_SI
 	objects_identify(objects);
 	const char *entry_point = module->entry_point ? module->entry_point : "";
 	bool is_same = memcmp(before, now, sizeof now) == 0;
-	struct bytes parts[] = { { found, sizeof found }, { objects, sizeof objects }, { entry_point, strlen(entry_point) },
-	                         { never.bytes, is_same ? 0 : sizeof never.bytes } };
+	struct bytes parts[] = { { found, sizeof found },
+		                 { objects, sizeof objects },
+		                 { entry_point, strlen(entry_point) },
+		                 { never.bytes, is_same ? 0 : sizeof never.bytes } };
 	sha256(parts, sizeof parts / sizeof *parts, module->files);
 	free(path);
 }
@@ -53,20 +55,23 @@ static void *find_symbol(const struct module *module, const char *name)
 static bool are_in_one_file(const void *symbol, const void *other)
 {
 	Dl_info first, second;
-	return symbol && other && dladdr(symbol, &first) && dladdr(other, &second) && first.dli_fbase == second.dli_fbase;
+	return symbol && other && dladdr(symbol, &first) && dladdr(other, &second) &&
+	       first.dli_fbase == second.dli_fbase;
 }
 
-/* The C_GetInterface that belongs to the module's function list: FC_GetInterface for FC_GetFunctionList. A module that wraps another may link one,
- * which would bypass the wrapper. */
+/* The C_GetInterface that belongs to the module's function list: FC_GetInterface for
+ * FC_GetFunctionList. A module that wraps another may link one, which would bypass the wrapper. */
 static CK_C_GetInterface find_get_interface(const struct module *module)
 {
-	const char *entry_point = module->standard && module->entry_point ? module->entry_point : "C_" GET_LIST;
+	const char *entry_point = module->standard && module->entry_point ? module->entry_point
+	                                                                  : "C_" GET_LIST;
 	const char *ending = strstr(entry_point, GET_LIST);
 	char name[NAMES_SIZE];
 	CK_C_GetInterface get_interface = NULL;
 	if (!ending)
 		return NULL;
-	snprintf(name, sizeof name, "%.*sGetInterface%s", (int)(ending - entry_point), entry_point, ending + strlen(GET_LIST));
+	snprintf(name, sizeof name, "%.*sGetInterface%s", (int)(ending - entry_point), entry_point,
+	         ending + strlen(GET_LIST));
 	void *symbol = find_symbol(module, name);
 	if (are_in_one_file(symbol, find_symbol(module, entry_point)))
 		memcpy((void *)&get_interface, (const void *)&symbol, sizeof get_interface);
@@ -80,14 +85,19 @@ static const CK_FUNCTION_LIST_3_2 *find_3_2_functions(const struct module *modul
 	CK_UTF8CHAR name[] = "PKCS 11";
 	CK_VERSION version = { 3, 2 };
 	CK_INTERFACE *found = NULL;
-	if (!get_interface || get_interface(name, &version, &found, 0) != CKR_OK || !found || !found->pFunctionList)
+	if (!get_interface || get_interface(name, &version, &found, 0) != CKR_OK || !found ||
+	    !found->pFunctionList)
 		return NULL;
 	const CK_VERSION *given = found->pFunctionList;
-	const CK_FUNCTION_LIST_3_2 *list = given->major == 3 && given->minor >= 2 ? found->pFunctionList : NULL;
-	return list && list->C_GetInfo && list->C_EncapsulateKey && list->C_DecapsulateKey ? list : NULL;
+	const CK_FUNCTION_LIST_3_2 *list = given->major == 3 && given->minor >= 2
+	                                           ? found->pFunctionList
+	                                           : NULL;
+	return list && list->C_GetInfo && list->C_EncapsulateKey && list->C_DecapsulateKey ? list
+	                                                                                   : NULL;
 }
 
-/* p11-kit knows C_GetFunctionList only. Another list of the same file is not managed by it, so one process can start that only once at a time. */
+/* p11-kit knows C_GetFunctionList only. Another list of the same file is not managed by it, so one
+ * process can start that only once at a time. */
 static enum err use_entry_point(struct module *module, struct complaint *complaint)
 {
 	CK_FUNCTION_LIST *list = NULL;
@@ -100,8 +110,10 @@ static enum err use_entry_point(struct module *module, struct complaint *complai
 		return ERR_OK;
 	}
 	module_close(module);
-	complain(complaint, ERR_CONFIG, "the PKCS#11 module %s has no function %s that gives a function list; check entry_point in [token]", module->path,
-	         module->entry_point);
+	complain(complaint, ERR_CONFIG,
+	         "the PKCS#11 module %s has no function %s that gives a function list; check "
+	         "entry_point in [token]",
+	         module->path, module->entry_point);
 	return ERR_CONFIG;
 }
 
@@ -114,43 +126,55 @@ enum err module_load_file(struct module *module, struct complaint *complaint)
 		                "module = /usr/lib/softhsm/libsofthsm2.so");
 	p11_kit_be_quiet();
 	file_identify(module->path, before);
-	/* Managed by p11-kit: initialised with CKF_OS_LOCKING_OK, once for all who load it in this process. */
+	/* Managed by p11-kit: initialised with CKF_OS_LOCKING_OK, once for all who load it in this
+	 * process. */
 	module->p11 = p11_kit_module_load(module->path, P11_KIT_MODULE_CRITICAL);
 	if (!module->p11) {
 		const char *why = p11_kit_message();
-		return complain(complaint, module->has_worked ? ERR_TOKEN : ERR_CONFIG, "the PKCS#11 module %s can't be loaded: %s; check module in [token]",
-		                module->path, why ? why : "it is not a PKCS#11 module");
+		return complain(
+			complaint, module->has_worked ? ERR_TOKEN : ERR_CONFIG,
+			"the PKCS#11 module %s can't be loaded: %s; check module in [token]",
+			module->path, why ? why : "it is not a PKCS#11 module");
 	}
 	identify_files(module, before);
-	enum err err = module->entry_point && *module->entry_point ? use_entry_point(module, complaint) : ERR_OK;
+	enum err err = module->entry_point && *module->entry_point
+	                       ? use_entry_point(module, complaint)
+	                       : ERR_OK;
 	if (err == ERR_OK)
 		module->p11_3_2 = find_3_2_functions(module);
 	return err;
 }
 
-/* A module may find out here already that its device is away; if it never started, all else is how it was set up. */
+/* A module may find out here already that its device is away; if it never started, all else is how
+ * it was set up. */
 static bool is_device(CK_RV rv)
 {
 	return rv == CKR_DEVICE_ERROR || rv == CKR_DEVICE_REMOVED || rv == CKR_TOKEN_NOT_PRESENT;
 }
 
-/* The standard's arguments with a text in place of pReserved. NSS's softokn, for which that was invented, has a field more, which is NULL. */
+/* The standard's arguments with a text in place of pReserved. NSS's softokn, for which that was
+ * invented, has a field more, which is NULL. */
 struct init_arguments {
 	CK_C_INITIALIZE_ARGS standard;
 	void *reserved;
 };
 
-/* Without a text p11-kit gives its own arguments. It hands ours on as they are, and still calls the module once per process. */
+/* Without a text p11-kit gives its own arguments. It hands ours on as they are, and still calls the
+ * module once per process. */
 static CK_RV initialize(const struct module *module)
 {
 	const char *text = module->init_arguments;
-	struct init_arguments arguments = { .standard = { .flags = CKF_OS_LOCKING_OK, .pReserved = (void *)(uintptr_t)text } };
+	struct init_arguments arguments = { .standard = { .flags = CKF_OS_LOCKING_OK,
+		                                          .pReserved = (void *)(uintptr_t)text } };
 	if (text && !*text)
 		arguments.standard.pReserved = NULL;
-	return arguments.standard.pReserved || module->standard ? module->p11->C_Initialize(&arguments) : p11_kit_module_initialize(module->p11);
+	return arguments.standard.pReserved || module->standard
+	               ? module->p11->C_Initialize(&arguments)
+	               : p11_kit_module_initialize(module->p11);
 }
 
-/* A proxy may give each function list a state of its own. Sessions of the started list mean nothing to the other then. */
+/* A proxy may give each function list a state of its own. Sessions of the started list mean nothing
+ * to the other then. */
 static bool has_separate_3_2_state(const struct module *module)
 {
 	CK_INFO info;
@@ -177,7 +201,9 @@ static enum err parse_uri(const struct module *module, P11KitUri **out, struct c
 	}
 	p11_kit_uri_free(uri);
 	/* The URI itself is not repeated: it may hold a PIN. */
-	return complain(complaint, ERR_CONFIG, "uri in [token] is not a valid PKCS#11 URI: %s; write for example uri = pkcs11:token=NAME",
+	return complain(complaint, ERR_CONFIG,
+	                "uri in [token] is not a valid PKCS#11 URI: %s; write for example uri = "
+	                "pkcs11:token=NAME",
 	                wrong);
 }
 
@@ -219,7 +245,8 @@ static CK_RV list_slots(const struct module *module, CK_SLOT_ID **slots, CK_ULON
 	return rv;
 }
 
-static bool slot_matches(const struct module *module, P11KitUri *uri, CK_SLOT_ID slot, CK_TOKEN_INFO *info, CK_SLOT_INFO *slot_info)
+static bool slot_matches(const struct module *module, P11KitUri *uri, CK_SLOT_ID slot,
+                         CK_TOKEN_INFO *info, CK_SLOT_INFO *slot_info)
 {
 	CK_SLOT_ID wanted = p11_kit_uri_get_slot_id(uri);
 	return module->p11->C_GetSlotInfo(slot, slot_info) == CKR_OK &&
@@ -234,7 +261,8 @@ static void name_token(char names[NAMES_SIZE], const CK_TOKEN_INFO *info)
 	size_t used = strlen(names);
 	snprintf(names + used, NAMES_SIZE - used, "%s\"%.*s\" (serial %.*s)", used ? ", " : "",
 	         width(info->label, sizeof info->label), (const char *)info->label,
-	         width(info->serialNumber, sizeof info->serialNumber), (const char *)info->serialNumber);
+	         width(info->serialNumber, sizeof info->serialNumber),
+	         (const char *)info->serialNumber);
 }
 
 enum err module_choose(struct module *module, struct complaint *complaint)
@@ -274,27 +302,39 @@ enum err module_choose(struct module *module, struct complaint *complaint)
 	if (found == 1)
 		return ERR_OK;
 	if (found > 1)
-		return complain(complaint, ERR_CONFIG, "more than one token of %s matches %s: %s; make uri in [token] say which, "
-		                "for example with ;serial=", module->path, text, matching);
+		return complain(
+			complaint, ERR_CONFIG,
+			"more than one token of %s matches %s: %s; make uri in [token] say which, "
+			"for example with ;serial=",
+			module->path, text, matching);
 	/* One that does not answer may be ours. */
-	return complain(complaint, count && !is_silent ? ERR_NOT_FOUND : ERR_CLOSED, "no token of %s matches %s; %s%s", module->path, text,
-	                *present ? "set uri in [token]; there is " : "it has no initialised token: initialise one, or check the module's own configuration",
+	return complain(complaint, count && !is_silent ? ERR_NOT_FOUND : ERR_CLOSED,
+	                "no token of %s matches %s; %s%s", module->path, text,
+	                *present ? "set uri in [token]; there is "
+	                         : "it has no initialised token: initialise one, or check the "
+	                           "module's own configuration",
 	                present);
 }
 
 CK_RV module_recognize(const struct module *module, CK_TOKEN_INFO *now)
 {
 	CK_RV rv = module->p11->C_GetTokenInfo(module->slot, now);
-	if (rv == CKR_OK && memcmp(now->serialNumber, module->info.serialNumber, sizeof now->serialNumber) != 0)
+	if (rv == CKR_OK &&
+	    memcmp(now->serialNumber, module->info.serialNumber, sizeof now->serialNumber) != 0)
 		rv = CKR_TOKEN_NOT_RECOGNIZED;
 	return rv;
 }
 
-enum err module_load(const struct token_config *config, struct module *out, struct complaint *complaint)
+enum err module_load(const struct token_config *config, struct module *out,
+                     struct complaint *complaint)
 {
 	*out = (struct module){
-		.path = config->module, .entry_point = config->entry_point, .uri = config->uri, .init_arguments = config->init_arguments,
-		.wrap_mechanism = config->wrap_mechanism, .has_worked = config->has_worked,
+		.path = config->module,
+		.entry_point = config->entry_point,
+		.uri = config->uri,
+		.init_arguments = config->init_arguments,
+		.wrap_mechanism = config->wrap_mechanism,
+		.has_worked = config->has_worked,
 	};
 	return module_load_file(out, complaint);
 }
@@ -322,12 +362,16 @@ enum err module_restart(struct module *module, struct complaint *complaint)
 		module->p11_3_2 = NULL;
 	if (module->is_started)
 		return ERR_OK;
-	return complain(complaint, is_device(rv) || module->is_known || module->has_worked ? ERR_TOKEN : ERR_CONFIG,
-	                "the PKCS#11 module %s does not start: %s; check its own configuration%s", module->path, answer_describe(rv).text,
+	return complain(complaint,
+	                is_device(rv) || module->is_known || module->has_worked ? ERR_TOKEN
+	                                                                        : ERR_CONFIG,
+	                "the PKCS#11 module %s does not start: %s; check its own configuration%s",
+	                module->path, answer_describe(rv).text,
 	                rv == CKR_ARGUMENTS_BAD ? ", and init_arguments in [token]" : "");
 }
 
-enum err module_open(const struct token_config *config, struct module *out, struct complaint *complaint)
+enum err module_open(const struct token_config *config, struct module *out,
+                     struct complaint *complaint)
 {
 	enum err err = module_load(config, out, complaint);
 	if (err == ERR_OK)
@@ -349,38 +393,51 @@ void module_close(struct module *module)
 	module->p11_3_2 = NULL;
 }
 
-enum err module_complain(const struct module *module, struct complaint *complaint, const char *what, CK_RV rv)
+enum err module_complain(const struct module *module, struct complaint *complaint, const char *what,
+                         CK_RV rv)
 {
 	enum err err = rv == CKR_HOST_MEMORY ? ERR_NO_MEMORY : ERR_TOKEN;
 	if (module->is_brief)
 		return complain(complaint, err, "%s: %s", what, answer_describe(rv).text);
 	return complain(complaint, err, "token \"%.*s\" of %s: %s: %s",
-	                width(module->info.label, sizeof module->info.label), (const char *)module->info.label,
-	                module->path, what, answer_describe(rv).text);
+	                width(module->info.label, sizeof module->info.label),
+	                (const char *)module->info.label, module->path, what,
+	                answer_describe(rv).text);
 }
 
-enum err module_complain_unfit(const struct module *module, struct complaint *complaint, const char *what, CK_RV rv)
+enum err module_complain_unfit(const struct module *module, struct complaint *complaint,
+                               const char *what, CK_RV rv)
 {
-	bool is_permanent = answer_classify(rv) == ANSWER_CALL || rv == CKR_USER_NOT_LOGGED_IN; /* right after the login: this user may not do it */
+	/* right after the login: this user may not do it */
+	bool is_permanent = answer_classify(rv) == ANSWER_CALL || rv == CKR_USER_NOT_LOGGED_IN;
 	if (module->has_worked || !is_permanent)
 		return module_complain(module, complaint, what, rv);
 	if (module->is_brief)
 		return complain(complaint, ERR_CONFIG, "%s: %s", what, answer_describe(rv).text);
-	return complain(complaint, ERR_CONFIG, "token \"%.*s\" of %s lacks what a member needs: %s: %s. `cratond -c FILE domain check` shows all "
-	                "that it lacks, and what to do", width(module->info.label, sizeof module->info.label), (const char *)module->info.label,
-	                module->path, what, answer_describe(rv).text);
+	return complain(complaint, ERR_CONFIG,
+	                "token \"%.*s\" of %s lacks what a member needs: %s: %s. `cratond -c FILE "
+	                "domain check` shows all "
+	                "that it lacks, and what to do",
+	                width(module->info.label, sizeof module->info.label),
+	                (const char *)module->info.label, module->path, what,
+	                answer_describe(rv).text);
 }
 
-enum err module_session(const struct module *module, CK_SESSION_HANDLE *out, struct complaint *complaint)
+enum err module_session(const struct module *module, CK_SESSION_HANDLE *out,
+                        struct complaint *complaint)
 {
-	CK_RV rv = module->p11->C_OpenSession(module->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, out);
-	return rv == CKR_OK ? ERR_OK : module_complain(module, complaint, "no session can be opened", rv);
+	CK_RV rv = module->p11->C_OpenSession(module->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
+	                                      NULL, NULL, out);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain(module, complaint, "no session can be opened", rv);
 }
 
-CK_ULONG module_read_length(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key)
+CK_ULONG module_read_length(const struct module *module, CK_SESSION_HANDLE session,
+                            CK_OBJECT_HANDLE key)
 {
 	CK_ULONG length = 0;
-	CK_RV rv = module->p11->C_GetAttributeValue(session, key, &(CK_ATTRIBUTE){ CKA_VALUE_LEN, &length, sizeof length }, 1);
+	CK_RV rv = module->p11->C_GetAttributeValue(
+		session, key, &(CK_ATTRIBUTE){ CKA_VALUE_LEN, &length, sizeof length }, 1);
 	return rv == CKR_OK ? length : 0;
 }
 
@@ -391,13 +448,15 @@ static const char *hopeless(const CK_TOKEN_INFO *info, CK_USER_TYPE user)
 		if (info->flags & CKF_SO_PIN_LOCKED)
 			return "its SO PIN is locked";
 		if (info->flags & CKF_SO_PIN_FINAL_TRY)
-			return "one more wrong SO PIN would lock it: log in once with its own tool, then try again";
+			return "one more wrong SO PIN would lock it: log in once with its own "
+			       "tool, then try again";
 		return NULL;
 	}
 	if (info->flags & CKF_USER_PIN_LOCKED)
 		return "its user PIN is locked: unlock it with its SO PIN";
 	if (info->flags & CKF_USER_PIN_FINAL_TRY)
-		return "one more wrong user PIN would lock it: log in once with its own tool, then try again";
+		return "one more wrong user PIN would lock it: log in once with its own tool, then "
+		       "try again";
 	return NULL;
 }
 
@@ -407,14 +466,21 @@ static bool is_wrong_pin(CK_RV rv)
 }
 
 /* The PIN is tried as it was given: a token's PIN may really have such bytes. */
-static enum err complain_of_addition(const struct module *module, CK_USER_TYPE user, CK_RV rv, const struct secret *pin, struct complaint *complaint)
+static enum err complain_of_addition(const struct module *module, CK_USER_TYPE user, CK_RV rv,
+                                     const struct secret *pin, struct complaint *complaint)
 {
-	return complain(complaint, ERR_CONFIG, "token \"%.*s\": the %s PIN is wrong (%s)%s: it has %s, which counted as part of it; save the PIN alone, as one "
-	                "line of UTF-8. It was tried once", width(module->info.label, sizeof module->info.label), (const char *)module->info.label,
-	                user == CKU_SO ? "SO" : "user", answer_name(rv).text, secret_name_origin(pin).text, secret_text_find_addition(pin));
+	return complain(complaint, ERR_CONFIG,
+	                "token \"%.*s\": the %s PIN is wrong (%s)%s: it has %s, which counted as "
+	                "part of it; save the PIN alone, as one "
+	                "line of UTF-8. It was tried once",
+	                width(module->info.label, sizeof module->info.label),
+	                (const char *)module->info.label, user == CKU_SO ? "SO" : "user",
+	                answer_name(rv).text, secret_name_origin(pin).text,
+	                secret_text_find_addition(pin));
 }
 
-static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_RV rv, const struct secret *pin, struct complaint *complaint)
+static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_RV rv,
+                             const struct secret *pin, struct complaint *complaint)
 {
 	int label_width = width(module->info.label, sizeof module->info.label);
 	const char *label = (const char *)module->info.label;
@@ -423,30 +489,44 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 	case CKR_PIN_INCORRECT:
 	case CKR_PIN_INVALID:
 	case CKR_PIN_LEN_RANGE:
-		return complain(complaint, ERR_CONFIG, "token \"%.*s\": the %s PIN is wrong%s; it was tried once and won't be again, so that "
-		                "the token does not lock (%s)", label_width, label, whose, secret_name_origin(pin).text, answer_name(rv).text);
-	case CKR_USER_PIN_NOT_INITIALIZED: /* CKF_USER_PIN_INITIALIZED does not tell: some tokens never set it */
-		return complain(complaint, ERR_NOT_FOUND, "token \"%.*s\": it has no %s PIN yet: set one with its own tool", label_width, label, whose);
-	case CKR_PIN_LOCKED:
-		return complain(complaint, ERR_CONFIG, "token \"%.*s\": its %s PIN is locked", label_width, label, whose);
-	case CKR_PIN_EXPIRED:
-		return complain(complaint, ERR_CONFIG, "token \"%.*s\": its %s PIN must be changed first, with its own tool",
+		return complain(complaint, ERR_CONFIG,
+		                "token \"%.*s\": the %s PIN is wrong%s; it was tried once and "
+		                "won't be again, so that "
+		                "the token does not lock (%s)",
+		                label_width, label, whose, secret_name_origin(pin).text,
+		                answer_name(rv).text);
+	/* CKF_USER_PIN_INITIALIZED does not tell: some tokens never set it */
+	case CKR_USER_PIN_NOT_INITIALIZED:
+		return complain(complaint, ERR_NOT_FOUND,
+		                "token \"%.*s\": it has no %s PIN yet: set one with its own tool",
 		                label_width, label, whose);
+	case CKR_PIN_LOCKED:
+		return complain(complaint, ERR_CONFIG, "token \"%.*s\": its %s PIN is locked",
+		                label_width, label, whose);
+	case CKR_PIN_EXPIRED:
+		return complain(
+			complaint, ERR_CONFIG,
+			"token \"%.*s\": its %s PIN must be changed first, with its own tool",
+			label_width, label, whose);
 	case CKR_USER_ALREADY_LOGGED_IN:
 	case CKR_USER_ANOTHER_ALREADY_LOGGED_IN:
 	case CKR_SESSION_READ_ONLY_EXISTS:
-		return complain(complaint, ERR_BUSY, "token \"%.*s\": this process uses it already, the %s can't log in",
+		return complain(complaint, ERR_BUSY,
+		                "token \"%.*s\": this process uses it already, the %s can't log in",
 		                label_width, label, whose);
 	case CKR_USER_TYPE_INVALID:
-		return complain(complaint, ERR_REFUSED, "token \"%.*s\" has no %s: %s", label_width, label, whose, answer_describe(rv).text);
+		return complain(complaint, ERR_REFUSED, "token \"%.*s\" has no %s: %s", label_width,
+		                label, whose, answer_describe(rv).text);
 	default:
-		return module_complain(module, complaint, user == CKU_SO ? "the SO can't log in" : "the user can't log in", rv);
+		return module_complain(
+			module, complaint,
+			user == CKU_SO ? "the SO can't log in" : "the user can't log in", rv);
 	}
 }
 
 /* *answer is that of C_Login; CKR_PIN_LOCKED if the token's flags forbid the call. */
-static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user, const struct secret *pin, CK_RV *answer,
-                       struct complaint *complaint)
+static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user,
+                       const struct secret *pin, CK_RV *answer, struct complaint *complaint)
 {
 	CK_TOKEN_INFO info;
 	CK_RV rv = *answer = module->p11->C_GetTokenInfo(module->slot, &info);
@@ -456,11 +536,14 @@ static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, C
 	*answer = why ? CKR_PIN_LOCKED : CKR_ARGUMENTS_BAD;
 	bool is_blank = user == CKU_USER && !(info.flags & CKF_USER_PIN_INITIALIZED);
 	if (!why && !pin && !(info.flags & CKF_PROTECTED_AUTHENTICATION_PATH))
-		why = user == CKU_SO ? "its SO PIN is needed" : "no PIN was given: set pin_file in [token]";
+		why = user == CKU_SO ? "its SO PIN is needed"
+		                     : "no PIN was given: set pin_file in [token]";
 	if (why)
-		return complain(complaint, is_blank ? ERR_NOT_FOUND : ERR_CONFIG, "token \"%.*s\": %s", width(info.label, sizeof info.label),
+		return complain(complaint, is_blank ? ERR_NOT_FOUND : ERR_CONFIG,
+		                "token \"%.*s\": %s", width(info.label, sizeof info.label),
 		                (const char *)info.label, why);
-	rv = *answer = module->p11->C_Login(session, user, pin ? pin->data : NULL, pin ? pin->size : 0);
+	rv = *answer = module->p11->C_Login(session, user, pin ? pin->data : NULL,
+	                                    pin ? pin->size : 0);
 	if (rv == CKR_OK || (rv == CKR_USER_ALREADY_LOGGED_IN && user == CKU_USER))
 		return ERR_OK;
 	if (pin && is_wrong_pin(rv) && secret_text_find_addition(pin))
@@ -479,10 +562,13 @@ enum err module_login(const struct module *module, CK_SESSION_HANDLE session, CK
 static bool has_counted_wrong_pin(const struct module *module)
 {
 	CK_TOKEN_INFO now;
-	return module_recognize(module, &now) == CKR_OK && (now.flags & ~module->info.flags & (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY));
+	return module_recognize(module, &now) == CKR_OK &&
+	       (now.flags & ~module->info.flags &
+	        (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY));
 }
 
-enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session, const struct secret *pin, struct complaint *complaint)
+enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session,
+                                   const struct secret *pin, struct complaint *complaint)
 {
 	CK_RV rv;
 	log_in(module, session, CKU_USER, pin, &rv, complaint);
@@ -491,6 +577,7 @@ enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDL
 	if (rv == CKR_PIN_LOCKED || rv == CKR_PIN_EXPIRED)
 		return PIN_BLOCKED;
 	if (rv == CKR_USER_ALREADY_LOGGED_IN)
-		module_complain(module, complaint, "it shares the login of another process; stop the node first", rv);
+		module_complain(module, complaint,
+		                "it shares the login of another process; stop the node first", rv);
 	return is_wrong_pin(rv) || has_counted_wrong_pin(module) ? PIN_REFUSED : PIN_UNCHECKED;
 }

@@ -8,7 +8,7 @@
 #define NEW_KEYS_MAX 32
 
 struct new_key {
-	struct token_key key;   /* handle 0: an empty place */
+	struct token_key key; /* handle 0: an empty place */
 	bool is_removed;
 	uint32_t slot;
 	struct id id;
@@ -18,17 +18,20 @@ struct new_key {
 struct new_keys {
 	struct token *token;
 	struct background *background;
-	pthread_mutex_t lock;   /* guards all below */
+	pthread_mutex_t lock; /* guards all below */
 	struct new_key list[NEW_KEYS_MAX];
-	size_t next;            /* the oldest */
+	size_t next; /* the oldest */
 	_Atomic bool has_removed;
 };
 
-/* The keeper's session stays free for the next request. False if there is no other session, or it has failed before the token looked at the key. */
+/* The keeper's session stays free for the next request. False if there is no other session, or it
+ * has failed before the token looked at the key. */
 static bool destroy_on_spare_session(struct token *token, const struct token_key *key, CK_RV *out)
 {
 	CK_SESSION_HANDLE session;
-	if (token_borrow_for(token, &(struct token_need){ .generation = key->generation, .is_spare = true }, &session) != CKR_OK)
+	if (token_borrow_for(
+		    token, &(struct token_need){ .generation = key->generation, .is_spare = true },
+		    &session) != CKR_OK)
 		return false;
 	CK_RV rv = token_functions(token)->C_DestroyObject(session, key->handle);
 	token_return(token, session, rv);
@@ -99,19 +102,23 @@ void new_keys_add(struct new_keys *keys, const Craton__Object *object, const str
 	static struct job_timer timer;
 	struct new_key added = { .key = *key, .slot = object->slot };
 	struct superfluous_key superfluous = { keys->token, *key };
-	if (token_traits(keys->token).shares_objects && object->sealed->mac.len == sizeof added.mac && id_from_bytes(&added.id, object->id.data, object->id.len)) {
+	if (token_traits(keys->token).shares_objects &&
+	    object->sealed->mac.len == sizeof added.mac &&
+	    id_from_bytes(&added.id, object->id.data, object->id.len)) {
 		memcpy(added.mac, object->sealed->mac.data, sizeof added.mac);
 		superfluous.key = replace_oldest(keys, &added);
 	}
 	if (superfluous.key.handle)
-		background_run(keys->background, &timer, destroy_superfluous, &superfluous, sizeof superfluous);
+		background_run(keys->background, &timer, destroy_superfluous, &superfluous,
+		               sizeof superfluous);
 }
 
 static struct new_key *find_locked(struct new_keys *keys, const Craton__Object *object)
 {
 	for (size_t i = 0; i < NEW_KEYS_MAX; i++) {
 		struct new_key *key = &keys->list[i];
-		if (key->key.handle && !key->is_removed && object->sealed->mac.len == sizeof key->mac &&
+		if (key->key.handle && !key->is_removed &&
+		    object->sealed->mac.len == sizeof key->mac &&
 		    memcmp(key->mac, object->sealed->mac.data, sizeof key->mac) == 0)
 			return key;
 	}
@@ -134,7 +141,8 @@ void new_keys_remove(struct new_keys *keys, const struct id *id, const uint32_t 
 	pthread_mutex_lock(&keys->lock);
 	for (size_t i = 0; i < NEW_KEYS_MAX; i++) {
 		struct new_key *key = &keys->list[i];
-		if (key->key.handle && (!id || id_equal(id, &key->id)) && (!slot || *slot == key->slot))
+		if (key->key.handle && (!id || id_equal(id, &key->id)) &&
+		    (!slot || *slot == key->slot))
 			keys->has_removed = key->is_removed = true;
 	}
 	pthread_mutex_unlock(&keys->lock);

@@ -10,7 +10,9 @@ static size_t clamp_size(const struct pool_size *size, size_t wanted)
 
 struct pool_size pool_size_make(size_t least, size_t most)
 {
-	return (struct pool_size){ .least = least, .most = most > least ? most : least, .limit = least };
+	return (struct pool_size){ .least = least,
+		                   .most = most > least ? most : least,
+		                   .limit = least };
 }
 
 void pool_size_reset(struct pool_size *size)
@@ -40,7 +42,8 @@ static void end_trial(struct pool_size *size)
 	size->rest = rest < POOL_REST_MAX ? rest : POOL_REST_MAX;
 }
 
-/* By Little's law, the token ends limit / mean_us calls in each microsecond. Each of them is worth least_us of its time. */
+/* By Little's law, the token ends limit / mean_us calls in each microsecond. Each of them is worth
+ * least_us of its time. */
 static void judge_grown(struct pool_size *size, int64_t mean_us)
 {
 	size_t parallel = (size_t)((int64_t)size->limit * size->least_us / mean_us);

@@ -8,7 +8,8 @@ static void copy_field(char *out, const CK_UTF8CHAR *field, size_t size)
 }
 
 /* Starts the module without choosing a token. `slots` has room for PROVISION_TOKENS_MAX. */
-static enum err list_slots(const struct token_config *config, struct module *module, CK_SLOT_ID *slots, CK_ULONG *count, struct complaint *complaint)
+static enum err list_slots(const struct token_config *config, struct module *module,
+                           CK_SLOT_ID *slots, CK_ULONG *count, struct complaint *complaint)
 {
 	enum err err = module_load(config, module, complaint);
 	if (err == ERR_OK)
@@ -17,14 +18,18 @@ static enum err list_slots(const struct token_config *config, struct module *mod
 		return err;
 	CK_RV rv = module->p11->C_GetSlotList(CK_TRUE, NULL, count);
 	if (rv == CKR_OK && *count > PROVISION_TOKENS_MAX)
-		return complain(complaint, ERR_TOO_BIG, "%s has more than %d tokens; name one with --token pkcs11:token=LABEL", module->path,
-		                PROVISION_TOKENS_MAX);
+		return complain(
+			complaint, ERR_TOO_BIG,
+			"%s has more than %d tokens; name one with --token pkcs11:token=LABEL",
+			module->path, PROVISION_TOKENS_MAX);
 	if (rv == CKR_OK)
 		rv = module->p11->C_GetSlotList(CK_TRUE, slots, count);
-	return rv == CKR_OK ? ERR_OK : module_complain(module, complaint, "its slots cannot be listed", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain(module, complaint, "its slots cannot be listed", rv);
 }
 
-enum err provision_list_tokens(const struct token_config *config, struct token_list *list, struct complaint *complaint)
+enum err provision_list_tokens(const struct token_config *config, struct token_list *list,
+                               struct complaint *complaint)
 {
 	struct module module;
 	CK_SLOT_ID slots[PROVISION_TOKENS_MAX] = { 0 };
@@ -32,7 +37,8 @@ enum err provision_list_tokens(const struct token_config *config, struct token_l
 	enum err err = list_slots(config, &module, slots, &count, complaint);
 	for (CK_ULONG i = 0; err == ERR_OK && i < count; i++) {
 		CK_TOKEN_INFO info;
-		if (module.p11->C_GetTokenInfo(slots[i], &info) != CKR_OK || !(info.flags & CKF_TOKEN_INITIALIZED))
+		if (module.p11->C_GetTokenInfo(slots[i], &info) != CKR_OK ||
+		    !(info.flags & CKF_TOKEN_INITIALIZED))
 			continue;
 		struct token_entry *entry = &list->entries[list->count++];
 		copy_field(entry->label, info.label, sizeof info.label);
@@ -44,19 +50,22 @@ enum err provision_list_tokens(const struct token_config *config, struct token_l
 	return err;
 }
 
-static CK_RV initialise_token(const struct module *module, CK_SLOT_ID slot, CK_UTF8CHAR *label, const struct secret *so_pin, const struct secret *pin)
+static CK_RV initialise_token(const struct module *module, CK_SLOT_ID slot, CK_UTF8CHAR *label,
+                              const struct secret *so_pin, const struct secret *pin)
 {
 	CK_SESSION_HANDLE session = 0;
 	CK_RV rv = module->p11->C_InitToken(slot, so_pin->data, so_pin->size, label);
 	if (rv == CKR_OK)
-		rv = module->p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session);
+		rv = module->p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL,
+		                                NULL, &session);
 	if (rv == CKR_OK)
 		rv = module->p11->C_Login(session, CKU_SO, so_pin->data, so_pin->size);
 	return rv == CKR_OK ? module->p11->C_InitPIN(session, pin->data, pin->size) : rv;
 }
 
 /* SoftHSM lists its free slot last. */
-enum err provision_create_token(const struct token_config *config, const char *name, const struct secret *so_pin, struct complaint *complaint)
+enum err provision_create_token(const struct token_config *config, const char *name,
+                                const struct secret *so_pin, struct complaint *complaint)
 {
 	struct module module;
 	CK_SLOT_ID slots[PROVISION_TOKENS_MAX] = { 0 };
@@ -69,7 +78,9 @@ enum err provision_create_token(const struct token_config *config, const char *n
 	enum err err = list_slots(config, &module, slots, &count, complaint);
 	for (CK_ULONG i = 0; err == ERR_OK && rv == CKR_TOKEN_NOT_PRESENT && i < count; i++)
 		if (module.p11->C_GetTokenInfo(slots[i], info) == CKR_OK &&
-		    (!(info->flags & CKF_TOKEN_INITIALIZED) || (!(info->flags & CKF_USER_PIN_INITIALIZED) && memcmp(info->label, label, sizeof label) == 0)))
+		    (!(info->flags & CKF_TOKEN_INITIALIZED) ||
+		     (!(info->flags & CKF_USER_PIN_INITIALIZED) &&
+		      memcmp(info->label, label, sizeof label) == 0)))
 			rv = initialise_token(&module, slots[i], label, so_pin, config->pin);
 	memcpy(info->label, label, sizeof label);
 	if (err == ERR_OK && rv != CKR_OK)
@@ -78,11 +89,15 @@ enum err provision_create_token(const struct token_config *config, const char *n
 	return err;
 }
 
-enum err provision_change_pin(const struct module *module, CK_SESSION_HANDLE session, const struct secret *pin, const struct secret *new_pin,
+enum err provision_change_pin(const struct module *module, CK_SESSION_HANDLE session,
+                              const struct secret *pin, const struct secret *new_pin,
                               struct complaint *complaint)
 {
-	CK_RV rv = module->p11->C_SetPIN(session, pin->data, pin->size, new_pin->data, new_pin->size);
-	return rv == CKR_OK ? ERR_OK : module_complain(module, complaint, "it does not take the new PIN", rv);
+	CK_RV rv = module->p11->C_SetPIN(session, pin->data, pin->size, new_pin->data,
+	                                 new_pin->size);
+	return rv == CKR_OK
+	               ? ERR_OK
+	               : module_complain(module, complaint, "it does not take the new PIN", rv);
 }
 
 void provision_close_session(const struct module *module, CK_SESSION_HANDLE session)

@@ -14,30 +14,41 @@ enum err run_count_read(struct token *token, struct run_count *out, struct compl
 	CK_RV rv = marker_read(token_functions(token), token_keeper(token), RUNS_LABEL, &marker);
 	token_service_end(token);
 	*out = (struct run_count){ marker.id, marker.number };
-	return rv == CKR_OK ? ERR_OK : module_complain(token_module(token), complaint, "the node's run counter can't be read", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain(token_module(token), complaint,
+	                                      "the node's run counter can't be read", rv);
 }
 
-enum err run_count_write(struct token *token, const struct run_count *count, struct complaint *complaint)
+enum err run_count_write(struct token *token, const struct run_count *count,
+                         struct complaint *complaint)
 {
 	token_service_begin(token, TOKEN_WORK_SHORT);
-	CK_RV rv = marker_write(token_module(token), token_keeper(token), RUNS_LABEL, &(struct marker){ count->folder, count->runs });
+	CK_RV rv = marker_write(token_module(token), token_keeper(token), RUNS_LABEL,
+	                        &(struct marker){ count->folder, count->runs });
 	token_service_end(token);
-	return rv == CKR_OK ? ERR_OK : module_complain(token_module(token), complaint, "it can't store the node's run counter", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain(token_module(token), complaint,
+	                                      "it can't store the node's run counter", rv);
 }
 
 /* ---- the cluster */
 
 #define CLUSTER_LABEL "craton cluster" /* the marker's number counts the records, from 1 */
 
-static const struct id unknown_cluster = { { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff } };
+static const struct id unknown_cluster = { { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
+	                                     0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff } };
 
 static enum err judge_result(struct token *token, CK_RV rv, struct complaint *complaint)
 {
-	return rv == CKR_OK ? ERR_OK : module_complain(token_module(token), complaint, "it can't keep the record of its cluster", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain(token_module(token), complaint,
+	                                      "it can't keep the record of its cluster", rv);
 }
 
-/* A first start writes an empty record before its count. So the count of a founding that was killed is not taken for one of 0.2.0. */
-enum err cluster_record_open(struct token *token, bool is_fresh, struct id *cluster, struct complaint *complaint)
+/* A first start writes an empty record before its count. So the count of a founding that was killed
+ * is not taken for one of 0.2.0. */
+enum err cluster_record_open(struct token *token, bool is_fresh, struct id *cluster,
+                             struct complaint *complaint)
 {
 	struct run_count count = { .runs = 0 };
 	struct marker record;
@@ -45,7 +56,8 @@ enum err cluster_record_open(struct token *token, bool is_fresh, struct id *clus
 	token_service_begin(token, TOKEN_WORK_SHORT);
 	CK_RV rv = marker_read(token_functions(token), token_keeper(token), CLUSTER_LABEL, &record);
 	if (rv == CKR_OK && is_fresh && !record.number) {
-		record = (struct marker){ .id = has_run ? unknown_cluster : (struct id){ { 0 } }, .number = 1 };
+		record = (struct marker){ .id = has_run ? unknown_cluster : (struct id){ { 0 } },
+			                  .number = 1 };
 		rv = marker_write(token_module(token), token_keeper(token), CLUSTER_LABEL, &record);
 	}
 	token_service_end(token);
@@ -53,7 +65,8 @@ enum err cluster_record_open(struct token *token, bool is_fresh, struct id *clus
 	return judge_result(token, rv, complaint);
 }
 
-enum err cluster_record_write(struct token *token, const struct id *cluster, struct complaint *complaint)
+enum err cluster_record_write(struct token *token, const struct id *cluster,
+                              struct complaint *complaint)
 {
 	struct marker record;
 	CK_SESSION_HANDLE session;
@@ -62,7 +75,8 @@ enum err cluster_record_write(struct token *token, const struct id *cluster, str
 		return judge_result(token, rv, complaint);
 	rv = marker_read(token_functions(token), session, CLUSTER_LABEL, &record);
 	if (rv == CKR_OK && (!record.number || !id_equal(&record.id, cluster)))
-		rv = marker_write(token_module(token), session, CLUSTER_LABEL, &(struct marker){ *cluster, record.number + 1 });
+		rv = marker_write(token_module(token), session, CLUSTER_LABEL,
+		                  &(struct marker){ *cluster, record.number + 1 });
 	token_keeper_leave(token);
 	return judge_result(token, rv, complaint);
 }
@@ -78,10 +92,12 @@ void cluster_record_text(const struct id *cluster, char text[ID_TEXT_SIZE])
 /* ---- the era */
 
 #define ERA_LABEL "craton era"
-#define ERA_MAX (INT64_MAX / 4) /* a record above it is damaged, and would leave no room for the log */
+/* a record above it is damaged, and would leave no room for the log */
+#define ERA_MAX (INT64_MAX / 4)
 
 /* Reads the record, and replaces it if `least` is higher. */
-static enum err update_era(struct token *token, uint64_t least, uint64_t *before, struct complaint *complaint)
+static enum err update_era(struct token *token, uint64_t least, uint64_t *before,
+                           struct complaint *complaint)
 {
 	struct marker record = { .number = 0 };
 	CK_SESSION_HANDLE session;
@@ -91,10 +107,13 @@ static enum err update_era(struct token *token, uint64_t least, uint64_t *before
 		rv = marker_read(token_functions(token), session, ERA_LABEL, &record);
 		*before = record.number <= ERA_MAX ? record.number : 0;
 		if (rv == CKR_OK && least > *before)
-			rv = marker_write(token_module(token), session, ERA_LABEL, &(struct marker){ .number = least });
+			rv = marker_write(token_module(token), session, ERA_LABEL,
+			                  &(struct marker){ .number = least });
 		token_keeper_leave(token);
 	}
-	return rv == CKR_OK ? ERR_OK : module_complain(token_module(token), complaint, "it can't keep the record of its era", rv);
+	return rv == CKR_OK ? ERR_OK
+	                    : module_complain(token_module(token), complaint,
+	                                      "it can't keep the record of its era", rv);
 }
 
 enum err era_record_read(struct token *token, uint64_t *era, struct complaint *complaint)

@@ -27,13 +27,13 @@ static bool is_lent(const struct lease *lease)
 
 struct holdings {
 	size_t lent;
-	size_t held;                 /* of these, for long */
+	size_t held; /* of these, for long */
 	size_t kinds[TOKEN_HOLD_COUNT];
-	size_t running;              /* generations that are not abandoned */
+	size_t running; /* generations that are not abandoned */
 };
 
 struct census {
-	size_t sessions;             /* that the token gives, as far as known */
+	size_t sessions; /* that the token gives, as far as known */
 	struct holdings all, own;
 };
 
@@ -42,7 +42,8 @@ static void add_lease(struct holdings *holdings, const struct lease *lease)
 	holdings->lent++;
 	holdings->held += lease->hold != TOKEN_HOLD_NONE;
 	holdings->kinds[lease->hold]++;
-	holdings->running += is_generation(lease->hold) && !(lease->stay.borrower && lease->stay.borrower->is_abandoned);
+	holdings->running += is_generation(lease->hold) &&
+	                     !(lease->stay.borrower && lease->stay.borrower->is_abandoned);
 }
 
 static struct census count_leases_locked(const struct token *token, uint64_t client)
@@ -65,8 +66,8 @@ static struct census count_leases_locked(const struct token *token, uint64_t cli
 	return census;
 }
 
-/* A generation waits only for one that ends or is abandoned within the limit. The first one does not depend on multi-part operations, which may
- * belong to the same thread of the application. */
+/* A generation waits only for one that ends or is abandoned within the limit. The first one does
+ * not depend on multi-part operations, which may belong to the same thread of the application. */
 static enum share_turn judge_hold(const struct census *census, enum token_hold hold)
 {
 	const struct holdings *all = &census->all, *own = &census->own;
@@ -92,7 +93,8 @@ struct standing {
 static struct standing find_standing_locked(const struct token *token, const struct waiter *waiter)
 {
 	struct census census = count_leases_locked(token, waiter->client);
-	return (struct standing){ judge_hold(&census, waiter->hold), (2 * census.own.lent) + (waiter->client == token->last_client) };
+	return (struct standing){ judge_hold(&census, waiter->hold),
+		                  (2 * census.own.lent) + (waiter->client == token->last_client) };
 }
 
 static bool is_alike(const struct waiter *waiter, const struct waiter *other)
@@ -100,7 +102,8 @@ static bool is_alike(const struct waiter *waiter, const struct waiter *other)
 	return other && waiter->client == other->client && waiter->hold == other->hold;
 }
 
-/* The waiter that gets the next free session, or NULL. Wakes those that have nothing left to wait for. */
+/* The waiter that gets the next free session, or NULL. Wakes those that have nothing left to wait
+ * for. */
 static struct waiter *find_next_locked(struct token *token, size_t *rank)
 {
 	struct waiter *next = NULL;
@@ -151,7 +154,9 @@ void share_wake_all_locked(struct token *token)
 
 struct waiter share_make_waiter(enum token_hold hold)
 {
-	return (struct waiter){ .client = current ? current->client : 0, .hold = hold, .woken = PTHREAD_COND_INITIALIZER };
+	return (struct waiter){ .client = current ? current->client : 0,
+		                .hold = hold,
+		                .woken = PTHREAD_COND_INITIALIZER };
 }
 
 /* A borrower may pass the waiters of its own client: that saves a switch of threads. */
@@ -218,21 +223,25 @@ void token_cancel_borrower(struct token *token, struct token_borrower *borrower)
 	pthread_mutex_unlock(&token->lock);
 }
 
-static const struct lease *find_generation_locked(const struct token *token, const struct token_borrower *borrower)
+static const struct lease *find_generation_locked(const struct token *token,
+                                                  const struct token_borrower *borrower)
 {
 	for (size_t i = 0; i < token->lease_count; i++) {
 		const struct lease *lease = &token->leases[i];
-		if (lease->state == LEASE_OUT && is_generation(lease->hold) && lease->stay.borrower == borrower)
+		if (lease->state == LEASE_OUT && is_generation(lease->hold) &&
+		    lease->stay.borrower == borrower)
 			return lease;
 	}
 	return NULL;
 }
 
-enum generation_state token_watch_generation(struct token *token, struct token_borrower *borrower, int64_t limit_ms, int64_t *left_ms)
+enum generation_state token_watch_generation(struct token *token, struct token_borrower *borrower,
+                                             int64_t limit_ms, int64_t *left_ms)
 {
 	pthread_mutex_lock(&token->lock);
 	const struct lease *lease = find_generation_locked(token, borrower);
-	enum generation_state state = lease || borrower->is_queued ? GENERATION_ACTIVE : GENERATION_NONE;
+	enum generation_state state = lease || borrower->is_queued ? GENERATION_ACTIVE
+	                                                           : GENERATION_NONE;
 	*left_ms = limit_ms + 1 - (lease ? clock_ms() - (lease->stay.since_us / 1000) : 0);
 	if (*left_ms <= 0) {
 		state = GENERATION_ABANDONED;
@@ -257,7 +266,8 @@ bool share_may_overrun_locked(const struct token *token, const struct lease *lea
 		return false;
 	for (size_t i = 0; i < token->lease_count; i++) {
 		const struct lease *other = &token->leases[i];
-		if (other->state != LEASE_ABSENT && !(is_lent(other) && other->hold != TOKEN_HOLD_NONE))
+		if (other->state != LEASE_ABSENT &&
+		    !(is_lent(other) && other->hold != TOKEN_HOLD_NONE))
 			return true;
 	}
 	return false;

@@ -67,7 +67,9 @@ static struct token *token_create(const struct token_config *config)
 	pthread_cond_init(&token->pause_changed, NULL);
 	token->is_shut = true;
 	token->sessions_max = config->sessions_max ? config->sessions_max : TOKEN_SESSIONS_DEFAULT;
-	token->lease_max = config->may_grow && token->sessions_max < TOKEN_SESSIONS_GROWN ? TOKEN_SESSIONS_GROWN : token->sessions_max;
+	token->lease_max = config->may_grow && token->sessions_max < TOKEN_SESSIONS_GROWN
+	                           ? TOKEN_SESSIONS_GROWN
+	                           : token->sessions_max;
 	token->leases = calloc(token->lease_max, sizeof *token->leases);
 	pool_reset_locked(token);
 	token->path = strdup(config->module ? config->module : "");
@@ -75,13 +77,15 @@ static struct token *token_create(const struct token_config *config)
 	token->uri = strdup(config->uri ? config->uri : "");
 	token->init_arguments = strdup(config->init_arguments ? config->init_arguments : "");
 	token->pin = config->pin ? secret_copy(config->pin) : NULL;
-	if (token->leases && token->path && token->entry_point && token->uri && token->init_arguments && (token->pin || !config->pin))
+	if (token->leases && token->path && token->entry_point && token->uri &&
+	    token->init_arguments && (token->pin || !config->pin))
 		return token;
 	token_close(token);
 	return NULL;
 }
 
-enum err token_load(const struct token_config *config, struct token **out, struct complaint *complaint)
+enum err token_load(const struct token_config *config, struct token **out,
+                    struct complaint *complaint)
 {
 	struct token *token = token_create(config);
 	if (!token) {
@@ -89,8 +93,12 @@ enum err token_load(const struct token_config *config, struct token **out, struc
 		return ERR_NO_MEMORY;
 	}
 	token->module = (struct module){
-		.path = token->path, .entry_point = token->entry_point, .uri = token->uri, .init_arguments = token->init_arguments,
-		.wrap_mechanism = config->wrap_mechanism, .has_worked = config->has_worked,
+		.path = token->path,
+		.entry_point = token->entry_point,
+		.uri = token->uri,
+		.init_arguments = token->init_arguments,
+		.wrap_mechanism = config->wrap_mechanism,
+		.has_worked = config->has_worked,
 	};
 	enum err err = config->has_worked ? ERR_OK : module_load_file(&token->module, complaint);
 	if (err == ERR_OK)
@@ -100,7 +108,8 @@ enum err token_load(const struct token_config *config, struct token **out, struc
 	return err;
 }
 
-enum err token_open(const struct token_config *config, struct token **out, struct complaint *complaint)
+enum err token_open(const struct token_config *config, struct token **out,
+                    struct complaint *complaint)
 {
 	struct token *token;
 	enum err err = token_load(config, &token, complaint);
@@ -136,11 +145,14 @@ bool token_has_refused_pin(const struct token *token)
 static void close_lease(struct token *token, struct lease *lease)
 {
 	assert(lease->state != LEASE_OUT);
-	if ((lease->state == LEASE_IDLE || lease->state == LEASE_ASIDE || lease->state == LEASE_READY) && !token_is_shut(token))
+	if ((lease->state == LEASE_IDLE || lease->state == LEASE_ASIDE ||
+	     lease->state == LEASE_READY) &&
+	    !token_is_shut(token))
 		token->module.p11->C_CloseSession(lease->session);
 }
 
-/* A token that is shut may be one that hangs: it is not called any more, the module's end ends its sessions. */
+/* A token that is shut may be one that hangs: it is not called any more, the module's end ends its
+ * sessions. */
 void token_close(struct token *token)
 {
 	if (!token)
@@ -185,13 +197,15 @@ bool token_is_left(struct token *token, deadline_ms deadline)
 {
 	bool is_left;
 	pthread_mutex_lock(&token->lock);
-	while (!(is_left = is_left_locked(token) && token->service.state != LEASE_OUT) && !deadline_passed(deadline))
+	while (!(is_left = is_left_locked(token) && token->service.state != LEASE_OUT) &&
+	       !deadline_passed(deadline))
 		wait_until(&token->left, &token->lock, deadline);
 	pthread_mutex_unlock(&token->lock);
 	return is_left;
 }
 
-#define INFO_READER_WAIT_MS 1000 /* a token that takes longer is slow or hangs, which must not stop the login */
+/* a token that takes longer is slow or hangs, which must not stop the login */
+#define INFO_READER_WAIT_MS 1000
 
 CK_RV token_recognize(struct token *token)
 {
@@ -245,7 +259,8 @@ static bool forget_sessions(struct token *token)
 	return is_left;
 }
 
-/* The pool is empty: its sessions are opened when they are needed, but for that of a single token. */
+/* The pool is empty: its sessions are opened when they are needed, but for that of a single
+ * token. */
 static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struct traits *traits)
 {
 	pthread_mutex_lock(&token->lock);
@@ -257,7 +272,8 @@ static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struc
 		token->leases[0] = token->keepers[0];
 	pthread_mutex_unlock(&token->lock);
 	if (token->is_single)
-		log_info("backend", "using a single token session reason=\"the token allows only one, or its sessions do not share session objects\"");
+		log_info("backend", "using a single token session reason=\"the token allows only "
+		                    "one, or its sessions do not share session objects\"");
 }
 
 static enum err open_keeper(struct token *token, struct complaint *complaint)
@@ -265,7 +281,9 @@ static enum err open_keeper(struct token *token, struct complaint *complaint)
 	CK_SESSION_HANDLE keeper;
 	struct traits traits;
 	if (token->is_pin_refused)
-		return complain(complaint, ERR_CONFIG, "the token's user PIN was refused%s, and won't be tried again before the node is restarted",
+		return complain(complaint, ERR_CONFIG,
+		                "the token's user PIN was refused%s, and won't be tried again "
+		                "before the node is restarted",
 		                secret_name_origin(token->pin).text);
 	enum err err = module_session(&token->module, &keeper, complaint);
 	if (err != ERR_OK)
@@ -273,7 +291,8 @@ static enum err open_keeper(struct token *token, struct complaint *complaint)
 	err = module_login(&token->module, keeper, CKU_USER, token->pin, complaint);
 	token->is_pin_refused = err == ERR_CONFIG;
 	if (err == ERR_OK)
-		err = traits_find(&token->module, keeper, token->module.wrap_mechanism, &traits, complaint);
+		err = traits_find(&token->module, keeper, token->module.wrap_mechanism, &traits,
+		                  complaint);
 	if (err != ERR_OK) {
 		token->module.p11->C_CloseSession(keeper);
 		return err;
@@ -317,13 +336,15 @@ static enum err restart(struct token *token, struct complaint *complaint)
 	return err;
 }
 
-/* The sessions alone, of the token that is in the slot still. Whatever it answers, those of before are not used again. */
+/* The sessions alone, of the token that is in the slot still. Whatever it answers, those of before
+ * are not used again. */
 static enum err close_sessions(struct token *token, struct complaint *complaint)
 {
 	CK_TOKEN_INFO now;
 	CK_RV rv = module_recognize(&token->module, &now);
 	if (rv != CKR_OK)
-		return module_complain(&token->module, complaint, "it is not in its slot any more", rv);
+		return module_complain(&token->module, complaint, "it is not in its slot any more",
+		                       rv);
 	pthread_mutex_lock(&token->lock);
 	token->module.info = now;
 	pthread_mutex_unlock(&token->lock);

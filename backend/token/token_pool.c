@@ -1,8 +1,10 @@
-/* The sessions of an open token: who has one, who waits for one, and for how long they are in the token's hands. */
+/* The sessions of an open token: who has one, who waits for one, and for how long they are in the
+ * token's hands. */
 #include "backend/token/token_private.h"
 #include <assert.h>
 
-#define SESSIONS_TRIED 32 /* opened before one is held for long: its share depends on how many the token gives */
+/* opened before one is held for long: its share depends on how many the token gives */
+#define SESSIONS_TRIED 32
 
 static _Thread_local bool wants_fresh_sessions;
 
@@ -18,8 +20,11 @@ static void lease_enter_locked(struct lease *lease, enum token_work work)
 	if (lease->state != LEASE_ASIDE)
 		lease->hold = TOKEN_HOLD_NONE;
 	lease->state = LEASE_OUT;
-	lease->stay = (struct stay){ .since_us = clock_us(), .work = work, .thread = pthread_self(), .borrower = borrower,
-	                             .client = borrower ? borrower->client : 0 };
+	lease->stay = (struct stay){ .since_us = clock_us(),
+		                     .work = work,
+		                     .thread = pthread_self(),
+		                     .borrower = borrower,
+		                     .client = borrower ? borrower->client : 0 };
 }
 
 static void announce_free_locked(struct token *token)
@@ -47,7 +52,8 @@ static void leave_sessions_locked(struct token *token, CK_ULONG available)
 
 void pool_reset_locked(struct token *token)
 {
-	token->size = token->is_single ? pool_size_make(1, 1) : pool_size_make(token->sessions_max, token->lease_max);
+	token->size = token->is_single ? pool_size_make(1, 1)
+	                               : pool_size_make(token->sessions_max, token->lease_max);
 	token->lease_count = token->size.least;
 	leave_sessions_locked(token, token->module.info.ulMaxSessionCount);
 	leave_sessions_locked(token, token->module.info.ulMaxRwSessionCount);
@@ -74,7 +80,8 @@ static size_t count_open_locked(const struct token *token)
 {
 	size_t count = 0;
 	for (size_t i = 0; i < token->lease_count; i++)
-		count += token->leases[i].state != LEASE_CLOSED && token->leases[i].state != LEASE_ABSENT;
+		count += token->leases[i].state != LEASE_CLOSED &&
+		         token->leases[i].state != LEASE_ABSENT;
 	return count;
 }
 
@@ -120,8 +127,9 @@ static CK_RV may_enter_locked(const struct token *token, uint64_t generation)
 	return generation && generation != token_generation(token) ? CKR_SESSION_CLOSED : CKR_OK;
 }
 
-/* An idle session before a place to open one in, a prepared one last. A borrower of a fresh session takes the place first, and also tries
- * (once) whether the token gives a session that it refused before: other programs may have had it. */
+/* An idle session before a place to open one in, a prepared one last. A borrower of a fresh session
+ * takes the place first, and also tries (once) whether the token gives a session that it refused
+ * before: other programs may have had it. */
 static struct lease *lease_choose_locked(struct token *token, bool is_fresh, bool tries_absent)
 {
 	if (token->lease_count > token->size.limit && !share_count_free_locked(token))
@@ -134,7 +142,8 @@ static struct lease *lease_choose_locked(struct token *token, bool is_fresh, boo
 	return lease ? lease : lease_find_locked(token, LEASE_READY);
 }
 
-/* A token may do one thing at a time: during a long call there is no spare session, for a call on it might have to wait. */
+/* A token may do one thing at a time: during a long call there is no spare session, for a call on
+ * it might have to wait. */
 static bool has_spare_locked(const struct token *token)
 {
 	size_t left = 0;
@@ -144,7 +153,8 @@ static bool has_spare_locked(const struct token *token)
 			return false;
 		left += lease->state == LEASE_IDLE || lease->state == LEASE_CLOSED;
 	}
-	return left >= 2 && (token->lease_count == token->size.limit || share_count_free_locked(token) >= 2);
+	return left >= 2 &&
+	       (token->lease_count == token->size.limit || share_count_free_locked(token) >= 2);
 }
 
 /* A lease that was taken, with the session behind it. */
@@ -154,7 +164,8 @@ struct taken {
 	bool is_usable;            /* else it is to be closed, and another opened */
 };
 
-static CK_RV await_lease_locked(struct token *token, const struct token_need *need, bool tries_absent, struct waiter *waiter, struct lease **out)
+static CK_RV await_lease_locked(struct token *token, const struct token_need *need,
+                                bool tries_absent, struct waiter *waiter, struct lease **out)
 {
 	for (;;) {
 		CK_RV rv = may_enter_locked(token, need->generation);
@@ -163,24 +174,29 @@ static CK_RV await_lease_locked(struct token *token, const struct token_need *ne
 		enum share_turn turn = share_judge_locked(token, waiter);
 		if (turn == SHARE_CANCELLED)
 			return CKR_FUNCTION_CANCELED;
-		if (turn == SHARE_FULL || (need->is_spare && (turn != SHARE_TAKE || !has_spare_locked(token))))
+		if (turn == SHARE_FULL ||
+		    (need->is_spare && (turn != SHARE_TAKE || !has_spare_locked(token))))
 			return CKR_SESSION_COUNT;
-		*out = turn == SHARE_TAKE ? lease_choose_locked(token, need->is_fresh, tries_absent) : NULL;
+		*out = turn == SHARE_TAKE ? lease_choose_locked(token, need->is_fresh, tries_absent)
+		                          : NULL;
 		if (*out)
 			return CKR_OK;
 		share_wait_locked(token, waiter, turn);
 	}
 }
 
-static CK_RV lease_take_locked(struct token *token, const struct token_need *need, struct lease *lease, struct taken *out)
+static CK_RV lease_take_locked(struct token *token, const struct token_need *need,
+                               struct lease *lease, struct taken *out)
 {
 	bool has_session = lease->state == LEASE_IDLE || lease->state == LEASE_READY;
-	bool is_usable = lease->state == LEASE_IDLE && (!(need->is_fresh || wants_fresh_sessions) || token->is_single);
+	bool is_usable = lease->state == LEASE_IDLE &&
+	                 (!(need->is_fresh || wants_fresh_sessions) || token->is_single);
 	if (!is_usable && token->is_single)
 		return CKR_OPERATION_ACTIVE;
 	*out = (struct taken){ lease, has_session ? lease->session : CK_INVALID_HANDLE, is_usable };
 	if (!is_usable)
-		lease->session = CK_INVALID_HANDLE; /* once it is closed the token may give its number to another */
+		/* once it is closed the token may give its number to another */
+		lease->session = CK_INVALID_HANDLE;
 	lease_enter_locked(lease, need->work);
 	lease->hold = need->hold;
 	token->has_used_growth |= is_further(token, lease) && !need->is_fresh;
@@ -188,7 +204,8 @@ static CK_RV lease_take_locked(struct token *token, const struct token_need *nee
 	return CKR_OK;
 }
 
-static CK_RV take_lease(struct token *token, const struct token_need *need, bool tries_absent, struct taken *out)
+static CK_RV take_lease(struct token *token, const struct token_need *need, bool tries_absent,
+                        struct taken *out)
 {
 	struct waiter waiter = share_make_waiter(need->hold);
 	struct lease *lease = NULL;
@@ -201,8 +218,8 @@ static CK_RV take_lease(struct token *token, const struct token_need *need, bool
 	return rv;
 }
 
-/* The place stays empty if the token has no more sessions, until it is found to have one again: the borrower waits for
- * another's. False if there is nobody to wait for. */
+/* The place stays empty if the token has no more sessions, until it is found to have one again: the
+ * borrower waits for another's. False if there is nobody to wait for. */
 static bool lease_lost(struct token *token, struct lease *lease, CK_RV rv)
 {
 	pthread_mutex_lock(&token->lock);
@@ -210,11 +227,14 @@ static bool lease_lost(struct token *token, struct lease *lease, CK_RV rv)
 	lease->session = CK_INVALID_HANDLE;
 	lease->state = LEASE_CLOSED;
 	bool wait = false;
-	if (rv == CKR_SESSION_COUNT || is_further(token, lease)) { /* no call fails because the pool has grown */
+	/* no call fails because the pool has grown */
+	if (rv == CKR_SESSION_COUNT || is_further(token, lease)) {
 		lease->state = LEASE_ABSENT;
 		leave_sessions_locked(token, count_open_locked(token));
-		wait = lease_find_locked(token, LEASE_OUT) || lease_find_locked(token, LEASE_IDLE) ||
-		       lease_find_locked(token, LEASE_ASIDE) || lease_find_locked(token, LEASE_READY);
+		wait = lease_find_locked(token, LEASE_OUT) ||
+		       lease_find_locked(token, LEASE_IDLE) ||
+		       lease_find_locked(token, LEASE_ASIDE) ||
+		       lease_find_locked(token, LEASE_READY);
 		if (!wait)
 			lease->state = LEASE_CLOSED;
 	}
@@ -226,7 +246,8 @@ static bool lease_lost(struct token *token, struct lease *lease, CK_RV rv)
 
 static CK_RV open_session(struct token *token, struct lease *lease, CK_SESSION_HANDLE *session)
 {
-	CK_RV rv = token->module.p11->C_OpenSession(token->module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, session);
+	CK_RV rv = token->module.p11->C_OpenSession(
+		token->module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, session);
 	if (rv != CKR_OK)
 		return rv;
 	pthread_mutex_lock(&token->lock);
@@ -235,7 +256,8 @@ static CK_RV open_session(struct token *token, struct lease *lease, CK_SESSION_H
 	return CKR_OK;
 }
 
-CK_RV token_borrow_for(struct token *token, const struct token_need *need, CK_SESSION_HANDLE *session)
+CK_RV token_borrow_for(struct token *token, const struct token_need *need,
+                       CK_SESSION_HANDLE *session)
 {
 	if (need->hold != TOKEN_HOLD_NONE && share_get_borrower())
 		token_sessions(token, SESSIONS_TRIED);
@@ -288,9 +310,9 @@ size_t token_sessions(struct token *token, size_t wanted)
 
 /* ---- giving back */
 
-/* "A call to C_Verify always terminates the active verification operation", and success ends any. Other errors may
- * end it by the letter of the standard; tokens differ, a new session is cheap, and a left-over operation
- * would be somebody else's CKR_OPERATION_ACTIVE. */
+/* "A call to C_Verify always terminates the active verification operation", and success ends any.
+ * Other errors may end it by the letter of the standard; tokens differ, a new session is cheap, and
+ * a left-over operation would be somebody else's CKR_OPERATION_ACTIVE. */
 static bool leaves_session_clean(CK_RV rv)
 {
 	return rv == CKR_OK || rv == CKR_SIGNATURE_INVALID || rv == CKR_SIGNATURE_LEN_RANGE;
@@ -313,8 +335,8 @@ static int64_t lease_leave_locked(struct token *token, struct lease *lease, enum
 	return count_stay_locked(token, lease);
 }
 
-/* A suspended token is not called; its sessions are closed all at once before it serves again. Once a session is closed the token may give
- * its number to the next one, so by then no lease has it. */
+/* A suspended token is not called; its sessions are closed all at once before it serves again. Once
+ * a session is closed the token may give its number to the next one, so by then no lease has it. */
 static void close_returned_locked(struct token *token, struct lease *lease)
 {
 	CK_SESSION_HANDLE session = lease->session;
@@ -325,8 +347,9 @@ static void close_returned_locked(struct token *token, struct lease *lease)
 	pthread_mutex_lock(&token->lock);
 }
 
-/* The state of a returned lease whose session can't simply be used again. By the standard an operation ends with any error; a token that keeps one
- * says CKR_OPERATION_ACTIVE to the next, which a single token's only session can't get rid of. */
+/* The state of a returned lease whose session can't simply be used again. By the standard an
+ * operation ends with any error; a token that keeps one says CKR_OPERATION_ACTIVE to the next,
+ * which a single token's only session can't get rid of. */
 static enum lease_state give_back_locked(struct token *token, struct lease *lease, CK_RV rv)
 {
 	if (token->is_single)
@@ -343,7 +366,8 @@ void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv)
 	struct lease *lease = lease_out_locked(token, session);
 	assert(lease);
 	bool keep = leaves_session_clean(rv) && !token_is_shut(token);
-	int64_t stay_us = lease_leave_locked(token, lease, keep ? LEASE_IDLE : give_back_locked(token, lease, rv));
+	int64_t stay_us = lease_leave_locked(
+		token, lease, keep ? LEASE_IDLE : give_back_locked(token, lease, rv));
 	adapt_size_locked(token, lease, stay_us);
 	announce_free_locked(token);
 	pthread_mutex_unlock(&token->lock);
@@ -370,7 +394,8 @@ static bool drop_last_lease_locked(struct token *token)
 static void shrink_pool_locked(struct token *token)
 {
 	pool_size_reset(&token->size);
-	while (token->lease_count > token->size.limit && !token_is_shut(token) && drop_last_lease_locked(token))
+	while (token->lease_count > token->size.limit && !token_is_shut(token) &&
+	       drop_last_lease_locked(token))
 		;
 	for (struct lease *lease; (lease = lease_find_locked(token, LEASE_ABSENT));)
 		lease->state = LEASE_CLOSED;
@@ -393,7 +418,9 @@ void token_trim_pool(struct token *token)
 static struct lease *lease_aside_locked(struct token *token, uint64_t ticket)
 {
 	for (size_t i = 0; i < token->lease_count; i++)
-		if ((token->leases[i].state == LEASE_ASIDE || token->leases[i].state == LEASE_READY) && token->leases[i].ticket == ticket)
+		if ((token->leases[i].state == LEASE_ASIDE ||
+		     token->leases[i].state == LEASE_READY) &&
+		    token->leases[i].ticket == ticket)
 			return &token->leases[i];
 	return NULL;
 }
@@ -448,7 +475,8 @@ void token_give_up(struct token *token, uint64_t ticket)
 /* The thread has a single token's session already, and uses it as the keeper's for a while. */
 static bool is_nested_locked(const struct token *token)
 {
-	return token->is_single && token->leases[0].state == LEASE_OUT && pthread_equal(token->leases[0].stay.thread, pthread_self());
+	return token->is_single && token->leases[0].state == LEASE_OUT &&
+	       pthread_equal(token->leases[0].stay.thread, pthread_self());
 }
 
 static CK_RV keeper_take_locked(struct token *token, size_t index, CK_SESSION_HANDLE *keeper)
@@ -460,7 +488,8 @@ static CK_RV keeper_take_locked(struct token *token, size_t index, CK_SESSION_HA
 		if (lease->state != LEASE_OUT)
 			break;
 		token->keeper_waiters[index]++;
-		pthread_cond_wait(token->is_single ? &token->returned : &token->keeper_left, &token->lock);
+		pthread_cond_wait(token->is_single ? &token->returned : &token->keeper_left,
+		                  &token->lock);
 		token->keeper_waiters[index]--;
 	}
 	if (rv != CKR_OK)
@@ -478,7 +507,8 @@ CK_RV token_keeper_enter_at(struct token *token, size_t index, CK_SESSION_HANDLE
 		return CKR_SESSION_COUNT;
 	pthread_mutex_lock(&token->lock);
 	bool is_nested = !index && is_nested_locked(token);
-	CK_RV rv = is_nested ? may_enter_locked(token, 0) : keeper_take_locked(token, index, keeper);
+	CK_RV rv = is_nested ? may_enter_locked(token, 0)
+	                     : keeper_take_locked(token, index, keeper);
 	if (is_nested && rv == CKR_OK) {
 		token->leases[0].nested++;
 		*keeper = token->leases[0].session;
@@ -492,11 +522,14 @@ CK_RV token_keeper_enter(struct token *token, CK_SESSION_HANDLE *keeper)
 	return token_keeper_enter_at(token, 0, keeper);
 }
 
-/* A keeper is never closed. So there are further ones only where the pool could grow in full, and the token has given it twice as many sessions. */
+/* A keeper is never closed. So there are further ones only where the pool could grow in full, and
+ * the token has given it twice as many sessions. */
 static bool may_open_keeper_locked(const struct token *token, size_t index)
 {
-	bool is_ample = token->lease_max > token->sessions_max && token->size.most == token->lease_max;
-	return is_ample && token->keepers[index - 1].session && count_open_locked(token) >= 2 * index;
+	bool is_ample = token->lease_max > token->sessions_max &&
+	                token->size.most == token->lease_max;
+	return is_ample && token->keepers[index - 1].session &&
+	       count_open_locked(token) >= 2 * index;
 }
 
 /* An idle keeper, or the place for a further one. NULL: wait. */
@@ -524,7 +557,8 @@ static void leave_keeper_locked(struct token *token, struct lease *lease, enum l
 		pthread_cond_signal(&token->keeper_left);
 }
 
-/* Releases the lock to open the session of a further keeper. False if the token gives none: it is not asked again before its restart. */
+/* Releases the lock to open the session of a further keeper. False if the token gives none: it is
+ * not asked again before its restart. */
 static bool enter_keeper_locked(struct token *token, struct lease *lease)
 {
 	CK_SESSION_HANDLE session;
@@ -559,7 +593,8 @@ CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper)
 static struct lease *find_own_keeper_locked(struct token *token)
 {
 	for (size_t i = 1; i < TOKEN_KEEPERS_MAX; i++)
-		if (token->keepers[i].state == LEASE_OUT && pthread_equal(token->keepers[i].stay.thread, pthread_self()))
+		if (token->keepers[i].state == LEASE_OUT &&
+		    pthread_equal(token->keepers[i].stay.thread, pthread_self()))
 			return &token->keepers[i];
 	return &token->keepers[0];
 }

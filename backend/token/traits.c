@@ -7,16 +7,19 @@
 
 #define KEY_SIZE KNOWN_KEY_SIZE
 #define WRAPPED_SIZE (KEY_SIZE + 8) /* by RFC 5649 */
-#define ODD_SIZE 20                 /* RFC 3394 can't wrap it; of RFC 5649 it takes 32 bytes, of PKCS#7 padding too */
+/* RFC 3394 can't wrap it; of RFC 5649 it takes 32 bytes, of PKCS#7 padding too */
+#define ODD_SIZE 20
 #define ROOM 128
 #define ROOM_EC 512
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
-static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY, public_class = CKO_PUBLIC_KEY;
+static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY,
+		       public_class = CKO_PUBLIC_KEY;
 static CK_KEY_TYPE key_aes = CKK_AES, key_ec = CKK_EC, key_rsa = CKK_RSA;
 
 /* Public, and used for nothing else. */
-static CK_BYTE wrapping_value[KEY_SIZE] = "a wrapping key that is no secret", sample_value[KEY_SIZE] = "a sample that is not one either.";
+static CK_BYTE wrapping_value[KEY_SIZE] = "a wrapping key that is no secret",
+	       sample_value[KEY_SIZE] = "a sample that is not one either.";
 
 #define YES(type) { type, &yes, sizeof yes }
 #define NO(type) { type, &no, sizeof no }
@@ -24,7 +27,8 @@ static CK_BYTE wrapping_value[KEY_SIZE] = "a wrapping key that is no secret", sa
 
 /* Session objects to try with. */
 struct trying {
-	struct module module; /* with the traits found so far, to which the later trials are adapted */
+	/* with the traits found so far, to which the later trials are adapted */
+	struct module module;
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE wrapping, sample; /* AES keys */
 	CK_BYTE wrapping_value[KEY_SIZE];
@@ -40,7 +44,8 @@ static CK_RV note(struct trying *trying, CK_RV rv)
 	return rv;
 }
 
-/* Some tokens refuse with a code that others give when they fail. Such a refusal counts if it comes twice. */
+/* Some tokens refuse with a code that others give when they fail. Such a refusal counts if it comes
+ * twice. */
 static bool is_ambiguous(CK_RV rv)
 {
 	return answer_classify(rv) == ANSWER_AMBIGUOUS || answer_classify(rv) == ANSWER_VENDOR;
@@ -54,7 +59,8 @@ static void destroy(const struct trying *trying, CK_OBJECT_HANDLE object)
 		trying->module.p11->C_DestroyObject(trying->session, object);
 }
 
-static CK_RV read_value(const struct trying *trying, CK_OBJECT_HANDLE key, void *bytes, CK_ATTRIBUTE *out)
+static CK_RV read_value(const struct trying *trying, CK_OBJECT_HANDLE key, void *bytes,
+                        CK_ATTRIBUTE *out)
 {
 	*out = (CK_ATTRIBUTE){ CKA_VALUE, bytes, ROOM };
 	return trying->module.p11->C_GetAttributeValue(trying->session, key, out, 1);
@@ -65,7 +71,9 @@ static CK_ULONG read_size(const struct trying *trying, CK_OBJECT_HANDLE key)
 {
 	CK_BYTE bytes[ROOM];
 	CK_ATTRIBUTE value;
-	return read_value(trying, key, bytes, &value) == CKR_OK && value.ulValueLen <= sizeof bytes ? value.ulValueLen : 0;
+	return read_value(trying, key, bytes, &value) == CKR_OK && value.ulValueLen <= sizeof bytes
+	               ? value.ulValueLen
+	               : 0;
 }
 
 /* Of a key that was asked for as readable, with the answer `rv`. Destroys it. */
@@ -77,7 +85,8 @@ static bool stays_hidden(const struct trying *trying, CK_RV rv, CK_OBJECT_HANDLE
 	CK_ATTRIBUTE value;
 	CONFIRM(rv, read_value(trying, key, bytes, &value));
 	destroy(trying, key);
-	return rv == CKR_OK ? value.ulValueLen == 0 || value.ulValueLen > ROOM : answer_is_refusal(rv);
+	return rv == CKR_OK ? value.ulValueLen == 0 || value.ulValueLen > ROOM
+	                    : answer_is_refusal(rv);
 }
 
 /* ---- public keys */
@@ -93,12 +102,21 @@ static CK_RV create_public(struct trying *trying, struct public_wish wish, CK_OB
 	static CK_BYTE exponent[] = { 1, 0, 1 };
 	struct adapted adapted;
 	const CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &public_class, sizeof public_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa }, NO(CKA_TOKEN), FLAG(CKA_PRIVATE, wish.is_private),
-		FLAG(CKA_WRAP, !wish.recovers), NO(CKA_ENCRYPT), FLAG(CKA_VERIFY, wish.recovers), { CKA_MODULUS, trying->modulus, sizeof trying->modulus },
-		{ CKA_PUBLIC_EXPONENT, exponent, sizeof exponent }, YES(CKA_VERIFY_RECOVER),
+		{ CKA_CLASS, &public_class, sizeof public_class },
+		{ CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
+		NO(CKA_TOKEN),
+		FLAG(CKA_PRIVATE, wish.is_private),
+		FLAG(CKA_WRAP, !wish.recovers),
+		NO(CKA_ENCRYPT),
+		FLAG(CKA_VERIFY, wish.recovers),
+		{ CKA_MODULUS, trying->modulus, sizeof trying->modulus },
+		{ CKA_PUBLIC_EXPONENT, exponent, sizeof exponent },
+		YES(CKA_VERIFY_RECOVER),
 	};
-	adapt_template(&adapted, &trying->module.traits, CKO_PUBLIC_KEY, template_, COUNT(template_) - (wish.recovers ? 0 : 1));
-	return trying->module.p11->C_CreateObject(trying->session, adapted.list, adapted.count, out);
+	adapt_template(&adapted, &trying->module.traits, CKO_PUBLIC_KEY, template_,
+	               COUNT(template_) - (wish.recovers ? 0 : 1));
+	return trying->module.p11->C_CreateObject(trying->session, adapted.list, adapted.count,
+	                                          out);
 }
 
 static CK_RV try_public(struct trying *trying, struct public_wish wish)
@@ -119,7 +137,9 @@ static void find_public_key_rules(struct trying *trying)
 		traits->public_keys = PUBLIC_KEYS_PRIVATE;
 	else if (as_public == CKR_OK && answer_is_refusal(as_private))
 		traits->public_keys = PUBLIC_KEYS_PUBLIC;
-	traits->refuses_recovery = (as_public == CKR_OK || as_private == CKR_OK) && answer_is_refusal(try_public(trying, (struct public_wish){ .recovers = true }));
+	traits->refuses_recovery =
+		(as_public == CKR_OK || as_private == CKR_OK) &&
+		answer_is_refusal(try_public(trying, (struct public_wish){ .recovers = true }));
 }
 
 /* ---- keys to try with */
@@ -127,45 +147,70 @@ static void find_public_key_rules(struct trying *trying)
 static CK_RV create(struct trying *trying, CK_BYTE *value, bool wraps, CK_OBJECT_HANDLE *out)
 {
 	const CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &key_aes, sizeof key_aes }, NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_SENSITIVE),
-		YES(CKA_EXTRACTABLE), { CKA_VALUE, value, KEY_SIZE }, YES(CKA_WRAP), YES(CKA_UNWRAP), NO(CKA_ENCRYPT), NO(CKA_DECRYPT),
+		{ CKA_CLASS, &secret_class, sizeof secret_class },
+		{ CKA_KEY_TYPE, &key_aes, sizeof key_aes },
+		NO(CKA_TOKEN),
+		YES(CKA_PRIVATE),
+		YES(CKA_SENSITIVE),
+		YES(CKA_EXTRACTABLE),
+		{ CKA_VALUE, value, KEY_SIZE },
+		YES(CKA_WRAP),
+		YES(CKA_UNWRAP),
+		NO(CKA_ENCRYPT),
+		NO(CKA_DECRYPT),
 	};
-	return note(trying, module_create_object(&trying->module, trying->session, template_, COUNT(template_) - (wraps ? 0 : 4), out));
+	return note(trying, module_create_object(&trying->module, trying->session, template_,
+	                                         COUNT(template_) - (wraps ? 0 : 4), out));
 }
 
 enum purpose { FOR_SAMPLE, FOR_READING, FOR_WRAPPING };
 
 /* An AES key, or a generic secret of another size. */
-static CK_RV generate(struct trying *trying, CK_ULONG size, enum purpose purpose, CK_OBJECT_HANDLE *out)
+static CK_RV generate(struct trying *trying, CK_ULONG size, enum purpose purpose,
+                      CK_OBJECT_HANDLE *out)
 {
-	CK_MECHANISM mechanism = { size == KEY_SIZE ? CKM_AES_KEY_GEN : CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
+	CK_MECHANISM mechanism = { size == KEY_SIZE ? CKM_AES_KEY_GEN : CKM_GENERIC_SECRET_KEY_GEN,
+		                   NULL, 0 };
 	const CK_ATTRIBUTE template_[] = {
-		NO(CKA_TOKEN), YES(CKA_PRIVATE), FLAG(CKA_SENSITIVE, purpose != FOR_READING), YES(CKA_EXTRACTABLE), { CKA_VALUE_LEN, &size, sizeof size },
-		YES(CKA_WRAP), YES(CKA_UNWRAP), NO(CKA_ENCRYPT), NO(CKA_DECRYPT),
+		NO(CKA_TOKEN),
+		YES(CKA_PRIVATE),
+		FLAG(CKA_SENSITIVE, purpose != FOR_READING),
+		YES(CKA_EXTRACTABLE),
+		{ CKA_VALUE_LEN, &size, sizeof size },
+		YES(CKA_WRAP),
+		YES(CKA_UNWRAP),
+		NO(CKA_ENCRYPT),
+		NO(CKA_DECRYPT),
 	};
-	return note(trying, module_generate_key(&trying->module, trying->session, &mechanism, template_, COUNT(template_) - (purpose == FOR_WRAPPING ? 0 : 4), out));
+	return note(trying,
+	            module_generate_key(&trying->module, trying->session, &mechanism, template_,
+	                                COUNT(template_) - (purpose == FOR_WRAPPING ? 0 : 4), out));
 }
 
 /* As an enrolment exports the domain keys. */
 static bool export_wrapping_key(struct trying *trying)
 {
-	CK_RSA_PKCS_OAEP_PARAMS parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL, 0 };
+	CK_RSA_PKCS_OAEP_PARAMS parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL,
+		                              0 };
 	CK_MECHANISM oaep = { CKM_RSA_PKCS_OAEP, &parameter, sizeof parameter };
 	CK_BYTE wrapped[KNOWN_MODULUS_SIZE];
 	CK_ULONG size = sizeof wrapped;
 	CK_OBJECT_HANDLE key;
 	if (create_public(trying, (struct public_wish){ .is_private = false }, &key) != CKR_OK)
 		return false;
-	CK_RV rv = trying->module.p11->C_WrapKey(trying->session, &oaep, key, trying->wrapping, wrapped, &size);
+	CK_RV rv = trying->module.p11->C_WrapKey(trying->session, &oaep, key, trying->wrapping,
+	                                         wrapped, &size);
 	destroy(trying, key);
-	return rv == CKR_OK && size == sizeof wrapped && known_key_decrypt(wrapped, trying->wrapping_value);
+	return rv == CKR_OK && size == sizeof wrapped &&
+	       known_key_decrypt(wrapped, trying->wrapping_value);
 }
 
 /* A token in FIPS mode takes no key in the clear. */
 static CK_RV make_keys(struct trying *trying)
 {
 	memcpy(trying->wrapping_value, wrapping_value, KEY_SIZE);
-	trying->is_known = create(trying, wrapping_value, true, &trying->wrapping) == CKR_OK && create(trying, sample_value, false, &trying->sample) == CKR_OK;
+	trying->is_known = create(trying, wrapping_value, true, &trying->wrapping) == CKR_OK &&
+	                   create(trying, sample_value, false, &trying->sample) == CKR_OK;
 	trying->module.traits.takes_clear_keys = trying->is_known;
 	if (trying->is_known)
 		return CKR_OK;
@@ -187,7 +232,10 @@ static struct wrapped wrap(struct trying *trying, CK_MECHANISM_TYPE type, CK_OBJ
 {
 	CK_MECHANISM mechanism = { type, NULL, 0 };
 	struct wrapped out = { .size = ROOM };
-	if (note(trying, trying->module.p11->C_WrapKey(trying->session, &mechanism, trying->wrapping, key, out.bytes, &out.size)) != CKR_OK || out.size > ROOM)
+	if (note(trying,
+	         trying->module.p11->C_WrapKey(trying->session, &mechanism, trying->wrapping, key,
+	                                       out.bytes, &out.size)) != CKR_OK ||
+	    out.size > ROOM)
 		out.size = 0;
 	return out;
 }
@@ -207,8 +255,9 @@ static bool is_same_wrapping(const struct wrapped *a, const struct wrapped *b)
 	return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
 }
 
-/* With a known key, the integrity check of RFC 5649 decides. Otherwise lengths tell it from the variant with the padding of PKCS#7, and a comparison from RFC 3394,
- * for which some tokens fill a key up with zeros. */
+/* With a known key, the integrity check of RFC 5649 decides. Otherwise lengths tell it from the
+ * variant with the padding of PKCS#7, and a comparison from RFC 3394, for which some tokens fill a
+ * key up with zeros. */
 static bool is_key_wrap(struct trying *trying, CK_MECHANISM_TYPE type)
 {
 	CK_BYTE value[ROOM + 16];
@@ -216,10 +265,13 @@ static bool is_key_wrap(struct trying *trying, CK_MECHANISM_TYPE type)
 	if (sample.size != WRAPPED_SIZE)
 		return false;
 	if (trying->is_known)
-		return known_key_unwrap(trying->wrapping_value, sample.bytes, sample.size, value) == KEY_SIZE &&
-		       (!trying->module.traits.takes_clear_keys || memcmp(value, sample_value, KEY_SIZE) == 0);
+		return known_key_unwrap(trying->wrapping_value, sample.bytes, sample.size, value) ==
+		               KEY_SIZE &&
+		       (!trying->module.traits.takes_clear_keys ||
+		        memcmp(value, sample_value, KEY_SIZE) == 0);
 	struct wrapped unpadded = wrap(trying, CKM_AES_KEY_WRAP, trying->sample);
-	return !is_same_wrapping(&sample, &unpadded) && wrap_odd_key(trying, type).size == (ODD_SIZE + 7) / 8 * 8 + 8;
+	return !is_same_wrapping(&sample, &unpadded) &&
+	       wrap_odd_key(trying, type).size == (ODD_SIZE + 7) / 8 * 8 + 8;
 }
 
 static CK_MECHANISM_TYPE find_key_wrap(struct trying *trying, CK_MECHANISM_TYPE named)
@@ -242,18 +294,26 @@ struct secret_wish {
 };
 
 /* Without the fallbacks of adapt.h and unwrap.h, so that the token's answer is to this template. */
-static CK_RV unwrap(struct trying *trying, struct wrapped *wrapped, struct secret_wish wish, CK_OBJECT_HANDLE *out)
+static CK_RV unwrap(struct trying *trying, struct wrapped *wrapped, struct secret_wish wish,
+                    CK_OBJECT_HANDLE *out)
 {
 	struct adapted adapted;
 	CK_MECHANISM mechanism = { trying->module.traits.key_wrap, NULL, 0 };
 	const CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &wish.type, sizeof wish.type }, NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE),
-		FLAG(CKA_SENSITIVE, !wish.is_readable), { CKA_VALUE_LEN, &wish.length, sizeof wish.length },
+		{ CKA_CLASS, &secret_class, sizeof secret_class },
+		{ CKA_KEY_TYPE, &wish.type, sizeof wish.type },
+		NO(CKA_TOKEN),
+		YES(CKA_PRIVATE),
+		YES(CKA_EXTRACTABLE),
+		FLAG(CKA_SENSITIVE, !wish.is_readable),
+		{ CKA_VALUE_LEN, &wish.length, sizeof wish.length },
 	};
-	unwrap_adapt_template(&adapted, &trying->module.traits, template_, COUNT(template_) - (wish.length ? 0 : 1));
+	unwrap_adapt_template(&adapted, &trying->module.traits, template_,
+	                      COUNT(template_) - (wish.length ? 0 : 1));
 	CK_RV rv;
-	if (CONFIRM(rv, trying->module.p11->C_UnwrapKey(trying->session, &mechanism, trying->wrapping, wrapped->bytes, wrapped->size, adapted.list, adapted.count,
-	                                                out)) != CKR_OK)
+	if (CONFIRM(rv, trying->module.p11->C_UnwrapKey(
+				trying->session, &mechanism, trying->wrapping, wrapped->bytes,
+				wrapped->size, adapted.list, adapted.count, out)) != CKR_OK)
 		*out = 0;
 	return rv;
 }
@@ -263,7 +323,8 @@ static CK_ULONG name_length(const struct trying *trying, CK_ULONG length)
 	return trying->module.traits.unwrap_needs_length ? length : 0;
 }
 
-/* Tries the templates for a sensitive key, the most usual first, and leaves the traits at the one that works. Returns the key, or 0. */
+/* Tries the templates for a sensitive key, the most usual first, and leaves the traits at the one
+ * that works. Returns the key, or 0. */
 static CK_OBJECT_HANDLE find_unwrap_template(struct trying *trying, struct wrapped *sample)
 {
 	struct traits *traits = &trying->module.traits;
@@ -272,7 +333,9 @@ static CK_OBJECT_HANDLE find_unwrap_template(struct trying *trying, struct wrapp
 	for (unsigned i = 0; i < 4 && answer_is_refusal(rv); i++) {
 		traits->unwraps_named_open = i < 2;
 		traits->unwrap_needs_length = i % 2;
-		rv = unwrap(trying, sample, (struct secret_wish){ CKK_AES, false, name_length(trying, KEY_SIZE) }, &back);
+		rv = unwrap(trying, sample,
+		            (struct secret_wish){ CKK_AES, false, name_length(trying, KEY_SIZE) },
+		            &back);
 	}
 	if (rv != CKR_OK) {
 		traits->unwraps_named_open = true;
@@ -284,9 +347,11 @@ static CK_OBJECT_HANDLE find_unwrap_template(struct trying *trying, struct wrapp
 static bool extends_secrets(struct trying *trying, struct wrapped *sample)
 {
 	CK_OBJECT_HANDLE back;
-	if (unwrap(trying, sample, (struct secret_wish){ CKK_GENERIC_SECRET, false, KEY_SIZE + 8 }, &back) != CKR_OK)
+	if (unwrap(trying, sample, (struct secret_wish){ CKK_GENERIC_SECRET, false, KEY_SIZE + 8 },
+	           &back) != CKR_OK)
 		return false;
-	bool does = module_read_length(&trying->module, trying->session, back) > KEY_SIZE || wrap(trying, trying->module.traits.key_wrap, back).size > WRAPPED_SIZE;
+	bool does = module_read_length(&trying->module, trying->session, back) > KEY_SIZE ||
+	            wrap(trying, trying->module.traits.key_wrap, back).size > WRAPPED_SIZE;
 	destroy(trying, back);
 	return does;
 }
@@ -322,10 +387,12 @@ static void find_secret_rules(struct trying *trying)
 	traits->unwraps_sensitive = back && read_size(trying, back) == 0;
 	destroy(trying, back);
 	traits->extends_secrets = traits->unwrap_needs_length && extends_secrets(trying, &sample);
-	traits->hides_secrets = (back && hides_unwrapped(trying, &sample)) || hides_generated(trying);
+	traits->hides_secrets = (back && hides_unwrapped(trying, &sample)) ||
+	                        hides_generated(trying);
 }
 
-/* The length of a key that can't be read shows when it is wrapped again, or else in what the token says. 0: not known. */
+/* The length of a key that can't be read shows when it is wrapped again, or else in what the token
+ * says. 0: not known. */
 static CK_ULONG measure_secret(struct trying *trying, CK_OBJECT_HANDLE key)
 {
 	CK_BYTE value[ROOM + 16];
@@ -334,14 +401,19 @@ static CK_ULONG measure_secret(struct trying *trying, CK_OBJECT_HANDLE key)
 	if (!trying->is_known)
 		return module_read_length(&trying->module, trying->session, key);
 	struct wrapped again = wrap(trying, trying->module.traits.key_wrap, key);
-	return again.size ? known_key_unwrap(trying->wrapping_value, again.bytes, again.size, value) : module_read_length(&trying->module, trying->session, key);
+	return again.size ? known_key_unwrap(trying->wrapping_value, again.bytes, again.size, value)
+	                  : module_read_length(&trying->module, trying->session, key);
 }
 
 static bool keeps_length(struct trying *trying)
 {
 	CK_OBJECT_HANDLE back = 0;
 	struct wrapped odd = wrap_odd_key(trying, trying->module.traits.key_wrap);
-	bool does = odd.size && unwrap(trying, &odd, (struct secret_wish){ CKK_GENERIC_SECRET, true, name_length(trying, ODD_SIZE) }, &back) == CKR_OK &&
+	bool does = odd.size &&
+	            unwrap(trying, &odd,
+	                   (struct secret_wish){ CKK_GENERIC_SECRET, true,
+	                                         name_length(trying, ODD_SIZE) },
+	                   &back) == CKR_OK &&
 	            measure_secret(trying, back) == ODD_SIZE;
 	destroy(trying, back);
 	return does;
@@ -349,40 +421,54 @@ static bool keeps_length(struct trying *trying)
 
 /* ---- EC private keys */
 
-/* PKCS #8 of a P-256 key that is no secret: id-ecPublicKey, prime256v1, and an ECPrivateKey without its public half. */
+/* PKCS #8 of a P-256 key that is no secret: id-ecPublicKey, prime256v1, and an ECPrivateKey without
+ * its public half. */
 static const CK_BYTE ec_sample[] = {
-	0x30, 0x41, 0x02, 0x01, 0x00, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01, 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07,
-	0x04, 0x27, 0x30, 0x25, 0x02, 0x01, 0x01, 0x04, 0x20, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11,
-	0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11,
+	0x30, 0x41, 0x02, 0x01, 0x00, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d,
+	0x02, 0x01, 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07, 0x04, 0x27,
+	0x30, 0x25, 0x02, 0x01, 0x01, 0x04, 0x20, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11,
+	0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11,
+	0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11,
 };
 
 /* The same of a key of the token's own, where the wrapping key is not known. */
 static CK_ULONG wrap_own_ec_key(struct trying *trying, CK_BYTE out[ROOM_EC])
 {
 	static CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
-	CK_MECHANISM generation = { CKM_EC_KEY_PAIR_GEN, NULL, 0 }, mechanism = { trying->module.traits.key_wrap, NULL, 0 };
-	CK_ATTRIBUTE public_half[] = { NO(CKA_TOKEN), { CKA_EC_PARAMS, p256, sizeof p256 } }, private_half[] = { NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE) };
+	CK_MECHANISM generation = { CKM_EC_KEY_PAIR_GEN, NULL, 0 },
+		     mechanism = { trying->module.traits.key_wrap, NULL, 0 };
+	CK_ATTRIBUTE public_half[] = { NO(CKA_TOKEN), { CKA_EC_PARAMS, p256, sizeof p256 } },
+		     private_half[] = { NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE) };
 	CK_OBJECT_HANDLE public_key = 0, private_key = 0;
 	CK_ULONG size = ROOM_EC;
-	if (module_generate_pair(&trying->module, trying->session, &generation, public_half, COUNT(public_half), private_half, COUNT(private_half), &public_key,
+	if (module_generate_pair(&trying->module, trying->session, &generation, public_half,
+	                         COUNT(public_half), private_half, COUNT(private_half), &public_key,
 	                         &private_key) != CKR_OK)
 		return 0;
-	CK_RV rv = trying->module.p11->C_WrapKey(trying->session, &mechanism, trying->wrapping, private_key, out, &size);
+	CK_RV rv = trying->module.p11->C_WrapKey(trying->session, &mechanism, trying->wrapping,
+	                                         private_key, out, &size);
 	destroy(trying, public_key);
 	destroy(trying, private_key);
 	return rv == CKR_OK && size <= ROOM_EC ? size : 0;
 }
 
-static CK_RV unwrap_ec_key(struct trying *trying, struct bytes wrapped, CK_ATTRIBUTE_TYPE public_value, bool is_readable, CK_OBJECT_HANDLE *out)
+static CK_RV unwrap_ec_key(struct trying *trying, struct bytes wrapped,
+                           CK_ATTRIBUTE_TYPE public_value, bool is_readable, CK_OBJECT_HANDLE *out)
 {
 	static CK_BYTE some_value[65] = { 0x04 };
 	CK_MECHANISM mechanism = { trying->module.traits.key_wrap, NULL, 0 };
 	const struct unwrap_source from = { &mechanism, trying->wrapping, wrapped, 0 };
 	const CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &private_class, sizeof private_class }, { CKA_KEY_TYPE, &key_ec, sizeof key_ec }, NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE),
-		FLAG(CKA_SENSITIVE, !is_readable), { public_value, some_value, sizeof some_value },
+		{ CKA_CLASS, &private_class, sizeof private_class },
+		{ CKA_KEY_TYPE, &key_ec, sizeof key_ec },
+		NO(CKA_TOKEN),
+		YES(CKA_PRIVATE),
+		YES(CKA_EXTRACTABLE),
+		FLAG(CKA_SENSITIVE, !is_readable),
+		{ public_value, some_value, sizeof some_value },
 	};
-	return unwrap_key_as(&trying->module, trying->session, &from, template_, COUNT(template_) - (public_value ? 0 : 1), out);
+	return unwrap_key_as(&trying->module, trying->session, &from, template_,
+	                     COUNT(template_) - (public_value ? 0 : 1), out);
 }
 
 /* A token that unwraps no P-256 key is taken to treat private keys as it treats secrets. */
@@ -391,9 +477,15 @@ static void find_private_key_rules(struct trying *trying)
 	struct traits *traits = &trying->module.traits;
 	CK_BYTE bytes[ROOM_EC];
 	CK_OBJECT_HANDLE back = 0;
-	const struct bytes wrapped = { bytes, trying->is_known ? known_key_wrap(trying->wrapping_value, ec_sample, sizeof ec_sample, bytes) : wrap_own_ec_key(trying, bytes) };
-	CK_RV rv = wrapped.size ? unwrap_ec_key(trying, wrapped, 0, false, &back) : CKR_KEY_NOT_WRAPPABLE;
-	if (rv == CKR_TEMPLATE_INCOMPLETE && (rv = unwrap_ec_key(trying, wrapped, CKA_PUBLIC_VALUE_VENDOR, false, &back)) == CKR_OK)
+	const struct bytes wrapped = { bytes,
+		                       trying->is_known
+		                               ? known_key_wrap(trying->wrapping_value, ec_sample,
+		                                                sizeof ec_sample, bytes)
+		                               : wrap_own_ec_key(trying, bytes) };
+	CK_RV rv = wrapped.size ? unwrap_ec_key(trying, wrapped, 0, false, &back)
+	                        : CKR_KEY_NOT_WRAPPABLE;
+	if (rv == CKR_TEMPLATE_INCOMPLETE &&
+	    (rv = unwrap_ec_key(trying, wrapped, CKA_PUBLIC_VALUE_VENDOR, false, &back)) == CKR_OK)
 		traits->ec_public_value = CKA_PUBLIC_VALUE_VENDOR;
 	destroy(trying, back);
 	if (rv != CKR_OK) {
@@ -416,7 +508,9 @@ static bool copies(struct trying *trying)
 {
 	CK_ATTRIBUTE session_object = NO(CKA_TOKEN);
 	CK_OBJECT_HANDLE copy = 0;
-	bool does = note(trying, module_copy_object(&trying->module, trying->session, CKO_SECRET_KEY, trying->sample, &session_object, 1, &copy)) == CKR_OK;
+	bool does = note(trying,
+	                 module_copy_object(&trying->module, trying->session, CKO_SECRET_KEY,
+	                                    trying->sample, &session_object, 1, &copy)) == CKR_OK;
 	destroy(trying, copy);
 	return does;
 }
@@ -428,7 +522,8 @@ static bool shares_objects(struct trying *trying)
 	CK_SESSION_HANDLE other;
 	CK_OBJECT_CLASS class;
 	CK_ATTRIBUTE attribute = { CKA_CLASS, &class, sizeof class };
-	CK_RV rv = p11->C_OpenSession(trying->module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &other);
+	CK_RV rv = p11->C_OpenSession(trying->module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
+	                              NULL, NULL, &other);
 	if (rv != CKR_OK)
 		return rv != CKR_SESSION_COUNT; /* a moment's failure says nothing */
 	bool does = p11->C_GetAttributeValue(other, trying->sample, &attribute, 1) == CKR_OK;
@@ -438,15 +533,22 @@ static bool shares_objects(struct trying *trying)
 
 /* ---- */
 
-static enum err complain_key_wrap(const struct trying *trying, CK_MECHANISM_TYPE named, struct complaint *complaint)
+static enum err complain_key_wrap(const struct trying *trying, CK_MECHANISM_TYPE named,
+                                  struct complaint *complaint)
 {
 	const struct module *module = &trying->module;
 	if (trying->failure != CKR_OK)
 		return module_complain(module, complaint, "it can't wrap a key", trying->failure);
 	if (module->is_brief)
-		return complain(complaint, ERR_CONFIG, named ? "not as the mechanism that wrap_mechanism in [token] names" : "not as CKM_AES_KEY_WRAP_KWP or CKM_AES_KEY_WRAP_PAD");
-	return complain(complaint, module->has_worked ? ERR_TOKEN : ERR_CONFIG, "the token can't be a member: it does not wrap keys by AES key wrap with padding (RFC 5649)%s",
-	                named ? " under the number that wrap_mechanism in [token] names" : ", or only under a number of its maker's, which `cratond -c FILE domain check` finds");
+		return complain(complaint, ERR_CONFIG,
+		                named ? "not as the mechanism that wrap_mechanism in [token] names"
+		                      : "not as CKM_AES_KEY_WRAP_KWP or CKM_AES_KEY_WRAP_PAD");
+	return complain(complaint, module->has_worked ? ERR_TOKEN : ERR_CONFIG,
+	                "the token can't be a member: it does not wrap keys by AES key wrap with "
+	                "padding (RFC 5649)%s",
+	                named ? " under the number that wrap_mechanism in [token] names"
+	                      : ", or only under a number of its maker's, which `cratond -c FILE "
+	                        "domain check` finds");
 }
 
 static enum err find(struct trying *trying, CK_MECHANISM_TYPE named, struct complaint *complaint)
@@ -457,7 +559,8 @@ static enum err find(struct trying *trying, CK_MECHANISM_TYPE named, struct comp
 	find_public_key_rules(trying);
 	CK_RV rv = make_keys(trying);
 	if (rv != CKR_OK)
-		return module_complain_unfit(&trying->module, complaint, "it can't make an AES key", rv);
+		return module_complain_unfit(&trying->module, complaint, "it can't make an AES key",
+		                             rv);
 	traits->key_wrap = find_key_wrap(trying, named);
 	if (!traits->key_wrap)
 		return complain_key_wrap(trying, named, complaint);
@@ -470,7 +573,8 @@ static enum err find(struct trying *trying, CK_MECHANISM_TYPE named, struct comp
 	return ERR_OK;
 }
 
-enum err traits_find(const struct module *module, CK_SESSION_HANDLE session, CK_MECHANISM_TYPE named, struct traits *out, struct complaint *complaint)
+enum err traits_find(const struct module *module, CK_SESSION_HANDLE session,
+                     CK_MECHANISM_TYPE named, struct traits *out, struct complaint *complaint)
 {
 	struct trying trying = { .module = *module, .session = session };
 	trying.module.traits = (struct traits){ .unwraps_named_open = true };

@@ -7,7 +7,8 @@
 #define OVERHEAD_MAX 32 /* bytes that a symmetric mechanism adds to a secret */
 #define GUESSES_MAX 512 /* a secret under RSA-4096 may be that much shorter than its wrapping */
 
-bool unwrap_adapt_template(struct adapted *out, const struct traits *traits, const CK_ATTRIBUTE *list, CK_ULONG count)
+bool unwrap_adapt_template(struct adapted *out, const struct traits *traits,
+                           const CK_ATTRIBUTE *list, CK_ULONG count)
 {
 	adapt_template(out, traits, CKO_SECRET_KEY, list, count);
 	if (!traits->unwraps_named_open && adapted_has_flag(out, CKA_EXTRACTABLE, true))
@@ -29,15 +30,20 @@ struct unwrapping {
 static CK_RV call_unwrap(struct unwrapping *it, CK_ULONG length)
 {
 	struct adapted template_ = it->template_;
-	CK_BYTE *wrapped = (CK_BYTE *)(uintptr_t)it->from->wrapped.data; /* PKCS#11 knows no const */
+	/* PKCS#11 knows no const */
+	CK_BYTE *wrapped = (CK_BYTE *)(uintptr_t)it->from->wrapped.data;
 	if (length)
-		template_.list[template_.count++] = (CK_ATTRIBUTE){ CKA_VALUE_LEN, &length, sizeof length };
-	return it->module->p11->C_UnwrapKey(it->session, it->from->mechanism, it->from->key, wrapped, it->from->wrapped.size, template_.list, template_.count, &it->key);
+		template_.list[template_.count++] = (CK_ATTRIBUTE){ CKA_VALUE_LEN, &length,
+			                                            sizeof length };
+	return it->module->p11->C_UnwrapKey(it->session, it->from->mechanism, it->from->key,
+	                                    wrapped, it->from->wrapped.size, template_.list,
+	                                    template_.count, &it->key);
 }
 
 static bool is_template_refused(CK_RV rv)
 {
-	return rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_TEMPLATE_INCONSISTENT || rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_VALUE_INVALID;
+	return rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_TEMPLATE_INCONSISTENT ||
+	       rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
 /* Whether a token needs the length or refuses it may depend on mechanism and key type. */
@@ -50,15 +56,19 @@ static CK_RV unwrap_with_length(struct unwrapping *it, CK_ULONG length)
 	return it->module->traits.unwrap_needs_length && answer_is_refusal(without) ? rv : without;
 }
 
-/* The longest first, because a token may cut a secret to the length that it is given. A symmetric mechanism adds few bytes. The many lengths that RSA may hide are
- * tried only while the token's code blames the length. A code that blames something else is the result if no length works. */
+/* The longest first, because a token may cut a secret to the length that it is given. A symmetric
+ * mechanism adds few bytes. The many lengths that RSA may hide are tried only while the token's
+ * code blames the length. A code that blames something else is the result if no length works. */
 static CK_RV guess_length(struct unwrapping *it, CK_RV rv)
 {
-	bool is_aes = adapted_get_number(&it->template_, CKA_KEY_TYPE, CKK_GENERIC_SECRET) == CKK_AES;
-	CK_ULONG length = is_aes ? AES_LENGTH_MAX : it->from->wrapped.size, least = is_aes ? AES_LENGTH_MIN : 1, step = is_aes ? 8 : 1;
+	bool is_aes = adapted_get_number(&it->template_, CKA_KEY_TYPE, CKK_GENERIC_SECRET) ==
+	              CKK_AES;
+	CK_ULONG length = is_aes ? AES_LENGTH_MAX : it->from->wrapped.size,
+		 least = is_aes ? AES_LENGTH_MIN : 1, step = is_aes ? 8 : 1;
 	for (unsigned i = 0; i < GUESSES_MAX && length >= least; i++, length -= step) {
 		CK_RV answer = call_unwrap(it, length);
-		bool blames_length = is_template_refused(answer) || answer == CKR_KEY_SIZE_RANGE || answer == CKR_WRAPPED_KEY_LEN_RANGE;
+		bool blames_length = is_template_refused(answer) || answer == CKR_KEY_SIZE_RANGE ||
+		                     answer == CKR_WRAPPED_KEY_LEN_RANGE;
 		if (!answer_is_refusal(answer) || (!blames_length && i >= OVERHEAD_MAX))
 			return answer;
 		if (i == 0 || !blames_length)
@@ -67,28 +77,37 @@ static CK_RV guess_length(struct unwrapping *it, CK_RV rv)
 	return rv;
 }
 
-/* The source's length may be wrong for this token: another one may have wrapped the secret with zeros up to a multiple of eight bytes. */
+/* The source's length may be wrong for this token: another one may have wrapped the secret with
+ * zeros up to a multiple of eight bytes. */
 static CK_RV unwrap_secret(struct unwrapping *it)
 {
 	const struct traits *traits = &it->module->traits;
 	CK_ULONG length = it->from->length;
-	CK_RV rv = traits->unwrap_needs_length && length ? unwrap_with_length(it, length) : call_unwrap(it, 0);
+	CK_RV rv = traits->unwrap_needs_length && length ? unwrap_with_length(it, length)
+	                                                 : call_unwrap(it, 0);
 	if (!traits->unwrap_needs_length)
 		return rv == CKR_TEMPLATE_INCOMPLETE && length ? call_unwrap(it, length) : rv;
 	if (answer_is_refusal(rv) && length % 8)
 		return call_unwrap(it, (length + 7) / 8 * 8);
-	return answer_is_refusal(rv) && !length && !traits->extends_secrets ? guess_length(it, rv) : rv;
+	return answer_is_refusal(rv) && !length && !traits->extends_secrets ? guess_length(it, rv)
+	                                                                    : rv;
 }
 
-/* DES keys have no CKA_VALUE_LEN in the standard. Some tokens refuse it for them, and others want it for every secret. */
+/* DES keys have no CKA_VALUE_LEN in the standard. Some tokens refuse it for them, and others want
+ * it for every secret. */
 static CK_RV unwrap_without_demand(struct unwrapping *it)
 {
-	const struct key_type *type = key_type_find(adapted_get_number(&it->template_, CKA_KEY_TYPE, CKK_GENERIC_SECRET));
-	CK_ULONG des_length = type && !key_type_find_part(type, CKO_SECRET_KEY, CKA_VALUE_LEN) ? type->sizes[0] : 0;
-	if (adapted_get_number(&it->template_, CKA_CLASS, CKO_SECRET_KEY) == CKO_SECRET_KEY && !des_length)
+	const struct key_type *type =
+		key_type_find(adapted_get_number(&it->template_, CKA_KEY_TYPE, CKK_GENERIC_SECRET));
+	CK_ULONG des_length = type && !key_type_find_part(type, CKO_SECRET_KEY, CKA_VALUE_LEN)
+	                              ? type->sizes[0]
+	                              : 0;
+	if (adapted_get_number(&it->template_, CKA_CLASS, CKO_SECRET_KEY) == CKO_SECRET_KEY &&
+	    !des_length)
 		return unwrap_secret(it);
 	CK_RV rv = call_unwrap(it, 0);
-	bool may_need_length = des_length && it->module->traits.unwrap_needs_length && (rv == CKR_TEMPLATE_INCOMPLETE || is_template_refused(rv));
+	bool may_need_length = des_length && it->module->traits.unwrap_needs_length &&
+	                       (rv == CKR_TEMPLATE_INCOMPLETE || is_template_refused(rv));
 	return may_need_length ? call_unwrap(it, des_length) : rv;
 }
 
@@ -102,7 +121,8 @@ static CK_RV close_key(const struct unwrapping *it)
 	return rv;
 }
 
-CK_RV unwrap_key_as(const struct module *module, CK_SESSION_HANDLE session, const struct unwrap_source *from, const CK_ATTRIBUTE *list, CK_ULONG count,
+CK_RV unwrap_key_as(const struct module *module, CK_SESSION_HANDLE session,
+                    const struct unwrap_source *from, const CK_ATTRIBUTE *list, CK_ULONG count,
                     CK_OBJECT_HANDLE *out)
 {
 	struct unwrapping it = { .module = module, .session = session, .from = from };

@@ -14,12 +14,13 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#define LINK_FD 3               /* in a worker that is a new program */
-#define LOOK_MS 100             /* between calls of is_wanted */
-#define CANCEL_MS 1000          /* for the step of a cancelled worker */
-#define ORPHAN_S 10             /* for the step of a worker whose supervisor has ended */
+#define LINK_FD 3      /* in a worker that is a new program */
+#define LOOK_MS 100    /* between calls of is_wanted */
+#define CANCEL_MS 1000 /* for the step of a cancelled worker */
+#define ORPHAN_S 10    /* for the step of a worker whose supervisor has ended */
 
-/* The link is a pair of packet sockets. A packet from the worker is an enum token_work in one byte, and the message. */
+/* The link is a pair of packet sockets. A packet from the worker is an enum token_work in one byte,
+ * and the message. */
 static enum err receive_packet(int fd, struct buf *out)
 {
 	ssize_t size = recv(fd, NULL, 0, MSG_PEEK | MSG_TRUNC);
@@ -76,8 +77,8 @@ struct secret *worker_read_token(struct cursor *cursor, struct token_config *out
 
 static int supervisor_fd = -1;
 
-/* Signals to the whole group or service are left to the supervisor: a token in files can be damaged by half a write. A crash must not write the module's
- * memory into a file. */
+/* Signals to the whole group or service are left to the supervisor: a token in files can be damaged
+ * by half a write. A crash must not write the module's memory into a file. */
 static void become_worker(int fd)
 {
 	static const int ignored[] = { SIGINT, SIGQUIT, SIGTERM, SIGHUP, SIGPIPE };
@@ -133,8 +134,10 @@ __attribute__((noreturn)) static void run_function(const struct worker_job *job,
 	_exit(EX_OK);
 }
 
-/* Between fork and exec in a process that had threads: system calls only. The descriptors are first moved above those that they are to become. */
-__attribute__((noreturn)) static void run_program(const struct worker_job *job, int link, pid_t supervisor)
+/* Between fork and exec in a process that had threads: system calls only. The descriptors are first
+ * moved above those that they are to become. */
+__attribute__((noreturn)) static void run_program(const struct worker_job *job, int link,
+                                                  pid_t supervisor)
 {
 	static const int fds[LINK_FD] = { STDIN_FILENO, STDERR_FILENO, STDERR_FILENO };
 	int moved[LINK_FD + 1];
@@ -199,10 +202,16 @@ static enum err start_worker(struct worker *worker, struct complaint *complaint)
 {
 	int ends[2];
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
-		return complain(complaint, ERR_IO, "no process for the token's module can be started: socketpair: %s", strerror(errno));
+		return complain(complaint, ERR_IO,
+		                "no process for the token's module can be started: socketpair: %s",
+		                strerror(errno));
 	worker->link = ends[0];
 	worker->pid = send_request(worker->job, ends[0]) ? spawn_worker(worker->job, ends) : -1;
-	enum err err = worker->pid > 0 ? ERR_OK : complain(complaint, ERR_IO, "no process for the token's module can be started: %s", strerror(errno));
+	enum err err = worker->pid > 0
+	                       ? ERR_OK
+	                       : complain(complaint, ERR_IO,
+	                                  "no process for the token's module can be started: %s",
+	                                  strerror(errno));
 	close(ends[1]);
 	if (err != ERR_OK)
 		close(ends[0]);
@@ -216,9 +225,11 @@ static enum err receive_step(struct worker *worker)
 	buf_init(&packet, 1 + WORKER_MESSAGE_SIZE_MAX);
 	enum err err = receive_packet(worker->link, &packet);
 	if (err == ERR_OK)
-		start_step(worker, packet.data[0] == TOKEN_WORK_SHORT ? TOKEN_WORK_SHORT : TOKEN_WORK_LONG);
+		start_step(worker,
+		           packet.data[0] == TOKEN_WORK_SHORT ? TOKEN_WORK_SHORT : TOKEN_WORK_LONG);
 	if (err == ERR_OK && worker->job->receive)
-		worker->job->receive(worker->job->context, cursor_over(packet.data + 1, packet.size - 1));
+		worker->job->receive(worker->job->context,
+		                     cursor_over(packet.data + 1, packet.size - 1));
 	buf_finish(&packet);
 	return err;
 }
@@ -227,7 +238,8 @@ static enum err receive_step(struct worker *worker)
 static bool has_exited(const struct worker *worker)
 {
 	siginfo_t info = { .si_pid = 0 };
-	return waitid(P_PID, (id_t)worker->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0;
+	return waitid(P_PID, (id_t)worker->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
+	       info.si_pid != 0;
 }
 
 /* WORKER_DONE: it has ended by itself, in whatever way. */
@@ -248,7 +260,8 @@ static enum worker_outcome follow_worker(struct worker *worker)
 	return WORKER_CANCELLED;
 }
 
-/* Its next message fails, so it ends between two calls. A kill during a call can cost the token: SoftHSM rewrites the token's file at each login. */
+/* Its next message fails, so it ends between two calls. A kill during a call can cost the token:
+ * SoftHSM rewrites the token's file at each login. */
 static void cancel_worker(const struct worker *worker)
 {
 	struct pollfd closed = { .fd = worker->link }; /* POLLHUP */
@@ -282,11 +295,13 @@ static struct worker_end end_worker(const struct worker *worker, enum worker_out
 		.signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0,
 		.status = WIFEXITED(status) ? WEXITSTATUS(status) : 0,
 	};
-	snprintf(end.text, sizeof end.text, "%s %d", end.signal ? "signal" : "status", end.signal ? end.signal : end.status);
+	snprintf(end.text, sizeof end.text, "%s %d", end.signal ? "signal" : "status",
+	         end.signal ? end.signal : end.status);
 	return end;
 }
 
-enum err worker_run(const struct worker_job *job, struct worker_end *end, struct complaint *complaint)
+enum err worker_run(const struct worker_job *job, struct worker_end *end,
+                    struct complaint *complaint)
 {
 	do {
 		struct worker worker = { .job = job };

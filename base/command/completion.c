@@ -1,13 +1,15 @@
-/* A completion script for bash, zsh or fish, made from a program's tables. PROGRAM in the fixed texts stands for its name.
+/* A completion script for bash, zsh or fish, made from a program's tables. PROGRAM in the fixed
+ * texts stands for its name.
  *
- * Each script has a generated function, _PROGRAM_offers, that prints the candidates for a context, and a fixed part that finds the context
- * in the command line. The contexts are:
+ * Each script has a generated function, _PROGRAM_offers, that prints the candidates for a context,
+ * and a fixed part that finds the context in the command line. The contexts are:
  *
  *     "2:cluster set "   the word after these two, not counting options
  *     "-:cluster set "   an option of this command
  *     "--transport"      the value of this option
  *
- * A candidate is a line with a word, a tab and a description. The words <file>, <folder> and <text> stand for any such value. */
+ * A candidate is a line with a word, a tab and a description. The words <file>, <folder> and <text>
+ * stand for any such value. */
 #include "base/command/command.h"
 #include <stdio.h>
 #include <string.h>
@@ -17,8 +19,9 @@
 struct shell {
 	const char *name;
 	const char *head;
-	const char *case_begin, *case_middle, *case_end; /* before the pattern, after it, and after the candidates */
-	const char *wildcard;                            /* within single quotes */
+	/* before the pattern, after it, and after the candidates */
+	const char *case_begin, *case_middle, *case_end;
+	const char *wildcard; /* within single quotes */
 	const char *tail;
 };
 
@@ -29,7 +32,8 @@ static const char bash_tail[] =
 	"\t# bash splits words at = and :\n"
 	"\tfor ((i = 1; i <= COMP_CWORD; i++)); do\n"
 	"\t\tword=${COMP_WORDS[i]-}\n"
-	"\t\tif [[ $i -gt 1 && ($word == [=:] || $word == :: || ${COMP_WORDS[i - 1]} == *[=:]) ]]; then\n"
+	"\t\tif [[ $i -gt 1 && ($word == [=:] || $word == :: || ${COMP_WORDS[i - 1]} == *[=:]) ]]; "
+	"then\n"
 	"\t\t\twords[${#words[@]} - 1]+=$word\n"
 	"\t\telse\n"
 	"\t\t\twords+=(\"$word\")\n"
@@ -86,7 +90,8 @@ static const char zsh_tail[] =
 	"\t*) _describe PROGRAM offers ;;\n"
 	"\tesac\n"
 	"}\n\n"
-	"if [[ $zsh_eval_context[-1] == loadautofunc ]]; then _PROGRAM \"$@\"; else compdef _PROGRAM PROGRAM; fi\n";
+	"if [[ $zsh_eval_context[-1] == loadautofunc ]]; then _PROGRAM \"$@\"; else compdef "
+	"_PROGRAM PROGRAM; fi\n";
 
 static const char fish_tail[] =
 	"\tend\nend\n\n"
@@ -136,7 +141,8 @@ static const char fish_tail[] =
 static const struct shell shells[] = {
 	{ "bash", SH_HEAD, "\t", ")", " ;;\n", "'*'", bash_tail },
 	{ "zsh", "#compdef PROGRAM\n" SH_HEAD, "\t", ")", " ;;\n", "'*'", zsh_tail },
-	{ "fish", ORIGIN "function _PROGRAM_offers\n\tswitch \"$argv[1]\"\n", "\tcase ", ";", "\n", "*", fish_tail },
+	{ "fish", ORIGIN "function _PROGRAM_offers\n\tswitch \"$argv[1]\"\n", "\tcase ", ";", "\n",
+	  "*", fish_tail },
 };
 
 static void print_quoted(const char *text, size_t size, const char *asterisk)
@@ -183,7 +189,11 @@ static void print_candidate(const char *dashes, const char *words, const char *d
 static void print_values(const struct shell *shell, const char *placeholder)
 {
 	if (strpbrk(placeholder, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
-		print_candidate("", strstr(placeholder, "FILE") ? "<file>" : strstr(placeholder, "DIR") ? "<folder>" : "<text>", "");
+		print_candidate("",
+		                strstr(placeholder, "FILE")  ? "<file>"
+		                : strstr(placeholder, "DIR") ? "<folder>"
+		                                             : "<text>",
+		                "");
 	else
 		for (const char *at = placeholder; at; at = strchr(at, '|'))
 			print_candidate("", at += *at == '|', "");
@@ -194,7 +204,8 @@ static void print_options(const struct program *program, const struct command *c
 {
 	for (const struct option *option = program->options; option->name; option++)
 		if (option->summary && command_takes(command, option->name))
-			print_candidate("--", option->name, command_describe_option(program, command, option).summary);
+			print_candidate("--", option->name,
+			                command_describe_option(program, command, option).summary);
 }
 
 static void print_first_words(const struct program *program, const struct shell *shell)
@@ -203,7 +214,8 @@ static void print_first_words(const struct program *program, const struct shell 
 	for (const struct command_group *group = program->groups; group->name; group++)
 		print_candidate("", group->name, group->summary);
 	for (const struct command *command = program->commands; command->name; command++)
-		if (!command->hidden && *command->name && !strchr(command->name, ' ') && !command_is_group(program, command->name))
+		if (!command->hidden && *command->name && !strchr(command->name, ' ') &&
+		    !command_is_group(program, command->name))
 			print_candidate("", command->name, command->summary);
 	fputs(shell->case_end, stdout);
 	begin_case(shell, "-:");
@@ -215,12 +227,14 @@ static void print_first_words(const struct program *program, const struct shell 
 	fputs(shell->case_end, stdout);
 }
 
-static void print_second_words(const struct program *program, const struct shell *shell, const char *first)
+static void print_second_words(const struct program *program, const struct shell *shell,
+                               const char *first)
 {
 	size_t size = strlen(first);
 	begin_case_after(shell, first);
 	for (const struct command *command = program->commands; command->name; command++)
-		if (!command->hidden && strncmp(command->name, first, size) == 0 && command->name[size] == ' ')
+		if (!command->hidden && strncmp(command->name, first, size) == 0 &&
+		    command->name[size] == ' ')
 			print_candidate("", command->name + size + 1, command->summary);
 	fputs(shell->case_end, stdout);
 }
@@ -233,10 +247,12 @@ static const char *find_choices(const struct program *program, const char *after
 	return NULL;
 }
 
-static void print_command(const struct program *program, const struct shell *shell, const struct command *command)
+static void print_command(const struct program *program, const struct shell *shell,
+                          const struct command *command)
 {
 	char pattern[PATTERN_SIZE];
-	snprintf(pattern, sizeof pattern, "-:%s %s", command->name, command_is_group(program, command->name) ? "" : "*");
+	snprintf(pattern, sizeof pattern, "-:%s %s", command->name,
+	         command_is_group(program, command->name) ? "" : "*");
 	begin_case(shell, pattern);
 	print_options(program, command);
 	fputs(shell->case_end, stdout);
@@ -297,9 +313,11 @@ enum err command_print_completion(const struct program *program, const char *she
 		print_script(program, &shells[i]);
 		if (fflush(stdout) == 0 && !ferror(stdout))
 			return ERR_OK;
-		fprintf(stderr, "%s: completion: the script could not be written to stdout\n", program->name);
+		fprintf(stderr, "%s: completion: the script could not be written to stdout\n",
+		        program->name);
 		return ERR_IO;
 	}
-	fprintf(stderr, "%s: completion: unknown shell %s; use bash, zsh or fish\n", program->name, shell);
+	fprintf(stderr, "%s: completion: unknown shell %s; use bash, zsh or fish\n", program->name,
+	        shell);
 	return ERR_USAGE;
 }

@@ -12,12 +12,16 @@ bool command_is_group(const struct program *program, const char *word)
 	return false;
 }
 
-struct option command_describe_option(const struct program *program, const struct command *command, const struct option *option)
+struct option command_describe_option(const struct program *program, const struct command *command,
+                                      const struct option *option)
 {
 	struct option described = *option;
-	for (const struct option_text *text = program->option_texts; text && text->command; text++) {
+	for (const struct option_text *text = program->option_texts; text && text->command;
+	     text++) {
 		size_t size = strlen(text->command);
-		if (strcmp(text->option, option->name) != 0 || strncmp(command->name, text->command, size) != 0 || !strchr(" ", command->name[size]))
+		if (strcmp(text->option, option->name) != 0 ||
+		    strncmp(command->name, text->command, size) != 0 ||
+		    !strchr(" ", command->name[size]))
 			continue;
 		described.value = text->value;
 		described.summary = text->summary;
@@ -25,9 +29,11 @@ struct option command_describe_option(const struct program *program, const struc
 	return described;
 }
 
-static void format_usage(const char *prefix, const char *name, const char *placeholder, char usage[USAGE_SIZE])
+static void format_usage(const char *prefix, const char *name, const char *placeholder,
+                         char usage[USAGE_SIZE])
 {
-	snprintf(usage, USAGE_SIZE, "%s%s%s%s", prefix, name, placeholder ? " " : "", placeholder ? placeholder : "");
+	snprintf(usage, USAGE_SIZE, "%s%s%s%s", prefix, name, placeholder ? " " : "",
+	         placeholder ? placeholder : "");
 }
 
 static void print_options(const struct program *program, const struct command *command, FILE *out)
@@ -52,12 +58,14 @@ static void print_commands(const struct program *program, const char *prefix, FI
 			continue;
 		if (!*command->name)
 			wordless = command;
-		format_usage("", *command->name ? command->name : "(no command)", command->operand, usage);
+		format_usage("", *command->name ? command->name : "(no command)", command->operand,
+		             usage);
 		fprintf(out, "  %-22s %s\n", usage, command->summary);
 	}
 	if (wordless)
 		print_options(program, wordless, out);
-	fprintf(out, "\nFor details run `%s COMMAND --help` or `man %s`.\n", program->name, program->name);
+	fprintf(out, "\nFor details run `%s COMMAND --help` or `man %s`.\n", program->name,
+	        program->name);
 }
 
 void command_print_overview(const struct program *program, const char *group, FILE *out)

@@ -9,7 +9,8 @@ struct parser {
 	char **next, **end; /* the arguments that have not been read */
 	struct options *options;
 	struct command_line *line;
-	const char *error, *culprit; /* the first mistake; it is reported once the command is known */
+	/* the first mistake; it is reported once the command is known */
+	const char *error, *culprit;
 };
 
 bool command_lists(const char *list, const char *name)
@@ -40,10 +41,13 @@ static void note_error(struct parser *parser, const char *error, const char *cul
 
 /* ---- options */
 
-/* The oldest release in which the abbreviation fits an option decides, so that a new option makes no released line ambiguous. */
-static const char *expand_abbreviation(const struct program *program, const char *name, size_t *size)
+/* The oldest release in which the abbreviation fits an option decides, so that a new option makes
+ * no released line ambiguous. */
+static const char *expand_abbreviation(const struct program *program, const char *name,
+                                       size_t *size)
 {
-	for (const char *const *release = program->getopt_releases; release && *release && *size; release++) {
+	for (const char *const *release = program->getopt_releases; release && *release && *size;
+	     release++) {
 		const char *found = NULL;
 		for (const char *at = *release; at; at = strchr(at, ' ')) {
 			at += *at == ' ';
@@ -66,7 +70,8 @@ static bool is_name(const char *wanted, const char *name, size_t size)
 	return strlen(wanted) == size && memcmp(wanted, name, size) == 0;
 }
 
-static const struct option *find_option(const struct program *program, const char *name, size_t size)
+static const struct option *find_option(const struct program *program, const char *name,
+                                        size_t size)
 {
 	if (is_name(help_option.name, name, size))
 		return &help_option;
@@ -74,12 +79,14 @@ static const struct option *find_option(const struct program *program, const cha
 		return &version_option;
 	bool is_settings = is_name("conf", name, size) || is_name("config", name, size);
 	for (const struct option *option = program->options; option->name; option++)
-		if (is_settings ? strcmp(option->name, program->settings_option) == 0 : is_name(option->name, name, size))
+		if (is_settings ? strcmp(option->name, program->settings_option) == 0
+		                : is_name(option->name, name, size))
 			return option;
 	return NULL;
 }
 
-static void store_option(struct parser *parser, const struct option *option, const char *value, const char *argument)
+static void store_option(struct parser *parser, const struct option *option, const char *value,
+                         const char *argument)
 {
 	void *field = (char *)parser->options + option->offset;
 	struct option_list *list = field;
@@ -95,7 +102,8 @@ static void store_option(struct parser *parser, const struct option *option, con
 }
 
 /* `joined`: the value within the same argument, or NULL. */
-static void take_option(struct parser *parser, const struct option *option, const char *joined, const char *argument)
+static void take_option(struct parser *parser, const struct option *option, const char *joined,
+                        const char *argument)
 {
 	if (!option)
 		note_error(parser, "no such option:", argument);
@@ -108,7 +116,11 @@ static void take_option(struct parser *parser, const struct option *option, cons
 	else if (option->value && !joined && parser->next == parser->end)
 		note_error(parser, "missing value for", argument);
 	else
-		store_option(parser, option, joined ? joined : option->value ? *parser->next++ : "", argument);
+		store_option(parser, option,
+		             joined          ? joined
+		             : option->value ? *parser->next++
+		                             : "",
+		             argument);
 }
 
 static int match_words(const struct command *command, const struct command_line *line);
@@ -117,9 +129,11 @@ static int match_words(const struct command *command, const struct command_line 
 static const struct option *choose_version_option(const struct parser *parser)
 {
 	const struct command *command = parser->program->commands;
-	while (command->name && !(command_takes(command, version_option.name) && match_words(command, parser->line) > 0))
+	while (command->name && !(command_takes(command, version_option.name) &&
+	                          match_words(command, parser->line) > 0))
 		command++;
-	for (const struct option *option = parser->program->options; command->name && option->name; option++)
+	for (const struct option *option = parser->program->options; command->name && option->name;
+	     option++)
 		if (strcmp(option->name, version_option.name) == 0)
 			return option;
 	return &version_option;
@@ -132,14 +146,16 @@ static void take_long_option(struct parser *parser, const char *argument)
 	const struct option *option = find_option(parser->program, name, size);
 	if (!option && (name = expand_abbreviation(parser->program, name, &size)))
 		option = find_option(parser->program, name, size);
-	take_option(parser, option == &version_option ? choose_version_option(parser) : option, equals ? equals + 1 : NULL, argument);
+	take_option(parser, option == &version_option ? choose_version_option(parser) : option,
+	            equals ? equals + 1 : NULL, argument);
 }
 
 static void take_short_option(struct parser *parser, const char *argument)
 {
 	const char *settings = parser->program->settings_option;
 	if (argument[1] == 'c')
-		take_option(parser, find_option(parser->program, settings, strlen(settings)), argument[2] ? argument + 2 : NULL, argument);
+		take_option(parser, find_option(parser->program, settings, strlen(settings)),
+		            argument[2] ? argument + 2 : NULL, argument);
 	else
 		take_option(parser, argument[1] == 'h' ? &help_option : NULL, NULL, argument);
 }
@@ -147,14 +163,17 @@ static void take_short_option(struct parser *parser, const char *argument)
 /* Without getopt's rules, any other argument with one dash is an operand, such as a label. */
 static bool is_short_option(const struct program *program, const char *argument)
 {
-	return program->getopt_releases ? argument[0] == '-' && argument[1] : strcmp(argument, "-c") == 0 || strcmp(argument, "-h") == 0;
+	return program->getopt_releases
+	               ? argument[0] == '-' && argument[1]
+	               : strcmp(argument, "-c") == 0 || strcmp(argument, "-h") == 0;
 }
 
 static void read_arguments(struct parser *parser)
 {
 	struct command_line *line = parser->line;
 	bool has_options = true;
-	while (parser->next < parser->end && !(parser->program->getopt_releases && (line->wants_help || line->wants_version))) {
+	while (parser->next < parser->end &&
+	       !(parser->program->getopt_releases && (line->wants_help || line->wants_version))) {
 		char *argument = *parser->next++;
 		if (has_options && strcmp(argument, "--") == 0)
 			has_options = false;
@@ -177,7 +196,8 @@ static int match_words(const struct command *command, const struct command_line 
 		return line->word_count ? -1 : 0;
 	for (const char *rest = command->name; rest; count++) {
 		size_t size = strcspn(rest, " ");
-		if (count == line->word_count || strlen(line->words[count]) != size || strncmp(line->words[count], rest, size) != 0)
+		if (count == line->word_count || strlen(line->words[count]) != size ||
+		    strncmp(line->words[count], rest, size) != 0)
 			return -1;
 		rest = rest[size] ? rest + size + 1 : NULL;
 	}
@@ -195,7 +215,9 @@ static void take_operands(struct parser *parser, int first)
 	if (line->wants_version || (line->wants_help && parser->program->getopt_releases))
 		return;
 	if (count > count_max)
-		note_error(parser, is_list ? "too many arguments, beginning with" : "unexpected argument:", line->words[first + count_max]);
+		note_error(parser,
+		           is_list ? "too many arguments, beginning with" : "unexpected argument:",
+		           line->words[first + count_max]);
 	else if (operand && count < named && *operand != '[' && !line->wants_help)
 		note_error(parser, "missing argument:", operand);
 }
@@ -204,7 +226,8 @@ static void find_command(struct parser *parser)
 {
 	for (const struct command *command = parser->program->commands; command->name; command++) {
 		int count = match_words(command, parser->line);
-		if (count < 0 || (count == 1 && parser->line->word_count > 1 && command_is_group(parser->program, command->name)))
+		if (count < 0 || (count == 1 && parser->line->word_count > 1 &&
+		                  command_is_group(parser->program, command->name)))
 			continue;
 		parser->line->command = command;
 		take_operands(parser, count);
@@ -216,27 +239,34 @@ static void find_command(struct parser *parser)
 
 static bool report_error(const struct parser *parser, const char *dashes, FILE *messages)
 {
-	const char *program = parser->program->name, *command = parser->line->command ? parser->line->command->name : "";
-	fprintf(messages, "%s: %s%s%s %s%s; see `%s %s%s--help`\n", program, command, *command ? ": " : "", parser->error, dashes, parser->culprit, program,
-	        command, *command ? " " : "");
+	const char *program = parser->program->name,
+		   *command = parser->line->command ? parser->line->command->name : "";
+	fprintf(messages, "%s: %s%s%s %s%s; see `%s %s%s--help`\n", program, command,
+	        *command ? ": " : "", parser->error, dashes, parser->culprit, program, command,
+	        *command ? " " : "");
 	return false;
 }
 
-static const char *find_foreign_option(const struct program *program, const struct command_line *line)
+static const char *find_foreign_option(const struct program *program,
+                                       const struct command_line *line)
 {
 	for (const struct option *option = program->options; option->name; option++)
-		if (line->given[option - program->options] && !command_takes(line->command, option->name))
+		if (line->given[option - program->options] &&
+		    !command_takes(line->command, option->name))
 			return option->name;
 	return line->wants_version && *line->command->name ? "version" : NULL;
 }
 
-static bool report_second_word(const struct program *program, const struct command_line *line, FILE *messages)
+static bool report_second_word(const struct program *program, const struct command_line *line,
+                               FILE *messages)
 {
 	const char *previous = NULL, *separator = "";
 	size_t size = strlen(line->words[0]);
-	fprintf(messages, "%s: %s %s: no such command; there are ", program->name, line->words[0], line->words[1]);
+	fprintf(messages, "%s: %s %s: no such command; there are ", program->name, line->words[0],
+	        line->words[1]);
 	for (const struct command *command = program->commands; command->name; command++) {
-		if (command->hidden || strncmp(command->name, line->words[0], size) != 0 || command->name[size] != ' ')
+		if (command->hidden || strncmp(command->name, line->words[0], size) != 0 ||
+		    command->name[size] != ' ')
 			continue;
 		if (previous) {
 			fprintf(messages, "%s%s", separator, previous);
@@ -256,7 +286,8 @@ static bool check_without_command(const struct parser *parser, FILE *messages)
 	bool is_group = command_is_group(program, first);
 	if (line->word_count == 1 && strcmp(first, "help") == 0)
 		return line->wants_help = true;
-	if ((line->wants_help || line->wants_version) && (program->getopt_releases || !line->word_count))
+	if ((line->wants_help || line->wants_version) &&
+	    (program->getopt_releases || !line->word_count))
 		return true;
 	if (line->wants_help && is_group && line->word_count == 1)
 		return true;
@@ -268,9 +299,14 @@ static bool check_without_command(const struct parser *parser, FILE *messages)
 	return false;
 }
 
-bool command_parse(const struct program *program, int argc, char **argv, FILE *messages, struct options *options, struct command_line *line)
+bool command_parse(const struct program *program, int argc, char **argv, FILE *messages,
+                   struct options *options, struct command_line *line)
 {
-	struct parser parser = { .program = program, .next = argv + (argc > 0), .end = argv + argc, .options = options, .line = line };
+	struct parser parser = { .program = program,
+		                 .next = argv + (argc > 0),
+		                 .end = argv + argc,
+		                 .options = options,
+		                 .line = line };
 	*line = (struct command_line){ .command = NULL };
 	read_arguments(&parser);
 	find_command(&parser);

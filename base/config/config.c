@@ -18,7 +18,8 @@ static size_t key_count(const struct config_key *keys)
 	return count;
 }
 
-static void say(const struct parser *p, struct complaint *complaint, const char *format, va_list args)
+static void say(const struct parser *p, struct complaint *complaint, const char *format,
+                va_list args)
 {
 	char text[sizeof complaint->text];
 	vsnprintf(text, sizeof text, format, args);
@@ -63,7 +64,8 @@ static bool key_unknown(struct parser *p, const char *name)
 		if (parser_in_section(p, key))
 			near = config_nearer(name, key->key, near, &best);
 	if (near)
-		return parser_mistake(p, "[%s] %.60s: there is no such key; did you mean %s?", p->section, name, near);
+		return parser_mistake(p, "[%s] %.60s: there is no such key; did you mean %s?",
+		                      p->section, name, near);
 	return parser_mistake(p, "[%s] %.60s: there is no such key", p->section, name);
 }
 
@@ -76,7 +78,8 @@ static const struct config_key *key_find(const struct parser *p, const char *nam
 }
 
 /* Times are milliseconds where no unit is written, as they always were, and few mean that. */
-static bool judge_unit(struct parser *p, const struct config_key *key, const char *value, const char *wrong)
+static bool judge_unit(struct parser *p, const struct config_key *key, const char *value,
+                       const char *wrong)
 {
 	int64_t number;
 	char better[64];
@@ -86,9 +89,13 @@ static bool judge_unit(struct parser *p, const struct config_key *key, const cha
 	snprintf(better, sizeof better, "%s = %llds", key->key, (long long)number);
 	const char *write = fits ? better : key->hint;
 	if (wrong)
-		parser_mistake(p, "[%s] %s = %s: without a unit that is %s milliseconds, %s; write %s", p->section, key->key, value, value, wrong, write);
+		parser_mistake(p,
+		               "[%s] %s = %s: without a unit that is %s milliseconds, %s; write %s",
+		               p->section, key->key, value, value, wrong, write);
 	else
-		warn(p, "[%s] %s = %s: without a unit that is %s milliseconds, too short to work; write %s, or %s = %sms if you mean it",
+		warn(p,
+		     "[%s] %s = %s: without a unit that is %s milliseconds, too short to work; "
+		     "write %s, or %s = %sms if you mean it",
 		     p->section, key->key, value, value, write, key->key, value);
 	return true;
 }
@@ -111,12 +118,15 @@ static bool set_key(struct parser *p, const struct config_key *key, char *writte
 static bool key_line(struct parser *p, const struct line *line)
 {
 	if (!p->section[0])
-		return parser_mistake(p, "%.60s: comes before any [section]; move it into its section", line->name);
+		return parser_mistake(p,
+		                      "%.60s: comes before any [section]; move it into its section",
+		                      line->name);
 	const struct config_key *key = key_find(p, line->name);
 	if (!key)
 		return key_unknown(p, line->name);
 	if (p->seen[key - p->keys])
-		return parser_mistake(p, "[%s] %s: is set twice; remove one of the lines", p->section, key->key);
+		return parser_mistake(p, "[%s] %s: is set twice; remove one of the lines",
+		                      p->section, key->key);
 	p->seen[key - p->keys] = true;
 	return set_key(p, key, line->value);
 }
@@ -124,7 +134,8 @@ static bool key_line(struct parser *p, const struct line *line)
 static bool section_line(struct parser *p, const struct line *line)
 {
 	if (strlen(line->name) >= sizeof p->section)
-		return parser_mistake(p, "\"[%.60s...\": the section's name is too long", line->name);
+		return parser_mistake(p, "\"[%.60s...\": the section's name is too long",
+		                      line->name);
 	return parser_section_begin(p, line->name);
 }
 
@@ -140,16 +151,19 @@ static bool nothing_is_missing(struct parser *p)
 	if (!parser_section_end(p))
 		return false;
 	for (const struct config_key *key = p->keys; key->section; key++) {
-		if (!key_belongs_to(key, NULL) || !key->required || p->seen[key - p->keys] || is_waived(p, key))
+		if (!key_belongs_to(key, NULL) || !key->required || p->seen[key - p->keys] ||
+		    is_waived(p, key))
 			continue;
-		p->err = complain(p->complaint, ERR_CONFIG, "%s: [%s] %s: missing; write %s = %s", p->file, key->section,
-		                  key->key, key->key, key->hint ? key->hint : "...");
+		p->err = complain(p->complaint, ERR_CONFIG, "%s: [%s] %s: missing; write %s = %s",
+		                  p->file, key->section, key->key, key->key,
+		                  key->hint ? key->hint : "...");
 		return false;
 	}
 	for (const struct config_group *group = p->groups; group && group->kind; group++) {
 		if (*parser_item_count(p, group) >= group->count_min)
 			continue;
-		p->err = complain(p->complaint, ERR_CONFIG, "%s: needs at least %zu section%s [%s NAME]", p->file,
+		p->err = complain(p->complaint, ERR_CONFIG,
+		                  "%s: needs at least %zu section%s [%s NAME]", p->file,
 		                  group->count_min, group->count_min == 1 ? "" : "s", group->kind);
 		return false;
 	}
@@ -194,18 +208,25 @@ static char *folder_of(const char *path)
 }
 
 enum err config_parse(const char *name, const char *text, size_t size,
-                      const struct config_key *keys, const struct config_group *groups,
-                      void *out, struct config_warnings *warnings, struct complaint *complaint)
+                      const struct config_key *keys, const struct config_group *groups, void *out,
+                      struct config_warnings *warnings, struct complaint *complaint)
 {
 	size_t count = key_count(keys);
 	char *folder = folder_of(name);
 	struct parser parser = {
-		.file = name, .folder = folder, .keys = keys, .groups = groups, .out = out,
-		.warnings = warnings, .complaint = complaint,
-		.seen = calloc(count + 1, sizeof(bool)), .section_seen = calloc(count + 1, sizeof(bool)),
+		.file = name,
+		.folder = folder,
+		.keys = keys,
+		.groups = groups,
+		.out = out,
+		.warnings = warnings,
+		.complaint = complaint,
+		.seen = calloc(count + 1, sizeof(bool)),
+		.section_seen = calloc(count + 1, sizeof(bool)),
 	};
 	if (size > FILE_SIZE_MAX)
-		parser.err = complain(complaint, ERR_CONFIG, "%s: is larger than %u bytes", name, FILE_SIZE_MAX);
+		parser.err = complain(complaint, ERR_CONFIG, "%s: is larger than %u bytes", name,
+		                      FILE_SIZE_MAX);
 	else if (!folder || !parser.seen || !parser.section_seen)
 		parser_without_memory(&parser);
 	else
@@ -219,23 +240,27 @@ enum err config_parse(const char *name, const char *text, size_t size,
 }
 
 enum err config_load(const char *path, const struct config_key *keys,
-                     const struct config_group *groups, void *out,
-                     struct config_warnings *warnings, struct complaint *complaint)
+                     const struct config_group *groups, void *out, struct config_warnings *warnings,
+                     struct complaint *complaint)
 {
 	struct buf text;
 	buf_init(&text, FILE_SIZE_MAX);
 	enum err err = file_read(path, &text);
 	if (err == ERR_OK)
-		err = config_parse(path, text.data ? (const char *)text.data : "", text.size, keys, groups, out, warnings, complaint);
+		err = config_parse(path, text.data ? (const char *)text.data : "", text.size, keys,
+		                   groups, out, warnings, complaint);
 	else if (err == ERR_TOO_BIG)
-		err = complain(complaint, ERR_CONFIG, "%s: is larger than %u bytes", path, FILE_SIZE_MAX);
+		err = complain(complaint, ERR_CONFIG, "%s: is larger than %u bytes", path,
+		               FILE_SIZE_MAX);
 	else
-		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
+		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path,
+		               strerror(errno));
 	buf_finish(&text);
 	return err;
 }
 
-static int find_line(struct lines *lines, const char *section, const char *key, char *value, size_t size)
+static int find_line(struct lines *lines, const char *section, const char *key, char *value,
+                     size_t size)
 {
 	const struct config_key word = { .type = CONFIG_WORD };
 	struct line line;

@@ -63,30 +63,39 @@ static enum err edit_file(const char *path, const struct edit *edit, struct comp
 	struct buf before, after;
 	buf_init(&before, FILE_SIZE_MAX);
 	buf_init(&after, FILE_SIZE_MAX);
-	enum err err = realpath(path, target) && stat(target, &owner) == 0 ? file_read(target, &before) : ERR_IO;
+	enum err err = realpath(path, target) && stat(target, &owner) == 0
+	                       ? file_read(target, &before)
+	                       : ERR_IO;
 	buf_add_u8(&before, 0);
 	if (err == ERR_OK && !before.failed)
 		apply_edit((const char *)before.data, edit, &after);
 	if (err == ERR_OK && (before.failed || after.failed))
 		err = ERR_NO_MEMORY;
 	if (err == ERR_OK)
-		err = file_write_owned(target, after.data, after.size, owner.st_mode & ACCESSPERMS, owner.st_uid, owner.st_gid);
+		err = file_write_owned(target, after.data, after.size, owner.st_mode & ACCESSPERMS,
+		                       owner.st_uid, owner.st_gid);
 	if (err != ERR_OK)
-		complain(complaint, err, "%s: cannot be changed: %s", path, err == ERR_IO ? strerror(errno) : err_name(err));
+		complain(complaint, err, "%s: cannot be changed: %s", path,
+		         err == ERR_IO ? strerror(errno) : err_name(err));
 	buf_finish(&before);
 	buf_finish(&after);
 	return err;
 }
 
-enum err config_set(const char *path, const char *section, const char *key, const char *value, const char *neighbour, struct complaint *complaint)
+enum err config_set(const char *path, const char *section, const char *key, const char *value,
+                    const char *neighbour, struct complaint *complaint)
 {
 	char *text = NULL;
 	for (const char *at = value; *at; at++)
 		if (iscntrl((unsigned char)*at))
-			return complain(complaint, ERR_CONFIG, "%s: [%s] %s: the new value has a control character", path, section, key);
+			return complain(complaint, ERR_CONFIG,
+			                "%s: [%s] %s: the new value has a control character", path,
+			                section, key);
 	struct edit edit = { .dropped_line = config_find(path, section, key, NULL, 0) };
-	edit.insert_after = edit.dropped_line ? edit.dropped_line : config_find(path, section, neighbour, NULL, 0);
-	if ((edit.insert_after ? asprintf(&text, "%s = %s\n", key, value) : asprintf(&text, "\n[%s]\n%s = %s\n", section, key, value)) < 0)
+	edit.insert_after = edit.dropped_line ? edit.dropped_line
+	                                      : config_find(path, section, neighbour, NULL, 0);
+	if ((edit.insert_after ? asprintf(&text, "%s = %s\n", key, value)
+	                       : asprintf(&text, "\n[%s]\n%s = %s\n", section, key, value)) < 0)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	edit.inserted = text;
 	enum err err = edit_file(path, &edit, complaint);
@@ -94,8 +103,11 @@ enum err config_set(const char *path, const char *section, const char *key, cons
 	return err;
 }
 
-enum err config_remove_section(const char *path, const char *section, const char *key, struct complaint *complaint)
+enum err config_remove_section(const char *path, const char *section, const char *key,
+                               struct complaint *complaint)
 {
-	const struct edit edit = { .dropped_line = config_find(path, section, key, NULL, 0), .drops_header = true, .inserted = "" };
+	const struct edit edit = { .dropped_line = config_find(path, section, key, NULL, 0),
+		                   .drops_header = true,
+		                   .inserted = "" };
 	return edit.dropped_line ? edit_file(path, &edit, complaint) : ERR_OK;
 }

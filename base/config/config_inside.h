@@ -7,16 +7,16 @@
 
 enum line_kind { LINE_EMPTY, LINE_SECTION, LINE_KEY };
 struct line {
-	int number;             /* from 1 */
+	int number; /* from 1 */
 	enum line_kind kind;
-	char *name;             /* of the section or key */
-	char *value;            /* all that stands behind the = */
-	const char *wrong;      /* NULL, or why it is none of these */
+	char *name;        /* of the section or key */
+	char *value;       /* all that stands behind the = */
+	const char *wrong; /* NULL, or why it is none of these */
 };
 struct lines {
-	struct buf text;        /* a copy, in UTF-8 */
+	struct buf text; /* a copy, in UTF-8 */
 	char *at, *end;
-	char newline;           /* \n, or \r in a file that has none */
+	char newline; /* \n, or \r in a file that has none */
 	int number;
 };
 /* NULL, or what is wrong with the text as a whole. To be closed in any case. */
@@ -44,15 +44,16 @@ struct parser {
 	enum err err;
 	/* where we are */
 	int line;
-	char section[128];      /* as written, "member a" */
+	char section[128];                /* as written, "member a" */
 	const struct config_group *group; /* NULL in a plain section */
 	uint8_t *item;
-	bool *seen;             /* by key; a group's keys anew for each item */
-	bool *section_seen;     /* by its first key: a plain section may stand once */
+	bool *seen;         /* by key; a group's keys anew for each item */
+	bool *section_seen; /* by its first key: a plain section may stand once */
 };
 
 /* Says so with file and line, and returns false. */
-bool parser_mistake(struct parser *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
+bool parser_mistake(struct parser *p, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 bool parser_without_memory(struct parser *p);
 
 /* ---- base/config/config_section.c: sections, and what belongs to them */

@@ -1,10 +1,10 @@
-/* The text of a settings file, line by line. The rules are those of inih, by which files have always been written: a section in [],
- * a name up to the first = or :, a comment on a line that begins with # or ;, or behind a ; after white space. */
+/* The text of a settings file, line by line. The rules are those of inih, by which files have
+ * always been written: a section in [], a name up to the first = or :, a comment on a line that
+ * begins with # or ;, or behind a ; after white space. */
 #include "base/config/config_inside.h"
 #include "base/config/config_value.h"
 #include "base/text/format.h"
 #include <string.h>
-
 
 /* ---- from what editors save to UTF-8 */
 
@@ -37,7 +37,8 @@ static const char *add_utf16(struct buf *out, const uint8_t *text, size_t size, 
 
 static const char *add_text(struct buf *out, const char *text, size_t size)
 {
-	if (size >= 4 && (memcmp(text, "\xff\xfe\0\0", 4) == 0 || memcmp(text, "\0\0\xfe\xff", 4) == 0))
+	if (size >= 4 &&
+	    (memcmp(text, "\xff\xfe\0\0", 4) == 0 || memcmp(text, "\0\0\xfe\xff", 4) == 0))
 		return "is saved as UTF-32; save it as UTF-8";
 	if (bom_is_utf16(text, size))
 		return add_utf16(out, (const uint8_t *)text + 2, size - 2, text[0] == '\xfe');
@@ -82,7 +83,9 @@ static size_t blank_size(const char *at)
 	for (size_t i = 0; i < sizeof wide / sizeof *wide; i++)
 		if (strncmp(at, wide[i], strlen(wide[i])) == 0)
 			return strlen(wide[i]);
-	bool is_narrow = strncmp(at, "\xe2\x80", 2) == 0 && (uint8_t)at[2] >= 0x80 && (uint8_t)at[2] <= 0x8b; /* U+2000 to U+200B */
+	/* U+2000 to U+200B */
+	bool is_narrow = strncmp(at, "\xe2\x80", 2) == 0 && (uint8_t)at[2] >= 0x80 &&
+	                 (uint8_t)at[2] <= 0x8b;
 	return is_narrow ? 3 : (uint8_t)*at == 0xa0; /* Latin-1's */
 }
 

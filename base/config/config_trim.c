@@ -19,7 +19,8 @@ static char *trim_text(char *value, const char **doubt)
 	if (size > 1 && (*value == '"' || *value == '\'') && value[size - 1] == *value)
 		*doubt = "its quotes are part of the value; leave them out if it has none";
 	else if (strstr(value, " # "))
-		*doubt = "its # and what follows is part of the value; write a comment on a line of its own";
+		*doubt = "its # and what follows is part of the value; write a comment on a line "
+			 "of its own";
 	return value;
 }
 
@@ -32,7 +33,8 @@ bool config_path_exists(const char *folder, const char *path)
 	return is;
 }
 
-/* Files may have quotes and a # in their names: is there one, or the folder that such a name leads to? `mark`: the quote or # in question. */
+/* Files may have quotes and a # in their names: is there one, or the folder that such a name leads
+ * to? `mark`: the quote or # in question. */
 static bool is_file_name(const char *folder, char *path, const char *mark)
 {
 	char *slash = strrchr(path, '/');
@@ -70,7 +72,8 @@ static char *comment_in(char *value)
 	return NULL;
 }
 
-static char *trim_comment(const struct config_key *key, const char *folder, char *value, const char **doubt)
+static char *trim_comment(const struct config_key *key, const char *folder, char *value,
+                          const char **doubt)
 {
 	char *comment = comment_in(value), *path = comment ? path_in(key, value) : NULL;
 	if (!comment || (path && path < comment && is_file_name(folder, path, comment)))
@@ -82,7 +85,8 @@ static char *trim_comment(const struct config_key *key, const char *folder, char
 	return value;
 }
 
-static char *trim_word(const struct config_key *key, const char *folder, char *value, const char **doubt)
+static char *trim_word(const struct config_key *key, const char *folder, char *value,
+                       const char **doubt)
 {
 	value = config_strip(value);
 	char *end = closing_quote(value);
@@ -97,10 +101,12 @@ static char *trim_word(const struct config_key *key, const char *folder, char *v
 char *config_trim(const struct config_key *key, const char *folder, char *value, const char **doubt)
 {
 	*doubt = NULL;
-	value = key->type == CONFIG_TEXT ? trim_text(value, doubt) : trim_word(key, folder, value, doubt);
+	value = key->type == CONFIG_TEXT ? trim_text(value, doubt)
+	                                 : trim_word(key, folder, value, doubt);
 	if (key->type == CONFIG_WORD && !strchr(value, '/'))
 		config_flatten(value); /* a list from a web page */
-	if (!escape_is_utf8(value) && (key->type != CONFIG_PATH || !config_path_exists(folder, value)))
+	if (!escape_is_utf8(value) &&
+	    (key->type != CONFIG_PATH || !config_path_exists(folder, value)))
 		*doubt = "is not in UTF-8; save the file as UTF-8";
 	return value;
 }

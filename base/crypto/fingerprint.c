@@ -17,13 +17,20 @@ enum err fingerprint_parse(const char *text, struct fingerprint *out, struct com
 		if (*at == ':' || isspace((unsigned char)*at))
 			continue;
 		if (!digit)
-			return complain(complaint, ERR_CONFIG, "the fingerprint has a character that is no hexadecimal digit: %c", isprint((unsigned char)*at) ? *at : '?');
+			return complain(
+				complaint, ERR_CONFIG,
+				"the fingerprint has a character that is no hexadecimal digit: %c",
+				isprint((unsigned char)*at) ? *at : '?');
 		if (out->count == FINGERPRINT_DIGITS_MAX)
-			return complain(complaint, ERR_CONFIG, "the fingerprint has more than %d digits", FINGERPRINT_DIGITS_MAX);
+			return complain(complaint, ERR_CONFIG,
+			                "the fingerprint has more than %d digits",
+			                FINGERPRINT_DIGITS_MAX);
 		out->digits[out->count++] = (uint8_t)(digit - digits);
 	}
 	if (out->count < FINGERPRINT_DIGITS_MIN)
-		return complain(complaint, ERR_CONFIG, "the fingerprint has only %zu digits; give at least the first %d", out->count, FINGERPRINT_DIGITS_MIN);
+		return complain(complaint, ERR_CONFIG,
+		                "the fingerprint has only %zu digits; give at least the first %d",
+		                out->count, FINGERPRINT_DIGITS_MIN);
 	return ERR_OK;
 }
 
@@ -39,31 +46,42 @@ bool fingerprint_matches(const struct fingerprint *fingerprint, const uint8_t *h
 	return secret_equal(digits, fingerprint->count, fingerprint->digits, fingerprint->count);
 }
 
-static enum err check_text(const char *text, int digits_min, const char *name, const uint8_t *hash, size_t size, struct complaint *complaint)
+static enum err check_text(const char *text, int digits_min, const char *name, const uint8_t *hash,
+                           size_t size, struct complaint *complaint)
 {
 	struct fingerprint fingerprint;
 	enum err err = fingerprint_parse(text, &fingerprint, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (!fingerprint_matches(&fingerprint, hash, size))
-		return complain(complaint, ERR_REFUSED, "this is not the fingerprint of the key that came from %s: if it is what %s shows, another host answers at "
-		                "its address; nothing was given to it", name, name);
+		return complain(complaint, ERR_REFUSED,
+		                "this is not the fingerprint of the key that came from %s: if it "
+		                "is what %s shows, another host answers at "
+		                "its address; nothing was given to it",
+		                name, name);
 	if (fingerprint.count < (size_t)digits_min)
-		return complain(complaint, ERR_REFUSED, "the fingerprint has only %zu digits; give at least the first %d", fingerprint.count, digits_min);
+		return complain(complaint, ERR_REFUSED,
+		                "the fingerprint has only %zu digits; give at least the first %d",
+		                fingerprint.count, digits_min);
 	return ERR_OK;
 }
 
-enum err fingerprint_confirm(const char *given, int digits_min, const char *name, const uint8_t *hash, size_t size, struct complaint *complaint)
+enum err fingerprint_confirm(const char *given, int digits_min, const char *name,
+                             const uint8_t *hash, size_t size, struct complaint *complaint)
 {
 	char question[160], text[TEXT_SIZE];
 	enum err err = ERR_REFUSED;
 	if (given)
 		return check_text(given, digits_min, name, hash, size, complaint);
-	snprintf(question, sizeof question, "Fingerprint that %.64s shows (at least its first %d digits):", name, digits_min);
+	snprintf(question, sizeof question,
+	         "Fingerprint that %.64s shows (at least its first %d digits):", name, digits_min);
 	for (int i = 0; i < TRIES && err != ERR_OK; i++) {
 		err = prompt_line(question, text, sizeof text, complaint);
 		if (err != ERR_OK)
-			return complain(complaint, ERR_CONFIG, "there is no terminal to ask for the fingerprint that %s shows: give it with --fingerprint TEXT", name);
+			return complain(complaint, ERR_CONFIG,
+			                "there is no terminal to ask for the fingerprint that %s "
+			                "shows: give it with --fingerprint TEXT",
+			                name);
 		err = check_text(text, digits_min, name, hash, size, complaint);
 		if (err != ERR_OK && i + 1 < TRIES)
 			fprintf(stderr, "%s\n", complaint->text);

@@ -16,7 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LINE_MAX_SIZE (LOG_TEXT_SIZE + 64) /* bytes, with its newline: a pipe keeps lines this short whole */
+/* bytes, with its newline: a pipe keeps lines this short whole */
+#define LINE_MAX_SIZE (LOG_TEXT_SIZE + 64)
 #define BURST_WAIT_MS 20 /* for a reader that has kept up until now */
 
 static atomic_int log_fd = -1;
@@ -56,10 +57,12 @@ static int open_as_environment_says(void)
 		return -1;
 	if (strcmp(where, "stderr") == 0)
 		return STDERR_FILENO;
-	int fd = open(where, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
+	int fd = open(where, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK,
+	              0600);
 	if (fd < 0 || fd > STDERR_FILENO)
 		return fd;
-	int above = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1); /* the application may have closed its stdout, and open it again */
+	/* the application may have closed its stdout, and open it again */
+	int above = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 	close(fd);
 	return above;
 }
@@ -68,17 +71,20 @@ static int open_as_environment_says(void)
 static uint64_t file_of(int fd)
 {
 	struct stat status;
-	return fstat(fd, &status) == 0 ? (uint64_t)status.st_ino ^ (uint64_t)status.st_dev << 32 : 0;
+	return fstat(fd, &status) == 0 ? (uint64_t)status.st_ino ^ (uint64_t)status.st_dev << 32
+	                               : 0;
 }
 
-/* An application that becomes a daemon closes all descriptors and then has files of its own under the same numbers. */
+/* An application that becomes a daemon closes all descriptors and then has files of its own under
+ * the same numbers. */
 static bool is_ours(int fd)
 {
 	uint64_t file = log_file;
 	return fd >= 0 && (fd <= STDERR_FILENO || !file || file == file_of(fd));
 }
 
-/* Opened once and kept: another thread may be writing to it right now. Without a lock, which a forked child might find held. */
+/* Opened once and kept: another thread may be writing to it right now. Without a lock, which a
+ * forked child might find held. */
 void log_as_environment_says(void)
 {
 	int none = -1;
@@ -112,10 +118,12 @@ static size_t put_start(char *line, size_t size_max, enum log_level level, const
 {
 	static const int priorities[] = { 3, 4, 6, 7 }; /* of syslog(3), as sd-daemon(3) has them */
 	if (log_to_journal)
-		return (size_t)snprintf(line, size_max, "<%d>%s %s: ", priorities[level], log_level_name(level), module);
+		return (size_t)snprintf(line, size_max, "<%d>%s %s: ", priorities[level],
+		                        log_level_name(level), module);
 	int64_t now_ms = clock_wall_ms();
-	return (size_t)snprintf(line, size_max, "%s.%03dZ %s %s: ", date_format(now_ms, "%Y-%m-%dT%H:%M:%S", "").text, (int)(now_ms % 1000),
-	                        log_level_name(level), module);
+	return (size_t)snprintf(line, size_max, "%s.%03dZ %s %s: ",
+	                        date_format(now_ms, "%Y-%m-%dT%H:%M:%S", "").text,
+	                        (int)(now_ms % 1000), log_level_name(level), module);
 }
 
 void log_set_observer(log_observer *function)
@@ -134,8 +142,9 @@ static bool await_room(int fd, int wait_ms)
 	return poll(&wanted, 1, wait_ms) == 1;
 }
 
-/* For a pipe or a terminal. Opened again, it has flags of our own. Where that is not permitted, poll promises room for PIPE_BUF bytes: the write
- * blocks only if other writers take all of it first. */
+/* For a pipe or a terminal. Opened again, it has flags of our own. Where that is not permitted,
+ * poll promises room for PIPE_BUF bytes: the write blocks only if other writers take all of it
+ * first. */
 static ssize_t write_stream(int fd, const char *line, size_t size)
 {
 	char path[32];
@@ -156,11 +165,13 @@ static ssize_t write_at_once(int fd, mode_t kind, const char *line, size_t size)
 {
 	if (S_ISSOCK(kind))
 		return send(fd, line, size, MSG_DONTWAIT | MSG_NOSIGNAL);
-	return S_ISFIFO(kind) || S_ISCHR(kind) ? write_stream(fd, line, size) : write(fd, line, size);
+	return S_ISFIFO(kind) || S_ISCHR(kind) ? write_stream(fd, line, size)
+	                                       : write(fd, line, size);
 }
 
-/* Writes the line to a file, pipe, socket or terminal. If there is no room, it waits once, for at most wait_ms. False: the line was not written whole.
- * The descriptor keeps its flags, which other processes share. Takes no lock, which a forked child might find held. */
+/* Writes the line to a file, pipe, socket or terminal. If there is no room, it waits once, for at
+ * most wait_ms. False: the line was not written whole. The descriptor keeps its flags, which other
+ * processes share. Takes no lock, which a forked child might find held. */
 static bool log_write_line(int fd, const char *line, int wait_ms)
 {
 	struct stat status;
@@ -174,7 +185,8 @@ static bool log_write_line(int fd, const char *line, int wait_ms)
 }
 
 /* One write, so that lines of several threads do not mix. */
-static bool write_line(int fd, enum log_level level, const char *module, const char *text, int wait_ms)
+static bool write_line(int fd, enum log_level level, const char *module, const char *text,
+                       int wait_ms)
 {
 	char line[LINE_MAX_SIZE];
 	size_t size = put_start(line, sizeof line, level, module);
@@ -200,7 +212,7 @@ void log_formatted(enum log_level level, const char *module, const char *text)
 {
 	int fd = log_fd;
 	if (is_observed(level))
-		atomic_load(&observer)(level, module, text);
+		atomic_load (&observer)(level, module, text);
 	if ((int)level > log_level_max || !is_ours(fd))
 		return;
 	int wait_ms = dropped_unreported ? 0 : BURST_WAIT_MS;

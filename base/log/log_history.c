@@ -4,7 +4,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static _Atomic pid_t owner; /* a forked child must not take the lock, which it may have inherited held */
+/* a forked child must not take the lock, which it may have inherited held */
+static _Atomic pid_t owner;
 static pthread_mutex_t lock;
 static struct log_event events[LOG_HISTORY_MAX];
 static uint64_t added;

@@ -1,5 +1,5 @@
-/* The daemon's latest log lines of level info and above, kept in memory whatever the level of its log is. Any thread.
- * Off until log_history_start(), and off in a forked child. */
+/* The daemon's latest log lines of level info and above, kept in memory whatever the level of its
+ * log is. Any thread. Off until log_history_start(), and off in a forked child. */
 #pragma once
 #include "base/log/log.h"
 #include "base/log/log_text.h"

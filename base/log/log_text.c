@@ -25,8 +25,11 @@ struct log_output {
 	bool is_full;
 };
 
-/* The offset in the printed text of a place in the format. Measuring it needs no marker that a value could contain. */
-__attribute__((format(printf, 2, 0))) static size_t measure_offset(const struct log_draft *draft, const char *format, const char *place, va_list args)
+/* The offset in the printed text of a place in the format. Measuring it needs no marker that a
+ * value could contain. */
+__attribute__((format(printf, 2, 0))) static size_t measure_offset(const struct log_draft *draft,
+                                                                   const char *format,
+                                                                   const char *place, va_list args)
 {
 	char prefix[LOG_TEXT_SIZE];
 	va_list copy;
@@ -37,15 +40,19 @@ __attribute__((format(printf, 2, 0))) static size_t measure_offset(const struct 
 	return size >= 0 && (size_t)size < draft->size ? (size_t)size : draft->size;
 }
 
-__attribute__((format(printf, 2, 0))) static void find_values(struct log_draft *draft, const char *format, va_list args)
+__attribute__((format(printf, 2, 0))) static void find_values(struct log_draft *draft,
+                                                              const char *format, va_list args)
 {
-	for (const char *at = strchr(format, '='); at && draft->count < VALUES_MAX; at = strchr(at, '=')) {
+	for (const char *at = strchr(format, '='); at && draft->count < VALUES_MAX;
+	     at = strchr(at, '=')) {
 		bool has_quotes = at[1] == '"';
 		const char *start = at + (has_quotes ? 2 : 1);
 		at = strchrnul(start, has_quotes ? '"' : ' ');
 		if (at > start)
 			draft->values[draft->count++] =
-				(struct log_value){ measure_offset(draft, format, start, args), measure_offset(draft, format, at, args), has_quotes };
+				(struct log_value){ measure_offset(draft, format, start, args),
+				                    measure_offset(draft, format, at, args),
+				                    has_quotes };
 	}
 }
 
@@ -59,12 +66,14 @@ static void put_bytes(struct log_output *out, const char *bytes, size_t size)
 }
 
 /* Stops with "..." once `size_max` bytes are written. */
-static void put_escaped(struct log_output *out, const char *at, const char *end, bool is_value, size_t size_max)
+static void put_escaped(struct log_output *out, const char *at, const char *end, bool is_value,
+                        size_t size_max)
 {
 	size_t limit = out->size + size_max;
 	while (at < end && !out->is_full && out->size < limit) {
 		char character[5] = { *at++ }, escaped[4 * sizeof character];
-		for (size_t i = 1; i < 4 && at < end && (character[0] & 0x80) && (*at & 0xc0) == 0x80; i++)
+		for (size_t i = 1;
+		     i < 4 && at < end && (character[0] & 0x80) && (*at & 0xc0) == 0x80; i++)
 			character[i] = *at++;
 		if (is_value && (character[0] == '"' || character[0] == '\\'))
 			put_bytes(out, "\\", 1);
@@ -87,7 +96,8 @@ static void put_draft(struct log_output *out, const struct log_draft *draft, siz
 {
 	const char *at = draft->printed;
 	for (size_t i = 0; i < draft->count; i++) {
-		const char *start = draft->printed + draft->values[i].start, *end = draft->printed + draft->values[i].end;
+		const char *start = draft->printed + draft->values[i].start,
+			   *end = draft->printed + draft->values[i].end;
 		size_t quotes = !draft->values[i].has_quotes && needs_quotes(start, end) ? 1 : 0;
 		put_escaped(out, at, start, false, LOG_TEXT_SIZE);
 		put_bytes(out, "\"", quotes);
@@ -98,11 +108,13 @@ static void put_draft(struct log_output *out, const struct log_draft *draft, siz
 	put_escaped(out, at, draft->printed + draft->size, false, LOG_TEXT_SIZE);
 }
 
-/* Shortens the longest values until all fits: a long value must not push later facts out of the line. */
+/* Shortens the longest values until all fits: a long value must not push later facts out of the
+ * line. */
 static void fit_draft(char text[LOG_TEXT_SIZE], const struct log_draft *draft)
 {
 	struct log_output out = { .is_full = true };
-	for (size_t value_size_max = LOG_TEXT_SIZE; value_size_max && out.is_full; value_size_max -= SHORTEN_STEP) {
+	for (size_t value_size_max = LOG_TEXT_SIZE; value_size_max && out.is_full;
+	     value_size_max -= SHORTEN_STEP) {
 		out = (struct log_output){ .text = text };
 		put_draft(&out, draft, value_size_max);
 	}

@@ -33,7 +33,8 @@ void reminder_reset(struct reminder *reminder)
 bool seldom_may_tell(struct seldom *seldom, unsigned *untold)
 {
 	int64_t now = clock_ms(), before = atomic_load(&seldom->told_ms);
-	if ((before && now - before < SELDOM_MS) || !atomic_compare_exchange_strong(&seldom->told_ms, &before, now)) {
+	if ((before && now - before < SELDOM_MS) ||
+	    !atomic_compare_exchange_strong(&seldom->told_ms, &before, now)) {
 		atomic_fetch_add(&seldom->untold, 1);
 		return false;
 	}

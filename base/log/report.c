@@ -13,14 +13,15 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define CAUSES_MAX 16      /* of one minute; more are dropped */
+#define CAUSES_MAX 16 /* of one minute; more are dropped */
 #define INTERVAL_S 60
-#define FACILITY_USER 8    /* RFC 3164, 4.1.1: 1, times eight */
+#define FACILITY_USER 8 /* RFC 3164, 4.1.1: 1, times eight */
 
 const char *report_socket = "/dev/log";
 static atomic_bool is_on;
 static atomic_uint dropped; /* lines that syslog did not take, and that are not reported yet */
-/* Each cause of the last minute, as a hash, and when it was told; 0: free. Without a lock, which a forked child might find held. */
+/* Each cause of the last minute, as a hash, and when it was told; 0: free. Without a lock, which a
+ * forked child might find held. */
 static _Atomic uint64_t causes[CAUSES_MAX];
 
 void report_to_syslog(bool yes)
@@ -44,7 +45,8 @@ static uint32_t hash_text(const char *text)
 
 static bool claim_minute(const char *cause)
 {
-	uint32_t hash = hash_text(cause), now_s = (uint32_t)(clock_ms() / 1000) + INTERVAL_S; /* never 0 */
+	/* never 0 */
+	uint32_t hash = hash_text(cause), now_s = (uint32_t)(clock_ms() / 1000) + INTERVAL_S;
 	for (;;) {
 		_Atomic uint64_t *free_slot = NULL;
 		uint64_t found = 0;
@@ -65,7 +67,8 @@ static bool claim_minute(const char *cause)
 	}
 }
 
-/* No time in it: syslog puts its own, and localtime() takes a lock. False: the line was dropped. A host without syslog drops none. */
+/* No time in it: syslog puts its own, and localtime() takes a lock. False: the line was dropped. A
+ * host without syslog drops none. */
 static bool send_line(enum log_level level, const char *text)
 {
 	static const int severities[] = { 3, 4, 6, 7 };
@@ -74,10 +77,12 @@ static bool send_line(enum log_level level, const char *text)
 	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return false;
-	snprintf(line, sizeof line, "<%d>craton[%d]: %.40s: %s", FACILITY_USER + severities[level], (int)getpid(), program_invocation_short_name, text);
+	snprintf(line, sizeof line, "<%d>craton[%d]: %.40s: %s", FACILITY_USER + severities[level],
+	         (int)getpid(), program_invocation_short_name, text);
 	escape_controls(plain, sizeof plain, line);
 	snprintf(address.sun_path, sizeof address.sun_path, "%s", report_socket);
-	ssize_t sent = sendto(fd, plain, strlen(plain), MSG_DONTWAIT | MSG_NOSIGNAL, (const struct sockaddr *)&address, sizeof address);
+	ssize_t sent = sendto(fd, plain, strlen(plain), MSG_DONTWAIT | MSG_NOSIGNAL,
+	                      (const struct sockaddr *)&address, sizeof address);
 	bool is_dropped = sent < 0 && errno == EAGAIN;
 	close(fd);
 	return !is_dropped;
@@ -96,7 +101,8 @@ static void send_or_count(enum log_level level, const char *text)
 		dropped += count;
 }
 
-void report_line(enum log_level level, const char *module, const char *cause, const char *format, ...)
+void report_line(enum log_level level, const char *module, const char *cause, const char *format,
+                 ...)
 {
 	char text[LOG_TEXT_SIZE];
 	int saved = errno;

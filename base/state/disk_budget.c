@@ -11,7 +11,8 @@
 #define UNIT_MIN (UINT64_C(256) << 10)
 #define LOG_UNITS 8
 #define LOGS_MAX (UINT64_C(512) << 20) /* on a large disk the logs have fixed limits */
-/* Taking a snapshot needs two copies and a backup one. Installing a snapshot needs four: received, unpacked, in the write-ahead log, in the file. */
+/* Taking a snapshot needs two copies and a backup one. Installing a snapshot needs four: received,
+ * unpacked, in the write-ahead log, in the file. */
 #define TRANSIENT_COPIES 4
 #define LASTING_COPIES 2 /* the directory and its newest snapshot */
 
@@ -47,7 +48,8 @@ bool disk_usage_measure(const char *folder, struct disk_usage *out)
 		return false;
 	out->free = (uint64_t)about.f_bavail * about.f_frsize;
 	out->directory = measure_file(fd, "directory.db");
-	out->logs = measure_file(fd, "log.db") + measure_file(fd, "log.db-wal") + measure_file(fd, "directory.db-wal");
+	out->logs = measure_file(fd, "log.db") + measure_file(fd, "log.db-wal") +
+	            measure_file(fd, "directory.db-wal");
 	measure_snapshots(folder, out);
 	close(fd);
 	return true;
@@ -69,15 +71,18 @@ uint64_t disk_budget_unit(const struct disk_usage *usage)
 	return unit > UNIT_MIN ? unit : UNIT_MIN;
 }
 
-/* Files that are larger than planned, because the space has shrunk or an older release wrote them, count with their real size. */
+/* Files that are larger than planned, because the space has shrunk or an older release wrote them,
+ * count with their real size. */
 uint64_t disk_budget_directory(const struct disk_usage *usage)
 {
 	uint64_t planned = LOG_UNITS * disk_budget_unit(usage);
 	if (planned > LOGS_MAX)
 		planned = LOGS_MAX;
-	uint64_t rest = subtract_to_zero(sum_space(usage), usage->logs > planned ? usage->logs : planned);
+	uint64_t rest = subtract_to_zero(sum_space(usage),
+	                                 usage->logs > planned ? usage->logs : planned);
 	uint64_t by_plan = rest / (LASTING_COPIES + TRANSIENT_COPIES);
-	uint64_t by_files = subtract_to_zero(rest, usage->directory + usage->snapshot) / TRANSIENT_COPIES;
+	uint64_t by_files = subtract_to_zero(rest, usage->directory + usage->snapshot) /
+	                    TRANSIENT_COPIES;
 	return by_plan < by_files ? by_plan : by_files;
 }
 

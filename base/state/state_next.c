@@ -14,8 +14,10 @@
 #define ADOPTED_FOLDER "adopted"
 #define FOLDERS_DEPTH_MAX 4
 
-/* Files of the old contents that the new ones never have. SQLite would take its own beside a new database for that one's. */
-static const char *const outdated[] = { "directory.db-wal", "directory.db-shm", "log.db-wal", "log.db-shm", "acquaintances", "later-era" };
+/* Files of the old contents that the new ones never have. SQLite would take its own beside a new
+ * database for that one's. */
+static const char *const outdated[] = { "directory.db-wal", "directory.db-shm", "log.db-wal",
+	                                "log.db-shm",       "acquaintances",    "later-era" };
 
 static int open_state_folder(const char *path)
 {
@@ -34,7 +36,8 @@ static bool is_folder_at(int above, const char *name)
 }
 
 /* Does something with each entry of a folder, until it fails. Takes `fd`. */
-static bool visit(int fd, int depth, bool (*entry)(int folder, const char *name, int depth, int context), int context)
+static bool visit(int fd, int depth,
+                  bool (*entry)(int folder, const char *name, int depth, int context), int context)
 {
 	DIR *folder = fd >= 0 && depth > 0 ? fdopendir(fd) : NULL;
 	bool is_good = folder;
@@ -56,7 +59,8 @@ static bool remove_entry(int folder, const char *name, int depth, int context)
 {
 	if (!is_folder_at(folder, name))
 		return unlinkat(folder, name, 0) == 0 || errno == ENOENT;
-	return visit(open_folder_at(folder, name), depth, remove_entry, context) && unlinkat(folder, name, AT_REMOVEDIR) == 0;
+	return visit(open_folder_at(folder, name), depth, remove_entry, context) &&
+	       unlinkat(folder, name, AT_REMOVEDIR) == 0;
 }
 
 void state_next_drop(const char *folder)
@@ -77,7 +81,8 @@ enum err state_next_begin(const char *folder, char **path, struct complaint *com
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (mkdir(*path, 0700) == 0)
 		return ERR_OK;
-	enum err err = complain(complaint, ERR_IO, "%s: cannot be made: %s", *path, strerror(errno));
+	enum err err = complain(complaint, ERR_IO, "%s: cannot be made: %s", *path,
+	                        strerror(errno));
 	free(*path);
 	*path = NULL;
 	return err;
@@ -88,7 +93,8 @@ enum err state_next_begin(const char *folder, char **path, struct complaint *com
 static bool force_entry(int folder, const char *name, int depth, int context)
 {
 	bool is_folder = is_folder_at(folder, name);
-	int fd = is_folder ? open_folder_at(folder, name) : openat(folder, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	int fd = is_folder ? open_folder_at(folder, name)
+	                   : openat(folder, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	bool is_forced = fd >= 0 && fsync(fd) == 0;
 	if (is_forced && is_folder)
 		return visit(fd, depth, force_entry, context);
@@ -105,7 +111,9 @@ static bool move_folder(int folder, const char *name, int depth, int to)
 	if (mkdirat(to, name, 0700) != 0 && errno != EEXIST)
 		return false;
 	int target = open_folder_at(to, name);
-	bool is_moved = target >= 0 && visit(open_folder_at(folder, name), depth, move_entry, target) && fsync(target) == 0 && fsync(to) == 0;
+	bool is_moved = target >= 0 &&
+	                visit(open_folder_at(folder, name), depth, move_entry, target) &&
+	                fsync(target) == 0 && fsync(to) == 0;
 	if (target >= 0)
 		close(target);
 	return is_moved && unlinkat(folder, name, AT_REMOVEDIR) == 0;
@@ -113,10 +121,12 @@ static bool move_folder(int folder, const char *name, int depth, int to)
 
 static bool move_entry(int folder, const char *name, int depth, int to)
 {
-	return is_folder_at(folder, name) ? move_folder(folder, name, depth, to) : renameat(folder, name, to, name) == 0;
+	return is_folder_at(folder, name) ? move_folder(folder, name, depth, to)
+	                                  : renameat(folder, name, to, name) == 0;
 }
 
-/* The adoption is durable before an outdated file goes, also if its process was killed. The outdated files go for good before a new one comes. */
+/* The adoption is durable before an outdated file goes, also if its process was killed. The
+ * outdated files go for good before a new one comes. */
 static bool move_in(int folder)
 {
 	if (fsync(folder) != 0)
@@ -124,16 +134,21 @@ static bool move_in(int folder)
 	for (size_t i = 0; i < sizeof outdated / sizeof *outdated; i++)
 		if (unlinkat(folder, outdated[i], 0) != 0 && errno != ENOENT)
 			return false;
-	return fsync(folder) == 0 && visit(open_folder_at(folder, ADOPTED_FOLDER), FOLDERS_DEPTH_MAX, move_entry, folder) && fsync(folder) == 0 &&
-	       unlinkat(folder, ADOPTED_FOLDER, AT_REMOVEDIR) == 0;
+	return fsync(folder) == 0 &&
+	       visit(open_folder_at(folder, ADOPTED_FOLDER), FOLDERS_DEPTH_MAX, move_entry,
+	             folder) &&
+	       fsync(folder) == 0 && unlinkat(folder, ADOPTED_FOLDER, AT_REMOVEDIR) == 0;
 }
 
 static enum err finish(const char *path, int folder, struct complaint *complaint)
 {
 	if (!is_folder_at(folder, ADOPTED_FOLDER) || move_in(folder))
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "%s: its new contents are complete, in %s/" ADOPTED_FOLDER ", but can't be put in place: %s. Correct that "
-	                "and start the node, which completes the step", path, path, strerror(errno));
+	return complain(complaint, ERR_IO,
+	                "%s: its new contents are complete, in %s/" ADOPTED_FOLDER
+	                ", but can't be put in place: %s. Correct that "
+	                "and start the node, which completes the step",
+	                path, path, strerror(errno));
 }
 
 /* Their removal is repeated when an adoption is. */
@@ -160,8 +175,13 @@ static bool is_complete(int folder)
 enum err state_next_adopt(const char *folder, struct complaint *complaint)
 {
 	int fd = open_state_folder(folder);
-	bool is_adopted = fd >= 0 && is_complete(fd) && force_entry(fd, NEXT_FOLDER, FOLDERS_DEPTH_MAX, 0) && renameat(fd, NEXT_FOLDER, fd, ADOPTED_FOLDER) == 0;
-	enum err err = is_adopted ? ERR_OK : complain(complaint, ERR_IO, "%s/" NEXT_FOLDER ": cannot be adopted: %s", folder, strerror(errno));
+	bool is_adopted = fd >= 0 && is_complete(fd) &&
+	                  force_entry(fd, NEXT_FOLDER, FOLDERS_DEPTH_MAX, 0) &&
+	                  renameat(fd, NEXT_FOLDER, fd, ADOPTED_FOLDER) == 0;
+	enum err err = is_adopted ? ERR_OK
+	                          : complain(complaint, ERR_IO,
+	                                     "%s/" NEXT_FOLDER ": cannot be adopted: %s", folder,
+	                                     strerror(errno));
 	if (err == ERR_OK)
 		err = finish(folder, fd, complaint);
 	if (fd >= 0)
@@ -173,7 +193,8 @@ enum err state_next_finish(const char *folder, struct complaint *complaint)
 {
 	int fd = open_state_folder(folder);
 	if (fd < 0)
-		return complain(complaint, ERR_IO, "%s: cannot be opened: %s", folder, strerror(errno));
+		return complain(complaint, ERR_IO, "%s: cannot be opened: %s", folder,
+		                strerror(errno));
 	enum err err = finish(folder, fd, complaint);
 	if (is_folder_at(fd, NEXT_FOLDER))
 		remove_entry(fd, NEXT_FOLDER, FOLDERS_DEPTH_MAX, 0);

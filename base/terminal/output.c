@@ -17,7 +17,9 @@ static bool is_for_people(const FILE *out)
 }
 
 /* The offset in the printed text of a place in the format; `size` if it is unknown. */
-__attribute__((format(printf, 1, 0))) static size_t measure_offset(const char *format, const char *place, va_list args, size_t size)
+__attribute__((format(printf, 1, 0))) static size_t measure_offset(const char *format,
+                                                                   const char *place, va_list args,
+                                                                   size_t size)
 {
 	if (!place[1])
 		return size - 1;
@@ -33,10 +35,13 @@ __attribute__((format(printf, 1, 0))) static size_t measure_offset(const char *f
 }
 
 /* `text` is what printf made of the format. */
-__attribute__((format(printf, 4, 0))) static void write_escaped(FILE *out, const char *text, size_t size, const char *format, va_list args)
+__attribute__((format(printf, 4, 0))) static void write_escaped(FILE *out, const char *text,
+                                                                size_t size, const char *format,
+                                                                va_list args)
 {
 	size_t written = 0;
-	for (const char *place = strpbrk(format, LAYOUT); place && written < size; place = strpbrk(place + 1, LAYOUT)) {
+	for (const char *place = strpbrk(format, LAYOUT); place && written < size;
+	     place = strpbrk(place + 1, LAYOUT)) {
 		size_t offset = measure_offset(format, place, args, size);
 		if (offset < written || offset >= size || text[offset] != *place)
 			continue;
@@ -48,7 +53,9 @@ __attribute__((format(printf, 4, 0))) static void write_escaped(FILE *out, const
 }
 
 /* In one piece: stderr has no buffer, and the log writes to it too. */
-__attribute__((format(printf, 4, 0))) static void write_message(FILE *out, const char *text, size_t size, const char *format, va_list args)
+__attribute__((format(printf, 4, 0))) static void write_message(FILE *out, const char *text,
+                                                                size_t size, const char *format,
+                                                                va_list args)
 {
 	char *message = NULL;
 	size_t message_size = 0;
@@ -104,5 +111,6 @@ bool output_sync(int fd, const char *path)
 	char real[PATH_MAX];
 	if (fstat(fd, &status) == 0 && !S_ISREG(status.st_mode))
 		return true;
-	return fsync(fd) == 0 && (!realpath(path, real) || file_sync_folder_of(real) || errno == EACCES || errno == EINVAL);
+	return fsync(fd) == 0 && (!realpath(path, real) || file_sync_folder_of(real) ||
+	                          errno == EACCES || errno == EINVAL);
 }

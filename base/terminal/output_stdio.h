@@ -1,5 +1,6 @@
-/* Sends stdio's text functions through base/terminal/output.h. The build includes this file before each source of `craton` and of the commands of
- * `cratond`, so that no message can forget to escape a label. Data that is not text is written with fwrite. */
+/* Sends stdio's text functions through base/terminal/output.h. The build includes this file before
+ * each source of `craton` and of the commands of `cratond`, so that no message can forget to escape
+ * a label. Data that is not text is written with fwrite. */
 #pragma once
 #include "base/terminal/output.h"
 

@@ -12,7 +12,8 @@
 
 void progress_begin(struct progress *progress)
 {
-	*progress = (struct progress){ .next_ms = clock_ms() + SHOW_AFTER_MS, .is_terminal = isatty(STDERR_FILENO) };
+	*progress = (struct progress){ .next_ms = clock_ms() + SHOW_AFTER_MS,
+		                       .is_terminal = isatty(STDERR_FILENO) };
 }
 
 void progress_show(struct progress *progress, const char *format, ...)
@@ -41,7 +42,8 @@ bool progress_take_line(struct progress_lines *lines, const char *text)
 {
 	if (!lines->next)
 		lines->next = deadline_in(BETWEEN_LINES_MS);
-	if (!deadline_passed(lines->next) || strncmp(lines->last, text, sizeof lines->last - 1) == 0)
+	if (!deadline_passed(lines->next) ||
+	    strncmp(lines->last, text, sizeof lines->last - 1) == 0)
 		return false;
 	snprintf(lines->last, sizeof lines->last, "%s", text);
 	lines->next = deadline_in(BETWEEN_LINES_MS);

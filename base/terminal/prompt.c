@@ -98,20 +98,24 @@ enum err prompt_secret(const char *question, size_t size_min, size_t size_max, s
 	char line[LINE_SIZE_MAX];
 	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
 	if (fd < 0)
-		return complain(complaint, ERR_CONFIG, "%s: there is no terminal to ask on; give a file or the environment variable (--help names them)", question);
+		return complain(complaint, ERR_CONFIG,
+		                "%s: there is no terminal to ask on; give a file or the "
+		                "environment variable (--help names them)",
+		                question);
 	size_t size = read_unseen(fd, question, line, sizeof line);
 	close(fd);
 	if (size < size_min || size > size_max) {
 		secret_wipe(line, sizeof line);
-		return complain(complaint, ERR_CONFIG, "%s: must have %zu to %zu bytes", question, size_min, size_max);
+		return complain(complaint, ERR_CONFIG, "%s: must have %zu to %zu bytes", question,
+		                size_min, size_max);
 	}
 	*out = secret_create(line, size);
 	secret_wipe(line, sizeof line);
 	return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 }
 
-enum err prompt_new_secret(const char *question, size_t size_min, size_t size_max, struct secret **out,
-                           struct complaint *complaint)
+enum err prompt_new_secret(const char *question, size_t size_min, size_t size_max,
+                           struct secret **out, struct complaint *complaint)
 {
 	char again[QUESTION_SIZE_MAX];
 	struct secret *first = NULL, *second = NULL;
@@ -121,7 +125,8 @@ enum err prompt_new_secret(const char *question, size_t size_min, size_t size_ma
 	snprintf(again, sizeof again, "%s (again)", question);
 	err = prompt_secret(again, 0, LINE_SIZE_MAX, &second, complaint);
 	if (second && !secret_equal(first->data, first->size, second->data, second->size))
-		err = complain(complaint, ERR_REFUSED, "%s: the two entries differ; run the command again", question);
+		err = complain(complaint, ERR_REFUSED,
+		               "%s: the two entries differ; run the command again", question);
 	secret_destroy(second);
 	if (err == ERR_OK)
 		*out = first;
@@ -135,33 +140,44 @@ enum err prompt_yes(const char *question, struct complaint *complaint)
 	char line[LINE_SIZE_MAX];
 	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
 	if (fd < 0)
-		return complain(complaint, ERR_CONFIG, "there is no terminal to ask on: say --yes if you are sure");
+		return complain(complaint, ERR_CONFIG,
+		                "there is no terminal to ask on: say --yes if you are sure");
 	write_question(fd, question, " ");
 	size_t size = read_line(fd, line, sizeof line);
 	close(fd);
-	return size == 3 && memcmp(line, "yes", 3) == 0 ? ERR_OK : complain(complaint, ERR_REFUSED, "nothing was done");
+	return size == 3 && memcmp(line, "yes", 3) == 0
+	               ? ERR_OK
+	               : complain(complaint, ERR_REFUSED, "nothing was done");
 }
 
 enum err prompt_line(const char *question, char *out, size_t size, struct complaint *complaint)
 {
 	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
 	if (fd < 0)
-		return complain(complaint, ERR_CONFIG, "%s: there is no terminal to ask on", question);
+		return complain(complaint, ERR_CONFIG, "%s: there is no terminal to ask on",
+		                question);
 	write_question(fd, question, " ");
 	out[read_line(fd, out, size - 1)] = '\0';
 	close(fd);
 	return ERR_OK;
 }
 
-enum err accept_level_confirm(const char *accepted, const struct lower_level *lower, struct complaint *complaint)
+enum err accept_level_confirm(const char *accepted, const struct lower_level *lower,
+                              struct complaint *complaint)
 {
 	char text[400], question[448];
 	struct complaint unheeded;
 	if (accepted && strcmp(accepted, lower->level) == 0)
 		return ERR_OK;
-	snprintf(text, sizeof text, "%.64s asks for the domain's keys at protection level %.16s, but the token that gives them has level %.16s: every key of the cluster would "
-	         "be only as safe as in the lower one", lower->applicant, lower->level, lower->giver);
+	snprintf(text, sizeof text,
+	         "%.64s asks for the domain's keys at protection level %.16s, but the token that "
+	         "gives them has level %.16s: every key of the cluster would "
+	         "be only as safe as in the lower one",
+	         lower->applicant, lower->level, lower->giver);
 	snprintf(question, sizeof question, "%s. Give them? (yes/no)", text);
 	enum err err = accepted ? ERR_REFUSED : prompt_yes(question, &unheeded);
-	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s. To accept that, say --accept-level %.16s", text, lower->level);
+	return err == ERR_OK
+	               ? ERR_OK
+	               : complain(complaint, err, "%s. To accept that, say --accept-level %.16s",
+	                          text, lower->level);
 }

@@ -12,7 +12,9 @@ enum err armour_read(struct buf *out, struct complaint *complaint)
 	while (fgets(line, sizeof line, stdin)) {
 		buf_add(out, line, strlen(line));
 		if (out->failed)
-			return complain(complaint, ERR_TOO_BIG, "stdin: the message is longer than %zu bytes", out->size_max);
+			return complain(complaint, ERR_TOO_BIG,
+			                "stdin: the message is longer than %zu bytes",
+			                out->size_max);
 		if (strncmp(line, "-----END ", 9) == 0)
 			return ERR_OK;
 	}

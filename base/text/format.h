@@ -7,14 +7,16 @@
 /* Writes 2 * `size` lower-case digits and a NUL. Returns `text`. */
 char *hex_write(char *text, const void *data, size_t size);
 char *hex_write_upper(char *text, const void *data, size_t size);
-/* Reads 2 * `size` digits of either case. False at any other character: `data` is then partly written. */
+/* Reads 2 * `size` digits of either case. False at any other character: `data` is then partly
+ * written. */
 bool hex_parse(void *data, size_t size, const char *text);
 
 #define HEX_BYTES_MAX 64
 struct hex_text {
 	char text[2 * HEX_BYTES_MAX + 1];
 };
-/* For an argument of printf: `hex_format(id, size).text`. Bytes beyond HEX_BYTES_MAX are left out. Not for secrets. */
+/* For an argument of printf: `hex_format(id, size).text`. Bytes beyond HEX_BYTES_MAX are left out.
+ * Not for secrets. */
 struct hex_text hex_format(const void *data, size_t size);
 
 struct date_text {

@@ -98,13 +98,15 @@ void json_put_bool(json_t *object, const char *name, bool value)
 	json_put(object, name, json_boolean(value));
 }
 
-/* Control characters have one spelling, \u00nn, which is the one that `craton debug` looks for in a secret. Returns the bytes read. */
+/* Control characters have one spelling, \u00nn, which is the one that `craton debug` looks for in a
+ * secret. Returns the bytes read. */
 static size_t write_escape(FILE *out, const char *at)
 {
 	static const char letters[] = "bfnrt", codes[] = "\b\f\n\r\t";
 	const char *letter = strchr(letters, at[1]);
 	if (at[1] == 'u') {
-		fprintf(out, "\\u%04lx", strtoul((char[]){ at[2], at[3], at[4], at[5], '\0' }, NULL, 16));
+		fprintf(out, "\\u%04lx",
+		        strtoul((char[]){ at[2], at[3], at[4], at[5], '\0' }, NULL, 16));
 		return strlen("\\uNNNN");
 	}
 	if (letter)

@@ -42,10 +42,14 @@ void json_result_drop(void)
 bool json_result_print(void)
 {
 	FILE *out = saved_stdout;
-	bool is_written = out && json_write(out, json_incref(json_result()), 0) && fflush(out) == 0 && !ferror(out);
-	bool is_done = !out || (is_written && (output_sync(fileno(out), "/dev/stdout") || errno == EINVAL));
+	bool is_written = out && json_write(out, json_incref(json_result()), 0) &&
+	                  fflush(out) == 0 && !ferror(out);
+	bool is_done = !out ||
+	               (is_written && (output_sync(fileno(out), "/dev/stdout") || errno == EINVAL));
 	if (!is_done)
-		fprintf(stderr, "%s: the command is done, but its result cannot be written to stdout: %s\n", program_invocation_short_name, strerror(errno));
+		fprintf(stderr,
+		        "%s: the command is done, but its result cannot be written to stdout: %s\n",
+		        program_invocation_short_name, strerror(errno));
 	json_result_drop();
 	return is_done;
 }

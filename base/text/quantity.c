@@ -11,11 +11,13 @@ struct quantity_unit {
 
 /* The units that are written come first, from the largest to the smallest. */
 static const struct quantity_unit duration_units[] = {
-	{ "d", QUANTITY_DAY_MS }, { "h", 3600 * QUANTITY_SECOND_MS }, { "m", 60 * QUANTITY_SECOND_MS },
-	{ "s", QUANTITY_SECOND_MS }, { "w", 7 * QUANTITY_DAY_MS }, { NULL, 0 },
+	{ "d", QUANTITY_DAY_MS },         { "h", 3600 * QUANTITY_SECOND_MS },
+	{ "m", 60 * QUANTITY_SECOND_MS }, { "s", QUANTITY_SECOND_MS },
+	{ "w", 7 * QUANTITY_DAY_MS },     { NULL, 0 },
 };
 static const struct quantity_unit size_units[] = {
-	{ "GiB", 1U << 30 }, { "MiB", 1U << 20 }, { "KiB", 1U << 10 }, { "", 1 }, { "G", 1U << 30 }, { "M", 1U << 20 }, { "K", 1U << 10 }, { NULL, 0 },
+	{ "GiB", 1U << 30 }, { "MiB", 1U << 20 }, { "KiB", 1U << 10 }, { "", 1 },
+	{ "G", 1U << 30 },   { "M", 1U << 20 },   { "K", 1U << 10 },   { NULL, 0 },
 };
 static const struct quantity_unit count_units[] = { { "", 1 }, { NULL, 0 } };
 

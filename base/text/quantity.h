@@ -1,4 +1,5 @@
-/* Durations, sizes and counts as an administrator writes them: a whole number and a unit, such as 7d, 36h or 256MiB. */
+/* Durations, sizes and counts as an administrator writes them: a whole number and a unit, such as
+ * 7d, 36h or 256MiB. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,5 +17,6 @@ enum quantity_kind {
 
 /* False for any other text, and above QUANTITY_MAX. */
 bool quantity_parse(enum quantity_kind kind, const char *text, uint64_t *out);
-/* In the largest unit that keeps the value exact, days at most. A duration is cut to whole seconds. Returns `out`. */
+/* In the largest unit that keeps the value exact, days at most. A duration is cut to whole seconds.
+ * Returns `out`. */
 const char *quantity_format(enum quantity_kind kind, uint64_t value, char out[QUANTITY_TEXT_SIZE]);

@@ -11,7 +11,8 @@ static void quote_character(const char *at, struct text_character character, cha
 	char raw[5] = "", escaped[4 * 4 + 1];
 	memcpy(raw, at, character.size);
 	escape_controls(escaped, sizeof escaped, raw);
-	bool is_special = character.code < 0x80 && !isalnum((int)character.code) && !strchr("/._-:@+,", *at);
+	bool is_special = character.code < 0x80 && !isalnum((int)character.code) &&
+	                  !strchr("/._-:@+,", *at);
 	if (character.is_plain)
 		snprintf(piece, PIECE_SIZE, "%s%s", is_special ? "\\" : "", raw);
 	else

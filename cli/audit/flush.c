@@ -5,16 +5,19 @@
 #define CONNECT_MS_MAX 1000
 #define FLUSH_PATIENCE_MS 2000
 
-static void note_result(struct admin *admin, const struct member_reply *result, struct audit_flush *flush)
+static void note_result(struct admin *admin, const struct member_reply *result,
+                        struct audit_flush *flush)
 {
 	const struct admin_connection *connection = &result->connection;
 	size_t used = strlen(flush->names);
 	/* An index of another cluster would make the next read wait forever. */
-	if (result->reply && result->reply->index > admin->index && id_equal(&connection->cluster, &admin->cluster))
+	if (result->reply && result->reply->index > admin->index &&
+	    id_equal(&connection->cluster, &admin->cluster))
 		admin->index = result->reply->index;
 	/* An earlier release counts nothing. */
 	if (!result->reply && !connection->codes.is_unknown_request)
-		snprintf(flush->names + used, sizeof flush->names - used, "%s%s", flush->missing++ ? ", " : "", connection->member->name);
+		snprintf(flush->names + used, sizeof flush->names - used, "%s%s",
+		         flush->missing++ ? ", " : "", connection->member->name);
 	reply_free(result->reply);
 }
 

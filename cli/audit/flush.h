@@ -1,4 +1,5 @@
-/* Nodes count uses in memory and propose the sums once a minute. A command that shows uses has them proposed first. */
+/* Nodes count uses in memory and propose the sums once a minute. A command that shows uses has them
+ * proposed first. */
 #pragma once
 #include "cli/command.h"
 
@@ -7,7 +8,8 @@ struct audit_flush {
 	char names[256]; /* their names, separated by ", " */
 };
 
-/* Sends UsageFlush to all members of admin->config in parallel; admin_learn_members adds those that the file lacks. Later reads see all sums that were
- * proposed. Never fails and prints nothing. An auditor may not send it, and gets zeros. A member that is stopped or has no majority causes no delay, and
- * a silent one a second or two. */
+/* Sends UsageFlush to all members of admin->config in parallel; admin_learn_members adds those that
+ * the file lacks. Later reads see all sums that were proposed. Never fails and prints nothing. An
+ * auditor may not send it, and gets zeros. A member that is stopped or has no majority causes no
+ * delay, and a silent one a second or two. */
 struct audit_flush audit_flush_members(struct admin *admin);

@@ -6,7 +6,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define FIELD(name, member, kind, is_in_notice) { name, offsetof(Craton__AuditRecord, member), kind, is_in_notice }
+#define FIELD(name, member, kind, is_in_notice) \
+	{ name, offsetof(Craton__AuditRecord, member), kind, is_in_notice }
 
 const struct line_field line_fields[LINE_FIELD_COUNT] = {
 	{ "type", 0, FIELD_TYPE, true },
@@ -30,7 +31,9 @@ const struct line_field line_fields[LINE_FIELD_COUNT] = {
 	FIELD("hash", hash, FIELD_HASH, true),
 };
 
-const char *const line_type_names[LINE_NONE] = { [LINE_RECORD] = "record", [LINE_GAP] = "gap", [LINE_FORK] = "fork" };
+const char *const line_type_names[LINE_NONE] = {
+	[LINE_RECORD] = "record", [LINE_GAP] = "gap", [LINE_FORK] = "fork"
+};
 
 #define FORMATTED_SIZE (2 * AUDIT_KEY_ID_SIZE_MAX + 1)
 
@@ -59,10 +62,12 @@ static const void *locate_field(const struct line_field *field, const Craton__Au
 
 static uint64_t get_number(const struct line_field *field, const Craton__AuditRecord *record)
 {
-	return field->kind == FIELD_SLOT ? record->slot : *(const uint64_t *)locate_field(field, record);
+	return field->kind == FIELD_SLOT ? record->slot
+	                                 : *(const uint64_t *)locate_field(field, record);
 }
 
-static const char *format_field(const struct line_field *field, enum line_type type, const Craton__AuditRecord *record, char text[FORMATTED_SIZE])
+static const char *format_field(const struct line_field *field, enum line_type type,
+                                const Craton__AuditRecord *record, char text[FORMATTED_SIZE])
 {
 	const ProtobufCBinaryData *bytes = locate_field(field, record);
 	switch (field->kind) {
@@ -76,7 +81,9 @@ static const char *format_field(const struct line_field *field, enum line_type t
 		return *(char *const *)locate_field(field, record);
 	case FIELD_BYTES:
 	case FIELD_HASH:
-		return hex_write(text, bytes->data, bytes->len < AUDIT_KEY_ID_SIZE_MAX ? bytes->len : AUDIT_KEY_ID_SIZE_MAX);
+		return hex_write(text, bytes->data,
+		                 bytes->len < AUDIT_KEY_ID_SIZE_MAX ? bytes->len
+		                                                    : AUDIT_KEY_ID_SIZE_MAX);
 	case FIELD_NUMBER:
 	case FIELD_SLOT:
 		break;
@@ -88,7 +95,8 @@ static const char *format_field(const struct line_field *field, enum line_type t
 json_t *line_to_json(enum line_type type, const Craton__AuditRecord *record)
 {
 	json_t *object = json_object();
-	for (const struct line_field *field = line_fields; field < line_fields + LINE_FIELD_COUNT; field++) {
+	for (const struct line_field *field = line_fields; field < line_fields + LINE_FIELD_COUNT;
+	     field++) {
 		char text[FORMATTED_SIZE];
 		if (type != LINE_RECORD && !field->is_in_notice)
 			continue;
@@ -142,7 +150,8 @@ void line_write_titles(FILE *out)
 	}
 }
 
-bool line_write(FILE *out, enum line_format format, enum line_type type, const Craton__AuditRecord *record)
+bool line_write(FILE *out, enum line_format format, enum line_type type,
+                const Craton__AuditRecord *record)
 {
 	if (format == LINE_JSON)
 		return json_write(out, line_to_json(type, record), 0);

@@ -4,7 +4,16 @@
 
 #define CSV_GUARD '\''
 
-enum field_kind { FIELD_TYPE, FIELD_CHAIN, FIELD_NUMBER, FIELD_SLOT, FIELD_TIME, FIELD_TEXT, FIELD_BYTES, FIELD_HASH };
+enum field_kind {
+	FIELD_TYPE,
+	FIELD_CHAIN,
+	FIELD_NUMBER,
+	FIELD_SLOT,
+	FIELD_TIME,
+	FIELD_TEXT,
+	FIELD_BYTES,
+	FIELD_HASH
+};
 
 struct line_field {
 	const char *name;

@@ -16,7 +16,8 @@ struct audit_listing {
 	bool is_resolved, has_records;
 };
 
-static enum err show_records(struct audit_listing *listing, Craton__AuditRecord *const *records, size_t count, struct complaint *complaint)
+static enum err show_records(struct audit_listing *listing, Craton__AuditRecord *const *records,
+                             size_t count, struct complaint *complaint)
 {
 	bool is_json = listing->selection.options->json;
 	listing->has_records = true;
@@ -28,13 +29,15 @@ static enum err show_records(struct audit_listing *listing, Craton__AuditRecord 
 	if (fflush(stdout) == 0 && !ferror(stdout))
 		return ERR_OK;
 	/* A pager or `head` that has seen enough is not worth a message. */
-	return errno == EPIPE ? complain(complaint, ERR_CONFIG, "%s", "") : complain(complaint, ERR_CONFIG, "stdout: %s", strerror(errno));
+	return errno == EPIPE ? complain(complaint, ERR_CONFIG, "%s", "")
+	                      : complain(complaint, ERR_CONFIG, "stdout: %s", strerror(errno));
 }
 
 /* ---- the records of both chains by minute, in bounded memory */
 
-/* A use has no exact time, so within a minute the records are in the order of the log. That is nearly the order of time. A record that is more than
- * TIMELINE_WINDOW / 2 places from its time, such as the sum of a node that was cut off for long, comes late. */
+/* A use has no exact time, so within a minute the records are in the order of the log. That is
+ * nearly the order of time. A record that is more than TIMELINE_WINDOW / 2 places from its time,
+ * such as the sum of a node that was cut off for long, comes late. */
 struct timeline_window {
 	Craton__AuditRecord *records[TIMELINE_WINDOW]; /* sorted */
 	size_t count;
@@ -47,7 +50,8 @@ static bool is_earlier(const Craton__AuditRecord *a, const Craton__AuditRecord *
 }
 
 /* *out is NULL at the end of the pass. */
-static enum err take_earliest(struct audit_reader *reader, Craton__AuditRecord **out, struct complaint *complaint)
+static enum err take_earliest(struct audit_reader *reader, Craton__AuditRecord **out,
+                              struct complaint *complaint)
 {
 	const Craton__AuditRecord *earliest = NULL, *next;
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++) {
@@ -74,22 +78,27 @@ static void drop_oldest(struct timeline_window *window, size_t count)
 	for (size_t i = 0; i < count; i++)
 		craton__audit_record__free_unpacked(window->records[i], NULL);
 	window->count -= count;
-	memmove(window->records, window->records + count, window->count * sizeof(Craton__AuditRecord *));
+	memmove(window->records, window->records + count,
+	        window->count * sizeof(Craton__AuditRecord *));
 }
 
-/* Reads to the end of the pass. Each selected record that it has taken is shown, also if reading fails. */
-static enum err show_pass(struct audit_listing *listing, struct audit_reader *reader, struct complaint *complaint)
+/* Reads to the end of the pass. Each selected record that it has taken is shown, also if reading
+ * fails. */
+static enum err show_pass(struct audit_listing *listing, struct audit_reader *reader,
+                          struct complaint *complaint)
 {
 	struct timeline_window window = { .count = 0 };
 	Craton__AuditRecord *record = NULL;
 	enum err read_err = ERR_OK, show_err = ERR_OK;
-	while (show_err == ERR_OK && (read_err = take_earliest(reader, &record, complaint)) == ERR_OK && record) {
+	while (show_err == ERR_OK &&
+	       (read_err = take_earliest(reader, &record, complaint)) == ERR_OK && record) {
 		if (selection_accepts(&listing->selection, record))
 			insert_record(&window, record);
 		else
 			craton__audit_record__free_unpacked(record, NULL);
 		if (window.count == TIMELINE_WINDOW) {
-			show_err = show_records(listing, window.records, TIMELINE_WINDOW / 2, complaint);
+			show_err = show_records(listing, window.records, TIMELINE_WINDOW / 2,
+			                        complaint);
 			drop_oldest(&window, TIMELINE_WINDOW / 2);
 		}
 	}
@@ -108,8 +117,11 @@ static void note_retention(const struct audit_reader *reader, int64_t since_ms)
 		const struct reader_chain *chain = &reader->chains[i];
 		char time[TIME_TEXT_SIZE];
 		if (chain->first > 1 && (chain->first > chain->last || since_ms < chain->first_ms))
-			fprintf(stderr, "craton: the cluster no longer has the %s before %s\n", audit_chain_name((Craton__AuditChain)i),
-			        time_format_short(chain->first > chain->last ? clock_wall_ms() : chain->first_ms, time));
+			fprintf(stderr, "craton: the cluster no longer has the %s before %s\n",
+			        audit_chain_name((Craton__AuditChain)i),
+			        time_format_short(chain->first > chain->last ? clock_wall_ms()
+			                                                     : chain->first_ms,
+			                          time));
 	}
 }
 
@@ -117,7 +129,10 @@ static void note_overtaken(struct audit_reader *reader)
 {
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++) {
 		if (reader->chains[i].overtaken)
-			fprintf(stderr, "craton: gap: %" PRIu64 " records of %s were pruned before they could be read\n", reader->chains[i].overtaken,
+			fprintf(stderr,
+			        "craton: gap: %" PRIu64
+			        " records of %s were pruned before they could be read\n",
+			        reader->chains[i].overtaken,
 			        audit_chain_name((Craton__AuditChain)i));
 		reader->chains[i].overtaken = 0;
 	}
@@ -127,7 +142,8 @@ static enum err list_pass(struct audit_reader *reader, void *data, struct compla
 {
 	struct audit_listing *listing = data;
 	enum err err = audit_reader_begin_pass(reader, complaint);
-	if (err == ERR_OK && !listing->is_resolved && (err = selection_resolve(&listing->selection, reader, complaint)) == ERR_OK) {
+	if (err == ERR_OK && !listing->is_resolved &&
+	    (err = selection_resolve(&listing->selection, reader, complaint)) == ERR_OK) {
 		listing->is_resolved = true;
 		note_retention(reader, listing->selection.filter.since_ms);
 	}

@@ -22,7 +22,8 @@ void audit_reader_finish(struct audit_reader *reader)
 		drop_page(&reader->chains[i]);
 }
 
-void audit_reader_restart(struct audit_reader *reader, Craton__AuditChain chain, const Craton__AuditFilter *filter)
+void audit_reader_restart(struct audit_reader *reader, Craton__AuditChain chain,
+                          const Craton__AuditFilter *filter)
 {
 	drop_page(&reader->chains[chain]);
 	reader->chains[chain].after = 0;
@@ -31,16 +32,20 @@ void audit_reader_restart(struct audit_reader *reader, Craton__AuditChain chain,
 
 /* ---- requests */
 
-static enum err send_request(struct audit_reader *reader, Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
+static enum err send_request(struct audit_reader *reader, Craton__Request *request,
+                             Craton__Reply **out, struct complaint *complaint)
 {
-	enum err err = admin_read_page(reader->admin, &reader->connection, reader->has_replied, request, out, complaint);
+	enum err err = admin_read_page(reader->admin, &reader->connection, reader->has_replied,
+	                               request, out, complaint);
 	reader->has_replied |= err == ERR_OK;
 	return err;
 }
 
-static enum err complain_of_reply(const struct audit_reader *reader, const char *what, struct complaint *complaint)
+static enum err complain_of_reply(const struct audit_reader *reader, const char *what,
+                                  struct complaint *complaint)
 {
-	complain(complaint, ERR_DAMAGED, "%s: %s; `craton status` shows whether its directory differs from the others'",
+	complain(complaint, ERR_DAMAGED,
+	         "%s: %s; `craton status` shows whether its directory differs from the others'",
 	         reader->admin->config.members[reader->admin->member].name, what);
 	return ERR_DAMAGED;
 }
@@ -48,8 +53,9 @@ static enum err complain_of_reply(const struct audit_reader *reader, const char 
 static bool is_intact(const Craton__AuditRecord *record)
 {
 	uint8_t hash[SHA256_SIZE];
-	return record->object.len <= ID_SIZE && record->key_id.len <= AUDIT_KEY_ID_SIZE_MAX && record->hash.len == SHA256_SIZE &&
-	       audit_hash_record(record, hash) && memcmp(hash, record->hash.data, SHA256_SIZE) == 0;
+	return record->object.len <= ID_SIZE && record->key_id.len <= AUDIT_KEY_ID_SIZE_MAX &&
+	       record->hash.len == SHA256_SIZE && audit_hash_record(record, hash) &&
+	       memcmp(hash, record->hash.data, SHA256_SIZE) == 0;
 }
 
 static bool is_page_valid(const Craton__AuditPage *page, const Craton__AuditRead *query)
@@ -64,7 +70,8 @@ static bool is_page_valid(const Craton__AuditPage *page, const Craton__AuditRead
 	return !page->n_records || page->after >= number;
 }
 
-static enum err fetch_page(struct audit_reader *reader, Craton__AuditRead *query, Craton__Reply **out, struct complaint *complaint)
+static enum err fetch_page(struct audit_reader *reader, Craton__AuditRead *query,
+                           Craton__Reply **out, struct complaint *complaint)
 {
 	enum err err = send_request(reader, REQUEST_FOR(audit_read, query), out, complaint);
 	if (err != ERR_OK || is_page_valid((*out)->audit_page, query))
@@ -78,25 +85,32 @@ static bool are_extents_valid(const Craton__AuditExtents *extents)
 {
 	for (size_t i = 0; i < extents->n_chains; i++) {
 		const Craton__AuditExtent *extent = extents->chains[i];
-		if (extent->hash.len != SHA256_SIZE || extent->last >= INT64_MAX || extent->first < 1 || extent->first > extent->last + 1)
+		if (extent->hash.len != SHA256_SIZE || extent->last >= INT64_MAX ||
+		    extent->first < 1 || extent->first > extent->last + 1)
 			return false;
 	}
 	return extents->n_chains >= AUDIT_CHAIN_COUNT;
 }
 
-static enum err fetch_extents(struct audit_reader *reader, Craton__Reply **out, struct complaint *complaint)
+static enum err fetch_extents(struct audit_reader *reader, Craton__Reply **out,
+                              struct complaint *complaint)
 {
 	enum err err = send_request(reader, REQUEST_FOR(audit_extents, NULL), out, complaint);
-	return err != ERR_OK || are_extents_valid((*out)->audit_extents) ? err : complain_of_reply(reader, "its audit trail is damaged", complaint);
+	return err != ERR_OK || are_extents_valid((*out)->audit_extents)
+	               ? err
+	               : complain_of_reply(reader, "its audit trail is damaged", complaint);
 }
 
 /* ---- passes */
 
-/* A new era's log begins above every earlier index (store/transfer/refounding.h), so the shared records are those up to reader->index. */
-static enum err rewind_to_fork(struct audit_reader *reader, Craton__AuditChain chain, struct complaint *complaint)
+/* A new era's log begins above every earlier index (store/transfer/refounding.h), so the shared
+ * records are those up to reader->index. */
+static enum err rewind_to_fork(struct audit_reader *reader, Craton__AuditChain chain,
+                               struct complaint *complaint)
 {
 	struct reader_chain *state = &reader->chains[chain];
-	uint64_t low = state->first - 1, high = state->after < state->last ? state->after : state->last;
+	uint64_t low = state->first - 1,
+		 high = state->after < state->last ? state->after : state->last;
 	while (low < high) {
 		Craton__AuditRead query = CRATON__AUDIT_READ__INIT;
 		Craton__Reply *reply = NULL;
@@ -106,7 +120,8 @@ static enum err rewind_to_fork(struct audit_reader *reader, Craton__AuditChain c
 		enum err err = fetch_page(reader, &query, &reply, complaint);
 		if (err != ERR_OK)
 			return err;
-		if (reply->audit_page->n_records && reply->audit_page->records[0]->index <= reader->index)
+		if (reply->audit_page->n_records &&
+		    reply->audit_page->records[0]->index <= reader->index)
 			low = query.after + 1;
 		else
 			high = query.after;
@@ -149,10 +164,13 @@ enum err audit_reader_begin_pass(struct audit_reader *reader, struct complaint *
 
 static enum err complain_of_new_era(struct complaint *complaint)
 {
-	return complain(complaint, ERR_BUSY, "the cluster was restored or recovered while its audit trail was read; repeat the command");
+	return complain(complaint, ERR_BUSY,
+	                "the cluster was restored or recovered while its audit trail was read; "
+	                "repeat the command");
 }
 
-static enum err load_page(struct audit_reader *reader, Craton__AuditChain chain, struct complaint *complaint)
+static enum err load_page(struct audit_reader *reader, Craton__AuditChain chain,
+                          struct complaint *complaint)
 {
 	struct reader_chain *state = &reader->chains[chain];
 	Craton__AuditRead query = CRATON__AUDIT_READ__INIT;
@@ -170,7 +188,8 @@ static enum err load_page(struct audit_reader *reader, Craton__AuditChain chain,
 	return ERR_OK;
 }
 
-enum err audit_reader_peek(struct audit_reader *reader, Craton__AuditChain chain, const Craton__AuditRecord **out, struct complaint *complaint)
+enum err audit_reader_peek(struct audit_reader *reader, Craton__AuditChain chain,
+                           const Craton__AuditRecord **out, struct complaint *complaint)
 {
 	struct reader_chain *state = &reader->chains[chain];
 	*out = NULL;
@@ -179,9 +198,11 @@ enum err audit_reader_peek(struct audit_reader *reader, Craton__AuditChain chain
 		if (err != ERR_OK)
 			return err;
 		const Craton__AuditPage *page = state->page->audit_page;
-		if (state->next < page->n_records && page->records[state->next]->number <= state->last) {
+		if (state->next < page->n_records &&
+		    page->records[state->next]->number <= state->last) {
 			*out = page->records[state->next];
-			return (*out)->index <= reader->index ? ERR_OK : complain_of_new_era(complaint);
+			return (*out)->index <= reader->index ? ERR_OK
+			                                      : complain_of_new_era(complaint);
 		}
 		state->after = page->after < state->last ? page->after : state->last;
 		drop_page(state);
@@ -192,7 +213,8 @@ enum err audit_reader_peek(struct audit_reader *reader, Craton__AuditChain chain
 Craton__AuditRecord *audit_reader_take(struct audit_reader *reader, Craton__AuditChain chain)
 {
 	struct reader_chain *state = &reader->chains[chain];
-	Craton__AuditRecord **place = &state->page->audit_page->records[state->next++], *record = *place;
+	Craton__AuditRecord **place = &state->page->audit_page->records[state->next++],
+			    *record = *place;
 	*place = NULL;
 	state->after = record->number;
 	return record;

@@ -20,7 +20,8 @@ static enum err pause_unless_closed(int fd, struct complaint *complaint)
 	return ERR_OK;
 }
 
-static enum err run_passes(struct audit_reader *reader, bool follows, int output_fd, audit_pass *read_pass, void *data, struct complaint *complaint)
+static enum err run_passes(struct audit_reader *reader, bool follows, int output_fd,
+                           audit_pass *read_pass, void *data, struct complaint *complaint)
 {
 	uint64_t members = 0;
 	bool was_stale = false, was_failing = false;
@@ -28,8 +29,10 @@ static enum err run_passes(struct audit_reader *reader, bool follows, int output
 		reader->admin->is_stale = false;
 		enum err err = read_pass(reader, data, complaint);
 		if (reader->admin->is_stale && !was_stale)
-			fprintf(stderr, "craton: no member is in contact with a majority; the latest records may be missing\n");
-		if (!follows || (err != ERR_OK && !(reader->has_replied && retry_is_transient(err))))
+			fprintf(stderr, "craton: no member is in contact with a majority; the "
+			                "latest records may be missing\n");
+		if (!follows ||
+		    (err != ERR_OK && !(reader->has_replied && retry_is_transient(err))))
 			return err;
 		if (err != ERR_OK && !was_failing)
 			fprintf(stderr, "craton: %s; still following\n", complaint->text);
@@ -42,7 +45,8 @@ static enum err run_passes(struct audit_reader *reader, bool follows, int output
 	}
 }
 
-enum err audit_session_run(const struct options *options, int output_fd, audit_pass *read_pass, void *data, struct complaint *complaint)
+enum err audit_session_run(const struct options *options, int output_fd, audit_pass *read_pass,
+                           void *data, struct complaint *complaint)
 {
 	struct admin admin;
 	struct audit_reader reader;
@@ -54,7 +58,8 @@ enum err audit_session_run(const struct options *options, int output_fd, audit_p
 	if (err == ERR_OK) {
 		struct audit_flush flush = audit_flush_members(&admin);
 		if (flush.missing)
-			fprintf(stderr, "craton: the latest uses on %s may be missing\n", flush.names);
+			fprintf(stderr, "craton: the latest uses on %s may be missing\n",
+			        flush.names);
 		err = run_passes(&reader, options->follow, output_fd, read_pass, data, complaint);
 	}
 	audit_reader_finish(&reader);

@@ -8,7 +8,16 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-enum { CELL_TIME, CELL_CLIENT, CELL_ACTION, CELL_SLOT, CELL_NAME, CELL_COUNT, CELL_OUTCOME, CELL_DETAIL };
+enum {
+	CELL_TIME,
+	CELL_CLIENT,
+	CELL_ACTION,
+	CELL_SLOT,
+	CELL_NAME,
+	CELL_COUNT,
+	CELL_OUTCOME,
+	CELL_DETAIL
+};
 _Static_assert(CELL_DETAIL + 1 == AUDIT_TABLE_COLUMNS, "a width for each column");
 
 #define CELL_SIZE (AUDIT_DETAIL_SIZE + AUDIT_NAME_SIZE + 16)
@@ -35,7 +44,8 @@ static size_t count_characters(const char *text)
 /* Quotes keep a label with blanks from looking like further columns. */
 static void format_label(const char *label, char *cell)
 {
-	bool is_quoted = strpbrk(label, " \"") || strcmp(label, "-") == 0 || strncmp(label, "id=", 3) == 0;
+	bool is_quoted = strpbrk(label, " \"") || strcmp(label, "-") == 0 ||
+	                 strncmp(label, "id=", 3) == 0;
 	size_t size = 0;
 	if (is_quoted)
 		cell[size++] = '"';
@@ -54,12 +64,15 @@ static void format_name(const Craton__AuditRecord *record, char *cell)
 	if (*record->label)
 		format_label(record->label, cell);
 	else
-		hex_write(stpcpy(cell, id->len ? "id=" : "-"), id->data, id->len < size_max ? id->len : size_max);
+		hex_write(stpcpy(cell, id->len ? "id=" : "-"), id->data,
+		          id->len < size_max ? id->len : size_max);
 }
 
 const char *audit_shorten_client(const char *client)
 {
-	return client + (strncmp(client, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) == 0 ? strlen(CLIENT_PREFIX) : 0);
+	return client + (strncmp(client, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) == 0
+	                         ? strlen(CLIENT_PREFIX)
+	                         : 0);
 }
 
 static void fill_row(const Craton__AuditRecord *record, struct audit_row *row)
@@ -77,8 +90,8 @@ static void fill_row(const Craton__AuditRecord *record, struct audit_row *row)
 	format_name(record, row->cells[CELL_NAME]);
 	snprintf(row->cells[CELL_COUNT], CELL_SIZE, "%" PRIu64, record->count);
 	snprintf(row->cells[CELL_OUTCOME], CELL_SIZE, "%s", record->outcome);
-	snprintf(row->cells[CELL_DETAIL], CELL_SIZE, "%s%s%s%s", *record->origin ? "from=" : "", record->origin, *record->origin && *record->detail ? " " : "",
-	         record->detail);
+	snprintf(row->cells[CELL_DETAIL], CELL_SIZE, "%s%s%s%s", *record->origin ? "from=" : "",
+	         record->origin, *record->origin && *record->detail ? " " : "", record->detail);
 }
 
 static void widen_columns(struct audit_table *table, const struct audit_row *row)
@@ -112,7 +125,9 @@ static void narrow_names(struct audit_table *table)
 	for (size_t i = 0; i < CELL_DETAIL; i++)
 		others += i == CELL_NAME ? 0 : table->widths[i] + choose_gap(table);
 	if (table->line_width && others + table->widths[CELL_NAME] > table->line_width)
-		table->widths[CELL_NAME] = others + NAME_WIDTH_MIN < table->line_width ? table->line_width - others : NAME_WIDTH_MIN;
+		table->widths[CELL_NAME] = others + NAME_WIDTH_MIN < table->line_width
+		                                   ? table->line_width - others
+		                                   : NAME_WIDTH_MIN;
 }
 
 static void print_row(const struct audit_table *table, struct audit_row *row)
@@ -126,7 +141,8 @@ static void print_row(const struct audit_table *table, struct audit_row *row)
 				break;
 			cut_text(row->cells[i], table->line_width - column - blanks);
 		}
-		size += (size_t)snprintf(line + size, sizeof line - size, "%*s%s", (int)blanks, "", row->cells[i]);
+		size += (size_t)snprintf(line + size, sizeof line - size, "%*s%s", (int)blanks, "",
+		                         row->cells[i]);
 		column += blanks + count_characters(row->cells[i]);
 		start += table->widths[i] + choose_gap(table);
 	}
@@ -141,7 +157,8 @@ static size_t measure_terminal(void)
 
 void audit_table_print(struct audit_table *table, Craton__AuditRecord *const *records, size_t count)
 {
-	struct audit_row row, titles = { { "TIME (UTC)", "CLIENT", "ACTION", "SLOT", "NAME", "COUNT", "OUTCOME", "DETAIL" } };
+	struct audit_row row, titles = { { "TIME (UTC)", "CLIENT", "ACTION", "SLOT", "NAME",
+		                           "COUNT", "OUTCOME", "DETAIL" } };
 	table->line_width = measure_terminal();
 	widen_columns(table, &titles);
 	for (size_t i = 0; i < count; i++) {

@@ -18,10 +18,12 @@
 #define NO_YEAR (-2000) /* as tm_year */
 
 /* Before 1970, too, the milliseconds count forward from the second. */
-static const char *format_time(int64_t wall_ms, const char *format, bool has_ms, char text[TIME_TEXT_SIZE])
+static const char *format_time(int64_t wall_ms, const char *format, bool has_ms,
+                               char text[TIME_TEXT_SIZE])
 {
 	int ms = (int)((wall_ms % 1000 + 1000) % 1000);
-	struct date_text date = date_format(wall_ms < INT64_MIN + ms ? wall_ms : wall_ms - ms, format, "");
+	struct date_text date = date_format(wall_ms < INT64_MIN + ms ? wall_ms : wall_ms - ms,
+	                                    format, "");
 	snprintf(text, TIME_TEXT_SIZE, has_ms ? "%.30s.%03dZ" : "%.30s", date.text, ms);
 	return text;
 }
@@ -71,7 +73,8 @@ static bool skip_word(const char **at, const char *words)
 	return is_there;
 }
 
-/* A layout of strptime, whose names are English because the program sets no locale. A failure changes nothing. */
+/* A layout of strptime, whose names are English because the program sets no locale. A failure
+ * changes nothing. */
 static bool read_layout(const char **at, const char *layout, struct tm *parts)
 {
 	struct tm read = *parts;
@@ -86,7 +89,8 @@ static bool read_date(const char **at, struct tm *date)
 {
 	const char *end = *at;
 	int year, month, day;
-	if (!read_digits(&end, 4, DIGITS_MAX - 1, &year) || !skip_one_of(&end, "-") || !read_digits(&end, 2, 2, &month) || !skip_one_of(&end, "-") ||
+	if (!read_digits(&end, 4, DIGITS_MAX - 1, &year) || !skip_one_of(&end, "-") ||
+	    !read_digits(&end, 2, 2, &month) || !skip_one_of(&end, "-") ||
 	    !read_digits(&end, 2, 2, &day))
 		return false;
 	*date = (struct tm){ .tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day };
@@ -108,12 +112,14 @@ static bool read_fraction(const char **at, int64_t *ms)
 static bool read_clock(const char **at, int64_t *ms)
 {
 	int hour, minute, second = 0;
-	if (!read_digits(at, 1, 2, &hour) || !skip_one_of(at, ":") || !read_digits(at, 2, 2, &minute))
+	if (!read_digits(at, 1, 2, &hour) || !skip_one_of(at, ":") ||
+	    !read_digits(at, 2, 2, &minute))
 		return false;
 	if (skip_one_of(at, ":") && !(read_digits(at, 2, 2, &second) && read_fraction(at, ms)))
 		return false;
 	bool is_pm = skip_word(at, "PM pm"), has_half = is_pm || skip_word(at, "AM am");
-	*ms += (has_half ? hour % 12 + 12 * is_pm : hour) * HOUR_MS + minute * TIME_MINUTE_MS + second * INT64_C(1000);
+	*ms += (has_half ? hour % 12 + 12 * is_pm : hour) * HOUR_MS + minute * TIME_MINUTE_MS +
+	       second * INT64_C(1000);
 	return (has_half ? hour >= 1 && hour <= 12 : hour <= 23) && minute <= 59 && second <= 60;
 }
 
@@ -145,7 +151,9 @@ static bool read_zone(const char **at, struct written_time *time)
 	int hours, minutes = 0, sign = **at == '-' ? -1 : 1;
 	if (*time->zone || !skip_one_of(at, "+-"))
 		return true;
-	if (!read_digits(at, 2, 2, &hours) || ((skip_one_of(at, ":") || isdigit((unsigned char)**at)) && !read_digits(at, 2, 2, &minutes)))
+	if (!read_digits(at, 2, 2, &hours) ||
+	    ((skip_one_of(at, ":") || isdigit((unsigned char)**at)) &&
+	     !read_digits(at, 2, 2, &minutes)))
 		return false;
 	time->is_local = false;
 	time->clock_ms -= sign * (hours * HOUR_MS + minutes * TIME_MINUTE_MS);
@@ -160,25 +168,34 @@ static bool read_day(const char **at, struct written_time *time)
 		skip_one_of(at, " ");
 	time->is_local = read_layout(at, "%b %d", &named) || read_layout(at, "%d %b %Y", &named);
 	time->date = time->is_local ? named : time->date;
-	time->clock_ms = skip_word(at, "yesterday") ? -DAY_MS : skip_word(at, "tomorrow") ? DAY_MS : 0;
-	return time->is_local ? !time->clock_ms : time->clock_ms || skip_word(at, "today") || read_date(at, &time->date);
+	time->clock_ms = skip_word(at, "yesterday")  ? -DAY_MS
+	                 : skip_word(at, "tomorrow") ? DAY_MS
+	                                             : 0;
+	return time->is_local
+	               ? !time->clock_ms
+	               : time->clock_ms || skip_word(at, "today") || read_date(at, &time->date);
 }
 
-/* [weekday] day [clock] [zone], or clock [zone]. `date` puts the year after the zone, and PostgreSQL's own style before it. */
+/* [weekday] day [clock] [zone], or clock [zone]. `date` puts the year after the zone, and
+ * PostgreSQL's own style before it. */
 static bool read_time(const char *at, struct written_time *time)
 {
 	if (read_layout(&at, "%Y%m%dT%H%M%SZ", &time->date)) /* in the name of a backup */
 		return !*at;
 	const char *start = at;
 	bool has_day = read_day(&at, time);
-	bool has_clock = !has_day || skip_one_of(&at, "Tt") || (*at == ' ' && isdigit((unsigned char)at[1]) && skip_one_of(&at, " "));
-	if ((!has_day && at != start) || (has_clock ? !read_clock(&at, &time->clock_ms) : *at && *at != ' '))
+	bool has_clock = !has_day || skip_one_of(&at, "Tt") ||
+	                 (*at == ' ' && isdigit((unsigned char)at[1]) && skip_one_of(&at, " "));
+	if ((!has_day && at != start) ||
+	    (has_clock ? !read_clock(&at, &time->clock_ms) : *at && *at != ' '))
 		return false;
 	bool has_year = time->date.tm_year != NO_YEAR || read_layout(&at, " %Y", &time->date);
 	bool is_named = isalpha((unsigned char)*start) || time->is_local;
 	if (!read_zone(&at, time) || (!has_year && *at && !read_layout(&at, " %Y", &time->date)))
 		return false;
-	return !at[strspn(at, " ")] && (!is_named || time->date.tm_year == NO_YEAR || time->date.tm_year >= 70); /* 26 is not 2026 */
+	/* 26 is not 2026 */
+	return !at[strspn(at, " ")] &&
+	       (!is_named || time->date.tm_year == NO_YEAR || time->date.tm_year >= 70);
 }
 
 /* As if the host's zone were UTC. False if the calendar has no such day. */
@@ -187,17 +204,20 @@ static bool count_ms(const struct written_time *time, int year, int64_t *ms)
 	struct tm date = time->date;
 	date.tm_year = year;
 	*ms = (int64_t)timegm(&date) * 1000 + time->clock_ms;
-	return date.tm_mon == time->date.tm_mon && date.tm_mday == time->date.tm_mday && (time->weekday.tm_wday < 0 || date.tm_wday == time->weekday.tm_wday);
+	return date.tm_mon == time->date.tm_mon && date.tm_mday == time->date.tm_mday &&
+	       (time->weekday.tm_wday < 0 || date.tm_wday == time->weekday.tm_wday);
 }
 
-/* The offsets of the day before and the day after are tried. Both fit an hour that the clocks repeat, and neither fits one that they skip. */
+/* The offsets of the day before and the day after are tried. Both fit an hour that the clocks
+ * repeat, and neither fits one that they skip. */
 static bool subtract_host_offset(const char *zone, int64_t *ms)
 {
 	int64_t found[2] = { 0 }, count = 0;
 	tzset();
 	for (int days = -1; days <= 1; days += 2) {
 		struct tm near, then;
-		if (localtime_r(&(time_t){ (*ms + days * DAY_MS) / 1000 }, &near) && localtime_r(&(time_t){ *ms / 1000 - near.tm_gmtoff }, &then) &&
+		if (localtime_r(&(time_t){ (*ms + days * DAY_MS) / 1000 }, &near) &&
+		    localtime_r(&(time_t){ *ms / 1000 - near.tm_gmtoff }, &then) &&
 		    then.tm_gmtoff == near.tm_gmtoff && (!*zone || strcmp(zone, then.tm_zone) == 0))
 			found[count++] = then.tm_gmtoff;
 	}
@@ -227,8 +247,10 @@ static bool parse_age(const char *at, int64_t *age_ms)
 		const char *names;
 		int64_t ms;
 	} units[] = {
-		{ "s sec second seconds", 1000 }, { "m min minute minutes", TIME_MINUTE_MS }, { "h hr hour hours", HOUR_MS }, { "d day days", DAY_MS },
-		{ "w week weeks", 7 * DAY_MS }, { "month months", YEAR_MS / 12 }, { "y year years", YEAR_MS },
+		{ "s sec second seconds", 1000 }, { "m min minute minutes", TIME_MINUTE_MS },
+		{ "h hr hour hours", HOUR_MS },   { "d day days", DAY_MS },
+		{ "w week weeks", 7 * DAY_MS },   { "month months", YEAR_MS / 12 },
+		{ "y year years", YEAR_MS },
 	};
 	int count, sign = *at == '+' ? -1 : 1;
 	skip_one_of(&at, "+-");

@@ -12,11 +12,12 @@
 
 #define KEEP_MAX 100000
 #define NIGHTLY_USER "craton"
-#define NIGHTLY_SETTINGS "/etc/craton/backup.conf" /* from `craton certificate issue backup:NAME` */
+/* from `craton certificate issue backup:NAME` */
+#define NIGHTLY_SETTINGS "/etc/craton/backup.conf"
 
 struct save {
 	const struct options *options;
-	uint64_t keep;           /* 0: all */
+	uint64_t keep; /* 0: all */
 	struct admin admin;
 	struct backup_members members;
 	struct backup_file file;
@@ -26,7 +27,9 @@ struct save {
 static enum err parse_keep(const char *text, uint64_t *keep, struct complaint *complaint)
 {
 	if (*text == '0' || !quantity_parse(QUANTITY_COUNT, text, keep) || *keep > KEEP_MAX)
-		return complain(complaint, ERR_CONFIG, "--keep %s: must be the number of backups to keep, 1 to %d", text, KEEP_MAX);
+		return complain(complaint, ERR_CONFIG,
+		                "--keep %s: must be the number of backups to keep, 1 to %d", text,
+		                KEEP_MAX);
 	return ERR_OK;
 }
 
@@ -34,7 +37,8 @@ static enum err check_options(struct save *save, struct complaint *complaint)
 {
 	const struct options *options = save->options;
 	if (!options->operand == !options->folder)
-		return complain(complaint, ERR_CONFIG, "backup save: give either FILE or --folder DIR");
+		return complain(complaint, ERR_CONFIG,
+		                "backup save: give either FILE or --folder DIR");
 	if (!options->folder && options->keep)
 		return complain(complaint, ERR_CONFIG, "backup save: --keep needs --folder");
 	return options->keep ? parse_keep(options->keep, &save->keep, complaint) : ERR_OK;
@@ -46,15 +50,18 @@ static enum err open_file(struct save *save, struct complaint *complaint)
 	char path[PATH_MAX];
 	if (!options->folder)
 		return backup_file_open(options->operand, options->force, &save->file, complaint);
-	enum err err = backup_folder_next(options->folder, &save->members.cluster, clock_wall_ms(), path, complaint);
+	enum err err = backup_folder_next(options->folder, &save->members.cluster, clock_wall_ms(),
+	                                  path, complaint);
 	return err == ERR_OK ? backup_file_open(path, options->force, &save->file, complaint) : err;
 }
 
-static enum err fetch(struct save *save, struct backup_fetch *fetch, struct backup_contents *contents, struct complaint *complaint)
+static enum err fetch(struct save *save, struct backup_fetch *fetch,
+                      struct backup_contents *contents, struct complaint *complaint)
 {
 	bool is_resumed = save->file.size > 0;
 	enum err err = backup_fetch_read(fetch, contents, complaint);
-	if (err == ERR_DAMAGED && is_resumed) { /* the part was never synced, so a power failure may have left holes in it */
+	/* the part was never synced, so a power failure may have left holes in it */
+	if (err == ERR_DAMAGED && is_resumed) {
 		backup_contents_release(contents);
 		err = backup_file_restart(&save->file, &fetch->id, complaint);
 		if (err == ERR_OK)
@@ -64,20 +71,29 @@ static enum err fetch(struct save *save, struct backup_fetch *fetch, struct back
 }
 
 /* The backup is good whether the cluster notes its time or not. */
-static void note_time(struct save *save, struct backup_fetch *fetch, const struct backup_contents *contents)
+static void note_time(struct save *save, struct backup_fetch *fetch,
+                      const struct backup_contents *contents)
 {
 	struct complaint why = { "" };
-	if (backup_fetch_end(fetch, save->members.is_cut_off ? NULL : contents->head, &why) != ERR_OK)
-		fprintf(stderr, "craton: the backup is complete, but its time could not be recorded for `craton status`: %s\n", why.text);
+	if (backup_fetch_end(fetch, save->members.is_cut_off ? NULL : contents->head, &why) !=
+	    ERR_OK)
+		fprintf(stderr,
+		        "craton: the backup is complete, but its time could not be recorded for "
+		        "`craton status`: %s\n",
+		        why.text);
 }
 
-/* What repeating the command completes stays; anything else would only take room, here and on the node. */
+/* What repeating the command completes stays; anything else would only take room, here and on the
+ * node. */
 static void give_up(struct save *save, struct backup_fetch *fetch, enum err err)
 {
 	struct complaint unheeded;
 	if (retry_is_transient(err)) {
 		if (save->file.size)
-			fprintf(stderr, "craton: %llu KiB of the backup were fetched; repeat the command to resume\n", (unsigned long long)(save->file.size >> 10));
+			fprintf(stderr,
+			        "craton: %llu KiB of the backup were fetched; repeat the command "
+			        "to resume\n",
+			        (unsigned long long)(save->file.size >> 10));
 		backup_file_close(&save->file);
 		return;
 	}
@@ -99,18 +115,24 @@ static enum err rotate(struct save *save, struct complaint *complaint)
 	unsigned removed;
 	if (!save->keep)
 		return ERR_OK;
-	enum err err = backup_folder_rotate(save->options->folder, &save->members.cluster, save->file.path, save->keep, &removed, complaint);
+	enum err err = backup_folder_rotate(save->options->folder, &save->members.cluster,
+	                                    save->file.path, save->keep, &removed, complaint);
 	if (err == ERR_OK && removed && !save->options->json)
-		printf("%s: removed %u older backup%s\n", save->options->folder, removed, removed == 1 ? "" : "s");
+		printf("%s: removed %u older backup%s\n", save->options->folder, removed,
+		       removed == 1 ? "" : "s");
 	return err;
 }
 
 static enum err save_backup(struct save *save, struct complaint *complaint)
 {
-	struct backup_fetch state = { .admin = &save->admin, .members = &save->members, .file = &save->file, .progress = &save->progress };
+	struct backup_fetch state = { .admin = &save->admin,
+		                      .members = &save->members,
+		                      .file = &save->file,
+		                      .progress = &save->progress };
 	struct backup_contents contents = { .reader = NULL };
 	if (save->members.is_cut_off)
-		fprintf(stderr, "craton: no member is in contact with a majority: the backup may lack the latest changes\n");
+		fprintf(stderr, "craton: no member is in contact with a majority: the backup may "
+		                "lack the latest changes\n");
 	enum err err = open_file(save, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -132,7 +154,8 @@ static enum err save_backup(struct save *save, struct complaint *complaint)
 static const char *choose_settings(const struct options *options)
 {
 	const char *admin = getenv("CRATON_ADMIN_CONF"), *plain = getenv("CRATON_CONF");
-	if (options->conf || (admin && *admin) || (plain && *plain) || access(NIGHTLY_SETTINGS, F_OK) != 0)
+	if (options->conf || (admin && *admin) || (plain && *plain) ||
+	    access(NIGHTLY_SETTINGS, F_OK) != 0)
 		return options->conf;
 	const struct passwd *user = getpwuid(geteuid());
 	return user && strcmp(user->pw_name, NIGHTLY_USER) == 0 ? NIGHTLY_SETTINGS : NULL;
@@ -144,7 +167,8 @@ COMMAND(backup_save_run)(const struct options *options, struct complaint *compla
 	signal(SIGXFSZ, SIG_IGN); /* a limit for the size of files is reported as a full disk is */
 	if (check_options(&save, complaint) != ERR_OK)
 		return ERR_USAGE;
-	enum err err = admin_conf_open(choose_settings(options), IDENTITY_BACKUP, &save.admin, complaint);
+	enum err err = admin_conf_open(choose_settings(options), IDENTITY_BACKUP, &save.admin,
+	                               complaint);
 	if (err != ERR_OK)
 		return err;
 	err = backup_members_find(&save.admin, &save.members, complaint);

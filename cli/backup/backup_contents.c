@@ -13,7 +13,8 @@
 
 /* ------------------------------------------------------------------ reading */
 
-static enum err add_slot(struct backup_contents *contents, const Craton__BackupSlot *from, struct complaint *complaint)
+static enum err add_slot(struct backup_contents *contents, const Craton__BackupSlot *from,
+                         struct complaint *complaint)
 {
 	if (!from->state.len) /* removed */
 		return ERR_OK;
@@ -27,34 +28,45 @@ static enum err add_slot(struct backup_contents *contents, const Craton__BackupS
 	return ERR_OK;
 }
 
-static enum err add_object(struct backup_contents *contents, const Craton__BackupObject *object, struct complaint *complaint)
+static enum err add_object(struct backup_contents *contents, const Craton__BackupObject *object,
+                           struct complaint *complaint)
 {
 	struct backup_slot wanted = { .slot = object->slot };
-	struct backup_slot *slot = contents->slot_count ? bsearch(&wanted, contents->slots, contents->slot_count, sizeof wanted, array_compare_keys) : NULL;
+	struct backup_slot *slot = contents->slot_count
+	                                   ? bsearch(&wanted, contents->slots, contents->slot_count,
+	                                             sizeof wanted, array_compare_keys)
+	                                   : NULL;
 	if (!slot && contents->shelved < contents->head->shelved) {
 		contents->shelved++;
 		return ERR_OK;
 	}
 	if (!slot)
-		return complain(complaint, ERR_DAMAGED, "the backup has an object of slot %" PRIu32 ", but not the slot itself; use another backup", object->slot);
+		return complain(complaint, ERR_DAMAGED,
+		                "the backup has an object of slot %" PRIu32
+		                ", but not the slot itself; use another backup",
+		                object->slot);
 	slot->objects++;
 	contents->objects++;
 	return ERR_OK;
 }
 
-static enum err add_destroyed(struct backup_contents *contents, const Craton__BackupRecord *record, struct complaint *complaint)
+static enum err add_destroyed(struct backup_contents *contents, const Craton__BackupRecord *record,
+                              struct complaint *complaint)
 {
 	Craton__Destroyed *destroyed;
 	enum err err = backup_unpack_destroyed(record, &destroyed);
 	if (err != ERR_OK)
-		return complain(complaint, err, "a destroyed object in the backup can't be read; use another backup");
+		return complain(
+			complaint, err,
+			"a destroyed object in the backup can't be read; use another backup");
 	contents->destroyed_objects += destroyed->objects;
 	contents->destroyed_slots += !destroyed->object;
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	return ERR_OK;
 }
 
-static enum err take(struct backup_contents *contents, const Craton__BackupRecord *record, struct complaint *complaint)
+static enum err take(struct backup_contents *contents, const Craton__BackupRecord *record,
+                     struct complaint *complaint)
 {
 	if (record->content_case == CRATON__BACKUP_RECORD__CONTENT_DESTROYED)
 		return add_destroyed(contents, record, complaint);
@@ -65,7 +77,8 @@ static enum err take(struct backup_contents *contents, const Craton__BackupRecor
 	return ERR_OK;
 }
 
-enum err backup_contents_read(const char *path, struct progress *progress, struct backup_contents *out, struct complaint *complaint)
+enum err backup_contents_read(const char *path, struct progress *progress,
+                              struct backup_contents *out, struct complaint *complaint)
 {
 	const Craton__BackupRecord *record = NULL;
 	*out = (struct backup_contents){ .reader = NULL };
@@ -73,9 +86,11 @@ enum err backup_contents_read(const char *path, struct progress *progress, struc
 	if (err != ERR_OK)
 		return err;
 	out->head = backup_reader_head(out->reader);
-	while ((err = backup_reader_next(out->reader, &record, complaint)) == ERR_OK && record && (err = take(out, record, complaint)) == ERR_OK) {
+	while ((err = backup_reader_next(out->reader, &record, complaint)) == ERR_OK && record &&
+	       (err = take(out, record, complaint)) == ERR_OK) {
 		uint64_t place = backup_reader_place(out->reader, &out->size);
-		progress_show(progress, "checked %" PRIu64 " of %" PRIu64 " MiB", place >> 20, out->size >> 20);
+		progress_show(progress, "checked %" PRIu64 " of %" PRIu64 " MiB", place >> 20,
+		              out->size >> 20);
 	}
 	backup_reader_place(out->reader, &out->size);
 	return err;
@@ -101,7 +116,8 @@ static const char *plain(const char *text, char out[TEXT_SIZE])
 
 static const char *digits(const ProtobufCBinaryData *bytes, char out[TEXT_SIZE])
 {
-	return hex_write(out, bytes->data, bytes->len < TEXT_SIZE / 2 ? bytes->len : TEXT_SIZE / 2 - 1);
+	return hex_write(out, bytes->data,
+	                 bytes->len < TEXT_SIZE / 2 ? bytes->len : TEXT_SIZE / 2 - 1);
 }
 
 /* The year of any time in milliseconds is in range. */
@@ -121,7 +137,8 @@ static const char *size_text(uint64_t size, char out[SIZE_TEXT_SIZE])
 
 static const char *counts_text(const struct backup_contents *contents, char out[TEXT_SIZE])
 {
-	snprintf(out, TEXT_SIZE, "%" PRIu64 " object%s in %zu slot%s", contents->objects, contents->objects == 1 ? "" : "s", contents->slot_count,
+	snprintf(out, TEXT_SIZE, "%" PRIu64 " object%s in %zu slot%s", contents->objects,
+	         contents->objects == 1 ? "" : "s", contents->slot_count,
 	         contents->slot_count == 1 ? "" : "s");
 	return out;
 }
@@ -129,8 +146,9 @@ static const char *counts_text(const struct backup_contents *contents, char out[
 void backup_contents_print_line(FILE *out, const char *name, const struct backup_contents *contents)
 {
 	char counts[TEXT_SIZE], size[SIZE_TEXT_SIZE], node[TEXT_SIZE];
-	fprintf(out, "%s: %s, %s, taken %s from %s\n", name, counts_text(contents, counts), size_text(contents->size, size),
-	        format_time(contents->head->taken_ms).text, plain(contents->head->node, node));
+	fprintf(out, "%s: %s, %s, taken %s from %s\n", name, counts_text(contents, counts),
+	        size_text(contents->size, size), format_time(contents->head->taken_ms).text,
+	        plain(contents->head->node, node));
 }
 
 /* As the cluster wants it. */
@@ -149,7 +167,8 @@ static void print_members(FILE *out, const Craton__BackupHead *head)
 		char name[TEXT_SIZE], address[TEXT_SIZE];
 		if (member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED)
 			continue;
-		fprintf(out, "%-8s  %s, %s, %s\n", title, plain(member->name, name), plain(member->address, address), role_of(member));
+		fprintf(out, "%-8s  %s, %s, %s\n", title, plain(member->name, name),
+		        plain(member->address, address), role_of(member));
 		title = "";
 	}
 }
@@ -182,8 +201,8 @@ static void print_slots(FILE *out, const struct backup_contents *contents)
 	char label[TEXT_SIZE];
 	fprintf(out, "\nSLOT   OBJECTS    LABEL\n");
 	for (size_t i = 0; i < contents->slot_count; i++)
-		fprintf(out, "%-5" PRIu64 "  %-9" PRIu64 "  %s\n", contents->slots[i].slot, contents->slots[i].objects,
-		        plain(contents->slots[i].label, label));
+		fprintf(out, "%-5" PRIu64 "  %-9" PRIu64 "  %s\n", contents->slots[i].slot,
+		        contents->slots[i].objects, plain(contents->slots[i].label, label));
 }
 
 static void print_verdict(FILE *out, const char *name, const Craton__BackupHead *head)
@@ -191,7 +210,10 @@ static void print_verdict(FILE *out, const char *name, const Craton__BackupHead 
 	if (head->format > BACKUP_FORMAT_FIRST)
 		fprintf(out, "%s: complete and undamaged\n\n", name);
 	else
-		fprintf(out, "%s: complete, but its last %d bytes were not checked\nIn format 1 that needs a token: cratond -c FILE domain show BACKUP\n\n", name, SHA256_SIZE);
+		fprintf(out,
+		        "%s: complete, but its last %d bytes were not checked\nIn format 1 that "
+		        "needs a token: cratond -c FILE domain show BACKUP\n\n",
+		        name, SHA256_SIZE);
 }
 
 void backup_contents_print(FILE *out, const char *name, const struct backup_contents *contents)
@@ -202,16 +224,23 @@ void backup_contents_print(FILE *out, const char *name, const struct backup_cont
 	fprintf(out, "cluster   %s", digits(&head->cluster, text));
 	if (head->era)
 		fprintf(out, ", restored or recovered");
-	if (head->era && (int64_t)(head->era / 1000) <= head->taken_ms) /* a later era is not the time at which it began */
+	/* a later era is not the time at which it began */
+	if (head->era && (int64_t)(head->era / 1000) <= head->taken_ms)
 		fprintf(out, " %s", format_time((int64_t)(head->era / 1000)).text);
 	fprintf(out, "\n");
-	fprintf(out, "taken     %s from %s, cratond %s\n", format_time(head->taken_ms).text, plain(head->node, text), plain(head->version, other));
-	fprintf(out, "up to     index %" PRIu64 ", %s\n", head->index, format_time(backup_head_changed_ms(head)).text);
+	fprintf(out, "taken     %s from %s, cratond %s\n", format_time(head->taken_ms).text,
+	        plain(head->node, text), plain(head->version, other));
+	fprintf(out, "up to     index %" PRIu64 ", %s\n", head->index,
+	        format_time(backup_head_changed_ms(head)).text);
 	fprintf(out, "domain    %s\n", digits(&head->domain, text));
-	fprintf(out, "holds     %s, %s\n", counts_text(contents, text), size_text(contents->size, size));
+	fprintf(out, "holds     %s, %s\n", counts_text(contents, text),
+	        size_text(contents->size, size));
 	if (head->destroyed)
-		fprintf(out, "destroyed %" PRIu64 " object%s and %" PRIu64 " slot%s that can be undeleted\n", contents->destroyed_objects,
-		        contents->destroyed_objects == 1 ? "" : "s", contents->destroyed_slots, contents->destroyed_slots == 1 ? "" : "s");
+		fprintf(out,
+		        "destroyed %" PRIu64 " object%s and %" PRIu64
+		        " slot%s that can be undeleted\n",
+		        contents->destroyed_objects, contents->destroyed_objects == 1 ? "" : "s",
+		        contents->destroyed_slots, contents->destroyed_slots == 1 ? "" : "s");
 	print_members(out, head);
 	print_slots(out, contents);
 }
@@ -240,6 +269,7 @@ json_t *backup_contents_to_json(const char *name, const struct backup_contents *
 	}
 	add_json_slots(json_put(document, "slots", json_array()), contents);
 	add_json_members(json_put(document, "members", json_array()), head);
-	json_put_unsigned(document, "unchecked_bytes", head->format > BACKUP_FORMAT_FIRST ? 0 : SHA256_SIZE);
+	json_put_unsigned(document, "unchecked_bytes",
+	                  head->format > BACKUP_FORMAT_FIRST ? 0 : SHA256_SIZE);
 	return document;
 }

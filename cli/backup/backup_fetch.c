@@ -26,21 +26,26 @@ static bool is_witness(const struct member_status *status)
 	return member_status(status) && member_status(status)->is_witness;
 }
 
-static void order(struct admin *admin, const struct member_status *statuses, struct backup_members *out)
+static void order(struct admin *admin, const struct member_status *statuses,
+                  struct backup_members *out)
 {
 	for (unsigned wanted = 1; wanted <= 4; wanted++)
 		for (size_t i = 0; i < admin->config.member_count; i++)
-			if (!statuses[i].is_excluded && !is_witness(&statuses[i]) && rank(&statuses[i]) == wanted)
+			if (!statuses[i].is_excluded && !is_witness(&statuses[i]) &&
+			    rank(&statuses[i]) == wanted)
 				out->list[out->count++] = &admin->config.members[i];
 }
 
-enum err backup_members_find(struct admin *admin, struct backup_members *out, struct complaint *complaint)
+enum err backup_members_find(struct admin *admin, struct backup_members *out,
+                             struct complaint *complaint)
 {
 	struct member_status statuses[MEMBERS_MAX] = { 0 };
 	size_t count = admin->config.member_count;
 	*out = (struct backup_members){ .is_cut_off = true };
 	if (!count)
-		return complain(complaint, ERR_CONFIG, "%s has no [member NAME] section; add one for each node", admin->config.file);
+		return complain(complaint, ERR_CONFIG,
+		                "%s has no [member NAME] section; add one for each node",
+		                admin->config.file);
 	admin_take_census(admin);
 	count = admin->config.member_count;
 	member_status_fetch(admin, statuses);
@@ -52,7 +57,8 @@ enum err backup_members_find(struct admin *admin, struct backup_members *out, st
 	}
 	order(admin, statuses, out);
 	if (id_is_zero(&out->cluster))
-		complain(complaint, ERR_CLOSED, "no member answers; first error: %s", statuses[0].complaint.text);
+		complain(complaint, ERR_CLOSED, "no member answers; first error: %s",
+		         statuses[0].complaint.text);
 	member_status_release(statuses, count);
 	return id_is_zero(&out->cluster) ? ERR_CLOSED : ERR_OK;
 }
@@ -64,13 +70,17 @@ static ProtobufCBinaryData id_data(struct backup_fetch *fetch)
 	return (ProtobufCBinaryData){ ID_SIZE, fetch->id.bytes };
 }
 
-static enum err send_request(struct backup_fetch *fetch, const Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
+static enum err send_request(struct backup_fetch *fetch, const Craton__Request *request,
+                             Craton__Reply **out, struct complaint *complaint)
 {
-	return admin_exchange(&fetch->connection, request, fetch->admin->config.command_ms, out, complaint);
+	return admin_exchange(&fetch->connection, request, fetch->admin->config.command_ms, out,
+	                      complaint);
 }
 
-/* Begins the backup, or tells how far the member has written it. The reply is the caller's. `out` may be NULL. */
-static enum err fetch_state(struct backup_fetch *fetch, Craton__Reply **out, struct complaint *complaint)
+/* Begins the backup, or tells how far the member has written it. The reply is the caller's. `out`
+ * may be NULL. */
+static enum err fetch_state(struct backup_fetch *fetch, Craton__Reply **out,
+                            struct complaint *complaint)
 {
 	Craton__BackupBegin body = CRATON__BACKUP_BEGIN__INIT;
 	body.id = id_data(fetch);
@@ -80,7 +90,8 @@ static enum err fetch_state(struct backup_fetch *fetch, Craton__Reply **out, str
 }
 
 /* The reply is the caller's. `out` may be NULL. */
-static enum err read_piece(struct backup_fetch *fetch, uint32_t size, Craton__Reply **out, struct complaint *complaint)
+static enum err read_piece(struct backup_fetch *fetch, uint32_t size, Craton__Reply **out,
+                           struct complaint *complaint)
 {
 	Craton__BackupRead body = CRATON__BACKUP_READ__INIT;
 	body.id = id_data(fetch);
@@ -102,13 +113,18 @@ static enum err try_to_continue(struct backup_fetch *fetch, struct complaint *co
 /* The members in contact may have failed since they were ranked. */
 static void warn_if_cut_off(struct backup_fetch *fetch)
 {
-	if (fetch->is_follower || fetch->members->is_cut_off || fetch->connection.standing == STANDING_IN_CONTACT)
+	if (fetch->is_follower || fetch->members->is_cut_off ||
+	    fetch->connection.standing == STANDING_IN_CONTACT)
 		return;
 	fetch->members->is_cut_off = true;
-	fprintf(stderr, "craton: %s is not in contact with a majority: the backup may lack the latest changes\n", fetch->connection.member->name);
+	fprintf(stderr,
+	        "craton: %s is not in contact with a majority: the backup may lack the latest "
+	        "changes\n",
+	        fetch->connection.member->name);
 }
 
-/* Each attempt has an id of its own: a member that seemed silent may have begun, too, and the two would differ. */
+/* Each attempt has an id of its own: a member that seemed silent may have begun, too, and the two
+ * would differ. */
 static enum err try_to_begin(struct backup_fetch *fetch, struct complaint *complaint)
 {
 	fetch->id = id_random();
@@ -124,9 +140,11 @@ static enum err try_to_begin(struct backup_fetch *fetch, struct complaint *compl
 static struct retry_result attempt_member(void *data, size_t index, struct complaint *complaint)
 {
 	struct backup_fetch *fetch = data;
-	enum err err = admin_connect(fetch->admin, fetch->members->list[index], &fetch->connection, complaint);
+	enum err err = admin_connect(fetch->admin, fetch->members->list[index], &fetch->connection,
+	                             complaint);
 	if (err == ERR_OK)
-		err = fetch->file->is_begun ? try_to_continue(fetch, complaint) : try_to_begin(fetch, complaint);
+		err = fetch->file->is_begun ? try_to_continue(fetch, complaint)
+		                            : try_to_begin(fetch, complaint);
 	if (err == ERR_OK)
 		fetch->first = index;
 	else
@@ -134,7 +152,8 @@ static struct retry_result attempt_member(void *data, size_t index, struct compl
 	return (struct retry_result){ .err = err };
 }
 
-/* Each member in turn until one does it; the connection to that one stays. Otherwise the error of a member that gave a reason. */
+/* Each member in turn until one does it; the connection to that one stays. Otherwise the error of a
+ * member that gave a reason. */
 static enum err connect_one(struct backup_fetch *fetch, struct complaint *complaint)
 {
 	struct retry retry = { .count = fetch->members->count, .first = fetch->first };
@@ -156,17 +175,21 @@ static enum err find_member(struct backup_fetch *fetch, struct complaint *compla
 
 static enum err await_written(struct backup_fetch *fetch, struct complaint *complaint)
 {
-	for (int pause_ms = LOOK_FIRST_MS;; pause_ms += pause_ms < LOOK_LAST_MS ? pause_ms / 8 : 0) {
+	for (int pause_ms = LOOK_FIRST_MS;;
+	     pause_ms += pause_ms < LOOK_LAST_MS ? pause_ms / 8 : 0) {
 		Craton__Reply *reply = NULL;
 		enum err err = fetch_state(fetch, &reply, complaint);
 		if (err != ERR_OK)
 			return err;
-		uint64_t objects = reply->backup_state->objects, written = reply->backup_state->objects_written;
+		uint64_t objects = reply->backup_state->objects,
+			 written = reply->backup_state->objects_written;
 		fetch->size = reply->backup_state->size;
 		reply_free(reply);
 		if (fetch->size)
 			return ERR_OK;
-		progress_show(fetch->progress, "%s writes the backup: %" PRIu64 " of %" PRIu64 " objects", fetch->connection.member->name, written, objects);
+		progress_show(fetch->progress,
+		              "%s writes the backup: %" PRIu64 " of %" PRIu64 " objects",
+		              fetch->connection.member->name, written, objects);
 		poll(NULL, 0, pause_ms);
 	}
 }
@@ -181,7 +204,10 @@ static enum err fetch_piece(struct backup_fetch *fetch, struct complaint *compla
 	if (data->len)
 		err = backup_file_add(fetch->file, data->data, data->len, complaint);
 	else
-		err = complain(complaint, ERR_MALFORMED, "%s: the node sent less of the backup than it announced; repeat the command", fetch->connection.member->name);
+		err = complain(complaint, ERR_MALFORMED,
+		               "%s: the node sent less of the backup than it announced; repeat the "
+		               "command",
+		               fetch->connection.member->name);
 	reply_free(reply);
 	return err;
 }
@@ -193,13 +219,15 @@ static enum err fetch_pieces(struct backup_fetch *fetch, struct complaint *compl
 		err = backup_file_reserve(fetch->file, fetch->size, complaint);
 	while (err == ERR_OK && fetch->file->size < fetch->size) {
 		err = fetch_piece(fetch, complaint);
-		progress_show(fetch->progress, "fetched %" PRIu64 " of %" PRIu64 " MiB from %s", fetch->file->size >> 20, fetch->size >> 20,
+		progress_show(fetch->progress, "fetched %" PRIu64 " of %" PRIu64 " MiB from %s",
+		              fetch->file->size >> 20, fetch->size >> 20,
 		              fetch->connection.member->name);
 	}
 	return err;
 }
 
-enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *contents, struct complaint *complaint)
+enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *contents,
+                           struct complaint *complaint)
 {
 	int64_t patience_ms = fetch->admin->config.command_ms;
 	deadline_ms deadline = deadline_in(patience_ms);
@@ -215,14 +243,19 @@ enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *c
 			deadline = deadline_in(patience_ms);
 		}
 		bool is_forgotten = err == ERR_NOT_FOUND; /* the node has removed it */
-		if ((!retry_is_transient(err) && !is_forgotten) || deadline_passed(deadline) || fetch->is_follower)
-			return err == ERR_OK ? backup_contents_read(fetch->file->part, fetch->progress, contents, complaint) : err;
+		if ((!retry_is_transient(err) && !is_forgotten) || deadline_passed(deadline) ||
+		    fetch->is_follower)
+			return err == ERR_OK
+			               ? backup_contents_read(fetch->file->part, fetch->progress,
+			                                      contents, complaint)
+			               : err;
 		poll(NULL, 0, RETRY_PAUSE_MS);
 	}
 }
 
 /* The member that has it comes first, so that it forgets it. That alone needs no majority. */
-enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *head, struct complaint *complaint)
+enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *head,
+                          struct complaint *complaint)
 {
 	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
 	Craton__Request *request = REQUEST_FOR(backup_end, &body);
@@ -237,7 +270,8 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
 	}
 	request->request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
 	const struct client_member *holder = fetch->connection.member;
-	if (!head && admin_call_member(fetch->admin, holder, request, fetch->admin->config.command_ms, NULL, complaint) == ERR_OK)
+	if (!head && admin_call_member(fetch->admin, holder, request,
+	                               fetch->admin->config.command_ms, NULL, complaint) == ERR_OK)
 		return ERR_OK;
 	fetch->admin->member = (size_t)(holder - fetch->admin->config.members);
 	return admin_mutate_retrying(fetch->admin, request, NULL, complaint);

@@ -8,7 +8,8 @@
 
 /* Fetching */
 
-static Craton__Reply *take_table(const struct admin *admin, struct member_reply *results, const char *name)
+static Craton__Reply *take_table(const struct admin *admin, struct member_reply *results,
+                                 const char *name)
 {
 	struct complaint cause;
 	const struct client_member *member = admin_member(admin, name, &cause);
@@ -17,25 +18,30 @@ static Craton__Reply *take_table(const struct admin *admin, struct member_reply 
 	if (reply)
 		result->reply = NULL;
 	else
-		fprintf(stderr, "craton: the connections to member %s are not known: %s\n", name, result ? result->complaint.text : cause.text);
+		fprintf(stderr, "craton: the connections to member %s are not known: %s\n", name,
+		        result ? result->complaint.text : cause.text);
 	return reply;
 }
 
-static void fetch_tables(struct admin *admin, const Craton__MemberListReply *list, struct client_facts *facts)
+static void fetch_tables(struct admin *admin, const Craton__MemberListReply *list,
+                         struct client_facts *facts)
 {
 	struct member_reply results[MEMBERS_MAX];
-	admin_call_all(admin, REQUEST_FOR(client_list, NULL), admin->config.connect_ms, true, results);
+	admin_call_all(admin, REQUEST_FOR(client_list, NULL), admin->config.connect_ms, true,
+	               results);
 	for (size_t i = 0; i < list->n_members && facts->table_count < MEMBERS_MAX; i++) {
 		if (list->members[i]->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
 			continue;
 		facts->names[facts->table_count] = list->members[i]->name;
-		facts->tables[facts->table_count++] = take_table(admin, results, list->members[i]->name);
+		facts->tables[facts->table_count++] = take_table(admin, results,
+		                                                 list->members[i]->name);
 	}
 	for (size_t i = 0; i < admin->config.member_count; i++)
 		reply_free(results[i].reply);
 }
 
-enum err client_facts_fetch(struct admin *admin, struct client_facts *facts, struct complaint *complaint)
+enum err client_facts_fetch(struct admin *admin, struct client_facts *facts,
+                            struct complaint *complaint)
 {
 	*facts = (struct client_facts){ .table_count = 0 };
 	enum err err = admin_learn_members(admin, &facts->members, complaint);
@@ -91,7 +97,8 @@ static struct client_row *claim_row(struct rows *rows, const char *name)
 /* NULL for an identity that is no client's. */
 static struct client_row *claim_identity(struct rows *rows, const char *identity)
 {
-	bool is_client = strncmp(identity, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) == 0 && strcmp(identity, ACCESS_LIST_NONE) != 0;
+	bool is_client = strncmp(identity, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) == 0 &&
+	                 strcmp(identity, ACCESS_LIST_NONE) != 0;
 	return is_client ? claim_row(rows, identity + strlen(CLIENT_PREFIX)) : NULL;
 }
 
@@ -125,7 +132,9 @@ static bool is_better_library(const Craton__ClientInfo *info, const Craton__Clie
 {
 	if (info->library == CRATON__LIBRARY__LIBRARY_NONE || !known)
 		return info->library != CRATON__LIBRARY__LIBRARY_NONE;
-	if (info->library != known->library && info->library != CRATON__LIBRARY__LIBRARY_VERSIONED && known->library != CRATON__LIBRARY__LIBRARY_VERSIONED)
+	if (info->library != known->library &&
+	    info->library != CRATON__LIBRARY__LIBRARY_VERSIONED &&
+	    known->library != CRATON__LIBRARY__LIBRARY_VERSIONED)
 		return info->library == CRATON__LIBRARY__LIBRARY_0_2_0;
 	return info->last_ms > known->last_ms;
 }
@@ -147,13 +156,15 @@ static void merge_connection(struct rows *rows, const Craton__ClientInfo *info, 
 static bool is_recorded(const Craton__CertificateListReply *records, const ProtobufCBinaryData *key)
 {
 	for (size_t i = 0; i < records->n_entries; i++)
-		if (records->entries[i]->key.len == key->len && memcmp(records->entries[i]->key.data, key->data, key->len) == 0)
+		if (records->entries[i]->key.len == key->len &&
+		    memcmp(records->entries[i]->key.data, key->data, key->len) == 0)
 			return true;
 	return false;
 }
 
 /* A certificate that was never recorded is known from its connections. */
-static void judge_last_certificate(struct client_row *row, const Craton__CertificateListReply *records)
+static void judge_last_certificate(struct client_row *row,
+                                   const Craton__CertificateListReply *records)
 {
 	char identity[IDENTITY_TEXT_SIZE];
 	if (!row->last || row->last->key.len != SHA256_SIZE)
@@ -161,9 +172,12 @@ static void judge_last_certificate(struct client_row *row, const Craton__Certifi
 	snprintf(identity, sizeof identity, CLIENT_PREFIX "%s", row->name);
 	struct key_forms key = { .count = 0 };
 	key_forms_add(&key, row->last->key.data);
-	row->is_last_revoked = certificate_find_revocation(records->entries, records->n_entries, identity, &key) != CRATON__REVOCATION__NOT_REVOKED;
+	row->is_last_revoked = certificate_find_revocation(records->entries, records->n_entries,
+	                                                   identity,
+	                                                   &key) != CRATON__REVOCATION__NOT_REVOKED;
 	row->has_revoked_key |= row->is_last_revoked;
-	if (!row->is_last_revoked && row->last->expires_ms > row->expires_ms && !is_recorded(records, &row->last->key)) {
+	if (!row->is_last_revoked && row->last->expires_ms > row->expires_ms &&
+	    !is_recorded(records, &row->last->key)) {
 		row->expires_ms = row->last->expires_ms;
 		row->is_untrusted = false;
 	}
@@ -177,10 +191,13 @@ bool client_rows_merge(const struct client_facts *facts, struct client_row **out
 	for (size_t i = 0; i < slots->n_list; i++)
 		merge_slot(&rows, slots->list[i]);
 	for (size_t i = 0; i < records->n_entries; i++)
-		merge_record(&rows, records->entries[i], records_is_trusted(records, records->entries[i]));
+		merge_record(&rows, records->entries[i],
+		             records_is_trusted(records, records->entries[i]));
 	for (size_t table = 0; table < facts->table_count; table++)
-		for (size_t i = 0; facts->tables[table] && i < facts->tables[table]->client_list->n_clients; i++)
-			merge_connection(&rows, facts->tables[table]->client_list->clients[i], table);
+		for (size_t i = 0;
+		     facts->tables[table] && i < facts->tables[table]->client_list->n_clients; i++)
+			merge_connection(&rows, facts->tables[table]->client_list->clients[i],
+			                 table);
 	for (size_t i = 0; i < rows.count; i++)
 		judge_last_certificate(&rows.list[i], records);
 	*out = rows.list;

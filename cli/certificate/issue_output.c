@@ -47,12 +47,18 @@ static enum err choose_form(const char *path, enum output_form *form, struct com
 	else if (has_suffix(path, ".tar"))
 		*form = OUTPUT_ARCHIVE;
 	else
-		*form = has_suffix(path, ".pem") || has_suffix(path, ".crt") ? OUTPUT_CERTIFICATE : OUTPUT_FOLDER;
+		*form = has_suffix(path, ".pem") || has_suffix(path, ".crt") ? OUTPUT_CERTIFICATE
+		                                                             : OUTPUT_FOLDER;
 	for (size_t i = 0; !exists && i < COUNT(compressed); i++)
 		is_usable &= !has_suffix(path, compressed[i]);
 	if (exists && !S_ISDIR(status.st_mode))
 		is_usable = *form != OUTPUT_FOLDER && S_ISREG(status.st_mode);
-	return is_usable ? ERR_OK : complain(complaint, ERR_CONFIG, "--output \"%s\": give FILE.tar, a folder, or with --csr FILE.pem", path);
+	return is_usable
+	               ? ERR_OK
+	               : complain(
+				 complaint, ERR_CONFIG,
+				 "--output \"%s\": give FILE.tar, a folder, or with --csr FILE.pem",
+				 path);
 }
 
 static bool parse_uid(const char *user, uid_t *uid)
@@ -75,41 +81,56 @@ static bool find_user(const char *user, uid_t *uid)
 /* An archive's user need not exist on this host. */
 static enum err check_user(const struct issue_output *output, struct complaint *complaint)
 {
-	static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@$\\";
+	static const char letters[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@$\\";
 	const char *user = output->user;
 	uid_t uid;
 	if (output->form != OUTPUT_FOLDER) {
-		bool fits = parse_uid(user, &uid) ? uid <= TAR_UID_MAX : *user && strlen(user) <= TAR_USER_SIZE_MAX && strspn(user, letters) == strlen(user);
-		return fits ? ERR_OK : complain(complaint, ERR_CONFIG, "--user \"%s\": an archive takes a user's name of up to %d characters, or a number up to %d",
-		                                user, TAR_USER_SIZE_MAX, TAR_UID_MAX);
+		bool fits = parse_uid(user, &uid) ? uid <= TAR_UID_MAX
+		                                  : *user && strlen(user) <= TAR_USER_SIZE_MAX &&
+		                                            strspn(user, letters) == strlen(user);
+		return fits ? ERR_OK
+		            : complain(complaint, ERR_CONFIG,
+		                       "--user \"%s\": an archive takes a user's name of up to %d "
+		                       "characters, or a number up to %d",
+		                       user, TAR_USER_SIZE_MAX, TAR_UID_MAX);
 	}
 	if (!find_user(user, &uid))
-		return complain(complaint, ERR_CONFIG, "--user \"%s\": this host has no such user; for another host, use --output FILE.tar", user);
+		return complain(complaint, ERR_CONFIG,
+		                "--user \"%s\": this host has no such user; for another host, use "
+		                "--output FILE.tar",
+		                user);
 	if (geteuid() != 0 && uid != geteuid())
-		return complain(complaint, ERR_CONFIG, "--user %s: only root can give a file to another user", user);
+		return complain(complaint, ERR_CONFIG,
+		                "--user %s: only root can give a file to another user", user);
 	return ERR_OK;
 }
 
-enum err output_init(struct issue_output *output, const char *path, const struct identity *identity, const char *user, bool may_replace,
-                     struct complaint *complaint)
+enum err output_init(struct issue_output *output, const char *path, const struct identity *identity,
+                     const char *user, bool may_replace, struct complaint *complaint)
 {
 	bool is_for_service = identity->kind == IDENTITY_NODE || identity->kind == IDENTITY_BACKUP;
-	*output = (struct issue_output){ .user = user, .service_user = is_for_service ? SERVICE_USER : NULL, .may_replace = may_replace };
+	*output = (struct issue_output){ .user = user,
+		                         .service_user = is_for_service ? SERVICE_USER : NULL,
+		                         .may_replace = may_replace };
 	if (strlen(path) > PATH_SIZE_MAX)
-		return complain(complaint, ERR_CONFIG, "--output: the path is longer than %d bytes", PATH_SIZE_MAX);
+		return complain(complaint, ERR_CONFIG, "--output: the path is longer than %d bytes",
+		                PATH_SIZE_MAX);
 	enum err err = choose_form(path, &output->form, complaint);
 	if (err != ERR_OK)
 		return err;
 	snprintf(output->path, sizeof output->path, "%s", path);
 	for (size_t size = strlen(path); size > 1 && path[size - 1] == '/'; size--)
 		output->path[size - 1] = '\0';
-	snprintf(output->folder, sizeof output->folder, "%s", output->form == OUTPUT_FOLDER ? output->path : path_parent(output->path).text);
+	snprintf(output->folder, sizeof output->folder, "%s",
+	         output->form == OUTPUT_FOLDER ? output->path : path_parent(output->path).text);
 	identity_format_short(identity, output->stem);
 	output->stem[strcspn(output->stem, ":")] = '-';
 	return user ? check_user(output, complaint) : ERR_OK;
 }
 
-void output_add(struct issue_output *output, const char *name, const char *suffix, enum output_role role, struct bytes content)
+void output_add(struct issue_output *output, const char *name, const char *suffix,
+                enum output_role role, struct bytes content)
 {
 	assert(output->count < OUTPUT_FILES_MAX);
 	struct output_file *file = &output->files[output->count++];
@@ -134,7 +155,8 @@ static bool has_content(const char *path, struct bytes content)
 {
 	struct buf present;
 	buf_init(&present, content.size);
-	bool is_same = file_read(path, &present) == ERR_OK && secret_equal(present.data, present.size, content.data, content.size);
+	bool is_same = file_read(path, &present) == ERR_OK &&
+	               secret_equal(present.data, present.size, content.data, content.size);
 	buf_finish(&present);
 	return is_same;
 }
@@ -148,14 +170,21 @@ static bool was_interrupted(const struct issue_output *output)
 	return false;
 }
 
-static enum err check_free(const struct issue_output *output, const char *path, struct complaint *complaint)
+static enum err check_free(const struct issue_output *output, const char *path,
+                           struct complaint *complaint)
 {
 	struct stat status;
 	if (lstat(path, &status) != 0)
 		return ERR_OK;
 	if (S_ISDIR(status.st_mode))
-		return complain(complaint, ERR_CONFIG, "%s is a folder; choose another --output", path);
-	return output->may_replace ? ERR_OK : complain(complaint, ERR_CONFIG, "%s exists; add --force to replace it, or choose another --output", path);
+		return complain(complaint, ERR_CONFIG, "%s is a folder; choose another --output",
+		                path);
+	return output->may_replace
+	               ? ERR_OK
+	               : complain(
+				 complaint, ERR_CONFIG,
+				 "%s exists; add --force to replace it, or choose another --output",
+				 path);
 }
 
 /* The folder, or the nearest one above it that exists. */
@@ -167,7 +196,8 @@ static enum err check_writable(const struct issue_output *output, struct complai
 		folder = dirname(folder);
 	if (access(folder, W_OK | X_OK) == 0)
 		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "%s: cannot be written: %s; choose another --output", output->path, strerror(errno));
+	return complain(complaint, ERR_CONFIG, "%s: cannot be written: %s; choose another --output",
+	                output->path, strerror(errno));
 }
 
 enum err output_check(const struct issue_output *output, struct complaint *complaint)
@@ -179,7 +209,8 @@ enum err output_check(const struct issue_output *output, struct complaint *compl
 	for (size_t i = 0; err == ERR_OK && i < output->count; i++) {
 		const struct output_file *file = &output->files[i];
 		struct path path = output_locate(output, file->name, "");
-		if (!(is_resumed && file->role != OUTPUT_ROLE_OTHER) && !has_content(path.text, file->content))
+		if (!(is_resumed && file->role != OUTPUT_ROLE_OTHER) &&
+		    !has_content(path.text, file->content))
 			err = check_free(output, path.text, complaint);
 	}
 	return err;
@@ -192,7 +223,9 @@ enum err output_make_folder(const struct issue_output *output, struct complaint 
 	mode_t mask = umask(022);
 	enum err err = file_make_folder(output->folder, 0755);
 	umask(mask);
-	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: the folder cannot be made: %s", output->folder, strerror(errno));
+	return err == ERR_OK ? ERR_OK
+	                     : complain(complaint, err, "%s: the folder cannot be made: %s",
+	                                output->folder, strerror(errno));
 }
 
 static bool stage_target(const struct target *target)
@@ -201,28 +234,37 @@ static bool stage_target(const struct target *target)
 	int fd = open(target->staged.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return false;
-	bool is_written = file_fill(fd, target->content.data, target->content.size, target->mode, target->uid, target->gid);
+	bool is_written = file_fill(fd, target->content.data, target->content.size, target->mode,
+	                            target->uid, target->gid);
 	int saved = errno;
 	close(fd);
 	errno = saved;
 	return is_written;
 }
 
-static enum err write_targets(const struct issue_output *output, const struct target *targets, size_t count, struct complaint *complaint)
+static enum err write_targets(const struct issue_output *output, const struct target *targets,
+                              size_t count, struct complaint *complaint)
 {
 	const struct target *failed = NULL;
 	for (size_t i = 0; !failed && i < count; i++)
 		failed = stage_target(&targets[i]) ? NULL : &targets[i];
 	for (size_t i = 0; !failed && i < count; i++)
-		failed = rename(targets[i].staged.text, targets[i].path.text) == 0 ? NULL : &targets[i];
-	enum err err = failed ? complain(complaint, ERR_IO, "%s: cannot be written: %s; repeat the command afterwards", failed->path.text, strerror(errno)) : ERR_OK;
+		failed = rename(targets[i].staged.text, targets[i].path.text) == 0 ? NULL
+		                                                                   : &targets[i];
+	enum err err = failed ? complain(complaint, ERR_IO,
+	                                 "%s: cannot be written: %s; repeat the command afterwards",
+	                                 failed->path.text, strerror(errno))
+	                      : ERR_OK;
 	struct path path;
 	for (size_t i = 0; i < OUTPUT_FILES_MAX; i++) {
 		path = locate_staged(output, i);
 		unlink(path.text);
 	}
-	if (!file_sync_folder_of(path.text) && errno != EACCES && errno != EINVAL && err == ERR_OK) /* some folders cannot be read or synced */
-		err = complain(complaint, ERR_IO, "%s: cannot be synced: %s; repeat the command with --force", output->folder, strerror(errno));
+	/* some folders cannot be read or synced */
+	if (!file_sync_folder_of(path.text) && errno != EACCES && errno != EINVAL && err == ERR_OK)
+		err = complain(complaint, ERR_IO,
+		               "%s: cannot be synced: %s; repeat the command with --force",
+		               output->folder, strerror(errno));
 	return err;
 }
 
@@ -230,14 +272,17 @@ static bool is_below_system_folder(const char *folder)
 {
 	char real[PATH_MAX];
 	size_t size = strlen(SYSTEM_FOLDER);
-	return realpath(folder, real) && strncmp(real, SYSTEM_FOLDER, size) == 0 && (!real[size] || real[size] == '/');
+	return realpath(folder, real) && strncmp(real, SYSTEM_FOLDER, size) == 0 &&
+	       (!real[size] || real[size] == '/');
 }
 
-/* A key that is replaced has one of the forms that secret_load accepts: a user's, or root's for a group. */
+/* A key that is replaced has one of the forms that secret_load accepts: a user's, or root's for a
+ * group. */
 static bool inherit_owner(struct target *key)
 {
 	struct stat before;
-	if (lstat(key->path.text, &before) != 0 || !S_ISREG(before.st_mode) || (before.st_uid == 0 && !(before.st_mode & S_IRGRP)))
+	if (lstat(key->path.text, &before) != 0 || !S_ISREG(before.st_mode) ||
+	    (before.st_uid == 0 && !(before.st_mode & S_IRGRP)))
 		return false;
 	key->uid = before.st_uid;
 	key->gid = before.st_gid;
@@ -250,7 +295,8 @@ static void choose_key_owner(const struct issue_output *output, struct target *k
 	const char *user = output->user;
 	uid_t uid;
 	key->mode = 0600;
-	if (!user && geteuid() == 0 && !inherit_owner(key) && is_below_system_folder(output->folder))
+	if (!user && geteuid() == 0 && !inherit_owner(key) &&
+	    is_below_system_folder(output->folder))
 		user = output->service_user;
 	if (user && find_user(user, &uid))
 		key->uid = uid;
@@ -259,7 +305,8 @@ static void choose_key_owner(const struct issue_output *output, struct target *k
 static bool is_in_place(const struct target *target)
 {
 	struct stat status;
-	return stat(target->path.text, &status) == 0 && (status.st_mode & S_IROTH) && has_content(target->path.text, target->content);
+	return stat(target->path.text, &status) == 0 && (status.st_mode & S_IROTH) &&
+	       has_content(target->path.text, target->content);
 }
 
 static enum err write_folder(const struct issue_output *output, struct complaint *complaint)
@@ -270,7 +317,9 @@ static enum err write_folder(const struct issue_output *output, struct complaint
 	for (size_t i = 0; err == ERR_OK && i < output->count; i++) {
 		const struct output_file *file = &output->files[i];
 		struct target *target = &targets[count];
-		*target = (struct target){ .content = file->content, .mode = 0644, .uid = (uid_t)-1, .gid = (gid_t)-1 };
+		*target = (struct target){
+			.content = file->content, .mode = 0644, .uid = (uid_t)-1, .gid = (gid_t)-1
+		};
 		target->path = output_locate(output, file->name, "");
 		target->staged = locate_staged(output, count);
 		if (file->role == OUTPUT_ROLE_KEY)
@@ -280,15 +329,24 @@ static enum err write_folder(const struct issue_output *output, struct complaint
 	return err == ERR_OK ? write_targets(output, targets, count, complaint) : err;
 }
 
-static enum err write_single(const struct issue_output *output, struct bytes content, mode_t mode, struct complaint *complaint)
+static enum err write_single(const struct issue_output *output, struct bytes content, mode_t mode,
+                             struct complaint *complaint)
 {
-	struct target target = { path_format("%s", output->path), locate_staged(output, 0), content, mode, .uid = (uid_t)-1, .gid = (gid_t)-1 };
+	struct target target = { path_format("%s", output->path),
+		                 locate_staged(output, 0),
+		                 content,
+		                 mode,
+		                 .uid = (uid_t)-1,
+		                 .gid = (gid_t)-1 };
 	return write_targets(output, &target, 1, complaint);
 }
 
-static struct tar_file describe_for_archive(const struct issue_output *output, const struct output_file *file)
+static struct tar_file describe_for_archive(const struct issue_output *output,
+                                            const struct output_file *file)
 {
-	struct tar_file entry = { .name = file->name, .mode = 0644, .user = "root", .content = file->content };
+	struct tar_file entry = {
+		.name = file->name, .mode = 0644, .user = "root", .content = file->content
+	};
 	const char *user = output->user ? output->user : output->service_user;
 	uid_t uid;
 	if (file->role != OUTPUT_ROLE_KEY)
@@ -312,8 +370,10 @@ static enum err write_archive(const struct issue_output *output, struct complain
 		tar_add_file(&archive, &entry);
 	}
 	tar_add_end(&archive);
-	enum err err = archive.failed ? complain(complaint, ERR_NO_MEMORY, "out of memory")
-	                              : write_single(output, (struct bytes){ archive.data, archive.size }, 0600, complaint);
+	enum err err = archive.failed
+	                       ? complain(complaint, ERR_NO_MEMORY, "out of memory")
+	                       : write_single(output, (struct bytes){ archive.data, archive.size },
+	                                      0600, complaint);
 	buf_finish(&archive);
 	return err;
 }

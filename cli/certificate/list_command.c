@@ -12,7 +12,9 @@ static const char *name_state(const struct inventory_row *row)
 {
 	if (row->revoked_ms)
 		return "revoked";
-	return row->certificate->expires_ms <= clock_wall_ms() ? "expired" : row->is_untrusted ? "untrusted" : "valid";
+	return row->certificate->expires_ms <= clock_wall_ms() ? "expired"
+	       : row->is_untrusted                             ? "untrusted"
+	                                                       : "valid";
 }
 
 /* Empty unless the key has asked for a successor. */
@@ -23,7 +25,8 @@ static const char *name_renewal(const struct inventory *inventory, const struct 
 		const Craton__Renewal *renewal = inventory->list->renewals[i];
 		if (!key_forms_has(&key, renewal->holder->key.data))
 			continue;
-		if (renewal->is_contested || renewal->stage == CRATON__RENEWAL_STAGE__RENEWAL_REQUESTED)
+		if (renewal->is_contested ||
+		    renewal->stage == CRATON__RENEWAL_STAGE__RENEWAL_REQUESTED)
 			return renewal->is_contested ? "contested" : "requested";
 		return renewal->stage == CRATON__RENEWAL_STAGE__RENEWAL_ISSUED ? "issued" : "done";
 	}
@@ -32,15 +35,18 @@ static const char *name_renewal(const struct inventory *inventory, const struct 
 
 /* ---- text */
 
-static void add_cells(struct table *table, const char *identity, const struct inventory_row *row, const char *note)
+static void add_cells(struct table *table, const char *identity, const struct inventory_row *row,
+                      const char *note)
 {
 	const Craton__CertificateInfo *certificate = row->certificate;
-	struct hex_text serial = inventory_format_serial(certificate), key = inventory_format_key(certificate);
+	struct hex_text serial = inventory_format_serial(certificate),
+			key = inventory_format_key(certificate);
 	table_add(table, "%s", identity);
 	table_add(table, "%s", *serial.text ? serial.text : "-");
 	table_add(table, "%.*s", INVENTORY_KEY_DIGITS, *key.text ? key.text : "-");
 	table_add(table, "%s", format_day(certificate->expires_ms).text);
-	table_add(table, "%s%s%s%s%s", name_state(row), row->revoked_ms ? " " : "", row->revoked_ms ? format_day(row->revoked_ms).text : "", *note ? ", " : "", note);
+	table_add(table, "%s%s%s%s%s", name_state(row), row->revoked_ms ? " " : "",
+	          row->revoked_ms ? format_day(row->revoked_ms).text : "", *note ? ", " : "", note);
 }
 
 static void print_table(const struct inventory *inventory)
@@ -50,18 +56,27 @@ static void print_table(const struct inventory *inventory)
 	for (size_t i = 0; i < inventory->list->n_authorities; i++) {
 		const Craton__AuthorityInfo *authority = inventory->list->authorities[i];
 		if (authority->certificate)
-			add_cells(&table, "authority", &(struct inventory_row){ .certificate = authority->certificate }, authority->subject);
+			add_cells(&table, "authority",
+			          &(struct inventory_row){ .certificate = authority->certificate },
+			          authority->subject);
 	}
 	for (size_t i = 0; i < inventory->count; i++) {
 		const struct inventory_row *row = &inventory->rows[i];
 		const char *renewal = name_renewal(inventory, row);
 		char note[32];
-		snprintf(note, sizeof note, "%s%s", *renewal ? "renewal " : row->is_shown && !row->revoked_ms ? "in use" : "", renewal);
-		add_cells(&table, row->certificate->identity, row, row->certificate->key.len ? note : "all keys that were not recorded later");
+		snprintf(note, sizeof note, "%s%s",
+		         *renewal                            ? "renewal "
+		         : row->is_shown && !row->revoked_ms ? "in use"
+		                                             : "",
+		         renewal);
+		add_cells(&table, row->certificate->identity, row,
+		          row->certificate->key.len ? note
+		                                    : "all keys that were not recorded later");
 	}
 	table_print(&table, stdout);
 	if (!inventory->list->keeps_entries)
-		printf("Certificates are recorded and can be revoked once every node is upgraded and `craton cluster upgrade` has run.\n");
+		printf("Certificates are recorded and can be revoked once every node is upgraded "
+		       "and `craton cluster upgrade` has run.\n");
 }
 
 /* ---- JSON */
@@ -74,9 +89,11 @@ static void put_certificate(json_t *object, const struct inventory_row *row)
 	json_put_text(object, "state", name_state(row));
 }
 
-static void add_row(json_t *certificates, json_t *identities, const struct inventory_row *row, const char *renewal)
+static void add_row(json_t *certificates, json_t *identities, const struct inventory_row *row,
+                    const char *renewal)
 {
-	json_t *object = json_append(row->certificate->key.len ? certificates : identities, json_object());
+	json_t *object = json_append(row->certificate->key.len ? certificates : identities,
+	                             json_object());
 	json_put_text(object, "identity", row->certificate->identity);
 	if (row->certificate->key.len) {
 		put_certificate(object, row);
@@ -85,31 +102,40 @@ static void add_row(json_t *certificates, json_t *identities, const struct inven
 		json_put_text(object, "renewal", renewal);
 	}
 	json_put_signed(object, "revoked_ms", row->revoked_ms);
-	json_put_text(object, "author_key_hash", hex_format(row->certificate->author.data, row->certificate->author.len == SHA256_SIZE ? SHA256_SIZE : 0).text);
+	json_put_text(object, "author_key_hash",
+	              hex_format(row->certificate->author.data,
+	                         row->certificate->author.len == SHA256_SIZE ? SHA256_SIZE : 0)
+	                      .text);
 }
 
 static void print_json(const struct inventory *inventory)
 {
-	json_t *document = json_object(), *authorities = json_put(document, "authorities", json_array());
-	json_t *certificates = json_put(document, "certificates", json_array()), *identities = json_put(document, "revoked_identities", json_array());
+	json_t *document = json_object(),
+	       *authorities = json_put(document, "authorities", json_array());
+	json_t *certificates = json_put(document, "certificates", json_array()),
+	       *identities = json_put(document, "revoked_identities", json_array());
 	for (size_t i = 0; i < inventory->list->n_authorities; i++) {
 		const Craton__AuthorityInfo *authority = inventory->list->authorities[i];
 		if (!authority->certificate)
 			continue;
 		json_t *object = json_append(authorities, json_object());
 		json_put_text(object, "subject", authority->subject);
-		put_certificate(object, &(struct inventory_row){ .certificate = authority->certificate });
+		put_certificate(object,
+		                &(struct inventory_row){ .certificate = authority->certificate });
 	}
 	for (size_t i = 0; i < inventory->count; i++)
-		add_row(certificates, identities, &inventory->rows[i], name_renewal(inventory, &inventory->rows[i]));
+		add_row(certificates, identities, &inventory->rows[i],
+		        name_renewal(inventory, &inventory->rows[i]));
 	json_put_bool(document, "can_revoke", inventory->list->keeps_entries);
 	json_print(document);
 }
 
-ADMIN_COMMAND(certificate_list_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(certificate_list_run)(struct admin *admin, const struct options *options,
+                                    struct complaint *complaint)
 {
 	struct inventory inventory;
-	admin_learn_members(admin, NULL, NULL); /* without the list, the members of the file have to do */
+	/* without the list, the members of the file have to do */
+	admin_learn_members(admin, NULL, NULL);
 	enum err err = inventory_fetch(admin, &inventory, complaint);
 	if (err == ERR_OK && options->json)
 		print_json(&inventory);

@@ -22,12 +22,16 @@ static bool parse_identity(const char *text, struct revocation_target *out)
 		return false;
 	identity_format_short(&identity, out->certificate.identity);
 	out->has_key = text[size] == '/';
-	if (out->has_key && OPENSSL_hexstr2buf_ex(out->certificate.key, SHA256_SIZE, &key_size, text + size + 1, ':') && key_size == SHA256_SIZE)
+	if (out->has_key &&
+	    OPENSSL_hexstr2buf_ex(out->certificate.key, SHA256_SIZE, &key_size, text + size + 1,
+	                          ':') &&
+	    key_size == SHA256_SIZE)
 		key_forms_add(&out->certificate.forms, out->certificate.key);
 	return !out->has_key || out->certificate.forms.count;
 }
 
-static enum err read_file(const char *path, const char *passphrase_file, struct revocation_target *out, struct complaint *complaint)
+static enum err read_file(const char *path, const char *passphrase_file,
+                          struct revocation_target *out, struct complaint *complaint)
 {
 	pki_certificates *chain = NULL;
 	struct pki_description description;
@@ -42,7 +46,10 @@ static enum err read_file(const char *path, const char *passphrase_file, struct 
 
 static void copy_row(const Craton__CertificateInfo *from, struct certificate_summary *out)
 {
-	*out = (struct certificate_summary){ .expires_ms = from->expires_ms, .serial_size = from->serial.len <= CERTIFICATE_SERIAL_MAX ? from->serial.len : 0 };
+	*out = (struct certificate_summary){
+		.expires_ms = from->expires_ms,
+		.serial_size = from->serial.len <= CERTIFICATE_SERIAL_MAX ? from->serial.len : 0
+	};
 	snprintf(out->identity, sizeof out->identity, "%s", from->identity);
 	memcpy(out->key, from->key.data, SHA256_SIZE);
 	out->forms = certificate_get_forms(from);
@@ -50,7 +57,8 @@ static void copy_row(const Craton__CertificateInfo *from, struct certificate_sum
 		memcpy(out->serial, from->serial.data, out->serial_size);
 }
 
-enum err revocation_find_target(const struct inventory *inventory, const char *text, const char *passphrase_file, struct revocation_target *out,
+enum err revocation_find_target(const struct inventory *inventory, const char *text,
+                                const char *passphrase_file, struct revocation_target *out,
                                 struct complaint *complaint)
 {
 	const struct inventory_row *row;
@@ -74,42 +82,54 @@ static bool is_admin(const char *identity)
 	return identity_parse_short(&parsed, identity) && parsed.kind == IDENTITY_ADMIN;
 }
 
-static bool hits_certificate(const struct revocation_target *target, const char *identity, const struct key_forms *key)
+static bool hits_certificate(const struct revocation_target *target, const char *identity,
+                             const struct key_forms *key)
 {
-	return target->has_key ? key_forms_match(&target->certificate.forms, key) : strcmp(target->certificate.identity, identity) == 0;
+	return target->has_key ? key_forms_match(&target->certificate.forms, key)
+	                       : strcmp(target->certificate.identity, identity) == 0;
 }
 
-static bool leaves_admin(const struct inventory *inventory, const struct revocation_target *target, int64_t now_ms)
+static bool leaves_admin(const struct inventory *inventory, const struct revocation_target *target,
+                         int64_t now_ms)
 {
 	for (size_t i = 0; i < inventory->count; i++) {
 		const Craton__CertificateInfo *certificate = inventory->rows[i].certificate;
-		bool is_valid = certificate->key.len == SHA256_SIZE && !inventory->rows[i].revoked_ms && !inventory->rows[i].is_untrusted &&
+		bool is_valid = certificate->key.len == SHA256_SIZE &&
+		                !inventory->rows[i].revoked_ms &&
+		                !inventory->rows[i].is_untrusted &&
 		                certificate->expires_ms > now_ms;
 		struct key_forms key = certificate_get_forms(certificate);
-		if (is_valid && is_admin(certificate->identity) && !hits_certificate(target, certificate->identity, &key))
+		if (is_valid && is_admin(certificate->identity) &&
+		    !hits_certificate(target, certificate->identity, &key))
 			return true;
 	}
 	return false;
 }
 
-/* A node's key is an earlier one if the node shows another. So is a key that was revoked before the node came back. */
-static bool is_earlier_key(const struct inventory *inventory, const struct revocation_target *target)
+/* A node's key is an earlier one if the node shows another. So is a key that was revoked before the
+ * node came back. */
+static bool is_earlier_key(const struct inventory *inventory,
+                           const struct revocation_target *target)
 {
 	const struct certificate_summary *certificate = &target->certificate;
 	const struct inventory_row *shown = inventory_find_shown(inventory, certificate->identity);
 	if (shown)
 		return !inventory_row_has_key(shown, &certificate->forms);
-	return certificate_find_revocation(inventory->list->entries, inventory->list->n_entries, certificate->identity, &certificate->forms) !=
-	       CRATON__REVOCATION__NOT_REVOKED;
+	return certificate_find_revocation(inventory->list->entries, inventory->list->n_entries,
+	                                   certificate->identity,
+	                                   &certificate->forms) != CRATON__REVOCATION__NOT_REVOKED;
 }
 
-enum revocation_risk revocation_assess(const struct inventory *inventory, const struct revocation_target *target, const struct certificate_summary *own,
-                                       bool is_member, int64_t now_ms)
+enum revocation_risk revocation_assess(const struct inventory *inventory,
+                                       const struct revocation_target *target,
+                                       const struct certificate_summary *own, bool is_member,
+                                       int64_t now_ms)
 {
 	bool hits_own = own && hits_certificate(target, own->identity, &own->forms);
 	if (is_member && !(target->has_key && is_earlier_key(inventory, target)))
 		return REVOCATION_OF_MEMBER;
-	if (is_admin(target->certificate.identity) && (!own || hits_own) && !leaves_admin(inventory, target, now_ms))
+	if (is_admin(target->certificate.identity) && (!own || hits_own) &&
+	    !leaves_admin(inventory, target, now_ms))
 		return REVOCATION_OF_LAST_ADMIN;
 	return hits_own ? REVOCATION_OF_SELF : REVOCATION_ROUTINE;
 }

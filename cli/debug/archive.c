@@ -10,7 +10,9 @@
 
 FILE *archive_add(struct debug_archive *archive, const char *format, ...)
 {
-	struct archive_file *file = archive->count < ARCHIVE_FILES_MAX ? &archive->files[archive->count] : NULL;
+	struct archive_file *file = archive->count < ARCHIVE_FILES_MAX
+	                                    ? &archive->files[archive->count]
+	                                    : NULL;
 	FILE *out = file ? open_memstream(&file->text, &file->size) : NULL;
 	va_list args;
 	if (!out) {
@@ -47,7 +49,8 @@ static bool write_text(FILE *out, const struct redactor *redactor, const struct 
 	return ok;
 }
 
-static bool write_file(struct buf *tar, const struct redactor *redactor, const struct archive_file *file)
+static bool write_file(struct buf *tar, const struct redactor *redactor,
+                       const struct archive_file *file)
 {
 	char *text = NULL;
 	size_t size = 0;
@@ -57,7 +60,10 @@ static bool write_file(struct buf *tar, const struct redactor *redactor, const s
 	bool ok = write_text(out, redactor, file);
 	ok = close_stream(out) && ok;
 	if (ok)
-		tar_add_file(tar, &(struct tar_file){ .folder = "craton-debug", .name = file->name, .mode = 0600, .content = { text, size } });
+		tar_add_file(tar, &(struct tar_file){ .folder = "craton-debug",
+		                                      .name = file->name,
+		                                      .mode = 0600,
+		                                      .content = { text, size } });
 	free(text);
 	return ok;
 }
@@ -66,22 +72,28 @@ static bool pack_files(const struct debug_archive *archive, struct buf *tar)
 {
 	bool ok = true;
 	for (size_t i = 0; ok && i < archive->count; i++)
-		ok = fflush(archive->files[i].stream) == 0 && write_file(tar, archive->redactor, &archive->files[i]);
+		ok = fflush(archive->files[i].stream) == 0 &&
+		     write_file(tar, archive->redactor, &archive->files[i]);
 	tar_add_end(tar);
 	return ok && !tar->failed;
 }
 
-enum err archive_write(const struct debug_archive *archive, const char *path, struct complaint *complaint)
+enum err archive_write(const struct debug_archive *archive, const char *path,
+                       struct complaint *complaint)
 {
 	struct buf tar;
 	buf_init(&tar, SIZE_MAX);
 	enum err err = ERR_OK;
 	if (redactor_has_failed(archive->redactor))
-		err = complain(complaint, ERR_TOO_BIG, "%s: not written: the settings have too many values that may be secret; correct them first", path);
+		err = complain(complaint, ERR_TOO_BIG,
+		               "%s: not written: the settings have too many values that may be "
+		               "secret; correct them first",
+		               path);
 	else if (archive->has_failed || !pack_files(archive, &tar))
 		err = complain(complaint, ERR_NO_MEMORY, "%s: not written: out of memory", path);
 	else if (file_write(path, tar.data, tar.size, 0600) != ERR_OK)
-		err = complain(complaint, ERR_IO, "%s: cannot be written: %s", path, strerror(errno));
+		err = complain(complaint, ERR_IO, "%s: cannot be written: %s", path,
+		               strerror(errno));
 	buf_finish(&tar);
 	return err;
 }

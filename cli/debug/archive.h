@@ -1,5 +1,5 @@
-/* The tar file (POSIX ustar) of `craton debug`. Its files are collected in memory and pass redact_secrets when it is written, after every
- * secret has been noted. */
+/* The tar file (POSIX ustar) of `craton debug`. Its files are collected in memory and pass
+ * redact_secrets when it is written, after every secret has been noted. */
 #pragma once
 #include "base/err.h"
 #include "cli/debug/redact.h"
@@ -19,9 +19,12 @@ struct debug_archive {
 	bool has_failed; /* a file could not be added */
 };
 
-/* A stream for a further file; the archive closes it. Without memory archive_write fails, and the result is the first file's stream, or NULL if there is none. */
-FILE *archive_add(struct debug_archive *archive, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* A stream for a further file; the archive closes it. Without memory archive_write fails, and the
+ * result is the first file's stream, or NULL if there is none. */
+FILE *archive_add(struct debug_archive *archive, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 /* Writes the whole file with mode 0600, or nothing. */
-enum err archive_write(const struct debug_archive *archive, const char *path, struct complaint *complaint);
+enum err archive_write(const struct debug_archive *archive, const char *path,
+                       struct complaint *complaint);
 /* Also destroys the redactor. */
 void archive_finish(struct debug_archive *archive);

@@ -8,13 +8,16 @@
 
 #define TIMEOUT_MS 3000
 
-static void add_events(struct debug_collection *collection, const char *name, const Craton__Status *status)
+static void add_events(struct debug_collection *collection, const char *name,
+                       const Craton__Status *status)
 {
 	FILE *out = archive_add(&collection->archive, "node-%s/events.log", name);
 	for (size_t i = 0; i < status->n_events; i++) {
 		const Craton__LogEvent *event = status->events[i];
 		struct date_text when = date_format(event->wall_ms, "%FT%T", "");
-		debug_print_message(collection, out, "%s.%03dZ %s %s: %s", when.text, (int)(event->wall_ms % 1000), event->level, event->module, event->text);
+		debug_print_message(collection, out, "%s.%03dZ %s %s: %s", when.text,
+		                    (int)(event->wall_ms % 1000), event->level, event->module,
+		                    event->text);
 	}
 }
 
@@ -23,7 +26,8 @@ static void redact_reasons(struct debug_archive *archive, struct cluster_view *v
 {
 	for (size_t i = 0; i < view->count; i++)
 		for (size_t text = VITAL_TOKEN_TROUBLE; text < VITAL_TEXT_COUNT; text++)
-			redact_message(archive->redactor, view->members[i].vitals.texts[text], VITAL_TEXT_SIZE);
+			redact_message(archive->redactor, view->members[i].vitals.texts[text],
+			               VITAL_TEXT_SIZE);
 }
 
 static void add_status(struct debug_archive *archive, struct cluster_view *view)
@@ -36,16 +40,20 @@ static void add_status(struct debug_archive *archive, struct cluster_view *view)
 	json_write(out, document, JSON_INDENT(1));
 }
 
-static void add_list(struct debug_collection *collection, struct admin *admin, size_t member, const Craton__Request *request, const char *name)
+static void add_list(struct debug_collection *collection, struct admin *admin, size_t member,
+                     const Craton__Request *request, const char *name)
 {
 	struct complaint why = { "" };
 	Craton__Reply *reply = NULL;
-	if (admin_call_member(admin, &admin->config.members[member], request, TIMEOUT_MS, &reply, &why) != ERR_OK)
+	if (admin_call_member(admin, &admin->config.members[member], request, TIMEOUT_MS, &reply,
+	                      &why) != ERR_OK)
 		debug_print_message(collection, collection->missing, "%s: %s", name, why.text);
 	else if (reply->body_case == CRATON__REPLY__BODY_SLOT_LIST)
-		json_write(archive_add(&collection->archive, "%s", name), slots_to_json(reply->slot_list), 0);
+		json_write(archive_add(&collection->archive, "%s", name),
+		           slots_to_json(reply->slot_list), 0);
 	else
-		json_write(archive_add(&collection->archive, "%s", name), member_list_to_json(reply->member_list), JSON_INDENT(1));
+		json_write(archive_add(&collection->archive, "%s", name),
+		           member_list_to_json(reply->member_list), JSON_INDENT(1));
 	reply_free(reply);
 }
 
@@ -55,16 +63,20 @@ static void add_lists(struct debug_collection *collection, struct admin *admin, 
 	add_list(collection, admin, member, REQUEST_FOR(slot_list, NULL), "cluster/slots.json");
 }
 
-static void add_all_events(struct debug_collection *collection, const struct cluster_status *cluster)
+static void add_all_events(struct debug_collection *collection,
+                           const struct cluster_status *cluster)
 {
-	for (const struct member_status *reply = cluster->replies; reply < cluster->replies + cluster->count; reply++) {
+	for (const struct member_status *reply = cluster->replies;
+	     reply < cluster->replies + cluster->count; reply++) {
 		const Craton__Status *status = member_status(reply);
 		if (!status)
-			debug_print_message(collection, collection->missing, "status and events of %s", reply->complaint.text);
+			debug_print_message(collection, collection->missing,
+			                    "status and events of %s", reply->complaint.text);
 		else if (status->n_events)
 			add_events(collection, reply->name, status);
 		else
-			fprintf(collection->missing, "events of %s: its version does not keep them\n", reply->name);
+			fprintf(collection->missing,
+			        "events of %s: its version does not keep them\n", reply->name);
 	}
 }
 
@@ -92,8 +104,12 @@ void debug_collect_cluster(struct debug_collection *collection, const char *conf
 		admin_close(&admin);
 		return;
 	}
-	fprintf(collection->missing, "status and events of %s: set CRATON_ADMIN_CONF to a craton.conf with which `craton status` works\n",
+	fprintf(collection->missing,
+	        "status and events of %s: set CRATON_ADMIN_CONF to a craton.conf with which "
+	        "`craton status` works\n",
 	        collection->local_count ? "nodes on other hosts" : "the nodes");
 	if (collection->local_count && !collection->archive.has_failed)
-		ask_nodes(collection, &(struct admin){ .config = { .members = collection->local, .member_count = collection->local_count } });
+		ask_nodes(collection,
+		          &(struct admin){ .config = { .members = collection->local,
+		                                       .member_count = collection->local_count } });
 }

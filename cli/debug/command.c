@@ -10,7 +10,8 @@
 
 #define LINE_SIZE 2048
 
-void debug_print_message(const struct debug_collection *collection, FILE *out, const char *format, ...)
+void debug_print_message(const struct debug_collection *collection, FILE *out, const char *format,
+                         ...)
 {
 	char raw[LINE_SIZE], line[LINE_SIZE];
 	va_list args;
@@ -54,7 +55,9 @@ static void print_summary(const struct debug_archive *archive, const char *path)
 	for (size_t i = 0; i < archive->count; i++)
 		json_append(json_result_list("files"), json_from_text(archive->files[i].name));
 	printf("Wrote %s: %zu files, without PINs, keys and secrets.\n", path, archive->count);
-	printf("It names hosts, users, slots and key labels. Read it before you send it: tar -xOf %s | less\n", shell_word_quote(path).text);
+	printf("It names hosts, users, slots and key labels. Read it before you send it: tar -xOf "
+	       "%s | less\n",
+	       shell_word_quote(path).text);
 	if (missing->size)
 		printf("\nNot included:\n");
 	redact_secrets(archive->redactor, missing->text, missing->size, stdout);
@@ -66,8 +69,15 @@ static enum err check_target(const struct options *options, struct complaint *co
 	if (lstat(options->operand, &status) != 0)
 		return ERR_OK;
 	if (!S_ISREG(status.st_mode))
-		return complain(complaint, ERR_CONFIG, "%s is not a regular file; give a file name such as craton-debug.tar", options->operand);
-	return options->force ? ERR_OK : complain(complaint, ERR_CONFIG, "%s exists; choose another name, or use --force to replace it", options->operand);
+		return complain(
+			complaint, ERR_CONFIG,
+			"%s is not a regular file; give a file name such as craton-debug.tar",
+			options->operand);
+	return options->force
+	               ? ERR_OK
+	               : complain(complaint, ERR_CONFIG,
+	                          "%s exists; choose another name, or use --force to replace it",
+	                          options->operand);
 }
 
 COMMAND(debug_run)(const struct options *options, struct complaint *complaint)
@@ -77,7 +87,8 @@ COMMAND(debug_run)(const struct options *options, struct complaint *complaint)
 	if (err != ERR_OK)
 		return err;
 	collection.archive.redactor = redactor_create();
-	if (collection.archive.redactor && (collection.missing = archive_add(&collection.archive, "not-included.txt"))) {
+	if (collection.archive.redactor &&
+	    (collection.missing = archive_add(&collection.archive, "not-included.txt"))) {
 		collect_all(&collection, options->conf);
 		err = archive_write(&collection.archive, options->operand, complaint);
 	} else {

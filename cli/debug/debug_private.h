@@ -1,4 +1,5 @@
-/* What `craton debug` collects. A part that is not available leaves a line in `missing`, and the rest goes on. */
+/* What `craton debug` collects. A part that is not available leaves a line in `missing`, and the
+ * rest goes on. */
 #pragma once
 #include "cli/debug/archive.h"
 #include "wire/client_config.h"
@@ -6,13 +7,17 @@
 struct debug_collection {
 	struct debug_archive archive;
 	FILE *missing;
-	struct client_member local[MEMBERS_MAX]; /* the Unix sockets of this host's nodes; owns the texts */
+	/* the Unix sockets of this host's nodes; owns the texts */
+	struct client_member local[MEMBERS_MAX];
 	size_t local_count;
 };
 
 /* Writes one line that has passed redact_message. */
-void debug_print_message(const struct debug_collection *collection, FILE *out, const char *format, ...) __attribute__((format(printf, 3, 4)));
-/* System, environment, settings, certificates, state folders and logs of this host. `conf`: the application's craton.conf, or NULL. */
+void debug_print_message(const struct debug_collection *collection, FILE *out, const char *format,
+                         ...) __attribute__((format(printf, 3, 4)));
+/* System, environment, settings, certificates, state folders and logs of this host. `conf`: the
+ * application's craton.conf, or NULL. */
 void debug_collect_host(struct debug_collection *collection, const char *conf);
-/* Status, events, members and slots, with an administrator's rights. `conf` as for admin_open; the local sockets are used if that fails. */
+/* Status, events, members and slots, with an administrator's rights. `conf` as for admin_open; the
+ * local sockets are used if that fails. */
 void debug_collect_cluster(struct debug_collection *collection, const char *conf);

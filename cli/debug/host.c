@@ -32,10 +32,12 @@ static void print_system_file(FILE *out, const char *path)
 	buf_finish(&text);
 }
 
-static void print_variable(struct redactor *redactor, FILE *out, const char *name, const char *value)
+static void print_variable(struct redactor *redactor, FILE *out, const char *name,
+                           const char *value)
 {
 	bool is_secret = strstr(name, "PIN") || strstr(name, "PASS") || strstr(name, "SECRET");
-	bool is_path = !is_secret && (strstr(name, "_CONF") || strstr(name, "_MODULE") || strstr(name, "_DEBUG"));
+	bool is_path = !is_secret &&
+	               (strstr(name, "_CONF") || strstr(name, "_MODULE") || strstr(name, "_DEBUG"));
 	if (is_secret)
 		redactor_add(redactor, value, strlen(value));
 	if (strncmp(name, "CRATON_", strlen("CRATON_")) == 0)
@@ -49,8 +51,12 @@ static void add_system(struct debug_archive *archive)
 	struct rlimit files = { 0 };
 	uname(&host);
 	getrlimit(RLIMIT_NOFILE, &files);
-	fprintf(out, "craton " CRATON_VERSION "\n%s\n%s %s %s %s\nuid %u, gid %u, %ld processors, at most %ju open files\n\n", OpenSSL_version(OPENSSL_VERSION),
-	        host.sysname, host.nodename, host.release, host.machine, geteuid(), getegid(), sysconf(_SC_NPROCESSORS_ONLN), (uintmax_t)files.rlim_cur);
+	fprintf(out,
+	        "craton " CRATON_VERSION
+	        "\n%s\n%s %s %s %s\nuid %u, gid %u, %ld processors, at most %ju open files\n\n",
+	        OpenSSL_version(OPENSSL_VERSION), host.sysname, host.nodename, host.release,
+	        host.machine, geteuid(), getegid(), sysconf(_SC_NPROCESSORS_ONLN),
+	        (uintmax_t)files.rlim_cur);
 	for (char **entry = environ; *entry; entry++) {
 		const char *value = strchr(*entry, '=');
 		char name[128];
@@ -68,7 +74,9 @@ static void add_system(struct debug_archive *archive)
 static char *find_path(const char *conf, const char *section, const char *key)
 {
 	char value[PATH_MAX] = "";
-	return config_find(conf, section, key, value, sizeof value) && value[0] ? file_path(path_parent(conf).text, value) : NULL;
+	return config_find(conf, section, key, value, sizeof value) && value[0]
+	               ? file_path(path_parent(conf).text, value)
+	               : NULL;
 }
 
 static bool print_owner(FILE *out, int folder, const char *path, const char *title)
@@ -76,7 +84,8 @@ static bool print_owner(FILE *out, int folder, const char *path, const char *tit
 	struct stat status;
 	bool exists = fstatat(folder, path, &status, 0) == 0;
 	if (exists)
-		fprintf(out, "%s: mode %04o, uid %u, gid %u", title, status.st_mode & 07777, status.st_uid, status.st_gid);
+		fprintf(out, "%s: mode %04o, uid %u, gid %u", title, status.st_mode & 07777,
+		        status.st_uid, status.st_gid);
 	else
 		fprintf(out, "%s: %s", title, strerror(errno));
 	if (exists && folder != AT_FDCWD) /* not the size of a PIN */
@@ -90,9 +99,12 @@ static void print_certificates(FILE *out, const char *path)
 {
 	struct buf text;
 	buf_init(&text, FILE_SIZE_MAX);
-	BIO *in = file_read(path, &text) == ERR_OK ? BIO_new_mem_buf(text.data, (int)text.size) : NULL;
-	for (X509 *certificate; in && (certificate = PEM_read_bio_X509(in, NULL, NULL, "")); X509_free(certificate))
-		X509_print_ex_fp(out, certificate, XN_FLAG_ONELINE, X509_FLAG_NO_HEADER | X509_FLAG_NO_PUBKEY | X509_FLAG_NO_SIGDUMP);
+	BIO *in = file_read(path, &text) == ERR_OK ? BIO_new_mem_buf(text.data, (int)text.size)
+	                                           : NULL;
+	for (X509 *certificate; in && (certificate = PEM_read_bio_X509(in, NULL, NULL, ""));
+	     X509_free(certificate))
+		X509_print_ex_fp(out, certificate, XN_FLAG_ONELINE,
+		                 X509_FLAG_NO_HEADER | X509_FLAG_NO_PUBKEY | X509_FLAG_NO_SIGDUMP);
 	BIO_free(in);
 	buf_finish(&text);
 }
@@ -101,7 +113,9 @@ static void print_state_folder(FILE *out, const char *path)
 {
 	struct statvfs disk;
 	if (statvfs(path, &disk) == 0)
-		fprintf(out, "    %ju of %ju MiB free\n", (uintmax_t)disk.f_bavail * disk.f_frsize >> 20, (uintmax_t)disk.f_blocks * disk.f_frsize >> 20);
+		fprintf(out, "    %ju of %ju MiB free\n",
+		        (uintmax_t)disk.f_bavail * disk.f_frsize >> 20,
+		        (uintmax_t)disk.f_blocks * disk.f_frsize >> 20);
 	DIR *folder = opendir(path);
 	if (!folder)
 		return;
@@ -120,8 +134,13 @@ static void add_named_files(struct debug_archive *archive, const char *conf, con
 		const char *section, *key;
 		void (*print)(FILE *out, const char *path);
 	} settings[] = {
-		{ "tls", "authority", print_certificates }, { "tls", "certificate", print_certificates }, { "tls", "key", NULL },
-		{ "raft", "secret_file", NULL }, { "token", "pin_file", NULL }, { "token", "module", NULL }, { "listen", "unix", NULL },
+		{ "tls", "authority", print_certificates },
+		{ "tls", "certificate", print_certificates },
+		{ "tls", "key", NULL },
+		{ "raft", "secret_file", NULL },
+		{ "token", "pin_file", NULL },
+		{ "token", "module", NULL },
+		{ "listen", "unix", NULL },
 		{ "node", "state", print_state_folder },
 	};
 	FILE *out = archive_add(archive, "%s/files.txt", place);
@@ -134,17 +153,20 @@ static void add_named_files(struct debug_archive *archive, const char *conf, con
 	}
 }
 
-static void add_settings(struct debug_collection *collection, const char *conf, const char *place, const char *name)
+static void add_settings(struct debug_collection *collection, const char *conf, const char *place,
+                         const char *name)
 {
 	struct debug_archive *archive = &collection->archive;
 	struct buf text;
 	buf_init(&text, FILE_SIZE_MAX);
 	enum err err = file_read(conf, &text);
 	if (err != ERR_OK) {
-		debug_print_message(collection, collection->missing, "%s: %s", conf, strerror(err == ERR_TOO_BIG ? EFBIG : errno));
+		debug_print_message(collection, collection->missing, "%s: %s", conf,
+		                    strerror(err == ERR_TOO_BIG ? EFBIG : errno));
 	} else {
 		FILE *out = archive_add(archive, "%s/%s", place, name);
-		redact_settings(archive->redactor, path_parent(conf).text, text.size ? (const char *)text.data : "", text.size, out);
+		redact_settings(archive->redactor, path_parent(conf).text,
+		                text.size ? (const char *)text.data : "", text.size, out);
 		add_named_files(archive, conf, place);
 	}
 	buf_finish(&text);
@@ -153,14 +175,16 @@ static void add_settings(struct debug_collection *collection, const char *conf, 
 /* ---- logs */
 
 /* Closes `fd`. */
-static void add_log(struct debug_collection *collection, int fd, const char *place, const char *name)
+static void add_log(struct debug_collection *collection, int fd, const char *place,
+                    const char *name)
 {
 	bool is_partial = lseek(fd, -LOG_SIZE_MAX, SEEK_END) > 0;
 	FILE *in = fdopen(fd, "r"), *out = archive_add(&collection->archive, "%s/%s", place, name);
 	char *line = NULL;
 	for (size_t size = 0; in && getline(&line, &size, in) > 0; is_partial = false)
 		if (!is_partial)
-			debug_print_message(collection, out, "%.*s", (int)strcspn(line, "\n"), line);
+			debug_print_message(collection, out, "%.*s", (int)strcspn(line, "\n"),
+			                    line);
 	free(line);
 	if (in)
 		fclose(in);
@@ -172,7 +196,8 @@ static void add_log(struct debug_collection *collection, int fd, const char *pla
 static void add_log_file(struct debug_collection *collection, const char *folder, const char *place)
 {
 	struct stat status;
-	int fd = open(path_format("%s/log", folder).text, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
+	int fd = open(path_format("%s/log", folder).text,
+	              O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
 	if (fd >= 0 && fstat(fd, &status) == 0 && S_ISREG(status.st_mode))
 		add_log(collection, fd, place, "cratond.log");
 	else if (fd >= 0)
@@ -181,17 +206,22 @@ static void add_log_file(struct debug_collection *collection, const char *folder
 
 static void add_journal(struct debug_collection *collection, const char *filter, const char *name)
 {
-	const char *const argv[] = { "timeout", "20", "journalctl", "--no-pager", "--utc", "--output=short-iso", "--lines=2000", filter, NULL };
+	const char *const argv[] = { "timeout",      "20",    "journalctl",
+		                     "--no-pager",   "--utc", "--output=short-iso",
+		                     "--lines=2000", filter,  NULL };
 	int ends[2], status = -1;
 	if (pipe2(ends, O_CLOEXEC) == 0) {
-		pid_t pid = spawn_start(&(struct spawn){ .argv = argv, .in = -1, .out = ends[1], .log = "/dev/null" });
+		pid_t pid = spawn_start(&(struct spawn){
+			.argv = argv, .in = -1, .out = ends[1], .log = "/dev/null" });
 		close(ends[1]);
 		add_log(collection, ends[0], "journal", name);
 		if (pid > 0)
 			waitpid(pid, &status, 0);
 	}
 	if (status != 0)
-		fprintf(collection->missing, "journal/%s: this host has no journal with that log%s\n", name, geteuid() ? ", or it needs root" : "");
+		fprintf(collection->missing,
+		        "journal/%s: this host has no journal with that log%s\n", name,
+		        geteuid() ? ", or it needs root" : "");
 }
 
 /* ---- the nodes of this host */
@@ -199,7 +229,8 @@ static void add_journal(struct debug_collection *collection, const char *filter,
 static void note_socket(struct debug_collection *collection, const char *conf, const char *name)
 {
 	struct client_member *member = &collection->local[collection->local_count];
-	char text[ADDRESS_TEXT_SIZE], *path = find_path(conf, "listen", "unix"), *absolute = path ? realpath(path, NULL) : NULL;
+	char text[ADDRESS_TEXT_SIZE], *path = find_path(conf, "listen", "unix"),
+				      *absolute = path ? realpath(path, NULL) : NULL;
 	snprintf(text, sizeof text, "unix:%s", absolute ? absolute : "");
 	if (absolute && address_parse(&member->address, text, NULL) == ERR_OK) {
 		member->name = strdup(name);
@@ -220,7 +251,8 @@ static bool add_node(struct debug_collection *collection, const char *parent, co
 		return false;
 	struct path folder = path_parent(conf);
 	snprintf(place, sizeof place, "node-%.64s", name);
-	redactor_add_file(collection->archive.redactor, folder.text, "token.pin"); /* the credentials of cratond@.service */
+	/* the credentials of cratond@.service */
+	redactor_add_file(collection->archive.redactor, folder.text, "token.pin");
 	redactor_add_file(collection->archive.redactor, folder.text, "cluster.secret");
 	add_settings(collection, conf, place, "cratond.conf");
 	add_log_file(collection, folder.text, place);
@@ -234,7 +266,8 @@ static size_t add_nodes(struct debug_collection *collection, const char *parent)
 	struct dirent **entries = NULL;
 	size_t found = 0;
 	for (int i = 0, count = scandir(parent, &entries, NULL, alphasort); i < count; i++) {
-		found += found < MEMBERS_MAX && entries[i]->d_name[0] != '.' && add_node(collection, parent, entries[i]->d_name);
+		found += found < MEMBERS_MAX && entries[i]->d_name[0] != '.' &&
+		         add_node(collection, parent, entries[i]->d_name);
 		free(entries[i]);
 	}
 	free(entries);
@@ -246,8 +279,10 @@ void debug_collect_host(struct debug_collection *collection, const char *conf)
 	add_system(&collection->archive);
 	if (conf)
 		add_settings(collection, conf, "client", "craton.conf");
-	if (!add_nodes(collection, conf ? path_parent(conf).text : "") && !add_nodes(collection, NODES_FOLDER))
-		fprintf(collection->missing, "the nodes' settings: none found on this host; run the command as root on each node's host, too\n");
+	if (!add_nodes(collection, conf ? path_parent(conf).text : "") &&
+	    !add_nodes(collection, NODES_FOLDER))
+		fprintf(collection->missing, "the nodes' settings: none found on this host; run "
+		                             "the command as root on each node's host, too\n");
 	add_journal(collection, "--identifier=craton", "library.log");
 	add_journal(collection, "--unit=cratond@*", "cratond.log");
 }

@@ -35,12 +35,17 @@ static enum err held_lock(const char *dir, struct held *held, struct complaint *
 {
 	held->fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (held->fd < 0)
-		return complain(complaint, ERR_NOT_FOUND, "%s: %s; `craton dev start --dir %s` makes a cluster there", dir,
+		return complain(complaint, ERR_NOT_FOUND,
+		                "%s: %s; `craton dev start --dir %s` makes a cluster there", dir,
 		                strerror(errno), shell_word_quote(dir).text);
-	return flock(held->fd, LOCK_EX) == 0 ? ERR_OK : complain(complaint, ERR_IO, "%s: cannot be locked: %s", dir, strerror(errno));
+	return flock(held->fd, LOCK_EX) == 0
+	               ? ERR_OK
+	               : complain(complaint, ERR_IO, "%s: cannot be locked: %s", dir,
+	                          strerror(errno));
 }
 
-static enum err held_open(const struct options *options, struct held *held, struct complaint *complaint)
+static enum err held_open(const struct options *options, struct held *held,
+                          struct complaint *complaint)
 {
 	char dir[DEV_PATH_MAX];
 	*held = (struct held){ .fd = -1 };
@@ -63,14 +68,20 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 {
 	struct secret *so_pin = NULL, *pin = NULL;
 	struct admin admin;
-	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
+	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin,
+	                               complaint);
 	if (err != ERR_OK)
 		return err;
-	err = secret_load(dev_path(dev, NULL, "slot.so-pin"), NULL, NULL, 1, PIN_SIZE_MAX, &so_pin, complaint);
+	err = secret_load(dev_path(dev, NULL, "slot.so-pin"), NULL, NULL, 1, PIN_SIZE_MAX, &so_pin,
+	                  complaint);
 	if (err == ERR_OK)
-		err = secret_load(dev_path(dev, NULL, "slot.pin"), NULL, NULL, 1, PIN_SIZE_MAX, &pin, complaint);
+		err = secret_load(dev_path(dev, NULL, "slot.pin"), NULL, NULL, 1, PIN_SIZE_MAX,
+		                  &pin, complaint);
 	if (err == ERR_OK)
-		err = slot_create(&admin, &(struct new_slot){ .label = SLOT_LABEL, .so_pin = so_pin, .pin = pin }, NULL, complaint);
+		err = slot_create(
+			&admin,
+			&(struct new_slot){ .label = SLOT_LABEL, .so_pin = so_pin, .pin = pin },
+			NULL, complaint);
 	secret_destroy(pin);
 	secret_destroy(so_pin);
 	admin_close(&admin);
@@ -78,7 +89,8 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 }
 
 /* From nothing to a running cluster with a slot. A half-made one keeps made = no. */
-static enum err make(struct dev *dev, bool has_witness, const struct dev_programs *programs, struct complaint *complaint)
+static enum err make(struct dev *dev, bool has_witness, const struct dev_programs *programs,
+                     struct complaint *complaint)
 {
 	enum err err = dev_save(dev, complaint);
 	if (err == ERR_OK)
@@ -107,9 +119,13 @@ static enum err make_new(const struct options *options, const char *dir, struct 
 {
 	enum err err = ERR_OK;
 	if (access(dir, F_OK) == 0 && !folder_is_empty(dir))
-		return complain(complaint, ERR_CONFIG, "%s is not empty, and has no cluster made by `craton dev start`; choose another --dir", dir);
+		return complain(complaint, ERR_CONFIG,
+		                "%s is not empty, and has no cluster made by `craton dev start`; "
+		                "choose another --dir",
+		                dir);
 	if (options->operand)
-		return complain(complaint, ERR_NOT_FOUND, "there is no cluster in %s yet; `craton dev start` makes one", dir);
+		return complain(complaint, ERR_NOT_FOUND,
+		                "there is no cluster in %s yet; `craton dev start` makes one", dir);
 	err = dev_plan(options, dir, &held->dev, complaint);
 	if (err == ERR_OK && file_make_folder(dir, 0700) != ERR_OK)
 		err = complain(complaint, ERR_IO, "%s cannot be made: %s", dir, strerror(errno));
@@ -123,21 +139,31 @@ static enum err make_new(const struct options *options, const char *dir, struct 
 	return err;
 }
 
-static enum err start_existing(const struct options *options, struct held *held, const struct dev_programs *programs,
-                               struct complaint *complaint)
+static enum err start_existing(const struct options *options, struct held *held,
+                               const struct dev_programs *programs, struct complaint *complaint)
 {
 	struct dev *dev = &held->dev;
-	const struct dev_node *only = options->operand ? dev_find_node(dev, options->operand, complaint) : NULL;
+	const struct dev_node *only = options->operand
+	                                      ? dev_find_node(dev, options->operand, complaint)
+	                                      : NULL;
 	enum err err = ERR_OK;
 	if (options->operand && !only)
 		return ERR_NOT_FOUND;
 	if (!dev->is_made)
-		return complain(complaint, ERR_CONFIG, "the cluster in %s was not set up completely; run `craton dev destroy --dir %s`, then start again", dev->dir,
-		                shell_word_quote(dev->dir).text);
+		return complain(complaint, ERR_CONFIG,
+		                "the cluster in %s was not set up completely; run `craton dev "
+		                "destroy --dir %s`, then start again",
+		                dev->dir, shell_word_quote(dev->dir).text);
 	if (options->nodes || options->module || options->token || options->transport)
-		return complain(complaint, ERR_CONFIG, "%s has a cluster already, whose settings cannot be changed; leave out --nodes, --module, --token and --transport", dev->dir);
+		return complain(complaint, ERR_CONFIG,
+		                "%s has a cluster already, whose settings cannot be changed; leave "
+		                "out --nodes, --module, --token and --transport",
+		                dev->dir);
 	if (options->witness)
-		return complain(complaint, ERR_CONFIG, "%s has a cluster already; leave out --witness, or use `craton dev add --witness`", dev->dir);
+		return complain(complaint, ERR_CONFIG,
+		                "%s has a cluster already; leave out --witness, or use `craton dev "
+		                "add --witness`",
+		                dev->dir);
 	if (!control_is_answered(dev))
 		err = dev_launch(dev, programs, complaint);
 	for (size_t i = 0; err == ERR_OK && i < dev->node_count; i++)
@@ -151,14 +177,17 @@ static void say_serving(const struct dev *dev)
 {
 	size_t count = dev_count_members(dev, false);
 	json_put_text(json_result(), "env", dev_path(dev, NULL, "env"));
-	printf("%zu node%s serving%s; use it from a shell with\n  . %s\n", count, count == 1 ? " is" : "s are",
-	       dev_count_members(dev, true) ? ", beside a witness" : "", shell_word_quote(dev_path(dev, NULL, "env")).text);
+	printf("%zu node%s serving%s; use it from a shell with\n  . %s\n", count,
+	       count == 1 ? " is" : "s are",
+	       dev_count_members(dev, true) ? ", beside a witness" : "",
+	       shell_word_quote(dev_path(dev, NULL, "env")).text);
 }
 
 static void say_node_serving(const struct dev_node *node)
 {
 	json_put_text(json_result(), "name", node->name);
-	printf("node %s is %s\n", node->name, node->is_witness ? "running as a witness" : "serving");
+	printf("node %s is %s\n", node->name,
+	       node->is_witness ? "running as a witness" : "serving");
 }
 
 COMMAND(dev_start_run)(const struct options *options, struct complaint *complaint)
@@ -172,7 +201,9 @@ COMMAND(dev_start_run)(const struct options *options, struct complaint *complain
 	if (err != ERR_OK)
 		return err;
 	if (options->kmip && access(programs.kmip, X_OK) != 0)
-		return complain(complaint, ERR_CONFIG, "craton-kmip is neither beside %s nor at %s; install it", programs.craton, programs.kmip);
+		return complain(complaint, ERR_CONFIG,
+		                "craton-kmip is neither beside %s nor at %s; install it",
+		                programs.craton, programs.kmip);
 	if (!path_exists(path_format("%s/dev.conf", dir))) {
 		err = make_new(options, dir, &held, &programs, complaint);
 	} else {
@@ -180,7 +211,10 @@ COMMAND(dev_start_run)(const struct options *options, struct complaint *complain
 		if (err == ERR_OK)
 			err = start_existing(options, &held, &programs, complaint);
 	}
-	if (err == ERR_OK && (options->kmip || (held.dev.kmip.client_port && (!options->operand || strcmp(options->operand, held.dev.kmip.name) == 0))))
+	if (err == ERR_OK &&
+	    (options->kmip ||
+	     (held.dev.kmip.client_port &&
+	      (!options->operand || strcmp(options->operand, held.dev.kmip.name) == 0))))
 		err = dev_kmip_start(&held.dev, &programs, complaint);
 	if (err == ERR_OK && options->operand)
 		say_node_serving(dev_find_node(&held.dev, options->operand, NULL));
@@ -204,10 +238,13 @@ COMMAND(dev_add_run)(const struct options *options, struct complaint *complaint)
 }
 
 /* To one node, through the supervisor, which does one thing at a time: nothing to hold. */
-static enum err control_node(const struct options *options, const char *action, struct complaint *complaint)
+static enum err control_node(const struct options *options, const char *action,
+                             struct complaint *complaint)
 {
 	struct dev dev = { 0 };
-	const struct dev_node *node = dev_open(options, &dev, complaint) == ERR_OK ? dev_find_node(&dev, options->operand, complaint) : NULL;
+	const struct dev_node *node = dev_open(options, &dev, complaint) == ERR_OK
+	                                      ? dev_find_node(&dev, options->operand, complaint)
+	                                      : NULL;
 	enum err err = node ? control_ask(&dev, action, node, complaint) : ERR_NOT_FOUND;
 	json_put_text(json_result(), "name", options->operand);
 	dev_release(&dev);
@@ -240,8 +277,17 @@ static int remove_one(const char *path, const struct stat *status, int type, str
  * was interrupted can still be removed. */
 static enum err remove_folder(const struct dev *dev, struct complaint *complaint)
 {
-	static const char *const files[] = { "env", "craton.conf", "admin.conf", "craton.module", "slot.pin",
-	                                     "slot.so-pin", "control", "supervisor.pid", "supervisor.log", "admin.conf.members", NULL };
+	static const char *const files[] = { "env",
+		                             "craton.conf",
+		                             "admin.conf",
+		                             "craton.module",
+		                             "slot.pin",
+		                             "slot.so-pin",
+		                             "control",
+		                             "supervisor.pid",
+		                             "supervisor.log",
+		                             "admin.conf.members",
+		                             NULL };
 	static const char *const folders[] = { "authority", "certificates", "kmip", NULL };
 	for (size_t i = 0; files[i]; i++)
 		unlink(dev_path(dev, NULL, files[i]));
@@ -252,7 +298,10 @@ static enum err remove_folder(const struct dev *dev, struct complaint *complaint
 	unlink(dev_path(dev, NULL, "dev.conf"));
 	if (rmdir(dev->dir) == 0)
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "%s: %s; the remaining files were not created by `craton dev start`, so remove them by hand", dev->dir, strerror(errno));
+	return complain(complaint, ERR_IO,
+	                "%s: %s; the remaining files were not created by `craton dev start`, so "
+	                "remove them by hand",
+	                dev->dir, strerror(errno));
 }
 
 COMMAND(dev_client_run)(const struct options *options, struct complaint *complaint)

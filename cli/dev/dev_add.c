@@ -1,4 +1,5 @@
-/* craton dev add: one more node, by the same commands as on hosts of their own: `cratond join` and `craton member add`. */
+/* craton dev add: one more node, by the same commands as on hosts of their own: `cratond join` and
+ * `craton member add`. */
 #include "base/clock.h"
 #include "base/text/shell_word.h"
 #include "cli/command.h"
@@ -29,11 +30,13 @@ static enum err prepare(struct dev *dev, const struct options *options, struct c
 }
 
 /* The first node that serves gives its token's keys. */
-static enum err find_running(const struct dev *dev, const struct dev_node **out, struct complaint *complaint)
+static enum err find_running(const struct dev *dev, const struct dev_node **out,
+                             struct complaint *complaint)
 {
 	struct member_status statuses[MEMBERS_MAX] = { 0 };
 	struct admin admin;
-	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
+	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin,
+	                               complaint);
 	if (err != ERR_OK)
 		return err;
 	member_status_fetch(&admin, statuses);
@@ -45,7 +48,9 @@ static enum err find_running(const struct dev *dev, const struct dev_node **out,
 	admin_close(&admin);
 	if (*out)
 		return ERR_OK;
-	complain(complaint, ERR_BUSY, "no node serves; start the cluster first: craton dev start --dir %s", shell_word_quote(dev->dir).text);
+	complain(complaint, ERR_BUSY,
+	         "no node serves; start the cluster first: craton dev start --dir %s",
+	         shell_word_quote(dev->dir).text);
 	return ERR_BUSY;
 }
 
@@ -53,16 +58,20 @@ static enum err find_running(const struct dev *dev, const struct dev_node **out,
 static bool has_ended(pid_t pid, bool *has_failed)
 {
 	siginfo_t ended = { 0 };
-	bool is_over = waitid(P_PID, (id_t)pid, &ended, WEXITED | WNOHANG | WNOWAIT) != 0 || ended.si_pid == pid;
+	bool is_over = waitid(P_PID, (id_t)pid, &ended, WEXITED | WNOHANG | WNOWAIT) != 0 ||
+	               ended.si_pid == pid;
 	*has_failed = is_over && (ended.si_code != CLD_EXITED || ended.si_status != 0);
 	return is_over;
 }
 
-/* Runs `craton member add` with the code from `code_fd`. It would wait for ever for a `cratond join` that has failed, so it is ended then. */
-static enum err add_member(const struct dev *dev, const struct dev_programs *programs, const struct dev_node *node, int code_fd, pid_t joiner,
+/* Runs `craton member add` with the code from `code_fd`. It would wait for ever for a `cratond
+ * join` that has failed, so it is ended then. */
+static enum err add_member(const struct dev *dev, const struct dev_programs *programs,
+                           const struct dev_node *node, int code_fd, pid_t joiner,
                            struct complaint *complaint)
 {
-	char address[32], conf[DEV_PATH_MAX + 64], pin[DEV_PATH_MAX + 64], so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64];
+	char address[32], conf[DEV_PATH_MAX + 64], pin[DEV_PATH_MAX + 64],
+		so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64];
 	const struct dev_node *running;
 	bool has_failed = false;
 	enum err err = find_running(dev, &running, complaint);
@@ -73,9 +82,15 @@ static enum err add_member(const struct dev *dev, const struct dev_programs *pro
 	snprintf(pin, sizeof pin, "%s", dev_path(dev, running, "token.pin"));
 	snprintf(so_pin, sizeof so_pin, "%s", dev_path(dev, running, "token.so-pin"));
 	snprintf(log, sizeof log, "%s", dev_path(dev, node, "add.log"));
-	const char *argv[] = { programs->craton, "-c", conf, "member", "add", node->name, "--address", address, "--pin-file", pin, "--so-pin-file", so_pin,
-	                       "--through", running->name, "--accept-level", "user", "--code-file", "-", NULL };
-	struct spawn spawn = { .argv = argv, .in = code_fd, .out = -1, .log = log, .dies_with_us = true };
+	const char *argv[] = {
+		programs->craton, "-c",          conf,        "member",      "add",
+		node->name,       "--address",   address,     "--pin-file",  pin,
+		"--so-pin-file",  so_pin,        "--through", running->name, "--accept-level",
+		"user",           "--code-file", "-",         NULL
+	};
+	struct spawn spawn = {
+		.argv = argv, .in = code_fd, .out = -1, .log = log, .dies_with_us = true
+	};
 	pid_t pid = spawn_start(&spawn);
 	if (pid < 0)
 		return complain(complaint, ERR_IO, "node %s: %s", node->name, strerror(errno));
@@ -85,7 +100,8 @@ static enum err add_member(const struct dev *dev, const struct dev_programs *pro
 	return spawn_wait(&spawn, pid, "adding the node to the cluster", complaint);
 }
 
-static enum err join(const struct dev *dev, const struct dev_programs *programs, const struct dev_node *node, struct complaint *complaint)
+static enum err join(const struct dev *dev, const struct dev_programs *programs,
+                     const struct dev_node *node, struct complaint *complaint)
 {
 	char conf[DEV_PATH_MAX + 64], so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64];
 	int code[2];
@@ -95,30 +111,46 @@ static enum err join(const struct dev *dev, const struct dev_programs *programs,
 	snprintf(log, sizeof log, "%s", dev_path(dev, node, "join.log"));
 	if (pipe2(code, O_CLOEXEC) != 0)
 		return complain(complaint, ERR_IO, "node %s: %s", node->name, strerror(errno));
-	const char *argv[] = { programs->cratond, "-c", conf, "join", node->is_witness ? NULL : "--so-pin-file", so_pin,
-	                       dev_has_nss(node) ? "--level" : NULL, "user", NULL };
-	struct spawn spawn = { .argv = argv, .in = -1, .out = code[1], .log = log, .dies_with_us = true };
+	const char *argv[] = { programs->cratond,
+		               "-c",
+		               conf,
+		               "join",
+		               node->is_witness ? NULL : "--so-pin-file",
+		               so_pin,
+		               dev_has_nss(node) ? "--level" : NULL,
+		               "user",
+		               NULL };
+	struct spawn spawn = {
+		.argv = argv, .in = -1, .out = code[1], .log = log, .dies_with_us = true
+	};
 	unlink(log);
 	pid_t pid = spawn_start(&spawn);
-	enum err err = pid < 0 ? complain(complaint, ERR_IO, "node %s: %s", node->name, strerror(errno)) : add_member(dev, programs, node, code[0], pid, complaint);
+	enum err err = pid < 0 ? complain(complaint, ERR_IO, "node %s: %s", node->name,
+	                                  strerror(errno))
+	                       : add_member(dev, programs, node, code[0], pid, complaint);
 	close(code[0]);
 	close(code[1]);
 	if (pid < 0)
 		return err;
 	if (!has_ended(pid, &has_failed) && err != ERR_OK)
 		kill(pid, SIGTERM);
-	enum err joined = spawn_wait(&spawn, pid, "joining the cluster", err == ERR_OK || has_failed ? complaint : NULL);
+	enum err joined = spawn_wait(&spawn, pid, "joining the cluster",
+	                             err == ERR_OK || has_failed ? complaint : NULL);
 	return err == ERR_OK ? joined : err;
 }
 
 /* Until the process that `cratond join` left behind has given way to the supervisor's. */
-static enum err await_successor(const struct dev *dev, const struct dev_node *node, int64_t since_ms, struct complaint *complaint)
+static enum err await_successor(const struct dev *dev, const struct dev_node *node,
+                                int64_t since_ms, struct complaint *complaint)
 {
 	struct member_status statuses[MEMBERS_MAX];
 	struct admin admin;
 	bool is_there = false;
-	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
-	for (deadline_ms deadline = deadline_in(dev_patience_ms(dev)); err == ERR_OK && !is_there && !deadline_passed(deadline); poll(NULL, 0, LOOK_EVERY_MS)) {
+	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin,
+	                               complaint);
+	for (deadline_ms deadline = deadline_in(dev_patience_ms(dev));
+	     err == ERR_OK && !is_there && !deadline_passed(deadline);
+	     poll(NULL, 0, LOOK_EVERY_MS)) {
 		member_status_fetch(&admin, statuses);
 		const Craton__Status *body = member_status(&statuses[node - dev->nodes]);
 		is_there = body && body->started_ms_ago < clock_ms() - since_ms;
@@ -142,10 +174,14 @@ static enum err hand_over(struct dev *dev, struct dev_node *node, struct complai
 	return err == ERR_OK ? await_successor(dev, node, since_ms, complaint) : err;
 }
 
-enum err dev_add(struct dev *dev, const struct options *options, const struct dev_programs *programs, struct complaint *complaint)
+enum err dev_add(struct dev *dev, const struct options *options,
+                 const struct dev_programs *programs, struct complaint *complaint)
 {
 	if (!control_is_answered(dev))
-		return complain(complaint, ERR_CLOSED, "the cluster in %s is not running; `craton dev start --dir %s` starts it", dev->dir, shell_word_quote(dev->dir).text);
+		return complain(
+			complaint, ERR_CLOSED,
+			"the cluster in %s is not running; `craton dev start --dir %s` starts it",
+			dev->dir, shell_word_quote(dev->dir).text);
 	enum err err = prepare(dev, options, complaint);
 	struct dev_node *node = &dev->nodes[dev->node_count - 1];
 	if (err == ERR_OK)

@@ -26,9 +26,13 @@ enum err dev_find_programs(struct dev_programs *programs, struct complaint *comp
 	programs->craton[size] = '\0';
 	installation_find_kmip(programs->kmip, DEV_PATH_MAX); /* only --kmip needs it */
 	if (!installation_find_cratond(programs->cratond, DEV_PATH_MAX))
-		return complain(complaint, ERR_CONFIG, "cratond is neither beside %s nor at %s; install it", programs->craton, programs->cratond);
+		return complain(complaint, ERR_CONFIG,
+		                "cratond is neither beside %s nor at %s; install it",
+		                programs->craton, programs->cratond);
 	if (!installation_find_library(programs->module, DEV_PATH_MAX))
-		return complain(complaint, ERR_CONFIG, "libcraton-pkcs11.so is neither beside %s nor at %s; install it", programs->craton, programs->module);
+		return complain(complaint, ERR_CONFIG,
+		                "libcraton-pkcs11.so is neither beside %s nor at %s; install it",
+		                programs->craton, programs->module);
 	return ERR_OK;
 }
 
@@ -44,8 +48,9 @@ static uint32_t port_end(void)
 	return first > PORT_FIRST + 1000 && first <= 65536 ? (uint32_t)first : 32768;
 }
 
-/* Binds a socket that never listens and stays open until the process ends. A node can still listen on the port, because both set SO_REUSEADDR.
- * The search for a free port binds without that option, and fails. */
+/* Binds a socket that never listens and stays open until the process ends. A node can still listen
+ * on the port, because both set SO_REUSEADDR. The search for a free port binds without that option,
+ * and fails. */
 static bool reserve_port(uint16_t port, bool must_be_free)
 {
 	struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons(port) };
@@ -91,17 +96,21 @@ uint16_t dev_find_port(const struct dev *dev)
 
 static enum err plan_module(const char *text, struct dev *dev, struct complaint *complaint)
 {
-	const char *softhsm = access(CRATON_SOFTHSM, F_OK) != 0 && access(RHEL_SOFTHSM, F_OK) == 0 ? RHEL_SOFTHSM : CRATON_SOFTHSM;
+	const char *softhsm = access(CRATON_SOFTHSM, F_OK) != 0 && access(RHEL_SOFTHSM, F_OK) == 0
+	                              ? RHEL_SOFTHSM
+	                              : CRATON_SOFTHSM;
 	const char *module = text ? text : softhsm;
 	dev->module = realpath(module, NULL);
 	if (!dev->module)
 		return complain(complaint, ERR_CONFIG, "%s: %s; %s", module, strerror(errno),
-		                text ? "--module needs the path of a PKCS#11 module" : "install softhsm2 (on RHEL: softhsm), or use --module FILE");
+		                text ? "--module needs the path of a PKCS#11 module"
+		                     : "install softhsm2 (on RHEL: softhsm), or use --module FILE");
 	return ERR_OK;
 }
 
 /* Finds the module of the node's token, unless an earlier node has. */
-static enum err plan_token(struct dev *dev, int token, const char *nss_module, struct complaint *complaint)
+static enum err plan_token(struct dev *dev, int token, const char *nss_module,
+                           struct complaint *complaint)
 {
 	if (token != DEV_SOFTHSM)
 		return dev_plan_nss(dev, nss_module, complaint);
@@ -111,21 +120,28 @@ static enum err plan_token(struct dev *dev, int token, const char *nss_module, s
 static int find_token(const char *name, size_t size)
 {
 	for (int token = 0; dev_token_names[token]; token++)
-		if (strlen(dev_token_names[token]) == size && strncmp(dev_token_names[token], name, size) == 0)
+		if (strlen(dev_token_names[token]) == size &&
+		    strncmp(dev_token_names[token], name, size) == 0)
 			return token;
 	return -1;
 }
 
 /* The value of --token: at most `count_max` names with commas between them. */
-static enum err parse_tokens(const char *text, int *tokens, size_t count_max, size_t *count, struct complaint *complaint)
+static enum err parse_tokens(const char *text, int *tokens, size_t count_max, size_t *count,
+                             struct complaint *complaint)
 {
 	*count = 0;
-	for (const char *name = text; name; name = strchr(name, ',') ? strchr(name, ',') + 1 : NULL) {
+	for (const char *name = text; name;
+	     name = strchr(name, ',') ? strchr(name, ',') + 1 : NULL) {
 		int token = find_token(name, strcspn(name, ","));
 		if (token < 0)
-			return complain(complaint, ERR_CONFIG, "--token %s: a token must be softhsm, nss or nss-fips", text);
+			return complain(complaint, ERR_CONFIG,
+			                "--token %s: a token must be softhsm, nss or nss-fips",
+			                text);
 		if (*count == count_max)
-			return complain(complaint, ERR_CONFIG, "--token %s: too many tokens; name at most %zu", text, count_max);
+			return complain(complaint, ERR_CONFIG,
+			                "--token %s: too many tokens; name at most %zu", text,
+			                count_max);
 		tokens[(*count)++] = token;
 	}
 	return ERR_OK;
@@ -140,16 +156,23 @@ static bool has_nss(const int *tokens, size_t count)
 }
 
 /* One name stands for all nodes. A list has one for each node, and gives their number. */
-static enum err plan_token_list(const struct options *options, int tokens[DEV_NODES_MAX], size_t *node_count, struct complaint *complaint)
+static enum err plan_token_list(const struct options *options, int tokens[DEV_NODES_MAX],
+                                size_t *node_count, struct complaint *complaint)
 {
 	size_t count = 0;
-	enum err err = parse_tokens(options->token ? options->token : dev_token_names[DEV_SOFTHSM], tokens, DEV_NODES_MAX, &count, complaint);
+	enum err err = parse_tokens(options->token ? options->token : dev_token_names[DEV_SOFTHSM],
+	                            tokens, DEV_NODES_MAX, &count, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (options->token && options->module && !has_nss(tokens, count))
-		return complain(complaint, ERR_CONFIG, "--token and --module both choose the nodes' tokens; leave out one");
+		return complain(
+			complaint, ERR_CONFIG,
+			"--token and --module both choose the nodes' tokens; leave out one");
 	if (count > 1 && options->nodes && count != *node_count)
-		return complain(complaint, ERR_CONFIG, "--token names %zu tokens for %zu nodes; name one for all, or one for each", count, *node_count);
+		return complain(
+			complaint, ERR_CONFIG,
+			"--token names %zu tokens for %zu nodes; name one for all, or one for each",
+			count, *node_count);
 	if (count > 1)
 		*node_count = count;
 	for (size_t i = count; i < *node_count; i++)
@@ -158,12 +181,15 @@ static enum err plan_token_list(const struct options *options, int tokens[DEV_NO
 }
 
 /* With the next letter as its name, or w for a witness, and free ports. */
-static enum err append_node(struct dev *dev, enum dev_origin origin, int token, bool is_witness, struct complaint *complaint)
+static enum err append_node(struct dev *dev, enum dev_origin origin, int token, bool is_witness,
+                            struct complaint *complaint)
 {
-	struct dev_node node = { NULL, dev_find_port(dev), dev_find_port(dev), (int)origin, token, is_witness };
+	struct dev_node node = { NULL,  dev_find_port(dev), dev_find_port(dev), (int)origin,
+		                 token, is_witness };
 	if (!node.peer_port || !node.client_port)
 		return complain(complaint, ERR_BUSY, "no free ports on 127.0.0.1");
-	node.name = strdup(is_witness ? WITNESS_NAME : (char[]){ (char)('a' + dev->node_count), '\0' });
+	node.name = strdup(is_witness ? WITNESS_NAME
+	                              : (char[]){ (char)('a' + dev->node_count), '\0' });
 	if (node.name && ARRAY_APPEND(dev->nodes, dev->node_count, node))
 		return ERR_OK;
 	free(node.name);
@@ -176,24 +202,31 @@ enum err dev_plan_node(struct dev *dev, const struct options *options, struct co
 	size_t count;
 	int token = dev->nodes[dev->node_count - 1].token;
 	if (dev->node_count == DEV_NODES_MAX)
-		return complain(complaint, ERR_TOO_BIG, "%s has %d nodes already; it can't have more", dev->dir, DEV_NODES_MAX);
+		return complain(complaint, ERR_TOO_BIG,
+		                "%s has %d nodes already; it can't have more", dev->dir,
+		                DEV_NODES_MAX);
 	if (options->witness && (token_name || module))
-		return complain(complaint, ERR_CONFIG, "a witness has no token; leave out --token and --module");
+		return complain(complaint, ERR_CONFIG,
+		                "a witness has no token; leave out --token and --module");
 	if (options->witness && dev_find_node(dev, WITNESS_NAME, NULL))
 		return complain(complaint, ERR_CONFIG, "%s has a witness already", dev->dir);
 	enum err err = token_name ? parse_tokens(token_name, &token, 1, &count, complaint) : ERR_OK;
 	if (err == ERR_OK && module && token == DEV_SOFTHSM)
-		err = complain(complaint, ERR_CONFIG, "--module can name only an NSS for a further node; add --token nss, or leave it out");
+		err = complain(complaint, ERR_CONFIG,
+		               "--module can name only an NSS for a further node; add --token nss, "
+		               "or leave it out");
 	if (err == ERR_OK)
 		err = plan_token(dev, token, module, complaint);
-	return err == ERR_OK ? append_node(dev, DEV_JOINING, token, options->witness, complaint) : err;
+	return err == ERR_OK ? append_node(dev, DEV_JOINING, token, options->witness, complaint)
+	                     : err;
 }
 
 static enum err plan_count(const char *text, size_t *count, struct complaint *complaint)
 {
 	*count = text ? (size_t)(text[0] - '0') : NODES_PRESET;
 	if (text && (text[0] < '1' || text[0] > '0' + DEV_NODES_MAX || text[1]))
-		return complain(complaint, ERR_CONFIG, "--nodes %s: must be 1 to %d", text, DEV_NODES_MAX);
+		return complain(complaint, ERR_CONFIG, "--nodes %s: must be 1 to %d", text,
+		                DEV_NODES_MAX);
 	return ERR_OK;
 }
 
@@ -205,11 +238,13 @@ static enum err plan_transport(const char *text, int *transport, struct complain
 	return ERR_OK;
 }
 
-enum err dev_plan(const struct options *options, const char *dir, struct dev *dev, struct complaint *complaint)
+enum err dev_plan(const struct options *options, const char *dir, struct dev *dev,
+                  struct complaint *complaint)
 {
 	size_t count = 0;
 	int tokens[DEV_NODES_MAX] = { 0 };
-	const char *module = options->token ? NULL : options->module; /* beside --token, --module names NSS */
+	/* beside --token, --module names NSS */
+	const char *module = options->token ? NULL : options->module;
 	*dev = (struct dev){ .dir = strdup(dir), .is_softhsm = !module, .kmip.name = "kmip" };
 	enum err err = dev->dir ? plan_count(options->nodes, &count, complaint) : ERR_NO_MEMORY;
 	if (err == ERR_OK)
@@ -217,15 +252,20 @@ enum err dev_plan(const struct options *options, const char *dir, struct dev *de
 	if (err == ERR_OK)
 		err = plan_token_list(options, tokens, &count, complaint);
 	if (err == ERR_OK && options->witness && count >= DEV_VOTERS_MAX)
-		err = complain(complaint, ERR_CONFIG, "at most %d nodes vote, so --witness needs fewer than %d others", DEV_VOTERS_MAX, DEV_VOTERS_MAX);
+		err = complain(complaint, ERR_CONFIG,
+		               "at most %d nodes vote, so --witness needs fewer than %d others",
+		               DEV_VOTERS_MAX, DEV_VOTERS_MAX);
 	if (err == ERR_OK && module)
 		err = plan_module(module, dev, complaint);
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
 		err = plan_token(dev, tokens[i], options->module, complaint);
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
 		err = append_node(dev, DEV_FOUNDER, tokens[i], false, complaint);
-	if (err == ERR_OK && strlen(dev_path(dev, dev->nodes, "socket")) >= sizeof ((struct sockaddr_un *)0)->sun_path)
-		err = complain(complaint, ERR_CONFIG, "%s is too long a path for Unix sockets; choose a shorter --dir", dev->dir);
+	if (err == ERR_OK && strlen(dev_path(dev, dev->nodes, "socket")) >=
+	                             sizeof((struct sockaddr_un *)0)->sun_path)
+		err = complain(complaint, ERR_CONFIG,
+		               "%s is too long a path for Unix sockets; choose a shorter --dir",
+		               dev->dir);
 	if (err != ERR_OK)
 		dev_release(dev);
 	return err;

@@ -13,37 +13,45 @@
 #include <unistd.h>
 
 #define WAIT_MS 60000
-#define WAIT_MS_PER_MIB 200 /* of a directory: all rows are checked at start */
+#define WAIT_MS_PER_MIB 200       /* of a directory: all rows are checked at start */
 #define SURVEY_TEXT "the survey " /* in the reason of a node that waits for it */
 #define LOOK_EVERY_MS 20
-#define FAILURES_MAX 3   /* of a node that ends again and again: it will not serve */
+#define FAILURES_MAX 3 /* of a node that ends again and again: it will not serve */
 
-enum err dev_launch(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint)
+enum err dev_launch(const struct dev *dev, const struct dev_programs *programs,
+                    struct complaint *complaint)
 {
 	const char *argv[] = { programs->craton, "dev", "supervise", "--dir", dev->dir, NULL };
-	struct spawn spawn = { .argv = argv, .out = -1, .log = dev_path(dev, NULL, "supervisor.log"), .is_session = true };
+	struct spawn spawn = { .argv = argv,
+		               .out = -1,
+		               .log = dev_path(dev, NULL, "supervisor.log"),
+		               .is_session = true };
 	enum err err = control_listen(dev, &spawn.in, complaint);
 	if (err != ERR_OK)
 		return err;
 	pid_t pid = spawn_start(&spawn);
 	close(spawn.in);
-	return pid > 0 ? ERR_OK : complain(complaint, ERR_IO, "the supervisor cannot be started: %s", strerror(errno));
+	return pid > 0 ? ERR_OK
+	               : complain(complaint, ERR_IO, "the supervisor cannot be started: %s",
+	                          strerror(errno));
 }
 
-static enum err judge_process(const struct dev *dev, const struct dev_node *node, const struct process_status *process,
-                              struct complaint *complaint)
+static enum err judge_process(const struct dev *dev, const struct dev_node *node,
+                              const struct process_status *process, struct complaint *complaint)
 {
 	char line[SPAWN_LAST_LINE_SIZE];
 	if (process->state != PROCESS_STOPPED && process->failures < FAILURES_MAX)
 		return ERR_OK;
 	spawn_last_line(dev_path(dev, node, "log"), line);
-	return complain(complaint, ERR_IO, "node %s %s: %s (log: %s)", node->name, process->ending, line,
-	                dev_path(dev, node, "log"));
+	return complain(complaint, ERR_IO, "node %s %s: %s (log: %s)", node->name, process->ending,
+	                line, dev_path(dev, node, "log"));
 }
 
-bool dev_has_left(const struct dev *dev, const struct dev_node *node, const struct process_status *process)
+bool dev_has_left(const struct dev *dev, const struct dev_node *node,
+                  const struct process_status *process)
 {
-	return process->state == PROCESS_STOPPED && access(dev_path(dev, node, "state/" STATE_FOLDER_REMOVED), F_OK) == 0;
+	return process->state == PROCESS_STOPPED &&
+	       access(dev_path(dev, node, "state/" STATE_FOLDER_REMOVED), F_OK) == 0;
 }
 
 static bool is_serving_alone(const struct member_status *status)
@@ -53,43 +61,57 @@ static bool is_serving_alone(const struct member_status *status)
 }
 
 /* What is known of a node that does not serve (yet). */
-static void say_why_not(const struct dev_node *node, const struct member_status *status, struct complaint *complaint)
+static void say_why_not(const struct dev_node *node, const struct member_status *status,
+                        struct complaint *complaint)
 {
 	const Craton__Status *body = member_status(status);
-	const char *what = is_serving_alone(status) ? "it runs, but the nodes have not elected a leader" : body ? body->state : status->complaint.text;
-	bool is_surveying = body && strcmp(body->state, "starting") == 0 && strstr(body->waits_for, SURVEY_TEXT);
-	complain(complaint, ERR_OK, "node %s: %s", node->name, is_surveying ? body->waits_for : what);
+	const char *what = is_serving_alone(status)
+	                           ? "it runs, but the nodes have not elected a leader"
+	                   : body ? body->state
+	                          : status->complaint.text;
+	bool is_surveying = body && strcmp(body->state, "starting") == 0 &&
+	                    strstr(body->waits_for, SURVEY_TEXT);
+	complain(complaint, ERR_OK, "node %s: %s", node->name,
+	         is_surveying ? body->waits_for : what);
 }
 
 /* How many more nodes have to run before they can elect a leader. */
 static size_t count_missing(const struct dev *dev, const struct process_status *processes)
 {
-	size_t voters = dev->node_count < DEV_VOTERS_MAX ? dev->node_count : DEV_VOTERS_MAX, majority = voters / 2 + 1, running = 0;
+	size_t voters = dev->node_count < DEV_VOTERS_MAX ? dev->node_count : DEV_VOTERS_MAX,
+	       majority = voters / 2 + 1, running = 0;
 	for (size_t i = 0; i < voters; i++)
 		running += processes[i].state != PROCESS_STOPPED;
 	return running < majority ? majority - running : 0;
 }
 
 /* The node that was started does what it can: the rest is up to the next command. */
-static enum err say_no_majority(const struct dev *dev, const struct dev_node *node, const struct process_status *processes, size_t missing,
+static enum err say_no_majority(const struct dev *dev, const struct dev_node *node,
+                                const struct process_status *processes, size_t missing,
                                 struct complaint *complaint)
 {
 	char text[512] = "";
 	size_t size = 0, named = 0;
-	for (size_t i = 0; i < dev->node_count && i < DEV_VOTERS_MAX && named < missing && size < sizeof text; i++) {
+	for (size_t i = 0;
+	     i < dev->node_count && i < DEV_VOTERS_MAX && named < missing && size < sizeof text;
+	     i++) {
 		if (processes[i].state != PROCESS_STOPPED)
 			continue;
-		size += (size_t)snprintf(text + size, sizeof text - size, "%scraton dev start %s --dir %s", named ? "; " : "",
+		size += (size_t)snprintf(text + size, sizeof text - size,
+		                         "%scraton dev start %s --dir %s", named ? "; " : "",
 		                         dev->nodes[i].name, shell_word_quote(dev->dir).text);
 		named++;
 	}
-	return complain(complaint, ERR_REFUSED, "node %s is started, but has no majority until %zu more of the %zu nodes run%s: %s", node->name, missing,
-	                dev->node_count, missing == 1 ? "s" : "", text);
+	return complain(
+		complaint, ERR_REFUSED,
+		"node %s is started, but has no majority until %zu more of the %zu nodes run%s: %s",
+		node->name, missing, dev->node_count, missing == 1 ? "s" : "", text);
 }
 
-/* *done once all that are waited for serve; ERR_REFUSED once all do but those for which waiting is no use. */
-static enum err look(const struct dev *dev, struct admin *admin, const struct dev_node *only, bool *done,
-                     struct complaint *complaint)
+/* *done once all that are waited for serve; ERR_REFUSED once all do but those for which waiting is
+ * no use. */
+static enum err look(const struct dev *dev, struct admin *admin, const struct dev_node *only,
+                     bool *done, struct complaint *complaint)
 {
 	struct process_status processes[DEV_NODES_MAX];
 	struct member_status statuses[MEMBERS_MAX] = { 0 };
@@ -100,7 +122,8 @@ static enum err look(const struct dev *dev, struct admin *admin, const struct de
 	member_status_fetch(admin, statuses);
 	*done = true;
 	for (size_t i = 0; i < dev->node_count && err == ERR_OK; i++) {
-		bool is_awaited = only ? only == &dev->nodes[i] : !dev_has_left(dev, &dev->nodes[i], &processes[i]);
+		bool is_awaited = only ? only == &dev->nodes[i]
+		                       : !dev_has_left(dev, &dev->nodes[i], &processes[i]);
 		if (!is_awaited || member_is_serving(&statuses[i]))
 			continue;
 		err = judge_process(dev, &dev->nodes[i], &processes[i], complaint);
@@ -108,7 +131,9 @@ static enum err look(const struct dev *dev, struct admin *admin, const struct de
 			say_why_not(&dev->nodes[i], &statuses[i], complaint);
 		is_stuck |= member_is_stuck(&statuses[i]);
 		*done &= member_is_stuck(&statuses[i]);
-		size_t missing = only && is_serving_alone(&statuses[i]) ? count_missing(dev, processes) : 0;
+		size_t missing = only && is_serving_alone(&statuses[i])
+		                         ? count_missing(dev, processes)
+		                         : 0;
 		if (err == ERR_OK && missing)
 			err = say_no_majority(dev, only, processes, missing, complaint);
 	}
@@ -123,7 +148,8 @@ size_t dev_count_members(const struct dev *dev, bool are_witnesses)
 	size_t count = 0;
 	bool is_known = control_status(dev, processes, &unheeded) == ERR_OK;
 	for (size_t i = 0; i < dev->node_count; i++)
-		count += dev->nodes[i].is_witness == are_witnesses && !(is_known && dev_has_left(dev, &dev->nodes[i], &processes[i]));
+		count += dev->nodes[i].is_witness == are_witnesses &&
+		         !(is_known && dev_has_left(dev, &dev->nodes[i], &processes[i]));
 	return count;
 }
 
@@ -143,13 +169,15 @@ enum err dev_wait(const struct dev *dev, const struct dev_node *only, struct com
 	struct admin admin;
 	struct progress progress;
 	bool done = false;
-	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
+	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin,
+	                               complaint);
 	if (err != ERR_OK)
 		return err;
 	progress_begin(&progress);
 	while (err == ERR_OK && !done) {
 		err = look(dev, &admin, only, &done, complaint);
-		if (err == ERR_OK && !done && strstr(complaint->text, SURVEY_TEXT)) { /* the node limits each step of it */
+		/* the node limits each step of it */
+		if (err == ERR_OK && !done && strstr(complaint->text, SURVEY_TEXT)) {
 			progress_show(&progress, "%s", complaint->text);
 			deadline = deadline_in(dev_patience_ms(dev));
 		}

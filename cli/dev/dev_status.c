@@ -6,11 +6,15 @@
 _Static_assert(STATUS_COLUMNS + 3 <= TABLE_COLUMNS_MAX, "the table is too narrow");
 
 /* The operator may have deleted a node's section from admin.conf, for example after its removal. */
-static const struct view_member *find_member(const struct cluster_view *view, const struct dev_node *node)
+static const struct view_member *find_member(const struct cluster_view *view,
+                                             const struct dev_node *node)
 {
-	static const struct view_member unlisted = { .answer.complaint = "admin.conf has no [member] section for this node" };
+	static const struct view_member unlisted = {
+		.answer.complaint = "admin.conf has no [member] section for this node"
+	};
 	for (size_t i = 0; i < view->count; i++)
-		if (view->members[i].answer.is_listed && strcmp(view_get_node(&view->members[i]), node->name) == 0)
+		if (view->members[i].answer.is_listed &&
+		    strcmp(view_get_node(&view->members[i]), node->name) == 0)
 			return &view->members[i];
 	return &unlisted;
 }
@@ -18,10 +22,12 @@ static const struct view_member *find_member(const struct cluster_view *view, co
 static bool is_serving(const struct cluster_status *status, const struct dev_node *node)
 {
 	const struct view_member *member = find_member(&status->view, node);
-	return member->answer.is_listed && member_is_serving(&status->replies[member - status->view.members]);
+	return member->answer.is_listed &&
+	       member_is_serving(&status->replies[member - status->view.members]);
 }
 
-static void print_table(const struct dev *dev, const struct process_status *processes, const struct cluster_view *view)
+static void print_table(const struct dev *dev, const struct process_status *processes,
+                        const struct cluster_view *view)
 {
 	static struct table table;
 	table_init(&table, "NODE PID PROCESS " STATUS_TITLES);
@@ -37,10 +43,12 @@ static void print_table(const struct dev *dev, const struct process_status *proc
 	table_print(&table, stdout);
 	status_print_lines(stdout, view, true);
 	if (dev->kmip.client_port)
-		printf("KMIP at 127.0.0.1:%d: %s\n", (int)dev->kmip.client_port, dev_kmip_is_serving(dev) ? "serving" : "not serving");
+		printf("KMIP at 127.0.0.1:%d: %s\n", (int)dev->kmip.client_port,
+		       dev_kmip_is_serving(dev) ? "serving" : "not serving");
 }
 
-static void print_json(const struct dev *dev, const struct process_status *processes, const struct cluster_view *view)
+static void print_json(const struct dev *dev, const struct process_status *processes,
+                       const struct cluster_view *view)
 {
 	json_t *document = json_object();
 	json_put_text(document, "dir", dev->dir);
@@ -76,7 +84,8 @@ COMMAND(dev_status_run)(const struct options *options, struct complaint *complai
 	struct dev dev = { 0 };
 	enum err err = dev_open(options, &dev, complaint);
 	if (err == ERR_OK)
-		err = admin_conf_open(dev_path(&dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
+		err = admin_conf_open(dev_path(&dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin,
+		                      complaint);
 	if (err != ERR_OK) {
 		dev_release(&dev);
 		return err;
@@ -87,7 +96,8 @@ COMMAND(dev_status_run)(const struct options *options, struct complaint *complai
 	if (err == ERR_OK)
 		(options->json ? print_json : print_table)(&dev, processes, &status.view);
 	for (size_t i = 0; err == ERR_OK && i < dev.node_count; i++)
-		if (!is_serving(&status, &dev.nodes[i]) && !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
+		if (!is_serving(&status, &dev.nodes[i]) &&
+		    !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
 			err = ERR_NOT_YET; /* without a complaint: the table says why */
 	if (err == ERR_OK && dev.kmip.client_port && !dev_kmip_is_serving(&dev))
 		err = ERR_NOT_YET;

@@ -1,5 +1,5 @@
-/* Findings about each member and about the cluster. Sends nothing. The members' answers are judged by status/; this file adds what only the client's host
- * can see. */
+/* Findings about each member and about the cluster. Sends nothing. The members' answers are judged
+ * by status/; this file adds what only the client's host can see. */
 #include "cli/doctor/doctor.h"
 #include "wire/duty.h"
 #include <inttypes.h>
@@ -7,46 +7,69 @@
 
 #define CLOCK_WARNING_MS 5000
 
-/* The cluster's address for a member whose address in craton.conf fails; NULL if that fails, too. */
-static const char *find_working_address(const struct doctor *doctor, const struct member_exam *failed)
+/* The cluster's address for a member whose address in craton.conf fails; NULL if that fails,
+ * too. */
+static const char *find_working_address(const struct doctor *doctor,
+                                        const struct member_exam *failed)
 {
-	for (size_t i = doctor->config.member_count; i < doctor->exam_count && !failed->is_learned; i++)
-		if (exam_is_member(&doctor->exams[i]) && strcmp(doctor->exams[i].member.name, failed->member.name) == 0)
+	for (size_t i = doctor->config.member_count; i < doctor->exam_count && !failed->is_learned;
+	     i++)
+		if (exam_is_member(&doctor->exams[i]) &&
+		    strcmp(doctor->exams[i].member.name, failed->member.name) == 0)
 			return doctor->exams[i].member.address_text;
 	return NULL;
 }
 
-static void describe_problem(const struct doctor *doctor, const struct member_exam *exam, struct finding *finding)
+static void describe_problem(const struct doctor *doctor, const struct member_exam *exam,
+                             struct finding *finding)
 {
 	const struct finding *problem = &exam->reach.problem;
 	const char *address = find_working_address(doctor, exam);
 	finding_set(finding, FINDING_ERROR, "%s", problem->text);
 	if (address)
-		finding_advise(finding, "The node answers at another address: write `address = %s` under [member %s] in %s.", address, exam->member.name,
-		               doctor->config.file);
+		finding_advise(finding,
+		               "The node answers at another address: write `address = %s` under "
+		               "[member %s] in %s.",
+		               address, exam->member.name, doctor->config.file);
 	else
 		finding_advise(finding, "%s%s", problem->remedy,
-		               exam->is_learned && !exam->greeting ? " This address comes from the node's [listen] advertise or tls, not from craton.conf." : "");
+		               exam->is_learned && !exam->greeting
+		                       ? " This address comes from the node's [listen] advertise "
+		                         "or tls, not from craton.conf."
+		                       : "");
 }
 
 static void describe_serving(const struct member_exam *exam, struct finding *finding)
 {
-	const char *duty = exam->greeting->duty == CRATON__DUTY__DUTY_ACTIVE ? NULL : duty_name(exam->greeting->duty);
+	const char *duty = exam->greeting->duty == CRATON__DUTY__DUTY_ACTIVE
+	                           ? NULL
+	                           : duty_name(exam->greeting->duty);
 	char round_trip[48] = "";
 	if (exam->round_trip_us)
-		snprintf(round_trip, sizeof round_trip, ", round trip %.2f ms", (double)exam->round_trip_us / 1000);
-	finding_set(finding, FINDING_OK, "%s%s, %s, version %s%s", exam->member.address_text, exam->is_learned ? " (learned from the cluster)" : "",
-	            duty ? duty : exam->health || exam->round_trip_us ? "serving" : "reachable", exam_version(exam), round_trip);
+		snprintf(round_trip, sizeof round_trip, ", round trip %.2f ms",
+		         (double)exam->round_trip_us / 1000);
+	finding_set(finding, FINDING_OK, "%s%s, %s, version %s%s", exam->member.address_text,
+	            exam->is_learned ? " (learned from the cluster)" : "",
+	            duty                                  ? duty
+	            : exam->health || exam->round_trip_us ? "serving"
+	                                                  : "reachable",
+	            exam_version(exam), round_trip);
 }
 
 /* Only administrators learn of a witness, and their file may name it. */
-static void describe_witness(const struct doctor *doctor, const struct member_exam *exam, struct finding *finding)
+static void describe_witness(const struct doctor *doctor, const struct member_exam *exam,
+                             struct finding *finding)
 {
-	bool is_for_admin = exam->is_learned || (doctor->tls && tls_identity(doctor->tls)->kind == IDENTITY_ADMIN);
-	finding_set(finding, is_for_admin ? FINDING_OK : FINDING_WARNING, "%s, a witness: it has no token and serves no applications, version %s",
+	bool is_for_admin = exam->is_learned ||
+	                    (doctor->tls && tls_identity(doctor->tls)->kind == IDENTITY_ADMIN);
+	finding_set(finding, is_for_admin ? FINDING_OK : FINDING_WARNING,
+	            "%s, a witness: it has no token and serves no applications, version %s",
 	            exam->member.address_text, exam_version(exam));
 	if (!is_for_admin)
-		finding_advise(finding, "Applications need only the members with a token: take [member %s] out of %s.", exam->member.name, doctor->config.file);
+		finding_advise(finding,
+		               "Applications need only the members with a token: take [member %s] "
+		               "out of %s.",
+		               exam->member.name, doctor->config.file);
 }
 
 static void copy_remedy(const struct cluster_finding *from, struct finding *to)
@@ -54,7 +77,8 @@ static void copy_remedy(const struct cluster_finding *from, struct finding *to)
 	finding_advise(to, "%s", finding_state_remedy(from).text);
 }
 
-static void copy_finding(const struct cluster_finding *from, enum finding_level level, struct finding *to)
+static void copy_finding(const struct cluster_finding *from, enum finding_level level,
+                         struct finding *to)
 {
 	finding_set(to, level, "%s", from->text);
 	copy_remedy(from, to);
@@ -80,10 +104,12 @@ static void take_member_finding(void *context, const struct cluster_finding *fin
 		break;
 	case FINDING_WRITE_FAILED:
 	case FINDING_ISOLATED:
-		copy_finding(finding, FINDING_ERROR, findings_add(findings, "majority", check->exam->member.name));
+		copy_finding(finding, FINDING_ERROR,
+		             findings_add(findings, "majority", check->exam->member.name));
 		break;
 	case FINDING_CERTIFICATE_EXPIRING:
-		copy_finding(finding, FINDING_WARNING, findings_add(findings, "certificate", check->exam->member.name));
+		copy_finding(finding, FINDING_WARNING,
+		             findings_add(findings, "certificate", check->exam->member.name));
 		break;
 	case FINDING_STARTING:
 	case FINDING_WITNESS_STARTING:
@@ -108,7 +134,8 @@ static void check_member(struct doctor *doctor, const struct cluster_view *view,
 		describe_witness(doctor, exam, line);
 	else
 		describe_serving(exam, line);
-	status_judge_member(view, &view->members[index], take_member_finding, &(struct member_check){ doctor, exam, line });
+	status_judge_member(view, &view->members[index], take_member_finding,
+	                    &(struct member_check){ doctor, exam, line });
 }
 
 /* ---- the majority */
@@ -128,10 +155,13 @@ static void check_majority(struct doctor *doctor, const struct cluster_view *vie
 	size_t counts[FINDING_ID_COUNT], connected = view->informed->voters_reached;
 	status_count_findings(view, counts);
 	doctor->lacks_majority = !view->has_majority;
-	finding_set(line, view->has_majority ? FINDING_OK : FINDING_ERROR, "%s%zu of %zu voters connected, %zu needed%s",
-	            view->has_majority ? "" : "no reachable node is in contact with a leader: ", connected, view->voters, view->voters / 2 + 1,
+	finding_set(line, view->has_majority ? FINDING_OK : FINDING_ERROR,
+	            "%s%zu of %zu voters connected, %zu needed%s",
+	            view->has_majority ? "" : "no reachable node is in contact with a leader: ",
+	            connected, view->voters, view->voters / 2 + 1,
 	            counts[FINDING_FEW_VOTERS] ? "; the next failure stops all changes" : "");
-	if (view->has_majority && connected < view->voters && !findings_count(&doctor->findings, FINDING_ERROR)) {
+	if (view->has_majority && connected < view->voters &&
+	    !findings_count(&doctor->findings, FINDING_ERROR)) {
 		line->level = FINDING_WARNING;
 		finding_advise(line, "An administrator sees the missing nodes in `craton status`.");
 	}
@@ -151,8 +181,10 @@ static void take_token_finding(void *line, const struct cluster_finding *finding
 static void check_tokens(struct doctor *doctor, const struct cluster_view *view)
 {
 	struct finding *line = findings_add(&doctor->findings, "tokens", "");
-	finding_set(line, FINDING_OK, "%zu of %zu working, beside %zu witness%s%s", view->tokens_working, view->tokens, view->witnesses,
-	            view->witnesses == 1 ? "" : "es", view->tokens == 1 ? "; one token failure stops all keys" : "");
+	finding_set(line, FINDING_OK, "%zu of %zu working, beside %zu witness%s%s",
+	            view->tokens_working, view->tokens, view->witnesses,
+	            view->witnesses == 1 ? "" : "es",
+	            view->tokens == 1 ? "; one token failure stops all keys" : "");
 	status_judge(view, take_token_finding, line);
 }
 
@@ -171,13 +203,17 @@ static void check_clocks(struct doctor *doctor)
 		compared += get_health(exam) != NULL;
 		if (!get_health(exam) || imaxabs(exam->clock_ahead_ms) <= CLOCK_WARNING_MS)
 			continue;
-		struct finding *finding = findings_add(&doctor->findings, "clock", exam->member.name);
-		finding_set(finding, FINDING_WARNING, "the node's clock is %.0f s %s this host's", (double)imaxabs(exam->clock_ahead_ms) / 1000,
+		struct finding *finding = findings_add(&doctor->findings, "clock",
+		                                       exam->member.name);
+		finding_set(finding, FINDING_WARNING, "the node's clock is %.0f s %s this host's",
+		            (double)imaxabs(exam->clock_ahead_ms) / 1000,
 		            exam->clock_ahead_ms > 0 ? "ahead of" : "behind");
-		finding_advise(finding, "Switch on NTP on both hosts. Certificates and the contact between nodes depend on the time.");
+		finding_advise(finding, "Switch on NTP on both hosts. Certificates and the contact "
+		                        "between nodes depend on the time.");
 	}
 	if (doctor->findings.count == before)
-		finding_set(findings_add(&doctor->findings, "clock", ""), FINDING_OK, "within %d s of %zu node%s", CLOCK_WARNING_MS / 1000, compared,
+		finding_set(findings_add(&doctor->findings, "clock", ""), FINDING_OK,
+		            "within %d s of %zu node%s", CLOCK_WARNING_MS / 1000, compared,
 		            compared == 1 ? "" : "s");
 }
 
@@ -189,8 +225,11 @@ static void check_versions(struct doctor *doctor, const struct member_exam *firs
 		const struct member_exam *exam = &doctor->exams[i];
 		if (!exam_is_member(exam) || strcmp(exam_version(exam), exam_version(first)) == 0)
 			continue;
-		finding_set(finding, FINDING_WARNING, "%s runs %s, but %s runs %s", first->member.name, exam_version(first), exam->member.name, exam_version(exam));
-		finding_advise(finding, "Upgrade the remaining nodes, then run `craton cluster upgrade`.");
+		finding_set(finding, FINDING_WARNING, "%s runs %s, but %s runs %s",
+		            first->member.name, exam_version(first), exam->member.name,
+		            exam_version(exam));
+		finding_advise(finding,
+		               "Upgrade the remaining nodes, then run `craton cluster upgrade`.");
 	}
 }
 
@@ -209,7 +248,8 @@ static bool build_view(const struct doctor *doctor, struct cluster_view *view)
 			.certificate_s = exam->greeting ? exam->reach.certificate_seconds : 0,
 		};
 	}
-	return view_init(view, answers, doctor->exam_count, doctor->members, doctor->config.file, clock_wall_ms());
+	return view_init(view, answers, doctor->exam_count, doctor->members, doctor->config.file,
+	                 clock_wall_ms());
 }
 
 static void check_view(struct doctor *doctor, const struct cluster_view *view)
@@ -228,8 +268,10 @@ static void check_view(struct doctor *doctor, const struct cluster_view *view)
 			check_tokens(doctor, view);
 		check_clocks(doctor);
 	} else {
-		finding_set(findings_add(&doctor->findings, "majority", ""), FINDING_SKIPPED, "cratond 0.1.0 reports it only to `craton status`");
-		finding_set(findings_add(&doctor->findings, "clock", ""), FINDING_SKIPPED, "cratond 0.1.0 does not report its time");
+		finding_set(findings_add(&doctor->findings, "majority", ""), FINDING_SKIPPED,
+		            "cratond 0.1.0 reports it only to `craton status`");
+		finding_set(findings_add(&doctor->findings, "clock", ""), FINDING_SKIPPED,
+		            "cratond 0.1.0 does not report its time");
 	}
 	check_versions(doctor, first);
 }
@@ -240,6 +282,7 @@ void doctor_check_cluster(struct doctor *doctor)
 	if (build_view(doctor, &view))
 		check_view(doctor, &view);
 	else
-		finding_set(findings_add(&doctor->findings, "member", ""), FINDING_ERROR, "out of memory");
+		finding_set(findings_add(&doctor->findings, "member", ""), FINDING_ERROR,
+		            "out of memory");
 	view_finish(&view);
 }

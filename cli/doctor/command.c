@@ -24,12 +24,15 @@ static const char *describe_outcome(const struct doctor *doctor, size_t errors)
 
 void doctor_print(FILE *out, const struct doctor *doctor)
 {
-	size_t errors = findings_count(&doctor->findings, FINDING_ERROR), warnings = findings_count(&doctor->findings, FINDING_WARNING);
+	size_t errors = findings_count(&doctor->findings, FINDING_ERROR),
+	       warnings = findings_count(&doctor->findings, FINDING_WARNING);
 	findings_print(out, &doctor->findings);
-	fprintf(out, "\n%zu error%s, %zu warning%s. Applications of user %s %s.\n", errors, errors == 1 ? "" : "s", warnings, warnings == 1 ? "" : "s",
-	        doctor->user, describe_outcome(doctor, errors));
+	fprintf(out, "\n%zu error%s, %zu warning%s. Applications of user %s %s.\n", errors,
+	        errors == 1 ? "" : "s", warnings, warnings == 1 ? "" : "s", doctor->user,
+	        describe_outcome(doctor, errors));
 	if (geteuid() == 0 && doctor->is_usable)
-		fprintf(out, "If the application does not run as root, check as its user: `runuser -u USER -- craton doctor`.\n");
+		fprintf(out, "If the application does not run as root, check as its user: `runuser "
+		             "-u USER -- craton doctor`.\n");
 }
 
 /* As in the findings' texts, a control character is shown as \xNN. */
@@ -50,7 +53,10 @@ static void add_exam(json_t *object, const struct member_exam *exam)
 		put_escaped(object, "version", exam_version(exam));
 	if (exam->health) {
 		const Craton__NodeHealth *health = exam->health;
-		put_escaped(object, "state", health->is_witness ? view_name_own_state(node_state_parse(health->state), true) : health->state);
+		put_escaped(object, "state",
+		            health->is_witness
+		                    ? view_name_own_state(node_state_parse(health->state), true)
+		                    : health->state);
 		if (health->is_witness)
 			json_put_bool(object, "witness", true);
 		json_put_bool(object, "in_contact", exam->health->in_contact);
@@ -76,10 +82,12 @@ static json_t *doctor_to_json(const struct doctor *doctor)
 	return document;
 }
 
-static enum err load_pin(const struct options *options, struct secret **pin, struct complaint *complaint)
+static enum err load_pin(const struct options *options, struct secret **pin,
+                         struct complaint *complaint)
 {
 	if (options->pin_file || getenv("CRATON_PIN"))
-		return secret_load(options->pin_file, "CRATON_PIN", NULL, 1, PIN_SIZE_MAX, pin, complaint);
+		return secret_load(options->pin_file, "CRATON_PIN", NULL, 1, PIN_SIZE_MAX, pin,
+		                   complaint);
 	return prompt_secret("User PIN of the slot", 1, PIN_SIZE_MAX, pin, complaint);
 }
 
@@ -98,7 +106,8 @@ COMMAND(doctor_run)(const struct options *options, struct complaint *complaint)
 		json_print(doctor_to_json(doctor));
 	else
 		doctor_print(stdout, doctor);
-	enum err err = findings_count(&doctor->findings, FINDING_ERROR) ? ERR_CONFIG : ERR_OK; /* without a complaint: the findings say why */
+	/* without a complaint: the findings say why */
+	enum err err = findings_count(&doctor->findings, FINDING_ERROR) ? ERR_CONFIG : ERR_OK;
 	doctor_destroy(doctor);
 	return err;
 }

@@ -19,7 +19,8 @@ static void add_exam(struct doctor *doctor, const struct client_member *member, 
 
 /* ---- which cluster is meant */
 
-/* The members in craton.conf elect the cluster, as in the library. A member is no outsider if it has not greeted, or its cluster has no id yet. */
+/* The members in craton.conf elect the cluster, as in the library. A member is no outsider if it
+ * has not greeted, or its cluster has no id yet. */
 static void mark_outsiders(struct doctor *doctor)
 {
 	struct member_exam *exams = doctor->exams;
@@ -30,12 +31,14 @@ static void mark_outsiders(struct doctor *doctor)
 			votes[i] = census_read_vote(exams[i].greeting);
 	struct id cluster = census_find_winner(votes, doctor->config.member_count);
 	for (size_t i = 0; i < doctor->exam_count; i++) {
-		exams[i].is_foreign = !id_is_zero(&votes[i].cluster) && !id_equal(&votes[i].cluster, &cluster);
+		exams[i].is_foreign = !id_is_zero(&votes[i].cluster) &&
+		                      !id_equal(&votes[i].cluster, &cluster);
 		if (!exams[i].is_foreign && votes[i].era > era)
 			era = votes[i].era;
 	}
 	for (size_t i = 0; i < doctor->exam_count; i++)
-		exams[i].is_left_behind = !id_is_zero(&votes[i].cluster) && !exams[i].is_foreign && votes[i].era < era;
+		exams[i].is_left_behind = !id_is_zero(&votes[i].cluster) && !exams[i].is_foreign &&
+		                          votes[i].era < era;
 }
 
 /* ---- members that the library would learn of */
@@ -45,7 +48,8 @@ static const Craton__MemberListReply *find_newest_list(const struct doctor *doct
 	const Craton__MemberListReply *newest = NULL;
 	for (size_t i = 0; i < doctor->exam_count; i++) {
 		const struct member_exam *exam = &doctor->exams[i];
-		if (exam_is_member(exam) && exam->members && (!newest || exam->members->member_list->version > newest->version))
+		if (exam_is_member(exam) && exam->members &&
+		    (!newest || exam->members->member_list->version > newest->version))
 			newest = exam->members->member_list;
 	}
 	return newest;
@@ -56,7 +60,8 @@ static bool was_examined(const struct doctor *doctor, const struct client_member
 	for (size_t i = 0; i < doctor->exam_count; i++) {
 		const struct member_exam *exam = &doctor->exams[i];
 		bool is_same_address = strcmp(exam->member.address_text, member->address_text) == 0;
-		if (strcmp(exam->member.name, member->name) == 0 && (exam->greeting || is_same_address))
+		if (strcmp(exam->member.name, member->name) == 0 &&
+		    (exam->greeting || is_same_address))
 			return true;
 	}
 	return false;
@@ -65,10 +70,12 @@ static bool was_examined(const struct doctor *doctor, const struct client_member
 static void add_learned_exams(struct doctor *doctor)
 {
 	struct client_member member;
-	if (!doctor->members || !doctor->config.learns_members || !client_config_has_remote(&doctor->config))
+	if (!doctor->members || !doctor->config.learns_members ||
+	    !client_config_has_remote(&doctor->config))
 		return;
 	for (size_t i = 0; i < doctor->members->n_members && doctor->exam_count < EXAMS_MAX; i++)
-		if (client_member_from_list(doctor->members->members[i], &member) && !was_examined(doctor, &member))
+		if (client_member_from_list(doctor->members->members[i], &member) &&
+		    !was_examined(doctor, &member))
 			add_exam(doctor, &member, true);
 }
 
@@ -81,7 +88,8 @@ static void examine_members(struct doctor *doctor)
 	mark_outsiders(doctor);
 	doctor->members = find_newest_list(doctor);
 	add_learned_exams(doctor);
-	admin_run_parallel(exam_run, doctor->exams + named, doctor->exam_count - named, sizeof *doctor->exams);
+	admin_run_parallel(exam_run, doctor->exams + named, doctor->exam_count - named,
+	                   sizeof *doctor->exams);
 	mark_outsiders(doctor);
 }
 

@@ -1,10 +1,12 @@
-/* An examination of the way from an application to its slot: settings, certificates, members, slot and PIN. */
+/* An examination of the way from an application to its slot: settings, certificates, members, slot
+ * and PIN. */
 #pragma once
 #include "cli/command.h"
 #include "cli/doctor/exam.h"
 #include "status/findings.h"
 
-#define EXAMS_MAX ((size_t)2 * MEMBERS_MAX) /* a member may have one address in craton.conf and another in the cluster's list */
+/* a member may have one address in craton.conf and another in the cluster's list */
+#define EXAMS_MAX ((size_t)2 * MEMBERS_MAX)
 
 struct doctor {
 	char user[64];
@@ -15,11 +17,12 @@ struct doctor {
 	const Craton__MemberListReply *members; /* the newest list that a member gave; NULL: none */
 	const Craton__SlotInfo *slot;           /* within an exam; NULL: it was not found */
 	struct findings findings;
-	bool is_usable;                         /* the application can use existing keys, as far as that was checked */
+	bool is_usable; /* the application can use existing keys, as far as that was checked */
 	bool lacks_majority;
 };
 
-/* Runs all checks. `conf` NULL: the file that the library finds. `pin` NULL: no login. Returns NULL without memory. */
+/* Runs all checks. `conf` NULL: the file that the library finds. `pin` NULL: no login. Returns NULL
+ * without memory. */
 struct doctor *doctor_examine(const char *conf, const struct secret *pin);
 void doctor_destroy(struct doctor *doctor);
 void doctor_print(FILE *out, const struct doctor *doctor);
@@ -31,5 +34,6 @@ bool doctor_check_settings(struct doctor *doctor, const char *conf);
 /* Members, majority, clocks and versions, from the exams alone. */
 void doctor_check_cluster(struct doctor *doctor);
 void doctor_check_slot(struct doctor *doctor, const struct secret *pin);
-/* Not a part of doctor_examine. It needs a usable slot, and an administrator's settings or options->pin. */
+/* Not a part of doctor_examine. It needs a usable slot, and an administrator's settings or
+ * options->pin. */
 void doctor_check_labels(struct doctor *doctor, const struct options *options);

@@ -12,7 +12,8 @@
 #define ELECTION_MS 3000    /* a node that is connected to a majority has a leader by then */
 #define PAUSE_MS 200
 #define ROUND_TRIPS 5
-#define READ_LOG "See the log of %s on its host; an administrator also sees the reason in `craton status`."
+#define READ_LOG \
+	"See the log of %s on its host; an administrator also sees the reason in `craton status`."
 
 static int64_t limit_timeout(int64_t ms)
 {
@@ -33,14 +34,22 @@ static bool check_greeting(struct member_exam *exam, const Craton__Reply *reply)
 	const char *name = exam->member.name;
 	enum err err = call_judge_hello(reply);
 	if (err == ERR_OK)
-		return strcmp(reply->hello->node, name) == 0 || reach_fail_misnamed(&exam->reach, reply->hello->node);
-	finding_set(problem, FINDING_ERROR, "the node at %s refuses this client: %s", exam->member.address_text, reply->complaint);
+		return strcmp(reply->hello->node, name) == 0 ||
+		       reach_fail_misnamed(&exam->reach, reply->hello->node);
+	finding_set(problem, FINDING_ERROR, "the node at %s refuses this client: %s",
+	            exam->member.address_text, reply->complaint);
 	if (err == ERR_BUSY)
-		finding_advise(problem, "Raise [limits] connections in its cratond.conf, then restart %s.", name);
+		finding_advise(problem,
+		               "Raise [limits] connections in its cratond.conf, then restart %s.",
+		               name);
 	else if (reply->revocation != CRATON__REVOCATION__NOT_REVOKED)
-		finding_advise(problem, "Install a certificate with a new key, which an administrator makes with `craton client add NAME`.");
+		finding_advise(problem, "Install a certificate with a new key, which an "
+		                        "administrator makes with `craton client add NAME`.");
 	else if (err == ERR_REFUSED && exam->member.address.is_unix)
-		finding_advise(problem, "Add this user to [listen] users in its cratond.conf, then restart %s.", name);
+		finding_advise(
+			problem,
+			"Add this user to [listen] users in its cratond.conf, then restart %s.",
+			name);
 	else
 		finding_advise(problem, "See the log of %s on its host.", name);
 	return false;
@@ -61,7 +70,8 @@ static bool exchange_greetings(struct member_exam *exam)
 	if (!exam->channel)
 		return false;
 	int64_t before_ms = clock_wall_ms();
-	enum err err = call_hello_for_health(exam->channel, "craton doctor", deadline_in(exam->reach.timeout_ms), &reply);
+	enum err err = call_hello_for_health(exam->channel, "craton doctor",
+	                                     deadline_in(exam->reach.timeout_ms), &reply);
 	if (err != ERR_OK)
 		return reach_fail_silent(&exam->reach, err);
 	if (!check_greeting(exam, reply)) {
@@ -72,13 +82,15 @@ static bool exchange_greetings(struct member_exam *exam)
 	exam->greeting = reply;
 	exam->health = reply->hello->health;
 	if (exam->health)
-		exam->clock_ahead_ms = compare_clock(exam->health->wall_ms, before_ms, clock_wall_ms());
+		exam->clock_ahead_ms = compare_clock(exam->health->wall_ms, before_ms,
+		                                     clock_wall_ms());
 	return true;
 }
 
 static bool is_contact_changing(const Craton__NodeHealth *health)
 {
-	return health && (health->in_contact != 0) != (health->voters_connected > health->voters / 2);
+	return health &&
+	       (health->in_contact != 0) != (health->voters_connected > health->voters / 2);
 }
 
 /* Waits for an election to end, or for the lease of a lost majority to run out. */
@@ -101,7 +113,8 @@ static void fail_serving(struct member_exam *exam, const char *reason)
 	struct finding *problem = &exam->reach.problem;
 	if (problem->level == FINDING_ERROR)
 		return;
-	finding_set(problem, FINDING_ERROR, "the node at %s does not serve: %s", exam->member.address_text, reason);
+	finding_set(problem, FINDING_ERROR, "the node at %s does not serve: %s",
+	            exam->member.address_text, reason);
 	finding_advise(problem, READ_LOG, exam->member.name);
 }
 
@@ -115,7 +128,9 @@ static Craton__Reply *send_request(struct member_exam *exam, Craton__Request *re
 	request->timeout_ms = (uint32_t)timeout_ms;
 	enum err err = call(exam->channel, request, timeout_ms, deadline_in(timeout_ms), &reply);
 	if (err != ERR_OK) {
-		fail_serving(exam, err == ERR_TIMEOUT ? "a request timed out; its token or disk may hang" : "it closed the connection during a request");
+		fail_serving(exam, err == ERR_TIMEOUT
+		                           ? "a request timed out; its token or disk may hang"
+		                           : "it closed the connection during a request");
 		close_channel(exam);
 		return NULL;
 	}
@@ -150,7 +165,8 @@ static void fetch_slot(struct member_exam *exam)
 	const Craton__SlotListReply *list = exam->slots->slot_list;
 	Craton__Request *request = REQUEST_FOR(slot_info, NULL);
 	for (size_t i = 0; i < list->n_list; i++) {
-		if (config->slot_label ? strcmp(list->list[i]->label, config->slot_label) != 0 : list->list[i]->slot != config->slot)
+		if (config->slot_label ? strcmp(list->list[i]->label, config->slot_label) != 0
+		                       : list->list[i]->slot != config->slot)
 			continue;
 		request->slot = list->list[i]->slot;
 		exam->slots_matching++;
@@ -167,7 +183,8 @@ static bool request_random(struct member_exam *exam)
 	body.size = 16;
 	request->slot = exam->slot->slot_info->slot;
 	Craton__Reply *reply = send_request(exam, request);
-	bool ok = reply && (reply->rv == CKR_OK || reply->rv == CKR_RANDOM_NO_RNG || reply->rv == CKR_FUNCTION_NOT_SUPPORTED);
+	bool ok = reply && (reply->rv == CKR_OK || reply->rv == CKR_RANDOM_NO_RNG ||
+	                    reply->rv == CKR_FUNCTION_NOT_SUPPORTED);
 	if (reply && !ok)
 		fail_with_code(exam, reply->rv);
 	reply_free(reply);

@@ -5,7 +5,10 @@
 #include <string.h>
 
 static const char *const level_names[] = {
-	[FINDING_OK] = "ok", [FINDING_SKIPPED] = "skipped", [FINDING_WARNING] = "warning", [FINDING_ERROR] = "error",
+	[FINDING_OK] = "ok",
+	[FINDING_SKIPPED] = "skipped",
+	[FINDING_WARNING] = "warning",
+	[FINDING_ERROR] = "error",
 };
 
 struct finding *findings_add(struct findings *findings, const char *check, const char *member)
@@ -16,7 +19,8 @@ struct finding *findings_add(struct findings *findings, const char *check, const
 	return finding;
 }
 
-__attribute__((format(printf, 2, 0))) static void format_text(char out[FINDING_TEXT_SIZE], const char *format, va_list args)
+__attribute__((format(printf, 2, 0))) static void format_text(char out[FINDING_TEXT_SIZE],
+                                                              const char *format, va_list args)
 {
 	char raw[FINDING_TEXT_SIZE];
 	vsnprintf(raw, sizeof raw, format, args);
@@ -52,9 +56,12 @@ void findings_print(FILE *out, const struct findings *findings)
 {
 	for (size_t i = 0; i < findings->count; i++) {
 		const struct finding *finding = &findings->list[i];
-		fprintf(out, "%-8s %s%s%s: %s\n", finding->level == FINDING_ERROR ? "ERROR" : level_names[finding->level], finding->check,
-		        finding->member[0] ? " " : "", finding->member, finding->text);
-		bool is_repeated = i + 1 < findings->count && strcmp(finding->remedy, findings->list[i + 1].remedy) == 0;
+		fprintf(out, "%-8s %s%s%s: %s\n",
+		        finding->level == FINDING_ERROR ? "ERROR" : level_names[finding->level],
+		        finding->check, finding->member[0] ? " " : "", finding->member,
+		        finding->text);
+		bool is_repeated = i + 1 < findings->count &&
+		                   strcmp(finding->remedy, findings->list[i + 1].remedy) == 0;
 		if (finding->remedy[0] && !is_repeated)
 			fprintf(out, "%8s %s\n", "->", finding->remedy);
 	}

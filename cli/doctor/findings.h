@@ -1,4 +1,5 @@
-/* The results of `craton doctor`: one finding for each check, with a remedy where something is wrong. */
+/* The results of `craton doctor`: one finding for each check, with a remedy where something is
+ * wrong. */
 #pragma once
 #include "base/text/json_output.h"
 #include <stddef.h>
@@ -11,7 +12,8 @@ struct finding {
 	enum finding_level level;
 	const char *check;  /* a constant: "settings", "member", "slot" ... */
 	const char *member; /* borrowed; "" if the finding is about no single member */
-	char text[FINDING_TEXT_SIZE], remedy[FINDING_TEXT_SIZE]; /* UTF-8 without control characters */
+	/* UTF-8 without control characters */
+	char text[FINDING_TEXT_SIZE], remedy[FINDING_TEXT_SIZE];
 };
 
 #define FINDINGS_MAX 320 /* four for each address that is probed, and those about the whole */
@@ -22,8 +24,10 @@ struct findings {
 
 /* Appends a finding without a text. */
 struct finding *findings_add(struct findings *findings, const char *check, const char *member);
-void finding_set(struct finding *finding, enum finding_level level, const char *format, ...) __attribute__((format(printf, 3, 4)));
-void finding_advise(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void finding_set(struct finding *finding, enum finding_level level, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+void finding_advise(struct finding *finding, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 
 size_t findings_count(const struct findings *findings, enum finding_level level);
 void findings_print(FILE *out, const struct findings *findings);

@@ -14,24 +14,37 @@
 bool reach_fail_silent(struct reach *reach, enum err err)
 {
 	const struct client_member *member = reach->member;
-	const char *setting = member->address.is_unix ? "[listen] unix" : "[listen] tls (not its [raft] or [http] listen)";
+	const char *setting = member->address.is_unix
+	                              ? "[listen] unix"
+	                              : "[listen] tls (not its [raft] or [http] listen)";
 	if (err == ERR_TIMEOUT) {
-		finding_set(&reach->problem, FINDING_ERROR, "%s accepts connections but does not answer within %" PRId64 " ms", member->address_text,
-		            reach->timeout_ms);
-		finding_advise(&reach->problem, "The node hangs or is overloaded: see the log of %s on its host. If it is well, compare "
-		               "the address with its %s.", member->name, setting);
+		finding_set(&reach->problem, FINDING_ERROR,
+		            "%s accepts connections but does not answer within %" PRId64 " ms",
+		            member->address_text, reach->timeout_ms);
+		finding_advise(&reach->problem,
+		               "The node hangs or is overloaded: see the log of %s on its host. If "
+		               "it is well, compare "
+		               "the address with its %s.",
+		               member->name, setting);
 	} else {
-		finding_set(&reach->problem, FINDING_ERROR, "%s accepts connections but does not speak the client protocol", member->address_text);
-		finding_advise(&reach->problem, "The address must be the node's %s. If it is, see the log of %s on its host.", setting,
-		               member->name);
+		finding_set(&reach->problem, FINDING_ERROR,
+		            "%s accepts connections but does not speak the client protocol",
+		            member->address_text);
+		finding_advise(&reach->problem,
+		               "The address must be the node's %s. If it is, see the log of %s on "
+		               "its host.",
+		               setting, member->name);
 	}
 	return false;
 }
 
 bool reach_fail_misnamed(struct reach *reach, const char *name)
 {
-	finding_set(&reach->problem, FINDING_ERROR, "the node at %s is called %s, not %s", reach->member->address_text, name, reach->member->name);
-	finding_advise(&reach->problem, "Correct the address, or rename [member %s] to [member %s] in craton.conf.", reach->member->name, name);
+	finding_set(&reach->problem, FINDING_ERROR, "the node at %s is called %s, not %s",
+	            reach->member->address_text, name, reach->member->name);
+	finding_advise(&reach->problem,
+	               "Correct the address, or rename [member %s] to [member %s] in craton.conf.",
+	               reach->member->name, name);
 	return false;
 }
 
@@ -68,7 +81,9 @@ static enum err resolve_in_time(struct reach *reach)
 		return socket_resolve(&reach->member->address, &reach->where);
 	}
 	int64_t end_ms = clock_wall_ms() + reach->timeout_ms;
-	bool is_done = pthread_timedjoin_np(thread, NULL, &(struct timespec){ end_ms / 1000, end_ms % 1000 * 1000000 }) == 0;
+	bool is_done = pthread_timedjoin_np(
+			       thread, NULL,
+			       &(struct timespec){ end_ms / 1000, end_ms % 1000 * 1000000 }) == 0;
 	if (is_done)
 		reach->where = lookup->where;
 	else
@@ -80,12 +95,16 @@ static enum err resolve_in_time(struct reach *reach)
 static bool resolve_host(struct reach *reach)
 {
 	const struct address *address = &reach->member->address;
-	enum err err = socket_resolve_number(address, &reach->where) == ERR_OK ? ERR_OK : resolve_in_time(reach);
+	enum err err = socket_resolve_number(address, &reach->where) == ERR_OK
+	                       ? ERR_OK
+	                       : resolve_in_time(reach);
 	if (err == ERR_OK)
 		return true;
-	finding_set(&reach->problem, FINDING_ERROR, "the host name %s cannot be resolved%s", address->host,
-	            err == ERR_TIMEOUT ? ": the name server does not answer" : "");
-	finding_advise(&reach->problem, "Correct the address, DNS or /etc/hosts until `getent hosts %s` shows it.", shell_word_quote(address->host).text);
+	finding_set(&reach->problem, FINDING_ERROR, "the host name %s cannot be resolved%s",
+	            address->host, err == ERR_TIMEOUT ? ": the name server does not answer" : "");
+	finding_advise(&reach->problem,
+	               "Correct the address, DNS or /etc/hosts until `getent hosts %s` shows it.",
+	               shell_word_quote(address->host).text);
 	return false;
 }
 
@@ -96,7 +115,9 @@ static int connect_member(const struct reach *reach, int *fd)
 {
 	struct dial dial;
 	if (reach->member->address.is_unix)
-		return socket_dial_unix(&reach->member->address, fd, &(uint64_t){ 0 }) == ERR_OK ? 0 : errno;
+		return socket_dial_unix(&reach->member->address, fd, &(uint64_t){ 0 }) == ERR_OK
+		               ? 0
+		               : errno;
 	dial_init(&dial, &reach->where);
 	enum err err = dial_wait(&dial, deadline_in(reach->timeout_ms));
 	if (err == ERR_OK)
@@ -113,15 +134,24 @@ static bool fail_connecting(struct reach *reach, int error)
 	struct finding *problem = &reach->problem;
 	if (error == EAGAIN) /* the queue of a Unix socket is full */
 		return reach_fail_silent(reach, ERR_TIMEOUT);
-	finding_set(problem, FINDING_ERROR, "cannot connect to %s: %s", member->address_text, strerror(error));
+	finding_set(problem, FINDING_ERROR, "cannot connect to %s: %s", member->address_text,
+	            strerror(error));
 	if (member->address.is_unix && error == EACCES)
-		finding_advise(problem, "This user needs write access to the socket ([listen] unix_mode in cratond.conf) and search access to its folders: "
-		               "see `namei -l %s`.", shell_word_quote(member->address.host).text);
+		finding_advise(problem,
+		               "This user needs write access to the socket ([listen] unix_mode in "
+		               "cratond.conf) and search access to its folders: "
+		               "see `namei -l %s`.",
+		               shell_word_quote(member->address.host).text);
 	else if (member->address.is_unix || error == ECONNREFUSED)
-		finding_advise(problem, "Start the node %s on its host. If it runs, compare the address with its [listen] %s.",
+		finding_advise(problem,
+		               "Start the node %s on its host. If it runs, compare the address "
+		               "with its [listen] %s.",
 		               member->name, member->address.is_unix ? "unix" : "tls");
 	else
-		finding_advise(problem, "Check the address, that the host is up, and that firewalls allow TCP port %u from here.", member->address.port);
+		finding_advise(problem,
+		               "Check the address, that the host is up, and that firewalls allow "
+		               "TCP port %u from here.",
+		               member->address.port);
 	return false;
 }
 
@@ -135,7 +165,8 @@ struct handshake_notes {
 
 static int note_certificate(int is_good, X509_STORE_CTX *store)
 {
-	struct handshake_notes *notes = SSL_get_app_data(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+	struct handshake_notes *notes = SSL_get_app_data(
+		X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
 	const X509 *certificate = X509_STORE_CTX_get0_cert(store);
 	int days = 0, seconds = 0;
 	ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate));
@@ -148,8 +179,9 @@ static void note_alert(const SSL *ssl, int where, int value)
 {
 	struct handshake_notes *notes = SSL_get_app_data(ssl);
 	int alert = value & 0xff;
-	bool is_about_certificate = (alert >= SSL_AD_BAD_CERTIFICATE && alert <= SSL_AD_CERTIFICATE_UNKNOWN) || alert == SSL_AD_UNKNOWN_CA ||
-	                            alert == SSL_AD_DECRYPT_ERROR;
+	bool is_about_certificate = (alert >= SSL_AD_BAD_CERTIFICATE &&
+	                             alert <= SSL_AD_CERTIFICATE_UNKNOWN) ||
+	                            alert == SSL_AD_UNKNOWN_CA || alert == SSL_AD_DECRYPT_ERROR;
 	if (where == SSL_CB_READ_ALERT && is_about_certificate)
 		notes->alert = alert;
 }
@@ -158,40 +190,55 @@ static bool fail_node_certificate(struct reach *reach, long verdict, const char 
 {
 	const char *name = reach->member->name;
 	struct finding *problem = &reach->problem;
-	finding_set(problem, FINDING_ERROR, "the certificate of the node at %s is not accepted: %s (issuer %s)", reach->member->address_text,
-	            X509_verify_cert_error_string(verdict), issuer);
+	finding_set(problem, FINDING_ERROR,
+	            "the certificate of the node at %s is not accepted: %s (issuer %s)",
+	            reach->member->address_text, X509_verify_cert_error_string(verdict), issuer);
 	if (verdict == X509_V_ERR_CERT_HAS_EXPIRED)
-		finding_advise(problem, "If `date` is right here, the certificate of %s has to be renewed: see \"Expired certificates\" in certificates.md.", name);
+		finding_advise(problem,
+		               "If `date` is right here, the certificate of %s has to be renewed: "
+		               "see \"Expired certificates\" in certificates.md.",
+		               name);
 	else if (verdict == X509_V_ERR_CERT_NOT_YET_VALID)
 		finding_advise(problem, "This host's clock may be behind: check `date`.");
 	else
-		finding_advise(problem, "[tls] authority must be the same certificate as in the node's cratond.conf. If it is, the address leads to another "
+		finding_advise(problem,
+		               "[tls] authority must be the same certificate as in the node's "
+		               "cratond.conf. If it is, the address leads to another "
 		               "cluster or service.");
 	return false;
 }
 
 static bool fail_client_certificate(struct reach *reach, int alert)
 {
-	finding_set(&reach->problem, FINDING_ERROR, "the node at %s rejects this client's certificate: %s", reach->member->address_text,
-	            SSL_alert_desc_string_long(alert));
-	finding_advise(&reach->problem, "It must be issued by the node's [tls] authority and be valid by the node's clock. On its host check "
-	               "the time and the log of %s.", reach->member->name);
+	finding_set(&reach->problem, FINDING_ERROR,
+	            "the node at %s rejects this client's certificate: %s",
+	            reach->member->address_text, SSL_alert_desc_string_long(alert));
+	finding_advise(&reach->problem,
+	               "It must be issued by the node's [tls] authority and be valid by the node's "
+	               "clock. On its host check "
+	               "the time and the log of %s.",
+	               reach->member->name);
 	return false;
 }
 
-/* In TLS 1.3 the server judges the client's certificate after the client has finished, so this reads on until the server closes. */
+/* In TLS 1.3 the server judges the client's certificate after the client has finished, so this
+ * reads on until the server closes. */
 static enum err run_handshake(SSL *ssl, int fd, deadline_ms deadline, struct identity *peer)
 {
 	enum err err = ERR_OK;
 	short events = 0;
 	size_t size;
 	char byte;
-	while (err == ERR_OK && (err = tls_shake(ssl, &(struct identity){ .kind = IDENTITY_NODE }, peer, &events)) == ERR_OK && events)
+	while (err == ERR_OK &&
+	       (err = tls_shake(ssl, &(struct identity){ .kind = IDENTITY_NODE }, peer, &events)) ==
+	               ERR_OK &&
+	       events)
 		err = socket_wait(fd, events, deadline);
 	if (err != ERR_OK)
 		return err;
 	shutdown(fd, SHUT_WR);
-	while (tls_read(ssl, &byte, 1, &size, &events) == ERR_OK && events && socket_wait(fd, events, deadline) == ERR_OK)
+	while (tls_read(ssl, &byte, 1, &size, &events) == ERR_OK && events &&
+	       socket_wait(fd, events, deadline) == ERR_OK)
 		continue;
 	return ERR_OK;
 }
@@ -235,9 +282,15 @@ bool reach_inspect(struct reach *reach)
 
 static void fail_socket_owner(struct reach *reach)
 {
-	finding_set(&reach->problem, FINDING_ERROR, "%s is not trusted: its process runs neither as root, nor as this user, nor as the owner of the "
-	            "socket's folder", reach->member->address_text);
-	finding_advise(&reach->problem, "Put the node's [listen] unix into a folder that the node's user owns, such as /run/craton/%s.", reach->member->name);
+	finding_set(&reach->problem, FINDING_ERROR,
+	            "%s is not trusted: its process runs neither as root, nor as this user, nor as "
+	            "the owner of the "
+	            "socket's folder",
+	            reach->member->address_text);
+	finding_advise(&reach->problem,
+	               "Put the node's [listen] unix into a folder that the node's user owns, such "
+	               "as /run/craton/%s.",
+	               reach->member->name);
 }
 
 struct channel *reach_connect(struct reach *reach)
@@ -247,7 +300,8 @@ struct channel *reach_connect(struct reach *reach)
 	deadline_ms deadline = deadline_in(reach->timeout_ms);
 	struct channel *channel = NULL;
 	snprintf(expected.name, sizeof expected.name, "%s", member->name);
-	enum err err = channel_dial(&member->address, &reach->where, reach->tls, &expected, &channel);
+	enum err err = channel_dial(&member->address, &reach->where, reach->tls, &expected,
+	                            &channel);
 	if (err == ERR_OK)
 		err = channel_dial_through(channel, deadline);
 	if (err == ERR_OK)

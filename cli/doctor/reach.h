@@ -1,4 +1,5 @@
-/* Connecting to a member step by step, to find the step that fails: name lookup, socket, TLS handshake. Any thread. */
+/* Connecting to a member step by step, to find the step that fails: name lookup, socket, TLS
+ * handshake. Any thread. */
 #pragma once
 #include "cli/doctor/findings.h"
 #include "wire/transport/channel.h"
@@ -10,7 +11,7 @@
 struct reach {
 	const struct client_member *member;
 	struct tls *tls;
-	int64_t timeout_ms;          /* for each step */
+	int64_t timeout_ms; /* for each step */
 	struct resolved where;
 	int64_t certificate_seconds; /* until the node's certificate expires; 0: not known */
 	struct finding problem;      /* level, text and remedy, after a failure */
@@ -20,6 +21,7 @@ struct reach {
 bool reach_inspect(struct reach *reach);
 /* After reach_inspect: connects as the library does. NULL with `problem`. */
 struct channel *reach_connect(struct reach *reach);
-/* Set `problem` for a peer that was silent or hung up, and for a node with another name. Both return false. */
+/* Set `problem` for a peer that was silent or hung up, and for a node with another name. Both
+ * return false. */
 bool reach_fail_silent(struct reach *reach, enum err err);
 bool reach_fail_misnamed(struct reach *reach, const char *name);

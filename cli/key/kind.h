@@ -7,10 +7,12 @@
 #define KEY_KIND_DEFAULT "aes-256"
 
 struct key_kind {
-	char name[24];       /* the value of --type */
+	char name[24]; /* the value of --type */
 	CK_KEY_TYPE type;
-	const char *example; /* an example of that type in wire/encoding/key_types.c: it has the curve, and members report their tokens by this name */
-	CK_ULONG size;       /* bytes of a secret key, bits of an RSA key, or CKA_PARAMETER_SET */
+	/* an example of that type in wire/encoding/key_types.c: it has the curve, and members
+	 * report their tokens by this name */
+	const char *example;
+	CK_ULONG size; /* bytes of a secret key, bits of an RSA key, or CKA_PARAMETER_SET */
 };
 
 /* ERR_CONFIG with a complaint that lists all names. */
@@ -21,8 +23,10 @@ struct key_kind key_kind_continue(const struct key_versions *versions);
 bool key_kind_is_pair(const struct key_kind *kind);
 bool key_kind_is_post_quantum(const struct key_kind *kind);
 
-/* The value of --mechanisms: names such as aes-gcm or CKM_AES_GCM, between commas. NULL: no limit. ERR_CONFIG, also for one that takes another type of key. */
-enum err key_kind_parse_mechanisms(const struct key_kind *kind, const char *text, struct key_mechanisms *out, struct complaint *complaint);
+/* The value of --mechanisms: names such as aes-gcm or CKM_AES_GCM, between commas. NULL: no limit.
+ * ERR_CONFIG, also for one that takes another type of key. */
+enum err key_kind_parse_mechanisms(const struct key_kind *kind, const char *text,
+                                   struct key_mechanisms *out, struct complaint *complaint);
 
 /* A version that is to be made. */
 struct key_order {
@@ -33,9 +37,14 @@ struct key_order {
 	bool marks_renaming;
 };
 
-/* Generates a pending version; *out is its secret or private key. If `is_exportable`, it is an extractable session object; only for a secret key. */
-CK_RV key_kind_generate(const struct key_session *session, const struct key_order *order, bool is_exportable, CK_OBJECT_HANDLE *out);
+/* Generates a pending version; *out is its secret or private key. If `is_exportable`, it is an
+ * extractable session object; only for a secret key. */
+CK_RV key_kind_generate(const struct key_session *session, const struct key_order *order,
+                        bool is_exportable, CK_OBJECT_HANDLE *out);
 /* Copies such a session object into the slot, as not extractable. */
-CK_RV key_kind_store(const struct key_session *session, const struct key_order *order, CK_OBJECT_HANDLE exportable, CK_OBJECT_HANDLE *out);
+CK_RV key_kind_store(const struct key_session *session, const struct key_order *order,
+                     CK_OBJECT_HANDLE exportable, CK_OBJECT_HANDLE *out);
 /* Switches a pending pair on. Both halves get the id by which NSS finds a certificate's key. */
-CK_RV key_kind_switch_on_pair(const struct key_session *session, const struct key_versions *versions, const struct key_version *version);
+CK_RV key_kind_switch_on_pair(const struct key_session *session,
+                              const struct key_versions *versions,
+                              const struct key_version *version);

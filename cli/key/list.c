@@ -4,18 +4,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BLOCK_ROWS 1000   /* rows that are aligned together */
-#define RELATIVES_MAX 32  /* objects of one id or label among which the other half of a pair is searched */
+#define BLOCK_ROWS 1000 /* rows that are aligned together */
+/* objects of one id or label among which the other half of a pair is searched */
+#define RELATIVES_MAX 32
 
 struct listing {
 	struct catalog *catalog;
 	bool is_json;
 	struct table table;
-	FILE *entry;            /* one key's JSON */
+	FILE *entry; /* one key's JSON */
 	char *entry_text;
 	size_t entry_size, count;
-	int write_errno;        /* errno of the first failed write */
-	struct key_member parts[2]; /* the half of a pair that waits for the next object, and its other half */
+	int write_errno; /* errno of the first failed write */
+	/* the half of a pair that waits for the next object, and its other half */
+	struct key_member parts[2];
 	struct version_cache cache;
 };
 
@@ -27,15 +29,18 @@ static enum err check_output(struct listing *listing, struct complaint *complain
 		return ERR_OK;
 	if (!listing->write_errno)
 		listing->write_errno = errno;
-	return complain(complaint, ERR_IO, "the list cannot be written: %s", strerror(listing->write_errno));
+	return complain(complaint, ERR_IO, "the list cannot be written: %s",
+	                strerror(listing->write_errno));
 }
 
 /* The document is written in pieces, with a line for each key. */
-static enum err print_json_entry(struct listing *listing, const struct found_key *key, struct complaint *complaint)
+static enum err print_json_entry(struct listing *listing, const struct found_key *key,
+                                 struct complaint *complaint)
 {
 	if (!listing->entry)
 		listing->entry = open_memstream(&listing->entry_text, &listing->entry_size);
-	if (!listing->entry || fseek(listing->entry, 0, SEEK_SET) != 0 || !json_write(listing->entry, key_describe_json(listing->catalog, key), 0) ||
+	if (!listing->entry || fseek(listing->entry, 0, SEEK_SET) != 0 ||
+	    !json_write(listing->entry, key_describe_json(listing->catalog, key), 0) ||
 	    fflush(listing->entry) != 0)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	fputs(listing->count ? ",\n" : "{\"keys\":[\n", stdout);
@@ -43,7 +48,8 @@ static enum err print_json_entry(struct listing *listing, const struct found_key
 	return ERR_OK;
 }
 
-static enum err print_key(struct listing *listing, struct key_member *parts, size_t count, struct complaint *complaint)
+static enum err print_key(struct listing *listing, struct key_member *parts, size_t count,
+                          struct complaint *complaint)
 {
 	struct found_key key = { .parts = parts, .count = count };
 	enum err err = key_lookup_state(listing->catalog, &key, &listing->cache, complaint);
@@ -60,10 +66,12 @@ static enum err print_key(struct listing *listing, struct key_member *parts, siz
 
 static bool is_pair(const struct key_object *a, const struct key_object *b)
 {
-	return key_object_is_key(a) && key_object_is_key(b) && (key_object_owns(a, b) || key_object_owns(b, a));
+	return key_object_is_key(a) && key_object_is_key(b) &&
+	       (key_object_owns(a, b) || key_object_owns(b, a));
 }
 
-static enum err take_other_half(void *context, struct key_object *object, struct complaint *complaint)
+static enum err take_other_half(void *context, struct key_object *object,
+                                struct complaint *complaint)
 {
 	struct key_member *parts = context;
 	(void)complaint;
@@ -78,8 +86,9 @@ static void clear_parts(struct listing *listing)
 	key_object_finish(&listing->parts[1].object);
 }
 
-/* The waiting half was not created or destroyed together with another one. A pair is then listed at the place of its private key. Destroyed objects have
- * no index, so a search for each would take quadratic time. */
+/* The waiting half was not created or destroyed together with another one. A pair is then listed at
+ * the place of its private key. Destroyed objects have no index, so a search for each would take
+ * quadratic time. */
 static enum err print_waiting_half(struct listing *listing, struct complaint *complaint)
 {
 	struct key_member *parts = listing->parts;
@@ -88,7 +97,8 @@ static enum err print_waiting_half(struct listing *listing, struct complaint *co
 	if (!half->slot)
 		return ERR_OK;
 	if (!half->is_destroyed && key_find_link(&half->attributes))
-		err = key_lookup_relatives(listing->catalog, half, RELATIVES_MAX, take_other_half, parts, complaint);
+		err = key_lookup_relatives(listing->catalog, half, RELATIVES_MAX, take_other_half,
+		                           parts, complaint);
 	bool has_other_half = parts[1].object.slot;
 	if (err == ERR_OK && (!has_other_half || key_object_class(half) == CKO_PRIVATE_KEY))
 		err = print_key(listing, parts, has_other_half ? 2 : 1, complaint);
@@ -96,7 +106,8 @@ static enum err print_waiting_half(struct listing *listing, struct complaint *co
 	return err;
 }
 
-static enum err print_pair(struct listing *listing, struct key_object *second, struct complaint *complaint)
+static enum err print_pair(struct listing *listing, struct key_object *second,
+                           struct complaint *complaint)
 {
 	struct key_member *parts = listing->parts;
 	bool is_private = key_object_class(second) == CKO_PRIVATE_KEY;
@@ -116,7 +127,8 @@ static enum err list_object(void *context, struct key_object *object, struct com
 	if (is_pair(&listing->parts[0].object, object))
 		return print_pair(listing, object, complaint);
 	enum err err = print_waiting_half(listing, complaint);
-	if (err == ERR_OK && (key_object_class(object) == CKO_SECRET_KEY || key_object_is_kmip(object)))
+	if (err == ERR_OK &&
+	    (key_object_class(object) == CKO_SECRET_KEY || key_object_is_kmip(object)))
 		return print_key(listing, &(struct key_member){ .object = *object }, 1, complaint);
 	listing->parts[0].object = key_object_move(object);
 	return err;
@@ -124,13 +136,18 @@ static enum err list_object(void *context, struct key_object *object, struct com
 
 /* ---- the command */
 
-static enum err list_keys(struct listing *listing, uint32_t slot, bool is_destroyed, struct complaint *complaint)
+static enum err list_keys(struct listing *listing, uint32_t slot, bool is_destroyed,
+                          struct complaint *complaint)
 {
-	enum err err = catalog_walk(listing->catalog, &(struct catalog_query){ .slot = slot, .is_destroyed = is_destroyed }, list_object, listing, complaint);
+	enum err err =
+		catalog_walk(listing->catalog,
+	                     &(struct catalog_query){ .slot = slot, .is_destroyed = is_destroyed },
+	                     list_object, listing, complaint);
 	return err == ERR_OK ? print_waiting_half(listing, complaint) : err;
 }
 
-/* After an error the JSON document stays open, so that a part of the list is not taken for the whole. */
+/* After an error the JSON document stays open, so that a part of the list is not taken for the
+ * whole. */
 static enum err print_list(struct listing *listing, uint32_t slot, struct complaint *complaint)
 {
 	key_describe_begin_table(&listing->table);
@@ -158,7 +175,9 @@ static void finish_listing(struct listing *listing)
 COMMAND(key_list_run)(const struct options *options, struct complaint *complaint)
 {
 	struct catalog catalog;
-	struct listing listing = { .catalog = &catalog, .is_json = options->json, .cache.is_listing = true };
+	struct listing listing = { .catalog = &catalog,
+		                   .is_json = options->json,
+		                   .cache.is_listing = true };
 	json_result_drop();
 	uint32_t slot = 0;
 	enum err err = catalog_open(options, CATALOG_ANY, NULL, &catalog, complaint);

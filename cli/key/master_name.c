@@ -4,17 +4,22 @@
 #include <string.h>
 
 #define RESTORE_HINT "A restore removes the keys that are newer than its backup"
-#define NO_MASTER "is a KMIP key, not a master key; manage it with a KMIP client, or make a master key of another label with `craton key create`"
+#define NO_MASTER \
+	"is a KMIP key, not a master key; manage it with a KMIP client, or make a master key of " \
+	"another label with `craton key create`"
 
 /* ---- versions */
 
-enum err master_name_search(const struct key_session *session, const char *name, enum version_scope scope, struct key_versions *out,
+enum err master_name_search(const struct key_session *session, const char *name,
+                            enum version_scope scope, struct key_versions *out,
                             struct complaint *complaint)
 {
-	return key_explain(version_search(KEY_SLOT(session), name, scope, out), complaint, "the keys with the label \"%s\" cannot be read", name);
+	return key_explain(version_search(KEY_SLOT(session), name, scope, out), complaint,
+	                   "the keys with the label \"%s\" cannot be read", name);
 }
 
-enum err master_name_explain_missing(const struct key_session *session, const char *name, struct complaint *complaint)
+enum err master_name_explain_missing(const struct key_session *session, const char *name,
+                                     struct complaint *complaint)
 {
 	struct key_versions masters = { .list = NULL }, all = { .list = NULL };
 	struct shell_word word = shell_word_quote(name);
@@ -27,16 +32,28 @@ enum err master_name_explain_missing(const struct key_session *session, const ch
 	if (err != ERR_OK)
 		return err;
 	if (rivals > 1)
-		return complain(complaint, ERR_CONFIG, "%zu keys from other programs encrypt under the label \"%s\", and a master key needs a label of its own; "
-		                "`craton key create` makes one, or retire all but one by their ids (`craton key list`)", rivals, name);
+		return complain(complaint, ERR_CONFIG,
+		                "%zu keys from other programs encrypt under the label \"%s\", and "
+		                "a master key needs a label of its own; "
+		                "`craton key create` makes one, or retire all but one by their ids "
+		                "(`craton key list`)",
+		                rivals, name);
 	if (masters.count)
-		return complain(complaint, ERR_NOT_FOUND, "no version of \"%s\" encrypts: it is retired or unfinished; `craton key rotate %s` gives it one", name, word.text);
+		return complain(complaint, ERR_NOT_FOUND,
+		                "no version of \"%s\" encrypts: it is retired or unfinished; "
+		                "`craton key rotate %s` gives it one",
+		                name, word.text);
 	if (all.has_kmip_namesake)
 		return complain(complaint, ERR_NOT_FOUND, "\"%s\" " NO_MASTER, name);
 	if (all.count)
-		return complain(complaint, ERR_NOT_FOUND, "\"%s\" is not a master key, which is a private AES key; `craton key create` makes one under another label", name);
-	return complain(complaint, ERR_NOT_FOUND, "slot %lu \"%s\" has no key \"%s\"; `craton key list` shows its keys, and `craton key create %s` makes this one. "
-	                RESTORE_HINT, session->slot, session->slot_label, name, word.text);
+		return complain(complaint, ERR_NOT_FOUND,
+		                "\"%s\" is not a master key, which is a private AES key; `craton "
+		                "key create` makes one under another label",
+		                name);
+	return complain(complaint, ERR_NOT_FOUND,
+	                "slot %lu \"%s\" has no key \"%s\"; `craton key list` shows its keys, and "
+	                "`craton key create %s` makes this one. " RESTORE_HINT,
+	                session->slot, session->slot_label, name, word.text);
 }
 
 /* ---- names */
@@ -44,13 +61,14 @@ enum err master_name_explain_missing(const struct key_session *session, const ch
 /* A name that is too long becomes empty. */
 static void set_name(struct name_part *name, const char *text)
 {
-	*name = (struct name_part){ .is_set = true, .size = strlen(text) <= KEY_NAME_SIZE_MAX ? strlen(text) : 0 };
+	*name = (struct name_part){ .is_set = true,
+		                    .size = strlen(text) <= KEY_NAME_SIZE_MAX ? strlen(text) : 0 };
 	memcpy(name->data, text, name->size);
 }
 
 /* *label stays unset if nothing matches. */
-static enum err collect_label(const struct key_session *session, const struct key_name *name, size_t filter, struct name_part *label,
-                              struct complaint *complaint)
+static enum err collect_label(const struct key_session *session, const struct key_name *name,
+                              size_t filter, struct name_part *label, struct complaint *complaint)
 {
 	struct key_template template;
 	struct key_handles found;
@@ -75,32 +93,44 @@ static enum err collect_label(const struct key_session *session, const struct ke
 	}
 	free(found.list);
 	if (is_ambiguous)
-		return complain(complaint, ERR_CONFIG, "the name fits the keys \"%s\" and \"%s\"; give one of these labels", label->data, next.text);
+		return complain(
+			complaint, ERR_CONFIG,
+			"the name fits the keys \"%s\" and \"%s\"; give one of these labels",
+			label->data, next.text);
 	if (rv == CKR_OK && has_kmip && !label->is_set)
 		return complain(complaint, ERR_NOT_FOUND, "this " NO_MASTER);
 	return key_explain(rv, complaint, "the key cannot be looked up");
 }
 
-/* The first filter that matches decides, so a word that is a label keeps its meaning when another key gets it as its id. */
-static enum err resolve_label(const struct key_session *session, const struct key_name *name, struct name_part *label, struct complaint *complaint)
+/* The first filter that matches decides, so a word that is a label keeps its meaning when another
+ * key gets it as its id. */
+static enum err resolve_label(const struct key_session *session, const struct key_name *name,
+                              struct name_part *label, struct complaint *complaint)
 {
 	const struct key_filter *first = &name->filters[0];
 	bool is_label = first->label.is_set && !first->id.is_set && id_is_zero(&first->object);
 	enum err err = ERR_OK;
 	*label = (struct name_part){ .is_set = false };
-	for (size_t i = 0; err == ERR_OK && !label->is_set && i < name->filter_count && !(is_label && name->filter_count == 1); i++)
+	for (size_t i = 0; err == ERR_OK && !label->is_set && i < name->filter_count &&
+	                   !(is_label && name->filter_count == 1);
+	     i++)
 		err = collect_label(session, name, i, label, complaint);
 	if (err == ERR_OK && !label->is_set && is_label)
 		*label = first->label;
 	if (err == ERR_OK && !label->is_set)
-		return complain(complaint, ERR_NOT_FOUND, "slot %lu \"%s\" has no master key of this name; `craton key list` shows its keys. " RESTORE_HINT, session->slot,
-		                session->slot_label);
+		return complain(complaint, ERR_NOT_FOUND,
+		                "slot %lu \"%s\" has no master key of this name; `craton key list` "
+		                "shows its keys. " RESTORE_HINT,
+		                session->slot, session->slot_label);
 	if (err == ERR_OK && (!label->size || strlen(label->data) != label->size))
-		return complain(complaint, ERR_CONFIG, "this key has no label that is a text; the versions of a master key are known by their label");
+		return complain(complaint, ERR_CONFIG,
+		                "this key has no label that is a text; the versions of a master "
+		                "key are known by their label");
 	return err;
 }
 
-enum err master_name_open(const struct options *options, const char *text, bool needs_current, struct key_session *session, struct name_part *name,
+enum err master_name_open(const struct options *options, const char *text, bool needs_current,
+                          struct key_session *session, struct name_part *name,
                           struct complaint *complaint)
 {
 	struct key_name parsed;
@@ -115,6 +145,7 @@ enum err master_name_open(const struct options *options, const char *text, bool 
 	err = resolve_label(session, &parsed, name, complaint);
 	if (err != ERR_NOT_FOUND || needs_current)
 		return err;
-	err = key_session_require_current(session, complaint); /* only a current view proves that a key is missing */
+	/* only a current view proves that a key is missing */
+	err = key_session_require_current(session, complaint);
 	return err == ERR_OK ? resolve_label(session, &parsed, name, complaint) : err;
 }

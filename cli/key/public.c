@@ -15,7 +15,8 @@
 
 /* ---- keys with a parameter set */
 
-static bool fill_value(const struct parameter_set *set, const void *bytes, size_t size, struct public_value *out)
+static bool fill_value(const struct parameter_set *set, const void *bytes, size_t size,
+                       struct public_value *out)
 {
 	if (!set || size != set->public_size)
 		return false;
@@ -29,7 +30,8 @@ static bool read_info(const X509_PUBKEY *info, struct public_value *out)
 	const unsigned char *bytes = NULL;
 	X509_ALGOR *algorithm = NULL;
 	int size = 0;
-	return info && X509_PUBKEY_get0_param(NULL, &bytes, &size, &algorithm, info) && fill_value(pki_key_find_set(algorithm), bytes, (size_t)size, out);
+	return info && X509_PUBKEY_get0_param(NULL, &bytes, &size, &algorithm, info) &&
+	       fill_value(pki_key_find_set(algorithm), bytes, (size_t)size, out);
 }
 
 bool public_value_read_certificate(const X509 *certificate, struct public_value *out)
@@ -39,7 +41,10 @@ bool public_value_read_certificate(const X509 *certificate, struct public_value 
 
 static bool decode_certificate(const Craton__Attribute *der, struct public_value *out)
 {
-	X509 *certificate = der && der->value.len ? d2i_X509(NULL, &(const unsigned char *){ der->value.data }, (long)der->value.len) : NULL;
+	X509 *certificate = der && der->value.len
+	                            ? d2i_X509(NULL, &(const unsigned char *){ der->value.data },
+	                                       (long)der->value.len)
+	                            : NULL;
 	bool is_read = public_value_read_certificate(certificate, out);
 	X509_free(certificate);
 	return is_read;
@@ -47,7 +52,11 @@ static bool decode_certificate(const Craton__Attribute *der, struct public_value
 
 static bool decode_info(const Craton__Attribute *der, struct public_value *out)
 {
-	X509_PUBKEY *info = der && der->value.len ? d2i_X509_PUBKEY(NULL, &(const unsigned char *){ der->value.data }, (long)der->value.len) : NULL;
+	X509_PUBKEY *info = der && der->value.len
+	                            ? d2i_X509_PUBKEY(NULL,
+	                                              &(const unsigned char *){ der->value.data },
+	                                              (long)der->value.len)
+	                            : NULL;
 	bool is_read = read_info(info, out);
 	X509_PUBKEY_free(info);
 	return is_read;
@@ -57,9 +66,12 @@ bool public_value_read_object(const struct attribute_list *object, struct public
 {
 	uint64_t class = attribute_list_ulong(object, CKA_CLASS, CKO_DATA);
 	const Craton__Attribute *value = attribute_list_get(object, CKA_VALUE);
-	if (class == CKO_PUBLIC_KEY && value && fill_value(parameter_set_of(object), value->value.data, value->value.len, out))
+	if (class == CKO_PUBLIC_KEY && value &&
+	    fill_value(parameter_set_of(object), value->value.data, value->value.len, out))
 		return true;
-	bool is_read = class == CKO_CERTIFICATE ? decode_certificate(value, out) : decode_info(attribute_list_get(object, CKA_PUBLIC_KEY_INFO), out);
+	bool is_read = class == CKO_CERTIFICATE
+	                       ? decode_certificate(value, out)
+	                       : decode_info(attribute_list_get(object, CKA_PUBLIC_KEY_INFO), out);
 	ERR_clear_error();
 	return is_read;
 }
@@ -69,7 +81,10 @@ bool public_value_read_key(const EVP_PKEY *key, struct public_value *out)
 	const char *name = key ? EVP_PKEY_get0_type_name(key) : NULL;
 	size_t size = 0;
 	out->set = name ? parameter_set_find_name(name) : NULL;
-	return out->set && EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, out->bytes, sizeof out->bytes, &size) && size == out->set->public_size;
+	return out->set &&
+	       EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, out->bytes,
+	                                       sizeof out->bytes, &size) &&
+	       size == out->set->public_size;
 }
 
 /* ---- any key */
@@ -77,16 +92,20 @@ bool public_value_read_key(const EVP_PKEY *key, struct public_value *out)
 EVP_PKEY *public_key_decode(const struct attribute_list *object)
 {
 	bool is_certificate = attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_CERTIFICATE;
-	EVP_PKEY *key = is_certificate ? openssl_key_from_certificate(attribute_list_bytes(object, CKA_VALUE)) : openssl_key_from_parts(object);
+	EVP_PKEY *key = is_certificate ? openssl_key_from_certificate(
+						 attribute_list_bytes(object, CKA_VALUE))
+	                               : openssl_key_from_parts(object);
 	if (!key)
-		key = openssl_key_from_info(attribute_list_bytes(object, CKA_PUBLIC_KEY_INFO), false);
+		key = openssl_key_from_info(attribute_list_bytes(object, CKA_PUBLIC_KEY_INFO),
+		                            false);
 	ERR_clear_error();
 	return key;
 }
 
 static enum err report_missing_key(struct complaint *complaint)
 {
-	return complain(complaint, ERR_NOT_FOUND, "the slot has no public part of this key in a form that OpenSSL knows");
+	return complain(complaint, ERR_NOT_FOUND,
+	                "the slot has no public part of this key in a form that OpenSSL knows");
 }
 
 static enum err check_memory(const struct buf *out, struct complaint *complaint)
@@ -109,7 +128,8 @@ static bool encode_key_info(const struct attribute_list *object, struct buf *out
 	return is_written;
 }
 
-enum err public_key_write_pem(const struct attribute_list *object, struct buf *out, struct complaint *complaint)
+enum err public_key_write_pem(const struct attribute_list *object, struct buf *out,
+                              struct complaint *complaint)
 {
 	struct buf info;
 	buf_init(&info, PUBLIC_KEY_TEXT_SIZE_MAX);
@@ -117,7 +137,11 @@ enum err public_key_write_pem(const struct attribute_list *object, struct buf *o
 		return report_missing_key(complaint);
 	BIO *bio = BIO_new(BIO_s_mem());
 	char *text = NULL;
-	long size = bio && !info.failed && PEM_write_bio(bio, PEM_STRING_PUBLIC, "", info.data, (long)info.size) ? BIO_get_mem_data(bio, &text) : 0;
+	long size = bio && !info.failed &&
+	                            PEM_write_bio(bio, PEM_STRING_PUBLIC, "", info.data,
+	                                          (long)info.size)
+	                    ? BIO_get_mem_data(bio, &text)
+	                    : 0;
 	if (size > 0)
 		buf_add(out, text, (size_t)size);
 	out->failed |= size <= 0;
@@ -174,7 +198,9 @@ static void encode_blob(struct buf *blob, EVP_PKEY *key, const char *type)
 	add_string(blob, type);
 	if (EVP_PKEY_is_a(key, "EC")) {
 		add_string(blob, strrchr(type, '-') + 1);
-		blob->failed |= !EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, OSSL_PKEY_EC_POINT_CONVERSION_FORMAT_UNCOMPRESSED);
+		blob->failed |= !EVP_PKEY_set_utf8_string_param(
+			key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT,
+			OSSL_PKEY_EC_POINT_CONVERSION_FORMAT_UNCOMPRESSED);
 		add_point(blob, key, OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY);
 	} else if (EVP_PKEY_is_a(key, "ED25519")) {
 		add_point(blob, key, OSSL_PKEY_PARAM_PUB_KEY);
@@ -188,7 +214,8 @@ static void add_base64(struct buf *out, const struct buf *blob)
 {
 	for (size_t at = 0; at < blob->size; at += 3) {
 		unsigned char digits[5];
-		EVP_EncodeBlock(digits, blob->data + at, blob->size - at < 3 ? (int)(blob->size - at) : 3);
+		EVP_EncodeBlock(digits, blob->data + at,
+		                blob->size - at < 3 ? (int)(blob->size - at) : 3);
 		buf_add(out, digits, 4);
 	}
 	out->failed |= blob->failed;
@@ -200,12 +227,14 @@ static void add_comment(struct buf *out, const Craton__Attribute *label)
 	char text[COMMENT_SIZE_MAX], escaped[COMMENT_SIZE_MAX];
 	if (!label || !label->value.len)
 		return;
-	snprintf(text, sizeof text, " %.*s", (int)label->value.len, (const char *)label->value.data);
+	snprintf(text, sizeof text, " %.*s", (int)label->value.len,
+	         (const char *)label->value.data);
 	escape_controls(escaped, sizeof escaped, text);
 	buf_add(out, escaped, strlen(escaped));
 }
 
-static void add_ssh_line(struct buf *out, EVP_PKEY *key, const char *type, const Craton__Attribute *label)
+static void add_ssh_line(struct buf *out, EVP_PKEY *key, const char *type,
+                         const Craton__Attribute *label)
 {
 	struct buf blob;
 	buf_init(&blob, PUBLIC_KEY_TEXT_SIZE_MAX);
@@ -218,7 +247,8 @@ static void add_ssh_line(struct buf *out, EVP_PKEY *key, const char *type, const
 	buf_finish(&blob);
 }
 
-enum err public_key_write_ssh(const struct attribute_list *object, struct buf *out, struct complaint *complaint)
+enum err public_key_write_ssh(const struct attribute_list *object, struct buf *out,
+                              struct complaint *complaint)
 {
 	EVP_PKEY *key = public_key_decode(object);
 	if (!key && !public_value_read_object(object, &(struct public_value){ .set = NULL }))
@@ -228,6 +258,8 @@ enum err public_key_write_ssh(const struct attribute_list *object, struct buf *o
 		add_ssh_line(out, key, type, attribute_list_get(object, CKA_LABEL));
 	EVP_PKEY_free(key);
 	if (!type)
-		return complain(complaint, ERR_CONFIG, "OpenSSH takes only RSA, Ed25519, P-256, P-384 and P-521 keys; --public prints this one as PEM");
+		return complain(complaint, ERR_CONFIG,
+		                "OpenSSH takes only RSA, Ed25519, P-256, P-384 and P-521 keys; "
+		                "--public prints this one as PEM");
 	return check_memory(out, complaint);
 }

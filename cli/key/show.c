@@ -11,9 +11,17 @@ struct flag {
 };
 
 static const struct flag use_flags[] = {
-	{ CKA_ENCRYPT, "encrypt" }, { CKA_DECRYPT, "decrypt" },           { CKA_WRAP, "wrap" },     { CKA_UNWRAP, "unwrap" },
-	{ CKA_SIGN, "sign" },       { CKA_SIGN_RECOVER, "sign-recover" }, { CKA_VERIFY, "verify" }, { CKA_VERIFY_RECOVER, "verify-recover" },
-	{ CKA_DERIVE, "derive" },   { CKA_ENCAPSULATE, "encapsulate" },   { CKA_DECAPSULATE, "decapsulate" },
+	{ CKA_ENCRYPT, "encrypt" },
+	{ CKA_DECRYPT, "decrypt" },
+	{ CKA_WRAP, "wrap" },
+	{ CKA_UNWRAP, "unwrap" },
+	{ CKA_SIGN, "sign" },
+	{ CKA_SIGN_RECOVER, "sign-recover" },
+	{ CKA_VERIFY, "verify" },
+	{ CKA_VERIFY_RECOVER, "verify-recover" },
+	{ CKA_DERIVE, "derive" },
+	{ CKA_ENCAPSULATE, "encapsulate" },
+	{ CKA_DECAPSULATE, "decapsulate" },
 };
 
 static const struct flag other_flags[] = {
@@ -34,7 +42,8 @@ static const struct flag other_flags[] = {
 static const struct {
 	CK_ATTRIBUTE_TYPE type;
 	const char *title, *field;
-} dates[] = { { CKA_START_DATE, "start date:", "start_date" }, { CKA_END_DATE, "end date:", "end_date" } };
+} dates[] = { { CKA_START_DATE, "start date:", "start_date" },
+	      { CKA_END_DATE, "end date:", "end_date" } };
 
 /* Of the versions of a master key the newest that encrypts, or else the last. */
 static const struct found_key *choose_main_key(const struct found_keys *keys)
@@ -47,8 +56,10 @@ static const struct found_key *choose_main_key(const struct found_keys *keys)
 
 static char *format_uri(const struct catalog *catalog, const struct key_object *object)
 {
-	struct bytes label = key_object_bytes(object, CKA_LABEL), id = key_object_bytes(object, CKA_ID);
-	return key_name_format_uri(catalog_get_slot_label(catalog, object->slot), label.data, label.size, id.data, id.size, key_object_class(object));
+	struct bytes label = key_object_bytes(object, CKA_LABEL),
+		     id = key_object_bytes(object, CKA_ID);
+	return key_name_format_uri(catalog_get_slot_label(catalog, object->slot), label.data,
+	                           label.size, id.data, id.size, key_object_class(object));
 }
 
 /* Empty if the key has no such date. */
@@ -58,14 +69,17 @@ static struct key_text format_date(const struct key_object *object, CK_ATTRIBUTE
 	struct bytes date = key_object_bytes(object, type);
 	const char *digits = date.data;
 	if (date.size == sizeof(CK_DATE))
-		snprintf(out.text, sizeof out.text, "%.4s-%.2s-%.2s", digits, digits + 4, digits + 6);
+		snprintf(out.text, sizeof out.text, "%.4s-%.2s-%.2s", digits, digits + 4,
+		         digits + 6);
 	return out;
 }
 
-/* `craton key create --escrow` makes the only keys with such an id that were generated in a token and have been extractable. */
+/* `craton key create --escrow` makes the only keys with such an id that were generated in a token
+ * and have been extractable. */
 static bool is_escrowed(const struct key_object *object)
 {
-	return key_object_version(object) && attribute_list_bool(&object->attributes, CKA_LOCAL, false) &&
+	return key_object_version(object) &&
+	       attribute_list_bool(&object->attributes, CKA_LOCAL, false) &&
 	       !attribute_list_bool(&object->attributes, CKA_NEVER_EXTRACTABLE, true);
 }
 
@@ -76,7 +90,8 @@ static void print_title(const char *title)
 	printf("%-12s", title);
 }
 
-static void print_flags(const char *title, const struct key_object *object, const struct flag *flags, size_t count)
+static void print_flags(const char *title, const struct key_object *object,
+                        const struct flag *flags, size_t count)
 {
 	const char *separator = "";
 	print_title(title);
@@ -92,14 +107,17 @@ static void print_flags(const char *title, const struct key_object *object, cons
 static void print_label(const char *title, struct bytes label)
 {
 	print_title(title);
-	for (const char *at = label.data, *end = at + label.size; at < end; at += strnlen(at, (size_t)(end - at)) + 1)
-		printf("%.*s%s", (int)(end - at), at, memchr(at, '\0', (size_t)(end - at)) ? "\\x00" : "");
+	for (const char *at = label.data, *end = at + label.size; at < end;
+	     at += strnlen(at, (size_t)(end - at)) + 1)
+		printf("%.*s%s", (int)(end - at), at,
+		       memchr(at, '\0', (size_t)(end - at)) ? "\\x00" : "");
 	printf("\n");
 }
 
 static void print_names(const struct catalog *catalog, const struct key_object *owner)
 {
-	struct bytes label = key_object_bytes(owner, CKA_LABEL), id = key_object_bytes(owner, CKA_ID);
+	struct bytes label = key_object_bytes(owner, CKA_LABEL),
+		     id = key_object_bytes(owner, CKA_ID);
 	char *uri = format_uri(catalog, owner);
 	print_label("label:", key_object_name(owner));
 	if (key_object_is_renamed(owner))
@@ -108,7 +126,8 @@ static void print_names(const struct catalog *catalog, const struct key_object *
 	for (size_t i = 0; i < id.size; i++)
 		printf("%02x", ((const uint8_t *)id.data)[i]);
 	printf("%s\n", id.size ? "" : "none");
-	printf("%-12s%" PRIu32 " %s\n", "slot:", owner->slot, catalog_get_slot_label(catalog, owner->slot));
+	printf("%-12s%" PRIu32 " %s\n", "slot:", owner->slot,
+	       catalog_get_slot_label(catalog, owner->slot));
 	if (uri && (label.size || id.size))
 		printf("%-12s%s\n", "uri:", uri);
 	free(uri);
@@ -132,13 +151,15 @@ static void print_history(const struct found_key *key)
 	if (owner->history && owner->history->retired)
 		print_step("turned off:", owner->history->retired);
 	if (owner->is_destroyed)
-		printf("%-12s%s; `craton key undelete` brings it back until %s\n", "destroyed:", key_describe_time(owner->destroyed_ms).text,
+		printf("%-12s%s; `craton key undelete` brings it back until %s\n",
+		       "destroyed:", key_describe_time(owner->destroyed_ms).text,
 		       key_describe_time(owner->expires_ms).text);
 }
 
 static void print_part(const struct key_object *object)
 {
-	printf("\n%s %s, object %s\n", key_describe_class(object), key_describe_label(object).text, key_describe_id(object, true).text);
+	printf("\n%s %s, object %s\n", key_describe_class(object), key_describe_label(object).text,
+	       key_describe_id(object, true).text);
 	if (key_object_is_key(object))
 		print_flags("  uses:", object, use_flags, COUNT(use_flags));
 	print_flags("  flags:", object, other_flags, COUNT(other_flags));
@@ -148,14 +169,20 @@ static void print_key(const struct catalog *catalog, const struct found_key *key
 {
 	const struct key_object *owner = &key->parts[0].object;
 	print_names(catalog, owner);
-	printf("%-12s%s%s\n", "type:", key_describe_type(key).text, is_escrowed(owner) ? ", escrowed" : "");
+	printf("%-12s%s%s\n", "type:", key_describe_type(key).text,
+	       is_escrowed(owner) ? ", escrowed" : "");
 	if (key_object_version(owner))
 		printf("%-12s%" PRIu32 "\n", "version:", key_object_version(owner));
 	printf("%-12s%s\n", "state:", key_describe_state(key).text);
 	if (!owner->is_destroyed)
 		printf("%-12s%s%s\n", "backup:", key_describe_backup(owner),
-		       owner->backup_state == CK_CRATON_BACKUP_LACKS   ? "; the key is in no backup until `craton backup save` or `follow` makes one"
-		       : owner->backup_state == CK_CRATON_BACKUP_OLDER ? "; its last change, which may have given it its uses, is in no backup" : "");
+		       owner->backup_state == CK_CRATON_BACKUP_LACKS
+		               ? "; the key is in no backup until `craton backup save` or `follow` "
+		                 "makes one"
+		       : owner->backup_state == CK_CRATON_BACKUP_OLDER
+		               ? "; its last change, which may have given it its uses, is in no "
+		                 "backup"
+		               : "");
 	for (size_t i = 0; i < COUNT(dates); i++)
 		if (*format_date(owner, dates[i].type).text)
 			printf("%-12s%s\n", dates[i].title, format_date(owner, dates[i].type).text);
@@ -164,7 +191,8 @@ static void print_key(const struct catalog *catalog, const struct found_key *key
 		print_part(&key->parts[i].object);
 }
 
-static enum err show_text(struct catalog *catalog, const struct found_keys *keys, struct complaint *complaint)
+static enum err show_text(struct catalog *catalog, const struct found_keys *keys,
+                          struct complaint *complaint)
 {
 	print_key(catalog, choose_main_key(keys));
 	if (keys->count > 1) {
@@ -176,7 +204,8 @@ static enum err show_text(struct catalog *catalog, const struct found_keys *keys
 
 /* ---- JSON */
 
-static json_t *convert_flags(const struct key_object *object, const struct flag *flags, size_t count)
+static json_t *convert_flags(const struct key_object *object, const struct flag *flags,
+                             size_t count)
 {
 	json_t *words = json_array();
 	for (size_t i = 0; i < count; i++)
@@ -196,7 +225,8 @@ static json_t *convert_part(const struct key_object *object)
 	return part;
 }
 
-static enum err show_json(struct catalog *catalog, const struct found_keys *keys, struct complaint *complaint)
+static enum err show_json(struct catalog *catalog, const struct found_keys *keys,
+                          struct complaint *complaint)
 {
 	const struct found_key *key = choose_main_key(keys);
 	const struct key_object *owner = &key->parts[0].object;
@@ -207,8 +237,10 @@ static enum err show_json(struct catalog *catalog, const struct found_keys *keys
 	json_put_bool(document, "escrowed", is_escrowed(owner));
 	for (size_t i = 0; i < COUNT(dates); i++)
 		if (*format_date(owner, dates[i].type).text)
-			json_put_text(document, dates[i].field, format_date(owner, dates[i].type).text);
-	json_t *parts = json_put(document, "parts", json_array()), *versions = json_put(document, "versions", json_array());
+			json_put_text(document, dates[i].field,
+			              format_date(owner, dates[i].type).text);
+	json_t *parts = json_put(document, "parts", json_array()),
+	       *versions = json_put(document, "versions", json_array());
 	for (size_t i = 0; i < key->count; i++)
 		json_append(parts, convert_part(&key->parts[i].object));
 	for (size_t i = 0; i < keys->count; i++)
@@ -223,7 +255,8 @@ static enum err show_json(struct catalog *catalog, const struct found_keys *keys
 
 /* ---- the command */
 
-static enum err find_destroyed(struct catalog *catalog, struct key_search *search, struct found_keys *keys, struct complaint *complaint)
+static enum err find_destroyed(struct catalog *catalog, struct key_search *search,
+                               struct found_keys *keys, struct complaint *complaint)
 {
 	const struct complaint missing = *complaint;
 	found_keys_finish(keys);
@@ -235,13 +268,16 @@ static enum err find_destroyed(struct catalog *catalog, struct key_search *searc
 }
 
 /* The public part of a destroyed key is not printed: a script would take it for one that works. */
-static enum err show_keys(const struct options *options, struct catalog *catalog, struct key_search *search, struct found_keys *keys,
+static enum err show_keys(const struct options *options, struct catalog *catalog,
+                          struct key_search *search, struct found_keys *keys,
                           struct complaint *complaint)
 {
 	search->takes_versions = true;
 	enum err err = key_lookup(catalog, search, keys, complaint);
 	if (options->public || options->ssh)
-		return err == ERR_OK ? show_public(catalog, options, search->name, choose_main_key(keys), complaint) : err;
+		return err == ERR_OK ? show_public(catalog, options, search->name,
+		                                   choose_main_key(keys), complaint)
+		                     : err;
 	if (err == ERR_NOT_FOUND)
 		err = find_destroyed(catalog, search, keys, complaint);
 	if (err != ERR_OK)

@@ -16,23 +16,28 @@ static void keep_record(struct latest_records *records, Craton__AuditRecord *rec
 {
 	if (records->count == RECORDS_SHOWN_MAX) {
 		craton__audit_record__free_unpacked(records->list[0], NULL);
-		memmove(records->list, records->list + 1, --records->count * sizeof(Craton__AuditRecord *));
+		memmove(records->list, records->list + 1,
+		        --records->count * sizeof(Craton__AuditRecord *));
 		records->left_out++;
 	}
 	records->list[records->count++] = record;
 }
 
 /* The newest versions, as far as a filter takes them. */
-static size_t list_objects(const struct found_keys *keys, ProtobufCBinaryData ids[AUDIT_FILTER_KEYS_MAX])
+static size_t list_objects(const struct found_keys *keys,
+                           ProtobufCBinaryData ids[AUDIT_FILTER_KEYS_MAX])
 {
 	size_t count = 0;
 	for (size_t i = keys->count; i-- > 0;)
 		for (size_t k = 0; k < keys->list[i].count && count < AUDIT_FILTER_KEYS_MAX; k++)
-			ids[count++] = (ProtobufCBinaryData){ ID_SIZE, keys->list[i].parts[k].object.id.bytes };
+			ids[count++] = (ProtobufCBinaryData){
+				ID_SIZE, keys->list[i].parts[k].object.id.bytes
+			};
 	return count;
 }
 
-static enum err read_records(struct catalog *catalog, const struct found_keys *keys, struct latest_records *out, struct complaint *complaint)
+static enum err read_records(struct catalog *catalog, const struct found_keys *keys,
+                             struct latest_records *out, struct complaint *complaint)
 {
 	const Craton__AuditChain chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES;
 	const Craton__AuditRecord *next = NULL;
@@ -44,7 +49,8 @@ static enum err read_records(struct catalog *catalog, const struct found_keys *k
 	audit_reader_init(&reader, &catalog->admin);
 	audit_reader_restart(&reader, chain, &filter);
 	enum err err = audit_reader_begin_pass(&reader, complaint);
-	while (err == ERR_OK && (err = audit_reader_peek(&reader, chain, &next, complaint)) == ERR_OK && next)
+	while (err == ERR_OK &&
+	       (err = audit_reader_peek(&reader, chain, &next, complaint)) == ERR_OK && next)
 		keep_record(out, audit_reader_take(&reader, chain));
 	audit_reader_finish(&reader);
 	return err;
@@ -53,11 +59,13 @@ static enum err read_records(struct catalog *catalog, const struct found_keys *k
 static void print_records(const struct latest_records *records)
 {
 	struct audit_table table = { .has_titles = false };
-	printf("\n%s (`craton audit --key KEY` shows all, and the uses):\n", records->left_out ? "Latest changes" : "Changes");
+	printf("\n%s (`craton audit --key KEY` shows all, and the uses):\n",
+	       records->left_out ? "Latest changes" : "Changes");
 	audit_table_print(&table, records->list, records->count);
 }
 
-enum err show_records(struct catalog *catalog, const struct found_keys *keys, json_t *document, struct complaint *complaint)
+enum err show_records(struct catalog *catalog, const struct found_keys *keys, json_t *document,
+                      struct complaint *complaint)
 {
 	struct latest_records records = { .count = 0 };
 	bool has_trail = catalog->is_inventory && catalog->slots->inventory->keeps_history;

@@ -11,7 +11,8 @@ enum member_progress member_progress(enum member_wish wish, const Craton__Member
 	bool is_removed = !member || member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 	bool is_settled = member && !member->waits_for[0];
 	if (wish == MEMBER_LEAVES)
-		return is_removed && !(member && member->is_configured) ? MEMBER_IS_READY : MEMBER_IS_CHANGING;
+		return is_removed && !(member && member->is_configured) ? MEMBER_IS_READY
+		                                                        : MEMBER_IS_CHANGING;
 	if (is_removed)
 		return MEMBER_IS_GONE;
 	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
@@ -56,8 +57,8 @@ const Craton__Member *member_find_id(const Craton__MemberListReply *list, uint64
 	return NULL;
 }
 
-static enum err look(struct member_task *task, enum member_wish wish, const char *name, uint64_t id, enum member_progress *progress,
-                     struct complaint *complaint)
+static enum err look(struct member_task *task, enum member_wish wish, const char *name, uint64_t id,
+                     enum member_progress *progress, struct complaint *complaint)
 {
 	enum err err = member_list_fetch(task, complaint);
 	if (err != ERR_OK)
@@ -70,7 +71,8 @@ static enum err look(struct member_task *task, enum member_wish wish, const char
 }
 
 /* A reply that was lost leaves a member that is admitted, and refuses to be so once more. */
-static enum err admit(struct member_task *task, const char *name, uint64_t id, struct complaint *complaint)
+static enum err admit(struct member_task *task, const char *name, uint64_t id,
+                      struct complaint *complaint)
 {
 	enum member_progress progress = MEMBER_NEEDS_KEYS;
 	struct complaint ignored;
@@ -80,7 +82,8 @@ static enum err admit(struct member_task *task, const char *name, uint64_t id, s
 	return progress == MEMBER_IS_READY || progress == MEMBER_IS_CHANGING ? ERR_OK : err;
 }
 
-enum err member_await(struct member_task *task, enum member_wish wish, const char *name, uint64_t id, struct complaint *complaint)
+enum err member_await(struct member_task *task, enum member_wish wish, const char *name,
+                      uint64_t id, struct complaint *complaint)
 {
 	enum member_progress progress;
 	for (;;) {
@@ -88,7 +91,10 @@ enum err member_await(struct member_task *task, enum member_wish wish, const cha
 		if (err == ERR_OK && progress == MEMBER_NEEDS_KEYS)
 			err = admit(task, name, id, complaint);
 		if (err == ERR_OK && progress == MEMBER_IS_GONE)
-			err = complain(complaint, ERR_REFUSED, "%s was removed from the cluster during this command; `craton member add` gives it a new id", name);
+			err = complain(complaint, ERR_REFUSED,
+			               "%s was removed from the cluster during this command; "
+			               "`craton member add` gives it a new id",
+			               name);
 		if (err != ERR_OK || progress == MEMBER_IS_READY)
 			return err;
 		poll(NULL, 0, LOOK_EVERY_MS);
@@ -97,9 +103,11 @@ enum err member_await(struct member_task *task, enum member_wish wish, const cha
 
 const char *member_role(const Craton__Member *member)
 {
-	static const char *const stages[] = { [CRATON__MEMBER_STAGE__MEMBER_INVITED] = "invited", [CRATON__MEMBER_STAGE__MEMBER_REMOVED] = "removed" };
+	static const char *const stages[] = { [CRATON__MEMBER_STAGE__MEMBER_INVITED] = "invited",
+		                              [CRATON__MEMBER_STAGE__MEMBER_REMOVED] = "removed" };
 	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
-		return member->stage <= CRATON__MEMBER_STAGE__MEMBER_REMOVED ? stages[member->stage] : "unknown";
+		return member->stage <= CRATON__MEMBER_STAGE__MEMBER_REMOVED ? stages[member->stage]
+		                                                             : "unknown";
 	return !member->is_voter ? "learner" : member->is_witness ? "witness" : "voter";
 }
 

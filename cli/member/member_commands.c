@@ -1,5 +1,5 @@
-/* craton member add | admit | promote | move | remove | list. Each change is a record that the cluster keeps and then follows by itself, so a
- * command that was ended may be repeated. */
+/* craton member add | admit | promote | move | remove | list. Each change is a record that the
+ * cluster keeps and then follows by itself, so a command that was ended may be repeated. */
 #include "base/crypto/fingerprint.h"
 #include "base/terminal/prompt.h"
 #include "cli/audit/flush.h"
@@ -11,17 +11,25 @@
 #define SHOW_AFTER_MS 1000
 
 /* The checks before any node is asked. `text` gets --address with its port. */
-static enum err check_options(const struct options *options, char text[ADDRESS_TEXT_SIZE], struct complaint *complaint)
+static enum err check_options(const struct options *options, char text[ADDRESS_TEXT_SIZE],
+                              struct complaint *complaint)
 {
 	struct fingerprint fingerprint;
 	struct address address;
-	enum err err = options->address ? address_parse_given(&address, options->address, RAFT_PORT, complaint) : ERR_OK;
+	enum err err = options->address ? address_parse_given(&address, options->address, RAFT_PORT,
+	                                                      complaint)
+	                                : ERR_OK;
 	if (err == ERR_OK && options->address && address.is_unix)
-		err = complain(complaint, ERR_CONFIG, "--address %s: the other nodes need HOST:PORT, as in the node's [raft] listen", options->address);
+		err = complain(complaint, ERR_CONFIG,
+		               "--address %s: the other nodes need HOST:PORT, as in the node's "
+		               "[raft] listen",
+		               options->address);
 	if (err == ERR_OK && options->address)
 		address_text(&address, text);
 	if (err == ERR_OK && options->fingerprint && options->code_file)
-		err = complain(complaint, ERR_CONFIG, "--fingerprint and --code-file exclude each other; give the one that `cratond join` shows");
+		err = complain(complaint, ERR_CONFIG,
+		               "--fingerprint and --code-file exclude each other; give the one "
+		               "that `cratond join` shows");
 	if (err == ERR_OK && options->fingerprint)
 		err = fingerprint_parse(options->fingerprint, &fingerprint, complaint);
 	return err;
@@ -30,10 +38,13 @@ static enum err check_options(const struct options *options, char text[ADDRESS_T
 /* One task after another, in a cluster that may lose members at any time. */
 typedef enum err member_work(struct member_task *task, struct complaint *complaint);
 
-static enum err run_task(struct admin *admin, const struct options *given, member_work *work, struct complaint *complaint)
+static enum err run_task(struct admin *admin, const struct options *given, member_work *work,
+                         struct complaint *complaint)
 {
 	struct options options = *given;
-	struct member_task task = { .admin = admin, .options = &options, .show_after = deadline_in(SHOW_AFTER_MS) };
+	struct member_task task = { .admin = admin,
+		                    .options = &options,
+		                    .show_after = deadline_in(SHOW_AFTER_MS) };
 	char address[ADDRESS_TEXT_SIZE];
 	enum err err = check_options(given, address, complaint);
 	options.address = given->address ? address : NULL;
@@ -45,8 +56,10 @@ static enum err run_task(struct admin *admin, const struct options *given, membe
 	return err;
 }
 
-/* Changes a record; the id of the member it is about. The command then only follows the change, which may cost a member its contact. */
-static enum err change(struct member_task *task, const Craton__Request *request, uint64_t *id, struct complaint *complaint)
+/* Changes a record; the id of the member it is about. The command then only follows the change,
+ * which may cost a member its contact. */
+static enum err change(struct member_task *task, const Craton__Request *request, uint64_t *id,
+                       struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = admin_mutate_retrying(task->admin, request, &reply, complaint);
@@ -63,21 +76,25 @@ static enum err show(struct member_task *task, uint64_t id, struct complaint *co
 {
 	task->admin->is_stale = false;
 	enum err err = member_list_fetch(task, complaint);
-	const Craton__Member *member = err == ERR_OK ? member_find_id(task->list->member_list, id) : NULL;
+	const Craton__Member *member = err == ERR_OK ? member_find_id(task->list->member_list, id)
+	                                             : NULL;
 	if (member && task->options->json)
 		json_print(member_to_json(member));
 	else if (member)
-		printf("%s: id %" PRIu64 ", %s, %s\n", member->name, member->id, member->address, member_role(member));
+		printf("%s: id %" PRIu64 ", %s, %s\n", member->name, member->id, member->address,
+		       member_role(member));
 	return err;
 }
 
-static enum err await_and_show(struct member_task *task, enum member_wish wish, uint64_t id, struct complaint *complaint)
+static enum err await_and_show(struct member_task *task, enum member_wish wish, uint64_t id,
+                               struct complaint *complaint)
 {
 	enum err err = member_await(task, wish, task->options->operand, id, complaint);
 	return err == ERR_OK ? show(task, id, complaint) : err;
 }
 
-/* A member that has joined needs no code. If its host shows one, it has lost its files and its votes. */
+/* A member that has joined needs no code. If its host shows one, it has lost its files and its
+ * votes. */
 static enum err announce_id(struct member_task *task, uint64_t id, struct complaint *complaint)
 {
 	const struct options *options = task->options;
@@ -89,10 +106,14 @@ static enum err announce_id(struct member_task *task, uint64_t id, struct compla
 		return err;
 	const Craton__Member *member = member_find(task->list->member_list, name);
 	bool is_admitted = member && member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
-	bool is_waiting = !options->fingerprint && member_probe(task, name, &needs_code, &ignored) == ERR_OK;
+	bool is_waiting = !options->fingerprint &&
+	                  member_probe(task, name, &needs_code, &ignored) == ERR_OK;
 	if (is_admitted && needs_code)
-		return complain(complaint, ERR_REFUSED, "%s is a member already, but its host waits to join as a new one. If it has lost its state, run "
-		                "`craton member remove %s`, and then this command again", name, name);
+		return complain(complaint, ERR_REFUSED,
+		                "%s is a member already, but its host waits to join as a new one. "
+		                "If it has lost its state, run "
+		                "`craton member remove %s`, and then this command again",
+		                name, name);
 	if (is_admitted && options->code_file)
 		fprintf(stderr, "%s is a member already; the code is not used.\n", name);
 	FILE *out = options->json ? stderr : stdout;
@@ -100,19 +121,27 @@ static enum err announce_id(struct member_task *task, uint64_t id, struct compla
 	if (options->fingerprint)
 		fprintf(out, " On its host run: cratond -c FILE join");
 	else if (!is_waiting && !is_admitted && !options->code_file)
-		fprintf(out, " Its host does not answer yet; there run: cratond join --name %s (with hand-written settings: cratond -c FILE join)", name);
+		fprintf(out,
+		        " Its host does not answer yet; there run: cratond join --name %s (with "
+		        "hand-written settings: cratond -c FILE join)",
+		        name);
 	fprintf(out, "\n");
 	fflush(stdout);
 	return ERR_OK;
 }
 
-/* After `cratond init` on the wrong host, its authority's folder leads this command to the wrong cluster. */
+/* After `cratond init` on the wrong host, its authority's folder leads this command to the wrong
+ * cluster. */
 static void warn_of_own_cluster(struct member_task *task)
 {
 	const char *name = task->options->operand;
-	if (task->admin->config.member_count == 1 && strcmp(task->admin->config.members[0].name, name) == 0)
-		fprintf(stderr, "craton: warning: %s names only %s, so this command goes to the cluster of %s itself. If its host has founded its own cluster by "
-		        "mistake, run `cratond join --name %s --again` there, and this command with the other cluster's authority\n",
+	if (task->admin->config.member_count == 1 &&
+	    strcmp(task->admin->config.members[0].name, name) == 0)
+		fprintf(stderr,
+		        "craton: warning: %s names only %s, so this command goes to the cluster of "
+		        "%s itself. If its host has founded its own cluster by "
+		        "mistake, run `cratond join --name %s --again` there, and this command "
+		        "with the other cluster's authority\n",
 		        task->admin->config.file, name, name, name);
 }
 
@@ -121,7 +150,8 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 	const struct options *options = task->options;
 	Craton__MemberAdd body = CRATON__MEMBER_ADD__INIT;
 	uint64_t id = 0;
-	body.name = (char *)(uintptr_t)options->operand; /* protobuf-c's strings are not const; packing only reads them */
+	/* protobuf-c's strings are not const; packing only reads them */
+	body.name = (char *)(uintptr_t)options->operand;
 	body.address = (char *)(uintptr_t)options->address;
 	body.learner = options->learner;
 	warn_of_own_cluster(task);
@@ -139,11 +169,15 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 	return show(task, id, complaint);
 }
 
-ADMIN_COMMAND(member_add_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(member_add_run)(struct admin *admin, const struct options *options,
+                              struct complaint *complaint)
 {
 	if (options->address)
 		return run_task(admin, options, add, complaint);
-	return complain(complaint, ERR_CONFIG, "member add: --address HOST[:PORT] is missing; give the address at which the other nodes reach %s", options->operand);
+	return complain(complaint, ERR_CONFIG,
+	                "member add: --address HOST[:PORT] is missing; give the address at which "
+	                "the other nodes reach %s",
+	                options->operand);
 }
 
 /* Of a member that was invited, or has a new token. */
@@ -155,7 +189,10 @@ static enum err admit(struct member_task *task, struct complaint *complaint)
 		return err;
 	const Craton__Member *member = member_find(task->list->member_list, name);
 	if (!member || member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED)
-		return complain(complaint, ERR_NOT_FOUND, "%s is not a member of the cluster; add it with `craton member add %s --address HOST:PORT`", name, name);
+		return complain(complaint, ERR_NOT_FOUND,
+		                "%s is not a member of the cluster; add it with `craton member add "
+		                "%s --address HOST:PORT`",
+		                name, name);
 	err = member_admit(task, name, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -163,11 +200,13 @@ static enum err admit(struct member_task *task, struct complaint *complaint)
 		return await_and_show(task, MEMBER_JOINS, member->id, complaint);
 	if (task->options->json)
 		return show(task, member->id, complaint);
-	printf("%s: its token %s the domain's keys; start its cratond\n", name, task->was_enrolled ? "had" : "has");
+	printf("%s: its token %s the domain's keys; start its cratond\n", name,
+	       task->was_enrolled ? "had" : "has");
 	return ERR_OK;
 }
 
-ADMIN_COMMAND(member_admit_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(member_admit_run)(struct admin *admin, const struct options *options,
+                                struct complaint *complaint)
 {
 	return run_task(admin, options, admit, complaint);
 }
@@ -181,7 +220,8 @@ static enum err promote(struct member_task *task, struct complaint *complaint)
 	return err == ERR_OK ? await_and_show(task, MEMBER_JOINS, id, complaint) : err;
 }
 
-ADMIN_COMMAND(member_promote_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(member_promote_run)(struct admin *admin, const struct options *options,
+                                  struct complaint *complaint)
 {
 	return run_task(admin, options, promote, complaint);
 }
@@ -192,7 +232,8 @@ static enum err move(struct member_task *task, struct complaint *complaint)
 	uint64_t id = 0;
 	body.name = (char *)(uintptr_t)task->options->operand;
 	body.address = (char *)(uintptr_t)task->options->address;
-	enum err err = move_check(task->admin, task->options->operand, task->options->address, task->options->force, complaint);
+	enum err err = move_check(task->admin, task->options->operand, task->options->address,
+	                          task->options->force, complaint);
 	if (err == ERR_OK)
 		err = change(task, REQUEST_FOR(member_move, &body), &id, complaint);
 	if (err == ERR_OK)
@@ -203,11 +244,15 @@ static enum err move(struct member_task *task, struct complaint *complaint)
 	return err;
 }
 
-ADMIN_COMMAND(member_move_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(member_move_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
 {
 	if (options->address)
 		return run_task(admin, options, move, complaint);
-	return complain(complaint, ERR_CONFIG, "member move: --address HOST:PORT is missing; give the new [raft] listen address of %s", options->operand);
+	return complain(complaint, ERR_CONFIG,
+	                "member move: --address HOST:PORT is missing; give the new [raft] listen "
+	                "address of %s",
+	                options->operand);
 }
 
 /* Warns if no other member's token opens some kind of key that this member's token opens. */
@@ -216,17 +261,24 @@ static void member_removal_check(struct member_task *task, const char *name)
 	Craton__Reply *reply = NULL;
 	struct complaint why = { "" };
 	if (admin_read(task->admin, REQUEST_FOR(status, NULL), &reply, &why) != ERR_OK) {
-		fprintf(stderr, "craton: warning: it is not known whether other tokens open all keys that the token of %s opens: %s\n", name, why.text);
+		fprintf(stderr,
+		        "craton: warning: it is not known whether other tokens open all keys that "
+		        "the token of %s opens: %s\n",
+		        name, why.text);
 		return;
 	}
 	for (size_t i = 0; i < reply->status->n_tokens; i++) {
 		const Craton__MemberToken *token = reply->status->tokens[i];
 		if (strcmp(token->node, name) != 0 || !token->n_sole_kinds)
 			continue;
-		fprintf(stderr, "craton: warning: %s has the last token in the cluster that is known to open keys of type ", name);
+		fprintf(stderr,
+		        "craton: warning: %s has the last token in the cluster that is known to "
+		        "open keys of type ",
+		        name);
 		for (size_t j = 0; j < token->n_sole_kinds; j++)
 			fprintf(stderr, "%s%s", j ? ", " : "", token->sole_kinds[j]);
-		fprintf(stderr, ". Without it, such keys cannot be used. Keep this token until another one passes `cratond -c FILE domain show BACKUP`.\n");
+		fprintf(stderr, ". Without it, such keys cannot be used. Keep this token until "
+		                "another one passes `cratond -c FILE domain show BACKUP`.\n");
 	}
 	reply_free(reply);
 }
@@ -235,17 +287,24 @@ static void member_removal_advise(const Craton__Member *member)
 {
 	const char *name = member->name;
 	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !member->is_witness)
-		fprintf(stderr, "craton: the token of %s keeps the domain keys, and with its PIN opens every backup: erase it, unless it joins again or becomes a spare\n",
+		fprintf(stderr,
+		        "craton: the token of %s keeps the domain keys, and with its PIN opens "
+		        "every backup: erase it, unless it joins again or becomes a spare\n",
 		        name);
 	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED && !member->is_revoked)
-		fprintf(stderr, "craton: the certificate of %s stays valid; if its host was lost or captured, run `craton certificate revoke node:%s`\n", name, name);
+		fprintf(stderr,
+		        "craton: the certificate of %s stays valid; if its host was lost or "
+		        "captured, run `craton certificate revoke node:%s`\n",
+		        name, name);
 }
 
 static enum err confirm_removal(const Craton__Member *member, struct complaint *complaint)
 {
 	char question[512];
-	snprintf(question, sizeof question, "Node %.64s (id %" PRIu64 ", %.256s) leaves the cluster for good. Remove it? (yes/no)", member->name, member->id,
-	         member->address);
+	snprintf(question, sizeof question,
+	         "Node %.64s (id %" PRIu64
+	         ", %.256s) leaves the cluster for good. Remove it? (yes/no)",
+	         member->name, member->id, member->address);
 	return prompt_yes(question, complaint);
 }
 
@@ -259,7 +318,9 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 		return err;
 	const Craton__Member *member = member_find(task->list->member_list, name);
 	if (!member)
-		return complain(complaint, ERR_NOT_FOUND, "the cluster has no member %s; `craton member list` shows all", name);
+		return complain(complaint, ERR_NOT_FOUND,
+		                "the cluster has no member %s; `craton member list` shows all",
+		                name);
 	uint64_t id = member->id;
 	bool is_present = member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 	if (is_present)
@@ -278,7 +339,8 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;
 }
 
-ADMIN_COMMAND(member_remove_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(member_remove_run)(struct admin *admin, const struct options *options,
+                                 struct complaint *complaint)
 {
 	return run_task(admin, options, remove_member, complaint);
 }
@@ -313,7 +375,8 @@ static enum err list(struct member_task *task, struct complaint *complaint)
 	return ERR_OK;
 }
 
-ADMIN_COMMAND(member_list_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(member_list_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
 {
 	return run_task(admin, options, list, complaint);
 }

@@ -1,4 +1,5 @@
-/* Keeps the [member NAME] sections of the authority folder's admin.conf current. Other settings files are the operator's. */
+/* Keeps the [member NAME] sections of the authority folder's admin.conf current. Other settings
+ * files are the operator's. */
 #include "base/config/config_edit.h"
 #include "cli/member/member.h"
 #include "pki/authority.h"
@@ -7,7 +8,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define ADVERTISED_WITHIN_MS 5000 /* a new member records its address for applications once it serves */
+/* a new member records its address for applications once it serves */
+#define ADVERTISED_WITHIN_MS 5000
 #define LOOK_EVERY_MS 100
 #define SECTION_SIZE (IDENTITY_NAME_MAX + 8)
 
@@ -16,7 +18,8 @@ static bool is_file_in(const char *path, const char *folder, const char *name)
 	char other[PATH_MAX + 16];
 	struct stat a, b;
 	snprintf(other, sizeof other, "%s/%s", folder, name);
-	return stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+	return stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
+	       a.st_ino == b.st_ino;
 }
 
 /* `craton dev` has another layout, and writes its admin.conf itself. */
@@ -25,8 +28,10 @@ static bool is_maintained(const struct member_task *task)
 	const struct client_config *config = &task->admin->config;
 	struct authority_files files;
 	struct complaint ignored;
-	return config->certificate_file && authority_find(task->options->authority, config->file, &files, &ignored) == ERR_OK &&
-	       is_file_in(config->file, files.folder, "admin.conf") && is_file_in(files.certificates, files.folder, "authority.pem");
+	return config->certificate_file &&
+	       authority_find(task->options->authority, config->file, &files, &ignored) == ERR_OK &&
+	       is_file_in(config->file, files.folder, "admin.conf") &&
+	       is_file_in(files.certificates, files.folder, "authority.pem");
 }
 
 /* NULL unless the file lists it. */
@@ -42,17 +47,22 @@ static void write_member(const struct member_task *task, const char *name, const
 	char section[SECTION_SIZE];
 	struct complaint why = { "" };
 	snprintf(section, sizeof section, "member %s", name);
-	enum err err = address ? config_set(file, section, "address", address, "address", &why) : config_remove_section(file, section, "address", &why);
+	enum err err = address ? config_set(file, section, "address", address, "address", &why)
+	                       : config_remove_section(file, section, "address", &why);
 	if (err != ERR_OK)
 		fprintf(stderr, "craton: warning: %s; update [%s] there\n", why.text, section);
 }
 
-static bool fetch_client_address(struct member_task *task, const char *name, char text[ADDRESS_TEXT_SIZE])
+static bool fetch_client_address(struct member_task *task, const char *name,
+                                 char text[ADDRESS_TEXT_SIZE])
 {
 	struct complaint ignored;
 	struct address address;
-	const Craton__Member *member = member_list_fetch(task, &ignored) == ERR_OK ? member_find(task->list->member_list, name) : NULL;
-	bool is_known = member && address_parse(&address, member->client_address, NULL) == ERR_OK && !address.is_unix;
+	const Craton__Member *member = member_list_fetch(task, &ignored) == ERR_OK
+	                                       ? member_find(task->list->member_list, name)
+	                                       : NULL;
+	bool is_known = member && address_parse(&address, member->client_address, NULL) == ERR_OK &&
+	                !address.is_unix;
 	if (is_known)
 		address_text(&address, text);
 	return is_known;
@@ -63,14 +73,19 @@ void member_settings_add(struct member_task *task, const char *name)
 	char address[ADDRESS_TEXT_SIZE];
 	if (!is_maintained(task) || find_listed(task, name))
 		return;
-	for (deadline_ms deadline = deadline_in(ADVERTISED_WITHIN_MS); !deadline_passed(deadline); poll(NULL, 0, LOOK_EVERY_MS)) {
+	for (deadline_ms deadline = deadline_in(ADVERTISED_WITHIN_MS); !deadline_passed(deadline);
+	     poll(NULL, 0, LOOK_EVERY_MS)) {
 		if (!fetch_client_address(task, name, address))
 			continue;
-		if (!member_find(task->list->member_list, name)->is_witness) /* a library may be given this file; craton learns the address from the cluster */
+		/* a library may be given this file; craton learns the address from the cluster */
+		if (!member_find(task->list->member_list, name)->is_witness)
 			write_member(task, name, address);
 		return;
 	}
-	fprintf(stderr, "craton: warning: %s has named no address for applications ([listen] advertise), so %s does not list it\n", name, task->admin->config.file);
+	fprintf(stderr,
+	        "craton: warning: %s has named no address for applications ([listen] advertise), "
+	        "so %s does not list it\n",
+	        name, task->admin->config.file);
 }
 
 void member_settings_move(struct member_task *task, const char *name, const char *peer_address)
@@ -80,7 +95,8 @@ void member_settings_move(struct member_task *task, const char *name, const char
 	struct complaint ignored;
 	struct address address;
 	char text[ADDRESS_TEXT_SIZE];
-	if (!member || member->address.is_unix || address_parse(&address, peer_address, NULL) != ERR_OK)
+	if (!member || member->address.is_unix ||
+	    address_parse(&address, peer_address, NULL) != ERR_OK)
 		return;
 	if (admin_connect(task->admin, member, &connection, &ignored) == ERR_OK) {
 		admin_disconnect(&connection);
@@ -94,6 +110,7 @@ void member_settings_move(struct member_task *task, const char *name, const char
 /* The file needs one member, from which the others are learned. */
 void member_settings_remove(struct member_task *task, const char *name)
 {
-	if (is_maintained(task) && find_listed(task, name) && task->admin->config.member_count - task->admin->learned_count > 1)
+	if (is_maintained(task) && find_listed(task, name) &&
+	    task->admin->config.member_count - task->admin->learned_count > 1)
 		write_member(task, name, NULL);
 }

@@ -9,7 +9,8 @@
 
 /* ---- the list */
 
-static enum err take_page(struct removed_slots *slots, Craton__SlotListReply *page, struct complaint *complaint)
+static enum err take_page(struct removed_slots *slots, Craton__SlotListReply *page,
+                          struct complaint *complaint)
 {
 	if (!ARRAY_RESERVE(slots->list, slots->count + page->n_destroyed + 1))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -19,7 +20,8 @@ static enum err take_page(struct removed_slots *slots, Craton__SlotListReply *pa
 	return ERR_OK;
 }
 
-static enum err fetch_pages(struct admin *admin, struct removed_slots *out, struct complaint *complaint)
+static enum err fetch_pages(struct admin *admin, struct removed_slots *out,
+                            struct complaint *complaint)
 {
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
 	enum err err;
@@ -34,7 +36,8 @@ static enum err fetch_pages(struct admin *admin, struct removed_slots *out, stru
 	return err;
 }
 
-enum err removed_slots_run(struct admin *admin, const struct options *options, removed_slots_action *act, struct complaint *complaint)
+enum err removed_slots_run(struct admin *admin, const struct options *options,
+                           removed_slots_action *act, struct complaint *complaint)
 {
 	struct removed_slots slots = { .count = 0 };
 	enum err err = fetch_pages(admin, &slots, complaint);
@@ -57,7 +60,8 @@ static const char *name_cause(const Craton__Destroyed *slot)
 	return slot->is_removed ? "removed" : "initialised";
 }
 
-/* The first column is no number, so that a script does not take a row for that of a slot that exists. */
+/* The first column is no number, so that a script does not take a row for that of a slot that
+ * exists. */
 void removed_slots_print(FILE *out, const struct removed_slots *slots, const char *name)
 {
 	struct table table;
@@ -103,12 +107,15 @@ static bool has_number(const Craton__Destroyed *slot, const char *number)
 	return strcmp(text, number) == 0;
 }
 
-static const Craton__Destroyed *choose_slot(const struct removed_slots *slots, const struct options *options, struct complaint *complaint)
+static const Craton__Destroyed *choose_slot(const struct removed_slots *slots,
+                                            const struct options *options,
+                                            struct complaint *complaint)
 {
 	const Craton__Destroyed *found = NULL;
 	size_t count = 0;
 	for (size_t i = 0; i < slots->count; i++) {
-		if (removed_slot_is_named(slots->list[i], options->operand) && (!options->number || has_number(slots->list[i], options->number))) {
+		if (removed_slot_is_named(slots->list[i], options->operand) &&
+		    (!options->number || has_number(slots->list[i], options->number))) {
 			found = slots->list[i];
 			count++;
 		}
@@ -117,19 +124,29 @@ static const Craton__Destroyed *choose_slot(const struct removed_slots *slots, c
 		return found;
 	if (count) {
 		removed_slots_print(stderr, slots, options->operand);
-		complain(complaint, ERR_CONFIG, "%s names %zu slots that can be undeleted; choose one with --number", options->operand, count);
+		complain(complaint, ERR_CONFIG,
+		         "%s names %zu slots that can be undeleted; choose one with --number",
+		         options->operand, count);
 	} else {
-		complain(complaint, ERR_NOT_FOUND, "no removed slot %s is kept%s; `craton slot list` shows those that are, `craton status` the grace period",
+		complain(complaint, ERR_NOT_FOUND,
+		         "no removed slot %s is kept%s; `craton slot list` shows those that are, "
+		         "`craton status` the grace period",
 		         options->operand, options->number ? " under that number" : "");
 	}
 	return NULL;
 }
 
-static enum err refuse_used_id(const Craton__Destroyed *slot, const Craton__SlotInfo *user, struct complaint *complaint)
+static enum err refuse_used_id(const Craton__Destroyed *slot, const Craton__SlotInfo *user,
+                               struct complaint *complaint)
 {
-	return complain(complaint, ERR_REFUSED, "slot %" PRIu32 " is in use as \"%s\", and its earlier keys can come back only in its place. Run `craton slot remove %"
-	                PRIu32 "` (%s), then `craton slot undelete %" PRIu32 " --number %" PRIu64 "`", slot->slot, user->label, slot->slot,
-	                user->keep_destroyed_ms ? "its present keys are then kept in their turn" : "its present keys are then lost, because keep-destroyed is off",
+	return complain(complaint, ERR_REFUSED,
+	                "slot %" PRIu32 " is in use as \"%s\", and its earlier keys can come back "
+	                "only in its place. Run `craton slot remove %" PRIu32
+	                "` (%s), then `craton slot undelete %" PRIu32 " --number %" PRIu64 "`",
+	                slot->slot, user->label, slot->slot,
+	                user->keep_destroyed_ms
+	                        ? "its present keys are then kept in their turn"
+	                        : "its present keys are then lost, because keep-destroyed is off",
 	                slot->slot, slot->number);
 }
 
@@ -137,9 +154,13 @@ static void print_result(const Craton__Destroyed *slot, struct admin *admin)
 {
 	Craton__Reply *reply = NULL;
 	char who[4096];
-	printf("Slot %" PRIu32 " is back with %" PRIu64 " object%s and its PINs. Applications must log in again.\n", slot->slot, slot->objects, slot->objects == 1 ? "" : "s");
+	printf("Slot %" PRIu32 " is back with %" PRIu64
+	       " object%s and its PINs. Applications must log in again.\n",
+	       slot->slot, slot->objects, slot->objects == 1 ? "" : "s");
 	slot_put_result(admin, slot->slot);
-	const Craton__SlotInfo *info = slots_fetch(admin, &reply, NULL) == ERR_OK ? slot_with_id(reply->slot_list, slot->slot) : NULL;
+	const Craton__SlotInfo *info = slots_fetch(admin, &reply, NULL) == ERR_OK
+	                                       ? slot_with_id(reply->slot_list, slot->slot)
+	                                       : NULL;
 	if (info) {
 		who_print(info, who, sizeof who);
 		printf("Label: %s\nAccess: %s\n", info->label, who);
@@ -147,7 +168,8 @@ static void print_result(const Craton__Destroyed *slot, struct admin *admin)
 	reply_free(reply);
 }
 
-static enum err undelete_slot(struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
+static enum err undelete_slot(struct admin *admin, const struct options *options,
+                              const struct removed_slots *slots, struct complaint *complaint)
 {
 	Craton__Undelete body = CRATON__UNDELETE__INIT;
 	const Craton__Destroyed *slot = choose_slot(slots, options, complaint);
@@ -169,7 +191,8 @@ static enum err undelete_slot(struct admin *admin, const struct options *options
 	return err;
 }
 
-ADMIN_COMMAND(slot_undelete_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(slot_undelete_run)(struct admin *admin, const struct options *options,
+                                 struct complaint *complaint)
 {
 	return removed_slots_run(admin, options, undelete_slot, complaint);
 }

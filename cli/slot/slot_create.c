@@ -1,4 +1,5 @@
-/* craton slot create. A command that is repeated finds its slot again. Labels need not be unique, so a script that runs it twice to its end gets two. */
+/* craton slot create. A command that is repeated finds its slot again. Labels need not be unique,
+ * so a script that runs it twice to its end gets two. */
 #include "base/crypto/digest.h"
 #include "base/terminal/prompt.h"
 #include "base/text/format.h"
@@ -21,14 +22,18 @@
 static enum err check_label(const char *label, struct complaint *complaint)
 {
 	if (strlen(label) > LABEL_SIZE_MAX)
-		return complain(complaint, ERR_CONFIG, "the label is longer than %d bytes: %s", LABEL_SIZE_MAX, label);
+		return complain(complaint, ERR_CONFIG, "the label is longer than %d bytes: %s",
+		                LABEL_SIZE_MAX, label);
 	for (const char *at = label; *at; at++)
 		if (iscntrl((unsigned char)*at))
-			return complain(complaint, ERR_CONFIG, "the label has a control character in it");
+			return complain(complaint, ERR_CONFIG,
+			                "the label has a control character in it");
 	return ERR_OK;
 }
 
-static enum err send_creation(struct admin *admin, const struct new_slot *slot, struct id request_id, Craton__Reply **out, struct complaint *complaint)
+static enum err send_creation(struct admin *admin, const struct new_slot *slot,
+                              struct id request_id, Craton__Reply **out,
+                              struct complaint *complaint)
 {
 	Craton__SlotCreate body = CRATON__SLOT_CREATE__INIT;
 	Craton__Request *request = REQUEST_FOR(slot_create, &body);
@@ -42,7 +47,8 @@ static enum err send_creation(struct admin *admin, const struct new_slot *slot, 
 	return admin_mutate(admin, request, out, complaint);
 }
 
-enum err slot_create(struct admin *admin, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint)
+enum err slot_create(struct admin *admin, const struct new_slot *slot, Craton__Reply **out,
+                     struct complaint *complaint)
 {
 	enum err err = check_label(slot->label, complaint);
 	return err == ERR_OK ? send_creation(admin, slot, id_random(), out, complaint) : err;
@@ -63,8 +69,10 @@ static void open_pending(const char *conf, const char *label, struct pending_cre
 	struct id id;
 	sha256(&(struct bytes){ label, strlen(label) }, 1, hash);
 	*out = (struct pending_creation){ .fd = -1, .request_id = id_random() };
-	if (snprintf(out->path, sizeof out->path, "%s.slot-%s", conf, hex_format(hash, 8).text) < PATH_MAX)
-		out->fd = open(out->path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
+	if (snprintf(out->path, sizeof out->path, "%s.slot-%s", conf, hex_format(hash, 8).text) <
+	    PATH_MAX)
+		out->fd = open(out->path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC,
+		               0600);
 	if (out->fd < 0)
 		return;
 	if (flock(out->fd, LOCK_EX | LOCK_NB) != 0) {
@@ -103,16 +111,20 @@ static bool ask_yes_or_no(const char *question)
 	return false;
 }
 
-/* A job in the background, or one whose output a script reads, is not asked. Nor is the administrator of a cluster that has no limits yet. */
+/* A job in the background, or one whose output a script reads, is not asked. Nor is the
+ * administrator of a cluster that has no limits yet. */
 static void offer_limits(struct admin *admin, Craton__SlotSet *limits)
 {
 	char question[96];
 	struct complaint unheeded;
-	if (tcgetpgrp(STDIN_FILENO) != getpgrp() || !isatty(STDOUT_FILENO) || slots_require_level(admin, QUOTA_LEVEL, "", &unheeded) != ERR_OK)
+	if (tcgetpgrp(STDIN_FILENO) != getpgrp() || !isatty(STDOUT_FILENO) ||
+	    slots_require_level(admin, QUOTA_LEVEL, "", &unheeded) != ERR_OK)
 		return;
-	if (!limits->sets_requires_login && ask_yes_or_no("Require a login to create, change or destroy objects? [yes]:"))
+	if (!limits->sets_requires_login &&
+	    ask_yes_or_no("Require a login to create, change or destroy objects? [yes]:"))
 		limits->sets_requires_login = limits->requires_login = true;
-	snprintf(question, sizeof question, "Set a quota of %d objects and %d MiB? [yes]:", OFFERED_OBJECTS, OFFERED_MIB);
+	snprintf(question, sizeof question,
+	         "Set a quota of %d objects and %d MiB? [yes]:", OFFERED_OBJECTS, OFFERED_MIB);
 	if (limits->sets_objects_max || limits->sets_bytes_max || !ask_yes_or_no(question))
 		return;
 	limits->sets_objects_max = limits->sets_bytes_max = true;
@@ -126,7 +138,8 @@ static const Craton__SlotInfo *find_newest(const Craton__SlotListReply *list, co
 {
 	const Craton__SlotInfo *found = NULL;
 	for (size_t i = 0; i < list->n_list; i++)
-		if (strcmp(list->list[i]->label, label) == 0 && (!found || list->list[i]->slot > found->slot))
+		if (strcmp(list->list[i]->label, label) == 0 &&
+		    (!found || list->list[i]->slot > found->slot))
 			found = list->list[i];
 	return found;
 }
@@ -136,42 +149,62 @@ static bool admits_all(const Craton__SlotInfo *slot, const struct who *who)
 {
 	for (size_t i = 0; i < who->count; i++) {
 		enum rights wanted = access_entry_get_rights(who->names[i]);
-		if (wanted == RIGHTS_NONE ? !slot_lists(slot, who->names[i]) : slot_get_rights(slot, who->names[i]) != wanted || !slot->n_allowed)
+		if (wanted == RIGHTS_NONE
+		            ? !slot_lists(slot, who->names[i])
+		            : slot_get_rights(slot, who->names[i]) != wanted || !slot->n_allowed)
 			return false;
 	}
 	return true;
 }
 
-static enum err complete_slot(struct admin *admin, const struct new_slot *slot, uint32_t id, const char *serial, struct complaint *complaint)
+static enum err complete_slot(struct admin *admin, const struct new_slot *slot, uint32_t id,
+                              const char *serial, struct complaint *complaint)
 {
 	Craton__SlotSet body = slot->limits;
 	struct complaint cause;
 	body.slot = id;
-	enum err err = slot_sets_limits(&body) ? admin_mutate_retrying(admin, REQUEST_FOR(slot_set, &body), NULL, &cause) : ERR_OK;
+	enum err err = slot_sets_limits(&body)
+	                       ? admin_mutate_retrying(admin, REQUEST_FOR(slot_set, &body), NULL,
+	                                               &cause)
+	                       : ERR_OK;
 	if (err != ERR_OK)
-		return complain(complaint, err, "slot %" PRIu32 " exists, but its limits may not be set: %s; `craton slot set` sets them", id, cause.text);
+		return complain(
+			complaint, err,
+			"slot %" PRIu32
+			" exists, but its limits may not be set: %s; `craton slot set` sets them",
+			id, cause.text);
 	printf("slot %" PRIu32 " serial %s\n", id, serial);
 	fflush(stdout);
 	slot_put_result(admin, id);
 	json_put_text(json_result(), "label", slot->label);
 	json_put_text(json_result(), "serial", serial);
-	return json_result_print() ? ERR_OK : complain(complaint, ERR_IO, "run the command again; it makes no second slot");
+	return json_result_print() ? ERR_OK
+	                           : complain(complaint, ERR_IO,
+	                                      "run the command again; it makes no second slot");
 }
 
-static enum err confirm_existing(struct admin *admin, const Craton__SlotInfo *existing, const struct new_slot *slot, struct complaint *complaint)
+static enum err confirm_existing(struct admin *admin, const Craton__SlotInfo *existing,
+                                 const struct new_slot *slot, struct complaint *complaint)
 {
 	struct complaint why = { "its access list is different" };
-	enum err err = admits_all(existing, &slot->who) ? slot_pin_verify(admin, existing, CRATON__ROLE__ROLE_USER, slot->pin, &why) : ERR_REFUSED;
+	enum err err = admits_all(existing, &slot->who)
+	                       ? slot_pin_verify(admin, existing, CRATON__ROLE__ROLE_USER,
+	                                         slot->pin, &why)
+	                       : ERR_REFUSED;
 	if (err == ERR_OK)
 		err = slot_pin_verify(admin, existing, CRATON__ROLE__ROLE_SO, slot->so_pin, &why);
 	if (err != ERR_OK)
-		return complain(complaint, err, "slot %" PRIu32 " has the label %s already, and was left as it is (%s). Choose another label, or change that "
-		                "slot with `craton slot pin` or `craton slot access`", existing->slot, slot->label, why.text);
+		return complain(complaint, err,
+		                "slot %" PRIu32 " has the label %s already, and was left as it is "
+		                "(%s). Choose another label, or change that "
+		                "slot with `craton slot pin` or `craton slot access`",
+		                existing->slot, slot->label, why.text);
 	return complete_slot(admin, slot, existing->slot, existing->serial, complaint);
 }
 
 /* ERR_NOT_FOUND: no slot has the label. */
-static enum err find_existing(struct admin *admin, const struct new_slot *slot, struct complaint *complaint)
+static enum err find_existing(struct admin *admin, const struct new_slot *slot,
+                              struct complaint *complaint)
 {
 	Craton__Reply *list = NULL;
 	enum err err = slots_fetch(admin, &list, complaint);
@@ -179,7 +212,10 @@ static enum err find_existing(struct admin *admin, const struct new_slot *slot, 
 		return err;
 	const Craton__SlotInfo *existing = find_newest(list->slot_list, slot->label);
 	err = existing ? confirm_existing(admin, existing, slot, complaint)
-	               : complain(complaint, ERR_NOT_FOUND, "the slot %s was removed or renamed during this command; run it again", slot->label);
+	               : complain(complaint, ERR_NOT_FOUND,
+	                          "the slot %s was removed or renamed during this command; run it "
+	                          "again",
+	                          slot->label);
 	reply_free(list);
 	return err;
 }
@@ -191,15 +227,23 @@ static void warn_of_twin(struct admin *admin, const char *label)
 {
 	Craton__Reply *list = NULL;
 	admin->needs_current = false;
-	const Craton__SlotInfo *twin = slots_fetch(admin, &list, NULL) == ERR_OK ? find_newest(list->slot_list, label) : NULL;
+	const Craton__SlotInfo *twin = slots_fetch(admin, &list, NULL) == ERR_OK
+	                                       ? find_newest(list->slot_list, label)
+	                                       : NULL;
 	admin->needs_current = true;
 	if (twin)
-		fprintf(stderr, "craton: warning: slot %" PRIu32 " has the label %s too; an application that sees both must name its slot by id\n", twin->slot, label);
+		fprintf(stderr,
+		        "craton: warning: slot %" PRIu32
+		        " has the label %s too; an application that sees both must name its slot "
+		        "by id\n",
+		        twin->slot, label);
 	reply_free(list);
 }
 
-/* A resumed request may have been applied with the earlier command's PINs, and its slot may have been removed since. */
-static enum err create_once(struct admin *admin, const struct new_slot *slot, const struct pending_creation *pending, struct complaint *complaint)
+/* A resumed request may have been applied with the earlier command's PINs, and its slot may have
+ * been removed since. */
+static enum err create_once(struct admin *admin, const struct new_slot *slot,
+                            const struct pending_creation *pending, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = send_creation(admin, slot, pending->request_id, &reply, complaint);
@@ -208,13 +252,15 @@ static enum err create_once(struct admin *admin, const struct new_slot *slot, co
 	if (err == ERR_OK && pending->is_resumed)
 		err = find_existing(admin, slot, complaint);
 	else if (err == ERR_OK)
-		err = complete_slot(admin, slot, reply->slot_create->slot, reply->slot_create->serial, complaint);
+		err = complete_slot(admin, slot, reply->slot_create->slot,
+		                    reply->slot_create->serial, complaint);
 	reply_free(reply);
 	return err;
 }
 
 /* A slot that an earlier command has completed may be in use, so it gets no offer of limits. */
-static enum err create_or_find(struct admin *admin, struct new_slot *slot, bool is_interactive, struct complaint *complaint)
+static enum err create_or_find(struct admin *admin, struct new_slot *slot, bool is_interactive,
+                               struct complaint *complaint)
 {
 	struct pending_creation pending;
 	enum err err = ERR_NOT_FOUND;
@@ -236,9 +282,11 @@ static enum err create_or_find(struct admin *admin, struct new_slot *slot, bool 
 	return err;
 }
 
-static enum err read_pins_and_create(struct admin *admin, const struct options *options, struct new_slot *slot, struct complaint *complaint)
+static enum err read_pins_and_create(struct admin *admin, const struct options *options,
+                                     struct new_slot *slot, struct complaint *complaint)
 {
-	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN", "PIN of the security officer" };
+	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN",
+		                       "PIN of the security officer" };
 	const struct pin_origin user = { options->pin_file, "CRATON_PIN", "PIN of the user" };
 	struct secret *so_pin = NULL, *pin = NULL;
 	enum err err = slot_pin_read_new(&so, &so_pin, complaint);
@@ -247,7 +295,10 @@ static enum err read_pins_and_create(struct admin *admin, const struct options *
 	slot->so_pin = so_pin;
 	slot->pin = pin;
 	if (err == ERR_OK)
-		err = create_or_find(admin, slot, slot_pin_is_typed(&so) || slot_pin_is_typed(&user) || isatty(STDOUT_FILENO), complaint);
+		err = create_or_find(admin, slot,
+		                     slot_pin_is_typed(&so) || slot_pin_is_typed(&user) ||
+		                             isatty(STDOUT_FILENO),
+		                     complaint);
 	secret_destroy(pin);
 	secret_destroy(so_pin);
 	return err;
@@ -255,15 +306,20 @@ static enum err read_pins_and_create(struct admin *admin, const struct options *
 
 static enum err prompt_label(char *label, size_t size, struct complaint *complaint)
 {
-	if (isatty(STDIN_FILENO) && prompt_line("Label of the slot:", label, size, NULL) == ERR_OK && *label)
+	if (isatty(STDIN_FILENO) &&
+	    prompt_line("Label of the slot:", label, size, NULL) == ERR_OK && *label)
 		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "slot create: --label TEXT is missing; give the token label that applications will see");
+	return complain(complaint, ERR_CONFIG,
+	                "slot create: --label TEXT is missing; give the token label that "
+	                "applications will see");
 }
 
-ADMIN_COMMAND(slot_create_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(slot_create_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
 {
 	char typed[4 * LABEL_SIZE_MAX] = "";
-	struct new_slot slot = { .label = options->label ? options->label : typed, .limits = CRATON__SLOT_SET__INIT };
+	struct new_slot slot = { .label = options->label ? options->label : typed,
+		                 .limits = CRATON__SLOT_SET__INIT };
 	enum err err = who_parse(options->allow, &slot.who, complaint);
 	if (err == ERR_OK)
 		err = slot_parse_limits(options, &slot.limits, complaint);

@@ -17,29 +17,41 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	for (char *name; (name = strsep(&rest, ","));) {
 		if (who->count == WHO_MAX)
-			return complain(complaint, ERR_CONFIG, "--allow: more than %d names", WHO_MAX);
+			return complain(complaint, ERR_CONFIG, "--allow: more than %d names",
+			                WHO_MAX);
 		if (strchr(name, '=') && access_entry_get_rights(name) == RIGHTS_NONE)
-			return complain(complaint, ERR_CONFIG, "--allow \"%s\": the rights after = are all, use or sign", name);
+			return complain(complaint, ERR_CONFIG,
+			                "--allow \"%s\": the rights after = are all, use or sign",
+			                name);
 		if (strncmp(name, "everyone=", strlen("everyone=")) == 0)
-			return complain(complaint, ERR_CONFIG, "--allow %s: an open slot gives every client all rights; name the clients instead", name);
+			return complain(complaint, ERR_CONFIG,
+			                "--allow %s: an open slot gives every client all rights; "
+			                "name the clients instead",
+			                name);
 		who->names[who->count++] = name;
 	}
 	return ERR_OK;
 }
 
-enum err slots_require_level(struct admin *admin, uint32_t level, const char *subject, struct complaint *complaint)
+enum err slots_require_level(struct admin *admin, uint32_t level, const char *subject,
+                             struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = admin_read_retrying(admin, REQUEST_FOR(status, NULL), &reply, complaint);
 	if (err == ERR_OK && reply->status->level < level)
-		err = complain(complaint, ERR_REFUSED, "%s need a cluster upgrade that is not finished: upgrade every node, then run `craton cluster upgrade`", subject);
+		err = complain(complaint, ERR_REFUSED,
+		               "%s need a cluster upgrade that is not finished: upgrade every "
+		               "node, then run `craton cluster upgrade`",
+		               subject);
 	reply_free(reply);
 	return err;
 }
 
 enum err who_require_level(struct admin *admin, const struct who *who, struct complaint *complaint)
 {
-	return access_list_names_rights(who->names, who->count) ? slots_require_level(admin, RIGHTS_LEVEL, "rights of clients", complaint) : ERR_OK;
+	return access_list_names_rights(who->names, who->count)
+	               ? slots_require_level(admin, RIGHTS_LEVEL, "rights of clients", complaint)
+	               : ERR_OK;
 }
 
 enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
@@ -62,20 +74,25 @@ bool slot_is_named(uint32_t slot, const char *label, const char *name)
 	return strcmp(strspn(name, "0123456789") == strlen(name) ? id : label, name) == 0;
 }
 
-const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name, struct complaint *complaint)
+const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name,
+                                   struct complaint *complaint)
 {
 	const Craton__SlotInfo *found = NULL;
 	for (size_t i = 0; i < list->n_list; i++) {
 		if (!slot_is_named(list->list[i]->slot, list->list[i]->label, name))
 			continue;
 		if (found) {
-			complain(complaint, ERR_NOT_FOUND, "several slots have the label %s; use the id that `craton slot list` shows", name);
+			complain(complaint, ERR_NOT_FOUND,
+			         "several slots have the label %s; use the id that `craton slot "
+			         "list` shows",
+			         name);
 			return NULL;
 		}
 		found = list->list[i];
 	}
 	if (!found)
-		complain(complaint, ERR_NOT_FOUND, "there is no slot %s; `craton slot list` shows all", name);
+		complain(complaint, ERR_NOT_FOUND,
+		         "there is no slot %s; `craton slot list` shows all", name);
 	return found;
 }
 
@@ -105,10 +122,14 @@ enum rights slot_get_rights(const Craton__SlotInfo *slot, const char *entry)
 void who_print(const Craton__SlotInfo *slot, char *text, size_t size)
 {
 	bool is_closed = slot->n_allowed == 1 && strcmp(slot->allowed[0], ACCESS_LIST_NONE) == 0;
-	size_t used = (size_t)snprintf(text, size, "%s", is_closed ? "none" : slot->n_allowed ? "" : "everyone");
+	size_t used = (size_t)snprintf(text, size, "%s",
+	                               is_closed         ? "none"
+	                               : slot->n_allowed ? ""
+	                                                 : "everyone");
 	for (size_t i = 0; !is_closed && i < slot->n_allowed && used < size; i++) {
 		bool has_all = get_listed_rights(slot, i) == RIGHTS_ALL;
-		used += (size_t)snprintf(text + used, size - used, "%s%s%s%s", i ? "," : "", slot->allowed[i], has_all ? "" : "=",
+		used += (size_t)snprintf(text + used, size - used, "%s%s%s%s", i ? "," : "",
+		                         slot->allowed[i], has_all ? "" : "=",
 		                         has_all ? "" : rights_name(get_listed_rights(slot, i)));
 	}
 	if (used >= size)
@@ -142,7 +163,8 @@ static void put_rights(json_t *object, const Craton__SlotInfo *slot)
 	json_t *rights = json_put(object, "rights", json_object());
 	for (size_t i = 0; i < slot->n_allowed; i++)
 		if (strcmp(slot->allowed[i], ACCESS_LIST_NONE) != 0)
-			json_put_text(rights, slot->allowed[i], rights_name(get_listed_rights(slot, i)));
+			json_put_text(rights, slot->allowed[i],
+			              rights_name(get_listed_rights(slot, i)));
 }
 
 static void print_slots(FILE *out, const Craton__SlotListReply *list)
@@ -150,8 +172,10 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 	static struct table table;
 	bool has_limits = false;
 	for (size_t i = 0; i < list->n_list; i++)
-		has_limits |= list->list[i]->objects_max || list->list[i]->bytes_max || list->list[i]->requires_login;
-	table_init(&table, has_limits ? "SLOT LABEL SERIAL MODEL PIN ACCESS OBJECTS BYTES LOGIN" : "SLOT LABEL SERIAL MODEL PIN ACCESS");
+		has_limits |= list->list[i]->objects_max || list->list[i]->bytes_max ||
+		              list->list[i]->requires_login;
+	table_init(&table, has_limits ? "SLOT LABEL SERIAL MODEL PIN ACCESS OBJECTS BYTES LOGIN"
+	                              : "SLOT LABEL SERIAL MODEL PIN ACCESS");
 	for (size_t i = 0; i < list->n_list; i++) {
 		const Craton__SlotInfo *slot = list->list[i];
 		char who[TABLE_CELL_SIZE];
@@ -160,8 +184,10 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 		table_add(&table, "%s", slot->label);
 		table_add(&table, "%s", slot->serial);
 		table_add(&table, "%s", slot->model);
-		table_add(&table, "%s", slot->token_flags & CKF_USER_PIN_LOCKED ? "locked" :
-		          slot->token_flags & CKF_USER_PIN_INITIALIZED ? "set" : "not set");
+		table_add(&table, "%s",
+		          slot->token_flags & CKF_USER_PIN_LOCKED        ? "locked"
+		          : slot->token_flags & CKF_USER_PIN_INITIALIZED ? "set"
+		                                                         : "not set");
 		table_add(&table, "%s", who);
 		if (!has_limits)
 			continue;
@@ -196,13 +222,17 @@ void slot_put_result(struct admin *admin, uint32_t id)
 {
 	Craton__Reply *reply = NULL;
 	json_put_unsigned(json_result(), "slot", id);
-	const Craton__SlotInfo *slot = json_result_is_wanted() && slots_fetch(admin, &reply, NULL) == ERR_OK ? slot_with_id(reply->slot_list, id) : NULL;
+	const Craton__SlotInfo *slot = json_result_is_wanted() &&
+	                                               slots_fetch(admin, &reply, NULL) == ERR_OK
+	                                       ? slot_with_id(reply->slot_list, id)
+	                                       : NULL;
 	if (slot)
 		put_slot(json_result(), slot);
 	reply_free(reply);
 }
 
-static enum err print_list(struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
+static enum err print_list(struct admin *admin, const struct options *options,
+                           const struct removed_slots *slots, struct complaint *complaint)
 {
 	(void)admin, (void)complaint;
 	if (options->json) {
@@ -220,7 +250,8 @@ static enum err print_list(struct admin *admin, const struct options *options, c
 	return ERR_OK;
 }
 
-ADMIN_COMMAND(slot_list_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+ADMIN_COMMAND(slot_list_run)(struct admin *admin, const struct options *options,
+                             struct complaint *complaint)
 {
 	return removed_slots_run(admin, options, print_list, complaint);
 }

@@ -4,14 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SHARED_MAX 1024 /* an application with more kinds of objects than that starts to share them again from none */
+/* an application with more kinds of objects than that starts to share them again from none */
+#define SHARED_MAX 1024
 
 static void read_facts(struct brief *brief)
 {
 	const struct attribute_list *attributes = &brief->attributes;
 	const Craton__Attribute *allowed = attribute_list_get(attributes, CKA_ALLOWED_MECHANISMS);
 	brief->class = (CK_OBJECT_CLASS)attribute_list_ulong(attributes, CKA_CLASS, CKO_DATA);
-	brief->key_type = (CK_KEY_TYPE)attribute_list_ulong(attributes, CKA_KEY_TYPE, KEY_TYPE_NONE);
+	brief->key_type = (CK_KEY_TYPE)attribute_list_ulong(attributes, CKA_KEY_TYPE,
+	                                                    KEY_TYPE_NONE);
 	brief->modulus_size = key_modulus_size(attributes);
 	brief->secret_size = (size_t)attribute_list_ulong(attributes, CKA_VALUE_LEN, 0);
 	brief->allowed = allowed && allowed->value.len ? &allowed->value : NULL;
@@ -81,7 +83,8 @@ static bool is_equal(const struct brief *brief, Craton__Attribute *const *items,
 	for (size_t i = 0; equal && i < count; i++) {
 		const Craton__Attribute *one = brief->attributes.items[i], *other = items[i];
 		equal = one->type == other->type && one->value.len == other->value.len &&
-		        (!one->value.len || memcmp(one->value.data, other->value.data, one->value.len) == 0);
+		        (!one->value.len ||
+		         memcmp(one->value.data, other->value.data, one->value.len) == 0);
 	}
 	return equal;
 }
@@ -97,7 +100,8 @@ static void add_shared(struct briefs *briefs, uint64_t hash, struct brief *brief
 	brief_release(before);
 }
 
-struct brief *briefs_share(struct briefs *briefs, uint64_t hash, Craton__Attribute *const *items, size_t count)
+struct brief *briefs_share(struct briefs *briefs, uint64_t hash, Craton__Attribute *const *items,
+                           size_t count)
 {
 	struct brief *brief = table_get(&briefs->by_hash, hash);
 	if (brief && is_equal(brief, items, count)) {

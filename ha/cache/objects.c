@@ -29,7 +29,7 @@ struct objects {
 	struct objects_watch *watches;
 	struct released released[RELEASED_MAX]; /* the oldest gives way */
 	size_t released_next;
-	atomic_uint released_members;           /* at least those in `released`; read without the lock */
+	atomic_uint released_members; /* at least those in `released`; read without the lock */
 };
 
 /* Not reset by C_Finalize, so that no handle ever means two objects in one process. */
@@ -47,7 +47,8 @@ void object_release(struct object *object)
 		return;
 	brief_release(object->brief);
 	if (object->carried)
-		craton__object__free_unpacked(object->carried, &unpack_wiping); /* a data object's value is not sealed */
+		/* a data object's value is not sealed */
+		craton__object__free_unpacked(object->carried, &unpack_wiping);
 	free(object);
 }
 
@@ -125,7 +126,8 @@ static bool set_brief(struct object *object, struct brief *brief)
 }
 
 /* The second table that an object is in, and its key there. */
-static struct table *other_table(struct objects *objects, const struct object *object, uint64_t *key)
+static struct table *other_table(struct objects *objects, const struct object *object,
+                                 uint64_t *key)
 {
 	*key = object->carried ? object->handle : id_key(&object->id);
 	return object->carried ? &objects->carried : &objects->by_id;
@@ -136,7 +138,8 @@ static void note_released_locked(struct objects *objects, const struct object *o
 	uint32_t members = object && object->carried ? atomic_load(&object->shown) : 0;
 	if (!members)
 		return;
-	objects->released[objects->released_next++ % RELEASED_MAX] = (struct released){ object->id, members };
+	objects->released[objects->released_next++ % RELEASED_MAX] = (struct released){ object->id,
+		                                                                        members };
 	atomic_fetch_or(&objects->released_members, members);
 }
 
@@ -147,7 +150,8 @@ size_t objects_take_released(struct objects *objects, uint32_t member, struct id
 		return 0;
 	pthread_mutex_lock(&objects->lock);
 	atomic_fetch_and(&objects->released_members, ~member);
-	for (struct released *released = objects->released; released < objects->released + RELEASED_MAX; released++) {
+	for (struct released *released = objects->released;
+	     released < objects->released + RELEASED_MAX; released++) {
 		if (released->members & member)
 			out[count++] = released->id;
 		released->members &= ~member;
@@ -202,9 +206,10 @@ static CK_OBJECT_HANDLE put_new_locked(struct objects *objects, struct object *o
 	return CK_INVALID_HANDLE;
 }
 
-/* Replaces a known object, unless the new form comes from a member that has applied less. A report that it was destroyed stays. Takes over the
- * caller's reference. */
-static CK_OBJECT_HANDLE renew_locked(struct objects *objects, struct object *known, struct object *object)
+/* Replaces a known object, unless the new form comes from a member that has applied less. A report
+ * that it was destroyed stays. Takes over the caller's reference. */
+static CK_OBJECT_HANDLE renew_locked(struct objects *objects, struct object *known,
+                                     struct object *object)
 {
 	CK_OBJECT_HANDLE handle = object->handle = known->handle;
 	atomic_store(&object->gone_by, atomic_load(&known->gone_by));
@@ -214,35 +219,41 @@ static CK_OBJECT_HANDLE renew_locked(struct objects *objects, struct object *kno
 }
 
 /* Takes over the caller's reference. */
-static CK_OBJECT_HANDLE learn_locked(struct objects *objects, const struct objects_watch *watch, struct object *object, struct brief *brief)
+static CK_OBJECT_HANDLE learn_locked(struct objects *objects, const struct objects_watch *watch,
+                                     struct object *object, struct brief *brief)
 {
 	struct object *known = find_by_id(&objects->by_id, &object->id);
 	bool is_destroyed = watch && find_by_id(&watch->destroyed, &object->id);
 	if (set_brief(object, brief) && !is_destroyed)
-		return known ? renew_locked(objects, known, object) : put_new_locked(objects, object);
+		return known ? renew_locked(objects, known, object)
+		             : put_new_locked(objects, object);
 	object_release(object);
 	return CK_INVALID_HANDLE;
 }
 
-CK_OBJECT_HANDLE objects_learn_found(struct objects *objects, const struct objects_watch *watch, const Craton__ObjectBrief *brief, uint64_t index)
+CK_OBJECT_HANDLE objects_learn_found(struct objects *objects, const struct objects_watch *watch,
+                                     const Craton__ObjectBrief *brief, uint64_t index)
 {
 	struct object *object = object_create(&brief->id, index);
 	if (!object)
 		return CK_INVALID_HANDLE;
 	uint64_t hash = brief_hash(brief->attributes, brief->n_attributes);
 	pthread_mutex_lock(&objects->lock);
-	struct brief *shared = briefs_share(&objects->briefs, hash, brief->attributes, brief->n_attributes);
+	struct brief *shared = briefs_share(&objects->briefs, hash, brief->attributes,
+	                                    brief->n_attributes);
 	CK_OBJECT_HANDLE handle = learn_locked(objects, watch, object, shared);
 	pthread_mutex_unlock(&objects->lock);
 	return handle;
 }
 
-CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrief *brief, uint64_t index)
+CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrief *brief,
+                               uint64_t index)
 {
 	return objects_learn_found(objects, NULL, brief, index);
 }
 
-static struct object *carried_create(CK_SESSION_HANDLE session, Craton__Object *carried, uint64_t index)
+static struct object *carried_create(CK_SESSION_HANDLE session, Craton__Object *carried,
+                                     uint64_t index)
 {
 	struct object *object = object_create(&carried->id, index);
 	if (object && set_brief(object, brief_create(carried->attributes, carried->n_attributes))) {
@@ -255,7 +266,8 @@ static struct object *carried_create(CK_SESSION_HANDLE session, Craton__Object *
 	return NULL;
 }
 
-CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE session, Craton__Object *carried, uint64_t index)
+CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE session,
+                               Craton__Object *carried, uint64_t index)
 {
 	struct object *object = carried_create(session, carried, index);
 	if (!object)
@@ -266,9 +278,11 @@ CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE sessio
 	return handle;
 }
 
-enum err objects_carry_changed(struct objects *objects, const struct object *before, Craton__Object *carried, uint64_t index)
+enum err objects_carry_changed(struct objects *objects, const struct object *before,
+                               Craton__Object *carried, uint64_t index)
 {
-	struct object *object = carried_create(before->session, carried, index > before->index ? index : before->index);
+	struct object *object = carried_create(before->session, carried,
+	                                       index > before->index ? index : before->index);
 	if (!object)
 		return ERR_NO_MEMORY;
 	object->handle = before->handle;
@@ -304,7 +318,8 @@ void objects_forget_destroyed(struct objects *objects, struct object *object)
 {
 	uint64_t key = id_key(&object->id);
 	pthread_mutex_lock(&objects->lock);
-	for (struct objects_watch *watch = object->carried ? NULL : objects->watches; watch; watch = watch->next)
+	for (struct objects_watch *watch = object->carried ? NULL : objects->watches; watch;
+	     watch = watch->next)
 		if (!table_get(&watch->destroyed, key) && table_put(&watch->destroyed, key, object))
 			object_hold(object);
 	struct object *current = table_get(&objects->by_handle, object->handle);
@@ -341,7 +356,8 @@ void objects_watch_end(struct objects *objects, struct objects_watch *watch)
 }
 
 typedef bool object_test(const struct object *object, const void *context);
-static void forget_where(struct objects *objects, const struct table *table, object_test *test, const void *context)
+static void forget_where(struct objects *objects, const struct table *table, object_test *test,
+                         const void *context)
 {
 	struct object *object;
 	size_t place = 0;
@@ -398,8 +414,8 @@ static int by_handle(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-enum err objects_find_carried(struct objects *objects, const struct attribute_list *wanted, bool with_private,
-                              CK_OBJECT_HANDLE **handles, size_t *count)
+enum err objects_find_carried(struct objects *objects, const struct attribute_list *wanted,
+                              bool with_private, CK_OBJECT_HANDLE **handles, size_t *count)
 {
 	const struct object *object;
 	struct match_cache cache = { .next = 0 };
@@ -408,7 +424,8 @@ enum err objects_find_carried(struct objects *objects, const struct attribute_li
 	pthread_mutex_lock(&objects->lock);
 	*handles = malloc((objects->carried.count + 1) * sizeof **handles);
 	while (*handles && (object = table_next(&objects->carried, &place)))
-		if ((with_private || !object_is_private(object)) && attributes_match(&object->attributes, wanted, &cache))
+		if ((with_private || !object_is_private(object)) &&
+		    attributes_match(&object->attributes, wanted, &cache))
 			(*handles)[(*count)++] = object->handle;
 	pthread_mutex_unlock(&objects->lock);
 	if (*count)

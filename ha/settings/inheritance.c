@@ -25,7 +25,8 @@ static void keep_texts(struct tls_texts *texts)
 	tls_texts_destroy(atomic_exchange(&kept_texts, texts));
 }
 
-/* The system's craton.conf does not count: a worker that has lost CRATON_CONF or HOME would find it, and it may lead to another slot. */
+/* The system's craton.conf does not count: a worker that has lost CRATON_CONF or HOME would find
+ * it, and it may lead to another slot. */
 static bool selects_other_file(const char *inherited)
 {
 	const char *named = secure_getenv("CRATON_CONF");
@@ -41,10 +42,12 @@ static bool selects_other_file(const char *inherited)
 
 static bool is_heir(const struct client_config *kept)
 {
-	return kept && (loading_process != getpid() || loading_user != geteuid()) && !selects_other_file(kept->file);
+	return kept && (loading_process != getpid() || loading_user != geteuid()) &&
+	       !selects_other_file(kept->file);
 }
 
-static enum err read_config(const char *file, struct client_config **out, struct complaint *complaint)
+static enum err read_config(const char *file, struct client_config **out,
+                            struct complaint *complaint)
 {
 	struct client_config *config = calloc(1, sizeof *config);
 	if (!config)
@@ -58,27 +61,36 @@ static enum err read_config(const char *file, struct client_config **out, struct
 }
 
 /* Takes `texts` over; NULL: there was no memory for them. */
-static enum err create_tls(const struct client_config *config, struct tls_texts *texts, struct tls **out, struct complaint *complaint)
+static enum err create_tls(const struct client_config *config, struct tls_texts *texts,
+                           struct tls **out, struct complaint *complaint)
 {
 	struct complaint why = { "" };
 	if (!texts)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	enum err err = tls_create_from(&(struct tls_source){ config->authority_file, config->certificate_file, config->key_file, .texts = texts }, NULL, out, &why);
+	enum err err = tls_create_from(&(struct tls_source){ config->authority_file,
+	                                                     config->certificate_file,
+	                                                     config->key_file, .texts = texts },
+	                               NULL, out, &why);
 	if (err != ERR_OK) {
 		tls_texts_destroy(texts);
-		return complain(complaint, err, "%s (it is in the [tls] section of %s)", why.text, config->file);
+		return complain(complaint, err, "%s (it is in the [tls] section of %s)", why.text,
+		                config->file);
 	}
 	keep_texts(texts);
 	return ERR_OK;
 }
 
-static struct tls_texts *read_texts(const struct client_config *config, const struct tls_texts *earlier)
+static struct tls_texts *read_texts(const struct client_config *config,
+                                    const struct tls_texts *earlier)
 {
-	return tls_texts_read(config->authority_file, config->certificate_file, config->key_file, earlier);
+	return tls_texts_read(config->authority_file, config->certificate_file, config->key_file,
+	                      earlier);
 }
 
-/* The files may not fit the inherited rest: a new certificate whose new key the heir cannot read. The first connection reports that. */
-static enum err load_tls(const struct client_config *config, const struct tls_texts *inherited, struct tls **out, struct complaint *complaint)
+/* The files may not fit the inherited rest: a new certificate whose new key the heir cannot read.
+ * The first connection reports that. */
+static enum err load_tls(const struct client_config *config, const struct tls_texts *inherited,
+                         struct tls **out, struct complaint *complaint)
 {
 	struct complaint ignored;
 	*out = NULL;
@@ -87,7 +99,9 @@ static enum err load_tls(const struct client_config *config, const struct tls_te
 		return ERR_OK;
 	}
 	enum err err = create_tls(config, read_texts(config, inherited), out, complaint);
-	if (err != ERR_OK && inherited && create_tls(config, tls_texts_read(NULL, NULL, NULL, inherited), out, &ignored) == ERR_OK)
+	if (err != ERR_OK && inherited &&
+	    create_tls(config, tls_texts_read(NULL, NULL, NULL, inherited), out, &ignored) ==
+	            ERR_OK)
 		return ERR_OK;
 	return err;
 }
@@ -98,7 +112,8 @@ static void use_inherited_config(const struct client_config *config, const struc
 	log_info("ha", "client settings inherited reason=\"%s\"", why->text);
 }
 
-enum err inheritance_load(struct client_config *config, struct tls **tls, struct complaint *complaint)
+enum err inheritance_load(struct client_config *config, struct tls **tls,
+                          struct complaint *complaint)
 {
 	struct client_config *kept = kept_config, *fresh = NULL;
 	bool inherits = is_heir(kept);
@@ -120,14 +135,16 @@ enum err inheritance_load(struct client_config *config, struct tls **tls, struct
 	return ERR_OK;
 }
 
-enum err inheritance_reload_tls(const struct client_config *config, struct tls *tls, bool *is_reloaded, struct complaint *complaint)
+enum err inheritance_reload_tls(const struct client_config *config, struct tls *tls,
+                                bool *is_reloaded, struct complaint *complaint)
 {
 	const struct tls_texts *kept = kept_texts;
 	struct tls_texts *texts = read_texts(config, kept);
 	enum err err = texts ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	bool is_changed = texts && !(kept && tls_texts_equal(texts, kept));
 	if (is_changed)
-		err = tls_reload(tls, config->authority_file, config->certificate_file, config->key_file, texts, complaint);
+		err = tls_reload(tls, config->authority_file, config->certificate_file,
+		                 config->key_file, texts, complaint);
 	*is_reloaded = is_changed && err == ERR_OK;
 	if (*is_reloaded)
 		keep_texts(texts);

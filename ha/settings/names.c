@@ -11,15 +11,15 @@
 struct names {
 	struct address address;
 	bool may_start_threads;
-	bool is_number;           /* an address, not a name */
-	pthread_mutex_t lock;     /* guards all below */
-	struct wake wake;         /* once open, it is signalled while no look-up runs */
-	struct resolved known;    /* the last result */
-	struct place preferred;   /* size 0: none */
-	enum err err;             /* of the last look-up */
+	bool is_number;         /* an address, not a name */
+	pthread_mutex_t lock;   /* guards all below */
+	struct wake wake;       /* once open, it is signalled while no look-up runs */
+	struct resolved known;  /* the last result */
+	struct place preferred; /* size 0: none */
+	enum err err;           /* of the last look-up */
 	int64_t looked_up_ms;
 	bool is_looking_up, is_interrupted;
-	unsigned references;      /* the owner's, and the thread's */
+	unsigned references; /* the owner's, and the thread's */
 };
 
 struct names *names_create(const struct address *address, bool may_start_threads)
@@ -125,7 +125,8 @@ static enum err result_locked(struct names *names, struct resolved *out)
 	resolved_prefer(out, &names->preferred);
 	if (names->is_interrupted)
 		return ERR_CLOSED;
-	if (names->is_looking_up && !wake_open(&names->wake)) /* the application may have closed it */
+	/* the application may have closed it */
+	if (names->is_looking_up && !wake_open(&names->wake))
 		return ERR_IO;
 	return names->known.count || names->is_looking_up ? ERR_OK : names->err;
 }

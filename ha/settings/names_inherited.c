@@ -5,7 +5,8 @@
 #include <unistd.h>
 
 #define HOSTS_MAX 64
-#define LOCK_S 1 /* the lock is held for microseconds, or for ever in a child that was forked at that moment */
+/* the lock is held for microseconds, or for ever in a child that was forked at that moment */
+#define LOCK_S 1
 
 struct host {
 	struct resolved found;
@@ -29,7 +30,8 @@ static bool take_lock(void)
 static struct host *find_host_locked(const struct address *address)
 {
 	for (size_t i = 0; i < HOSTS_MAX && hosts[i].process; i++)
-		if (strcmp(hosts[i].address.host, address->host) == 0 && hosts[i].address.port == address->port)
+		if (strcmp(hosts[i].address.host, address->host) == 0 &&
+		    hosts[i].address.port == address->port)
 			return &hosts[i];
 	return NULL;
 }

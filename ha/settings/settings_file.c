@@ -8,7 +8,7 @@ struct settings_file {
 	const struct client_config *config; /* as read last: the application's, or `own` */
 	struct client_config own;
 	struct member_source source;
-	struct tls *tls;         /* if only a later version of the file has a [tls] */
+	struct tls *tls;                   /* if only a later version of the file has a [tls] */
 	_Atomic(struct renewal *) renewal; /* NULL without [tls] */
 	struct stamps stamps;
 };
@@ -22,7 +22,8 @@ static void follow_tls(struct settings_file *file, const struct client_config *c
 	if (!config->authority_file)
 		return;
 	if (!file->source.tls && client_config_tls(config, &file->tls, &why) != ERR_OK) {
-		report_line(LOG_WARN_LINE, "ha", NULL, "client certificates not reloaded reason=\"%s\"", why.text);
+		report_line(LOG_WARN_LINE, "ha", NULL,
+		            "client certificates not reloaded reason=\"%s\"", why.text);
 		return;
 	}
 	if (!file->source.tls)
@@ -34,7 +35,8 @@ static void follow_tls(struct settings_file *file, const struct client_config *c
 }
 
 /* The new ones first: the last member is never dropped. */
-static void follow_members(struct settings_file *file, struct group *group, const struct client_config *config)
+static void follow_members(struct settings_file *file, struct group *group,
+                           const struct client_config *config)
 {
 	struct member *before[MEMBERS_MAX];
 	size_t count = group->count; /* which no other thread changes */
@@ -58,10 +60,13 @@ bool settings_file_follow(struct settings_file *file, struct group *group)
 		return false;
 	file->stamps = now;
 	if (client_config_load(file->config->file, &config, &why) != ERR_OK) {
-		report_line(LOG_WARN_LINE, "ha", NULL, "client settings not reloaded reason=\"%s\"", why.text);
+		report_line(LOG_WARN_LINE, "ha", NULL, "client settings not reloaded reason=\"%s\"",
+		            why.text);
 		return false;
 	}
-	struct stamps next = stamps_take(&config); /* it may name other files; each is looked at before it is read, so no later change is missed */
+	/* it may name other files; each is looked at before it is read, so no later change is
+	 * missed */
+	struct stamps next = stamps_take(&config);
 	next.of[0] = now.of[0];
 	report_line(LOG_INFO_LINE, "ha", NULL, "client settings reloaded file=%s", config.file);
 	follow_tls(file, &config);
@@ -82,7 +87,8 @@ void settings_file_renew(struct settings_file *file, struct group *group, int64_
 
 /* ---- its life */
 
-struct settings_file *settings_file_create(const struct client_config *config, const struct member_source *source)
+struct settings_file *settings_file_create(const struct client_config *config,
+                                           const struct member_source *source)
 {
 	struct settings_file *file = calloc(1, sizeof *file);
 	if (!file)

@@ -11,7 +11,8 @@
 
 int disk_read(const char *path, char *data, size_t capacity, size_t *size)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a FIFO must not stop the server */
+	/* a FIFO must not stop the server */
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0)
 		return errno;
 	ssize_t count = 1;
@@ -58,7 +59,9 @@ static int write_draft(const char *draft, const char *path, const char *data, si
 	if (fd < 0)
 		return errno;
 	struct stat old;
-	int error = stat(path, &old) == 0 && fchmod(fd, old.st_mode & 0777) != 0 ? errno : write_all(fd, data, size);
+	int error = stat(path, &old) == 0 && fchmod(fd, old.st_mode & 0777) != 0
+	                    ? errno
+	                    : write_all(fd, data, size);
 	close(fd);
 	return error;
 }

@@ -8,7 +8,8 @@ enum failure_cause {
 	CAUSE_OTHER,
 	CAUSE_VIEW_OUTDATED,  /* no member is in contact with a majority */
 	CAUSE_MASTER_LACKING, /* by a current view */
-	CAUSE_NOT_AUTHENTIC,  /* the file is damaged, or another key has the id of its master version */
+	/* the file is damaged, or another key has the id of its master version */
+	CAUSE_NOT_AUTHENTIC,
 };
 
 struct failure {
@@ -18,6 +19,7 @@ struct failure {
 };
 
 /* Records a permanent failure. Control characters become `?`. */
-void failure_set(struct failure *failure, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void failure_set(struct failure *failure, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 /* The same as an expression, for `return FAIL(…)`. */
 #define FAIL(...) (failure_set(__VA_ARGS__), false)

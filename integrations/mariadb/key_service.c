@@ -14,14 +14,16 @@
 
 #define RETRY_MS 1000 /* after a transient failure */
 #define SIGNAL_POLL_MS 500
-#define START_EXTENSION_US 900000000 /* the rest of the start keeps the whole time of Debian's unit */
+/* the rest of the start keeps the whole time of Debian's unit */
+#define START_EXTENSION_US 900000000
 
 static struct key_file file; /* the thread's own */
 
 static struct {
 	pthread_t thread;
 	atomic_uint latest_version; /* MariaDB reads it for each page that it writes */
-	uint32_t noticed_version;   /* by InnoDB, which starts after the first keys are there; the thread's own */
+	/* by InnoDB, which starts after the first keys are there; the thread's own */
+	uint32_t noticed_version;
 	bool has_thread, uses_cbc;
 
 	pthread_mutex_t lock; /* guards the rest */
@@ -42,7 +44,9 @@ static int64_t read_clock_ms(void)
 
 static void wait_locked(int64_t deadline_ms)
 {
-	pthread_cond_clockwait(&service.changed, &service.lock, CLOCK_MONOTONIC, &(struct timespec){ deadline_ms / 1000, deadline_ms % 1000 * 1000000 });
+	pthread_cond_clockwait(
+		&service.changed, &service.lock, CLOCK_MONOTONIC,
+		&(struct timespec){ deadline_ms / 1000, deadline_ms % 1000 * 1000000 });
 }
 
 static void wake_and_unlock(void)
@@ -60,19 +64,24 @@ static void publish_keys(struct data_keys *keys)
 		service.noticed_version = keys->latest_version;
 	}
 	service.keys = keys;
-	/* mariadb-backup writes pages, which must need no later version than the backup's receipt says. */
-	service.latest_version = file.is_read_only && keys->receipt_version ? keys->receipt_version : keys->latest_version;
+	/* mariadb-backup writes pages, which must need no later version than the backup's receipt
+	 * says. */
+	service.latest_version = file.is_read_only && keys->receipt_version ? keys->receipt_version
+	                                                                    : keys->latest_version;
 	wake_and_unlock();
 	locked_free(old);
 }
 
-/* False: the service stops. A server that has no keys after a permanent failure does not start, so nothing is tried again. */
+/* False: the service stops. A server that has no keys after a permanent failure does not start, so
+ * nothing is tried again. */
 static bool await_turn(bool *is_requested)
 {
 	int64_t since_ms = read_clock_ms();
 	pthread_mutex_lock(&service.lock);
 	while (!service.is_stopping && !service.is_requested) {
-		int64_t pause_ms = service.status.failure.is_transient ? RETRY_MS : service.keys ? service.interval_s * 1000LL : 0;
+		int64_t pause_ms = service.status.failure.is_transient ? RETRY_MS
+		                   : service.keys                      ? service.interval_s * 1000LL
+		                                                       : 0;
 		if (pause_ms == 0 || file.is_read_only)
 			pthread_cond_wait(&service.changed, &service.lock);
 		else if (read_clock_ms() < since_ms + pause_ms)
@@ -91,10 +100,13 @@ static bool await_turn(bool *is_requested)
 static void record_check(const struct failure *failure)
 {
 	pthread_mutex_lock(&service.lock);
-	bool is_new = !service.is_stopping && strcmp(failure->text, service.status.failure.text) != 0;
+	bool is_new = !service.is_stopping &&
+	              strcmp(failure->text, service.status.failure.text) != 0;
 	pthread_mutex_unlock(&service.lock);
 	if (is_new && *failure->text)
-		server_log(failure->cause == CAUSE_VIEW_OUTDATED ? SERVER_WARNING : SERVER_ERROR, "%s", failure->text); /* also in an election */
+		/* also in an election */
+		server_log(failure->cause == CAUSE_VIEW_OUTDATED ? SERVER_WARNING : SERVER_ERROR,
+		           "%s", failure->text);
 	else if (is_new)
 		server_log(SERVER_NOTE, "key check succeeds again");
 	pthread_mutex_lock(&service.lock);
@@ -126,7 +138,9 @@ static void *run_checks(void *unused)
 static bool is_told_to_stop(void)
 {
 	sigset_t pending;
-	return sigpending(&pending) == 0 && (sigismember(&pending, SIGTERM) || sigismember(&pending, SIGQUIT) || sigismember(&pending, SIGINT));
+	return sigpending(&pending) == 0 &&
+	       (sigismember(&pending, SIGTERM) || sigismember(&pending, SIGQUIT) ||
+	        sigismember(&pending, SIGINT));
 }
 
 static bool is_starting_locked(void)
@@ -141,7 +155,8 @@ static bool announce_wait(bool is_first)
 {
 	if (is_first)
 		server_log(SERVER_NOTE, "waiting for the slot");
-	sd_notifyf(0, "STATUS=Waiting for the slot of Craton HA\nEXTEND_TIMEOUT_USEC=%d", START_EXTENSION_US);
+	sd_notifyf(0, "STATUS=Waiting for the slot of Craton HA\nEXTEND_TIMEOUT_USEC=%d",
+	           START_EXTENSION_US);
 	return !is_told_to_stop();
 }
 
@@ -173,14 +188,16 @@ static bool await_keys(void)
 static bool set_paths(const struct key_service_settings *settings, struct failure *failure)
 {
 	if (settings->key_file[0] != '/' || strlen(settings->key_file) >= sizeof file.path)
-		return FAIL(failure, "craton_key_file is '%s'; give an absolute path", settings->key_file);
+		return FAIL(failure, "craton_key_file is '%s'; give an absolute path",
+		            settings->key_file);
 	if (!realpath(settings->key_file, file.path)) /* a link stays a link */
 		snprintf(file.path, sizeof file.path, "%s", settings->key_file);
 	if (!settings->data_directory)
 		return true;
 	char folder[PATH_MAX];
 	if (!realpath(settings->data_directory, folder))
-		return FAIL(failure, "cannot find the data directory %s: %s", settings->data_directory, strerror(errno));
+		return FAIL(failure, "cannot find the data directory %s: %s",
+		            settings->data_directory, strerror(errno));
 	if (snprintf(file.receipt, sizeof file.receipt, "%s/" RECEIPT_NAME, folder) >= PATH_MAX)
 		return FAIL(failure, "the path of the data directory is too long");
 	return true;

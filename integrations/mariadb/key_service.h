@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The keys of a running server. One thread makes all calls to the slot and all writes; the server's threads only read memory. */
+/* The keys of a running server. One thread makes all calls to the slot and all writes; the server's
+ * threads only read memory. */
 #pragma once
 #include "integrations/mariadb/key_file.h"
 #include "integrations/mariadb/master_key.h"
@@ -10,7 +11,9 @@ struct key_service_settings {
 	const char *data_directory; /* with the receipt; may be NULL if is_backup */
 	unsigned interval_s;        /* between checks; 0 for none */
 	enum choice wait_for_backup, shared_keys;
-	bool is_backup;             /* the process is mariadb-backup: it writes nothing, and does not wait for a slot that is not available */
+	/* the process is mariadb-backup: it writes nothing, and does not wait for a slot that is
+	 * not available */
+	bool is_backup;
 };
 
 struct key_service_status {
@@ -21,7 +24,8 @@ struct key_service_status {
 	struct failure failure; /* why the last check failed; its text is empty after a success */
 };
 
-/* Returns when the keys are there. False, with the reason in the log: a permanent failure, or the server was told to stop. */
+/* Returns when the keys are there. False, with the reason in the log: a permanent failure, or the
+ * server was told to stop. */
 bool key_service_start(const struct key_service_settings *settings);
 /* Does not wait for the slot. */
 void key_service_stop(void);

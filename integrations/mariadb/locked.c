@@ -12,13 +12,17 @@ union locked_head {
 void *locked_allocate(size_t size, struct failure *failure)
 {
 	size_t mapped_size = sizeof(union locked_head) + size;
-	union locked_head *head = mmap(NULL, mapped_size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	union locked_head *head = mmap(NULL, mapped_size, PROT_READ | PROT_WRITE,
+	                               MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (head == MAP_FAILED) {
 		failure_set(failure, "out of memory");
 		return NULL;
 	}
 	if (mlock(head, mapped_size) != 0 || madvise(head, mapped_size, MADV_DONTDUMP) != 0) {
-		failure_set(failure, "cannot lock memory for the keys: %s; raise the server's limit (LimitMEMLOCK, ulimit -l)", strerror(errno));
+		failure_set(failure,
+		            "cannot lock memory for the keys: %s; raise the server's limit "
+		            "(LimitMEMLOCK, ulimit -l)",
+		            strerror(errno));
 		munmap(head, mapped_size);
 		return NULL;
 	}

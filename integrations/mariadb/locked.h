@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Memory for secrets: locked against swapping, left out of core dumps, and wiped when it is freed. */
+/* Memory for secrets: locked against swapping, left out of core dumps, and wiped when it is
+ * freed. */
 #pragma once
 #include "integrations/mariadb/failure.h"
 #include <stddef.h>

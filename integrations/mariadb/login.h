@@ -4,7 +4,8 @@
 #include "integrations/mariadb/master_key.h"
 #include <sys/stat.h>
 
-/* The slot's last answer to the PIN file. It spares a wrong PIN a second try, and the audit trail a login at each check. */
+/* The slot's last answer to the PIN file. It spares a wrong PIN a second try, and the audit trail a
+ * login at each check. */
 struct pin_verdict {
 	struct stat file;
 	CK_ULONG stamp; /* changes when the slot's PIN may have changed */
@@ -20,8 +21,11 @@ struct slot_login {
 bool login_load_module(struct slot_login *login, struct failure *failure);
 /* Opens the session and logs in, unless that is done. */
 bool login_open(struct slot_login *login, struct failure *failure);
-/* After login_open: whether a new process could log in too. The login stays. With another module, the settings and the PIN's value are not checked. */
+/* After login_open: whether a new process could log in too. The login stays. With another module,
+ * the settings and the PIN's value are not checked. */
 bool login_check_start(struct slot_login *login, bool is_requested, struct failure *failure);
-/* Whether a function has returned CKR_OK. After a transient failure another module's session is closed, so that login_open begins again.
- * Ours outlasts an outage, and so does its login, which an outdated PIN file could not bring back. */
-bool login_check_result(struct slot_login *login, const char *function, CK_RV rv, struct failure *failure);
+/* Whether a function has returned CKR_OK. After a transient failure another module's session is
+ * closed, so that login_open begins again. Ours outlasts an outage, and so does its login, which an
+ * outdated PIN file could not bring back. */
+bool login_check_result(struct slot_login *login, const char *function, CK_RV rv,
+                        struct failure *failure);

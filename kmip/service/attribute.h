@@ -1,5 +1,5 @@
-/* KMIP attributes (KMIP 1.4, 2.1.1 and 3): the rules for each, and lists of them. A list is a buffer of Attribute structures. It may hold other fields,
- * which these functions skip. */
+/* KMIP attributes (KMIP 1.4, 2.1.1 and 3): the rules for each, and lists of them. A list is a
+ * buffer of Attribute structures. It may hold other fields, which these functions skip. */
 #pragma once
 #include "kmip/service/protocol.h"
 #include "kmip/service/ttlv.h"
@@ -38,12 +38,13 @@ enum attribute_kind {
 };
 
 enum attribute_flag {
-	RULE_INITIAL = 1,   /* Create and Register may have it */
-	RULE_CHANGES = 2,   /* a client may add and modify it */
+	RULE_INITIAL = 1, /* Create and Register may have it */
+	RULE_CHANGES = 2, /* a client may add and modify it */
 	RULE_DELETES = 4,
 	RULE_MULTIPLE = 8,  /* an object may have several instances */
 	RULE_COMPUTED = 16, /* it is not stored in the record */
-	RULE_BY_NAME = 32,  /* GetAttributes returns it only by name, because PyKMIP cannot read a reply that has it */
+	/* GetAttributes returns it only by name, because PyKMIP cannot read a reply that has it */
+	RULE_BY_NAME = 32,
 };
 
 struct attribute_rule {
@@ -67,7 +68,8 @@ bool attribute_is_custom(struct ttlv name);
 /* The attribute among the children of `parent` after `previous`, or the first if that is NULL. */
 struct attribute attribute_find_next(struct ttlv parent, const struct attribute *previous);
 #define ATTRIBUTE_FOR_EACH(each, parent) \
-	for (struct attribute each = attribute_find_next(parent, NULL); (each).item.type; (each) = attribute_find_next(parent, &(each)))
+	for (struct attribute each = attribute_find_next(parent, NULL); (each).item.type; \
+	     (each) = attribute_find_next(parent, &(each)))
 #define ATTRIBUTE_ANY_INDEX INT64_MIN
 /* With ATTRIBUTE_ANY_INDEX it finds the first instance, which is that with the lowest index. */
 struct attribute attribute_find(const struct buf *list, struct ttlv name, int64_t index);
@@ -83,7 +85,8 @@ void attribute_set_number(struct buf *list, enum attribute_kind kind, int64_t nu
 /* Sets Usage Limits. */
 void attribute_set_limits(struct buf *list, int64_t total, int64_t count, int64_t unit);
 
-/* The text of a Name that must be unique; empty for the names that PyKMIP gives to unnamed objects. */
+/* The text of a Name that must be unique; empty for the names that PyKMIP gives to unnamed
+ * objects. */
 struct bytes attribute_get_unique_name(struct ttlv value);
 /* The same for the one such Name of a list. */
 struct bytes attribute_find_unique_name(struct ttlv list);

@@ -1,11 +1,12 @@
-/* Encrypt and Decrypt (KMIP 1.4, 4.29 and 4.30), in a single part. The token runs the cipher; the service pads, because tokens lack ECB with padding. */
+/* Encrypt and Decrypt (KMIP 1.4, 4.29 and 4.30), in a single part. The token runs the cipher; the
+ * service pads, because tokens lack ECB with padding. */
 #include "kmip/service/object.h"
 #include <string.h>
 
-#define GCM_IV_SIZE 12     /* bytes, unless the request has an IV Length */
+#define GCM_IV_SIZE 12 /* bytes, unless the request has an IV Length */
 #define GCM_TAG_SIZE_MIN 12
 #define GCM_TAG_SIZE_MAX 16
-#define IV_SIZE_MAX 128    /* bytes */
+#define IV_SIZE_MAX 128 /* bytes */
 
 enum cipher_mode { CIPHER_CBC = 1, CIPHER_ECB, CIPHER_GCM = 9 };
 enum padding_method { PADDING_NONE = 1, PADDING_PKCS5 = 3 };
@@ -27,13 +28,18 @@ static enum reason check_use(struct call *call, const struct object *key, bool e
 	const struct buf *list = &key->attributes;
 	if (!object_is_key(key))
 		return call_fail(call, REASON_ILLEGAL_OPERATION, "the object is not a key");
-	if (!(attribute_get_number(list, ATTRIBUTE_USAGE_MASK, 0) & (encrypts ? USAGE_BIT_ENCRYPT : USAGE_BIT_DECRYPT)))
-		return call_fail(call, REASON_PERMISSION_DENIED, "the key's Cryptographic Usage Mask does not allow that");
+	if (!(attribute_get_number(list, ATTRIBUTE_USAGE_MASK, 0) &
+	      (encrypts ? USAGE_BIT_ENCRYPT : USAGE_BIT_DECRYPT)))
+		return call_fail(call, REASON_PERMISSION_DENIED,
+		                 "the key's Cryptographic Usage Mask does not allow that");
 	if (encrypts ? key->head.state != KMIP_ACTIVE : key->head.state == KMIP_PRE_ACTIVE)
 		return call_fail(call, REASON_PERMISSION_DENIED, "the key is not active");
-	if (encrypts ? attribute_get_number(list, ATTRIBUTE_PROTECT_STOP_DATE, KMIP_NO_DATE) <= call->now_s
+	if (encrypts ? attribute_get_number(list, ATTRIBUTE_PROTECT_STOP_DATE, KMIP_NO_DATE) <=
+	                       call->now_s
 	             : attribute_get_number(list, ATTRIBUTE_PROCESS_START_DATE, 0) > call->now_s)
-		return call_fail(call, REASON_PERMISSION_DENIED, "the key's Protect Stop Date or Process Start Date does not allow that now");
+		return call_fail(call, REASON_PERMISSION_DENIED,
+		                 "the key's Protect Stop Date or Process Start Date does not allow "
+		                 "that now");
 	return REASON_NONE;
 }
 
@@ -41,27 +47,34 @@ static enum reason check_use(struct call *call, const struct object *key, bool e
 static enum reason charge_usage(struct call *call, struct object *key, size_t size)
 {
 	struct ttlv limits = attribute_get_value(&key->attributes, ATTRIBUTE_USAGE_LIMITS);
-	int64_t left = ttlv_find_number(limits, TAG_USAGE_LIMITS_COUNT, 0), unit = ttlv_find_number(limits, TAG_USAGE_LIMITS_UNIT, 0);
+	int64_t left = ttlv_find_number(limits, TAG_USAGE_LIMITS_COUNT, 0),
+		unit = ttlv_find_number(limits, TAG_USAGE_LIMITS_UNIT, 0);
 	int64_t cost = unit == LIMIT_UNIT_BYTE ? (int64_t)size : 1;
 	if (!limits.type || object_has_change(call, key))
 		return REASON_NONE;
 	if (cost > left)
-		return call_fail(call, REASON_PERMISSION_DENIED, "the key's Usage Limits are reached");
-	attribute_set_limits(&key->attributes, ttlv_find_number(limits, TAG_USAGE_LIMITS_TOTAL, 0), left - cost, unit);
+		return call_fail(call, REASON_PERMISSION_DENIED,
+		                 "the key's Usage Limits are reached");
+	attribute_set_limits(&key->attributes, ttlv_find_number(limits, TAG_USAGE_LIMITS_TOTAL, 0),
+	                     left - cost, unit);
 	return slot_require_current(call) ? REASON_RETRY : object_save(call, key);
 }
 
 /* ---- parameters */
 
-static enum reason choose_mechanism(struct call *call, const struct object *key, struct ttlv parameters, struct cipher *cipher)
+static enum reason choose_mechanism(struct call *call, const struct object *key,
+                                    struct ttlv parameters, struct cipher *cipher)
 {
 	int64_t algorithm = attribute_get_number(&key->attributes, ATTRIBUTE_ALGORITHM, 0);
 	int64_t padding = ttlv_find_number(parameters, TAG_PADDING_METHOD, PADDING_NONE);
 	bool is_aes = algorithm == ALGORITHM_AES;
 	cipher->mode = ttlv_find_number(parameters, TAG_BLOCK_CIPHER_MODE, 0);
 	if (!cipher->mode)
-		return call_fail(call, REASON_MISSING_DATA, "neither the request nor the key has Cryptographic Parameters with a Block Cipher Mode");
-	if (ttlv_find_number(parameters, TAG_ALGORITHM, algorithm) != algorithm || (!is_aes && algorithm != ALGORITHM_DES3))
+		return call_fail(call, REASON_MISSING_DATA,
+		                 "neither the request nor the key has Cryptographic Parameters "
+		                 "with a Block Cipher Mode");
+	if (ttlv_find_number(parameters, TAG_ALGORITHM, algorithm) != algorithm ||
+	    (!is_aes && algorithm != ALGORITHM_DES3))
 		return call_fail(call, REASON_INVALID_FIELD, "the key is for another algorithm");
 	if (cipher->mode == CIPHER_CBC)
 		cipher->mechanism = is_aes ? CKM_AES_CBC : CKM_DES3_CBC;
@@ -70,9 +83,11 @@ static enum reason choose_mechanism(struct call *call, const struct object *key,
 	else if (cipher->mode == CIPHER_GCM && is_aes)
 		cipher->mechanism = CKM_AES_GCM;
 	else
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "this server has the modes CBC and ECB, and GCM for AES");
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+		                 "this server has the modes CBC and ECB, and GCM for AES");
 	if (cipher->mode != CIPHER_GCM && padding != PADDING_NONE && padding != PADDING_PKCS5)
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "this server pads only by PKCS5");
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+		                 "this server pads only by PKCS5");
 	cipher->is_padded = cipher->mode != CIPHER_GCM && padding == PADDING_PKCS5;
 	cipher->block_size = is_aes ? 16 : 8;
 	return REASON_NONE;
@@ -86,11 +101,18 @@ static enum reason choose_iv(struct call *call, struct ttlv parameters, struct c
 		return REASON_NONE;
 	if (!given.type && !cipher->encrypts)
 		return call_fail(call, REASON_INVALID_MESSAGE, "Decrypt needs the IV");
-	size_t usual = cipher->mode == CIPHER_CBC ? cipher->block_size : (size_t)ttlv_find_number(parameters, TAG_IV_LENGTH, (int64_t)8 * GCM_IV_SIZE) / 8;
+	size_t usual = cipher->mode == CIPHER_CBC
+	                       ? cipher->block_size
+	                       : (size_t)ttlv_find_number(parameters, TAG_IV_LENGTH,
+	                                                  (int64_t)8 * GCM_IV_SIZE) /
+	                                 8;
 	cipher->iv_size = given.type ? given.value.size : usual;
 	cipher->has_own_iv = !given.type;
-	if (cipher->mode == CIPHER_CBC ? cipher->iv_size != usual : cipher->iv_size < (given.type ? 1 : GCM_IV_SIZE) || cipher->iv_size > IV_SIZE_MAX)
-		return call_fail(call, REASON_INVALID_FIELD, "the length of the IV does not fit the mode");
+	if (cipher->mode == CIPHER_CBC ? cipher->iv_size != usual
+	                               : cipher->iv_size < (given.type ? 1 : GCM_IV_SIZE) ||
+	                                         cipher->iv_size > IV_SIZE_MAX)
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "the length of the IV does not fit the mode");
 	if (given.type)
 		memcpy(cipher->iv, given.value.data, cipher->iv_size);
 	else
@@ -102,21 +124,30 @@ static enum reason choose_iv(struct call *call, struct ttlv parameters, struct c
 static enum reason prepare_input(struct call *call, struct ttlv parameters, struct cipher *cipher)
 {
 	struct bytes data = ttlv_find(call->payload, TAG_DATA).value;
-	struct ttlv tag = cipher->encrypts ? (struct ttlv){ .type = TTLV_NONE } : ttlv_find(call->payload, TAG_AUTHENTICATION_TAG);
+	struct ttlv tag = cipher->encrypts ? (struct ttlv){ .type = TTLV_NONE }
+	                                   : ttlv_find(call->payload, TAG_AUTHENTICATION_TAG);
 	buf_add(&cipher->input, data.data, data.size);
 	if (cipher->mode == CIPHER_GCM) {
-		cipher->tag_size = (size_t)ttlv_find_number(parameters, TAG_TAG_LENGTH, tag.type ? (int64_t)tag.value.size : GCM_TAG_SIZE_MAX);
-		if (cipher->tag_size < GCM_TAG_SIZE_MIN || cipher->tag_size > GCM_TAG_SIZE_MAX || (tag.type && tag.value.size != cipher->tag_size))
-			return call_fail(call, REASON_GENERAL_FAILURE, "a tag has 12 to 16 bytes, and as many as the Tag Length says");
+		cipher->tag_size = (size_t)ttlv_find_number(parameters, TAG_TAG_LENGTH,
+		                                            tag.type ? (int64_t)tag.value.size
+		                                                     : GCM_TAG_SIZE_MAX);
+		if (cipher->tag_size < GCM_TAG_SIZE_MIN || cipher->tag_size > GCM_TAG_SIZE_MAX ||
+		    (tag.type && tag.value.size != cipher->tag_size))
+			return call_fail(
+				call, REASON_GENERAL_FAILURE,
+				"a tag has 12 to 16 bytes, and as many as the Tag Length says");
 		buf_add(&cipher->input, tag.value.data, tag.value.size);
 		return REASON_NONE;
 	}
 	if (tag.type || ttlv_find(call->payload, TAG_ADDITIONAL_DATA).value.size)
 		return call_fail(call, REASON_INVALID_FIELD, "only GCM authenticates data");
-	size_t padding = cipher->encrypts && cipher->is_padded ? cipher->block_size - data.size % cipher->block_size : 0;
+	size_t padding = cipher->encrypts && cipher->is_padded
+	                         ? cipher->block_size - data.size % cipher->block_size
+	                         : 0;
 	for (size_t i = 0; i < padding; i++)
 		buf_add_u8(&cipher->input, (uint8_t)padding);
-	return slot_check_result(call, (data.size + padding) % cipher->block_size ? CKR_DATA_LEN_RANGE : CKR_OK);
+	return slot_check_result(
+		call, (data.size + padding) % cipher->block_size ? CKR_DATA_LEN_RANGE : CKR_OK);
 }
 
 /* ---- the operation */
@@ -125,17 +156,23 @@ static CK_RV call_token(struct call *call, CK_OBJECT_HANDLE key, struct cipher *
 {
 	const struct key_slot *slot = &call->session->slot;
 	struct bytes additional = ttlv_find(call->payload, TAG_ADDITIONAL_DATA).value;
-	CK_GCM_PARAMS gcm = { cipher->iv, cipher->iv_size, 8 * cipher->iv_size, (void *)additional.data, additional.size, 8 * cipher->tag_size };
-	CK_MECHANISM mechanism = { cipher->mechanism, cipher->iv_size ? cipher->iv : NULL, cipher->iv_size };
+	CK_GCM_PARAMS gcm = { cipher->iv,          cipher->iv_size,
+		              8 * cipher->iv_size, (void *)additional.data,
+		              additional.size,     8 * cipher->tag_size };
+	CK_MECHANISM mechanism = { cipher->mechanism, cipher->iv_size ? cipher->iv : NULL,
+		                   cipher->iv_size };
 	if (cipher->mode == CIPHER_GCM)
 		mechanism = (CK_MECHANISM){ cipher->mechanism, &gcm, sizeof gcm };
 	CK_ULONG size = cipher->input.size + GCM_TAG_SIZE_MAX;
-	uint8_t *output = buf_extend(&cipher->output, size), *input = cipher->input.size ? cipher->input.data : output;
+	uint8_t *output = buf_extend(&cipher->output, size),
+		*input = cipher->input.size ? cipher->input.data : output;
 	if (!output || cipher->input.failed)
 		return CKR_HOST_MEMORY;
-	CK_RV rv = (cipher->encrypts ? slot->p11->C_EncryptInit : slot->p11->C_DecryptInit)(slot->session, &mechanism, key);
+	CK_RV rv = (cipher->encrypts ? slot->p11->C_EncryptInit
+	                             : slot->p11->C_DecryptInit)(slot->session, &mechanism, key);
 	if (rv == CKR_OK)
-		rv = (cipher->encrypts ? slot->p11->C_Encrypt : slot->p11->C_Decrypt)(slot->session, input, cipher->input.size, output, &size);
+		rv = (cipher->encrypts ? slot->p11->C_Encrypt : slot->p11->C_Decrypt)(
+			slot->session, input, cipher->input.size, output, &size);
 	if (rv == CKR_OK)
 		ttlv_truncate(&cipher->output, size);
 	return rv;
@@ -155,13 +192,17 @@ static CK_RV remove_padding(struct cipher *cipher)
 
 static void write_result(struct call *call, const struct object *key, const struct cipher *cipher)
 {
-	size_t tag_size = cipher->encrypts && call->minor >= 4 ? cipher->tag_size : 0, size = cipher->output.size - tag_size;
+	size_t tag_size = cipher->encrypts && call->minor >= 4 ? cipher->tag_size : 0,
+	       size = cipher->output.size - tag_size;
 	object_write_id(call, &key->id);
-	ttlv_add_bytes(call->reply, TAG_DATA, TTLV_BYTES, (struct bytes){ cipher->output.data, size });
+	ttlv_add_bytes(call->reply, TAG_DATA, TTLV_BYTES,
+	               (struct bytes){ cipher->output.data, size });
 	if (cipher->has_own_iv)
-		ttlv_add_bytes(call->reply, TAG_IV, TTLV_BYTES, (struct bytes){ cipher->iv, cipher->iv_size });
+		ttlv_add_bytes(call->reply, TAG_IV, TTLV_BYTES,
+		               (struct bytes){ cipher->iv, cipher->iv_size });
 	if (tag_size)
-		ttlv_add_bytes(call->reply, TAG_AUTHENTICATION_TAG, TTLV_BYTES, (struct bytes){ cipher->output.data + size, tag_size });
+		ttlv_add_bytes(call->reply, TAG_AUTHENTICATION_TAG, TTLV_BYTES,
+		               (struct bytes){ cipher->output.data + size, tag_size });
 }
 
 static enum reason run_cipher(struct call *call, struct object *key, struct cipher *cipher)
@@ -188,15 +229,18 @@ static enum reason run_cipher(struct call *call, struct object *key, struct ciph
 static enum reason answer_cipher(struct call *call, struct object *key, bool encrypts)
 {
 	struct cipher cipher = { .encrypts = encrypts };
-	bool is_part = ttlv_find_number(call->payload, TAG_INIT_INDICATOR, false) != ttlv_find_number(call->payload, TAG_FINAL_INDICATOR, false);
+	bool is_part = ttlv_find_number(call->payload, TAG_INIT_INDICATOR, false) !=
+	               ttlv_find_number(call->payload, TAG_FINAL_INDICATOR, false);
 	if (is_part || ttlv_find(call->payload, TAG_CORRELATION_VALUE).type)
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "this server encrypts and decrypts only in a single part");
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+		                 "this server encrypts and decrypts only in a single part");
 	if (!ttlv_find(call->payload, TAG_DATA).type)
 		return call_fail(call, REASON_MISSING_DATA, "the request has no Data");
 	enum reason reason = object_load(call, false, key);
 	if (!reason)
 		reason = check_use(call, key, encrypts);
-	if (reason == REASON_PERMISSION_DENIED && key->head.state == KMIP_PRE_ACTIVE && slot_require_current(call))
+	if (reason == REASON_PERMISSION_DENIED && key->head.state == KMIP_PRE_ACTIVE &&
+	    slot_require_current(call))
 		return REASON_RETRY; /* the majority may have activated it */
 	buf_init(&cipher.input, SERVICE_REPLY_SIZE_MAX);
 	buf_init(&cipher.output, SERVICE_REPLY_SIZE_MAX);

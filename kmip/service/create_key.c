@@ -21,19 +21,28 @@ static void write_request(struct buf *out, const char *name)
 	buf_finish(&list);
 }
 
-enum err service_create_key(struct service_session *session, const char *name, char id[ID_TEXT_SIZE], struct complaint *complaint)
+enum err service_create_key(struct service_session *session, const char *name,
+                            char id[ID_TEXT_SIZE], struct complaint *complaint)
 {
 	struct buf request, reply;
 	struct id created = { { 0 } };
 	buf_init(&request, SERVICE_REQUEST_SIZE_MAX);
 	buf_init(&reply, SERVICE_REPLY_SIZE_MAX);
 	write_request(&request, name);
-	struct call call = { .session = session, .minor = VERSION_MINOR_MAX, .payload = ttlv_view_buffer(&request), .placeholder = &created, .reply = &reply };
+	struct call call = { .session = session,
+		             .minor = VERSION_MINOR_MAX,
+		             .payload = ttlv_view_buffer(&request),
+		             .placeholder = &created,
+		             .reply = &reply };
 	enum reason reason = operation_run(&call, OPERATION_CREATE);
 	buf_finish(&request);
 	buf_finish(&reply);
 	id_text(&created, id);
 	if (reason == REASON_RETRY)
-		return complain(complaint, ERR_CLOSED, "the cluster did not confirm the key; `craton doctor` finds the cause");
-	return reason ? complain(complaint, ERR_REFUSED, "the key cannot be created: %s", call.message) : ERR_OK;
+		return complain(
+			complaint, ERR_CLOSED,
+			"the cluster did not confirm the key; `craton doctor` finds the cause");
+	return reason ? complain(complaint, ERR_REFUSED, "the key cannot be created: %s",
+	                         call.message)
+	              : ERR_OK;
 }

@@ -1,4 +1,5 @@
-/* Locate (KMIP 1.4, 4.9). The directory's index narrows the search by name, identifier and type; the other filters cost a request for each object. */
+/* Locate (KMIP 1.4, 4.9). The directory's index narrows the search by name, identifier and type;
+ * the other filters cost a request for each object. */
 #include "base/array.h"
 #include "kmip/service/object.h"
 #include "wire/cryptoki3.h"
@@ -29,8 +30,10 @@ struct search {
 
 static bool is_field_matching(struct ttlv value, struct ttlv wanted)
 {
-	bool is_minimum = wanted.tag == TAG_USAGE_LIMITS_TOTAL || wanted.tag == TAG_USAGE_LIMITS_COUNT;
-	return ttlv_is_equal(value, wanted) || (is_minimum && ttlv_get_number(value, -1) >= ttlv_get_number(wanted, INT64_MAX));
+	bool is_minimum = wanted.tag == TAG_USAGE_LIMITS_TOTAL ||
+	                  wanted.tag == TAG_USAGE_LIMITS_COUNT;
+	return ttlv_is_equal(value, wanted) ||
+	       (is_minimum && ttlv_get_number(value, -1) >= ttlv_get_number(wanted, INT64_MAX));
 }
 
 /* A structure matches if it has all the given fields, and a mask if it has all the given bits. */
@@ -40,12 +43,13 @@ static bool is_value_matching(struct ttlv value, const struct filter *filter)
 	if (value.type != wanted.type)
 		return false;
 	if (wanted.type == TTLV_DATE)
-		return ttlv_get_number(value, 0) >= filter->first_s && ttlv_get_number(value, 0) <= filter->last_s;
+		return ttlv_get_number(value, 0) >= filter->first_s &&
+		       ttlv_get_number(value, 0) <= filter->last_s;
 	if (filter->kind == ATTRIBUTE_USAGE_MASK)
 		return (ttlv_get_number(wanted, 0) & ~ttlv_get_number(value, 0)) == 0;
 	if (wanted.type != TTLV_STRUCTURE || ttlv_is_equal(value, wanted))
 		return ttlv_is_equal(value, wanted);
-	TTLV_FOR_EACH(field, wanted)
+	TTLV_FOR_EACH (field, wanted)
 		if (!is_field_matching(ttlv_find(value, field.tag), field))
 			return false;
 	return true;
@@ -53,8 +57,9 @@ static bool is_value_matching(struct ttlv value, const struct filter *filter)
 
 static bool has_match(const struct object *object, const struct filter *filter)
 {
-	ATTRIBUTE_FOR_EACH(each, ttlv_view_buffer(&object->attributes))
-		if (ttlv_is_equal(each.name, filter->wanted.name) && is_value_matching(each.value, filter))
+	ATTRIBUTE_FOR_EACH (each, ttlv_view_buffer(&object->attributes))
+		if (ttlv_is_equal(each.name, filter->wanted.name) &&
+		    is_value_matching(each.value, filter))
 			return true;
 	return false;
 }
@@ -74,7 +79,8 @@ static void narrow_search(struct search *search, CK_ATTRIBUTE_TYPE type, struct 
 	for (size_t i = 0; i < search->template_count; i++)
 		if (search->template[i].type == type)
 			return;
-	search->template[search->template_count++] = (CK_ATTRIBUTE){ type, (void *)value.data, value.size };
+	search->template[search->template_count++] = (CK_ATTRIBUTE){ type, (void *)value.data,
+		                                                     value.size };
 	search->is_unique |= type != CKA_CLASS;
 }
 
@@ -82,8 +88,11 @@ static void narrow_search(struct search *search, CK_ATTRIBUTE_TYPE type, struct 
 static void add_filter(struct search *search, struct attribute wanted, enum attribute_kind kind)
 {
 	int64_t date = ttlv_get_number(wanted.value, 0);
-	for (struct filter *other = search->filters; wanted.value.type == TTLV_DATE && other < search->filters + search->filter_count; other++) {
-		if (other->wanted.value.type != TTLV_DATE || !ttlv_is_equal(other->wanted.name, wanted.name))
+	for (struct filter *other = search->filters;
+	     wanted.value.type == TTLV_DATE && other < search->filters + search->filter_count;
+	     other++) {
+		if (other->wanted.value.type != TTLV_DATE ||
+		    !ttlv_is_equal(other->wanted.name, wanted.name))
 			continue;
 		other->first_s = date < other->first_s ? date : other->first_s;
 		other->last_s = date > other->last_s ? date : other->last_s;
@@ -95,15 +104,18 @@ static void add_filter(struct search *search, struct attribute wanted, enum attr
 	if (kind == ATTRIBUTE_UNIQUE_IDENTIFIER && wanted.value.value.size < ID_TEXT_SIZE)
 		narrow_search(search, CKA_UNIQUE_ID, wanted.value.value);
 	if (kind == ATTRIBUTE_OBJECT_TYPE) {
-		search->class = ttlv_get_number(wanted.value, 0) == OBJECT_SYMMETRIC_KEY ? CKO_SECRET_KEY : CKO_DATA;
-		narrow_search(search, CKA_CLASS, (struct bytes){ &search->class, sizeof search->class });
+		search->class = ttlv_get_number(wanted.value, 0) == OBJECT_SYMMETRIC_KEY
+		                        ? CKO_SECRET_KEY
+		                        : CKO_DATA;
+		narrow_search(search, CKA_CLASS,
+		              (struct bytes){ &search->class, sizeof search->class });
 	}
 }
 
 static size_t count_fields(struct ttlv value)
 {
 	size_t count = 0;
-	TTLV_FOR_EACH(field, value)
+	TTLV_FOR_EACH (field, value)
 		count++;
 	return count;
 }
@@ -112,13 +124,14 @@ static enum reason plan_search(struct call *call, struct search *search)
 {
 	if (ttlv_count(call->payload, TAG_ATTRIBUTE) > REQUEST_ATTRIBUTES_MAX)
 		return call_fail(call, REASON_INVALID_FIELD, TOO_MANY_ATTRIBUTES);
-	ATTRIBUTE_FOR_EACH(each, call->payload) {
+	ATTRIBUTE_FOR_EACH (each, call->payload) {
 		const struct attribute_rule *rule = NULL;
 		enum reason reason = admission_check(call, each, &rule);
 		if (reason)
 			return reason;
 		if (count_fields(each.value) > FILTER_FIELDS_MAX)
-			return call_fail(call, REASON_INVALID_FIELD, "a structure in a Locate has at most 16 fields");
+			return call_fail(call, REASON_INVALID_FIELD,
+			                 "a structure in a Locate has at most 16 fields");
 		enum attribute_kind kind = attribute_get_kind(rule);
 		search->needs_value |= kind == ATTRIBUTE_DIGEST;
 		search->needs_computed |= kind == ATTRIBUTE_DIGEST || (rule->flags & RULE_COMPUTED);
@@ -127,7 +140,8 @@ static enum reason plan_search(struct call *call, struct search *search)
 	return REASON_NONE;
 }
 
-static enum reason examine_candidate(struct call *call, const struct search *search, CK_OBJECT_HANDLE handle, struct object *object)
+static enum reason examine_candidate(struct call *call, const struct search *search,
+                                     CK_OBJECT_HANDLE handle, struct object *object)
 {
 	struct located *located = &call->session->located;
 	enum reason reason = object_read(call, handle, search->needs_value, object);
@@ -135,7 +149,8 @@ static enum reason examine_candidate(struct call *call, const struct search *sea
 		reason = object_add_computed(call, object);
 	if (reason)
 		return reason == REASON_ITEM_NOT_FOUND ? REASON_NONE : reason;
-	bool is_out_of_memory = is_object_matching(object, search) && !ARRAY_APPEND(located->ids, located->count, object->id);
+	bool is_out_of_memory = is_object_matching(object, search) &&
+	                        !ARRAY_APPEND(located->ids, located->count, object->id);
 	return slot_check_read(call, is_out_of_memory ? CKR_HOST_MEMORY : CKR_OK);
 }
 
@@ -149,11 +164,15 @@ static enum reason run_search(struct call *call, const struct search *search, st
 	if (!reason)
 		reason = object_search(call, search->template, search->template_count, &found);
 	for (size_t i = 0; !reason && i < found.count; i++) {
-		bool has_peer = ++session->located.examined % PEER_CHECK_STEP || session->peer.wait(session->peer.context, 0);
-		reason = has_peer ? examine_candidate(call, search, found.list[i], object) : REASON_RETRY;
+		bool has_peer = ++session->located.examined % PEER_CHECK_STEP ||
+		                session->peer.wait(session->peer.context, 0);
+		reason = has_peer ? examine_candidate(call, search, found.list[i], object)
+		                  : REASON_RETRY;
 	}
 	free(found.list);
-	return reason || (search->is_unique && session->located.count) ? reason : slot_require_complete(call);
+	return reason || (search->is_unique && session->located.count)
+	               ? reason
+	               : slot_require_complete(call);
 }
 
 /* ---- pages */
@@ -162,7 +181,7 @@ static void hash_filters(struct ttlv payload, uint8_t hash[SHA256_SIZE])
 {
 	struct bytes parts[REQUEST_ATTRIBUTES_MAX];
 	size_t count = 0;
-	ATTRIBUTE_FOR_EACH(each, payload)
+	ATTRIBUTE_FOR_EACH (each, payload)
 		parts[count++] = each.item.value;
 	sha256(parts, count, hash);
 }
@@ -170,33 +189,41 @@ static void hash_filters(struct ttlv payload, uint8_t hash[SHA256_SIZE])
 static void write_page(struct call *call, size_t offset, size_t count_max)
 {
 	struct located *located = &call->session->located;
-	size_t left = offset < located->count ? located->count - offset : 0, count = left < count_max ? left : count_max;
+	size_t left = offset < located->count ? located->count - offset : 0,
+	       count = left < count_max ? left : count_max;
 	if (call->minor >= 3 && ttlv_find(call->payload, TAG_OFFSET_ITEMS).type)
-		ttlv_add_number(call->reply, TAG_LOCATED_ITEMS, TTLV_INTEGER, (int64_t)located->count);
+		ttlv_add_number(call->reply, TAG_LOCATED_ITEMS, TTLV_INTEGER,
+		                (int64_t)located->count);
 	for (size_t i = 0; i < count; i++)
 		object_write_id(call, &located->ids[offset + i]);
 	*call->placeholder = count == 1 ? located->ids[offset] : (struct id){ { 0 } };
 	located->next = offset + count;
 }
 
-/* Offset Items belongs to 1.3, but Percona's MySQL sends it in 1.0. The pages of one list come from one search, so none skips an object. */
+/* Offset Items belongs to 1.3, but Percona's MySQL sends it in 1.0. The pages of one list come from
+ * one search, so none skips an object. */
 enum reason operation_locate(struct call *call, struct object *object)
 {
 	struct located *located = &call->session->located;
 	struct search search = { .filter_count = 0 };
 	uint8_t filter[SHA256_SIZE];
-	int64_t offset = ttlv_find_number(call->payload, TAG_OFFSET_ITEMS, 0), count_max = ttlv_find_number(call->payload, TAG_MAXIMUM_ITEMS, INT32_MAX);
+	int64_t offset = ttlv_find_number(call->payload, TAG_OFFSET_ITEMS, 0),
+		count_max = ttlv_find_number(call->payload, TAG_MAXIMUM_ITEMS, INT32_MAX);
 	int64_t storage = ttlv_find_number(call->payload, TAG_STORAGE_STATUS_MASK, 0);
 	*call->placeholder = (struct id){ { 0 } };
 	if (offset < 0 || count_max < 0)
-		return call_fail(call, REASON_INVALID_FIELD, "Offset Items and Maximum Items cannot be negative");
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "Offset Items and Maximum Items cannot be negative");
 	if (ttlv_find(call->payload, TAG_OBJECT_GROUP_MEMBER).type)
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "this server has no fresh or default members of a group");
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+		                 "this server has no fresh or default members of a group");
 	enum reason reason = plan_search(call, &search);
 	if (reason || (storage && !(storage & STORAGE_ONLINE)))
 		return reason;
 	hash_filters(call->payload, filter);
-	bool is_next_page = offset && (size_t)offset == located->next && located->next < located->count && memcmp(filter, located->filter, sizeof filter) == 0;
+	bool is_next_page = offset && (size_t)offset == located->next &&
+	                    located->next < located->count &&
+	                    memcmp(filter, located->filter, sizeof filter) == 0;
 	memcpy(located->filter, filter, sizeof filter);
 	reason = is_next_page ? REASON_NONE : run_search(call, &search, object);
 	if (!reason)

@@ -1,4 +1,5 @@
-/* The parts of the service. An operation is a function that makes one attempt. If it returns REASON_RETRY, operation_run calls it again. */
+/* The parts of the service. An operation is a function that makes one attempt. If it returns
+ * REASON_RETRY, operation_run calls it again. */
 #pragma once
 #include "base/log/reminder.h"
 #include "keys/slot.h"
@@ -16,11 +17,13 @@
 
 struct service {
 	const struct service_settings *settings;
-	atomic_ulong slot_id;        /* valid once `keeper` is set */
-	atomic_ulong keeper;         /* a session that stays open, so that the login outlasts the connections */
-	atomic_uint login_count;     /* it rises before each login */
-	atomic_bool is_logging_in;   /* the thread that has set it owns the next three fields */
-	struct secret *wrong_pin;    /* refused at `pin_generation`; another try would only lock the slot */
+	atomic_ulong slot_id; /* valid once `keeper` is set */
+	/* a session that stays open, so that the login outlasts the connections */
+	atomic_ulong keeper;
+	atomic_uint login_count;   /* it rises before each login */
+	atomic_bool is_logging_in; /* the thread that has set it owns the next three fields */
+	/* refused at `pin_generation`; another try would only lock the slot */
+	struct secret *wrong_pin;
 	CK_ULONG pin_generation;
 	int64_t next_login_ms;
 	struct seldom wait_lines, refusal_lines, login_lines, record_lines;
@@ -52,10 +55,11 @@ struct service_session {
 /* One batch item. */
 struct call {
 	struct service_session *session;
-	int minor;           /* the request's version 1.x */
-	struct ttlv payload; /* its fields have the standard's types */
+	int minor;              /* the request's version 1.x */
+	struct ttlv payload;    /* its fields have the standard's types */
 	struct id *placeholder; /* the batch's ID Placeholder; zero: empty */
-	struct buf *reply;   /* for the fields of the response payload, which begin at `reply_start` */
+	/* for the fields of the response payload, which begin at `reply_start` */
+	struct buf *reply;
 	size_t reply_start, reply_size_max;
 	const char *message; /* the Result Message of a failure */
 	struct id change;    /* marks the records that this call writes */
@@ -76,33 +80,41 @@ static inline enum reason call_fail(struct call *call, enum reason reason, const
 
 /* ---- slot.c */
 
-/* Begins an attempt: logs in if necessary, and with `needs_current` learns whether the view is current. */
+/* Begins an attempt: logs in if necessary, and with `needs_current` learns whether the view is
+ * current. */
 enum reason slot_begin(struct call *call);
 enum reason slot_synchronize(struct call *call);
 /* REASON_RETRY unless the view is current. It sets `needs_current` for the next attempt. */
 enum reason slot_require_current(struct call *call);
-/* REASON_RETRY unless the attempt has seen every object: its view is current, and its login has lasted. Without a login, a search finds nothing. */
+/* REASON_RETRY unless the attempt has seen every object: its view is current, and its login has
+ * lasted. Without a login, a search finds nothing. */
 enum reason slot_require_complete(struct call *call);
-/* The reason for the result of a search or a read. Every error is REASON_RETRY, because some clients take a failure for absence. */
+/* The reason for the result of a search or a read. Every error is REASON_RETRY, because some
+ * clients take a failure for absence. */
 enum reason slot_check_read(struct call *call, CK_RV rv);
-/* The same for any other call. It is REASON_RETRY only for a failure of the cluster, or a conflict. */
+/* The same for any other call. It is REASON_RETRY only for a failure of the cluster, or a
+ * conflict. */
 enum reason slot_check_result(struct call *call, CK_RV rv);
 
 /* ---- admission.c */
 
 /* Finds the rule of a client's attribute, and checks its value. */
-enum reason admission_check(struct call *call, struct attribute attribute, const struct attribute_rule **rule);
-/* Adds a checked attribute to a list. ATTRIBUTE_ANY_INDEX becomes the next index. `exists` is the reason if the list cannot have a further instance. */
-enum reason admission_add(struct call *call, struct buf *list, struct attribute *attribute, enum reason exists);
+enum reason admission_check(struct call *call, struct attribute attribute,
+                            const struct attribute_rule **rule);
+/* Adds a checked attribute to a list. ATTRIBUTE_ANY_INDEX becomes the next index. `exists` is the
+ * reason if the list cannot have a further instance. */
+enum reason admission_add(struct call *call, struct buf *list, struct attribute *attribute,
+                          enum reason exists);
 
 /* ---- the operations */
 
 /* `object` is empty, and is finished after the attempt. */
 struct object;
 typedef enum reason operation_attempt(struct call *call, struct object *object);
-operation_attempt operation_create, operation_register, operation_locate, operation_get, operation_get_attributes, operation_get_attribute_list,
-	operation_add_attribute, operation_modify_attribute, operation_delete_attribute, operation_activate, operation_revoke, operation_destroy,
-	operation_encrypt, operation_decrypt;
+operation_attempt operation_create, operation_register, operation_locate, operation_get,
+	operation_get_attributes, operation_get_attribute_list, operation_add_attribute,
+	operation_modify_attribute, operation_delete_attribute, operation_activate,
+	operation_revoke, operation_destroy, operation_encrypt, operation_decrypt;
 
 /* Makes attempts until one has an answer. REASON_RETRY if the peer has gone. */
 enum reason operation_run(struct call *call, int64_t number);

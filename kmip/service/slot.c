@@ -27,7 +27,8 @@ static CK_RV open_keeper(struct service *service)
 	CK_ULONG count = 1, none = CK_INVALID_HANDLE;
 	CK_RV rv = p11->C_GetSlotList(CK_FALSE, &slot_id, &count);
 	if (rv == CKR_OK)
-		rv = count ? p11->C_OpenSession(slot_id, CKF_SERIAL_SESSION, NULL, NULL, &keeper) : CKR_TOKEN_NOT_PRESENT;
+		rv = count ? p11->C_OpenSession(slot_id, CKF_SERIAL_SESSION, NULL, NULL, &keeper)
+		           : CKR_TOKEN_NOT_PRESENT;
 	if (rv != CKR_OK)
 		return rv;
 	atomic_store(&service->slot_id, slot_id);
@@ -41,27 +42,33 @@ static CK_RV open_session(struct service_session *session)
 	struct service *service = session->service;
 	if (session->slot.session != CK_INVALID_HANDLE)
 		return CKR_OK;
-	CK_RV rv = atomic_load(&service->keeper) == CK_INVALID_HANDLE ? open_keeper(service) : CKR_OK;
+	CK_RV rv = atomic_load(&service->keeper) == CK_INVALID_HANDLE ? open_keeper(service)
+	                                                              : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
-	return session->slot.p11->C_OpenSession(atomic_load(&service->slot_id), CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session->slot.session);
+	return session->slot.p11->C_OpenSession(atomic_load(&service->slot_id),
+	                                        CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL,
+	                                        &session->slot.session);
 }
 
 static bool is_logged_in(const struct key_slot *slot)
 {
 	CK_SESSION_INFO info;
-	return slot->p11->C_GetSessionInfo(slot->session, &info) == CKR_OK && info.state == CKS_RW_USER_FUNCTIONS;
+	return slot->p11->C_GetSessionInfo(slot->session, &info) == CKR_OK &&
+	       info.state == CKS_RW_USER_FUNCTIONS;
 }
 
 /* A PIN that the slot has refused is tried again only after the slot's PINs have changed. */
-static CK_RV send_pin(struct service *service, const struct key_slot *slot, const struct secret *pin)
+static CK_RV send_pin(struct service *service, const struct key_slot *slot,
+                      const struct secret *pin)
 {
 	const struct secret *wrong = service->wrong_pin;
 	CK_ULONG generation = 0;
 	CK_RV rv = slot->craton->get_pin_generation(slot->session, &generation);
 	if (rv != CKR_OK)
 		return rv;
-	if (wrong && generation == service->pin_generation && secret_equal(wrong->data, wrong->size, pin->data, pin->size))
+	if (wrong && generation == service->pin_generation &&
+	    secret_equal(wrong->data, wrong->size, pin->data, pin->size))
 		return CKR_PIN_INCORRECT;
 	if (!deadline_passed(service->next_login_ms))
 		return CKR_PIN_LOCKED;
@@ -81,14 +88,17 @@ static CK_RV send_pin(struct service *service, const struct key_slot *slot, cons
 static enum err log_in(struct service_session *session, struct complaint *complaint)
 {
 	struct secret *pin = NULL;
-	if (secret_text_load(session->service->settings->pin_file, "CRATON_PIN", "pin", 1, PIN_SIZE_MAX, &pin, complaint) != ERR_OK)
+	if (secret_text_load(session->service->settings->pin_file, "CRATON_PIN", "pin", 1,
+	                     PIN_SIZE_MAX, &pin, complaint) != ERR_OK)
 		return ERR_CONFIG;
 	CK_RV rv = open_session(session);
 	if (rv == CKR_OK)
 		rv = send_pin(session->service, &session->slot, pin);
 	enum err err = ERR_OK;
 	if (rv == CKR_PIN_INCORRECT)
-		err = complain(complaint, ERR_CONFIG, "the PIN is wrong%s; give the slot's user PIN", secret_name_origin(pin).text);
+		err = complain(complaint, ERR_CONFIG,
+		               "the PIN is wrong%s; give the slot's user PIN",
+		               secret_name_origin(pin).text);
 	else if (rv != CKR_OK)
 		err = complain(complaint, ERR_CLOSED, "%s", explain_code(rv).text);
 	secret_destroy(pin);
@@ -117,7 +127,11 @@ struct service_session *service_session_create(struct service *service, struct s
 {
 	struct service_session *session = malloc(sizeof *session);
 	if (session)
-		*session = (struct service_session){ .service = service, .peer = peer, .slot = { service->settings->p11, service->settings->craton, CK_INVALID_HANDLE } };
+		*session = (struct service_session){ .service = service,
+			                             .peer = peer,
+			                             .slot = { service->settings->p11,
+			                                       service->settings->craton,
+			                                       CK_INVALID_HANDLE } };
 	return session;
 }
 
@@ -131,7 +145,8 @@ void service_session_destroy(struct service_session *session)
 	free(session);
 }
 
-enum err service_create(const struct service_settings *settings, struct service **out, struct complaint *complaint)
+enum err service_create(const struct service_settings *settings, struct service **out,
+                        struct complaint *complaint)
 {
 	struct service *service = calloc(1, sizeof *service);
 	struct service_session *session = NULL;
@@ -169,8 +184,10 @@ enum reason slot_check_read(struct call *call, CK_RV rv)
 	unsigned untold = 0;
 	if (rv == CKR_OK)
 		return REASON_NONE;
-	if (rv != CKR_USER_NOT_LOGGED_IN && seldom_may_tell(&call->session->service->wait_lines, &untold))
-		log_warn("kmip", "request waits for the cluster reason=\"%s\"", explain_code(rv).text);
+	if (rv != CKR_USER_NOT_LOGGED_IN &&
+	    seldom_may_tell(&call->session->service->wait_lines, &untold))
+		log_warn("kmip", "request waits for the cluster reason=\"%s\"",
+		         explain_code(rv).text);
 	return REASON_RETRY;
 }
 
@@ -202,12 +219,14 @@ enum reason slot_require_current(struct call *call)
 {
 	bool has_tried = call->needs_current;
 	call->needs_current = true;
-	return has_tried ? slot_check_read(call, call->is_current ? CKR_OK : CKR_CRATON_NOT_CURRENT) : REASON_RETRY;
+	return has_tried ? slot_check_read(call, call->is_current ? CKR_OK : CKR_CRATON_NOT_CURRENT)
+	                 : REASON_RETRY;
 }
 
 enum reason slot_require_complete(struct call *call)
 {
-	bool has_lasted = is_logged_in(&call->session->slot) && atomic_load(&call->session->service->login_count) == call->login_count;
+	bool has_lasted = is_logged_in(&call->session->slot) &&
+	                  atomic_load(&call->session->service->login_count) == call->login_count;
 	return has_lasted ? slot_require_current(call) : REASON_RETRY;
 }
 
@@ -228,27 +247,40 @@ enum reason slot_check_result(struct call *call, CK_RV rv)
 	case CKR_KEY_HANDLE_INVALID:
 		return REASON_RETRY;
 	case CKR_ATTRIBUTE_TYPE_INVALID:
-		return call_fail(call, REASON_GENERAL_FAILURE, "the cluster cannot store KMIP objects yet; upgrade all nodes, and run `craton cluster upgrade`");
+		return call_fail(call, REASON_GENERAL_FAILURE,
+		                 "the cluster cannot store KMIP objects yet; upgrade all nodes, "
+		                 "and run `craton cluster upgrade`");
 	case CKR_DEVICE_MEMORY:
-		return call_fail(call, REASON_GENERAL_FAILURE, "the slot's quota, a node's disk or a token is full; see `craton status`");
+		return call_fail(
+			call, REASON_GENERAL_FAILURE,
+			"the slot's quota, a node's disk or a token is full; see `craton status`");
 	case CKR_SESSION_READ_ONLY:
 	case CKR_ACTION_PROHIBITED:
 	case CKR_KEY_FUNCTION_NOT_PERMITTED:
-		return call_fail(call, REASON_PERMISSION_DENIED, "the object, or this server's rights in the slot, do not allow that");
+		return call_fail(
+			call, REASON_PERMISSION_DENIED,
+			"the object, or this server's rights in the slot, do not allow that");
 	case CKR_MECHANISM_INVALID:
 	case CKR_MECHANISM_PARAM_INVALID:
 	case CKR_KEY_SIZE_RANGE:
 	case CKR_ATTRIBUTE_VALUE_INVALID:
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "the cluster's tokens do not support this algorithm with these parameters");
+		return call_fail(
+			call, REASON_FEATURE_NOT_SUPPORTED,
+			"the cluster's tokens do not support this algorithm with these parameters");
 	case CKR_ENCRYPTED_DATA_INVALID:
 	case CKR_AEAD_DECRYPT_FAILED:
-		return call_fail(call, REASON_CRYPTOGRAPHIC_FAILURE, "the data was changed, or encrypted with another key");
+		return call_fail(call, REASON_CRYPTOGRAPHIC_FAILURE,
+		                 "the data was changed, or encrypted with another key");
 	case CKR_DATA_LEN_RANGE:
 	case CKR_ENCRYPTED_DATA_LEN_RANGE:
-		return call_fail(call, REASON_CRYPTOGRAPHIC_FAILURE, "the length of the data does not fit the mode");
+		return call_fail(call, REASON_CRYPTOGRAPHIC_FAILURE,
+		                 "the length of the data does not fit the mode");
 	default:
 		if (seldom_may_tell(&call->session->service->refusal_lines, &(unsigned){ 0 }))
-			log_warn("kmip", "request refused by the slot reason=\"%s\"", explain_code(rv).text);
-		return call_fail(call, REASON_GENERAL_FAILURE, "the slot has refused the request; the server's log has the reason");
+			log_warn("kmip", "request refused by the slot reason=\"%s\"",
+			         explain_code(rv).text);
+		return call_fail(
+			call, REASON_GENERAL_FAILURE,
+			"the slot has refused the request; the server's log has the reason");
 	}
 }

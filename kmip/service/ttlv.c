@@ -20,13 +20,16 @@ struct ttlv ttlv_read_head(const uint8_t *head)
 {
 	uint32_t words[2];
 	memcpy(words, head, sizeof words);
-	return (struct ttlv){ be32toh(words[0]) >> 8, (enum ttlv_type)head[3], { head + TTLV_HEAD_SIZE, be32toh(words[1]) } };
+	return (struct ttlv){ be32toh(words[0]) >> 8,
+		              (enum ttlv_type)head[3],
+		              { head + TTLV_HEAD_SIZE, be32toh(words[1]) } };
 }
 
 static bool is_valid(struct ttlv item, size_t space)
 {
 	size_t size = item.value.size, fixed = find_fixed_size(item.type);
-	if (item.type < TTLV_STRUCTURE || item.type > TTLV_INTERVAL || size > space || pad_size(size) > space)
+	if (item.type < TTLV_STRUCTURE || item.type > TTLV_INTERVAL || size > space ||
+	    pad_size(size) > space)
 		return false;
 	if (item.type == TTLV_STRUCTURE || item.type == TTLV_BIG_INTEGER)
 		return size % 8 == 0;
@@ -36,13 +39,15 @@ static bool is_valid(struct ttlv item, size_t space)
 bool ttlv_parse(struct bytes bytes, struct ttlv *out)
 {
 	const uint8_t *data = bytes.data;
-	size_t ends[TTLV_DEPTH_MAX + 1] = { bytes.size }, depth = 0, at = 0; /* ends[depth] is the end of the innermost open structure */
+	/* ends[depth] is the end of the innermost open structure */
+	size_t ends[TTLV_DEPTH_MAX + 1] = { bytes.size }, depth = 0, at = 0;
 	do {
 		if (ends[depth] - at < TTLV_HEAD_SIZE)
 			return false;
 		struct ttlv item = ttlv_read_head(data + at);
 		at += TTLV_HEAD_SIZE;
-		if (!is_valid(item, ends[depth] - at) || (item.type == TTLV_STRUCTURE && depth == TTLV_DEPTH_MAX))
+		if (!is_valid(item, ends[depth] - at) ||
+		    (item.type == TTLV_STRUCTURE && depth == TTLV_DEPTH_MAX))
 			return false;
 		if (item.type == TTLV_STRUCTURE)
 			ends[++depth] = at + item.value.size;
@@ -65,13 +70,17 @@ struct ttlv ttlv_view_buffer(const struct buf *items)
 struct ttlv ttlv_find_next(struct ttlv parent, const struct ttlv *previous)
 {
 	const uint8_t *start = parent.value.data;
-	size_t at = previous ? (size_t)((const uint8_t *)previous->value.data - start) + pad_size(previous->value.size) : 0;
-	return parent.type == TTLV_STRUCTURE && at < parent.value.size ? ttlv_read_head(start + at) : (struct ttlv){ .type = TTLV_NONE };
+	size_t at = previous ? (size_t)((const uint8_t *)previous->value.data - start) +
+	                               pad_size(previous->value.size)
+	                     : 0;
+	return parent.type == TTLV_STRUCTURE && at < parent.value.size
+	               ? ttlv_read_head(start + at)
+	               : (struct ttlv){ .type = TTLV_NONE };
 }
 
 struct ttlv ttlv_find(struct ttlv parent, uint32_t tag)
 {
-	TTLV_FOR_EACH(child, parent)
+	TTLV_FOR_EACH (child, parent)
 		if (child.tag == tag)
 			return child;
 	return (struct ttlv){ .type = TTLV_NONE };
@@ -80,7 +89,7 @@ struct ttlv ttlv_find(struct ttlv parent, uint32_t tag)
 size_t ttlv_count(struct ttlv parent, uint32_t tag)
 {
 	size_t count = 0;
-	TTLV_FOR_EACH(child, parent)
+	TTLV_FOR_EACH (child, parent)
 		count += child.tag == tag;
 	return count;
 }
@@ -102,7 +111,8 @@ int64_t ttlv_find_number(struct ttlv parent, uint32_t tag, int64_t fallback)
 
 bool ttlv_is_equal(struct ttlv a, struct ttlv b)
 {
-	return a.type == b.type && a.value.size == b.value.size && (!a.value.size || memcmp(a.value.data, b.value.data, a.value.size) == 0);
+	return a.type == b.type && a.value.size == b.value.size &&
+	       (!a.value.size || memcmp(a.value.data, b.value.data, a.value.size) == 0);
 }
 
 /* ---- writing */
@@ -162,7 +172,8 @@ void ttlv_truncate(struct buf *out, size_t size)
 
 void ttlv_remove(struct buf *items, struct ttlv child)
 {
-	size_t start = (size_t)((const uint8_t *)child.value.data - items->data) - TTLV_HEAD_SIZE, size = TTLV_HEAD_SIZE + pad_size(child.value.size);
+	size_t start = (size_t)((const uint8_t *)child.value.data - items->data) - TTLV_HEAD_SIZE,
+	       size = TTLV_HEAD_SIZE + pad_size(child.value.size);
 	memmove(items->data + start, items->data + start + size, items->size - start - size);
 	ttlv_truncate(items, items->size - size);
 }

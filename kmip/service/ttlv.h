@@ -1,5 +1,6 @@
-/* Tag, type, length, value: the encoding of KMIP messages (KMIP 1.4, 9.1). An item is a view into bytes that ttlv_parse has checked, or that this
- * file has written. An absent item is all zero; it has no children, and an empty value. */
+/* Tag, type, length, value: the encoding of KMIP messages (KMIP 1.4, 9.1). An item is a view into
+ * bytes that ttlv_parse has checked, or that this file has written. An absent item is all zero; it
+ * has no children, and an empty value. */
 #pragma once
 #include "base/buf.h"
 #include "base/crypto/digest.h"
@@ -29,18 +30,23 @@ struct ttlv {
 
 /* Decodes TTLV_HEAD_SIZE bytes, and checks nothing. */
 struct ttlv ttlv_read_head(const uint8_t *head);
-/* False unless `bytes` are exactly one item, with valid types and lengths throughout. It takes linear time and no memory. */
+/* False unless `bytes` are exactly one item, with valid types and lengths throughout. It takes
+ * linear time and no memory. */
 bool ttlv_parse(struct bytes bytes, struct ttlv *out);
-/* The items that were written into a buffer, as the children of a structure. The view ends with the next write. */
+/* The items that were written into a buffer, as the children of a structure. The view ends with the
+ * next write. */
 struct ttlv ttlv_view_buffer(const struct buf *items);
 
 /* The child after `previous`, or the first if that is NULL. */
 struct ttlv ttlv_find_next(struct ttlv parent, const struct ttlv *previous);
-#define TTLV_FOR_EACH(child, parent) for (struct ttlv child = ttlv_find_next(parent, NULL); (child).type; (child) = ttlv_find_next(parent, &(child)))
+#define TTLV_FOR_EACH(child, parent) \
+	for (struct ttlv child = ttlv_find_next(parent, NULL); (child).type; \
+	     (child) = ttlv_find_next(parent, &(child)))
 /* The first child with this tag. */
 struct ttlv ttlv_find(struct ttlv parent, uint32_t tag);
 size_t ttlv_count(struct ttlv parent, uint32_t tag);
-/* The value of an integer, enumeration, boolean, date or interval; `fallback` for any other item. */
+/* The value of an integer, enumeration, boolean, date or interval; `fallback` for any other
+ * item. */
 int64_t ttlv_get_number(struct ttlv item, int64_t fallback);
 int64_t ttlv_find_number(struct ttlv parent, uint32_t tag, int64_t fallback);
 /* Compares types and values, but not the tags of the two items. Not for secrets. */

@@ -26,34 +26,48 @@ CK_RV answer_approval_vote(struct context *context)
 	struct request_record record;
 	CK_RV rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
 	if (record.outcome == OUTCOME_NOT_FOUND)
-		return REFUSE(context, "act %u does not wait: it was done or withdrawn, or has expired; `craton approve` lists the acts that wait", vote->id);
+		return REFUSE(context,
+		              "act %u does not wait: it was done or withdrawn, or has expired; "
+		              "`craton approve` lists the acts that wait",
+		              vote->id);
 	return record.outcome == OUTCOME_LOCKED ? REFUSE(context, NO_APPROVER) : rv;
 }
 
 void audit_approval_vote(struct audit *audit)
 {
 	const Craton__ApprovalVote *vote = audit->request->approval_vote;
-	log_audit(audit, "vote on act id=%u vote=%s", vote->id, vote->is_withdrawn ? "withdrawn" : "yes");
+	log_audit(audit, "vote on act id=%u vote=%s", vote->id,
+	          vote->is_withdrawn ? "withdrawn" : "yes");
 }
 
-static CK_RV explain_refusal(struct context *context, const Craton__ApproverSet *set, enum outcome outcome)
+static CK_RV explain_refusal(struct context *context, const Craton__ApproverSet *set,
+                             enum outcome outcome)
 {
 	if (outcome == OUTCOME_NOT_FOUND && set->change == CRATON__APPROVER_CHANGE__APPROVER_RENEW)
 		return REFUSE(context, NO_APPROVER);
 	if (outcome == OUTCOME_NOT_FOUND)
-		return REFUSE(context, "no approver is called %s; see `craton approver list`", set->approver->name);
+		return REFUSE(context, "no approver is called %s; see `craton approver list`",
+		              set->approver->name);
 	if (outcome == OUTCOME_CONFLICT)
-		return REFUSE(context, "an approver has this name, identity or key already; see `craton approver list`");
+		return REFUSE(context, "an approver has this name, identity or key already; see "
+		                       "`craton approver list`");
 	if (outcome == OUTCOME_LOCKED)
-		return REFUSE(context, "this certificate is revoked; make a new key, and record its certificate if the name is revoked");
-	return outcome == OUTCOME_OVER_QUOTA ? REFUSE(context, "a cluster has at most %d approvers; remove one first", APPROVERS_MAX) : CKR_OK;
+		return REFUSE(context, "this certificate is revoked; make a new key, and record "
+		                       "its certificate if the name is revoked");
+	return outcome == OUTCOME_OVER_QUOTA
+	               ? REFUSE(context, "a cluster has at most %d approvers; remove one first",
+	                        APPROVERS_MAX)
+	               : CKR_OK;
 }
 
-/* The node hashes the key itself, so that one key cannot be two approvers. `out` borrows from both. */
-static void describe_key(const Craton__CertificateInfo *given, struct key_forms *forms, Craton__CertificateInfo *out)
+/* The node hashes the key itself, so that one key cannot be two approvers. `out` borrows from
+ * both. */
+static void describe_key(const Craton__CertificateInfo *given, struct key_forms *forms,
+                         Craton__CertificateInfo *out)
 {
 	uint8_t written[SHA256_SIZE];
-	if (!given || !key_forms_parse((struct bytes){ given->key_info.data, given->key_info.len }, written, forms))
+	if (!given || !key_forms_parse((struct bytes){ given->key_info.data, given->key_info.len },
+	                               written, forms))
 		return;
 	out->identity = given->identity;
 	out->key = (ProtobufCBinaryData){ SHA256_SIZE, forms->hashes[0] };
@@ -75,8 +89,11 @@ CK_RV answer_approver_set(struct context *context)
 	set.approver = &approver;
 	set.change = context->request->approver_set->change;
 	if (!approver_set_is_well_formed(&set))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "an approver needs a name of 1 to %d letters, digits, '-', '_' or '.', and the "
-		                    "certificate of an administrator", APPROVER_NAME_MAX);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "an approver needs a name of 1 to %d letters, digits, '-', '_' "
+		                    "or '.', and the "
+		                    "certificate of an administrator",
+		                    APPROVER_NAME_MAX);
 	CK_RV rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
 	return explain_refusal(context, &set, record.outcome) == CKR_OK ? rv : CKR_FUNCTION_FAILED;
 }
@@ -84,6 +101,9 @@ CK_RV answer_approver_set(struct context *context)
 void audit_approver_set(struct audit *audit)
 {
 	const Craton__ApproverSet *set = audit->request->approver_set;
-	const char *change = set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE ? "remove" : set->change ? "renew" : "add";
-	log_audit(audit, "change approvers change=%s name=%s", change, set->approver ? set->approver->name : "");
+	const char *change = set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE ? "remove"
+	                     : set->change                                           ? "renew"
+	                                                                             : "add";
+	log_audit(audit, "change approvers change=%s name=%s", change,
+	          set->approver ? set->approver->name : "");
 }

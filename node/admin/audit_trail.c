@@ -6,7 +6,8 @@
 #include "store/history.h"
 #include "store/transfer/refounding.h"
 
-/* These requests are answered without a majority too, whatever the setting `minority` says: reading uses no key. */
+/* These requests are answered without a majority too, whatever the setting `minority` says: reading
+ * uses no key. */
 static bool reach_index(struct context *context)
 {
 	context->reply->may_be_stale = !consensus_in_contact(context->node->consensus);
@@ -21,14 +22,19 @@ static CK_RV prepare_reading(struct context *context)
 CK_RV answer_audit_read(struct context *context)
 {
 	const Craton__AuditRead *body = context->request->audit_read;
-	const struct audit_query query = { .chain = body->chain, .after = body->after, .count_max = body->count_max, .filter = body->filter };
+	const struct audit_query query = { .chain = body->chain,
+		                           .after = body->after,
+		                           .count_max = body->count_max,
+		                           .filter = body->filter };
 	Craton__AuditPage *page = NULL;
 	CK_RV rv = prepare_reading(context);
 	if (rv != CKR_OK)
 		return rv;
 	enum err err = directory_audit_query(context->node->directory, &query, &page);
 	if (err == ERR_MALFORMED || err == ERR_TOO_BIG)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "a query names one of the two chains, and at most %d keys", AUDIT_FILTER_KEYS_MAX);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "a query names one of the two chains, and at most %d keys",
+		                    AUDIT_FILTER_KEYS_MAX);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the audit trail");
 	context->reply->body_case = CRATON__REPLY__BODY_AUDIT_PAGE;
@@ -89,7 +95,8 @@ enum err trail_describe(struct node *node, Craton__Status *status)
 		err = add_chain(status, &extents[i]);
 	if (err == ERR_OK)
 		err = directory_audit_hold(node->directory, &hold_ms);
-	status->audit_hold_seconds = (uint64_t)(hold_ms + QUANTITY_SECOND_MS - 1) / QUANTITY_SECOND_MS;
+	status->audit_hold_seconds = (uint64_t)(hold_ms + QUANTITY_SECOND_MS - 1) /
+	                             QUANTITY_SECOND_MS;
 	return err;
 }
 
@@ -98,8 +105,11 @@ CK_RV answer_usage_flush(struct context *context)
 {
 	enum err err = usage_flush(context->node->usage, context->deadline);
 	if (err == ERR_BUSY)
-		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "a member's disk is full, so this node keeps its counts of uses; see craton status");
-	return err == ERR_OK ? context_set_done(context) : context_fail_err(context, err, "proposing the counts of uses");
+		return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+		                    "a member's disk is full, so this node keeps its counts of "
+		                    "uses; see craton status");
+	return err == ERR_OK ? context_set_done(context)
+	                     : context_fail_err(context, err, "proposing the counts of uses");
 }
 
 /* The request of `craton key list`. */
@@ -108,9 +118,12 @@ CK_RV answer_inventory(struct context *context)
 	Craton__InventoryPage *page = NULL;
 	if (!reach_index(context))
 		return CKR_FUNCTION_FAILED;
-	enum err err = directory_inventory(context->node->directory, context->request->inventory, &page);
+	enum err err = directory_inventory(context->node->directory, context->request->inventory,
+	                                   &page);
 	if (err == ERR_MALFORMED)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "an inventory request may only search by the attributes that it shows");
+		return context_fail(
+			context, CRATON__FAULT__FAULT_MALFORMED,
+			"an inventory request may only search by the attributes that it shows");
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the inventory");
 	context->reply->body_case = CRATON__REPLY__BODY_INVENTORY;

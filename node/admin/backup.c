@@ -19,16 +19,19 @@ static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, s
 {
 	if (id_from_bytes(id, bytes->data, bytes->len))
 		return true;
-	context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "a backup id must have %d bytes", ID_SIZE);
+	context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "a backup id must have %d bytes",
+	             ID_SIZE);
 	return false;
 }
 
-/* With all that any client was told of by now. A node that knows to be cut off gives what it has: it may be the last one. Only a follower
- * is refused then, because it takes each backup for the current state. */
+/* With all that any client was told of by now. A node that knows to be cut off gives what it has:
+ * it may be the last one. Only a follower is refused then, because it takes each backup for the
+ * current state. */
 static CK_RV catch_up(struct context *context)
 {
 	struct node *node = context->node;
-	if (!context->request->backup_begin->is_follower && (contact_is_lost(node) || !node_has_leader(node)))
+	if (!context->request->backup_begin->is_follower &&
+	    (contact_is_lost(node) || !node_has_leader(node)))
 		return CKR_OK;
 	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(node));
 	if (err == ERR_TIMEOUT)
@@ -42,16 +45,21 @@ static CK_RV begin(struct context *context, const struct id *id)
 	const Craton__BackupBegin *request = context->request->backup_begin;
 	enum node_state state = node_state(context->node);
 	if (state != NODE_SERVING)
-		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's state is \"%s\", and a backup needs a working token; see craton status",
+		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
+		                    "the node's state is \"%s\", and a backup needs a working "
+		                    "token; see craton status",
 		                    node_state_name(state));
 	CK_RV rv = catch_up(context);
 	if (rv == CKR_OK)
 		rv = contact_heed_minority(context, CRATON__FAULT__FAULT_REFUSED, BACKUP_ACT);
 	if (rv == CKR_OK && request->is_follower)
 		rv = followers_record(context);
-	if (rv != CKR_OK || backups_add(context->node->backups, id, request->format_max, request->is_follower) == ERR_OK)
+	if (rv != CKR_OK || backups_add(context->node->backups, id, request->format_max,
+	                                request->is_follower) == ERR_OK)
 		return rv;
-	return context_fail(context, CRATON__FAULT__FAULT_BUSY, "%d backups on this node have not been fetched yet; try again when they are fetched or have expired",
+	return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+	                    "%d backups on this node have not been fetched yet; try again when "
+	                    "they are fetched or have expired",
 	                    BACKUPS_MAX);
 }
 
@@ -66,7 +74,8 @@ CK_RV answer_backup_begin(struct context *context)
 	if (err == ERR_NOT_FOUND && begin(context, &id) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
-		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "no backup: %s", *why.text ? why.text : err_name(err));
+		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "no backup: %s",
+		                    *why.text ? why.text : err_name(err));
 	Craton__BackupState *body = REPLY_BODY(context->reply, BACKUP_STATE, backup_state);
 	if (!body)
 		return CKR_HOST_MEMORY;
@@ -82,8 +91,10 @@ static bool is_covered(const struct audit *audit, bool is_follower)
 	return is_follower && audit->result == AUDIT_OK;
 }
 
-/* A backup is polled, and read in pieces. Of the successful requests only the first on a connection is logged; `last` remembers it. */
-static bool claim_backup_line(const struct audit *audit, const ProtobufCBinaryData *backup, char id[ID_TEXT_SIZE], char last[ID_TEXT_SIZE])
+/* A backup is polled, and read in pieces. Of the successful requests only the first on a connection
+ * is logged; `last` remembers it. */
+static bool claim_backup_line(const struct audit *audit, const ProtobufCBinaryData *backup,
+                              char id[ID_TEXT_SIZE], char last[ID_TEXT_SIZE])
 {
 	audit_format_hex(id, ID_TEXT_SIZE, backup);
 	if (audit->result != AUDIT_OK)
@@ -97,20 +108,24 @@ void audit_backup_begin(struct audit *audit)
 {
 	char id[ID_TEXT_SIZE];
 	const Craton__BackupBegin *request = audit->request->backup_begin;
-	if (is_covered(audit, request->is_follower) || !claim_backup_line(audit, &request->id, id, audit->client->backup_begun))
+	if (is_covered(audit, request->is_follower) ||
+	    !claim_backup_line(audit, &request->id, id, audit->client->backup_begun))
 		return;
 	log_audit(audit, "begin backup backup=%s", id);
 	audit_note_change(audit, "backup.begin", id, NULL);
 }
 
-/* Once for each connection: audit_backup_read remembers the backup. After a failure the command turns to another member. */
+/* Once for each connection: audit_backup_read remembers the backup. After a failure the command
+ * turns to another member. */
 static CK_RV record_download(struct context *context, const ProtobufCBinaryData *backup)
 {
 	char id[ID_TEXT_SIZE];
 	audit_format_hex(id, sizeof id, backup);
-	if (strcmp(id, context->client->backup_read) == 0 || directory_level(context->node->directory) < AUDIT_LEVEL)
+	if (strcmp(id, context->client->backup_read) == 0 ||
+	    directory_level(context->node->directory) < AUDIT_LEVEL)
 		return CKR_OK;
-	return audit_record_first(context, CRATON__FAULT__FAULT_NOT_SERVING, "backup.read", id, NULL);
+	return audit_record_first(context, CRATON__FAULT__FAULT_NOT_SERVING, "backup.read", id,
+	                          NULL);
 }
 
 CK_RV answer_backup_read(struct context *context)
@@ -121,18 +136,23 @@ CK_RV answer_backup_read(struct context *context)
 	struct id id;
 	if (!body)
 		return CKR_HOST_MEMORY;
-	if (!read_id(context, &request->id, &id) || contact_heed_minority(context, CRATON__FAULT__FAULT_NO_MAJORITY, BACKUP_ACT) != CKR_OK)
+	if (!read_id(context, &request->id, &id) ||
+	    contact_heed_minority(context, CRATON__FAULT__FAULT_NO_MAJORITY, BACKUP_ACT) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
 	if (request->is_follower && followers_record(context) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
 	body->data.data = malloc(size + 1);
 	if (!body->data.data)
 		return CKR_HOST_MEMORY;
-	enum err err = backups_read(context->node->backups, &id, request->offset, body->data.data, size, &body->data.len);
+	enum err err = backups_read(context->node->backups, &id, request->offset, body->data.data,
+	                            size, &body->data.len);
 	if (err == ERR_NOT_FOUND)
-		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT, "this node has no such backup: it has expired, or the node was "
+		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT,
+		                    "this node has no such backup: it has expired, or the node was "
 		                    "restarted; repeat craton backup save");
-	CK_RV rv = err == ERR_OK && !request->is_follower ? record_download(context, &request->id) : context_fail_err(context, err, "reading the backup");
+	CK_RV rv = err == ERR_OK && !request->is_follower
+	                   ? record_download(context, &request->id)
+	                   : context_fail_err(context, err, "reading the backup");
 	if (rv != CKR_OK)
 		body->data.len = 0; /* a reply with a fault is sent with its body */
 	return rv;
@@ -142,13 +162,15 @@ void audit_backup_read(struct audit *audit)
 {
 	char id[ID_TEXT_SIZE];
 	const Craton__BackupRead *request = audit->request->backup_read;
-	if (is_covered(audit, request->is_follower) || !claim_backup_line(audit, &request->id, id, audit->client->backup_read))
+	if (is_covered(audit, request->is_follower) ||
+	    !claim_backup_line(audit, &request->id, id, audit->client->backup_read))
 		return;
 	log_audit(audit, "download backup backup=%s", id);
 }
 
-/* The log index of the client's file; 0: unknown, or of another era. Earlier releases do not send it. Their file may be older than this node's backup of
- * that id, which is written again after a restart of the node. */
+/* The log index of the client's file; 0: unknown, or of another era. Earlier releases do not send
+ * it. Their file may be older than this node's backup of that id, which is written again after a
+ * restart of the node. */
 static uint64_t find_index(struct context *context, const struct id *id)
 {
 	const Craton__BackupEnd *request = context->request->backup_end;
@@ -165,7 +187,9 @@ static CK_RV propose_for_follower(struct context *context, const Craton__Event *
 {
 	CK_RV rv = followers_record(context);
 	if (rv == CKR_OK)
-		rv = context_fail_err(context, node_propose(context->node, NULL, event, context->deadline), "recording the backup");
+		rv = context_fail_err(context,
+		                      node_propose(context->node, NULL, event, context->deadline),
+		                      "recording the backup");
 	return rv == CKR_OK ? context_set_done(context) : rv;
 }
 
@@ -178,7 +202,9 @@ static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index
 		return context_set_done(context);
 	snprintf(text, sizeof text, "%" PRId64, taken_ms);
 	setting_event_init(&event, SETTING_BACKUP, text, strlen(text));
-	event.change.backup_index = directory_level(context->node->directory) >= BACKUP_MARK_LEVEL ? index : 0;
+	event.change.backup_index = directory_level(context->node->directory) >= BACKUP_MARK_LEVEL
+	                                    ? index
+	                                    : 0;
 	event.event.level = event.change.backup_index ? BACKUP_MARK_LEVEL : BACKUP_LEVEL;
 	if (context->request->backup_end->is_follower)
 		return propose_for_follower(context, &event.event);
@@ -196,7 +222,8 @@ CK_RV answer_backup_end(struct context *context)
 	if (!request->is_complete)
 		return context_set_done(context);
 	if (request->taken_ms <= 0)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the request lacks the time at which the backup was taken");
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "the request lacks the time at which the backup was taken");
 	return note_time(context, request->taken_ms, index);
 }
 
@@ -206,13 +233,17 @@ void audit_backup_end(struct audit *audit)
 	if (is_covered(audit, audit->request->backup_end->is_follower))
 		return;
 	audit_format_hex(id, sizeof id, &audit->request->backup_end->id);
-	log_audit(audit, "finish backup backup=%s complete=%s", id, audit->request->backup_end->is_complete ? "yes" : "no");
+	log_audit(audit, "finish backup backup=%s complete=%s", id,
+	          audit->request->backup_end->is_complete ? "yes" : "no");
 }
 
-/* A time of the future, from a clock that was ahead, would silence the reminders until it has passed. */
+/* A time of the future, from a clock that was ahead, would silence the reminders until it has
+ * passed. */
 int64_t backup_last_ms(struct node *node)
 {
 	char text[SETTING_TEXT_SIZE];
-	int64_t taken_ms = setting_text(node, SETTING_BACKUP, text) == ERR_OK ? strtoll(text, NULL, 10) : 0;
+	int64_t taken_ms = setting_text(node, SETTING_BACKUP, text) == ERR_OK
+	                           ? strtoll(text, NULL, 10)
+	                           : 0;
 	return taken_ms > clock_wall_ms() + CLOCKS_APART_MS ? 0 : taken_ms;
 }

@@ -30,19 +30,23 @@ static enum certificate judge(int64_t left_s)
 static void log_change(const struct node *node, enum tls_file file, int *last, int64_t left_s)
 {
 	enum certificate now = judge(left_s);
-	if (now == (enum certificate)*last)
+	if (now == (enum certificate) * last)
 		return;
 	*last = (int)now;
 	const char *whose = file == TLS_FILE_AUTHORITY ? "authority" : "node";
-	const char *remedy = file == TLS_FILE_AUTHORITY ? "run craton authority add" : "run craton certificate renew";
+	const char *remedy = file == TLS_FILE_AUTHORITY ? "run craton authority add"
+	                                                : "run craton certificate renew";
 	char path[PATH_MAX];
 	tls_files_find_current(node->config, file, path);
 	if (now == CERTIFICATE_HAS_ENDED)
-		log_error("node", "certificate has expired of=%s file=%s do=\"%s\"", whose, path, "see certificates.md#expired-certificates");
+		log_error("node", "certificate has expired of=%s file=%s do=\"%s\"", whose, path,
+		          "see certificates.md#expired-certificates");
 	else if (now == CERTIFICATE_ENDS_SOON)
-		log_warn("node", "certificate expires soon of=%s days=%lld file=%s do=\"%s\"", whose, (long long)left_s / DAY_S, path, remedy);
+		log_warn("node", "certificate expires soon of=%s days=%lld file=%s do=\"%s\"",
+		         whose, (long long)left_s / DAY_S, path, remedy);
 	else
-		log_info("node", "certificate renewed of=%s days=%lld", whose, (long long)left_s / DAY_S);
+		log_info("node", "certificate renewed of=%s days=%lld", whose,
+		         (long long)left_s / DAY_S);
 }
 
 void certificate_look(struct node *node)

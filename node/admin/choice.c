@@ -30,39 +30,57 @@ static CK_RV refuse_awaited(struct context *context, uint64_t id)
 {
 	struct consensus_status status;
 	consensus_status(context->node->consensus, &status);
-	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "node %s has not published its token's answers since the upgrade; "
-	                    "start it or remove it first", members_name(context->node, &status, id));
+	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+	                    "node %s has not published its token's answers since the upgrade; "
+	                    "start it or remove it first",
+	                    members_name(context->node, &status, id));
 }
 
-static CK_RV write_choice(struct context *context, struct agreement_view *view, uint64_t since, struct meanings_choice *choice, const char *member)
+static CK_RV write_choice(struct context *context, struct agreement_view *view, uint64_t since,
+                          struct meanings_choice *choice, const char *member)
 {
 	choice->member = 0;
-	while (choice->member < view->count && strcmp(view->members[choice->member].name, member) != 0)
+	while (choice->member < view->count &&
+	       strcmp(view->members[choice->member].name, member) != 0)
 		choice->member++;
 	if (choice->member == view->count)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "no member \"%.40s\" has published its token's answers; see craton status", member);
+		return context_fail(
+			context, CRATON__FAULT__FAULT_MALFORMED,
+			"no member \"%.40s\" has published its token's answers; see craton status",
+			member);
 	if (view->meanings.awaited.count)
 		return refuse_awaited(context, view->meanings.awaited.list[0]);
 	enum err err = meanings_choose(view, choice);
 	if (err == ERR_OK && !choice->changed)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "nothing to choose: the token of %s answers none of these calls that %s; see craton status", member,
-		                    choice->is_forced ? "have another result" : "have two results, or that no member serves");
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "nothing to choose: the token of %s answers none of these "
+		                    "calls that %s; see craton status",
+		                    member,
+		                    choice->is_forced
+		                            ? "have another result"
+		                            : "have two results, or that no member serves");
 	memcpy(view->meanings.chosen_by.bytes, context->request->request_id.data, ID_SIZE);
 	struct request_source source;
 	if (err == ERR_OK)
-		err = agreement_write_meanings(context->node, view, since, source_describe_choice(context, &source), context->deadline);
+		err = agreement_write_meanings(context->node, view, since,
+		                               source_describe_choice(context, &source),
+		                               context->deadline);
 	return context_fail_err(context, err, "recording the choice");
 }
 
-/* The record names the request of the last choice. So a repeated request, or this one after its write, finds that it is done. */
-static CK_RV try_choice(struct context *context, struct meanings_choice *choice, const char *member, bool *is_done)
+/* The record names the request of the last choice. So a repeated request, or this one after its
+ * write, finds that it is done. */
+static CK_RV try_choice(struct context *context, struct meanings_choice *choice, const char *member,
+                        bool *is_done)
 {
 	uint64_t since = consensus_applied(context->node->consensus);
 	struct agreement_view *view;
 	enum err err = agreement_view_read(context->node->directory, &view);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' answers");
-	*is_done = view->meanings.version && memcmp(view->meanings.chosen_by.bytes, context->request->request_id.data, ID_SIZE) == 0;
+	*is_done = view->meanings.version &&
+	           memcmp(view->meanings.chosen_by.bytes, context->request->request_id.data,
+	                  ID_SIZE) == 0;
 	CK_RV rv = *is_done ? CKR_OK : write_choice(context, view, since, choice, member);
 	agreement_view_free(view);
 	return rv;
@@ -75,15 +93,24 @@ CK_RV choice_answer(struct context *context, const char *subject, const char *me
 	struct meanings_choice choice = { .is_forced = strcmp(subject + size, FORCED) == 0 };
 	bool is_done = false;
 	uint64_t index;
-	if ((subject[size] && !choice.is_forced) || !parse_mechanism(subject, size, &choice.mechanism))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "no mechanism is called \"%.40s\"; give its name as in craton status, its number, or all", subject);
-	CK_RV rv = context_fail_err(context, consensus_barrier(consensus, context->deadline, &index), "reading the members' answers");
+	if ((subject[size] && !choice.is_forced) ||
+	    !parse_mechanism(subject, size, &choice.mechanism))
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "no mechanism is called \"%.40s\"; give its name as in craton "
+		                    "status, its number, or all",
+		                    subject);
+	CK_RV rv = context_fail_err(context,
+	                            consensus_barrier(consensus, context->deadline, &index),
+	                            "reading the members' answers");
 	if (rv == CKR_OK)
 		rv = gate_require(context, AGREEMENT_LEVEL);
 	for (int i = 0; rv == CKR_OK && !is_done && i <= WRITES_MAX; i++)
 		rv = try_choice(context, &choice, member, &is_done);
 	if (rv != CKR_OK)
 		return rv;
-	enum err err = is_done ? consensus_settle(consensus, consensus_applied(consensus), context->deadline) : ERR_BUSY;
-	return err == ERR_OK ? context_set_done(context) : context_fail_err(context, err, "recording the choice");
+	enum err err = is_done ? consensus_settle(consensus, consensus_applied(consensus),
+	                                          context->deadline)
+	                       : ERR_BUSY;
+	return err == ERR_OK ? context_set_done(context)
+	                     : context_fail_err(context, err, "recording the choice");
 }

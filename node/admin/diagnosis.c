@@ -12,7 +12,8 @@ static void count_voters(const struct consensus_status *status, Craton__NodeHeal
 	health->voters_working = status->self.voter && !health->is_suspended;
 	for (size_t i = 0; i < status->peer_count; i++) {
 		const struct consensus_peer *peer = &status->peers[i];
-		bool is_heard = peer->node.voter && view_is_heard(peer->connected, peer->heard_ms_ago);
+		bool is_heard = peer->node.voter &&
+		                view_is_heard(peer->connected, peer->heard_ms_ago);
 		health->voters += peer->node.voter;
 		health->voters_connected += is_heard;
 		health->voters_working += is_heard && !peer->is_suspended;
@@ -24,12 +25,15 @@ static bool may_serve(struct node *node, const struct consensus_peer *peer)
 {
 	struct peer_report report;
 	struct vitals vitals;
-	bool has_vitals = consensus_get_report(node->consensus, peer->node.id, &report) && vitals_unpack(report.data, report.size, &vitals);
-	return view_is_heard(peer->connected, peer->heard_ms_ago) && (!has_vitals || vitals.numbers[VITAL_STATE] == NODE_SERVING);
+	bool has_vitals = consensus_get_report(node->consensus, peer->node.id, &report) &&
+	                  vitals_unpack(report.data, report.size, &vitals);
+	return view_is_heard(peer->connected, peer->heard_ms_ago) &&
+	       (!has_vitals || vitals.numbers[VITAL_STATE] == NODE_SERVING);
 }
 
 /* The numbers stay 0 if the directory can't be read. */
-static void count_tokens(struct node *node, const struct consensus_status *status, Craton__NodeHealth *health)
+static void count_tokens(struct node *node, const struct consensus_status *status,
+                         Craton__NodeHealth *health)
 {
 	struct members records;
 	if (members_read(node->directory, &records) != ERR_OK)
@@ -38,7 +42,8 @@ static void count_tokens(struct node *node, const struct consensus_status *statu
 	health->tokens = !health->is_witness;
 	health->tokens_working = !health->is_witness && node_state(node) == NODE_SERVING;
 	for (size_t i = 0; i < status->peer_count; i++) {
-		const Craton__MemberRecord *record = members_find_id(&records, status->peers[i].node.id);
+		const Craton__MemberRecord *record = members_find_id(&records,
+		                                                     status->peers[i].node.id);
 		bool is_witness = record && record->member->is_witness;
 		health->witnesses += is_witness;
 		health->tokens += !is_witness;
@@ -47,13 +52,15 @@ static void count_tokens(struct node *node, const struct consensus_status *statu
 	members_release(&records);
 }
 
-bool diagnosis_add_health(struct node *node, const struct client *client, const Craton__Hello *hello, Craton__HelloReply *reply)
+bool diagnosis_add_health(struct node *node, const struct client *client,
+                          const Craton__Hello *hello, Craton__HelloReply *reply)
 {
 	char name[ACCESS_NAME_SIZE];
 	struct consensus_status status;
 	if (!hello->wants_health)
 		return true;
-	Craton__NodeHealth *health = reply->health = message_create(&craton__node_health__descriptor);
+	Craton__NodeHealth *health = reply->health =
+		message_create(&craton__node_health__descriptor);
 	if (!health)
 		return false;
 	access_name(&client->identity, name);
@@ -67,7 +74,8 @@ bool diagnosis_add_health(struct node *node, const struct client *client, const 
 	consensus_status(node->consensus, &status);
 	count_voters(&status, health);
 	count_tokens(node, &status, health);
-	return health->client && health->version && health->state && tokens_add_own_kinds(node, health);
+	return health->client && health->version && health->state &&
+	       tokens_add_own_kinds(node, health);
 }
 
 static bool add_event(Craton__Status *status, const struct log_event *from)

@@ -11,13 +11,16 @@
 
 #define ENTRY_SIZE ((size_t)16) /* of SETTING_FOLLOWERS */
 
-/* The port or process changes with each connection. The era counts because a restore keeps the setting, but not the records. */
+/* The port or process changes with each connection. The era counts because a restore keeps the
+ * setting, but not the records. */
 static uint64_t hash_follower(const struct context *context)
 {
 	const struct client *client = context->client;
 	const char *port = strrchr(client->origin, ':');
 	uint8_t digest[SHA256_SIZE];
-	sha256((struct bytes[]){ { client->name, strlen(client->name) + 1 }, { client->origin, port ? (size_t)(port - client->origin) : 0 } }, 2, digest);
+	sha256((struct bytes[]){ { client->name, strlen(client->name) + 1 },
+	                         { client->origin, port ? (size_t)(port - client->origin) : 0 } },
+	       2, digest);
 	struct cursor cursor = cursor_over(digest, sizeof digest);
 	return cursor_u64(&cursor) ^ directory_era(context->node->directory);
 }
@@ -35,10 +38,12 @@ static bool renew_entry(const struct buf *list, uint64_t follower, int64_t now_m
 {
 	buf_add_u64(out, follower);
 	buf_add_u64(out, (uint64_t)now_ms);
-	for (struct cursor cursor = cursor_over(list->data, list->size); cursor.size >= ENTRY_SIZE;) {
+	for (struct cursor cursor = cursor_over(list->data, list->size);
+	     cursor.size >= ENTRY_SIZE;) {
 		uint64_t other = cursor_u64(&cursor);
 		int64_t time_ms = (int64_t)cursor_u64(&cursor);
-		if (other == follower && time_ms > now_ms - FOLLOWER_RECORD_MS && time_ms < now_ms + FOLLOWER_RECORD_MS)
+		if (other == follower && time_ms > now_ms - FOLLOWER_RECORD_MS &&
+		    time_ms < now_ms + FOLLOWER_RECORD_MS)
 			return false;
 		if (other == follower || out->size == out->size_max)
 			continue;
@@ -48,15 +53,18 @@ static bool renew_entry(const struct buf *list, uint64_t follower, int64_t now_m
 	return true;
 }
 
-/* The request's key follows from the list that is replaced, so several nodes that find a record due commit it once. */
-static CK_RV commit_record(struct context *context, const struct buf *list, const struct buf *renewed)
+/* The request's key follows from the list that is replaced, so several nodes that find a record due
+ * commit it once. */
+static CK_RV commit_record(struct context *context, const struct buf *list,
+                           const struct buf *renewed)
 {
 	static char action[] = "backup.follow";
 	struct request_source source;
 	struct setting_event event;
 	struct request_record record;
 	uint8_t digest[SHA256_SIZE];
-	sha256((struct bytes[]){ { renewed->data, sizeof(uint64_t) }, { list->data, list->size } }, 2, digest);
+	sha256((struct bytes[]){ { renewed->data, sizeof(uint64_t) }, { list->data, list->size } },
+	       2, digest);
 	struct id key = change_key(0, &(ProtobufCBinaryData){ sizeof digest, digest }, 0);
 	setting_event_init(&event, SETTING_FOLLOWERS, renewed->data, renewed->size);
 	event.event.level = BACKUP_MARK_LEVEL;
@@ -66,7 +74,8 @@ static CK_RV commit_record(struct context *context, const struct buf *list, cons
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_FUNCTION_FAILED);
 	if (rv == CKR_OK)
-		log_info("node", "backup follower recorded client=%s origin=%s", context->client->name, context->client->origin);
+		log_info("node", "backup follower recorded client=%s origin=%s",
+		         context->client->name, context->client->origin);
 	return rv;
 }
 

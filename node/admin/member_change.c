@@ -1,5 +1,6 @@
-/* craton member add | promote | move | remove: each changes a record, and the leader makes the configuration follow (membership.h). What is asked twice
- * is done once, and a change that another one comes before is judged again. */
+/* craton member add | promote | move | remove: each changes a record, and the leader makes the
+ * configuration follow (membership.h). What is asked twice is done once, and a change that another
+ * one comes before is judged again. */
 #include "node/admin/admin_private.h"
 #include "node/reconcile/member.h"
 #include "node/reconcile/membership.h"
@@ -18,11 +19,12 @@ struct wish {
 	Craton__Member member;
 	char address[ADDRESS_TEXT_SIZE]; /* member.address, if it is a new one */
 	uint64_t version, above;
-	bool is_fulfilled;               /* the record says so already */
+	bool is_fulfilled; /* the record says so already */
 };
 
 /* Sets the wish, or a fault that says why not. */
-typedef CK_RV judge(struct context *context, const struct membership_state *state, struct wish *wish);
+typedef CK_RV judge(struct context *context, const struct membership_state *state,
+                    struct wish *wish);
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_MALFORMED, __VA_ARGS__)
 
@@ -32,7 +34,10 @@ static CK_RV check_name(struct context *context, const char *name)
 {
 	if (node_config_is_name(name))
 		return CKR_OK;
-	return REFUSE(context, "\"%.64s\" is not a valid name: use 1 to %d letters, digits, '-', '_' or '.', as in the node's certificate", name, IDENTITY_NAME_MAX);
+	return REFUSE(context,
+	              "\"%.64s\" is not a valid name: use 1 to %d letters, digits, '-', '_' or "
+	              "'.', as in the node's certificate",
+	              name, IDENTITY_NAME_MAX);
 }
 
 static CK_RV check_address(struct context *context, const char *text, struct wish *wish)
@@ -42,7 +47,10 @@ static CK_RV check_address(struct context *context, const char *text, struct wis
 	if (address_parse(&address, text, &why) != ERR_OK)
 		return REFUSE(context, "%s", why.text);
 	if (address.is_unix || !address.port)
-		return REFUSE(context, "\"%.100s\" is not an address that other nodes can connect to: write HOST:PORT, as in the node's [raft] listen", text);
+		return REFUSE(context,
+		              "\"%.100s\" is not an address that other nodes can connect to: write "
+		              "HOST:PORT, as in the node's [raft] listen",
+		              text);
 	address_text(&address, wish->address);
 	wish->member.address = wish->address;
 	return CKR_OK;
@@ -53,30 +61,41 @@ static CK_RV check_records(struct context *context, const struct membership_view
 {
 	for (size_t i = 0; i < view->count; i++)
 		if (!view->nodes[i].member)
-			return context_fail(context, CRATON__FAULT__FAULT_BUSY, "the cluster is still recording its members; try again in a moment");
+			return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+			                    "the cluster is still recording its members; try again "
+			                    "in a moment");
 	return CKR_OK;
 }
 
-/* One that was removed has its name and address for as long as the configuration has it: the two could never be in it together. */
-static CK_RV check_free(struct context *context, const struct membership_view *view, const struct wish *wish)
+/* One that was removed has its name and address for as long as the configuration has it: the two
+ * could never be in it together. */
+static CK_RV check_free(struct context *context, const struct membership_view *view,
+                        const struct wish *wish)
 {
 	for (size_t i = 0; i < view->count; i++) {
 		const Craton__Member *other = view->nodes[i].member;
 		bool has_address = strcasecmp(other->address, wish->member.address) == 0;
-		if (other->id == wish->member.id || (!has_address && strcmp(other->name, wish->member.name) != 0))
+		if (other->id == wish->member.id ||
+		    (!has_address && strcmp(other->name, wish->member.name) != 0))
 			continue;
 		if (member_is_removed(other))
-			return context_fail(context, CRATON__FAULT__FAULT_BUSY, "%s (id %" PRIu64 ") is still leaving the cluster; try again in a moment",
+			return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+			                    "%s (id %" PRIu64
+			                    ") is still leaving the cluster; try again in a moment",
 			                    other->name, other->id);
 		if (other->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
-			return REFUSE(context, "%s is the address of member %s, which is only invited; if that was a mistake, run: craton member remove %s",
+			return REFUSE(context,
+			              "%s is the address of member %s, which is only invited; if "
+			              "that was a mistake, run: craton member remove %s",
 			              other->address, other->name, other->name);
-		return REFUSE(context, "%s is the address of member %s", other->address, other->name);
+		return REFUSE(context, "%s is the address of member %s", other->address,
+		              other->name);
 	}
 	return CKR_OK;
 }
 
-static CK_RV find_present(struct context *context, const struct membership_state *state, const char *name, struct wish *wish)
+static CK_RV find_present(struct context *context, const struct membership_state *state,
+                          const char *name, struct wish *wish)
 {
 	const Craton__MemberRecord *record = members_find_name(&state->records, name);
 	if (!record)
@@ -105,7 +124,8 @@ static size_t count_present(const struct members *records)
 }
 
 /* Its host has not answered yet, perhaps because the address was mistyped. */
-static CK_RV correct_invitation(struct context *context, const struct membership_state *state, const Craton__MemberRecord *present, struct wish *wish)
+static CK_RV correct_invitation(struct context *context, const struct membership_state *state,
+                                const Craton__MemberRecord *present, struct wish *wish)
 {
 	wish->member = *present->member;
 	wish->member.address = wish->address;
@@ -115,7 +135,8 @@ static CK_RV correct_invitation(struct context *context, const struct membership
 	return check_free(context, &state->view, wish);
 }
 
-static CK_RV judge_add(struct context *context, const struct membership_state *state, struct wish *wish)
+static CK_RV judge_add(struct context *context, const struct membership_state *state,
+                       struct wish *wish)
 {
 	const Craton__MemberAdd *body = context->request->member_add;
 	const Craton__MemberRecord *present = members_find_name(&state->records, body->name);
@@ -130,16 +151,20 @@ static CK_RV judge_add(struct context *context, const struct membership_state *s
 	if (present && present->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
 		return correct_invitation(context, state, present, wish);
 	if (present && strcmp(present->member->address, wish->address) != 0)
-		return REFUSE(context, "%s is a member already, at %s: `craton member move %s --address %s` changes its address", body->name,
-		              present->member->address, body->name, wish->address);
+		return REFUSE(context,
+		              "%s is a member already, at %s: `craton member move %s --address %s` "
+		              "changes its address",
+		              body->name, present->member->address, body->name, wish->address);
 	if (present)
 		return CKR_OK;
 	if (count_present(&state->records) >= NODES_MAX)
-		return REFUSE(context, "a cluster has at most %d nodes: remove one first", NODES_MAX);
+		return REFUSE(context, "a cluster has at most %d nodes: remove one first",
+		              NODES_MAX);
 	return check_free(context, &state->view, wish);
 }
 
-static CK_RV judge_promote(struct context *context, const struct membership_state *state, struct wish *wish)
+static CK_RV judge_promote(struct context *context, const struct membership_state *state,
+                           struct wish *wish)
 {
 	const char *name = context->request->member_promote->name;
 	size_t voters = 0;
@@ -147,15 +172,21 @@ static CK_RV judge_promote(struct context *context, const struct membership_stat
 	if (rv != CKR_OK)
 		return rv;
 	for (size_t i = 0; i < state->view.count; i++)
-		voters += state->view.nodes[i].configured && state->view.nodes[i].configured->voter && state->view.nodes[i].id != wish->member.id;
+		voters += state->view.nodes[i].configured &&
+		          state->view.nodes[i].configured->voter &&
+		          state->view.nodes[i].id != wish->member.id;
 	if (voters >= VOTERS_MAX)
-		return REFUSE(context, "%d nodes vote already, and more would only make each change slower: remove one first", VOTERS_MAX);
+		return REFUSE(context,
+		              "%d nodes vote already, and more would only make each change slower: "
+		              "remove one first",
+		              VOTERS_MAX);
 	wish->is_fulfilled = !wish->member.learner;
 	wish->member.learner = false;
 	return CKR_OK;
 }
 
-static CK_RV judge_move(struct context *context, const struct membership_state *state, struct wish *wish)
+static CK_RV judge_move(struct context *context, const struct membership_state *state,
+                        struct wish *wish)
 {
 	const Craton__MemberMove *body = context->request->member_move;
 	CK_RV rv = find_present(context, state, body->name, wish);
@@ -180,8 +211,10 @@ static struct rest count_rest(const struct membership_view *view, uint64_t witho
 	struct rest rest = { 0 };
 	for (size_t i = 0; i < view->count; i++) {
 		const struct membership_node *node = &view->nodes[i];
-		rest.has_token |= node->id != without && node->is_connected && node->member && member_has_token(node->member);
-		bool is_left = node->configured && node->configured->voter && node->id != without && !(node->member && member_is_removed(node->member));
+		rest.has_token |= node->id != without && node->is_connected && node->member &&
+		                  member_has_token(node->member);
+		bool is_left = node->configured && node->configured->voter && node->id != without &&
+		               !(node->member && member_is_removed(node->member));
 		rest.voters += is_left;
 		rest.answer += is_left && node->is_connected;
 	}
@@ -214,13 +247,20 @@ static CK_RV check_majority(struct context *context, const struct wish *wish)
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "checking which members answer");
 	if (rest.voters < MEMBER_VOTERS_MIN)
-		return REFUSE(context, "without %s only %zu node%s would vote, and a running cluster needs %d: add another node first", name, rest.voters,
-		              rest.voters == 1 ? "" : "s", MEMBER_VOTERS_MIN);
+		return REFUSE(context,
+		              "without %s only %zu node%s would vote, and a running cluster needs "
+		              "%d: add another node first",
+		              name, rest.voters, rest.voters == 1 ? "" : "s", MEMBER_VOTERS_MIN);
 	if (rest.answer <= rest.voters / 2)
-		return REFUSE(context, "without %s %zu nodes would vote, of which %zu answer%s: no majority. Start the others first, or add a node", name, rest.voters,
-		              rest.answer, rest.answer == 1 ? "s" : "");
+		return REFUSE(context,
+		              "without %s %zu nodes would vote, of which %zu answer%s: no "
+		              "majority. Start the others first, or add a node",
+		              name, rest.voters, rest.answer, rest.answer == 1 ? "s" : "");
 	if (!rest.has_token)
-		return REFUSE(context, "without %s only witnesses would answer, and all keys would stop. Start a node with a token first", name);
+		return REFUSE(context,
+		              "without %s only witnesses would answer, and all keys would stop. "
+		              "Start a node with a token first",
+		              name);
 	return CKR_OK;
 }
 
@@ -238,20 +278,28 @@ static uint64_t find_last(const struct members *records, const char *name)
 static bool has_witness(const struct members *records)
 {
 	for (size_t i = 0; i < records->count; i++)
-		if (records->list[i]->member->is_witness && !member_is_removed(records->list[i]->member))
+		if (records->list[i]->member->is_witness &&
+		    !member_is_removed(records->list[i]->member))
 			return true;
 	return false;
 }
 
-static CK_RV judge_remove(struct context *context, const struct membership_state *state, struct wish *wish)
+static CK_RV judge_remove(struct context *context, const struct membership_state *state,
+                          struct wish *wish)
 {
 	const char *name = context->request->member_remove->name;
-	wish->is_fulfilled = !members_find_name(&state->records, name) && find_last(&state->records, name); /* by a command that was ended before it heard so */
+	/* by a command that was ended before it heard so */
+	wish->is_fulfilled = !members_find_name(&state->records, name) &&
+	                     find_last(&state->records, name);
 	if (wish->is_fulfilled)
 		return CKR_OK;
 	CK_RV rv = find_present(context, state, name, wish);
-	if (rv == CKR_OK && has_witness(&state->records) && members_is_last_token(&state->records, &wish->member))
-		return REFUSE(context, "%s has the cluster's last token, and a witness holds no copy of the domain keys: add a node with a token first", name);
+	if (rv == CKR_OK && has_witness(&state->records) &&
+	    members_is_last_token(&state->records, &wish->member))
+		return REFUSE(context,
+		              "%s has the cluster's last token, and a witness holds no copy of the "
+		              "domain keys: add a node with a token first",
+		              name);
 	for (size_t i = 0; rv == CKR_OK && i < state->view.count; i++) {
 		const struct membership_node *node = &state->view.nodes[i];
 		if (node->id == wish->member.id && node->configured && node->configured->voter)
@@ -263,7 +311,8 @@ static CK_RV judge_remove(struct context *context, const struct membership_state
 
 /* ------------------------------------------------------------------ doing it */
 
-static CK_RV commit(struct context *context, const struct id *key, const struct wish *wish, struct request_record *record)
+static CK_RV commit(struct context *context, const struct id *key, const struct wish *wish,
+                    struct request_record *record)
 {
 	struct member_event event;
 	member_event_init(&event, &wish->member, wish->version, wish->above);
@@ -271,7 +320,8 @@ static CK_RV commit(struct context *context, const struct id *key, const struct 
 }
 
 /* One attempt. record->outcome is OUTCOME_CONFLICT where another change came first. */
-static CK_RV attempt(struct context *context, const struct id *key, judge *judge_request, struct request_record *record)
+static CK_RV attempt(struct context *context, const struct id *key, judge *judge_request,
+                     struct request_record *record)
 {
 	struct membership_state state;
 	struct wish wish = { .member = CRATON__MEMBER__INIT };
@@ -309,14 +359,19 @@ static CK_RV change(struct context *context, const char *name, judge *judge_requ
 	uint64_t index;
 	CK_RV rv = gate_require(context, MEMBERS_LEVEL);
 	if (rv == CKR_OK)
-		rv = context_fail_err(context, consensus_barrier(context->node->consensus, context->deadline, &index), "reading the list of members");
-	for (unsigned i = 0; rv == CKR_OK && record.outcome == OUTCOME_CONFLICT && i < ATTEMPTS; i++) {
+		rv = context_fail_err(
+			context,
+			consensus_barrier(context->node->consensus, context->deadline, &index),
+			"reading the list of members");
+	for (unsigned i = 0; rv == CKR_OK && record.outcome == OUTCOME_CONFLICT && i < ATTEMPTS;
+	     i++) {
 		struct id key = change_key(0, &context->request->request_id, i);
 		if (!change_is_known(context, &key, &record))
 			rv = attempt(context, &key, judge_request, &record);
 	}
 	if (rv == CKR_OK && record.outcome != OUTCOME_DONE)
-		rv = context_fail(context, CRATON__FAULT__FAULT_BUSY, "another command is changing the members; try again");
+		rv = context_fail(context, CRATON__FAULT__FAULT_BUSY,
+		                  "another command is changing the members; try again");
 	if (rv == CKR_OK)
 		rv = change_settle(context, &record);
 	return rv == CKR_OK ? set_member(context, name) : rv;
@@ -330,7 +385,8 @@ CK_RV answer_member_add(struct context *context)
 void audit_member_add(struct audit *audit)
 {
 	const Craton__MemberAdd *body = audit->request->member_add;
-	log_audit(audit, "add member name=%s address=%s learner=%s", body->name, body->address, body->learner ? "yes" : "no");
+	log_audit(audit, "add member name=%s address=%s learner=%s", body->name, body->address,
+	          body->learner ? "yes" : "no");
 }
 
 CK_RV answer_member_promote(struct context *context)
@@ -343,22 +399,33 @@ void audit_member_promote(struct audit *audit)
 	log_audit(audit, "promote member name=%s", audit->request->member_promote->name);
 }
 
-/* Without a majority the node soon gives up, so that the command tells the next node of the address, too. */
+/* Without a majority the node soon gives up, so that the command tells the next node of the
+ * address, too. */
 static CK_RV prepare_move(struct context *context, const Craton__MemberMove *body)
 {
 	struct node *node = context->node;
 	struct complaint why = { "" };
 	struct address address;
-	if (address_parse(&address, body->address, &why) != ERR_OK || address.is_unix || !address.port)
+	if (address_parse(&address, body->address, &why) != ERR_OK || address.is_unix ||
+	    !address.port)
 		return CKR_OK; /* judge_move refuses it */
 	uint64_t approvals;
-	if (context->client->certificate && (directory_quantity(node->directory, SETTING_APPROVALS, &approvals) != ERR_OK || approvals))
-		return CKR_OK; /* the move needs votes, and so a majority; only root can move a member without one */
-	moves_begin(node, body->name, &address);
-	if (consensus_has_majority(node->consensus) || context_catch_up(context, NODE_ELECTIONS_MS(node)) == ERR_OK)
+	if (context->client->certificate &&
+	    (directory_quantity(node->directory, SETTING_APPROVALS, &approvals) != ERR_OK ||
+	     approvals))
+		/* the move needs votes, and so a majority; only root can move a member without
+		 * one */
 		return CKR_OK;
-	return context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "no majority yet. The running nodes look for %.64s at the new address, and record the move "
-	                    "once they have a majority: start the missing nodes, and run `craton member move` for each other node that has moved", body->name);
+	moves_begin(node, body->name, &address);
+	if (consensus_has_majority(node->consensus) ||
+	    context_catch_up(context, NODE_ELECTIONS_MS(node)) == ERR_OK)
+		return CKR_OK;
+	return context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY,
+	                    "no majority yet. The running nodes look for %.64s at the new address, "
+	                    "and record the move "
+	                    "once they have a majority: start the missing nodes, and run `craton "
+	                    "member move` for each other node that has moved",
+	                    body->name);
 }
 
 CK_RV answer_member_move(struct context *context)
@@ -369,7 +436,8 @@ CK_RV answer_member_move(struct context *context)
 
 void audit_member_move(struct audit *audit)
 {
-	log_audit(audit, "move member name=%s address=%s", audit->request->member_move->name, audit->request->member_move->address);
+	log_audit(audit, "move member name=%s address=%s", audit->request->member_move->name,
+	          audit->request->member_move->address);
 }
 
 CK_RV answer_member_remove(struct context *context)

@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *members_name(const struct node *node, const struct consensus_status *status, uint64_t id)
+const char *members_name(const struct node *node, const struct consensus_status *status,
+                         uint64_t id)
 {
 	if (id == (uint64_t)node->config->id)
 		return node->config->name;
@@ -16,7 +17,8 @@ const char *members_name(const struct node *node, const struct consensus_status 
 	return "";
 }
 
-bool members_find(const struct node *node, const struct consensus_status *status, const char *name, uint64_t *id)
+bool members_find(const struct node *node, const struct consensus_status *status, const char *name,
+                  uint64_t *id)
 {
 	*id = strcmp(name, node->config->name) == 0 ? (uint64_t)node->config->id : 0;
 	for (size_t i = 0; i < status->peer_count; i++)
@@ -26,7 +28,8 @@ bool members_find(const struct node *node, const struct consensus_status *status
 }
 
 /* Nodes of a cluster without records, too. */
-static bool add_all(struct node *node, const struct membership_state *state, Craton__MemberListReply *body)
+static bool add_all(struct node *node, const struct membership_state *state,
+                    Craton__MemberListReply *body)
 {
 	bool ok = true;
 	for (size_t i = 0; ok && i < state->view.count; i++)
@@ -55,7 +58,9 @@ static bool concerns_clients(const Craton__Member *member)
 {
 	if (member->is_witness)
 		return false;
-	return member_is_removed(member) || member->is_revoked || (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && member->client_address[0]);
+	return member_is_removed(member) || member->is_revoked ||
+	       (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED &&
+	        member->client_address[0]);
 }
 
 static void clear_text(char **text)
@@ -64,7 +69,8 @@ static void clear_text(char **text)
 	*text = (char *)(uintptr_t)protobuf_c_empty_string;
 }
 
-/* Facts for administrators only. Libraries of every release drop a member that is listed as removed. */
+/* Facts for administrators only. Libraries of every release drop a member that is listed as
+ * removed. */
 static void hide_details(Craton__Member *member)
 {
 	if (member->is_revoked)
@@ -73,11 +79,14 @@ static void hide_details(Craton__Member *member)
 	clear_text(&member->waits_for);
 }
 
-static bool add_for_clients(struct node *node, const struct membership_state *state, Craton__MemberListReply *body)
+static bool add_for_clients(struct node *node, const struct membership_state *state,
+                            Craton__MemberListReply *body)
 {
 	for (size_t i = 0; i < state->records.count; i++) {
 		const Craton__Member *record = state->records.list[i]->member;
-		Craton__Member *member = concerns_clients(record) ? member_append(node, state, record->id, body) : NULL;
+		Craton__Member *member = concerns_clients(record)
+		                                 ? member_append(node, state, record->id, body)
+		                                 : NULL;
 		if (member)
 			hide_details(member);
 		else if (concerns_clients(record))
@@ -86,7 +95,8 @@ static bool add_for_clients(struct node *node, const struct membership_state *st
 	return true;
 }
 
-/* A library may have an administrator's identity. Those of every release ignore a member without an address. */
+/* A library may have an administrator's identity. Those of every release ignore a member without an
+ * address. */
 static void hide_witnesses(Craton__MemberListReply *body)
 {
 	for (size_t i = 0; i < body->n_members; i++)

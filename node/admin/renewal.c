@@ -1,4 +1,5 @@
-/* Handlers that carry requests for renewal to the authority, and its answers back (store/renewals.h). */
+/* Handlers that carry requests for renewal to the authority, and its answers back
+ * (store/renewals.h). */
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "pki/issuers.h"
@@ -9,19 +10,24 @@
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 
-/* Proposes the change if it would be done. A change that is not needed succeeds, with its outcome. The reply gets no body. */
-static CK_RV commit_change(struct context *context, const Craton__CertificateListReply *list, Craton__Renewal *change, enum outcome *outcome)
+/* Proposes the change if it would be done. A change that is not needed succeeds, with its outcome.
+ * The reply gets no body. */
+static CK_RV commit_change(struct context *context, const Craton__CertificateListReply *list,
+                           Craton__Renewal *change, enum outcome *outcome)
 {
 	Craton__Event event = EVENT_OF(RENEWAL_CHANGED, renewal_changed, change);
 	struct id key = change_key(0, &context->request->request_id, change->is_contested ? 1 : 0);
 	struct request_record record = { .index = 0 };
 	CK_RV rv = CKR_OK;
-	if (!change_is_known(context, &key, &record) && (record.outcome = renewals_judge(list, change, clock_wall_ms())) == OUTCOME_DONE)
+	if (!change_is_known(context, &key, &record) &&
+	    (record.outcome = renewals_judge(list, change, clock_wall_ms())) == OUTCOME_DONE)
 		rv = change_commit(context, &key, &event, context->deadline, &record);
 	*outcome = record.outcome;
-	if (rv == CKR_OK && (record.outcome == OUTCOME_STALE || record.outcome == OUTCOME_MALFORMED))
+	if (rv == CKR_OK &&
+	    (record.outcome == OUTCOME_STALE || record.outcome == OUTCOME_MALFORMED))
 		return CKR_FUNCTION_FAILED;
-	return rv == CKR_OK && record.outcome == OUTCOME_DONE ? change_settle(context, &record) : rv;
+	return rv == CKR_OK && record.outcome == OUTCOME_DONE ? change_settle(context, &record)
+	                                                      : rv;
 }
 
 /* The usual hash names the key. The message points into `summary`. */
@@ -35,9 +41,11 @@ static Craton__CertificateInfo describe_key(struct certificate_summary *summary)
 
 /* ---- the holder */
 
-static CK_RV store_request(struct context *context, const Craton__CertificateListReply *list, const struct renewal_claim *claim)
+static CK_RV store_request(struct context *context, const Craton__CertificateListReply *list,
+                           const struct renewal_claim *claim)
 {
-	struct certificate_summary own = context->client->certificate->summary, next = { .forms = claim->next_forms };
+	struct certificate_summary own = context->client->certificate->summary,
+				   next = { .forms = claim->next_forms };
 	memcpy(next.identity, own.identity, sizeof next.identity);
 	Craton__CertificateInfo holder = describe_key(&own), successor = describe_key(&next);
 	Craton__Renewal change = CRATON__RENEWAL__INIT;
@@ -48,15 +56,21 @@ static CK_RV store_request(struct context *context, const Craton__CertificateLis
 	change.request = context->request->renewal_request;
 	CK_RV rv = commit_change(context, list, &change, &outcome);
 	if (rv == CKR_OK && outcome == OUTCOME_OVER_QUOTA)
-		return REFUSE(context, "too many renewals of %s are under way (%d may wait, and %d are kept); try again later, or give each host a name of its own",
+		return REFUSE(context,
+		              "too many renewals of %s are under way (%d may wait, and %d are "
+		              "kept); try again later, or give each host a name of its own",
 		              own.identity, RENEWALS_OPEN_MAX, RENEWALS_KEPT_MAX);
 	if (rv != CKR_OK || outcome != OUTCOME_CONFLICT)
 		return rv;
 	change.is_contested = true;
 	change.request = NULL;
 	rv = commit_change(context, list, &change, &outcome);
-	return rv != CKR_OK ? rv : REFUSE(context, "another successor was requested for this key of %s, so a copy of the key is on another host, or stolen; "
-	                                  "an administrator finds the next steps in `craton status`", own.identity);
+	return rv != CKR_OK ? rv
+	                    : REFUSE(context,
+	                             "another successor was requested for this key of %s, so a "
+	                             "copy of the key is on another host, or stolen; "
+	                             "an administrator finds the next steps in `craton status`",
+	                             own.identity);
 }
 
 static CK_RV take_request(struct context *context, const Craton__CertificateListReply *list)
@@ -66,8 +80,11 @@ static CK_RV take_request(struct context *context, const Craton__CertificateList
 	CK_RV rv;
 	if (renewal_request_verify(context->request->renewal_request, &claim, &complaint) != ERR_OK)
 		rv = REFUSE(context, "%s", complaint.text);
-	else if (X509_cmp(sk_X509_value(claim.chain, 0), context->client->certificate->certificate) != 0)
-		rv = REFUSE(context, "the request for renewal is not for the certificate of this connection");
+	else if (X509_cmp(sk_X509_value(claim.chain, 0),
+	                  context->client->certificate->certificate) != 0)
+		rv = REFUSE(
+			context,
+			"the request for renewal is not for the certificate of this connection");
 	else
 		rv = store_request(context, list, &claim);
 	renewal_claim_finish(&claim);
@@ -79,7 +96,9 @@ static CK_RV note_use(struct context *context, const Craton__CertificateListRepl
 	for (size_t i = 0; i < list->n_renewals; i++) {
 		Craton__Renewal change = *list->renewals[i];
 		enum outcome outcome;
-		if (change.stage != CRATON__RENEWAL_STAGE__RENEWAL_ISSUED || !key_forms_has(&context->client->certificate->summary.forms, change.successor->key.data))
+		if (change.stage != CRATON__RENEWAL_STAGE__RENEWAL_ISSUED ||
+		    !key_forms_has(&context->client->certificate->summary.forms,
+		                   change.successor->key.data))
 			continue;
 		change.stage = CRATON__RENEWAL_STAGE__RENEWAL_IN_USE;
 		change.answer = NULL;
@@ -93,7 +112,8 @@ static CK_RV reply_with_state(struct context *context, const Craton__Renewal *re
 {
 	struct tls_credentials own = { .key = NULL };
 	Craton__RenewalState *state = REPLY_BODY(context->reply, RENEWAL_STATE, renewal_state);
-	bool is_made = state && tls_get_credentials(context->node->tls, &own) && (state->authorities = pki_certificates_format(own.authorities)) &&
+	bool is_made = state && tls_get_credentials(context->node->tls, &own) &&
+	               (state->authorities = pki_certificates_format(own.authorities)) &&
 	               (!renewal || (state->renewal = wire_copy(&renewal->base)));
 	tls_release_credentials(&own);
 	return is_made ? CKR_OK : CKR_HOST_MEMORY;
@@ -104,22 +124,31 @@ CK_RV answer_renewal_request(struct context *context)
 	const struct peer_certificate *certificate = context->client->certificate;
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	if (!certificate || !renewal_has_role(context->client->identity.kind))
-		return REFUSE(context, "only a client, an auditor or a backup renews its certificate this way, over TLS");
-	CK_RV rv = context_fail_err(context, renewals_read(context->node->directory, certificate->summary.identity, &list), "reading the renewals");
+		return REFUSE(context, "only a client, an auditor or a backup renews its "
+		                       "certificate this way, over TLS");
+	CK_RV rv = context_fail_err(
+		context,
+		renewals_read(context->node->directory, certificate->summary.identity, &list),
+		"reading the renewals");
 	if (rv == CKR_OK)
-		rv = *context->request->renewal_request->chain ? take_request(context, &list) : note_use(context, &list);
+		rv = *context->request->renewal_request->chain ? take_request(context, &list)
+		                                               : note_use(context, &list);
 	if (rv == CKR_OK)
-		rv = reply_with_state(context, renewals_find(&list, certificate->summary.forms.hashes[0]));
+		rv = reply_with_state(context,
+		                      renewals_find(&list, certificate->summary.forms.hashes[0]));
 	certificates_release(&list);
 	return rv;
 }
 
 /* ---- the authority */
 
-static CK_RV store_answer(struct context *context, const Craton__CertificateListReply *list, const pki_certificates *chain, struct certificate_summary *issued)
+static CK_RV store_answer(struct context *context, const Craton__CertificateListReply *list,
+                          const pki_certificates *chain, struct certificate_summary *issued)
 {
 	Craton__RenewalAnswer *answer = context->request->renewal_answer;
-	const Craton__Renewal *present = answer->holder_key.len == SHA256_SIZE ? renewals_find(list, answer->holder_key.data) : NULL;
+	const Craton__Renewal *present = answer->holder_key.len == SHA256_SIZE
+	                                         ? renewals_find(list, answer->holder_key.data)
+	                                         : NULL;
 	Craton__CertificateInfo successor = describe_key(issued);
 	Craton__Renewal change = CRATON__RENEWAL__INIT;
 	struct issuer_marks issuers = issuers_mark_chain(chain);
@@ -133,8 +162,13 @@ static CK_RV store_answer(struct context *context, const Craton__CertificateList
 	if (rv != CKR_OK || outcome == OUTCOME_DONE)
 		return rv == CKR_OK ? context_set_done(context) : rv;
 	if (outcome == OUTCOME_OVER_QUOTA)
-		return REFUSE(context, "the cluster's list of certificates is full. " CERTIFICATES_FULL_ADVICE);
-	return REFUSE(context, "no request of %s waits for this key, or one of its keys is revoked; see `craton certificate list`", issued->identity);
+		return REFUSE(
+			context,
+			"the cluster's list of certificates is full. " CERTIFICATES_FULL_ADVICE);
+	return REFUSE(context,
+	              "no request of %s waits for this key, or one of its keys is revoked; see "
+	              "`craton certificate list`",
+	              issued->identity);
 }
 
 CK_RV answer_renewal_answer(struct context *context)
@@ -145,9 +179,14 @@ CK_RV answer_renewal_answer(struct context *context)
 	pki_certificates *chain = NULL;
 	CK_RV rv = CKR_OK;
 	if (craton__renewal_answer__get_packed_size(answer) > RENEWAL_ANSWER_SIZE_MAX ||
-	    pki_certificates_parse(answer->chain, strlen(answer->chain), "", &chain, NULL) != ERR_OK || !certificate_summarise(sk_X509_value(chain, 0), &issued))
-		rv = REFUSE(context, "the answer has no certificate, or more than %d bytes", RENEWAL_ANSWER_SIZE_MAX);
-	else if ((rv = context_fail_err(context, renewals_read(context->node->directory, issued.identity, &list), "reading the renewals")) == CKR_OK)
+	    pki_certificates_parse(answer->chain, strlen(answer->chain), "", &chain, NULL) !=
+	            ERR_OK ||
+	    !certificate_summarise(sk_X509_value(chain, 0), &issued))
+		rv = REFUSE(context, "the answer has no certificate, or more than %d bytes",
+		            RENEWAL_ANSWER_SIZE_MAX);
+	else if ((rv = context_fail_err(
+			  context, renewals_read(context->node->directory, issued.identity, &list),
+			  "reading the renewals")) == CKR_OK)
 		rv = store_answer(context, &list, chain, &issued);
 	certificates_release(&list);
 	pki_certificates_free(chain);

@@ -1,5 +1,6 @@
-/* Spare tokens: they hold the domain's keys and are no node's, for the day on which all others are lost. The cluster only keeps a note of each, in a
- * setting of its own, so that `craton status` can remind of a domain without one. */
+/* Spare tokens: they hold the domain's keys and are no node's, for the day on which all others are
+ * lost. The cluster only keeps a note of each, in a setting of its own, so that `craton status` can
+ * remind of a domain without one. */
 #include "base/array.h"
 #include "node/admin/admin_private.h"
 #include "node/admin/settings.h"
@@ -8,9 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SPARE_NAME_MAX 56      /* bytes */
-#define SPARE_SIZE_MAX 512     /* bytes, packed */
-#define SPARE_TEXT_MAX 64      /* of label and serial */
+#define SPARE_NAME_MAX 56  /* bytes */
+#define SPARE_SIZE_MAX 512 /* bytes, packed */
+#define SPARE_TEXT_MAX 64  /* of label and serial */
 
 /* ------------------------------------------------------------------ reading */
 
@@ -34,11 +35,15 @@ enum err spares_describe(struct node *node, Craton__Status *status)
 static CK_RV check_token(struct context *context, const Craton__SpareToken *token)
 {
 	if (!token || !node_config_is_name(token->name) || strlen(token->name) > SPARE_NAME_MAX)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "\"%.64s\" is not a valid name for a spare token; use 1 to %d letters, "
-		                    "digits, '-', '_' or '.'",
-		                    token ? token->name : "", SPARE_NAME_MAX);
+		return context_fail(
+			context, CRATON__FAULT__FAULT_MALFORMED,
+			"\"%.64s\" is not a valid name for a spare token; use 1 to %d letters, "
+			"digits, '-', '_' or '.'",
+			token ? token->name : "", SPARE_NAME_MAX);
 	if (strlen(token->label) > SPARE_TEXT_MAX || strlen(token->serial) > SPARE_TEXT_MAX)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the token's label or serial number is longer than %d bytes", SPARE_TEXT_MAX);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "the token's label or serial number is longer than %d bytes",
+		                    SPARE_TEXT_MAX);
 	return CKR_OK;
 }
 
@@ -56,13 +61,18 @@ static CK_RV check_removal(struct context *context, const char *name, const char
 	buf_finish(&value);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return context_fail_err(context, err, "reading the spare tokens");
-	return is_there ? CKR_OK : context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the cluster knows no spare token %s; see craton spare list", name);
+	return is_there ? CKR_OK
+	                : context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+	                               "the cluster knows no spare token %s; see craton spare list",
+	                               name);
 }
 
 /* `now_ms` where the request names no time. */
-static size_t pack_token(const Craton__SpareToken *from, int64_t now_ms, uint8_t out[SPARE_SIZE_MAX])
+static size_t pack_token(const Craton__SpareToken *from, int64_t now_ms,
+                         uint8_t out[SPARE_SIZE_MAX])
 {
-	Craton__SpareToken token = CRATON__SPARE_TOKEN__INIT; /* the fields that this version knows */
+	/* the fields that this version knows */
+	Craton__SpareToken token = CRATON__SPARE_TOKEN__INIT;
 	token.name = from->name;
 	token.label = from->label;
 	token.serial = from->serial;
@@ -79,7 +89,8 @@ CK_RV answer_spare_set(struct context *context)
 	uint8_t packed[SPARE_SIZE_MAX];
 	CK_RV rv = check_token(context, body->token);
 	if (rv == CKR_OK)
-		rv = gate_require(context, body->token->passed_ms ? SPARE_PASSED_LEVEL : SPARE_LEVEL);
+		rv = gate_require(context,
+		                  body->token->passed_ms ? SPARE_PASSED_LEVEL : SPARE_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
 	snprintf(setting, sizeof setting, SETTING_SPARE "%s", body->token->name);
@@ -96,7 +107,9 @@ void audit_spare_set(struct audit *audit)
 	if (audit->request->spare_set->is_removed)
 		log_audit(audit, "remove spare token name=%s", token ? token->name : "");
 	else if (token && token->passed_ms)
-		log_audit(audit, "record spare token check name=%s serial=%s", token->name, token->serial);
+		log_audit(audit, "record spare token check name=%s serial=%s", token->name,
+		          token->serial);
 	else
-		log_audit(audit, "add spare token name=%s serial=%s", token ? token->name : "", token ? token->serial : "");
+		log_audit(audit, "add spare token name=%s serial=%s", token ? token->name : "",
+		          token ? token->serial : "");
 }

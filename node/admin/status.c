@@ -48,10 +48,12 @@ static bool add_counter(Craton__Status *body, const char *name, uint64_t value)
 	return counter->name;
 }
 
-static bool add_counters(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
+static bool add_counters(struct node *node, const struct consensus_status *consensus,
+                         Craton__Status *body)
 {
 	bool has_token = !node->config->is_witness;
-	struct key_cache_counts keys = has_token ? key_cache_counts(node->key_cache) : (struct key_cache_counts){ 0 };
+	struct key_cache_counts keys = has_token ? key_cache_counts(node->key_cache)
+	                                         : (struct key_cache_counts){ 0 };
 	const struct {
 		const char *name;
 		uint64_t value;
@@ -69,7 +71,8 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 	};
 	bool ok = true;
 	for (unsigned i = 0; ok && i < COUNTER_COUNT; i++)
-		ok = add_counter(body, counter_name((enum counter)i), counter_value(&node->counters, (enum counter)i));
+		ok = add_counter(body, counter_name((enum counter)i),
+		                 counter_value(&node->counters, (enum counter)i));
 	for (size_t i = 0; ok && i < COUNT(others); i++)
 		ok = add_counter(body, others[i].name, others[i].value);
 	return ok;
@@ -79,11 +82,13 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 static bool add_report(struct node *node, uint64_t id, Craton__PeerStatus *peer)
 {
 	struct peer_report report;
-	bool is_useful = consensus_get_report(node->consensus, id, &report) && (!peer->connected || clock_ms() - report.received_ms < REPORT_AGE_MS_MAX);
+	bool is_useful = consensus_get_report(node->consensus, id, &report) &&
+	                 (!peer->connected || clock_ms() - report.received_ms < REPORT_AGE_MS_MAX);
 	return !is_useful || wire_set_bytes(&peer->vitals, report.data, report.size);
 }
 
-static bool add_vitals(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
+static bool add_vitals(struct node *node, const struct consensus_status *consensus,
+                       Craton__Status *body)
 {
 	struct vitals vitals;
 	uint8_t packed[VITALS_SIZE_MAX];
@@ -91,7 +96,8 @@ static bool add_vitals(struct node *node, const struct consensus_status *consens
 	return wire_set_bytes(&body->vitals, packed, vitals_pack(&vitals, packed));
 }
 
-static bool add_peers(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
+static bool add_peers(struct node *node, const struct consensus_status *consensus,
+                      Craton__Status *body)
 {
 	struct gate_node program;
 	for (size_t i = 0; i < consensus->peer_count; i++) {
@@ -113,7 +119,8 @@ static bool add_peers(struct node *node, const struct consensus_status *consensu
 		if (from->clone.seen_ms)
 			address_text(&from->clone.address, clone);
 		peer->clone = strdup(clone);
-		if (!peer->name || !peer->version || !peer->clone || !add_report(node, from->node.id, peer))
+		if (!peer->name || !peer->version || !peer->clone ||
+		    !add_report(node, from->node.id, peer))
 			return false;
 	}
 	return true;
@@ -130,13 +137,16 @@ static void describe_isolation(const struct consensus_status *consensus, char *t
 	for (size_t i = 0; i < consensus->peer_count; i++)
 		connected += consensus->peers[i].connected;
 	if (consensus->self.id)
-		snprintf(text, size, "waits for a majority: it is connected to %zu of %zu other nodes; check that they run, and reach each other's [raft] listen", connected,
-		         consensus->peer_count);
+		snprintf(text, size,
+		         "waits for a majority: it is connected to %zu of %zu other nodes; check "
+		         "that they run, and reach each other's [raft] listen",
+		         connected, consensus->peer_count);
 	else
 		snprintf(text, size, "waits until a cluster has added it: `craton member add`");
 }
 
-/* The reason that the node does not serve: its token, its disk, or the other nodes. Releases up to 0.2.0 print this sentence; later ones judge the vitals. */
+/* The reason that the node does not serve: its token, its disk, or the other nodes. Releases up to
+ * 0.2.0 print this sentence; later ones judge the vitals. */
 static char *describe_wait(struct node *node, const struct consensus_status *consensus)
 {
 	struct complaint why;
@@ -145,15 +155,20 @@ static char *describe_wait(struct node *node, const struct consensus_status *con
 	if (*why.text)
 		snprintf(text, sizeof text, "waits for its token: %s", why.text);
 	else if (consensus_is_suspended(node->consensus, &why))
-		snprintf(text, sizeof text, "cannot write to its disk (%s), so it takes no changes and %s; free space or repair the disk, and it resumes by itself",
-		         why.text, consensus_defers(node->consensus) ? "leaves requests to the other nodes" : "acts as a node without a majority");
+		snprintf(text, sizeof text,
+		         "cannot write to its disk (%s), so it takes no changes and %s; free space "
+		         "or repair the disk, and it resumes by itself",
+		         why.text,
+		         consensus_defers(node->consensus) ? "leaves requests to the other nodes"
+		                                           : "acts as a node without a majority");
 	else if (!consensus_has_majority(node->consensus))
 		describe_isolation(consensus, text, sizeof text);
 	return strdup(text);
 }
 
 /* The part that the role `backup` gets, too. */
-static bool add_basics(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
+static bool add_basics(struct node *node, const struct consensus_status *consensus,
+                       Craton__Status *body)
 {
 	struct backup_mark mark;
 	if (directory_backup_mark(node->directory, &mark) != ERR_OK)
@@ -181,7 +196,8 @@ static bool add_own_token(struct node *node, Craton__Status *body)
 	return body->token_label && body->token_serial;
 }
 
-static bool add_self(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
+static bool add_self(struct node *node, const struct consensus_status *consensus,
+                     Craton__Status *body)
 {
 	body->role = strdup(role_name(consensus->role));
 	body->waits_for = describe_wait(node, consensus);
@@ -206,7 +222,8 @@ static bool add_level(struct node *node, Craton__Status *body)
 	struct gate_view view;
 	body->version = strdup(CRATON_VERSION);
 	body->level_known = LEVEL_KNOWN;
-	body->accepts_old_tickets = directory_applied(node->directory) && ticket_keys_accept_old(node);
+	body->accepts_old_tickets = directory_applied(node->directory) &&
+	                            ticket_keys_accept_old(node);
 	if (!body->version || gate_look(node, &view) != ERR_OK)
 		return false;
 	struct gate_next next = gate_next(&view);
@@ -230,7 +247,8 @@ static bool add_settings(const struct node *node, Craton__Status *body)
 	return true;
 }
 
-/* The digest is of one moment: applied_index says which, so that two nodes' answers can be compared. */
+/* The digest is of one moment: applied_index says which, so that two nodes' answers can be
+ * compared. */
 static bool add_digest(struct node *node, Craton__Status *body)
 {
 	uint64_t index, objects;
@@ -276,16 +294,22 @@ static bool add_due_certificates(struct node *node, Craton__Status *body)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	int64_t wall_ms = clock_wall_ms();
-	bool is_done = certificates_read(node->directory, &list) == ERR_OK && renewals_read(node->directory, NULL, &list) == ERR_OK;
+	bool is_done = certificates_read(node->directory, &list) == ERR_OK &&
+	               renewals_read(node->directory, NULL, &list) == ERR_OK;
 	expiry_keep_due(&list, wall_ms);
 	for (size_t i = 0; is_done && i < list.n_entries; i++) {
 		is_done = list.entries[i]->expires_ms < wall_ms + STATUS_EXPIRY_S * 1000
-		                  ? ARRAY_APPEND(body->due_certificates, body->n_due_certificates, list.entries[i])
-		                  : ARRAY_APPEND(body->later_certificates, body->n_later_certificates, list.entries[i]);
+		                  ? ARRAY_APPEND(body->due_certificates, body->n_due_certificates,
+		                                 list.entries[i])
+		                  : ARRAY_APPEND(body->later_certificates,
+		                                 body->n_later_certificates, list.entries[i]);
 		list.entries[i] = is_done ? NULL : list.entries[i];
 	}
 	for (size_t i = 0; is_done && i < list.n_renewals; i++)
-		if (list.renewals[i]->is_contested && (is_done = ARRAY_APPEND(body->contested_certificates, body->n_contested_certificates, list.renewals[i]->holder)))
+		if (list.renewals[i]->is_contested &&
+		    (is_done = ARRAY_APPEND(body->contested_certificates,
+		                            body->n_contested_certificates,
+		                            list.renewals[i]->holder)))
 			list.renewals[i]->holder = NULL;
 	certificates_release(&list);
 	return is_done;
@@ -299,7 +323,8 @@ static bool add_domain(struct node *node, Craton__Status *body)
 	struct buf agreed;
 	buf_init(&agreed, DOMAIN_ID_SIZE);
 	enum err err = directory_setting(node->directory, SETTING_DOMAIN, &agreed);
-	bool ok = err == ERR_NOT_FOUND || (err == ERR_OK && wire_set_bytes(&body->domain, agreed.data, agreed.size));
+	bool ok = err == ERR_NOT_FOUND ||
+	          (err == ERR_OK && wire_set_bytes(&body->domain, agreed.data, agreed.size));
 	buf_finish(&agreed);
 	return ok;
 }
@@ -309,11 +334,13 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	Craton__Status *body = message_create(&craton__status__descriptor);
 	if (!body)
 		return NULL;
-	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
-	    add_level(node, body) && add_basics(node, consensus, body) &&
-	    add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
+	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) &&
+	    add_peers(node, consensus, body) && add_digest(node, body) && add_level(node, body) &&
+	    add_basics(node, consensus, body) && add_settings(node, body) &&
+	    add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
 	    trail_describe(node, body) == ERR_OK && add_domain(node, body) &&
-	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body) && add_due_certificates(node, body) &&
+	    tokens_describe(node, body) == ERR_OK && add_space(node, body) &&
+	    members_describe(node, body) && add_due_certificates(node, body) &&
 	    add_grace(node, body) && add_approvals(node, body))
 		return body;
 	craton__status__free_unpacked(body, NULL);
@@ -331,10 +358,13 @@ static CK_RV answer_full_status(struct context *context)
 		return CKR_HOST_MEMORY;
 	context->reply->body_case = CRATON__REPLY__BODY_STATUS;
 	context->reply->status = body;
-	return !context->request->status->wants_events || diagnosis_add_events(body) ? CKR_OK : CKR_HOST_MEMORY;
+	return !context->request->status->wants_events || diagnosis_add_events(body)
+	               ? CKR_OK
+	               : CKR_HOST_MEMORY;
 }
 
-/* The status that the role `backup` gets: only what `craton backup save` needs to choose a member, and the backup mark. */
+/* The status that the role `backup` gets: only what `craton backup save` needs to choose a member,
+ * and the backup mark. */
 static CK_RV answer_backup_status(struct context *context)
 {
 	struct node *node = context->node;
@@ -350,7 +380,8 @@ static CK_RV answer_backup_status(struct context *context)
 
 CK_RV answer_status(struct context *context)
 {
-	return context->client->may_administer ? answer_full_status(context) : answer_backup_status(context);
+	return context->client->may_administer ? answer_full_status(context)
+	                                       : answer_backup_status(context);
 }
 
 CK_RV answer_address_probe(struct context *context)
@@ -358,8 +389,10 @@ CK_RV answer_address_probe(struct context *context)
 	struct address address;
 	struct complaint why = { "" };
 	char name[IDENTITY_NAME_MAX + 1];
-	if (address_parse(&address, context->request->address_probe->address, &why) != ERR_OK || address.is_unix || !address.port)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the address is not HOST:PORT");
+	if (address_parse(&address, context->request->address_probe->address, &why) != ERR_OK ||
+	    address.is_unix || !address.port)
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "the address is not HOST:PORT");
 	Craton__AddressProbeReply *body = REPLY_BODY(context->reply, ADDRESS_PROBE, address_probe);
 	if (!body)
 		return CKR_HOST_MEMORY;
@@ -396,14 +429,23 @@ CK_RV answer_transfer(struct context *context)
 	struct consensus_status status;
 	consensus_status(node->consensus, &status);
 	if (*name && !members_find(node, &status, name, &id))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "there is no node %s", name);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "there is no node %s",
+		                    name);
 	if (directory_has_witness(node->directory, id))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s is a witness, which leads only while no other node can; name a node with a token", name);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "%s is a witness, which leads only while no other node can; "
+		                    "name a node with a token",
+		                    name);
 	enum err err = consensus_transfer(node->consensus, id, context->deadline, &why);
 	if (err == ERR_NOT_LEADER)
-		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node does not lead; ask %s",
-		                    *members_name(node, &status, status.leader) ? members_name(node, &status, status.leader) : "again when one does");
-	return err == ERR_OK ? context_set_done(context) : context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "%s", *why.text ? why.text : err_name(err));
+		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
+		                    "this node does not lead; ask %s",
+		                    *members_name(node, &status, status.leader)
+		                            ? members_name(node, &status, status.leader)
+		                            : "again when one does");
+	return err == ERR_OK ? context_set_done(context)
+	                     : context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "%s",
+	                                    *why.text ? why.text : err_name(err));
 }
 
 void audit_transfer(struct audit *audit)

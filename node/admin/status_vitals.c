@@ -12,9 +12,12 @@ static void describe_token(struct node *node, struct vitals *out)
 	CK_TOKEN_INFO info = token_info(node->token);
 	struct complaint why;
 	node_token_why(node, &why);
-	vitals_set_text(out, VITAL_TOKEN_LABEL, info.label, token_text_size(info.label, sizeof info.label));
-	vitals_set_text(out, VITAL_TOKEN_MODEL, info.model, token_text_size(info.model, sizeof info.model));
-	vitals_set_text(out, VITAL_TOKEN_SERIAL, info.serialNumber, token_text_size(info.serialNumber, sizeof info.serialNumber));
+	vitals_set_text(out, VITAL_TOKEN_LABEL, info.label,
+	                token_text_size(info.label, sizeof info.label));
+	vitals_set_text(out, VITAL_TOKEN_MODEL, info.model,
+	                token_text_size(info.model, sizeof info.model));
+	vitals_set_text(out, VITAL_TOKEN_SERIAL, info.serialNumber,
+	                token_text_size(info.serialNumber, sizeof info.serialNumber));
 	vitals_set_text(out, VITAL_TOKEN_TROUBLE, why.text, strlen(why.text));
 
 	struct exposure exposure = domain_exposure(node->domain);
@@ -23,9 +26,11 @@ static void describe_token(struct node *node, struct vitals *out)
 	out->numbers[VITAL_PAIR_ID] = domain_pair_id(node->domain);
 }
 
-static void describe_consensus(struct node *node, const struct consensus_status *consensus, struct vitals *out)
+static void describe_consensus(struct node *node, const struct consensus_status *consensus,
+                               struct vitals *out)
 {
-	uint64_t committed = consensus_heard(node->consensus), applied = consensus_applied(node->consensus);
+	uint64_t committed = consensus_heard(node->consensus),
+		 applied = consensus_applied(node->consensus);
 	int64_t *numbers = out->numbers;
 	struct complaint why;
 	numbers[VITAL_HAS_MAJORITY] = consensus_has_majority(node->consensus);
@@ -37,7 +42,8 @@ static void describe_consensus(struct node *node, const struct consensus_status 
 	numbers[VITAL_UNHEARD] = (int64_t)node->unheard_id;
 	for (size_t i = 0; i < consensus->peer_count; i++)
 		if (consensus->peers[i].node.id == consensus->leader)
-			numbers[VITAL_FOLLOWS_LEADER] = consensus->role == ROLE_LEARNER && consensus->peers[i].connected;
+			numbers[VITAL_FOLLOWS_LEADER] = consensus->role == ROLE_LEARNER &&
+			                                consensus->peers[i].connected;
 	if (consensus_is_suspended(node->consensus, &why))
 		vitals_set_text(out, VITAL_WRITE_FAILURE, why.text, strlen(why.text));
 }
@@ -56,24 +62,29 @@ static void measure_resources(struct node *node, int64_t numbers[VITAL_COUNT])
 {
 	struct statvfs disk;
 	struct disk_usage usage;
-	numbers[VITAL_CONNECTIONS] = (int64_t)counter_value(&node->counters, COUNTER_CONNECTIONS_OPEN);
+	numbers[VITAL_CONNECTIONS] = (int64_t)counter_value(&node->counters,
+	                                                    COUNTER_CONNECTIONS_OPEN);
 	numbers[VITAL_CONNECTIONS_MAX] = node->config->connections;
-	numbers[VITAL_DIRECTORY_MAX] = disk_usage_measure(node->config->state_folder, &usage) ? (int64_t)disk_budget_directory(&usage) : -1;
+	numbers[VITAL_DIRECTORY_MAX] = disk_usage_measure(node->config->state_folder, &usage)
+	                                       ? (int64_t)disk_budget_directory(&usage)
+	                                       : -1;
 	if (statvfs(node->config->state_folder, &disk) != 0)
 		return;
 	numbers[VITAL_DISK_FREE] = (int64_t)(disk.f_bavail * disk.f_frsize);
 	numbers[VITAL_DISK_SIZE] = (int64_t)(disk.f_blocks * disk.f_frsize);
 }
 
-void node_measure_vitals(struct node *node, const struct consensus_status *consensus, struct vitals *out)
+void node_measure_vitals(struct node *node, const struct consensus_status *consensus,
+                         struct vitals *out)
 {
 	int64_t failed_ms = node->stats.failed_ms, now_ms = clock_ms();
 	*out = (struct vitals){ .numbers = {
-		                        [VITAL_STATE] = node_state(node),
-		                        [VITAL_RUNNER] = advice_find_runner(node->config->name),
-		                        [VITAL_UPTIME_S] = (now_ms - node->started_ms) / 1000,
-		                        [VITAL_FAILED_AGO_S] = failed_ms ? (now_ms - failed_ms) / 1000 : -1,
-		                } };
+					[VITAL_STATE] = node_state(node),
+					[VITAL_RUNNER] = advice_find_runner(node->config->name),
+					[VITAL_UPTIME_S] = (now_ms - node->started_ms) / 1000,
+					[VITAL_FAILED_AGO_S] =
+						failed_ms ? (now_ms - failed_ms) / 1000 : -1,
+				} };
 	if (!node->config->is_witness)
 		describe_token(node, out);
 	describe_consensus(node, consensus, out);

@@ -25,25 +25,33 @@ static void name_members(const struct proof_view *view, uint32_t set, char out[N
 		if (!(set & 1u << i))
 			continue;
 		set &= ~(1u << i);
-		size += (size_t)snprintf(out + size, NAMES_SIZE - size, "%s%s", !size ? "" : set ? ", " : " and ", view->members[i].name);
+		size += (size_t)snprintf(out + size, NAMES_SIZE - size, "%s%s",
+		                         !size ? ""
+		                         : set ? ", "
+		                               : " and ",
+		                         view->members[i].name);
 	}
 }
 
 /* Does its operator not allow the node to hold keys that another node holds? */
-static bool is_forbidden(const struct proof_view *view, const struct proof_member *member, size_t kind)
+static bool is_forbidden(const struct proof_view *view, const struct proof_member *member,
+                         size_t kind)
 {
 	bool is = false;
 	for (size_t i = 0; i < view->count; i++) {
 		const Craton__KeySample *sample = view->members[i].samples[kind][SAMPLE_HELD];
-		is = is || (sample && proof_refusal(member, sample) == CKR_KEY_FUNCTION_NOT_PERMITTED);
+		is = is ||
+		     (sample && proof_refusal(member, sample) == CKR_KEY_FUNCTION_NOT_PERMITTED);
 	}
 	return is;
 }
 
-/* A token without the mechanisms of a post-quantum kind refuses its samples with CKR_MECHANISM_INVALID. An older release ignores them. */
+/* A token without the mechanisms of a post-quantum kind refuses its samples with
+ * CKR_MECHANISM_INVALID. An older release ignores them. */
 static bool may_hold(const struct proof_view *view, const struct proof_member *member, size_t kind)
 {
-	bool may = !sample_kind_is_post_quantum(kind) || member->samples[kind][SAMPLE_CLOSED] || member->samples[kind][SAMPLE_HELD];
+	bool may = !sample_kind_is_post_quantum(kind) || member->samples[kind][SAMPLE_CLOSED] ||
+	           member->samples[kind][SAMPLE_HELD];
 	for (size_t i = 0; i < view->count; i++) {
 		const Craton__KeySample *sample = view->members[i].samples[kind][SAMPLE_CLOSED];
 		CK_RV rv = sample ? proof_refusal(member, sample) : CKR_OK;
@@ -52,50 +60,68 @@ static bool may_hold(const struct proof_view *view, const struct proof_member *m
 	return may && sample_kind_held(kind);
 }
 
-/* A node with node_generated for the kind publishes a held sample if its token takes one, and a node without it refuses those of the others. */
+/* A node with node_generated for the kind publishes a held sample if its token takes one, and a
+ * node without it refuses those of the others. */
 static bool lacks_setting(const struct proof_view *view, size_t index, size_t kind, uint32_t makers)
 {
 	bool has_held = false, is_refused = false;
 	for (size_t i = 0; i < view->count; i++) {
 		has_held = has_held || view->members[i].samples[kind][SAMPLE_HELD];
-		is_refused = is_refused || ((i == index || makers & 1u << i) && is_forbidden(view, &view->members[i], kind));
+		is_refused = is_refused || ((i == index || makers & 1u << i) &&
+		                            is_forbidden(view, &view->members[i], kind));
 	}
 	return has_held ? is_refused : may_hold(view, &view->members[index], kind);
 }
 
-/* Whether a sample of these members has the result of an operation. A token may make and seal keys that it cannot use, as openCryptoki does with Ed448. */
+/* Whether a sample of these members has the result of an operation. A token may make and seal keys
+ * that it cannot use, as openCryptoki does with Ed448. */
 static bool has_used_kind(const struct proof_view *view, uint32_t set, size_t kind)
 {
 	for (size_t i = 0; i < view->count; i++)
 		for (size_t way = 0; set & 1u << i && way < SAMPLE_WAY_COUNT; way++)
-			if (view->members[i].samples[kind][way] && view->members[i].samples[kind][way]->result.len)
+			if (view->members[i].samples[kind][way] &&
+			    view->members[i].samples[kind][way]->result.len)
 				return true;
 	return false;
 }
 
-/* Tokens of which only one side can use the kind differ in what they offer, which no operator can change. */
-static bool is_disputed(const struct proof_view *view, size_t index, size_t kind, const struct proof_kind *judged)
+/* Tokens of which only one side can use the kind differ in what they offer, which no operator can
+ * change. */
+static bool is_disputed(const struct proof_view *view, size_t index, size_t kind,
+                        const struct proof_kind *judged)
 {
-	return judged->others & 1u << index && has_used_kind(view, 1u << index, kind) == has_used_kind(view, judged->makers, kind);
+	return judged->others & 1u << index &&
+	       has_used_kind(view, 1u << index, kind) == has_used_kind(view, judged->makers, kind);
 }
 
 /* "": it makes them. */
-static void explain(const struct proof_view *view, size_t index, size_t kind, const struct proof_kind *judged, char *out, size_t size)
+static void explain(const struct proof_view *view, size_t index, size_t kind,
+                    const struct proof_kind *judged, char *out, size_t size)
 {
 	uint32_t bit = 1u << index;
 	char makers[NAMES_SIZE];
 	name_members(view, judged->makers & ~bit, makers);
 	bool is_other = judged->others & bit, disputes = is_disputed(view, index, kind, judged);
-	bool is_lacking = judged->lacking & bit || (is_other && !disputes && !has_used_kind(view, bit, kind));
+	bool is_lacking = judged->lacking & bit ||
+	                  (is_other && !disputes && !has_used_kind(view, bit, kind));
 	*out = '\0';
-	if ((is_lacking || is_other) && judged->makers && lacks_setting(view, index, kind, judged->makers))
-		snprintf(out, size, "its token does not seal them as the others' do; if it can use them, set node_generated under [token] alike in every node's cratond.conf, and all members make them");
+	if ((is_lacking || is_other) && judged->makers &&
+	    lacks_setting(view, index, kind, judged->makers))
+		snprintf(out, size,
+		         "its token does not seal them as the others' do; if it can use them, set "
+		         "node_generated under [token] alike in every node's cratond.conf, and all "
+		         "members make them");
 	else if (is_lacking && judged->is_made && sample_kind_is_post_quantum(kind))
-		snprintf(out, size, "its token or its release of cratond has no such keys; calls go to %s", makers);
+		snprintf(out, size,
+		         "its token or its release of cratond has no such keys; calls go to %s",
+		         makers);
 	else if (is_lacking && judged->is_made)
 		snprintf(out, size, "its token has no such keys; the tokens of %s have", makers);
 	else if (disputes)
-		snprintf(out, size, "its token and those of %s do not open each other's; compare the tokens' firmware and settings, and replace the one that differs", makers);
+		snprintf(out, size,
+		         "its token and those of %s do not open each other's; compare the tokens' "
+		         "firmware and settings, and replace the one that differs",
+		         makers);
 	else if (is_other || (judged->makers & bit && !judged->is_made))
 		snprintf(out, size, "no other member could open them");
 }
@@ -119,27 +145,36 @@ static bool add_kind(Craton__MemberToken *token, size_t kind, const char *why, b
 	return add_text_once(&trouble->kinds, &trouble->n_kinds, sample_kind_name(kind));
 }
 
-static bool add_troubles(const struct proof_view *view, const struct proof_kind judged[SAMPLE_KINDS_MAX], size_t index, Craton__MemberToken *token)
+static bool add_troubles(const struct proof_view *view,
+                         const struct proof_kind judged[SAMPLE_KINDS_MAX], size_t index,
+                         Craton__MemberToken *token)
 {
 	char why[NAMES_SIZE + 256];
 	bool ok = true;
 	for (size_t kind = 0; ok && kind < SAMPLE_KINDS_MAX; kind++) {
 		explain(view, index, kind, &judged[kind], why, sizeof why);
 		if (*why)
-			ok = add_kind(token, kind, why, is_disputed(view, index, kind, &judged[kind]));
+			ok = add_kind(token, kind, why,
+			              is_disputed(view, index, kind, &judged[kind]));
 	}
 	return ok;
 }
 
-/* A member that has no record yet is not known to open anything. Nor is one whose release ignores the sample: it lacks that kind itself. */
-static bool is_opened_by_other(const struct proof_view *view, size_t index, const Craton__KeySample *sample)
+/* A member that has no record yet is not known to open anything. Nor is one whose release ignores
+ * the sample: it lacks that kind itself. */
+static bool is_opened_by_other(const struct proof_view *view, size_t index,
+                               const Craton__KeySample *sample)
 {
 	size_t kind = sample ? sample_kind(sample->object) : SAMPLE_KIND_NONE;
 	bool is = false;
 	for (size_t i = 0; i < view->count; i++) {
 		const struct proof_member *other = &view->members[i];
-		bool knows_kind = !sample_kind_is_post_quantum(kind) || other->samples[kind][SAMPLE_CLOSED] || other->samples[kind][SAMPLE_HELD];
-		is = is || (i != index && other->record && knows_kind && (sample ? proof_refusal(other, sample) == CKR_OK : other->record->has_pair));
+		bool knows_kind = !sample_kind_is_post_quantum(kind) ||
+		                  other->samples[kind][SAMPLE_CLOSED] ||
+		                  other->samples[kind][SAMPLE_HELD];
+		is = is ||
+		     (i != index && other->record && knows_kind &&
+		      (sample ? proof_refusal(other, sample) == CKR_OK : other->record->has_pair));
 	}
 	return is;
 }
@@ -149,15 +184,20 @@ static bool add_sole_kinds(const struct proof_view *view, size_t index, Craton__
 {
 	const struct proof_member *member = &view->members[index];
 	bool ok = !member->record->has_pair || is_opened_by_other(view, index, NULL) ||
-	          add_text_once(&token->sole_kinds, &token->n_sole_kinds, "secret sealed under the domain's RSA pair");
+	          add_text_once(&token->sole_kinds, &token->n_sole_kinds,
+	                        "secret sealed under the domain's RSA pair");
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
 		for (size_t way = 0; ok && way < SAMPLE_WAY_COUNT; way++)
-			if (member->samples[kind][way] && !is_opened_by_other(view, index, member->samples[kind][way]))
-				ok = add_text_once(&token->sole_kinds, &token->n_sole_kinds, sample_kind_name(kind));
+			if (member->samples[kind][way] &&
+			    !is_opened_by_other(view, index, member->samples[kind][way]))
+				ok = add_text_once(&token->sole_kinds, &token->n_sole_kinds,
+				                   sample_kind_name(kind));
 	return ok;
 }
 
-static bool add_token(const struct proof_view *view, const struct proof_kind judged[SAMPLE_KINDS_MAX], size_t index, Craton__Status *status)
+static bool add_token(const struct proof_view *view,
+                      const struct proof_kind judged[SAMPLE_KINDS_MAX], size_t index,
+                      Craton__Status *status)
 {
 	const struct proof_member *member = &view->members[index];
 	Craton__MemberToken *token = MESSAGE_APPEND(status, tokens);
@@ -165,10 +205,12 @@ static bool add_token(const struct proof_view *view, const struct proof_kind jud
 		return false;
 	token->node = strdup(member->name);
 	token->level = strdup(member->record->level);
-	return token->node && token->level && add_troubles(view, judged, index, token) && add_sole_kinds(view, index, token);
+	return token->node && token->level && add_troubles(view, judged, index, token) &&
+	       add_sole_kinds(view, index, token);
 }
 
-static bool add_openers(const struct proof_view *view, size_t kind, const struct proof_kind *judged, Craton__Status *status)
+static bool add_openers(const struct proof_view *view, size_t kind, const struct proof_kind *judged,
+                        Craton__Status *status)
 {
 	Craton__KeyOpeners *openers = MESSAGE_APPEND(status, post_quantum_keys);
 	if (!openers)
@@ -178,7 +220,8 @@ static bool add_openers(const struct proof_view *view, size_t kind, const struct
 	openers->is_made = judged->is_made;
 	bool ok = openers->kind;
 	for (size_t i = 0; ok && i < view->count; i++)
-		ok = !(judged->makers & 1u << i) || message_append_text(&openers->nodes, &openers->n_nodes, view->members[i].name);
+		ok = !(judged->makers & 1u << i) ||
+		     message_append_text(&openers->nodes, &openers->n_nodes, view->members[i].name);
 	return ok;
 }
 
@@ -186,9 +229,11 @@ static bool set_level(const struct proof_view *view, Craton__Status *status)
 {
 	enum domain_level lowest = DOMAIN_LEVEL_COUNT, level;
 	for (size_t i = 0; i < view->count; i++)
-		if (view->members[i].record && domain_level_parse(view->members[i].record->level, &level) && level < lowest)
+		if (view->members[i].record &&
+		    domain_level_parse(view->members[i].record->level, &level) && level < lowest)
 			lowest = level;
-	status->protection_level = strdup(lowest == DOMAIN_LEVEL_COUNT ? "" : domain_level_name(lowest));
+	status->protection_level = strdup(lowest == DOMAIN_LEVEL_COUNT ? ""
+	                                                               : domain_level_name(lowest));
 	return status->protection_level;
 }
 
@@ -227,8 +272,10 @@ static enum err describe_calls(struct node *node, Craton__Status *status)
 enum err tokens_describe(struct node *node, Craton__Status *status)
 {
 	struct proof_view *view;
-	bool has_records = directory_level(node->directory) >= PROOF_LEVEL && status->domain.len == DOMAIN_ID_SIZE;
-	enum err err = has_records ? proof_view_read(node->directory, status->domain.data, &view) : ERR_NOT_FOUND;
+	bool has_records = directory_level(node->directory) >= PROOF_LEVEL &&
+	                   status->domain.len == DOMAIN_ID_SIZE;
+	enum err err = has_records ? proof_view_read(node->directory, status->domain.data, &view)
+	                           : ERR_NOT_FOUND;
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? describe_calls(node, status) : err;
 	bool ok = tokens_describe_view(view, status);
@@ -241,13 +288,15 @@ bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health)
 	struct proof_view *view;
 	bool ok = true;
 	health->tells_key_kinds = true;
-	if (node->config->is_witness || node_state(node) != NODE_SERVING || directory_level(node->directory) < PROOF_LEVEL ||
+	if (node->config->is_witness || node_state(node) != NODE_SERVING ||
+	    directory_level(node->directory) < PROOF_LEVEL ||
 	    proof_view_read(node->directory, domain_id(node->domain), &view) != ERR_OK)
 		return true;
 	const struct proof_member *self = proof_view_find(view, (uint64_t)node->config->id);
 	for (size_t kind = 0; ok && self && kind < SAMPLE_KINDS_MAX; kind++)
 		if (proof_judge(view, kind).makers & 1u << (self - view->members))
-			ok = message_append_text(&health->key_kinds, &health->n_key_kinds, sample_kind_name(kind));
+			ok = message_append_text(&health->key_kinds, &health->n_key_kinds,
+			                         sample_kind_name(kind));
 	proof_view_free(view);
 	return ok;
 }

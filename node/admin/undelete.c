@@ -7,14 +7,18 @@
 static const char *explain_refusal(const Craton__Undelete *body, enum outcome outcome)
 {
 	if (outcome == OUTCOME_NOT_FOUND)
-		return "it is not kept any more: it was undeleted or purged, or its grace period has ended";
+		return "it is not kept any more: it was undeleted or purged, or its grace period "
+		       "has ended";
 	if (outcome == OUTCOME_CONFLICT)
-		return body->is_slot ? "another slot has its label; choose a new one with --label" : "an object with the same id exists";
+		return body->is_slot ? "another slot has its label; choose a new one with --label"
+		                     : "an object with the same id exists";
 	if (outcome == OUTCOME_NAME_TAKEN)
-		return "two KMIP objects would have the same name; first rename the other one with a KMIP client, or destroy it";
+		return "two KMIP objects would have the same name; first rename the other one with "
+		       "a KMIP client, or destroy it";
 	if (outcome != OUTCOME_STALE)
 		return NULL;
-	return body->is_slot ? "its id is in use; `craton slot list` shows by which slot" : "its slot was removed or initialised since; see `craton slot list`";
+	return body->is_slot ? "its id is in use; `craton slot list` shows by which slot"
+	                     : "its slot was removed or initialised since; see `craton slot list`";
 }
 
 CK_RV answer_undelete(struct context *context)
@@ -23,27 +27,34 @@ CK_RV answer_undelete(struct context *context)
 	struct request_record record;
 	event.level = DESTROYED_LEVEL;
 	if (!undelete_is_well_formed(event.undelete))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "undelete takes one slot or 1 to %d objects, and a label of at most %d bytes without "
-		                    "control characters", UNDELETE_NUMBERS_MAX, SLOT_LABEL_SIZE_MAX);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "undelete takes one slot or 1 to %d objects, and a label of at "
+		                    "most %d bytes without "
+		                    "control characters",
+		                    UNDELETE_NUMBERS_MAX, SLOT_LABEL_SIZE_MAX);
 	CK_RV rv = gate_require(context, DESTROYED_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
 	rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
 	const char *reason = explain_refusal(event.undelete, record.outcome);
-	return reason ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "nothing was undeleted: %s", reason) : rv;
+	return reason ? context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+	                             "nothing was undeleted: %s", reason)
+	              : rv;
 }
 
 void audit_undelete(struct audit *audit)
 {
 	const Craton__Undelete *body = audit->request->undelete;
-	log_audit(audit, "undelete slot=%u kind=%s number=%llu count=%zu", body->slot, body->is_slot ? "slot" : "objects",
+	log_audit(audit, "undelete slot=%u kind=%s number=%llu count=%zu", body->slot,
+	          body->is_slot ? "slot" : "objects",
 	          (unsigned long long)(body->n_numbers ? body->numbers[0] : 0), body->n_numbers);
 }
 
 static CK_RV reply_purged(struct context *context)
 {
 	bool has_more;
-	enum err err = directory_has_destroyed(context->node->directory, context->request->purge, &has_more);
+	enum err err = directory_has_destroyed(context->node->directory, context->request->purge,
+	                                       &has_more);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the destroyed objects");
 	Craton__PurgeReply *body = REPLY_BODY(context->reply, PURGE, purge);
@@ -53,7 +64,8 @@ static CK_RV reply_purged(struct context *context)
 	return CKR_OK;
 }
 
-/* The period protects from a stolen administrator's certificate. No key becomes unusable, so nothing waits at the apply barrier. */
+/* The period protects from a stolen administrator's certificate. No key becomes unusable, so
+ * nothing waits at the apply barrier. */
 CK_RV answer_purge(struct context *context)
 {
 	Craton__Event event = EVENT_OF(PURGE, purge, context->request->purge);
@@ -61,7 +73,9 @@ CK_RV answer_purge(struct context *context)
 	struct request_record record;
 	if (!access_is_root(&context->client->identity)) {
 		credentials_refused(context, "may not purge");
-		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "only root on a node's Unix socket may purge before the grace period ends");
+		return context_fail(
+			context, CRATON__FAULT__FAULT_REFUSED,
+			"only root on a node's Unix socket may purge before the grace period ends");
 	}
 	event.level = DESTROYED_LEVEL;
 	CK_RV rv = gate_require(context, DESTROYED_LEVEL);
@@ -75,5 +89,6 @@ CK_RV answer_purge(struct context *context)
 void audit_purge(struct audit *audit)
 {
 	const Craton__Purge *body = audit->request->purge;
-	log_audit(audit, "purge destroyed slot=%u first=%llu last=%llu", body->slot, (unsigned long long)body->first, (unsigned long long)body->last);
+	log_audit(audit, "purge destroyed slot=%u first=%llu last=%llu", body->slot,
+	          (unsigned long long)body->first, (unsigned long long)body->last);
 }

@@ -14,12 +14,16 @@ static CK_RV refuse_older_node(struct context *context, const struct gate_node *
 {
 	struct consensus_status status;
 	consensus_status(context->node->consensus, &status);
-	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "node %s runs cratond %s: install %s there and start it first",
-	                    members_name(context->node, &status, older->id), gate_node_version(older), CRATON_VERSION);
+	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+	                    "node %s runs cratond %s: install %s there and start it first",
+	                    members_name(context->node, &status, older->id),
+	                    gate_node_version(older), CRATON_VERSION);
 }
 
-/* The gate's next step for an administrator's request. A node that was upgraded just now has connected with its new level, and announces it within moments. */
-static CK_RV await_gate_step(struct context *context, struct gate_view *view, struct gate_next *next)
+/* The gate's next step for an administrator's request. A node that was upgraded just now has
+ * connected with its new level, and announces it within moments. */
+static CK_RV await_gate_step(struct context *context, struct gate_view *view,
+                             struct gate_next *next)
 {
 	deadline_ms until = deadline_in(ANNOUNCEMENT_MS);
 	for (;;) {
@@ -28,7 +32,8 @@ static CK_RV await_gate_step(struct context *context, struct gate_view *view, st
 			return context_fail_err(context, err, "reading the nodes' versions");
 		view->is_asked = true;
 		*next = gate_next(view);
-		bool is_announcing = next->step == GATE_WAITS_FOR_NODE && next->node->greeted >= LEVEL_KNOWN;
+		bool is_announcing = next->step == GATE_WAITS_FOR_NODE &&
+		                     next->node->greeted >= LEVEL_KNOWN;
 		if (!is_announcing || deadline_passed(until) || deadline_passed(context->deadline))
 			return CKR_OK;
 		poll(NULL, 0, POLL_MS);
@@ -57,7 +62,9 @@ CK_RV answer_cluster_upgrade(struct context *context)
 	struct setting_event event;
 	uint64_t index;
 	char text[16];
-	CK_RV rv = context_fail_err(context, consensus_barrier(node->consensus, context->deadline, &index), "reading the nodes' versions");
+	CK_RV rv = context_fail_err(context,
+	                            consensus_barrier(node->consensus, context->deadline, &index),
+	                            "reading the nodes' versions");
 	if (rv == CKR_OK)
 		rv = await_gate_step(context, &view, &next);
 	if (rv != CKR_OK)

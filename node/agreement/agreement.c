@@ -21,7 +21,8 @@ enum err agreement_take_own(const struct node *node, struct member_answers *out)
 {
 	*out = (struct member_answers){ .id = (uint64_t)node->config->id };
 	snprintf(out->name, sizeof out->name, "%s", node->config->name);
-	return member_answers_init(out, &node->capabilities.answers, token_traits(node->token).key_wrap);
+	return member_answers_init(out, &node->capabilities.answers,
+	                           token_traits(node->token).key_wrap);
 }
 
 static void free_judgement(struct judgement *judgement)
@@ -38,11 +39,14 @@ static enum err fill_judgement(const struct node *node, struct judgement *judgem
 {
 	struct member_answers own;
 	enum err err = agreement_view_read(node->directory, &judgement->view);
-	if (err == ERR_OK && judgement->has_self && (err = agreement_take_own(node, &own)) == ERR_OK)
+	if (err == ERR_OK && judgement->has_self &&
+	    (err = agreement_take_own(node, &own)) == ERR_OK)
 		judgement->self = agreement_view_set(judgement->view, &own);
 	if (err == ERR_OK)
 		err = rulings_judge(judgement->view, &judgement->rulings);
-	judgement->is_direct = err == ERR_OK && judgement->has_self && rulings_are_direct(&judgement->rulings, judgement->view, judgement->self);
+	judgement->is_direct = err == ERR_OK && judgement->has_self &&
+	                       rulings_are_direct(&judgement->rulings, judgement->view,
+	                                          judgement->self);
 	return err;
 }
 
@@ -56,7 +60,8 @@ static void return_judgement(struct agreement *agreement, struct judgement *judg
 }
 
 /* A judgement that a change has overtaken serves only the request for which it was made. */
-static void keep_judgement(struct agreement *agreement, struct judgement *judgement, uint64_t changes)
+static void keep_judgement(struct agreement *agreement, struct judgement *judgement,
+                           uint64_t changes)
 {
 	struct judgement *before = NULL;
 	pthread_mutex_lock(&agreement->lock);
@@ -76,7 +81,8 @@ static enum err renew_judgement(struct agreement *agreement, struct judgement **
 {
 	struct judgement made = { .has_self = agreement_is_surveyed(agreement), .users = 1 };
 	enum err err = agreement_view_digest(agreement->node->directory, made.digest);
-	if (err != ERR_OK || (*judgement && memcmp((*judgement)->digest, made.digest, sizeof made.digest) == 0))
+	if (err != ERR_OK ||
+	    (*judgement && memcmp((*judgement)->digest, made.digest, sizeof made.digest) == 0))
 		return err;
 	struct judgement *renewed = malloc(sizeof *renewed);
 	if (!renewed)
@@ -137,7 +143,8 @@ bool agreement_is_direct(const struct agreement *agreement)
 	return atomic_load(&agreement->is_direct);
 }
 
-enum err agreement_route(struct agreement *agreement, const struct route_call *call, struct route *out)
+enum err agreement_route(struct agreement *agreement, const struct route_call *call,
+                         struct route *out)
 {
 	enum err err;
 	struct judgement *judgement = borrow_for_request(agreement, &err);
@@ -150,13 +157,17 @@ enum err agreement_route(struct agreement *agreement, const struct route_call *c
 bool agreement_translates(struct agreement *agreement, CK_MECHANISM_TYPE mechanism, CK_FLAGS use)
 {
 	enum err err;
-	struct judgement *judgement = way_is_translated(mechanism) ? borrow_for_request(agreement, &err) : NULL;
-	bool translates = judgement && (rulings_find_uses(&judgement->rulings, mechanism).translated & use);
+	struct judgement *judgement = way_is_translated(mechanism)
+	                                      ? borrow_for_request(agreement, &err)
+	                                      : NULL;
+	bool translates = judgement &&
+	                  (rulings_find_uses(&judgement->rulings, mechanism).translated & use);
 	return_judgement(agreement, judgement);
 	return translates;
 }
 
-/* Adds the mechanisms that stand for each other and are missing, without uses. `list` has room for them. */
+/* Adds the mechanisms that stand for each other and are missing, without uses. `list` has room for
+ * them. */
 static size_t add_translated(Craton__MechanismInfo *list, size_t count)
 {
 	size_t total = count;
@@ -172,11 +183,13 @@ static size_t add_translated(Craton__MechanismInfo *list, size_t count)
 	return total;
 }
 
-Craton__MechanismInfo *agreement_list_served(struct agreement *agreement, Craton__MechanismInfo *offered, size_t *count)
+Craton__MechanismInfo *agreement_list_served(struct agreement *agreement,
+                                             Craton__MechanismInfo *offered, size_t *count)
 {
 	enum err err;
 	struct judgement *judgement = offered ? borrow_for_request(agreement, &err) : NULL;
-	Craton__MechanismInfo *list = judgement ? reallocarray(offered, *count + WAY_COUNT, sizeof *list) : NULL;
+	Craton__MechanismInfo *list =
+		judgement ? reallocarray(offered, *count + WAY_COUNT, sizeof *list) : NULL;
 	size_t total = list ? add_translated(list, *count) : 0;
 	*count = 0;
 	for (size_t i = 0; i < total; i++) {

@@ -7,17 +7,17 @@ struct judgement {
 	uint8_t digest[SHA256_SIZE]; /* of the view */
 	struct agreement_view *view;
 	struct rulings rulings;
-	bool has_self;               /* the view has this node's answers as its token gives them now, */
-	size_t self;                 /* at this index */
+	bool has_self; /* the view has this node's answers as its token gives them now, */
+	size_t self;   /* at this index */
 	bool is_direct;
-	unsigned users;              /* under the lock */
+	unsigned users; /* under the lock */
 };
 
 struct agreement {
 	struct node *node;
 	struct routine *routine;
-	atomic_bool is_direct;       /* of the judgement, while that is current */
-	atomic_bool is_surveyed;     /* node->capabilities is valid */
+	atomic_bool is_direct;   /* of the judgement, while that is current */
+	atomic_bool is_surveyed; /* node->capabilities is valid */
 	/* The thread's own */
 	uint8_t seen[SHA256_SIZE];   /* the view as of the last turn that left nothing to do */
 	deadline_ms patient_until;   /* 0: no meaning has waited for a member yet */

@@ -19,7 +19,8 @@ uint32_t ruling_find_servers(const struct ruling *ruling)
 const struct ruling *rulings_find(const struct rulings *rulings, uint64_t id)
 {
 	size_t index = array_find_key(rulings->list, rulings->count, sizeof *rulings->list, id);
-	return index < rulings->count && rulings->list[index].id == id ? &rulings->list[index] : NULL;
+	return index < rulings->count && rulings->list[index].id == id ? &rulings->list[index]
+	                                                               : NULL;
 }
 
 void rulings_finish(struct rulings *rulings)
@@ -37,7 +38,10 @@ static void find_givers(const struct agreement_view *view, struct ruling *ruling
 	for (size_t i = 0; i < view->count; i++)
 		for (size_t way = 0; way < WAY_COUNT; way++)
 			for (size_t j = 0; j < ruling->meaning_count; j++) {
-				uint32_t bit = way_gives_meaning(&view->members[i], meanings[j], way) ? 1u << i : 0;
+				uint32_t bit = way_gives_meaning(&view->members[i], meanings[j],
+				                                 way)
+				                       ? 1u << i
+				                       : 0;
 				ruling->servers[way] |= bit;
 				ruling->givers[j] |= bit;
 			}
@@ -52,34 +56,43 @@ static uint32_t find_answering(const struct agreement_view *view, uint64_t id, s
 	return members;
 }
 
-/* A module that crashed on a question must not get it again, nor a token whose result does not fit the mechanism's other meanings. */
+/* A module that crashed on a question must not get it again, nor a token whose result does not fit
+ * the mechanism's other meanings. */
 static bool is_refused_by_all(const struct agreement_view *view, uint64_t id)
 {
 	for (size_t i = 0; i < view->count; i++) {
-		const struct question_answer *answer = question_answers_find(&view->members[i].answers, id);
+		const struct question_answer *answer =
+			question_answers_find(&view->members[i].answers, id);
 		if (answer && answer->outcome != OUTCOME_REFUSED)
 			return false;
 	}
 	return true;
 }
 
-/* Excludes only members that are known to treat the input otherwise, and never all: that would refuse the right inputs too. */
-static bool judge_wrong_input(const struct agreement_view *view, const struct ruling *plain, struct ruling *ruling)
+/* Excludes only members that are known to treat the input otherwise, and never all: that would
+ * refuse the right inputs too. */
+static bool judge_wrong_input(const struct agreement_view *view, const struct ruling *plain,
+                              struct ruling *ruling)
 {
 	for (size_t way = 0; plain && way < WAY_COUNT; way++)
-		ruling->servers[way] = plain->servers[way] & (ruling->servers[way] | ~find_answering(view, ruling->id, way));
+		ruling->servers[way] = plain->servers[way] &
+		                       (ruling->servers[way] |
+		                        ~find_answering(view, ruling->id, way));
 	return plain && ruling->meaning_count && ruling_find_servers(ruling);
 }
 
 /* False if the question needs no ruling. `plain`: of its plain case, if it is another. */
-static bool judge_question(const struct agreement_view *view, const struct ruling *plain, struct ruling *ruling)
+static bool judge_question(const struct agreement_view *view, const struct ruling *plain,
+                           struct ruling *ruling)
 {
 	find_givers(view, ruling);
 	if (way_is_wrong_input(ruling->id))
 		return judge_wrong_input(view, plain, ruling);
-	if (plain && plain->meaning_count > 1 && question_from_id(ruling->id).use == CKF_UNWRAP) { /* each format is tried in every case */
+	/* each format is tried in every case */
+	if (plain && plain->meaning_count > 1 && question_from_id(ruling->id).use == CKF_UNWRAP) {
 		for (size_t way = 0; way < WAY_COUNT; way++)
-			ruling->servers[way] = plain->servers[way] & find_answering(view, ruling->id, way);
+			ruling->servers[way] = plain->servers[way] &
+			                       find_answering(view, ruling->id, way);
 		return ruling_find_servers(ruling);
 	}
 	if (ruling->meaning_count)
@@ -115,10 +128,12 @@ static bool is_awaited(const struct agreement_view *view, size_t member)
 	return member_ids_have(&view->meanings.awaited, view->members[member].id);
 }
 
-bool rulings_are_direct(const struct rulings *rulings, const struct agreement_view *view, size_t member)
+bool rulings_are_direct(const struct rulings *rulings, const struct agreement_view *view,
+                        size_t member)
 {
 	for (size_t i = 0; !is_awaited(view, member) && i < rulings->count; i++)
-		if (!(rulings->list[i].servers[WAY_DIRECT] & 1u << member) || rulings->list[i].meaning_count > 1)
+		if (!(rulings->list[i].servers[WAY_DIRECT] & 1u << member) ||
+		    rulings->list[i].meaning_count > 1)
 			return false;
 	return true;
 }
@@ -127,7 +142,9 @@ struct ruled_uses rulings_find_uses(const struct rulings *rulings, CK_MECHANISM_
 {
 	struct ruled_uses uses = { 0, 0 };
 	CK_FLAGS served = 0;
-	for (size_t i = array_find_key(rulings->list, rulings->count, sizeof *rulings->list, question_with_mechanism(0, mechanism)); i < rulings->count; i++) {
+	for (size_t i = array_find_key(rulings->list, rulings->count, sizeof *rulings->list,
+	                               question_with_mechanism(0, mechanism));
+	     i < rulings->count; i++) {
 		const struct ruling *ruling = &rulings->list[i];
 		struct question question = question_from_id(ruling->id);
 		uint32_t servers = ruling_find_servers(ruling);
@@ -161,14 +178,17 @@ void route_classify(const struct question_call *call, bool is_trial, struct rout
 {
 	struct question_set shown, possible = { .count = 0 };
 	*out = (struct route_call){ .mechanism = call->row.type };
-	out->has_parameter = call->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_RAW && call->mechanism->raw.len;
+	out->has_parameter = call->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_RAW &&
+	                     call->mechanism->raw.len;
 	question_classify(call, &shown);
 	if (shown.count)
 		add_question(&out->questions, way_find_plain(shown.ids[0]));
 	for (size_t i = 0; i < shown.count; i++) {
 		enum question_case kind = question_from_id(shown.ids[i]).kind;
 		if (kind != CASE_PLAIN && !(is_trial && is_about_input(kind)))
-			add_question(kind >= CASE_WRONG_LENGTH ? &out->wrong_inputs : &out->questions, shown.ids[i]);
+			add_question(kind >= CASE_WRONG_LENGTH ? &out->wrong_inputs
+			                                       : &out->questions,
+			             shown.ids[i]);
 	}
 	if (!is_trial)
 		question_list_wrong_inputs(call, &possible);
@@ -186,7 +206,8 @@ static CK_RV find_refusal(uint64_t id)
 	if (question.kind == CASE_PLAIN)
 		return question.variant > 1 ? CKR_MECHANISM_PARAM_INVALID : CKR_MECHANISM_INVALID;
 	if (question.kind <= CASE_LONG_INPUT)
-		return question.use == CKF_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
+		return question.use == CKF_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE
+		                                   : CKR_DATA_LEN_RANGE;
 	if (question.kind <= CASE_LONG_KEY)
 		return CKR_KEY_SIZE_RANGE;
 	if (question.kind <= CASE_BIT_OFFSET || question.kind > CASE_STATED_ODD_LENGTH)
@@ -196,7 +217,9 @@ static CK_RV find_refusal(uint64_t id)
 
 struct route route_direct(CK_MECHANISM_TYPE mechanism)
 {
-	return (struct route){ .action = ROUTE_SERVE, .mechanisms = { mechanism }, .mechanism_count = 1 };
+	return (struct route){ .action = ROUTE_SERVE,
+		               .mechanisms = { mechanism },
+		               .mechanism_count = 1 };
 }
 
 /* The members that are left for a call, as its questions are considered one after the other. */
@@ -227,20 +250,26 @@ static void note_formats(struct narrowing *narrowing, const struct ruling *rulin
 		return;
 	narrowing->tries_all = true;
 	for (size_t i = 0; i < ruling->meaning_count; i++)
-		narrowing->route.others_unwrap_more |= ruling->givers[i] && !(ruling->givers[i] & narrowing->self);
+		narrowing->route.others_unwrap_more |= ruling->givers[i] &&
+		                                       !(ruling->givers[i] & narrowing->self);
 }
 
-static void list_mechanisms(struct narrowing *narrowing, const struct member_answers *member, uint64_t id)
+static void list_mechanisms(struct narrowing *narrowing, const struct member_answers *member,
+                            uint64_t id)
 {
 	struct route *route = &narrowing->route;
-	for (size_t way = 0; way < WAY_COUNT && (narrowing->tries_all || !route->mechanism_count); way++)
+	for (size_t way = 0; way < WAY_COUNT && (narrowing->tries_all || !route->mechanism_count);
+	     way++)
 		if (narrowing->servers[way] & narrowing->self)
-			route->mechanisms[route->mechanism_count++] = way_find_mechanism(member, id, way);
+			route->mechanisms[route->mechanism_count++] = way_find_mechanism(member, id,
+			                                                                 way);
 	route->action = route->mechanism_count ? ROUTE_SERVE : ROUTE_LEAVE;
 }
 
-/* An initial value has another size in each of the mechanisms that stand for each other, so a call with one is never translated. */
-struct route route_find(const struct rulings *rulings, const struct agreement_view *view, size_t member, const struct route_call *call)
+/* An initial value has another size in each of the mechanisms that stand for each other, so a call
+ * with one is never translated. */
+struct route route_find(const struct rulings *rulings, const struct agreement_view *view,
+                        size_t member, const struct route_call *call)
 {
 	struct narrowing narrowing = { .self = 1u << member };
 	bool is_ruled = false;
@@ -253,7 +282,9 @@ struct route route_find(const struct rulings *rulings, const struct agreement_vi
 		if (ruling->is_pending)
 			return (struct route){ .action = ROUTE_WAIT, .question = ruling->id };
 		if (!narrow_servers(&narrowing, ruling))
-			return (struct route){ .action = ROUTE_REFUSE, .question = ruling->id, .rv = find_refusal(ruling->id) };
+			return (struct route){ .action = ROUTE_REFUSE,
+				               .question = ruling->id,
+				               .rv = find_refusal(ruling->id) };
 		note_formats(&narrowing, ruling);
 		is_ruled = true;
 	}

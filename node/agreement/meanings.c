@@ -7,10 +7,12 @@
 
 /* ---- the lists */
 
-size_t meanings_find(const struct meanings *meanings, uint64_t id, const struct question_answer *out[MEANINGS_MAX])
+size_t meanings_find(const struct meanings *meanings, uint64_t id,
+                     const struct question_answer *out[MEANINGS_MAX])
 {
 	size_t count = 0;
-	while (count < MEANINGS_MAX && (out[count] = question_answers_find(&meanings->lists[count], id)))
+	while (count < MEANINGS_MAX &&
+	       (out[count] = question_answers_find(&meanings->lists[count], id)))
 		count++;
 	return count;
 }
@@ -29,7 +31,8 @@ static enum err add_meaning(struct meanings *meanings, const struct question_ans
 	for (size_t i = 0; i < count; i++)
 		if (way_results_match(found[i], answer))
 			return ERR_OK;
-	return question_answers_set(&meanings->lists[count < MEANINGS_MAX ? count : count - 1], answer);
+	return question_answers_set(&meanings->lists[count < MEANINGS_MAX ? count : count - 1],
+	                            answer);
 }
 
 static void remove_meanings(struct meanings *meanings, uint64_t id)
@@ -38,12 +41,14 @@ static void remove_meanings(struct meanings *meanings, uint64_t id)
 	for (size_t i = meanings_find(meanings, id, found); i-- > 0;) {
 		struct question_answers *answers = &meanings->lists[i];
 		size_t index = (size_t)(found[i] - answers->list);
-		memmove(&answers->list[index], &answers->list[index + 1], (--answers->count - index) * sizeof *answers->list);
+		memmove(&answers->list[index], &answers->list[index + 1],
+		        (--answers->count - index) * sizeof *answers->list);
 	}
 }
 
 /* The first way in which the member gives one of the question's meanings; WAY_COUNT: none. */
-static size_t find_way(const struct meanings *meanings, const struct member_answers *member, uint64_t id)
+static size_t find_way(const struct meanings *meanings, const struct member_answers *member,
+                       uint64_t id)
 {
 	const struct question_answer *found[MEANINGS_MAX];
 	size_t count = meanings_find(meanings, id, found);
@@ -56,7 +61,8 @@ static size_t find_way(const struct meanings *meanings, const struct member_answ
 
 /* ---- the meaning of a new question */
 
-/* The question whose meaning this one has to fit: otherwise the slot might not unwrap what it wraps. */
+/* The question whose meaning this one has to fit: otherwise the slot might not unwrap what it
+ * wraps. */
 static uint64_t find_anchor(uint64_t id)
 {
 	struct question question = question_from_id(id);
@@ -66,15 +72,19 @@ static uint64_t find_anchor(uint64_t id)
 	return question_id(&question);
 }
 
-/* The results of the members in `counted`, each in the way in which it serves the anchor. Returns their number. */
-static size_t list_candidates(const struct agreement_view *view, uint32_t counted, uint64_t id, struct question_answer out[NODES_MAX])
+/* The results of the members in `counted`, each in the way in which it serves the anchor. Returns
+ * their number. */
+static size_t list_candidates(const struct agreement_view *view, uint32_t counted, uint64_t id,
+                              struct question_answer out[NODES_MAX])
 {
 	uint64_t anchor = find_anchor(id);
 	bool is_anchored = anchor != id && count_meanings(&view->meanings, anchor);
 	size_t count = 0;
 	for (size_t i = 0; i < view->count; i++) {
-		size_t way = is_anchored ? find_way(&view->meanings, &view->members[i], anchor) : WAY_DIRECT;
-		count += (counted & 1u << i) && way < WAY_COUNT && way_find_answer(&view->members[i], id, way, &out[count]);
+		size_t way = is_anchored ? find_way(&view->meanings, &view->members[i], anchor)
+		                         : WAY_DIRECT;
+		count += (counted & 1u << i) && way < WAY_COUNT &&
+		         way_find_answer(&view->members[i], id, way, &out[count]);
 	}
 	return count;
 }
@@ -82,20 +92,25 @@ static size_t list_candidates(const struct agreement_view *view, uint32_t counte
 bool meanings_is_pending(const struct agreement_view *view, uint64_t id)
 {
 	struct question_answer candidates[NODES_MAX];
-	return !count_meanings(&view->meanings, id) && list_candidates(view, ALL_MEMBERS, id, candidates);
+	return !count_meanings(&view->meanings, id) &&
+	       list_candidates(view, ALL_MEMBERS, id, candidates);
 }
 
-/* The standard's, else the most common; of equally common ones that of the oldest member. A random plaintext for a wrong RSA padding is as good as a
- * refusal, so there the result that keeps most members in service wins. */
+/* The standard's, else the most common; of equally common ones that of the oldest member. A random
+ * plaintext for a wrong RSA padding is as good as a refusal, so there the result that keeps most
+ * members in service wins. */
 static struct question_answer pick_candidate(const struct question_answer *candidates, size_t count)
 {
 	struct question question = question_from_id(candidates[0].id);
-	bool is_rsa_padding = question.mechanism == CKM_RSA_PKCS && (question.kind == CASE_WRONG_PADDING || question.kind == CASE_DAMAGED_KEY);
+	bool is_rsa_padding = question.mechanism == CKM_RSA_PKCS &&
+	                      (question.kind == CASE_WRONG_PADDING ||
+	                       question.kind == CASE_DAMAGED_KEY);
 	size_t best = 0, best_votes = 0, bonus = is_rsa_padding ? 0 : count;
 	for (size_t i = 0; i < count; i++) {
 		size_t votes = candidates[i].outcome == OUTCOME_STANDARD ? bonus : 0;
 		for (size_t j = 0; j < count; j++)
-			votes += candidates[j].meaning == candidates[i].meaning && candidates[j].outcome == candidates[i].outcome;
+			votes += candidates[j].meaning == candidates[i].meaning &&
+			         candidates[j].outcome == candidates[i].outcome;
 		if (votes > best_votes) {
 			best = i;
 			best_votes = votes;
@@ -104,16 +119,20 @@ static struct question_answer pick_candidate(const struct question_answer *candi
 	return candidates[best];
 }
 
-/* PKCS#11, for Diffie-Hellman and ECDH: "The truncation removes bytes from the leading end of the secret value." A key from the other end is of no use to any
- * peer, and a cluster that began to derive such keys could never change its tokens. */
+/* PKCS#11, for Diffie-Hellman and ECDH: "The truncation removes bytes from the leading end of the
+ * secret value." A key from the other end is of no use to any peer, and a cluster that began to
+ * derive such keys could never change its tokens. */
 static bool truncates_wrongly(const struct question_answer *answer)
 {
 	CK_MECHANISM_TYPE mechanism = question_from_id(answer->id).mechanism;
-	bool is_agreed = mechanism == CKM_ECDH1_DERIVE || mechanism == CKM_ECDH1_COFACTOR_DERIVE || mechanism == CKM_DH_PKCS_DERIVE;
-	return is_agreed && answer->outcome == OUTCOME_OTHER && answer->meaning == MEANING_LEADING_BYTES;
+	bool is_agreed = mechanism == CKM_ECDH1_DERIVE || mechanism == CKM_ECDH1_COFACTOR_DERIVE ||
+	                 mechanism == CKM_DH_PKCS_DERIVE;
+	return is_agreed && answer->outcome == OUTCOME_OTHER &&
+	       answer->meaning == MEANING_LEADING_BYTES;
 }
 
-/* A token that ignores the initial value of RFC 5649 does not check it either. A DES key without parity bits is changed by the tokens that set them. */
+/* A token that ignores the initial value of RFC 5649 does not check it either. A DES key without
+ * parity bits is changed by the tokens that set them. */
 static bool is_unfit_for_mixing(const struct question_answer *answer)
 {
 	struct question question = question_from_id(answer->id);
@@ -125,21 +144,25 @@ static bool is_unfit_for_mixing(const struct question_answer *answer)
 static bool is_unanswered_by_one(const struct agreement_view *view, uint32_t counted, uint64_t id)
 {
 	for (size_t i = 0; i < view->count; i++)
-		if (counted & 1u << i && !question_is_answered(question_answers_find(&view->members[i].answers, id)))
+		if (counted & 1u << i &&
+		    !question_is_answered(question_answers_find(&view->members[i].answers, id)))
 			return true;
 	return false;
 }
 
-static enum err record_question(struct agreement_view *view, uint32_t counted, uint64_t id, struct meanings_step *step, bool waits)
+static enum err record_question(struct agreement_view *view, uint32_t counted, uint64_t id,
+                                struct meanings_step *step, bool waits)
 {
 	struct question_answer candidates[NODES_MAX];
 	uint64_t anchor = find_anchor(id);
-	bool waits_for_anchor = anchor != id && !count_meanings(&view->meanings, anchor) && list_candidates(view, counted, anchor, candidates);
+	bool waits_for_anchor = anchor != id && !count_meanings(&view->meanings, anchor) &&
+	                        list_candidates(view, counted, anchor, candidates);
 	size_t count = waits_for_anchor ? 0 : list_candidates(view, counted, id, candidates);
 	if (!count)
 		return ERR_OK;
 	struct question_answer meaning = pick_candidate(candidates, count);
-	if (truncates_wrongly(&meaning) || (is_unfit_for_mixing(&meaning) && is_unanswered_by_one(view, counted, id)))
+	if (truncates_wrongly(&meaning) ||
+	    (is_unfit_for_mixing(&meaning) && is_unanswered_by_one(view, counted, id)))
 		meaning = (struct question_answer){ .id = id, .outcome = OUTCOME_STANDARD };
 	if (meaning.outcome == OUTCOME_OTHER && waits) {
 		step->is_deferred = true;
@@ -149,17 +172,20 @@ static enum err record_question(struct agreement_view *view, uint32_t counted, u
 	return add_meaning(&view->meanings, &meaning);
 }
 
-/* While a member of the earlier release is awaited, it may have served any question. Later members then have no say. */
+/* While a member of the earlier release is awaited, it may have served any question. Later members
+ * then have no say. */
 static uint32_t find_counted(const struct agreement_view *view)
 {
 	uint32_t counted = 0;
 	for (size_t i = 0; i < view->count; i++)
-		if (!view->meanings.awaited.count || member_ids_have(&view->meanings.heard, view->members[i].id))
+		if (!view->meanings.awaited.count ||
+		    member_ids_have(&view->meanings.heard, view->members[i].id))
 			counted |= 1u << i;
 	return counted;
 }
 
-static bool have_all_published(const struct agreement_view *view, const struct member_ids *configured)
+static bool have_all_published(const struct agreement_view *view,
+                               const struct member_ids *configured)
 {
 	for (size_t i = 0; i < configured->count; i++)
 		if (agreement_view_find(view, configured->list[i]) == view->count)
@@ -171,13 +197,15 @@ static bool have_all_published(const struct agreement_view *view, const struct m
 static enum err record_questions(struct agreement_view *view, struct meanings_step *step)
 {
 	uint32_t counted = find_counted(view);
-	bool waits = step->is_patient && !view->is_upgraded && !have_all_published(view, step->configured);
+	bool waits = step->is_patient && !view->is_upgraded &&
+	             !have_all_published(view, step->configured);
 	size_t count;
 	uint64_t *ids = agreement_view_list_questions(view, &count);
 	enum err err = ids ? ERR_OK : ERR_NO_MEMORY;
 	for (int pass = 0; pass < 2; pass++)
 		for (size_t i = 0; err == ERR_OK && i < count; i++)
-			if (!count_meanings(&view->meanings, ids[i]) && (find_anchor(ids[i]) == ids[i]) == (pass == 0))
+			if (!count_meanings(&view->meanings, ids[i]) &&
+			    (find_anchor(ids[i]) == ids[i]) == (pass == 0))
 				err = record_question(view, counted, ids[i], step, waits);
 	free(ids);
 	return err;
@@ -185,11 +213,13 @@ static enum err record_questions(struct agreement_view *view, struct meanings_st
 
 /* ---- members that served before the gate opened */
 
-/* No application can depend on which of two formats a new wrapped key has, nor on which member takes a wrong input. */
+/* No application can depend on which of two formats a new wrapped key has, nor on which member
+ * takes a wrong input. */
 static bool is_decided_again(const struct meanings *meanings, uint64_t id)
 {
 	bool is_wrap = question_from_id(id).use == CKF_WRAP;
-	return ((is_wrap || way_is_wrong_input(id)) && count_meanings(meanings, id) > 1) || (is_wrap && count_meanings(meanings, find_anchor(id)) > 1);
+	return ((is_wrap || way_is_wrong_input(id)) && count_meanings(meanings, id) > 1) ||
+	       (is_wrap && count_meanings(meanings, find_anchor(id)) > 1);
 }
 
 static enum err add_served(struct meanings *meanings, const struct member_answers *member)
@@ -258,7 +288,8 @@ static bool is_answered(const struct agreement_view *view, uint64_t id)
 	return false;
 }
 
-static enum err choose_question(struct agreement_view *view, struct meanings_choice *choice, uint64_t id)
+static enum err choose_question(struct agreement_view *view, struct meanings_choice *choice,
+                                uint64_t id)
 {
 	struct meanings *meanings = &view->meanings;
 	const struct member_answers *member = &view->members[choice->member];
@@ -273,7 +304,8 @@ static enum err choose_question(struct agreement_view *view, struct meanings_cho
 			remove_meanings(meanings, id);
 		return ERR_OK;
 	}
-	if (!is_disputed && !is_lost && !(choice->is_forced && find_way(meanings, member, id) != WAY_DIRECT))
+	if (!is_disputed && !is_lost &&
+	    !(choice->is_forced && find_way(meanings, member, id) != WAY_DIRECT))
 		return ERR_OK;
 	choice->changed++;
 	if (!keeps_earlier)
@@ -288,7 +320,8 @@ enum err meanings_choose(struct agreement_view *view, struct meanings_choice *ch
 	enum err err = ids ? ERR_OK : ERR_NO_MEMORY;
 	choice->changed = 0;
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
-		if (choice->mechanism == MEANINGS_ALL_MECHANISMS || choice->mechanism == question_from_id(ids[i]).mechanism)
+		if (choice->mechanism == MEANINGS_ALL_MECHANISMS ||
+		    choice->mechanism == question_from_id(ids[i]).mechanism)
 			err = choose_question(view, choice, ids[i]);
 	free(ids);
 	return err;

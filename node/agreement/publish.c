@@ -1,4 +1,5 @@
-/* The thread that publishes this node's answers and records the meanings that are due. Every node runs it. */
+/* The thread that publishes this node's answers and records the meanings that are due. Every node
+ * runs it. */
 #include "base/log/log.h"
 #include "node/agreement/agreement_private.h"
 #include "node/agreement/meanings.h"
@@ -9,21 +10,25 @@
 #include <string.h>
 
 #define PROPOSAL_MS 1000
-#define RETRY_MS 500      /* after a turn that left something to do */
-#define LOOK_MS 60000     /* between turns when nothing wakes the thread */
-#define FOUNDERS_MS 10000 /* that a result other than the standard's waits for the answers of the other founders */
+#define RETRY_MS 500  /* after a turn that left something to do */
+#define LOOK_MS 60000 /* between turns when nothing wakes the thread */
+/* that a result other than the standard's waits for the answers of the other founders */
+#define FOUNDERS_MS 10000
 
 /* ---- writing */
 
-/* The request id follows from the version, so of all proposals that are based on one record only the first takes effect. */
-enum err agreement_write_meanings(struct node *node, struct agreement_view *view, uint64_t since, Craton__EventSource *source, deadline_ms deadline)
+/* The request id follows from the version, so of all proposals that are based on one record only
+ * the first takes effect. */
+enum err agreement_write_meanings(struct node *node, struct agreement_view *view, uint64_t since,
+                                  Craton__EventSource *source, deadline_ms deadline)
 {
 	char name[64];
 	uint8_t digest[SHA256_SIZE];
 	struct id request;
 	struct setting_event setting;
 	struct buf packed;
-	int size = snprintf(name, sizeof name, SETTING_MEANINGS " %" PRIu64, ++view->meanings.version);
+	int size = snprintf(name, sizeof name, SETTING_MEANINGS " %" PRIu64,
+	                    ++view->meanings.version);
 	sha256(&(struct bytes){ name, (size_t)size }, 1, digest);
 	memcpy(request.bytes, digest, ID_SIZE);
 	buf_init(&packed, AGREEMENT_RECORD_SIZE_MAX);
@@ -60,7 +65,8 @@ static enum err publish_own(struct turn *turn)
 	if (err == ERR_OK)
 		err = member_answers_pack(&own, &packed);
 	if (err == ERR_OK)
-		err = node_publish_record(node, SETTING_ANSWERS, own.id, &packed, &turn->has_written);
+		err = node_publish_record(node, SETTING_ANSWERS, own.id, &packed,
+		                          &turn->has_written);
 	question_answers_finish(&own.answers);
 	buf_finish(&packed);
 	return err;
@@ -75,7 +81,8 @@ static enum err list_configured(struct node *node, struct member_ids *ids)
 	enum err err = members_read(node->directory, &members);
 	member_ids_add(ids, (uint64_t)node->config->id);
 	for (size_t i = 0; i < status.peer_count; i++) {
-		const Craton__MemberRecord *record = members_find_id(&members, status.peers[i].node.id);
+		const Craton__MemberRecord *record = members_find_id(&members,
+		                                                     status.peers[i].node.id);
 		if (!record || !record->member->is_witness)
 			member_ids_add(ids, status.peers[i].node.id);
 	}
@@ -83,7 +90,8 @@ static enum err list_configured(struct node *node, struct member_ids *ids)
 	return err;
 }
 
-/* The record stays as it was, and the questions without a meaning are served by every member that answers them. */
+/* The record stays as it was, and the questions without a meaning are served by every member that
+ * answers them. */
 static enum err mark_full(struct turn *turn)
 {
 	struct node *node = turn->agreement->node;
@@ -91,7 +99,8 @@ static enum err mark_full(struct turn *turn)
 	enum err err = agreement_view_read(node->directory, &view);
 	if (err != ERR_OK)
 		return err;
-	log_error("node", "meanings not recorded reason=\"the members' tokens answer too many questions\"");
+	log_error("node",
+	          "meanings not recorded reason=\"the members' tokens answer too many questions\"");
 	view->meanings.is_full = true;
 	view->meanings.awaited.count = 0;
 	err = agreement_write_meanings(node, view, turn->since, NULL, deadline_in(PROPOSAL_MS));
@@ -103,7 +112,9 @@ static enum err record_meanings(struct turn *turn)
 {
 	struct agreement *agreement = turn->agreement;
 	struct member_ids configured = { .count = 0 };
-	struct meanings_step step = { &configured, .is_patient = !agreement->patient_until || !deadline_passed(agreement->patient_until) };
+	struct meanings_step step = { &configured,
+		                      .is_patient = !agreement->patient_until ||
+		                                    !deadline_passed(agreement->patient_until) };
 	enum err err = list_configured(agreement->node, &configured);
 	if (err == ERR_OK)
 		err = meanings_update(turn->view, &step);
@@ -113,7 +124,8 @@ static enum err record_meanings(struct turn *turn)
 	if (err != ERR_OK || !step.has_changed)
 		return err;
 	turn->has_written = true;
-	err = agreement_write_meanings(agreement->node, turn->view, turn->since, NULL, deadline_in(PROPOSAL_MS));
+	err = agreement_write_meanings(agreement->node, turn->view, turn->since, NULL,
+	                               deadline_in(PROPOSAL_MS));
 	return err == ERR_TOO_BIG ? mark_full(turn) : err;
 }
 
@@ -129,13 +141,15 @@ static enum err write_due(struct turn *turn, bool is_surveyed)
 		err = record_meanings(turn);
 	if (err != ERR_OK || turn->has_written)
 		return err;
-	return node_clear_records(turn->agreement->node, SETTING_ANSWERS, turn->view->removed.list, turn->view->removed.count, &turn->has_written);
+	return node_clear_records(turn->agreement->node, SETTING_ANSWERS, turn->view->removed.list,
+	                          turn->view->removed.count, &turn->has_written);
 }
 
 int64_t agreement_take_turn(void *context)
 {
 	struct agreement *agreement = context;
-	struct turn turn = { .agreement = agreement, .since = consensus_applied(agreement->node->consensus) };
+	struct turn turn = { .agreement = agreement,
+		             .since = consensus_applied(agreement->node->consensus) };
 	bool is_surveyed = agreement_is_surveyed(agreement);
 	uint8_t digest[SHA256_SIZE];
 	enum err err = agreement_view_digest(agreement->node->directory, digest);

@@ -16,54 +16,68 @@ struct reporting {
 	const struct agreement_view *view;
 	struct note_key {
 		uint32_t members;
-		uint64_t last_plain; /* the note has this question, so its cases need not be listed */
-	} *keys;                     /* one for each of the status's notes */
-	uint32_t twins[NODES_MAX];   /* the members with the same answers as this one; 0 unless it is the first of them */
+		/* the note has this question, so its cases need not be listed */
+		uint64_t last_plain;
+	} *keys; /* one for each of the status's notes */
+	/* the members with the same answers as this one; 0 unless it is the first of them */
+	uint32_t twins[NODES_MAX];
 	bool has_failed;
 };
 
 /* ---- notes */
 
-static bool create_note(struct reporting *reporting, Craton__CallNoteKind kind, uint32_t members, const char *why)
+static bool create_note(struct reporting *reporting, Craton__CallNoteKind kind, uint32_t members,
+                        const char *why)
 {
 	Craton__Status *status = reporting->status;
-	Craton__CallNote *note = ARRAY_RESERVE(reporting->keys, status->n_call_notes + 1) ? MESSAGE_APPEND(status, call_notes) : NULL;
+	Craton__CallNote *note = ARRAY_RESERVE(reporting->keys, status->n_call_notes + 1)
+	                                 ? MESSAGE_APPEND(status, call_notes)
+	                                 : NULL;
 	if (!note)
 		return false;
 	reporting->keys[status->n_call_notes - 1] = (struct note_key){ members, 0 };
 	note->kind = kind;
 	bool ok = (note->why = strdup(why));
 	for (size_t i = 0; ok && reporting->view && i < reporting->view->count; i++)
-		ok = !(members & 1u << i) || message_append_text(&note->nodes, &note->n_nodes, reporting->view->members[i].name);
+		ok = !(members & 1u << i) || message_append_text(&note->nodes, &note->n_nodes,
+		                                                 reporting->view->members[i].name);
 	return ok;
 }
 
-static bool is_note(const struct reporting *reporting, size_t index, Craton__CallNoteKind kind, uint32_t members, const char *why)
+static bool is_note(const struct reporting *reporting, size_t index, Craton__CallNoteKind kind,
+                    uint32_t members, const char *why)
 {
 	const Craton__CallNote *note = reporting->status->call_notes[index];
-	return note->kind == kind && reporting->keys[index].members == members && strcmp(note->why, why) == 0;
+	return note->kind == kind && reporting->keys[index].members == members &&
+	       strcmp(note->why, why) == 0;
 }
 
-static void add_call(struct reporting *reporting, Craton__CallNoteKind kind, uint32_t members, const char *why, uint64_t id)
+static void add_call(struct reporting *reporting, Craton__CallNoteKind kind, uint32_t members,
+                     const char *why, uint64_t id)
 {
 	Craton__Status *status = reporting->status;
 	size_t index = 0;
 	if (reporting->has_failed)
 		return;
-	while (reporting->keys && index < status->n_call_notes && !is_note(reporting, index, kind, members, why))
+	while (reporting->keys && index < status->n_call_notes &&
+	       !is_note(reporting, index, kind, members, why))
 		index++;
-	reporting->has_failed = (!reporting->keys || index == status->n_call_notes) && !create_note(reporting, kind, members, why);
+	reporting->has_failed = (!reporting->keys || index == status->n_call_notes) &&
+	                        !create_note(reporting, kind, members, why);
 	if (reporting->has_failed || reporting->keys[index].last_plain == way_find_plain(id))
 		return;
 	if (id == way_find_plain(id))
 		reporting->keys[index].last_plain = id;
-	reporting->has_failed = !message_append_text(&status->call_notes[index]->calls, &status->call_notes[index]->n_calls, question_name(id).text);
+	reporting->has_failed = !message_append_text(&status->call_notes[index]->calls,
+	                                             &status->call_notes[index]->n_calls,
+	                                             question_name(id).text);
 }
 
 /* By kind, so the most urgent come first; then by member. */
 static int compare_notes(const void *a, const void *b)
 {
-	const Craton__CallNote *left = *(Craton__CallNote *const *)a, *right = *(Craton__CallNote *const *)b;
+	const Craton__CallNote *left = *(Craton__CallNote *const *)a,
+			       *right = *(Craton__CallNote *const *)b;
 	if (left->kind != right->kind)
 		return left->kind < right->kind ? -1 : 1;
 	int order = left->n_nodes && right->n_nodes ? strcmp(left->nodes[0], right->nodes[0]) : 0;
@@ -77,7 +91,8 @@ static enum err finish_report(struct reporting *reporting)
 	if (reporting->has_failed)
 		return ERR_NO_MEMORY;
 	if (status->n_call_notes)
-		qsort(status->call_notes, status->n_call_notes, sizeof(Craton__CallNote *), compare_notes);
+		qsort(status->call_notes, status->n_call_notes, sizeof(Craton__CallNote *),
+		      compare_notes);
 	return ERR_OK;
 }
 
@@ -89,11 +104,13 @@ static void name_members(const struct agreement_view *view, uint32_t members, ch
 	snprintf(out, NAMES_SIZE, "no present member");
 	for (size_t i = 0; i < view->count && size < NAMES_SIZE; i++)
 		if (members & 1u << i)
-			size += (size_t)snprintf(out + size, NAMES_SIZE - size, "%s%s", size ? ", " : "", view->members[i].name);
+			size += (size_t)snprintf(out + size, NAMES_SIZE - size, "%s%s",
+			                         size ? ", " : "", view->members[i].name);
 }
 
 /* "the standard's result (a, b) and another (c)" */
-static void describe_meanings(const struct agreement_view *view, const struct ruling *ruling, char out[WHY_SIZE])
+static void describe_meanings(const struct agreement_view *view, const struct ruling *ruling,
+                              char out[WHY_SIZE])
 {
 	const struct question_answer *meanings[MEANINGS_MAX];
 	size_t count = meanings_find(&view->meanings, ruling->id, meanings), size = 0;
@@ -101,8 +118,12 @@ static void describe_meanings(const struct agreement_view *view, const struct ru
 	out[0] = '\0';
 	for (size_t i = 0; i < count && size < WHY_SIZE; i++) {
 		name_members(view, ruling->givers[i], names);
-		const char *which = meanings[i]->outcome == OUTCOME_STANDARD ? "the standard's result" : i ? "another result" : "one result";
-		size += (size_t)snprintf(out + size, WHY_SIZE - size, "%s%s (%s)", i ? " and " : "", which, names);
+		const char *which = meanings[i]->outcome == OUTCOME_STANDARD
+		                            ? "the standard's result"
+		                    : i ? "another result"
+		                        : "one result";
+		size += (size_t)snprintf(out + size, WHY_SIZE - size, "%s%s (%s)", i ? " and " : "",
+		                         which, names);
 	}
 }
 
@@ -114,7 +135,9 @@ static void report_meanings(struct reporting *reporting, const struct ruling *ru
 		given += ruling->givers[i] != 0;
 	describe_meanings(reporting->view, ruling, why);
 	Craton__CallNoteKind kind = given > 1 ? KIND(DISPUTED) : KIND(UNDECIDED);
-	add_call(reporting, question_from_id(ruling->id).use == CKF_UNWRAP ? KIND(TRIED_BOTH) : kind, 0, why, ruling->id);
+	add_call(reporting,
+	         question_from_id(ruling->id).use == CKF_UNWRAP ? KIND(TRIED_BOTH) : kind, 0, why,
+	         ruling->id);
 }
 
 static const char *explain_leaving(const struct member_answers *member, uint64_t id)
@@ -126,39 +149,49 @@ static const char *explain_leaving(const struct member_answers *member, uint64_t
 		return "the token's module crashed or hung";
 	if (way_is_wrong_input(id))
 		return "the token treats a wrong input otherwise";
-	return answer->outcome == OUTCOME_REFUSED ? "the token refuses them" : "the token gives another result";
+	return answer->outcome == OUTCOME_REFUSED ? "the token refuses them"
+	                                          : "the token gives another result";
 }
 
 /* A member that leaves the plain case is not listed for the others. */
-static void report_members(struct reporting *reporting, const struct ruling *ruling, const struct ruling *plain)
+static void report_members(struct reporting *reporting, const struct ruling *ruling,
+                           const struct ruling *plain)
 {
 	const struct agreement_view *view = reporting->view;
-	uint32_t servers = ruling_find_servers(ruling), listed = plain && plain != ruling ? ruling_find_servers(plain) : UINT32_MAX;
+	uint32_t servers = ruling_find_servers(ruling),
+		 listed = plain && plain != ruling ? ruling_find_servers(plain) : UINT32_MAX;
 	for (size_t i = 0; i < view->count; i++) {
 		uint32_t bit = reporting->twins[i] ? 1u << i : 0;
 		if (bit & listed & ~servers)
-			add_call(reporting, KIND(LEFT), reporting->twins[i], explain_leaving(&view->members[i], ruling->id), ruling->id);
+			add_call(reporting, KIND(LEFT), reporting->twins[i],
+			         explain_leaving(&view->members[i], ruling->id), ruling->id);
 		else if (bit & servers & ~ruling->servers[WAY_DIRECT])
-			add_call(reporting, KIND(TRANSLATED), reporting->twins[i], "it gives the cluster's result", ruling->id);
+			add_call(reporting, KIND(TRANSLATED), reporting->twins[i],
+			         "it gives the cluster's result", ruling->id);
 		if (servers == bit && view->count > 1)
-			add_call(reporting, KIND(SOLE), bit, "they fail while it is down; add a member with such a token", ruling->id);
+			add_call(reporting, KIND(SOLE), bit,
+			         "they fail while it is down; add a member with such a token",
+			         ruling->id);
 	}
 }
 
 static const char *explain_unserved(const struct agreement_view *view, const struct ruling *ruling)
 {
 	for (size_t i = 0; i < view->count; i++)
-		if (question_is_answered(question_answers_find(&view->members[i].answers, ruling->id)))
+		if (question_is_answered(
+			    question_answers_find(&view->members[i].answers, ruling->id)))
 			return "the members' tokens give another result than the recorded one";
 	return "no member's token answers them any more";
 }
 
-static void report_question(struct reporting *reporting, const struct rulings *rulings, const struct ruling *ruling)
+static void report_question(struct reporting *reporting, const struct rulings *rulings,
+                            const struct ruling *ruling)
 {
 	if (ruling->is_pending || !(ruling->meaning_count || ruling_find_servers(ruling)))
 		return;
 	if (!ruling_find_servers(ruling)) {
-		add_call(reporting, KIND(UNSERVED), 0, explain_unserved(reporting->view, ruling), ruling->id);
+		add_call(reporting, KIND(UNSERVED), 0, explain_unserved(reporting->view, ruling),
+		         ruling->id);
 		return;
 	}
 	if (ruling->meaning_count > 1)
@@ -170,13 +203,16 @@ static bool are_twins(const struct member_answers *a, const struct member_answer
 {
 	bool are = a->key_wrap == b->key_wrap && a->answers.count == b->answers.count;
 	for (size_t i = 0; are && i < a->answers.count; i++) {
-		const struct question_answer *left = &a->answers.list[i], *right = &b->answers.list[i];
-		are = left->id == right->id && left->outcome == right->outcome && left->meaning == right->meaning;
+		const struct question_answer *left = &a->answers.list[i],
+					     *right = &b->answers.list[i];
+		are = left->id == right->id && left->outcome == right->outcome &&
+		      left->meaning == right->meaning;
 	}
 	return are;
 }
 
-enum err report_cluster(const struct rulings *rulings, const struct agreement_view *view, Craton__Status *status)
+enum err report_cluster(const struct rulings *rulings, const struct agreement_view *view,
+                        Craton__Status *status)
 {
 	struct reporting reporting = { .status = status, .view = view };
 	for (size_t i = 0; i < view->count; i++) {
@@ -199,11 +235,17 @@ enum err report_token(const struct question_answers *survey, Craton__Status *sta
 		const struct question_answer *answer = &survey->list[i];
 		bool is_wrong = way_is_wrong_input(answer->id);
 		if (answer->outcome == OUTCOME_CRASHED)
-			add_call(&reporting, KIND(REFUSED), 0, "its module crashed or hung", answer->id);
+			add_call(&reporting, KIND(REFUSED), 0, "its module crashed or hung",
+			         answer->id);
 		else if (answer->outcome == OUTCOME_REFUSED && !is_wrong)
-			add_call(&reporting, KIND(REFUSED), 0, "a member with another token may serve them", answer->id);
+			add_call(&reporting, KIND(REFUSED), 0,
+			         "a member with another token may serve them", answer->id);
 		else if (answer->outcome == OUTCOME_OTHER)
-			add_call(&reporting, KIND(NOT_STANDARD), 0, is_wrong ? "it accepts a wrong input" : "it serves them only where a cluster has recorded this result", answer->id);
+			add_call(&reporting, KIND(NOT_STANDARD), 0,
+			         is_wrong ? "it accepts a wrong input"
+			                  : "it serves them only where a cluster has recorded this "
+			                    "result",
+			         answer->id);
 	}
 	return finish_report(&reporting);
 }

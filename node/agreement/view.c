@@ -36,39 +36,59 @@ void member_ids_remove(struct member_ids *ids, uint64_t id)
 
 /* ---- a member's answers */
 
-/* The node checks a block cipher's padding itself, and pads the data of a raw RSA signature (node/crypt/crypt.c). */
+/* The node checks a block cipher's padding itself, and pads the data of a raw RSA signature
+ * (node/crypt/crypt.c). */
 static bool is_corrected_by_node(const struct question *question)
 {
 	const struct mechanism_facts *facts = mechanism_facts(question->mechanism);
 	if (question->mechanism == CKM_RSA_X_509)
-		return question->use == CKF_VERIFY && (question->kind == CASE_EMPTY || question->kind == CASE_SHORT_INPUT);
-	return question->kind == CASE_WRONG_PADDING && question->use == CKF_DECRYPT && facts && facts->result == RESULT_PADDED;
+		return question->use == CKF_VERIFY &&
+		       (question->kind == CASE_EMPTY || question->kind == CASE_SHORT_INPUT);
+	return question->kind == CASE_WRONG_PADDING && question->use == CKF_DECRYPT && facts &&
+	       facts->result == RESULT_PADDED;
 }
 
-/* Only a translation needs the digest of a standard result. Without a fixed key, the token's traits still tell which number is RFC 5649. */
-static struct question_answer reduce_answer(const struct question_answer *answer, CK_MECHANISM_TYPE key_wrap)
+/* Only a translation needs the digest of a standard result. Without a fixed key, the token's traits
+ * still tell which number is RFC 5649. */
+static struct question_answer reduce_answer(const struct question_answer *answer,
+                                            CK_MECHANISM_TYPE key_wrap)
 {
-	struct question_answer out = { .id = answer->id, .meaning = answer->meaning, .outcome = answer->outcome };
+	struct question_answer out = { .id = answer->id,
+		                       .meaning = answer->meaning,
+		                       .outcome = answer->outcome };
 	struct question question = question_from_id(answer->id);
 	if (out.outcome == OUTCOME_OTHER && is_corrected_by_node(&question))
 		out.outcome = OUTCOME_STANDARD;
 	bool is_odd = out.outcome == OUTCOME_OTHER || out.outcome == OUTCOME_CRASHED;
 	if (way_is_wrong_input(answer->id))
-		return (struct question_answer){ .id = answer->id, .outcome = is_odd ? OUTCOME_OTHER : OUTCOME_STANDARD };
-	if (out.outcome == OUTCOME_OWN_KEY && (question.mechanism == key_wrap || question.mechanism == CKM_AES_KEY_WRAP_PAD))
+		return (struct question_answer){ .id = answer->id,
+			                         .outcome = is_odd ? OUTCOME_OTHER
+			                                           : OUTCOME_STANDARD };
+	if (out.outcome == OUTCOME_OWN_KEY &&
+	    (question.mechanism == key_wrap || question.mechanism == CKM_AES_KEY_WRAP_PAD))
 		out.outcome = question.mechanism == key_wrap ? OUTCOME_STANDARD : OUTCOME_OTHER;
-	if (out.outcome == OUTCOME_STANDARD && question.mechanism != key_wrap && !way_is_translated(question.mechanism))
+	if (out.outcome == OUTCOME_STANDARD && question.mechanism != key_wrap &&
+	    !way_is_translated(question.mechanism))
 		out.meaning = MEANING_UNKNOWN;
 	return out;
 }
 
-/* A token that decrypts a wrong RSA padding to random bytes also unwraps it, whenever their number fits the template. One question cannot show that. */
+/* A token that decrypts a wrong RSA padding to random bytes also unwraps it, whenever their number
+ * fits the template. One question cannot show that. */
 static void spread_implicit_rejection(struct question_answers *answers)
 {
-	struct question decrypt = { .mechanism = CKM_RSA_PKCS, .use = CKF_DECRYPT, .key_type = CKK_RSA, .kind = CASE_WRONG_PADDING };
-	struct question unwrap = { .mechanism = CKM_RSA_PKCS, .use = CKF_UNWRAP, .key_type = CKK_RSA, .kind = CASE_DAMAGED_KEY };
-	const struct question_answer *decrypted = question_answers_find(answers, question_id(&decrypt));
-	const struct question_answer *unwrapped = question_answers_find(answers, question_id(&unwrap));
+	struct question decrypt = { .mechanism = CKM_RSA_PKCS,
+		                    .use = CKF_DECRYPT,
+		                    .key_type = CKK_RSA,
+		                    .kind = CASE_WRONG_PADDING };
+	struct question unwrap = { .mechanism = CKM_RSA_PKCS,
+		                   .use = CKF_UNWRAP,
+		                   .key_type = CKK_RSA,
+		                   .kind = CASE_DAMAGED_KEY };
+	const struct question_answer *decrypted = question_answers_find(answers,
+	                                                                question_id(&decrypt));
+	const struct question_answer *unwrapped = question_answers_find(answers,
+	                                                                question_id(&unwrap));
 	if (decrypted && unwrapped && decrypted->outcome == OUTCOME_OTHER)
 		answers->list[unwrapped - answers->list].outcome = OUTCOME_OTHER;
 }
@@ -83,7 +103,8 @@ static bool answers_fit(const struct question_answers *answers)
 	return fits;
 }
 
-enum err member_answers_init(struct member_answers *out, const struct question_answers *survey, CK_MECHANISM_TYPE key_wrap)
+enum err member_answers_init(struct member_answers *out, const struct question_answers *survey,
+                             CK_MECHANISM_TYPE key_wrap)
 {
 	struct question_answers *answers = &out->answers;
 	out->key_wrap = key_wrap;
@@ -103,7 +124,8 @@ static enum err pack_message(const ProtobufCMessage *message, struct buf *out)
 	buf_reset(out);
 	if (wire_pack_into(message, out))
 		return ERR_OK;
-	return protobuf_c_message_get_packed_size(message) > out->size_max ? ERR_TOO_BIG : ERR_NO_MEMORY;
+	return protobuf_c_message_get_packed_size(message) > out->size_max ? ERR_TOO_BIG
+	                                                                   : ERR_NO_MEMORY;
 }
 
 /* `packed` owns the bytes. */
@@ -216,7 +238,8 @@ static enum err take_answers(void *context, const char *key, void *message)
 	Craton__MemberAnswers *record = message;
 	snprintf(member.name, sizeof member.name, "%s", record->name);
 	member.key_wrap = record->key_wrap;
-	enum err err = question_answers_unpack(record->answers.data, record->answers.len, &member.answers);
+	enum err err = question_answers_unpack(record->answers.data, record->answers.len,
+	                                       &member.answers);
 	if (err == ERR_OK)
 		agreement_view_set(context, &member);
 	craton__member_answers__free_unpacked(record, NULL);
@@ -237,7 +260,8 @@ static enum err take_meanings(void *context, const char *key, void *message)
 	for (size_t i = 0; i < record->n_heard; i++)
 		member_ids_add(&out->heard, record->heard[i]);
 	for (size_t i = 0; err == ERR_OK && i < record->n_lists && i < MEANINGS_MAX; i++)
-		err = question_answers_unpack(record->lists[i].data, record->lists[i].len, &out->lists[i]);
+		err = question_answers_unpack(record->lists[i].data, record->lists[i].len,
+		                              &out->lists[i]);
 	craton__meanings__free_unpacked(record, NULL);
 	return err;
 }
@@ -273,7 +297,8 @@ static enum err read_origin(struct directory *directory, struct agreement_view *
 		level_parse(&(struct bytes){ value.data, value.size }, &founded);
 	buf_finish(&value);
 	view->is_upgraded = is_founded && founded < AGREEMENT_LEVEL;
-	view->is_kept = is_founded && (!view->is_upgraded || directory_level(directory) >= AGREEMENT_LEVEL);
+	view->is_kept = is_founded &&
+	                (!view->is_upgraded || directory_level(directory) >= AGREEMENT_LEVEL);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -282,7 +307,8 @@ enum err agreement_view_read(struct directory *directory, struct agreement_view 
 	struct agreement_view *view = calloc(1, sizeof *view);
 	enum err err = view ? read_origin(directory, view) : ERR_NO_MEMORY;
 	if (err == ERR_OK && view->is_kept)
-		err = directory_records(directory, SETTING_MEANINGS, take_meanings, &view->meanings);
+		err = directory_records(directory, SETTING_MEANINGS, take_meanings,
+		                        &view->meanings);
 	if (err == ERR_OK && view->is_kept)
 		err = directory_records(directory, SETTING_ANSWERS, take_answers, view);
 	if (err == ERR_OK)
@@ -295,6 +321,7 @@ enum err agreement_view_read(struct directory *directory, struct agreement_view 
 
 enum err agreement_view_digest(struct directory *directory, uint8_t out[SHA256_SIZE])
 {
-	static const char *const prefixes[] = { SETTING_CLUSTER, SETTING_MEANINGS, SETTING_ANSWERS };
+	static const char *const prefixes[] = { SETTING_CLUSTER, SETTING_MEANINGS,
+		                                SETTING_ANSWERS };
 	return directory_settings_digest(directory, prefixes, COUNT(prefixes), out);
 }

@@ -1,13 +1,15 @@
 #include "node/agreement/ways.h"
 #include "base/array.h"
 
-static const CK_MECHANISM_TYPE padded_wraps[] = { CKM_AES_KEY_WRAP_KWP, CKM_AES_KEY_WRAP_PAD, CKM_AES_KEY_WRAP_PKCS7 };
+static const CK_MECHANISM_TYPE padded_wraps[] = { CKM_AES_KEY_WRAP_KWP, CKM_AES_KEY_WRAP_PAD,
+	                                          CKM_AES_KEY_WRAP_PKCS7 };
 #define WAY_VENDOR (WAY_COUNT - 1) /* the token's own number for RFC 5649 */
 _Static_assert(COUNT(padded_wraps) == WAY_VENDOR - 1, "one way for each number");
 
 bool way_is_translated(CK_MECHANISM_TYPE mechanism)
 {
-	return mechanism == padded_wraps[0] || mechanism == padded_wraps[1] || mechanism == padded_wraps[2];
+	return mechanism == padded_wraps[0] || mechanism == padded_wraps[1] ||
+	       mechanism == padded_wraps[2];
 }
 
 bool way_is_wrong_input(uint64_t id)
@@ -27,8 +29,10 @@ CK_MECHANISM_TYPE way_find_mechanism(const struct member_answers *member, uint64
 	struct question question = question_from_id(id);
 	if (way == WAY_DIRECT)
 		return question.mechanism;
-	/* Tokens pad CKM_AES_KEY_WRAP_PKCS7 to 8 or to 16 bytes, and one that opens the first need not open the second. */
-	if (!way_is_translated(question.mechanism) || question.mechanism == CKM_AES_KEY_WRAP_PKCS7 || question.kind == CASE_GIVEN_IV)
+	/* Tokens pad CKM_AES_KEY_WRAP_PKCS7 to 8 or to 16 bytes, and one that opens the first need
+	 * not open the second. */
+	if (!way_is_translated(question.mechanism) ||
+	    question.mechanism == CKM_AES_KEY_WRAP_PKCS7 || question.kind == CASE_GIVEN_IV)
 		return 0;
 	if (way == WAY_VENDOR)
 		return member->key_wrap >= CKM_VENDOR_DEFINED ? member->key_wrap : 0;
@@ -36,10 +40,15 @@ CK_MECHANISM_TYPE way_find_mechanism(const struct member_answers *member, uint64
 }
 
 /* The standard's result of CKM_AES_KEY_WRAP_PKCS7 is not that of the other numbers. */
-bool way_find_answer(const struct member_answers *member, uint64_t id, size_t way, struct question_answer *out)
+bool way_find_answer(const struct member_answers *member, uint64_t id, size_t way,
+                     struct question_answer *out)
 {
-	CK_MECHANISM_TYPE mechanism = way_find_mechanism(member, id, way), asked = question_from_id(id).mechanism;
-	const struct question_answer *answer = mechanism ? question_answers_find(&member->answers, question_with_mechanism(id, mechanism)) : NULL;
+	CK_MECHANISM_TYPE mechanism = way_find_mechanism(member, id, way),
+			  asked = question_from_id(id).mechanism;
+	const struct question_answer *answer =
+		mechanism ? question_answers_find(&member->answers,
+	                                          question_with_mechanism(id, mechanism))
+			  : NULL;
 	if (!answer || !question_is_answered(answer))
 		return false;
 	*out = *answer;
@@ -57,13 +66,16 @@ bool way_results_match(const struct question_answer *a, const struct question_an
 }
 
 /* A translation needs proof. */
-bool way_gives_meaning(const struct member_answers *member, const struct question_answer *meaning, size_t way)
+bool way_gives_meaning(const struct member_answers *member, const struct question_answer *meaning,
+                       size_t way)
 {
 	struct question_answer answer;
 	if (!way_find_answer(member, meaning->id, way, &answer))
 		return false;
 	if (way == WAY_DIRECT || way_is_wrong_input(meaning->id))
 		return way_results_match(&answer, meaning);
-	bool are_standard = answer.outcome == OUTCOME_STANDARD && meaning->outcome == OUTCOME_STANDARD;
-	return are_standard || (answer.meaning > MEANING_NAMED_MAX && answer.meaning == meaning->meaning);
+	bool are_standard = answer.outcome == OUTCOME_STANDARD &&
+	                    meaning->outcome == OUTCOME_STANDARD;
+	return are_standard ||
+	       (answer.meaning > MEANING_NAMED_MAX && answer.meaning == meaning->meaning);
 }

@@ -30,12 +30,12 @@ enum step { BACKUP_NONE, BACKUP_WAITS, BACKUP_IS_WRITTEN, BACKUP_IS_COMPLETE, BA
 struct backup {
 	enum step step;
 	struct id id;
-	uint32_t format_max;        /* that its client reads */
-	int fd;                     /* once complete */
+	uint32_t format_max; /* that its client reads */
+	int fd;              /* once complete */
 	struct backup_state state;
-	int64_t asked_ms;           /* when its client was heard last */
-	bool is_followed;           /* for `craton backup follow`: too frequent for the log */
-	bool is_unwanted;           /* its thread is to end it */
+	int64_t asked_ms; /* when its client was heard last */
+	bool is_followed; /* for `craton backup follow`: too frequent for the log */
+	bool is_unwanted; /* its thread is to end it */
 	enum err err;
 	struct complaint complaint;
 };
@@ -44,7 +44,7 @@ struct backups {
 	struct node *node;
 	struct routine *routine;
 	pthread_mutex_t lock;
-	bool is_stopping;           /* this and the list: under the lock */
+	bool is_stopping; /* this and the list: under the lock */
 	struct backup list[BACKUPS_MAX];
 };
 
@@ -54,7 +54,8 @@ static struct backup *find_locked(struct backups *backups, const struct id *id)
 {
 	for (size_t i = 0; i < BACKUPS_MAX; i++) {
 		struct backup *backup = &backups->list[i];
-		if (backup->step == BACKUP_NONE || backup->is_unwanted || !id_equal(&backup->id, id))
+		if (backup->step == BACKUP_NONE || backup->is_unwanted ||
+		    !id_equal(&backup->id, id))
 			continue;
 		backup->asked_ms = clock_ms();
 		return backup;
@@ -111,28 +112,38 @@ static enum err check_room(int fd, uint64_t needed, struct complaint *complaint)
 	uint64_t room = (uint64_t)about.f_bavail * about.f_frsize;
 	if (room >= needed)
 		return ERR_OK;
-	return complain(complaint, ERR_BUSY, "its disk is nearly full: %llu MiB are free, and the node needs %llu MiB for itself",
+	return complain(complaint, ERR_BUSY,
+	                "its disk is nearly full: %llu MiB are free, and the node needs %llu MiB "
+	                "for itself",
 	                (unsigned long long)(room >> 20), (unsigned long long)(needed >> 20));
 }
 
 /* False: the writing is to end. */
-static bool note_progress(struct backups *backups, struct backup *backup, const Craton__BackupHead *head, uint64_t objects_written)
+static bool note_progress(struct backups *backups, struct backup *backup,
+                          const Craton__BackupHead *head, uint64_t objects_written)
 {
 	pthread_mutex_lock(&backups->lock);
-	backup->state = (struct backup_state){ .objects = head->objects, .objects_written = objects_written, .index = head->index, .taken_ms = head->taken_ms };
+	backup->state = (struct backup_state){ .objects = head->objects,
+		                               .objects_written = objects_written,
+		                               .index = head->index,
+		                               .taken_ms = head->taken_ms };
 	bool goes_on = !backup->is_unwanted && !backups->is_stopping;
 	pthread_mutex_unlock(&backups->lock);
 	return goes_on;
 }
 
-static enum err add_records(struct backups *backups, struct backup *backup, struct directory_export *export, const Craton__BackupHead *head,
+static enum err add_records(struct backups *backups, struct backup *backup,
+                            struct directory_export *export, const Craton__BackupHead *head,
                             struct backup_writer *writer)
 {
 	const Craton__BackupRecord *record;
 	uint64_t written = 0, room_left = measure_room_left(backups->node);
 	for (unsigned count = 0;; count++) {
-		enum err err = count % LOOK_EVERY ? ERR_OK : check_room(backup->fd, room_left, &backup->complaint);
-		if (err == ERR_OK && count % LOOK_EVERY == 0 && !note_progress(backups, backup, head, written))
+		enum err err = count % LOOK_EVERY
+		                       ? ERR_OK
+		                       : check_room(backup->fd, room_left, &backup->complaint);
+		if (err == ERR_OK && count % LOOK_EVERY == 0 &&
+		    !note_progress(backups, backup, head, written))
 			err = ERR_CLOSED;
 		if (err == ERR_OK)
 			err = directory_export_next(export, &record, &backup->complaint);
@@ -152,7 +163,8 @@ static enum err describe_nodes(struct node *node, Craton__MemberListReply **out)
 	enum err err = membership_look(node, &state);
 	if (err != ERR_OK)
 		return err;
-	Craton__MemberListReply *list = *out = message_create(&craton__member_list_reply__descriptor);
+	Craton__MemberListReply *list = *out =
+		message_create(&craton__member_list_reply__descriptor);
 	bool ok = list != NULL;
 	for (size_t i = 0; ok && i < state.view.count; i++)
 		ok = member_append(node, &state, state.view.nodes[i].id, list);
@@ -161,7 +173,8 @@ static enum err describe_nodes(struct node *node, Craton__MemberListReply **out)
 }
 
 /* With the lock, for there is no consensus any more some time after backups_stop. */
-static enum err list_nodes(struct backups *backups, Craton__MemberListReply **nodes, struct complaint *complaint)
+static enum err list_nodes(struct backups *backups, Craton__MemberListReply **nodes,
+                           struct complaint *complaint)
 {
 	pthread_mutex_lock(&backups->lock);
 	enum err err = backups->is_stopping ? ERR_CLOSED : describe_nodes(backups->node, nodes);
@@ -171,8 +184,10 @@ static enum err list_nodes(struct backups *backups, Craton__MemberListReply **no
 	return err;
 }
 
-/* The directory is read no longer than necessary: changes made during that time stay in its write-ahead log. */
-static enum err write_records(struct backups *backups, struct backup *backup, const Craton__MemberListReply *nodes, struct backup_writer **writer)
+/* The directory is read no longer than necessary: changes made during that time stay in its
+ * write-ahead log. */
+static enum err write_records(struct backups *backups, struct backup *backup,
+                              const Craton__MemberListReply *nodes, struct backup_writer **writer)
 {
 	struct node *node = backups->node;
 	struct directory_export *export = NULL;
@@ -181,12 +196,17 @@ static enum err write_records(struct backups *backups, struct backup *backup, co
 	if (err != ERR_OK)
 		return err;
 	Craton__BackupHead head = *directory_export_head(export);
-	head.format = head.level >= BACKUP_FORMAT_LEVEL && backup->format_max >= BACKUP_FORMAT ? BACKUP_FORMAT : BACKUP_FORMAT_FIRST;
-	head.version = (char *)(uintptr_t)CRATON_VERSION; /* protobuf-c's strings are not const; packing only reads them */
+	head.format = head.level >= BACKUP_FORMAT_LEVEL && backup->format_max >= BACKUP_FORMAT
+	                      ? BACKUP_FORMAT
+	                      : BACKUP_FORMAT_FIRST;
+	/* protobuf-c's strings are not const; packing only reads them */
+	head.version = (char *)(uintptr_t)CRATON_VERSION;
 	head.node = (char *)(uintptr_t)node->config->name;
 	head.taken_ms = taken_ms;
 	head.time_ms = backup_head_changed_ms(&head);
-	if (!head.n_members) { /* the cluster has no records of its members yet: a restore must know their ids and names, too */
+	/* the cluster has no records of its members yet: a restore must know their ids and names,
+	 * too */
+	if (!head.n_members) {
 		head.members = nodes->members;
 		head.n_members = nodes->n_members;
 	}
@@ -197,18 +217,22 @@ static enum err write_records(struct backups *backups, struct backup *backup, co
 	return err;
 }
 
-static enum err authenticate(struct node *node, const uint8_t hash[SHA256_SIZE], uint8_t mac[SHA256_SIZE], struct complaint *complaint)
+static enum err authenticate(struct node *node, const uint8_t hash[SHA256_SIZE],
+                             uint8_t mac[SHA256_SIZE], struct complaint *complaint)
 {
 	token_begin_use(node->token, TOKEN_USE_SHORT, 0);
-	CK_RV rv = domain_mac(node->domain, BACKUP_PURPOSE, &(struct bytes){ hash, SHA256_SIZE }, 1, mac);
+	CK_RV rv = domain_mac(node->domain, BACKUP_PURPOSE, &(struct bytes){ hash, SHA256_SIZE }, 1,
+	                      mac);
 	token_end_use(node->token, TOKEN_USE_SHORT);
 	if (rv == CKR_OK)
 		return ERR_OK;
 	health_tell(node->health);
-	return complain(complaint, ERR_NOT_YET, "its token failed to authenticate the backup: %s", answer_describe(rv).text);
+	return complain(complaint, ERR_NOT_YET, "its token failed to authenticate the backup: %s",
+	                answer_describe(rv).text);
 }
 
-/* ERR_BUSY: the disk is nearly full; ERR_NOT_YET: the token does not authenticate it; ERR_CLOSED: it is not wanted any more; ERR_NO_MEMORY, ERR_IO. */
+/* ERR_BUSY: the disk is nearly full; ERR_NOT_YET: the token does not authenticate it; ERR_CLOSED:
+ * it is not wanted any more; ERR_NO_MEMORY, ERR_IO. */
 static enum err write_contents(struct backups *backups, struct backup *backup)
 {
 	Craton__MemberListReply *nodes = NULL;
@@ -237,7 +261,8 @@ static enum err write_file(struct backups *backups, struct backup *backup, uint6
 		return ERR_IO;
 	enum err err = write_contents(backups, backup);
 	if (err == ERR_OK && fstat(backup->fd, &about) != 0)
-		err = complain(&backup->complaint, ERR_IO, "the backup's file: %s", strerror(errno));
+		err = complain(&backup->complaint, ERR_IO, "the backup's file: %s",
+		               strerror(errno));
 	if (err != ERR_OK) {
 		close(backup->fd);
 		return err;
@@ -246,7 +271,8 @@ static enum err write_file(struct backups *backups, struct backup *backup, uint6
 	return ERR_OK;
 }
 
-/* NULL if none waits. Until end_one it keeps its place, and only this thread uses its fd and complaint. */
+/* NULL if none waits. Until end_one it keeps its place, and only this thread uses its fd and
+ * complaint. */
 static struct backup *begin_next(struct backups *backups)
 {
 	pthread_mutex_lock(&backups->lock);
@@ -279,9 +305,11 @@ static int64_t take_turn(void *context)
 		int64_t begun_ms = clock_ms();
 		enum err err = write_file(backups, backup, &size);
 		if (err == ERR_OK && !backup->is_followed)
-			log_info("node", "backup written size=%" PRIu64 " ms=%" PRId64, size, clock_ms() - begun_ms);
+			log_info("node", "backup written size=%" PRIu64 " ms=%" PRId64, size,
+			         clock_ms() - begun_ms);
 		else if (err != ERR_OK && err != ERR_CLOSED)
-			log_warn("node", "backup not written err=%s reason=\"%s\"", err_name(err), backup->complaint.text);
+			log_warn("node", "backup not written err=%s reason=\"%s\"", err_name(err),
+			         backup->complaint.text);
 		end_one(backups, backup, err, size);
 	}
 	return LOOK_MS;
@@ -289,7 +317,8 @@ static int64_t take_turn(void *context)
 
 /* ------------------------------------------------------------------ for its clients */
 
-enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool is_followed)
+enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max,
+                     bool is_followed)
 {
 	enum err err = ERR_OK;
 	backups_expire(backups, clock_ms());
@@ -297,7 +326,11 @@ enum err backups_add(struct backups *backups, const struct id *id, uint32_t form
 	bool is_new = !find_locked(backups, id);
 	struct backup *place = is_new ? find_step_locked(backups, BACKUP_NONE) : NULL;
 	if (place)
-		*place = (struct backup){ .step = BACKUP_WAITS, .id = *id, .format_max = format_max, .asked_ms = clock_ms(), .is_followed = is_followed };
+		*place = (struct backup){ .step = BACKUP_WAITS,
+			                  .id = *id,
+			                  .format_max = format_max,
+			                  .asked_ms = clock_ms(),
+			                  .is_followed = is_followed };
 	else if (is_new)
 		err = ERR_BUSY;
 	pthread_mutex_unlock(&backups->lock);
@@ -306,11 +339,14 @@ enum err backups_add(struct backups *backups, const struct id *id, uint32_t form
 	return err;
 }
 
-enum err backups_look(struct backups *backups, const struct id *id, struct backup_state *out, struct complaint *complaint)
+enum err backups_look(struct backups *backups, const struct id *id, struct backup_state *out,
+                      struct complaint *complaint)
 {
 	pthread_mutex_lock(&backups->lock);
 	struct backup *backup = find_locked(backups, id);
-	enum err err = !backup ? ERR_NOT_FOUND : backup->step == BACKUP_HAS_FAILED ? backup->err : ERR_OK;
+	enum err err = !backup                             ? ERR_NOT_FOUND
+	               : backup->step == BACKUP_HAS_FAILED ? backup->err
+	                                                   : ERR_OK;
 	if (backup)
 		*out = backup->state;
 	if (backup && err != ERR_OK) {
@@ -321,13 +357,16 @@ enum err backups_look(struct backups *backups, const struct id *id, struct backu
 	return err;
 }
 
-enum err backups_read(struct backups *backups, const struct id *id, uint64_t offset, void *data, size_t size, size_t *got)
+enum err backups_read(struct backups *backups, const struct id *id, uint64_t offset, void *data,
+                      size_t size, size_t *got)
 {
 	*got = 0;
 	pthread_mutex_lock(&backups->lock);
 	struct backup *backup = find_locked(backups, id);
-	bool is_known = backup && backup->step != BACKUP_HAS_FAILED, is_complete = is_known && backup->step == BACKUP_IS_COMPLETE;
-	int fd = is_complete ? fcntl(backup->fd, F_DUPFD_CLOEXEC, 0) : -1; /* it may be forgotten while it is read */
+	bool is_known = backup && backup->step != BACKUP_HAS_FAILED,
+	     is_complete = is_known && backup->step == BACKUP_IS_COMPLETE;
+	/* it may be forgotten while it is read */
+	int fd = is_complete ? fcntl(backup->fd, F_DUPFD_CLOEXEC, 0) : -1;
 	pthread_mutex_unlock(&backups->lock);
 	if (!is_complete)
 		return is_known ? ERR_OK : ERR_NOT_FOUND;
@@ -353,7 +392,9 @@ void backups_expire(struct backups *backups, int64_t now_ms)
 {
 	pthread_mutex_lock(&backups->lock);
 	for (struct backup *backup = backups->list; backup < backups->list + BACKUPS_MAX; backup++)
-		if (backup->step != BACKUP_NONE && now_ms - backup->asked_ms > (backup->is_followed ? BACKUP_FOLLOWED_KEPT_MS : BACKUP_KEPT_MS))
+		if (backup->step != BACKUP_NONE &&
+		    now_ms - backup->asked_ms >
+		            (backup->is_followed ? BACKUP_FOLLOWED_KEPT_MS : BACKUP_KEPT_MS))
 			forget_locked(backup);
 	pthread_mutex_unlock(&backups->lock);
 }

@@ -13,10 +13,13 @@
 
 static bool is_read_only(const char *command, const char *argument)
 {
-	return strcmp(command, "reload") == 0 || (strcmp(command, "domain") == 0 && (strcmp(argument, "check") == 0 || strcmp(argument, "show") == 0));
+	return strcmp(command, "reload") == 0 ||
+	       (strcmp(command, "domain") == 0 &&
+	        (strcmp(argument, "check") == 0 || strcmp(argument, "show") == 0));
 }
 
-void command_audit_log(char *const *words, int word_count, const char *config_file, uid_t uid, int status)
+void command_audit_log(char *const *words, int word_count, const char *config_file, uid_t uid,
+                       int status)
 {
 	const char *argument = word_count > 1 ? words[1] : "";
 	char login[64];
@@ -25,17 +28,22 @@ void command_audit_log(char *const *words, int word_count, const char *config_fi
 	if (getlogin_r(login, sizeof login) != 0)
 		*login = '\0';
 	report_to_syslog(true);
-	report_line(LOG_INFO_LINE, "audit", NULL, "local command ended command=\"%s%s%s\" file=%s client=uid:%u login=%s status=%d", words[0],
-	            *argument ? " " : "", argument, config_file, uid, login, status);
+	report_line(
+		LOG_INFO_LINE, "audit", NULL,
+		"local command ended command=\"%s%s%s\" file=%s client=uid:%u login=%s status=%d",
+		words[0], *argument ? " " : "", argument, config_file, uid, login, status);
 }
 
 /* Founding, joining, restoring and recovering have records of their own. */
 static bool changes_member(const char *command, const char *argument)
 {
-	return !is_read_only(command, argument) && (strcmp(command, "domain") == 0 || strcmp(command, "certificate") == 0 || strcmp(command, "pin") == 0);
+	return !is_read_only(command, argument) &&
+	       (strcmp(command, "domain") == 0 || strcmp(command, "certificate") == 0 ||
+	        strcmp(command, "pin") == 0);
 }
 
-static enum err spool_record(const struct node_config *config, uid_t uid, char *action, char *label, char *detail)
+static enum err spool_record(const struct node_config *config, uid_t uid, char *action, char *label,
+                             char *detail)
 {
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
 	char client[32], origin[32], program[] = "cratond";
@@ -50,36 +58,48 @@ static enum err spool_record(const struct node_config *config, uid_t uid, char *
 	return spool_add_change(config->state_folder, &record, false);
 }
 
-/* A volume with files but without a lock file would not pass as a state folder, so a folder that is still unused is locked once. */
-enum err command_audit_record_export(const struct node_config *config, uid_t uid, const struct enrol_request *request, bool is_recipient,
+/* A volume with files but without a lock file would not pass as a state folder, so a folder that is
+ * still unused is locked once. */
+enum err command_audit_record_export(const struct node_config *config, uid_t uid,
+                                     const struct enrol_request *request, bool is_recipient,
                                      struct complaint *complaint)
 {
 	struct state_folder *folder = NULL;
 	char label[sizeof request->name], detail[AUDIT_DETAIL_SIZE];
 	if (config->is_spare)
 		return ERR_OK;
-	if (!state_folder_is_claimed(config->state_folder) && state_folder_lock(config->state_folder, &folder, NULL) == ERR_OK)
+	if (!state_folder_is_claimed(config->state_folder) &&
+	    state_folder_lock(config->state_folder, &folder, NULL) == ERR_OK)
 		state_folder_unlock(folder);
 	memcpy(label, request->name, sizeof label);
-	snprintf(detail, sizeof detail, "fingerprint=%s%s", hex_format(request->fingerprint, SHA256_SIZE).text, is_recipient ? " side=recipient" : "");
+	snprintf(detail, sizeof detail, "fingerprint=%s%s",
+	         hex_format(request->fingerprint, SHA256_SIZE).text,
+	         is_recipient ? " side=recipient" : "");
 	enum err err = spool_record(config, uid, (char[]){ "token.admit" }, label, detail);
 	if (err == ERR_OK)
 		return ERR_OK;
-	return complain(complaint, err, "the audit record cannot be written to %s/" SPOOL_FOLDER " (%s), so the domain keys were not copied; repair that folder, "
-	                "or name another in [node] state", config->state_folder, err_name(err));
+	return complain(complaint, err,
+	                "the audit record cannot be written to %s/" SPOOL_FOLDER
+	                " (%s), so the domain keys were not copied; repair that folder, "
+	                "or name another in [node] state",
+	                config->state_folder, err_name(err));
 }
 
-void command_audit_record(char *const *words, int word_count, const struct node_config *config, uid_t uid)
+void command_audit_record(char *const *words, int word_count, const struct node_config *config,
+                          uid_t uid)
 {
 	const char *argument = word_count > 1 ? words[1] : "";
 	char detail[64];
-	if (word_count == 0 || !changes_member(words[0], argument) || !config->state_folder || !state_folder_is_claimed(config->state_folder))
+	if (word_count == 0 || !changes_member(words[0], argument) || !config->state_folder ||
+	    !state_folder_is_claimed(config->state_folder))
 		return;
 	snprintf(detail, sizeof detail, "%s%s%s", words[0], *argument ? " " : "", argument);
 	enum err err = service_user_assume(config, geteuid(), NULL);
 	if (err == ERR_OK)
 		err = spool_record(config, uid, (char[]){ "node.command" }, NULL, detail);
 	if (err != ERR_OK)
-		fprintf(stderr, "cratond: the command has succeeded, but its record for the audit trail could not be written to %s (%s)\n", config->state_folder,
-		        err_name(err));
+		fprintf(stderr,
+		        "cratond: the command has succeeded, but its record for the audit trail "
+		        "could not be written to %s (%s)\n",
+		        config->state_folder, err_name(err));
 }

@@ -31,11 +31,14 @@ struct detach_link {
 
 /* ---- the child */
 
-static bool send_packet(struct detach_link *link, enum packet_kind kind, const void *data, size_t size)
+static bool send_packet(struct detach_link *link, enum packet_kind kind, const void *data,
+                        size_t size)
 {
 	uint8_t head = (uint8_t)kind;
 	struct iovec parts[] = { { &head, sizeof head }, { (void *)(uintptr_t)data, size } };
-	return link->socket >= 0 && sendmsg(link->socket, &(struct msghdr){ .msg_iov = parts, .msg_iovlen = 2 }, MSG_NOSIGNAL) >= 0;
+	return link->socket >= 0 &&
+	       sendmsg(link->socket, &(struct msghdr){ .msg_iov = parts, .msg_iovlen = 2 },
+	               MSG_NOSIGNAL) >= 0;
 }
 
 void detach_show_wait(struct detach_link *link, const char *text)
@@ -48,13 +51,16 @@ void detach_show_line(struct detach_link *link, const char *text)
 	send_packet(link, PACKET_LINE, text, strlen(text));
 }
 
-enum err detach_call(struct detach_link *link, const struct bytes *request, struct complaint *complaint)
+enum err detach_call(struct detach_link *link, const struct bytes *request,
+                     struct complaint *complaint)
 {
 	struct call_result result;
 	if (!send_packet(link, PACKET_CALL, request->data, request->size) ||
-	    TEMP_FAILURE_RETRY(recv(link->socket, &result, sizeof result, 0)) != (ssize_t)sizeof result)
+	    TEMP_FAILURE_RETRY(recv(link->socket, &result, sizeof result, 0)) !=
+	            (ssize_t)sizeof result)
 		return ERR_CLOSED;
-	return result.err == ERR_OK ? ERR_OK : complain(complaint, result.err, "%s", result.complaint.text);
+	return result.err == ERR_OK ? ERR_OK
+	                            : complain(complaint, result.err, "%s", result.complaint.text);
 }
 
 void detach_tie(struct detach_link *link)
@@ -108,7 +114,8 @@ static void serve_call(const struct detach_job *job, int socket, const struct by
 	send(socket, &result, sizeof result, MSG_NOSIGNAL);
 }
 
-/* True when the child has detached, false when it has ended. A request may hold a secret, and so may `packet`. */
+/* True when the child has detached, false when it has ended. A request may hold a secret, and so
+ * may `packet`. */
 static bool follow_child(const struct detach_job *job, int socket, struct secret *packet)
 {
 	struct current_wait wait = { .due = DEADLINE_NEVER };
@@ -137,9 +144,10 @@ static int await_exit_status(pid_t pid)
 	return WEXITSTATUS(status) ? WEXITSTATUS(status) : EX_TEMPFAIL;
 }
 
-/* The terminal sends SIGINT to both processes, and the child may end while a PIN is typed unseen. So the parent outlives it, and restores
- * the terminal. */
-static int supervise_child(const struct detach_job *job, pid_t pid, int socket, const struct termios *terminal)
+/* The terminal sends SIGINT to both processes, and the child may end while a PIN is typed unseen.
+ * So the parent outlives it, and restores the terminal. */
+static int supervise_child(const struct detach_job *job, pid_t pid, int socket,
+                           const struct termios *terminal)
 {
 	struct secret *packet = secret_create(NULL, 1 + DETACH_REQUEST_SIZE_MAX);
 	struct sigaction before;
@@ -175,7 +183,8 @@ int detach_run(const struct detach_job *job)
 	if (pid < 0)
 		perror("cratond: fork");
 	close(ends[1]);
-	int status = pid < 0 ? EX_OSERR : supervise_child(job, pid, ends[0], has_terminal ? &terminal : NULL);
+	int status = pid < 0 ? EX_OSERR
+	                     : supervise_child(job, pid, ends[0], has_terminal ? &terminal : NULL);
 	close(ends[0]);
 	return status;
 }

@@ -10,10 +10,16 @@
 static enum err check_founder(const struct node_config *config, struct complaint *complaint)
 {
 	if (state_folder_is_claimed(config->state_folder) || config->has_joined)
-		return complain(complaint, ERR_CONFIG, "%s holds the state of a node, and a new cluster needs an empty folder; move its contents away, or name "
-		                "another in [node] state", config->state_folder);
+		return complain(complaint, ERR_CONFIG,
+		                "%s holds the state of a node, and a new cluster needs an empty "
+		                "folder; move its contents away, or name "
+		                "another in [node] state",
+		                config->state_folder);
 	if (!config->founder_count)
-		return complain(complaint, ERR_CONFIG, "%s has no [founder NAME] section; write one for each node of the new cluster", config->file);
+		return complain(complaint, ERR_CONFIG,
+		                "%s has no [founder NAME] section; write one for each node of the "
+		                "new cluster",
+		                config->file);
 	return ERR_OK;
 }
 
@@ -34,8 +40,10 @@ static enum err clear_record(const struct node_config *config, struct complaint 
 
 static enum err confirm_founding(bool is_yes, struct complaint *complaint)
 {
-	printf("This command lets the node found a new cluster, which has none of the slots and keys of the one in which its token has served.\n"
-	       "To keep those, replace the node while the others run, or use `cratond recover` or `cratond restore`.\n\n");
+	printf("This command lets the node found a new cluster, which has none of the slots and "
+	       "keys of the one in which its token has served.\n"
+	       "To keep those, replace the node while the others run, or use `cratond recover` or "
+	       "`cratond restore`.\n\n");
 	fflush(stdout);
 	return is_yes ? ERR_OK : prompt_yes("Found a new, empty cluster? (yes/no)", complaint);
 }
@@ -57,6 +65,7 @@ int found_run(const struct options *options)
 		err = clear_record(config, &complaint);
 	state_folder_unlock(folder);
 	if (err == ERR_OK)
-		printf("%s founds a new cluster at its next start. Start its service.\n", config->name);
+		printf("%s founds a new cluster at its next start. Start its service.\n",
+		       config->name);
 	return exit_report(err, &complaint);
 }

@@ -17,15 +17,16 @@ struct recovery {
 	struct refound refound;
 	struct consensus_past past;
 	struct complaint directory_damage, log_damage; /* empty: none */
-	uint64_t later_era;        /* in which the cluster went on without this node; 0: it is not known to have */
+	/* in which the cluster went on without this node; 0: it is not known to have */
+	uint64_t later_era;
 	struct members records;
 	Craton__Member configured[NODES_MAX]; /* nodes of the configuration that have no record */
 	char addresses[NODES_MAX][ADDRESS_TEXT_SIZE];
-	Craton__Member **members;  /* of both kinds */
+	Craton__Member **members; /* of both kinds */
 	size_t member_count;
-	uint64_t owner_id;         /* the node that wrote the folder */
+	uint64_t owner_id; /* the node that wrote the folder */
 	const Craton__Member *self;
-	Craton__Member heir;       /* this node as a new member, if the folder is a witness's */
+	Craton__Member heir; /* this node as a new member, if the folder is a witness's */
 	char address[ADDRESS_TEXT_SIZE]; /* of this node, from now on */
 };
 
@@ -45,7 +46,8 @@ static enum err open_directory(struct recovery *recovery)
 {
 	struct refound *refound = &recovery->refound;
 	refound_say_step(refound->config->state_folder, "copying the directory");
-	enum err err = directory_copy(refound->config->state_folder, refound->next, &refound->complaint);
+	enum err err = directory_copy(refound->config->state_folder, refound->next,
+	                              &refound->complaint);
 	if (err == ERR_OK)
 		err = refound_open(refound);
 	if (err != ERR_DAMAGED)
@@ -54,20 +56,25 @@ static enum err open_directory(struct recovery *recovery)
 	free(refound->next);
 	refound->next = NULL;
 	err = state_next_begin(refound->config->state_folder, &refound->next, &refound->complaint);
-	return err == ERR_OK ? directory_open(refound->next, refound->secret, true, &refound->directory, &refound->complaint) : err;
+	return err == ERR_OK ? directory_open(refound->next, refound->secret, true,
+	                                      &refound->directory, &refound->complaint)
+	                     : err;
 }
 
 /* A log that is damaged costs the entries that the directory has not applied. */
 static enum err replay_log(struct recovery *recovery)
 {
 	struct refound *refound = &recovery->refound;
-	enum err err = consensus_replay(refound->config->state_folder, recovery->owner_id, refound->secret, &directory_machine, refound->directory,
+	enum err err = consensus_replay(refound->config->state_folder, recovery->owner_id,
+	                                refound->secret, &directory_machine, refound->directory,
 	                                &recovery->past, &refound->complaint);
 	if (err != ERR_DAMAGED)
 		return err;
 	keep_damage(&recovery->log_damage, &refound->complaint);
 	if (*recovery->directory_damage.text)
-		return complain(&refound->complaint, ERR_DAMAGED, "directory and log are both damaged: %.300s; %.300s. Restore the cluster from a backup",
+		return complain(&refound->complaint, ERR_DAMAGED,
+		                "directory and log are both damaged: %.300s; %.300s. Restore the "
+		                "cluster from a backup",
 		                recovery->directory_damage.text, recovery->log_damage.text);
 	directory_close(refound->directory);
 	refound->directory = NULL;
@@ -94,7 +101,8 @@ static void add_configured(struct recovery *recovery, size_t i)
 	add_member(recovery, member);
 }
 
-/* A cluster of the first release has no records of its members: they stand in the log, and where that is damaged, in the settings. */
+/* A cluster of the first release has no records of its members: they stand in the log, and where
+ * that is damaged, in the settings. */
 static void add_founders(struct recovery *recovery)
 {
 	struct configuration *configuration = &recovery->past.configuration;
@@ -110,9 +118,11 @@ static enum err list_members(struct recovery *recovery)
 	const struct configuration *configuration = &recovery->past.configuration;
 	enum err err = members_read(refound->directory, &recovery->records);
 	if (err != ERR_OK)
-		return complain(&refound->complaint, err, "the members can't be read (%s)", err_name(err));
+		return complain(&refound->complaint, err, "the members can't be read (%s)",
+		                err_name(err));
 	add_founders(recovery);
-	recovery->members = calloc(recovery->records.count + configuration->count + 1, sizeof(Craton__Member *));
+	recovery->members = calloc(recovery->records.count + configuration->count + 1,
+	                           sizeof(Craton__Member *));
 	if (!recovery->members)
 		return complain(&refound->complaint, ERR_NO_MEMORY, "out of memory");
 	for (size_t i = 0; i < recovery->records.count; i++)
@@ -127,12 +137,18 @@ static enum err check_self(const struct recovery *recovery, struct complaint *co
 {
 	const struct node_config *config = recovery->refound.config;
 	if (!recovery->self)
-		return complain(complaint, ERR_CONFIG, "%s has no record of this node (id %lld): it never received the cluster's state. Recover from "
-		                "another node, or restore a backup", config->state_folder,
-		                (long long)recovery->owner_id);
+		return complain(complaint, ERR_CONFIG,
+		                "%s has no record of this node (id %lld): it never received the "
+		                "cluster's state. Recover from "
+		                "another node, or restore a backup",
+		                config->state_folder, (long long)recovery->owner_id);
 	if (member_is_removed(recovery->self))
-		return complain(complaint, ERR_REFUSED, "node %s (id %lld) " NODE_WAS_REMOVED ": it may lack what the others did since. Recover from a node that belonged "
-		                "to the cluster until the end", recovery->self->name, (long long)recovery->owner_id);
+		return complain(complaint, ERR_REFUSED,
+		                "node %s (id %lld) " NODE_WAS_REMOVED
+		                ": it may lack what the others did since. Recover from a node that "
+		                "belonged "
+		                "to the cluster until the end",
+		                recovery->self->name, (long long)recovery->owner_id);
 	return ERR_OK;
 }
 
@@ -142,11 +158,13 @@ static void succeed_witness(struct recovery *recovery)
 	const struct node_config *config = recovery->refound.config;
 	craton__member__init(&recovery->heir);
 	recovery->heir.name = config->name;
-	recovery->heir.client_address = (char *)(uintptr_t)config->client_address; /* protobuf-c's strings are not const */
+	/* protobuf-c's strings are not const */
+	recovery->heir.client_address = (char *)(uintptr_t)config->client_address;
 	recovery->self = &recovery->heir;
 }
 
-/* The folder must be this node's own, or a witness's. Only its directory tells which, so `mismatch` is kept until that is open. */
+/* The folder must be this node's own, or a witness's. Only its directory tells which, so `mismatch`
+ * is kept until that is open. */
 static enum err find_owner(struct recovery *recovery, struct complaint *mismatch)
 {
 	struct refound *refound = &recovery->refound;
@@ -156,27 +174,38 @@ static enum err find_owner(struct recovery *recovery, struct complaint *mismatch
 	struct state_ids ids = { 0 };
 	recovery->owner_id = owner.id;
 	enum err err = state_folder_compare(refound->folder, &owner, &refound->complaint);
-	if (err != ERR_CONFIG || state_folder_ids(config->state_folder, name.text, &ids, NULL) != ERR_OK || !ids.owner)
+	if (err != ERR_CONFIG ||
+	    state_folder_ids(config->state_folder, name.text, &ids, NULL) != ERR_OK || !ids.owner)
 		return err;
 	*mismatch = refound->complaint;
 	recovery->owner_id = ids.owner;
-	return state_folder_compare(refound->folder, &(struct state_owner){ ids.owner, name.text, refound->secret }, &refound->complaint);
+	return state_folder_compare(refound->folder,
+	                            &(struct state_owner){ ids.owner, name.text, refound->secret },
+	                            &refound->complaint);
 }
 
 /* ------------------------------------------------------------------ the command */
 
-/* Any other member that runs: it might be one of a majority, and it would go on beside the new cluster. */
+/* Any other member that runs: it might be one of a majority, and it would go on beside the new
+ * cluster. */
 static enum err refuse_running(struct recovery *recovery)
 {
-	const Craton__Member *running = running_member_find(&recovery->refound, recovery->members, recovery->member_count, recovery->self->id);
+	const Craton__Member *running = running_member_find(
+		&recovery->refound, recovery->members, recovery->member_count, recovery->self->id);
 	if (!running)
 		return ERR_OK;
 	if (recovery->self == &recovery->heir && running->id == recovery->owner_id)
-		return complain(&recovery->refound.complaint, ERR_REFUSED, "the witness %s runs at %s. Stop it for good, and copy its state folder again", running->name,
-		                running->address);
-	return complain(&recovery->refound.complaint, ERR_REFUSED, "node %s runs at %s. Start this node, too: if the two and others are a majority, nothing is lost and the "
-	                "cluster goes on. If they never will be, stop %s for good, and recover from the one of them that `craton status` shows with the highest "
-	                "applied entry", running->name, running->address, running->name);
+		return complain(&recovery->refound.complaint, ERR_REFUSED,
+		                "the witness %s runs at %s. Stop it for good, and copy its state "
+		                "folder again",
+		                running->name, running->address);
+	return complain(&recovery->refound.complaint, ERR_REFUSED,
+	                "node %s runs at %s. Start this node, too: if the two and others are a "
+	                "majority, nothing is lost and the "
+	                "cluster goes on. If they never will be, stop %s for good, and recover "
+	                "from the one of them that `craton status` shows with the highest "
+	                "applied entry",
+	                running->name, running->address, running->name);
 }
 
 static void show_cluster(struct recovery *recovery)
@@ -190,21 +219,27 @@ static void show_cluster(struct recovery *recovery)
 	if (directory_cluster_id(directory, &cluster))
 		id_text(&cluster, id);
 	directory_digest(directory, digest, &index, &objects);
-	printf("This command is for a cluster that has lost the majority of its nodes for good. It goes on from this node alone, with what this node knows.\n\n");
+	printf("This command is for a cluster that has lost the majority of its nodes for good. It "
+	       "goes on from this node alone, with what this node knows.\n\n");
 	refound_show("cluster", "%s", id);
 	if (recovery->self == &recovery->heir)
-		refound_show("new node", "%s, %s, from the state of a witness", recovery->self->name, recovery->address);
+		refound_show("new node", "%s, %s, from the state of a witness",
+		             recovery->self->name, recovery->address);
 	else
-		refound_show("node", "%s, id %" PRIu64 ", %s", recovery->self->name, recovery->self->id, recovery->address);
+		refound_show("node", "%s, id %" PRIu64 ", %s", recovery->self->name,
+		             recovery->self->id, recovery->address);
 	refound_show("entry", "%" PRIu64 ": what was changed after it is lost", last.index);
 	refound_show_time("time", last.time_ms);
 	refound_show("objects", "%" PRIu64, objects);
 	if (*recovery->directory_damage.text)
-		printf("\nThe directory is damaged, and was made again from the log: %s.\n", recovery->directory_damage.text);
+		printf("\nThe directory is damaged, and was made again from the log: %s.\n",
+		       recovery->directory_damage.text);
 	if (*recovery->log_damage.text)
-		printf("\nThe log is damaged, so the last changes may be lost: %s.\n", recovery->log_damage.text);
+		printf("\nThe log is damaged, so the last changes may be lost: %s.\n",
+		       recovery->log_damage.text);
 	if (recovery->later_era > last.era)
-		printf("\nThe cluster was restored or recovered before, and went on without this node. What was changed there is lost.\n");
+		printf("\nThe cluster was restored or recovered before, and went on without this "
+		       "node. What was changed there is lost.\n");
 	refound_show_members(recovery->members, recovery->member_count, recovery->self->id);
 }
 
@@ -213,11 +248,16 @@ static enum err read_folder(struct recovery *recovery)
 	struct refound *refound = &recovery->refound;
 	const struct node_config *config = refound->config;
 	if (!state_folder_is_claimed(config->state_folder))
-		return complain(&refound->complaint, ERR_CONFIG, "%s holds no node's state: name the folder of the surviving node in [node] state", config->state_folder);
+		return complain(&refound->complaint, ERR_CONFIG,
+		                "%s holds no node's state: name the folder of the surviving node "
+		                "in [node] state",
+		                config->state_folder);
 	struct complaint mismatch = { "" };
 	enum err err = find_owner(recovery, &mismatch);
-	if (err == ERR_OK || err == ERR_DAMAGED || err == ERR_NOT_FOUND) /* the directory is the cluster's if its rows verify */
-		err = left_behind_read(config->state_folder, &recovery->later_era, &refound->complaint);
+	/* the directory is the cluster's if its rows verify */
+	if (err == ERR_OK || err == ERR_DAMAGED || err == ERR_NOT_FOUND)
+		err = left_behind_read(config->state_folder, &recovery->later_era,
+		                       &refound->complaint);
 	if (err == ERR_OK)
 		err = open_directory(recovery);
 	if (err == ERR_OK)
@@ -238,7 +278,8 @@ static enum err read_folder(struct recovery *recovery)
 static enum err choose_address(struct recovery *recovery, const char *wish)
 {
 	if (wish || recovery->self == &recovery->heir)
-		return config_find_address(recovery->refound.config, wish, recovery->address, &recovery->refound.complaint);
+		return config_find_address(recovery->refound.config, wish, recovery->address,
+		                           &recovery->refound.complaint);
 	snprintf(recovery->address, sizeof recovery->address, "%s", recovery->self->address);
 	return ERR_OK;
 }
@@ -256,7 +297,8 @@ static enum err found_cluster(struct recovery *recovery, bool ends_logins)
 	refounding.self = &self;
 	refounding.others = recovery->members;
 	refounding.other_count = recovery->member_count;
-	return refound_finish(&recovery->refound, &refounding, recovery->past.term ? recovery->past.term : 1);
+	return refound_finish(&recovery->refound, &refounding,
+	                      recovery->past.term ? recovery->past.term : 1);
 }
 
 static enum err go_on(struct recovery *recovery, const struct restore_options *options)

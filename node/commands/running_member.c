@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ANSWER_MS 1000     /* for a node that runs to complete a TLS handshake */
-#define ANSWERS_MS 10000   /* for all of them */
+#define ANSWER_MS 1000   /* for a node that runs to complete a TLS handshake */
+#define ANSWERS_MS 10000 /* for all of them */
 
 /* Of any release. */
 static bool is_answered(struct tls *tls, const char *name, const struct address *address)
@@ -19,7 +19,8 @@ static bool is_answered(struct tls *tls, const char *name, const struct address 
 	SSL *ssl = NULL;
 	int fd = -1;
 	deadline_ms deadline = deadline_in(ANSWER_MS);
-	if (strlen(name) >= sizeof expected.name || address_connect(address, deadline, &fd) != ERR_OK)
+	if (strlen(name) >= sizeof expected.name ||
+	    address_connect(address, deadline, &fd) != ERR_OK)
 		return false;
 	memcpy(expected.name, name, strlen(name) + 1);
 	bool is = tls_handshake(tls, false, fd, &expected, deadline, &ssl, &peer) == ERR_OK;
@@ -29,12 +30,15 @@ static bool is_answered(struct tls *tls, const char *name, const struct address 
 }
 
 /* A host where `cratond join` waits for the new cluster is no node yet. */
-static bool is_joining(const struct refound *refound, struct tls *tls, const Craton__Member *member, const struct address *address)
+static bool is_joining(const struct refound *refound, struct tls *tls, const Craton__Member *member,
+                       const struct address *address)
 {
-	struct introducer introducer = { (uint64_t)refound->config->id, tls, refound->secret, refound->config->message_age_ms_max, false };
+	struct introducer introducer = { (uint64_t)refound->config->id, tls, refound->secret,
+		                         refound->config->message_age_ms_max, false };
 	struct introduction introduction;
 	struct complaint ignored;
-	if (introduction_open(&introducer, address, member->id, member->name, deadline_in(ANSWER_MS), &introduction, &ignored) != ERR_OK)
+	if (introduction_open(&introducer, address, member->id, member->name,
+	                      deadline_in(ANSWER_MS), &introduction, &ignored) != ERR_OK)
 		return false;
 	bool is = introduction.side == INTRODUCTION_WAITS;
 	introduction_end(&introduction);
@@ -45,16 +49,20 @@ static bool is_running(const struct refound *refound, struct tls *tls, const Cra
 {
 	struct address address;
 	struct complaint ignored;
-	return address_parse(&address, member->address, &ignored) == ERR_OK && is_answered(tls, member->name, &address) &&
+	return address_parse(&address, member->address, &ignored) == ERR_OK &&
+	       is_answered(tls, member->name, &address) &&
 	       !is_joining(refound, tls, member, &address);
 }
 
-const Craton__Member *running_member_find(const struct refound *refound, Craton__Member *const *members, size_t count, uint64_t self)
+const Craton__Member *running_member_find(const struct refound *refound,
+                                          Craton__Member *const *members, size_t count,
+                                          uint64_t self)
 {
 	struct complaint why = { "" };
 	struct tls *tls = NULL;
 	if (node_load_tls(refound->config, &tls, &why) != ERR_OK) {
-		fprintf(stderr, "cratond: cannot check whether other nodes still run: %s\n", why.text);
+		fprintf(stderr, "cratond: cannot check whether other nodes still run: %s\n",
+		        why.text);
 		return NULL;
 	}
 	const Craton__Member *running = NULL;

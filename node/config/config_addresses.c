@@ -21,41 +21,52 @@ static bool is_same_host(const struct address *a, const struct address *b)
 	struct resolved at_a, at_b;
 	struct address same = *b; /* the ports apart */
 	same.port = a->port;
-	if (socket_resolve_number(a, &at_a) != ERR_OK || socket_resolve_number(&same, &at_b) != ERR_OK)
+	if (socket_resolve_number(a, &at_a) != ERR_OK ||
+	    socket_resolve_number(&same, &at_b) != ERR_OK)
 		return strcasecmp(a->host, b->host) == 0;
-	return at_a.places[0].size == at_b.places[0].size && memcmp(&at_a.places[0].name, &at_b.places[0].name, at_a.places[0].size) == 0;
+	return at_a.places[0].size == at_b.places[0].size &&
+	       memcmp(&at_a.places[0].name, &at_b.places[0].name, at_a.places[0].size) == 0;
 }
 
-static enum err no_port(const struct node_config *config, const char *setting, const char *text, struct complaint *complaint)
+static enum err no_port(const struct node_config *config, const char *setting, const char *text,
+                        struct complaint *complaint)
 {
-	return complain(complaint, ERR_CONFIG, "%s: \"%s\" has port 0, which picks a random port at each start; write one from 1 to 65535",
-	                node_config_locate(config, "%s", setting).text,
-	                text);
+	return complain(complaint, ERR_CONFIG,
+	                "%s: \"%s\" has port 0, which picks a random port at each start; write one "
+	                "from 1 to 65535",
+	                node_config_locate(config, "%s", setting).text, text);
 }
 
 static bool is_same_socket(const struct address *a, const struct address *b)
 {
-	return a->port && a->port == b->port && (is_same_host(a, b) || reach_of(a) == REACH_ANY || reach_of(b) == REACH_ANY);
+	return a->port && a->port == b->port &&
+	       (is_same_host(a, b) || reach_of(a) == REACH_ANY || reach_of(b) == REACH_ANY);
 }
 
 enum err config_try_addresses(const struct node_config *config, struct complaint *complaint)
 {
-	const struct address *raft = &config->raft_listen, *tls = &config->tls_listen, *http = &config->http_listen;
+	const struct address *raft = &config->raft_listen, *tls = &config->tls_listen,
+			     *http = &config->http_listen;
 	if (config->http_listen_text && (is_same_socket(http, raft) || is_same_socket(http, tls)))
-		return complain(complaint, ERR_CONFIG, "%s: \"%s\" is taken by %s; give HTTP a port of its own",
+		return complain(complaint, ERR_CONFIG,
+		                "%s: \"%s\" is taken by %s; give HTTP a port of its own",
 		                node_config_locate(config, "[http] listen").text,
-		                config->http_listen_text, is_same_socket(http, raft) ? "[raft] listen" : "[listen] tls");
+		                config->http_listen_text,
+		                is_same_socket(http, raft) ? "[raft] listen" : "[listen] tls");
 	if (!config->listens_tls || !is_same_socket(tls, raft))
 		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "%s: \"%s\" is taken by [raft] listen; give applications a port of their own",
-	                node_config_locate(config, "[listen] tls").text,
-	                config->tls_listen_text);
+	return complain(
+		complaint, ERR_CONFIG,
+		"%s: \"%s\" is taken by [raft] listen; give applications a port of their own",
+		node_config_locate(config, "[listen] tls").text, config->tls_listen_text);
 }
 
-static enum err wrong_address(const struct node_config *config, const struct node_founder *founder, struct complaint *complaint, const char *why)
+static enum err wrong_address(const struct node_config *config, const struct node_founder *founder,
+                              struct complaint *complaint, const char *why)
 {
 	return complain(complaint, ERR_CONFIG, "%s: \"%s\" %s",
-	                node_config_locate(config, "[founder %s] address", founder->name).text, founder->address_text, why);
+	                node_config_locate(config, "[founder %s] address", founder->name).text,
+	                founder->address_text, why);
 }
 
 static bool may_listen_at(const struct node_config *config, const struct address *address)
@@ -63,7 +74,8 @@ static bool may_listen_at(const struct node_config *config, const struct address
 	const struct address *listen = &config->raft_listen;
 	enum reach here = reach_of(listen);
 	bool is_comparable = here == REACH_NUMBER && reach_of(address) != REACH_NAMED;
-	return here == REACH_ANY || (listen->port == address->port && (!is_comparable || is_same_host(listen, address)));
+	return here == REACH_ANY ||
+	       (listen->port == address->port && (!is_comparable || is_same_host(listen, address)));
 }
 
 /* A wildcard address leads to the own host. */
@@ -72,29 +84,40 @@ static bool are_founders_local(const struct node_config *config)
 	bool are = true;
 	for (size_t i = 0; i < config->founder_count; i++) {
 		const struct address *address = &config->founders[i].address;
-		are = are && (reach_of(address) == REACH_ANY || strncmp(address->host, "127.", 4) == 0 || strcmp(address->host, "::1") == 0 ||
-		              strcmp(address->host, "localhost") == 0);
+		are = are &&
+		      (reach_of(address) == REACH_ANY || strncmp(address->host, "127.", 4) == 0 ||
+		       strcmp(address->host, "::1") == 0 ||
+		       strcmp(address->host, "localhost") == 0);
 	}
 	return are;
 }
 
-static enum err review_founder(const struct node_config *config, size_t i, struct complaint *complaint)
+static enum err review_founder(const struct node_config *config, size_t i,
+                               struct complaint *complaint)
 {
 	const struct node_founder *founder = &config->founders[i];
 	if (!founder->address.port)
-		return wrong_address(config, founder, complaint, "has port 0; write the port of that node's [raft] listen");
+		return wrong_address(config, founder, complaint,
+		                     "has port 0; write the port of that node's [raft] listen");
 	for (size_t j = 0; j < i; j++) {
 		const struct node_founder *other = &config->founders[j];
-		if (other->address.port == founder->address.port && is_same_host(&other->address, &founder->address))
-			return wrong_address(config, founder, complaint, "is another founder's address, too; give each node its own");
+		if (other->address.port == founder->address.port &&
+		    is_same_host(&other->address, &founder->address))
+			return wrong_address(
+				config, founder, complaint,
+				"is another founder's address, too; give each node its own");
 	}
 	if (reach_of(&founder->address) == REACH_ANY) {
-		wrong_address(config, founder, complaint, "is a wildcard address, which other hosts can't connect to; write its host's address");
+		wrong_address(config, founder, complaint,
+		              "is a wildcard address, which other hosts can't connect to; write "
+		              "its host's address");
 		return are_founders_local(config) ? config_warn(complaint) : ERR_CONFIG;
 	}
 	if (strcmp(founder->name, config->name) != 0 || may_listen_at(config, &founder->address))
 		return ERR_OK;
-	wrong_address(config, founder, complaint, "is not where this node listens; unless that address is forwarded to [raft] listen, make both say the same");
+	wrong_address(config, founder, complaint,
+	              "is not where this node listens; unless that address is forwarded to [raft] "
+	              "listen, make both say the same");
 	return config_warn(complaint);
 }
 
@@ -102,32 +125,39 @@ static const struct address *find_founder_address(const struct node_config *conf
 {
 	for (size_t i = 0; i < config->founder_count; i++) {
 		const struct node_founder *founder = &config->founders[i];
-		if (strcmp(founder->name, config->name) == 0 && founder->address.port && reach_of(&founder->address) != REACH_ANY &&
+		if (strcmp(founder->name, config->name) == 0 && founder->address.port &&
+		    reach_of(&founder->address) != REACH_ANY &&
 		    may_listen_at(config, &founder->address))
 			return &founder->address;
 	}
 	return NULL;
 }
 
-enum err config_find_address(const struct node_config *config, const char *wish, char text[ADDRESS_TEXT_SIZE], struct complaint *complaint)
+enum err config_find_address(const struct node_config *config, const char *wish,
+                             char text[ADDRESS_TEXT_SIZE], struct complaint *complaint)
 {
 	const struct address *found = wish ? NULL : find_founder_address(config);
 	struct address own = config->raft_listen;
-	enum err err = wish ? address_parse_given(&own, wish, config->raft_listen.port, complaint) : ERR_OK;
+	enum err err = wish ? address_parse_given(&own, wish, config->raft_listen.port, complaint)
+	                    : ERR_OK;
 	if (err != ERR_OK)
 		return err;
 	if (found)
 		own = *found;
-	else if (!wish && reach_of(&own) == REACH_ANY && config->advertise_text && address_parse(&own, config->client_address, NULL) == ERR_OK)
+	else if (!wish && reach_of(&own) == REACH_ANY && config->advertise_text &&
+	         address_parse(&own, config->client_address, NULL) == ERR_OK)
 		own.port = config->raft_listen.port;
 	address_text(&own, text);
 	if (!own.is_unix && own.port && reach_of(&own) != REACH_ANY)
 		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "%s%s does not say where other nodes will reach this one: add --address HOST:PORT, with its host's name or address",
+	return complain(complaint, ERR_CONFIG,
+	                "%s%s does not say where other nodes will reach this one: add --address "
+	                "HOST:PORT, with its host's name or address",
 	                wish ? "--address " : "[raft] listen = ", text);
 }
 
-/* A sole founder is called by no other node, and the founders' addresses count only for a first start. */
+/* A sole founder is called by no other node, and the founders' addresses count only for a first
+ * start. */
 enum err config_review_addresses(const struct node_config *config, struct complaint *complaint)
 {
 	bool is_alone = config->founder_count == 1 && !config->has_joined;

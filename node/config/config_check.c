@@ -1,4 +1,5 @@
-/* What no single key can know: whether the settings agree with one another and with this machine. */
+/* What no single key can know: whether the settings agree with one another and with this
+ * machine. */
 #include "node/config/config.h"
 #include "backend/key/held.h"
 #include "wire/transport/socket.h"
@@ -15,25 +16,31 @@ bool node_config_is_name(const char *name)
 	char text[IDENTITY_TEXT_SIZE];
 	struct identity identity;
 	int size = snprintf(text, sizeof text, "craton:node:%s", name);
-	return size > 0 && (size_t)size < sizeof text && identity_parse(&identity, text, (size_t)size);
+	return size > 0 && (size_t)size < sizeof text &&
+	       identity_parse(&identity, text, (size_t)size);
 }
 
-static enum err check_name(const struct node_config *config, const char *what, const char *name, struct complaint *complaint)
+static enum err check_name(const struct node_config *config, const char *what, const char *name,
+                           struct complaint *complaint)
 {
 	if (node_config_is_name(name))
 		return ERR_OK;
-	return WRONG(complaint, "%s: \"%s\" is not a valid name; use 1 to %d letters, digits, '-', '_' or '.'",
+	return WRONG(complaint,
+	             "%s: \"%s\" is not a valid name; use 1 to %d letters, digits, '-', '_' or '.'",
 	             node_config_locate(config, "%s", what).text, name, IDENTITY_NAME_MAX);
 }
 
-static enum err parse_host_port(const struct node_config *config, const char *what, const char *text, uint16_t port, struct address *out,
+static enum err parse_host_port(const struct node_config *config, const char *what,
+                                const char *text, uint16_t port, struct address *out,
                                 struct complaint *complaint)
 {
 	struct complaint why = { "" };
 	if (address_parse_given(out, text, port, &why) != ERR_OK)
-		return WRONG(complaint, "%s: %s", node_config_locate(config, "%s", what).text, why.text);
+		return WRONG(complaint, "%s: %s", node_config_locate(config, "%s", what).text,
+		             why.text);
 	if (out->is_unix)
-		return WRONG(complaint, "%s: \"%s\" is a Unix socket; write host:port", node_config_locate(config, "%s", what).text, text);
+		return WRONG(complaint, "%s: \"%s\" is a Unix socket; write host:port",
+		             node_config_locate(config, "%s", what).text, text);
 	return ERR_OK;
 }
 
@@ -45,15 +52,21 @@ static enum err check_founder(struct node_config *config, size_t i, struct compl
 	if (err != ERR_OK)
 		return err;
 	snprintf(what, sizeof what, "[founder %s] address", founder->name);
-	if ((err = parse_host_port(config, what, founder->address_text, RAFT_PORT, &founder->address, complaint)) != ERR_OK)
+	if ((err = parse_host_port(config, what, founder->address_text, RAFT_PORT,
+	                           &founder->address, complaint)) != ERR_OK)
 		return err;
 	for (size_t j = 0; j < i; j++)
 		if (config->founders[j].id == founder->id)
-			return WRONG(complaint, "%s: [founder %s] and [founder %s] have the same id; give each node its own",
+			return WRONG(complaint,
+			             "%s: [founder %s] and [founder %s] have the same id; give "
+			             "each node its own",
 			             config->file, config->founders[j].name, founder->name);
 	if (config->id && (founder->id == config->id) != (strcmp(founder->name, config->name) == 0))
-		return WRONG(complaint, "%s=%lld does not agree with [node] id=%lld name=%s; make both say the same",
-		             node_config_locate(config, "[founder %s] id", founder->name).text, (long long)founder->id, (long long)config->id, config->name);
+		return WRONG(complaint,
+		             "%s=%lld does not agree with [node] id=%lld name=%s; make both say "
+		             "the same",
+		             node_config_locate(config, "[founder %s] id", founder->name).text,
+		             (long long)founder->id, (long long)config->id, config->name);
 	return ERR_OK;
 }
 
@@ -68,24 +81,33 @@ static enum err check_founders(struct node_config *config, struct complaint *com
 		found = found || strcmp(config->founders[i].name, config->name) == 0;
 	}
 	if (!found)
-		return WRONG(complaint, "%s: no [founder %s] section; add it, or remove all founders on a node that joins later",
+		return WRONG(complaint,
+		             "%s: no [founder %s] section; add it, or remove all founders on a "
+		             "node that joins later",
 		             config->file, config->name);
 	return ERR_OK;
 }
 
 static enum err check_raft(struct node_config *config, struct complaint *complaint)
 {
-	enum err err = parse_host_port(config, "[raft] listen", config->raft_listen_text, RAFT_PORT, &config->raft_listen, complaint);
+	enum err err = parse_host_port(config, "[raft] listen", config->raft_listen_text, RAFT_PORT,
+	                               &config->raft_listen, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (config->heartbeat_ms * 2 > config->election_ms)
-		return WRONG(complaint, "%s=%lldms is too long for election=%lldms; make it half or less",
-		             node_config_locate(config, "[raft] heartbeat").text, (long long)config->heartbeat_ms, (long long)config->election_ms);
+		return WRONG(complaint,
+		             "%s=%lldms is too long for election=%lldms; make it half or less",
+		             node_config_locate(config, "[raft] heartbeat").text,
+		             (long long)config->heartbeat_ms, (long long)config->election_ms);
 	if (!config->contact_ms)
 		config->contact_ms = config->election_ms;
-	if (config->contact_ms < config->heartbeat_ms * 2 || config->contact_ms > config->election_ms)
-		return WRONG(complaint, "%s=%lldms is not between twice the heartbeat and election=%lldms; leave it out, or choose one that is",
-		             node_config_locate(config, "[raft] contact").text, (long long)config->contact_ms, (long long)config->election_ms);
+	if (config->contact_ms < config->heartbeat_ms * 2 ||
+	    config->contact_ms > config->election_ms)
+		return WRONG(complaint,
+		             "%s=%lldms is not between twice the heartbeat and election=%lldms; "
+		             "leave it out, or choose one that is",
+		             node_config_locate(config, "[raft] contact").text,
+		             (long long)config->contact_ms, (long long)config->election_ms);
 	return check_founders(config, complaint);
 }
 
@@ -94,8 +116,10 @@ static enum err check_mode(struct node_config *config, struct complaint *complai
 	char *end;
 	unsigned long mode = strtoul(config->unix_mode_text, &end, 8);
 	if (*end || end == config->unix_mode_text || mode > 0777)
-		return WRONG(complaint, "%s: \"%s\" is not a file mode; write it in octal, for example 0660",
-		             node_config_locate(config, "[listen] unix_mode").text, config->unix_mode_text);
+		return WRONG(complaint,
+		             "%s: \"%s\" is not a file mode; write it in octal, for example 0660",
+		             node_config_locate(config, "[listen] unix_mode").text,
+		             config->unix_mode_text);
 	config->unix_mode = (unsigned)mode;
 	return ERR_OK;
 }
@@ -112,8 +136,11 @@ static enum err check_users(struct node_config *config, struct complaint *compla
 		if (!*word)
 			continue;
 		if (config->visitor_count == LISTEN_USERS_MAX)
-			return WRONG(complaint, "%s: more than %d names; make a group of them and write @GROUP", node_config_locate(config, "[listen] users").text,
-			             LISTEN_USERS_MAX);
+			return WRONG(
+				complaint,
+				"%s: more than %d names; make a group of them and write @GROUP",
+				node_config_locate(config, "[listen] users").text,
+				LISTEN_USERS_MAX);
 		struct node_visitor *visitor = &config->visitors[config->visitor_count++];
 		visitor->is_group = *word == '@';
 		visitor->name = word + visitor->is_group;
@@ -126,7 +153,9 @@ static enum err check_unix(struct node_config *config, struct complaint *complai
 {
 	size_t size = strlen(config->unix_path);
 	if (size > 107) /* sun_path, less its NUL */
-		return WRONG(complaint, "%s: the path is longer than 107 bytes; choose a shorter one", node_config_locate(config, "[listen] unix").text);
+		return WRONG(complaint,
+		             "%s: the path is longer than 107 bytes; choose a shorter one",
+		             node_config_locate(config, "[listen] unix").text);
 	config->listens_unix = true;
 	config->unix_listen.is_unix = true;
 	memcpy(config->unix_listen.host, config->unix_path, size + 1);
@@ -139,16 +168,22 @@ static enum err check_advertised(struct node_config *config, struct complaint *c
 	struct address advertised = config->tls_listen;
 	enum err err = ERR_OK;
 	if (config->advertise_text && !config->listens_tls)
-		return WRONG(complaint, "%s: has no effect without [listen] tls; set that too, or remove this line",
-		             node_config_locate(config, "[listen] advertise").text);
+		return WRONG(
+			complaint,
+			"%s: has no effect without [listen] tls; set that too, or remove this line",
+			node_config_locate(config, "[listen] advertise").text);
 	if (config->advertise_text)
-		err = parse_host_port(config, "[listen] advertise", config->advertise_text, config->tls_listen.port, &advertised, complaint);
+		err = parse_host_port(config, "[listen] advertise", config->advertise_text,
+		                      config->tls_listen.port, &advertised, complaint);
 	if (err != ERR_OK)
 		return err;
 	bool is_reachable = advertised.port && !address_is_wildcard(&advertised);
 	if (config->advertise_text && !is_reachable)
-		return WRONG(complaint, "%s: \"%s\" is not an address that applications can connect to; write the host's name or address, and a port",
-		             node_config_locate(config, "[listen] advertise").text, config->advertise_text);
+		return WRONG(complaint,
+		             "%s: \"%s\" is not an address that applications can connect to; write "
+		             "the host's name or address, and a port",
+		             node_config_locate(config, "[listen] advertise").text,
+		             config->advertise_text);
 	if (config->listens_tls && is_reachable)
 		address_text(&advertised, config->client_address);
 	return ERR_OK;
@@ -158,13 +193,16 @@ static enum err check_listen(struct node_config *config, struct complaint *compl
 {
 	enum err err = ERR_OK;
 	if (!config->unix_path && !config->tls_listen_text)
-		return WRONG(complaint, "%s: [listen] has neither unix nor tls, so no application could connect; set one of them",
+		return WRONG(complaint,
+		             "%s: [listen] has neither unix nor tls, so no application could "
+		             "connect; set one of them",
 		             config->file);
 	if (config->unix_path)
 		err = check_unix(config, complaint);
 	if (err == ERR_OK && config->tls_listen_text) {
 		config->listens_tls = true;
-		err = parse_host_port(config, "[listen] tls", config->tls_listen_text, CLIENT_PORT, &config->tls_listen, complaint);
+		err = parse_host_port(config, "[listen] tls", config->tls_listen_text, CLIENT_PORT,
+		                      &config->tls_listen, complaint);
 	}
 	return err == ERR_OK ? check_advertised(config, complaint) : err;
 }
@@ -172,15 +210,21 @@ static enum err check_listen(struct node_config *config, struct complaint *compl
 /* A port without a host is on loopback. */
 static enum err check_http(struct node_config *config, struct complaint *complaint)
 {
-	const char *text = config->http_listen_text ? config->http_listen_text : HTTP_LISTEN_PRESET, *port = text + (*text == ':');
+	const char *text = config->http_listen_text ? config->http_listen_text : HTTP_LISTEN_PRESET,
+		   *port = text + (*text == ':');
 	char on_loopback[32];
 	config->listens_http = strcasecmp(text, "off") != 0 && strcasecmp(text, "no") != 0;
 	if (!config->listens_http)
 		return ERR_OK;
 	snprintf(on_loopback, sizeof on_loopback, "127.0.0.1:%.16s", port);
-	if (address_parse_given(&config->http_listen, port[strspn(port, "0123456789")] ? text : on_loopback, HTTP_PORT, NULL) == ERR_OK && !config->http_listen.is_unix)
+	if (address_parse_given(&config->http_listen,
+	                        port[strspn(port, "0123456789")] ? text : on_loopback, HTTP_PORT,
+	                        NULL) == ERR_OK &&
+	    !config->http_listen.is_unix)
 		return ERR_OK;
-	return WRONG(complaint, "%s: \"%.100s\" is not an address; write host:port like " HTTP_LISTEN_PRESET ", a port alone, or off",
+	return WRONG(complaint,
+	             "%s: \"%.100s\" is not an address; write host:port like " HTTP_LISTEN_PRESET
+	             ", a port alone, or off",
 	             node_config_locate(config, "[http] listen").text, text);
 }
 
@@ -194,12 +238,15 @@ static CK_MECHANISM_TYPE parse_mechanism(const char *text)
 }
 
 /* The standard's mechanisms have parameters of their own. */
-static enum err check_mechanism(struct node_config *config, const char *name, struct complaint *complaint)
+static enum err check_mechanism(struct node_config *config, const char *name,
+                                struct complaint *complaint)
 {
 	struct survey_settings *wishes = &config->wishes;
 	CK_MECHANISM_TYPE type = parse_mechanism(name);
 	if (type < CKM_VENDOR_DEFINED)
-		return WRONG(complaint, "%s: [mechanism %s]: is not a vendor-defined mechanism; write its number, from 0x80000000, for example 0x80000001",
+		return WRONG(complaint,
+		             "%s: [mechanism %s]: is not a vendor-defined mechanism; write its "
+		             "number, from 0x80000000, for example 0x80000001",
 		             config->file, name);
 	wishes->bytes[wishes->bytes_count++] = type;
 	return ERR_OK;
@@ -210,7 +257,9 @@ static enum err check_wrap_mechanism(struct node_config *config, struct complain
 	config->wrap_mechanism = parse_mechanism(config->wrap_mechanism_text);
 	if (config->wrap_mechanism)
 		return ERR_OK;
-	return WRONG(complaint, "%s: \"%s\" is not a mechanism number; write for example 0x80000001", node_config_locate(config, "[token] wrap_mechanism").text,
+	return WRONG(complaint,
+	             "%s: \"%s\" is not a mechanism number; write for example 0x80000001",
+	             node_config_locate(config, "[token] wrap_mechanism").text,
 	             config->wrap_mechanism_text);
 }
 
@@ -221,8 +270,11 @@ static enum err check_node_generated(struct node_config *config, struct complain
 	for (char *word; err == ERR_OK && (word = strsep(&rest, ", \t"));) {
 		unsigned kind = held_named(word);
 		if (*word && (!kind || strcasecmp(word, held_name(kind)) != 0))
-			err = WRONG(complaint, "%s: \"%s\" is not a supported key type; write some of ed25519, ed448, x25519, x448, ml-dsa, ml-kem, slh-dsa",
-			            node_config_locate(config, "[token] node_generated").text, word);
+			err = WRONG(complaint,
+			            "%s: \"%s\" is not a supported key type; write some of "
+			            "ed25519, ed448, x25519, x448, ml-dsa, ml-kem, slh-dsa",
+			            node_config_locate(config, "[token] node_generated").text,
+			            word);
 		config->wishes.node_generated |= kind;
 	}
 	free(copy);
@@ -231,7 +283,8 @@ static enum err check_node_generated(struct node_config *config, struct complain
 
 static enum err check_token(struct node_config *config, struct complaint *complaint)
 {
-	enum err err = config->node_generated_text ? check_node_generated(config, complaint) : ERR_OK;
+	enum err err = config->node_generated_text ? check_node_generated(config, complaint)
+	                                           : ERR_OK;
 	if (err == ERR_OK && config->wrap_mechanism_text)
 		err = check_wrap_mechanism(config, complaint);
 	for (size_t i = 0; err == ERR_OK && i < config->mechanism_count; i++)
@@ -242,18 +295,26 @@ static enum err check_token(struct node_config *config, struct complaint *compla
 static enum err check_witness(const struct node_config *config, struct complaint *complaint)
 {
 	if (config->module || config->uri || config->pin_file)
-		return WRONG(complaint, "%s: a witness has no token; remove this line or the section [token]", node_config_locate(config, "[node] witness").text);
+		return WRONG(complaint,
+		             "%s: a witness has no token; remove this line or the section [token]",
+		             node_config_locate(config, "[node] witness").text);
 	if (config->id || config->founder_count)
-		return WRONG(complaint, "%s: a witness cannot be a founder; remove [node] id and each [founder], and run cratond join",
+		return WRONG(complaint,
+		             "%s: a witness cannot be a founder; remove [node] id and each "
+		             "[founder], and run cratond join",
 		             node_config_locate(config, "[node] witness").text);
 	return ERR_OK;
 }
 
 static enum err check_spare(struct node_config *config, struct complaint *complaint)
 {
-	int files = (config->authority_file != NULL) + (config->certificate_file != NULL) + (config->key_file != NULL);
+	int files = (config->authority_file != NULL) + (config->certificate_file != NULL) +
+	            (config->key_file != NULL);
 	if (files % 3)
-		return WRONG(complaint, "%s: [tls] has only some of authority, certificate and key; write all of them, or leave [tls] out", config->file);
+		return WRONG(complaint,
+		             "%s: [tls] has only some of authority, certificate and key; write all "
+		             "of them, or leave [tls] out",
+		             config->file);
 	return check_token(config, complaint);
 }
 

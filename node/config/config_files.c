@@ -1,4 +1,5 @@
-/* Opens what the settings name, so that a mistake in them is found before a start, and told with its line. */
+/* Opens what the settings name, so that a mistake in them is found before a start, and told with
+ * its line. */
 #include "backend/token/token.h"
 #include "backend/worker/worker.h"
 #include "base/array.h"
@@ -40,12 +41,16 @@ static const char *find_hint(const char *setting)
 	return "a path";
 }
 
-static enum err wrong_path(const struct node_config *config, const char *setting, const char *path, const char *why, struct complaint *complaint)
+static enum err wrong_path(const struct node_config *config, const char *setting, const char *path,
+                           const char *why, struct complaint *complaint)
 {
-	return complain(complaint, ERR_CONFIG, "%s: %s: %s; write %s", node_config_locate(config, "%s", setting).text, path, why, find_hint(setting));
+	return complain(complaint, ERR_CONFIG, "%s: %s: %s; write %s",
+	                node_config_locate(config, "%s", setting).text, path, why,
+	                find_hint(setting));
 }
 
-static enum err try_file(const struct node_config *config, const char *setting, const char *path, struct complaint *complaint)
+static enum err try_file(const struct node_config *config, const char *setting, const char *path,
+                         struct complaint *complaint)
 {
 	struct stat st;
 	if (!path)
@@ -55,15 +60,22 @@ static enum err try_file(const struct node_config *config, const char *setting, 
 		return wrong_path(config, setting, path, strerror(errno), complaint);
 	bool is_file = fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
 	close(fd);
-	return is_file ? ERR_OK : wrong_path(config, setting, path, "not a regular file", complaint);
+	return is_file ? ERR_OK
+	               : wrong_path(config, setting, path, "not a regular file", complaint);
 }
 
 static enum err try_files(const struct node_config *config, struct complaint *complaint)
 {
-	const struct { const char *setting, *path; } files[] = {
-		{ "[raft] secret_file", config->secret_file }, { "[tls] authority", config->authority_file },
-		{ "[tls] certificate", config->certificate_file }, { "[tls] key", config->key_file },
-		{ "[token] module", config->module && strchr(config->module, '/') ? config->module : NULL }, { "[token] pin_file", config->pin_file },
+	const struct {
+		const char *setting, *path;
+	} files[] = {
+		{ "[raft] secret_file", config->secret_file },
+		{ "[tls] authority", config->authority_file },
+		{ "[tls] certificate", config->certificate_file },
+		{ "[tls] key", config->key_file },
+		{ "[token] module",
+		  config->module && strchr(config->module, '/') ? config->module : NULL },
+		{ "[token] pin_file", config->pin_file },
 	};
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < COUNT(files); i++)
@@ -73,73 +85,102 @@ static enum err try_files(const struct node_config *config, struct complaint *co
 
 /* ---- secrets and certificate */
 
-static enum err say_where(const struct node_config *config, const char *setting, enum err err, const struct complaint *why, struct complaint *complaint)
+static enum err say_where(const struct node_config *config, const char *setting, enum err err,
+                          const struct complaint *why, struct complaint *complaint)
 {
-	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: %s",
-	                                         node_config_locate(config, "%s", setting).text, *why->text ? why->text : err_name(err));
+	return err == ERR_OK ? ERR_OK
+	                     : complain(complaint, err, "%s: %s",
+	                                node_config_locate(config, "%s", setting).text,
+	                                *why->text ? why->text : err_name(err));
 }
 
 /* `file` NULL: the variable or the credential. A secret that the command holds was read before. */
-static enum err try_cluster_secret(const struct node_config *config, const char *file, struct complaint *complaint)
+static enum err try_cluster_secret(const struct node_config *config, const char *file,
+                                   struct complaint *complaint)
 {
 	struct complaint why = { "" };
 	struct secret *secret = NULL;
-	enum err err = config->cluster_secret ? ERR_OK : node_read_cluster_secret(file, &secret, &why);
+	enum err err = config->cluster_secret ? ERR_OK
+	                                      : node_read_cluster_secret(file, &secret, &why);
 	secret_destroy(secret);
 	return say_where(config, "[raft] secret_file", err, &why, complaint);
 }
 
-static enum err try_token_pin(const struct node_config *config, const char *file, struct complaint *complaint)
+static enum err try_token_pin(const struct node_config *config, const char *file,
+                              struct complaint *complaint)
 {
 	struct complaint why = { "" };
 	struct secret *read = NULL;
 	enum err err = config->token_pin ? ERR_OK : node_read_token_pin(file, &read, &why);
 	const struct secret *pin = read ? read : config->token_pin;
-	if (err == ERR_OK && pin && (pin->data[pin->size - 1] == '\r' || pin->data[pin->size - 1] == '\n'))
-		err = complain(&why, ERR_CONFIG, "ends with %s, which would be part of the PIN; write it with printf %%s",
-		               memchr(pin->data, '\r', pin->size) ? "a carriage return (CRLF line end)" : "a blank line (more than one line end)");
+	if (err == ERR_OK && pin &&
+	    (pin->data[pin->size - 1] == '\r' || pin->data[pin->size - 1] == '\n'))
+		err = complain(
+			&why, ERR_CONFIG,
+			"ends with %s, which would be part of the PIN; write it with printf %%s",
+			memchr(pin->data, '\r', pin->size)
+				? "a carriage return (CRLF line end)"
+				: "a blank line (more than one line end)");
 	secret_destroy(read);
 	return say_where(config, "[token] pin_file", err, &why, complaint);
 }
 
 static enum err try_named_secrets(const struct node_config *config, struct complaint *complaint)
 {
-	enum err err = config->secret_file ? try_cluster_secret(config, config->secret_file, complaint) : ERR_OK;
-	return err == ERR_OK && config->pin_file ? try_token_pin(config, config->pin_file, complaint) : err;
+	enum err err = config->secret_file
+	                       ? try_cluster_secret(config, config->secret_file, complaint)
+	                       : ERR_OK;
+	return err == ERR_OK && config->pin_file
+	               ? try_token_pin(config, config->pin_file, complaint)
+	               : err;
 }
 
-/* A secret that the settings leave to the environment may be set only in the service's. The packaged unit takes it from `file`. */
-static bool may_come_from_service(const struct node_config *config, const char *variable, const char *file)
+/* A secret that the settings leave to the environment may be set only in the service's. The
+ * packaged unit takes it from `file`. */
+static bool may_come_from_service(const struct node_config *config, const char *variable,
+                                  const char *file)
 {
 	char path[PATH_MAX];
-	if (getenv(variable) || getenv("CREDENTIALS_DIRECTORY") || config_find_credential(config, file, path))
+	if (getenv(variable) || getenv("CREDENTIALS_DIRECTORY") ||
+	    config_find_credential(config, file, path))
 		return false;
-	return !config_find_credential(config, ".", path) || state_folder_is_claimed(config->state_folder);
+	return !config_find_credential(config, ".", path) ||
+	       state_folder_is_claimed(config->state_folder);
 }
 
-static enum err try_cluster_credential(const struct node_config *config, struct complaint *complaint)
+static enum err try_cluster_credential(const struct node_config *config,
+                                       struct complaint *complaint)
 {
 	char path[PATH_MAX];
 	enum err err = config->secret_file ? ERR_OK : try_cluster_secret(config, NULL, complaint);
-	return err != ERR_OK && config_find_credential(config, "cluster.secret", path) ? try_cluster_secret(config, path, complaint) : err;
+	return err != ERR_OK && config_find_credential(config, "cluster.secret", path)
+	               ? try_cluster_secret(config, path, complaint)
+	               : err;
 }
 
 static enum err try_pin_credential(const struct node_config *config, struct complaint *complaint)
 {
 	char path[PATH_MAX];
-	enum err err = config->pin_file || config->is_witness ? ERR_OK : try_token_pin(config, NULL, complaint);
-	return err != ERR_OK && config_find_credential(config, "token.pin", path) ? try_token_pin(config, path, complaint) : err;
+	enum err err = config->pin_file || config->is_witness
+	                       ? ERR_OK
+	                       : try_token_pin(config, NULL, complaint);
+	return err != ERR_OK && config_find_credential(config, "token.pin", path)
+	               ? try_token_pin(config, path, complaint)
+	               : err;
 }
 
 static enum err review_credentials(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = try_cluster_credential(config, complaint);
-	if (err != ERR_OK && !may_come_from_service(config, "CRATON_CLUSTER_SECRET", "cluster.secret"))
+	if (err != ERR_OK &&
+	    !may_come_from_service(config, "CRATON_CLUSTER_SECRET", "cluster.secret"))
 		return err;
 	if (err != ERR_OK)
 		config_warn(complaint);
 	err = try_pin_credential(config, complaint);
-	return err != ERR_OK && may_come_from_service(config, "CRATON_TOKEN_PIN", "token.pin") ? config_warn(complaint) : err;
+	return err != ERR_OK && may_come_from_service(config, "CRATON_TOKEN_PIN", "token.pin")
+	               ? config_warn(complaint)
+	               : err;
 }
 
 static enum err try_tls(const struct node_config *config, struct complaint *complaint)
@@ -174,23 +215,32 @@ static void load_module(void *context)
 static void receive_complaint(void *context, struct cursor message)
 {
 	struct module_check *check = context;
-	snprintf(check->why.text, sizeof check->why.text, "%.*s", (int)message.size, (const char *)message.data);
+	snprintf(check->why.text, sizeof check->why.text, "%.*s", (int)message.size,
+	         (const char *)message.data);
 }
 
 /* The module may crash or block the worker. ERR_CONFIG. */
 static enum err try_module(const char *module, struct complaint *complaint)
 {
 	struct module_check check = { module, { "" } };
-	const struct worker_job job = { .run = load_module, .limits_ms[TOKEN_WORK_LONG] = LOAD_MS, .receive = receive_complaint, .context = &check };
+	const struct worker_job job = { .run = load_module,
+		                        .limits_ms[TOKEN_WORK_LONG] = LOAD_MS,
+		                        .receive = receive_complaint,
+		                        .context = &check };
 	struct worker_end end;
 	enum err err = worker_run(&job, &end, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (end.outcome == WORKER_HUNG)
-		return complain(complaint, ERR_CONFIG, "%s did not finish loading within %d s", module, LOAD_MS / 1000);
+		return complain(complaint, ERR_CONFIG, "%s did not finish loading within %d s",
+		                module, LOAD_MS / 1000);
 	if (*check.why.text)
 		return complain(complaint, ERR_CONFIG, "%s", check.why.text);
-	return end.outcome == WORKER_DONE ? ERR_OK : complain(complaint, ERR_CONFIG, "%s crashed or exited while it was loaded (%s)", module, end.text);
+	return end.outcome == WORKER_DONE
+	               ? ERR_OK
+	               : complain(complaint, ERR_CONFIG,
+	                          "%s crashed or exited while it was loaded (%s)", module,
+	                          end.text);
 }
 
 static enum err try_token(const struct node_config *config, struct complaint *complaint)
@@ -216,12 +266,15 @@ static enum err review_variables(const struct node_config *config, struct compla
 	for (size_t i = 0; i < config->variable_count; i++) {
 		const struct node_variable *variable = &config->variables[i];
 		bool is_path = strchr(variable->value, '/') && !strchr(variable->value, ':');
-		if (!is_path || !names_settings(variable->name) || access(variable->value, F_OK) == 0)
+		if (!is_path || !names_settings(variable->name) ||
+		    access(variable->value, F_OK) == 0)
 			continue;
-		complain(complaint, ERR_CONFIG, "%s: %s: %s; write the path of a file that is there",
+		complain(complaint, ERR_CONFIG,
+		         "%s: %s: %s; write the path of a file that is there",
 		         node_config_locate(config, "[environment %s] value", variable->name).text,
 		         variable->value, strerror(errno));
-		if (strcmp(variable->name, "SOFTHSM2_CONF") == 0) /* of other variables it is only a guess that the file must exist */
+		/* of other variables it is only a guess that the file must exist */
+		if (strcmp(variable->name, "SOFTHSM2_CONF") == 0)
 			return ERR_CONFIG;
 		config_warn(complaint);
 	}
@@ -249,14 +302,16 @@ static enum err try_state_folder(const struct node_config *config, struct compla
 	static const char setting[] = "[node] state";
 	struct complaint why = { "" };
 	char folder[PATH_MAX];
-	enum err err = state_folder_check(config->state_folder, (uint64_t)config->id, config->name, &why);
+	enum err err = state_folder_check(config->state_folder, (uint64_t)config->id, config->name,
+	                                  &why);
 	if (err != ERR_NOT_FOUND)
 		return say_where(config, setting, err, &why, complaint);
 	find_folder(config->state_folder, folder);
 	if (access(folder, W_OK | X_OK) == 0)
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "%s: %s can't be made in %s: %s", node_config_locate(config, "%s", setting).text, config->state_folder, folder,
-	                strerror(errno));
+	return complain(complaint, ERR_IO, "%s: %s can't be made in %s: %s",
+	                node_config_locate(config, "%s", setting).text, config->state_folder,
+	                folder, strerror(errno));
 }
 
 static enum err try_socket_folder(const struct node_config *config, struct complaint *complaint)
@@ -266,11 +321,13 @@ static enum err try_socket_folder(const struct node_config *config, struct compl
 		return ERR_OK;
 	struct path folder = path_parent(config->unix_path);
 	if (lstat(config->unix_path, &st) == 0 && !S_ISSOCK(st.st_mode))
-		return wrong_path(config, "[listen] unix", config->unix_path, "a file that is not a socket is in the way", complaint);
+		return wrong_path(config, "[listen] unix", config->unix_path,
+		                  "a file that is not a socket is in the way", complaint);
 	if (access(folder.text, W_OK | X_OK) == 0)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "%s: no socket can be made in %s: %s",
-	                node_config_locate(config, "[listen] unix").text, folder.text, strerror(errno));
+	                node_config_locate(config, "[listen] unix").text, folder.text,
+	                strerror(errno));
 }
 
 bool config_is_made_later(const char *path, const char *above)
@@ -280,11 +337,15 @@ bool config_is_made_later(const char *path, const char *above)
 
 static enum err review_folders(const struct node_config *config, struct complaint *complaint)
 {
-	enum err err = config_is_made_later(config->state_folder, "/var/lib/craton/") ? ERR_OK : try_state_folder(config, complaint);
+	enum err err = config_is_made_later(config->state_folder, "/var/lib/craton/")
+	                       ? ERR_OK
+	                       : try_state_folder(config, complaint);
 	if (err != ERR_OK || config_is_made_later(config->unix_path, "/run/craton/"))
 		return err;
 	struct path folder = path_parent(config->unix_path);
-	bool is_runtime = config_is_made_later(folder.text, "/run/") || config_is_made_later(folder.text, "/var/run/"); /* another unit may make it */
+	/* another unit may make it */
+	bool is_runtime = config_is_made_later(folder.text, "/run/") ||
+	                  config_is_made_later(folder.text, "/var/run/");
 	err = try_socket_folder(config, complaint);
 	return err != ERR_OK && is_runtime ? config_warn(complaint) : err;
 }
@@ -293,14 +354,17 @@ static enum err review_folders(const struct node_config *config, struct complain
 static enum err review_users(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = access_find_users(config, complaint);
-	return err != ERR_OK && state_folder_is_claimed(config->state_folder) ? config_warn(complaint) : err;
+	return err != ERR_OK && state_folder_is_claimed(config->state_folder)
+	               ? config_warn(complaint)
+	               : err;
 }
 
 /* ---- all of it */
 
 typedef enum err step(const struct node_config *config, struct complaint *complaint);
 
-static enum err take_steps(step *const *steps, const struct node_config *config, struct complaint *complaint)
+static enum err take_steps(step *const *steps, const struct node_config *config,
+                           struct complaint *complaint)
 {
 	enum err err = ERR_OK;
 	for (; err == ERR_OK && *steps; steps++)
@@ -311,15 +375,27 @@ static enum err take_steps(step *const *steps, const struct node_config *config,
 enum err node_config_try(const struct node_config *config, struct complaint *complaint)
 {
 	static step *const steps[] = {
-		try_cluster_credential, try_pin_credential, try_files, try_named_secrets, try_tls, config_try_addresses, try_token,
-		try_state_folder, try_socket_folder, access_find_users, NULL,
+		try_cluster_credential,
+		try_pin_credential,
+		try_files,
+		try_named_secrets,
+		try_tls,
+		config_try_addresses,
+		try_token,
+		try_state_folder,
+		try_socket_folder,
+		access_find_users,
+		NULL,
 	};
 	return take_steps(steps, config, complaint);
 }
 
 enum err node_config_try_host(const struct node_config *config, struct complaint *complaint)
 {
-	static step *const steps[] = { try_pin_credential, config_try_addresses, try_token, try_state_folder, try_socket_folder, access_find_users, NULL };
+	static step *const steps[] = {
+		try_pin_credential, config_try_addresses, try_token, try_state_folder,
+		try_socket_folder,  access_find_users,    NULL
+	};
 	return take_steps(steps, config, complaint);
 }
 
@@ -329,7 +405,8 @@ bool config_stat_state_owner(const struct node_config *config, struct stat *out)
 	struct stat file;
 	if (stat(config->state_folder, out) != 0)
 		return false;
-	if (out->st_uid == 0 && state_access_is_group_volume(out) && (lstat(lock.text, &file) == 0 || stat(config->key_file, &file) == 0))
+	if (out->st_uid == 0 && state_access_is_group_volume(out) &&
+	    (lstat(lock.text, &file) == 0 || stat(config->key_file, &file) == 0))
 		out->st_uid = file.st_uid;
 	return true;
 }
@@ -337,21 +414,37 @@ bool config_stat_state_owner(const struct node_config *config, struct stat *out)
 enum err config_become_owner(const struct node_config *config, struct complaint *complaint)
 {
 	struct stat st;
-	if (geteuid() != 0 || (!config_stat_state_owner(config, &st) && !service_user_find(config, &st)) || st.st_uid == 0)
+	if (geteuid() != 0 ||
+	    (!config_stat_state_owner(config, &st) && !service_user_find(config, &st)) ||
+	    st.st_uid == 0)
 		return ERR_OK;
 	struct passwd *user = getpwuid(st.st_uid);
-	bool is_done = user ? initgroups(user->pw_name, user->pw_gid) == 0 : setgroups(0, NULL) == 0;
+	bool is_done = user ? initgroups(user->pw_name, user->pw_gid) == 0
+	                    : setgroups(0, NULL) == 0;
 	bool is_by_group = !user || (S_ISDIR(st.st_mode) && state_access_is_group_volume(&st));
-	if (is_done && setgid(is_by_group ? st.st_gid : user->pw_gid) == 0 && setuid(st.st_uid) == 0)
+	if (is_done && setgid(is_by_group ? st.st_gid : user->pw_gid) == 0 &&
+	    setuid(st.st_uid) == 0)
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "cannot switch to user %u, who owns the node's files: %s", (unsigned)st.st_uid, strerror(errno));
+	return complain(complaint, ERR_IO,
+	                "cannot switch to user %u, who owns the node's files: %s",
+	                (unsigned)st.st_uid, strerror(errno));
 }
 
 enum err node_config_review(const struct node_config *config, struct complaint *complaint)
 {
 	static step *const steps[] = {
-		review_credentials, config_become_owner, try_files, try_named_secrets, try_tls, config_try_addresses, config_review_addresses, try_token,
-		review_variables, review_folders, review_users, NULL,
+		review_credentials,
+		config_become_owner,
+		try_files,
+		try_named_secrets,
+		try_tls,
+		config_try_addresses,
+		config_review_addresses,
+		try_token,
+		review_variables,
+		review_folders,
+		review_users,
+		NULL,
 	};
 	return take_steps(steps, config, complaint);
 }

@@ -21,18 +21,21 @@ void service_user_hold_secrets(struct node_config *config)
 	struct complaint unasked;
 	char path[PATH_MAX];
 	struct secret *cluster_secret = NULL, *token_pin = NULL;
-	if (node_load_cluster_secret(config, &cluster_secret, &unasked) != ERR_OK && !config->secret_file &&
-	    config_find_credential(config, "cluster.secret", path))
+	if (node_load_cluster_secret(config, &cluster_secret, &unasked) != ERR_OK &&
+	    !config->secret_file && config_find_credential(config, "cluster.secret", path))
 		node_read_cluster_secret(path, &cluster_secret, &unasked);
-	if (node_load_token_pin(config, &token_pin, &unasked) != ERR_OK && !config->pin_file && config_find_credential(config, "token.pin", path))
+	if (node_load_token_pin(config, &token_pin, &unasked) != ERR_OK && !config->pin_file &&
+	    config_find_credential(config, "token.pin", path))
 		node_read_token_pin(path, &token_pin, &unasked);
 	config->cluster_secret = cluster_secret;
 	config->token_pin = token_pin;
 }
 
-static enum err make_folder(const char *path, mode_t mode, const struct stat *owner, struct complaint *complaint)
+static enum err make_folder(const char *path, mode_t mode, const struct stat *owner,
+                            struct complaint *complaint)
 {
-	if (file_make_folder(path_parent(path).text, 0755) == ERR_OK && mkdir(path, mode) == 0 && chown(path, owner->st_uid, owner->st_gid) == 0)
+	if (file_make_folder(path_parent(path).text, 0755) == ERR_OK && mkdir(path, mode) == 0 &&
+	    chown(path, owner->st_uid, owner->st_gid) == 0)
 		return ERR_OK;
 	return complain(complaint, ERR_IO, "%s: cannot be made: %s", path, strerror(errno));
 }
@@ -41,13 +44,16 @@ static enum err make_folder(const char *path, mode_t mode, const struct stat *ow
 static enum err take_volume(const char *path, const struct stat *owner, struct complaint *complaint)
 {
 	struct stat st;
-	if (owner->st_uid == 0 || stat(path, &st) != 0 || st.st_uid != 0 || state_access_is_group_volume(&st) || !state_access_is_new_volume(path) ||
+	if (owner->st_uid == 0 || stat(path, &st) != 0 || st.st_uid != 0 ||
+	    state_access_is_group_volume(&st) || !state_access_is_new_volume(path) ||
 	    chown(path, owner->st_uid, owner->st_gid) == 0)
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "%s: cannot be given to the node's user: %s", path, strerror(errno));
+	return complain(complaint, ERR_IO, "%s: cannot be given to the node's user: %s", path,
+	                strerror(errno));
 }
 
-static enum err make_folders(const struct node_config *config, const struct stat *owner, struct complaint *complaint)
+static enum err make_folders(const struct node_config *config, const struct stat *owner,
+                             struct complaint *complaint)
 {
 	struct path folder = path_parent(config->unix_path);
 	enum err err = ERR_OK;
@@ -55,7 +61,9 @@ static enum err make_folders(const struct node_config *config, const struct stat
 		err = make_folder(config->state_folder, STATE_MODE, owner, complaint);
 	else
 		err = take_volume(config->state_folder, owner, complaint);
-	return err == ERR_OK && config_is_made_later(folder.text, "/run/craton/") ? make_folder(folder.text, SOCKET_MODE, owner, complaint) : err;
+	return err == ERR_OK && config_is_made_later(folder.text, "/run/craton/")
+	               ? make_folder(folder.text, SOCKET_MODE, owner, complaint)
+	               : err;
 }
 
 static bool has_variable(const struct node_config *config, const char *name)
@@ -66,15 +74,19 @@ static bool has_variable(const struct node_config *config, const char *name)
 	return false;
 }
 
-/* A token's module may look for its settings in the home folder. It must find the same ones as in the service. */
+/* A token's module may look for its settings in the home folder. It must find the same ones as in
+ * the service. */
 static enum err set_user_variables(const struct node_config *config)
 {
 	const struct passwd *user = getpwuid(geteuid());
 	if (!user)
 		return ERR_OK;
-	const char *variables[][2] = { { "HOME", user->pw_dir }, { "USER", user->pw_name }, { "LOGNAME", user->pw_name } };
+	const char *variables[][2] = { { "HOME", user->pw_dir },
+		                       { "USER", user->pw_name },
+		                       { "LOGNAME", user->pw_name } };
 	for (size_t i = 0; i < COUNT(variables); i++)
-		if (!has_variable(config, variables[i][0]) && setenv(variables[i][0], variables[i][1], 1) != 0)
+		if (!has_variable(config, variables[i][0]) &&
+		    setenv(variables[i][0], variables[i][1], 1) != 0)
 			return ERR_NO_MEMORY;
 	return ERR_OK;
 }
@@ -86,7 +98,8 @@ bool service_user_find(const struct node_config *config, struct stat *owner)
 		return false;
 	if (owner->st_uid != 0 || !(owner->st_mode & S_IRGRP))
 		return true;
-	if (config_stat_state_owner(config, &state) && (state.st_uid != 0 || !state_access_is_new_volume(config->state_folder))) {
+	if (config_stat_state_owner(config, &state) &&
+	    (state.st_uid != 0 || !state_access_is_new_volume(config->state_folder))) {
 		*owner = state;
 		return true;
 	}
@@ -97,7 +110,8 @@ bool service_user_find(const struct node_config *config, struct stat *owner)
 	return true;
 }
 
-enum err service_user_become(struct node_config *config, struct so_pin_source *so_pin, struct complaint *complaint)
+enum err service_user_become(struct node_config *config, struct so_pin_source *so_pin,
+                             struct complaint *complaint)
 {
 	struct stat owner;
 	if (geteuid() != 0)
@@ -105,7 +119,8 @@ enum err service_user_become(struct node_config *config, struct so_pin_source *s
 	service_user_hold_secrets(config);
 	if (!service_user_find(config, &owner))
 		return ERR_OK;
-	mode_t mask = umask(0022); /* with a stricter one the service's user could not pass the parent folders */
+	/* with a stricter one the service's user could not pass the parent folders */
+	mode_t mask = umask(0022);
 	enum err err = make_folders(config, &owner, complaint);
 	umask(mask);
 	if (err != ERR_OK || owner.st_uid == 0)
@@ -115,7 +130,8 @@ enum err service_user_become(struct node_config *config, struct so_pin_source *s
 	return err == ERR_OK ? set_user_variables(config) : err;
 }
 
-enum err service_user_assume(const struct node_config *config, uid_t caller, struct complaint *complaint)
+enum err service_user_assume(const struct node_config *config, uid_t caller,
+                             struct complaint *complaint)
 {
 	enum err err = config_become_owner(config, complaint);
 	return err == ERR_OK && geteuid() != caller ? set_user_variables(config) : err;

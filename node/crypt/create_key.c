@@ -14,13 +14,15 @@ static CK_RV check_generated(struct context *context, CK_RV rv)
 	if (token_is_generation_abandoned(context->node->token))
 		return CKR_FUNCTION_CANCELED;
 	if (rv == CKR_SESSION_COUNT)
-		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "the token has no session left for a generation");
+		return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+		                    "the token has no session left for a generation");
 	return context_check_rv(context, rv);
 }
 
 static CK_RV fold_generated(const Craton__Object *object, CK_RV rv)
 {
-	return input_fold_code(&(struct key_call){ .use = CKF_GENERATE, .other = object_list(object) }, rv);
+	return input_fold_code(
+		&(struct key_call){ .use = CKF_GENERATE, .other = object_list(object) }, rv);
 }
 
 /* ---- C_GenerateKey */
@@ -29,7 +31,9 @@ static CK_RV generate(struct context *context, CK_MECHANISM *mechanism, Craton__
 {
 	struct domain *domain = context->node->domain;
 	if (rules_makes_parameters(mechanism->mechanism))
-		return check_generated(context, fold_generated(object, generate_parameters(domain, mechanism, object)));
+		return check_generated(
+			context,
+			fold_generated(object, generate_parameters(domain, mechanism, object)));
 	CK_RV rv = generate_key(domain, mechanism, object);
 	if (rv == CKR_OK && proofs_are_tokens_unlike(context->node))
 		rv = parity_set(domain, object);
@@ -48,11 +52,13 @@ static CK_RV make_key(struct creation *creation)
 	if (rv == CKR_OK)
 		rv = mechanism_take(context, wire, NULL, &mechanism);
 	if (rv == CKR_OK)
-		rv = rules_generate(&context->asker, mechanism->mechanism, wanted, &id, &attributes);
+		rv = rules_generate(&context->asker, mechanism->mechanism, wanted, &id,
+		                    &attributes);
 	if (rv == CKR_OK)
 		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK)
-		rv = mechanism_rv_of_size(context, wire->type, wanted, CKA_PRIME_BITS, generate(context, mechanism, creation->objects[0]));
+		rv = mechanism_rv_of_size(context, wire->type, wanted, CKA_PRIME_BITS,
+		                          generate(context, mechanism, creation->objects[0]));
 	free(mechanism);
 	return rv;
 }
@@ -74,16 +80,18 @@ static CK_RV make_halves(struct creation *creation, CK_MECHANISM_TYPE mechanism)
 	struct attribute_list attributes[2] = { { NULL, 0 }, { NULL, 0 } };
 	struct id ids[2];
 	for (uint8_t i = 0; i < 2; i++)
-		ids[i] = creation_id(creation, i, attribute_list_bool(&wanted[i], CKA_TOKEN, false));
-	CK_RV rv = rules_generate_pair(&creation->context->asker, mechanism, &wanted[0], &ids[0], &wanted[1], &ids[1],
-	                               &attributes[0], &attributes[1]);
+		ids[i] = creation_id(creation, i,
+		                     attribute_list_bool(&wanted[i], CKA_TOKEN, false));
+	CK_RV rv = rules_generate_pair(&creation->context->asker, mechanism, &wanted[0], &ids[0],
+	                               &wanted[1], &ids[1], &attributes[0], &attributes[1]);
 	for (size_t i = 0; rv == CKR_OK && i < 2; i++)
 		rv = creation_add(creation, &ids[i], &attributes[i]);
 	attribute_list_finish(&attributes[1]); /* empty unless the first half failed */
 	return rv;
 }
 
-/* A curve that a healthy token does not know, whatever code it returns for it (SoftHSM: CKR_GENERAL_ERROR). */
+/* A curve that a healthy token does not know, whatever code it returns for it (SoftHSM:
+ * CKR_GENERAL_ERROR). */
 static CK_RV rv_of_curve(const struct attribute_list *public_wanted, CK_RV rv)
 {
 	bool names_curve = attribute_list_get(public_wanted, CKA_EC_PARAMS) != NULL;
@@ -99,9 +107,11 @@ static CK_RV generate_halves(struct creation *creation, const CK_MECHANISM *mech
 		rv = mechanism_check_pair(wanted, &creation->templates[1]);
 	if (rv != CKR_OK)
 		return rv;
-	rv = generate_key_pair(context->node->domain, mechanism, creation->objects[0], creation->objects[1]);
+	rv = generate_key_pair(context->node->domain, mechanism, creation->objects[0],
+	                       creation->objects[1]);
 	rv = check_generated(context, fold_generated(creation->objects[0], rv));
-	return mechanism_rv_of_size(context, mechanism->mechanism, wanted, CKA_MODULUS_BITS, rv_of_curve(wanted, rv));
+	return mechanism_rv_of_size(context, mechanism->mechanism, wanted, CKA_MODULUS_BITS,
+	                            rv_of_curve(wanted, rv));
 }
 
 static CK_RV make_pair(struct creation *creation)
@@ -139,21 +149,26 @@ struct base_keys {
 	size_t count;
 };
 
-/* Each key is held while the next is loaded: the cache has room for keys in use, and loading never waits for a thread that holds a key. */
+/* Each key is held while the next is loaded: the cache has room for keys in use, and loading never
+ * waits for a thread that holds a key. */
 static CK_RV borrow_bases(struct context *context, struct base_keys *keys)
 {
 	const Craton__DeriveKey *body = context->request->derive_key;
 	if (body->mechanism->n_keys > MECHANISM_KEYS_MAX)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the mechanism's parameter names more than %d keys", MECHANISM_KEYS_MAX);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "the mechanism's parameter names more than %d keys",
+		                    MECHANISM_KEYS_MAX);
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i <= body->mechanism->n_keys; i++) {
-		rv = key_borrow(context, i ? body->mechanism->keys[i - 1] : body->base_key, &keys->list[i]);
+		rv = key_borrow(context, i ? body->mechanism->keys[i - 1] : body->base_key,
+		                &keys->list[i]);
 		keys->count += rv == CKR_OK;
 	}
 	return rv;
 }
 
-static CK_RV native_mechanism(struct context *context, const struct base_keys *keys, CK_MECHANISM **out)
+static CK_RV native_mechanism(struct context *context, const struct base_keys *keys,
+                              CK_MECHANISM **out)
 {
 	CK_OBJECT_HANDLE handles[MECHANISM_KEYS_MAX] = { 0 };
 	for (size_t i = 1; i < keys->count; i++) {
@@ -161,17 +176,20 @@ static CK_RV native_mechanism(struct context *context, const struct base_keys *k
 			return context_check_rv(context, CKR_SESSION_CLOSED);
 		handles[i - 1] = keys->list[i]->handle;
 	}
-	return mechanism_take(context, context->request->derive_key->mechanism, keys->count > 1 ? handles : NULL, out);
+	return mechanism_take(context, context->request->derive_key->mechanism,
+	                      keys->count > 1 ? handles : NULL, out);
 }
 
 /* key_call_admit sees only the base key. */
 static CK_RV check_rights(const struct context *context, const struct loaded_key *key)
 {
-	struct key_call call = key_call_make(context, CKF_DERIVE, context->request->derive_key->mechanism, key, NULL);
+	struct key_call call = key_call_make(context, CKF_DERIVE,
+	                                     context->request->derive_key->mechanism, key, NULL);
 	return rights_check_call(context->client->rights, &call);
 }
 
-static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys, const struct id *id, struct attribute_list *out)
+static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys,
+                         const struct id *id, struct attribute_list *out)
 {
 	const struct asker *asker = &creation->context->asker;
 	CK_MECHANISM_TYPE mechanism = creation->context->request->derive_key->mechanism->type;
@@ -185,7 +203,9 @@ static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys
 		if (rv == CKR_OK)
 			rv = check_rights(creation->context, keys->list[i]);
 	}
-	return rv == CKR_OK ? rules_derive(asker, mechanism, views, keys->count, &creation->templates[0], id, out) : rv;
+	return rv == CKR_OK ? rules_derive(asker, mechanism, views, keys->count,
+	                                   &creation->templates[0], id, out)
+	                    : rv;
 }
 
 static void obey_bases(struct creation *creation, const struct base_keys *keys)
@@ -197,9 +217,12 @@ static void obey_bases(struct creation *creation, const struct base_keys *keys)
 }
 
 /* derive_key takes the template's length out of the object, so that is checked first. */
-static CK_RV derive_into(struct context *context, const struct base_keys *keys, CK_MECHANISM *mechanism, Craton__Object *object)
+static CK_RV derive_into(struct context *context, const struct base_keys *keys,
+                         CK_MECHANISM *mechanism, Craton__Object *object)
 {
-	struct key_call call = key_call_make(context, CKF_DERIVE, context->request->derive_key->mechanism, keys->list[0], object);
+	struct key_call call = key_call_make(context, CKF_DERIVE,
+	                                     context->request->derive_key->mechanism, keys->list[0],
+	                                     object);
 	CK_RV rv = key_call_admit(context, &call), wrong = input_check(&call);
 	bool lacks_length = input_lacks_length(&call);
 	if (rv == CKR_OK)
@@ -210,8 +233,12 @@ static CK_RV derive_into(struct context *context, const struct base_keys *keys, 
 	if (rv != CKR_OK && wrong != CKR_OK)
 		return wrong;
 	call.other = object_list(object);
-	rv = key_call_judge(context, &call, &(struct call_keys){ keys->list, keys->count, mechanism }, rv);
-	return lacks_length && (rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT) ? CKR_TEMPLATE_INCOMPLETE : rv;
+	rv = key_call_judge(context, &call,
+	                    &(struct call_keys){ keys->list, keys->count, mechanism }, rv);
+	return lacks_length && (rv == CKR_ATTRIBUTE_VALUE_INVALID ||
+	                        rv == CKR_TEMPLATE_INCONSISTENT)
+	               ? CKR_TEMPLATE_INCOMPLETE
+	               : rv;
 }
 
 static CK_RV derive(struct creation *creation, const struct base_keys *keys)

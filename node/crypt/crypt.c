@@ -11,7 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RESULT_MARGIN 4096 /* bytes a result may be longer than its input: padding, tags, signatures of keys without a parameter set */
+/* bytes a result may be longer than its input: padding, tags, signatures of keys without a
+ * parameter set */
+#define RESULT_MARGIN 4096
 #define MODULUS_SIZE_MAX 2048 /* bytes, of RSA-16384 */
 
 static bool is_key(const Craton__Object *object)
@@ -27,17 +29,22 @@ static bool is_key(const Craton__Object *object)
 	}
 }
 
-static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *object, bool is_checked, struct loaded_key **out)
+static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *object, bool is_checked,
+                  struct loaded_key **out)
 {
-	CK_RV rv = is_key(object) ? context_claim_memory(context, craton__object__get_packed_size(object)) : CKR_KEY_HANDLE_INVALID;
+	CK_RV rv = is_key(object)
+	                   ? context_claim_memory(context, craton__object__get_packed_size(object))
+	                   : CKR_KEY_HANDLE_INVALID;
 	if (rv != CKR_OK) {
 		object_destroy(object);
 		return rv;
 	}
 	bool is_left_to_others = object->sealed || proofs_open_elsewhere(context->node, object);
 	struct key_cache *key_cache = context->node->key_cache;
-	rv = is_checked ? key_cache_load_checked(key_cache, epoch, object, out) : key_cache_load(key_cache, epoch, object, out);
-	return is_left_to_others ? context_check_opened(context, rv) : context_check_rv(context, rv);
+	rv = is_checked ? key_cache_load_checked(key_cache, epoch, object, out)
+	                : key_cache_load(key_cache, epoch, object, out);
+	return is_left_to_others ? context_check_opened(context, rv)
+	                         : context_check_rv(context, rv);
 }
 
 /* A mechanism that this node's token lacks may be another's. */
@@ -55,22 +62,26 @@ static CK_RV load_stored(struct context *context, const struct id *id, struct lo
 	struct node *node = context->node;
 	Craton__Object *object;
 	uint64_t version, epoch = key_cache_epoch(node->key_cache);
-	enum err err = directory_object(node->directory, context->request->slot, id, &object, &version);
+	enum err err = directory_object(node->directory, context->request->slot, id, &object,
+	                                &version);
 	if (err == ERR_NOT_FOUND)
-		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT, "this node does not know the object");
+		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT,
+		                    "this node does not know the object");
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading a key");
 	return load(context, epoch, object, false, out);
 }
 
-static CK_RV load_carried(struct context *context, const Craton__ObjectRef *ref, struct loaded_key **out)
+static CK_RV load_carried(struct context *context, const Craton__ObjectRef *ref,
+                          struct loaded_key **out)
 {
 	struct found_object found;
 	uint64_t epoch = key_cache_epoch(context->node->key_cache);
 	CK_RV rv = object_find(context, ref, &found);
 	if (rv != CKR_OK)
 		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
-	if (found.object->sealed->kind == SEALED_NO_KEY) { /* its MAC is not a key's seal, and has been checked */
+	/* its MAC is not a key's seal, and has been checked */
+	if (found.object->sealed->kind == SEALED_NO_KEY) {
 		craton__sealed__free_unpacked(found.object->sealed, NULL);
 		found.object->sealed = NULL;
 	}
@@ -82,15 +93,18 @@ CK_RV key_borrow(struct context *context, const Craton__ObjectRef *ref, struct l
 	struct key_cache *key_cache = context->node->key_cache;
 	struct id id;
 	if (!ref || !id_from_bytes(&id, ref->id.data, ref->id.len))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "a key id must have %d bytes", ID_SIZE);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "a key id must have %d bytes", ID_SIZE);
 	*out = key_cache_borrow(key_cache, &id);
 	CK_RV rv = CKR_OK;
-	if (*out && (*out)->object->slot != context->request->slot) { /* another's: as if it were not there */
+	/* another's: as if it were not there */
+	if (*out && (*out)->object->slot != context->request->slot) {
 		key_cache_return(key_cache, *out);
 		*out = NULL;
 	}
 	if (!*out)
-		rv = ref->carried ? load_carried(context, ref, out) : load_stored(context, &id, out);
+		rv = ref->carried ? load_carried(context, ref, out)
+		                  : load_stored(context, &id, out);
 	if (rv == CKR_OK)
 		usage_note_object(&context->client->usage, (*out)->object);
 	return rv;
@@ -123,7 +137,9 @@ CK_RV cipher_body(struct context *context, const CK_MECHANISM *used, struct buf 
 	buf_init(out, 0);
 	context->reply->body_case = CRATON__REPLY__BODY_CRYPT;
 	context->reply->crypt = body;
-	return !mechanism_new_iv(used, &iv) || wire_set_bytes(&body->iv, iv.data, iv.size) ? CKR_OK : CKR_HOST_MEMORY;
+	return !mechanism_new_iv(used, &iv) || wire_set_bytes(&body->iv, iv.data, iv.size)
+	               ? CKR_OK
+	               : CKR_HOST_MEMORY;
 }
 
 /* The key, if it may be used so by whoever asks. */
@@ -131,8 +147,12 @@ static CK_RV take(struct context *context, CK_MECHANISM **mechanism, struct load
 {
 	const Craton__Crypt *crypt = context->request->crypt;
 	context->mechanism = mechanism_find(crypt->mechanism->type);
-	if (!context->mechanism.form && mechanism_offered(context, crypt->mechanism, rules_use_of(crypt->kind)) == CKR_FUNCTION_FAILED)
-		return CKR_FUNCTION_FAILED; /* a vendor's mechanism of other members, for which the survey may have no question */
+	if (!context->mechanism.form &&
+	    mechanism_offered(context, crypt->mechanism, rules_use_of(crypt->kind)) ==
+	            CKR_FUNCTION_FAILED)
+		/* a vendor's mechanism of other members, for which the survey may have no
+		 * question */
+		return CKR_FUNCTION_FAILED;
 	CK_RV rv = mechanism_check_use(crypt->mechanism, rules_use_of(crypt->kind));
 	if (rv == CKR_OK)
 		rv = mechanism_take(context, crypt->mechanism, NULL, mechanism);
@@ -142,26 +162,35 @@ static CK_RV take(struct context *context, CK_MECHANISM **mechanism, struct load
 }
 
 /* A prepared session may have been lost together with the one on which the call has failed. */
-static CK_RV operate_whole(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
+static CK_RV operate_whole(struct context *context, const struct key_call *call,
+                           CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
 	Craton__CryptKind kind = context->request->crypt->kind;
 	if (context->failure.repeats)
-		return operate(context->node->token, kind, mechanism, key, call->data.data, call->data.size, call->signature.data, call->signature.size, out);
-	return preinit_operate(context->node->preinit, &context->client->last_signature, kind, mechanism, key, &call->data, &call->signature, out);
+		return operate(context->node->token, kind, mechanism, key, call->data.data,
+		               call->data.size, call->signature.data, call->signature.size, out);
+	return preinit_operate(context->node->preinit, &context->client->last_signature, kind,
+	                       mechanism, key, &call->data, &call->signature, out);
 }
 
-static CK_RV decrypt_whole(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
+static CK_RV decrypt_whole(struct context *context, const struct key_call *call,
+                           CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
-	CK_MECHANISM plain = { unpad_find_mechanism(mechanism->mechanism), mechanism->pParameter, mechanism->ulParameterLen };
-	const Craton__MechanismInfo *info = plain.mechanism ? capabilities_find(&context->node->capabilities, plain.mechanism) : NULL;
+	CK_MECHANISM plain = { unpad_find_mechanism(mechanism->mechanism), mechanism->pParameter,
+		               mechanism->ulParameterLen };
+	const Craton__MechanismInfo *info =
+		plain.mechanism ? capabilities_find(&context->node->capabilities, plain.mechanism)
+				: NULL;
 	if (!info || !(info->flags & CKF_DECRYPT))
 		return operate_whole(context, call, mechanism, key, out);
 	CK_RV rv = operate_whole(context, call, &plain, key, out);
 	return rv == CKR_OK ? unpad_remove(out, input_get_facts(call)->block_size) : rv;
 }
 
-/* Raw RSA takes short data as a number. Some tokens compare only as many bytes as they are given, and so accept any signature of empty data. */
-static CK_RV verify_raw_rsa(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
+/* Raw RSA takes short data as a number. Some tokens compare only as many bytes as they are given,
+ * and so accept any signature of empty data. */
+static CK_RV verify_raw_rsa(struct context *context, const struct key_call *call,
+                            CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
 	uint8_t number[MODULUS_SIZE_MAX] = { 0 };
 	struct key_call padded = *call;
@@ -174,7 +203,8 @@ static CK_RV verify_raw_rsa(struct context *context, const struct key_call *call
 	return operate_whole(context, &padded, mechanism, key, out);
 }
 
-static CK_RV perform_whole(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
+static CK_RV perform_whole(struct context *context, const struct key_call *call,
+                           CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
 	if (call->use == CKF_DECRYPT)
 		return decrypt_whole(context, call, mechanism, key, out);
@@ -186,7 +216,8 @@ static CK_RV perform_whole(struct context *context, const struct key_call *call,
 static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded_key *key)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
-	struct key_call call = key_call_make(context, rules_use_of(crypt->kind), crypt->mechanism, key, NULL);
+	struct key_call call = key_call_make(context, rules_use_of(crypt->kind), crypt->mechanism,
+	                                     key, NULL);
 	struct buf out;
 	call.data = (struct bytes){ crypt->data.data, crypt->data.len };
 	call.signature = (struct bytes){ crypt->signature.data, crypt->signature.len };
@@ -196,7 +227,8 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);
 	if (rv == CKR_OK)
-		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, perform_whole(context, &call, mechanism, key, &out));
+		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism },
+		                    perform_whole(context, &call, mechanism, key, &out));
 	if (rv == CKR_OK)
 		rv = cipher_body(context, mechanism, &out);
 	buf_finish(&out);
@@ -206,13 +238,15 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 static CK_RV try_on_token(struct context *context, CK_MECHANISM *mechanism, struct loaded_key *key)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
-	struct key_call call = key_call_make(context, rules_use_of(crypt->kind), crypt->mechanism, key, NULL);
+	struct key_call call = key_call_make(context, rules_use_of(crypt->kind), crypt->mechanism,
+	                                     key, NULL);
 	call.is_unfinished = true;
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);
 	if (rv == CKR_OK)
-		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, parts_try(context->node->token, crypt->kind, mechanism, key));
+		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism },
+		                    parts_try(context->node->token, crypt->kind, mechanism, key));
 	return rv == CKR_OK && !REPLY_BODY(context->reply, CRYPT, crypt) ? CKR_HOST_MEMORY : rv;
 }
 
@@ -223,7 +257,8 @@ static CK_RV run_with_key(struct context *context, bool is_trial)
 	CK_MECHANISM *mechanism = NULL;
 	CK_RV rv = take(context, &mechanism, &key);
 	if (rv == CKR_OK)
-		rv = is_trial ? try_on_token(context, mechanism, key) : run(context, mechanism, key);
+		rv = is_trial ? try_on_token(context, mechanism, key)
+		              : run(context, mechanism, key);
 	key_cache_return(context->node->key_cache, key);
 	free(mechanism);
 	return rv;
@@ -237,8 +272,10 @@ static CK_RV go_on(struct context *context)
 	struct buf out;
 	bool more;
 	if (!multipart)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "no multi-part operation is open on this connection");
-	buf_init(&out, FRAME_SIZE_MAX - RESULT_MARGIN); /* what no answer can hold is the token's refusal */
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "no multi-part operation is open on this connection");
+	/* what no answer can hold is the token's refusal */
+	buf_init(&out, FRAME_SIZE_MAX - RESULT_MARGIN);
 	CK_RV rv = multipart_go_on(context, multipart, &out, &more);
 	if (rv == CKR_OK)
 		rv = cipher_body(context, multipart_mechanism(multipart), &out);
@@ -274,8 +311,9 @@ void crypt_give_up(struct node *node, struct client *client)
 
 bool crypt_is_part(const Craton__Request *request)
 {
-	return request->body_case == CRATON__REQUEST__BODY_CRYPT && (request->crypt->stage == CRATON__CRYPT_STAGE__PART ||
-	                                                             request->crypt->stage == CRATON__CRYPT_STAGE__LAST);
+	return request->body_case == CRATON__REQUEST__BODY_CRYPT &&
+	       (request->crypt->stage == CRATON__CRYPT_STAGE__PART ||
+	        request->crypt->stage == CRATON__CRYPT_STAGE__LAST);
 }
 
 /* ---- */
@@ -293,7 +331,8 @@ static CK_RV answer(struct context *context)
 	case CRATON__CRYPT_STAGE__TRY:
 		return run_with_key(context, true);
 	default:
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "unknown stage of a multi-part operation");
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "unknown stage of a multi-part operation");
 	}
 }
 
@@ -301,9 +340,12 @@ CK_RV answer_crypt(struct context *context)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
 	if (!is_known_kind(crypt->kind) || (!crypt->mechanism && !crypt_is_part(context->request)))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the request has no mechanism, or an unknown kind of operation");
+		return context_fail(
+			context, CRATON__FAULT__FAULT_MALFORMED,
+			"the request has no mechanism, or an unknown kind of operation");
 	CK_RV rv = check_mechanism(context, crypt, answer(context));
-	bool is_end = crypt->stage == CRATON__CRYPT_STAGE__WHOLE || crypt->stage == CRATON__CRYPT_STAGE__LAST;
+	bool is_end = crypt->stage == CRATON__CRYPT_STAGE__WHOLE ||
+	              crypt->stage == CRATON__CRYPT_STAGE__LAST;
 	if (is_end && (rv == CKR_OK || rv == CKR_SIGNATURE_INVALID))
 		count_one(&context->node->counters, counters[crypt->kind]);
 	return rv;
@@ -315,7 +357,9 @@ CK_RV answer_random(struct context *context)
 {
 	uint32_t size = context->request->random->size;
 	if (size > RANDOM_SIZE_MAX)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "a request may ask for at most %u random bytes", RANDOM_SIZE_MAX);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "a request may ask for at most %u random bytes",
+		                    RANDOM_SIZE_MAX);
 	CK_RV rv = context_claim_memory(context, size);
 	if (rv != CKR_OK)
 		return rv;

@@ -20,11 +20,18 @@ static struct kem_request read_request(const Craton__Request *request)
 {
 	if (request->body_case == CRATON__REQUEST__BODY_ENCAPSULATE_KEY) {
 		const Craton__EncapsulateKey *body = request->encapsulate_key;
-		return (struct kem_request){ CKF_ENCAPSULATE, body->public_key, body->mechanism, { body->attributes, body->n_attributes }, { NULL, 0 } };
+		return (struct kem_request){ CKF_ENCAPSULATE,
+			                     body->public_key,
+			                     body->mechanism,
+			                     { body->attributes, body->n_attributes },
+			                     { NULL, 0 } };
 	}
 	const Craton__DecapsulateKey *body = request->decapsulate_key;
-	return (struct kem_request){ CKF_DECAPSULATE, body->private_key, body->mechanism, { body->attributes, body->n_attributes },
-	                             { body->ciphertext.data, body->ciphertext.len } };
+	return (struct kem_request){ CKF_DECAPSULATE,
+		                     body->private_key,
+		                     body->mechanism,
+		                     { body->attributes, body->n_attributes },
+		                     { body->ciphertext.data, body->ciphertext.len } };
 }
 
 /* The standard gives C_DecapsulateKey the return codes of C_UnwrapKey. */
@@ -33,19 +40,23 @@ static CK_RV name_key_error(const struct kem_request *request, CK_RV rv)
 	return request->use == CKF_DECAPSULATE ? key_name_unwrapping_error(rv) : rv;
 }
 
-static CK_RV call_token(struct creation *creation, const struct kem_request *request, CK_MECHANISM *mechanism, const struct loaded_key *key)
+static CK_RV call_token(struct creation *creation, const struct kem_request *request,
+                        CK_MECHANISM *mechanism, const struct loaded_key *key)
 {
 	struct domain *domain = creation->context->node->domain;
 	if (request->use == CKF_DECAPSULATE)
-		return decapsulate_key(domain, mechanism, key, request->ciphertext, creation->objects[0]);
+		return decapsulate_key(domain, mechanism, key, request->ciphertext,
+		                       creation->objects[0]);
 	buf_reset(&creation->ciphertext);
 	return encapsulate_key(domain, mechanism, key, creation->objects[0], &creation->ciphertext);
 }
 
-static CK_RV fill_secret(struct creation *creation, const struct kem_request *request, CK_MECHANISM *mechanism, struct loaded_key *key)
+static CK_RV fill_secret(struct creation *creation, const struct kem_request *request,
+                         CK_MECHANISM *mechanism, struct loaded_key *key)
 {
 	struct context *context = creation->context;
-	struct key_call call = key_call_make(context, request->use, request->mechanism, key, creation->objects[0]);
+	struct key_call call = key_call_make(context, request->use, request->mechanism, key,
+	                                     creation->objects[0]);
 	call.data = request->ciphertext;
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv == CKR_OK)
@@ -57,16 +68,19 @@ static CK_RV fill_secret(struct creation *creation, const struct kem_request *re
 	return key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
 }
 
-static CK_RV make_with_key(struct creation *creation, const struct kem_request *request, struct loaded_key *key)
+static CK_RV make_with_key(struct creation *creation, const struct kem_request *request,
+                           struct loaded_key *key)
 {
 	struct context *context = creation->context;
 	struct attribute_list view = object_list(key->object), attributes = { NULL, 0 };
 	creation_obey(creation, &view, rules_get_kem_template(request->use));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;
-	CK_RV rv = name_key_error(request, rules_use_kem(&context->asker, &view, request->use, context->mechanism));
+	CK_RV rv = name_key_error(
+		request, rules_use_kem(&context->asker, &view, request->use, context->mechanism));
 	if (rv == CKR_OK)
-		rv = rules_make_shared_secret(&context->asker, &view, request->use, &creation->templates[0], &id, &attributes);
+		rv = rules_make_shared_secret(&context->asker, &view, request->use,
+		                              &creation->templates[0], &id, &attributes);
 	if (rv == CKR_OK)
 		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK)
@@ -97,7 +111,8 @@ static CK_RV answer_request(struct context *context, enum counter counter)
 	return rv == CKR_OK ? creation_run(context, &kind, &request.wanted, 1) : rv;
 }
 
-/* The directory keeps the ciphertext of a token key for a limited time, and a backup has none. A later attempt finds the key alone. */
+/* The directory keeps the ciphertext of a token key for a limited time, and a backup has none. A
+ * later attempt finds the key alone. */
 CK_RV answer_encapsulate_key(struct context *context)
 {
 	CK_RV rv = answer_request(context, COUNTER_ENCAPSULATE);

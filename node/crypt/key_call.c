@@ -6,7 +6,9 @@
 #include "node/proof/proof.h"
 #include "wire/encoding/parameter_set.h"
 
-struct key_call key_call_make(const struct context *context, CK_FLAGS use, const Craton__Mechanism *wire, const struct loaded_key *key, const Craton__Object *other)
+struct key_call key_call_make(const struct context *context, CK_FLAGS use,
+                              const Craton__Mechanism *wire, const struct loaded_key *key,
+                              const Craton__Object *other)
 {
 	struct key_call call = { .use = use, .row = context->mechanism, .wire = wire };
 	if (key)
@@ -18,11 +20,13 @@ struct key_call key_call_make(const struct context *context, CK_FLAGS use, const
 
 static bool verifies_mac(const struct key_call *call)
 {
-	return call->use == CKF_VERIFY && attribute_list_ulong(&call->key, CKA_CLASS, CKO_PUBLIC_KEY) == CKO_SECRET_KEY;
+	return call->use == CKF_VERIFY &&
+	       attribute_list_ulong(&call->key, CKA_CLASS, CKO_PUBLIC_KEY) == CKO_SECRET_KEY;
 }
 
-/* A MAC of the wrong length crashes some modules, and more data than RSA can take ends SoftHSM's process and disables NSS's FIPS token. Keys with a
- * parameter set have fixed lengths, which not every token checks. */
+/* A MAC of the wrong length crashes some modules, and more data than RSA can take ends SoftHSM's
+ * process and disables NSS's FIPS token. Keys with a parameter set have fixed lengths, which not
+ * every token checks. */
 CK_RV key_call_admit(const struct context *context, const struct key_call *call)
 {
 	CK_RV refusal = rights_check_call(context->client->rights, call);
@@ -32,35 +36,47 @@ CK_RV key_call_admit(const struct context *context, const struct key_call *call)
 	CK_RV undefined = are_unlike ? input_check_undefined(call) : CKR_OK;
 	if (undefined != CKR_OK)
 		return undefined;
-	bool takes_rsa_block = (call->row.type == CKM_RSA_X_509 || call->row.type == CKM_RSA_PKCS) && (call->use & (CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT));
-	return are_unlike || verifies_mac(call) || takes_rsa_block || parameter_set_of(&call->key) ? input_check(call) : CKR_OK;
+	bool takes_rsa_block = (call->row.type == CKM_RSA_X_509 ||
+	                        call->row.type == CKM_RSA_PKCS) &&
+	                       (call->use & (CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT));
+	return are_unlike || verifies_mac(call) || takes_rsa_block || parameter_set_of(&call->key)
+	               ? input_check(call)
+	               : CKR_OK;
 }
 
 /* ---- the survey's answers */
 
 bool key_call_needs_whole(const struct context *context, const struct key_call *call)
 {
-	const struct question_call asked = { call->row, call->wire, call->use, &call->key, NULL, QUESTION_SIZE_UNKNOWN };
+	const struct question_call asked = { call->row,  call->wire, call->use,
+		                             &call->key, NULL,       QUESTION_SIZE_UNKNOWN };
 	struct question_set questions;
 	question_classify(&asked, &questions);
 	for (size_t i = 0; i < questions.count; i++) {
-		const struct question_answer *answer = question_answers_find(&context->node->capabilities.answers, questions.ids[i]);
-		if (question_is_answered(answer) && (answer->parts == PARTS_REFUSED || answer->parts == PARTS_DIFFER))
+		const struct question_answer *answer = question_answers_find(
+			&context->node->capabilities.answers, questions.ids[i]);
+		if (question_is_answered(answer) &&
+		    (answer->parts == PARTS_REFUSED || answer->parts == PARTS_DIFFER))
 			return true;
 	}
 	return false;
 }
 
-/* Whether the token has given this code for a wrong input of the same use: with this mechanism, or with any if it was not asked about this one. */
-static bool is_code_learned(const struct question_answers *answers, const struct key_call *call, CK_RV verdict, CK_RV rv)
+/* Whether the token has given this code for a wrong input of the same use: with this mechanism, or
+ * with any if it was not asked about this one. */
+static bool is_code_learned(const struct question_answers *answers, const struct key_call *call,
+                            CK_RV verdict, CK_RV rv)
 {
 	bool is_asked = false, by_another = false;
 	for (size_t i = 0; i < answers->count; i++) {
 		const struct question_answer *answer = &answers->list[i];
 		struct question question = question_from_id(answer->id);
-		if (question.use != call->use || answer->outcome != OUTCOME_REFUSED || question_standard_rv(answer->id) != verdict)
+		if (question.use != call->use || answer->outcome != OUTCOME_REFUSED ||
+		    question_standard_rv(answer->id) != verdict)
 			continue;
-		bool is_own = question.mechanism == call->row.type, is_same = answer->rv == rv || (answer->parts == PARTS_REFUSED && answer->parts_rv == rv);
+		bool is_own = question.mechanism == call->row.type,
+		     is_same = answer->rv == rv ||
+		               (answer->parts == PARTS_REFUSED && answer->parts_rv == rv);
 		if (is_own && is_same)
 			return true;
 		is_asked |= is_own;
@@ -70,17 +86,28 @@ static bool is_code_learned(const struct question_answers *answers, const struct
 }
 
 /* Whether the survey has seen the token refuse a parameter of this class with this code. */
-static bool is_parameter_refused(const struct context *context, const struct key_call *call, CK_RV rv)
+static bool is_parameter_refused(const struct context *context, const struct key_call *call,
+                                 CK_RV rv)
 {
 	size_t size = call->is_unfinished ? QUESTION_SIZE_UNKNOWN : call->data.size;
-	const struct question_call asked = { call->row, call->wire, call->use, &call->key, call->other.count ? &call->other : NULL, size };
+	const struct question_call asked = { call->row,
+		                             call->wire,
+		                             call->use,
+		                             &call->key,
+		                             call->other.count ? &call->other : NULL,
+		                             size };
 	struct question_set questions;
 	question_classify(&asked, &questions);
 	for (size_t i = 0; i < questions.count; i++) {
-		const struct question_answer *answer = question_answers_find(&context->node->capabilities.answers, questions.ids[i]);
+		const struct question_answer *answer = question_answers_find(
+			&context->node->capabilities.answers, questions.ids[i]);
 		struct question question = question_from_id(questions.ids[i]);
-		bool is_parameter = question.kind == CASE_PLAIN ? question.variant != 0 : question.kind >= CASE_LABEL && question.kind <= CASE_BIT_OFFSET;
-		if (is_parameter && question.kind != CASE_COUNTER_OVERFLOW && answer && answer->outcome == OUTCOME_REFUSED && answer->rv == rv)
+		bool is_parameter = question.kind == CASE_PLAIN
+		                            ? question.variant != 0
+		                            : question.kind >= CASE_LABEL &&
+		                                      question.kind <= CASE_BIT_OFFSET;
+		if (is_parameter && question.kind != CASE_COUNTER_OVERFLOW && answer &&
+		    answer->outcome == OUTCOME_REFUSED && answer->rv == rv)
 			return true;
 	}
 	return false;
@@ -92,7 +119,8 @@ static bool is_parameter_refused(const struct context *context, const struct key
 static bool is_known_verdict(const struct context *context, const struct key_call *call, CK_RV rv)
 {
 	return (call->use == CKF_UNWRAP && answer_classify(rv) == ANSWER_AMBIGUOUS) ||
-	       is_code_learned(&context->node->capabilities.answers, call, input_get_verdict(call), rv);
+	       is_code_learned(&context->node->capabilities.answers, call, input_get_verdict(call),
+	                       rv);
 }
 
 static bool is_rsa_signature_wrong(const struct key_call *call)
@@ -100,32 +128,39 @@ static bool is_rsa_signature_wrong(const struct key_call *call)
 	if (call->use == CKF_VERIFY_RECOVER)
 		return rsa_signature_is_wrong(&call->key, call->row.type, NULL, call->data);
 	bool has_data = call->data.data || !call->data.size;
-	return call->use == CKF_VERIFY && has_data && rsa_signature_is_wrong(&call->key, call->row.type, &call->data, call->signature);
+	return call->use == CKF_VERIFY && has_data &&
+	       rsa_signature_is_wrong(&call->key, call->row.type, &call->data, call->signature);
 }
 
 /* The code is then about the key or the parameter, not about the data. */
-static bool fails_at_init(const struct context *context, const struct key_call *call, const struct call_keys *keys)
+static bool fails_at_init(const struct context *context, const struct key_call *call,
+                          const struct call_keys *keys)
 {
 	if (call->use != CKF_VERIFY && call->use != CKF_DECRYPT)
 		return false;
-	Craton__CryptKind kind = call->use == CKF_VERIFY ? CRATON__CRYPT_KIND__VERIFY : CRATON__CRYPT_KIND__DECRYPT;
+	Craton__CryptKind kind = call->use == CKF_VERIFY ? CRATON__CRYPT_KIND__VERIFY
+	                                                 : CRATON__CRYPT_KIND__DECRYPT;
 	return parts_try(context->node->token, kind, keys->mechanism, keys->list[0]) != CKR_OK;
 }
 
-static bool passes_control(struct context *context, const struct key_call *call, const struct call_keys *keys, CK_RV rv)
+static bool passes_control(struct context *context, const struct key_call *call,
+                           const struct call_keys *keys, CK_RV rv)
 {
 	struct token_failure *failure = &context->failure;
 	if (failure->control != CONTROL_NOT_RUN)
 		return failure->control == CONTROL_PASSED;
 	struct control_result control = control_run(context->node->token, call->use);
 	bool is_verdict = control.wrong_mac_rv == rv || is_known_verdict(context, call, rv);
-	bool is_passed = is_verdict && control.rv != rv && !answer_is_transient(control.rv) && !fails_at_init(context, call, keys);
+	bool is_passed = is_verdict && control.rv != rv && !answer_is_transient(control.rv) &&
+	                 !fails_at_init(context, call, keys);
 	failure->control = is_passed ? CONTROL_PASSED : CONTROL_FAILED;
 	return is_passed;
 }
 
-/* The control runs between the two tries, so that one fault of the device can't explain both failures. */
-static CK_RV confirm_verdict(struct context *context, const struct key_call *call, const struct call_keys *keys, CK_RV verdict, CK_RV rv)
+/* The control runs between the two tries, so that one fault of the device can't explain both
+ * failures. */
+static CK_RV confirm_verdict(struct context *context, const struct key_call *call,
+                             const struct call_keys *keys, CK_RV verdict, CK_RV rv)
 {
 	CK_RV result = token_failure_doubt(context, rv);
 	bool has_fault = context->reply->fault != CRATON__FAULT__FAULT_NONE;
@@ -134,25 +169,33 @@ static CK_RV confirm_verdict(struct context *context, const struct key_call *cal
 	return passes_control(context, call, keys, rv) && !has_fault ? verdict : result;
 }
 
-/* Another token may open a wrapped key that this one can't. But with a padding that anyone can alter, a more lenient token would make a key of garbage, and
- * asking it only for some failures would show where the padding is valid. */
+/* Another token may open a wrapped key that this one can't. But with a padding that anyone can
+ * alter, a more lenient token would make a key of garbage, and asking it only for some failures
+ * would show where the padding is valid. */
 static bool is_verdict_final(const struct key_call *call)
 {
 	const struct mechanism_facts *facts = input_get_facts(call);
-	bool is_malleable = facts && (facts->type == CKM_RSA_PKCS || facts->result == RESULT_PADDED);
-	return call->use != CKF_UNWRAP || (is_malleable && attribute_list_ulong(&call->other, CKA_CLASS, CKO_SECRET_KEY) == CKO_SECRET_KEY);
+	bool is_malleable = facts &&
+	                    (facts->type == CKM_RSA_PKCS || facts->result == RESULT_PADDED);
+	return call->use != CKF_UNWRAP ||
+	       (is_malleable &&
+	        attribute_list_ulong(&call->other, CKA_CLASS, CKO_SECRET_KEY) == CKO_SECRET_KEY);
 }
 
-static CK_RV translate_code(struct context *context, const struct key_call *call, const struct call_keys *keys, CK_RV verdict, CK_RV rv)
+static CK_RV translate_code(struct context *context, const struct key_call *call,
+                            const struct call_keys *keys, CK_RV verdict, CK_RV rv)
 {
 	if (rv != verdict && is_parameter_refused(context, call, rv))
 		return context_check_rv(context, CKR_MECHANISM_PARAM_INVALID);
-	if (verdict == CKR_OK || rv == verdict || !(verifies_mac(call) || is_known_verdict(context, call, rv)))
+	if (verdict == CKR_OK || rv == verdict ||
+	    !(verifies_mac(call) || is_known_verdict(context, call, rv)))
 		return context_check_rv(context, input_fold_code(call, rv));
 	if (answer_classify(rv) != ANSWER_CALL)
 		return confirm_verdict(context, call, keys, verdict, rv);
 	context->failure.control = CONTROL_NOT_RUN;
-	return context_check_rv(context, passes_control(context, call, keys, rv) ? verdict : input_fold_code(call, rv));
+	return context_check_rv(context, passes_control(context, call, keys, rv)
+	                                         ? verdict
+	                                         : input_fold_code(call, rv));
 }
 
 /* ---- */
@@ -161,19 +204,23 @@ static void remove_lost_keys(const struct context *context, const struct call_ke
 {
 	struct id id;
 	for (size_t i = 0; i < keys->count; i++)
-		if (id_from_bytes(&id, keys->list[i]->object->id.data, keys->list[i]->object->id.len))
+		if (id_from_bytes(&id, keys->list[i]->object->id.data,
+		                  keys->list[i]->object->id.len))
 			key_cache_remove(context->node->key_cache, &id);
 }
 
 static bool is_offered_here(const struct context *context, const struct key_call *call)
 {
-	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities, call->row.type);
+	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities,
+	                                                      call->row.type);
 	return info && info->flags & call->use;
 }
 
-CK_RV key_call_judge(struct context *context, const struct key_call *call, const struct call_keys *keys, CK_RV rv)
+CK_RV key_call_judge(struct context *context, const struct key_call *call,
+                     const struct call_keys *keys, CK_RV rv)
 {
-	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE || (rv == CKR_MECHANISM_INVALID && !is_offered_here(context, call)))
+	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE ||
+	    (rv == CKR_MECHANISM_INVALID && !is_offered_here(context, call)))
 		return rv;
 	CK_RV wrong = input_check(call), verdict = input_get_verdict(call);
 	if (wrong != CKR_OK)

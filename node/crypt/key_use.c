@@ -3,16 +3,16 @@
 #include "node/crypt/crypt.h"
 #include "node/login/login.h"
 
-/* 4.9: "If CK_TRUE, the user has to supply the PIN for each use (sign or decrypt) with the key." C_UnwrapKey and C_DeriveKey have no Init
- * after which a PIN could be shown, and are not meant. */
+/* 4.9: "If CK_TRUE, the user has to supply the PIN for each use (sign or decrypt) with the key."
+ * C_UnwrapKey and C_DeriveKey have no Init after which a PIN could be shown, and are not meant. */
 static bool is_use_with_pin(Craton__CryptKind kind)
 {
 	return kind == CRATON__CRYPT_KIND__SIGN || kind == CRATON__CRYPT_KIND__SIGN_RECOVER ||
 	       kind == CRATON__CRYPT_KIND__DECRYPT;
 }
 
-static CK_RV check_pin(struct context *context, const struct attribute_list *key, Craton__CryptKind kind,
-                       const ProtobufCBinaryData *pin)
+static CK_RV check_pin(struct context *context, const struct attribute_list *key,
+                       Craton__CryptKind kind, const ProtobufCBinaryData *pin)
 {
 	struct shown_pin shown = { .role = CRATON__ROLE__ROLE_USER, .pin = pin };
 	struct slot_record slot;
@@ -25,15 +25,19 @@ CK_RV key_check_length(struct context *context, const struct loaded_key *key)
 {
 	if (!key->is_padded || !length_matters_to(&context->mechanism))
 		return CKR_OK;
-	return context_fail(context, CRATON__FAULT__FAULT_UNABLE, "the node's token can't remove the padding with which the key was sealed");
+	return context_fail(
+		context, CRATON__FAULT__FAULT_UNABLE,
+		"the node's token can't remove the padding with which the key was sealed");
 }
 
 /* A part is not the whole: what a digest looks like can only be told of all of it. */
 CK_RV key_may(struct context *context, const struct loaded_key *key, const Craton__Crypt *crypt)
 {
 	struct attribute_list view = object_list(key->object);
-	struct bytes data = { crypt->data.data, crypt->stage == CRATON__CRYPT_STAGE__WHOLE ? crypt->data.len : 0 };
-	CK_RV rv = rules_use_data(&context->asker, &view, rules_use_of(crypt->kind), context->mechanism, data);
+	struct bytes data = { crypt->data.data,
+		              crypt->stage == CRATON__CRYPT_STAGE__WHOLE ? crypt->data.len : 0 };
+	CK_RV rv = rules_use_data(&context->asker, &view, rules_use_of(crypt->kind),
+	                          context->mechanism, data);
 	if (rv == CKR_OK)
 		rv = key_check_length(context, key);
 	bool is_use = crypt->stage != CRATON__CRYPT_STAGE__TRY;

@@ -9,19 +9,23 @@ CK_RV mechanism_offered(struct context *context, const Craton__Mechanism *wire, 
 	if (!wire)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "no mechanism");
 	context->mechanism = mechanism_find(wire->type);
-	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities, wire->type);
-	if ((info && (info->flags & use)) || agreement_translates(context->node->agreement, wire->type, use))
+	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities,
+	                                                      wire->type);
+	if ((info && (info->flags & use)) ||
+	    agreement_translates(context->node->agreement, wire->type, use))
 		return CKR_OK;
 	if (proofs_offers(context->node, wire->type, use))
-		return context_fail(context, CRATON__FAULT__FAULT_UNABLE, "this node's token lacks the mechanism; other members have it");
+		return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
+		                    "this node's token lacks the mechanism; other members have it");
 	return CKR_MECHANISM_INVALID;
 }
 
-CK_RV mechanism_take(struct context *context, const Craton__Mechanism *wire, const CK_OBJECT_HANDLE *keys,
-                     CK_MECHANISM **out)
+CK_RV mechanism_take(struct context *context, const Craton__Mechanism *wire,
+                     const CK_OBJECT_HANDLE *keys, CK_MECHANISM **out)
 {
 	bool has_parameter = wire->parameter_case != CRATON__MECHANISM__PARAMETER__NOT_SET;
-	bool takes_bytes = has_parameter && !context->mechanism.form && capabilities_take_bytes(&context->node->capabilities, wire->type);
+	bool takes_bytes = has_parameter && !context->mechanism.form &&
+	                   capabilities_take_bytes(&context->node->capabilities, wire->type);
 	return mechanism_from_wire(context->mechanism, wire, takes_bytes, keys, out);
 }
 
@@ -31,22 +35,34 @@ CK_RV mechanism_take(struct context *context, const Craton__Mechanism *wire, con
 static uint64_t bits_max(CK_MECHANISM_TYPE type)
 {
 	switch (type) {
-	case CKM_DSA_PARAMETER_GEN: return 3072;
-	case CKM_DH_PKCS_PARAMETER_GEN: case CKM_X9_42_DH_PARAMETER_GEN: return 4096;
-	case CKM_RSA_PKCS_KEY_PAIR_GEN: case CKM_RSA_X9_31_KEY_PAIR_GEN: return 8192;
-	default: return 0;
+	case CKM_DSA_PARAMETER_GEN:
+		return 3072;
+	case CKM_DH_PKCS_PARAMETER_GEN:
+	case CKM_X9_42_DH_PARAMETER_GEN:
+		return 4096;
+	case CKM_RSA_PKCS_KEY_PAIR_GEN:
+	case CKM_RSA_X9_31_KEY_PAIR_GEN:
+		return 8192;
+	default:
+		return 0;
 	}
 }
 
-/* The operator's limit for a generation whose time grows steeply with its size; 0 for other mechanisms. X9.42 parameters are made like those of DSA,
- * PKCS #3 needs a safe prime. */
+/* The operator's limit for a generation whose time grows steeply with its size; 0 for other
+ * mechanisms. X9.42 parameters are made like those of DSA, PKCS #3 needs a safe prime. */
 static uint64_t find_bits_allowed(const struct node_config *config, CK_MECHANISM_TYPE type)
 {
 	switch (type) {
-	case CKM_DSA_PARAMETER_GEN: case CKM_X9_42_DH_PARAMETER_GEN: return (uint64_t)config->dsa_bits;
-	case CKM_DH_PKCS_PARAMETER_GEN: return (uint64_t)config->dh_bits;
-	case CKM_RSA_PKCS_KEY_PAIR_GEN: case CKM_RSA_X9_31_KEY_PAIR_GEN: return (uint64_t)config->rsa_bits;
-	default: return 0;
+	case CKM_DSA_PARAMETER_GEN:
+	case CKM_X9_42_DH_PARAMETER_GEN:
+		return (uint64_t)config->dsa_bits;
+	case CKM_DH_PKCS_PARAMETER_GEN:
+		return (uint64_t)config->dh_bits;
+	case CKM_RSA_PKCS_KEY_PAIR_GEN:
+	case CKM_RSA_X9_31_KEY_PAIR_GEN:
+		return (uint64_t)config->rsa_bits;
+	default:
+		return 0;
 	}
 }
 
@@ -58,22 +74,27 @@ static void limit_listed_size(const struct node_config *config, Craton__Mechanis
 }
 
 /* True if no size is said, or the token names none. */
-static bool is_listed_size(const Craton__MechanismInfo *info, const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE bits)
+static bool is_listed_size(const Craton__MechanismInfo *info, const struct attribute_list *wanted,
+                           CK_ATTRIBUTE_TYPE bits)
 {
 	uint64_t size = attribute_list_ulong(wanted, bits, 0);
-	return !attribute_list_get(wanted, bits) || !info || !info->key_size_max || (size >= info->key_size_min && size <= info->key_size_max);
+	return !attribute_list_get(wanted, bits) || !info || !info->key_size_max ||
+	       (size >= info->key_size_min && size <= info->key_size_max);
 }
 
 /* A token's list is advice: SoftHSM names 1024 bits for DSA, and makes 3072. */
-CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type, const struct attribute_list *wanted,
-                           CK_ATTRIBUTE_TYPE bits)
+CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type,
+                           const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE bits)
 {
 	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities, type);
 	uint64_t size = attribute_list_ulong(wanted, bits, 0);
 	uint64_t allowed = find_bits_allowed(context->node->config, type);
-	if (allowed && (size > allowed || attribute_list_ulong(wanted, CKA_SUB_PRIME_BITS, 0) > size) && attribute_list_get(wanted, bits))
+	if (allowed &&
+	    (size > allowed || attribute_list_ulong(wanted, CKA_SUB_PRIME_BITS, 0) > size) &&
+	    attribute_list_get(wanted, bits))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
-	bool may_work = is_listed_size(info, wanted, bits) || (size >= BITS_MIN && size <= bits_max(type));
+	bool may_work = is_listed_size(info, wanted, bits) ||
+	                (size >= BITS_MIN && size <= bits_max(type));
 	return may_work ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
@@ -83,29 +104,40 @@ static bool is_usable_exponent(const ProtobufCBinaryData *exponent, uint64_t mod
 	size_t zeros = 0;
 	while (zeros < exponent->len && !exponent->data[zeros])
 		zeros++;
-	return exponent->len - zeros <= (modulus_bits + 7) / 8 && (!exponent->len || (exponent->data[exponent->len - 1] & 1u));
+	return exponent->len - zeros <= (modulus_bits + 7) / 8 &&
+	       (!exponent->len || (exponent->data[exponent->len - 1] & 1u));
 }
 
-CK_RV mechanism_check_pair(const struct attribute_list *public_wanted, const struct attribute_list *private_wanted)
+CK_RV mechanism_check_pair(const struct attribute_list *public_wanted,
+                           const struct attribute_list *private_wanted)
 {
 	const Craton__Attribute *exponent = attribute_list_get(public_wanted, CKA_PUBLIC_EXPONENT);
 	const Craton__Attribute *prime = attribute_list_get(public_wanted, CKA_PRIME);
-	if (exponent && !is_usable_exponent(&exponent->value, attribute_list_ulong(public_wanted, CKA_MODULUS_BITS, 0)))
+	if (exponent &&
+	    !is_usable_exponent(&exponent->value,
+	                        attribute_list_ulong(public_wanted, CKA_MODULUS_BITS, 0)))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
-	return prime && attribute_list_ulong(private_wanted, CKA_VALUE_BITS, 0) > 8 * prime->value.len ? CKR_ATTRIBUTE_VALUE_INVALID : CKR_OK;
+	return prime && attribute_list_ulong(private_wanted, CKA_VALUE_BITS, 0) >
+	                               8 * prime->value.len
+	               ? CKR_ATTRIBUTE_VALUE_INVALID
+	               : CKR_OK;
 }
 
-CK_RV mechanism_rv_of_size(struct context *context, CK_MECHANISM_TYPE type, const struct attribute_list *wanted,
-                           CK_ATTRIBUTE_TYPE bits, CK_RV rv)
+CK_RV mechanism_rv_of_size(struct context *context, CK_MECHANISM_TYPE type,
+                           const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE bits, CK_RV rv)
 {
-	bool is_listed = is_listed_size(capabilities_find(&context->node->capabilities, type), wanted, bits);
-	return !is_listed && (rv == CKR_GENERAL_ERROR || rv == CKR_FUNCTION_FAILED) ? CKR_ATTRIBUTE_VALUE_INVALID : rv;
+	bool is_listed = is_listed_size(capabilities_find(&context->node->capabilities, type),
+	                                wanted, bits);
+	return !is_listed && (rv == CKR_GENERAL_ERROR || rv == CKR_FUNCTION_FAILED)
+	               ? CKR_ATTRIBUTE_VALUE_INVALID
+	               : rv;
 }
 
 CK_RV answer_mechanism_list(struct context *context)
 {
 	size_t count;
-	Craton__MechanismListReply *body = REPLY_BODY(context->reply, MECHANISM_LIST, mechanism_list);
+	Craton__MechanismListReply *body = REPLY_BODY(context->reply, MECHANISM_LIST,
+	                                              mechanism_list);
 	if (!body)
 		return CKR_HOST_MEMORY;
 	Craton__MechanismInfo *offered = proofs_list_offered(context->node, &count);

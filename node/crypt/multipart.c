@@ -11,29 +11,29 @@
 #include <string.h>
 #include <sys/queue.h>
 
-#define PIECE_SIZE_MAX (1u << 20)           /* bytes of a result in one answer */
-#define RESULT_SIZE_MAX ((size_t)1 << 31)   /* bytes that a token may hold back until the end */
+#define PIECE_SIZE_MAX (1u << 20)         /* bytes of a result in one answer */
+#define RESULT_SIZE_MAX ((size_t)1 << 31) /* bytes that a token may hold back until the end */
 
 enum multipart_state {
-	MULTIPART_SILENT,  /* its owner has not asked for more yet */
+	MULTIPART_SILENT, /* its owner has not asked for more yet */
 	MULTIPART_AT_WORK,
-	MULTIPART_ENDED,   /* for another's sake: session and key are gone */
+	MULTIPART_ENDED, /* for another's sake: session and key are gone */
 };
 
 struct multipart {
 	struct parts parts;
 	struct loaded_key *key;
 	CK_MECHANISM *mechanism;
-	Craton__Mechanism *wire;  /* a copy of the first request's */
+	Craton__Mechanism *wire; /* a copy of the first request's */
 	struct mechanism_row row;
-	size_t input_size;        /* of the parts before the current request */
-	struct id id;             /* the key's */
-	const char *client;       /* the name in its connection's struct client */
-	bool is_stored;           /* the directory knows the key */
-	CK_RV rv;                 /* the last call's: how the session is given back */
-	bool is_done;             /* the token has given all of it */
-	struct buf result;        /* of the end, */
-	size_t given;             /* and how much of that has been answered */
+	size_t input_size;  /* of the parts before the current request */
+	struct id id;       /* the key's */
+	const char *client; /* the name in its connection's struct client */
+	bool is_stored;     /* the directory knows the key */
+	CK_RV rv;           /* the last call's: how the session is given back */
+	bool is_done;       /* the token has given all of it */
+	struct buf result;  /* of the end, */
+	size_t given;       /* and how much of that has been answered */
 	/* under the lock */
 	enum multipart_state state;
 	int64_t silent_since_ms;
@@ -49,7 +49,8 @@ struct multiparts {
 	size_t count;                /* of them, and of those about to have one */
 };
 
-struct multiparts *multiparts_create(struct key_cache *key_cache, size_t count_max, int64_t silence_ms)
+struct multiparts *multiparts_create(struct key_cache *key_cache, size_t count_max,
+                                     int64_t silence_ms)
 {
 	struct multiparts *multiparts = calloc(1, sizeof *multiparts);
 	if (!multiparts)
@@ -84,7 +85,8 @@ const CK_MECHANISM *multipart_mechanism(const struct multipart *multipart)
 
 /* ---- the list */
 
-/* What it holds of the token's. A session with an operation left on it is closed by the pool, which is how that ends. */
+/* What it holds of the token's. A session with an operation left on it is closed by the pool, which
+ * is how that ends. */
 static void release(struct multiparts *multiparts, struct multipart *multipart, CK_RV rv)
 {
 	parts_end(&multipart->parts, rv);
@@ -104,18 +106,21 @@ static struct multipart *find_silent_locked(struct multiparts *multiparts)
 	return longest;
 }
 
-/* Would half of the token's sessions still be left to others with one more operation? They are opened to know it. A single one is not taken at all
- * (backend/key/use/parts.h). Releases the lock for that time. */
+/* Would half of the token's sessions still be left to others with one more operation? They are
+ * opened to know it. A single one is not taken at all (backend/key/use/parts.h). Releases the lock
+ * for that time. */
 static bool has_room_locked(struct multiparts *multiparts)
 {
 	size_t open = 0, wanted = 0;
-	while (multiparts->count < multiparts->count_max && open >= wanted && open < 2 * (multiparts->count + 1)) {
+	while (multiparts->count < multiparts->count_max && open >= wanted &&
+	       open < 2 * (multiparts->count + 1)) {
 		wanted = 2 * (multiparts->count + 1);
 		pthread_mutex_unlock(&multiparts->lock);
 		open = token_sessions(key_cache_token(multiparts->key_cache), wanted);
 		pthread_mutex_lock(&multiparts->lock);
 	}
-	return multiparts->count < multiparts->count_max && (open == 1 || open >= 2 * (multiparts->count + 1));
+	return multiparts->count < multiparts->count_max &&
+	       (open == 1 || open >= 2 * (multiparts->count + 1));
 }
 
 /* One client may fill all places, so half as many again are kept for clients that have none. */
@@ -124,11 +129,12 @@ static bool has_reserve_locked(const struct multiparts *multiparts, const char *
 	for (const struct multipart *m = LIST_FIRST(&multiparts->list); m; m = LIST_NEXT(m, link))
 		if (strcmp(m->client, client) == 0)
 			return false;
-	return !LIST_EMPTY(&multiparts->list) && multiparts->count < multiparts->count_max + multiparts->count_max / 2;
+	return !LIST_EMPTY(&multiparts->list) &&
+	       multiparts->count < multiparts->count_max + multiparts->count_max / 2;
 }
 
-/* A place for one more. The one that was ended for it belongs to its connection still: only what it held is taken, and off the list
- * and marked as ended nobody else touches that. */
+/* A place for one more. The one that was ended for it belongs to its connection still: only what it
+ * held is taken, and off the list and marked as ended nobody else touches that. */
 static bool take_place(struct multiparts *multiparts, const char *client)
 {
 	struct multipart ended = { .state = MULTIPART_ENDED };
@@ -185,13 +191,19 @@ static void multipart_free(struct multipart *multipart)
 
 static struct key_call describe_call(const struct multipart *multipart, Craton__CryptKind kind)
 {
-	return (struct key_call){ .use = rules_use_of(kind), .row = multipart->row, .wire = multipart->wire, .key = object_list(multipart->key->object),
-	                          .data = { NULL, multipart->input_size }, .is_unfinished = true };
+	return (struct key_call){ .use = rules_use_of(kind),
+		                  .row = multipart->row,
+		                  .wire = multipart->wire,
+		                  .key = object_list(multipart->key->object),
+		                  .data = { NULL, multipart->input_size },
+		                  .is_unfinished = true };
 }
 
-static CK_RV judge_call(struct context *context, struct multipart *multipart, const struct key_call *call, CK_RV rv)
+static CK_RV judge_call(struct context *context, struct multipart *multipart,
+                        const struct key_call *call, CK_RV rv)
 {
-	return key_call_judge(context, call, &(struct call_keys){ &multipart->key, 1, multipart->mechanism }, rv);
+	return key_call_judge(context, call,
+	                      &(struct call_keys){ &multipart->key, 1, multipart->mechanism }, rv);
 }
 
 static bool has_own_iv(const struct multipart *multipart)
@@ -202,7 +214,9 @@ static bool has_own_iv(const struct multipart *multipart)
 
 static CK_RV refuse_as_busy(struct context *context)
 {
-	return context_fail(context, CRATON__FAULT__FAULT_BUSY, "too many multi-part operations are open on this node; raise [token] sessions");
+	return context_fail(
+		context, CRATON__FAULT__FAULT_BUSY,
+		"too many multi-part operations are open on this node; raise [token] sessions");
 }
 
 static CK_RV open_parts(struct context *context, struct multipart *multipart)
@@ -220,10 +234,12 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 		return rv;
 	if (!take_place(multiparts, multipart->client))
 		return refuse_as_busy(context);
-	rv = parts_begin(&multipart->parts, context->node->token, kind, multipart->mechanism, multipart->key);
+	rv = parts_begin(&multipart->parts, context->node->token, kind, multipart->mechanism,
+	                 multipart->key);
 	if (rv != CKR_OK) {
 		leave_place(multiparts);
-		return rv == CKR_SESSION_COUNT ? refuse_as_busy(context) : judge_call(context, multipart, &call, rv);
+		return rv == CKR_SESSION_COUNT ? refuse_as_busy(context)
+		                               : judge_call(context, multipart, &call, rv);
 	}
 	if (key_call_needs_whole(context, &call))
 		parts_keep_whole(&multipart->parts, has_own_iv(multipart));
@@ -234,7 +250,8 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 	return CKR_OK;
 }
 
-CK_RV multipart_begin(struct context *context, struct loaded_key *key, CK_MECHANISM *mechanism, struct multipart **out)
+CK_RV multipart_begin(struct context *context, struct loaded_key *key, CK_MECHANISM *mechanism,
+                      struct multipart **out)
 {
 	struct multipart *multipart = multipart_create(key, mechanism);
 	CK_RV rv = multipart ? open_parts(context, multipart) : CKR_HOST_MEMORY;
@@ -264,7 +281,8 @@ static void end_work(struct multiparts *multiparts, struct multipart *multipart)
 	pthread_mutex_unlock(&multiparts->lock);
 }
 
-/* Is the key still what it was? A key in use stays in the token though the directory knows it no more. */
+/* Is the key still what it was? A key in use stays in the token though the directory knows it no
+ * more. */
 static CK_RV check_key(struct context *context, const struct multipart *multipart)
 {
 	struct attribute_list view = object_list(multipart->key->object);
@@ -281,41 +299,55 @@ static CK_RV check_key(struct context *context, const struct multipart *multipar
 	key_cache_return(context->node->key_cache, now);
 	if (is_same)
 		return CKR_OK;
-	enum err err = directory_object(context->node->directory, context->request->slot, &multipart->id, &object, &version);
+	enum err err = directory_object(context->node->directory, context->request->slot,
+	                                &multipart->id, &object, &version);
 	object_destroy(object);
-	return err == ERR_NOT_FOUND ? CKR_KEY_HANDLE_INVALID : context_fail_err(context, err, "reading a key");
+	return err == ERR_NOT_FOUND ? CKR_KEY_HANDLE_INVALID
+	                            : context_fail_err(context, err, "reading a key");
 }
 
 /* The request's data, and for LAST the end. `out` has nothing else. */
 static CK_RV feed_token(struct multipart *multipart, const Craton__Crypt *crypt, struct buf *out)
 {
 	buf_reset(out);
-	CK_RV rv = parts_update(&multipart->parts, &(struct bytes){ crypt->data.data, crypt->data.len }, out);
+	CK_RV rv = parts_update(&multipart->parts,
+	                        &(struct bytes){ crypt->data.data, crypt->data.len }, out);
 	if (rv == CKR_OK && crypt->stage == CRATON__CRYPT_STAGE__LAST)
-		rv = parts_final(&multipart->parts, &(struct bytes){ crypt->signature.data, crypt->signature.len }, out);
+		rv = parts_final(&multipart->parts,
+		                 &(struct bytes){ crypt->signature.data, crypt->signature.len },
+		                 out);
 	multipart->rv = rv;
 	return rv;
 }
 
-/* Not with a key that the token has lost, nor with an IV of the token's that the application may have seen. */
+/* Not with a key that the token has lost, nor with an IV of the token's that the application may
+ * have seen. */
 static bool can_go_back(const struct context *context, const struct multipart *multipart, CK_RV rv)
 {
-	return parts_can_rewind(&multipart->parts) && answer_classify(rv) != ANSWER_KEY && !(context->failure.is_bound && has_own_iv(multipart));
+	return parts_can_rewind(&multipart->parts) && answer_classify(rv) != ANSWER_KEY &&
+	       !(context->failure.is_bound && has_own_iv(multipart));
 }
 
-/* A refusal, or a doubtful code that has come again, may mean that the token does this only in a single part. */
-static bool may_work_whole(const struct context *context, const struct multipart *multipart, const struct key_call *call, CK_RV rv)
+/* A refusal, or a doubtful code that has come again, may mean that the token does this only in a
+ * single part. */
+static bool may_work_whole(const struct context *context, const struct multipart *multipart,
+                           const struct key_call *call, CK_RV rv)
 {
 	bool is_lasting = answer_classify(rv) == ANSWER_CALL || rv == context->failure.doubtful_rv;
-	return is_lasting && !multipart->parts.is_whole && rv != input_get_verdict(call) && input_check(call) == CKR_OK && can_go_back(context, multipart, rv);
+	return is_lasting && !multipart->parts.is_whole && rv != input_get_verdict(call) &&
+	       input_check(call) == CKR_OK && can_go_back(context, multipart, rv);
 }
 
 /* A token that limits the size of a single part has said more with its first code. */
-static CK_RV feed_whole(struct multipart *multipart, const Craton__Crypt *crypt, CK_RV first_rv, struct buf *out)
+static CK_RV feed_whole(struct multipart *multipart, const Craton__Crypt *crypt, CK_RV first_rv,
+                        struct buf *out)
 {
 	parts_keep_whole(&multipart->parts, has_own_iv(multipart));
 	CK_RV rv = feed_token(multipart, crypt, out);
-	return rv == CKR_DATA_LEN_RANGE || rv == CKR_ENCRYPTED_DATA_LEN_RANGE || answer_classify(rv) == ANSWER_MEMORY ? first_rv : rv;
+	return rv == CKR_DATA_LEN_RANGE || rv == CKR_ENCRYPTED_DATA_LEN_RANGE ||
+	                       answer_classify(rv) == ANSWER_MEMORY
+	               ? first_rv
+	               : rv;
 }
 
 static CK_RV prepare_part(struct context *context, struct multipart *multipart)
@@ -325,7 +357,10 @@ static CK_RV prepare_part(struct context *context, struct multipart *multipart)
 		return CKR_OK;
 	}
 	CK_RV rv = parts_rewind(&multipart->parts);
-	return rv == CKR_OK ? rv : context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's token has lost the operation: %s", answer_describe(rv).text);
+	return rv == CKR_OK ? rv
+	                    : context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
+	                                   "the node's token has lost the operation: %s",
+	                                   answer_describe(rv).text);
 }
 
 static CK_RV take_part(struct context *context, struct multipart *multipart, struct buf *out)
@@ -338,7 +373,8 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv != CKR_OK || (rv = prepare_part(context, multipart)) != CKR_OK)
 		return rv;
-	if (!call.is_unfinished && !call.data.size && parameter_set_of(&call.key)) /* openCryptoki refuses a C_SignFinal or C_VerifyFinal without a part */
+	/* openCryptoki refuses a C_SignFinal or C_VerifyFinal without a part */
+	if (!call.is_unfinished && !call.data.size && parameter_set_of(&call.key))
 		parts_keep_whole(&multipart->parts, false);
 	rv = feed_token(multipart, crypt, out);
 	if (rv != CKR_OK && may_work_whole(context, multipart, &call, rv)) {
@@ -346,7 +382,8 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 		rv = feed_whole(multipart, crypt, rv, out);
 	}
 	if (rv != CKR_OK) {
-		context->failure.is_last_try = context->failure.is_bound && !can_go_back(context, multipart, rv);
+		context->failure.is_last_try = context->failure.is_bound &&
+		                               !can_go_back(context, multipart, rv);
 		return judge_call(context, multipart, &call, rv);
 	}
 	multipart->input_size = call.data.size;
@@ -358,10 +395,12 @@ static CK_RV last(struct context *context, struct multipart *multipart, struct b
 {
 	struct buf *result = &multipart->result;
 	struct key_call call = describe_call(multipart, multipart->parts.kind);
-	CK_RV rv = multipart->is_done ? rights_check_call(context->client->rights, &call) : take_part(context, multipart, result);
+	CK_RV rv = multipart->is_done ? rights_check_call(context->client->rights, &call)
+	                              : take_part(context, multipart, result);
 	if (rv != CKR_OK)
 		return rv;
-	size_t left = result->size - multipart->given, size = left < PIECE_SIZE_MAX ? left : PIECE_SIZE_MAX;
+	size_t left = result->size - multipart->given,
+	       size = left < PIECE_SIZE_MAX ? left : PIECE_SIZE_MAX;
 	if (size)
 		buf_add(out, result->data + multipart->given, size);
 	multipart->given += size;
@@ -369,22 +408,27 @@ static CK_RV last(struct context *context, struct multipart *multipart, struct b
 	return CKR_OK;
 }
 
-CK_RV multipart_go_on(struct context *context, struct multipart *multipart, struct buf *out, bool *more)
+CK_RV multipart_go_on(struct context *context, struct multipart *multipart, struct buf *out,
+                      bool *more)
 {
 	struct multiparts *multiparts = context->node->multiparts;
 	bool is_last = context->request->crypt->stage == CRATON__CRYPT_STAGE__LAST;
 	*more = false;
 	context->failure.is_bound = crypt_is_part(context->request);
 	if (!begin_work(multiparts, multipart))
-		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "the multi-part operation was idle and lost its token session to another; "
-		                    "raise [token] sessions");
+		return context_fail(
+			context, CRATON__FAULT__FAULT_BUSY,
+			"the multi-part operation was idle and lost its token session to another; "
+			"raise [token] sessions");
 	if (!multipart->is_done)
 		multipart->rv = CKR_OPERATION_ACTIVE;
 	else if (!is_last)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the multi-part operation has ended already");
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "the multi-part operation has ended already");
 	CK_RV rv = check_key(context, multipart);
 	if (rv == CKR_OK)
-		rv = is_last ? last(context, multipart, out, more) : take_part(context, multipart, out);
+		rv = is_last ? last(context, multipart, out, more)
+		             : take_part(context, multipart, out);
 	if (rv == CKR_OK && !multipart->is_done)
 		multipart->rv = CKR_OPERATION_ACTIVE;
 	if (rv == CKR_OK && (!is_last || *more))

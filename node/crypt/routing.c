@@ -7,16 +7,25 @@
 static CK_RV find_route(struct context *context, const struct key_call *call, struct route *out)
 {
 	const Craton__Request *request = context->request;
-	bool is_trial = request->body_case == CRATON__REQUEST__BODY_CRYPT && request->crypt->stage == CRATON__CRYPT_STAGE__TRY;
+	bool is_trial = request->body_case == CRATON__REQUEST__BODY_CRYPT &&
+	                request->crypt->stage == CRATON__CRYPT_STAGE__TRY;
 	const struct question_call asked = {
-		call->row, call->wire, call->use, &call->key, call->other.count ? &call->other : NULL, call->is_unfinished ? QUESTION_SIZE_UNKNOWN : call->data.size,
+		call->row,
+		call->wire,
+		call->use,
+		&call->key,
+		call->other.count ? &call->other : NULL,
+		call->is_unfinished ? QUESTION_SIZE_UNKNOWN : call->data.size,
 	};
 	struct route_call classified;
 	route_classify(&asked, is_trial, &classified);
-	return context_fail_err(context, agreement_route(context->node->agreement, &classified, out), "reading the members' answers");
+	return context_fail_err(context,
+	                        agreement_route(context->node->agreement, &classified, out),
+	                        "reading the members' answers");
 }
 
-CK_RV routing_check(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism, struct route *out)
+CK_RV routing_check(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism,
+                    struct route *out)
 {
 	if (out)
 		*out = route_direct(mechanism->mechanism);
@@ -28,9 +37,13 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 		return rv;
 	switch (route.action) {
 	case ROUTE_LEAVE:
-		return context_fail(context, CRATON__FAULT__FAULT_UNABLE, "this node leaves %s to other members; see craton status", question_name(route.question).text);
+		return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
+		                    "this node leaves %s to other members; see craton status",
+		                    question_name(route.question).text);
 	case ROUTE_WAIT:
-		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "the members have not yet compared their answers to %s", question_name(route.question).text);
+		return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+		                    "the members have not yet compared their answers to %s",
+		                    question_name(route.question).text);
 	case ROUTE_REFUSE:
 		return route.rv;
 	case ROUTE_SERVE:
@@ -42,18 +55,24 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	return CKR_OK;
 }
 
-/* The formats are authenticated, so a key opens in one at most. A later code counts only if it says more than that the format is wrong. */
-CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECHANISM *mechanism, const struct loaded_key *key, Craton__Object *object)
+/* The formats are authenticated, so a key opens in one at most. A later code counts only if it says
+ * more than that the format is wrong. */
+CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECHANISM *mechanism,
+                     const struct loaded_key *key, Craton__Object *object)
 {
 	const ProtobufCBinaryData *wrapped = &context->request->unwrap_key->wrapped;
-	uint64_t length = object_number(object, CKA_VALUE_LEN, 0); /* unwrap_key takes the stated length out of the object */
-	CK_RV rv = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len, object);
+	/* unwrap_key takes the stated length out of the object */
+	uint64_t length = object_number(object, CKA_VALUE_LEN, 0);
+	CK_RV rv = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len,
+	                      object);
 	for (size_t i = 1; rv != CKR_OK && i < route->mechanism_count; i++) {
 		mechanism->mechanism = route->mechanisms[i];
 		CK_RV next = length ? object_set_number(object, CKA_VALUE_LEN, length) : CKR_OK;
 		if (next == CKR_OK)
-			next = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len, object);
-		if (next == CKR_OK || next == CKR_TEMPLATE_INCONSISTENT || answer_is_transient(next))
+			next = unwrap_key(context->node->domain, mechanism, key, wrapped->data,
+			                  wrapped->len, object);
+		if (next == CKR_OK || next == CKR_TEMPLATE_INCONSISTENT ||
+		    answer_is_transient(next))
 			rv = next;
 	}
 	return rv;
@@ -62,9 +81,11 @@ CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECH
 /* The reply keeps the code, for the case that every member passes the call on. */
 CK_RV routing_pass_unwrap(struct context *context, const struct route *route, CK_RV rv)
 {
-	if (rv == CKR_OK || !route->others_unwrap_more || context->reply->fault != CRATON__FAULT__FAULT_NONE)
+	if (rv == CKR_OK || !route->others_unwrap_more ||
+	    context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
-	context_fail(context, CRATON__FAULT__FAULT_UNABLE, "the wrapped key may have a format that only other members open");
+	context_fail(context, CRATON__FAULT__FAULT_UNABLE,
+	             "the wrapped key may have a format that only other members open");
 	context->reply->may_differ = true;
 	return rv;
 }

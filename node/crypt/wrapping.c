@@ -23,10 +23,12 @@ static CK_RV of_wrapping_key(CK_RV rv)
 	}
 }
 
-/* Tokens that wrap a node-generated key encode it differently, or as a key of another curve. The survey does not ask about these. */
+/* Tokens that wrap a node-generated key encode it differently, or as a key of another curve. The
+ * survey does not ask about these. */
 static bool has_no_common_format(const struct context *context, const Craton__Object *object)
 {
-	bool is_node_generated = object->sealed && object->sealed->kind == SEAL_VALUE && held_kind(object);
+	bool is_node_generated = object->sealed && object->sealed->kind == SEAL_VALUE &&
+	                         held_kind(object);
 	return is_node_generated && proofs_are_tokens_unlike(context->node);
 }
 
@@ -34,14 +36,17 @@ static CK_RV may_wrap(struct context *context, struct loaded_key *const keys[2])
 {
 	struct attribute_list wrapper = object_list(keys[0]->object);
 	Craton__Object *complete = NULL;
-	CK_RV rv = of_wrapping_key(rules_use(&context->asker, &wrapper, CKF_WRAP, context->mechanism));
+	CK_RV rv =
+		of_wrapping_key(rules_use(&context->asker, &wrapper, CKF_WRAP, context->mechanism));
 	if (rv == CKR_OK)
 		rv = deferred_check_prepare_wrap(context, keys[1]->object, &wrapper, &complete);
 	struct attribute_list target = object_list(complete ? complete : keys[1]->object);
 	if (rv == CKR_OK)
 		rv = rules_wrap(&context->asker, &wrapper, &target);
 	object_destroy(complete);
-	return rv == CKR_OK && has_no_common_format(context, keys[1]->object) ? CKR_KEY_NOT_WRAPPABLE : rv;
+	return rv == CKR_OK && has_no_common_format(context, keys[1]->object)
+	               ? CKR_KEY_NOT_WRAPPABLE
+	               : rv;
 }
 
 static CK_RV wrap(struct context *context, struct loaded_key *const keys[2])
@@ -62,7 +67,9 @@ static CK_RV wrap(struct context *context, struct loaded_key *const keys[2])
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);
 	if (rv == CKR_OK)
-		rv = key_call_judge(context, &call, &(struct call_keys){ keys, 2, mechanism }, wrap_key(context->node->domain, mechanism, keys[0], keys[1], &out));
+		rv = key_call_judge(
+			context, &call, &(struct call_keys){ keys, 2, mechanism },
+			wrap_key(context->node->domain, mechanism, keys[0], keys[1], &out));
 	if (rv == CKR_OK)
 		rv = cipher_body(context, mechanism, &out);
 	buf_finish(&out);
@@ -87,7 +94,8 @@ CK_RV answer_wrap_key(struct context *context)
 	return rv;
 }
 
-static CK_RV unwrap_into(struct context *context, struct loaded_key *key, CK_MECHANISM *mechanism, Craton__Object *object)
+static CK_RV unwrap_into(struct context *context, struct loaded_key *key, CK_MECHANISM *mechanism,
+                         Craton__Object *object)
 {
 	const Craton__UnwrapKey *body = context->request->unwrap_key;
 	struct key_call call = key_call_make(context, CKF_UNWRAP, body->mechanism, key, object);
@@ -100,7 +108,9 @@ static CK_RV unwrap_into(struct context *context, struct loaded_key *key, CK_MEC
 		return rv;
 	rv = routing_unwrap(context, &route, mechanism, key, object);
 	call.other = object_list(object); /* the list has changed */
-	return routing_pass_unwrap(context, &route, key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv));
+	return routing_pass_unwrap(
+		context, &route,
+		key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv));
 }
 
 static CK_RV unwrap(struct creation *creation, struct loaded_key *key)
@@ -111,9 +121,11 @@ static CK_RV unwrap(struct creation *creation, struct loaded_key *key)
 	creation_obey(creation, &view, CKA_UNWRAP_TEMPLATE);
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;
-	CK_RV rv = key_name_unwrapping_error(rules_use(&context->asker, &view, CKF_UNWRAP, context->mechanism));
+	CK_RV rv = key_name_unwrapping_error(
+		rules_use(&context->asker, &view, CKF_UNWRAP, context->mechanism));
 	if (rv == CKR_OK)
-		rv = rules_unwrap(&context->asker, &view, &creation->templates[0], &id, &attributes);
+		rv = rules_unwrap(&context->asker, &view, &creation->templates[0], &id,
+		                  &attributes);
 	if (rv == CKR_OK)
 		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK)
@@ -128,7 +140,8 @@ static CK_RV make_unwrapped(struct creation *creation)
 {
 	struct context *context = creation->context;
 	struct loaded_key *key = NULL;
-	CK_RV rv = key_name_unwrapping_error(key_borrow(context, context->request->unwrap_key->unwrapping_key, &key));
+	CK_RV rv = key_name_unwrapping_error(
+		key_borrow(context, context->request->unwrap_key->unwrapping_key, &key));
 	if (rv == CKR_OK)
 		rv = unwrap(creation, key);
 	keys_return(context, &key, 1);

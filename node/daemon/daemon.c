@@ -27,8 +27,9 @@
 #define BETWEEN_LOOKS_MS 60000 /* for users that were not found */
 #define PAUSE_FIRST_MS 200     /* between attempts to start */
 #define PAUSE_LAST_MS 5000
-#define LOOK_MS 250            /* for signals, while the token is tried */
-#define EXTENSION_US 30000000  /* the service's manager waits so much longer: more than a pause and an attempt take */
+#define LOOK_MS 250 /* for signals, while the token is tried */
+/* the service's manager waits so much longer: more than a pause and an attempt take */
+#define EXTENSION_US 30000000
 #define REQUEST_MARK 0x43524c44 /* of a SIGHUP from `cratond reload` */
 #define REPLY_WAIT_S 5
 
@@ -58,13 +59,14 @@ int exit_status(enum err err)
 int exit_report(enum err err, const struct complaint *complaint)
 {
 	if (err != ERR_OK)
-		fprintf(stderr, "cratond: %s\n", *complaint->text ? complaint->text : err_name(err));
+		fprintf(stderr, "cratond: %s\n",
+		        *complaint->text ? complaint->text : err_name(err));
 	return exit_status(err);
 }
 
-/* ---- reloading
- * `cratond reload`: a SIGHUP with a reply. The command queues the signal with a mark, and the node returns the result with SIGURG, which other senders
- * ignore. systemd before 253 has no other way to learn that a reload has failed. */
+/* ---- reloading `cratond reload`: a SIGHUP with a reply. The command queues the signal with a
+ * mark, and the node returns the result with SIGURG, which other senders ignore. systemd before 253
+ * has no other way to learn that a reload has failed. */
 
 /* For the node, after a SIGHUP. Does nothing unless it came from reload_request. */
 static void reload_reply(const struct signal_sender *sender, bool is_loaded)
@@ -81,10 +83,16 @@ static enum err signal_node(pid_t node, struct complaint *complaint)
 	sigaddset(&set, SIGURG);
 	pthread_sigmask(SIG_BLOCK, &set, NULL);
 	if (sigqueue(node, SIGHUP, (union sigval){ .sival_int = REQUEST_MARK }) != 0)
-		return complain(complaint, ERR_CLOSED, "process %ld cannot be signalled: %s", (long)node, strerror(errno));
-	if (sigtimedwait(&set, &reply, &(struct timespec){ .tv_sec = REPLY_WAIT_S }) != SIGURG || reply.si_code != SI_QUEUE || reply.si_pid != node)
-		return complain(complaint, ERR_TIMEOUT, "the node has not confirmed the reload; its log has the result");
-	return reply.si_value.sival_int ? ERR_OK : complain(complaint, ERR_CONFIG, "the node keeps its earlier certificates; its log has the cause");
+		return complain(complaint, ERR_CLOSED, "process %ld cannot be signalled: %s",
+		                (long)node, strerror(errno));
+	if (sigtimedwait(&set, &reply, &(struct timespec){ .tv_sec = REPLY_WAIT_S }) != SIGURG ||
+	    reply.si_code != SI_QUEUE || reply.si_pid != node)
+		return complain(complaint, ERR_TIMEOUT,
+		                "the node has not confirmed the reload; its log has the result");
+	return reply.si_value.sival_int
+	               ? ERR_OK
+	               : complain(complaint, ERR_CONFIG,
+	                          "the node keeps its earlier certificates; its log has the cause");
 }
 
 /* A signal has no room for the cause, so this process finds it by loading the same files. */
@@ -97,7 +105,9 @@ enum err reload_request(const struct node_config *config, pid_t node, struct com
 		return err;
 	enum err own = node_load_tls(config, &tls, &cause);
 	tls_destroy(tls);
-	return own == ERR_OK ? err : complain(complaint, own, "the node keeps its earlier certificates: %s", cause.text);
+	return own == ERR_OK ? err
+	                     : complain(complaint, own,
+	                                "the node keeps its earlier certificates: %s", cause.text);
 }
 
 /* ---- the node */
@@ -135,12 +145,14 @@ static int serve(struct node *node, const struct node_config *config)
 
 static void say_ready(const struct node_config *config)
 {
-	log_info("node", "ready name=%s id=%lld unix=%s tls=%s", config->name, (long long)config->id,
-	         config->unix_path ? config->unix_path : "-", config->tls_listen_text ? config->tls_listen_text : "-");
+	log_info("node", "ready name=%s id=%lld unix=%s tls=%s", config->name,
+	         (long long)config->id, config->unix_path ? config->unix_path : "-",
+	         config->tls_listen_text ? config->tls_listen_text : "-");
 	sd_notifyf(0, "READY=1\nSTATUS=serving as %s\nMAINPID=%ld", config->name, (long)getpid());
 }
 
-/* A slow token is tried for minutes. Requests that need none are answered during that time. False: told to stop. */
+/* A slow token is tried for minutes. Requests that need none are answered during that time. False:
+ * told to stop. */
 static bool await_token(struct node *node, const struct daemon_events *events)
 {
 	struct complaint why;
@@ -150,7 +162,8 @@ static bool await_token(struct node *node, const struct daemon_events *events)
 			return false;
 		tls_watch_look(node->tls_watch, clock_ms());
 		node_token_why(node, &why);
-		snprintf(text, sizeof text, "waiting for the token%s%s", *why.text ? ": " : "", why.text);
+		snprintf(text, sizeof text, "waiting for the token%s%s", *why.text ? ": " : "",
+		         why.text);
 		sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%d\nSTATUS=%s", EXTENSION_US, text);
 		if (events)
 			events->waits(events->context, text);
@@ -158,23 +171,30 @@ static bool await_token(struct node *node, const struct daemon_events *events)
 	return true;
 }
 
-/* A new node serves as soon as it reaches the leader, but needs the other nodes at the next election. */
+/* A new node serves as soon as it reaches the leader, but needs the other nodes at the next
+ * election. */
 static void try_peers(struct node *node, const struct daemon_events *events)
 {
 	struct consensus_status status;
 	char name[IDENTITY_NAME_MAX + 1], address[ADDRESS_TEXT_SIZE], text[1024];
 	consensus_status(node->consensus, &status);
-	for (const struct consensus_peer *peer = status.peers; peer < status.peers + status.peer_count; peer++) {
-		if (peer->is_reached || (consensus_probe(node->consensus, &peer->node.address, name) == ERR_OK && strcmp(name, peer->node.name) == 0))
+	for (const struct consensus_peer *peer = status.peers;
+	     peer < status.peers + status.peer_count; peer++) {
+		if (peer->is_reached ||
+		    (consensus_probe(node->consensus, &peer->node.address, name) == ERR_OK &&
+		     strcmp(name, peer->node.name) == 0))
 			continue;
 		address_text(&peer->node.address, address);
-		snprintf(text, sizeof text, "cratond: warning: %s cannot reach node %s at %s. If that node runs, " ADVICE_REACH("%s"), node->config->name,
-		         peer->node.name, address, peer->node.name);
+		snprintf(text, sizeof text,
+		         "cratond: warning: %s cannot reach node %s at %s. If that node "
+		         "runs, " ADVICE_REACH("%s"),
+		         node->config->name, peer->node.name, address, peer->node.name);
 		events->fails(events->context, text);
 	}
 }
 
-static void announce(struct node *node, const struct node_config *config, const struct daemon_events *events)
+static void announce(struct node *node, const struct node_config *config,
+                     const struct daemon_events *events)
 {
 	if (!await_token(node, events))
 		return;
@@ -185,9 +205,10 @@ static void announce(struct node *node, const struct node_config *config, const 
 	}
 }
 
-/* Calls in progress first, then leadership. A thread that is lost in its token must not be pulled the ground from
- * under: then what is durable is durable, and the kernel clears up the rest. */
-static bool stop(struct server *server, struct monitor *monitor, struct node *node, const struct node_config *config)
+/* Calls in progress first, then leadership. A thread that is lost in its token must not be pulled
+ * the ground from under: then what is durable is durable, and the kernel clears up the rest. */
+static bool stop(struct server *server, struct monitor *monitor, struct node *node,
+                 const struct node_config *config)
 {
 	node_set_state(node, NODE_STOPPING);
 	sd_notify(0, "STOPPING=1");
@@ -206,8 +227,9 @@ static bool stop(struct server *server, struct monitor *monitor, struct node *no
 struct beginning {
 	const struct node_config *config;
 	const struct daemon_events *events; /* or NULL */
-	bool is_member;          /* it was one before: what keeps it from starting and can pass is waited for */
-	bool is_told;            /* to stop */
+	/* it was one before: what keeps it from starting and can pass is waited for */
+	bool is_member;
+	bool is_told; /* to stop */
 	struct node *node;
 	struct server *server;
 	struct monitor *monitor;
@@ -215,7 +237,8 @@ struct beginning {
 };
 
 /* Addresses alone: the files are tried by now. */
-static enum err try_listening(const struct address *address, const char *setting, struct complaint *complaint)
+static enum err try_listening(const struct address *address, const char *setting,
+                              struct complaint *complaint)
 {
 	struct complaint why = { "" };
 	int fd;
@@ -226,13 +249,16 @@ static enum err try_listening(const struct address *address, const char *setting
 	return ERR_OK;
 }
 
-/* Once a node has begun, a mistake in its settings looks like a condition that may pass. So a first start finds them all before. */
+/* Once a node has begun, a mistake in its settings looks like a condition that may pass. So a first
+ * start finds them all before. */
 static enum err try_settings(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = node_config_try(config, complaint);
 	if (err == ERR_OK)
 		err = try_listening(&config->raft_listen, "[raft] listen", complaint);
-	return err == ERR_OK && config->listens_tls ? try_listening(&config->tls_listen, "[listen] tls", complaint) : err;
+	return err == ERR_OK && config->listens_tls
+	               ? try_listening(&config->tls_listen, "[listen] tls", complaint)
+	               : err;
 }
 
 /* false: told to stop while it waited. */
@@ -251,7 +277,9 @@ static enum err open_node(struct beginning *beginning)
 {
 	int64_t pause_ms = PAUSE_FIRST_MS;
 	enum err err;
-	while ((err = node_open(beginning->config, &beginning->node, &beginning->complaint)) == ERR_NOT_YET && beginning->is_member) {
+	while ((err = node_open(beginning->config, &beginning->node, &beginning->complaint)) ==
+	               ERR_NOT_YET &&
+	       beginning->is_member) {
 		node_close(beginning->node);
 		beginning->node = NULL;
 		if (!wait_for_condition(beginning->complaint.text, pause_ms)) {
@@ -267,7 +295,9 @@ static enum err start(struct beginning *beginning)
 {
 	const struct node_config *config = beginning->config;
 	struct complaint *complaint = &beginning->complaint;
-	enum err err = signals_hold() ? ERR_OK : complain(complaint, ERR_IO, "signalfd: %s", strerror(errno));
+	enum err err = signals_hold()
+	                       ? ERR_OK
+	                       : complain(complaint, ERR_IO, "signalfd: %s", strerror(errno));
 	if (err == ERR_OK && !beginning->is_member)
 		err = try_settings(config, complaint);
 	if (err == ERR_OK)
@@ -285,8 +315,9 @@ static enum err start(struct beginning *beginning)
 	return err;
 }
 
-/* A request with 1 MiB of data takes up to 8 MiB of memory, in blocks of up to 4 MiB. Threads keep as much for the next request: by default the C library
- * returns it to the kernel after each, and the page faults of the next cost more time than the token's work. */
+/* A request with 1 MiB of data takes up to 8 MiB of memory, in blocks of up to 4 MiB. Threads keep
+ * as much for the next request: by default the C library returns it to the kernel after each, and
+ * the page faults of the next cost more time than the token's work. */
 static void keep_memory(void)
 {
 	mallopt(M_MMAP_THRESHOLD, 4 << 20);
@@ -295,7 +326,9 @@ static void keep_memory(void)
 
 int daemon_run(const struct node_config *config, const struct daemon_events *events)
 {
-	struct beginning beginning = { .config = config, .events = events, .is_member = state_folder_is_claimed(config->state_folder) };
+	struct beginning beginning = { .config = config,
+		                       .events = events,
+		                       .is_member = state_folder_is_claimed(config->state_folder) };
 
 	log_to_stderr((enum log_level)config->log_level);
 	log_drop_when_stuck();
@@ -309,8 +342,11 @@ int daemon_run(const struct node_config *config, const struct daemon_events *eve
 		announce(node, config, events);
 		log_info("node", "stopping signal=%d", serve(node, config));
 	}
-	bool is_told = err == ERR_OK || beginning.is_told || (node && node_state(node) == NODE_STOPPING); /* to stop: now, or by then */
-	bool is_quiet = !is_told || !node || stop(beginning.server, beginning.monitor, node, config);
+	/* to stop: now, or by then */
+	bool is_told = err == ERR_OK || beginning.is_told ||
+	               (node && node_state(node) == NODE_STOPPING);
+	bool is_quiet = !is_told || !node ||
+	                stop(beginning.server, beginning.monitor, node, config);
 	if (is_told)
 		err = node ? node_check_removed(node, &beginning.complaint) : ERR_OK;
 	if (is_quiet)
@@ -318,7 +354,8 @@ int daemon_run(const struct node_config *config, const struct daemon_events *eve
 	bool is_closed = is_quiet && node_close(node);
 	int status = exit_report(err, &beginning.complaint);
 	if (err != ERR_OK && events)
-		events->fails(events->context, *beginning.complaint.text ? beginning.complaint.text : err_name(err));
+		events->fails(events->context,
+		              *beginning.complaint.text ? beginning.complaint.text : err_name(err));
 	if (!is_closed)
 		_exit(status);
 	return status;

@@ -90,7 +90,8 @@ static void everything(void *context)
 	setting_changed(node);
 }
 
-/* Housekeeping: a destroyed key leaves the token also on a node that gets no further request. The raft thread makes no token calls, and only wakes it. */
+/* Housekeeping: a destroyed key leaves the token also on a node that gets no further request. The
+ * raft thread makes no token calls, and only wakes it. */
 static int64_t clean_key_cache(void *key_cache)
 {
 	key_cache_clean(key_cache);
@@ -109,17 +110,19 @@ static enum err load_token(struct node *node, bool is_fresh, struct complaint *c
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	domain_use_spare_sessions(node->domain, (size_t)node->config->sessions);
 	if (!(node->key_cache = key_cache_create(node->domain, (size_t)node->config->keys)) ||
-	    !(node->housekeeping = routine_create("housekeeping", clean_key_cache, node->key_cache)) ||
+	    !(node->housekeeping = routine_create("housekeeping", clean_key_cache,
+	                                          node->key_cache)) ||
 	    !(node->preinit = preinit_create(node->key_cache, (size_t)node->config->sessions)) ||
-	    !(node->multiparts = multiparts_create(node->key_cache, (size_t)node->config->sessions / 2, MULTIPART_SILENCE_MS)) ||
-	    !(node->pin_watch = pin_watch_create(node)) ||
-	    !(node->health = health_start(node)))
+	    !(node->multiparts = multiparts_create(
+		      node->key_cache, (size_t)node->config->sessions / 2, MULTIPART_SILENCE_MS)) ||
+	    !(node->pin_watch = pin_watch_create(node)) || !(node->health = health_start(node)))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	return ERR_OK;
 }
 
-/* A mistake in the settings ends the start. So does any trouble of a token that was never a member's; a member's may come back, and so may
- * its module and the file with its PIN: health_care.c looks for them again. */
+/* A mistake in the settings ends the start. So does any trouble of a token that was never a
+ * member's; a member's may come back, and so may its module and the file with its PIN:
+ * health_care.c looks for them again. */
 static enum err open_token(struct node *node, bool is_fresh, struct complaint *complaint)
 {
 	enum err err = node_load_token_pin(node->config, &node->token_pin, complaint);
@@ -128,7 +131,8 @@ static enum err open_token(struct node *node, bool is_fresh, struct complaint *c
 	if (err != ERR_OK)
 		return err;
 	err = health_opened(node->health, is_fresh, complaint);
-	if (err == ERR_OK || is_fresh || err == ERR_CONFIG || err == ERR_NO_MEMORY || node_state(node) == NODE_STOPPING)
+	if (err == ERR_OK || is_fresh || err == ERR_CONFIG || err == ERR_NO_MEMORY ||
+	    node_state(node) == NODE_STOPPING)
 		return err;
 	if (node_token_state(node) != NODE_TOKEN_HANGS)
 		node_set_token(node, health_state_of(err), complaint->text);
@@ -141,13 +145,20 @@ static enum err judge_membership(struct node *node, struct complaint *complaint)
 	if (node->directory && left_behind_check(node, complaint) != ERR_OK)
 		return ERR_REFUSED;
 	if (atomic_load(&node->is_revoked) || (node->directory && trust_is_own_key_revoked(node)))
-		return complain(complaint, ERR_REFUSED, "the certificate of node %s is revoked, or is not recorded under a name that was. Run `craton member remove %s`, and "
-		                "let the host join again with a new key. If the host is trusted, give it a certificate with a new key instead, and run `craton certificate "
-		                "record FILE`", config->name, config->name);
-	if (!atomic_load(&node->is_expelled) && !(node->directory && directory_has_removed(node->directory, (uint64_t)config->id)))
+		return complain(
+			complaint, ERR_REFUSED,
+			"the certificate of node %s is revoked, or is not recorded under a name "
+			"that was. Run `craton member remove %s`, and "
+			"let the host join again with a new key. If the host is trusted, give it a "
+			"certificate with a new key instead, and run `craton certificate "
+			"record FILE`",
+			config->name, config->name);
+	if (!atomic_load(&node->is_expelled) &&
+	    !(node->directory && directory_has_removed(node->directory, (uint64_t)config->id)))
 		return ERR_OK;
-	return complain(complaint, ERR_REFUSED, "node %s (id %lld) " NODE_WAS_REMOVED ". " ADVICE_JOIN_AGAIN,
-	                config->name, (long long)config->id, config->name, config->state_folder, config->name);
+	return complain(complaint, ERR_REFUSED,
+	                "node %s (id %lld) " NODE_WAS_REMOVED ". " ADVICE_JOIN_AGAIN, config->name,
+	                (long long)config->id, config->name, config->state_folder, config->name);
 }
 
 enum err node_check_removed(struct node *node, struct complaint *complaint)
@@ -158,7 +169,8 @@ enum err node_check_removed(struct node *node, struct complaint *complaint)
 	return err;
 }
 
-/* Every row is checked at start. A service gets the time for it: ten times what a slow machine needs. */
+/* Every row is checked at start. A service gets the time for it: ten times what a slow machine
+ * needs. */
 #define CHECK_US_PER_MIB 200000
 #define CHECK_LEAST_US 60000000
 
@@ -166,21 +178,26 @@ static void ask_for_time(const struct node_config *config)
 {
 	struct stat about;
 	struct path path = path_format("%s/directory.db", config->state_folder);
-	unsigned long long mib = stat(path.text, &about) == 0 ? (unsigned long long)about.st_size >> 20 : 0;
-	sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%llu\nSTATUS=checking the directory, %llu MiB", CHECK_LEAST_US + mib * CHECK_US_PER_MIB, mib);
+	unsigned long long mib = stat(path.text, &about) == 0
+	                                 ? (unsigned long long)about.st_size >> 20
+	                                 : 0;
+	sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%llu\nSTATUS=checking the directory, %llu MiB",
+	           CHECK_LEAST_US + mib * CHECK_US_PER_MIB, mib);
 }
 
 static bool create_role_parts(struct node *node)
 {
 	if (node->config->is_witness)
 		return (node->witness = routine_create("witness", witness_take_turn, node)) != NULL;
-	return (node->backups = backups_create(node)) && (node->proofs = proofs_create(node)) && (node->agreement = agreement_create(node));
+	return (node->backups = backups_create(node)) && (node->proofs = proofs_create(node)) &&
+	       (node->agreement = agreement_create(node));
 }
 
 static bool start_role_parts(struct node *node)
 {
 	if (!node->config->is_witness)
-		return routine_start(node->housekeeping) && backups_start(node->backups) && proofs_start(node->proofs) && agreement_start(node->agreement);
+		return routine_start(node->housekeeping) && backups_start(node->backups) &&
+		       proofs_start(node->proofs) && agreement_start(node->agreement);
 	consensus_decline(node->consensus, true);
 	return routine_start(node->witness);
 }
@@ -189,8 +206,10 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 {
 	const struct node_config *config = node->config;
 	ask_for_time(config);
-	struct directory_watch watch = { object_gone, slot_reset, setting_changed, everything, node };
-	enum err err = directory_open(config->state_folder, node->cluster_secret, is_fresh, &node->directory, complaint);
+	struct directory_watch watch = { object_gone, slot_reset, setting_changed, everything,
+		                         node };
+	enum err err = directory_open(config->state_folder, node->cluster_secret, is_fresh,
+	                              &node->directory, complaint);
 	if (err == ERR_OK && is_fresh)
 		err = state_folder_claim(node->folder, complaint);
 	if (err == ERR_OK)
@@ -203,7 +222,8 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 		return err;
 	node_learn_domain(node);
 	settings_learn(node);
-	if (!(node->membership = membership_create(node)) || !(node->reconciler = routine_create("reconciler", reconciler_take_turn, node)) ||
+	if (!(node->membership = membership_create(node)) ||
+	    !(node->reconciler = routine_create("reconciler", reconciler_take_turn, node)) ||
 	    !(node->usage = usage_create(node)) || !create_role_parts(node))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	directory_set_watch(node->directory, &watch);
@@ -231,11 +251,14 @@ static enum err open_parts(struct node *node, struct complaint *complaint)
 	err = state_folder_identify(node->folder, &owner, complaint);
 	bool is_fresh = node->folder->step == STATE_FOLDER_EMPTY;
 	if (err == ERR_OK)
-		err = last_run_open(config->state_folder, node->cluster_secret, is_fresh, &node->last_run, complaint);
+		err = last_run_open(config->state_folder, node->cluster_secret, is_fresh,
+		                    &node->last_run, complaint);
 	if (config->is_witness)
-		node_set_token(node, NODE_SERVING, ""); /* its state is then that of its life alone */
+		/* its state is then that of its life alone */
+		node_set_token(node, NODE_SERVING, "");
 	else if (err == ERR_OK)
-		err = open_token(node, is_fresh, complaint); /* which begins the run, with the token's count */
+		/* which begins the run, with the token's count */
+		err = open_token(node, is_fresh, complaint);
 	if (err == ERR_OK)
 		err = last_run_begin(node->last_run, NULL, complaint); /* unless the token is out */
 	if (err == ERR_OK)
@@ -284,7 +307,8 @@ static struct id get_copy(void *context)
 	struct id copy = { { 0 } };
 	struct buf value;
 	buf_init(&value, ID_SIZE);
-	if (directory_setting(node->directory, SETTING_COPY, &value) != ERR_OK || !id_from_bytes(&copy, value.data, value.size))
+	if (directory_setting(node->directory, SETTING_COPY, &value) != ERR_OK ||
+	    !id_from_bytes(&copy, value.data, value.size))
 		copy = (struct id){ { 0 } };
 	buf_finish(&value);
 	return copy;
@@ -301,7 +325,9 @@ static bool is_removed(void *context, uint64_t id)
 	return directory_has_removed(node->directory, id);
 }
 
-static enum peer_standing judge_peer(void *node, uint64_t id, const struct certificate_summary *certificate, bool is_in_contact)
+static enum peer_standing judge_peer(void *node, uint64_t id,
+                                     const struct certificate_summary *certificate,
+                                     bool is_in_contact)
 {
 	return trust_judge_peer(node, id, certificate, is_in_contact);
 }
@@ -325,16 +351,19 @@ static void consensus_failed(void *context)
 #define CATCHING_UP_MS 60000
 #define JOINING_LOOK_MS 500
 
-/* What the others agreed on while we were away must not be unknown to our first answer. Without a majority there is nobody who
- * could tell, and what we have is served as it is. */
+/* What the others agreed on while we were away must not be unknown to our first answer. Without a
+ * majority there is nobody who could tell, and what we have is served as it is. */
 static void catch_up(struct node *node)
 {
 	uint64_t index;
 	deadline_ms last = deadline_in(CATCHING_UP_MS);
 	enum err err;
 	do
-		err = consensus_barrier(node->consensus, deadline_in(ELECTIONS_AWAITED * node->config->election_ms), &index);
-	while (err == ERR_TIMEOUT && node_has_leader(node) && !deadline_passed(last) && node_state(node) != NODE_STOPPING);
+		err = consensus_barrier(node->consensus,
+		                        deadline_in(ELECTIONS_AWAITED * node->config->election_ms),
+		                        &index);
+	while (err == ERR_TIMEOUT && node_has_leader(node) && !deadline_passed(last) &&
+	       node_state(node) != NODE_STOPPING);
 	if (err != ERR_OK && node_state(node) != NODE_STOPPING)
 		log_warn("node", "serving without majority err=%s applied=%llu", err_name(err),
 		         (unsigned long long)consensus_applied(node->consensus));
@@ -344,15 +373,18 @@ static void catch_up(struct node *node)
 
 static void show_progress(struct node *node)
 {
-	char text[1024] = "waiting until the cluster has added this node", address[ADDRESS_TEXT_SIZE];
+	char text[1024] = "waiting until the cluster has added this node",
+	     address[ADDRESS_TEXT_SIZE];
 	struct consensus_status status;
 	consensus_status(node->consensus, &status);
 	const struct consensus_node *leader = &status.unreached_leader;
 	address_text(&leader->address, address);
 	if (leader->id)
-		snprintf(text, sizeof text, "%s cannot reach node %s at %s; " ADVICE_REACH("%s"), node->config->name, leader->name, address, leader->name);
+		snprintf(text, sizeof text, "%s cannot reach node %s at %s; " ADVICE_REACH("%s"),
+		         node->config->name, leader->name, address, leader->name);
 	else if (status.leader)
-		snprintf(text, sizeof text, "fetching the cluster's state: %llu of %llu", (unsigned long long)status.applied_index,
+		snprintf(text, sizeof text, "fetching the cluster's state: %llu of %llu",
+		         (unsigned long long)status.applied_index,
 		         (unsigned long long)consensus_heard(node->consensus));
 	if (node->events)
 		node->events->waits(node->events->context, text);
@@ -363,7 +395,8 @@ static void await_cluster(struct node *node)
 {
 	struct id cluster;
 	uint64_t index;
-	while (!directory_cluster_id(node->directory, &cluster) && node_state(node) != NODE_STOPPING) {
+	while (!directory_cluster_id(node->directory, &cluster) &&
+	       node_state(node) != NODE_STOPPING) {
 		if (signals_end_waits())
 			node_set_state(node, NODE_STOPPING);
 		show_progress(node);
@@ -373,22 +406,29 @@ static void await_cluster(struct node *node)
 	}
 }
 
-/* One of several founders may find its cluster among the others. Until then it does not serve its empty directory. A leader without a cluster was elected by
- * founders that have no state either. */
+/* One of several founders may find its cluster among the others. Until then it does not serve its
+ * empty directory. A leader without a cluster was elected by founders that have no state either. */
 static enum err await_recorded_cluster(struct node *node, struct complaint *complaint)
 {
 	struct id cluster;
 	uint64_t index;
-	if (node->config->has_joined || !health_has_recorded_cluster(node->health) || directory_cluster_id(node->directory, &cluster))
+	if (node->config->has_joined || !health_has_recorded_cluster(node->health) ||
+	    directory_cluster_id(node->directory, &cluster))
 		return ERR_OK;
-	log_warn("node", "waiting for the token's cluster folder=%s do=\"start the other founders; if none has its state, see cratond restore and cratond found\"", node->config->state_folder);
+	log_warn("node",
+	         "waiting for the token's cluster folder=%s do=\"start the other founders; if none "
+	         "has its state, see cratond restore and cratond found\"",
+	         node->config->state_folder);
 	while (consensus_barrier(node->consensus, deadline_in(JOINING_LOOK_MS), &index) != ERR_OK) {
 		if (signals_end_waits())
 			node_set_state(node, NODE_STOPPING);
 		if (node_state(node) == NODE_STOPPING)
-			return complain(complaint, ERR_CLOSED, "stopped by a signal before it was ready");
+			return complain(complaint, ERR_CLOSED,
+			                "stopped by a signal before it was ready");
 	}
-	return directory_cluster_id(node->directory, &cluster) ? ERR_OK : health_refuse_founding(node->health, complaint);
+	return directory_cluster_id(node->directory, &cluster)
+	               ? ERR_OK
+	               : health_refuse_founding(node->health, complaint);
 }
 
 enum err node_start(struct node *node, struct complaint *complaint)
@@ -436,13 +476,16 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	last_run_note_log(node->last_run);
 	if ((err = await_recorded_cluster(node, complaint)) != ERR_OK)
 		return err;
-	if (!client_table_start(node->clients) || !routine_start(node->reconciler) || !start_role_parts(node) || !usage_start(node->usage))
+	if (!client_table_start(node->clients) || !routine_start(node->reconciler) ||
+	    !start_role_parts(node) || !usage_start(node->usage))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (config->has_joined)
 		await_cluster(node);
 	catch_up(node); /* while the token is being tried */
 	node_set_state(node, NODE_SERVING);
-	return node_is_up(node) ? ERR_OK : complain(complaint, ERR_CLOSED, "stopped by a signal before it was ready");
+	return node_is_up(node)
+	               ? ERR_OK
+	               : complain(complaint, ERR_CLOSED, "stopped by a signal before it was ready");
 }
 
 bool node_await_token(struct node *node, deadline_ms deadline)
@@ -453,7 +496,9 @@ bool node_await_token(struct node *node, deadline_ms deadline)
 void node_stop(struct node *node, deadline_ms deadline)
 {
 	node_set_state(node, NODE_STOPPING);
-	health_stop(node->health, deadline_in(0)); /* the watch, which uses consensus; whoever is in the token keeps nobody from leading in our place */
+	/* the watch, which uses consensus; whoever is in the token keeps nobody from leading in our
+	 * place */
+	health_stop(node->health, deadline_in(0));
 	routine_stop(node->witness);
 	backups_stop(node->backups);
 	routine_stop(node->reconciler);
@@ -473,7 +518,8 @@ void node_hand_over(struct node *node, deadline_ms deadline)
 	usage_stop(node->usage, deadline);
 	enum err err = consensus_transfer(node->consensus, 0, deadline, &why);
 	if (err != ERR_OK && err != ERR_NOT_LEADER)
-		log_warn("node", "leadership not handed over err=%s reason=\"%s\"", err_name(err), why.text);
+		log_warn("node", "leadership not handed over err=%s reason=\"%s\"", err_name(err),
+		         why.text);
 }
 
 /* Nobody gets into the token any more; false if somebody does not come out. */

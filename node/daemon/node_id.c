@@ -19,7 +19,8 @@ static int64_t founder_id(const struct node_config *config)
 static void warn_of_id(const struct node_config *config, int64_t given)
 {
 	struct complaint what;
-	complain(&what, ERR_CONFIG, "%s: has no effect, the cluster gave this node the id %lld: remove the line",
+	complain(&what, ERR_CONFIG,
+	         "%s: has no effect, the cluster gave this node the id %lld: remove the line",
 	         node_config_locate(config, "[node] id").text, (long long)given);
 	log_warn("settings", "questionable setting reason=\"%s\"", what.text);
 }
@@ -69,6 +70,10 @@ enum err node_id_require(const struct node_config *config, struct complaint *com
 {
 	if (config->id)
 		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "%s: this node belongs to no cluster yet. To join one: cratond -c %s join. To found one, write a "
-	                "[founder NAME] section for each node. If `cratond init` or `cratond join` was interrupted, run it again", config->file, shell_word_quote(config->file).text);
+	return complain(complaint, ERR_CONFIG,
+	                "%s: this node belongs to no cluster yet. To join one: cratond -c %s join. "
+	                "To found one, write a "
+	                "[founder NAME] section for each node. If `cratond init` or `cratond join` "
+	                "was interrupted, run it again",
+	                config->file, shell_word_quote(config->file).text);
 }

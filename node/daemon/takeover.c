@@ -15,14 +15,17 @@
 
 static int open_offer(const struct node_config *config, int flags)
 {
-	return open(path_format("%s/" OFFER_FILE, config->state_folder).text, O_RDWR | O_CLOEXEC | flags, 0600);
+	return open(path_format("%s/" OFFER_FILE, config->state_folder).text,
+	            O_RDWR | O_CLOEXEC | flags, 0600);
 }
 
 bool takeover_redirect_output(const struct node_config *config)
 {
-	int log = open(path_format("%s/" BACKGROUND_LOG_FILE, config->state_folder).text, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	int log = open(path_format("%s/" BACKGROUND_LOG_FILE, config->state_folder).text,
+	               O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-	bool is_done = log >= 0 && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 && dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0;
+	bool is_done = log >= 0 && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 &&
+	               dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0;
 	if (log >= 0)
 		close(log);
 	if (nothing >= 0)
@@ -30,14 +33,16 @@ bool takeover_redirect_output(const struct node_config *config)
 	return is_done;
 }
 
-/* The lock ends with the process, or when it closes any descriptor of the file: so this one stays open. */
+/* The lock ends with the process, or when it closes any descriptor of the file: so this one stays
+ * open. */
 enum err takeover_offer(const struct node_config *config, struct complaint *complaint)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
 	int fd = open_offer(config, O_CREAT);
 	if (fd >= 0 && fcntl(fd, F_SETLK, &lock) == 0)
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "%s: " OFFER_FILE ": cannot be locked: %s", config->state_folder, strerror(errno));
+	return complain(complaint, ERR_IO, "%s: " OFFER_FILE ": cannot be locked: %s",
+	                config->state_folder, strerror(errno));
 }
 
 /* The process that holds the lock; 0: there is none. */
@@ -47,7 +52,8 @@ pid_t takeover_find(const struct node_config *config)
 	int offer = open_offer(config, 0);
 	if (offer < 0)
 		return 0;
-	bool is_held = fcntl(offer, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_pid > 0;
+	bool is_held = fcntl(offer, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK &&
+	               lock.l_pid > 0;
 	close(offer);
 	return is_held ? lock.l_pid : 0;
 }
@@ -61,7 +67,8 @@ void takeover_take(const struct node_config *config)
 	if (process < 0)
 		return;
 	log_info("node", "stopping background node pid=%ld", (long)pid);
-	if (takeover_find(config) == pid && syscall(SYS_pidfd_send_signal, process, SIGTERM, NULL, 0) == 0)
+	if (takeover_find(config) == pid &&
+	    syscall(SYS_pidfd_send_signal, process, SIGTERM, NULL, 0) == 0)
 		while (poll(&end, 1, (int)(2 * config->stop_ms + ENDING_MS)) < 0 && errno == EINTR)
 			;
 	close(process);

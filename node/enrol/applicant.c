@@ -15,7 +15,8 @@
 
 /* ---- the token */
 
-enum err applicant_inspect_token(struct applicant *applicant, const struct token_config *settings, struct complaint *complaint)
+enum err applicant_inspect_token(struct applicant *applicant, const struct token_config *settings,
+                                 struct complaint *complaint)
 {
 	struct token *token = NULL;
 	struct domain *domain = NULL;
@@ -30,20 +31,24 @@ enum err applicant_inspect_token(struct applicant *applicant, const struct token
 		domain_close(domain);
 	}
 	token_close(token);
-	return err == ERR_OK || err == ERR_NOT_FOUND ? ERR_OK : complain(complaint, err, "%s", why.text);
+	return err == ERR_OK || err == ERR_NOT_FOUND ? ERR_OK
+	                                             : complain(complaint, err, "%s", why.text);
 }
 
 static void describe_token(struct applicant *applicant, enum domain_level level)
 {
 	struct enrol_request *request = &applicant->request;
 	CK_TOKEN_INFO token = enrolment_token(applicant->enrolment);
-	*request = (struct enrol_request){ .is_spare = applicant->config->is_spare, .level = level };
+	*request = (struct enrol_request){ .is_spare = applicant->config->is_spare,
+		                           .level = level };
 	snprintf(request->name, sizeof request->name, "%s", applicant->config->name);
 	memcpy(request->label, token.label, token_text_size(token.label, sizeof token.label));
-	memcpy(request->serial, token.serialNumber, token_text_size(token.serialNumber, sizeof token.serialNumber));
+	memcpy(request->serial, token.serialNumber,
+	       token_text_size(token.serialNumber, sizeof token.serialNumber));
 }
 
-enum err applicant_begin(struct applicant *applicant, const struct token_config *token, const struct secret *so_pin, enum domain_level level,
+enum err applicant_begin(struct applicant *applicant, const struct token_config *token,
+                         const struct secret *so_pin, enum domain_level level,
                          struct complaint *complaint)
 {
 	struct buf key;
@@ -57,12 +62,14 @@ enum err applicant_begin(struct applicant *applicant, const struct token_config 
 	return err;
 }
 
-enum err applicant_take_answer(struct applicant *applicant, struct tls *tls, const struct bytes *text, struct complaint *complaint)
+enum err applicant_take_answer(struct applicant *applicant, struct tls *tls,
+                               const struct bytes *text, struct complaint *complaint)
 {
 	struct identity signer;
 	struct buf wrapped;
 	buf_init(&wrapped, ENROL_TEXT_SIZE_MAX);
-	enum err err = enrol_answer_read(tls, &applicant->request, text, &signer, &wrapped, complaint);
+	enum err err = enrol_answer_read(tls, &applicant->request, text, &signer, &wrapped,
+	                                 complaint);
 	if (err == ERR_OK)
 		err = enrolment_finish(applicant->enrolment, wrapped.data, wrapped.size, complaint);
 	buf_finish(&wrapped);
@@ -83,14 +90,21 @@ void applicant_end(struct applicant *applicant)
 
 /* ---- listening */
 
-enum err applicant_listen(struct applicant *applicant, const struct secret *cluster_secret, struct complaint *complaint)
+enum err applicant_listen(struct applicant *applicant, const struct secret *cluster_secret,
+                          struct complaint *complaint)
 {
-	applicant->introducer = (struct introducer){ .tls = applicant->tls, .secret = cluster_secret, .age_ms_max = applicant->config->message_age_ms_max };
-	return enrol_listener_open(&applicant->config->raft_listen, &applicant->listener, complaint);
+	applicant->introducer =
+		(struct introducer){ .tls = applicant->tls,
+		                     .secret = cluster_secret,
+		                     .age_ms_max = applicant->config->message_age_ms_max };
+	return enrol_listener_open(&applicant->config->raft_listen, &applicant->listener,
+	                           complaint);
 }
 
-/* A certificate that the operator has put there is checked now, as far as the host's files allow. */
-static enum err read_own_certificate(struct applicant *applicant, const EVP_PKEY *key, struct complaint *complaint)
+/* A certificate that the operator has put there is checked now, as far as the host's files
+ * allow. */
+static enum err read_own_certificate(struct applicant *applicant, const EVP_PKEY *key,
+                                     struct complaint *complaint)
 {
 	const struct node_config *config = applicant->config;
 	pki_certificates *chain = NULL;
@@ -99,7 +113,9 @@ static enum err read_own_certificate(struct applicant *applicant, const EVP_PKEY
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
 	if (err == ERR_OK && !pki_chain_has_key(chain, key))
-		err = complain(complaint, ERR_CONFIG, "%s: the certificate is not for the key %s; replace or remove it", config->certificate_file, config->key_file);
+		err = complain(complaint, ERR_CONFIG,
+		               "%s: the certificate is not for the key %s; replace or remove it",
+		               config->certificate_file, config->key_file);
 	if (err == ERR_OK && access(config->authority_file, F_OK) == 0)
 		err = node_load_tls(config, &tls, complaint);
 	if (err == ERR_OK)
@@ -123,55 +139,87 @@ enum err applicant_listen_with_code(struct applicant *applicant, struct complain
 	if (err == ERR_OK)
 		err = read_own_certificate(applicant, key, complaint);
 	if (err == ERR_OK)
-		err = enrol_create_provisional_tls(config, key, &applicant->provisional_tls, complaint);
+		err = enrol_create_provisional_tls(config, key, &applicant->provisional_tls,
+		                                   complaint);
 	if (err == ERR_OK)
-		err = pki_csr_create(key, tls_identity(applicant->provisional_tls), &applicant->csr, complaint);
+		err = pki_csr_create(key, tls_identity(applicant->provisional_tls), &applicant->csr,
+		                     complaint);
 	EVP_PKEY_free(key);
-	return err == ERR_OK ? enrol_listener_open(&config->raft_listen, &applicant->listener, complaint) : err;
+	return err == ERR_OK
+	               ? enrol_listener_open(&config->raft_listen, &applicant->listener, complaint)
+	               : err;
 }
 
 enum err applicant_create_code(struct applicant *applicant, struct complaint *complaint)
 {
 	const struct join_offer offer = {
 		.name = applicant->config->name,
-		.level = applicant->config->is_witness ? JOIN_OFFER_WITNESS : applicant->is_enrolled ? "" : domain_level_name(applicant->request.level),
+		.level = applicant->config->is_witness ? JOIN_OFFER_WITNESS
+		         : applicant->is_enrolled      ? ""
+		                                  : domain_level_name(applicant->request.level),
 		.tls_key = { applicant->tls_key_hash, SHA256_SIZE },
-		.transport_key = { applicant->request.fingerprint, applicant->is_enrolled ? 0 : SHA256_SIZE },
+		.transport_key = { applicant->request.fingerprint,
+		                   applicant->is_enrolled ? 0 : SHA256_SIZE },
 	};
 	applicant->code = join_code_create(&offer);
 	applicant->introducer = (struct introducer){
-		.tls = applicant->provisional_tls, .secret = applicant->code, .age_ms_max = applicant->config->message_age_ms_max, .has_code = true,
+		.tls = applicant->provisional_tls,
+		.secret = applicant->code,
+		.age_ms_max = applicant->config->message_age_ms_max,
+		.has_code = true,
 	};
-	return applicant->code ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "no code can be made: no memory or no random numbers");
+	return applicant->code ? ERR_OK
+	                       : complain(complaint, ERR_NO_MEMORY,
+	                                  "no code can be made: no memory or no random numbers");
 }
 
 /* ---- one call */
 
 /* The cluster counts on votes that this host does not remember. */
-static enum err refuse_lost_folder(const struct node_config *config, uint64_t id, struct complaint *complaint)
+static enum err refuse_lost_folder(const struct node_config *config, uint64_t id,
+                                   struct complaint *complaint)
 {
-	return complain(complaint, ERR_CONFIG, "%s belongs to the cluster already (id %" PRIu64 "), with a state folder that is not here: start its cratond with "
-	                "that folder. If it is lost, " ADVICE_REPLACE_NODE, config->name, id);
+	return complain(complaint, ERR_CONFIG,
+	                "%s belongs to the cluster already (id %" PRIu64
+	                "), with a state folder that is not here: start its cratond with "
+	                "that folder. If it is lost, " ADVICE_REPLACE_NODE,
+	                config->name, id);
 }
 
 /* ERR_CONFIG unless the sponsor means this host as it is. */
-static enum err check_call(const struct applicant *applicant, const struct enrol_call *call, struct complaint *complaint)
+static enum err check_call(const struct applicant *applicant, const struct enrol_call *call,
+                           struct complaint *complaint)
 {
 	const struct node_config *config = applicant->config;
 	if (applicant->id && applicant->id != call->id)
-		return complain(complaint, ERR_CONFIG, "the cluster knows %s as id %" PRIu64 ", but the state folder %s is that of id %" PRIu64 ": empty the folder if that "
-		                "node was removed, and repeat: cratond -c FILE join", config->name, call->id, config->state_folder, applicant->id);
+		return complain(complaint, ERR_CONFIG,
+		                "the cluster knows %s as id %" PRIu64
+		                ", but the state folder %s is that of id %" PRIu64
+		                ": empty the folder if that "
+		                "node was removed, and repeat: cratond -c FILE join",
+		                config->name, call->id, config->state_folder, applicant->id);
 	if (!applicant->id && call->is_member)
 		return refuse_lost_folder(config, call->id, complaint);
 	if (!applicant->id && !applicant->keep)
-		return complain(complaint, ERR_CONFIG, "%s has no state folder yet: run there, in place of domain enroll: cratond -c FILE join", config->name);
+		return complain(complaint, ERR_CONFIG,
+		                "%s has no state folder yet: run there, in place of domain enroll: "
+		                "cratond -c FILE join",
+		                config->name);
 	if (config->is_witness && !call->knows_witnesses)
-		return complain(complaint, ERR_CONFIG, "%s is a witness, and node %s is too old for that: upgrade every node, then run `craton cluster upgrade`",
+		return complain(complaint, ERR_CONFIG,
+		                "%s is a witness, and node %s is too old for that: upgrade every "
+		                "node, then run `craton cluster upgrade`",
 		                config->name, applicant->sponsor);
-	if (applicant->is_enrolled && !config->is_witness && memcmp(applicant->domain, call->domain, DOMAIN_ID_SIZE) != 0)
-		return complain(complaint, ERR_CONFIG, "the token of %s (%s) holds the keys of another domain: repeat the command there with another token "
-		                "(--token). Or, if no cluster or backup needs them, initialise it, or remove its domain keys "
-		                "(labelled \"craton domain …\", \"craton-user-…\" or \"craton-adopted-…\")", config->name, config->uri);
+	if (applicant->is_enrolled && !config->is_witness &&
+	    memcmp(applicant->domain, call->domain, DOMAIN_ID_SIZE) != 0)
+		return complain(
+			complaint, ERR_CONFIG,
+			"the token of %s (%s) holds the keys of another domain: repeat the command "
+			"there with another token "
+			"(--token). Or, if no cluster or backup needs them, initialise it, or "
+			"remove its domain keys "
+			"(labelled \"craton domain …\", \"craton-user-…\" or \"craton-adopted-…\")",
+			config->name, config->uri);
 	return ERR_OK;
 }
 
@@ -184,11 +232,15 @@ static enum err send_reply(struct introduction *introduction, const struct enrol
 }
 
 /* `out` is the sponsor's next message. */
-static enum err exchange_request(struct applicant *applicant, struct introduction *introduction, struct bytes *out, struct complaint *complaint)
+static enum err exchange_request(struct applicant *applicant, struct introduction *introduction,
+                                 struct bytes *out, struct complaint *complaint)
 {
 	struct buf text;
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
-	enum err err = applicant->is_enrolled ? ERR_OK : enrol_request_write(applicant->tls, &applicant->request, &text, complaint);
+	enum err err = applicant->is_enrolled
+	                       ? ERR_OK
+	                       : enrol_request_write(applicant->tls, &applicant->request, &text,
+	                                             complaint);
 	const struct enrol_reply reply = {
 		.is_enrolled = applicant->is_enrolled,
 		.is_witness = applicant->config->is_witness,
@@ -199,15 +251,19 @@ static enum err exchange_request(struct applicant *applicant, struct introductio
 	if (err == ERR_OK)
 		err = send_reply(introduction, &reply);
 	buf_finish(&text);
-	return err == ERR_OK ? introduction_receive(introduction, deadline_in(ANSWER_MS), out) : err;
+	return err == ERR_OK ? introduction_receive(introduction, deadline_in(ANSWER_MS), out)
+	                     : err;
 }
 
-static enum err take_grant(struct applicant *applicant, const struct bytes *message, struct complaint *complaint)
+static enum err take_grant(struct applicant *applicant, const struct bytes *message,
+                           struct complaint *complaint)
 {
 	struct enrol_grant grant;
 	struct tls *tls = NULL;
 	if (enrol_grant_parse(message, &grant) != ERR_OK)
-		return complain(complaint, ERR_MALFORMED, "%s cannot read the cluster's message: check --address, and compare the versions of cratond",
+		return complain(complaint, ERR_MALFORMED,
+		                "%s cannot read the cluster's message: check --address, and "
+		                "compare the versions of cratond",
 		                applicant->config->name);
 	enum err err = host_files_try_grant(applicant->config, &grant, &tls, complaint);
 	if (err == ERR_OK && !applicant->is_enrolled)
@@ -216,23 +272,28 @@ static enum err take_grant(struct applicant *applicant, const struct bytes *mess
 	return err;
 }
 
-static enum err complete_call(struct applicant *applicant, struct introduction *introduction, const struct enrol_call *call, struct complaint *complaint)
+static enum err complete_call(struct applicant *applicant, struct introduction *introduction,
+                              const struct enrol_call *call, struct complaint *complaint)
 {
 	struct bytes message = { NULL, 0 };
-	enum err err = applicant->is_enrolled && !applicant->code ? ERR_OK : exchange_request(applicant, introduction, &message, complaint);
+	enum err err = applicant->is_enrolled && !applicant->code
+	                       ? ERR_OK
+	                       : exchange_request(applicant, introduction, &message, complaint);
 	if (err == ERR_OK && applicant->code)
 		err = take_grant(applicant, &message, complaint);
 	else if (err == ERR_OK && !applicant->is_enrolled)
 		err = applicant_take_answer(applicant, applicant->tls, &message, complaint);
 	if (err != ERR_OK || !applicant->keep)
 		return err;
-	err = applicant->keep(applicant->context, call->id, applicant->code ? &message : NULL, complaint);
+	err = applicant->keep(applicant->context, call->id, applicant->code ? &message : NULL,
+	                      complaint);
 	applicant->has_failed = err != ERR_OK;
 	return err;
 }
 
 /* An error without a complaint is one of the connection, on which nothing more can be sent. */
-static enum err answer_sponsor(struct applicant *applicant, struct introduction *introduction, struct complaint *complaint)
+static enum err answer_sponsor(struct applicant *applicant, struct introduction *introduction,
+                               struct complaint *complaint)
 {
 	struct enrol_call call;
 	struct bytes message;
@@ -245,14 +306,18 @@ static enum err answer_sponsor(struct applicant *applicant, struct introduction 
 	if (err == ERR_OK)
 		err = complete_call(applicant, introduction, &call, complaint);
 	if (err == ERR_OK)
-		send_reply(introduction, &(struct enrol_reply){ .is_enrolled = true, .is_witness = applicant->config->is_witness });
+		send_reply(introduction,
+		           &(struct enrol_reply){ .is_enrolled = true,
+		                                  .is_witness = applicant->config->is_witness });
 	else if (*complaint->text)
 		send_reply(introduction, &(struct enrol_reply){ .complaint = *complaint });
 	return err;
 }
 
-/* A stray connection is not reported. Nor is a node that expects this member, which is stopped as it should be. */
-static enum err report_greeting(const struct applicant *applicant, enum err err, uint64_t id, struct complaint *complaint)
+/* A stray connection is not reported. Nor is a node that expects this member, which is stopped as
+ * it should be. */
+static enum err report_greeting(const struct applicant *applicant, enum err err, uint64_t id,
+                                struct complaint *complaint)
 {
 	if (err == ERR_BUSY && applicant->id != id)
 		return refuse_lost_folder(applicant->config, id, complaint);
@@ -261,10 +326,12 @@ static enum err report_greeting(const struct applicant *applicant, enum err err,
 	return err;
 }
 
-enum err applicant_answer_call(struct applicant *applicant, int other_fd, deadline_ms deadline, struct complaint *complaint)
+enum err applicant_answer_call(struct applicant *applicant, int other_fd, deadline_ms deadline,
+                               struct complaint *complaint)
 {
 	struct introduction introduction = { .id = 0 };
-	enum err err = enrol_listener_accept(applicant->listener, &applicant->introducer, other_fd, deadline, &introduction, complaint);
+	enum err err = enrol_listener_accept(applicant->listener, &applicant->introducer, other_fd,
+	                                     deadline, &introduction, complaint);
 	if (err != ERR_OK)
 		return report_greeting(applicant, err, introduction.id, complaint);
 	memcpy(applicant->sponsor, introduction.name, sizeof applicant->sponsor);

@@ -1,5 +1,5 @@
-/* Certificates in an enrolment. Messages are signed and checked with the node's TLS context, so they follow a renewal, and all that TLS
- * accepts is accepted here. */
+/* Certificates in an enrolment. Messages are signed and checked with the node's TLS context, so
+ * they follow a renewal, and all that TLS accepts is accepted here. */
 #include "node/enrol/enrol_private.h"
 #include "wire/transport/tls_texts.h"
 #include "wire/transport/tls_trust.h"
@@ -25,8 +25,10 @@ static void append_der(const X509 *certificate, struct buf *out)
 		out->failed = true;
 }
 
-/* The intermediates may come from the certificate's file or from the authority's, and the other side may know only the root. */
-bool enrol_sign(struct tls *tls, const struct bytes *data, struct buf *storage, struct enrol_signature *out)
+/* The intermediates may come from the certificate's file or from the authority's, and the other
+ * side may know only the root. */
+bool enrol_sign(struct tls *tls, const struct bytes *data, struct buf *storage,
+                struct enrol_signature *out)
 {
 	struct tls_credentials own;
 	bool is_signed = tls_get_credentials(tls, &own);
@@ -42,7 +44,8 @@ bool enrol_sign(struct tls *tls, const struct bytes *data, struct buf *storage, 
 	if (!is_signed)
 		return false;
 	out->certificate = (struct bytes){ storage->data, certificate_end };
-	out->intermediates = (struct bytes){ storage->data + certificate_end, chain_end - certificate_end };
+	out->intermediates = (struct bytes){ storage->data + certificate_end,
+		                             chain_end - certificate_end };
 	out->value = (struct bytes){ storage->data + chain_end, storage->size - chain_end };
 	return true;
 }
@@ -53,7 +56,8 @@ static bool parse_der_list(const struct bytes *der, pki_certificates *out)
 	for (size_t left = der->size; left;) {
 		const unsigned char *start = at;
 		X509 *certificate = X509_new_ex(digest_context(), NULL);
-		if (!certificate || !d2i_X509(&certificate, &at, (long)left) || !sk_X509_push(out, certificate)) {
+		if (!certificate || !d2i_X509(&certificate, &at, (long)left) ||
+		    !sk_X509_push(out, certificate)) {
 			X509_free(certificate);
 			return false;
 		}
@@ -69,36 +73,53 @@ static int verify_chain(struct tls *tls, pki_certificates *chain)
 	X509_STORE *store = X509_STORE_new();
 	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
 	int verdict = X509_V_ERR_OUT_OF_MEM;
-	if (tls_get_credentials(tls, &own) && store && check && tls_trust_add(store, own.authorities) &&
+	if (tls_get_credentials(tls, &own) && store && check &&
+	    tls_trust_add(store, own.authorities) &&
 	    X509_STORE_CTX_init(check, store, sk_X509_value(chain, 0), chain) == 1)
-		verdict = X509_verify_cert(check) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(check);
+		verdict = X509_verify_cert(check) == 1 ? X509_V_OK
+		                                       : X509_STORE_CTX_get_error(check);
 	X509_STORE_CTX_free(check);
 	X509_STORE_free(store);
 	tls_release_credentials(&own);
 	return verdict;
 }
 
-static enum err check_signer(struct tls *tls, pki_certificates *chain, struct pki_description *signer, struct complaint *complaint)
+static enum err check_signer(struct tls *tls, pki_certificates *chain,
+                             struct pki_description *signer, struct complaint *complaint)
 {
 	struct complaint ignored;
 	int verdict = verify_chain(tls, chain);
 	if (verdict != X509_V_OK)
-		return complain(complaint, ERR_REFUSED, "the message's certificate was not issued by this cluster's authority, or is not valid today (%s); "
-		                "compare [tls] authority and the clocks on both hosts", X509_verify_cert_error_string(verdict));
-	if (pki_chain_describe(chain, "the message", signer, &ignored) != ERR_OK || signer->identity.kind != IDENTITY_NODE)
-		return complain(complaint, ERR_REFUSED, "the message's certificate is not a node certificate (craton:node:NAME)");
+		return complain(complaint, ERR_REFUSED,
+		                "the message's certificate was not issued by this cluster's "
+		                "authority, or is not valid today (%s); "
+		                "compare [tls] authority and the clocks on both hosts",
+		                X509_verify_cert_error_string(verdict));
+	if (pki_chain_describe(chain, "the message", signer, &ignored) != ERR_OK ||
+	    signer->identity.kind != IDENTITY_NODE)
+		return complain(
+			complaint, ERR_REFUSED,
+			"the message's certificate is not a node certificate (craton:node:NAME)");
 	return ERR_OK;
 }
 
-enum err enrol_verify(struct tls *tls, const struct bytes *data, const struct enrol_signature *signature, struct pki_description *signer,
+enum err enrol_verify(struct tls *tls, const struct bytes *data,
+                      const struct enrol_signature *signature, struct pki_description *signer,
                       struct complaint *complaint)
 {
 	pki_certificates *chain = sk_X509_new_null();
-	bool is_parsed = chain && parse_der_list(&signature->certificate, chain) && sk_X509_num(chain) == 1 && parse_der_list(&signature->intermediates, chain);
-	enum err err = is_parsed ? check_signer(tls, chain, signer, complaint) : complain(complaint, ERR_REFUSED, "the message's certificate can't be read");
+	bool is_parsed = chain && parse_der_list(&signature->certificate, chain) &&
+	                 sk_X509_num(chain) == 1 &&
+	                 parse_der_list(&signature->intermediates, chain);
+	enum err err = is_parsed ? check_signer(tls, chain, signer, complaint)
+	                         : complain(complaint, ERR_REFUSED,
+	                                    "the message's certificate can't be read");
 	EVP_PKEY *key = err == ERR_OK ? X509_get0_pubkey(sk_X509_value(chain, 0)) : NULL;
-	if (err == ERR_OK && !(key && pki_key_has_signed(key, choose_digest(key), *data, signature->value)))
-		err = complain(complaint, ERR_REFUSED, "the message was not signed by %s, whose certificate it shows", signer->identity.name);
+	if (err == ERR_OK &&
+	    !(key && pki_key_has_signed(key, choose_digest(key), *data, signature->value)))
+		err = complain(complaint, ERR_REFUSED,
+		               "the message was not signed by %s, whose certificate it shows",
+		               signer->identity.name);
 	pki_certificates_free(chain);
 	ERR_clear_error();
 	return err;
@@ -111,29 +132,42 @@ static bool fill_provisional(X509 *certificate, const char *name, EVP_PKEY *key)
 	X509_NAME *subject = X509_NAME_new();
 	snprintf(uri, sizeof uri, "URI:craton:node:%s", name);
 	X509_EXTENSION *identity = X509V3_EXT_nconf_nid(NULL, NULL, NID_subject_alt_name, uri);
-	bool is_filled = subject && identity && X509_set_version(certificate, X509_VERSION_3) && ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1) &&
-	                 X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_ASC, (const unsigned char *)INTRODUCTION_CODE_SUBJECT, -1, -1, 0) &&
-	                 X509_set_subject_name(certificate, subject) && X509_set_issuer_name(certificate, subject) &&
-	                 X509_gmtime_adj(X509_getm_notBefore(certificate), -DAY_S) &&
-	                 X509_gmtime_adj(X509_getm_notAfter(certificate), PROVISIONAL_DAYS * DAY_S) && X509_set_pubkey(certificate, key) &&
-	                 X509_add_ext(certificate, identity, -1) && X509_sign(certificate, key, digest ? digest_algorithm(digest) : NULL) > 0;
+	bool is_filled =
+		subject && identity && X509_set_version(certificate, X509_VERSION_3) &&
+		ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1) &&
+		X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_ASC,
+	                                   (const unsigned char *)INTRODUCTION_CODE_SUBJECT, -1, -1,
+	                                   0) &&
+		X509_set_subject_name(certificate, subject) &&
+		X509_set_issuer_name(certificate, subject) &&
+		X509_gmtime_adj(X509_getm_notBefore(certificate), -DAY_S) &&
+		X509_gmtime_adj(X509_getm_notAfter(certificate), PROVISIONAL_DAYS * DAY_S) &&
+		X509_set_pubkey(certificate, key) && X509_add_ext(certificate, identity, -1) &&
+		X509_sign(certificate, key, digest ? digest_algorithm(digest) : NULL) > 0;
 	X509_EXTENSION_free(identity);
 	X509_NAME_free(subject);
 	return is_filled;
 }
 
-enum err enrol_create_provisional_tls(const struct node_config *config, EVP_PKEY *key, struct tls **out, struct complaint *complaint)
+enum err enrol_create_provisional_tls(const struct node_config *config, EVP_PKEY *key,
+                                      struct tls **out, struct complaint *complaint)
 {
 	struct buf text;
 	pki_certificates *chain = sk_X509_new_null();
 	X509 *certificate = X509_new_ex(digest_context(), NULL);
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
-	bool is_made = chain && certificate && fill_provisional(certificate, config->name, key) && sk_X509_push(chain, certificate);
-	enum err err = is_made ? pki_certificates_encode(chain, &text, complaint)
-	                       : complain(complaint, ERR_CONFIG, "%s: OpenSSL cannot sign with this key; use an EC P-256 key", config->key_file);
+	bool is_made = chain && certificate && fill_provisional(certificate, config->name, key) &&
+	               sk_X509_push(chain, certificate);
+	enum err err =
+		is_made ? pki_certificates_encode(chain, &text, complaint)
+			: complain(complaint, ERR_CONFIG,
+	                           "%s: OpenSSL cannot sign with this key; use an EC P-256 key",
+	                           config->key_file);
 	const struct tls_texts texts = { .authority = text, .certificate = text };
 	if (err == ERR_OK)
-		err = tls_create_from(&(struct tls_source){ config->key_file, config->key_file, config->key_file, .texts = &texts }, NULL, out, complaint);
+		err = tls_create_from(&(struct tls_source){ config->key_file, config->key_file,
+		                                            config->key_file, .texts = &texts },
+		                      NULL, out, complaint);
 	X509_free(certificate);
 	sk_X509_free(chain);
 	buf_finish(&text);

@@ -1,4 +1,5 @@
-/* Each accepted connection is greeted in a thread of its own. When all places are taken, a greeting is ended (wire/eviction.h). */
+/* Each accepted connection is greeted in a thread of its own. When all places are taken, a greeting
+ * is ended (wire/eviction.h). */
 #include "base/array.h"
 #include "base/thread_name.h"
 #include "node/enrol/enrol_private.h"
@@ -21,8 +22,8 @@ struct caller {
 	bool is_used;
 	_Atomic bool is_done; /* the thread has set the last three fields */
 	pthread_t thread;
-	int fd;               /* the thread's */
-	int spare_fd;         /* the same socket, for shutdown(2) by the listener */
+	int fd;       /* the thread's */
+	int spare_fd; /* the same socket, for shutdown(2) by the listener */
 	int done_fd;
 	uint64_t source, number; /* the number counts accepted connections */
 	deadline_ms deadline;
@@ -39,15 +40,17 @@ struct enrol_listener {
 	struct caller callers[CALLERS_MAX];
 };
 
-enum err enrol_listener_open(const struct address *address, struct enrol_listener **out, struct complaint *complaint)
+enum err enrol_listener_open(const struct address *address, struct enrol_listener **out,
+                             struct complaint *complaint)
 {
 	struct enrol_listener *listener = calloc(1, sizeof *listener);
 	if (!listener)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	listener->listening = -1;
 	listener->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	enum err err = listener->done_fd >= 0 ? address_listen(address, 0600, &listener->listening, complaint)
-	                                      : complain(complaint, ERR_IO, "eventfd: %s", strerror(errno));
+	enum err err = listener->done_fd >= 0
+	                       ? address_listen(address, 0600, &listener->listening, complaint)
+	                       : complain(complaint, ERR_IO, "eventfd: %s", strerror(errno));
 	if (err == ERR_OK)
 		*out = listener;
 	else
@@ -59,7 +62,8 @@ static void *greet_caller(void *context)
 {
 	struct caller *caller = context;
 	thread_set_name("enrol-greet");
-	caller->err = introduction_accept(caller->introducer, caller->fd, caller->deadline, &caller->introduction, &caller->complaint);
+	caller->err = introduction_accept(caller->introducer, caller->fd, caller->deadline,
+	                                  &caller->introduction, &caller->complaint);
 	if (caller->err != ERR_OK)
 		shutdown(caller->spare_fd, SHUT_WR);
 	caller->is_done = true;
@@ -85,7 +89,8 @@ static void evict_caller(struct caller *caller)
 static struct caller *make_place(struct enrol_listener *listener, uint64_t source)
 {
 	struct eviction_candidate candidates[CALLERS_MAX];
-	for (struct caller *caller = listener->callers; caller < listener->callers + CALLERS_MAX; caller++) {
+	for (struct caller *caller = listener->callers; caller < listener->callers + CALLERS_MAX;
+	     caller++) {
 		if (!caller->is_used)
 			return caller;
 		size_t newer = 0;
@@ -108,10 +113,16 @@ static void start_greeting(struct enrol_listener *listener, const struct introdu
 	uint64_t source = eviction_source_of_socket(fd);
 	struct caller *caller = make_place(listener, source);
 	*caller = (struct caller){
-		.fd = fd, .spare_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0), .done_fd = listener->done_fd, .deadline = deadline_in(GREETING_MS), .introducer = introducer,
-		.source = source, .number = listener->accepted++,
+		.fd = fd,
+		.spare_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0),
+		.done_fd = listener->done_fd,
+		.deadline = deadline_in(GREETING_MS),
+		.introducer = introducer,
+		.source = source,
+		.number = listener->accepted++,
 	};
-	caller->is_used = caller->spare_fd >= 0 && pthread_create(&caller->thread, NULL, greet_caller, caller) == 0;
+	caller->is_used = caller->spare_fd >= 0 &&
+	                  pthread_create(&caller->thread, NULL, greet_caller, caller) == 0;
 	if (caller->is_used)
 		return;
 	if (caller->spare_fd >= 0)
@@ -121,18 +132,22 @@ static void start_greeting(struct enrol_listener *listener, const struct introdu
 
 static struct caller *find_greeted(struct enrol_listener *listener)
 {
-	for (struct caller *caller = listener->callers; caller < listener->callers + CALLERS_MAX; caller++)
+	for (struct caller *caller = listener->callers; caller < listener->callers + CALLERS_MAX;
+	     caller++)
 		if (caller->is_used && caller->is_done)
 			return caller;
 	return NULL;
 }
 
-enum err enrol_listener_accept(struct enrol_listener *listener, const struct introducer *introducer, int other_fd, deadline_ms deadline,
-                               struct introduction *out, struct complaint *complaint)
+enum err enrol_listener_accept(struct enrol_listener *listener, const struct introducer *introducer,
+                               int other_fd, deadline_ms deadline, struct introduction *out,
+                               struct complaint *complaint)
 {
 	struct caller *caller;
 	while (!(caller = find_greeted(listener))) {
-		struct pollfd wanted[] = { { other_fd, POLLIN, 0 }, { listener->listening, POLLIN, 0 }, { listener->done_fd, POLLIN, 0 } };
+		struct pollfd wanted[] = { { other_fd, POLLIN, 0 },
+			                   { listener->listening, POLLIN, 0 },
+			                   { listener->done_fd, POLLIN, 0 } };
 		eventfd_t count;
 		poll(wanted, COUNT(wanted), deadline_left(deadline));
 		if (wanted[0].revents || deadline_passed(deadline))
@@ -153,7 +168,8 @@ void enrol_listener_close(struct enrol_listener *listener)
 		return;
 	if (listener->listening >= 0)
 		close(listener->listening);
-	for (struct caller *caller = listener->callers; caller < listener->callers + CALLERS_MAX; caller++)
+	for (struct caller *caller = listener->callers; caller < listener->callers + CALLERS_MAX;
+	     caller++)
 		if (caller->is_used)
 			evict_caller(caller);
 	if (listener->done_fd >= 0)

@@ -36,7 +36,8 @@ static bool write_armoured(const char *name, const ProtobufCMessage *message, st
 	char *text = NULL;
 	buf_init(&packed, ENROL_TEXT_SIZE_MAX);
 	BIO *memory = wire_pack_into(message, &packed) ? BIO_new(BIO_s_mem()) : NULL;
-	bool is_written = memory && PEM_write_bio(memory, name, "", packed.data, (long)packed.size) > 0;
+	bool is_written = memory &&
+	                  PEM_write_bio(memory, name, "", packed.data, (long)packed.size) > 0;
 	long size = is_written ? BIO_get_mem_data(memory, &text) : 0;
 	buf_add(out, text, (size_t)size);
 	BIO_free(memory);
@@ -46,17 +47,24 @@ static bool write_armoured(const char *name, const ProtobufCMessage *message, st
 }
 
 /* NULL with a complaint. */
-static void *read_armoured(const char *name, const ProtobufCMessageDescriptor *descriptor, const struct bytes *text, struct complaint *complaint)
+static void *read_armoured(const char *name, const ProtobufCMessageDescriptor *descriptor,
+                           const struct bytes *text, struct complaint *complaint)
 {
 	char *found = NULL, *header = NULL;
 	unsigned char *data = NULL;
 	long size = 0;
 	ProtobufCMessage *message = NULL;
-	BIO *memory = text->size <= ENROL_TEXT_SIZE_MAX ? BIO_new_mem_buf(text->data, (int)text->size) : NULL;
-	if (!memory || PEM_read_bio(memory, &found, &header, &data, &size) != 1 || strcmp(found, name) != 0)
-		complain(complaint, ERR_MALFORMED, "expected a message that begins with -----BEGIN %s-----", name);
+	BIO *memory = text->size <= ENROL_TEXT_SIZE_MAX
+	                      ? BIO_new_mem_buf(text->data, (int)text->size)
+	                      : NULL;
+	if (!memory || PEM_read_bio(memory, &found, &header, &data, &size) != 1 ||
+	    strcmp(found, name) != 0)
+		complain(complaint, ERR_MALFORMED,
+		         "expected a message that begins with -----BEGIN %s-----", name);
 	else if (!(message = protobuf_c_message_unpack(descriptor, NULL, (size_t)size, data)))
-		complain(complaint, ERR_MALFORMED, "the message is damaged; copy it again, from its BEGIN line to its END line");
+		complain(complaint, ERR_MALFORMED,
+		         "the message is damaged; copy it again, from its BEGIN line to its END "
+		         "line");
 	OPENSSL_free(found);
 	OPENSSL_free(header);
 	OPENSSL_free(data);
@@ -78,10 +86,12 @@ bool enrol_request_set_key(struct enrol_request *request, const struct bytes *tr
 	return true;
 }
 
-void enrol_format_fingerprint(const struct enrol_request *request, char text[ENROL_FINGERPRINT_TEXT_SIZE])
+void enrol_format_fingerprint(const struct enrol_request *request,
+                              char text[ENROL_FINGERPRINT_TEXT_SIZE])
 {
 	for (size_t i = 0; i < SHA256_SIZE; i++)
-		text += sprintf(text, "%s%02x", i && i % 4 == 0 ? " " : "", request->fingerprint[i]);
+		text += sprintf(text, "%s%02x", i && i % 4 == 0 ? " " : "",
+		                request->fingerprint[i]);
 }
 
 /* Initialises `out` with the bytes that the signature covers. */
@@ -94,13 +104,16 @@ static void join_request_parts(const Craton__EnrolmentRequest *message, struct b
 	buf_add(out, message->level, strlen(message->level));
 }
 
-enum err enrol_request_write(struct tls *tls, const struct enrol_request *request, struct buf *out, struct complaint *complaint)
+enum err enrol_request_write(struct tls *tls, const struct enrol_request *request, struct buf *out,
+                             struct complaint *complaint)
 {
 	Craton__EnrolmentRequest message = CRATON__ENROLMENT_REQUEST__INIT;
 	struct enrol_signature signature = { .value.size = 0 };
 	struct buf covered, storage;
-	message.transport_key = make_field((struct bytes){ request->transport_key, request->transport_key_size });
-	message.level = wire_text(request->level == DOMAIN_TRUSTED ? "" : domain_level_name(request->level));
+	message.transport_key =
+		make_field((struct bytes){ request->transport_key, request->transport_key_size });
+	message.level = wire_text(
+		request->level == DOMAIN_TRUSTED ? "" : domain_level_name(request->level));
 	message.takes_pair = true;
 	if (!tls) {
 		message.name = wire_text(request->name);
@@ -110,23 +123,33 @@ enum err enrol_request_write(struct tls *tls, const struct enrol_request *reques
 	}
 	join_request_parts(&message, &covered);
 	buf_init(&storage, ENROL_TEXT_SIZE_MAX);
-	bool is_written = !covered.failed && (!tls || enrol_sign(tls, &(struct bytes){ covered.data, covered.size }, &storage, &signature));
+	bool is_written = !covered.failed &&
+	                  (!tls || enrol_sign(tls, &(struct bytes){ covered.data, covered.size },
+	                                      &storage, &signature));
 	message.certificate = make_field(signature.certificate);
 	message.intermediates = make_field(signature.intermediates);
 	message.signature = make_field(signature.value);
 	is_written = is_written && write_armoured(REQUEST_NAME, &message.base, out);
 	buf_finish(&covered);
 	buf_finish(&storage);
-	return is_written ? ERR_OK : complain(complaint, ERR_IO, "the request cannot be signed or written; check [tls] certificate and key");
+	return is_written ? ERR_OK
+	                  : complain(complaint, ERR_IO,
+	                             "the request cannot be signed or written; check [tls] "
+	                             "certificate and key");
 }
 
-static enum err verify_request(struct tls *tls, const Craton__EnrolmentRequest *message, struct enrol_request *out, struct complaint *complaint)
+static enum err verify_request(struct tls *tls, const Craton__EnrolmentRequest *message,
+                               struct enrol_request *out, struct complaint *complaint)
 {
-	const struct enrol_signature signature = { bytes_of_field(message->certificate), bytes_of_field(message->intermediates), bytes_of_field(message->signature) };
+	const struct enrol_signature signature = { bytes_of_field(message->certificate),
+		                                   bytes_of_field(message->intermediates),
+		                                   bytes_of_field(message->signature) };
 	struct buf covered;
 	join_request_parts(message, &covered);
-	enum err err = covered.failed ? complain(complaint, ERR_NO_MEMORY, "out of memory")
-	                              : enrol_verify(tls, &(struct bytes){ covered.data, covered.size }, &signature, &out->signer, complaint);
+	enum err err = covered.failed
+	                       ? complain(complaint, ERR_NO_MEMORY, "out of memory")
+	                       : enrol_verify(tls, &(struct bytes){ covered.data, covered.size },
+	                                      &signature, &out->signer, complaint);
 	buf_finish(&covered);
 	out->is_signed = err == ERR_OK;
 	if (out->is_signed)
@@ -134,21 +157,29 @@ static enum err verify_request(struct tls *tls, const Craton__EnrolmentRequest *
 	return err;
 }
 
-enum err enrol_request_read(struct tls *tls, const struct bytes *text, struct enrol_request *out, struct complaint *complaint)
+enum err enrol_request_read(struct tls *tls, const struct bytes *text, struct enrol_request *out,
+                            struct complaint *complaint)
 {
-	Craton__EnrolmentRequest *message = read_armoured(REQUEST_NAME, &craton__enrolment_request__descriptor, text, complaint);
+	Craton__EnrolmentRequest *message = read_armoured(
+		REQUEST_NAME, &craton__enrolment_request__descriptor, text, complaint);
 	enum err err = ERR_OK;
 	if (!message)
 		return ERR_MALFORMED;
 	const struct bytes key = bytes_of_field(message->transport_key);
-	*out = (struct enrol_request){ .is_spare = message->is_spare, .takes_pair = message->takes_pair, .level = DOMAIN_TRUSTED };
+	*out = (struct enrol_request){ .is_spare = message->is_spare,
+		                       .takes_pair = message->takes_pair,
+		                       .level = DOMAIN_TRUSTED };
 	copy_printable(message->name, out->name, sizeof out->name);
 	copy_printable(message->token_label, out->label, sizeof out->label);
 	copy_printable(message->token_serial, out->serial, sizeof out->serial);
 	if (!enrol_request_set_key(out, &key))
-		err = complain(complaint, ERR_MALFORMED, "the request's transport key is longer than %d bytes", ENROL_TRANSPORT_KEY_SIZE_MAX);
+		err = complain(complaint, ERR_MALFORMED,
+		               "the request's transport key is longer than %d bytes",
+		               ENROL_TRANSPORT_KEY_SIZE_MAX);
 	else if (*message->level && !domain_level_parse(message->level, &out->level))
-		err = complain(complaint, ERR_MALFORMED, "the request is for a protection level that this version does not know: upgrade this node first");
+		err = complain(complaint, ERR_MALFORMED,
+		               "the request is for a protection level that this version does not "
+		               "know: upgrade this node first");
 	else if (tls && message->certificate.len)
 		err = verify_request(tls, message, out, complaint);
 	craton__enrolment_request__free_unpacked(message, NULL);
@@ -166,7 +197,9 @@ static void join_answer_parts(const Craton__EnrolmentAnswer *message, struct buf
 	buf_add(out, message->wrapped.data, message->wrapped.len);
 }
 
-enum err enrol_answer_write(struct tls *tls, const struct enrol_request *request, const struct bytes *wrapped, struct buf *out, struct complaint *complaint)
+enum err enrol_answer_write(struct tls *tls, const struct enrol_request *request,
+                            const struct bytes *wrapped, struct buf *out,
+                            struct complaint *complaint)
 {
 	Craton__EnrolmentAnswer message = CRATON__ENROLMENT_ANSWER__INIT;
 	struct enrol_signature signature = { .value.size = 0 };
@@ -175,43 +208,60 @@ enum err enrol_answer_write(struct tls *tls, const struct enrol_request *request
 	message.request = make_field((struct bytes){ request->fingerprint, SHA256_SIZE });
 	join_answer_parts(&message, &covered);
 	buf_init(&storage, ENROL_TEXT_SIZE_MAX);
-	bool is_written = !covered.failed && (!tls || enrol_sign(tls, &(struct bytes){ covered.data, covered.size }, &storage, &signature));
+	bool is_written = !covered.failed &&
+	                  (!tls || enrol_sign(tls, &(struct bytes){ covered.data, covered.size },
+	                                      &storage, &signature));
 	message.certificate = make_field(signature.certificate);
 	message.intermediates = make_field(signature.intermediates);
 	message.signature = make_field(signature.value);
 	is_written = is_written && write_armoured(ANSWER_NAME, &message.base, out);
 	buf_finish(&covered);
 	buf_finish(&storage);
-	return is_written ? ERR_OK : complain(complaint, ERR_IO, "the answer cannot be signed or written; check [tls] certificate and key");
+	return is_written ? ERR_OK
+	                  : complain(complaint, ERR_IO,
+	                             "the answer cannot be signed or written; check [tls] "
+	                             "certificate and key");
 }
 
-static enum err verify_answer(struct tls *tls, const Craton__EnrolmentAnswer *message, struct identity *out, struct complaint *complaint)
+static enum err verify_answer(struct tls *tls, const Craton__EnrolmentAnswer *message,
+                              struct identity *out, struct complaint *complaint)
 {
-	const struct enrol_signature signature = { bytes_of_field(message->certificate), bytes_of_field(message->intermediates), bytes_of_field(message->signature) };
+	const struct enrol_signature signature = { bytes_of_field(message->certificate),
+		                                   bytes_of_field(message->intermediates),
+		                                   bytes_of_field(message->signature) };
 	struct pki_description signer;
 	struct buf covered;
 	if (!signature.certificate.size)
-		return complain(complaint, ERR_REFUSED, "the answer is not signed by a node of the cluster: its settings have no [tls]. If both tokens can be reached from "
+		return complain(complaint, ERR_REFUSED,
+		                "the answer is not signed by a node of the cluster: its settings "
+		                "have no [tls]. If both tokens can be reached from "
 		                "this host, use --from FILE");
 	join_answer_parts(message, &covered);
-	enum err err = covered.failed ? complain(complaint, ERR_NO_MEMORY, "out of memory")
-	                              : enrol_verify(tls, &(struct bytes){ covered.data, covered.size }, &signature, &signer, complaint);
+	enum err err = covered.failed
+	                       ? complain(complaint, ERR_NO_MEMORY, "out of memory")
+	                       : enrol_verify(tls, &(struct bytes){ covered.data, covered.size },
+	                                      &signature, &signer, complaint);
 	buf_finish(&covered);
 	if (err == ERR_OK)
 		*out = signer.identity;
 	return err;
 }
 
-enum err enrol_answer_read(struct tls *tls, const struct enrol_request *request, const struct bytes *text, struct identity *signer, struct buf *out,
+enum err enrol_answer_read(struct tls *tls, const struct enrol_request *request,
+                           const struct bytes *text, struct identity *signer, struct buf *out,
                            struct complaint *complaint)
 {
-	Craton__EnrolmentAnswer *message = read_armoured(ANSWER_NAME, &craton__enrolment_answer__descriptor, text, complaint);
+	Craton__EnrolmentAnswer *message =
+		read_armoured(ANSWER_NAME, &craton__enrolment_answer__descriptor, text, complaint);
 	enum err err = ERR_OK;
 	*signer = (struct identity){ .kind = IDENTITY_NODE };
 	if (!message)
 		return ERR_MALFORMED;
-	if (!secret_equal(message->request.data, message->request.len, request->fingerprint, SHA256_SIZE))
-		err = complain(complaint, ERR_REFUSED, "this answers another request; an answer is valid only for the run of `domain enroll` that printed the request");
+	if (!secret_equal(message->request.data, message->request.len, request->fingerprint,
+	                  SHA256_SIZE))
+		err = complain(complaint, ERR_REFUSED,
+		               "this answers another request; an answer is valid only for the run "
+		               "of `domain enroll` that printed the request");
 	else if (tls)
 		err = verify_answer(tls, message, signer, complaint);
 	if (err == ERR_OK)
@@ -224,7 +274,9 @@ enum err enrol_answer_read(struct tls *tls, const struct enrol_request *request,
 
 enum err enrol_send_message(struct introduction *introduction, struct buf *message)
 {
-	enum err err = message->failed ? ERR_TOO_BIG : introduction_send(introduction, message->data, message->size);
+	enum err err = message->failed
+	                       ? ERR_TOO_BIG
+	                       : introduction_send(introduction, message->data, message->size);
 	buf_finish(message);
 	return err;
 }
@@ -304,11 +356,13 @@ enum err enrol_grant_parse(const struct bytes *message, struct enrol_grant *out)
 	out->certificate = read_block(&cursor);
 	out->secret = read_block(&cursor);
 	const struct bytes host = read_block(&cursor);
-	if (cursor.failed || !out->authority.size || out->secret.size != ENROL_SECRET_SIZE || !host.size || host.size >= sizeof out->host)
+	if (cursor.failed || !out->authority.size || out->secret.size != ENROL_SECRET_SIZE ||
+	    !host.size || host.size >= sizeof out->host)
 		return ERR_MALFORMED;
 	memcpy(out->host, host.data, host.size);
 	for (size_t i = 0; i < host.size; i++) /* the host goes into a settings file */
-		if (!isalnum((unsigned char)out->host[i]) && (!out->host[i] || !strchr(".-_:%", out->host[i])))
+		if (!isalnum((unsigned char)out->host[i]) &&
+		    (!out->host[i] || !strchr(".-_:%", out->host[i])))
 			return ERR_MALFORMED;
 	return ERR_OK;
 }

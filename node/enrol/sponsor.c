@@ -12,34 +12,46 @@
 #define WORKER_VERB "wrap-domain-keys" /* the worker's only argument */
 #define PIN_SIZE_MAX 255
 
-enum err sponsor_confirm_level(const struct enrol_request *request, enum domain_level own, const char *accepted, struct complaint *complaint)
+enum err sponsor_confirm_level(const struct enrol_request *request, enum domain_level own,
+                               const char *accepted, struct complaint *complaint)
 {
-	const struct lower_level lower = { *request->name ? request->name : "the other token", domain_level_name(request->level), domain_level_name(own) };
+	const struct lower_level lower = { *request->name ? request->name : "the other token",
+		                           domain_level_name(request->level),
+		                           domain_level_name(own) };
 	return request->level >= own ? ERR_OK : accept_level_confirm(accepted, &lower, complaint);
 }
 
-enum err sponsor_refuse_revoked(const char *name, Craton__Revocation revocation, struct complaint *complaint)
+enum err sponsor_refuse_revoked(const char *name, Craton__Revocation revocation,
+                                struct complaint *complaint)
 {
 	if (revocation == CRATON__REVOCATION__NOT_REVOKED)
 		return ERR_OK;
-	return complain(complaint, ERR_REFUSED, "the certificate of %s is revoked. Its host needs a new key and a new certificate; if it has these already, "
-	                "run: craton certificate record FILE", name);
+	return complain(complaint, ERR_REFUSED,
+	                "the certificate of %s is revoked. Its host needs a new key and a new "
+	                "certificate; if it has these already, "
+	                "run: craton certificate record FILE",
+	                name);
 }
 
-static enum err wrap_keys(const struct token_config *token, const struct secret *so_pin, const struct enrol_request *request, struct buf *wrapped,
+static enum err wrap_keys(const struct token_config *token, const struct secret *so_pin,
+                          const struct enrol_request *request, struct buf *wrapped,
                           struct complaint *complaint)
 {
-	return domain_admit(token, so_pin, request->transport_key, request->transport_key_size, request->takes_pair, wrapped, complaint);
+	return domain_admit(token, so_pin, request->transport_key, request->transport_key_size,
+	                    request->takes_pair, wrapped, complaint);
 }
 
-enum err sponsor_answer(const struct token_config *token, const struct secret *so_pin, struct tls *tls, const struct enrol_request *request, struct buf *out,
+enum err sponsor_answer(const struct token_config *token, const struct secret *so_pin,
+                        struct tls *tls, const struct enrol_request *request, struct buf *out,
                         struct complaint *complaint)
 {
 	struct buf wrapped;
 	buf_init(&wrapped, ENROL_TEXT_SIZE_MAX);
 	enum err err = wrap_keys(token, so_pin, request, &wrapped, complaint);
 	if (err == ERR_OK)
-		err = enrol_answer_write(tls, request, &(struct bytes){ wrapped.data, wrapped.size }, out, complaint);
+		err = enrol_answer_write(tls, request,
+		                         &(struct bytes){ wrapped.data, wrapped.size }, out,
+		                         complaint);
 	buf_finish(&wrapped);
 	return err;
 }
@@ -53,13 +65,16 @@ struct wrap_result {
 };
 
 /* ERR_BUSY makes the node lend its token and try again, so a wrong PIN must never give it. */
-static enum err use_token(const struct token_config *token, const struct secret *so_pin, const struct enrol_request *request, struct buf *wrapped,
+static enum err use_token(const struct token_config *token, const struct secret *so_pin,
+                          const struct enrol_request *request, struct buf *wrapped,
                           struct complaint *complaint)
 {
 	if (domain_try_token(token, complaint) != ERR_OK)
 		return ERR_BUSY;
-	enum err err = request ? wrap_keys(token, so_pin, request, wrapped, complaint) : domain_verify_pins(token, so_pin, complaint);
-	bool may_pass = err == ERR_BUSY || err == ERR_TOKEN || err == ERR_CLOSED || err == ERR_TIMEOUT;
+	enum err err = request ? wrap_keys(token, so_pin, request, wrapped, complaint)
+	                       : domain_verify_pins(token, so_pin, complaint);
+	bool may_pass = err == ERR_BUSY || err == ERR_TOKEN || err == ERR_CLOSED ||
+	                err == ERR_TIMEOUT;
 	return err == ERR_OK ? ERR_OK : may_pass ? ERR_BUSY : ERR_CONFIG;
 }
 
@@ -68,7 +83,8 @@ static enum err serve_job(struct cursor job, struct buf *wrapped, struct complai
 	struct token_config token;
 	struct enrol_request request;
 	size_t so_pin_size;
-	enum err err = cursor_u8(&job) == CRYPTO_POLICY_HOST ? digest_follow_host(complaint) : ERR_OK;
+	enum err err = cursor_u8(&job) == CRYPTO_POLICY_HOST ? digest_follow_host(complaint)
+	                                                     : ERR_OK;
 	struct secret *pin = worker_read_token(&job, &token);
 	const uint8_t *so_pin_data = cursor_block(&job, &so_pin_size);
 	struct secret *so_pin = so_pin_size ? secret_create(so_pin_data, so_pin_size) : NULL;
@@ -99,7 +115,8 @@ int sponsor_worker_main(void)
 	buf_init(&message, WORKER_MESSAGE_SIZE_MAX);
 	bool is_attached = worker_attach(&job) == ERR_OK && buf_extend(&message, sizeof result);
 	if (is_attached) {
-		result.err = serve_job(cursor_over(job.data, job.size), &message, &result.complaint);
+		result.err = serve_job(cursor_over(job.data, job.size), &message,
+		                       &result.complaint);
 		memcpy(message.data, &result, sizeof result);
 		worker_send(TOKEN_WORK_LONG, message.data, message.size);
 	}
@@ -158,13 +175,17 @@ static enum err run_worker(struct wrap_job *job, deadline_ms deadline, struct co
 	if (err != ERR_OK)
 		return err;
 	if (job->has_result)
-		return job->result.err == ERR_OK ? ERR_OK : complain(complaint, job->result.err, "%s", job->result.complaint.text);
+		return job->result.err == ERR_OK ? ERR_OK
+		                                 : complain(complaint, job->result.err, "%s",
+		                                            job->result.complaint.text);
 	if (end.outcome == WORKER_HUNG)
 		return complain(complaint, ERR_TIMEOUT, "the token did not wrap the keys in time");
-	return complain(complaint, ERR_IO, "the process that wraps the keys ended with %s", end.text);
+	return complain(complaint, ERR_IO, "the process that wraps the keys ended with %s",
+	                end.text);
 }
 
-static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms deadline, struct complaint *complaint)
+static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms deadline,
+                        struct complaint *complaint)
 {
 	token_begin_outside_login(node->token);
 	enum err err = run_worker(job, deadline, complaint);
@@ -176,15 +197,18 @@ static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms dea
 	return err;
 }
 
-/* The user PIN for the worker: the one that the node uses, or below level trusted the one that the administrator gave. */
-static enum err choose_user_pin(const struct node *node, const struct bytes *given, struct secret **out, struct complaint *complaint)
+/* The user PIN for the worker: the one that the node uses, or below level trusted the one that the
+ * administrator gave. */
+static enum err choose_user_pin(const struct node *node, const struct bytes *given,
+                                struct secret **out, struct complaint *complaint)
 {
 	if (domain_level(node->domain) != DOMAIN_TRUSTED) {
 		*out = secret_create(given->data, given->size);
 		return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
 	enum err err = node_load_token_pin(node->config, out, complaint);
-	struct secret *in_use = err == ERR_OK ? pin_watch_copy_new_pin(node->pin_watch, *out) : NULL;
+	struct secret *in_use = err == ERR_OK ? pin_watch_copy_new_pin(node->pin_watch, *out)
+	                                      : NULL;
 	if (in_use) {
 		secret_destroy(*out);
 		*out = in_use;
@@ -192,23 +216,34 @@ static enum err choose_user_pin(const struct node *node, const struct bytes *giv
 	return err;
 }
 
-enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request *request, const struct sponsor_terms *terms, struct buf *out,
+enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request *request,
+                                  const struct sponsor_terms *terms, struct buf *out,
                                   struct complaint *complaint)
 {
 	enum domain_level level = domain_level(node->domain);
 	struct secret *pin = NULL;
 	if (!terms->pin.size || terms->pin.size > PIN_SIZE_MAX)
-		return complain(complaint, ERR_CONFIG, "the PIN of this node's token must have 1 to %d bytes", PIN_SIZE_MAX);
-	enum err err = request ? sponsor_confirm_level(request, level, terms->accept_level, complaint) : ERR_OK;
+		return complain(complaint, ERR_CONFIG,
+		                "the PIN of this node's token must have 1 to %d bytes",
+		                PIN_SIZE_MAX);
+	enum err err = request ? sponsor_confirm_level(request, level, terms->accept_level,
+	                                               complaint)
+	                       : ERR_OK;
 	if (err == ERR_OK)
 		err = choose_user_pin(node, &terms->pin, &pin, complaint);
 	if (err != ERR_OK)
 		return err;
-	struct wrap_job job = { .config = node->config, .pin = pin, .so_pin = { terms->pin.data, level == DOMAIN_TRUSTED ? terms->pin.size : 0 }, .request = request };
+	struct wrap_job job = { .config = node->config,
+		                .pin = pin,
+		                .so_pin = { terms->pin.data,
+		                            level == DOMAIN_TRUSTED ? terms->pin.size : 0 },
+		                .request = request };
 	buf_init(&job.wrapped, ENROL_TEXT_SIZE_MAX);
 	err = run_job(node, &job, terms->deadline, complaint);
 	if (err == ERR_OK && request)
-		err = enrol_answer_write(node->tls, request, &(struct bytes){ job.wrapped.data, job.wrapped.size }, out, complaint);
+		err = enrol_answer_write(node->tls, request,
+		                         &(struct bytes){ job.wrapped.data, job.wrapped.size }, out,
+		                         complaint);
 	buf_finish(&job.wrapped);
 	secret_destroy(pin);
 	return err;

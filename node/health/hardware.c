@@ -1,8 +1,15 @@
 #include "node/health/health.h"
 #include "node/proof/proof_view.h"
 
-/* node->hardware_verdict is one of these plus VERDICT_COUNT times the directory's index at which it was found. */
-enum hardware_verdict { VERDICT_UNKNOWN, VERDICT_NO_RECORD, VERDICT_HARDWARE, VERDICT_SOFTWARE, VERDICT_COUNT };
+/* node->hardware_verdict is one of these plus VERDICT_COUNT times the directory's index at which it
+ * was found. */
+enum hardware_verdict {
+	VERDICT_UNKNOWN,
+	VERDICT_NO_RECORD,
+	VERDICT_HARDWARE,
+	VERDICT_SOFTWARE,
+	VERDICT_COUNT
+};
 
 /* A member that has just joined does not count until it has a record. */
 static enum hardware_verdict judge_records(const struct proof_view *view)
@@ -10,15 +17,18 @@ static enum hardware_verdict judge_records(const struct proof_view *view)
 	enum hardware_verdict verdict = VERDICT_NO_RECORD;
 	for (size_t i = 0; view && i < view->count && verdict != VERDICT_SOFTWARE; i++)
 		if (view->members[i].record)
-			verdict = view->members[i].record->is_hardware ? VERDICT_HARDWARE : VERDICT_SOFTWARE;
+			verdict = view->members[i].record->is_hardware ? VERDICT_HARDWARE
+			                                               : VERDICT_SOFTWARE;
 	return verdict;
 }
 
-/* Nearly every new process asks, and the records are large. The index is read first, so a verdict is never older than its index. */
+/* Nearly every new process asks, and the records are large. The index is read first, so a verdict
+ * is never older than its index. */
 static enum err read_verdict(struct node *node, enum hardware_verdict *out)
 {
 	struct proof_view *view;
-	uint64_t index = directory_applied(node->directory), kept = atomic_load(&node->hardware_verdict);
+	uint64_t index = directory_applied(node->directory),
+		 kept = atomic_load(&node->hardware_verdict);
 	*out = (enum hardware_verdict)(kept % VERDICT_COUNT);
 	if (*out != VERDICT_UNKNOWN && kept / VERDICT_COUNT == index)
 		return ERR_OK;
@@ -39,7 +49,8 @@ enum err hardware_read_flags(struct node *node, CK_FLAGS *out)
 	if (directory_level(node->directory) < HARDWARE_LEVEL)
 		return ERR_OK;
 	enum err err = read_verdict(node, &verdict);
-	if (err == ERR_OK && (verdict == VERDICT_HARDWARE || (verdict == VERDICT_NO_RECORD && token_is_hardware(node->token))))
+	if (err == ERR_OK && (verdict == VERDICT_HARDWARE ||
+	                      (verdict == VERDICT_NO_RECORD && token_is_hardware(node->token))))
 		*out = CKF_HW_SLOT;
 	return err;
 }

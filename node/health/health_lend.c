@@ -1,8 +1,10 @@
-/* The token in the hands of another process of this host: some tokens allow only one, and the SO can't log in while the user is. */
+/* The token in the hands of another process of this host: some tokens allow only one, and the SO
+ * can't log in while the user is. */
 #include "base/wait.h"
 #include "node/health/health_private.h"
 
-#define LOOK_MS 100 /* whether the calls in the token have ended, or it is not asked for any more */
+/* whether the calls in the token have ended, or it is not asked for any more */
+#define LOOK_MS 100
 
 bool health_is_asked_for(struct health *health)
 {
@@ -23,7 +25,9 @@ static void await_return(struct health *health)
 void health_lend_until_back(struct health *health)
 {
 	struct token *token = health->node->token;
-	health_take_out(health, NODE_TOKEN_OUT, "another process of this host uses it, to give the domain's keys to a further node");
+	health_take_out(health, NODE_TOKEN_OUT,
+	                "another process of this host uses it, to give the domain's keys to a "
+	                "further node");
 	while (health_is_asked_for(health) && !token_is_left(token, deadline_in(LOOK_MS)))
 		;
 	if (!health_is_asked_for(health) || token_stop(token) != ERR_OK)
@@ -36,7 +40,8 @@ void health_lend_until_back(struct health *health)
 enum err health_lend(struct health *health, deadline_ms deadline)
 {
 	pthread_mutex_lock(&health->lock);
-	bool is_free = !health->is_asked_for && !health->is_stopping && node_token_state(health->node) == NODE_SERVING;
+	bool is_free = !health->is_asked_for && !health->is_stopping &&
+	               node_token_state(health->node) == NODE_SERVING;
 	if (is_free) {
 		health->is_asked_for = health->is_told = true;
 		pthread_cond_broadcast(&health->changed);

@@ -1,4 +1,5 @@
-/* The token's survey: from the cache, or by a worker. The node closes the token for the worker, because some tokens serve one process at a time. */
+/* The token's survey: from the cache, or by a worker. The node closes the token for the worker,
+ * because some tokens serve one process at a time. */
 #include "backend/survey/cache.h"
 #include "backend/key/held.h"
 #include "backend/survey/sample.h"
@@ -8,8 +9,8 @@
 #include "node/health/health_private.h"
 #include <string.h>
 
-#define LOOK_MS 100                /* whether calls are in the token still */
-#define BETWEEN_PROBES_MS 300000   /* of a token that can do nothing */
+#define LOOK_MS 100              /* whether calls are in the token still */
+#define BETWEEN_PROBES_MS 300000 /* of a token that can do nothing */
 
 /* ---- another process */
 
@@ -25,7 +26,8 @@ static void tell_progress(void *context, const struct survey_progress *progress)
 	struct survey_text why = survey_describe_part(&progress->part);
 	node_explain_token(health->node, why.text);
 	if (progress_take_line(&health->survey_lines, why.text))
-		log_info("node", "token probe continues part=%u parts=%u", progress->part.number, progress->part.count);
+		log_info("node", "token probe continues part=%u parts=%u", progress->part.number,
+		         progress->part.count);
 }
 
 /* The token as it was before, in a new generation. */
@@ -41,11 +43,16 @@ static enum err take_back(struct health *health, struct complaint *why)
 	return err;
 }
 
-static enum err run_survey(struct health *health, const struct survey_settings *settings, struct capabilities *found, struct complaint *why)
+static enum err run_survey(struct health *health, const struct survey_settings *settings,
+                           struct capabilities *found, struct complaint *why)
 {
 	struct node *node = health->node;
 	const struct token_config token = node_config_token(node->config, node->token_pin);
-	const struct survey_job job = { .token = &token, .settings = settings, .is_wanted = is_wanted, .tell = tell_progress, .context = health };
+	const struct survey_job job = { .token = &token,
+		                        .settings = settings,
+		                        .is_wanted = is_wanted,
+		                        .tell = tell_progress,
+		                        .context = health };
 	token_shut(node->token);
 	key_cache_wake(node->key_cache);
 	while (!token_is_left(node->token, deadline_in(LOOK_MS)))
@@ -63,18 +70,22 @@ static enum err run_survey(struct health *health, const struct survey_settings *
 
 static enum err refuse_token(const struct health *health, struct complaint *why)
 {
-	return complain(why, ERR_TOKEN, "no kind of key works with it: `cratond -c %s domain check` tells what it lacks",
-	                shell_word_quote(health->node->config->file).text);
+	return complain(
+		why, ERR_TOKEN,
+		"no kind of key works with it: `cratond -c %s domain check` tells what it lacks",
+		shell_word_quote(health->node->config->file).text);
 }
 
-static enum err load_or_survey(struct health *health, const struct survey_settings *settings, struct capabilities *found, struct complaint *why)
+static enum err load_or_survey(struct health *health, const struct survey_settings *settings,
+                               struct capabilities *found, struct complaint *why)
 {
 	struct survey_cache *cache = health->node->survey_cache;
 	enum err err = survey_cache_load(cache, found);
 	if (err == ERR_OK)
 		return ERR_OK;
 	if (err != ERR_NOT_FOUND)
-		return complain(why, err, "the token's saved probe results can't be verified (%s)", err_name(err));
+		return complain(why, err, "the token's saved probe results can't be verified (%s)",
+		                err_name(err));
 	log_info("node", "token probe started");
 	err = run_survey(health, settings, found, why);
 	if (err != ERR_OK)
@@ -82,7 +93,8 @@ static enum err load_or_survey(struct health *health, const struct survey_settin
 	survey_cache_save(cache, found);
 	if (capabilities_have_keys(found))
 		return ERR_OK;
-	/* Operators change a token's policy, of which its identity tells nothing, so a token that can do nothing is tried again later. */
+	/* Operators change a token's policy, of which its identity tells nothing, so a token that
+	 * can do nothing is tried again later. */
 	health->next_probe_ms = deadline_in(BETWEEN_PROBES_MS);
 	return refuse_token(health, why);
 }
@@ -92,11 +104,15 @@ static void log_lacking_algorithms(unsigned node_generated)
 	unsigned lacking = held_find_lacking(node_generated);
 	for (unsigned kind = 1; kind <= lacking; kind <<= 1)
 		if (lacking & kind)
-			log_warn("node", "OpenSSL lacks node-generated key type key=%s do=\"install OpenSSL 3.5 or later, or remove the type from [token] node_generated\"",
-			         held_name(kind));
+			log_warn(
+				"node",
+				"OpenSSL lacks node-generated key type key=%s do=\"install OpenSSL "
+				"3.5 or later, or remove the type from [token] node_generated\"",
+				held_name(kind));
 }
 
-static enum err find_capabilities(struct health *health, struct capabilities *found, struct complaint *why)
+static enum err find_capabilities(struct health *health, struct capabilities *found,
+                                  struct complaint *why)
 {
 	struct node *node = health->node;
 	struct survey_settings settings = node->config->wishes;
@@ -104,8 +120,10 @@ static enum err find_capabilities(struct health *health, struct capabilities *fo
 	settings.limits_ms[TOKEN_WORK_LONG] = node->config->generate_limit_ms;
 	log_lacking_algorithms(settings.node_generated);
 	survey_cache_destroy(node->survey_cache);
-	node->survey_cache = survey_cache_create(node->domain, health->identity, &settings, node->config->state_folder);
-	enum err err = node->survey_cache ? load_or_survey(health, &settings, found, why) : complain(why, ERR_NO_MEMORY, "out of memory");
+	node->survey_cache = survey_cache_create(node->domain, health->identity, &settings,
+	                                         node->config->state_folder);
+	enum err err = node->survey_cache ? load_or_survey(health, &settings, found, why)
+	                                  : complain(why, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
 		domain_set_held(node->domain, settings.node_generated, found->held);
 	return err;

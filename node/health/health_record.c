@@ -1,4 +1,5 @@
-/* The token's record of its cluster (backend/token/records.h): read at the start, written once the node knows the cluster's id. */
+/* The token's record of its cluster (backend/token/records.h): read at the start, written once the
+ * node knows the cluster's id. */
 #include "backend/token/records.h"
 #include "base/terminal/advice.h"
 #include "base/log/log.h"
@@ -16,21 +17,29 @@ enum err health_refuse_founding(const struct health *health, struct complaint *c
 	const struct node_config *config = health->node->config;
 	char cluster[ID_TEXT_SIZE];
 	cluster_record_text(&health->recorded_cluster, cluster);
-	return complain(complaint, ERR_REFUSED, "%s holds no cluster, but this node's token has served in one (id %s), so [founder] does not found another. "
-	                "If the folder is not mounted, mount it. If it is lost and other nodes run, " ADVICE_REPLACE_NODE ". If no majority is left, use "
-	                "`cratond recover` on a surviving node, or `cratond restore BACKUP`. For a new, empty cluster run: cratond -c %s found",
+	return complain(complaint, ERR_REFUSED,
+	                "%s holds no cluster, but this node's token has served in one (id %s), so "
+	                "[founder] does not found another. "
+	                "If the folder is not mounted, mount it. If it is lost and other nodes "
+	                "run, " ADVICE_REPLACE_NODE ". If no majority is left, use "
+	                "`cratond recover` on a surviving node, or `cratond restore BACKUP`. For a "
+	                "new, empty cluster run: cratond -c %s found",
 	                config->state_folder, cluster, shell_word_quote(config->file).text);
 }
 
-/* A sole founder is refused before it writes to the folder or counts a run: the real folder may only be unmounted. */
+/* A sole founder is refused before it writes to the folder or counts a run: the real folder may
+ * only be unmounted. */
 enum err health_read_record(struct health *health, struct complaint *why)
 {
 	struct node *node = health->node;
-	bool is_fresh = node->folder->step == STATE_FOLDER_EMPTY, founds_alone = !node->config->has_joined && node->config->founder_count == 1;
+	bool is_fresh = node->folder->step == STATE_FOLDER_EMPTY,
+	     founds_alone = !node->config->has_joined && node->config->founder_count == 1;
 	if (cluster_record_open(node->token, is_fresh, &health->recorded_cluster, why) != ERR_OK)
 		warn_of_record(why);
 	*why = (struct complaint){ "" };
-	return is_fresh && founds_alone && health_has_recorded_cluster(health) ? health_refuse_founding(health, why) : ERR_OK;
+	return is_fresh && founds_alone && health_has_recorded_cluster(health)
+	               ? health_refuse_founding(health, why)
+	               : ERR_OK;
 }
 
 bool health_has_recorded_cluster(const struct health *health)
@@ -45,7 +54,8 @@ void health_write_record(struct health *health)
 	struct complaint why = { "" };
 	struct id cluster;
 	uint64_t generation = token_generation(node->token);
-	if (health->recorded_generation == generation || !directory_cluster_id(node->directory, &cluster))
+	if (health->recorded_generation == generation ||
+	    !directory_cluster_id(node->directory, &cluster))
 		return;
 	health->recorded_generation = generation;
 	if (cluster_record_write(node->token, &cluster, &why) != ERR_OK)
@@ -61,10 +71,12 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 	enum err err = directory_setting(node->directory, SETTING_DOMAIN, &agreed);
 	if (err == ERR_NOT_FOUND)
 		err = ERR_OK; /* a cluster that has not agreed yet */
-	else if (err == ERR_OK && (agreed.size != DOMAIN_ID_SIZE ||
-	                           memcmp(agreed.data, domain_id(node->domain), DOMAIN_ID_SIZE) != 0))
+	else if (err == ERR_OK &&
+	         (agreed.size != DOMAIN_ID_SIZE ||
+	          memcmp(agreed.data, domain_id(node->domain), DOMAIN_ID_SIZE) != 0))
 		err = complain(complaint, ERR_CONFIG,
-		               "%s: this token belongs to another domain than the cluster; initialise it and enrol it: cratond -c FILE domain enroll",
+		               "%s: this token belongs to another domain than the cluster; "
+		               "initialise it and enrol it: cratond -c FILE domain enroll",
 		               node->config->uri);
 	buf_finish(&agreed);
 	return err;
@@ -73,7 +85,8 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 bool node_learn_domain(struct node *node)
 {
 	struct complaint why = { "" };
-	if (!node->domain || !domain_is_known(node->domain) || node_check_domain(node, &why) == ERR_OK)
+	if (!node->domain || !domain_is_known(node->domain) ||
+	    node_check_domain(node, &why) == ERR_OK)
 		return true;
 	node_set_token(node, NODE_NEEDS_ENROLMENT, why.text);
 	if (node->health)

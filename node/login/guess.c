@@ -6,7 +6,8 @@
 #include "node/request/contact.h"
 #include <string.h>
 
-#define MAJORITY_MS 5000 /* how long a PIN waits for the majority; others of its slot wait behind a wrong one */
+/* how long a PIN waits for the majority; others of its slot wait behind a wrong one */
+#define MAJORITY_MS 5000
 
 static void client_digest(const struct identity *client, uint8_t out[GUESSER_SIZE])
 {
@@ -17,7 +18,8 @@ static void client_digest(const struct identity *client, uint8_t out[GUESSER_SIZ
 	memcpy(out, digest, GUESSER_SIZE);
 }
 
-static enum err read_state(struct node *node, const uint8_t *client, uint32_t slot, Craton__Role role, struct guess_state *out)
+static enum err read_state(struct node *node, const uint8_t *client, uint32_t slot,
+                           Craton__Role role, struct guess_state *out)
 {
 	struct guesses guesses;
 	enum err err = directory_guesses(node->directory, slot, role, &guesses);
@@ -26,7 +28,8 @@ static enum err read_state(struct node *node, const uint8_t *client, uint32_t sl
 	return err;
 }
 
-enum err guess_state(struct node *node, const struct identity *client, uint32_t slot, Craton__Role role, struct guess_state *out)
+enum err guess_state(struct node *node, const struct identity *client, uint32_t slot,
+                     Craton__Role role, struct guess_state *out)
 {
 	uint8_t digest[GUESSER_SIZE];
 	client_digest(client, digest);
@@ -39,25 +42,32 @@ static enum err count(const struct guess *guess, const struct pending_guess *pen
 	Craton__Event event = EVENT_OF(LOGIN_FAILED, login_failed, &change);
 	change.slot = guess->slot;
 	change.role = guess->role;
-	change.client = (ProtobufCBinaryData){ GUESSER_SIZE, (uint8_t *)(uintptr_t)pending->client };
+	change.client = (ProtobufCBinaryData){ GUESSER_SIZE,
+		                               (uint8_t *)(uintptr_t)pending->client };
 	event.level = LOGINS_LEVEL;
-	enum err err = node_propose(guess->context->node, &pending->request, &event, context_deadline_in(guess->context, MAJORITY_MS));
+	enum err err = node_propose(guess->context->node, &pending->request, &event,
+	                            context_deadline_in(guess->context, MAJORITY_MS));
 	if (err == ERR_OK)
-		attempts_counted(guess->context->node->attempts, guess->slot, guess->role, &pending->request);
+		attempts_counted(guess->context->node->attempts, guess->slot, guess->role,
+		                 &pending->request);
 	return err;
 }
 
-/* Without a majority one wrong PIN is all that this node lets pass, so several that are cut off from each other don't multiply guesses. */
+/* Without a majority one wrong PIN is all that this node lets pass, so several that are cut off
+ * from each other don't multiply guesses. */
 static CK_RV read_counted_state(struct guess *guess)
 {
 	struct context *context = guess->context;
 	struct node *node = context->node;
 	struct pending_guess pending;
 	enum err err = read_state(node, guess->client, guess->slot, guess->role, &guess->state);
-	while (err == ERR_OK && attempts_pending(node->attempts, guess->slot, guess->role, guess->client, guess->state.is_known, &pending)) {
+	while (err == ERR_OK && attempts_pending(node->attempts, guess->slot, guess->role,
+	                                         guess->client, guess->state.is_known, &pending)) {
 		if (!consensus_has_majority(node->consensus) || count(guess, &pending) != ERR_OK)
-			return context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "logins wait until a majority of the nodes has recorded an "
-			                    "earlier wrong PIN; see craton status");
+			return context_fail(
+				context, CRATON__FAULT__FAULT_NO_MAJORITY,
+				"logins wait until a majority of the nodes has recorded an "
+				"earlier wrong PIN; see craton status");
 		err = read_state(node, guess->client, guess->slot, guess->role, &guess->state);
 	}
 	return context_fail_err(context, err, "reading the slot");
@@ -71,7 +81,8 @@ CK_RV guess_begin(struct guess *guess, struct context *context, uint32_t slot, C
 	return rv == CKR_OK && guess->state.is_locked ? CKR_PIN_LOCKED : rv;
 }
 
-CK_RV guess_failed(struct guess *guess, const struct shown_pin *shown, const struct slot_record *slot)
+CK_RV guess_failed(struct guess *guess, const struct shown_pin *shown,
+                   const struct slot_record *slot)
 {
 	struct context *context = guess->context;
 	struct node *node = context->node;
@@ -85,8 +96,10 @@ CK_RV guess_failed(struct guess *guess, const struct shown_pin *shown, const str
 	if (err == ERR_OK)
 		read_state(node, guess->client, guess->slot, guess->role, &now);
 	count_one(&node->counters, COUNTER_LOGIN_FAILED);
-	log_warn("node", "login failed slot=%u role=%s client=%s origin=%s failures=%u locked=%s", guess->slot,
-	         guess->role == CRATON__ROLE__ROLE_SO ? "so" : "user", context->client->name, context->client->origin, now.failures, now.is_locked ? "yes" : "no");
+	log_warn("node", "login failed slot=%u role=%s client=%s origin=%s failures=%u locked=%s",
+	         guess->slot, guess->role == CRATON__ROLE__ROLE_SO ? "so" : "user",
+	         context->client->name, context->client->origin, now.failures,
+	         now.is_locked ? "yes" : "no");
 	return now.is_locked ? CKR_PIN_LOCKED : CKR_PIN_INCORRECT;
 }
 
@@ -101,6 +114,7 @@ void guess_end(struct guess *guess)
 	change.role = guess->role;
 	change.client = (ProtobufCBinaryData){ GUESSER_SIZE, guess->client };
 	event.level = LOGINS_LEVEL;
-	if (node_propose(node, NULL, &event, context_deadline_in(guess->context, MAJORITY_MS)) != ERR_OK)
+	if (node_propose(node, NULL, &event, context_deadline_in(guess->context, MAJORITY_MS)) !=
+	    ERR_OK)
 		contact_note_timeout(node);
 }

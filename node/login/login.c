@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* How long a PIN waits for the majority: others of its slot wait behind it, whatever the patience of who showed it. */
+/* How long a PIN waits for the majority: others of its slot wait behind it, whatever the patience
+ * of who showed it. */
 #define COUNT_MS 5000 /* a wrong one, to be counted; until it is, we remember it */
 #define CLEAR_MS 2000 /* a right one, for its count to be cleared */
 
@@ -16,10 +17,11 @@ static const struct pin_record *record_of(const struct slot_record *slot, Craton
 	return role == CRATON__ROLE__ROLE_SO ? &slot->so : &slot->user;
 }
 
-/* A guess is counted once however often its request is sent, but another guess under the same request id is another
- * guess: the id is made of both. The PIN goes through the token's key, so the id tells nothing about it. */
-CK_RV login_guess_key(struct context *context, const struct shown_pin *shown, const struct slot_record *slot,
-                      struct id *out)
+/* A guess is counted once however often its request is sent, but another guess under the same
+ * request id is another guess: the id is made of both. The PIN goes through the token's key, so the
+ * id tells nothing about it. */
+CK_RV login_guess_key(struct context *context, const struct shown_pin *shown,
+                      const struct slot_record *slot, struct id *out)
 {
 	uint8_t mac[SHA256_SIZE];
 	uint8_t role = (uint8_t)shown->role;
@@ -28,15 +30,19 @@ CK_RV login_guess_key(struct context *context, const struct shown_pin *shown, co
 	                      (struct bytes[]){ { request.bytes, ID_SIZE },
 	                                        { &slot->generation, sizeof slot->generation },
 	                                        { &role, 1 },
-	                                        { shown->pin->data, shown->pin->len } }, 4, mac);
+	                                        { shown->pin->data, shown->pin->len } },
+	                      4, mac);
 	memcpy(out->bytes, mac, ID_SIZE);
 	return rv;
 }
 
-/* ---- as long as the gate is closed: one count for all clients, which locks for good (guess.h has what comes after) */
+/* ---- as long as the gate is closed: one count for all clients, which locks for good (guess.h has
+ * what comes after) */
 
-/* Counted before it is answered. Where no majority counts it, this node remembers it and counts it in. */
-static CK_RV count_failure(struct context *context, const struct shown_pin *shown, const struct slot_record *slot)
+/* Counted before it is answered. Where no majority counts it, this node remembers it and counts it
+ * in. */
+static CK_RV count_failure(struct context *context, const struct shown_pin *shown,
+                           const struct slot_record *slot)
 {
 	struct node *node = context->node;
 	Craton__LoginFailed change = CRATON__LOGIN_FAILED__INIT;
@@ -51,18 +57,21 @@ static CK_RV count_failure(struct context *context, const struct shown_pin *show
 	change.generation = slot->generation;
 	attempts_remember(node->attempts, slot->slot, shown->role, &key);
 	node_propose(node, &key, &event, context_deadline_in(context, COUNT_MS));
-	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot, shown->role);
+	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot,
+	                                        shown->role);
 	if (directory_slot(node->directory, slot->slot, &now) != ERR_OK)
 		return CKR_PIN_INCORRECT;
 	unsigned failures = record_of(&now, shown->role)->failures + uncounted;
 	count_one(&node->counters, COUNTER_LOGIN_FAILED);
 	log_warn("node", "login failed slot=%u role=%s client=%s origin=%s failures=%u", slot->slot,
-	         shown->role == CRATON__ROLE__ROLE_SO ? "so" : "user", context->client->name, context->client->origin, failures);
+	         shown->role == CRATON__ROLE__ROLE_SO ? "so" : "user", context->client->name,
+	         context->client->origin, failures);
 	return failures >= LOGIN_FAILURES_MAX ? CKR_PIN_LOCKED : CKR_PIN_INCORRECT;
 }
 
 /* Good manners, not a condition: a right PIN is right also where no majority can be told. */
-static void clear_failures(struct context *context, const struct shown_pin *shown, const struct slot_record *slot)
+static void clear_failures(struct context *context, const struct shown_pin *shown,
+                           const struct slot_record *slot)
 {
 	Craton__LoginSucceeded change = CRATON__LOGIN_SUCCEEDED__INIT;
 	Craton__Event event = EVENT_OF(LOGIN_SUCCEEDED, login_succeeded, &change);
@@ -75,12 +84,14 @@ static void clear_failures(struct context *context, const struct shown_pin *show
 	node_propose(context->node, NULL, &event, context_deadline_in(context, CLEAR_MS));
 }
 
-static CK_RV check_with_count_of_all(struct context *context, const struct shown_pin *shown, const struct slot_record *slot)
+static CK_RV check_with_count_of_all(struct context *context, const struct shown_pin *shown,
+                                     const struct slot_record *slot)
 {
 	struct node *node = context->node;
 	const struct pin_record *record = record_of(slot, shown->role);
 	struct pin_about about = { .serial = slot->serial, .role = shown->role };
-	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot, shown->role);
+	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot,
+	                                        shown->role);
 	if (record->failures + uncounted >= LOGIN_FAILURES_MAX)
 		return CKR_PIN_LOCKED;
 	CK_RV rv = pin_check(node->domain, &about, record, shown->pin->data, shown->pin->len);
@@ -93,29 +104,35 @@ static CK_RV check_with_count_of_all(struct context *context, const struct shown
 
 /* ---- */
 
-static CK_RV check_with_count_of_client(struct context *context, const struct shown_pin *shown, const struct slot_record *slot,
-                                        struct guess *guess)
+static CK_RV check_with_count_of_client(struct context *context, const struct shown_pin *shown,
+                                        const struct slot_record *slot, struct guess *guess)
 {
 	struct pin_about about = { .serial = slot->serial, .role = shown->role };
 	CK_RV rv = guess_begin(guess, context, slot->slot, shown->role);
 	if (rv != CKR_OK)
 		return rv;
-	rv = pin_check(context->node->domain, &about, record_of(slot, shown->role), shown->pin->data, shown->pin->len);
-	return rv == CKR_PIN_INCORRECT ? guess_failed(guess, shown, slot) : context_check_rv(context, rv);
+	rv = pin_check(context->node->domain, &about, record_of(slot, shown->role),
+	               shown->pin->data, shown->pin->len);
+	return rv == CKR_PIN_INCORRECT ? guess_failed(guess, shown, slot)
+	                               : context_check_rv(context, rv);
 }
 
-static CK_RV check(struct context *context, const struct shown_pin *shown, struct slot_record *slot, struct guess *guess)
+static CK_RV check(struct context *context, const struct shown_pin *shown, struct slot_record *slot,
+                   struct guess *guess)
 {
 	struct node *node = context->node;
 	struct request_record done;
 	if (directory_slot(node->directory, context->request->slot, slot) != ERR_OK)
 		return CKR_SLOT_ID_INVALID;
-	if (shown->change && change_is_known(context, shown->change, &done)) /* after the slot was read: it was right, and is the old one now */
+	/* after the slot was read: it was right, and is the old one now */
+	if (shown->change && change_is_known(context, shown->change, &done))
 		return CKR_OK;
 	if (!record_of(slot, shown->role)->is_set)
-		return shown->role == CRATON__ROLE__ROLE_USER ? CKR_USER_PIN_NOT_INITIALIZED : CKR_PIN_INCORRECT;
-	return directory_level(node->directory) < LOGINS_LEVEL ? check_with_count_of_all(context, shown, slot)
-	                                                       : check_with_count_of_client(context, shown, slot, guess);
+		return shown->role == CRATON__ROLE__ROLE_USER ? CKR_USER_PIN_NOT_INITIALIZED
+		                                              : CKR_PIN_INCORRECT;
+	return directory_level(node->directory) < LOGINS_LEVEL
+	               ? check_with_count_of_all(context, shown, slot)
+	               : check_with_count_of_client(context, shown, slot, guess);
 }
 
 CK_RV login_check(struct context *context, const struct shown_pin *shown, struct slot_record *slot)
@@ -126,7 +143,8 @@ CK_RV login_check(struct context *context, const struct shown_pin *shown, struct
 		return CKR_USER_TYPE_INVALID;
 	enum err err = attempts_enter(context->node->attempts, id, context->deadline);
 	if (err == ERR_TIMEOUT)
-		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "too many logins to this slot are in progress; try again");
+		return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+		                    "too many logins to this slot are in progress; try again");
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "login");
 	CK_RV rv = check(context, shown, slot, &guess);
@@ -138,10 +156,15 @@ CK_RV login_check(struct context *context, const struct shown_pin *shown, struct
 
 CK_RV login_ticket(struct context *context, Craton__Role role, const struct slot_record *slot)
 {
-	struct ticket ticket = { .role = role, .slot = slot->slot, .logins = role == CRATON__ROLE__ROLE_SO ? slot->so_logins : slot->user_logins };
+	struct ticket ticket = { .role = role,
+		                 .slot = slot->slot,
+		                 .logins = role == CRATON__ROLE__ROLE_SO ? slot->so_logins
+		                                                         : slot->user_logins };
 	const struct secret *key = ticket_keys_choose(context->node);
 	if (!key)
-		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's token has not provided the key for login tickets yet");
+		return context_fail(
+			context, CRATON__FAULT__FAULT_NOT_SERVING,
+			"the node's token has not provided the key for login tickets yet");
 	Craton__LoginReply *body = REPLY_BODY(context->reply, LOGIN, login);
 	uint8_t *bytes = body ? malloc(TICKET_SIZE) : NULL;
 	if (!bytes)

@@ -2,29 +2,36 @@
 #include "node/login/login.h"
 #include "node/request/audit.h"
 
-/* Until the gate is open only the handler can keep a slot from taking the label of another; then the directory does (store/apply/slots.c). */
-static CK_RV check_label(struct context *context, const struct slot_record *slot, Craton__TokenInitialised *change)
+/* Until the gate is open only the handler can keep a slot from taking the label of another; then
+ * the directory does (store/apply/slots.c). */
+static CK_RV check_label(struct context *context, const struct slot_record *slot,
+                         Craton__TokenInitialised *change)
 {
 	struct directory *directory = context->node->directory;
 	bool is_taken = false;
-	enum err err = directory_level(directory) < LABELS_LEVEL ? directory_find_label(directory, slot->slot, change->label, &is_taken) : ERR_OK;
+	enum err err = directory_level(directory) < LABELS_LEVEL
+	                       ? directory_find_label(directory, slot->slot, change->label,
+	                                              &is_taken)
+	                       : ERR_OK;
 	if (err != ERR_OK || !is_taken)
 		return context_fail_err(context, err, "reading the slots");
 	if (!slot_label_equal(slot->label, change->label))
 		return CKR_ARGUMENTS_BAD;
-	change->label = (char *)(uintptr_t)slot->label; /* protobuf-c's strings are not const; packing only reads them */
+	/* protobuf-c's strings are not const; packing only reads them */
+	change->label = (char *)(uintptr_t)slot->label;
 	return CKR_OK;
 }
 
-static CK_RV commit_token(struct context *context, const struct id *key, const struct slot_record *slot,
-                          struct request_record *record)
+static CK_RV commit_token(struct context *context, const struct id *key,
+                          const struct slot_record *slot, struct request_record *record)
 {
 	const Craton__InitToken *body = context->request->init_token;
 	struct pin_about about = { .serial = slot->serial, .role = CRATON__ROLE__ROLE_SO };
 	Craton__TokenInitialised change = CRATON__TOKEN_INITIALISED__INIT;
 	Craton__PinVerifier pin;
 	Craton__Event event = EVENT_OF(TOKEN_INITIALISED, token_initialised, &change);
-	CK_RV rv = pin_verifier_make(context->node->domain, &about, body->so_pin.data, body->so_pin.len, &pin);
+	CK_RV rv = pin_verifier_make(context->node->domain, &about, body->so_pin.data,
+	                             body->so_pin.len, &pin);
 	if (rv != CKR_OK)
 		return context_check_rv(context, rv);
 	change.slot = slot->slot;
@@ -38,9 +45,11 @@ static CK_RV commit_token(struct context *context, const struct id *key, const s
 	return rv;
 }
 
-/* PKCS#11: "If the token has not been initialized … the pPin parameter becomes the initial value of the SO PIN. If
- * the token is being reinitialized, the pPin parameter is checked against the existing SO PIN". */
-static CK_RV init_token(struct context *context, const struct id *key, struct request_record *record)
+/* PKCS#11: "If the token has not been initialized … the pPin parameter becomes the initial value of
+ * the SO PIN. If the token is being reinitialized, the pPin parameter is checked against the
+ * existing SO PIN". */
+static CK_RV init_token(struct context *context, const struct id *key,
+                        struct request_record *record)
 {
 	const Craton__InitToken *body = context->request->init_token;
 	struct shown_pin shown = { .role = CRATON__ROLE__ROLE_SO, .pin = &body->so_pin };
@@ -63,8 +72,11 @@ static CK_RV init_token_as_it_is(struct context *context, struct request_record 
 {
 	CK_RV rv = CKR_OK;
 	record->outcome = OUTCOME_STALE;
-	for (unsigned i = 0; rv == CKR_OK && record->outcome == OUTCOME_STALE && !(i && deadline_passed(context->deadline)); i++) {
-		struct id key = change_key(context->request->slot, &context->request->request_id, i);
+	for (unsigned i = 0; rv == CKR_OK && record->outcome == OUTCOME_STALE &&
+	                     !(i && deadline_passed(context->deadline));
+	     i++) {
+		struct id key = change_key(context->request->slot, &context->request->request_id,
+		                           i);
 		if (!change_is_known(context, &key, record))
 			rv = init_token(context, &key, record);
 	}
@@ -88,7 +100,9 @@ CK_RV answer_init_token(struct context *context)
 
 void audit_init_token(struct audit *audit)
 {
-	log_audit(audit, "initialise token slot=%u label=\"%s\" new_label=\"%s\"", audit->target->slot, audit->target->slot_label, audit->request->init_token->label);
+	log_audit(audit, "initialise token slot=%u label=\"%s\" new_label=\"%s\"",
+	          audit->target->slot, audit->target->slot_label,
+	          audit->request->init_token->label);
 }
 
 static CK_RV set_pin(struct context *context, const struct slot_record *slot, Craton__Role role,
@@ -99,9 +113,11 @@ static CK_RV set_pin(struct context *context, const struct slot_record *slot, Cr
 	Craton__PinSet change = CRATON__PIN_SET__INIT;
 	Craton__PinVerifier pin;
 	Craton__Event event = EVENT_OF(PIN_SET, pin_set, &change);
-	change.by_administrator = by_so && context->request->body_case == BODY(SLOT_PIN) && directory_level(context->node->directory) >= APPROVALS_LEVEL;
+	change.by_administrator = by_so && context->request->body_case == BODY(SLOT_PIN) &&
+	                          directory_level(context->node->directory) >= APPROVALS_LEVEL;
 	about.generation = change.by_administrator ? slot->generation : 0;
-	CK_RV rv = pin_verifier_make(context->node->domain, &about, new_pin->data, new_pin->len, &pin);
+	CK_RV rv = pin_verifier_make(context->node->domain, &about, new_pin->data, new_pin->len,
+	                             &pin);
 	if (rv != CKR_OK)
 		return context_check_rv(context, rv);
 	change.slot = slot->slot;
@@ -115,8 +131,8 @@ static CK_RV set_pin(struct context *context, const struct slot_record *slot, Cr
 }
 
 /* Sets the PIN of `role` if the shown one is right, unless an earlier attempt has done so. */
-static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, Craton__Role role, const ProtobufCBinaryData *new_pin,
-                               struct request_record *record)
+static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, Craton__Role role,
+                               const ProtobufCBinaryData *new_pin, struct request_record *record)
 {
 	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
 	struct slot_record slot;
@@ -126,11 +142,12 @@ static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, 
 		return CKR_SESSION_READ_ONLY;
 	proof.change = &key;
 	CK_RV rv = login_check(context, &proof, &slot);
-	return rv == CKR_OK ? set_pin(context, &slot, role, new_pin, role != proof.role, record) : rv;
+	return rv == CKR_OK ? set_pin(context, &slot, role, new_pin, role != proof.role, record)
+	                    : rv;
 }
 
-/* The client stays logged in. As long as the version gate is closed the change has made its ticket void, so it gets another; libraries expect one
- * in any case. */
+/* The client stays logged in. As long as the version gate is closed the change has made its ticket
+ * void, so it gets another; libraries expect one in any case. */
 static CK_RV answer_with_ticket(struct context *context)
 {
 	struct slot_record slot;
@@ -163,16 +180,19 @@ CK_RV answer_init_pin(struct context *context)
 	if (!pin_size_ok(pin->len))
 		return CKR_PIN_LEN_RANGE;
 	if (!change_is_known(context, &key, &record)) {
-		enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
-		rv = err == ERR_OK ? set_pin(context, &slot, CRATON__ROLE__ROLE_USER, pin, true, &record)
-		                   : context_fail_err(context, err, "reading the slot");
+		enum err err = directory_slot(context->node->directory, context->request->slot,
+		                              &slot);
+		rv = err == ERR_OK
+		             ? set_pin(context, &slot, CRATON__ROLE__ROLE_USER, pin, true, &record)
+		             : context_fail_err(context, err, "reading the slot");
 	}
 	return rv == CKR_OK ? answer_pin(context, &record) : rv;
 }
 
 void audit_init_pin(struct audit *audit)
 {
-	log_audit(audit, "reset user PIN slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);
+	log_audit(audit, "reset user PIN slot=%u label=\"%s\"", audit->target->slot,
+	          audit->target->slot_label);
 }
 
 CK_RV answer_set_pin(struct context *context)
@@ -181,13 +201,16 @@ CK_RV answer_set_pin(struct context *context)
 	struct request_record record;
 	if (!pin_size_ok(body->new_pin.len))
 		return CKR_PIN_LEN_RANGE;
-	CK_RV rv = prove_and_set_pin(context, (struct shown_pin){ .role = body->role, .pin = &body->old_pin }, body->role, &body->new_pin, &record);
+	CK_RV rv = prove_and_set_pin(
+		context, (struct shown_pin){ .role = body->role, .pin = &body->old_pin },
+		body->role, &body->new_pin, &record);
 	return rv == CKR_OK ? answer_pin(context, &record) : rv;
 }
 
 void audit_set_pin(struct audit *audit)
 {
-	log_audit(audit, "change PIN slot=%u label=\"%s\" role=%s", audit->target->slot, audit->target->slot_label,
+	log_audit(audit, "change PIN slot=%u label=\"%s\" role=%s", audit->target->slot,
+	          audit->target->slot_label,
 	          audit->request->set_pin->role == CRATON__ROLE__ROLE_SO ? "so" : "user");
 }
 
@@ -205,30 +228,38 @@ static CK_RV reply_slot_pin(struct context *context, bool has_ended_logins)
 static CK_RV verify_slot_pin(struct context *context, const Craton__SlotPin *body)
 {
 	struct slot_record slot;
-	CK_RV rv = login_check(context, &(struct shown_pin){ .role = body->shown_role, .pin = &body->pin }, &slot);
+	CK_RV rv = login_check(
+		context, &(struct shown_pin){ .role = body->shown_role, .pin = &body->pin }, &slot);
 	return rv == CKR_OK ? reply_slot_pin(context, false) : rv;
 }
 
 static CK_RV change_slot_pin(struct context *context, const Craton__SlotPin *body, bool by_so)
 {
 	struct request_record record;
-	CK_RV rv = prove_and_set_pin(context, (struct shown_pin){ .role = body->shown_role, .pin = &body->pin }, body->role, &body->new_pin, &record);
+	CK_RV rv = prove_and_set_pin(
+		context, (struct shown_pin){ .role = body->shown_role, .pin = &body->pin },
+		body->role, &body->new_pin, &record);
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_SLOT_ID_INVALID);
 	if (rv == CKR_OK)
 		rv = change_settle(context, &record);
-	return rv == CKR_OK ? reply_slot_pin(context, by_so || directory_level(context->node->directory) < LOGINS_LEVEL) : rv;
+	return rv == CKR_OK ? reply_slot_pin(context,
+	                                     by_so || directory_level(context->node->directory) <
+	                                                      LOGINS_LEVEL)
+	                    : rv;
 }
 
 CK_RV answer_slot_pin(struct context *context)
 {
 	const Craton__SlotPin *body = context->request->slot_pin;
-	bool by_so = body->role == CRATON__ROLE__ROLE_USER && body->shown_role == CRATON__ROLE__ROLE_SO;
+	bool by_so = body->role == CRATON__ROLE__ROLE_USER &&
+	             body->shown_role == CRATON__ROLE__ROLE_SO;
 	if (body->role != body->shown_role && !by_so)
 		return CKR_USER_TYPE_INVALID;
 	if (!body->new_pin.len)
 		return verify_slot_pin(context, body);
-	return pin_size_ok(body->new_pin.len) ? change_slot_pin(context, body, by_so) : CKR_PIN_LEN_RANGE;
+	return pin_size_ok(body->new_pin.len) ? change_slot_pin(context, body, by_so)
+	                                      : CKR_PIN_LEN_RANGE;
 }
 
 void audit_slot_pin(struct audit *audit)
@@ -237,9 +268,11 @@ void audit_slot_pin(struct audit *audit)
 	const struct audit_target *target = audit->target;
 	const char *role = body->shown_role == CRATON__ROLE__ROLE_SO ? "so" : "user";
 	if (!body->new_pin.len)
-		log_audit(audit, "verify PIN slot=%u label=\"%s\" role=%s", target->slot, target->slot_label, role);
+		log_audit(audit, "verify PIN slot=%u label=\"%s\" role=%s", target->slot,
+		          target->slot_label, role);
 	else if (body->role != body->shown_role)
 		audit_init_pin(audit);
 	else
-		log_audit(audit, "change PIN slot=%u label=\"%s\" role=%s", target->slot, target->slot_label, role);
+		log_audit(audit, "change PIN slot=%u label=\"%s\" role=%s", target->slot,
+		          target->slot_label, role);
 }

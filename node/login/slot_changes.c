@@ -12,12 +12,15 @@ static CK_RV created_slot(struct context *context, const struct request_record *
 	struct slot_record slot;
 	CK_RV rv = change_rv(record, CKR_SLOT_ID_INVALID);
 	if (rv == CKR_OK)
-		rv = change_spread(context, record); /* an application may be told of it, and ask any member */
+		/* an application may be told of it, and ask any member */
+		rv = change_spread(context, record);
 	if (rv != CKR_OK)
 		return rv;
 	enum err err = directory_slot(context->node->directory, record->slot, &slot);
 	if (err != ERR_OK) /* or removed again since, and this is a late retry */
-		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID : context_fail_err(context, err, "reading the new slot");
+		return err == ERR_NOT_FOUND
+		               ? CKR_SLOT_ID_INVALID
+		               : context_fail_err(context, err, "reading the new slot");
 	Craton__SlotCreateReply *body = REPLY_BODY(context->reply, SLOT_CREATE, slot_create);
 	if (!body)
 		return CKR_HOST_MEMORY;
@@ -26,14 +29,17 @@ static CK_RV created_slot(struct context *context, const struct request_record *
 	return body->serial ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-static CK_RV make_verifiers(struct context *context, const char *serial, Craton__PinVerifier *so, Craton__PinVerifier *user)
+static CK_RV make_verifiers(struct context *context, const char *serial, Craton__PinVerifier *so,
+                            Craton__PinVerifier *user)
 {
 	const Craton__SlotCreate *body = context->request->slot_create;
-	struct pin_about so_about = { .serial = serial, .role = CRATON__ROLE__ROLE_SO }, user_about = { .serial = serial, .role = CRATON__ROLE__ROLE_USER };
+	struct pin_about so_about = { .serial = serial, .role = CRATON__ROLE__ROLE_SO },
+			 user_about = { .serial = serial, .role = CRATON__ROLE__ROLE_USER };
 	struct domain *domain = context->node->domain;
 	CK_RV rv = pin_verifier_make(domain, &so_about, body->so_pin.data, body->so_pin.len, so);
 	if (rv == CKR_OK && body->user_pin.len)
-		rv = pin_verifier_make(domain, &user_about, body->user_pin.data, body->user_pin.len, user);
+		rv = pin_verifier_make(domain, &user_about, body->user_pin.data, body->user_pin.len,
+		                       user);
 	return context_check_rv(context, rv);
 }
 
@@ -43,7 +49,8 @@ static uint32_t get_list_level(char *const *names, size_t count)
 	return access_list_names_rights(names, count) ? RIGHTS_LEVEL : 0;
 }
 
-/* The serial is drawn here, before anyone knows the slot's id: PINs are bound to it, and it never changes. */
+/* The serial is drawn here, before anyone knows the slot's id: PINs are bound to it, and it never
+ * changes. */
 static CK_RV create_slot(struct context *context, const struct id *key)
 {
 	Craton__SlotCreated change = CRATON__SLOT_CREATED__INIT;
@@ -76,12 +83,15 @@ static bool names_ok(struct context *context, char *const *names, size_t count)
 	slot_access_finish(&access);
 	if (err == ERR_MALFORMED)
 		context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
-		             "invalid access list: write client:NAME or user:NAME, at most %d of them, each once and optionally with =all, =use or =sign",
+		             "invalid access list: write client:NAME or user:NAME, at most %d of "
+		             "them, each once and optionally with =all, =use or =sign",
 		             SLOT_ACCESS_MAX);
 	else if (err != ERR_OK)
 		context_fail_err(context, err, "the list");
-	if (err == ERR_OK && directory_level(context->node->directory) < get_list_level(names, count)) {
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "rights of clients need " UPGRADE_ADVICE);
+	if (err == ERR_OK &&
+	    directory_level(context->node->directory) < get_list_level(names, count)) {
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		             "rights of clients need " UPGRADE_ADVICE);
 		return false;
 	}
 	return err == ERR_OK;
@@ -94,17 +104,20 @@ CK_RV answer_slot_create(struct context *context)
 	struct request_record record;
 	if (!slot_label_ok(body->label))
 		return CKR_ARGUMENTS_BAD;
-	if (!pin_size_ok(body->so_pin.len) || (body->user_pin.len && !pin_size_ok(body->user_pin.len)))
+	if (!pin_size_ok(body->so_pin.len) ||
+	    (body->user_pin.len && !pin_size_ok(body->user_pin.len)))
 		return CKR_PIN_LEN_RANGE;
 	if (!names_ok(context, body->allowed, body->n_allowed))
 		return CKR_FUNCTION_FAILED;
-	return change_is_known(context, &key, &record) ? created_slot(context, &record) : create_slot(context, &key);
+	return change_is_known(context, &key, &record) ? created_slot(context, &record)
+	                                               : create_slot(context, &key);
 }
 
 static const char *format_access(char text[LOG_TEXT_SIZE], char *const *names, size_t count)
 {
 	for (size_t i = 0, used = 0; i < count && used < LOG_TEXT_SIZE; i++)
-		used += (size_t)snprintf(text + used, LOG_TEXT_SIZE - used, "%s%s", i ? "," : "", names[i]);
+		used += (size_t)snprintf(text + used, LOG_TEXT_SIZE - used, "%s%s", i ? "," : "",
+		                         names[i]);
 	return count ? text : "everyone";
 }
 
@@ -114,7 +127,8 @@ void audit_slot_create(struct audit *audit)
 	char slot[16] = "", allowed[LOG_TEXT_SIZE];
 	if (audit->reply->body_case == CRATON__REPLY__BODY_SLOT_CREATE)
 		snprintf(slot, sizeof slot, "%u", audit->reply->slot_create->slot);
-	log_audit(audit, "create slot slot=%s label=\"%s\" allow=%s", slot, body->label, format_access(allowed, body->allowed, body->n_allowed));
+	log_audit(audit, "create slot slot=%s label=\"%s\" allow=%s", slot, body->label,
+	          format_access(allowed, body->allowed, body->n_allowed));
 }
 
 CK_RV answer_slot_access(struct context *context)
@@ -135,7 +149,8 @@ void audit_slot_access(struct audit *audit)
 {
 	const Craton__SlotAccess *body = audit->request->slot_access;
 	char allowed[LOG_TEXT_SIZE];
-	log_audit(audit, "change slot access slot=%u label=\"%s\" allow=%s", audit->target->slot, audit->target->slot_label,
+	log_audit(audit, "change slot access slot=%u label=\"%s\" allow=%s", audit->target->slot,
+	          audit->target->slot_label,
 	          format_access(allowed, body->allowed, body->n_allowed));
 }
 
@@ -149,7 +164,8 @@ CK_RV answer_slot_remove(struct context *context)
 
 void audit_slot_remove(struct audit *audit)
 {
-	log_audit(audit, "remove slot slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);
+	log_audit(audit, "remove slot slot=%u label=\"%s\"", audit->target->slot,
+	          audit->target->slot_label);
 }
 
 CK_RV answer_slot_unlock(struct context *context)
@@ -162,7 +178,8 @@ CK_RV answer_slot_unlock(struct context *context)
 
 void audit_slot_unlock(struct audit *audit)
 {
-	log_audit(audit, "unlock slot slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);
+	log_audit(audit, "unlock slot slot=%u label=\"%s\"", audit->target->slot,
+	          audit->target->slot_label);
 }
 
 CK_RV answer_slot_logout(struct context *context)
@@ -175,7 +192,8 @@ CK_RV answer_slot_logout(struct context *context)
 
 void audit_slot_logout(struct audit *audit)
 {
-	log_audit(audit, "end slot logins slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);
+	log_audit(audit, "end slot logins slot=%u label=\"%s\"", audit->target->slot,
+	          audit->target->slot_label);
 }
 
 /* A slot's quota, and whether its changes need a login. */
@@ -183,7 +201,8 @@ CK_RV answer_slot_set(struct context *context)
 {
 	Craton__Event event = EVENT_OF(SLOT_SET, slot_set, context->request->slot_set);
 	if (directory_level(context->node->directory) < QUOTA_LEVEL)
-		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "limits of slots need " UPGRADE_ADVICE);
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		                    "limits of slots need " UPGRADE_ADVICE);
 	event.level = QUOTA_LEVEL;
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
@@ -198,7 +217,13 @@ void audit_slot_set(struct audit *audit)
 {
 	const Craton__SlotSet *body = audit->request->slot_set;
 	char objects[24], bytes[24];
-	log_audit(audit, "change slot limits slot=%u label=\"%s\" max_objects=%s max_bytes=%s require_login=%s", audit->target->slot, audit->target->slot_label,
-	          format_limit(objects, body->sets_objects_max, body->objects_max), format_limit(bytes, body->sets_bytes_max, body->bytes_max),
-	          !body->sets_requires_login ? "-" : body->requires_login ? "yes" : "no");
+	log_audit(audit,
+	          "change slot limits slot=%u label=\"%s\" max_objects=%s max_bytes=%s "
+	          "require_login=%s",
+	          audit->target->slot, audit->target->slot_label,
+	          format_limit(objects, body->sets_objects_max, body->objects_max),
+	          format_limit(bytes, body->sets_bytes_max, body->bytes_max),
+	          !body->sets_requires_login ? "-"
+	          : body->requires_login     ? "yes"
+	                                     : "no");
 }

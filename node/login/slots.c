@@ -16,14 +16,18 @@ struct pin_flags {
 	CK_FLAGS count_low, final_try, locked;
 };
 
-/* How the client that asks stands with a PIN; administrators, who see the list of all slots, are told of the client that stands worst. */
-static enum err state_of_pin(struct context *context, const struct slot_record *slot, Craton__Role role, bool of_all, struct guess_state *out)
+/* How the client that asks stands with a PIN; administrators, who see the list of all slots, are
+ * told of the client that stands worst. */
+static enum err state_of_pin(struct context *context, const struct slot_record *slot,
+                             Craton__Role role, bool of_all, struct guess_state *out)
 {
 	const struct pin_record *pin = role == CRATON__ROLE__ROLE_SO ? &slot->so : &slot->user;
 	struct node *node = context->node;
 	struct guesses guesses;
 	if (directory_level(node->directory) < LOGINS_LEVEL) {
-		*out = (struct guess_state){ .failures = pin->failures, .is_final = pin->failures + 1 == LOGIN_FAILURES_MAX, .is_locked = PIN_LOCKED(pin) };
+		*out = (struct guess_state){ .failures = pin->failures,
+			                     .is_final = pin->failures + 1 == LOGIN_FAILURES_MAX,
+			                     .is_locked = PIN_LOCKED(pin) };
 		return ERR_OK;
 	}
 	if (!of_all)
@@ -34,8 +38,9 @@ static enum err state_of_pin(struct context *context, const struct slot_record *
 	return err;
 }
 
-/* PKCS#11 table "Token Information Flags": COUNT_LOW "if an incorrect PIN has been entered at least once since the
- * last successful authentication", FINAL_TRY "if supplying an incorrect PIN will cause it to become locked". */
+/* PKCS#11 table "Token Information Flags": COUNT_LOW "if an incorrect PIN has been entered at least
+ * once since the last successful authentication", FINAL_TRY "if supplying an incorrect PIN will
+ * cause it to become locked". */
 static CK_FLAGS pin_flags(const struct guess_state *state, const struct pin_flags *flags)
 {
 	CK_FLAGS out = 0;
@@ -48,16 +53,21 @@ static CK_FLAGS pin_flags(const struct guess_state *state, const struct pin_flag
 	return out;
 }
 
-static enum err token_flags(struct context *context, const struct slot_record *slot, bool of_all, CK_FLAGS *out)
+static enum err token_flags(struct context *context, const struct slot_record *slot, bool of_all,
+                            CK_FLAGS *out)
 {
-	static const struct pin_flags user = { CKF_USER_PIN_COUNT_LOW, CKF_USER_PIN_FINAL_TRY, CKF_USER_PIN_LOCKED };
-	static const struct pin_flags so = { CKF_SO_PIN_COUNT_LOW, CKF_SO_PIN_FINAL_TRY, CKF_SO_PIN_LOCKED };
+	static const struct pin_flags user = { CKF_USER_PIN_COUNT_LOW, CKF_USER_PIN_FINAL_TRY,
+		                               CKF_USER_PIN_LOCKED };
+	static const struct pin_flags so = { CKF_SO_PIN_COUNT_LOW, CKF_SO_PIN_FINAL_TRY,
+		                             CKF_SO_PIN_LOCKED };
 	struct guess_state state;
 	enum err err = ERR_OK;
 	*out = CKF_RNG | CKF_LOGIN_REQUIRED;
-	if (slot->so.is_set && (err = state_of_pin(context, slot, CRATON__ROLE__ROLE_SO, of_all, &state)) == ERR_OK)
+	if (slot->so.is_set &&
+	    (err = state_of_pin(context, slot, CRATON__ROLE__ROLE_SO, of_all, &state)) == ERR_OK)
 		*out |= CKF_TOKEN_INITIALIZED | pin_flags(&state, &so);
-	if (err == ERR_OK && slot->user.is_set && (err = state_of_pin(context, slot, CRATON__ROLE__ROLE_USER, of_all, &state)) == ERR_OK)
+	if (err == ERR_OK && slot->user.is_set &&
+	    (err = state_of_pin(context, slot, CRATON__ROLE__ROLE_USER, of_all, &state)) == ERR_OK)
 		*out |= CKF_USER_PIN_INITIALIZED | pin_flags(&state, &user);
 	return err;
 }
@@ -104,16 +114,20 @@ CK_RV answer_slot_info(struct context *context)
 {
 	struct slot_record slot;
 	if (context->request->slot_info && context->request->slot_info->is_barrier) {
-		if (!contact_confirm(context)) /* a lease is not enough: a creation does not wait for a node whose connections have closed */
+		/* a lease is not enough: a creation does not wait for a node whose connections have
+		 * closed */
+		if (!contact_confirm(context))
 			return CKR_FUNCTION_FAILED;
 		context->reply->may_be_stale = false;
 	}
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID : context_fail_err(context, err, "reading the slot");
+		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID
+		                            : context_fail_err(context, err, "reading the slot");
 	CK_FLAGS flags, slot_flags = 0;
 	err = token_flags(context, &slot, false, &flags);
-	if (err == ERR_OK && context->request->slot_info && context->request->slot_info->wants_slot_flags)
+	if (err == ERR_OK && context->request->slot_info &&
+	    context->request->slot_info->wants_slot_flags)
 		err = hardware_read_flags(context->node, &slot_flags);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
@@ -134,9 +148,11 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 	char name[ACCESS_NAME_SIZE];
 	enum err err = directory_slot_access(context->node->directory, slot->slot, &access);
 	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? CKR_OK : context_fail_err(context, err, "reading the slots");
+		return err == ERR_NOT_FOUND ? CKR_OK
+		                            : context_fail_err(context, err, "reading the slots");
 	access_name(&client->identity, name);
-	if (client->may_administer || client->identity.kind == IDENTITY_AUDITOR || access_sees(&client->identity, name, &access)) {
+	if (client->may_administer || client->identity.kind == IDENTITY_AUDITOR ||
+	    access_sees(&client->identity, name, &access)) {
 		CK_FLAGS flags;
 		err = token_flags(context, slot, client->may_administer, &flags);
 		Craton__SlotInfo *info = err == ERR_OK ? MESSAGE_APPEND(body, list) : NULL;
@@ -188,8 +204,11 @@ static CK_RV add_grace(struct context *context, Craton__SlotListReply *body)
 	for (size_t i = 0; i < body->n_list; i++)
 		body->list[i]->keep_destroyed_ms = period_ms;
 	if (err == ERR_OK && request && request->wants_destroyed && context->client->may_administer)
-		err = directory_destroyed_slots(directory, request->destroyed_after, list_destroyed, body);
-	return body->has_more_destroyed ? CKR_OK : context_fail_err(context, err, "reading the removed slots");
+		err = directory_destroyed_slots(directory, request->destroyed_after, list_destroyed,
+		                                body);
+	return body->has_more_destroyed
+	               ? CKR_OK
+	               : context_fail_err(context, err, "reading the removed slots");
 }
 
 CK_RV answer_slot_list(struct context *context)
@@ -197,7 +216,8 @@ CK_RV answer_slot_list(struct context *context)
 	struct slot_record *slots = NULL;
 	size_t count = 0;
 	enum err err = directory_slots(context->node->directory, &slots, &count);
-	CK_RV rv = err == ERR_OK ? list_slots(context, slots, count) : context_fail_err(context, err, "reading the slots");
+	CK_RV rv = err == ERR_OK ? list_slots(context, slots, count)
+	                         : context_fail_err(context, err, "reading the slots");
 	free(slots);
 	return rv == CKR_OK ? add_grace(context, context->reply->slot_list) : rv;
 }

@@ -10,7 +10,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define CONNECTIONS_MAX 64 /* beyond it one is evicted, so that slow clients can't keep a health check out */
+/* beyond it one is evicted, so that slow clients can't keep a health check out */
+#define CONNECTIONS_MAX 64
 #define IDLE_S 30
 #define PAUSE_MS 100 /* after accept() has failed */
 #define HEADERS_SIZE_MAX (32u << 10)
@@ -49,8 +50,10 @@ static unsigned reply_line(struct http_exchange *exchange, unsigned status, cons
 static unsigned serve_health(struct http_exchange *exchange)
 {
 	enum node_state state = node_state(exchange->sampler->node);
-	if (state == NODE_SERVING && consensus_is_suspended(exchange->sampler->node->consensus, NULL))
-		return reply_line(exchange, MHD_HTTP_OK, "alive, but " DISK_FAILED); /* a restart would not help, and would end its service */
+	if (state == NODE_SERVING &&
+	    consensus_is_suspended(exchange->sampler->node->consensus, NULL))
+		/* a restart would not help, and would end its service */
+		return reply_line(exchange, MHD_HTTP_OK, "alive, but " DISK_FAILED);
 	if (state == NODE_SERVING || state == NODE_STARTING)
 		return reply_line(exchange, MHD_HTTP_OK, "ok");
 	return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, node_state_name(state));
@@ -61,46 +64,60 @@ static bool serves_minority(const struct node *node)
 	return node->settings.minority == MINORITY_SERVE && node->settings.reads == READS_SESSION;
 }
 
-/* Without a majority a node still serves where contact_may_answer (node/request/contact.h) lets it. */
+/* Without a majority a node still serves where contact_may_answer (node/request/contact.h) lets
+ * it. */
 static unsigned serve_ready(struct http_exchange *exchange)
 {
 	struct node *node = exchange->sampler->node;
 	enum node_state state = node_state(node);
-	bool needs_majority = MHD_lookup_connection_value_n(exchange->connection, MHD_GET_ARGUMENT_KIND, "majority", strlen("majority"), NULL, NULL) == MHD_YES;
+	bool needs_majority = MHD_lookup_connection_value_n(
+				      exchange->connection, MHD_GET_ARGUMENT_KIND, "majority",
+				      strlen("majority"), NULL, NULL) == MHD_YES;
 	if (state != NODE_SERVING)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, node_state_name(state));
-	if (node->config->is_witness && !needs_majority) /* a load balancer asks so; a rolling restart asks for the majority */
-		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "witness: serves no applications");
+	/* a load balancer asks so; a rolling restart asks for the majority */
+	if (node->config->is_witness && !needs_majority)
+		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
+		                  "witness: serves no applications");
 	if (node->settings.duty == CRATON__DUTY__DUTY_DRAINING)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "draining");
 	if (consensus_has_majority(node->consensus))
 		return reply_line(exchange, MHD_HTTP_OK, "ready");
-	uint64_t committed = consensus_heard(node->consensus), applied = consensus_applied(node->consensus);
+	uint64_t committed = consensus_heard(node->consensus),
+		 applied = consensus_applied(node->consensus);
 	bool is_suspended = consensus_is_suspended(node->consensus, NULL);
 	if (committed > applied || consensus_defers(node->consensus))
-		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, is_suspended ? DISK_FAILED : "catching up");
-	if (needs_majority || applied <= 1 || !serves_minority(node)) /* the first entry is the founders' configuration */
-		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, is_suspended ? DISK_FAILED : "no majority");
-	return reply_line(exchange, MHD_HTTP_OK, is_suspended ? "ready for existing keys only: " DISK_FAILED : "ready for existing keys only: no majority");
+		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
+		                  is_suspended ? DISK_FAILED : "catching up");
+	/* the first entry is the founders' configuration */
+	if (needs_majority || applied <= 1 || !serves_minority(node))
+		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
+		                  is_suspended ? DISK_FAILED : "no majority");
+	return reply_line(exchange, MHD_HTTP_OK,
+	                  is_suspended ? "ready for existing keys only: " DISK_FAILED
+	                               : "ready for existing keys only: no majority");
 }
 
 /* ---- metrics and the page */
 
 static unsigned reply_unreadable(struct http_exchange *exchange)
 {
-	return reply_line(exchange, MHD_HTTP_INTERNAL_SERVER_ERROR, "the node is out of memory or cannot read its directory; see its log");
+	return reply_line(exchange, MHD_HTTP_INTERNAL_SERVER_ERROR,
+	                  "the node is out of memory or cannot read its directory; see its log");
 }
 
 static unsigned serve_metrics(struct http_exchange *exchange)
 {
-	const char *accepted = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_ACCEPT);
+	const char *accepted = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
+	                                                   MHD_HTTP_HEADER_ACCEPT);
 	bool is_openmetrics = accepted && strcasestr(accepted, OPENMETRICS);
 	struct overview overview;
 	bool ok = overview_init(&overview, exchange->sampler);
 	if (ok)
 		metrics_write(exchange->body, exchange->sampler->node, &overview, is_openmetrics);
 	overview_finish(&overview);
-	exchange->type = is_openmetrics ? OPENMETRICS "; version=1.0.0; charset=utf-8" : "text/plain; version=0.0.4; charset=utf-8";
+	exchange->type = is_openmetrics ? OPENMETRICS "; version=1.0.0; charset=utf-8"
+	                                : "text/plain; version=0.0.4; charset=utf-8";
 	return ok ? MHD_HTTP_OK : reply_unreadable(exchange);
 }
 
@@ -113,24 +130,31 @@ bool http_is_own_host(const char *header)
 	if (size >= sizeof name)
 		return false;
 	memcpy(name, header + is_bracketed, size);
-	return inet_pton(is_bracketed ? AF_INET6 : AF_INET, name, &number) == 1 || strcasecmp(name, "localhost") == 0;
+	return inet_pton(is_bracketed ? AF_INET6 : AF_INET, name, &number) == 1 ||
+	       strcasecmp(name, "localhost") == 0;
 }
 
-/* DNS rebinding: a web site that points its own name at the loopback address could read the page through the operator's browser. */
+/* DNS rebinding: a web site that points its own name at the loopback address could read the page
+ * through the operator's browser. */
 static bool is_rebound(const struct http_exchange *exchange)
 {
 	const char *own = exchange->sampler->node->config->http_listen.host;
-	const char *host = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST);
-	bool is_loopback = strncmp(own, "127.", 4) == 0 || strcmp(own, "::1") == 0 || strcasecmp(own, "localhost") == 0;
+	const char *host = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
+	                                               MHD_HTTP_HEADER_HOST);
+	bool is_loopback = strncmp(own, "127.", 4) == 0 || strcmp(own, "::1") == 0 ||
+	                   strcasecmp(own, "localhost") == 0;
 	return is_loopback && host && !http_is_own_host(host);
 }
 
 static unsigned serve_page_data(struct http_exchange *exchange)
 {
 	if (is_rebound(exchange))
-		return reply_line(exchange, MHD_HTTP_FORBIDDEN, "this node listens on loopback: open it as localhost or by its IP address; a proxy must send such a Host header");
+		return reply_line(exchange, MHD_HTTP_FORBIDDEN,
+		                  "this node listens on loopback: open it as localhost or by its "
+		                  "IP address; a proxy must send such a Host header");
 	struct overview overview;
-	bool ok = overview_init(&overview, exchange->sampler) && page_write_data(exchange->body, exchange->sampler, &overview);
+	bool ok = overview_init(&overview, exchange->sampler) &&
+	          page_write_data(exchange->body, exchange->sampler, &overview);
 	overview_finish(&overview);
 	exchange->type = "application/json";
 	return ok ? MHD_HTTP_OK : reply_unreadable(exchange);
@@ -148,7 +172,9 @@ static unsigned serve_page(struct http_exchange *exchange)
 /* OPTIONS is what HAProxy's health check sends unless told otherwise. */
 static bool is_reading(const char *method)
 {
-	return strcmp(method, MHD_HTTP_METHOD_GET) == 0 || strcmp(method, MHD_HTTP_METHOD_HEAD) == 0 || strcmp(method, MHD_HTTP_METHOD_OPTIONS) == 0;
+	return strcmp(method, MHD_HTTP_METHOD_GET) == 0 ||
+	       strcmp(method, MHD_HTTP_METHOD_HEAD) == 0 ||
+	       strcmp(method, MHD_HTTP_METHOD_OPTIONS) == 0;
 }
 
 static unsigned route_request(struct http_exchange *exchange, const char *method, const char *path)
@@ -157,32 +183,41 @@ static unsigned route_request(struct http_exchange *exchange, const char *method
 		const char *path;
 		http_handler *serve;
 	} routes[] = {
-		{ "/", serve_page }, { "/status.json", serve_page_data }, { "/metrics", serve_metrics }, { "/health", serve_health }, { "/ready", serve_ready },
+		{ "/", serve_page },           { "/status.json", serve_page_data },
+		{ "/metrics", serve_metrics }, { "/health", serve_health },
+		{ "/ready", serve_ready },
 	};
 	if (!is_reading(method))
-		return reply_line(exchange, MHD_HTTP_METHOD_NOT_ALLOWED, "this server is read-only: use GET");
+		return reply_line(exchange, MHD_HTTP_METHOD_NOT_ALLOWED,
+		                  "this server is read-only: use GET");
 	for (size_t i = 0; i < COUNT(routes); i++)
 		if (strcmp(routes[i].path, path) == 0)
 			return routes[i].serve(exchange);
-	return reply_line(exchange, MHD_HTTP_NOT_FOUND, "no such page; there are /, /metrics, /health and /ready");
+	return reply_line(exchange, MHD_HTTP_NOT_FOUND,
+	                  "no such page; there are /, /metrics, /health and /ready");
 }
 
-static enum MHD_Result send_response(const struct http_exchange *exchange, unsigned status, char *body, size_t size)
+static enum MHD_Result send_response(const struct http_exchange *exchange, unsigned status,
+                                     char *body, size_t size)
 {
-	struct MHD_Response *response = MHD_create_response_from_buffer(size, body, MHD_RESPMEM_MUST_COPY);
+	struct MHD_Response *response = MHD_create_response_from_buffer(size, body,
+	                                                                MHD_RESPMEM_MUST_COPY);
 	if (!response)
 		return MHD_NO;
 	bool ok = MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, exchange->type) &&
 	          MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store") &&
 	          MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD, OPTIONS") &&
 	          MHD_add_response_header(response, "X-Content-Type-Options", "nosniff") &&
-	          MHD_add_response_header(response, "Content-Security-Policy", page_policy) && MHD_queue_response(exchange->connection, status, response);
+	          MHD_add_response_header(response, "Content-Security-Policy", page_policy) &&
+	          MHD_queue_response(exchange->connection, status, response);
 	MHD_destroy_response(response);
 	return ok ? MHD_YES : MHD_NO;
 }
 
-/* Called when the headers are there, and again at the request's end. A response to the first call ends the connection without reading a body. */
-static enum MHD_Result handle_request(void *context, struct MHD_Connection *connection, const char *path, const char *method, const char *version,
+/* Called when the headers are there, and again at the request's end. A response to the first call
+ * ends the connection without reading a body. */
+static enum MHD_Result handle_request(void *context, struct MHD_Connection *connection,
+                                      const char *path, const char *method, const char *version,
                                       const char *upload, size_t *upload_size, void **state)
 {
 	struct http *http = context;
@@ -194,12 +229,16 @@ static enum MHD_Result handle_request(void *context, struct MHD_Connection *conn
 		*upload_size = 0;
 		return MHD_YES;
 	}
-	struct http_exchange exchange = { .sampler = http->sampler, .connection = connection, .body = open_memstream(&body, &size) };
+	struct http_exchange exchange = { .sampler = http->sampler,
+		                          .connection = connection,
+		                          .body = open_memstream(&body, &size) };
 	if (!exchange.body)
 		return MHD_NO;
 	unsigned status = route_request(&exchange, method, path);
 	bool is_whole = !ferror(exchange.body);
-	enum MHD_Result result = fclose(exchange.body) == 0 && is_whole ? send_response(&exchange, status, body, size) : MHD_NO;
+	enum MHD_Result result = fclose(exchange.body) == 0 && is_whole
+	                                 ? send_response(&exchange, status, body, size)
+	                                 : MHD_NO;
 	free(body);
 	return result;
 }
@@ -215,7 +254,8 @@ static void forget_connection(struct http *http, const struct MHD_Connection *co
 	http->open_count = kept;
 }
 
-static void track_connection(void *context, struct MHD_Connection *connection, void **state, enum MHD_ConnectionNotificationCode what)
+static void track_connection(void *context, struct MHD_Connection *connection, void **state,
+                             enum MHD_ConnectionNotificationCode what)
 {
 	struct http *http = context;
 	(void)state;
@@ -223,10 +263,14 @@ static void track_connection(void *context, struct MHD_Connection *connection, v
 		forget_connection(http, connection);
 		return;
 	}
-	uint64_t source = eviction_source_of_socket(MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
+	uint64_t source = eviction_source_of_socket(
+		MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
 	if (http->open_count == CONNECTIONS_MAX) {
-		struct MHD_Connection *evicted = eviction_choose(http->open, http->open_count, source);
-		shutdown(MHD_get_connection_info(evicted, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd, SHUT_RDWR);
+		struct MHD_Connection *evicted = eviction_choose(http->open, http->open_count,
+		                                                 source);
+		shutdown(MHD_get_connection_info(evicted, MHD_CONNECTION_INFO_CONNECTION_FD)
+		                 ->connect_fd,
+		         SHUT_RDWR);
 		forget_connection(http, evicted);
 	}
 	memmove(http->open + 1, http->open, http->open_count++ * sizeof *http->open);
@@ -241,7 +285,8 @@ static bool accept_connection(struct http *http, int listening)
 	int fd = accept4(listening, (struct sockaddr *)&peer, &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	if (fd < 0)
 		return errno == EINTR || errno == EAGAIN || errno == ECONNABORTED;
-	return MHD_add_connection(http->daemon, fd, (struct sockaddr *)&peer, size) == MHD_YES; /* which closes fd if it fails */
+	/* which closes fd if it fails */
+	return MHD_add_connection(http->daemon, fd, (struct sockaddr *)&peer, size) == MHD_YES;
 }
 
 struct http *http_create(const struct sampler *sampler)
@@ -250,11 +295,11 @@ struct http *http_create(const struct sampler *sampler)
 	if (!http)
 		return NULL;
 	http->sampler = sampler;
-	http->daemon = MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, handle_request, http,
-	                                MHD_OPTION_NOTIFY_CONNECTION, track_connection, http,
-	                                MHD_OPTION_CONNECTION_LIMIT, 2u * CONNECTIONS_MAX,
-	                                MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S,
-	                                MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HEADERS_SIZE_MAX, MHD_OPTION_END);
+	http->daemon = MHD_start_daemon(
+		MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, handle_request, http,
+		MHD_OPTION_NOTIFY_CONNECTION, track_connection, http, MHD_OPTION_CONNECTION_LIMIT,
+		2u * CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S,
+		MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HEADERS_SIZE_MAX, MHD_OPTION_END);
 	if (http->daemon)
 		return http;
 	free(http);
@@ -271,7 +316,9 @@ void http_destroy(struct http *http)
 static int limit_wait(struct http *http, int at_most_ms)
 {
 	MHD_UNSIGNED_LONG_LONG ms;
-	return MHD_get_timeout(http->daemon, &ms) == MHD_YES && ms < (unsigned)at_most_ms ? (int)ms : at_most_ms;
+	return MHD_get_timeout(http->daemon, &ms) == MHD_YES && ms < (unsigned)at_most_ms
+	               ? (int)ms
+	               : at_most_ms;
 }
 
 bool http_serve_until(struct http *http, int listening, int stop_fd, deadline_ms deadline)
@@ -280,7 +327,9 @@ bool http_serve_until(struct http *http, int listening, int stop_fd, deadline_ms
 		struct pollfd fds[] = {
 			{ .fd = stop_fd, .events = POLLIN },
 			{ .fd = listening, .events = POLLIN },
-			{ .fd = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, .events = POLLIN },
+			{ .fd = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)
+			                ->epoll_fd,
+			  .events = POLLIN },
 		};
 		poll(fds, COUNT(fds), limit_wait(http, deadline_left(deadline)));
 		if (fds[0].revents)

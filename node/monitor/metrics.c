@@ -1,4 +1,5 @@
-/* /metrics. docs/monitoring.md lists them; tests/monitoring compares that list, the rules and the dashboard with what is written here. */
+/* /metrics. docs/monitoring.md lists them; tests/monitoring compares that list, the rules and the
+ * dashboard with what is written here. */
 #include "base/array.h"
 #include "base/escape.h"
 #include "node/backup/backups.h"
@@ -17,12 +18,14 @@ struct exposition {
 #define LABEL_SIZE 512 /* bytes of a value */
 #define LABELS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
-static void begin_family(struct exposition *to, const char *type, const char *name, const char *help)
+static void begin_family(struct exposition *to, const char *type, const char *name,
+                         const char *help)
 {
 	to->name = name;
 	to->suffix = strcmp(type, "counter") == 0 ? "_total" : "";
 	const char *suffix = to->is_openmetrics ? "" : to->suffix;
-	fprintf(to->out, "# HELP craton_%s%s %s\n# TYPE craton_%s%s %s\n", name, suffix, help, name, suffix, type);
+	fprintf(to->out, "# HELP craton_%s%s %s\n# TYPE craton_%s%s %s\n", name, suffix, help, name,
+	        suffix, type);
 }
 
 /* A value that is not UTF-8 would fail the whole scrape. */
@@ -65,33 +68,48 @@ static void write_counter(struct exposition *to, const char *name, uint64_t valu
 static void write_node(struct exposition *to, struct node *node, const struct overview *overview)
 {
 	const struct view_member *self = &overview->view.members[0];
-	begin_family(to, "gauge", "node_info", "The node's name and version, and the id of its cluster.");
-	write_sample(to, LABELS("node", self->answer.name, "version", self->version, "cluster_id", overview->cluster), 1);
-	begin_family(to, "gauge", "node_state", "1 for the state that the node is in, as in craton status.");
+	begin_family(to, "gauge", "node_info",
+	             "The node's name and version, and the id of its cluster.");
+	write_sample(to,
+	             LABELS("node", self->answer.name, "version", self->version, "cluster_id",
+	                    overview->cluster),
+	             1);
+	begin_family(to, "gauge", "node_state",
+	             "1 for the state that the node is in, as in craton status.");
 	for (int state = 0; state < NODE_STATE_COUNT; state++)
-		write_sample(to, LABELS("state", view_name_own_state((enum node_state)state, self->is_witness)), state == self->vitals.numbers[VITAL_STATE]);
-	begin_family(to, "gauge", "node_duty", "1 for the duty that the cluster has given the node.");
+		write_sample(to,
+		             LABELS("state",
+		                    view_name_own_state((enum node_state)state, self->is_witness)),
+		             state == self->vitals.numbers[VITAL_STATE]);
+	begin_family(to, "gauge", "node_duty",
+	             "1 for the duty that the cluster has given the node.");
 	for (int duty = 0; duty <= CRATON__DUTY__DUTY_DRAINING; duty++)
-		write_sample(to, LABELS("duty", duty_name((Craton__Duty)duty)), duty == (int)self->duty && !self->is_witness);
-	write_gauge(to, "node_witness", self->is_witness, "1 if the node is a witness: it has no token, and no metrics of one.");
-	write_gauge(to, "node_uptime_seconds", (clock_ms() - node->started_ms) / 1000, "Time since the process started.");
+		write_sample(to, LABELS("duty", duty_name((Craton__Duty)duty)),
+		             duty == (int)self->duty && !self->is_witness);
+	write_gauge(to, "node_witness", self->is_witness,
+	            "1 if the node is a witness: it has no token, and no metrics of one.");
+	write_gauge(to, "node_uptime_seconds", (clock_ms() - node->started_ms) / 1000,
+	            "Time since the process started.");
 }
 
-static void write_histogram(struct exposition *to, struct request_stats *stats, enum stats_kind kind)
+static void write_histogram(struct exposition *to, struct request_stats *stats,
+                            enum stats_kind kind)
 {
 	uint64_t count = 0;
 	to->suffix = "_bucket";
 	for (size_t i = 0; i < STATS_BUCKETS; i++) {
 		char bound[32] = "+Inf";
 		if (i < STATS_BUCKETS - 1)
-			snprintf(bound, sizeof bound, stats_bounds_us[i] % 1000000 ? "%g" : "%.1f", (double)stats_bounds_us[i] / 1e6);
+			snprintf(bound, sizeof bound, stats_bounds_us[i] % 1000000 ? "%g" : "%.1f",
+			         (double)stats_bounds_us[i] / 1e6);
 		count += stats->kinds[kind].buckets[i];
 		write_sample(to, LABELS("kind", stats_kind_name(kind), "le", bound), (double)count);
 	}
 	to->suffix = "_count";
 	write_sample(to, LABELS("kind", stats_kind_name(kind)), (double)count);
 	to->suffix = "_sum";
-	write_sample(to, LABELS("kind", stats_kind_name(kind)), (double)stats->kinds[kind].total_us / 1e6);
+	write_sample(to, LABELS("kind", stats_kind_name(kind)),
+	             (double)stats->kinds[kind].total_us / 1e6);
 }
 
 static void write_requests(struct exposition *to, struct node *node)
@@ -101,14 +119,21 @@ static void write_requests(struct exposition *to, struct node *node)
 	begin_family(to, "counter", "requests", "Requests answered, by kind and result.");
 	for (enum stats_kind kind = 0; kind < STATS_KIND_COUNT; kind++)
 		for (enum stats_result result = 0; result < STATS_RESULT_COUNT; result++)
-			write_sample(to, LABELS("kind", stats_kind_name(kind), "result", stats_result_name(result)), (double)stats->kinds[kind].results[result]);
-	begin_family(to, "counter", "request_errors", "Requests with another result than ok, by kind and return code.");
+			write_sample(to,
+			             LABELS("kind", stats_kind_name(kind), "result",
+			                    stats_result_name(result)),
+			             (double)stats->kinds[kind].results[result]);
+	begin_family(to, "counter", "request_errors",
+	             "Requests with another result than ok, by kind and return code.");
 	for (size_t i = 0; stats_get_error(stats, i, &error); i++)
-		write_sample(to, LABELS("kind", stats_kind_name(error.kind), "code", error.code), (double)error.count);
-	begin_family(to, "histogram", "request_duration_seconds", "Time from a request's arrival until its reply is ready.");
+		write_sample(to, LABELS("kind", stats_kind_name(error.kind), "code", error.code),
+		             (double)error.count);
+	begin_family(to, "histogram", "request_duration_seconds",
+	             "Time from a request's arrival until its reply is ready.");
 	for (enum stats_kind kind = 0; kind < STATS_KIND_COUNT; kind++)
 		write_histogram(to, stats, kind);
-	write_counter(to, "login_failures", counter_value(&node->counters, COUNTER_LOGIN_FAILED), "Wrong PINs.");
+	write_counter(to, "login_failures", counter_value(&node->counters, COUNTER_LOGIN_FAILED),
+	              "Wrong PINs.");
 }
 
 static void write_token(struct exposition *to, struct node *node, const struct overview *overview)
@@ -117,18 +142,30 @@ static void write_token(struct exposition *to, struct node *node, const struct o
 	struct token_usage usage = token_get_usage(node->token);
 	struct key_cache_counts keys = key_cache_counts(node->key_cache);
 	begin_family(to, "gauge", "token_info", "The node's token.");
-	write_sample(to, LABELS("label", vitals->texts[VITAL_TOKEN_LABEL], "model", vitals->texts[VITAL_TOKEN_MODEL], "serial", vitals->texts[VITAL_TOKEN_SERIAL]), 1);
-	write_gauge(to, "token_up", node_token_state(node) == NODE_SERVING, "1 while the token works.");
-	begin_family(to, "counter", "token_busy_seconds", "Time for which sessions of the token were in use, added over all sessions.");
+	write_sample(to,
+	             LABELS("label", vitals->texts[VITAL_TOKEN_LABEL], "model",
+	                    vitals->texts[VITAL_TOKEN_MODEL], "serial",
+	                    vitals->texts[VITAL_TOKEN_SERIAL]),
+	             1);
+	write_gauge(to, "token_up", node_token_state(node) == NODE_SERVING,
+	            "1 while the token works.");
+	begin_family(to, "counter", "token_busy_seconds",
+	             "Time for which sessions of the token were in use, added over all sessions.");
 	write_sample(to, NULL, (double)usage.busy_us / 1e6);
-	write_gauge(to, "token_sessions_busy", (int64_t)usage.sessions_busy, "Sessions of the token that are in use.");
-	write_gauge(to, "token_sessions_max", (int64_t)usage.sessions_max, "Sessions that requests can use at once.");
-	write_counter(to, "token_errors", counter_value(&node->counters, COUNTER_TOKEN_ERRORS), "Failures of the token that sent a request to another member.");
-	write_gauge(to, "tokens_disagreeing", (int64_t)status_count_odd_tokens(overview->status), "Members whose token does not open some keys of the others.");
+	write_gauge(to, "token_sessions_busy", (int64_t)usage.sessions_busy,
+	            "Sessions of the token that are in use.");
+	write_gauge(to, "token_sessions_max", (int64_t)usage.sessions_max,
+	            "Sessions that requests can use at once.");
+	write_counter(to, "token_errors", counter_value(&node->counters, COUNTER_TOKEN_ERRORS),
+	              "Failures of the token that sent a request to another member.");
+	write_gauge(to, "tokens_disagreeing", (int64_t)status_count_odd_tokens(overview->status),
+	            "Members whose token does not open some keys of the others.");
 	write_gauge(to, "key_cache_keys", (int64_t)keys.loaded, "Keys loaded in the token.");
 	write_counter(to, "key_cache_hits", keys.hits, "Uses of a key that was loaded already.");
-	write_counter(to, "key_cache_misses", keys.misses, "Uses of a key that had to be loaded first.");
-	write_counter(to, "key_cache_evictions", keys.evictions, "Keys unloaded to make room for others.");
+	write_counter(to, "key_cache_misses", keys.misses,
+	              "Uses of a key that had to be loaded first.");
+	write_counter(to, "key_cache_evictions", keys.evictions,
+	              "Keys unloaded to make room for others.");
 }
 
 static void write_connections(struct exposition *to, struct node *node)
@@ -142,12 +179,19 @@ static void write_connections(struct exposition *to, struct node *node)
 		{ "evicted", COUNTER_CONNECTIONS_GAVE_WAY },
 		{ "error", COUNTER_CONNECTIONS_DROPPED },
 	};
-	write_gauge(to, "connections_open", (int64_t)counter_value(&node->counters, COUNTER_CONNECTIONS_OPEN), "Open connections of clients.");
-	write_gauge(to, "connections_max", node->config->connections, "The setting [limits] connections.");
-	write_counter(to, "connections_accepted", counter_value(&node->counters, COUNTER_CONNECTIONS), "Connections of clients accepted.");
-	begin_family(to, "counter", "connections_dropped", "Connections of clients that the node ended, by reason.");
+	write_gauge(to, "connections_open",
+	            (int64_t)counter_value(&node->counters, COUNTER_CONNECTIONS_OPEN),
+	            "Open connections of clients.");
+	write_gauge(to, "connections_max", node->config->connections,
+	            "The setting [limits] connections.");
+	write_counter(to, "connections_accepted",
+	              counter_value(&node->counters, COUNTER_CONNECTIONS),
+	              "Connections of clients accepted.");
+	begin_family(to, "counter", "connections_dropped",
+	             "Connections of clients that the node ended, by reason.");
 	for (size_t i = 0; i < COUNT(ends); i++)
-		write_sample(to, LABELS("reason", ends[i].reason), (double)counter_value(&node->counters, ends[i].counter));
+		write_sample(to, LABELS("reason", ends[i].reason),
+		             (double)counter_value(&node->counters, ends[i].counter));
 }
 
 static void write_raft(struct exposition *to, const struct overview *overview)
@@ -156,69 +200,102 @@ static void write_raft(struct exposition *to, const struct overview *overview)
 	const struct view_member *self = &overview->view.members[0];
 	write_gauge(to, "raft_leader", raft->role == ROLE_LEADER, "1 on the leader.");
 	write_gauge(to, "raft_voter", raft->self.voter && !raft->abstains, "1 if the node votes.");
-	write_gauge(to, "raft_contact", self->vitals.numbers[VITAL_HAS_MAJORITY], "1 while the node is in contact with a leader that has a majority.");
-	write_gauge(to, "raft_suspended", self->is_suspended, "1 from a failed write until the disk works again.");
+	write_gauge(to, "raft_contact", self->vitals.numbers[VITAL_HAS_MAJORITY],
+	            "1 while the node is in contact with a leader that has a majority.");
+	write_gauge(to, "raft_suspended", self->is_suspended,
+	            "1 from a failed write until the disk works again.");
 	write_gauge(to, "raft_term", (int64_t)raft->term, "The current term.");
-	write_counter(to, "raft_elections", overview->elections, "Terms begun since the node first knew a leader.");
-	write_gauge(to, "raft_last_index", (int64_t)raft->last_index, "The last entry of the node's log.");
-	write_gauge(to, "raft_commit_index", (int64_t)raft->commit_index, "The last committed entry of the node's log.");
-	write_gauge(to, "raft_applied_index", (int64_t)raft->applied_index, "The last entry applied to the directory.");
-	write_gauge(to, "raft_snapshot_index", (int64_t)raft->snapshot_index, "The last entry that the snapshot covers.");
-	write_gauge(to, "raft_lag_entries", self->lag, "Entries known to be committed and not yet applied on this node.");
+	write_counter(to, "raft_elections", overview->elections,
+	              "Terms begun since the node first knew a leader.");
+	write_gauge(to, "raft_last_index", (int64_t)raft->last_index,
+	            "The last entry of the node's log.");
+	write_gauge(to, "raft_commit_index", (int64_t)raft->commit_index,
+	            "The last committed entry of the node's log.");
+	write_gauge(to, "raft_applied_index", (int64_t)raft->applied_index,
+	            "The last entry applied to the directory.");
+	write_gauge(to, "raft_snapshot_index", (int64_t)raft->snapshot_index,
+	            "The last entry that the snapshot covers.");
+	write_gauge(to, "raft_lag_entries", self->lag,
+	            "Entries known to be committed and not yet applied on this node.");
 	write_counter(to, "raft_log_syncs", raft->log_syncs, "Writes of the log to disk.");
 	write_counter(to, "raft_snapshots_taken", raft->snapshots_taken, "Snapshots written.");
-	write_counter(to, "raft_snapshots_installed", raft->snapshots_installed, "Snapshots received from a leader.");
-	write_counter(to, "raft_frames_refused", raft->frames_refused, "Frames and connections of other nodes that were refused.");
+	write_counter(to, "raft_snapshots_installed", raft->snapshots_installed,
+	              "Snapshots received from a leader.");
+	write_counter(to, "raft_frames_refused", raft->frames_refused,
+	              "Frames and connections of other nodes that were refused.");
 }
 
 static void write_peers(struct exposition *to, const struct overview *overview)
 {
 	const struct view_member *end = overview->view.members + overview->view.count;
-	begin_family(to, "gauge", "peer_up", "1 if the node has heard from that member within three seconds.");
+	begin_family(to, "gauge", "peer_up",
+	             "1 if the node has heard from that member within three seconds.");
 	for (const struct view_member *peer = overview->view.members + 1; peer < end; peer++)
 		write_sample(to, LABELS("peer", peer->answer.name), peer->is_running);
-	begin_family(to, "gauge", "peer_silence_seconds", "Time since the node last heard from that member.");
+	begin_family(to, "gauge", "peer_silence_seconds",
+	             "Time since the node last heard from that member.");
 	for (const struct view_member *peer = overview->view.members + 1; peer < end; peer++)
 		if (peer->peer->heard_ms_ago >= 0)
-			write_sample(to, LABELS("peer", peer->answer.name), (double)peer->peer->heard_ms_ago / 1000);
+			write_sample(to, LABELS("peer", peer->answer.name),
+			             (double)peer->peer->heard_ms_ago / 1000);
 }
 
 static void write_counts(struct exposition *to, const struct cluster_view *view)
 {
 	write_gauge(to, "tokens", (int64_t)view->tokens, "Members with a token.");
-	write_gauge(to, "tokens_working", (int64_t)view->tokens_working, "Members that serve applications, as this node sees them.");
-	write_gauge(to, "voters", (int64_t)view->voters, "Members that vote, with or without a token.");
-	write_gauge(to, "voters_working", (int64_t)view->voters_working, "Voters that count towards the majority, as this node sees them.");
+	write_gauge(to, "tokens_working", (int64_t)view->tokens_working,
+	            "Members that serve applications, as this node sees them.");
+	write_gauge(to, "voters", (int64_t)view->voters,
+	            "Members that vote, with or without a token.");
+	write_gauge(to, "voters_working", (int64_t)view->voters_working,
+	            "Voters that count towards the majority, as this node sees them.");
 }
 
 static void write_resources(struct exposition *to, const struct overview *overview)
 {
 	const int64_t *numbers = overview->view.members[0].vitals.numbers;
 	int64_t now_s = overview->view.wall_ms / 1000;
-	begin_family(to, "gauge", "certificate_expiry_timestamp_seconds", "When the node's certificate and its authority's expire.");
-	write_sample(to, LABELS("certificate", "node"), (double)now_s + (double)numbers[VITAL_CERTIFICATE_S]);
-	write_sample(to, LABELS("certificate", "authority"), (double)now_s + (double)numbers[VITAL_AUTHORITY_S]);
+	begin_family(to, "gauge", "certificate_expiry_timestamp_seconds",
+	             "When the node's certificate and its authority's expire.");
+	write_sample(to, LABELS("certificate", "node"),
+	             (double)now_s + (double)numbers[VITAL_CERTIFICATE_S]);
+	write_sample(to, LABELS("certificate", "authority"),
+	             (double)now_s + (double)numbers[VITAL_AUTHORITY_S]);
 	if (numbers[VITAL_DISK_SIZE]) {
-		write_gauge(to, "disk_free_bytes", numbers[VITAL_DISK_FREE], "Free space on the file system of the state folder.");
-		write_gauge(to, "disk_size_bytes", numbers[VITAL_DISK_SIZE], "Size of the file system of the state folder.");
+		write_gauge(to, "disk_free_bytes", numbers[VITAL_DISK_FREE],
+		            "Free space on the file system of the state folder.");
+		write_gauge(to, "disk_size_bytes", numbers[VITAL_DISK_SIZE],
+		            "Size of the file system of the state folder.");
 	}
-	write_gauge(to, "directory_size_bytes", (int64_t)overview->status->directory_file_bytes, "Size of the directory's file.");
-	write_counter(to, "log_lines_dropped", log_dropped(), "Log lines that could not be written.");
+	write_gauge(to, "directory_size_bytes", (int64_t)overview->status->directory_file_bytes,
+	            "Size of the directory's file.");
+	write_counter(to, "log_lines_dropped", log_dropped(),
+	              "Log lines that could not be written.");
 	write_gauge(to, "objects", (int64_t)overview->status->objects, "Objects in all slots.");
-	write_gauge(to, "keep_destroyed_seconds", (int64_t)(overview->status->grace->period_ms / 1000), "The grace period in force; 0: off.");
-	write_gauge(to, "destroyed_objects", (int64_t)overview->status->grace->objects, "Destroyed objects that can be undeleted.");
+	write_gauge(to, "keep_destroyed_seconds",
+	            (int64_t)(overview->status->grace->period_ms / 1000),
+	            "The grace period in force; 0: off.");
+	write_gauge(to, "destroyed_objects", (int64_t)overview->status->grace->objects,
+	            "Destroyed objects that can be undeleted.");
 	if (overview->status->level >= BACKUP_LEVEL)
-		write_gauge(to, "backup_timestamp_seconds", overview->status->backup_ms / 1000, "When the cluster's last complete backup was taken; 0: never.");
+		write_gauge(to, "backup_timestamp_seconds", overview->status->backup_ms / 1000,
+		            "When the cluster's last complete backup was taken; 0: never.");
 	if (overview->status->level >= BACKUP_MARK_LEVEL)
-		write_gauge(to, "backup_lag_seconds", status_measure_backup_lag_ms(overview->status, overview->view.wall_ms) / 1000,
-		            "Age of the oldest change to a key, slot or PIN that is in no backup; 0: none.");
+		write_gauge(to, "backup_lag_seconds",
+		            status_measure_backup_lag_ms(overview->status, overview->view.wall_ms) /
+		                    1000,
+		            "Age of the oldest change to a key, slot or PIN that is in no backup; "
+		            "0: none.");
 }
 
 static void write_usage(struct exposition *to, struct node *node)
 {
 	struct sums_totals totals = usage_get_totals(node->usage);
-	write_gauge(to, "audit_sums_waiting", (int64_t)totals.waiting, "Sums of uses in memory that are not in the audit trail yet.");
-	write_counter(to, "audit_calls_merged", totals.merged, "Calls that were counted without their minute, object or client, for lack of room.");
+	write_gauge(to, "audit_sums_waiting", (int64_t)totals.waiting,
+	            "Sums of uses in memory that are not in the audit trail yet.");
+	write_counter(to, "audit_calls_merged", totals.merged,
+	              "Calls that were counted without their minute, object or client, for lack of "
+	              "room.");
 }
 
 /* Every code has a sample, so that a series does not begin with its first finding. */
@@ -226,18 +303,23 @@ static void write_findings(struct exposition *to, const struct cluster_view *vie
 {
 	size_t counts[FINDING_ID_COUNT], sum = 0;
 	status_count_findings(view, counts);
-	begin_family(to, "gauge", "findings", "Findings of the whole cluster as this node sees it, by code.");
+	begin_family(to, "gauge", "findings",
+	             "Findings of the whole cluster as this node sees it, by code.");
 	for (enum finding_id id = 0; id < FINDING_ID_COUNT; id++) {
 		const struct finding_rule *rule = finding_get_rule(id);
 		sum += counts[id];
-		if (id + 1 < FINDING_ID_COUNT && strcmp(finding_get_rule(id + 1)->code, rule->code) == 0)
+		if (id + 1 < FINDING_ID_COUNT &&
+		    strcmp(finding_get_rule(id + 1)->code, rule->code) == 0)
 			continue;
-		write_sample(to, LABELS("code", rule->code, "severity", severity_name(rule->severity)), (double)sum);
+		write_sample(to,
+		             LABELS("code", rule->code, "severity", severity_name(rule->severity)),
+		             (double)sum);
 		sum = 0;
 	}
 }
 
-void metrics_write(FILE *out, struct node *node, const struct overview *overview, bool is_openmetrics)
+void metrics_write(FILE *out, struct node *node, const struct overview *overview,
+                   bool is_openmetrics)
 {
 	struct exposition to = { .out = out, .is_openmetrics = is_openmetrics };
 	write_node(&to, node, overview);

@@ -29,13 +29,16 @@ static void log_listening(struct address address, int fd)
 	struct sockaddr_storage bound;
 	socklen_t size = sizeof bound;
 	char port[8], text[ADDRESS_TEXT_SIZE];
-	if (getsockname(fd, (struct sockaddr *)&bound, &size) == 0 && getnameinfo((struct sockaddr *)&bound, size, NULL, 0, port, sizeof port, NI_NUMERICSERV) == 0)
+	if (getsockname(fd, (struct sockaddr *)&bound, &size) == 0 &&
+	    getnameinfo((struct sockaddr *)&bound, size, NULL, 0, port, sizeof port,
+	                NI_NUMERICSERV) == 0)
 		address.port = (uint16_t)strtoul(port, NULL, 10);
 	address_text(&address, text);
 	log_info("http", "serving status and metrics address=%s", text);
 }
 
-/* Several nodes of one host share the preset address without a mistake of the operator's: one has it at a time. */
+/* Several nodes of one host share the preset address without a mistake of the operator's: one has
+ * it at a time. */
 static void try_listening(struct monitor *monitor)
 {
 	const struct node_config *config = monitor->sampler.node->config;
@@ -50,18 +53,21 @@ static void try_listening(struct monitor *monitor)
 		log_warn("http", "cannot serve HTTP yet, retrying reason=%s", why.text);
 	} else if (!config->http_listen_text && !monitor->was_preset_taken) {
 		monitor->was_preset_taken = true;
-		log_info("http", "default HTTP address not available address=%s", HTTP_LISTEN_PRESET);
+		log_info("http", "default HTTP address not available address=%s",
+		         HTTP_LISTEN_PRESET);
 	}
 }
 
-/* A client can fill a small disk between two samples, so the first reports of the other nodes are taken up as they come. False: told to stop. */
+/* A client can fill a small disk between two samples, so the first reports of the other nodes are
+ * taken up as they come. False: told to stop. */
 static bool serve_until_sample(struct monitor *monitor, deadline_ms reports_due)
 {
 	struct node *node = monitor->sampler.node;
 	struct consensus_status consensus;
 	deadline_ms sample_due = deadline_in(OVERVIEW_SAMPLE_MS);
 	while (!deadline_passed(reports_due) && deadline_left(sample_due) > FIRST_REPORTS_LOOK_MS) {
-		if (!http_serve_until(monitor->http, monitor->listening, monitor->stop_fd, deadline_in(FIRST_REPORTS_LOOK_MS)))
+		if (!http_serve_until(monitor->http, monitor->listening, monitor->stop_fd,
+		                      deadline_in(FIRST_REPORTS_LOOK_MS)))
 			return false;
 		consensus_status(node->consensus, &consensus);
 		peer_disks_update(node, &consensus);
@@ -99,11 +105,13 @@ struct monitor *monitor_start(struct node *node)
 	struct monitor *monitor = calloc(1, sizeof *monitor);
 	if (monitor) {
 		monitor->sampler.node = monitor->addresses.node = node;
-		monitor->address_routine = routine_create("addresses", address_watch_take_turn, &monitor->addresses);
+		monitor->address_routine = routine_create("addresses", address_watch_take_turn,
+		                                          &monitor->addresses);
 		monitor->listening = -1;
 		monitor->stop_fd = eventfd(0, EFD_CLOEXEC);
 		monitor->http = http_create(&monitor->sampler);
-		if (monitor->stop_fd >= 0 && monitor->http && monitor->address_routine && routine_start(monitor->address_routine) &&
+		if (monitor->stop_fd >= 0 && monitor->http && monitor->address_routine &&
+		    routine_start(monitor->address_routine) &&
 		    pthread_create(&monitor->thread, NULL, run_monitor, monitor) == 0)
 			return monitor;
 		free_monitor(monitor);
@@ -124,5 +132,6 @@ void monitor_stop(struct monitor *monitor)
 bool monitor_report_has_contact(const struct peer_report *report)
 {
 	struct vitals vitals;
-	return vitals_unpack(report->data, report->size, &vitals) && vitals.numbers[VITAL_HAS_MAJORITY];
+	return vitals_unpack(report->data, report->size, &vitals) &&
+	       vitals.numbers[VITAL_HAS_MAJORITY];
 }

@@ -1,6 +1,7 @@
-/* The monitor: one thread that samples the node's load, reports its vitals to the other nodes, and serves [http] listen (docs/monitoring.md), and one that
- * checks the peers' addresses.
- * An address that is taken or missing never keeps the node from serving: the monitor logs it and tries again. */
+/* The monitor: one thread that samples the node's load, reports its vitals to the other nodes, and
+ * serves [http] listen (docs/monitoring.md), and one that checks the peers' addresses.
+ * An address that is taken or missing never keeps the node from serving: the monitor logs it and
+ * tries again. */
 #pragma once
 #include <stdbool.h>
 

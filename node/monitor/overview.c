@@ -25,7 +25,8 @@ bool overview_init(struct overview *overview, const struct sampler *sampler)
 	if (!own.status || !view_init(&overview->view, &own, 1, NULL, NULL, clock_wall_ms()))
 		return false;
 	add_load(sampler, &overview->view.members[0].vitals);
-	overview->elections = sampler->first_term ? overview->consensus.term - sampler->first_term : 0;
+	overview->elections = sampler->first_term ? overview->consensus.term - sampler->first_term
+	                                          : 0;
 	return true;
 }
 
@@ -41,7 +42,9 @@ void overview_finish(struct overview *overview)
 static void measure_load(struct sampler *sampler)
 {
 	struct stats_totals totals = stats_sum(&sampler->node->stats);
-	struct token_usage usage = sampler->node->config->is_witness ? (struct token_usage){ .sessions_max = 1 } : token_get_usage(sampler->node->token);
+	struct token_usage usage = sampler->node->config->is_witness
+	                                   ? (struct token_usage){ .sessions_max = 1 }
+	                                   : token_get_usage(sampler->node->token);
 	int64_t now_us = clock_us();
 	double requests = 0, passed_us = (double)(now_us - sampler->sampled_us);
 	for (size_t i = 0; i < STATS_RESULT_COUNT; i++)
@@ -49,7 +52,9 @@ static void measure_load(struct sampler *sampler)
 	if (sampler->sample_count && passed_us > 0) {
 		sampler->requests_milli = (int64_t)(requests * 1e9 / passed_us);
 		sampler->latency_us = stats_percentile_us(&sampler->totals, &totals, 99);
-		sampler->token_permille = (int64_t)((double)(usage.busy_us - sampler->token_busy_us) * 1000 / passed_us / (double)usage.sessions_max);
+		sampler->token_permille =
+			(int64_t)((double)(usage.busy_us - sampler->token_busy_us) * 1000 /
+		                  passed_us / (double)usage.sessions_max);
 		if (sampler->token_permille > 1000) /* the pool has shrunk */
 			sampler->token_permille = 1000;
 	}
@@ -80,11 +85,14 @@ const struct member_history *sampler_find_history(const struct sampler *sampler,
 
 static void add_point(struct sampler *sampler, const struct view_member *member)
 {
-	struct member_history *history = &sampler->history[find_place(sampler, member->answer.name)];
+	struct member_history *history =
+		&sampler->history[find_place(sampler, member->answer.name)];
 	const int64_t *numbers = member->vitals.numbers;
 	const int64_t point[PLOT_COUNT] = {
 		[PLOT_REQUESTS_MILLI] = member->has_vitals ? numbers[VITAL_REQUESTS_MILLI] : -1,
-		[PLOT_LATENCY_US] = member->has_vitals && numbers[VITAL_LATENCY_US] ? numbers[VITAL_LATENCY_US] : -1,
+		[PLOT_LATENCY_US] = member->has_vitals && numbers[VITAL_LATENCY_US]
+		                            ? numbers[VITAL_LATENCY_US]
+		                            : -1,
 		[PLOT_LAG] = member->lag,
 	};
 	if (strcmp(history->name, member->answer.name) != 0)
@@ -92,7 +100,8 @@ static void add_point(struct sampler *sampler, const struct view_member *member)
 	snprintf(history->name, sizeof history->name, "%s", member->answer.name);
 	history->last_sample = sampler->sample_count;
 	for (size_t plot = 0; plot < PLOT_COUNT; plot++) {
-		memmove(history->points[plot], history->points[plot] + 1, (OVERVIEW_SAMPLES - 1) * sizeof(int64_t));
+		memmove(history->points[plot], history->points[plot] + 1,
+		        (OVERVIEW_SAMPLES - 1) * sizeof(int64_t));
 		history->points[plot][OVERVIEW_SAMPLES - 1] = point[plot];
 	}
 }
@@ -107,11 +116,13 @@ static void exchange_vitals(struct sampler *sampler)
 	consensus_status(node->consensus, &consensus);
 	peer_disks_update(node, &consensus);
 	peer_pairs_update(node, &consensus);
-	if (!sampler->first_term && consensus.leader) /* terms that passed while the node was away are not its elections */
+	/* terms that passed while the node was away are not its elections */
+	if (!sampler->first_term && consensus.leader)
 		sampler->first_term = consensus.term;
 	node_measure_vitals(node, &consensus, &vitals);
 	add_load(sampler, &vitals);
-	if (directory_level(node->directory) >= VITALS_LEVEL && (report.size = vitals_pack(&vitals, report.data)))
+	if (directory_level(node->directory) >= VITALS_LEVEL &&
+	    (report.size = vitals_pack(&vitals, report.data)))
 		consensus_publish_report(node->consensus, &report);
 }
 

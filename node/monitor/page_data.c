@@ -1,4 +1,5 @@
-/* /status.json: all that the status page shows. It is served without a login, so it leaves out what a login or a slot's access list protects. */
+/* /status.json: all that the status page shows. It is served without a login, so it leaves out what
+ * a login or a slot's access list protects. */
 #include "base/escape.h"
 #include "base/log/log_history.h"
 #include "node/monitor/monitor_private.h"
@@ -8,7 +9,8 @@
 
 #define SLOTS_SHOWN 100
 #define EVENTS_SHOWN 30
-#define FIRST_REPORTS_MS 10000 /* a finding that the node sees so soon after its start may be older */
+/* a finding that the node sees so soon after its start may be older */
+#define FIRST_REPORTS_MS 10000
 
 /* A mark of direction would turn the text around it. */
 static void put_shown(json_t *object, const char *name, const char *value)
@@ -36,7 +38,8 @@ static void add_finding(void *context, const struct cluster_finding *finding)
 	put_shown(object, "what", finding_state_text(finding).text);
 	put_shown(object, "remedy", finding_state_remedy(finding).text);
 	json_put_signed(object, "age_ms", list->now_ms - since_ms);
-	json_put_bool(object, "may_be_older", since_ms - list->sampler->node->started_ms < FIRST_REPORTS_MS);
+	json_put_bool(object, "may_be_older",
+	              since_ms - list->sampler->node->started_ms < FIRST_REPORTS_MS);
 }
 
 /* ---- members */
@@ -44,8 +47,13 @@ static void add_finding(void *context, const struct cluster_finding *finding)
 static void add_vitals(json_t *object, const struct vitals *vitals)
 {
 	static const char *const numbers[VITAL_COUNT] = {
-		[VITAL_APPLIED] = "applied", [VITAL_UPTIME_S] = "uptime_s", [VITAL_TOKEN_PERMILLE] = "token_permille", [VITAL_CONNECTIONS] = "connections",
-		[VITAL_CERTIFICATE_S] = "certificate_s", [VITAL_AUTHORITY_S] = "authority_s", [VITAL_DISK_FREE] = "disk_free",
+		[VITAL_APPLIED] = "applied",
+		[VITAL_UPTIME_S] = "uptime_s",
+		[VITAL_TOKEN_PERMILLE] = "token_permille",
+		[VITAL_CONNECTIONS] = "connections",
+		[VITAL_CERTIFICATE_S] = "certificate_s",
+		[VITAL_AUTHORITY_S] = "authority_s",
+		[VITAL_DISK_FREE] = "disk_free",
 	};
 	put_shown(object, "token_label", vitals->texts[VITAL_TOKEN_LABEL]);
 	put_shown(object, "token_model", vitals->texts[VITAL_TOKEN_MODEL]);
@@ -57,7 +65,9 @@ static void add_vitals(json_t *object, const struct vitals *vitals)
 
 static void add_plots(json_t *object, const struct member_history *history)
 {
-	static const char *const names[PLOT_COUNT] = { [PLOT_REQUESTS_MILLI] = "requests_milli", [PLOT_LATENCY_US] = "latency_us", [PLOT_LAG] = "lag" };
+	static const char *const names[PLOT_COUNT] = { [PLOT_REQUESTS_MILLI] = "requests_milli",
+		                                       [PLOT_LATENCY_US] = "latency_us",
+		                                       [PLOT_LAG] = "lag" };
 	for (size_t plot = 0; plot < PLOT_COUNT; plot++) {
 		json_t *points = json_put(object, names[plot], json_array());
 		for (size_t i = 0; i < OVERVIEW_SAMPLES; i++)
@@ -65,7 +75,8 @@ static void add_plots(json_t *object, const struct member_history *history)
 	}
 }
 
-static void add_member(json_t *object, const struct sampler *sampler, const struct cluster_view *view, const struct view_member *member)
+static void add_member(json_t *object, const struct sampler *sampler,
+                       const struct cluster_view *view, const struct view_member *member)
 {
 	put_shown(object, "name", member->answer.name);
 	put_shown(object, "address", member->record ? member->record->address : "");
@@ -98,8 +109,12 @@ static void add_spares(json_t *array, const Craton__Status *status)
 		put_shown(object, "name", status->spares[i]->name);
 		put_shown(object, "label", status->spares[i]->label);
 		put_shown(object, "serial", status->spares[i]->serial);
-		json_put_text(object, "enrolled", status_format_date(status->spares[i]->enrolled_ms).text);
-		json_put_text(object, "passed", status->spares[i]->passed_ms ? status_format_date(status->spares[i]->passed_ms).text : "");
+		json_put_text(object, "enrolled",
+		              status_format_date(status->spares[i]->enrolled_ms).text);
+		json_put_text(object, "passed",
+		              status->spares[i]->passed_ms
+		                      ? status_format_date(status->spares[i]->passed_ms).text
+		                      : "");
 	}
 }
 
@@ -138,7 +153,8 @@ static bool add_slots(json_t *document, struct directory *directory)
 /* Leaves the event's name: the words before the first key=value. */
 static void cut_facts(char *text)
 {
-	char *equals = strchr(text, '='), *blank = equals ? memrchr(text, ' ', (size_t)(equals - text)) : NULL;
+	char *equals = strchr(text, '='),
+	     *blank = equals ? memrchr(text, ' ', (size_t)(equals - text)) : NULL;
 	if (equals)
 		*(blank ? blank : text) = '\0';
 }
@@ -175,12 +191,15 @@ bool page_write_data(FILE *out, const struct sampler *sampler, const struct over
 	json_put_unsigned(document, "term", overview->status->term);
 	json_put_unsigned(document, "voters", view->voters);
 	json_put_unsigned(document, "voters_working", view->voters_working);
-	status_judge(view, add_finding, &(struct finding_list){ json_put(document, "findings", json_array()), sampler, clock_ms() });
+	status_judge(view, add_finding,
+	             &(struct finding_list){ json_put(document, "findings", json_array()), sampler,
+	                                     clock_ms() });
 	json_t *members = json_put(document, "members", json_array());
 	for (size_t i = 0; i < view->count; i++)
 		add_member(json_append(members, json_object()), sampler, view, &view->members[i]);
 	add_invited(json_put(document, "invited", json_array()), view);
 	add_spares(json_put(document, "spares", json_array()), overview->status);
-	bool ok = add_slots(document, sampler->node->directory) && add_events(json_put(document, "events", json_array()));
+	bool ok = add_slots(document, sampler->node->directory) &&
+	          add_events(json_put(document, "events", json_array()));
 	return json_write(out, document, 0) && ok;
 }

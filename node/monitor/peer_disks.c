@@ -9,7 +9,8 @@
 /* Release 0.2.0 reports only its free bytes. Its directory is taken to be as large as ours. */
 static uint64_t estimate_budget(struct node *node, uint64_t free_bytes)
 {
-	return disk_budget_directory(&(struct disk_usage){ .free = free_bytes, .directory = directory_size(node->directory) });
+	return disk_budget_directory(&(struct disk_usage){
+		.free = free_bytes, .directory = directory_size(node->directory) });
 }
 
 static bool read_disk(struct node *node, const struct consensus_node *peer, struct space_disk *out)
@@ -17,23 +18,29 @@ static bool read_disk(struct node *node, const struct consensus_node *peer, stru
 	struct peer_report report;
 	struct vitals vitals;
 	const int64_t *numbers = vitals.numbers;
-	if (!consensus_get_report(node->consensus, peer->id, &report) || clock_ms() - report.received_ms > REPORT_AGE_MS_MAX)
+	if (!consensus_get_report(node->consensus, peer->id, &report) ||
+	    clock_ms() - report.received_ms > REPORT_AGE_MS_MAX)
 		return false;
-	if (!vitals_unpack(report.data, report.size, &vitals) || numbers[VITAL_DISK_SIZE] <= 0 || numbers[VITAL_DISK_FREE] < 0)
+	if (!vitals_unpack(report.data, report.size, &vitals) || numbers[VITAL_DISK_SIZE] <= 0 ||
+	    numbers[VITAL_DISK_FREE] < 0)
 		return false;
 	out->free = (uint64_t)numbers[VITAL_DISK_FREE];
-	out->directory_max = numbers[VITAL_DIRECTORY_MAX] < 0 ? estimate_budget(node, out->free) : (uint64_t)numbers[VITAL_DIRECTORY_MAX];
+	out->directory_max = numbers[VITAL_DIRECTORY_MAX] < 0
+	                             ? estimate_budget(node, out->free)
+	                             : (uint64_t)numbers[VITAL_DIRECTORY_MAX];
 	snprintf(out->name, sizeof out->name, "%s", peer->name);
 	return true;
 }
 
 void peer_disks_update(struct node *node, const struct consensus_status *consensus)
 {
-	struct space_view view = { .is_learner = consensus->self.id && !consensus->self.voter, .peer_count = consensus->peer_count };
+	struct space_view view = { .is_learner = consensus->self.id && !consensus->self.voter,
+		                   .peer_count = consensus->peer_count };
 	for (size_t i = 0; i < consensus->peer_count; i++) {
 		const struct consensus_node *peer = &consensus->peers[i].node;
 		view.peer_voter_count += peer->voter;
-		if (peer->voter && view.disk_count < VOTERS_MAX && read_disk(node, peer, &view.disks[view.disk_count]))
+		if (peer->voter && view.disk_count < VOTERS_MAX &&
+		    read_disk(node, peer, &view.disks[view.disk_count]))
 			view.disk_count++;
 	}
 	space_set_view(&node->space, &view);

@@ -2,12 +2,14 @@
 #include "node/monitor/monitor_private.h"
 #include "status/vitals.h"
 
-/* 0 if the peer has not reported it. An old report is good enough, because a token keeps its pair. */
+/* 0 if the peer has not reported it. An old report is good enough, because a token keeps its
+ * pair. */
 static int64_t read_pair_id(struct node *node, uint64_t peer)
 {
 	struct peer_report report;
 	struct vitals vitals;
-	if (!consensus_get_report(node->consensus, peer, &report) || !vitals_unpack(report.data, report.size, &vitals))
+	if (!consensus_get_report(node->consensus, peer, &report) ||
+	    !vitals_unpack(report.data, report.size, &vitals))
 		return 0;
 	return vitals.numbers[VITAL_PAIR_ID];
 }

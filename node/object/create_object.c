@@ -7,7 +7,8 @@
 /* The token does not see a public key before its first use. */
 static CK_RV set_key_info(struct attribute_list *attributes)
 {
-	bool is_public_key = attribute_list_ulong(attributes, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY;
+	bool is_public_key = attribute_list_ulong(attributes, CKA_CLASS, CKO_DATA) ==
+	                     CKO_PUBLIC_KEY;
 	return is_public_key ? key_info_set(attributes) : CKR_OK;
 }
 
@@ -16,27 +17,36 @@ static bool is_type_unsupported(const struct context *context, const Craton__Obj
 {
 	struct attribute_list view = object_list(object);
 	const struct key_type *type = key_type_of(&view);
-	return type->examples[0].name && !capabilities_find(&context->node->capabilities, type->generation);
+	return type->examples[0].name &&
+	       !capabilities_find(&context->node->capabilities, type->generation);
 }
 
 /* Key material and private data must not be stored in the clear: the token seals them. */
-static CK_RV seal_if_needed(struct context *context, const struct attribute_list *secret, Craton__Object *object)
+static CK_RV seal_if_needed(struct context *context, const struct attribute_list *secret,
+                            Craton__Object *object)
 {
 	struct attribute_list view = object_list(object);
 	if (!rules_is_sealed(&view))
 		return CKR_OK;
 	struct domain *domain = context->node->domain;
-	CK_RV rv = attribute_list_bool(&view, CKA_TOKEN, false) ? seal_import(domain, secret, object) : seal_import_for_use(domain, secret, object);
-	rv = context_check_sealed(context, input_fold_code(&(struct key_call){ .use = USE_IMPORT, .other = object_list(object) }, rv));
+	CK_RV rv = attribute_list_bool(&view, CKA_TOKEN, false)
+	                   ? seal_import(domain, secret, object)
+	                   : seal_import_for_use(domain, secret, object);
+	rv = context_check_sealed(
+		context,
+		input_fold_code(
+			&(struct key_call){ .use = USE_IMPORT, .other = object_list(object) }, rv));
 	bool has_no_reason = rv == CKR_DEVICE_ERROR || answer_classify(rv) == ANSWER_AMBIGUOUS;
-	return has_no_reason && is_type_unsupported(context, object) ? CKR_ATTRIBUTE_VALUE_INVALID : rv;
+	return has_no_reason && is_type_unsupported(context, object) ? CKR_ATTRIBUTE_VALUE_INVALID
+	                                                             : rv;
 }
 
 static CK_RV make_object(struct creation *creation)
 {
 	struct attribute_list attributes = { NULL, 0 }, secret = { NULL, 0 };
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
-	CK_RV rv = rules_create(&creation->context->asker, &creation->templates[0], &id, &attributes);
+	CK_RV rv = rules_create(&creation->context->asker, &creation->templates[0], &id,
+	                        &attributes);
 	if (rv == CKR_OK)
 		rv = set_key_info(&attributes);
 	if (rv == CKR_OK)
@@ -54,16 +64,20 @@ CK_RV answer_create_object(struct context *context)
 {
 	static const struct creation_kind kind = { make_object, COUNTER_CREATE, false };
 	const Craton__CreateObject *body = context->request->create_object;
-	return creation_run(context, &kind, &(struct attribute_list){ body->attributes, body->n_attributes }, 1);
+	return creation_run(context, &kind,
+	                    &(struct attribute_list){ body->attributes, body->n_attributes }, 1);
 }
 
 /* Where the template does not say so, the copy is stored if the original is. */
-static CK_RV copy(struct creation *creation, const Craton__Object *original, const Craton__Object *complete)
+static CK_RV copy(struct creation *creation, const Craton__Object *original,
+                  const Craton__Object *complete)
 {
 	struct context *context = creation->context;
 	const struct attribute_list *wanted = &creation->templates[0];
-	struct attribute_list view = object_list(complete), attributes = { NULL, 0 }, secret = { NULL, 0 };
-	creation->has_token_objects = attribute_list_bool(wanted, CKA_TOKEN, attribute_list_bool(&view, CKA_TOKEN, false));
+	struct attribute_list view = object_list(complete), attributes = { NULL, 0 },
+			      secret = { NULL, 0 };
+	creation->has_token_objects = attribute_list_bool(
+		wanted, CKA_TOKEN, attribute_list_bool(&view, CKA_TOKEN, false));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_RV rv = rules_copy(&context->asker, &view, wanted, &id, &attributes);
 	if (rv == CKR_OK && rights_protect(context->client->rights, &view))
@@ -89,9 +103,11 @@ static CK_RV make_copy(struct creation *creation)
 {
 	struct found_object found;
 	Craton__Object *complete = NULL;
-	CK_RV rv = object_find(creation->context, creation->context->request->copy_object->object, &found);
+	CK_RV rv = object_find(creation->context, creation->context->request->copy_object->object,
+	                       &found);
 	if (rv == CKR_OK)
-		rv = deferred_check_prepare_change(creation->context, found.object, &creation->templates[0], &complete);
+		rv = deferred_check_prepare_change(creation->context, found.object,
+		                                   &creation->templates[0], &complete);
 	if (rv == CKR_OK)
 		rv = copy(creation, found.object, complete ? complete : found.object);
 	object_destroy(complete);
@@ -103,5 +119,6 @@ CK_RV answer_copy_object(struct context *context)
 {
 	static const struct creation_kind kind = { make_copy, COUNTER_COPY, true };
 	const Craton__CopyObject *body = context->request->copy_object;
-	return creation_run(context, &kind, &(struct attribute_list){ body->attributes, body->n_attributes }, 1);
+	return creation_run(context, &kind,
+	                    &(struct attribute_list){ body->attributes, body->n_attributes }, 1);
 }

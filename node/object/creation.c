@@ -7,7 +7,8 @@
 #include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
 
-#define QUICK_US 2000 /* for making and sealing, with the waits for the token: about what the agreement takes */
+/* for making and sealing, with the waits for the token: about what the agreement takes */
+#define QUICK_US 2000
 
 /* ---- the reply */
 
@@ -15,7 +16,8 @@ static CK_RV stored_brief(struct context *context, const struct id *id, Craton__
 {
 	Craton__Object *object;
 	uint64_t version;
-	enum err err = directory_object(context->node->directory, context->request->slot, id, &object, &version);
+	enum err err = directory_object(context->node->directory, context->request->slot, id,
+	                                &object, &version);
 	if (err == ERR_NOT_FOUND)
 		return object_bare_brief(id, out);
 	if (err != ERR_OK)
@@ -27,7 +29,8 @@ static CK_RV stored_brief(struct context *context, const struct id *id, Craton__
 
 static CK_RV add_ciphertext(Craton__Created *created, const uint8_t *ciphertext, size_t size)
 {
-	return !size || wire_set_bytes(&created->ciphertext, ciphertext, size) ? CKR_OK : CKR_HOST_MEMORY;
+	return !size || wire_set_bytes(&created->ciphertext, ciphertext, size) ? CKR_OK
+	                                                                       : CKR_HOST_MEMORY;
 }
 
 /* Takes `object`, which store_with_ciphertext has made. */
@@ -40,14 +43,16 @@ static CK_RV add_stored_ciphertext(Craton__Created *created, Craton__Object *obj
 	return rv;
 }
 
-/* The session half of a pair, or the ciphertext of an encapsulation. It went into the log with the stored key, so that every attempt gets the one that
- * belongs to that key. */
+/* The session half of a pair, or the ciphertext of an encapsulation. It went into the log with the
+ * stored key, so that every attempt gets the one that belongs to that key. */
 static CK_RV add_carried(struct context *context, const struct id *key, Craton__Created *created)
 {
 	Craton__Object *object;
 	enum err err = directory_carried(context->node->directory, key, &object);
 	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? CKR_OK : context_fail_err(context, err, "reading a session object");
+		return err == ERR_NOT_FOUND
+		               ? CKR_OK
+		               : context_fail_err(context, err, "reading a session object");
 	if (!object->sealed)
 		return add_stored_ciphertext(created, object);
 	if (ARRAY_APPEND(created->carried, created->n_carried, object))
@@ -56,9 +61,11 @@ static CK_RV add_carried(struct context *context, const struct id *key, Craton__
 	return CKR_HOST_MEMORY;
 }
 
-/* Replies with the objects that the directory recorded for this request, once every connected member finds them. The reply is put together
- * before that wait, in which another process may destroy them. */
-static CK_RV reply_stored(struct context *context, Craton__Created *created, const struct id *key, const struct request_record *record)
+/* Replies with the objects that the directory recorded for this request, once every connected
+ * member finds them. The reply is put together before that wait, in which another process may
+ * destroy them. */
+static CK_RV reply_stored(struct context *context, Craton__Created *created, const struct id *key,
+                          const struct request_record *record)
 {
 	CK_RV rv = change_rv(record, CKR_SLOT_ID_INVALID);
 	if (rv != CKR_OK || record->object_count == 0)
@@ -78,7 +85,8 @@ static CK_RV reply_stored(struct context *context, Craton__Created *created, con
 
 /* ---- the objects */
 
-void creation_obey(struct creation *creation, const struct attribute_list *key, CK_ATTRIBUTE_TYPE type)
+void creation_obey(struct creation *creation, const struct attribute_list *key,
+                   CK_ATTRIBUTE_TYPE type)
 {
 	if (!attribute_list_get(&creation->templates[0], CKA_TOKEN))
 		creation->has_token_objects |= rules_template_stores(key, type);
@@ -87,24 +95,32 @@ void creation_obey(struct creation *creation, const struct attribute_list *key, 
 struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_token)
 {
 	const Craton__Request *request = creation->context->request;
-	return is_token ? change_object_id(request->slot, &request->request_id, ordinal) : id_random();
+	return is_token ? change_object_id(request->slot, &request->request_id, ordinal)
+	                : id_random();
 }
 
-/* A copy is sealed as its original. A key that no other member's token could open would be lost with this one's. */
+/* A copy is sealed as its original. A key that no other member's token could open would be lost
+ * with this one's. */
 static CK_RV check_kind(struct context *context, const Craton__Object *object)
 {
 	enum request_creation creation = request_type(context->request)->creation;
-	enum proof proof = creation == CREATION_COPY ? PROOF_MADE_HERE : proofs_look(context->node, object);
+	enum proof proof = creation == CREATION_COPY ? PROOF_MADE_HERE
+	                                             : proofs_look(context->node, object);
 	if (proof == PROOF_PENDING)
-		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "this node is still testing the other members' sample keys; try again in a moment");
+		return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+		                    "this node is still testing the other members' sample keys; "
+		                    "try again in a moment");
 	if (proof == PROOF_MADE_ELSEWHERE)
-		return context_fail(context, CRATON__FAULT__FAULT_UNABLE, "this node does not create keys of this kind, other members do; see craton status");
+		return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
+		                    "this node does not create keys of this kind, other members "
+		                    "do; see craton status");
 	if (proof != PROOF_NOT_MADE)
 		return CKR_OK;
 	return creation == CREATION_GENERATE ? CKR_MECHANISM_INVALID : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-CK_RV creation_add(struct creation *creation, const struct id *id, struct attribute_list *attributes)
+CK_RV creation_add(struct creation *creation, const struct id *id,
+                   struct attribute_list *attributes)
 {
 	Craton__Object *object = object_create(creation->context->request->slot, id, attributes);
 	if (!object)
@@ -118,7 +134,9 @@ CK_RV creation_add(struct creation *creation, const struct id *id, struct attrib
 static CK_RV check_usable(struct context *context, const Craton__Object *object)
 {
 	static const enum key_origin origins[] = {
-		[CREATION_GENERATE] = ORIGIN_GENERATED, [CREATION_IMPORT] = ORIGIN_IMPORTED, [CREATION_UNWRAP] = ORIGIN_UNWRAPPED,
+		[CREATION_GENERATE] = ORIGIN_GENERATED,
+		[CREATION_IMPORT] = ORIGIN_IMPORTED,
+		[CREATION_UNWRAP] = ORIGIN_UNWRAPPED,
 		[CREATION_DERIVE] = ORIGIN_DERIVED,
 	};
 	enum request_creation creation = request_type(context->request)->creation;
@@ -152,31 +170,40 @@ static CK_RV seal_session_objects(struct creation *creation)
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; i < creation->count && rv == CKR_OK; i++)
 		if (!is_stored(creation->objects[i]))
-			rv = context_check_rv(creation->context, session_object_seal(creation->context->node, creation->objects[i]));
+			rv = context_check_rv(
+				creation->context,
+				session_object_seal(creation->context->node, creation->objects[i]));
 	return rv;
 }
 
 /* ---- the agreement */
 
 /* The token may have used up the deadline, with heartbeats: the agreement gets its own. */
-static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *change, Craton__Created *created)
+static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *change,
+                     Craton__Created *created)
 {
 	struct context *context = creation->context;
-	Craton__Event event = EVENT_OF(OBJECT_CREATED, object_created, (Craton__ObjectCreated *)(uintptr_t)change);
+	Craton__Event event = EVENT_OF(OBJECT_CREATED, object_created,
+	                               (Craton__ObjectCreated *)(uintptr_t)change);
 	struct request_record record;
 	event.level = object_get_level(context, creation->objects[0]);
-	created->is_quick_leader = clock_us() - creation->begun_us < QUICK_US && consensus_leads(context->node->consensus);
+	created->is_quick_leader = clock_us() - creation->begun_us < QUICK_US &&
+	                           consensus_leads(context->node->consensus);
 	context->deadline = deadline_in(context->patience_ms);
-	CK_RV rv = growth_commit(context, &creation->key, &event, quota_measure(change->objects, change->n_objects), &record);
+	CK_RV rv = growth_commit(context, &creation->key, &event,
+	                         quota_measure(change->objects, change->n_objects), &record);
 	return rv == CKR_OK ? reply_stored(context, created, &creation->key, &record) : rv;
 }
 
-/* The ciphertext is the CKA_VALUE of a carried object without a seal, which nodes of every release keep with the request's record. */
-static CK_RV store_with_ciphertext(struct creation *creation, Craton__ObjectCreated change, Craton__Created *created)
+/* The ciphertext is the CKA_VALUE of a carried object without a seal, which nodes of every release
+ * keep with the request's record. */
+static CK_RV store_with_ciphertext(struct creation *creation, Craton__ObjectCreated change,
+                                   Craton__Created *created)
 {
 	struct attribute_list attributes = { NULL, 0 };
 	struct id id = id_random();
-	if (attribute_list_set(&attributes, CKA_VALUE, creation->ciphertext.data, creation->ciphertext.size) != ERR_OK)
+	if (attribute_list_set(&attributes, CKA_VALUE, creation->ciphertext.data,
+	                       creation->ciphertext.size) != ERR_OK)
 		return CKR_HOST_MEMORY;
 	change.carried = object_create(creation->context->request->slot, &id, &attributes);
 	CK_RV rv = change.carried ? propose(creation, &change, created) : CKR_HOST_MEMORY;
@@ -198,17 +225,20 @@ static CK_RV store(struct creation *creation, Craton__Created *created)
 	}
 	if (change.carried && craton__object__get_packed_size(change.carried) > CARRIED_SIZE_MAX)
 		return CKR_DEVICE_MEMORY;
-	return creation->ciphertext.size ? store_with_ciphertext(creation, change, created) : propose(creation, &change, created);
+	return creation->ciphertext.size ? store_with_ciphertext(creation, change, created)
+	                                 : propose(creation, &change, created);
 }
 
-/* Session objects alone: they are the reply's from here on, and their keys stay loaded for their first use. */
+/* Session objects alone: they are the reply's from here on, and their keys stay loaded for their
+ * first use. */
 static CK_RV hand_out(struct creation *creation, Craton__Created *created)
 {
 	created->carried = calloc(creation->count, sizeof(Craton__Object *));
 	if (!created->carried)
 		return CKR_HOST_MEMORY;
 	for (size_t i = 0; i < creation->count; i++) {
-		created->is_loaded |= key_cache_add_new(creation->context->node->key_cache, creation->objects[i]);
+		created->is_loaded |= key_cache_add_new(creation->context->node->key_cache,
+		                                        creation->objects[i]);
 		created->carried[created->n_carried++] = creation->objects[i];
 	}
 	creation->count = 0;
@@ -226,16 +256,19 @@ static CK_RV commit(struct creation *creation)
 
 /* ---- the request */
 
-/* A backup has objects, but no records of requests. The client of a request that made the last of them may still wait when it is restored. */
+/* A backup has objects, but no records of requests. The client of a request that made the last of
+ * them may still wait when it is restored. */
 static bool find_objects(const struct context *context, size_t count, struct request_record *out)
 {
 	const Craton__Request *request = context->request;
 	*out = (struct request_record){ .outcome = OUTCOME_DONE };
 	for (; out->object_count < count; out->object_count++) {
-		struct id id = change_object_id(request->slot, &request->request_id, (uint8_t)out->object_count);
+		struct id id = change_object_id(request->slot, &request->request_id,
+		                                (uint8_t)out->object_count);
 		Craton__Object *object;
 		uint64_t version;
-		if (directory_object(context->node->directory, request->slot, &id, &object, &version) != ERR_OK)
+		if (directory_object(context->node->directory, request->slot, &id, &object,
+		                     &version) != ERR_OK)
 			return false;
 		object_destroy(object);
 		out->objects[out->object_count] = id;
@@ -247,10 +280,12 @@ static bool find_objects(const struct context *context, size_t count, struct req
 static CK_RV reply_earlier(struct creation *creation, const struct request_record *record)
 {
 	Craton__Created *created = REPLY_BODY(creation->context->reply, CREATED, created);
-	return created ? reply_stored(creation->context, created, &creation->key, record) : CKR_HOST_MEMORY;
+	return created ? reply_stored(creation->context, created, &creation->key, record)
+	               : CKR_HOST_MEMORY;
 }
 
-/* Looks for an earlier attempt of the same request, which makes `count` objects; its result becomes the reply. */
+/* Looks for an earlier attempt of the same request, which makes `count` objects; its result becomes
+ * the reply. */
 static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done)
 {
 	struct context *context = creation->context;
@@ -258,19 +293,22 @@ static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done
 	struct slot_record slot;
 	uint32_t slot_id = context->request->slot;
 	creation->key = change_key(slot_id, &context->request->request_id, 0);
-	*is_done = change_is_known(context, &creation->key, &record) || find_objects(context, count, &record);
+	*is_done = change_is_known(context, &creation->key, &record) ||
+	           find_objects(context, count, &record);
 	if (*is_done)
 		return reply_earlier(creation, &record);
 	enum err err = directory_slot(context->node->directory, slot_id, &slot);
 	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID : context_fail_err(context, err, "reading the slot");
+		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID
+		                            : context_fail_err(context, err, "reading the slot");
 	creation->life = slot.life;
 	return CKR_OK;
 }
 
 static CK_RV make_usable(struct creation *creation, creation_step *make_objects)
 {
-	if (attribute_list_get(&creation->templates[0], CKA_CRATON_KMIP) && directory_level(creation->context->node->directory) < KMIP_LEVEL)
+	if (attribute_list_get(&creation->templates[0], CKA_CRATON_KMIP) &&
+	    directory_level(creation->context->node->directory) < KMIP_LEVEL)
 		return CKR_ATTRIBUTE_TYPE_INVALID;
 	CK_RV rv = make_objects(creation);
 	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
@@ -281,14 +319,17 @@ static CK_RV make_usable(struct creation *creation, creation_step *make_objects)
 static CK_RV make(struct creation *creation, creation_step *make_objects)
 {
 	CK_RV rv = make_usable(creation, make_objects);
-	if (creation->context->reply->fault != CRATON__FAULT__FAULT_NONE || !key_cache_make_room_after(creation->context->node->key_cache, rv))
+	if (creation->context->reply->fault != CRATON__FAULT__FAULT_NONE ||
+	    !key_cache_make_room_after(creation->context->node->key_cache, rv))
 		return rv;
 	destroy_objects(creation);
 	return make_usable(creation, make_objects);
 }
 
-/* While this attempt fails, another one may have succeeded: before the key that both need was destroyed or changed. */
-static CK_RV make_and_commit(struct creation *creation, creation_step *make_objects, bool may_be_stored)
+/* While this attempt fails, another one may have succeeded: before the key that both need was
+ * destroyed or changed. */
+static CK_RV make_and_commit(struct creation *creation, creation_step *make_objects,
+                             bool may_be_stored)
 {
 	struct request_record record;
 	CK_RV rv = make(creation, make_objects);
@@ -312,14 +353,17 @@ static CK_RV find_or_make(struct creation *creation, const struct creation_kind 
 	return rv;
 }
 
-CK_RV creation_run(struct context *context, const struct creation_kind *kind, const struct attribute_list *templates, size_t count)
+CK_RV creation_run(struct context *context, const struct creation_kind *kind,
+                   const struct attribute_list *templates, size_t count)
 {
 	struct creation creation = { .context = context, .begun_us = clock_us() };
 	CK_RV rv = CKR_OK;
 	buf_init(&creation.ciphertext, PARAMETER_SET_CIPHERTEXT_SIZE_MAX);
 	for (size_t i = 0; i < count && rv == CKR_OK; i++) {
-		rv = object_template(&creation.templates[i], templates[i].items, templates[i].count);
-		creation.has_token_objects |= attribute_list_bool(&creation.templates[i], CKA_TOKEN, false);
+		rv = object_template(&creation.templates[i], templates[i].items,
+		                     templates[i].count);
+		creation.has_token_objects |= attribute_list_bool(&creation.templates[i], CKA_TOKEN,
+		                                                  false);
 	}
 	if (rv == CKR_OK)
 		rv = find_or_make(&creation, kind, count);

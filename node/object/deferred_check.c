@@ -4,8 +4,10 @@
 
 bool deferred_check_is_allowed(const struct context *context, const Craton__Object *object)
 {
-	return context->request->knows_deferred_check && object_class(object) == CKO_SECRET_KEY && !object_flag(object, CKA_TOKEN, true) &&
-	       domain_cluster_level(context->node->domain) >= DEFERRED_CHECK_LEVEL && !proofs_are_tokens_unlike(context->node);
+	return context->request->knows_deferred_check && object_class(object) == CKO_SECRET_KEY &&
+	       !object_flag(object, CKA_TOKEN, true) &&
+	       domain_cluster_level(context->node->domain) >= DEFERRED_CHECK_LEVEL &&
+	       !proofs_are_tokens_unlike(context->node);
 }
 
 CK_RV deferred_check_read(struct context *context, const Craton__Object *object, struct buf *out)
@@ -14,10 +16,12 @@ CK_RV deferred_check_read(struct context *context, const Craton__Object *object,
 	return value ? check_value_compute(context->node->domain, object, value) : CKR_HOST_MEMORY;
 }
 
-static CK_RV copy_with_check_value(struct context *context, const Craton__Object *object, Craton__Object **out)
+static CK_RV copy_with_check_value(struct context *context, const Craton__Object *object,
+                                   Craton__Object **out)
 {
 	uint8_t value[CHECK_VALUE_SIZE];
-	CK_RV rv = context_check_opened(context, check_value_compute(context->node->domain, object, value));
+	CK_RV rv = context_check_opened(context,
+	                                check_value_compute(context->node->domain, object, value));
 	if (rv != CKR_OK)
 		return rv;
 	if (!(*out = object_copy(object)))
@@ -25,15 +29,23 @@ static CK_RV copy_with_check_value(struct context *context, const Craton__Object
 	return object_set_value(*out, CKA_CHECK_VALUE, (struct bytes){ value, sizeof value });
 }
 
-/* The way of computing depends on CKA_ENCRYPT, and the token has been tried with the present one only. */
-CK_RV deferred_check_prepare_change(struct context *context, const Craton__Object *object, const struct attribute_list *changes, Craton__Object **out)
+/* The way of computing depends on CKA_ENCRYPT, and the token has been tried with the present one
+ * only. */
+CK_RV deferred_check_prepare_change(struct context *context, const Craton__Object *object,
+                                    const struct attribute_list *changes, Craton__Object **out)
 {
-	bool is_needed = attribute_list_bool(changes, CKA_TOKEN, false) || attribute_list_get(changes, CKA_CHECK_VALUE) || attribute_list_get(changes, CKA_ENCRYPT);
-	return is_needed && check_value_is_deferred(object) ? copy_with_check_value(context, object, out) : CKR_OK;
+	bool is_needed = attribute_list_bool(changes, CKA_TOKEN, false) ||
+	                 attribute_list_get(changes, CKA_CHECK_VALUE) ||
+	                 attribute_list_get(changes, CKA_ENCRYPT);
+	return is_needed && check_value_is_deferred(object)
+	               ? copy_with_check_value(context, object, out)
+	               : CKR_OK;
 }
 
-CK_RV deferred_check_prepare_wrap(struct context *context, const Craton__Object *object, const struct attribute_list *wrapper, Craton__Object **out)
+CK_RV deferred_check_prepare_wrap(struct context *context, const Craton__Object *object,
+                                  const struct attribute_list *wrapper, Craton__Object **out)
 {
-	bool is_needed = check_value_is_deferred(object) && rules_template_has(wrapper, CKA_WRAP_TEMPLATE, CKA_CHECK_VALUE);
+	bool is_needed = check_value_is_deferred(object) &&
+	                 rules_template_has(wrapper, CKA_WRAP_TEMPLATE, CKA_CHECK_VALUE);
 	return is_needed ? copy_with_check_value(context, object, out) : CKR_OK;
 }

@@ -1,14 +1,17 @@
-/* CKA_EC_PARAMS reads back as the application gave it, because programs rebuild public keys from it. The rules and the token work with the
- * curve's object identifier, so the given form is put back when the objects are complete. */
+/* CKA_EC_PARAMS reads back as the application gave it, because programs rebuild public keys from
+ * it. The rules and the token work with the curve's object identifier, so the given form is put
+ * back when the objects are complete. */
 #include "backend/key/physical.h"
 #include "node/object/creation.h"
 #include "wire/encoding/attribute_match.h"
 
 /* The seal covers the attributes. */
-static CK_RV set_curve(struct context *context, const Craton__Attribute *given, Craton__Object *object)
+static CK_RV set_curve(struct context *context, const Craton__Attribute *given,
+                       Craton__Object *object)
 {
 	Craton__Object *before = object_copy(object);
-	CK_RV rv = before ? object_set_value(object, CKA_EC_PARAMS, attribute_bytes(given)) : CKR_HOST_MEMORY;
+	CK_RV rv = before ? object_set_value(object, CKA_EC_PARAMS, attribute_bytes(given))
+	                  : CKR_HOST_MEMORY;
 	if (rv == CKR_OK && object->sealed)
 		rv = context_check_rv(context, seal_again(context->node->domain, before, object));
 	object_destroy(before);
@@ -18,7 +21,8 @@ static CK_RV set_curve(struct context *context, const Craton__Attribute *given, 
 static bool has_other_form(const Craton__Object *object, const Craton__Attribute *given)
 {
 	struct attribute_list list = object_list(object);
-	return !bytes_equal(attribute_list_bytes(&list, CKA_EC_PARAMS), attribute_bytes(given)) && attribute_matches(&list, given);
+	return !bytes_equal(attribute_list_bytes(&list, CKA_EC_PARAMS), attribute_bytes(given)) &&
+	       attribute_matches(&list, given);
 }
 
 CK_RV creation_keep_given_curve(struct creation *creation)
@@ -26,8 +30,10 @@ CK_RV creation_keep_given_curve(struct creation *creation)
 	const Craton__Attribute *given = attribute_list_get(&creation->templates[0], CKA_EC_PARAMS);
 	if (!given || !given->value.len)
 		return CKR_OK;
-	/* Older nodes pass some stored forms to their token, which knows only those of the standard. */
-	bool is_standard = curve_is_standard_form((struct bytes){ given->value.data, given->value.len });
+	/* Older nodes pass some stored forms to their token, which knows only those of the
+	 * standard. */
+	bool is_standard =
+		curve_is_standard_form((struct bytes){ given->value.data, given->value.len });
 	if (!is_standard && directory_level(creation->context->node->directory) < GIVEN_CURVE_LEVEL)
 		return CKR_OK;
 	CK_RV rv = CKR_OK;

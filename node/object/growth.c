@@ -9,17 +9,20 @@
 #define PRUNING_ENTRIES_MAX 64 /* for one request */
 #define CLOCK_SKEW_MS 60000    /* records expire by the leader's clock */
 
-/* Only applying the event decides exactly. This check keeps an event that cannot fit out of the log. */
+/* Only applying the event decides exactly. This check keeps an event that cannot fit out of the
+ * log. */
 static CK_RV check_quota(struct context *context, struct slot_usage added)
 {
 	struct slot_record slot;
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? CKR_OK : context_fail_err(context, err, "reading the slot");
+		return err == ERR_NOT_FOUND ? CKR_OK
+		                            : context_fail_err(context, err, "reading the slot");
 	return quota_admits(&slot, added) ? CKR_OK : CKR_DEVICE_MEMORY;
 }
 
-/* Records of requests expire only as entries are applied, and a full directory gets none. This entry destroys nothing, in every release. */
+/* Records of requests expire only as entries are applied, and a full directory gets none. This
+ * entry destroys nothing, in every release. */
 static bool prune_records(struct context *context)
 {
 	struct id key = id_random();
@@ -27,7 +30,8 @@ static bool prune_records(struct context *context)
 	Craton__ObjectDestroyed change = CRATON__OBJECT_DESTROYED__INIT;
 	Craton__Event event = EVENT_OF(OBJECT_DESTROYED, object_destroyed, &change);
 	Craton__EventSource unrecorded = CRATON__EVENT_SOURCE__INIT;
-	if (!directory_has_expired_records(context->node->directory, clock_wall_ms() - CLOCK_SKEW_MS))
+	if (!directory_has_expired_records(context->node->directory,
+	                                   clock_wall_ms() - CLOCK_SKEW_MS))
 		return false;
 	change.id = (ProtobufCBinaryData){ ID_SIZE, key.bytes };
 	event.source = &unrecorded;
@@ -41,8 +45,11 @@ static void log_refusal(const struct context *context)
 	if (!seldom_may_tell(&seldom, &untold))
 		return;
 	struct space_disk least = space_measure_least(context->node);
-	log_warn("node", "no disk space for object slot=%u client=%s member=%s size_kib=%" PRIu64 " limit_kib=%" PRIu64 " suppressed=%u", context->request->slot,
-	         context->client->name, least.name, directory_used(context->node->directory) >> 10, least.directory_max >> 10, untold);
+	log_warn("node",
+	         "no disk space for object slot=%u client=%s member=%s size_kib=%" PRIu64
+	         " limit_kib=%" PRIu64 " suppressed=%u",
+	         context->request->slot, context->client->name, least.name,
+	         directory_used(context->node->directory) >> 10, least.directory_max >> 10, untold);
 }
 
 static CK_RV reserve_space(struct context *context, uint64_t size, bool grows)
@@ -65,22 +72,30 @@ static void log_kept_objects(const struct context *context, bool is_over_quota)
 	static struct seldom seldom;
 	Craton__GraceStatus grace;
 	unsigned untold;
-	if (!seldom_may_tell(&seldom, &untold) || directory_grace_status(context->node->directory, &grace) != ERR_OK || !grace.objects)
+	if (!seldom_may_tell(&seldom, &untold) ||
+	    directory_grace_status(context->node->directory, &grace) != ERR_OK || !grace.objects)
 		return;
-	log_warn("node", "destroyed objects take up room slot=%u client=%s limit=%s destroyed=%" PRIu64 " do=\"%s\" suppressed=%u", context->request->slot,
-	         context->client->name, is_over_quota ? "quota" : "disk", grace.objects,
-	         is_over_quota ? "raise the quota, or run `craton slot purge` as root on a node" : "add disk space, or run `craton cluster purge` as root on a node",
+	log_warn("node",
+	         "destroyed objects take up room slot=%u client=%s limit=%s destroyed=%" PRIu64
+	         " do=\"%s\" suppressed=%u",
+	         context->request->slot, context->client->name, is_over_quota ? "quota" : "disk",
+	         grace.objects,
+	         is_over_quota ? "raise the quota, or run `craton slot purge` as root on a node"
+	                       : "add disk space, or run `craton cluster purge` as root on a node",
 	         untold);
 }
 
-/* A refusal tells the client that nothing was stored. An earlier attempt of its request may still be in a log, and only a majority decides about that. */
+/* A refusal tells the client that nothing was stored. An earlier attempt of its request may still
+ * be in a log, and only a majority decides about that. */
 static CK_RV confirm_refusal(struct context *context)
 {
 	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
-	return err == ERR_OK ? CKR_DEVICE_MEMORY : context_fail_err(context, err, "refusing an object");
+	return err == ERR_OK ? CKR_DEVICE_MEMORY
+	                     : context_fail_err(context, err, "refusing an object");
 }
 
-CK_RV growth_commit(struct context *context, const struct id *key, const Craton__Event *event, struct slot_usage added, struct request_record *out)
+CK_RV growth_commit(struct context *context, const struct id *key, const Craton__Event *event,
+                    struct slot_usage added, struct request_record *out)
 {
 	uint64_t size = craton__event__get_packed_size(event);
 	CK_RV rv = check_quota(context, added);

@@ -26,7 +26,10 @@ void object_destroy(Craton__Object *object)
 
 uint32_t object_get_level(const struct context *context, const Craton__Object *object)
 {
-	return object_get(object, CKA_CRATON_KMIP) && directory_level(context->node->directory) >= KMIP_LEVEL ? KMIP_LEVEL : 0;
+	return object_get(object, CKA_CRATON_KMIP) &&
+	                       directory_level(context->node->directory) >= KMIP_LEVEL
+	               ? KMIP_LEVEL
+	               : 0;
 }
 
 CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *items, size_t count)
@@ -72,7 +75,8 @@ CK_RV session_object_seal(struct node *node, Craton__Object *object)
 		return CKR_OK;
 	if (!pack_body(object, &body))
 		return CKR_HOST_MEMORY;
-	CK_RV rv = domain_mac(node->domain, SESSION_OBJECT_PURPOSE, &(struct bytes){ body.data, body.len }, 1, mac);
+	CK_RV rv = domain_mac(node->domain, SESSION_OBJECT_PURPOSE,
+	                      &(struct bytes){ body.data, body.len }, 1, mac);
 	free(body.data);
 	return rv == CKR_OK ? add_mac(object, mac) : rv;
 }
@@ -84,21 +88,26 @@ static CK_RV check_mac(struct node *node, const Craton__Object *object)
 		return CKR_SIGNATURE_INVALID;
 	if (!pack_body(object, &body))
 		return CKR_HOST_MEMORY;
-	CK_RV rv = domain_mac_check(node->domain, SESSION_OBJECT_PURPOSE, &(struct bytes){ body.data, body.len }, 1, object->sealed->mac.data);
+	CK_RV rv = domain_mac_check(node->domain, SESSION_OBJECT_PURPOSE,
+	                            &(struct bytes){ body.data, body.len }, 1,
+	                            object->sealed->mac.data);
 	free(body.data);
 	return rv;
 }
 
-static bool is_session_object_of(const Craton__Object *object, const struct context *context, const Craton__ObjectRef *ref)
+static bool is_session_object_of(const Craton__Object *object, const struct context *context,
+                                 const Craton__ObjectRef *ref)
 {
 	struct attribute_list view = object_list(object);
-	return object->slot == context->request->slot && object->sealed && object->id.len == ID_SIZE &&
-	       ref->id.len == ID_SIZE && memcmp(object->id.data, ref->id.data, ID_SIZE) == 0 &&
+	return object->slot == context->request->slot && object->sealed &&
+	       object->id.len == ID_SIZE && ref->id.len == ID_SIZE &&
+	       memcmp(object->id.data, ref->id.data, ID_SIZE) == 0 &&
 	       !attribute_list_bool(&view, CKA_TOKEN, true);
 }
 
-/* CKR_OBJECT_HANDLE_INVALID: altered, not of this cluster or slot, or no session object. The attributes' forms are checked before the token is asked:
- * an object with a valid seal was made by a node. */
+/* CKR_OBJECT_HANDLE_INVALID: altered, not of this cluster or slot, or no session object. The
+ * attributes' forms are checked before the token is asked: an object with a valid seal was made by
+ * a node. */
 static CK_RV check_session_object(struct context *context, const Craton__ObjectRef *ref)
 {
 	const Craton__Object *object = ref->carried;
@@ -107,8 +116,9 @@ static CK_RV check_session_object(struct context *context, const Craton__ObjectR
 	attribute_list_finish(&list);
 	if (err != ERR_OK || !is_session_object_of(object, context, ref))
 		return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_OBJECT_HANDLE_INVALID;
-	CK_RV rv = object->sealed->kind == SEALED_NO_KEY ? check_mac(context->node, object)
-	                                               : seal_check(context->node->domain, object);
+	CK_RV rv = object->sealed->kind == SEALED_NO_KEY
+	                   ? check_mac(context->node, object)
+	                   : seal_check(context->node->domain, object);
 	if (rv == CKR_SIGNATURE_INVALID || rv == CKR_ENCRYPTED_DATA_INVALID)
 		return CKR_OBJECT_HANDLE_INVALID;
 	return context_check_opened(context, rv);
@@ -116,7 +126,8 @@ static CK_RV check_session_object(struct context *context, const Craton__ObjectR
 
 /* ---- finding */
 
-static CK_RV find_session_object(struct context *context, const Craton__ObjectRef *ref, struct found_object *out)
+static CK_RV find_session_object(struct context *context, const Craton__ObjectRef *ref,
+                                 struct found_object *out)
 {
 	CK_RV rv = check_session_object(context, ref);
 	if (rv != CKR_OK)
@@ -128,9 +139,11 @@ static CK_RV find_session_object(struct context *context, const Craton__ObjectRe
 
 static CK_RV find_stored(struct context *context, const struct id *id, struct found_object *out)
 {
-	enum err err = directory_object(context->node->directory, context->request->slot, id, &out->object, &out->version);
+	enum err err = directory_object(context->node->directory, context->request->slot, id,
+	                                &out->object, &out->version);
 	if (err == ERR_NOT_FOUND)
-		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT, "this node does not know the object");
+		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT,
+		                    "this node does not know the object");
 	return context_fail_err(context, err, "reading an object");
 }
 
@@ -139,13 +152,17 @@ CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct 
 	struct id id;
 	*out = (struct found_object){ .object = NULL };
 	if (!ref || !id_from_bytes(&id, ref->id.data, ref->id.len))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "an object id must have %d bytes", ID_SIZE);
-	CK_RV rv = ref->carried ? find_session_object(context, ref, out) : find_stored(context, &id, out);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "an object id must have %d bytes", ID_SIZE);
+	CK_RV rv = ref->carried ? find_session_object(context, ref, out)
+	                        : find_stored(context, &id, out);
 	if (rv != CKR_OK)
 		return rv;
 	struct attribute_list view = object_list(out->object);
 	usage_note_object(&context->client->usage, out->object);
-	rv = rules_visible(&context->asker, &view) ? context_claim_memory(context, craton__object__get_packed_size(out->object)) : CKR_OBJECT_HANDLE_INVALID;
+	rv = rules_visible(&context->asker, &view)
+	             ? context_claim_memory(context, craton__object__get_packed_size(out->object))
+	             : CKR_OBJECT_HANDLE_INVALID;
 	if (rv == CKR_OK)
 		return CKR_OK;
 	object_destroy(out->object);

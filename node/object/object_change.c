@@ -5,21 +5,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-CK_RV object_seal_anew(struct context *context, const Craton__Object *before, const struct attribute_list *secret,
-                       Craton__Object *after)
+CK_RV object_seal_anew(struct context *context, const Craton__Object *before,
+                       const struct attribute_list *secret, Craton__Object *after)
 {
 	struct domain *domain = context->node->domain;
 	struct attribute_list view = object_list(after);
 	if (!rules_is_sealed(&view))
 		return CKR_OK;
-	if (secret->count && attribute_list_ulong(&view, CKA_CLASS, CKO_DATA) == CKO_DATA) /* a key only sheds a CKA_SEED that an earlier release stored unsealed */
+	/* a key only sheds a CKA_SEED that an earlier release stored unsealed */
+	if (secret->count && attribute_list_ulong(&view, CKA_CLASS, CKO_DATA) == CKO_DATA)
 		return context_check_sealed(context, seal_import(domain, secret, after));
 	CK_RV rv = reseal_key(domain, before, after);
 	bool is_about_change = rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_ATTRIBUTE_VALUE_INVALID;
 	return is_about_change ? rv : context_check_opened(context, rv);
 }
 
-CK_RV object_check_key_info(const struct attribute_list *before, const struct attribute_list *changes, struct attribute_list *after)
+CK_RV object_check_key_info(const struct attribute_list *before,
+                            const struct attribute_list *changes, struct attribute_list *after)
 {
 	struct bytes was = attribute_list_bytes(before, CKA_PUBLIC_KEY_INFO);
 	struct bytes said = attribute_list_bytes(changes, CKA_PUBLIC_KEY_INFO);
@@ -28,13 +30,15 @@ CK_RV object_check_key_info(const struct attribute_list *before, const struct at
 	return was.size ? CKR_ATTRIBUTE_VALUE_INVALID : key_info_set(after);
 }
 
-static CK_RV changed_object(struct context *context, const struct found_object *found, const struct id *id,
-                            const struct attribute_list *changes, Craton__Object **out)
+static CK_RV changed_object(struct context *context, const struct found_object *found,
+                            const struct id *id, const struct attribute_list *changes,
+                            Craton__Object **out)
 {
 	Craton__Object *complete = NULL;
 	CK_RV rv = deferred_check_prepare_change(context, found->object, changes, &complete);
 	bool is_deferred = !complete && check_value_is_deferred(found->object);
-	struct attribute_list view = object_list(complete ? complete : found->object), attributes = { NULL, 0 }, secret = { NULL, 0 };
+	struct attribute_list view = object_list(complete ? complete : found->object),
+			      attributes = { NULL, 0 }, secret = { NULL, 0 };
 	if (rv == CKR_OK)
 		rv = rules_change(&context->asker, &view, changes, &attributes);
 	if (rv == CKR_OK)
@@ -54,7 +58,8 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 	return rv;
 }
 
-/* The change is committed, so the request has succeeded even if another one has destroyed the object since. */
+/* The change is committed, so the request has succeeded even if another one has destroyed the
+ * object since. */
 static CK_RV read_brief(struct context *context, Craton__ObjectBrief **out)
 {
 	const Craton__ObjectRef *ref = context->request->set_attributes->object;
@@ -84,24 +89,30 @@ static CK_RV answer_brief(struct context *context)
 	return rv;
 }
 
-static CK_RV store_change(struct context *context, const struct id *key, Craton__Object *object, const struct found_object *before,
-                          struct request_record *record)
+static CK_RV store_change(struct context *context, const struct id *key, Craton__Object *object,
+                          const struct found_object *before, struct request_record *record)
 {
 	Craton__ObjectUpdated change = CRATON__OBJECT_UPDATED__INIT;
 	Craton__Event event = EVENT_OF(OBJECT_UPDATED, object_updated, &change);
 	change.object = object;
 	change.version = before->version;
 	event.level = object_get_level(context, object);
-	return growth_commit(context, key, &event, quota_subtract(quota_measure(&object, 1), quota_measure(&before->object, 1)), record);
+	return growth_commit(
+		context, key, &event,
+		quota_subtract(quota_measure(&object, 1), quota_measure(&before->object, 1)),
+		record);
 }
 
-/* The new state is another object with another id: a node that has the old one loaded must not use it for this one. */
-static CK_RV change_session_object(struct context *context, const struct found_object *found, const struct attribute_list *changes)
+/* The new state is another object with another id: a node that has the old one loaded must not use
+ * it for this one. */
+static CK_RV change_session_object(struct context *context, const struct found_object *found,
+                                   const struct attribute_list *changes)
 {
 	struct id id = id_random();
 	struct attribute_list view = object_list(found->object);
 	Craton__Object *after = NULL;
-	if (rights_protect(context->client->rights, &view)) /* a copy of a stored key must not gain a use */
+	/* a copy of a stored key must not gain a use */
+	if (rights_protect(context->client->rights, &view))
 		return CKR_ACTION_PROHIBITED;
 	CK_RV rv = changed_object(context, found, &id, changes, &after);
 	if (rv == CKR_OK)
@@ -110,8 +121,8 @@ static CK_RV change_session_object(struct context *context, const struct found_o
 	return rv;
 }
 
-static CK_RV change_found(struct context *context, const struct attribute_list *changes, const struct id *key,
-                          struct request_record *record)
+static CK_RV change_found(struct context *context, const struct attribute_list *changes,
+                          const struct id *key, struct request_record *record)
 {
 	struct found_object found;
 	struct id id;
@@ -129,23 +140,26 @@ static CK_RV change_found(struct context *context, const struct attribute_list *
 }
 
 /* What may be set but not taken back is no obstacle where this very request has set it. */
-static CK_RV change_stored(struct context *context, const struct attribute_list *changes, unsigned attempt,
-                           struct request_record *record)
+static CK_RV change_stored(struct context *context, const struct attribute_list *changes,
+                           unsigned attempt, struct request_record *record)
 {
 	struct id key = change_key(context->request->slot, &context->request->request_id, attempt);
 	if (change_is_known(context, &key, record))
 		return CKR_OK;
-	return change_after_all(context, &key, change_found(context, changes, &key, record), record);
+	return change_after_all(context, &key, change_found(context, changes, &key, record),
+	                        record);
 }
 
-/* Whoever loses has lost to somebody whose change was made, so all come to their turn, however many they are. */
+/* Whoever loses has lost to somebody whose change was made, so all come to their turn, however many
+ * they are. */
 static CK_RV change_until_it_fits(struct context *context, const struct attribute_list *changes)
 {
 	struct request_record record = { .outcome = OUTCOME_CONFLICT };
 	CK_RV rv = CKR_OK;
 	for (unsigned i = 0; rv == CKR_OK && record.outcome == OUTCOME_CONFLICT; i++) {
 		if (i && deadline_passed(context->deadline))
-			return context_fail(context, CRATON__FAULT__FAULT_BUSY, "other clients keep changing this object; try again");
+			return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+			                    "other clients keep changing this object; try again");
 		rv = change_stored(context, changes, i, &record);
 	}
 	if (rv == CKR_OK)
@@ -181,10 +195,14 @@ void audit_set_attributes(struct audit *audit)
 	const Craton__SetAttributes *body = audit->request->set_attributes;
 	const struct audit_target *target = audit->target;
 	char types[LOG_TEXT_SIZE] = "";
-	if ((body->object && body->object->carried) || audit->reply->fault == CRATON__FAULT__FAULT_UNKNOWN_OBJECT)
+	if ((body->object && body->object->carried) ||
+	    audit->reply->fault == CRATON__FAULT__FAULT_UNKNOWN_OBJECT)
 		return;
 	for (size_t i = 0, used = 0; i < body->n_attributes && used < sizeof types; i++)
-		used += (size_t)snprintf(types + used, sizeof types - used, "%s0x%llx", i ? "," : "", (unsigned long long)body->attributes[i]->type);
-	log_audit(audit, "change object slot=%u label=\"%s\" id=%s class=%s object=%s attributes=%s", target->slot, target->label, target->id,
-	          target->class, target->object, types);
+		used += (size_t)snprintf(types + used, sizeof types - used, "%s0x%llx",
+		                         i ? "," : "",
+		                         (unsigned long long)body->attributes[i]->type);
+	log_audit(audit,
+	          "change object slot=%u label=\"%s\" id=%s class=%s object=%s attributes=%s",
+	          target->slot, target->label, target->id, target->class, target->object, types);
 }

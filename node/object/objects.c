@@ -8,7 +8,8 @@
 #include <stdlib.h>
 
 /* With a revision, the event destroys only the version that has it. */
-static CK_RV require_revision(struct context *context, const struct found_object *found, Craton__Event *event)
+static CK_RV require_revision(struct context *context, const struct found_object *found,
+                              Craton__Event *event)
 {
 	uint64_t revision = context->request->destroy_object->kmip_revision;
 	struct attribute_list view = object_list(found->object);
@@ -17,10 +18,13 @@ static CK_RV require_revision(struct context *context, const struct found_object
 		return CKR_OK;
 	event->object_destroyed->version = found->version;
 	event->level = object_get_level(context, found->object);
-	return event->level && kmip_head_of_object(&view, &head) && head.revision == revision ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
+	return event->level && kmip_head_of_object(&view, &head) && head.revision == revision
+	               ? CKR_OK
+	               : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-static CK_RV destroy_found(struct context *context, const struct id *key, struct request_record *record)
+static CK_RV destroy_found(struct context *context, const struct id *key,
+                           struct request_record *record)
 {
 	ProtobufCBinaryData *id = &context->request->destroy_object->id;
 	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
@@ -44,15 +48,20 @@ static CK_RV destroy_found(struct context *context, const struct id *key, struct
 	return change_commit(context, key, &event, context->deadline, record);
 }
 
-/* A key that was destroyed signs nowhere any more, so it is not enough that this node has applied it. */
+/* A key that was destroyed signs nowhere any more, so it is not enough that this node has applied
+ * it. */
 CK_RV answer_destroy_object(struct context *context)
 {
 	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
 	struct request_record record;
-	CK_RV rv = change_is_known(context, &key, &record) ? CKR_OK : destroy_found(context, &key, &record);
-	rv = change_after_all(context, &key, rv, &record); /* it may not have been found because it is done */
+	CK_RV rv = change_is_known(context, &key, &record) ? CKR_OK
+	                                                   : destroy_found(context, &key, &record);
+	/* it may not have been found because it is done */
+	rv = change_after_all(context, &key, rv, &record);
 	if (rv == CKR_OK)
-		rv = record.outcome == OUTCOME_CONFLICT ? CKR_ATTRIBUTE_VALUE_INVALID : change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
+		rv = record.outcome == OUTCOME_CONFLICT
+		             ? CKR_ATTRIBUTE_VALUE_INVALID
+		             : change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
 	if (rv == CKR_OK)
 		rv = change_settle_object(context, &record);
 	if (rv != CKR_OK)
@@ -64,31 +73,38 @@ CK_RV answer_destroy_object(struct context *context)
 void audit_destroy_object(struct audit *audit)
 {
 	const struct audit_target *target = audit->target;
-	log_audit(audit, "destroy object slot=%u label=\"%s\" id=%s class=%s object=%s", target->slot, target->label, target->id, target->class, target->object);
+	log_audit(audit, "destroy object slot=%u label=\"%s\" id=%s class=%s object=%s",
+	          target->slot, target->label, target->id, target->class, target->object);
 }
 
-/* Some KMIP clients fetch their key for each use, so it stays in the key cache. False after any error, which unsealing it will then find and classify. */
-static bool read_cached_value(struct context *context, const Craton__Object *object, struct buf *out)
+/* Some KMIP clients fetch their key for each use, so it stays in the key cache. False after any
+ * error, which unsealing it will then find and classify. */
+static bool read_cached_value(struct context *context, const Craton__Object *object,
+                              struct buf *out)
 {
 	struct key_cache *cache = context->node->key_cache;
 	struct attribute_list view = object_list(object);
 	struct id id;
-	if (object_class(object) != CKO_SECRET_KEY || !kmip_head_of_object(&view, NULL) || !id_from_bytes(&id, object->id.data, object->id.len))
+	if (object_class(object) != CKO_SECRET_KEY || !kmip_head_of_object(&view, NULL) ||
+	    !id_from_bytes(&id, object->id.data, object->id.len))
 		return false;
 	struct loaded_key *key = key_cache_borrow(cache, &id);
 	if (!key) {
 		uint64_t version, epoch = key_cache_epoch(cache);
 		Craton__Object *stored = NULL;
-		if (directory_object(context->node->directory, object->slot, &id, &stored, &version) != ERR_OK || key_cache_load(cache, epoch, stored, &key) != CKR_OK)
+		if (directory_object(context->node->directory, object->slot, &id, &stored,
+		                     &version) != ERR_OK ||
+		    key_cache_load(cache, epoch, stored, &key) != CKR_OK)
 			return false;
 	}
-	bool is_read = key->object->slot == object->slot && operate_read_value(context->node->token, key, out) == CKR_OK;
+	bool is_read = key->object->slot == object->slot &&
+	               operate_read_value(context->node->token, key, out) == CKR_OK;
 	key_cache_return(cache, key);
 	return is_read;
 }
 
-static CK_RV answer_value(struct context *context, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
-                          Craton__AttributeAnswer *answer)
+static CK_RV answer_value(struct context *context, const Craton__Object *object,
+                          CK_ATTRIBUTE_TYPE type, Craton__AttributeAnswer *answer)
 {
 	struct attribute_list view = object_list(object);
 	const Craton__Attribute *found = NULL;
@@ -122,7 +138,8 @@ static bool is_attributes_own(CK_RV rv)
 }
 
 /* What was asked before in this request: a sealed value goes through the token once. */
-static const Craton__AttributeAnswer *answered_before(const Craton__GetAttributesReply *body, uint64_t type)
+static const Craton__AttributeAnswer *answered_before(const Craton__GetAttributesReply *body,
+                                                      uint64_t type)
 {
 	for (size_t i = 0; i < body->n_list; i++) {
 		const Craton__AttributeAnswer *answer = body->list[i];
@@ -135,16 +152,20 @@ static const Craton__AttributeAnswer *answered_before(const Craton__GetAttribute
 static CK_RV copy_answer(const Craton__AttributeAnswer *from, Craton__AttributeAnswer *to)
 {
 	to->rv = from->rv;
-	return !from->value.len || wire_set_bytes(&to->value, from->value.data, from->value.len) ? CKR_OK : CKR_HOST_MEMORY;
+	return !from->value.len || wire_set_bytes(&to->value, from->value.data, from->value.len)
+	               ? CKR_OK
+	               : CKR_HOST_MEMORY;
 }
 
-static CK_RV read_answer(struct context *context, const Craton__Object *object, Craton__AttributeAnswer *answer)
+static CK_RV read_answer(struct context *context, const Craton__Object *object,
+                         Craton__AttributeAnswer *answer)
 {
 	answer->rv = answer_value(context, object, answer->type, answer);
 	return is_attributes_own(answer->rv) ? CKR_OK : context_check_opened(context, answer->rv);
 }
 
-static CK_RV answer_values(struct context *context, const Craton__Object *object, Craton__GetAttributesReply *body)
+static CK_RV answer_values(struct context *context, const Craton__Object *object,
+                           Craton__GetAttributesReply *body)
 {
 	const Craton__GetAttributes *asked = context->request->get_attributes;
 	size_t total = 0; /* one large value may be asked for many times */
@@ -154,7 +175,8 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
 		if (!answer)
 			return CKR_HOST_MEMORY;
 		answer->type = asked->types[i];
-		CK_RV rv = before ? copy_answer(before, answer) : read_answer(context, object, answer);
+		CK_RV rv = before ? copy_answer(before, answer)
+		                  : read_answer(context, object, answer);
 		if (rv != CKR_OK)
 			return rv;
 		if ((total += answer->value.len) > FRAME_SIZE_MAX)
@@ -167,13 +189,19 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
 }
 
 /* From the object's entry in the inventory. */
-static CK_RV answer_in_backup(struct context *context, const Craton__Object *object, Craton__GetAttributesReply *body)
+static CK_RV answer_in_backup(struct context *context, const Craton__Object *object,
+                              Craton__GetAttributesReply *body)
 {
 	struct attribute_list view = object_list(object);
-	Craton__Attribute *unique_id = (Craton__Attribute *)(uintptr_t)attribute_list_get(&view, CKA_UNIQUE_ID); /* read only */
-	Craton__InventoryRequest request = { .slot = object->slot, .match = &unique_id, .n_match = 1 };
+	/* read only */
+	Craton__Attribute *unique_id =
+		(Craton__Attribute *)(uintptr_t)attribute_list_get(&view, CKA_UNIQUE_ID);
+	Craton__InventoryRequest request = { .slot = object->slot,
+		                             .match = &unique_id,
+		                             .n_match = 1 };
 	Craton__InventoryPage *page = NULL;
-	enum err err = unique_id ? directory_inventory(context->node->directory, &request, &page) : ERR_OK;
+	enum err err = unique_id ? directory_inventory(context->node->directory, &request, &page)
+	                         : ERR_OK;
 	if (page && page->n_entries == 1)
 		body->in_backup = page->entries[0]->in_backup;
 	craton__inventory_page__free_unpacked(page, NULL);
@@ -185,7 +213,8 @@ CK_RV answer_get_attributes(struct context *context)
 	const Craton__GetAttributes *asked = context->request->get_attributes;
 	struct found_object found;
 	if (asked->n_types > ATTRIBUTES_MAX)
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the request has more than %d attributes", ATTRIBUTES_MAX);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "the request has more than %d attributes", ATTRIBUTES_MAX);
 	CK_RV rv = object_find(context, asked->object, &found);
 	if (rv != CKR_OK)
 		return rv;
@@ -204,17 +233,20 @@ static uint32_t find_limit(uint32_t asked)
 	return asked && asked < FIND_COUNT_MAX ? asked : FIND_COUNT_MAX;
 }
 
-/* A search that takes several answers goes on at any member. An older program knows only how to go on by id: so that is the order of all of it while
- * the asker, or another node, may be one. */
-static enum err find(struct context *context, const struct attribute_list *wanted, const struct id *after, Craton__FindReply *out)
+/* A search that takes several answers goes on at any member. An older program knows only how to go
+ * on by id: so that is the order of all of it while the asker, or another node, may be one. */
+static enum err find(struct context *context, const struct attribute_list *wanted,
+                     const struct id *after, Craton__FindReply *out)
 {
 	const Craton__Find *asked = context->request->find;
 	struct directory *directory = context->node->directory;
 	uint32_t slot = context->request->slot, limit = find_limit(asked->count_max);
 	bool with_private = context_has_role(context, CRATON__ROLE__ROLE_USER);
 	if (id_is_zero(after)) {
-		enum err err = directory_find_in_order(directory, slot, wanted, with_private, asked->place, limit, out);
-		bool goes_on = asked->by_place && (asked->place || directory_level(directory) >= PLACES_LEVEL);
+		enum err err = directory_find_in_order(directory, slot, wanted, with_private,
+		                                       asked->place, limit, out);
+		bool goes_on = asked->by_place &&
+		               (asked->place || directory_level(directory) >= PLACES_LEVEL);
 		if (err != ERR_OK || !out->more || goes_on)
 			return err;
 		directory_find_release(out);
@@ -228,7 +260,8 @@ CK_RV answer_find(struct context *context)
 	struct attribute_list wanted = { NULL, 0 };
 	struct id after = { { 0 } };
 	if (asked->after.len && !id_from_bytes(&after, asked->after.data, asked->after.len))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "an object id must have %d bytes", ID_SIZE);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "an object id must have %d bytes", ID_SIZE);
 	CK_RV rv = object_template(&wanted, asked->attributes, asked->n_attributes);
 	if (rv != CKR_OK)
 		return rv;
@@ -245,8 +278,8 @@ CK_RV answer_find(struct context *context)
 	return CKR_OK;
 }
 
-/* 5.7: "The size is given in bytes and is a measure of how much token memory the object takes up." Ours is the directory, and what
- * is kept there is the packed object. */
+/* 5.7: "The size is given in bytes and is a measure of how much token memory the object takes up."
+ * Ours is the directory, and what is kept there is the packed object. */
 CK_RV answer_object_size(struct context *context)
 {
 	struct found_object found;

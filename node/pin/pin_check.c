@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #define WORKER_VERB "pin-worker" /* the worker's only argument */
-#define ORPHAN_S 60              /* a worker whose node has died ends after this time at the latest */
+#define ORPHAN_S 60 /* a worker whose node has died ends after this time at the latest */
 #define WRONG_PIN_FLAGS (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_LOCKED)
 
 /* Both sides are the same program, so these two structures are sent as they are. */
@@ -44,7 +44,8 @@ void pin_file_find(const struct node_config *config, struct pin_file *out)
 	if (config->pin_file) {
 		out->kind = PIN_FILE_SETTING;
 		snprintf(out->path, sizeof out->path, "%s", config->pin_file);
-	} else if (!secure_getenv("CRATON_TOKEN_PIN") && config_find_credential(config, "token.pin", out->path)) {
+	} else if (!secure_getenv("CRATON_TOKEN_PIN") &&
+	           config_find_credential(config, "token.pin", out->path)) {
 		out->kind = PIN_FILE_CREDENTIAL;
 	} else {
 		*out->path = '\0';
@@ -58,7 +59,8 @@ struct id pin_file_stamp(const char *path)
 	struct stat st;
 	if (stat(path, &st) != 0)
 		return stamp;
-	const int64_t facts[] = { (int64_t)st.st_ino, st.st_size, st.st_mtim.tv_sec, st.st_mtim.tv_nsec };
+	const int64_t facts[] = { (int64_t)st.st_ino, st.st_size, st.st_mtim.tv_sec,
+		                  st.st_mtim.tv_nsec };
 	sha256(&(struct bytes){ facts, sizeof facts }, 1, hash);
 	memcpy(stamp.bytes, hash, ID_SIZE);
 	return stamp;
@@ -68,13 +70,18 @@ struct id pin_file_stamp(const char *path)
 
 static enum pin_verdict recall_refusal(const struct trial *trial, struct complaint *why)
 {
-	const char *addition = trial->token.pin ? secret_text_find_addition(trial->token.pin) : NULL;
-	complain(why, ERR_CONFIG, "the user PIN is wrong%s: the token has refused it before, and it is not tried again, so that the token does not lock%s%s",
-	         secret_name_origin(trial->token.pin).text, addition ? "; it has " : "", addition ? addition : "");
+	const char *addition = trial->token.pin ? secret_text_find_addition(trial->token.pin)
+	                                        : NULL;
+	complain(why, ERR_CONFIG,
+	         "the user PIN is wrong%s: the token has refused it before, and it is not tried "
+	         "again, so that the token does not lock%s%s",
+	         secret_name_origin(trial->token.pin).text, addition ? "; it has " : "",
+	         addition ? addition : "");
 	return PIN_REFUSED;
 }
 
-static enum pin_verdict try_pin(struct trial *trial, const struct secret *pin, const struct id *digest, struct complaint *why)
+static enum pin_verdict try_pin(struct trial *trial, const struct secret *pin,
+                                const struct id *digest, struct complaint *why)
 {
 	CK_TOKEN_INFO info;
 	enum pin_verdict verdict = module_verify_pin(&trial->module, trial->session, pin, why);
@@ -85,7 +92,8 @@ static enum pin_verdict try_pin(struct trial *trial, const struct secret *pin, c
 	if (trial->facts.has_logged_in)
 		pin_history_forget_refusals(&trial->history);
 	pin_history_add_refusal(&trial->history, digest);
-	trial->history.is_count_low = module_recognize(&trial->module, &info) == CKR_OK && (info.flags & WRONG_PIN_FLAGS);
+	trial->history.is_count_low = module_recognize(&trial->module, &info) == CKR_OK &&
+	                              (info.flags & WRONG_PIN_FLAGS);
 	return verdict;
 }
 
@@ -98,7 +106,8 @@ static enum pin_verdict verify_pin(struct trial *trial, struct complaint *why)
 	return try_pin(trial, trial->token.pin, &trial->facts.digest, why);
 }
 
-/* If the old PIN is refused, the token's own tool or an interrupted command may have set the new one. An operator has typed it, so it is always tried. */
+/* If the old PIN is refused, the token's own tool or an interrupted command may have set the new
+ * one. An operator has typed it, so it is always tried. */
 static enum pin_verdict change_pin(struct trial *trial, struct complaint *why)
 {
 	const struct secret *pin = trial->token.pin, *new_pin = trial->new_pin;
@@ -109,7 +118,8 @@ static enum pin_verdict change_pin(struct trial *trial, struct complaint *why)
 	if (verdict != PIN_ACCEPTED)
 		return verdict;
 	if (trial->is_node_running) {
-		complain(why, ERR_BUSY, "the node is running, and logged in with the old PIN: stop it first");
+		complain(why, ERR_BUSY,
+		         "the node is running, and logged in with the old PIN: stop it first");
 		return PIN_UNCHECKED;
 	}
 	if (provision_change_pin(&trial->module, trial->session, pin, new_pin, why) != ERR_OK)
@@ -122,11 +132,13 @@ static enum pin_verdict change_pin(struct trial *trial, struct complaint *why)
 /* No C_Logout: some tokens share a login among processes. */
 static enum pin_verdict use_token(struct trial *trial, struct complaint *why)
 {
-	bool was_refused = !trial->new_pin && pin_history_has_refusal(&trial->history, &trial->facts.digest);
+	bool was_refused = !trial->new_pin &&
+	                   pin_history_has_refusal(&trial->history, &trial->facts.digest);
 	enum pin_verdict verdict = PIN_UNCHECKED;
 	if (was_refused && !trial->history.is_count_low)
 		return recall_refusal(trial, why);
-	if (module_open(&trial->token, &trial->module, why) == ERR_OK && module_session(&trial->module, &trial->session, why) == ERR_OK) {
+	if (module_open(&trial->token, &trial->module, why) == ERR_OK &&
+	    module_session(&trial->module, &trial->session, why) == ERR_OK) {
 		verdict = trial->new_pin ? change_pin(trial, why) : verify_pin(trial, why);
 		provision_close_session(&trial->module, trial->session);
 	}
@@ -144,10 +156,13 @@ static void run_trial(struct trial *trial)
 	struct trial_result result = { PIN_UNCHECKED, { "" } };
 	int fd = pin_history_open(trial->state_folder, &trial->history);
 	if (fd < 0 && !trial->new_pin)
-		complain(&result.why, ERR_IO, "a wrong PIN could not be recorded in %s/" PIN_HISTORY_FILE ": %s", trial->state_folder, strerror(errno));
+		complain(&result.why, ERR_IO,
+		         "a wrong PIN could not be recorded in %s/" PIN_HISTORY_FILE ": %s",
+		         trial->state_folder, strerror(errno));
 	else
 		result.verdict = use_token(trial, &result.why);
-	if (!id_is_zero(&trial->facts.file_stamp) && (trial->new_pin ? result.verdict == PIN_ACCEPTED : result.verdict != PIN_UNCHECKED)) {
+	if (!id_is_zero(&trial->facts.file_stamp) &&
+	    (trial->new_pin ? result.verdict == PIN_ACCEPTED : result.verdict != PIN_UNCHECKED)) {
 		trial->history.file_stamp = trial->facts.file_stamp;
 		trial->history.file_verdict = (uint8_t)result.verdict;
 	}
@@ -215,7 +230,8 @@ static void run_in_fork(void *context)
 {
 	struct supervisor *supervisor = context;
 	const struct pin_check *check = supervisor->check;
-	if (!check->switch_user || check->switch_user(check->config, &supervisor->result.why) == ERR_OK)
+	if (!check->switch_user ||
+	    check->switch_user(check->config, &supervisor->result.why) == ERR_OK)
 		run_trial(&supervisor->trial);
 	else
 		send_result(&supervisor->result);
@@ -242,14 +258,16 @@ static bool is_worker_wanted(void *context)
 	return atomic_load(supervisor->is_wanted);
 }
 
-static enum pin_verdict supervise_worker(struct worker_job *job, struct supervisor *supervisor, struct complaint *complaint)
+static enum pin_verdict supervise_worker(struct worker_job *job, struct supervisor *supervisor,
+                                         struct complaint *complaint)
 {
 	const struct node_config *config = supervisor->check->config;
 	const struct trial_result *result = &supervisor->result;
 	struct worker_end end;
 	prepare_trial(supervisor->check, &supervisor->trial);
 	job->limits_ms[TOKEN_WORK_SHORT] = config->answer_limit_ms;
-	job->limits_ms[TOKEN_WORK_LONG] = supervisor->check->new_pin ? config->generate_limit_ms : 2 * config->answer_limit_ms;
+	job->limits_ms[TOKEN_WORK_LONG] = supervisor->check->new_pin ? config->generate_limit_ms
+	                                                             : 2 * config->answer_limit_ms;
 	job->receive = receive_result;
 	job->context = supervisor;
 	if (worker_run(job, &end, complaint) != ERR_OK)
@@ -257,20 +275,27 @@ static enum pin_verdict supervise_worker(struct worker_job *job, struct supervis
 	if (result->verdict != PIN_UNCHECKED || *result->why.text)
 		*complaint = result->why;
 	else if (end.outcome == WORKER_HUNG)
-		complain(complaint, ERR_TIMEOUT, "the token did not answer within %lld ms", (long long)job->limits_ms[TOKEN_WORK_LONG]);
+		complain(complaint, ERR_TIMEOUT, "the token did not answer within %lld ms",
+		         (long long)job->limits_ms[TOKEN_WORK_LONG]);
 	else
-		complain(complaint, ERR_TOKEN, "the process that opens the token ended with %s", end.text);
+		complain(complaint, ERR_TOKEN, "the process that opens the token ended with %s",
+		         end.text);
 	return result->verdict;
 }
 
 enum pin_verdict pin_check_run(const struct pin_check *check, struct complaint *complaint)
 {
-	return supervise_worker(&(struct worker_job){ .run = run_in_fork }, &(struct supervisor){ .check = check }, complaint);
+	return supervise_worker(&(struct worker_job){ .run = run_in_fork },
+	                        &(struct supervisor){ .check = check }, complaint);
 }
 
-enum pin_verdict pin_check_run_in_node(const struct pin_check *check, const _Atomic bool *is_wanted, struct complaint *complaint)
+enum pin_verdict pin_check_run_in_node(const struct pin_check *check, const _Atomic bool *is_wanted,
+                                       struct complaint *complaint)
 {
 	char *arguments[] = { "cratond", WORKER_VERB, NULL };
-	struct worker_job job = { .arguments = arguments, .write_request = write_request, .is_wanted = is_worker_wanted };
-	return supervise_worker(&job, &(struct supervisor){ .check = check, .is_wanted = is_wanted }, complaint);
+	struct worker_job job = { .arguments = arguments,
+		                  .write_request = write_request,
+		                  .is_wanted = is_worker_wanted };
+	return supervise_worker(
+		&job, &(struct supervisor){ .check = check, .is_wanted = is_wanted }, complaint);
 }

@@ -12,7 +12,9 @@ struct id pin_history_digest(const struct secret *cluster_secret, const struct s
 	static const char purpose[] = "craton refused token PIN";
 	uint8_t mac[SHA256_SIZE];
 	struct id digest;
-	hmac_sha256(cluster_secret->data, cluster_secret->size, (struct bytes[]){ { purpose, sizeof purpose }, { pin->data, pin->size } }, 2, mac);
+	hmac_sha256(cluster_secret->data, cluster_secret->size,
+	            (struct bytes[]){ { purpose, sizeof purpose }, { pin->data, pin->size } }, 2,
+	            mac);
 	memcpy(digest.bytes, mac, ID_SIZE);
 	return digest;
 }
@@ -29,7 +31,8 @@ void pin_history_add_refusal(struct pin_history *history, const struct id *diges
 {
 	if (pin_history_has_refusal(history, digest))
 		return;
-	memmove(history->refused + 1, history->refused, sizeof history->refused - sizeof *history->refused);
+	memmove(history->refused + 1, history->refused,
+	        sizeof history->refused - sizeof *history->refused);
 	history->refused[0] = *digest;
 }
 
@@ -50,7 +53,8 @@ void pin_history_forget_refusals(struct pin_history *history)
 /* In place, so that a refusal can be recorded on a full disk. */
 bool pin_history_write(int fd, const struct pin_history *history)
 {
-	return pwrite(fd, history, sizeof *history, 0) == (ssize_t)sizeof *history && fdatasync(fd) == 0;
+	return pwrite(fd, history, sizeof *history, 0) == (ssize_t)sizeof *history &&
+	       fdatasync(fd) == 0;
 }
 
 static int close_failed(int fd)

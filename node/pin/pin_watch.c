@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define TURN_MS 60000 /* between two looks at the PIN file */
-#define REST_MS 10000 /* at least, on average, between two checks for `craton status` */
+#define TURN_MS 60000  /* between two looks at the PIN file */
+#define REST_MS 10000  /* at least, on average, between two checks for `craton status` */
 #define REST_FACTOR 20 /* a slow token rests for this multiple of the time of its check */
-#define BURST 6       /* checks in a row, after as many rests */
+#define BURST 6        /* checks in a row, after as many rests */
 
 struct pin_watch {
 	struct node *node;
@@ -26,10 +26,11 @@ struct pin_watch {
 
 	pthread_mutex_t lock; /* guards all below */
 	pthread_cond_t turn_ended;
-	struct secret *pin;   /* in use; NULL before the first login */
-	bool is_refused;      /* at the node's own login */
+	struct secret *pin; /* in use; NULL before the first login */
+	bool is_refused;    /* at the node's own login */
 	bool has_new_login;
-	int64_t checked_ms, next_check_ms; /* the latter is the earliest time of a check for `craton status` */
+	/* the latter is the earliest time of a check for `craton status` */
+	int64_t checked_ms, next_check_ms;
 	uint64_t refreshes_asked, refreshes_done;
 };
 
@@ -41,19 +42,28 @@ Craton__TokenPinState pin_watch_judge(const struct pin_facts *facts)
 	if (facts->file == PIN_FILE_MISSING)
 		return CRATON__TOKEN_PIN_STATE__TOKEN_PIN_UNREADABLE;
 	if (facts->file == PIN_FILE_SAME)
-		return is_refused ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
-	if (facts->of_file == PIN_REFUSED || (facts->file == PIN_FILE_OTHER && facts->in_use == PIN_ACCEPTED))
+		return is_refused ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED
+		                  : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
+	if (facts->of_file == PIN_REFUSED ||
+	    (facts->file == PIN_FILE_OTHER && facts->in_use == PIN_ACCEPTED))
 		return CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED;
 	if (facts->of_file == PIN_ACCEPTED)
-		return is_refused ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
-	return facts->of_file == PIN_BLOCKED && is_refused ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_BLOCKED : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FILE_CHANGED;
+		return is_refused ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART
+		                  : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
+	return facts->of_file == PIN_BLOCKED && is_refused
+	               ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_BLOCKED
+	               : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FILE_CHANGED;
 }
 
 int64_t pin_watch_plan_check(int64_t planned_ms, int64_t begun_ms, int64_t ended_ms)
 {
-	int64_t rest_ms = REST_FACTOR * (ended_ms - begun_ms) > REST_MS ? REST_FACTOR * (ended_ms - begun_ms) : REST_MS;
+	int64_t rest_ms = REST_FACTOR * (ended_ms - begun_ms) > REST_MS
+	                          ? REST_FACTOR * (ended_ms - begun_ms)
+	                          : REST_MS;
 	int64_t oldest_ms = ended_ms - (BURST - 1) * rest_ms;
-	return rest_ms + (planned_ms < oldest_ms ? oldest_ms : planned_ms > ended_ms ? ended_ms : planned_ms);
+	return rest_ms + (planned_ms < oldest_ms  ? oldest_ms
+	                  : planned_ms > ended_ms ? ended_ms
+	                                          : planned_ms);
 }
 
 static bool is_same_pin(const struct secret *a, const struct secret *b)
@@ -87,7 +97,8 @@ static struct turn begin_turn(struct pin_watch *watch)
 	struct turn turn = {
 		.pin = watch->pin ? secret_copy(watch->pin) : NULL,
 		.is_refused = watch->is_refused,
-		.is_due = now_ms - watch->checked_ms >= watch->node->config->pin_check_ms || (is_asked && now_ms >= watch->next_check_ms),
+		.is_due = now_ms - watch->checked_ms >= watch->node->config->pin_check_ms ||
+		          (is_asked && now_ms >= watch->next_check_ms),
 		.refreshes = watch->refreshes_asked,
 	};
 	if (watch->has_new_login) {
@@ -114,19 +125,25 @@ static void read_named_file(struct pin_watch *watch, struct turn *turn)
 	if (node_read_token_pin(watch->file.path, &turn->file_pin, NULL) != ERR_OK)
 		watch->facts.file = PIN_FILE_MISSING;
 	else
-		watch->facts.file = is_same_pin(turn->pin, turn->file_pin) ? PIN_FILE_SAME : PIN_FILE_OTHER;
+		watch->facts.file = is_same_pin(turn->pin, turn->file_pin) ? PIN_FILE_SAME
+		                                                           : PIN_FILE_OTHER;
 }
 
 /* `cratond --check` and `cratond pin` can read the file, and leave their verdict. */
 static void read_credential_verdict(struct pin_watch *watch, struct turn *turn)
 {
 	struct pin_history history;
-	watch->facts.file = id_is_zero(&turn->stamp) ? PIN_FILE_MISSING : id_equal(&turn->stamp, &watch->stamp_in_use) ? PIN_FILE_SAME : PIN_FILE_HIDDEN;
-	int fd = watch->facts.file == PIN_FILE_HIDDEN ? pin_history_open_existing(watch->node->config->state_folder, &history) : -1;
+	watch->facts.file = id_is_zero(&turn->stamp)                       ? PIN_FILE_MISSING
+	                    : id_equal(&turn->stamp, &watch->stamp_in_use) ? PIN_FILE_SAME
+	                                                                   : PIN_FILE_HIDDEN;
+	int fd = watch->facts.file == PIN_FILE_HIDDEN
+	                 ? pin_history_open_existing(watch->node->config->state_folder, &history)
+	                 : -1;
 	if (fd < 0)
 		return;
 	close(fd);
-	if (!id_equal(&history.file_stamp, &turn->stamp) || watch->facts.of_file == history.file_verdict)
+	if (!id_equal(&history.file_stamp, &turn->stamp) ||
+	    watch->facts.of_file == history.file_verdict)
 		return;
 	watch->facts.of_file = history.file_verdict;
 	turn->is_due = true;
@@ -148,9 +165,11 @@ static void read_file(struct pin_watch *watch, struct turn *turn)
 		read_credential_verdict(watch, turn);
 }
 
-static enum pin_verdict check_pin(struct pin_watch *watch, const struct secret *pin, bool has_logged_in)
+static enum pin_verdict check_pin(struct pin_watch *watch, const struct secret *pin,
+                                  bool has_logged_in)
 {
-	const struct pin_check check = { watch->node->config, watch->node->cluster_secret, pin, .has_logged_in = has_logged_in };
+	const struct pin_check check = { watch->node->config, watch->node->cluster_secret, pin,
+		                         .has_logged_in = has_logged_in };
 	struct complaint why = { "" };
 	token_begin_outside_login(watch->node->token);
 	enum pin_verdict verdict = pin_check_run_in_node(&check, &watch->is_running, &why);
@@ -165,15 +184,22 @@ static void check_pins(struct pin_watch *watch, const struct turn *turn)
 {
 	struct pin_facts *facts = &watch->facts;
 	int64_t begun_ms = clock_ms();
-	facts->in_use = turn->is_refused ? PIN_REFUSED : check_pin(watch, turn->pin, facts->in_use != PIN_REFUSED);
+	facts->in_use = turn->is_refused
+	                        ? PIN_REFUSED
+	                        : check_pin(watch, turn->pin, facts->in_use != PIN_REFUSED);
 	if (facts->file == PIN_FILE_OTHER)
-		facts->of_file = facts->in_use == PIN_REFUSED ? check_pin(watch, turn->file_pin, false) : PIN_UNCHECKED;
-	if (facts->file == PIN_FILE_HIDDEN && facts->in_use == PIN_ACCEPTED && facts->of_file == PIN_ACCEPTED)
+		facts->of_file = facts->in_use == PIN_REFUSED
+		                         ? check_pin(watch, turn->file_pin, false)
+		                         : PIN_UNCHECKED;
+	if (facts->file == PIN_FILE_HIDDEN && facts->in_use == PIN_ACCEPTED &&
+	    facts->of_file == PIN_ACCEPTED)
 		watch->stamp_in_use = turn->stamp;
-	bool is_replaced = turn->file_pin && facts->file == PIN_FILE_OTHER && facts->of_file == PIN_ACCEPTED;
+	bool is_replaced = turn->file_pin && facts->file == PIN_FILE_OTHER &&
+	                   facts->of_file == PIN_ACCEPTED;
 	pthread_mutex_lock(&watch->lock);
 	watch->checked_ms = clock_ms();
-	watch->next_check_ms = pin_watch_plan_check(watch->next_check_ms, begun_ms, watch->checked_ms);
+	watch->next_check_ms = pin_watch_plan_check(watch->next_check_ms, begun_ms,
+	                                            watch->checked_ms);
 	if (is_replaced) {
 		replace_pin_locked(watch, turn->file_pin);
 		watch->is_refused = watch->has_new_login = false;
@@ -229,7 +255,8 @@ struct pin_watch *pin_watch_create(struct node *node)
 		return NULL;
 	}
 	watch->node = node;
-	watch->next_check_ms = clock_ms() - REST_MS; /* a node that has just started has two checks */
+	/* a node that has just started has two checks */
+	watch->next_check_ms = clock_ms() - REST_MS;
 	pin_file_find(node->config, &watch->file);
 	watch->stamp_in_use = watch->stamp_seen = pin_file_stamp(watch->file.path);
 	pthread_mutex_init(&watch->lock, NULL);
@@ -267,7 +294,8 @@ void pin_watch_destroy(struct pin_watch *watch)
 
 Craton__TokenPinState pin_watch_get_state(const struct pin_watch *watch)
 {
-	return watch ? (Craton__TokenPinState)atomic_load(&watch->state) : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
+	return watch ? (Craton__TokenPinState)atomic_load(&watch->state)
+	             : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
 }
 
 void pin_watch_refresh(struct pin_watch *watch, deadline_ms deadline)
@@ -277,7 +305,8 @@ void pin_watch_refresh(struct pin_watch *watch, deadline_ms deadline)
 	pthread_mutex_lock(&watch->lock);
 	uint64_t refresh = ++watch->refreshes_asked;
 	routine_wake(watch->routine);
-	while (watch->refreshes_done < refresh && wait_until(&watch->turn_ended, &watch->lock, deadline))
+	while (watch->refreshes_done < refresh &&
+	       wait_until(&watch->turn_ended, &watch->lock, deadline))
 		continue;
 	pthread_mutex_unlock(&watch->lock);
 }
@@ -307,7 +336,8 @@ void pin_watch_note_login(struct pin_watch *watch, const struct secret *pin, boo
 		replace_pin_locked(watch, pin);
 	if (is_accepted)
 		watch->checked_ms = clock_ms();
-	bool is_new = is_accepted || (!watch->is_refused && watch->pin && is_same_pin(watch->pin, pin));
+	bool is_new = is_accepted ||
+	              (!watch->is_refused && watch->pin && is_same_pin(watch->pin, pin));
 	if (is_new) {
 		watch->is_refused = !is_accepted;
 		watch->has_new_login = true;
@@ -322,7 +352,8 @@ struct secret *pin_watch_copy_new_pin(struct pin_watch *watch, const struct secr
 	if (!watch)
 		return NULL;
 	pthread_mutex_lock(&watch->lock);
-	struct secret *copy = watch->pin && !is_same_pin(watch->pin, pin) ? secret_copy(watch->pin) : NULL;
+	struct secret *copy = watch->pin && !is_same_pin(watch->pin, pin) ? secret_copy(watch->pin)
+	                                                                  : NULL;
 	pthread_mutex_unlock(&watch->lock);
 	return copy;
 }

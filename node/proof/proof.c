@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LOOK_MS 60000         /* between turns when nothing wakes the thread */
-#define RETRY_MS 1000         /* after a turn in which token or cluster failed */
+#define LOOK_MS 60000               /* between turns when nothing wakes the thread */
+#define RETRY_MS 1000               /* after a turn in which token or cluster failed */
 #define RECORD_SIZE_MAX (60u << 10) /* the directory's limit is 64 KiB */
 
 /* ---- the thread and its end */
@@ -65,22 +65,27 @@ static void log_kinds(uint64_t before, uint64_t now, const char *what)
 {
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
 		if (now & ~before & 1ull << kind)
-			log_warn("node", "keys not made here kind=\"%s\" reason=\"%s\"", sample_kind_name(kind), what);
+			log_warn("node", "keys not made here kind=\"%s\" reason=\"%s\"",
+			         sample_kind_name(kind), what);
 }
 
 /* Others make keys that are sealed so, and this token does not open them, or can't make any. */
-static bool is_foreign(const struct proof_view *view, const struct proof_member *self, size_t kind, enum sample_way way)
+static bool is_foreign(const struct proof_view *view, const struct proof_member *self, size_t kind,
+                       enum sample_way way)
 {
 	bool has_others = false, is_refused = !self->samples[kind][way];
 	for (size_t i = 0; i < view->count; i++) {
-		const Craton__KeySample *sample = &view->members[i] == self ? NULL : view->members[i].samples[kind][way];
+		const Craton__KeySample *sample = &view->members[i] == self
+		                                          ? NULL
+		                                          : view->members[i].samples[kind][way];
 		has_others = has_others || sample;
 		is_refused = is_refused || (sample && proof_refusal(self, sample) != CKR_OK);
 	}
 	return has_others && is_refused;
 }
 
-static void note_foreign(struct proofs *proofs, const struct proof_view *view, const struct proof_member *self)
+static void note_foreign(struct proofs *proofs, const struct proof_view *view,
+                         const struct proof_member *self)
 {
 	for (int way = 0; way < SAMPLE_WAY_COUNT; way++) {
 		uint64_t foreign = 0;
@@ -91,12 +96,14 @@ static void note_foreign(struct proofs *proofs, const struct proof_view *view, c
 	}
 }
 
-/* The token makes keys of this kind and does not open them again. Other kinds have the same mechanism, so it alone does not tell. Nor does a failure
- * that may have been transient. */
-static bool is_never_opened(const struct proofs *proofs, const struct proof_kind *judged, uint32_t ours, size_t kind)
+/* The token makes keys of this kind and does not open them again. Other kinds have the same
+ * mechanism, so it alone does not tell. Nor does a failure that may have been transient. */
+static bool is_never_opened(const struct proofs *proofs, const struct proof_kind *judged,
+                            uint32_t ours, size_t kind)
 {
 	const struct capabilities *own = &proofs->node->capabilities;
-	return judged->lacking & ours && !judged->makers && !judged->others && capabilities_find(own, sample_kind_generation(kind)) &&
+	return judged->lacking & ours && !judged->makers && !judged->others &&
+	       capabilities_find(own, sample_kind_generation(kind)) &&
 	       !answer_is_transient(own->shortfalls[kind].why);
 }
 
@@ -117,13 +124,15 @@ static bool are_tokens_unlike(const struct proof_view *view, const struct proof_
 	const ProtobufCBinaryData *own = &self->record->model;
 	for (size_t i = 0; i < view->count; i++) {
 		const Craton__TokenRecord *record = view->members[i].record;
-		if (record && (record->model.len != own->len || memcmp(record->model.data, own->data, own->len) != 0))
+		if (record && (record->model.len != own->len ||
+		               memcmp(record->model.data, own->data, own->len) != 0))
 			return true;
 	}
 	return false;
 }
 
-static void take_judgement(struct proofs *proofs, const struct proof_view *view, const struct proof_member *self)
+static void take_judgement(struct proofs *proofs, const struct proof_view *view,
+                           const struct proof_member *self)
 {
 	uint32_t ours = 1u << (self - view->members);
 	uint64_t here = 0, elsewhere = 0, nowhere = 0;
@@ -137,7 +146,8 @@ static void take_judgement(struct proofs *proofs, const struct proof_view *view,
 			elsewhere |= 1ull << kind;
 		else if (is_ours)
 			here |= 1ull << kind;
-		if (self->samples[kind][SAMPLE_HELD] && (!self->samples[kind][SAMPLE_CLOSED] || (is_ours && judged.way == SAMPLE_HELD)))
+		if (self->samples[kind][SAMPLE_HELD] &&
+		    (!self->samples[kind][SAMPLE_CLOSED] || (is_ours && judged.way == SAMPLE_HELD)))
 			held |= sample_kind_held(kind);
 	}
 	samples_choose_held(proofs->node->domain, held);
@@ -145,8 +155,10 @@ static void take_judgement(struct proofs *proofs, const struct proof_view *view,
 	note_foreign(proofs, view, self);
 	atomic_store(&proofs->are_unlike, are_tokens_unlike(view, self));
 	atomic_store(&proofs->here, here);
-	log_kinds(atomic_exchange(&proofs->elsewhere, elsewhere), elsewhere, "the other members' tokens do not open them, or this one does not open theirs");
-	log_kinds(atomic_exchange(&proofs->nowhere, nowhere), nowhere, "too few members could open them");
+	log_kinds(atomic_exchange(&proofs->elsewhere, elsewhere), elsewhere,
+	          "the other members' tokens do not open them, or this one does not open theirs");
+	log_kinds(atomic_exchange(&proofs->nowhere, nowhere), nowhere,
+	          "too few members could open them");
 	atomic_store(&proofs->has_judged, true);
 }
 
@@ -154,7 +166,9 @@ static void take_offers(struct proofs *proofs, const struct proof_view *view)
 {
 	const struct node *node = proofs->node;
 	size_t count;
-	Craton__MechanismInfo *list = proof_list_mechanisms(view, (uint64_t)node->config->id, &node->capabilities, atomic_load(&proofs->nowhere), &count);
+	Craton__MechanismInfo *list = proof_list_mechanisms(view, (uint64_t)node->config->id,
+	                                                    &node->capabilities,
+	                                                    atomic_load(&proofs->nowhere), &count);
 	if (!list)
 		return;
 	pthread_mutex_lock(&proofs->lock);
@@ -167,8 +181,10 @@ static void take_offers(struct proofs *proofs, const struct proof_view *view)
 
 /* ---- one turn */
 
-/* First what a kind of key depends on, then the domain's keys in each single token, which takes longer where members are many. */
-static enum err prove(struct proofs *proofs, const struct proof_view *view, struct proof_member *self, struct buf *packed)
+/* First what a kind of key depends on, then the domain's keys in each single token, which takes
+ * longer where members are many. */
+static enum err prove(struct proofs *proofs, const struct proof_view *view,
+                      struct proof_member *self, struct buf *packed)
 {
 	enum err err = proof_record_update(proofs, view, self, packed);
 	for (int i = 0; err == ERR_OK && i < 2; i++) {
@@ -192,7 +208,8 @@ static enum err look(struct proofs *proofs)
 	struct buf packed;
 	uint8_t digest[SHA256_SIZE];
 	bool has_changed = false;
-	enum err err = directory_settings_digest(node->directory, &(const char *){ SETTING_TOKEN }, 1, digest);
+	enum err err = directory_settings_digest(node->directory, &(const char *){ SETTING_TOKEN },
+	                                         1, digest);
 	if (err != ERR_OK || memcmp(digest, proofs->seen, sizeof digest) == 0)
 		return err; /* other settings change often */
 	err = proof_view_read(node->directory, domain_id(node->domain), &view);
@@ -202,9 +219,11 @@ static enum err look(struct proofs *proofs)
 	buf_init(&packed, RECORD_SIZE_MAX);
 	err = self ? prove(proofs, view, self, &packed) : ERR_NOT_FOUND;
 	if (err == ERR_OK)
-		err = node_publish_record(node, SETTING_TOKEN, (uint64_t)node->config->id, &packed, &has_changed);
+		err = node_publish_record(node, SETTING_TOKEN, (uint64_t)node->config->id, &packed,
+		                          &has_changed);
 	if (err == ERR_OK && node_leads(node))
-		err = node_clear_records(node, SETTING_TOKEN, view->gone, view->gone_count, &has_changed);
+		err = node_clear_records(node, SETTING_TOKEN, view->gone, view->gone_count,
+		                         &has_changed);
 	if (err == ERR_OK)
 		memcpy(proofs->seen, digest, sizeof digest);
 	buf_finish(&packed);
@@ -218,7 +237,8 @@ static int64_t take_turn(void *context)
 	struct node *node = proofs->node;
 	int64_t next_ms = LOOK_MS;
 	set_flag(proofs, &proofs->is_at_work, true);
-	bool is_due = !is_told_to_stop(proofs) && health_token_identity(node->health) && node_token_state(node) == NODE_SERVING &&
+	bool is_due = !is_told_to_stop(proofs) && health_token_identity(node->health) &&
+	              node_token_state(node) == NODE_SERVING &&
 	              directory_level(node->directory) >= PROOF_LEVEL;
 	if (is_due && look(proofs) != ERR_OK)
 		next_ms = RETRY_MS;
@@ -262,11 +282,14 @@ void proofs_destroy(struct proofs *proofs)
 
 /* ---- what requests ask */
 
-/* For requests that arrive before the thread's first result. *out is NULL while the cluster keeps no records. */
+/* For requests that arrive before the thread's first result. *out is NULL while the cluster keeps
+ * no records. */
 static enum err read_records(const struct node *node, struct proof_view **out)
 {
 	*out = NULL;
-	enum err err = directory_level(node->directory) < PROOF_LEVEL ? ERR_OK : proof_view_read(node->directory, domain_id(node->domain), out);
+	enum err err = directory_level(node->directory) < PROOF_LEVEL
+	                       ? ERR_OK
+	                       : proof_view_read(node->directory, domain_id(node->domain), out);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -276,12 +299,14 @@ static bool has_samples_to_test(const struct node *node)
 	struct proof_view *view;
 	bool has = read_records(node, &view) != ERR_OK;
 	for (size_t i = 0; view && i < view->count; i++)
-		has = has || (view->members[i].id != (uint64_t)node->config->id && view->members[i].record);
+		has = has || (view->members[i].id != (uint64_t)node->config->id &&
+		              view->members[i].record);
 	proof_view_free(view);
 	return has;
 }
 
-/* The kinds that the thread has judged to be made nowhere, without those that later records show to be made. */
+/* The kinds that the thread has judged to be made nowhere, without those that later records show to
+ * be made. */
 static uint64_t find_unmade(const struct proofs *proofs, const struct proof_view *view)
 {
 	uint64_t unmade = atomic_load(&proofs->nowhere);
@@ -295,7 +320,8 @@ static uint64_t find_unmade(const struct proofs *proofs, const struct proof_view
 static enum proof confirm_refusal(const struct node *node, uint64_t kinds)
 {
 	struct proof_view *view;
-	bool is_confirmed = read_records(node, &view) == ERR_OK && find_unmade(node->proofs, view) & kinds;
+	bool is_confirmed = read_records(node, &view) == ERR_OK &&
+	                    find_unmade(node->proofs, view) & kinds;
 	proof_view_free(view);
 	return is_confirmed ? PROOF_NOT_MADE : PROOF_PENDING;
 }
@@ -314,7 +340,8 @@ enum proof proofs_look(struct node *node, const Craton__Object *object)
 		return PROOF_MADE_HERE;
 	if (atomic_load(&proofs->elsewhere) & kinds)
 		return PROOF_MADE_ELSEWHERE;
-	return atomic_load(&proofs->nowhere) & kinds ? confirm_refusal(node, kinds) : PROOF_MADE_HERE;
+	return atomic_load(&proofs->nowhere) & kinds ? confirm_refusal(node, kinds)
+	                                             : PROOF_MADE_HERE;
 }
 
 bool proofs_are_tokens_unlike(const struct node *node)
@@ -326,7 +353,8 @@ bool proofs_open_elsewhere(const struct node *node, const Craton__Object *object
 {
 	const struct proofs *proofs = node->proofs;
 	size_t kind = proofs ? sample_kind(object) : SAMPLE_KIND_NONE;
-	enum sample_way way = object->sealed && object->sealed->kind == SEAL_VALUE ? SAMPLE_HELD : SAMPLE_CLOSED;
+	enum sample_way way = object->sealed && object->sealed->kind == SEAL_VALUE ? SAMPLE_HELD
+	                                                                           : SAMPLE_CLOSED;
 	return kind != SAMPLE_KIND_NONE && (atomic_load(&proofs->foreign[way]) & 1ull << kind);
 }
 
@@ -347,7 +375,9 @@ static Craton__MechanismInfo *read_offers(struct node *node, size_t *count)
 	struct proof_view *view;
 	if (read_records(node, &view) != ERR_OK)
 		return NULL;
-	Craton__MechanismInfo *list = proof_list_mechanisms(view, (uint64_t)node->config->id, &node->capabilities, find_unmade(node->proofs, view), count);
+	Craton__MechanismInfo *list = proof_list_mechanisms(view, (uint64_t)node->config->id,
+	                                                    &node->capabilities,
+	                                                    find_unmade(node->proofs, view), count);
 	proof_view_free(view);
 	return list;
 }
@@ -360,7 +390,8 @@ Craton__MechanismInfo *proofs_list_offered(struct node *node, size_t *count)
 
 typedef Craton__MechanismInfo *offer_source(struct node *node, size_t *count);
 
-static bool is_offered_by(offer_source *source, struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
+static bool is_offered_by(offer_source *source, struct node *node, CK_MECHANISM_TYPE type,
+                          CK_FLAGS uses)
 {
 	size_t count;
 	bool offers = false;
@@ -371,8 +402,10 @@ static bool is_offered_by(offer_source *source, struct node *node, CK_MECHANISM_
 	return offers;
 }
 
-/* The thread's list may be older than that of the member from which the application has learned the mechanism. */
+/* The thread's list may be older than that of the member from which the application has learned the
+ * mechanism. */
 bool proofs_offers(struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
 {
-	return is_offered_by(proofs_list_offered, node, type, uses) || is_offered_by(read_offers, node, type, uses);
+	return is_offered_by(proofs_list_offered, node, type, uses) ||
+	       is_offered_by(read_offers, node, type, uses);
 }

@@ -19,7 +19,8 @@ static void digest_token(const struct node *node, uint8_t out[SHA256_SIZE])
 	uint32_t format = FORMAT;
 	struct bytes parts[] = {
 		{ health_token_identity(node->health), SHA256_SIZE },
-		{ &node->config->wishes.node_generated, sizeof node->config->wishes.node_generated },
+		{ &node->config->wishes.node_generated,
+		  sizeof node->config->wishes.node_generated },
 		{ &format, sizeof format },
 	};
 	sha256(parts, COUNT(parts), out);
@@ -27,7 +28,8 @@ static void digest_token(const struct node *node, uint8_t out[SHA256_SIZE])
 
 static bool has_identity(const Craton__TokenRecord *record, const uint8_t identity[SHA256_SIZE])
 {
-	return record && record->identity.len == SHA256_SIZE && memcmp(record->identity.data, identity, SHA256_SIZE) == 0;
+	return record && record->identity.len == SHA256_SIZE &&
+	       memcmp(record->identity.data, identity, SHA256_SIZE) == 0;
 }
 
 static void add_sample(struct samples *samples, Craton__KeySample *sample)
@@ -36,32 +38,38 @@ static void add_sample(struct samples *samples, Craton__KeySample *sample)
 		samples->list[samples->count++] = sample;
 }
 
-/* Published samples stay, because the other members' verdicts name them. A later survey only adds those that are missing. `published` may be NULL. */
-static void choose_samples(const struct capabilities *found, const struct proof_member *published, struct samples *out)
+/* Published samples stay, because the other members' verdicts name them. A later survey only adds
+ * those that are missing. `published` may be NULL. */
+static void choose_samples(const struct capabilities *found, const struct proof_member *published,
+                           struct samples *out)
 {
 	for (size_t i = 0; published && i < published->record->n_samples; i++)
 		add_sample(out, published->record->samples[i]);
 	for (size_t i = 0; i < found->sample_count; i++) {
 		const Craton__Object *object = found->samples[i]->object;
 		size_t kind = sample_kind(object);
-		if (capabilities_find(found, sample_kind_generation(kind)) && !(published && published->samples[kind][sample_way(object)]))
+		if (capabilities_find(found, sample_kind_generation(kind)) &&
+		    !(published && published->samples[kind][sample_way(object)]))
 			add_sample(out, found->samples[i]);
 	}
 }
 
 static void describe_token(const CK_TOKEN_INFO *info, char *out, size_t size)
 {
-	snprintf(out, size, "%.*s %u.%u", (int)token_text_size(info->model, sizeof info->model), (const char *)info->model,
-	         info->firmwareVersion.major, info->firmwareVersion.minor);
+	snprintf(out, size, "%.*s %u.%u", (int)token_text_size(info->model, sizeof info->model),
+	         (const char *)info->model, info->firmwareVersion.major,
+	         info->firmwareVersion.minor);
 }
 
 /* The record with these samples and refusals, packed: nothing else of it is kept. */
-static enum err pack_record(struct node *node, const uint8_t identity[SHA256_SIZE], struct samples *samples, struct refusals *refusals, struct buf *out)
+static enum err pack_record(struct node *node, const uint8_t identity[SHA256_SIZE],
+                            struct samples *samples, struct refusals *refusals, struct buf *out)
 {
 	const struct capabilities *capabilities = &node->capabilities;
 	CK_TOKEN_INFO info = token_info(node->token);
 	Craton__TokenRecord record = CRATON__TOKEN_RECORD__INIT;
-	Craton__MechanismInfo **mechanisms = calloc(capabilities->count + 1, sizeof(Craton__MechanismInfo *));
+	Craton__MechanismInfo **mechanisms = calloc(capabilities->count + 1,
+	                                            sizeof(Craton__MechanismInfo *));
 	uint8_t model[SHA256_SIZE];
 	char description[64];
 	if (!mechanisms)
@@ -71,7 +79,9 @@ static enum err pack_record(struct node *node, const uint8_t identity[SHA256_SIZ
 	sample_model(node->token, capabilities, model);
 	describe_token(&info, description, sizeof description);
 	record.identity = (ProtobufCBinaryData){ SHA256_SIZE, (uint8_t *)(uintptr_t)identity };
-	record.domain = (ProtobufCBinaryData){ DOMAIN_ID_SIZE, (uint8_t *)(uintptr_t)domain_id(node->domain) }; /* packing only reads it */
+	/* packing only reads it */
+	record.domain = (ProtobufCBinaryData){ DOMAIN_ID_SIZE,
+		                               (uint8_t *)(uintptr_t)domain_id(node->domain) };
 	record.level = (char *)(uintptr_t)domain_level_name(domain_level(node->domain));
 	record.model = (ProtobufCBinaryData){ SHA256_SIZE, model };
 	record.description = description;
@@ -81,7 +91,8 @@ static enum err pack_record(struct node *node, const uint8_t identity[SHA256_SIZ
 	record.n_refusals = refusals->count;
 	record.mechanisms = mechanisms;
 	record.has_pair = domain_has_pair(node->domain);
-	record.is_hardware = directory_level(node->directory) >= HARDWARE_LEVEL && token_is_hardware(node->token);
+	record.is_hardware = directory_level(node->directory) >= HARDWARE_LEVEL &&
+	                     token_is_hardware(node->token);
 	record.n_mechanisms = capabilities->count;
 	buf_reset(out);
 	bool is_packed = wire_pack_into(&record.base, out);
@@ -89,7 +100,8 @@ static enum err pack_record(struct node *node, const uint8_t identity[SHA256_SIZ
 	return is_packed ? ERR_OK : ERR_TOO_BIG;
 }
 
-enum err proof_record_update(struct proofs *proofs, const struct proof_view *view, struct proof_member *self, struct buf *packed)
+enum err proof_record_update(struct proofs *proofs, const struct proof_view *view,
+                             struct proof_member *self, struct buf *packed)
 {
 	uint8_t identity[SHA256_SIZE];
 	struct samples samples = { .count = 0 };
@@ -105,7 +117,8 @@ enum err proof_record_update(struct proofs *proofs, const struct proof_view *vie
 	free(refusals);
 	if (err != ERR_OK)
 		return err;
-	Craton__TokenRecord *record = craton__token_record__unpack(NULL, packed->size, packed->data);
+	Craton__TokenRecord *record = craton__token_record__unpack(NULL, packed->size,
+	                                                           packed->data);
 	if (record)
 		proof_member_set(self, record);
 	return record ? ERR_OK : ERR_NO_MEMORY;

@@ -1,5 +1,6 @@
-/* The other members' samples. They are opened in the node's own process, like any key: some tokens admit one process at a time, and others
- * share sessions and logins between processes, so a worker could interrupt the service. */
+/* The other members' samples. They are opened in the node's own process, like any key: some tokens
+ * admit one process at a time, and others share sessions and logins between processes, so a worker
+ * could interrupt the service. */
 #include "backend/key/physical.h"
 #include "base/log/log.h"
 #include "node/proof/proof_private.h"
@@ -11,8 +12,10 @@ static bool is_of_model(const struct proof_member *a, const struct proof_member 
 	return x->len == y->len && memcmp(x->data, y->data, x->len) == 0;
 }
 
-/* One token of a model stands for all, except for the domain's keys, which each token holds by itself. False: the sample has to be tried. */
-static bool find_verdict(const struct survey_cache *cache, const struct proof_view *view, const struct proof_member *self, const struct proof_member *maker,
+/* One token of a model stands for all, except for the domain's keys, which each token holds by
+ * itself. False: the sample has to be tried. */
+static bool find_verdict(const struct survey_cache *cache, const struct proof_view *view,
+                         const struct proof_member *self, const struct proof_member *maker,
                          const Craton__KeySample *sample, CK_RV *rv)
 {
 	size_t kind = sample_kind(sample->object);
@@ -24,27 +27,34 @@ static bool find_verdict(const struct survey_cache *cache, const struct proof_vi
 	is_known = is_of_model(self, maker) && self->samples[kind][way];
 	for (size_t i = 0; i < view->count && !is_known; i++) {
 		const struct proof_member *other = &view->members[i];
-		is_known = other->samples[kind][way] && is_of_model(other, maker) && survey_cache_find_verdict(cache, other->samples[kind][way], rv);
+		is_known = other->samples[kind][way] && is_of_model(other, maker) &&
+		           survey_cache_find_verdict(cache, other->samples[kind][way], rv);
 	}
 	return is_known;
 }
 
 /* Walks through the samples of all other members; *place is 0 at first. NULL at the end. */
-static const Craton__KeySample *next_sample(const struct proof_view *view, const struct proof_member *self, size_t *place, const struct proof_member **maker)
+static const Craton__KeySample *next_sample(const struct proof_view *view,
+                                            const struct proof_member *self, size_t *place,
+                                            const struct proof_member **maker)
 {
 	const size_t per_member = (size_t)SAMPLE_KINDS_MAX * SAMPLE_WAY_COUNT;
 	while (*place < view->count * per_member) {
 		size_t at = (*place)++;
 		*maker = &view->members[at / per_member];
-		const Craton__KeySample *sample = (*maker)->samples[at % per_member / SAMPLE_WAY_COUNT][at % SAMPLE_WAY_COUNT];
+		const Craton__KeySample *sample =
+			(*maker)->samples[at % per_member / SAMPLE_WAY_COUNT]
+					 [at % SAMPLE_WAY_COUNT];
 		if (sample && *maker != self)
 			return sample;
 	}
 	return NULL;
 }
 
-/* The survey has shown that the module survives its own encoding of private keys, but not another model's. */
-static bool may_crash_module(const struct proof_member *self, const struct proof_member *maker, const Craton__KeySample *sample)
+/* The survey has shown that the module survives its own encoding of private keys, but not another
+ * model's. */
+static bool may_crash_module(const struct proof_member *self, const struct proof_member *maker,
+                             const Craton__KeySample *sample)
 {
 	return !is_of_model(self, maker) && object_class(sample->object) == CKO_PRIVATE_KEY;
 }
@@ -61,31 +71,39 @@ static enum err try_sample(struct proofs *proofs, const Craton__KeySample *sampl
 	if (!proofs_leave_token(proofs))
 		return ERR_CLOSED;
 	if (rv != CKR_OK && is_final)
-		log_info("node", "sample key not unsealed kind=\"%s\" rv=0x%lx", sample_kind_name(sample_kind(sample->object)), rv);
+		log_info("node", "sample key not unsealed kind=\"%s\" rv=0x%lx",
+		         sample_kind_name(sample_kind(sample->object)), rv);
 	return is_final ? survey_cache_add_verdict(node->survey_cache, sample, rv) : ERR_IO;
 }
 
-enum err proof_samples_try(struct proofs *proofs, const struct proof_view *view, const struct proof_member *self, bool with_domain_keys)
+enum err proof_samples_try(struct proofs *proofs, const struct proof_view *view,
+                           const struct proof_member *self, bool with_domain_keys)
 {
 	const Craton__KeySample *sample;
 	const struct proof_member *maker;
 	enum err err = ERR_OK;
-	for (size_t place = 0; err == ERR_OK && (sample = next_sample(view, self, &place, &maker));) {
+	for (size_t place = 0;
+	     err == ERR_OK && (sample = next_sample(view, self, &place, &maker));) {
 		CK_RV rv;
-		bool is_due = with_domain_keys || !sample_proves_domain_keys(sample_kind(sample->object));
-		if (is_due && !find_verdict(proofs->node->survey_cache, view, self, maker, sample, &rv))
+		bool is_due = with_domain_keys ||
+		              !sample_proves_domain_keys(sample_kind(sample->object));
+		if (is_due &&
+		    !find_verdict(proofs->node->survey_cache, view, self, maker, sample, &rv))
 			err = try_sample(proofs, sample, may_crash_module(self, maker, sample));
 	}
 	return err;
 }
 
-void proof_samples_list_refusals(struct proofs *proofs, const struct proof_view *view, const struct proof_member *self, struct refusals *out)
+void proof_samples_list_refusals(struct proofs *proofs, const struct proof_view *view,
+                                 const struct proof_member *self, struct refusals *out)
 {
 	const Craton__KeySample *sample;
 	const struct proof_member *maker;
-	for (size_t place = 0; out->count < REFUSALS_MAX && (sample = next_sample(view, self, &place, &maker));) {
+	for (size_t place = 0;
+	     out->count < REFUSALS_MAX && (sample = next_sample(view, self, &place, &maker));) {
 		CK_RV rv;
-		if (!find_verdict(proofs->node->survey_cache, view, self, maker, sample, &rv) || rv == CKR_OK)
+		if (!find_verdict(proofs->node->survey_cache, view, self, maker, sample, &rv) ||
+		    rv == CKR_OK)
 			continue;
 		Craton__KeyRefusal *refusal = &out->list[out->count];
 		craton__key_refusal__init(refusal);

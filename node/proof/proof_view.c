@@ -13,7 +13,8 @@ void proof_member_set(struct proof_member *member, Craton__TokenRecord *record)
 	member->open_kind = 0;
 	for (size_t i = 0; record && i < record->n_samples; i++) {
 		const Craton__KeySample *sample = record->samples[i];
-		size_t kind = sample->object && sample->object->sealed ? sample_kind(sample->object) : SAMPLE_KIND_NONE;
+		size_t kind = sample->object && sample->object->sealed ? sample_kind(sample->object)
+		                                                       : SAMPLE_KIND_NONE;
 		if (kind == SAMPLE_KIND_NONE)
 			continue;
 		member->samples[kind][sample_way(sample->object)] = sample;
@@ -51,7 +52,8 @@ static enum err take_record(void *context, const char *key, void *message)
 	struct proof_member *member = proof_view_find(view, id);
 	if (!member && view->gone_count < NODES_MAX)
 		view->gone[view->gone_count++] = id;
-	if (member && record->domain.len == DOMAIN_ID_SIZE && memcmp(record->domain.data, reading->domain, DOMAIN_ID_SIZE) == 0)
+	if (member && record->domain.len == DOMAIN_ID_SIZE &&
+	    memcmp(record->domain.data, reading->domain, DOMAIN_ID_SIZE) == 0)
 		proof_member_set(member, record);
 	else
 		craton__token_record__free_unpacked(record, NULL);
@@ -60,14 +62,16 @@ static enum err take_record(void *context, const char *key, void *message)
 
 static void add_member(struct proof_view *view, const Craton__Member *member)
 {
-	if (!member_has_token(member) || view->count == NODES_MAX || strlen(member->name) > IDENTITY_NAME_MAX)
+	if (!member_has_token(member) || view->count == NODES_MAX ||
+	    strlen(member->name) > IDENTITY_NAME_MAX)
 		return;
 	struct proof_member *at = &view->members[view->count++];
 	at->id = member->id;
 	memcpy(at->name, member->name, strlen(member->name) + 1);
 }
 
-enum err proof_view_read(struct directory *directory, const uint8_t domain[DOMAIN_ID_SIZE], struct proof_view **out)
+enum err proof_view_read(struct directory *directory, const uint8_t domain[DOMAIN_ID_SIZE],
+                         struct proof_view **out)
 {
 	struct members members;
 	struct proof_view *view = calloc(1, sizeof *view);
@@ -81,7 +85,8 @@ enum err proof_view_read(struct directory *directory, const uint8_t domain[DOMAI
 	for (size_t i = 0; i < members.count; i++)
 		add_member(view, members.list[i]->member);
 	members_release(&members);
-	err = view->count ? directory_records(directory, SETTING_TOKEN, take_record, &reading) : ERR_NOT_FOUND;
+	err = view->count ? directory_records(directory, SETTING_TOKEN, take_record, &reading)
+	                  : ERR_NOT_FOUND;
 	if (err == ERR_OK)
 		*out = view;
 	else
@@ -96,37 +101,44 @@ CK_RV proof_refusal(const struct proof_member *member, const Craton__KeySample *
 	const Craton__TokenRecord *record = member->record;
 	const ProtobufCBinaryData *mac = &sample->object->sealed->mac;
 	for (size_t i = 0; record && i < record->n_refusals; i++)
-		if (record->refusals[i]->sample.len == mac->len && memcmp(record->refusals[i]->sample.data, mac->data, mac->len) == 0)
+		if (record->refusals[i]->sample.len == mac->len &&
+		    memcmp(record->refusals[i]->sample.data, mac->data, mac->len) == 0)
 			return (CK_RV)record->refusals[i]->rv;
 	return CKR_OK;
 }
 
-static bool opens(const struct proof_member *member, const struct proof_member *maker, size_t kind, enum sample_way way)
+static bool opens(const struct proof_member *member, const struct proof_member *maker, size_t kind,
+                  enum sample_way way)
 {
 	const Craton__KeySample *sample = maker->samples[kind][way];
 	return member == maker || !sample || proof_refusal(member, sample) == CKR_OK;
 }
 
-/* Tokens that disagree about a domain key open nothing of each other's. An AES key under each shows it. */
+/* Tokens that disagree about a domain key open nothing of each other's. An AES key under each shows
+ * it. */
 static bool shares_domain_keys(const struct proof_member *member, const struct proof_member *maker)
 {
 	size_t kind = maker->open_kind;
 	return opens(member, maker, kind, SAMPLE_OPEN) && opens(member, maker, kind, SAMPLE_CLOSED);
 }
 
-static bool agree(const struct proof_member *a, const struct proof_member *b, size_t kind, enum sample_way way)
+static bool agree(const struct proof_member *a, const struct proof_member *b, size_t kind,
+                  enum sample_way way)
 {
-	return opens(a, b, kind, way) && opens(b, a, kind, way) && shares_domain_keys(a, b) && shares_domain_keys(b, a);
+	return opens(a, b, kind, way) && opens(b, a, kind, way) && shares_domain_keys(a, b) &&
+	       shares_domain_keys(b, a);
 }
 
 /* The first member and all that agree with those before them. */
-static uint32_t gather(const struct proof_view *view, size_t first, size_t kind, enum sample_way way)
+static uint32_t gather(const struct proof_view *view, size_t first, size_t kind,
+                       enum sample_way way)
 {
 	uint32_t group = 1u << first;
 	for (size_t i = 0; i < view->count; i++) {
 		bool fits = i != first && view->members[i].samples[kind][way];
 		for (size_t j = 0; fits && j < view->count; j++)
-			fits = !(group & 1u << j) || agree(&view->members[i], &view->members[j], kind, way);
+			fits = !(group & 1u << j) ||
+			       agree(&view->members[i], &view->members[j], kind, way);
 		if (fits)
 			group |= 1u << i;
 	}
@@ -153,13 +165,16 @@ static uint32_t find_group(const struct proof_view *view, size_t kind, enum samp
 
 struct proof_kind proof_judge(const struct proof_view *view, size_t kind)
 {
-	uint32_t closed = find_group(view, kind, SAMPLE_CLOSED), held = find_group(view, kind, SAMPLE_HELD);
-	struct proof_kind out = { .way = size_of(held) > size_of(closed) ? SAMPLE_HELD : SAMPLE_CLOSED };
+	uint32_t closed = find_group(view, kind, SAMPLE_CLOSED),
+		 held = find_group(view, kind, SAMPLE_HELD);
+	struct proof_kind out = { .way = size_of(held) > size_of(closed) ? SAMPLE_HELD
+		                                                         : SAMPLE_CLOSED };
 	int silent = 0;
 	out.makers = out.way == SAMPLE_HELD ? held : closed;
 	for (size_t i = 0; i < view->count; i++) {
 		const struct proof_member *member = &view->members[i];
-		bool has_kind = member->samples[kind][SAMPLE_CLOSED] || member->samples[kind][SAMPLE_HELD];
+		bool has_kind = member->samples[kind][SAMPLE_CLOSED] ||
+		                member->samples[kind][SAMPLE_HELD];
 		silent += !member->record;
 		if (member->record && !has_kind)
 			out.lacking |= 1u << i;
@@ -185,8 +200,12 @@ static size_t merge_mechanisms(Craton__MechanismInfo *list, size_t count)
 		}
 		last->flags |= list[i].flags;
 		last->takes_bytes |= list[i].takes_bytes;
-		last->key_size_min = list[i].key_size_min < last->key_size_min ? list[i].key_size_min : last->key_size_min;
-		last->key_size_max = list[i].key_size_max > last->key_size_max ? list[i].key_size_max : last->key_size_max;
+		last->key_size_min = list[i].key_size_min < last->key_size_min
+		                             ? list[i].key_size_min
+		                             : last->key_size_min;
+		last->key_size_max = list[i].key_size_max > last->key_size_max
+		                             ? list[i].key_size_max
+		                             : last->key_size_max;
 	}
 	return kept;
 }
@@ -219,7 +238,9 @@ static size_t count_mechanisms(const struct proof_member *member, uint64_t self)
 	return member->record && member->id != self ? member->record->n_mechanisms : 0;
 }
 
-Craton__MechanismInfo *proof_list_mechanisms(const struct proof_view *view, uint64_t self, const struct capabilities *own, uint64_t unmade, size_t *count)
+Craton__MechanismInfo *proof_list_mechanisms(const struct proof_view *view, uint64_t self,
+                                             const struct capabilities *own, uint64_t unmade,
+                                             size_t *count)
 {
 	size_t members = view ? view->count : 0, total = own->count, filled = 0;
 	for (size_t i = 0; i < members; i++)

@@ -9,7 +9,8 @@
 
 #define PROPOSAL_MS 1000 /* how long one request to the cluster may hold up the reconciler */
 
-/* The same on every node, so that of several proposals the first counts and the others come to nothing. */
+/* The same on every node, so that of several proposals the first counts and the others come to
+ * nothing. */
 static struct id founding_request(const char *name)
 {
 	uint8_t digest[SHA256_SIZE];
@@ -27,7 +28,8 @@ static enum err propose_setting(struct node *node, const char *name, const void 
 	return node_propose(node, &request, &setting.event, deadline_in(PROPOSAL_MS));
 }
 
-/* The level comes before the id: a cluster that has an id and no level was founded by release 0.1.0. */
+/* The level comes before the id: a cluster that has an id and no level was founded by release
+ * 0.1.0. */
 enum founding_step founding_next(const struct founding_view *view)
 {
 	if (!view->has_cluster)
@@ -60,14 +62,16 @@ static enum err take_step(struct node *node, enum founding_step step)
 	return propose_setting(node, SETTING_DOMAIN, domain_id(node->domain), DOMAIN_ID_SIZE);
 }
 
-/* A barrier comes first, so that a node that is behind sees what was agreed long ago. Each step is tried at most once. */
+/* A barrier comes first, so that a node that is behind sees what was agreed long ago. Each step is
+ * tried at most once. */
 static bool reach_agreement(struct node *node)
 {
 	uint64_t index;
 	if (find_step(node) == FOUNDING_IS_DONE)
 		return true;
 	enum err err = consensus_barrier(node->consensus, deadline_in(PROPOSAL_MS), &index);
-	for (enum founding_step step = FOUNDING_PROPOSES_LEVEL; err == ERR_OK && step <= FOUNDING_PROPOSES_DOMAIN; step++)
+	for (enum founding_step step = FOUNDING_PROPOSES_LEVEL;
+	     err == ERR_OK && step <= FOUNDING_PROPOSES_DOMAIN; step++)
 		if (find_step(node) == step)
 			err = take_step(node, step);
 	return find_step(node) == FOUNDING_IS_DONE;
@@ -84,7 +88,8 @@ bool founding_take_turn(struct node *node)
 	founders_compare(node->config, &status);
 	if (node_learn_domain(node) && directory_cluster_id(node->directory, &cluster)) {
 		if (node->health)
-			health_tell(node->health); /* its next check records the cluster in the token */
+			/* its next check records the cluster in the token */
+			health_tell(node->health);
 		id_text(&cluster, text);
 		log_info("node", "cluster identified cluster=%s", text);
 	}

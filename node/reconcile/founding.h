@@ -1,4 +1,5 @@
-/* A cluster's first agreement: its id, and the domain of its keys. Every node proposes both, under the same request ids, so that exactly one proposal counts. */
+/* A cluster's first agreement: its id, and the domain of its keys. Every node proposes both, under
+ * the same request ids, so that exactly one proposal counts. */
 #pragma once
 #include "base/id.h"
 #include "node/config/config.h"
@@ -9,8 +10,9 @@
 struct node;
 
 struct founding_view {
-	bool has_level, has_cluster, has_domain; /* the directory has SETTING_FOUNDED, SETTING_CLUSTER, SETTING_DOMAIN */
-	bool knows_domain;                       /* this node's token has been opened */
+	/* the directory has SETTING_FOUNDED, SETTING_CLUSTER, SETTING_DOMAIN */
+	bool has_level, has_cluster, has_domain;
+	bool knows_domain; /* this node's token has been opened */
 };
 enum founding_step {
 	FOUNDING_PROPOSES_LEVEL,
@@ -22,15 +24,18 @@ enum founding_step {
 /* Pure. */
 enum founding_step founding_next(const struct founding_view *view);
 
-/* The reconciler's part. True once the cluster has agreed and the token was compared with its domain; no further turn is needed then. */
+/* The reconciler's part. True once the cluster has agreed and the token was compared with its
+ * domain; no further turn is needed then. */
 bool founding_take_turn(struct node *node);
 
-/* [founder NAME] of a running cluster: the nodes know one another by the cluster's configuration, and the settings are only compared with it. */
+/* [founder NAME] of a running cluster: the nodes know one another by the cluster's configuration,
+ * and the settings are only compared with it. */
 
 /* [founder NAME] as consensus takes them: config->founder_count. */
 void founders_list(const struct node_config *config, struct consensus_node founders[FOUNDERS_MAX]);
-/* ERR_OK, or ERR_CONFIG with what has no effect and which command would change the cluster. Pure. */
-enum err founder_compare(const struct node_config *config, const struct node_founder *founder, const struct consensus_status *status,
-                         struct complaint *complaint);
+/* ERR_OK, or ERR_CONFIG with what has no effect and which command would change the cluster.
+ * Pure. */
+enum err founder_compare(const struct node_config *config, const struct node_founder *founder,
+                         const struct consensus_status *status, struct complaint *complaint);
 /* Logs the differences. */
 void founders_compare(const struct node_config *config, const struct consensus_status *status);

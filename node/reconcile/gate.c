@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PROPOSAL_MS 1000  /* how long one proposal may hold up the reconciler */
-#define RETRY_MS 1000     /* after a proposal that failed */
-#define LOOK_MS 10000     /* between looks when nothing wakes the gate: who connects changes no setting */
-#define CLOCK_AHEAD_MS_MAX 60000 /* a smaller correction of the clock causes no new announcement */
-#define TEXT_SIZE 64      /* of the settings that this file reads and writes */
+#define PROPOSAL_MS 1000 /* how long one proposal may hold up the reconciler */
+#define RETRY_MS 1000    /* after a proposal that failed */
+/* between looks when nothing wakes the gate: who connects changes no setting */
+#define LOOK_MS 10000
+/* a smaller correction of the clock causes no new announcement */
+#define CLOCK_AHEAD_MS_MAX 60000
+#define TEXT_SIZE 64 /* of the settings that this file reads and writes */
 
 static bool read_text(struct node *node, const char *name, char text[TEXT_SIZE])
 {
@@ -35,14 +37,17 @@ static enum err write_text(struct node *node, const char *name, const char *text
 void program_of(struct node *node, uint64_t id, struct program *program)
 {
 	char text[TEXT_SIZE];
-	if (!read_text(node, setting_name_member(SETTING_PROGRAM, id).text, text) || !program_parse(text, program))
-		*program = (struct program){ .level = LEVEL_FIRST, .version = PROGRAM_VERSION_FIRST };
+	if (!read_text(node, setting_name_member(SETTING_PROGRAM, id).text, text) ||
+	    !program_parse(text, program))
+		*program = (struct program){ .level = LEVEL_FIRST,
+			                     .version = PROGRAM_VERSION_FIRST };
 }
 
 static enum err announce(struct node *node, uint64_t id, uint32_t level, const char *version)
 {
 	char text[TEXT_SIZE];
-	snprintf(text, sizeof text, "%u %.*s %lld", level, PROGRAM_VERSION_MAX, version, (long long)clock_wall_ms());
+	snprintf(text, sizeof text, "%u %.*s %lld", level, PROGRAM_VERSION_MAX, version,
+	         (long long)clock_wall_ms());
 	return write_text(node, setting_name_member(SETTING_PROGRAM, id).text, text, 0);
 }
 
@@ -61,7 +66,9 @@ enum err gate_look(struct node *node, struct gate_view *view)
 	struct consensus_status *status = malloc(sizeof *status);
 	if (!status)
 		return ERR_NO_MEMORY;
-	*view = (struct gate_view){ .level = directory_level(node->directory), .founded = LEVEL_FIRST, .now_ms = clock_wall_ms() };
+	*view = (struct gate_view){ .level = directory_level(node->directory),
+		                    .founded = LEVEL_FIRST,
+		                    .now_ms = clock_wall_ms() };
 	if (read_text(node, SETTING_FOUNDED, text))
 		level_parse(&(struct bytes){ text, strlen(text) }, &view->founded);
 	consensus_status(node->consensus, status);
@@ -88,23 +95,28 @@ static enum err lead(struct node *node)
 		return err;
 	struct gate_next next = gate_next(&view);
 	if (next.step == GATE_CORRECT) {
-		log_warn("node", "node downgraded id=%llu version=%s", (unsigned long long)next.node->id, gate_node_version(next.node));
-		return announce(node, next.node->id, next.node->greeted, gate_node_version(next.node));
+		log_warn("node", "node downgraded id=%llu version=%s",
+		         (unsigned long long)next.node->id, gate_node_version(next.node));
+		return announce(node, next.node->id, next.node->greeted,
+		                gate_node_version(next.node));
 	}
 	return next.step == GATE_OPENS ? open_gate(node) : ERR_OK;
 }
 
-/* An announcement by a clock that was ahead would keep the gate closed until a day after that time. */
+/* An announcement by a clock that was ahead would keep the gate closed until a day after that
+ * time. */
 static bool is_postdated(struct node *node, const struct program *program)
 {
-	return directory_level(node->directory) < LEVEL_KNOWN && program->announced_ms > clock_wall_ms() + CLOCK_AHEAD_MS_MAX;
+	return directory_level(node->directory) < LEVEL_KNOWN &&
+	       program->announced_ms > clock_wall_ms() + CLOCK_AHEAD_MS_MAX;
 }
 
 static bool is_announced(struct node *node)
 {
 	struct program ours;
 	program_of(node, (uint64_t)node->config->id, &ours);
-	return ours.level == LEVEL_KNOWN && strcmp(ours.version, CRATON_VERSION) == 0 && !is_postdated(node, &ours);
+	return ours.level == LEVEL_KNOWN && strcmp(ours.version, CRATON_VERSION) == 0 &&
+	       !is_postdated(node, &ours);
 }
 
 /* After a barrier, for the announcement may be in the log and not be applied here yet. */

@@ -8,8 +8,8 @@ bool program_parse(const char *text, struct program *program)
 	const char *version = strchr(text, ' '), *time = version ? strchr(version + 1, ' ') : NULL;
 	char *end = NULL;
 	*program = (struct program){ .level = 0 };
-	if (!time || time == version + 1 || time - version - 1 > PROGRAM_VERSION_MAX
-	    || !level_parse(&(struct bytes){ text, (size_t)(version - text) }, &program->level))
+	if (!time || time == version + 1 || time - version - 1 > PROGRAM_VERSION_MAX ||
+	    !level_parse(&(struct bytes){ text, (size_t)(version - text) }, &program->level))
 		return false;
 	memcpy(program->version, version + 1, (size_t)(time - version - 1));
 	program->announced_ms = strtoll(time + 1, &end, 10);
@@ -46,7 +46,8 @@ struct gate_next gate_next(const struct gate_view *view)
 			return (struct gate_next){ .step = GATE_CORRECT, .node = &view->nodes[i] };
 	for (size_t i = 0; i < view->count; i++)
 		if (view->nodes[i].program.level < LEVEL_KNOWN)
-			return (struct gate_next){ .step = GATE_WAITS_FOR_NODE, .node = &view->nodes[i] };
+			return (struct gate_next){ .step = GATE_WAITS_FOR_NODE,
+				                   .node = &view->nodes[i] };
 	int64_t open_ms = last_announcement(view) + GATE_WAIT_MS;
 	if (!view->is_asked && view->founded < LEVEL_KNOWN && view->now_ms < open_ms)
 		return (struct gate_next){ .step = GATE_WAITS_FOR_TIME, .open_ms = open_ms };

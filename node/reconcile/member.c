@@ -16,10 +16,13 @@ static enum err outcome_err(struct node *node, const struct id *request)
 	enum err err = directory_request(node->directory, request, &record);
 	if (err != ERR_OK)
 		return err;
-	return record.outcome == OUTCOME_DONE ? ERR_OK : record.outcome == OUTCOME_CONFLICT ? ERR_BUSY : ERR_MALFORMED;
+	return record.outcome == OUTCOME_DONE       ? ERR_OK
+	       : record.outcome == OUTCOME_CONFLICT ? ERR_BUSY
+	                                            : ERR_MALFORMED;
 }
 
-static enum err propose_member(struct node *node, const Craton__Member *member, uint64_t version, Craton__EventSource *source, deadline_ms deadline)
+static enum err propose_member(struct node *node, const Craton__Member *member, uint64_t version,
+                               Craton__EventSource *source, deadline_ms deadline)
 {
 	struct member_event event;
 	struct id request = id_random();
@@ -29,12 +32,14 @@ static enum err propose_member(struct node *node, const Craton__Member *member, 
 	return err == ERR_OK ? outcome_err(node, &request) : err;
 }
 
-enum err member_write(struct node *node, const Craton__Member *member, uint64_t version, deadline_ms deadline)
+enum err member_write(struct node *node, const Craton__Member *member, uint64_t version,
+                      deadline_ms deadline)
 {
 	return propose_member(node, member, version, NULL, deadline);
 }
 
-static enum err admit(struct node *node, uint64_t id, bool is_witness, Craton__EventSource *source, deadline_ms deadline)
+static enum err admit(struct node *node, uint64_t id, bool is_witness, Craton__EventSource *source,
+                      deadline_ms deadline)
 {
 	struct members members;
 	enum err err = members_read(node->directory, &members);
@@ -53,13 +58,15 @@ static enum err admit(struct node *node, uint64_t id, bool is_witness, Craton__E
 	return err;
 }
 
-enum err member_admitted(struct node *node, uint64_t id, bool is_witness, Craton__EventSource *source, deadline_ms deadline)
+enum err member_admitted(struct node *node, uint64_t id, bool is_witness,
+                         Craton__EventSource *source, deadline_ms deadline)
 {
 	uint64_t index;
 	enum err err = consensus_barrier(node->consensus, deadline, &index);
 	if (err != ERR_OK)
 		return err;
-	while ((err = admit(node, id, is_witness, source, deadline)) == ERR_BUSY && !deadline_passed(deadline))
+	while ((err = admit(node, id, is_witness, source, deadline)) == ERR_BUSY &&
+	       !deadline_passed(deadline))
 		;
 	return err;
 }
@@ -72,7 +79,8 @@ static const char *reason_to_wait(const struct membership_node *node)
 		return "it leads the cluster, and is removed once another voter can take over";
 	if (node->is_connected)
 		return "it is still fetching the cluster's state, and votes after that";
-	return "it is not connected yet; if this lasts, check that its cratond runs and that the other nodes reach its address";
+	return "it is not connected yet; if this lasts, check that its cratond runs and that the "
+	       "other nodes reach its address";
 }
 
 static const char *reason_of(const struct membership_view *view, const struct membership_node *node)
@@ -94,33 +102,46 @@ static const char *reason_of(const struct membership_view *view, const struct me
 	case MEMBERSHIP_IS_SETTLED:
 		break;
 	}
-	bool is_invited = node->member && node->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
-	return is_invited ? "its token has to be admitted to the domain: on its host run cratond join, and here craton member add" : "";
+	bool is_invited = node->member &&
+	                  node->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	return is_invited ? "its token has to be admitted to the domain: on its host run cratond "
+	                    "join, and here craton member add"
+	                  : "";
 }
 
 /* The leader, if it has found that the member does not reach it; else NULL. */
-static const Craton__Member *find_unreached_leader(struct node *node, const struct membership_view *view, uint64_t id)
+static const Craton__Member *find_unreached_leader(struct node *node,
+                                                   const struct membership_view *view, uint64_t id)
 {
 	struct peer_report report;
 	struct vitals vitals = { .numbers = { [VITAL_UNHEARD] = (int64_t)node->unheard_id } };
 	size_t leader = membership_view_find(view, view->leader);
-	if (view->leader != view->self && !(consensus_get_report(node->consensus, view->leader, &report) && vitals_unpack(report.data, report.size, &vitals)))
+	if (view->leader != view->self &&
+	    !(consensus_get_report(node->consensus, view->leader, &report) &&
+	      vitals_unpack(report.data, report.size, &vitals)))
 		return NULL;
-	return leader < view->count && vitals.numbers[VITAL_UNHEARD] == (int64_t)id ? view->nodes[leader].member : NULL;
+	return leader < view->count && vitals.numbers[VITAL_UNHEARD] == (int64_t)id
+	               ? view->nodes[leader].member
+	               : NULL;
 }
 
-static void explain(struct node *node, const struct membership_view *view, const struct membership_node *at, char text[WAITS_SIZE])
+static void explain(struct node *node, const struct membership_view *view,
+                    const struct membership_node *at, char text[WAITS_SIZE])
 {
 	struct complaint why;
 	const char *reason = reason_of(view, at);
 	const Craton__Member *leader = *reason ? find_unreached_leader(node, view, at->id) : NULL;
 	membership_refusal(node->membership, at->id, &why);
 	if (at->member && at->member->is_revoked && !member_is_removed(at->member))
-		snprintf(text, WAITS_SIZE, "its certificates are revoked: craton member remove %s", at->member->name);
+		snprintf(text, WAITS_SIZE, "its certificates are revoked: craton member remove %s",
+		         at->member->name);
 	else if (leader)
-		snprintf(text, WAITS_SIZE, "it runs, but cannot reach node %s at %s; " ADVICE_REACH("%s"), leader->name, leader->address, leader->name);
+		snprintf(text, WAITS_SIZE,
+		         "it runs, but cannot reach node %s at %s; " ADVICE_REACH("%s"),
+		         leader->name, leader->address, leader->name);
 	else if (*reason && !view->leader)
-		snprintf(text, WAITS_SIZE, "%s; no node leads now: a majority has to answer", reason);
+		snprintf(text, WAITS_SIZE, "%s; no node leads now: a majority has to answer",
+		         reason);
 	else if (*reason && *why.text)
 		snprintf(text, WAITS_SIZE, "%s; last try: %s", reason, why.text);
 	else
@@ -128,7 +149,8 @@ static void explain(struct node *node, const struct membership_view *view, const
 }
 
 /* The texts are copied; false without memory. */
-static bool copy_texts(Craton__Member *member, const char *name, const char *address, const char *client_address, const char *waits_for)
+static bool copy_texts(Craton__Member *member, const char *name, const char *address,
+                       const char *client_address, const char *waits_for)
 {
 	member->name = strdup(name);
 	member->address = strdup(address);
@@ -137,10 +159,12 @@ static bool copy_texts(Craton__Member *member, const char *name, const char *add
 	return member->name && member->address && member->client_address && member->waits_for;
 }
 
-Craton__Member *member_describe(struct node *node, const struct membership_state *state, uint64_t id)
+Craton__Member *member_describe(struct node *node, const struct membership_state *state,
+                                uint64_t id)
 {
 	size_t index = membership_view_find(&state->view, id);
-	const struct membership_node *at = index < state->view.count ? &state->view.nodes[index] : NULL;
+	const struct membership_node *at = index < state->view.count ? &state->view.nodes[index]
+	                                                             : NULL;
 	const Craton__MemberRecord *record = members_find_id(&state->records, id);
 	const struct consensus_node *configured = at ? at->configured : NULL;
 	char waits_for[WAITS_SIZE] = "", address[ADDRESS_TEXT_SIZE] = "";
@@ -159,16 +183,20 @@ Craton__Member *member_describe(struct node *node, const struct membership_state
 		explain(node, &state->view, at, waits_for);
 	if (configured)
 		address_text(&configured->address, address);
-	if (copy_texts(member, record ? record->member->name : configured->name, record ? record->member->address : address,
+	if (copy_texts(member, record ? record->member->name : configured->name,
+	               record ? record->member->address : address,
 	               record ? record->member->client_address : "", waits_for))
 		return member;
 	craton__member__free_unpacked(member, NULL);
 	return NULL;
 }
 
-Craton__Member *member_append(struct node *node, const struct membership_state *state, uint64_t id, Craton__MemberListReply *list)
+Craton__Member *member_append(struct node *node, const struct membership_state *state, uint64_t id,
+                              Craton__MemberListReply *list)
 {
-	Craton__Member *member = ARRAY_RESERVE(list->members, list->n_members + 1) ? member_describe(node, state, id) : NULL;
+	Craton__Member *member = ARRAY_RESERVE(list->members, list->n_members + 1)
+	                                 ? member_describe(node, state, id)
+	                                 : NULL;
 	if (member)
 		list->members[list->n_members++] = member;
 	return member;

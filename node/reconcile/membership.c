@@ -9,24 +9,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STEP_MS 2000         /* how long one step may hold up the reconciler */
-#define RETRY_MS 2000        /* after a step that failed */
+#define STEP_MS 2000  /* how long one step may hold up the reconciler */
+#define RETRY_MS 2000 /* after a step that failed */
 #define ELECTIONS_AWAITED 10
-#define LOOK_MS 500          /* between looks while something is to be done: the leader may change */
+#define LOOK_MS 500 /* between looks while something is to be done: the leader may change */
 #define LOOK_SETTLED_MS 10000 /* and while nothing is: records that change wake the thread */
 
 struct refusal {
-	uint64_t id;             /* of a node */
+	uint64_t id; /* of a node */
 	int64_t retry_ms;
 	struct complaint why;
 };
 
 struct membership {
 	struct node *node;
-	struct reminder failure;   /* the thread's */
-	int64_t alone_since_ms;    /* the thread's: since when a removed node is out of contact; 0: it is not */
+	struct reminder failure; /* the thread's */
+	/* the thread's: since when a removed node is out of contact; 0: it is not */
+	int64_t alone_since_ms;
 	pthread_mutex_t lock;
-	struct refusal refusals[MEMBERSHIP_NODES_MAX]; /* under the lock; since the last step that was taken */
+	/* under the lock; since the last step that was taken */
+	struct refusal refusals[MEMBERSHIP_NODES_MAX];
 	size_t refusal_count;
 };
 
@@ -39,7 +41,9 @@ static void note_refusal(struct membership *membership, uint64_t id, const struc
 	while (i < membership->refusal_count && membership->refusals[i].id != id)
 		i++;
 	if (i < MEMBERSHIP_NODES_MAX) {
-		membership->refusals[i] = (struct refusal){ .id = id, .retry_ms = clock_ms() + RETRY_MS, .why = *why };
+		membership->refusals[i] = (struct refusal){ .id = id,
+			                                    .retry_ms = clock_ms() + RETRY_MS,
+			                                    .why = *why };
 		membership->refusal_count += i == membership->refusal_count;
 	}
 	pthread_mutex_unlock(&membership->lock);
@@ -83,13 +87,15 @@ static void add_refusals(struct membership *membership, struct membership_view *
 /* ------------------------------------------------------------------ one step */
 
 /* The founders' records are the only ones that no administrator asked for. */
-static enum err record_founder(struct node *node, const struct consensus_node *founder, struct complaint *why)
+static enum err record_founder(struct node *node, const struct consensus_node *founder,
+                               struct complaint *why)
 {
 	char address[ADDRESS_TEXT_SIZE];
 	Craton__Member member = CRATON__MEMBER__INIT;
 	address_text(&founder->address, address);
 	member.id = founder->id;
-	member.name = (char *)(uintptr_t)founder->name; /* protobuf-c's strings are not const; packing only reads them */
+	/* protobuf-c's strings are not const; packing only reads them */
+	member.name = (char *)(uintptr_t)founder->name;
 	member.address = address;
 	member.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	if (founder->id == (uint64_t)node->config->id)
@@ -114,16 +120,21 @@ static enum err move_node(struct node *node, const Craton__Member *member, struc
 {
 	struct address address;
 	enum err err = address_parse(&address, member->address, why);
-	return err == ERR_OK ? consensus_move(node->consensus, member->id, &address, deadline_in(STEP_MS), why) : err;
+	return err == ERR_OK ? consensus_move(node->consensus, member->id, &address,
+	                                      deadline_in(STEP_MS), why)
+	                     : err;
 }
 
-static enum err hand_over(struct node *node, const struct membership_view *view, struct complaint *why)
+static enum err hand_over(struct node *node, const struct membership_view *view,
+                          struct complaint *why)
 {
 	const struct membership_node *successor = membership_successor(view);
-	return consensus_transfer(node->consensus, successor ? successor->id : 0, deadline_in(STEP_MS), why);
+	return consensus_transfer(node->consensus, successor ? successor->id : 0,
+	                          deadline_in(STEP_MS), why);
 }
 
-static enum err take_step(struct node *node, const struct membership_view *view, const struct membership_next *next, struct complaint *why)
+static enum err take_step(struct node *node, const struct membership_view *view,
+                          const struct membership_next *next, struct complaint *why)
 {
 	const struct membership_node *at = next->node;
 	switch (next->step) {
@@ -147,27 +158,34 @@ static enum err take_step(struct node *node, const struct membership_view *view,
 }
 
 static const char *const step_names[] = {
-	[MEMBERSHIP_RECORDS] = "record",  [MEMBERSHIP_HANDS_OVER] = "hand-over", [MEMBERSHIP_MOVES] = "move",
-	[MEMBERSHIP_REMOVES] = "remove",  [MEMBERSHIP_ADDS] = "add",             [MEMBERSHIP_PROMOTES] = "promote",
+	[MEMBERSHIP_RECORDS] = "record", [MEMBERSHIP_HANDS_OVER] = "hand-over",
+	[MEMBERSHIP_MOVES] = "move",     [MEMBERSHIP_REMOVES] = "remove",
+	[MEMBERSHIP_ADDS] = "add",       [MEMBERSHIP_PROMOTES] = "promote",
 };
 
 /* A node that is sent a large snapshot is not promoted for hours. */
-static void note_failure(struct membership *membership, enum membership_step step, uint64_t id, enum err err, const struct complaint *why)
+static void note_failure(struct membership *membership, enum membership_step step, uint64_t id,
+                         enum err err, const struct complaint *why)
 {
 	char text[sizeof why->text + 64];
-	snprintf(text, sizeof text, "step=%s id=%" PRIu64 " err=%s reason=\"%s\"", step_names[step], id, err_name(err), why->text);
+	snprintf(text, sizeof text, "step=%s id=%" PRIu64 " err=%s reason=\"%s\"", step_names[step],
+	         id, err_name(err), why->text);
 	if (reminder_is_due(&membership->failure, text))
-		log_info("node", "membership step failed step=%s id=%" PRIu64 " err=%s reason=\"%s\"", step_names[step], id, err_name(err), why->text);
+		log_info("node",
+		         "membership step failed step=%s id=%" PRIu64 " err=%s reason=\"%s\"",
+		         step_names[step], id, err_name(err), why->text);
 }
 
 /* Was the step taken? */
-static bool lead(struct membership *membership, const struct membership_view *view, const struct membership_next *next)
+static bool lead(struct membership *membership, const struct membership_view *view,
+                 const struct membership_next *next)
 {
 	struct complaint why = { "" };
 	uint64_t id = next->node->id;
 	enum err err = take_step(membership->node, view, next, &why);
 	if (err == ERR_OK) {
-		log_info("node", "membership changed step=%s id=%" PRIu64, step_names[next->step], id);
+		log_info("node", "membership changed step=%s id=%" PRIu64, step_names[next->step],
+		         id);
 		forget_refusals(membership);
 		return true;
 	}
@@ -185,7 +203,8 @@ enum err membership_look(struct node *node, struct membership_state *state)
 	if (err != ERR_OK)
 		return err;
 	consensus_status(node->consensus, &state->status);
-	membership_view_init(&state->view, (uint64_t)node->config->id, &state->records, &state->status);
+	membership_view_init(&state->view, (uint64_t)node->config->id, &state->records,
+	                     &state->status);
 	return ERR_OK;
 }
 
@@ -195,7 +214,8 @@ void membership_state_release(struct membership_state *state)
 }
 
 /* ERR_OK with the next step, and the state that it is about. */
-static enum err decide(struct membership *membership, struct membership_state *state, struct membership_next *next)
+static enum err decide(struct membership *membership, struct membership_state *state,
+                       struct membership_next *next)
 {
 	enum err err = membership_look(membership->node, state);
 	if (err != ERR_OK)
@@ -205,44 +225,53 @@ static enum err decide(struct membership *membership, struct membership_state *s
 	return ERR_OK;
 }
 
-/* A leader may not have applied yet what the last one did: it looks again after a barrier, before it does anything. */
+/* A leader may not have applied yet what the last one did: it looks again after a barrier, before
+ * it does anything. */
 static bool take_next_step(struct membership *membership)
 {
 	struct node *node = membership->node;
 	struct membership_state state;
 	struct membership_next next;
 	uint64_t index;
-	if (consensus_barrier(node->consensus, deadline_in(STEP_MS), &index) != ERR_OK || decide(membership, &state, &next) != ERR_OK)
+	if (consensus_barrier(node->consensus, deadline_in(STEP_MS), &index) != ERR_OK ||
+	    decide(membership, &state, &next) != ERR_OK)
 		return false;
-	bool is_taken = state.status.role == ROLE_LEADER && next.step < MEMBERSHIP_WAITS && lead(membership, &state.view, &next);
+	bool is_taken = state.status.role == ROLE_LEADER && next.step < MEMBERSHIP_WAITS &&
+	                lead(membership, &state.view, &next);
 	membership_state_release(&state);
 	return is_taken;
 }
 
-/* Each node keeps its own record up to date with where it serves applications. ERR_OK also where there is nothing to do. */
+/* Each node keeps its own record up to date with where it serves applications. ERR_OK also where
+ * there is nothing to do. */
 static enum err announce(struct node *node, const struct members *records)
 {
 	const Craton__MemberRecord *record = members_find_id(records, (uint64_t)node->config->id);
-	if (!record || member_is_removed(record->member) || strcmp(record->member->client_address, node->config->client_address) == 0)
+	if (!record || member_is_removed(record->member) ||
+	    strcmp(record->member->client_address, node->config->client_address) == 0)
 		return ERR_OK;
-	if (!consensus_has_majority(node->consensus)) /* a clone never has one, and must not lead applications to itself */
+	/* a clone never has one, and must not lead applications to itself */
+	if (!consensus_has_majority(node->consensus))
 		return ERR_TIMEOUT;
 	Craton__Member member = *record->member;
 	member.client_address = (char *)(uintptr_t)node->config->client_address;
 	return member_write(node, &member, record->version, deadline_in(STEP_MS));
 }
 
-/* As long as the others may need its vote a removed node goes on. They tell it when it is out of the configuration; where they can't, it ends once it has
- * been out of contact for longer than an election takes. */
+/* As long as the others may need its vote a removed node goes on. They tell it when it is out of
+ * the configuration; where they can't, it ends once it has been out of contact for longer than an
+ * election takes. */
 static void end_if_removed(struct membership *membership, const struct membership_state *state)
 {
 	struct node *node = membership->node;
-	const Craton__MemberRecord *record = members_find_id(&state->records, (uint64_t)node->config->id);
+	const Craton__MemberRecord *record = members_find_id(&state->records,
+	                                                     (uint64_t)node->config->id);
 	if (!record || !member_is_removed(record->member) || consensus_in_contact(node->consensus))
 		membership->alone_since_ms = 0;
 	else if (!membership->alone_since_ms)
 		membership->alone_since_ms = clock_ms();
-	else if (!state->status.self.id || clock_ms() - membership->alone_since_ms > ELECTIONS_AWAITED * node->config->election_ms)
+	else if (!state->status.self.id || clock_ms() - membership->alone_since_ms >
+	                                           ELECTIONS_AWAITED * node->config->election_ms)
 		node_expel(node);
 }
 

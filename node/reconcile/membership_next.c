@@ -2,7 +2,9 @@
 #include "node/reconcile/membership.h"
 #include <string.h>
 
-#define ENTRIES_CLOSE 1000 /* that a learner may lack when it is to vote: it gets them within moments, and other changes have to wait for it */
+/* that a learner may lack when it is to vote: it gets them within moments, and other changes have
+ * to wait for it */
+#define ENTRIES_CLOSE 1000
 
 size_t membership_view_find(const struct membership_view *view, uint64_t id)
 {
@@ -13,29 +15,40 @@ size_t membership_view_find(const struct membership_view *view, uint64_t id)
 }
 
 /* `last_index`: the leader's; 0 on other nodes. */
-static void add_peer(struct membership_view *view, const struct consensus_peer *peer, uint64_t last_index)
+static void add_peer(struct membership_view *view, const struct consensus_peer *peer,
+                     uint64_t last_index)
 {
-	view->nodes[view->count++] = (struct membership_node){ .id = peer->node.id, .configured = &peer->node, .is_connected = peer->connected,
-	                                                       .is_far_behind = peer->match_index + ENTRIES_CLOSE < last_index, .match_index = peer->match_index };
+	view->nodes[view->count++] = (struct membership_node){
+		.id = peer->node.id,
+		.configured = &peer->node,
+		.is_connected = peer->connected,
+		.is_far_behind = peer->match_index + ENTRIES_CLOSE < last_index,
+		.match_index = peer->match_index
+	};
 }
 
 /* One that was removed and is out of the configuration is of no interest any more. */
 static void add_record(struct membership_view *view, const Craton__Member *member)
 {
 	size_t index = membership_view_find(view, member->id);
-	if (index == view->count && !member_is_removed(member) && view->count < MEMBERSHIP_NODES_MAX)
+	if (index == view->count && !member_is_removed(member) &&
+	    view->count < MEMBERSHIP_NODES_MAX)
 		view->nodes[view->count++] = (struct membership_node){ .id = member->id };
 	if (index < view->count)
 		view->nodes[index].member = member;
 }
 
-void membership_view_init(struct membership_view *view, uint64_t self, const struct members *records, const struct consensus_status *status)
+void membership_view_init(struct membership_view *view, uint64_t self,
+                          const struct members *records, const struct consensus_status *status)
 {
 	*view = (struct membership_view){ .self = self, .leader = status->leader };
 	if (status->self.id)
-		view->nodes[view->count++] = (struct membership_node){ .id = status->self.id, .configured = &status->self, .is_connected = true };
+		view->nodes[view->count++] = (struct membership_node){ .id = status->self.id,
+			                                               .configured = &status->self,
+			                                               .is_connected = true };
 	for (size_t i = 0; i < status->peer_count; i++)
-		add_peer(view, &status->peers[i], status->role == ROLE_LEADER ? status->last_index : 0);
+		add_peer(view, &status->peers[i],
+		         status->role == ROLE_LEADER ? status->last_index : 0);
 	for (size_t i = 0; i < records->count; i++)
 		add_record(view, records->list[i]->member);
 }
@@ -44,7 +57,8 @@ static bool has_moved(const struct membership_node *node)
 {
 	struct address wanted;
 	const struct address *address = &node->configured->address;
-	return address_parse(&wanted, node->member->address, NULL) == ERR_OK && (strcmp(wanted.host, address->host) != 0 || wanted.port != address->port);
+	return address_parse(&wanted, node->member->address, NULL) == ERR_OK &&
+	       (strcmp(wanted.host, address->host) != 0 || wanted.port != address->port);
 }
 
 static size_t count_voters(const struct membership_view *view)
@@ -55,9 +69,12 @@ static size_t count_voters(const struct membership_view *view)
 	return voters;
 }
 
-static bool is_better_successor(const struct membership_node *node, const struct membership_node *rival)
+static bool is_better_successor(const struct membership_node *node,
+                                const struct membership_node *rival)
 {
-	return node->member->is_witness == rival->member->is_witness ? node->match_index > rival->match_index : rival->member->is_witness;
+	return node->member->is_witness == rival->member->is_witness
+	               ? node->match_index > rival->match_index
+	               : rival->member->is_witness;
 }
 
 const struct membership_node *membership_successor(const struct membership_view *view)
@@ -65,24 +82,31 @@ const struct membership_node *membership_successor(const struct membership_view 
 	const struct membership_node *best = NULL;
 	for (size_t i = 0; i < view->count; i++) {
 		const struct membership_node *node = &view->nodes[i];
-		bool is_fit = node->configured && node->configured->voter && node->is_connected && node->id != view->leader && node->member && !member_is_removed(node->member);
+		bool is_fit = node->configured && node->configured->voter && node->is_connected &&
+		              node->id != view->leader && node->member &&
+		              !member_is_removed(node->member);
 		if (is_fit && (!best || is_better_successor(node, best)))
 			best = node;
 	}
 	return best;
 }
 
-/* A leader does not hand over before the next one can remove it: two that are both to go would pass leadership to and fro. */
-static enum membership_step step_of_removed(const struct membership_view *view, const struct membership_node *node)
+/* A leader does not hand over before the next one can remove it: two that are both to go would pass
+ * leadership to and fro. */
+static enum membership_step step_of_removed(const struct membership_view *view,
+                                            const struct membership_node *node)
 {
 	if (!node->configured)
 		return MEMBERSHIP_IS_SETTLED;
 	if (node->id != view->leader)
 		return MEMBERSHIP_REMOVES;
-	return membership_successor(view) && count_voters(view) > MEMBER_VOTERS_MIN ? MEMBERSHIP_HANDS_OVER : MEMBERSHIP_WAITS;
+	return membership_successor(view) && count_voters(view) > MEMBER_VOTERS_MIN
+	               ? MEMBERSHIP_HANDS_OVER
+	               : MEMBERSHIP_WAITS;
 }
 
-enum membership_step membership_step_of(const struct membership_view *view, const struct membership_node *node)
+enum membership_step membership_step_of(const struct membership_view *view,
+                                        const struct membership_node *node)
 {
 	const Craton__Member *member = node->member;
 	if (!member)
@@ -90,7 +114,9 @@ enum membership_step membership_step_of(const struct membership_view *view, cons
 	if (member_is_removed(member))
 		return step_of_removed(view, node);
 	if (!node->configured)
-		return member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED ? MEMBERSHIP_ADDS : MEMBERSHIP_IS_SETTLED;
+		return member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED
+		               ? MEMBERSHIP_ADDS
+		               : MEMBERSHIP_IS_SETTLED;
 	if (has_moved(node))
 		return MEMBERSHIP_MOVES;
 	if (node->configured->voter || member->learner || count_voters(view) >= VOTERS_MAX)

@@ -16,7 +16,8 @@ int64_t tick_next(struct retention_time last, int64_t due_ms, int64_t wall_ms)
 	if (due_ms == RETENTION_NEVER)
 		return RETENTION_NEVER;
 	int64_t idle_ms = wall_ms > last.log_ms ? wall_ms - last.log_ms : last.log_ms - wall_ms;
-	int64_t interval_ms = due_ms - last.now_ms < TICK_INTERVAL_MS ? due_ms - last.now_ms : TICK_INTERVAL_MS;
+	int64_t interval_ms = due_ms - last.now_ms < TICK_INTERVAL_MS ? due_ms - last.now_ms
+	                                                              : TICK_INTERVAL_MS;
 	return interval_ms > idle_ms ? interval_ms - idle_ms : 0;
 }
 
@@ -33,7 +34,8 @@ static int64_t tick_take_turn(struct node *node)
 {
 	struct retention_time last;
 	int64_t due_ms;
-	if (directory_level(node->directory) < RETENTION_LEVEL || !node_leads(node) || directory_retention(node->directory, &last, &due_ms) != ERR_OK)
+	if (directory_level(node->directory) < RETENTION_LEVEL || !node_leads(node) ||
+	    directory_retention(node->directory, &last, &due_ms) != ERR_OK)
 		return LOOK_MS;
 	int64_t pause_ms = tick_next(last, due_ms, clock_wall_ms());
 	if (pause_ms)
@@ -46,7 +48,8 @@ static int64_t get_shorter(int64_t a_ms, int64_t b_ms)
 	return a_ms < b_ms ? a_ms : b_ms;
 }
 
-/* No part waits for another: a node that cannot found its cluster may still have to move a member, or to end because it was removed. */
+/* No part waits for another: a node that cannot found its cluster may still have to move a member,
+ * or to end because it was removed. */
 int64_t reconciler_take_turn(void *context)
 {
 	struct node *node = context;

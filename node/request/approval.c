@@ -5,8 +5,10 @@
 #include "store/quantity_setting.h"
 #include <string.h>
 
-/* A node that is out of contact goes by the setting that it has. Each attempt has a key of its own, so a replayed request id cannot use one approval twice. */
-CK_RV approval_take(struct context *context, const char *words, bool is_for_each_node, Craton__SpareToken *spare)
+/* A node that is out of contact goes by the setting that it has. Each attempt has a key of its own,
+ * so a replayed request id cannot use one approval twice. */
+CK_RV approval_take(struct context *context, const char *words, bool is_for_each_node,
+                    Craton__SpareToken *spare)
 {
 	struct node *node = context->node;
 	Craton__ActBegun act = CRATON__ACT_BEGUN__INIT;
@@ -25,7 +27,9 @@ CK_RV approval_take(struct context *context, const char *words, bool is_for_each
 	if (!is_current)
 		return CKR_FUNCTION_FAILED;
 	if (strlen(words) >= ACT_WORDS_MAX)
-		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "this change is too long for approvers to read; make it in smaller steps");
+		return context_fail(
+			context, CRATON__FAULT__FAULT_REFUSED,
+			"this change is too long for approvers to read; make it in smaller steps");
 	act.words = (char *)(uintptr_t)words; /* packing only reads it */
 	act.is_for_each_node = is_for_each_node;
 	act.spare = spare;

@@ -9,9 +9,12 @@
 #define REFUSALS_MAX 20 /* lines a second for one client */
 #define QUOTAS 64       /* clients share one if their names have the same hash */
 
-const char *const audit_result_names[] = { [AUDIT_OK] = "ok", [AUDIT_REFUSED] = "refused", [AUDIT_UNKNOWN] = "unknown" };
+const char *const audit_result_names[] = {
+	[AUDIT_OK] = "ok", [AUDIT_REFUSED] = "refused", [AUDIT_UNKNOWN] = "unknown"
+};
 
-/* Any client can cause refusals at any rate. A quota for each keeps its flood from hiding the refusals of the others. */
+/* Any client can cause refusals at any rate. A quota for each keeps its flood from hiding the
+ * refusals of the others. */
 bool audit_claim_line(struct audit *audit)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -34,23 +37,38 @@ bool audit_claim_line(struct audit *audit)
 	return is_due;
 }
 
-void audit_note_change(const struct audit *audit, const char *action, const char *label, const char *detail)
+void audit_note_change(const struct audit *audit, const char *action, const char *label,
+                       const char *detail)
 {
 	const struct client *client = audit->client;
-	struct usage_call call = { .client = client->name, .origin = client->origin, .program = client->program, .action = action, .detail = detail };
+	struct usage_call call = { .client = client->name,
+		                   .origin = client->origin,
+		                   .program = client->program,
+		                   .action = action,
+		                   .detail = detail };
 	if (audit->result == AUDIT_OK)
 		usage_record_change(audit->node->usage, &call, label);
 }
 
-CK_RV audit_record_first(struct context *context, Craton__Fault fault, const char *action, const char *label, const char *detail)
+CK_RV audit_record_first(struct context *context, Craton__Fault fault, const char *action,
+                         const char *label, const char *detail)
 {
 	const struct client *client = context->client;
-	struct usage_call call = { .client = client->name, .origin = client->origin, .program = client->program, .action = action, .detail = detail };
-	enum err err = usage_spool_change(context->node->usage, &call, label, client->identity.kind != IDENTITY_LOCAL_USER);
+	struct usage_call call = { .client = client->name,
+		                   .origin = client->origin,
+		                   .program = client->program,
+		                   .action = action,
+		                   .detail = detail };
+	enum err err = usage_spool_change(context->node->usage, &call, label,
+	                                  client->identity.kind != IDENTITY_LOCAL_USER);
 	if (err == ERR_OK)
 		return CKR_OK;
-	return context_fail(context, fault, "the audit record cannot be written to %s/" SPOOL_FOLDER " (%s), so the request was not carried out; "
-	                    "repair that folder, or use another node", context->node->config->state_folder, err == ERR_TOO_BIG ? "too many records wait" : err_name(err));
+	return context_fail(context, fault,
+	                    "the audit record cannot be written to %s/" SPOOL_FOLDER
+	                    " (%s), so the request was not carried out; "
+	                    "repair that folder, or use another node",
+	                    context->node->config->state_folder,
+	                    err == ERR_TOO_BIG ? "too many records wait" : err_name(err));
 }
 
 /* NOT_AUDITED: only its address is used. */
@@ -94,22 +112,29 @@ static void format_label(char *text, size_t size, const ProtobufCBinaryData *byt
 static const char *name_class(uint64_t class)
 {
 	static const char *const names[] = {
-		[CKO_DATA] = "data",               [CKO_CERTIFICATE] = "certificate", [CKO_PUBLIC_KEY] = "public-key",
-		[CKO_PRIVATE_KEY] = "private-key", [CKO_SECRET_KEY] = "secret-key",   [CKO_DOMAIN_PARAMETERS] = "domain-parameters",
+		[CKO_DATA] = "data",
+		[CKO_CERTIFICATE] = "certificate",
+		[CKO_PUBLIC_KEY] = "public-key",
+		[CKO_PRIVATE_KEY] = "private-key",
+		[CKO_SECRET_KEY] = "secret-key",
+		[CKO_DOMAIN_PARAMETERS] = "domain-parameters",
 	};
 	return class < COUNT(names) && names[class] ? names[class] : "other";
 }
 
-static void read_object(struct directory *directory, const ProtobufCBinaryData *object_id, struct audit_target *out)
+static void read_object(struct directory *directory, const ProtobufCBinaryData *object_id,
+                        struct audit_target *out)
 {
 	Craton__Object *object;
 	uint64_t version;
 	struct id key;
 	audit_format_hex(out->object, sizeof out->object, object_id);
-	if (!id_from_bytes(&key, object_id->data, object_id->len) || directory_object(directory, out->slot, &key, &object, &version) != ERR_OK)
+	if (!id_from_bytes(&key, object_id->data, object_id->len) ||
+	    directory_object(directory, out->slot, &key, &object, &version) != ERR_OK)
 		return;
 	struct attribute_list view = object_list(object);
-	const Craton__Attribute *label = attribute_list_get(&view, CKA_LABEL), *id = attribute_list_get(&view, CKA_ID);
+	const Craton__Attribute *label = attribute_list_get(&view, CKA_LABEL),
+				*id = attribute_list_get(&view, CKA_ID);
 	if (label)
 		format_label(out->label, sizeof out->label, &label->value);
 	if (id)

@@ -1,12 +1,14 @@
-/* The log's record of who changed or exported what, and with which result (docs/log.md, "Who did it"). A request's row names its log function, an `auditor`,
- * or NOT_AUDITED. These functions read no PIN and no key material. For a change that does not go through the Raft log they also write the audit trail's
- * record. */
+/* The log's record of who changed or exported what, and with which result (docs/log.md, "Who did
+ * it"). A request's row names its log function, an `auditor`, or NOT_AUDITED. These functions read
+ * no PIN and no key material. For a change that does not go through the Raft log they also write
+ * the audit trail's record. */
 #pragma once
 #include "base/log/log.h"
 #include "node/request/context.h"
 
-/* The slot and the object that a request is about, in the terms by which an operator knows them. Texts are empty where the slot or the object does not
- * exist, and end in "..." where they were cut. */
+/* The slot and the object that a request is about, in the terms by which an operator knows them.
+ * Texts are empty where the slot or the object does not exist, and end in "..." where they were
+ * cut. */
 struct audit_target {
 	uint32_t slot;
 	char slot_label[SLOT_LABEL_SIZE_MAX + 1];
@@ -35,23 +37,29 @@ struct audit {
 
 /* Logs an event with its own facts, followed by those that all have. */
 #define AUDIT_FACTS " client=%s origin=%s program=%s request=%s result=%s"
-#define AUDIT_VALUES(audit) (audit)->client->name, (audit)->client->origin, (audit)->client->program, (audit)->request_id, audit_result_names[(audit)->result]
-#define log_audit(audit, format, ...)                                                                                           \
-	do {                                                                                                                    \
-		if ((audit)->result == AUDIT_OK)                                                                                \
-			log_info("audit", format AUDIT_FACTS, ##__VA_ARGS__, AUDIT_VALUES(audit));                              \
-		else if ((audit)->result == AUDIT_UNKNOWN || audit_claim_line(audit))                                           \
-			log_warn("audit", format AUDIT_FACTS " reason=\"%s\" suppressed=%u", ##__VA_ARGS__, AUDIT_VALUES(audit), \
-			         (audit)->reason, (audit)->suppressed);                                                         \
+#define AUDIT_VALUES(audit) \
+	(audit)->client->name, (audit)->client->origin, (audit)->client->program, \
+		(audit)->request_id, audit_result_names[(audit)->result]
+#define log_audit(audit, format, ...) \
+	do { \
+		if ((audit)->result == AUDIT_OK) \
+			log_info("audit", format AUDIT_FACTS, ##__VA_ARGS__, AUDIT_VALUES(audit)); \
+		else if ((audit)->result == AUDIT_UNKNOWN || audit_claim_line(audit)) \
+			log_warn("audit", format AUDIT_FACTS " reason=\"%s\" suppressed=%u", \
+			         ##__VA_ARGS__, AUDIT_VALUES(audit), (audit)->reason, \
+			         (audit)->suppressed); \
 	} while (0)
 
 /* Whether the client's quota has room for a line about a refusal. */
 bool audit_claim_line(struct audit *audit);
-/* For a change that does not go through the log, and so has no record in the audit trail yet. Refusals are counted instead (node/server/count.c). */
-void audit_note_change(const struct audit *audit, const char *action, const char *label, const char *detail);
-/* For a handler that is about to give something out, or to extend trust: makes the record durable on this node, or sets `fault`. The record stays if the
- * act then fails. */
-CK_RV audit_record_first(struct context *context, Craton__Fault fault, const char *action, const char *label, const char *detail);
+/* For a change that does not go through the log, and so has no record in the audit trail yet.
+ * Refusals are counted instead (node/server/count.c). */
+void audit_note_change(const struct audit *audit, const char *action, const char *label,
+                       const char *detail);
+/* For a handler that is about to give something out, or to extend trust: makes the record durable
+ * on this node, or sets `fault`. The record stays if the act then fails. */
+CK_RV audit_record_first(struct context *context, Craton__Fault fault, const char *action,
+                         const char *label, const char *detail);
 
 /* `size` is at least 4. */
 void audit_format_hex(char *text, size_t size, const ProtobufCBinaryData *bytes);

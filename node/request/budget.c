@@ -46,7 +46,8 @@ static bool has_room_locked(const struct budget_claim *claim, size_t size)
 	return is_within(own, size, part / 2) && is_within(all, size, part);
 }
 
-static struct budget_claim **find_link_locked(struct frame_budget *budget, const struct budget_claim *claim)
+static struct budget_claim **find_link_locked(struct frame_budget *budget,
+                                              const struct budget_claim *claim)
 {
 	struct budget_claim **link = &budget->claims;
 	while (*link != claim)

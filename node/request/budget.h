@@ -1,8 +1,10 @@
 /* The memory for the messages of all client connections: [limits] frame_memory.
  *
- * A connection has one claim, which covers the largest of its request, the stored objects that it reads, and its reply. Up to CLAIM_FREE_SIZE it
- * needs no part of the budget, so small requests never wait. A quarter of the budget is for claims of up to 2 MiB and the rest for larger ones, and one
- * client gets half of each part. A claim that is larger than that is granted once it is alone there.
+ * A connection has one claim, which covers the largest of its request, the stored objects that it
+ * reads, and its reply. Up to CLAIM_FREE_SIZE it needs no part of the budget, so small requests
+ * never wait. A quarter of the budget is for claims of up to 2 MiB and the rest for larger ones,
+ * and one client gets half of each part. A claim that is larger than that is granted once it is
+ * alone there.
  *
  * Only an empty claim waits, so there is no deadlock. */
 #pragma once
@@ -34,9 +36,11 @@ struct frame_budget {
 void budget_init(struct frame_budget *budget, size_t size);
 void budget_finish(struct frame_budget *budget);
 
-/* For a new request: the claim must be empty. Waits behind earlier claims. False at the deadline, or after budget_cancel. */
+/* For a new request: the claim must be empty. Waits behind earlier claims. False at the deadline,
+ * or after budget_cancel. */
 bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline);
-/* Makes the claim cover `size` bytes if that is possible at once. A NULL claim covers everything. */
+/* Makes the claim cover `size` bytes if that is possible at once. A NULL claim covers
+ * everything. */
 bool budget_extend(struct budget_claim *claim, size_t size);
 void budget_release(struct budget_claim *claim);
 /* Ends the present wait and all later ones. From any thread. */

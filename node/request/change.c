@@ -12,21 +12,25 @@
 static struct id derive(const char *what, uint32_t slot, const ProtobufCBinaryData *request_id,
                         struct bytes ordinal)
 {
-	uint8_t slot_bytes[4] = { (uint8_t)(slot >> 24), (uint8_t)(slot >> 16), (uint8_t)(slot >> 8), (uint8_t)slot };
+	uint8_t slot_bytes[4] = { (uint8_t)(slot >> 24), (uint8_t)(slot >> 16),
+		                  (uint8_t)(slot >> 8), (uint8_t)slot };
 	uint8_t digest[SHA256_SIZE];
 	struct id id;
 	sha256((struct bytes[]){ { what, strlen(what) },
 	                         { slot_bytes, sizeof slot_bytes },
 	                         { request_id->data, request_id->len },
-	                         ordinal }, 4, digest);
+	                         ordinal },
+	       4, digest);
 	memcpy(id.bytes, digest, ID_SIZE);
 	return id;
 }
 
 struct id change_key(uint32_t slot, const ProtobufCBinaryData *request_id, unsigned attempt)
 {
-	uint8_t ordinal[4] = { (uint8_t)(attempt >> 24), (uint8_t)(attempt >> 16), (uint8_t)(attempt >> 8), (uint8_t)attempt };
-	return derive("request", slot, request_id, (struct bytes){ ordinal, attempt ? sizeof ordinal : 0 });
+	uint8_t ordinal[4] = { (uint8_t)(attempt >> 24), (uint8_t)(attempt >> 16),
+		               (uint8_t)(attempt >> 8), (uint8_t)attempt };
+	return derive("request", slot, request_id,
+	              (struct bytes){ ordinal, attempt ? sizeof ordinal : 0 });
 }
 
 struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id, uint8_t ordinal)
@@ -34,23 +38,33 @@ struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id,
 	return derive("object", slot, request_id, (struct bytes){ &ordinal, 1 });
 }
 
-/* Any administrator's event can have these outcomes. The first fault stands, so no handler has to know them. */
+/* Any administrator's event can have these outcomes. The first fault stands, so no handler has to
+ * know them. */
 static void explain_approval(struct context *context, const struct request_record *record)
 {
 	if (record->outcome == OUTCOME_WAITS) {
 		context->waiting_act = record->slot;
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "act %u waits for approval: have approvers run `craton approve %u`, then repeat this command",
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		             "act %u waits for approval: have approvers run `craton approve %u`, "
+		             "then repeat this command",
 		             record->slot, record->slot);
 	} else if (record->outcome == OUTCOME_TOO_MANY_ACTS) {
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "this needs approval, and too many acts wait already (%d of each administrator, and %d of all "
-		             "who are not approvers); list them with `craton approve`, and withdraw one", ACTS_OF_ASKER_MAX, ACTS_OF_OTHERS_MAX);
+		context_fail(
+			context, CRATON__FAULT__FAULT_REFUSED,
+			"this needs approval, and too many acts wait already (%d of each "
+			"administrator, and %d of all "
+			"who are not approvers); list them with `craton approve`, and withdraw one",
+			ACTS_OF_ASKER_MAX, ACTS_OF_OTHERS_MAX);
 	} else if (record->outcome == OUTCOME_TOO_FEW_APPROVERS) {
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "there would be fewer approvers than an act needs votes; first add one with `craton approver add`, "
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		             "there would be fewer approvers than an act needs votes; first add "
+		             "one with `craton approver add`, "
 		             "or choose a lower number with `craton cluster set approvals`");
 	}
 }
 
-static enum err read_record(struct context *context, const struct id *key, struct request_record *out)
+static enum err read_record(struct context *context, const struct id *key,
+                            struct request_record *out)
 {
 	enum err err = directory_request(context->node->directory, key, out);
 	if (err == ERR_OK)
@@ -63,7 +77,8 @@ bool change_is_known(struct context *context, const struct id *key, struct reque
 	return read_record(context, key, out) == ERR_OK;
 }
 
-CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv, struct request_record *out)
+CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv,
+                       struct request_record *out)
 {
 	if (rv == CKR_OK || !change_is_known(context, key, out))
 		return rv;
@@ -73,15 +88,18 @@ CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv, 
 
 #define ELECTIONS_AWAITED 2
 
-/* A node that is cut off gives the request back before its asker's time is up: under the same id another may have it done. */
-static enum err propose(struct context *context, const struct id *key, const Craton__Event *event, deadline_ms deadline)
+/* A node that is cut off gives the request back before its asker's time is up: under the same id
+ * another may have it done. */
+static enum err propose(struct context *context, const struct id *key, const Craton__Event *event,
+                        deadline_ms deadline)
 {
 	struct node *node = context->node;
 	enum err err;
 	do {
 		deadline_ms until = deadline_in(ELECTIONS_AWAITED * node->config->election_ms);
 		err = node_propose(node, key, event, until < deadline ? until : deadline);
-	} while (err == ERR_TIMEOUT && !deadline_passed(deadline) && consensus_has_majority(node->consensus));
+	} while (err == ERR_TIMEOUT && !deadline_passed(deadline) &&
+	         consensus_has_majority(node->consensus));
 	return err;
 }
 
@@ -99,10 +117,13 @@ static uint32_t describe_actor(const struct context *context, Craton__Certificat
 	return has_forms ? KEY_FORMS_LEVEL : CERTIFICATES_LEVEL;
 }
 
-/* This node may be behind, or the rights may be lowered while the token works, so the directory checks them again. Root passes every list. */
+/* This node may be behind, or the rights may be lowered while the token works, so the directory
+ * checks them again. Root passes every list. */
 static void name_slot_client(struct context *context, Craton__Event *event)
 {
-	if (!(request_type(context->request)->needs & NEEDS_SLOT) || context->client->may_administer || directory_level(context->node->directory) < RIGHTS_LEVEL)
+	if (!(request_type(context->request)->needs & NEEDS_SLOT) ||
+	    context->client->may_administer ||
+	    directory_level(context->node->directory) < RIGHTS_LEVEL)
 		return;
 	event->slot_client = context->client->called;
 	event->client_slot = context->request->slot;
@@ -122,11 +143,13 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 	name_slot_client(context, &dated);
 	dated.since = context->since;
 	dated.level = dated.level > level ? dated.level : level;
-	if (!dated.source && (dated.level >= AUDIT_LEVEL || directory_level(node->directory) >= AUDIT_LEVEL)) {
+	if (!dated.source &&
+	    (dated.level >= AUDIT_LEVEL || directory_level(node->directory) >= AUDIT_LEVEL)) {
 		dated.source = source_describe(context, &source);
 		dated.level = dated.level > AUDIT_LEVEL ? dated.level : AUDIT_LEVEL;
 	}
-	if (context->client->certificate && directory_level(node->directory) >= CERTIFICATES_LEVEL) {
+	if (context->client->certificate &&
+	    directory_level(node->directory) >= CERTIFICATES_LEVEL) {
 		uint32_t actor_level = describe_actor(context, &actor);
 		dated.actor = &actor;
 		dated.level = dated.level > actor_level ? dated.level : actor_level;
@@ -152,7 +175,9 @@ bool change_is_permitted(struct context *context)
 	if (err == ERR_OK)
 		context->reply->rv = CKR_USER_NOT_LOGGED_IN;
 	else
-		context->reply->rv = err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID : context_fail_err(context, err, "reading the slot");
+		context->reply->rv = err == ERR_NOT_FOUND
+		                             ? CKR_SLOT_ID_INVALID
+		                             : context_fail_err(context, err, "reading the slot");
 	return false;
 }
 
@@ -185,22 +210,30 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 CK_RV change_settle(struct context *context, const struct request_record *record)
 {
 	enum err err = consensus_settle(context->node->consensus, record->index, context->deadline);
-	return context_fail_err(context, err, "the change is committed, but not confirmed by every member in contact");
+	return context_fail_err(
+		context, err,
+		"the change is committed, but not confirmed by every member in contact");
 }
 
 CK_RV change_settle_object(struct context *context, const struct request_record *record)
 {
-	enum err err = consensus_settle_object(context->node->consensus, record->index, context->deadline);
-	return context_fail_err(context, err, "the change is committed, but not confirmed by every member in contact");
+	enum err err = consensus_settle_object(context->node->consensus, record->index,
+	                                       context->deadline);
+	return context_fail_err(
+		context, err,
+		"the change is committed, but not confirmed by every member in contact");
 }
 
 CK_RV change_spread(struct context *context, const struct request_record *record)
 {
 	enum err err = consensus_spread(context->node->consensus, record->index, context->deadline);
-	return context_fail_err(context, err, "the creation is committed, but not confirmed by every connected member");
+	return context_fail_err(
+		context, err,
+		"the creation is committed, but not confirmed by every connected member");
 }
 
-CK_RV change_once(struct context *context, const Craton__Event *event, CK_RV not_found, struct request_record *out)
+CK_RV change_once(struct context *context, const Craton__Event *event, CK_RV not_found,
+                  struct request_record *out)
 {
 	struct id key = change_key(0, &context->request->request_id, 0);
 	struct request_record record = { .index = 0 };

@@ -34,7 +34,10 @@ bool contact_catch_up(struct context *context)
 	uint64_t index;
 	if (contact_is_lost(node))
 		return false;
-	if (consensus_barrier(node->consensus, context_deadline_in(context, ELECTIONS_AWAITED * node->config->election_ms), &index) == ERR_OK)
+	if (consensus_barrier(
+		    node->consensus,
+		    context_deadline_in(context, ELECTIONS_AWAITED * node->config->election_ms),
+		    &index) == ERR_OK)
 		return true;
 	contact_note_timeout(node);
 	return false;
@@ -45,16 +48,24 @@ bool contact_confirm(struct context *context)
 	return contact_catch_up(context) || no_majority(context);
 }
 
-static CK_RV check_caller(struct context *context, bool needs_barrier, Craton__Fault fault, const char *act)
+static CK_RV check_caller(struct context *context, bool needs_barrier, Craton__Fault fault,
+                          const char *act)
 {
 	struct client *client = context->client;
 	if (client->identity.kind == IDENTITY_LOCAL_USER)
 		return CKR_OK;
 	if (needs_barrier && !contact_catch_up(context))
-		return context_fail(context, fault, "out of contact with the majority, so this node cannot tell whether your certificate is revoked; start the "
-		                    "other nodes, or %s as root on its host, with a craton.conf that names its Unix socket", act);
-	const char *rejection = trust_check_revocations(context->node, client->certificate, &client->trust).rejection;
-	return rejection ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", rejection) : CKR_OK;
+		return context_fail(context, fault,
+		                    "out of contact with the majority, so this node cannot tell "
+		                    "whether your certificate is revoked; start the "
+		                    "other nodes, or %s as root on its host, with a craton.conf "
+		                    "that names its Unix socket",
+		                    act);
+	const char *rejection = trust_check_revocations(context->node, client->certificate,
+	                                                &client->trust)
+	                                .rejection;
+	return rejection ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", rejection)
+	                 : CKR_OK;
 }
 
 CK_RV contact_confirm_caller(struct context *context, Craton__Fault fault, const char *act)
@@ -65,7 +76,10 @@ CK_RV contact_confirm_caller(struct context *context, Craton__Fault fault, const
 CK_RV contact_heed_minority(struct context *context, Craton__Fault fault, const char *act)
 {
 	struct node *node = context->node;
-	return check_caller(context, atomic_load(&node->settings.minority) == MINORITY_REFUSE && !consensus_in_contact(node->consensus), fault, act);
+	return check_caller(context,
+	                    atomic_load(&node->settings.minority) == MINORITY_REFUSE &&
+	                            !consensus_in_contact(node->consensus),
+	                    fault, act);
 }
 
 /* A learner that is not waited for finds all the same what every other member finds. */
@@ -75,7 +89,10 @@ static bool ask_leader(struct context *context)
 	uint64_t index;
 	if (!reaches_majority(node))
 		return false;
-	if (consensus_read_settled(node->consensus, context_deadline_in(context, ELECTIONS_AWAITED * node->config->election_ms), &index) == ERR_OK)
+	if (consensus_read_settled(
+		    node->consensus,
+		    context_deadline_in(context, ELECTIONS_AWAITED * node->config->election_ms),
+		    &index) == ERR_OK)
 		return true;
 	contact_note_timeout(node);
 	return false;
@@ -87,20 +104,26 @@ bool contact_reach(struct context *context, uint64_t index)
 	if (index <= consensus_applied(node->consensus))
 		return true;
 	if (!contact_is_lost(node)) {
-		if (consensus_wait(node->consensus, index, context_deadline_in(context, node->config->catch_up_ms)) == ERR_OK)
+		if (consensus_wait(node->consensus, index,
+		                   context_deadline_in(context, node->config->catch_up_ms)) ==
+		    ERR_OK)
 			return true;
 		contact_note_timeout(node);
 	}
 	count_one(&node->counters, COUNTER_CALLS_BEHIND);
-	context_fail(context, CRATON__FAULT__FAULT_BEHIND, "this node is catching up: it has applied %llu of %llu log entries",
-	             (unsigned long long)consensus_applied(node->consensus), (unsigned long long)index);
+	context_fail(context, CRATON__FAULT__FAULT_BEHIND,
+	             "this node is catching up: it has applied %llu of %llu log entries",
+	             (unsigned long long)consensus_applied(node->consensus),
+	             (unsigned long long)index);
 	return false;
 }
 
 static bool defer_to_peer(struct context *context)
 {
 	count_one(&context->node->counters, COUNTER_CALLS_BEHIND);
-	context_fail(context, CRATON__FAULT__FAULT_BEHIND, "a write to this node's disk has failed, and another member has newer state; see craton status");
+	context_fail(context, CRATON__FAULT__FAULT_BEHIND,
+	             "a write to this node's disk has failed, and another member has newer state; "
+	             "see craton status");
 	return false;
 }
 
@@ -116,5 +139,6 @@ bool contact_may_answer(struct context *context)
 	if (consensus_defers(node->consensus))
 		return defer_to_peer(context);
 	context->reply->may_be_stale = true;
-	return contact_reach(context, consensus_heard(node->consensus)); /* it may be of a key's end that it has heard */
+	/* it may be of a key's end that it has heard */
+	return contact_reach(context, consensus_heard(node->consensus));
 }

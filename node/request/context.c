@@ -44,17 +44,23 @@ CK_RV context_fail_err(struct context *context, enum err err, const char *doing)
 	case ERR_TOO_BIG:
 		return CKR_DEVICE_MEMORY;
 	case ERR_TIMEOUT:
-		return context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "%s: no majority of the nodes answered in time", doing);
+		return context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY,
+		                    "%s: no majority of the nodes answered in time", doing);
 	case ERR_MALFORMED:
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s: the request is malformed", doing);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		                    "%s: the request is malformed", doing);
 	case ERR_REFUSED:
-		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s: not allowed", doing);
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s: not allowed",
+		                    doing);
 	case ERR_BEHIND:
-		return context_fail(context, CRATON__FAULT__FAULT_BEHIND, "%s: this node has not caught up yet", doing);
+		return context_fail(context, CRATON__FAULT__FAULT_BEHIND,
+		                    "%s: this node has not caught up yet", doing);
 	case ERR_BUSY:
-		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "%s: a limit is reached", doing);
+		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "%s: a limit is reached",
+		                    doing);
 	default:
-		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s: %s", doing, err_name(err));
+		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s: %s", doing,
+		                    err_name(err));
 	}
 }
 
@@ -73,16 +79,19 @@ CK_RV context_check_opened(struct context *context, CK_RV rv)
 {
 	rv = context_check_rv(context, rv);
 	enum answer_class class = answer_classify(rv);
-	bool is_lasting = class == ANSWER_CALL || class == ANSWER_AMBIGUOUS || class == ANSWER_VENDOR;
+	bool is_lasting = class == ANSWER_CALL || class == ANSWER_AMBIGUOUS ||
+	                  class == ANSWER_VENDOR;
 	if (rv == CKR_OK || !is_lasting || context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
-	return context_fail(context, CRATON__FAULT__FAULT_UNABLE, "the node's token can't open the key: %s", answer_describe(rv).text);
+	return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
+	                    "the node's token can't open the key: %s", answer_describe(rv).text);
 }
 
 CK_RV context_check_sealed(struct context *context, CK_RV rv)
 {
 	if (rv == CKR_FUNCTION_NOT_SUPPORTED)
-		return context_fail(context, CRATON__FAULT__FAULT_UNABLE, "the node's token does not take this key or value");
+		return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
+		                    "the node's token does not take this key or value");
 	return context_check_rv(context, rv);
 }
 
@@ -90,7 +99,9 @@ CK_RV context_claim_memory(struct context *context, size_t size)
 {
 	if (budget_extend(context->client->claim, size))
 		return CKR_OK;
-	return context_fail(context, CRATON__FAULT__FAULT_BUSY, "the node's memory for large messages is in use; raise [limits] frame_memory");
+	return context_fail(
+		context, CRATON__FAULT__FAULT_BUSY,
+		"the node's memory for large messages is in use; raise [limits] frame_memory");
 }
 
 bool context_has_role(const struct context *context, Craton__Role role)
@@ -110,7 +121,9 @@ bool reply_add_revoked_keys(struct node *node, Craton__Reply *reply)
 		return true;
 	buf_init(&keys, (size_t)REVOKED_KEYS_MAX * SHA256_SIZE);
 	enum err err = directory_setting(node->directory, SETTING_REVOKED_NODE_KEYS, &keys);
-	bool is_done = err == ERR_NOT_FOUND || (err == ERR_OK && wire_set_bytes(&reply->revoked_keys, keys.data, keys.size));
+	bool is_done = err == ERR_NOT_FOUND ||
+	               (err == ERR_OK &&
+	                wire_set_bytes(&reply->revoked_keys, keys.data, keys.size));
 	buf_finish(&keys);
 	return is_done;
 }

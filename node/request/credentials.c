@@ -24,18 +24,23 @@ static enum err read_rights(struct context *context)
 {
 	struct client *client = context->client;
 	struct slot_access access;
-	enum err err = directory_slot_access(context->node->directory, context->request->slot, &access);
-	client->rights = err == ERR_OK ? access_get_rights(&client->identity, client->called, &access) : RIGHTS_NONE;
+	enum err err = directory_slot_access(context->node->directory, context->request->slot,
+	                                     &access);
+	client->rights = err == ERR_OK
+	                         ? access_get_rights(&client->identity, client->called, &access)
+	                         : RIGHTS_NONE;
 	slot_access_finish(&access);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* The list can only change with the applied index, so a slot that was visible at this very index still is, with the same rights. */
+/* The list can only change with the applied index, so a slot that was visible at this very index
+ * still is, with the same rights. */
 static bool find_slot(struct context *context)
 {
 	struct client *client = context->client;
 	uint64_t index = consensus_applied(context->node->consensus); /* before the list is read */
-	if (client->has_slot && client->slot == context->request->slot && client->slot_index == index)
+	if (client->has_slot && client->slot == context->request->slot &&
+	    client->slot_index == index)
 		return true;
 	client->has_slot = false;
 	if (!*client->called)
@@ -47,7 +52,8 @@ static bool find_slot(struct context *context)
 	}
 	if (client->rights == RIGHTS_NONE) {
 		context->reply->rv = CKR_SLOT_ID_INVALID;
-		credentials_refused(context, "the slot does not exist, or this client has no access to it");
+		credentials_refused(context,
+		                    "the slot does not exist, or this client has no access to it");
 		return false;
 	}
 	client->slot = context->request->slot;
@@ -65,14 +71,15 @@ bool credentials_slot(struct context *context)
 
 /* ---- the ticket */
 
-/* The very change that made this ticket void was this client's own, and nothing has been changed since: until the gate is open
- * (LOGINS_LEVEL) a change of PIN ends its maker's login, too. */
-static bool voided_it_itself(struct context *context, const struct ticket *ticket, const struct slot_record *slot)
+/* The very change that made this ticket void was this client's own, and nothing has been changed
+ * since: until the gate is open (LOGINS_LEVEL) a change of PIN ends its maker's login, too. */
+static bool voided_it_itself(struct context *context, const struct ticket *ticket,
+                             const struct slot_record *slot)
 {
 	struct id key = change_key(ticket->slot, &context->request->request_id, 0);
 	struct request_record record;
-	return directory_level(context->node->directory) < LOGINS_LEVEL && slot->generation == ticket->logins + 1 &&
-	       change_is_known(context, &key, &record);
+	return directory_level(context->node->directory) < LOGINS_LEVEL &&
+	       slot->generation == ticket->logins + 1 && change_is_known(context, &key, &record);
 }
 
 /* A ticket dies when the logins of its role are ended. */
@@ -90,12 +97,13 @@ static bool remembers_ticket(const struct context *context, uint64_t index)
 {
 	const struct client *client = context->client;
 	const ProtobufCBinaryData *bytes = &context->request->ticket;
-	return client->has_ticket && client->ticket.slot == context->request->slot && client->ticket_index == index &&
+	return client->has_ticket && client->ticket.slot == context->request->slot &&
+	       client->ticket_index == index &&
 	       secret_equal(client->ticket_bytes, TICKET_SIZE, bytes->data, bytes->len);
 }
 
-static void remember_ticket(struct client *client, const ProtobufCBinaryData *bytes, const struct ticket *ticket,
-                            uint64_t index)
+static void remember_ticket(struct client *client, const ProtobufCBinaryData *bytes,
+                            const struct ticket *ticket, uint64_t index)
 {
 	memcpy(client->ticket_bytes, bytes->data, TICKET_SIZE);
 	client->ticket = *ticket;
@@ -103,13 +111,17 @@ static void remember_ticket(struct client *client, const ProtobufCBinaryData *by
 	client->has_ticket = true;
 }
 
-/* An old one is an honest client's everyday; one that is forged, or was given to somebody else or for another slot, is not. */
+/* An old one is an honest client's everyday; one that is forged, or was given to somebody else or
+ * for another slot, is not. */
 static bool is_good(struct context *context, bool voids, struct ticket *ticket)
 {
 	const ProtobufCBinaryData *bytes = &context->request->ticket;
-	bool is_ours = ticket_keys_verify(context->node, &context->client->identity, bytes, ticket) && ticket->slot == context->request->slot;
+	bool is_ours = ticket_keys_verify(context->node, &context->client->identity, bytes,
+	                                  ticket) &&
+	               ticket->slot == context->request->slot;
 	if (!is_ours)
-		credentials_refused(context, "the login ticket was not issued for this client and slot");
+		credentials_refused(context,
+		                    "the login ticket was not issued for this client and slot");
 	return is_ours && is_current(context, ticket, voids);
 }
 
@@ -126,7 +138,8 @@ bool credentials_ticket(struct context *context, bool voids)
 	} else {
 		client->has_ticket = false;
 		if (!is_good(context, voids, &ticket)) {
-			context_fail(context, CRATON__FAULT__FAULT_TICKET, "the login is no longer valid; log in again");
+			context_fail(context, CRATON__FAULT__FAULT_TICKET,
+			             "the login is no longer valid; log in again");
 			return false;
 		}
 		if (!voids)

@@ -20,14 +20,16 @@ Craton__EventSource *source_describe(const struct context *context, struct reque
 	source->program = client->program;
 	source->node = wire_text(context->node->config->name);
 	source->detail = out->detail.text;
-	source->is_authenticated = client->may_administer || !context_has_role(context, CRATON__ROLE__ROLE_NONE);
+	source->is_authenticated = client->may_administer ||
+	                           !context_has_role(context, CRATON__ROLE__ROLE_NONE);
 	source->is_local = client->identity.kind == IDENTITY_LOCAL_USER;
 	if (request_type(context->request)->creation)
 		describe_creation(context->request, out);
 	return source;
 }
 
-Craton__EventSource *source_describe_choice(const struct context *context, struct request_source *out)
+Craton__EventSource *source_describe_choice(const struct context *context,
+                                            struct request_source *out)
 {
 	const Craton__ClusterSetting *choice = context->request->cluster_set;
 	source_describe(context, out);

@@ -12,4 +12,5 @@ struct request_source {
 /* Returns &out->message, which is valid as long as `out` and the context are. */
 Craton__EventSource *source_describe(const struct context *context, struct request_source *out);
 /* The same for `craton cluster choose`, whose event holds only the result. */
-Craton__EventSource *source_describe_choice(const struct context *context, struct request_source *out);
+Craton__EventSource *source_describe_choice(const struct context *context,
+                                            struct request_source *out);

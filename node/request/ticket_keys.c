@@ -1,7 +1,8 @@
 #include "node/request/ticket_keys.h"
 #include "store/old_tickets.h"
 
-/* Until its gate first opens, a new cluster may have founders of older releases. They issue tickets under the old key. */
+/* Until its gate first opens, a new cluster may have founders of older releases. They issue tickets
+ * under the old key. */
 static bool has_older_founder(struct node *node)
 {
 	struct consensus_status status;
@@ -21,14 +22,17 @@ bool ticket_keys_accept_old(struct node *node)
 
 const struct secret *ticket_keys_choose(struct node *node)
 {
-	bool needs_old = directory_level(node->directory) < TICKET_LEVEL && ticket_keys_accept_old(node);
+	bool needs_old = directory_level(node->directory) < TICKET_LEVEL &&
+	                 ticket_keys_accept_old(node);
 	return needs_old ? node->ticket_key : domain_ticket_key(node->domain);
 }
 
-bool ticket_keys_verify(struct node *node, const struct identity *client, const ProtobufCBinaryData *bytes, struct ticket *out)
+bool ticket_keys_verify(struct node *node, const struct identity *client,
+                        const ProtobufCBinaryData *bytes, struct ticket *out)
 {
 	const struct secret *key = domain_ticket_key(node->domain);
 	if (key && ticket_check(key, client, bytes->data, bytes->len, out) == ERR_OK)
 		return true;
-	return ticket_check(node->ticket_key, client, bytes->data, bytes->len, out) == ERR_OK && ticket_keys_accept_old(node);
+	return ticket_check(node->ticket_key, client, bytes->data, bytes->len, out) == ERR_OK &&
+	       ticket_keys_accept_old(node);
 }

@@ -6,20 +6,24 @@
 #include "wire/encoding/bytes.h"
 #include <string.h>
 
-#define REPEATS_MAX 2 /* the second one only after another code: a passing fault may precede the operation's own error */
-#define REST_MS 200   /* for which the libraries 0.1.0 and 0.2.0 prefer other members after FAULT_NOT_SERVING */
+/* the second one only after another code: a passing fault may precede the operation's own error */
+#define REPEATS_MAX 2
+/* for which the libraries 0.1.0 and 0.2.0 prefer other members after FAULT_NOT_SERVING */
+#define REST_MS 200
 #define DEFERRALS_MAX 6
 
 static CK_RV fail_as_not_serving(struct context *context, CK_RV rv)
 {
-	return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's token answered %s", answer_describe(rv).text);
+	return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
+	                    "the node's token answered %s", answer_describe(rv).text);
 }
 
 static bool is_reproduced(const struct context *context, CK_RV rv)
 {
 	const struct token_failure *failure = &context->failure;
 	const struct token *token = context->node->token;
-	return rv == failure->doubtful_rv && failure->generation == token_generation(token) && !token_is_shut(token);
+	return rv == failure->doubtful_rv && failure->generation == token_generation(token) &&
+	       !token_is_shut(token);
 }
 
 CK_RV token_failure_doubt(struct context *context, CK_RV rv)
@@ -40,14 +44,16 @@ CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 		return fail_as_not_serving(context, rv);
 	}
 	failure->is_refused = true;
-	return answer_is_transient(rv) && answer_classify(rv) != ANSWER_MEMORY ? CKR_DEVICE_ERROR : rv;
+	return answer_is_transient(rv) && answer_classify(rv) != ANSWER_MEMORY ? CKR_DEVICE_ERROR
+	                                                                       : rv;
 }
 
 /* ---- running the handler again */
 
 static void drop_body(Craton__Reply *reply)
 {
-	const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(&craton__reply__descriptor, reply->body_case);
+	const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(
+		&craton__reply__descriptor, reply->body_case);
 	if (!field)
 		return;
 	ProtobufCMessage **body = (ProtobufCMessage **)((char *)reply + field->offset);
@@ -76,14 +82,20 @@ static CK_RV repeat_handler(struct context *context, request_handler *handler)
 
 static bool is_mutation(const Craton__Request *request)
 {
-	return request->request_id.len && request->body_case != CRATON__REQUEST__BODY_CRYPT && request->body_case != CRATON__REQUEST__BODY_WRAP_KEY;
+	return request->request_id.len && request->body_case != CRATON__REQUEST__BODY_CRYPT &&
+	       request->body_case != CRATON__REQUEST__BODY_WRAP_KEY;
 }
 
 /* Covers the fields that are the same in each attempt, and no PIN. */
 static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE])
 {
-	const Craton__Crypt *crypt = request->body_case == CRATON__REQUEST__BODY_CRYPT ? request->crypt : NULL;
-	const Craton__ObjectRef *key = crypt ? crypt->key : request->body_case == CRATON__REQUEST__BODY_WRAP_KEY ? request->wrap_key->key : NULL;
+	const Craton__Crypt *crypt = request->body_case == CRATON__REQUEST__BODY_CRYPT
+	                                     ? request->crypt
+	                                     : NULL;
+	const Craton__ObjectRef *key = crypt ? crypt->key
+	                               : request->body_case == CRATON__REQUEST__BODY_WRAP_KEY
+	                                       ? request->wrap_key->key
+	                                       : NULL;
 	struct bytes parts[5] = { { &request->body_case, sizeof request->body_case } };
 	if (is_mutation(request))
 		parts[1] = bytes_of_field(request->request_id);
@@ -96,27 +108,32 @@ static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE
 	sha256(parts, sizeof parts / sizeof *parts, out);
 }
 
-/* An older library tries other members only after a fault, and then until its deadline. It returns with the same mutation, or within REST_MS, only when
- * the others have failed too. So it gets a fault first, and the code when it returns. Slow members may delay its return, so a code that it used to get
- * at once is deferred only a few times in a row. */
+/* An older library tries other members only after a fault, and then until its deadline. It returns
+ * with the same mutation, or within REST_MS, only when the others have failed too. So it gets a
+ * fault first, and the code when it returns. Slow members may delay its return, so a code that it
+ * used to get at once is deferred only a few times in a row. */
 static CK_RV defer_once(struct context *context, CK_RV rv, int64_t begun_ms)
 {
 	struct deferred_request *last = &context->client->deferred, now = { .at_ms = clock_ms() };
 	hash_request(context->request, now.digest);
 	bool is_same = memcmp(last->digest, now.digest, sizeof now.digest) == 0;
-	bool has_returned = is_same && (is_mutation(context->request) || begun_ms - last->at_ms < REST_MS);
+	bool has_returned = is_same &&
+	                    (is_mutation(context->request) || begun_ms - last->at_ms < REST_MS);
 	now.count = is_same ? last->count + 1 : 1;
 	has_returned |= rv != CKR_DEVICE_ERROR && now.count > DEFERRALS_MAX;
 	*last = has_returned ? (struct deferred_request){ .at_ms = 0 } : now;
 	return has_returned ? rv : fail_as_not_serving(context, rv);
 }
 
-/* Also among tokens of one model: they may differ in their policies, or one may have a fault that the health check does not see. */
+/* Also among tokens of one model: they may differ in their policies, or one may have a fault that
+ * the health check does not see. */
 static CK_RV mark_refusal(struct context *context, CK_RV rv, int64_t begun_ms)
 {
-	if (context->failure.is_bound) /* the library begins the operation again, a few times at most */
+	/* the library begins the operation again, a few times at most */
+	if (context->failure.is_bound)
 		return rv == CKR_DEVICE_ERROR ? fail_as_not_serving(context, rv) : rv;
-	if (!context->request->knows_may_differ && (rv == CKR_DEVICE_ERROR || proofs_are_tokens_unlike(context->node)))
+	if (!context->request->knows_may_differ &&
+	    (rv == CKR_DEVICE_ERROR || proofs_are_tokens_unlike(context->node)))
 		return defer_once(context, rv, begun_ms);
 	context->reply->may_differ = true;
 	return rv;
@@ -129,6 +146,7 @@ CK_RV token_failure_run(struct context *context, request_handler *handler)
 	CK_RV rv = handler(context);
 	while (failure->is_repeat_due && context->reply->fault == CRATON__FAULT__FAULT_NOT_SERVING)
 		rv = repeat_handler(context, handler);
-	bool is_refusal = rv != CKR_OK && failure->is_refused && context->reply->fault == CRATON__FAULT__FAULT_NONE;
+	bool is_refusal = rv != CKR_OK && failure->is_refused &&
+	                  context->reply->fault == CRATON__FAULT__FAULT_NONE;
 	return is_refusal ? mark_refusal(context, rv, begun_ms) : rv;
 }

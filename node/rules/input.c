@@ -8,20 +8,37 @@
 #define KDF_MAX 0x1a          /* CKD_BLAKE2B_512_KDF, the last of PKCS#11 3.2 */
 #define KDF_VENDOR_DEFINED 0x80000000
 #define CTR_BLOCK_SIZE 16
-#define SEMIBLOCK_SIZE 8      /* of AES key wrap (RFC 3394, 2) */
+#define SEMIBLOCK_SIZE 8 /* of AES key wrap (RFC 3394, 2) */
 
 const struct mechanism_facts *input_get_facts(const struct key_call *call)
 {
 	if (call->row.facts)
 		return call->row.facts;
 	switch (call->row.type) {
-	case CKM_CAMELLIA_ECB: case CKM_ARIA_ECB: case CKM_SEED_ECB: return mechanism_facts(CKM_AES_ECB);
-	case CKM_CAMELLIA_CBC: case CKM_ARIA_CBC: case CKM_SEED_CBC: return mechanism_facts(CKM_AES_CBC);
-	case CKM_CAMELLIA_CBC_PAD: case CKM_ARIA_CBC_PAD: case CKM_SEED_CBC_PAD: return mechanism_facts(CKM_AES_CBC_PAD);
-	case CKM_CAMELLIA_CTR: return mechanism_facts(CKM_AES_CTR);
-	case CKM_CAMELLIA_ECB_ENCRYPT_DATA: case CKM_ARIA_ECB_ENCRYPT_DATA: case CKM_SEED_ECB_ENCRYPT_DATA: return mechanism_facts(CKM_AES_ECB_ENCRYPT_DATA);
-	case CKM_CAMELLIA_CBC_ENCRYPT_DATA: case CKM_ARIA_CBC_ENCRYPT_DATA: case CKM_SEED_CBC_ENCRYPT_DATA: return mechanism_facts(CKM_AES_CBC_ENCRYPT_DATA);
-	default: return NULL;
+	case CKM_CAMELLIA_ECB:
+	case CKM_ARIA_ECB:
+	case CKM_SEED_ECB:
+		return mechanism_facts(CKM_AES_ECB);
+	case CKM_CAMELLIA_CBC:
+	case CKM_ARIA_CBC:
+	case CKM_SEED_CBC:
+		return mechanism_facts(CKM_AES_CBC);
+	case CKM_CAMELLIA_CBC_PAD:
+	case CKM_ARIA_CBC_PAD:
+	case CKM_SEED_CBC_PAD:
+		return mechanism_facts(CKM_AES_CBC_PAD);
+	case CKM_CAMELLIA_CTR:
+		return mechanism_facts(CKM_AES_CTR);
+	case CKM_CAMELLIA_ECB_ENCRYPT_DATA:
+	case CKM_ARIA_ECB_ENCRYPT_DATA:
+	case CKM_SEED_ECB_ENCRYPT_DATA:
+		return mechanism_facts(CKM_AES_ECB_ENCRYPT_DATA);
+	case CKM_CAMELLIA_CBC_ENCRYPT_DATA:
+	case CKM_ARIA_CBC_ENCRYPT_DATA:
+	case CKM_SEED_CBC_ENCRYPT_DATA:
+		return mechanism_facts(CKM_AES_CBC_ENCRYPT_DATA);
+	default:
+		return NULL;
 	}
 }
 
@@ -32,16 +49,20 @@ static bool is_opening(const struct key_call *call)
 
 static CK_RV get_length_code(const struct key_call *call)
 {
-	return call->use == CKF_UNWRAP ? CKR_WRAPPED_KEY_LEN_RANGE : call->use == CKF_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
+	return call->use == CKF_UNWRAP    ? CKR_WRAPPED_KEY_LEN_RANGE
+	       : call->use == CKF_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE
+	                                  : CKR_DATA_LEN_RANGE;
 }
 
 /* ---- ciphers */
 
-/* Whether the counter would wrap around within so many bytes, and so repeat the key stream or leave its field. */
+/* Whether the counter would wrap around within so many bytes, and so repeat the key stream or leave
+ * its field. */
 static bool overflows_counter(const Craton__CtrParameter *ctr, size_t size)
 {
 	uint64_t further = 0; /* blocks after the first */
-	if (!size || ctr->block.len != CTR_BLOCK_SIZE || ctr->counter_bits > 8 * (uint64_t)CTR_BLOCK_SIZE)
+	if (!size || ctr->block.len != CTR_BLOCK_SIZE ||
+	    ctr->counter_bits > 8 * (uint64_t)CTR_BLOCK_SIZE)
 		return false;
 	for (uint64_t bit = 0; bit < ctr->counter_bits; bit++) {
 		bool is_clear = !(ctr->block.data[CTR_BLOCK_SIZE - 1 - bit / 8] >> bit % 8 & 1);
@@ -63,12 +84,15 @@ static bool is_length_right(const struct key_call *call)
 	case RESULT_PADDED:
 		return !is_opening(call) || (size && size % facts->block_size == 0);
 	case RESULT_TAGGED: {
-		size_t tag_size = mechanism_result_size(call->wire, CKF_ENCRYPT, &call->key, 0, &is_exact);
+		size_t tag_size = mechanism_result_size(call->wire, CKF_ENCRYPT, &call->key, 0,
+		                                        &is_exact);
 		return !is_opening(call) || tag_size == SIZE_MAX || size >= tag_size;
 	}
 	case RESULT_WRAPPED:
 	case RESULT_PADDED_WRAPPED:
-		return !is_opening(call) || (size % SEMIBLOCK_SIZE == 0 && size / SEMIBLOCK_SIZE >= (facts->type == CKM_AES_KEY_WRAP ? 3 : 2));
+		return !is_opening(call) ||
+		       (size % SEMIBLOCK_SIZE == 0 &&
+		        size / SEMIBLOCK_SIZE >= (facts->type == CKM_AES_KEY_WRAP ? 3 : 2));
 	default:
 		return true;
 	}
@@ -81,7 +105,8 @@ static CK_RV check_cipher(const struct key_call *call)
 		return CKR_MECHANISM_PARAM_INVALID;
 	if (call->use == CKF_WRAP)
 		return CKR_OK;
-	if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_CTR && overflows_counter(wire->ctr, call->data.size))
+	if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_CTR &&
+	    overflows_counter(wire->ctr, call->data.size))
 		return get_length_code(call);
 	return call->is_unfinished || is_length_right(call) ? CKR_OK : get_length_code(call);
 }
@@ -92,31 +117,43 @@ static bool exceeds_modulus(const struct key_call *call, struct bytes number, si
 {
 	const Craton__Attribute *modulus = attribute_list_get(&call->key, CKA_MODULUS);
 	return modulus && number.data && number.size == modulus_size &&
-	       memcmp(number.data, modulus->value.data + modulus->value.len - modulus_size, modulus_size) >= 0;
+	       memcmp(number.data, modulus->value.data + modulus->value.len - modulus_size,
+	              modulus_size) >= 0;
 }
 
 static bool fits_modulus(const struct key_call *call, uint64_t size, size_t modulus_size)
 {
 	const Craton__Mechanism *wire = call->wire;
-	const struct hash_facts *hash = wire->parameter_case == CRATON__MECHANISM__PARAMETER_OAEP ? hash_facts((CK_MECHANISM_TYPE)wire->oaep->hash) : NULL;
-	size_t padding_size = hash ? 2 * hash->size + 2 : wire->type == CKM_RSA_PKCS ? PKCS1_PADDING_SIZE : 0;
+	const struct hash_facts *hash = wire->parameter_case == CRATON__MECHANISM__PARAMETER_OAEP
+	                                        ? hash_facts((CK_MECHANISM_TYPE)wire->oaep->hash)
+	                                        : NULL;
+	size_t padding_size = hash                         ? 2 * hash->size + 2
+	                      : wire->type == CKM_RSA_PKCS ? PKCS1_PADDING_SIZE
+	                                                   : 0;
 	return size + padding_size <= modulus_size;
 }
 
 static bool is_pss_digest_wrong(const struct key_call *call)
 {
-	const struct hash_facts *hash = call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_PSS ? hash_facts((CK_MECHANISM_TYPE)call->wire->pss->hash) : NULL;
+	const struct hash_facts *hash =
+		call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_PSS
+			? hash_facts((CK_MECHANISM_TYPE)call->wire->pss->hash)
+			: NULL;
 	return hash && call->data.size != hash->size;
 }
 
-static CK_RV check_rsa_signature(const struct key_call *call, struct bytes signature, size_t modulus_size)
+static CK_RV check_rsa_signature(const struct key_call *call, struct bytes signature,
+                                 size_t modulus_size)
 {
 	if (signature.size != modulus_size)
 		return CKR_SIGNATURE_LEN_RANGE;
-	return exceeds_modulus(call, signature, modulus_size) || is_pss_digest_wrong(call) ? CKR_SIGNATURE_INVALID : CKR_OK;
+	return exceeds_modulus(call, signature, modulus_size) || is_pss_digest_wrong(call)
+	               ? CKR_SIGNATURE_INVALID
+	               : CKR_OK;
 }
 
-/* A wrapped key of the wrong length is CKR_WRAPPED_KEY_INVALID, as it has been since the first release. */
+/* A wrapped key of the wrong length is CKR_WRAPPED_KEY_INVALID, as it has been since the first
+ * release. */
 static CK_RV check_rsa(const struct key_call *call, size_t modulus_size)
 {
 	bool is_too_large = exceeds_modulus(call, call->data, modulus_size);
@@ -126,15 +163,22 @@ static CK_RV check_rsa(const struct key_call *call, size_t modulus_size)
 	case CKF_VERIFY_RECOVER:
 		return check_rsa_signature(call, call->data, modulus_size);
 	case CKF_DECRYPT:
-		return call->data.size != modulus_size ? CKR_ENCRYPTED_DATA_LEN_RANGE : is_too_large ? CKR_ENCRYPTED_DATA_INVALID : CKR_OK;
+		return call->data.size != modulus_size ? CKR_ENCRYPTED_DATA_LEN_RANGE
+		       : is_too_large                  ? CKR_ENCRYPTED_DATA_INVALID
+		                                       : CKR_OK;
 	case CKF_UNWRAP:
-		return call->data.size != modulus_size || is_too_large ? CKR_WRAPPED_KEY_INVALID : CKR_OK;
+		return call->data.size != modulus_size || is_too_large ? CKR_WRAPPED_KEY_INVALID
+		                                                       : CKR_OK;
 	case CKF_WRAP:
-		return fits_modulus(call, attribute_list_ulong(&call->other, CKA_VALUE_LEN, 0), modulus_size) ? CKR_OK : CKR_KEY_SIZE_RANGE;
+		return fits_modulus(call, attribute_list_ulong(&call->other, CKA_VALUE_LEN, 0),
+		                    modulus_size)
+		               ? CKR_OK
+		               : CKR_KEY_SIZE_RANGE;
 	default:
 		if (!fits_modulus(call, call->data.size, modulus_size) || is_pss_digest_wrong(call))
 			return CKR_DATA_LEN_RANGE;
-		return is_too_large && call->wire->type == CKM_RSA_X_509 ? CKR_DATA_INVALID : CKR_OK;
+		return is_too_large && call->wire->type == CKM_RSA_X_509 ? CKR_DATA_INVALID
+		                                                         : CKR_OK;
 	}
 }
 
@@ -143,7 +187,8 @@ static CK_RV check_rsa(const struct key_call *call, size_t modulus_size)
 static CK_RV check_dsa_signature(const struct key_call *call)
 {
 	size_t order_size = attribute_list_bytes(&call->key, CKA_SUBPRIME).size;
-	return order_size && call->signature.size != 2 * order_size ? CKR_SIGNATURE_LEN_RANGE : CKR_OK;
+	return order_size && call->signature.size != 2 * order_size ? CKR_SIGNATURE_LEN_RANGE
+	                                                            : CKR_OK;
 }
 
 static CK_RV check_mac(const struct key_call *call)
@@ -162,7 +207,8 @@ static size_t get_shared_secret_size(const Craton__Attribute *curve)
 	if (!size)
 		oid = curve_find_oid(attribute_bytes(curve));
 	for (size_t i = 0; oid.size && i < KEY_EXAMPLES_MAX; i++)
-		if (examples[i].curve.size == oid.size && memcmp(examples[i].curve.data, oid.der, oid.size) == 0)
+		if (examples[i].curve.size == oid.size &&
+		    memcmp(examples[i].curve.data, oid.der, oid.size) == 0)
 			size = examples[i].size / 8;
 	return size;
 }
@@ -175,7 +221,10 @@ static size_t get_derived_size(const struct key_call *call)
 	switch (wire->type) {
 	case CKM_ECDH1_DERIVE:
 	case CKM_ECDH1_COFACTOR_DERIVE:
-		return curve && wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH && wire->ecdh->kdf == CKD_NULL ? get_shared_secret_size(curve) : 0;
+		return curve && wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH &&
+		                       wire->ecdh->kdf == CKD_NULL
+		               ? get_shared_secret_size(curve)
+		               : 0;
 	case CKM_DH_PKCS_DERIVE:
 		return attribute_list_bytes(&call->key, CKA_PRIME).size;
 	default:
@@ -187,25 +236,36 @@ static size_t get_derived_size(const struct key_call *call)
 static uint64_t get_wanted_size(const struct attribute_list *template)
 {
 	const struct key_type *type = key_type_of(template);
-	return attribute_list_ulong(template, CKA_VALUE_LEN, type->layout == KEY_LAYOUT_FIXED_SECRET ? type->sizes[0] : 0);
+	return attribute_list_ulong(template, CKA_VALUE_LEN,
+	                            type->layout == KEY_LAYOUT_FIXED_SECRET ? type->sizes[0] : 0);
 }
 
 /* Of a derivation by data encryption; 0 for any other. */
 static size_t get_data_block_size(const struct key_call *call)
 {
 	switch (input_get_facts(call)->type) {
-	case CKM_AES_ECB_ENCRYPT_DATA: case CKM_AES_CBC_ENCRYPT_DATA: return 16;
-	case CKM_DES_ECB_ENCRYPT_DATA: case CKM_DES_CBC_ENCRYPT_DATA: case CKM_DES3_ECB_ENCRYPT_DATA: case CKM_DES3_CBC_ENCRYPT_DATA: return 8;
-	default: return 0;
+	case CKM_AES_ECB_ENCRYPT_DATA:
+	case CKM_AES_CBC_ENCRYPT_DATA:
+		return 16;
+	case CKM_DES_ECB_ENCRYPT_DATA:
+	case CKM_DES_CBC_ENCRYPT_DATA:
+	case CKM_DES3_ECB_ENCRYPT_DATA:
+	case CKM_DES3_CBC_ENCRYPT_DATA:
+		return 8;
+	default:
+		return 0;
 	}
 }
 
-/* "If the data is too short to make the requested key then the mechanism returns CKR_DATA_LEN_RANGE." (PKCS#11 3.2, 6.17) */
+/* "If the data is too short to make the requested key then the mechanism returns
+ * CKR_DATA_LEN_RANGE." (PKCS#11 3.2, 6.17) */
 static CK_RV check_data_encryption(const struct key_call *call, size_t block_size)
 {
 	const Craton__Mechanism *wire = call->wire;
-	size_t size = wire->parameter_case == CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA ? wire->encrypt_data->data.len
-	              : wire->parameter_case == CRATON__MECHANISM__PARAMETER_RAW        ? wire->raw.len : 0;
+	size_t size = wire->parameter_case == CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA
+	                      ? wire->encrypt_data->data.len
+	              : wire->parameter_case == CRATON__MECHANISM__PARAMETER_RAW ? wire->raw.len
+	                                                                         : 0;
 	if (size % block_size)
 		return CKR_MECHANISM_PARAM_INVALID;
 	return get_wanted_size(&call->other) > size ? CKR_DATA_LEN_RANGE : CKR_OK;
@@ -213,7 +273,9 @@ static CK_RV check_data_encryption(const struct key_call *call, size_t block_siz
 
 bool input_lacks_length(const struct key_call *call)
 {
-	return !get_wanted_size(&call->other) && attribute_list_ulong(&call->other, CKA_KEY_TYPE, CKK_GENERIC_SECRET) != CKK_GENERIC_SECRET;
+	return !get_wanted_size(&call->other) &&
+	       attribute_list_ulong(&call->other, CKA_KEY_TYPE, CKK_GENERIC_SECRET) !=
+	               CKK_GENERIC_SECRET;
 }
 
 static CK_RV check_derivation(const struct key_call *call)
@@ -222,7 +284,8 @@ static CK_RV check_derivation(const struct key_call *call)
 	size_t size = get_derived_size(call), block_size = get_data_block_size(call);
 	if (block_size)
 		return check_data_encryption(call, block_size);
-	if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH && wire->ecdh->kdf > KDF_MAX && wire->ecdh->kdf < KDF_VENDOR_DEFINED)
+	if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH &&
+	    wire->ecdh->kdf > KDF_MAX && wire->ecdh->kdf < KDF_VENDOR_DEFINED)
 		return CKR_MECHANISM_PARAM_INVALID;
 	return size && get_wanted_size(&call->other) > size ? CKR_TEMPLATE_INCONSISTENT : CKR_OK;
 }
@@ -233,7 +296,8 @@ static CK_RV check_derivation(const struct key_call *call)
 static bool is_prehash_wrong(const struct key_call *call)
 {
 	bool has_context = call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT;
-	const struct hash_facts *hash = has_context ? hash_facts((CK_MECHANISM_TYPE)call->wire->sign_context->hash) : NULL;
+	const struct hash_facts *hash =
+		has_context ? hash_facts((CK_MECHANISM_TYPE)call->wire->sign_context->hash) : NULL;
 	return hash && call->data.size != hash->size;
 }
 
@@ -253,8 +317,9 @@ static CK_RV check_parameter_set(const struct key_call *call, const struct param
 static bool is_cbc_mac(CK_MECHANISM_TYPE type)
 {
 	static const CK_MECHANISM_TYPE macs[] = {
-		CKM_AES_MAC,      CKM_AES_MAC_GENERAL,      CKM_DES_MAC,  CKM_DES_MAC_GENERAL,  CKM_DES3_MAC, CKM_DES3_MAC_GENERAL,
-		CKM_CAMELLIA_MAC, CKM_CAMELLIA_MAC_GENERAL, CKM_ARIA_MAC, CKM_ARIA_MAC_GENERAL, CKM_SEED_MAC, CKM_SEED_MAC_GENERAL,
+		CKM_AES_MAC,  CKM_AES_MAC_GENERAL,  CKM_DES_MAC,      CKM_DES_MAC_GENERAL,
+		CKM_DES3_MAC, CKM_DES3_MAC_GENERAL, CKM_CAMELLIA_MAC, CKM_CAMELLIA_MAC_GENERAL,
+		CKM_ARIA_MAC, CKM_ARIA_MAC_GENERAL, CKM_SEED_MAC,     CKM_SEED_MAC_GENERAL,
 	};
 	for (size_t i = 0; i < sizeof macs / sizeof *macs; i++)
 		if (macs[i] == type)
@@ -265,12 +330,17 @@ static bool is_cbc_mac(CK_MECHANISM_TYPE type)
 /* FIPS 113 defines no MAC of no data, and RFC 5649 wraps at least one byte. */
 CK_RV input_check_undefined(const struct key_call *call)
 {
-	if (call->wire && call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM && !call->wire->gcm->tag_bits)
+	if (call->wire && call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM &&
+	    !call->wire->gcm->tag_bits)
 		return CKR_MECHANISM_PARAM_INVALID;
 	if (call->data.size || call->is_unfinished)
 		return CKR_OK;
-	bool wraps_data = call->use == CKF_ENCRYPT && call->row.facts && call->row.facts->result == RESULT_WRAPPED;
-	return wraps_data || is_cbc_mac(call->row.type) || (call->use == CKF_SIGN_RECOVER && call->row.type == CKM_RSA_PKCS) ? CKR_DATA_LEN_RANGE : CKR_OK;
+	bool wraps_data = call->use == CKF_ENCRYPT && call->row.facts &&
+	                  call->row.facts->result == RESULT_WRAPPED;
+	return wraps_data || is_cbc_mac(call->row.type) ||
+	                       (call->use == CKF_SIGN_RECOVER && call->row.type == CKM_RSA_PKCS)
+	               ? CKR_DATA_LEN_RANGE
+	               : CKR_OK;
 }
 
 CK_RV input_check(const struct key_call *call)
@@ -285,13 +355,17 @@ CK_RV input_check(const struct key_call *call)
 		return check_derivation(call);
 	if (facts->result == RESULT_MODULUS && !facts->hash) {
 		size_t modulus_size = key_modulus_size(&call->key);
-		return modulus_size && !call->is_unfinished ? check_rsa(call, modulus_size) : CKR_OK;
+		return modulus_size && !call->is_unfinished ? check_rsa(call, modulus_size)
+		                                            : CKR_OK;
 	}
 	if (call->use == CKF_VERIFY && facts->key_type == CKK_DSA && !call->is_unfinished)
 		return check_dsa_signature(call);
-	if (call->use == CKF_VERIFY && (facts->result == RESULT_FIXED || facts->result == RESULT_GENERAL) && !call->is_unfinished)
+	if (call->use == CKF_VERIFY &&
+	    (facts->result == RESULT_FIXED || facts->result == RESULT_GENERAL) &&
+	    !call->is_unfinished)
 		return check_mac(call);
-	return call->use & (CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP) ? check_cipher(call) : CKR_OK;
+	return call->use & (CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP) ? check_cipher(call)
+	                                                                       : CKR_OK;
 }
 
 /* ---- the token's codes */
@@ -305,7 +379,8 @@ CK_RV input_get_verdict(const struct key_call *call)
 		return CKR_SIGNATURE_INVALID;
 	if (call->use == CKF_UNWRAP)
 		return CKR_WRAPPED_KEY_INVALID;
-	bool decrypts_anything = facts && (facts->result == RESULT_INPUT || facts->type == CKM_RSA_X_509);
+	bool decrypts_anything = facts &&
+	                         (facts->result == RESULT_INPUT || facts->type == CKM_RSA_X_509);
 	return call->use == CKF_DECRYPT && !decrypts_anything ? CKR_ENCRYPTED_DATA_INVALID : CKR_OK;
 }
 
@@ -313,7 +388,8 @@ CK_RV input_get_verdict(const struct key_call *call)
 #define USES_PLAINTEXT (CKF_ENCRYPT | CKF_SIGN | CKF_SIGN_RECOVER)
 #define USES_GENERATING (CKF_GENERATE | CKF_GENERATE_KEY_PAIR)
 
-/* All failures of unwrapping that depend on the plaintext have one code, so that a valid padding can't be told from an invalid one. */
+/* All failures of unwrapping that depend on the plaintext have one code, so that a valid padding
+ * can't be told from an invalid one. */
 static const struct {
 	CK_FLAGS uses;
 	CK_RV from, to;
@@ -358,44 +434,60 @@ static CK_RV fold_by_table(CK_FLAGS use, CK_RV rv)
 /* SP 800-38D, 5.2.1.2. */
 static bool has_unusual_tag(const Craton__Mechanism *wire)
 {
-	uint64_t bits = wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM ? wire->gcm->tag_bits : 128;
+	uint64_t bits = wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM
+	                        ? wire->gcm->tag_bits
+	                        : 128;
 	return bits < 96 && bits != 32 && bits != 64;
 }
 
-/* The node passes valid arguments and an offered mechanism, so these codes are about the parameter. Some tokens report any failure to set up a cipher
- * as lack of memory. */
+/* The node passes valid arguments and an offered mechanism, so these codes are about the parameter.
+ * Some tokens report any failure to set up a cipher as lack of memory. */
 static bool is_about_parameter(const struct key_call *call, CK_RV rv)
 {
-	Craton__Mechanism__ParameterCase kind = call->wire ? call->wire->parameter_case : CRATON__MECHANISM__PARAMETER__NOT_SET;
+	Craton__Mechanism__ParameterCase kind = call->wire ? call->wire->parameter_case
+	                                                   : CRATON__MECHANISM__PARAMETER__NOT_SET;
 	return kind != CRATON__MECHANISM__PARAMETER__NOT_SET &&
-	       (rv == CKR_ARGUMENTS_BAD || (rv == CKR_MECHANISM_INVALID && kind != CRATON__MECHANISM__PARAMETER_RAW) ||
+	       (rv == CKR_ARGUMENTS_BAD ||
+	        (rv == CKR_MECHANISM_INVALID && kind != CRATON__MECHANISM__PARAMETER_RAW) ||
 	        (rv == CKR_HOST_MEMORY && has_unusual_tag(call->wire)));
 }
 
-/* The rules have checked the template, and the unwrapping key of a known mechanism. So a private key's values are missing, or of another type. */
+/* The rules have checked the template, and the unwrapping key of a known mechanism. So a private
+ * key's values are missing, or of another type. */
 static bool is_about_wrapped_values(const struct key_call *call, CK_RV rv)
 {
-	return rv == CKR_TEMPLATE_INCOMPLETE || (input_get_facts(call) && (rv == CKR_KEY_TYPE_INCONSISTENT || rv == CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT));
+	return rv == CKR_TEMPLATE_INCOMPLETE ||
+	       (input_get_facts(call) &&
+	        (rv == CKR_KEY_TYPE_INCONSISTENT || rv == CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT));
 }
 
 CK_RV input_fold_code(const struct key_call *call, CK_RV rv)
 {
 	if (is_about_parameter(call, rv))
 		return CKR_MECHANISM_PARAM_INVALID;
-	if (rv == CKR_BUFFER_TOO_SMALL) /* the node's buffer: the application would enlarge its own without end */
+	/* the node's buffer: the application would enlarge its own without end */
+	if (rv == CKR_BUFFER_TOO_SMALL)
 		return CKR_FUNCTION_FAILED;
-	if (rv == CKR_DOMAIN_PARAMS_INVALID && attribute_list_get(&call->other, CKA_EC_PARAMS)) /* the rules have checked their form */
+	/* the rules have checked their form */
+	if (rv == CKR_DOMAIN_PARAMS_INVALID && attribute_list_get(&call->other, CKA_EC_PARAMS))
 		return CKR_CURVE_NOT_SUPPORTED;
 	const struct mechanism_facts *facts = input_get_facts(call);
-	bool is_length = rv == CKR_DATA_LEN_RANGE || rv == CKR_ENCRYPTED_DATA_LEN_RANGE || rv == CKR_WRAPPED_KEY_LEN_RANGE;
+	bool is_length = rv == CKR_DATA_LEN_RANGE || rv == CKR_ENCRYPTED_DATA_LEN_RANGE ||
+	                 rv == CKR_WRAPPED_KEY_LEN_RANGE;
 	if (call->use == CKF_UNWRAP && is_length && (!facts || facts->result == RESULT_UNKNOWN))
 		return CKR_WRAPPED_KEY_LEN_RANGE;
-	bool is_private_key = attribute_list_ulong(&call->other, CKA_CLASS, CKO_SECRET_KEY) == CKO_PRIVATE_KEY;
+	bool is_private_key = attribute_list_ulong(&call->other, CKA_CLASS, CKO_SECRET_KEY) ==
+	                      CKO_PRIVATE_KEY;
 	if (call->use == CKF_UNWRAP && is_private_key && is_about_wrapped_values(call, rv))
 		return CKR_WRAPPED_KEY_INVALID;
-	bool takes_whole_blocks = call->row.facts && call->row.facts->result == RESULT_INPUT && call->row.facts->block_size;
-	if (call->use == CKF_WRAP && is_private_key && takes_whole_blocks && rv == CKR_GENERAL_ERROR) /* its encoding ends within a block */
+	bool takes_whole_blocks = call->row.facts && call->row.facts->result == RESULT_INPUT &&
+	                          call->row.facts->block_size;
+	/* its encoding ends within a block */
+	if (call->use == CKF_WRAP && is_private_key && takes_whole_blocks &&
+	    rv == CKR_GENERAL_ERROR)
 		return CKR_KEY_NOT_WRAPPABLE;
 	rv = fold_by_table(call->use, rv);
-	return call->use == CKF_WRAP && is_private_key && rv == CKR_KEY_SIZE_RANGE ? CKR_KEY_NOT_WRAPPABLE : rv;
+	return call->use == CKF_WRAP && is_private_key && rv == CKR_KEY_SIZE_RANGE
+	               ? CKR_KEY_NOT_WRAPPABLE
+	               : rv;
 }

@@ -1,5 +1,5 @@
-/* The checks of an imported ML-KEM or ML-DSA key that need no lattice arithmetic. Tokens take keys that fail them, and then fail at each use as if they were
- * broken themselves. */
+/* The checks of an imported ML-KEM or ML-DSA key that need no lattice arithmetic. Tokens take keys
+ * that fail them, and then fail at each use as if they were broken themselves. */
 #include "base/secret.h"
 #include "node/rules/rules_private.h"
 #include <openssl/evp.h>
@@ -22,7 +22,8 @@ static bool are_fields_within(struct bytes packed, unsigned bits, uint32_t max)
 	unsigned pending_bits = 0;
 	for (size_t i = 0; i < packed.size; i++) {
 		pending |= (uint32_t)bytes[i] << pending_bits;
-		for (pending_bits += 8; pending_bits >= bits; pending_bits -= bits, pending >>= bits)
+		for (pending_bits += 8; pending_bits >= bits;
+		     pending_bits -= bits, pending >>= bits)
 			excess |= max - (pending & ((1U << bits) - 1));
 	}
 	return !(excess >> 31);
@@ -31,10 +32,12 @@ static bool are_fields_within(struct bytes packed, unsigned bits, uint32_t max)
 /* FIPS 203, 7.2. */
 static bool is_reduced(const struct parameter_set *set, const uint8_t *polynomials)
 {
-	return are_fields_within((struct bytes){ polynomials, set->public_size - RHO_SIZE }, ML_KEM_COEFFICIENT_BITS, ML_KEM_MODULUS - 1);
+	return are_fields_within((struct bytes){ polynomials, set->public_size - RHO_SIZE },
+	                         ML_KEM_COEFFICIENT_BITS, ML_KEM_MODULUS - 1);
 }
 
-/* FIPS 203, 7.3. The secret polynomials are followed by the public key and its hash. A policy without SHA-3 leaves the hash to the token. */
+/* FIPS 203, 7.3. The secret polynomials are followed by the public key and its hash. A policy
+ * without SHA-3 leaves the hash to the token. */
 static bool is_decapsulation_key(const struct parameter_set *set, const uint8_t *value)
 {
 	const uint8_t *public_key = value + set->public_size - RHO_SIZE;
@@ -51,15 +54,20 @@ static bool is_decapsulation_key(const struct parameter_set *set, const uint8_t 
 static bool is_signing_key(const struct parameter_set *set, const uint8_t *value)
 {
 	size_t rows = (set->public_size - RHO_SIZE) / ML_DSA_T1_SIZE;
-	struct bytes secrets = { value + ML_DSA_HEAD_SIZE, set->private_size - ML_DSA_HEAD_SIZE - rows * ML_DSA_T0_SIZE };
-	return set->value == CKP_ML_DSA_65 ? are_fields_within(secrets, 4, 8) : are_fields_within(secrets, 3, 4);
+	struct bytes secrets = { value + ML_DSA_HEAD_SIZE,
+		                 set->private_size - ML_DSA_HEAD_SIZE - rows * ML_DSA_T0_SIZE };
+	return set->value == CKP_ML_DSA_65 ? are_fields_within(secrets, 4, 8)
+	                                   : are_fields_within(secrets, 3, 4);
 }
 
-bool rules_is_value_of_set(const struct parameter_set *set, CK_OBJECT_CLASS class, struct bytes value)
+bool rules_is_value_of_set(const struct parameter_set *set, CK_OBJECT_CLASS class,
+                           struct bytes value)
 {
 	if (value.size != (class == CKO_PUBLIC_KEY ? set->public_size : set->private_size))
 		return false;
 	if (set->key_type == CKK_ML_KEM)
-		return class == CKO_PUBLIC_KEY ? is_reduced(set, value.data) : is_decapsulation_key(set, value.data);
-	return set->key_type != CKK_ML_DSA || class == CKO_PUBLIC_KEY || is_signing_key(set, value.data);
+		return class == CKO_PUBLIC_KEY ? is_reduced(set, value.data)
+		                               : is_decapsulation_key(set, value.data);
+	return set->key_type != CKK_ML_DSA || class == CKO_PUBLIC_KEY ||
+	       is_signing_key(set, value.data);
 }

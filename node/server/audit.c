@@ -2,12 +2,15 @@
 #include "backend/token/answer.h"
 #include "node/request/audit.h"
 
-/* A handler that failed for lack of a majority, a token or a peer may have made its change before. */
+/* A handler that failed for lack of a majority, a token or a peer may have made its change
+ * before. */
 static enum audit_result classify_reply(const Craton__Reply *reply)
 {
 	switch (reply->fault) {
 	case CRATON__FAULT__FAULT_NONE:
-		return reply->rv == CKR_OK ? AUDIT_OK : reply->rv == CKR_HOST_MEMORY ? AUDIT_UNKNOWN : AUDIT_REFUSED;
+		return reply->rv == CKR_OK            ? AUDIT_OK
+		       : reply->rv == CKR_HOST_MEMORY ? AUDIT_UNKNOWN
+		                                      : AUDIT_REFUSED;
 	case CRATON__FAULT__FAULT_NO_MAJORITY:
 	case CRATON__FAULT__FAULT_NOT_SERVING:
 		return AUDIT_UNKNOWN;
@@ -16,11 +19,17 @@ static enum audit_result classify_reply(const Craton__Reply *reply)
 	}
 }
 
-static void log_result(struct context *context, auditor *log_request, const struct audit_target *target, enum audit_result result)
+static void log_result(struct context *context, auditor *log_request,
+                       const struct audit_target *target, enum audit_result result)
 {
 	const Craton__Reply *reply = context->reply;
 	struct answer_text rv = answer_name(reply->rv);
-	struct audit audit = { .node = context->node, .client = context->client, .request = context->request, .reply = reply, .target = target, .result = result };
+	struct audit audit = { .node = context->node,
+		               .client = context->client,
+		               .request = context->request,
+		               .reply = reply,
+		               .target = target,
+		               .result = result };
 	audit.reason = reply->fault == CRATON__FAULT__FAULT_NONE ? rv.text : reply->complaint;
 	audit_format_hex(audit.request_id, sizeof audit.request_id, &context->request->request_id);
 	log_request(&audit);

@@ -27,13 +27,17 @@
 #define HEARTBEAT_FIRST_MS 200
 #define HEARTBEAT_MS 2000
 
-struct connection *connection_create(struct server *server, struct node *node, struct tls *tls, int fd)
+struct connection *connection_create(struct server *server, struct node *node, struct tls *tls,
+                                     int fd)
 {
 	struct connection *connection = calloc(1, sizeof *connection);
 	if (!connection)
 		return NULL;
-	*connection = (struct connection){ .server = server, .node = node, .tls = tls, .fd = fd,
-	                                   .handshake_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0) };
+	*connection = (struct connection){ .server = server,
+		                           .node = node,
+		                           .tls = tls,
+		                           .fd = fd,
+		                           .handshake_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0) };
 	pthread_mutex_init(&connection->lock, NULL);
 	return connection;
 }
@@ -70,7 +74,8 @@ void connection_end(struct connection *connection, bool now)
 	pthread_mutex_unlock(&connection->lock);
 }
 
-/* The connection just closes: a library whose files were renewed connects again and goes on, and any other learns the reason when it tries. */
+/* The connection just closes: a library whose files were renewed connects again and goes on, and
+ * any other learns the reason when it tries. */
 static bool heed_verdict(struct connection *connection, struct trust_verdict verdict)
 {
 	if (verdict.rejection)
@@ -81,12 +86,13 @@ static bool heed_verdict(struct connection *connection, struct trust_verdict ver
 void connection_review(struct connection *connection)
 {
 	if (connection->is_watched && !connection->is_closing &&
-	    !heed_verdict(connection, trust_check_client(connection->node, &connection->certificate, &connection->watched)))
+	    !heed_verdict(connection, trust_check_client(connection->node, &connection->certificate,
+	                                                 &connection->watched)))
 		connection_end(connection, false);
 }
 
-/* In the token for no longer than its kind may be; or elsewhere (it waits for a session, or for the other nodes) for no longer than it
- * would be waited for without us. */
+/* In the token for no longer than its kind may be; or elsewhere (it waits for a session, or for the
+ * other nodes) for no longer than it would be waited for without us. */
 static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 {
 	const struct node *node = connection->node;
@@ -94,7 +100,8 @@ static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 	if (!node->token || !token_call_of(node->token, connection->thread, &call))
 		return now_ms - connection->at_work_ms <= connection->patience_ms;
 	connection->at_work_ms = now_ms;
-	return call.age_ms <= (call.work == TOKEN_WORK_LONG ? node->config->generate_limit_ms : node->config->answer_limit_ms);
+	return call.age_ms <= (call.work == TOKEN_WORK_LONG ? node->config->generate_limit_ms
+	                                                    : node->config->answer_limit_ms);
 }
 
 /* A reply that no handler made. */
@@ -107,8 +114,9 @@ static Craton__Reply make_bare_reply(struct node *node)
 	return reply;
 }
 
-/* The reply is a result, not a fault: after a fault or silence, every library sends the request to the next member. The connection's thread is still
- * in the token, so the connection cannot serve another request. */
+/* The reply is a result, not a fault: after a fault or silence, every library sends the request to
+ * the next member. The connection's thread is still in the token, so the connection cannot serve
+ * another request. */
 static void abandon_generation_locked(struct connection *connection)
 {
 	struct node *node = connection->node;
@@ -119,11 +127,13 @@ static void abandon_generation_locked(struct connection *connection)
 	connection->is_closing = true;
 	connection->beat_ms = INT64_MAX;
 	interrupt_locked(connection);
-	log_warn("node", "generation abandoned client=%s origin=%s generate_limit_ms=%lld", connection->client->name, connection->client->origin,
+	log_warn("node", "generation abandoned client=%s origin=%s generate_limit_ms=%lld",
+	         connection->client->name, connection->client->origin,
 	         (long long)node->config->generate_limit_ms);
 }
 
-/* The watchdog serves all connections, so it waits for none: a client whose buffer is full is not waiting for a heartbeat. */
+/* The watchdog serves all connections, so it waits for none: a client whose buffer is full is not
+ * waiting for a heartbeat. */
 static void send_heartbeat_locked(struct connection *connection)
 {
 	if (channel_send(connection->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(0)) != ERR_OK)
@@ -136,7 +146,9 @@ static void watch_call_locked(struct connection *connection, int64_t now_ms)
 	const struct node *node = connection->node;
 	int64_t left_ms;
 	connection->beat_ms = now_ms + HEARTBEAT_MS;
-	switch (node->token ? token_watch_generation(node->token, &connection->borrower, node->config->generate_limit_ms, &left_ms) : GENERATION_NONE) {
+	switch (node->token ? token_watch_generation(node->token, &connection->borrower,
+	                                             node->config->generate_limit_ms, &left_ms)
+	                    : GENERATION_NONE) {
 	case GENERATION_ABANDONED:
 		abandon_generation_locked(connection);
 		break;
@@ -152,7 +164,8 @@ static void watch_call_locked(struct connection *connection, int64_t now_ms)
 	}
 }
 
-/* The lock is held while the heartbeat goes out, so that none follows the reply; it goes out at once or not at all. */
+/* The lock is held while the heartbeat goes out, so that none follows the reply; it goes out at
+ * once or not at all. */
 int64_t connection_heartbeat(struct connection *connection, int64_t now_ms)
 {
 	pthread_mutex_lock(&connection->lock);
@@ -188,16 +201,19 @@ static bool call_end(struct connection *connection)
 	return go_on;
 }
 
-/* A reply is sent as part of its call: whoever stops the node waits for it, but no heartbeat follows it. One that no
- * frame can hold (nothing of it was sent) becomes the token's way of saying so. */
-static enum err send_reply(struct connection *connection, const Craton__Reply *reply, const struct envelope *envelope)
+/* A reply is sent as part of its call: whoever stops the node waits for it, but no heartbeat
+ * follows it. One that no frame can hold (nothing of it was sent) becomes the token's way of saying
+ * so. */
+static enum err send_reply(struct connection *connection, const Craton__Reply *reply,
+                           const struct envelope *envelope)
 {
 	Craton__Reply too_big = CRATON__REPLY__INIT;
 	int64_t frame_ms = connection->node->config->frame_ms;
 	pthread_mutex_lock(&connection->lock);
 	connection->beat_ms = INT64_MAX;
 	pthread_mutex_unlock(&connection->lock);
-	enum err err = channel_send_envelope(connection->channel, FRAME_REPLY, envelope, deadline_in(frame_ms));
+	enum err err = channel_send_envelope(connection->channel, FRAME_REPLY, envelope,
+	                                     deadline_in(frame_ms));
 	if (err != ERR_TOO_BIG)
 		return err;
 	too_big.index = reply->index;
@@ -205,14 +221,16 @@ static enum err send_reply(struct connection *connection, const Craton__Reply *r
 	return call_answer(connection->channel, &too_big, deadline_in(frame_ms));
 }
 
-/* While an operation in parts is open the connection serves nothing else, and any refusal, whoever's, is its end: the asker takes the
- * connection for free then. */
-static Craton__Reply *answer(struct connection *connection, struct client *client, const Craton__Request *request)
+/* While an operation in parts is open the connection serves nothing else, and any refusal,
+ * whoever's, is its end: the asker takes the connection for free then. */
+static Craton__Reply *answer(struct connection *connection, struct client *client,
+                             const Craton__Request *request)
 {
 	pace_begin(&connection->pace);
 	Craton__Reply *reply = dispatch_request(connection->node, client, request);
 	pace_end(&connection->pace, reply);
-	bool is_refused = reply && (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK);
+	bool is_refused = reply &&
+	                  (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK);
 	if (client->multipart && is_refused)
 		crypt_give_up(connection->node, client);
 	return reply;
@@ -224,7 +242,8 @@ static enum err await_memory(struct connection *connection, size_t size)
 	int64_t patience_ms = connection->node->config->command_ms;
 	int64_t idle_since_ms = connection->idle_since_ms;
 	bool go_on = call_begin(connection, patience_ms);
-	connection->idle_since_ms = idle_since_ms; /* it gives way like an idle connection until the request is complete */
+	/* it gives way like an idle connection until the request is complete */
+	connection->idle_since_ms = idle_since_ms;
 	bool is_granted = go_on && budget_await(&connection->claim, size, deadline_in(patience_ms));
 	if (!call_end(connection))
 		return ERR_CLOSED;
@@ -239,16 +258,21 @@ static enum err receive_request(struct connection *connection, Craton__Request *
 	enum err err = channel_await_header(connection->channel, FRAME_SIZE_MAX, frame_ms, &size);
 	if (err == ERR_OK && size > CLAIM_FREE_SIZE)
 		err = await_memory(connection, size);
-	return err == ERR_OK ? call_receive(connection->channel, FRAME_SIZE_MAX, DEADLINE_NEVER, frame_ms, out) : err;
+	return err == ERR_OK ? call_receive(connection->channel, FRAME_SIZE_MAX, DEADLINE_NEVER,
+	                                    frame_ms, out)
+	                     : err;
 }
 
-/* Any request but Crypt may be sent again, so its reply gives way to FAULT_BUSY. The reply to Crypt is about as large as the request, or belongs to
- * one of the few multi-part operations. Sets the envelope, unless *reply ends up NULL. */
-static void claim_reply(struct connection *connection, const Craton__Request *request, Craton__Reply **reply, struct envelope *envelope)
+/* Any request but Crypt may be sent again, so its reply gives way to FAULT_BUSY. The reply to Crypt
+ * is about as large as the request, or belongs to one of the few multi-part operations. Sets the
+ * envelope, unless *reply ends up NULL. */
+static void claim_reply(struct connection *connection, const Craton__Request *request,
+                        Craton__Reply **reply, struct envelope *envelope)
 {
 	if (*reply)
 		envelope_init(envelope, &(*reply)->base);
-	if (!*reply || request->body_case == CRATON__REQUEST__BODY_CRYPT || budget_extend(&connection->claim, envelope->size))
+	if (!*reply || request->body_case == CRATON__REQUEST__BODY_CRYPT ||
+	    budget_extend(&connection->claim, envelope->size))
 		return;
 	reply_free(*reply);
 	*reply = malloc(sizeof **reply);
@@ -266,14 +290,19 @@ static void release_memory(struct connection *connection)
 	budget_release(&connection->claim);
 }
 
-/* The result of a request that was under way when its certificate was revoked is withheld. An administrator's revocation of their own gets its reply. */
-static bool may_reply(struct connection *connection, struct client *client, const Craton__Request *request)
+/* The result of a request that was under way when its certificate was revoked is withheld. An
+ * administrator's revocation of their own gets its reply. */
+static bool may_reply(struct connection *connection, struct client *client,
+                      const Craton__Request *request)
 {
 	return request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_REVOKE ||
-	       heed_verdict(connection, trust_check_revocations(connection->node, client->certificate, &client->trust));
+	       heed_verdict(connection,
+	                    trust_check_revocations(connection->node, client->certificate,
+	                                            &client->trust));
 }
 
-/* One request, one reply. Work that the client need not wait for follows it: the next signature is prepared, and evicted keys leave the token. */
+/* One request, one reply. Work that the client need not wait for follows it: the next signature is
+ * prepared, and evicted keys leave the token. */
 static enum err serve_one(struct connection *connection, struct client *client)
 {
 	struct node *node = connection->node;
@@ -282,8 +311,10 @@ static enum err serve_one(struct connection *connection, struct client *client)
 	if (err != ERR_OK)
 		return err;
 	bool is_out_of_place = client->multipart && !crypt_is_part(request);
-	bool is_trusted = heed_verdict(connection, trust_check_client(node, client->certificate, &client->trust));
-	if (is_out_of_place || !is_trusted || !call_begin(connection, dispatch_patience_ms(node, request))) {
+	bool is_trusted = heed_verdict(
+		connection, trust_check_client(node, client->certificate, &client->trust));
+	if (is_out_of_place || !is_trusted ||
+	    !call_begin(connection, dispatch_patience_ms(node, request))) {
 		request_free(request);
 		return is_out_of_place ? ERR_MALFORMED : ERR_CLOSED;
 	}
@@ -295,8 +326,11 @@ static enum err serve_one(struct connection *connection, struct client *client)
 		request_free(request);
 		request = NULL;
 	}
-	connection->idle_since_ms = client->multipart ? 0 : clock_ms(); /* for whoever makes room: the reply goes out first */
-	err = is_withheld ? ERR_CLOSED : reply ? send_reply(connection, reply, &envelope) : ERR_NO_MEMORY;
+	/* for whoever makes room: the reply goes out first */
+	connection->idle_since_ms = client->multipart ? 0 : clock_ms();
+	err = is_withheld ? ERR_CLOSED
+	      : reply     ? send_reply(connection, reply, &envelope)
+	                  : ERR_NO_MEMORY;
 	bool go_on = call_end(connection);
 	request_free(request);
 	reply_free(reply);
@@ -334,24 +368,34 @@ static void set_fault(Craton__Reply *reply, Craton__Fault fault, const char *com
 		reply->complaint = copy;
 }
 
-/* The code says that other members refuse it, too. A node that is out of contact may lack the record of a new key. */
-static void refuse_certificate(struct node *node, const struct client *client, struct trust_verdict verdict, Craton__Reply *reply)
+/* The code says that other members refuse it, too. A node that is out of contact may lack the
+ * record of a new key. */
+static void refuse_certificate(struct node *node, const struct client *client,
+                               struct trust_verdict verdict, Craton__Reply *reply)
 {
 	char text[IDENTITY_TEXT_SIZE + 256];
 	if (verdict.revocation == CRATON__REVOCATION__REVOKED_KEY)
-		snprintf(text, sizeof text, "the certificate of %s is revoked; get one with a new key from an administrator", client->name);
+		snprintf(text, sizeof text,
+		         "the certificate of %s is revoked; get one with a new key from an "
+		         "administrator",
+		         client->name);
 	else if (verdict.revocation == CRATON__REVOCATION__REVOKED_IDENTITY)
-		snprintf(text, sizeof text, "%s is revoked; get a certificate with a new key from an administrator (one issued elsewhere needs `craton certificate record`)",
+		snprintf(text, sizeof text,
+		         "%s is revoked; get a certificate with a new key from an administrator "
+		         "(one issued elsewhere needs `craton certificate record`)",
 		         client->name);
 	else
-		snprintf(text, sizeof text, "the certificate of %s is not accepted: %s", client->name, verdict.rejection);
+		snprintf(text, sizeof text, "the certificate of %s is not accepted: %s",
+		         client->name, verdict.rejection);
 	set_fault(reply, CRATON__FAULT__FAULT_REFUSED, text);
-	if (verdict.revocation == CRATON__REVOCATION__REVOKED_KEY || consensus_in_contact(node->consensus))
+	if (verdict.revocation == CRATON__REVOCATION__REVOKED_KEY ||
+	    consensus_in_contact(node->consensus))
 		reply->revocation = verdict.revocation;
 }
 
 /* Who may come, before they may ask. ERR_OK: welcome, and told so. */
-static enum err greet(struct connection *connection, struct client *client, const Craton__Request *request)
+static enum err greet(struct connection *connection, struct client *client,
+                      const Craton__Request *request)
 {
 	struct node *node = connection->node;
 	Craton__Reply *reply = malloc(sizeof *reply);
@@ -361,30 +405,45 @@ static enum err greet(struct connection *connection, struct client *client, cons
 	reply->index = consensus_applied(node->consensus);
 	reply->duty = (Craton__Duty)atomic_load(&node->settings.duty);
 	enum err err = ERR_REFUSED;
-	struct trust_verdict verdict = trust_check_client(node, client->certificate, &client->trust);
+	struct trust_verdict verdict = trust_check_client(node, client->certificate,
+	                                                  &client->trust);
 	if (request->hello->protocol != PROTOCOL)
-		set_fault(reply, CRATON__FAULT__FAULT_MALFORMED, "unsupported protocol version: this node speaks protocol 1");
+		set_fault(reply, CRATON__FAULT__FAULT_MALFORMED,
+		          "unsupported protocol version: this node speaks protocol 1");
 	else if (!heed_verdict(connection, verdict))
 		refuse_certificate(node, client, verdict, reply);
 	else if (!access_allowed(node->config, &client->identity))
-		set_fault(reply, CRATON__FAULT__FAULT_REFUSED, "this client may not connect: use a client certificate, or add the local user to "
+		set_fault(reply, CRATON__FAULT__FAULT_REFUSED,
+		          "this client may not connect: use a client certificate, or add the local "
+		          "user to "
 		          "[listen] users in cratond.conf");
-	else if (directory_applied(node->directory) && left_behind_is_known_to(node, request->hello->era))
-		set_fault(reply, CRATON__FAULT__FAULT_REFUSED, "this node was left behind when the cluster was restored or recovered");
-	else if ((connection->is_busy_here = !server_accept_client(connection->server, connection, client->may_administer)))
-		set_fault(reply, CRATON__FAULT__FAULT_BUSY, "the node's connection limit is reached; raise [limits] connections in cratond.conf");
+	else if (directory_applied(node->directory) &&
+	         left_behind_is_known_to(node, request->hello->era))
+		set_fault(reply, CRATON__FAULT__FAULT_REFUSED,
+		          "this node was left behind when the cluster was restored or recovered");
+	else if ((connection->is_busy_here = !server_accept_client(connection->server, connection,
+	                                                           client->may_administer)))
+		set_fault(reply, CRATON__FAULT__FAULT_BUSY,
+		          "the node's connection limit is reached; raise [limits] connections in "
+		          "cratond.conf");
 	else
-		err = hello_body(node, reply) && diagnosis_add_health(node, client, request->hello, reply->hello) ? ERR_OK : ERR_NO_MEMORY;
-	enum err sent = call_answer(connection->channel, reply, deadline_in(node->config->hello_ms));
+		err = hello_body(node, reply) && diagnosis_add_health(node, client, request->hello,
+		                                                      reply->hello)
+		              ? ERR_OK
+		              : ERR_NO_MEMORY;
+	enum err sent = call_answer(connection->channel, reply,
+	                            deadline_in(node->config->hello_ms));
 	reply_free(reply);
 	return err == ERR_OK ? sent : err;
 }
 
 /* The first message must be Hello, short, and soon. */
-static enum err be_greeted(struct connection *connection, struct client *client, deadline_ms deadline)
+static enum err be_greeted(struct connection *connection, struct client *client,
+                           deadline_ms deadline)
 {
 	Craton__Request *request = NULL;
-	enum err err = call_receive(connection->channel, FRAME_SIZE_MAX_EARLY, deadline, deadline_left(deadline), &request);
+	enum err err = call_receive(connection->channel, FRAME_SIZE_MAX_EARLY, deadline,
+	                            deadline_left(deadline), &request);
 	if (err != ERR_OK)
 		return err;
 	if (request->body_case == CRATON__REQUEST__BODY_HELLO)
@@ -393,9 +452,12 @@ static enum err be_greeted(struct connection *connection, struct client *client,
 		err = ERR_MALFORMED;
 	if (err == ERR_OK) {
 		snprintf(client->program, sizeof client->program, "%s", request->hello->program);
-		log_debug("node", "client connected client=%s origin=%s program=\"%s\"", client->name, client->origin, client->program);
+		log_debug("node", "client connected client=%s origin=%s program=\"%s\"",
+		          client->name, client->origin, client->program);
 		if (client->certificate)
-			client->entry = client_table_connect(connection->node->clients, &client->certificate->summary, request->hello, client->origin);
+			client->entry = client_table_connect(connection->node->clients,
+			                                     &client->certificate->summary,
+			                                     request->hello, client->origin);
 	}
 	request_free(request);
 	return err;
@@ -426,10 +488,13 @@ static void read_origin(int fd, struct client *client)
 	char host[64], port[8];
 	if (!socket_get_peer(fd, &peer))
 		return;
-	if (peer.name.ss_family == AF_UNIX && getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &process, &process_size) == 0)
+	if (peer.name.ss_family == AF_UNIX &&
+	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &process, &process_size) == 0)
 		snprintf(client->origin, sizeof client->origin, "pid:%ld", (long)process.pid);
-	else if (getnameinfo((struct sockaddr *)&peer.name, peer.size, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0)
-		snprintf(client->origin, sizeof client->origin, peer.name.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
+	else if (getnameinfo((struct sockaddr *)&peer.name, peer.size, host, sizeof host, port,
+	                     sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0)
+		snprintf(client->origin, sizeof client->origin,
+		         peer.name.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
 }
 
 /* Connections with the same certificate name, or of the same local user, are one client. */
@@ -461,7 +526,8 @@ static enum err serve(struct connection *connection, struct client *client)
 {
 	deadline_ms deadline = deadline_in(connection->node->config->hello_ms);
 	read_origin(connection->fd, client);
-	client->trust.tls_generation = connection->tls ? tls_generation(connection->tls) : 0; /* a reload may come during the handshake */
+	/* a reload may come during the handshake */
+	client->trust.tls_generation = connection->tls ? tls_generation(connection->tls) : 0;
 	enum err err = shake_hands(connection, deadline);
 	if (err == ERR_OK)
 		err = take_certificate(connection, client);
@@ -480,14 +546,18 @@ static enum err serve(struct connection *connection, struct client *client)
 	if (err == ERR_OK && client->certificate)
 		watch_certificate(connection, client);
 	connection->idle_since_ms = clock_ms();
-	struct client_chain *chain = err == ERR_OK ? client_chains_open(connection->node->client_chains, client->certificate) : NULL;
+	struct client_chain *chain = err == ERR_OK
+	                                     ? client_chains_open(connection->node->client_chains,
+	                                                          client->certificate)
+	                                     : NULL;
 	while (err == ERR_OK)
 		err = serve_one(connection, client);
 	client_chains_close(chain);
 	return err;
 }
 
-/* How it ended: going away is nobody's fault, all else is counted and told, though not a line for each of a thousand. */
+/* How it ended: going away is nobody's fault, all else is counted and told, though not a line for
+ * each of a thousand. */
 static void note_end(struct connection *connection, const struct client *client, enum err err)
 {
 	static struct seldom seldom;
@@ -498,22 +568,26 @@ static void note_end(struct connection *connection, const struct client *client,
 	if (err == ERR_MALFORMED || err == ERR_TOO_BIG)
 		count_one(counters, COUNTER_FRAMES_REFUSED);
 	count_one(counters, connection->is_busy_here ? COUNTER_CONNECTIONS_BUSY
-	                    : err == ERR_REFUSED   ? COUNTER_CONNECTIONS_REFUSED
-	                                           : COUNTER_CONNECTIONS_DROPPED);
+	                    : err == ERR_REFUSED     ? COUNTER_CONNECTIONS_REFUSED
+	                                             : COUNTER_CONNECTIONS_DROPPED);
 	if (seldom_may_tell(&seldom, &untold))
 		log_warn("node", "connection dropped client=%s origin=%s err=%s suppressed=%u",
 		         *client->name ? client->name : "unknown", client->origin,
 		         connection->is_busy_here ? "busy" : err_name(err), untold);
 }
 
-/* A revoked library keeps trying to connect. That must not hide the end of another client's connection. */
+/* A revoked library keeps trying to connect. That must not hide the end of another client's
+ * connection. */
 static void note_rejection(struct connection *connection, const struct client *client)
 {
 	static struct seldom refused, ended;
 	unsigned untold;
 	count_one(&connection->node->counters, COUNTER_CONNECTIONS_REFUSED);
 	if (seldom_may_tell(connection->is_watched ? &ended : &refused, &untold))
-		log_warn("node", "client certificate rejected client=%s origin=%s reason=\"%s\" suppressed=%u", client->name, client->origin, connection->rejection, untold);
+		log_warn("node",
+		         "client certificate rejected client=%s origin=%s reason=\"%s\" "
+		         "suppressed=%u",
+		         client->name, client->origin, connection->rejection, untold);
 }
 
 void connection_run(struct connection *connection)

@@ -8,11 +8,15 @@
 
 static struct usage_call begin_call(const struct client *client, uint32_t slot)
 {
-	return (struct usage_call){ .client = client->name, .origin = client->origin, .program = client->program, .slot = slot };
+	return (struct usage_call){ .client = client->name,
+		                    .origin = client->origin,
+		                    .program = client->program,
+		                    .slot = slot };
 }
 
 /* False for a fault after which the client tries again. */
-static bool describe_failure(const Craton__Reply *reply, struct answer_text *name, const char **failure)
+static bool describe_failure(const Craton__Reply *reply, struct answer_text *name,
+                             const char **failure)
 {
 	switch (reply->fault) {
 	case CRATON__FAULT__FAULT_NONE:
@@ -36,7 +40,8 @@ static bool describe_failure(const Craton__Reply *reply, struct answer_text *nam
 
 /* ---- uses of keys */
 
-static void count_object(struct node *node, struct usage_call call, const struct usage_object *object)
+static void count_object(struct node *node, struct usage_call call,
+                         const struct usage_object *object)
 {
 	if (object && object->is_token)
 		call.object = object;
@@ -47,8 +52,10 @@ static void count_object(struct node *node, struct usage_call call, const struct
 	usage_count(node->usage, &call);
 }
 
-/* Once for each object that the handler has found. A success without one has repeated the reply to an earlier attempt. */
-static void count_objects(struct node *node, const struct usage_notes *notes, struct usage_call call, const char *action)
+/* Once for each object that the handler has found. A success without one has repeated the reply to
+ * an earlier attempt. */
+static void count_objects(struct node *node, const struct usage_notes *notes,
+                          struct usage_call call, const char *action)
 {
 	call.action = action;
 	call.is_use = true;
@@ -58,7 +65,8 @@ static void count_objects(struct node *node, const struct usage_notes *notes, st
 		count_object(node, call, &notes->objects[i]);
 }
 
-static void count_open_operation(struct node *node, struct client *client, const char *failure, const char *detail)
+static void count_open_operation(struct node *node, struct client *client, const char *failure,
+                                 const char *detail)
 {
 	struct usage_notes *notes = &client->usage;
 	struct usage_call call = begin_call(client, notes->open_slot);
@@ -69,25 +77,31 @@ static void count_open_operation(struct node *node, struct client *client, const
 	notes->open_action = NULL;
 }
 
-/* A multi-part operation counts once, when it ends. C_*Init alone uses no key, so only its refusal counts. */
+/* A multi-part operation counts once, when it ends. C_*Init alone uses no key, so only its refusal
+ * counts. */
 static void count_crypt(const struct context *context, const struct usage_call *call, bool is_final)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
 	struct usage_notes *notes = &context->client->usage;
 	bool goes_on = is_final && !call->failure && context->client->multipart;
-	bool is_first = crypt->stage != CRATON__CRYPT_STAGE__PART && crypt->stage != CRATON__CRYPT_STAGE__LAST;
+	bool is_first = crypt->stage != CRATON__CRYPT_STAGE__PART &&
+	                crypt->stage != CRATON__CRYPT_STAGE__LAST;
 	if (goes_on && is_first) {
 		notes->open_action = stats_kind_name(request_get_metric(context->request));
 		notes->open_slot = call->slot;
 	} else if (!goes_on && !is_first) {
-		count_open_operation(context->node, context->client, is_final ? call->failure : NULL, is_final ? NULL : UNFINISHED);
-	} else if (!goes_on && is_final && (call->failure || crypt->stage != CRATON__CRYPT_STAGE__TRY)) {
-		count_objects(context->node, notes, *call, stats_kind_name(request_get_metric(context->request)));
+		count_open_operation(context->node, context->client,
+		                     is_final ? call->failure : NULL, is_final ? NULL : UNFINISHED);
+	} else if (!goes_on && is_final &&
+	           (call->failure || crypt->stage != CRATON__CRYPT_STAGE__TRY)) {
+		count_objects(context->node, notes, *call,
+		              stats_kind_name(request_get_metric(context->request)));
 	}
 }
 
 /* The key that left or entered the slot, with the id of the other one as its detail. */
-static void count_transported_key(const struct context *context, struct usage_call call, const struct usage_object *object)
+static void count_transported_key(const struct context *context, struct usage_call call,
+                                  const struct usage_object *object)
 {
 	const struct usage_object *wrapping = &context->client->usage.objects[0];
 	char id[ID_TEXT_SIZE], detail[ID_TEXT_SIZE + 16];
@@ -113,11 +127,14 @@ static void count_unwrap(const struct context *context, struct usage_call call)
 	const Craton__Reply *reply = context->reply;
 	struct usage_object object = { .is_token = false };
 	count_objects(context->node, &context->client->usage, call, "unwrap");
-	if (call.failure || !context->client->usage.count || reply->body_case != CRATON__REPLY__BODY_CREATED)
+	if (call.failure || !context->client->usage.count ||
+	    reply->body_case != CRATON__REPLY__BODY_CREATED)
 		return;
 	const Craton__ObjectBrief *brief = reply->created->n_list ? reply->created->list[0] : NULL;
 	if (brief)
-		usage_object_init(&object, &brief->id, &(struct attribute_list){ brief->attributes, brief->n_attributes });
+		usage_object_init(
+			&object, &brief->id,
+			&(struct attribute_list){ brief->attributes, brief->n_attributes });
 	call.action = "unwrapped";
 	count_transported_key(context, call, &object);
 }
@@ -144,7 +161,8 @@ static void count_login(const struct context *context, struct usage_call call, C
 static bool names_token_object(struct attribute_list wanted)
 {
 	for (size_t i = 0; i < wanted.count; i++)
-		if (wanted.items[i]->type == CKA_TOKEN && wanted.items[i]->value.len && wanted.items[i]->value.data[0])
+		if (wanted.items[i]->type == CKA_TOKEN && wanted.items[i]->value.len &&
+		    wanted.items[i]->value.data[0])
 			return true;
 	return false;
 }
@@ -152,16 +170,22 @@ static bool names_token_object(struct attribute_list wanted)
 static bool is_about_session_object(const Craton__Request *request)
 {
 	if (request_type(request)->creation)
-		return !names_token_object(request_get_template(request, 0)) && !names_token_object(request_get_template(request, 1));
-	return request->body_case == BODY(SET_ATTRIBUTES) && request->set_attributes->object && request->set_attributes->object->carried;
+		return !names_token_object(request_get_template(request, 0)) &&
+		       !names_token_object(request_get_template(request, 1));
+	return request->body_case == BODY(SET_ATTRIBUTES) && request->set_attributes->object &&
+	       request->set_attributes->object->carried;
 }
 
-/* The action that the chain of changes would have. For most requests that is the name in the protocol, with dots. */
+/* The action that the chain of changes would have. For most requests that is the name in the
+ * protocol, with dots. */
 static const char *name_request(const Craton__Request *request, char text[AUDIT_WORD_SIZE])
 {
 	if (request_type(request)->action)
 		return request_type(request)->action;
-	snprintf(text, AUDIT_WORD_SIZE, "%s", protobuf_c_message_descriptor_get_field(&craton__request__descriptor, request->body_case)->name);
+	snprintf(text, AUDIT_WORD_SIZE, "%s",
+	         protobuf_c_message_descriptor_get_field(&craton__request__descriptor,
+	                                                 request->body_case)
+	                 ->name);
 	for (char *at = text; (at = strchr(at, '_'));)
 		*at = '.';
 	return text;
@@ -174,7 +198,8 @@ static void count_refusal(const struct context *context, struct usage_call call)
 	bool is_about_copy = notes->count && notes->objects[0].is_copy;
 	if (context->has_proposed || (is_about_session_object(context->request) && !is_about_copy))
 		return;
-	audit_escape_text(reason, sizeof reason, context->reply->complaint, strlen(context->reply->complaint));
+	audit_escape_text(reason, sizeof reason, context->reply->complaint,
+	                  strlen(context->reply->complaint));
 	call.action = name_request(context->request, action);
 	call.slot = request_get_slot(context->request);
 	call.detail = reason;

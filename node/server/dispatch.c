@@ -13,9 +13,9 @@ static const struct handling {
 	auditor *log_request;
 } handlings[REQUEST_NUMBERS] = { REQUEST_TABLE(HANDLING) };
 
-/* A process that has seen no index yet may have heard in another way of what was agreed on: of a key that the command before it
- * made through another node. The first request of such a connection waits for all that anyone was told of by now. Without a
- * leader there is nobody who could tell. */
+/* A process that has seen no index yet may have heard in another way of what was agreed on: of a
+ * key that the command before it made through another node. The first request of such a connection
+ * waits for all that anyone was told of by now. Without a leader there is nobody who could tell. */
 static void await_all(struct context *context)
 {
 	struct node *node = context->node;
@@ -40,17 +40,24 @@ static bool check_role(struct context *context, unsigned needs)
 	bool is_backup = context->client->identity.kind == IDENTITY_BACKUP;
 	bool is_auditor = context->client->identity.kind == IDENTITY_AUDITOR;
 	if (is_auditor && !(needs & SERVES_AUDITOR)) {
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "auditor:%s may only read the audit trail and the list of keys", context->client->identity.name);
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		             "auditor:%s may only read the audit trail and the list of keys",
+		             context->client->identity.name);
 		credentials_refused(context, "may only audit");
 		return false;
 	}
 	if (is_backup && !(needs & SERVES_BACKUP)) {
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "backup:%s may only run `craton backup save`", context->client->identity.name);
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		             "backup:%s may only run `craton backup save`",
+		             context->client->identity.name);
 		credentials_refused(context, "may only take backups");
 		return false;
 	}
-	if (!is_backup && !is_auditor && (needs & NEEDS_ADMIN) && !context->client->may_administer) {
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s may not administer: use an admin certificate, or root on the node's Unix socket",
+	if (!is_backup && !is_auditor && (needs & NEEDS_ADMIN) &&
+	    !context->client->may_administer) {
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		             "%s may not administer: use an admin certificate, or root on the "
+		             "node's Unix socket",
 		             context->client->identity.name);
 		credentials_refused(context, "may not administer");
 		return false;
@@ -58,27 +65,32 @@ static bool check_role(struct context *context, unsigned needs)
 	return true;
 }
 
-/* Root on the host of a witness is no administrator of the cluster, so it changes nothing through the log. A client with a certificate tries another member. */
+/* Root on the host of a witness is no administrator of the cluster, so it changes nothing through
+ * the log. A client with a certificate tries another member. */
 static bool check_witness(struct context *context, unsigned needs)
 {
 	bool is_local = !context->client->certificate;
 	if ((needs & SERVES_WITNESS) && !(is_local && (needs & NEEDS_REQUEST)))
 		return true;
-	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node is a witness; ask a member that has a token");
+	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
+	             "this node is a witness; ask a member that has a token");
 	return false;
 }
 
 static bool may_ask(struct context *context, unsigned needs)
 {
 	enum node_state state = node_state(context->node);
-	if (!check_role(context, needs) || (context->node->config->is_witness && !check_witness(context, needs)))
+	if (!check_role(context, needs) ||
+	    (context->node->config->is_witness && !check_witness(context, needs)))
 		return false;
 	if ((needs & NEEDS_SERVING) && state != NODE_SERVING) {
-		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s", node_state_name(state));
+		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s",
+		             node_state_name(state));
 		return false;
 	}
 	if ((needs & NEEDS_REQUEST) && context->request->request_id.len != ID_SIZE) {
-		context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "a request id of %d bytes is needed", ID_SIZE);
+		context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
+		             "a request id of %d bytes is needed", ID_SIZE);
 		return false;
 	}
 	return true;
@@ -88,7 +100,9 @@ static bool may_ask(struct context *context, unsigned needs)
 static bool check_certificate(struct context *context)
 {
 	struct client *client = context->client;
-	const char *rejection = trust_check_revocations(context->node, client->certificate, &client->trust).rejection;
+	const char *rejection = trust_check_revocations(context->node, client->certificate,
+	                                                &client->trust)
+	                                .rejection;
 	if (rejection)
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", rejection);
 	return !rejection;
@@ -122,8 +136,10 @@ static bool check_needs(struct context *context, const struct request_type *type
 
 static enum token_use classify_use(const Craton__Request *request)
 {
-	bool is_first_part = request->body_case == BODY(CRYPT) && request->crypt->stage == CRATON__CRYPT_STAGE__FIRST;
-	return is_first_part || request->body_case == BODY(GENERATE_KEY_PAIR) ? TOKEN_USE_LONG : TOKEN_USE_SHORT;
+	bool is_first_part = request->body_case == BODY(CRYPT) &&
+	                     request->crypt->stage == CRATON__CRYPT_STAGE__FIRST;
+	return is_first_part || request->body_case == BODY(GENERATE_KEY_PAIR) ? TOKEN_USE_LONG
+	                                                                      : TOKEN_USE_SHORT;
 }
 
 static void run_handler(struct context *context)
@@ -131,7 +147,9 @@ static void run_handler(struct context *context)
 	const struct request_type *type = request_type(context->request);
 	const struct handling *handling = &handlings[request_number(context->request)];
 	if (!handling->answer) {
-		context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this node does not know the request; upgrade it if the client is newer");
+		context_fail(
+			context, CRATON__FAULT__FAULT_MALFORMED,
+			"this node does not know the request; upgrade it if the client is newer");
 		context->reply->is_unknown_request = true;
 		return;
 	}
@@ -141,9 +159,11 @@ static void run_handler(struct context *context)
 	}
 	const ProtobufCBinaryData *released = &context->request->released_keys;
 	if (type->needs & NEEDS_SLOT)
-		key_cache_release(context->node->key_cache, context->request->slot, (struct bytes){ released->data, released->len });
+		key_cache_release(context->node->key_cache, context->request->slot,
+		                  (struct bytes){ released->data, released->len });
 	if ((type->needs & NEEDS_REQUEST) && context->node->domain)
-		domain_set_cluster_level(context->node->domain, directory_level(context->node->directory));
+		domain_set_cluster_level(context->node->domain,
+		                         directory_level(context->node->directory));
 	context->since = consensus_applied(context->node->consensus);
 	struct token *token = type->needs & NEEDS_SERVING ? context->node->token : NULL;
 	if (token)
@@ -171,7 +191,8 @@ static void name_waiting_act(Craton__Reply *reply, uint32_t act)
 }
 
 /* The index is read last: whatever the answer shows was applied at or before it. */
-Craton__Reply *dispatch_request(struct node *node, struct client *client, const Craton__Request *request)
+Craton__Reply *dispatch_request(struct node *node, struct client *client,
+                                const Craton__Request *request)
 {
 	Craton__Reply *reply = malloc(sizeof *reply);
 	if (!reply)

@@ -9,7 +9,8 @@ struct pace pace_make(bool is_local)
 	return (struct pace){ .processors = is_known ? (unsigned)CPU_COUNT(&allowed) : 0 };
 }
 
-/* A thread that is only preempted makes no voluntary context switch. -1 if the kernel does not tell. */
+/* A thread that is only preempted makes no voluntary context switch. -1 if the kernel does not
+ * tell. */
 static long count_sleeps(void)
 {
 	struct rusage usage;
@@ -27,7 +28,8 @@ void pace_end(struct pace *pace, Craton__Reply *reply)
 	if (pace->requests < PACE_PERIOD)
 		return;
 	pace->requests = 0;
-	if (!reply || pace->sleeps <= 0) /* a thread that has waited for requests has slept, unless the kernel does not count */
+	/* a thread that has waited for requests has slept, unless the kernel does not count */
+	if (!reply || pace->sleeps <= 0)
 		return;
 	reply->processors = pace->processors;
 	reply->has_slept = count_sleeps() != pace->sleeps;

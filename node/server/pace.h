@@ -1,10 +1,12 @@
-/* Tells a client on the node's own host whether its requests only compute, or also sleep: for a device, a lock or the other nodes. The library limits its
- * calls in flight by that (ha/window.h). A sample costs two system calls, so only some requests are sampled. */
+/* Tells a client on the node's own host whether its requests only compute, or also sleep: for a
+ * device, a lock or the other nodes. The library limits its calls in flight by that (ha/window.h).
+ * A sample costs two system calls, so only some requests are sampled. */
 #pragma once
 #include "wire/craton.pb-c.h"
 #include <stdbool.h>
 
-#define PACE_PERIOD 7 /* requests for each sample; a prime, so that samples do not follow a short cycle of calls */
+/* requests for each sample; a prime, so that samples do not follow a short cycle of calls */
+#define PACE_PERIOD 7
 
 /* Of one connection, whose thread owns it. */
 struct pace {

@@ -1,4 +1,5 @@
-/* Places for clients, places for unauthenticated connections, and which connection gives way when they are taken. */
+/* Places for clients, places for unauthenticated connections, and which connection gives way when
+ * they are taken. */
 #include "base/log/log.h"
 #include "base/log/reminder.h"
 #include "base/wait.h"
@@ -6,10 +7,12 @@
 #include "node/server/server_private.h"
 #include "wire/eviction.h"
 
-#define UNKNOWN_MAX 128        /* connections of one listener that have not said yet who they are */
-#define ENDING_MAX 128         /* those of them that were told to go, and whose threads have not ended; beyond it newcomers wait, */
-#define ENDING_MS 1000         /* so long, and are closed then */
-#define ADMINS_MAX 128         /* administrators beyond [limits] connections */
+#define UNKNOWN_MAX 128 /* connections of one listener that have not said yet who they are */
+/* those of them that were told to go, and whose threads have not ended; beyond it newcomers
+ * wait, */
+#define ENDING_MAX 128
+#define ENDING_MS 1000 /* so long, and are closed then */
+#define ADMINS_MAX 128 /* administrators beyond [limits] connections */
 
 static void end_displaced(struct server *server, struct connection *connection)
 {
@@ -30,7 +33,7 @@ static bool is_staying(const struct connection *connection)
 /* The connections of one client, or of all. */
 struct places {
 	size_t count;
-	struct connection *idle;   /* for the longest time; NULL if all are at work */
+	struct connection *idle; /* for the longest time; NULL if all are at work */
 	struct connection *newest;
 };
 
@@ -38,7 +41,8 @@ static struct places count_places_locked(struct server *server, uint64_t client)
 {
 	struct places places = { 0 };
 	int64_t longest_ms = INT64_MAX;
-	for (struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link)) {
+	for (struct connection *connection = LIST_FIRST(&server->connections); connection;
+	     connection = LIST_NEXT(connection, link)) {
 		int64_t since_ms = connection->idle_since_ms;
 		if (!is_staying(connection) || (client && connection->borrower.client != client))
 			continue;
@@ -52,12 +56,14 @@ static struct places count_places_locked(struct server *server, uint64_t client)
 	return places;
 }
 
-/* The client with more than half of the connections if there is one, else any (Boyer and Moore's majority vote). */
+/* The client with more than half of the connections if there is one, else any (Boyer and Moore's
+ * majority vote). */
 static uint64_t find_majority_locked(const struct server *server)
 {
 	uint64_t client = 0;
 	size_t lead = 0;
-	for (const struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link)) {
+	for (const struct connection *connection = LIST_FIRST(&server->connections); connection;
+	     connection = LIST_NEXT(connection, link)) {
 		if (!is_staying(connection))
 			continue;
 		if (!lead)
@@ -67,9 +73,12 @@ static uint64_t find_majority_locked(const struct server *server)
 	return client;
 }
 
-/* The connection that gives way to a newcomer, or NULL. A client that has half of the places displaces only itself, and one that has more loses even
- * a connection that is at work; but not to an administrator, who has further places. */
-static struct connection *choose_displaced_locked(struct server *server, const struct connection *newcomer, bool may_administer)
+/* The connection that gives way to a newcomer, or NULL. A client that has half of the places
+ * displaces only itself, and one that has more loses even a connection that is at work; but not to
+ * an administrator, who has further places. */
+static struct connection *choose_displaced_locked(struct server *server,
+                                                  const struct connection *newcomer,
+                                                  bool may_administer)
 {
 	size_t half = ((size_t)server->config->connections + 1) / 2;
 	struct places own = count_places_locked(server, newcomer->borrower.client);
@@ -88,10 +97,14 @@ bool server_accept_client(struct server *server, struct connection *connection, 
 	bool has_room = server->known < limit;
 	if (!has_room) {
 		size_t staying = count_places_locked(server, 0).count;
-		struct connection *displaced = staying >= limit ? choose_displaced_locked(server, connection, may_administer) : NULL;
+		struct connection *displaced = staying >= limit
+		                                       ? choose_displaced_locked(server, connection,
+		                                                                 may_administer)
+		                                       : NULL;
 		if (displaced)
 			end_displaced(server, displaced);
-		has_room = staying < limit || displaced || (may_administer && staying < limit + ADMINS_MAX);
+		has_room = staying < limit || displaced ||
+		           (may_administer && staying < limit + ADMINS_MAX);
 	}
 	connection->is_known = has_room;
 	server->known += has_room;
@@ -106,7 +119,8 @@ static void end_unknown(struct server *server, struct connection *connection)
 	connection_end(connection, true);
 	count_one(&server->node->counters, COUNTER_CONNECTIONS_DROPPED);
 	if (seldom_may_tell(&seldom, &untold))
-		log_warn("node", "too many unauthenticated connections limit=%d suppressed=%u", UNKNOWN_MAX, untold);
+		log_warn("node", "too many unauthenticated connections limit=%d suppressed=%u",
+		         UNKNOWN_MAX, untold);
 }
 
 struct unknown {
@@ -119,24 +133,27 @@ static struct unknown count_unknown_locked(const struct server *server, bool has
 	struct unknown unknown = { 0 };
 	if (server->count - server->known < UNKNOWN_MAX)
 		return unknown; /* below the limit in any case: no need to count */
-	for (struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link)) {
+	for (struct connection *connection = LIST_FIRST(&server->connections); connection;
+	     connection = LIST_NEXT(connection, link)) {
 		if (connection->is_known || (connection->tls != NULL) != has_tls)
 			continue;
 		if (connection->is_closing)
 			unknown.ending++;
 		else if (unknown.staying < UNKNOWN_MAX)
-			unknown.candidates[unknown.staying++] = (struct eviction_candidate){ connection->source, connection };
+			unknown.candidates[unknown.staying++] =
+				(struct eviction_candidate){ connection->source, connection };
 	}
 	return unknown;
 }
 
-/* They have places of their own, so they take none from clients. Threads that were told to end do so at once, or are in the user database's
- * hands. */
+/* They have places of their own, so they take none from clients. Threads that were told to end do
+ * so at once, or are in the user database's hands. */
 bool server_expect_locked(struct server *server, bool has_tls, uint64_t source)
 {
 	deadline_ms deadline = deadline_in(ENDING_MS);
 	struct unknown unknown = count_unknown_locked(server, has_tls);
-	while (unknown.ending >= ENDING_MAX && !server->is_stopping && wait_until(&server->changed, &server->lock, deadline))
+	while (unknown.ending >= ENDING_MAX && !server->is_stopping &&
+	       wait_until(&server->changed, &server->lock, deadline))
 		unknown = count_unknown_locked(server, has_tls);
 	if (unknown.ending >= ENDING_MAX || server->is_stopping)
 		return false;

@@ -29,7 +29,8 @@ static const char *const usual_paths[] = {
 };
 
 /* Modules that have no token for a node. */
-static const char *const useless_names[] = { "libcraton-pkcs11.so", "p11-kit-trust.so", "gnome-keyring-pkcs11.so" };
+static const char *const useless_names[] = { "libcraton-pkcs11.so", "p11-kit-trust.so",
+	                                     "gnome-keyring-pkcs11.so" };
 
 static void add_module(struct module_list *list, const char *path)
 {
@@ -40,7 +41,8 @@ static void add_module(struct module_list *list, const char *path)
 		if (strcmp(basename(path), useless_names[i]) == 0)
 			return;
 	for (size_t i = 0; i < list->count; i++)
-		if (stat(list->paths[i].text, &other) == 0 && other.st_dev == file.st_dev && other.st_ino == file.st_ino)
+		if (stat(list->paths[i].text, &other) == 0 && other.st_dev == file.st_dev &&
+		    other.st_ino == file.st_ino)
 			return;
 	list->paths[list->count++] = path_format("%s", path);
 }
@@ -48,7 +50,8 @@ static void add_module(struct module_list *list, const char *path)
 /* The programs of the RPMs are built on Debian, whose folder RHEL does not have. */
 static struct path complete_path(const char *name)
 {
-	const char *folder = path_exists(path_format(P11_MODULE_PATH)) ? P11_MODULE_PATH : "/usr/lib64/pkcs11";
+	const char *folder = path_exists(path_format(P11_MODULE_PATH)) ? P11_MODULE_PATH
+	                                                               : "/usr/lib64/pkcs11";
 	return *name == '/' ? path_format("%s", name) : path_format("%s/%s", folder, name);
 }
 
@@ -71,7 +74,8 @@ void module_list_add_file(struct module_list *list, const char *path)
 		fclose(file);
 }
 
-static void add_matches(struct module_list *list, const char *pattern, void (*add)(struct module_list *list, const char *path))
+static void add_matches(struct module_list *list, const char *pattern,
+                        void (*add)(struct module_list *list, const char *path))
 {
 	glob_t found = { 0 };
 	if (glob(pattern, 0, NULL, &found) == 0)
@@ -102,7 +106,8 @@ struct path module_list_resolve(const char *name)
 	if (strchr(name, '/'))
 		return path_absolute(name);
 	struct module_list *list = module_list_find();
-	struct path path = path_exists(complete_path(name)) ? complete_path(name) : path_absolute(name);
+	struct path path = path_exists(complete_path(name)) ? complete_path(name)
+	                                                    : path_absolute(name);
 	for (size_t i = list ? list->count : 0; i-- > 0;)
 		if (strcmp(basename(list->paths[i].text), name) == 0)
 			path = list->paths[i];

@@ -1,4 +1,5 @@
-/* The set-up's requests to its own node. The node's socket gives root and the node's user an administrator's rights. */
+/* The set-up's requests to its own node. The node's socket gives root and the node's user an
+ * administrator's rights. */
 #include "base/text/format.h"
 #include "client/request.h"
 #include "node/setup/setup_private.h"
@@ -9,24 +10,36 @@
 #define MUTATION_MS 20000
 
 /* *cluster: zero until the node knows it. ERR_CLOSED: it does not listen. */
-static enum err send_request(const struct setup *setup, const Craton__Request *request, int64_t limit_ms, struct id *cluster, Craton__Reply **reply)
+static enum err send_request(const struct setup *setup, const Craton__Request *request,
+                             int64_t limit_ms, struct id *cluster, Craton__Reply **reply)
 {
-	struct local_call local = { .socket = &setup->config.unix_listen, .program = "cratond init", .connect_ms = limit_ms, .reply_ms = limit_ms };
-	enum err err = setup->config.listens_unix ? local_call_run(&local, request, reply) : ERR_CLOSED;
+	struct local_call local = { .socket = &setup->config.unix_listen,
+		                    .program = "cratond init",
+		                    .connect_ms = limit_ms,
+		                    .reply_ms = limit_ms };
+	enum err err = setup->config.listens_unix ? local_call_run(&local, request, reply)
+	                                          : ERR_CLOSED;
 	*cluster = local.cluster;
 	return err == ERR_OK ? ERR_OK : local.is_connected ? ERR_BUSY : ERR_CLOSED;
 }
 
-/* A new cluster also gets its id, and opens the version gate, just after its start. A node that moves may have no contact before its move is recorded. */
-static enum node_progress judge_status(const struct setup *setup, const Craton__Status *status, bool has_cluster, struct complaint *reason)
+/* A new cluster also gets its id, and opens the version gate, just after its start. A node that
+ * moves may have no contact before its move is recorded. */
+static enum node_progress judge_status(const struct setup *setup, const Craton__Status *status,
+                                       bool has_cluster, struct complaint *reason)
 {
 	bool is_serving = node_state_parse(status->state) == NODE_SERVING;
-	bool is_founded = has_cluster && (!setup->is_init || setup->is_finished || status->level >= status->level_known);
-	const char *text = !is_serving ? status->state : !status->in_contact ? "no contact with a leader" : "the cluster is being founded";
+	bool is_founded = has_cluster && (!setup->is_init || setup->is_finished ||
+	                                  status->level >= status->level_known);
+	const char *text = !is_serving           ? status->state
+	                   : !status->in_contact ? "no contact with a leader"
+	                                         : "the cluster is being founded";
 	complain(reason, ERR_OK, "%s", *status->waits_for ? status->waits_for : text);
 	if (node_state_parse(status->state) == NODE_STARTING)
 		return NODE_IS_SURVEYING;
-	return is_serving && (status->in_contact || setup->is_moving) && is_founded ? NODE_IS_SERVING : NODE_IS_STARTING;
+	return is_serving && (status->in_contact || setup->is_moving) && is_founded
+	               ? NODE_IS_SERVING
+	               : NODE_IS_STARTING;
 }
 
 enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason)
@@ -44,13 +57,16 @@ enum node_progress setup_query_node(const struct setup *setup, struct complaint 
 bool setup_is_idle(const struct setup *setup)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS, &(struct id){ { 0 } }, &reply);
-	bool is_idle = err == ERR_OK && reply->body_case == CRATON__REPLY__BODY_STATUS && !reply->status->objects && !reply->status->n_peers;
+	enum err err = send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS,
+	                            &(struct id){ { 0 } }, &reply);
+	bool is_idle = err == ERR_OK && reply->body_case == CRATON__REPLY__BODY_STATUS &&
+	               !reply->status->objects && !reply->status->n_peers;
 	reply_free(reply);
 	return is_idle;
 }
 
-/* Never replaced: a later cluster with the same domain keys does not know what the first one did with them. */
+/* Never replaced: a later cluster with the same domain keys does not know what the first one did
+ * with them. */
 enum err setup_note_cluster(struct setup *setup)
 {
 	Craton__Reply *reply = NULL;
@@ -63,18 +79,22 @@ enum err setup_note_cluster(struct setup *setup)
 }
 
 /* `failure` begins the complaint. */
-static enum err send_mutation(struct setup *setup, const Craton__Request *request, struct path failure)
+static enum err send_mutation(struct setup *setup, const Craton__Request *request,
+                              struct path failure)
 {
 	Craton__Reply *reply = NULL;
 	struct id cluster;
 	deadline_ms deadline = deadline_in(MUTATION_MS);
 	enum err err = send_request(setup, request, MUTATION_MS, &cluster, &reply);
-	while (err == ERR_OK && request->body_case == CRATON__REQUEST__BODY_MEMBER_MOVE && reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY && !deadline_passed(deadline)) {
-		reply_free(reply); /* the node has waited for the others to find it, but only briefly */
+	while (err == ERR_OK && request->body_case == CRATON__REQUEST__BODY_MEMBER_MOVE &&
+	       reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY && !deadline_passed(deadline)) {
+		/* the node has waited for the others to find it, but only briefly */
+		reply_free(reply);
 		err = send_request(setup, request, MUTATION_MS, &cluster, &reply);
 	}
 	if (err != ERR_OK || reply->fault != CRATON__FAULT__FAULT_NONE)
-		err = complain(&setup->complaint, ERR_CLOSED, "%s: %s; run this command again", failure.text, reply ? reply->complaint : "the node did not reply");
+		err = complain(&setup->complaint, ERR_CLOSED, "%s: %s; run this command again",
+		               failure.text, reply ? reply->complaint : "the node did not reply");
 	reply_free(reply);
 	return err;
 }
@@ -90,7 +110,9 @@ static enum err record_certificate(struct setup *setup, const char *file)
 	if (err != ERR_OK)
 		return err;
 	Craton__CertificateInfo entry = certificate_summary_message(&summary);
-	return send_mutation(setup, REQUEST_FOR(certificate_record, &entry), path_format("%s: the cluster has not recorded this certificate", file));
+	return send_mutation(
+		setup, REQUEST_FOR(certificate_record, &entry),
+		path_format("%s: the cluster has not recorded this certificate", file));
 }
 
 enum err setup_record_certificates(struct setup *setup)
@@ -100,9 +122,12 @@ enum err setup_record_certificates(struct setup *setup)
 	if (!setup->is_init)
 		return ERR_OK;
 	enum err err = record_certificate(setup, setup->config.certificate_file);
-	if (err != ERR_OK || !config_find(path_format("%s/admin.conf", folder).text, "tls", "certificate", admin, sizeof admin))
+	if (err != ERR_OK || !config_find(path_format("%s/admin.conf", folder).text, "tls",
+	                                  "certificate", admin, sizeof admin))
 		return err;
-	return record_certificate(setup, (*admin == '/' ? path_format("%s", admin) : path_format("%s/%s", folder, admin)).text);
+	return record_certificate(setup, (*admin == '/' ? path_format("%s", admin)
+	                                                : path_format("%s/%s", folder, admin))
+	                                         .text);
 }
 
 enum err setup_record_address(struct setup *setup, const char *address)
@@ -110,7 +135,8 @@ enum err setup_record_address(struct setup *setup, const char *address)
 	Craton__MemberMove body = CRATON__MEMBER_MOVE__INIT;
 	body.name = setup->name;
 	body.address = (char *)(uintptr_t)address;
-	return send_mutation(setup, REQUEST_FOR(member_move, &body), path_format("the cluster has not recorded the address %s", address));
+	return send_mutation(setup, REQUEST_FOR(member_move, &body),
+	                     path_format("the cluster has not recorded the address %s", address));
 }
 
 enum err setup_set_cluster(struct setup *setup, const char *name, const char *value)
@@ -118,5 +144,6 @@ enum err setup_set_cluster(struct setup *setup, const char *name, const char *va
 	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
 	body.name = (char *)(uintptr_t)name;
 	body.value = (char *)(uintptr_t)value;
-	return send_mutation(setup, REQUEST_FOR(cluster_set, &body), path_format("the cluster has not taken the setting %s", name));
+	return send_mutation(setup, REQUEST_FOR(cluster_set, &body),
+	                     path_format("the cluster has not taken the setting %s", name));
 }

@@ -1,5 +1,5 @@
-/* The unit cratond@.service hides devices and home folders, and lets the node write only to its own folders. A drop-in opens what the token's
- * module needs. */
+/* The unit cratond@.service hides devices and home folders, and lets the node write only to its own
+ * folders. A drop-in opens what the token's module needs. */
 #include "base/array.h"
 #include "base/file.h"
 #include "node/setup/setup_private.h"
@@ -17,7 +17,10 @@
 static const struct {
 	const char *module, *group;
 } module_groups[] = {
-	{ NSHIELD_MODULE, "nfast" }, { "libprimusP11.so", "primus" }, { "libCryptoki2_64.so", "hsmusers" }, { "libopencryptoki.so", "pkcs11" },
+	{ NSHIELD_MODULE, "nfast" },
+	{ "libprimusP11.so", "primus" },
+	{ "libCryptoki2_64.so", "hsmusers" },
+	{ "libopencryptoki.so", "pkcs11" },
 };
 
 static bool is_below(const char *path, const char *folder)
@@ -35,15 +38,20 @@ static enum err check_visible(struct setup *setup, const char *path)
 		return ERR_OK;
 	for (size_t i = 0; i < COUNT(hidden); i++)
 		if (is_below(real, hidden[i]) || is_below(path, hidden[i]))
-			return complain(&setup->complaint, ERR_CONFIG, "%s: the service cannot see %s; move it, for example below /opt or /var/lib/craton-tokens", path,
-			                hidden[i]);
+			return complain(&setup->complaint, ERR_CONFIG,
+			                "%s: the service cannot see %s; move it, for example below "
+			                "/opt or /var/lib/craton-tokens",
+			                path, hidden[i]);
 	return ERR_OK;
 }
 
 static enum err check_allowed(struct setup *setup, const char *path)
 {
 	if (*path != '/' || strpbrk(path, "\r\n") || !path_exists(path_format("%s", path)))
-		return complain(&setup->complaint, ERR_CONFIG, "--allow %s: write the absolute path of a device or folder that exists", path);
+		return complain(
+			&setup->complaint, ERR_CONFIG,
+			"--allow %s: write the absolute path of a device or folder that exists",
+			path);
 	return check_visible(setup, path);
 }
 
@@ -64,22 +72,26 @@ enum err setup_check_sandbox(struct setup *setup)
 static const char *find_missing_group(const struct setup *setup)
 {
 	size_t row = 0;
-	while (row < COUNT(module_groups) && strcmp(basename(setup->module.text), module_groups[row].module) != 0)
+	while (row < COUNT(module_groups) &&
+	       strcmp(basename(setup->module.text), module_groups[row].module) != 0)
 		row++;
-	const struct group *group = row < COUNT(module_groups) ? getgrnam(module_groups[row].group) : NULL;
+	const struct group *group = row < COUNT(module_groups) ? getgrnam(module_groups[row].group)
+	                                                       : NULL;
 	for (char *const *member = group ? group->gr_mem : NULL; member && *member; member++)
 		if (strcmp(*member, "craton") == 0)
 			return NULL;
 	return group ? module_groups[row].group : NULL;
 }
 
-/* SupplementaryGroups= in the drop-in would leave out the set-up's workers, and commands such as `cratond domain check`. */
+/* SupplementaryGroups= in the drop-in would leave out the set-up's workers, and commands such as
+ * `cratond domain check`. */
 void setup_join_module_group(const struct setup *setup)
 {
 	const char *group = setup->is_system ? find_missing_group(setup) : NULL;
 	if (!group)
 		return;
-	fprintf(stderr, "Adding the user craton to the group %s, which this module needs.\n", group);
+	fprintf(stderr, "Adding the user craton to the group %s, which this module needs.\n",
+	        group);
 	if (!setup_run_program((const char *[]){ "usermod", "-aG", group, "craton", NULL }))
 		fprintf(stderr, "cratond: warning: `usermod -aG %s craton` failed\n", group);
 }
@@ -90,7 +102,8 @@ static void add_line(struct buf *text, const char *line)
 		buf_add(text, line, strlen(line));
 }
 
-/* Quoting as in systemd.syntax(7), and % as in systemd.unit(5). The minus lets the node start while a folder is not mounted. */
+/* Quoting as in systemd.syntax(7), and % as in systemd.unit(5). The minus lets the node start while
+ * a folder is not mounted. */
 void sandbox_add_path(struct buf *text, const char *path, bool is_device)
 {
 	struct path quoted;
@@ -104,7 +117,9 @@ void sandbox_add_path(struct buf *text, const char *path, bool is_device)
 	add_line(text, "[Service]\n");
 	if (is_device)
 		add_line(text, "PrivateDevices=no\n");
-	add_line(text, (is_device ? path_format("DeviceAllow=\"%s\" rw\n", quoted.text) : path_format("ReadWritePaths=\"-%s\"\n", quoted.text)).text);
+	add_line(text, (is_device ? path_format("DeviceAllow=\"%s\" rw\n", quoted.text)
+	                          : path_format("ReadWritePaths=\"-%s\"\n", quoted.text))
+	                       .text);
 }
 
 static void allow_path(struct buf *text, const char *path)
@@ -120,7 +135,8 @@ static void allow_path(struct buf *text, const char *path)
 /* An nShield's token objects are files in its key management data. */
 static void allow_kmdata(const struct setup *setup, struct buf *text)
 {
-	const char *home = setup_find_variable(setup, "NFAST_HOME"), *data = setup_find_variable(setup, "NFAST_KMDATA");
+	const char *home = setup_find_variable(setup, "NFAST_HOME"),
+		   *data = setup_find_variable(setup, "NFAST_KMDATA");
 	const char *keys = setup_find_variable(setup, "NFAST_KMLOCAL");
 	allow_path(text, data ? data : path_format("%s/kmdata", home ? home : "/opt/nfast").text);
 	if (keys)
@@ -142,7 +158,8 @@ void sandbox_allow_paths(const struct setup *setup, struct buf *text)
 
 enum err setup_open_sandbox(struct setup *setup)
 {
-	struct path folder = path_format("/etc/systemd/system/cratond@%s.service.d", setup->name), file = path_format("%s/token.conf", folder.text);
+	struct path folder = path_format("/etc/systemd/system/cratond@%s.service.d", setup->name),
+		    file = path_format("%s/token.conf", folder.text);
 	struct buf text;
 	enum err err = setup_check_sandbox(setup);
 	if (err != ERR_OK || !setup->has_systemd)
@@ -151,10 +168,14 @@ enum err setup_open_sandbox(struct setup *setup)
 	err = file_read(file.text, &text);
 	size_t size = text.size;
 	sandbox_allow_paths(setup, &text);
-	if ((err != ERR_OK && err != ERR_NOT_FOUND) || text.failed || (text.size != size && file_make_folder(folder.text, 0755) != ERR_OK))
-		err = complain(&setup->complaint, ERR_IO, "%s: cannot be written: %s", file.text, strerror(errno));
+	if ((err != ERR_OK && err != ERR_NOT_FOUND) || text.failed ||
+	    (text.size != size && file_make_folder(folder.text, 0755) != ERR_OK))
+		err = complain(&setup->complaint, ERR_IO, "%s: cannot be written: %s", file.text,
+		               strerror(errno));
 	else
-		err = text.size == size ? ERR_OK : setup_write(setup, file, text.data, text.size, 0644, false);
+		err = text.size == size
+		              ? ERR_OK
+		              : setup_write(setup, file, text.data, text.size, 0644, false);
 	buf_finish(&text);
 	return err;
 }

@@ -53,7 +53,9 @@ static struct path name_unit(const struct setup *setup)
 static pid_t start_systemctl(const struct setup *setup, const char *verb)
 {
 	struct path unit = name_unit(setup);
-	return start_program((const char *[]){ "systemctl", "--quiet", "--no-ask-password", verb, strcmp(verb, "daemon-reload") == 0 ? NULL : unit.text, NULL });
+	return start_program(
+		(const char *[]){ "systemctl", "--quiet", "--no-ask-password", verb,
+	                          strcmp(verb, "daemon-reload") == 0 ? NULL : unit.text, NULL });
 }
 
 static bool run_systemctl(const struct setup *setup, const char *verb)
@@ -77,11 +79,14 @@ __attribute__((noreturn)) static void become_node(struct setup *setup)
 	unsetenv("CRATON_SO_PIN");
 	setsid();
 	if (service_user_become(&setup->config, &no_pin, &why) == ERR_OK && chdir("/") == 0 &&
-	    file_make_folder(setup->config.state_folder, 0700) == ERR_OK && takeover_redirect_output(&setup->config)) {
+	    file_make_folder(setup->config.state_folder, 0700) == ERR_OK &&
+	    takeover_redirect_output(&setup->config)) {
 		close_range(STDERR_FILENO + 1, ~0u, 0);
-		execv(realpath("/proc/self/exe", program) ? program : "/proc/self/exe", (char *[]){ "cratond", "-c", setup->file.text, "--background", NULL });
+		execv(realpath("/proc/self/exe", program) ? program : "/proc/self/exe",
+		      (char *[]){ "cratond", "-c", setup->file.text, "--background", NULL });
 	}
-	fprintf(stderr, "cratond: %s: the node cannot be started: %s\n", setup->config.state_folder, *why.text ? why.text : strerror(errno));
+	fprintf(stderr, "cratond: %s: the node cannot be started: %s\n", setup->config.state_folder,
+	        *why.text ? why.text : strerror(errno));
 	_exit(EX_OSERR);
 }
 
@@ -111,7 +116,8 @@ static void print_log_tail(const struct setup *setup)
 
 bool setup_is_running(const struct setup *setup)
 {
-	return setup_query_node(setup, &(struct complaint){ "" }) != NODE_IS_SILENT || takeover_find(&setup->config) ||
+	return setup_query_node(setup, &(struct complaint){ "" }) != NODE_IS_SILENT ||
+	       takeover_find(&setup->config) ||
 	       (setup->has_systemd && run_systemctl(setup, "is-active"));
 }
 
@@ -137,16 +143,23 @@ static enum err report_failure(struct setup *setup)
 	struct path unit = name_unit(setup);
 	if (!setup->has_systemd) {
 		print_log_tail(setup);
-		return complain(&setup->complaint, ERR_CONFIG, "%s did not start; see %s, and then run this command again", setup->name, locate_log(setup).text);
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "%s did not start; see %s, and then run this command again",
+		                setup->name, locate_log(setup).text);
 	}
 	run_systemctl(setup, "stop");
-	setup_run_program((const char *[]){ "journalctl", "--quiet", "--no-pager", "--output=cat", "--lines=8", "--unit", unit.text, NULL });
-	return complain(&setup->complaint, ERR_CONFIG, "%s did not start; correct the cause, and run this command again. The service sees no devices and "
-	                "writes only to its own folders: if the token's module needs more, add --allow DEVICE or --allow FOLDER", unit.text);
+	setup_run_program((const char *[]){ "journalctl", "--quiet", "--no-pager", "--output=cat",
+	                                    "--lines=8", "--unit", unit.text, NULL });
+	return complain(&setup->complaint, ERR_CONFIG,
+	                "%s did not start; correct the cause, and run this command again. The "
+	                "service sees no devices and "
+	                "writes only to its own folders: if the token's module needs more, add "
+	                "--allow DEVICE or --allow FOLDER",
+	                unit.text);
 }
 
 struct start {
-	pid_t child;            /* systemctl, or the node itself; 0: none, or it has ended */
+	pid_t child; /* systemctl, or the node itself; 0: none, or it has ended */
 	struct complaint reason;
 	struct progress_lines lines;
 };
@@ -163,12 +176,13 @@ static bool has_failed(const struct setup *setup, struct start *start, enum node
 	return !is_started;
 }
 
-/* While systemctl runs, the reply may still come from the process that the service replaces. A survey may take any time, because the node limits
- * each of its steps. */
+/* While systemctl runs, the reply may still come from the process that the service replaces. A
+ * survey may take any time, because the node limits each of its steps. */
 static enum err await_serving(struct setup *setup, pid_t child)
 {
 	struct start start = { .child = child };
-	for (deadline_ms deadline = deadline_in(START_MS); !deadline_passed(deadline); poll(NULL, 0, POLL_MS)) {
+	for (deadline_ms deadline = deadline_in(START_MS); !deadline_passed(deadline);
+	     poll(NULL, 0, POLL_MS)) {
 		enum node_progress progress = setup_query_node(setup, &start.reason);
 		if (progress == NODE_IS_SERVING && !(setup->has_systemd && start.child))
 			return ERR_OK;
@@ -176,11 +190,15 @@ static enum err await_serving(struct setup *setup, pid_t child)
 			return report_failure(setup);
 		if (progress == NODE_IS_SURVEYING)
 			deadline = deadline_in(START_MS);
-		if ((progress == NODE_IS_STARTING || progress == NODE_IS_SURVEYING) && *start.reason.text && progress_take_line(&start.lines, start.reason.text))
-			fprintf(stderr, "%s does not serve yet: %s\n", setup->name, start.reason.text);
+		if ((progress == NODE_IS_STARTING || progress == NODE_IS_SURVEYING) &&
+		    *start.reason.text && progress_take_line(&start.lines, start.reason.text))
+			fprintf(stderr, "%s does not serve yet: %s\n", setup->name,
+			        start.reason.text);
 	}
-	return complain(&setup->complaint, ERR_TIMEOUT, "%s runs, but does not serve after %d minutes: %s. Run this command again to wait longer", setup->name,
-	                START_MS / 60000, start.reason.text);
+	return complain(&setup->complaint, ERR_TIMEOUT,
+	                "%s runs, but does not serve after %d minutes: %s. Run this command again "
+	                "to wait longer",
+	                setup->name, START_MS / 60000, start.reason.text);
 }
 
 /* The unit is enabled last, so that a node that has never started is not tried at each boot. */
@@ -189,17 +207,25 @@ static enum err start_service(struct setup *setup)
 	struct path unit = name_unit(setup);
 	fprintf(stderr, "Starting %s.\n", unit.text);
 	if (!run_systemctl(setup, "daemon-reload"))
-		return complain(&setup->complaint, ERR_IO, "`systemctl daemon-reload` failed; correct the cause, and run this command again");
+		return complain(&setup->complaint, ERR_IO,
+		                "`systemctl daemon-reload` failed; correct the cause, and run this "
+		                "command again");
 	enum err err = await_serving(setup, start_systemctl(setup, "restart"));
 	if (err == ERR_OK && !run_systemctl(setup, "enable"))
-		return complain(&setup->complaint, ERR_IO, "`systemctl enable %s` failed; correct the cause, and run this command again", unit.text);
+		return complain(&setup->complaint, ERR_IO,
+		                "`systemctl enable %s` failed; correct the cause, and run this "
+		                "command again",
+		                unit.text);
 	return err;
 }
 
 enum err setup_start_node(struct setup *setup)
 {
 	if (!setup->config.listens_unix)
-		return complain(&setup->complaint, ERR_CONFIG, "%s has no [listen] unix, which this command needs to see the node serve; add it", setup->file.text);
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "%s has no [listen] unix, which this command needs to see the node "
+		                "serve; add it",
+		                setup->file.text);
 	if (setup->has_systemd)
 		return start_service(setup);
 	if (setup_is_running(setup))
@@ -212,5 +238,6 @@ struct path setup_format_start(const struct setup *setup)
 {
 	if (setup->has_systemd)
 		return path_format("systemctl start cratond@%s", setup->name);
-	return path_format("%scratond -c %s", setup->is_system ? "runuser -u craton -- " : "", shell_word_quote(setup->file.text).text);
+	return path_format("%scratond -c %s", setup->is_system ? "runuser -u craton -- " : "",
+	                   shell_word_quote(setup->file.text).text);
 }

@@ -52,12 +52,15 @@ struct setup {
 
 	/* The settings: from the options and answers, or from cratond.conf. */
 	struct setup_addresses addresses;
-	bool has_other_addresses, has_moved; /* than cratond.conf; has_moved: the other nodes need another one */
+	/* than cratond.conf; has_moved: the other nodes need another one */
+	bool has_other_addresses, has_moved;
 	bool is_softhsm, is_witness;
 	struct path module;
 	char uri[SETUP_URI_SIZE];
-	struct node_config given; /* the further settings of [token] that options give; given.file is NULL until they are parsed */
-	bool is_adopted;          /* `config` has replaced them */
+	/* the further settings of [token] that options give; given.file is NULL until they are
+	 * parsed */
+	struct node_config given;
+	bool is_adopted;                               /* `config` has replaced them */
 	struct node_variable variables[VARIABLES_MAX]; /* allocated */
 	size_t variable_count;
 	struct node_config config; /* config.file is NULL until cratond.conf has been read */
@@ -65,11 +68,13 @@ struct setup {
 	struct secret *pin;
 	bool has_domain;
 	struct requirements_report report; /* the results of the trials so far */
-	char devices[SETUP_DEVICES_MAX][128]; /* devices that the module opens; unused ones are empty */
+	/* devices that the module opens; unused ones are empty */
+	char devices[SETUP_DEVICES_MAX][128];
 
 	struct authority_files authority_files; /* init only */
 	struct authority authority;
-	pki_certificates *company; /* the authorities of a company's PKI; NULL: the cluster has its own */
+	/* the authorities of a company's PKI; NULL: the cluster has its own */
+	pki_certificates *company;
 	struct given_certificate given_node, given_admin;
 	char admin[IDENTITY_NAME_MAX + 1];
 	uint64_t keep_destroyed_ms; /* init only; 0: off */
@@ -88,19 +93,25 @@ enum err setup_begin_again(struct setup *setup);
 
 /* ---- unused.c */
 
-/* The use of the cluster that the record shows, as words after "its cluster"; NULL: none. `number`: the one that it has in a complete trail. */
-const char *unused_judge_record(const Craton__AuditRecord *record, uint64_t number, const char *node);
-/* Removes the domain keys if the stopped founder's cluster was never used; a token of --softhsm keeps them. ERR_REFUSED: that is not proven. */
-enum err unused_discard_domain(const struct setup *setup, const struct token_config *token, struct complaint *why);
+/* The use of the cluster that the record shows, as words after "its cluster"; NULL: none. `number`:
+ * the one that it has in a complete trail. */
+const char *unused_judge_record(const Craton__AuditRecord *record, uint64_t number,
+                                const char *node);
+/* Removes the domain keys if the stopped founder's cluster was never used; a token of --softhsm
+ * keeps them. ERR_REFUSED: that is not proven. */
+enum err unused_discard_domain(const struct setup *setup, const struct token_config *token,
+                               struct complaint *why);
 
 /* ---- host.c: the node's name, user and folders */
 
 struct path setup_file(const struct setup *setup, const char *name);
 /* Writes the file atomically. It belongs to the node's user if `is_nodes`, else to the caller. */
-enum err setup_write(struct setup *setup, struct path path, const void *data, size_t size, unsigned mode, bool is_nodes);
+enum err setup_write(struct setup *setup, struct path path, const void *data, size_t size,
+                     unsigned mode, bool is_nodes);
 /* Renames it if it exists. */
 enum err setup_rename(struct setup *setup, struct path from, struct path to);
-/* Renames it to *aside, which has the time in its name, and says so. Does nothing if it is missing. */
+/* Renames it to *aside, which has the time in its name, and says so. Does nothing if it is
+ * missing. */
 enum err setup_set_aside(struct setup *setup, struct path path, struct path *aside);
 /* A short text in the node's folder; empty if there is none. */
 struct path setup_read_note(const struct setup *setup, const char *name);
@@ -112,7 +123,8 @@ bool setup_has_terminal(void);
 void setup_ask(const char *question, const char *preset, char *answer, size_t size);
 bool setup_is_name(const char *name);
 enum err setup_find_host(struct setup *setup);
-/* Creates the node's folder, marks the set-up as unfinished, and excludes other runs. Does nothing the second time. */
+/* Creates the node's folder, marks the set-up as unfinished, and excludes other runs. Does nothing
+ * the second time. */
 enum err setup_begin(struct setup *setup);
 enum err setup_finish(struct setup *setup);
 struct path setup_marker(const struct setup *setup, const char *command);
@@ -123,23 +135,28 @@ struct path setup_marker(const struct setup *setup, const char *command);
 enum err setup_choose_addresses(struct setup *setup);
 /* The port for other nodes that the options choose. */
 uint16_t setup_find_port(struct setup *setup);
-/* Sets `addresses` to those of setup->config with the options applied, and the two flags that compare them. */
+/* Sets `addresses` to those of setup->config with the options applied, and the two flags that
+ * compare them. */
 enum err setup_compare_addresses(struct setup *setup);
-/* Refuses ports that are in use. Warns, and asks on a terminal, if the address does not seem to lead to the node. */
+/* Refuses ports that are in use. Warns, and asks on a terminal, if the address does not seem to
+ * lead to the node. */
 enum err setup_check_addresses(struct setup *setup);
 
 /* ---- move.c: other addresses for a node that is set up */
 
-/* Whether the options change only addresses, in a file of init or join; or such a change is unfinished. */
+/* Whether the options change only addresses, in a file of init or join; or such a change is
+ * unfinished. */
 bool setup_needs_move(const struct setup *setup);
 /* Changes the lines in cratond.conf and admin.conf, and stops the node. */
 enum err setup_begin_move(struct setup *setup);
-/* Gives the cluster the address, through the running node. Does nothing if no change is unfinished. */
+/* Gives the cluster the address, through the running node. Does nothing if no change is
+ * unfinished. */
 enum err setup_finish_move(struct setup *setup);
 
 /* ---- settings.c: cratond.conf */
 
-enum err setup_add_variable(struct setup *setup, const char *name, size_t name_size, const char *value);
+enum err setup_add_variable(struct setup *setup, const char *name, size_t name_size,
+                            const char *value);
 const char *setup_find_variable(const struct setup *setup, const char *name);
 void setup_clear_variables(struct setup *setup);
 /* A path or word as the value of a setting. */
@@ -152,7 +169,8 @@ enum err setup_write_settings(struct setup *setup);
 enum err setup_read_settings(struct setup *setup);
 /* Takes the token and the addresses from setup->config. */
 enum err setup_adopt_settings(struct setup *setup);
-/* The first option that contradicts setup->config, or NULL. SETUP_ADDRESS_OPTIONS if only addresses do. */
+/* The first option that contradicts setup->config, or NULL. SETUP_ADDRESS_OPTIONS if only addresses
+ * do. */
 const char *setup_compare_settings(const struct setup *setup);
 /* Whether init or join has written the file. */
 bool setup_owns_settings(const struct setup *setup);
@@ -182,19 +200,23 @@ struct module_list *module_list_find(void);
 /* The absolute path for --module, which may be the bare file name of a module in the list. */
 struct path module_list_resolve(const char *name);
 
-/* ---- token_jobs.c: all calls of the vendor's module, each in a worker that runs as the node's user */
+/* ---- token_jobs.c: all calls of the vendor's module, each in a worker that runs as the node's
+ * user */
 
 /* As provision_list_tokens. */
 enum err setup_list_tokens(struct setup *setup, struct token_list *out);
 /* One login. *is_wrong: it failed, and another PIN may be tried. */
-enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin, bool *is_wrong);
+enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin,
+                       bool *is_wrong);
 /* Adds findings to setup->report. `trials` has a bit for each enum requirement_id. */
 enum err setup_try_requirements(struct setup *setup, unsigned trials);
 /* Checks that the token's domain keys are the cluster's. */
 enum err setup_verify_spare(struct setup *setup);
-/* Sets has_domain, devices, report.token, and the level of a domain. ERR_REFUSED if a founder's token or a spare has served in a cluster. */
+/* Sets has_domain, devices, report.token, and the level of a domain. ERR_REFUSED if a founder's
+ * token or a spare has served in a cluster. */
 enum err setup_inspect_token(struct setup *setup);
-/* Records that the token has no domain keys, if so. After a kill, setup_inspect_token may then remove incomplete ones. */
+/* Records that the token has no domain keys, if so. After a kill, setup_inspect_token may then
+ * remove incomplete ones. */
 enum err setup_note_empty_token(struct setup *setup);
 /* For a founder, unless the token has domain keys. */
 enum err setup_create_domain(struct setup *setup);
@@ -225,7 +247,8 @@ enum err setup_write_pin(struct setup *setup);
 
 /* Sets report.wrap_mechanism if the token needs one that its settings lack. */
 enum err setup_find_wrap_mechanism(struct setup *setup);
-/* Tests a token without domain keys. Lowers setup->level only if the operator agrees on the terminal. */
+/* Tests a token without domain keys. Lowers setup->level only if the operator agrees on the
+ * terminal. */
 enum err setup_choose_level(struct setup *setup);
 
 /* ---- softhsm.c */
@@ -237,7 +260,8 @@ enum err setup_create_softhsm(struct setup *setup);
 bool setup_uses_softhsm(const struct setup *setup);
 /* The token folder in the softhsm2.conf that the node reads; empty if it is not known. */
 struct path setup_find_softhsm_tokens(const struct setup *setup);
-/* Prints the commands that give the node's user a token that another user has made. False if no such token is in the way. */
+/* Prints the commands that give the node's user a token that another user has made. False if no
+ * such token is in the way. */
 bool setup_advise_softhsm(const struct setup *setup, const char *label);
 
 /* ---- certificates.c */
@@ -249,14 +273,16 @@ enum err setup_locate_authority(struct setup *setup);
 enum err setup_check_certificates(struct setup *setup);
 /* Refuses the token of the authority's key as the node's. */
 enum err setup_check_authority_token(struct setup *setup);
-/* Writes the node's key, and what else is known by now. ERR_BUSY: a signing request has been written, and its certificate is needed. */
+/* Writes the node's key, and what else is known by now. ERR_BUSY: a signing request has been
+ * written, and its certificate is needed. */
 enum err setup_write_certificates(struct setup *setup);
 
 /* ---- sandbox.c: what the systemd unit lets the module reach */
 
 /* Refuses a module, its settings or an --allow path that the unit cannot show to the node. */
 enum err setup_check_sandbox(struct setup *setup);
-/* Adds the node's user to the group that a known maker's module needs, if the host has that group. */
+/* Adds the node's user to the group that a known maker's module needs, if the host has that
+ * group. */
 void setup_join_module_group(const struct setup *setup);
 /* Adds the module's devices and folders to a drop-in of the unit. */
 enum err setup_open_sandbox(struct setup *setup);
@@ -270,7 +296,8 @@ void sandbox_add_path(struct buf *text, const char *path, bool is_device);
 enum node_progress { NODE_IS_SILENT, NODE_IS_STARTING, NODE_IS_SURVEYING, NODE_IS_SERVING };
 /* `reason`: why it does not serve. */
 enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason);
-/* Tells the new cluster of the node's and the administrator's certificate, for `craton certificate list`. */
+/* Tells the new cluster of the node's and the administrator's certificate, for `craton certificate
+ * list`. */
 enum err setup_record_certificates(struct setup *setup);
 /* Whether the node says that it has neither objects nor peers. */
 bool setup_is_idle(const struct setup *setup);

@@ -16,7 +16,8 @@ static void append_attribute(char uri[SETUP_URI_SIZE], const char *name, const c
 {
 	char *end = stpcpy(uri + strlen(uri), name);
 	for (const unsigned char *at = (const unsigned char *)value; *at; at++)
-		end += isalnum(*at) || strchr("-._~", *at) ? sprintf(end, "%c", *at) : sprintf(end, "%%%02X", *at);
+		end += isalnum(*at) || strchr("-._~", *at) ? sprintf(end, "%c", *at)
+		                                           : sprintf(end, "%%%02X", *at);
 }
 
 static bool is_uri(const char *token)
@@ -45,8 +46,11 @@ static enum err add_variables(struct setup *setup)
 	for (size_t i = 0; err == ERR_OK && i < pairs->count; i++) {
 		const char *pair = pairs->values[i];
 		size_t size = strspn(pair, VARIABLE_CHARACTERS);
-		if (!size || pair[size] != '=' || setup_find_variable(setup, path_format("%.*s", (int)size, pair).text))
-			return complain(&setup->complaint, ERR_CONFIG, "--environment %.*s: write NAME=VALUE, once for each NAME", (int)strcspn(pair, "="), pair);
+		if (!size || pair[size] != '=' ||
+		    setup_find_variable(setup, path_format("%.*s", (int)size, pair).text))
+			return complain(&setup->complaint, ERR_CONFIG,
+			                "--environment %.*s: write NAME=VALUE, once for each NAME",
+			                (int)strcspn(pair, "="), pair);
 		err = setup_add_variable(setup, pair, size, pair + size + 1);
 	}
 	return err;
@@ -66,11 +70,13 @@ static enum err ask_module(struct setup *setup)
 	struct path answer = { "" };
 	if (!list)
 		return complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
-	fprintf(stderr, list->count ? "PKCS#11 modules on this host:\n" : "No PKCS#11 module was found on this host.\n");
+	fprintf(stderr, list->count ? "PKCS#11 modules on this host:\n"
+	                            : "No PKCS#11 module was found on this host.\n");
 	for (size_t i = 0; i < list->count; i++)
 		fprintf(stderr, "  %zu  %s\n", i + 1, list->paths[i].text);
 	*setup->module.text = '\0';
-	for (int try = 0; try < SETUP_TRIES && !*setup->module.text && setup_has_terminal(); try++) {
+	for (int try = 0; try < SETUP_TRIES && !*setup->module.text && setup_has_terminal();
+	     try++) {
 		setup_ask("Module", list->count ? "1" : "", answer.text, sizeof answer.text);
 		size_t index = parse_choice(answer.text, list->count);
 		if (index < list->count)
@@ -81,7 +87,10 @@ static enum err ask_module(struct setup *setup)
 			fprintf(stderr, "Type a number of the list, or the path of a module.\n");
 	}
 	free(list);
-	return *setup->module.text ? ERR_OK : complain(&setup->complaint, ERR_CONFIG, "no module is chosen; give --module FILE --token LABEL, or --softhsm");
+	return *setup->module.text ? ERR_OK
+	                           : complain(&setup->complaint, ERR_CONFIG,
+	                                      "no module is chosen; give --module FILE --token "
+	                                      "LABEL, or --softhsm");
 }
 
 /* The service does not get the variables of this shell. */
@@ -95,11 +104,18 @@ static enum err choose_module(struct setup *setup)
 	else if ((err = ask_module(setup)) != ERR_OK)
 		return err;
 	if (!realpath(setup->module.text, real))
-		return complain(&setup->complaint, ERR_CONFIG, "%s: there is no such module; leave out --module for a list", setup->module.text);
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "%s: there is no such module; leave out --module for a list",
+		                setup->module.text);
 	if (strstr(real, "/libcraton-pkcs11.so"))
-		return complain(&setup->complaint, ERR_CONFIG, "%s is the module for applications; name the module of this host's token", setup->module.text);
-	if (softhsm_conf && *softhsm_conf && setup_uses_softhsm(setup) && !setup_find_variable(setup, "SOFTHSM2_CONF"))
-		err = setup_add_variable(setup, "SOFTHSM2_CONF", strlen("SOFTHSM2_CONF"), path_absolute(softhsm_conf).text);
+		return complain(
+			&setup->complaint, ERR_CONFIG,
+			"%s is the module for applications; name the module of this host's token",
+			setup->module.text);
+	if (softhsm_conf && *softhsm_conf && setup_uses_softhsm(setup) &&
+	    !setup_find_variable(setup, "SOFTHSM2_CONF"))
+		err = setup_add_variable(setup, "SOFTHSM2_CONF", strlen("SOFTHSM2_CONF"),
+		                         path_absolute(softhsm_conf).text);
 	return err;
 }
 
@@ -118,7 +134,8 @@ static enum err ask_token(struct setup *setup, const struct token_list *list)
 	char answer[64];
 	fprintf(stderr, "Tokens of %s:\n", setup->module.text);
 	for (size_t i = 0; i < list->count; i++)
-		fprintf(stderr, "  %zu  %s  (%s, serial %s)\n", i + 1, list->entries[i].label, list->entries[i].model, list->entries[i].serial);
+		fprintf(stderr, "  %zu  %s  (%s, serial %s)\n", i + 1, list->entries[i].label,
+		        list->entries[i].model, list->entries[i].serial);
 	for (int try = 0; try < SETUP_TRIES && setup_has_terminal(); try++) {
 		setup_ask("Token", list->count == 1 ? "1" : "", answer, sizeof answer);
 		size_t index = parse_choice(answer, list->count);
@@ -131,7 +148,9 @@ static enum err ask_token(struct setup *setup, const struct token_list *list)
 			append_attribute(setup->uri, ";serial=", list->entries[index].serial);
 		return ERR_OK;
 	}
-	return complain(&setup->complaint, ERR_CONFIG, "no token is chosen; give --token LABEL, or --token 'pkcs11:serial=NUMBER'");
+	return complain(
+		&setup->complaint, ERR_CONFIG,
+		"no token is chosen; give --token LABEL, or --token 'pkcs11:serial=NUMBER'");
 }
 
 /* The usual cause of a token that root sees and the node does not. */
@@ -141,19 +160,29 @@ static enum err advise_access(struct setup *setup, enum err err, const char *lab
 		return err;
 	fprintf(stderr, "cratond: %s\n", setup->complaint.text);
 	if (setup_uses_softhsm(setup) && setup_advise_softhsm(setup, label))
-		return complain(&setup->complaint, ERR_CONFIG, "run these commands, and then this one again");
-	return complain(&setup->complaint, err, "the module ran as the service does: as the user craton, without this shell's variables. If it needs a "
-	                "group, run `usermod -aG GROUP craton`; if it needs a variable, add --environment NAME=VALUE");
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "run these commands, and then this one again");
+	return complain(&setup->complaint, err,
+	                "the module ran as the service does: as the user craton, without this "
+	                "shell's variables. If it needs a "
+	                "group, run `usermod -aG GROUP craton`; if it needs a variable, add "
+	                "--environment NAME=VALUE");
 }
 
-static enum err complain_of_label(struct setup *setup, const struct token_list *list, const char *label)
+static enum err complain_of_label(struct setup *setup, const struct token_list *list,
+                                  const char *label)
 {
 	struct path labels = { "" };
 	for (size_t i = 0; i < list->count; i++)
-		labels = path_format("%s%s\"%s\"", labels.text, i ? ", " : "", list->entries[i].label);
+		labels = path_format("%s%s\"%s\"", labels.text, i ? ", " : "",
+		                     list->entries[i].label);
 	if (!list->count)
-		return complain(&setup->complaint, ERR_CONFIG, "%s shows no initialised token; initialise one with its maker's tool", setup->module.text);
-	return complain(&setup->complaint, ERR_CONFIG, "%s has no token \"%s\"; it has %s", setup->module.text, label, labels.text);
+		return complain(
+			&setup->complaint, ERR_CONFIG,
+			"%s shows no initialised token; initialise one with its maker's tool",
+			setup->module.text);
+	return complain(&setup->complaint, ERR_CONFIG, "%s has no token \"%s\"; it has %s",
+	                setup->module.text, label, labels.text);
 }
 
 /* A URI is matched later, by the login. */
@@ -176,7 +205,9 @@ enum err setup_choose_token(struct setup *setup)
 	const char *token = setup->options->token;
 	setup->is_softhsm = setup->options->is_softhsm;
 	if (token && (!*token || !setup_format_uri(token, setup->uri)))
-		return complain(&setup->complaint, ERR_CONFIG, "--token takes a label of 1 to %d bytes, or a pkcs11: URI", LABEL_SIZE_MAX);
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "--token takes a label of 1 to %d bytes, or a pkcs11: URI",
+		                LABEL_SIZE_MAX);
 	enum err err = add_variables(setup);
 	if (err == ERR_OK && setup->is_softhsm)
 		return setup_choose_softhsm(setup);
@@ -196,7 +227,8 @@ struct pin_source {
 	const char *title, *option;
 	const char *file, *variable, *credential;
 	struct path stored; /* an earlier run's file for this token; empty: none */
-	bool is_optional;   /* an empty answer on the terminal means that the token has no such user */
+	/* an empty answer on the terminal means that the token has no such user */
+	bool is_optional;
 };
 
 /* The PIN of an earlier token would count as a wrong one against this token. */
@@ -204,15 +236,20 @@ static struct path find_stored_pin(const struct setup *setup, CK_USER_TYPE user)
 {
 	const struct node_config *config = &setup->config;
 	struct path file = setup_file(setup, user == CKU_SO ? "token.so-pin" : "token.pin");
-	bool is_same_token = config->module && strcmp(config->module, setup->module.text) == 0 && strcmp(config->uri, setup->uri) == 0;
-	return (setup->is_softhsm || (user == CKU_USER && is_same_token)) && path_exists(file) ? file : (struct path){ "" };
+	bool is_same_token = config->module && strcmp(config->module, setup->module.text) == 0 &&
+	                     strcmp(config->uri, setup->uri) == 0;
+	return (setup->is_softhsm || (user == CKU_USER && is_same_token)) && path_exists(file)
+	               ? file
+	               : (struct path){ "" };
 }
 
 /* ERR_NOT_FOUND: it has to be asked for. */
 static enum err load_pin(struct setup *setup, const struct pin_source *source, struct secret **out)
 {
-	const char *file = source->file || !*source->stored.text ? source->file : source->stored.text;
-	return secret_text_load(file, source->variable, source->credential, 1, SETUP_PIN_SIZE_MAX, out, &setup->complaint);
+	const char *file = source->file || !*source->stored.text ? source->file
+	                                                         : source->stored.text;
+	return secret_text_load(file, source->variable, source->credential, 1, SETUP_PIN_SIZE_MAX,
+	                        out, &setup->complaint);
 }
 
 struct path setup_describe_token(const struct setup *setup)
@@ -222,10 +259,14 @@ struct path setup_describe_token(const struct setup *setup)
 	return path_format("%s", is_plain ? setup->uri + 13 : token ? token : setup->uri);
 }
 
-static enum err ask_pin(struct setup *setup, const struct pin_source *source, const char *token, struct secret **pin)
+static enum err ask_pin(struct setup *setup, const struct pin_source *source, const char *token,
+                        struct secret **pin)
 {
-	struct path question = path_format("%s of token %s%s", source->user == CKU_SO ? "SO PIN" : "User PIN", token, source->is_optional ? " (Enter if it has none)" : "");
-	enum err err = prompt_secret(question.text, source->is_optional ? 0 : 1, SETUP_PIN_SIZE_MAX, pin, &setup->complaint);
+	struct path question = path_format("%s of token %s%s",
+	                                   source->user == CKU_SO ? "SO PIN" : "User PIN", token,
+	                                   source->is_optional ? " (Enter if it has none)" : "");
+	enum err err = prompt_secret(question.text, source->is_optional ? 0 : 1, SETUP_PIN_SIZE_MAX,
+	                             pin, &setup->complaint);
 	if (err != ERR_OK || (*pin)->size)
 		return err;
 	secret_destroy(*pin);
@@ -237,48 +278,65 @@ static enum err ask_pin(struct setup *setup, const struct pin_source *source, co
 static enum err retire_pin(struct setup *setup, const struct pin_source *source)
 {
 	struct path aside;
-	fprintf(stderr, "The token no longer has the %s in %s.\n", source->title, source->stored.text);
+	fprintf(stderr, "The token no longer has the %s in %s.\n", source->title,
+	        source->stored.text);
 	return setup_set_aside(setup, source->stored, &aside);
 }
 
 /* No PIN is tried twice: a token locks after a few wrong ones. `refused` gets each of them. */
-static enum err verify_pin(struct setup *setup, const struct pin_source *source, struct secret **pin, struct secret *refused[SETUP_TRIES])
+static enum err verify_pin(struct setup *setup, const struct pin_source *source,
+                           struct secret **pin, struct secret *refused[SETUP_TRIES])
 {
 	struct path token = setup_describe_token(setup);
 	bool is_stored = !*pin && !source->file && *source->stored.text;
 	enum err err = *pin ? ERR_OK : load_pin(setup, source, pin);
 	bool is_typed = err == ERR_NOT_FOUND;
 	if (is_typed && !setup_has_terminal())
-		return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is needed; give %s FILE%s%s", source->title, token.text, source->option,
-		                source->variable ? " or $" : "", source->variable ? source->variable : "");
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "the %s of token %s is needed; give %s FILE%s%s", source->title,
+		                token.text, source->option, source->variable ? " or $" : "",
+		                source->variable ? source->variable : "");
 	for (int try = 0; is_typed || err == ERR_OK; try++) {
 		bool is_wrong = false;
 		if (is_typed)
 			err = ask_pin(setup, source, token.text, pin);
 		for (int i = 0; err == ERR_OK && i < try; i++)
-			is_wrong |= secret_equal(refused[i]->data, refused[i]->size, (*pin)->data, (*pin)->size);
-		if (err != ERR_OK || (!is_wrong && ((err = setup_try_pin(setup, source->user, *pin, &is_wrong)) == ERR_OK || !is_wrong)))
+			is_wrong |= secret_equal(refused[i]->data, refused[i]->size, (*pin)->data,
+			                         (*pin)->size);
+		if (err != ERR_OK || (!is_wrong && ((err = setup_try_pin(setup, source->user, *pin,
+		                                                         &is_wrong)) == ERR_OK ||
+		                                    !is_wrong)))
 			return err;
 		const char *addition = secret_text_find_addition(*pin);
 		const struct complaint origin = secret_name_origin(*pin);
 		refused[try] = *pin;
 		*pin = NULL;
 		if (addition)
-			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong%s: it has %s, which counted as part of it; give %s a file with the PIN "
-			                "alone, as one line of UTF-8", source->title, token.text, origin.text, addition, source->option);
-		if (is_stored && !is_typed && retire_pin(setup, source) == ERR_OK && setup_has_terminal()) {
+			return complain(&setup->complaint, ERR_CONFIG,
+			                "the %s of token %s is wrong%s: it has %s, which counted "
+			                "as part of it; give %s a file with the PIN "
+			                "alone, as one line of UTF-8",
+			                source->title, token.text, origin.text, addition,
+			                source->option);
+		if (is_stored && !is_typed && retire_pin(setup, source) == ERR_OK &&
+		    setup_has_terminal()) {
 			is_typed = true;
 			continue;
 		}
 		if (!is_typed || try + 1 == SETUP_TRIES)
-			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong%s, and was not stored; run the command again with the right one%s%s",
-			                source->title, token.text, origin.text, is_typed ? "" : " in ", is_typed ? "" : source->option);
-		fprintf(stderr, "That %s is wrong. A token locks after a few wrong ones.\n", source->title);
+			return complain(&setup->complaint, ERR_CONFIG,
+			                "the %s of token %s is wrong%s, and was not stored; run "
+			                "the command again with the right one%s%s",
+			                source->title, token.text, origin.text,
+			                is_typed ? "" : " in ", is_typed ? "" : source->option);
+		fprintf(stderr, "That %s is wrong. A token locks after a few wrong ones.\n",
+		        source->title);
 	}
 	return err;
 }
 
-/* The variables and credentials of an administrator's shell are for a node's token, and a wrong PIN may lock the spare. */
+/* The variables and credentials of an administrator's shell are for a node's token, and a wrong PIN
+ * may lock the spare. */
 static enum err check_pin(struct setup *setup, struct pin_source source, struct secret **pin)
 {
 	if (setup->is_spare)
@@ -294,14 +352,23 @@ static enum err check_pin(struct setup *setup, struct pin_source source, struct 
 enum err setup_check_so_pin(struct setup *setup)
 {
 	const struct pin_source so = {
-		CKU_SO, "SO PIN", "--so-pin-file", setup->so_pin->file, SO_PIN_VARIABLE, "so-pin", .is_optional = !setup->is_softhsm && !setup->options->has_level,
+		CKU_SO,
+		"SO PIN",
+		"--so-pin-file",
+		setup->so_pin->file,
+		SO_PIN_VARIABLE,
+		"so-pin",
+		.is_optional = !setup->is_softhsm && !setup->options->has_level,
 	};
 	return check_pin(setup, so, &setup->so_pin->held);
 }
 
 enum err setup_check_token(struct setup *setup)
 {
-	const struct pin_source user = { CKU_USER, "user PIN", "--pin-file", setup->options->pin_file, "CRATON_TOKEN_PIN", "token-pin", .is_optional = false };
+	const struct pin_source user = {
+		CKU_USER,           "user PIN",  "--pin-file",        setup->options->pin_file,
+		"CRATON_TOKEN_PIN", "token-pin", .is_optional = false
+	};
 	enum err err = check_pin(setup, user, &setup->pin);
 	if (err == ERR_OK)
 		err = setup_find_wrap_mechanism(setup);
@@ -312,5 +379,6 @@ enum err setup_check_token(struct setup *setup)
 
 enum err setup_write_pin(struct setup *setup)
 {
-	return setup_write(setup, setup_file(setup, "token.pin"), setup->pin->data, setup->pin->size, 0600, setup->config.pin_file != NULL);
+	return setup_write(setup, setup_file(setup, "token.pin"), setup->pin->data,
+	                   setup->pin->size, 0600, setup->config.pin_file != NULL);
 }

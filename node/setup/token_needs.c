@@ -1,5 +1,5 @@
-/* The token's number for key wrap, and its protection level. They come from the trials of `cratond domain check`, without the survey of its keys,
- * which the node runs at its start. */
+/* The token's number for key wrap, and its protection level. They come from the trials of `cratond
+ * domain check`, without the survey of its keys, which the node runs at its start. */
 #include "base/terminal/prompt.h"
 #include "node/setup/setup_private.h"
 #include <stdio.h>
@@ -15,41 +15,59 @@ static enum err check_finding(struct setup *setup, enum requirement_id id)
 	if (finding_is_met(finding->result))
 		return ERR_OK;
 	if (finding->result == FINDING_UNKNOWN)
-		return complain(&setup->complaint, finding->err == ERR_OK ? ERR_CONFIG : finding->err, "token %s cannot be tested now: %s; run this command again",
+		return complain(&setup->complaint,
+		                finding->err == ERR_OK ? ERR_CONFIG : finding->err,
+		                "token %s cannot be tested now: %s; run this command again",
 		                setup_describe_token(setup).text, finding->text);
-	return complain(&setup->complaint, ERR_CONFIG, "token %s lacks \"%s\": %s. %s %s", setup_describe_token(setup).text, requirement->text, finding->text,
+	return complain(&setup->complaint, ERR_CONFIG, "token %s lacks \"%s\": %s. %s %s",
+	                setup_describe_token(setup).text, requirement->text, finding->text,
 	                requirement->consequence, requirement->advice ? requirement->advice : "");
 }
 
 enum err setup_find_wrap_mechanism(struct setup *setup)
 {
-	static const enum requirement_id needed[] = { REQUIREMENT_MODULE, REQUIREMENT_LOGIN, REQUIREMENT_KEY_WRAP };
+	static const enum requirement_id needed[] = { REQUIREMENT_MODULE, REQUIREMENT_LOGIN,
+		                                      REQUIREMENT_KEY_WRAP };
 	if (setup->is_softhsm)
 		return ERR_OK;
-	enum err err = setup_try_requirements(setup, TRIAL(MODULE) | TRIAL(LOGIN) | TRIAL(KEY_WRAP));
+	enum err err = setup_try_requirements(setup,
+	                                      TRIAL(MODULE) | TRIAL(LOGIN) | TRIAL(KEY_WRAP));
 	for (size_t i = 0; err == ERR_OK && i < sizeof needed / sizeof *needed; i++)
 		err = check_finding(setup, needed[i]);
 	if (err != ERR_OK || !setup->report.wrap_mechanism)
 		return err;
 	if (setup->is_adopted)
-		return complain(&setup->complaint, ERR_CONFIG, "the token wraps keys under a number of its maker's; add wrap_mechanism = 0x%lX to [token] in %s",
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "the token wraps keys under a number of its maker's; add "
+		                "wrap_mechanism = 0x%lX to [token] in %s",
 		                setup->report.wrap_mechanism, setup->file.text);
-	fprintf(stderr, "The token wraps keys under a number of its maker's, so its settings get wrap_mechanism = 0x%lX.\n", setup->report.wrap_mechanism);
+	fprintf(stderr,
+	        "The token wraps keys under a number of its maker's, so its settings get "
+	        "wrap_mechanism = 0x%lX.\n",
+	        setup->report.wrap_mechanism);
 	return ERR_OK;
 }
 
 /* ---- the protection level */
 
-/* The trial moves keys of level user, so without that level it says nothing. A founder can serve alone. */
+/* The trial moves keys of level user, so without that level it says nothing. A founder can serve
+ * alone. */
 static enum err check_transport(struct setup *setup)
 {
 	const struct finding *findings = setup->report.findings;
-	if (findings[REQUIREMENT_TRANSPORT].result != FINDING_MISSED || !finding_is_met(findings[REQUIREMENT_USER_LEVEL].result))
+	if (findings[REQUIREMENT_TRANSPORT].result != FINDING_MISSED ||
+	    !finding_is_met(findings[REQUIREMENT_USER_LEVEL].result))
 		return ERR_OK;
 	if (!setup->is_founder)
-		return complain(&setup->complaint, ERR_CONFIG, "token %s cannot get the domain keys by RSA-OAEP: %s. Allow wrapping by RSA keys in its policy, or "
-		                "see \"Adopting keys\" in security.md", setup_describe_token(setup).text, findings[REQUIREMENT_TRANSPORT].text);
-	fprintf(stderr, "cratond: warning: the token cannot pass the domain keys on by RSA-OAEP, so no further node and no spare token can get them: %s\n",
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "token %s cannot get the domain keys by RSA-OAEP: %s. Allow "
+		                "wrapping by RSA keys in its policy, or "
+		                "see \"Adopting keys\" in security.md",
+		                setup_describe_token(setup).text,
+		                findings[REQUIREMENT_TRANSPORT].text);
+	fprintf(stderr,
+	        "cratond: warning: the token cannot pass the domain keys on by RSA-OAEP, so no "
+	        "further node and no spare token can get them: %s\n",
 	        findings[REQUIREMENT_TRANSPORT].text);
 	return ERR_OK;
 }
@@ -57,18 +75,29 @@ static enum err check_transport(struct setup *setup)
 /* `reason`: why it is not level trusted. A level that --level names is never replaced. */
 static enum err offer_user_level(struct setup *setup, const char *reason)
 {
-	struct path text = path_format("token %s cannot hold the domain keys at level trusted: %.300s", setup_describe_token(setup).text, reason);
+	struct path text =
+		path_format("token %s cannot hold the domain keys at level trusted: %.300s",
+	                    setup_describe_token(setup).text, reason);
 	const struct finding *user = &setup->report.findings[REQUIREMENT_USER_LEVEL];
 	if (user->result == FINDING_MISSED)
-		return complain(&setup->complaint, ERR_CONFIG, "%s; nor at level user: %.200s. Make them with its maker's tool (\"Adopting keys\" in security.md), "
-		                "and run this command again", text.text, user->text);
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "%s; nor at level user: %.200s. Make them with its maker's tool "
+		                "(\"Adopting keys\" in security.md), "
+		                "and run this command again",
+		                text.text, user->text);
 	enum err err = check_finding(setup, REQUIREMENT_USER_LEVEL);
 	if (err != ERR_OK)
 		return err;
 	if (setup->options->has_level || !setup_has_terminal())
-		return complain(&setup->complaint, ERR_CONFIG, "%s. It reaches level user, at which " USER_LEVEL_RISK "; to accept that, repeat the command "
-		                "with --level user", text.text);
-	fprintf(stderr, "The %s.\nIt reaches level user, at which " USER_LEVEL_RISK "; see \"Protection levels\" in security.md.\n", text.text);
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "%s. It reaches level user, at which " USER_LEVEL_RISK
+		                "; to accept that, repeat the command "
+		                "with --level user",
+		                text.text);
+	fprintf(stderr,
+	        "The %s.\nIt reaches level user, at which " USER_LEVEL_RISK
+	        "; see \"Protection levels\" in security.md.\n",
+	        text.text);
 	setup->level = DOMAIN_USER;
 	return prompt_yes("Go on at level user? (yes/no)", &setup->complaint);
 }
@@ -78,8 +107,11 @@ static enum err try_levels(struct setup *setup, const char *no_so)
 {
 	const struct finding *trusted = &setup->report.findings[REQUIREMENT_TRUSTED_LEVEL];
 	bool tries_trusted = setup->level == DOMAIN_TRUSTED && !*no_so;
-	fprintf(stderr, "Testing the token. It makes an RSA key of 4096 bits for that, which can take a minute.\n");
-	enum err err = setup_try_requirements(setup, TRIAL(STORAGE) | TRIAL(TRANSPORT) | TRIAL(USER_LEVEL) | (tries_trusted ? TRIAL(TRUSTED_LEVEL) : 0));
+	fprintf(stderr, "Testing the token. It makes an RSA key of 4096 bits for that, which can "
+	                "take a minute.\n");
+	enum err err = setup_try_requirements(
+		setup, TRIAL(STORAGE) | TRIAL(TRANSPORT) | TRIAL(USER_LEVEL) |
+			       (tries_trusted ? TRIAL(TRUSTED_LEVEL) : 0));
 	if (err == ERR_OK)
 		err = check_finding(setup, REQUIREMENT_STORAGE);
 	if (err == ERR_OK)
@@ -97,7 +129,9 @@ enum err setup_choose_level(struct setup *setup)
 {
 	struct complaint no_so = { "" };
 	if (setup->has_domain && setup->level != DOMAIN_TRUSTED)
-		fprintf(stderr, "The token has its domain keys at level %s, and keeps that level.\n", domain_level_name(setup->level));
+		fprintf(stderr,
+		        "The token has its domain keys at level %s, and keeps that level.\n",
+		        domain_level_name(setup->level));
 	if (setup->has_domain || setup->options->is_settings_only)
 		return ERR_OK;
 	enum err err = setup->level == DOMAIN_TRUSTED ? setup_check_so_pin(setup) : ERR_OK;
@@ -106,6 +140,9 @@ enum err setup_choose_level(struct setup *setup)
 	if (err == ERR_REFUSED)
 		no_so = setup->complaint;
 	else if (err != ERR_OK)
-		return complain(&setup->complaint, err, "%s. A token without an SO needs --level user, at which " USER_LEVEL_RISK, setup->complaint.text);
+		return complain(
+			&setup->complaint, err,
+			"%s. A token without an SO needs --level user, at which " USER_LEVEL_RISK,
+			setup->complaint.text);
 	return try_levels(setup, no_so.text);
 }

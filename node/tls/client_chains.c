@@ -12,9 +12,9 @@
 struct client_chain {
 	char identity[IDENTITY_TEXT_SIZE];
 	uint8_t issuer[SHA256_SIZE];
-	struct buf text;          /* the chain of the last connection */
-	int64_t connected_ms;     /* wall clock */
-	atomic_uint connections;  /* rises only under the lock */
+	struct buf text;         /* the chain of the last connection */
+	int64_t connected_ms;    /* wall clock */
+	atomic_uint connections; /* rises only under the lock */
 };
 
 struct client_chains {
@@ -48,16 +48,20 @@ static void hash_issuer(X509 *certificate, uint8_t out[SHA256_SIZE])
 	const unsigned char *name = NULL;
 	size_t name_size = 0;
 	X509_NAME_get0_der(X509_get_issuer_name(certificate), &name, &name_size);
-	struct bytes parts[] = { { name, name_size }, { key ? ASN1_STRING_get0_data(key) : NULL, key ? (size_t)ASN1_STRING_length(key) : 0 } };
+	struct bytes parts[] = { { name, name_size },
+		                 { key ? ASN1_STRING_get0_data(key) : NULL,
+		                   key ? (size_t)ASN1_STRING_length(key) : 0 } };
 	sha256(parts, key ? 2 : 1, out);
 }
 
-static struct client_chain *find_entry_locked(struct client_chains *chains, const char *identity, const uint8_t issuer[SHA256_SIZE])
+static struct client_chain *find_entry_locked(struct client_chains *chains, const char *identity,
+                                              const uint8_t issuer[SHA256_SIZE])
 {
 	struct client_chain *oldest = NULL;
 	for (size_t i = 0; i < chains->count; i++) {
 		struct client_chain *entry = &chains->entries[i];
-		if (strcmp(entry->identity, identity) == 0 && memcmp(entry->issuer, issuer, SHA256_SIZE) == 0)
+		if (strcmp(entry->identity, identity) == 0 &&
+		    memcmp(entry->issuer, issuer, SHA256_SIZE) == 0)
 			return entry;
 		if (!entry->connections && (!oldest || entry->connected_ms < oldest->connected_ms))
 			oldest = entry;
@@ -65,7 +69,8 @@ static struct client_chain *find_entry_locked(struct client_chains *chains, cons
 	return chains->count < CLIENT_CHAINS_MAX ? &chains->entries[chains->count++] : oldest;
 }
 
-static void fill_entry_locked(struct client_chain *entry, const struct peer_certificate *peer, const uint8_t issuer[SHA256_SIZE])
+static void fill_entry_locked(struct client_chain *entry, const struct peer_certificate *peer,
+                              const uint8_t issuer[SHA256_SIZE])
 {
 	STACK_OF(X509) *chain = peer->sent ? sk_X509_dup(peer->sent) : sk_X509_new_null();
 	memcpy(entry->identity, peer->summary.identity, sizeof entry->identity);
@@ -77,7 +82,8 @@ static void fill_entry_locked(struct client_chain *entry, const struct peer_cert
 	sk_X509_free(chain);
 }
 
-struct client_chain *client_chains_open(struct client_chains *chains, const struct peer_certificate *peer)
+struct client_chain *client_chains_open(struct client_chains *chains,
+                                        const struct peer_certificate *peer)
 {
 	uint8_t issuer[SHA256_SIZE];
 	if (!chains || !peer)
@@ -116,7 +122,8 @@ bool client_chains_report(struct client_chains *chains, Craton__TlsState *out)
 	bool has_memory = true;
 	pthread_mutex_lock(&chains->lock);
 	for (size_t i = 0; has_memory && i < chains->count; i++)
-		has_memory = !chains->entries[i].text.size || report_entry_locked(&chains->entries[i], out);
+		has_memory = !chains->entries[i].text.size ||
+		             report_entry_locked(&chains->entries[i], out);
 	pthread_mutex_unlock(&chains->lock);
 	return has_memory;
 }

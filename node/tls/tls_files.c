@@ -11,12 +11,15 @@
 #include <unistd.h>
 
 #define HEAD_START "replaces "
-#define HEAD_SIZE (sizeof HEAD_START - 1 + 2 * (size_t)SHA256_SIZE + 1) /* bytes, with the line end */
+/* bytes, with the line end */
+#define HEAD_SIZE (sizeof HEAD_START - 1 + 2 * (size_t)SHA256_SIZE + 1)
 #define STORED_SIZE_MAX (1u << 20)
 
 struct path tls_files_locate(const struct node_config *config, enum tls_file file)
 {
-	static const char *const names[] = { [TLS_FILE_CERTIFICATE] = "node.pem", [TLS_FILE_AUTHORITY] = "authority.pem", [TLS_FILE_NEXT_KEY] = "next.key" };
+	static const char *const names[] = { [TLS_FILE_CERTIFICATE] = "node.pem",
+		                             [TLS_FILE_AUTHORITY] = "authority.pem",
+		                             [TLS_FILE_NEXT_KEY] = "next.key" };
 	return path_format("%s/" TLS_FILES_FOLDER "/%s", config->state_folder, names[file]);
 }
 
@@ -27,8 +30,10 @@ static const char *get_configured(const struct node_config *config, enum tls_fil
 
 /* ---- reading */
 
-/* The first line of a stored file. It has the hash of the certificates alone, so that saving the configured file in another way changes nothing. */
-static enum err make_head(const struct node_config *config, enum tls_file file, char head[HEAD_SIZE + 1], struct complaint *complaint)
+/* The first line of a stored file. It has the hash of the certificates alone, so that saving the
+ * configured file in another way changes nothing. */
+static enum err make_head(const struct node_config *config, enum tls_file file,
+                          char head[HEAD_SIZE + 1], struct complaint *complaint)
 {
 	const char *path = get_configured(config, file);
 	STACK_OF(X509) *certificates = NULL;
@@ -37,15 +42,18 @@ static enum err make_head(const struct node_config *config, enum tls_file file, 
 	buf_init(&text, TLS_PEM_SIZE_MAX);
 	enum err err = file_read(path, &text);
 	if (err == ERR_OK)
-		err = pem_read_certificates((struct bytes){ text.data, text.size }, path, digest_context(), &certificates, complaint);
+		err = pem_read_certificates((struct bytes){ text.data, text.size }, path,
+		                            digest_context(), &certificates, complaint);
 	else
-		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
+		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path,
+		               strerror(errno));
 	buf_reset(&text);
 	pem_write_certificates(&text, certificates);
 	if (text.failed)
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	sha256(&(struct bytes){ text.data, text.size }, 1, hash);
-	snprintf(head, HEAD_SIZE + 1, HEAD_START "%.*s\n", 2 * SHA256_SIZE, hex_format(hash, sizeof hash).text);
+	snprintf(head, HEAD_SIZE + 1, HEAD_START "%.*s\n", 2 * SHA256_SIZE,
+	         hex_format(hash, sizeof hash).text);
 	pem_free_certificates(certificates);
 	buf_finish(&text);
 	return err;
@@ -57,15 +65,19 @@ static struct secret *read_descriptor(int fd)
 	if (fstat(fd, &found) != 0)
 		return NULL;
 	errno = found.st_size > STORED_SIZE_MAX ? EFBIG : EIO;
-	struct secret *text = found.st_size > STORED_SIZE_MAX ? NULL : secret_create(NULL, (size_t)found.st_size);
+	struct secret *text = found.st_size > STORED_SIZE_MAX
+	                              ? NULL
+	                              : secret_create(NULL, (size_t)found.st_size);
 	if (text && read(fd, text->data, text->size) == found.st_size)
 		return text;
 	secret_destroy(text);
 	return NULL;
 }
 
-/* The state folder guards these files, so their mode is not judged: Kubernetes gives a volume's files to its group. */
-static enum err read_stored(const struct node_config *config, enum tls_file file, struct secret **out, struct complaint *complaint)
+/* The state folder guards these files, so their mode is not judged: Kubernetes gives a volume's
+ * files to its group. */
+static enum err read_stored(const struct node_config *config, enum tls_file file,
+                            struct secret **out, struct complaint *complaint)
 {
 	struct stat found;
 	*out = NULL;
@@ -83,8 +95,10 @@ static enum err read_stored(const struct node_config *config, enum tls_file file
 	return *out ? ERR_OK : ERR_IO;
 }
 
-/* ERR_NOT_FOUND: the configured file is in force. That is also so if it is unusable, which loading it reports. */
-static enum err read_in_force(const struct node_config *config, enum tls_file file, struct secret **out, struct complaint *complaint)
+/* ERR_NOT_FOUND: the configured file is in force. That is also so if it is unusable, which loading
+ * it reports. */
+static enum err read_in_force(const struct node_config *config, enum tls_file file,
+                              struct secret **out, struct complaint *complaint)
 {
 	char head[HEAD_SIZE + 1];
 	enum err err = read_stored(config, file, out, complaint);
@@ -98,31 +112,38 @@ static enum err read_in_force(const struct node_config *config, enum tls_file fi
 	return err == ERR_NO_MEMORY ? err : ERR_NOT_FOUND;
 }
 
-void tls_files_find_current(const struct node_config *config, enum tls_file file, char path[PATH_MAX])
+void tls_files_find_current(const struct node_config *config, enum tls_file file,
+                            char path[PATH_MAX])
 {
 	struct secret *text;
 	bool is_stored = read_in_force(config, file, &text, NULL) != ERR_NOT_FOUND;
-	snprintf(path, PATH_MAX, "%s", is_stored ? tls_files_locate(config, file).text : get_configured(config, file));
+	snprintf(path, PATH_MAX, "%s",
+	         is_stored ? tls_files_locate(config, file).text : get_configured(config, file));
 	secret_destroy(text);
 }
 
-enum err tls_files_read_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
+enum err tls_files_read_key(const struct node_config *config, EVP_PKEY **out,
+                            struct complaint *complaint)
 {
 	struct secret *text;
 	enum err err = read_in_force(config, TLS_FILE_CERTIFICATE, &text, complaint);
 	if (err == ERR_NOT_FOUND)
-		err = secret_load(config->key_file, NULL, NULL, 1, TLS_KEY_SIZE_MAX, &text, complaint);
+		err = secret_load(config->key_file, NULL, NULL, 1, TLS_KEY_SIZE_MAX, &text,
+		                  complaint);
 	if (err == ERR_OK)
-		err = pem_read_key((struct bytes){ text->data, text->size }, "the node's key", NULL, digest_context(), out, complaint);
+		err = pem_read_key((struct bytes){ text->data, text->size }, "the node's key", NULL,
+		                   digest_context(), out, complaint);
 	secret_destroy(text);
 	return err;
 }
 
-enum err tls_files_read_next_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
+enum err tls_files_read_next_key(const struct node_config *config, EVP_PKEY **out,
+                                 struct complaint *complaint)
 {
 	struct secret *text;
 	enum err err = read_stored(config, TLS_FILE_NEXT_KEY, &text, complaint);
-	if (err == ERR_OK && pem_read_key((struct bytes){ text->data, text->size }, "", NULL, digest_context(), out, NULL) != ERR_OK)
+	if (err == ERR_OK && pem_read_key((struct bytes){ text->data, text->size }, "", NULL,
+	                                  digest_context(), out, NULL) != ERR_OK)
 		err = ERR_NOT_FOUND;
 	secret_destroy(text);
 	return err;
@@ -139,11 +160,14 @@ struct choice {
 };
 
 /* A proposed text comes before the stored file, and that before the configured one. */
-static enum err choose_file(const struct node_config *config, enum tls_file file, const struct buf *proposed, const char *name, struct choice *out,
+static enum err choose_file(const struct node_config *config, enum tls_file file,
+                            const struct buf *proposed, const char *name, struct choice *out,
                             struct complaint *complaint)
 {
-	*out = (struct choice){ .name = proposed->size ? name : get_configured(config, file), .text = *proposed };
-	enum err err = proposed->size ? ERR_NOT_FOUND : read_in_force(config, file, &out->stored, complaint);
+	*out = (struct choice){ .name = proposed->size ? name : get_configured(config, file),
+		                .text = *proposed };
+	enum err err = proposed->size ? ERR_NOT_FOUND
+	                              : read_in_force(config, file, &out->stored, complaint);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	out->path = tls_files_locate(config, file);
@@ -152,19 +176,26 @@ static enum err choose_file(const struct node_config *config, enum tls_file file
 	return ERR_OK;
 }
 
-static enum err create_tls(const struct node_config *config, const struct tls_texts *proposed, const char *name, struct tls **out, const char **faulty_file,
+static enum err create_tls(const struct node_config *config, const struct tls_texts *proposed,
+                           const char *name, struct tls **out, const char **faulty_file,
                            struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
 	struct choice authority, certificate = { .stored = NULL };
 	snprintf(expected.name, sizeof expected.name, "%s", config->name);
-	enum err err = choose_file(config, TLS_FILE_AUTHORITY, &proposed->authority, name, &authority, complaint);
+	enum err err = choose_file(config, TLS_FILE_AUTHORITY, &proposed->authority, name,
+	                           &authority, complaint);
 	if (err == ERR_OK)
-		err = choose_file(config, TLS_FILE_CERTIFICATE, &proposed->certificate, name, &certificate, complaint);
-	struct tls_texts texts = { authority.text, certificate.text, certificate.stored ? certificate.stored : proposed->key };
-	struct tls_source source = { authority.name, certificate.name, texts.key ? certificate.name : config->key_file, &texts, .faulty_file = faulty_file };
+		err = choose_file(config, TLS_FILE_CERTIFICATE, &proposed->certificate, name,
+		                  &certificate, complaint);
+	struct tls_texts texts = { authority.text, certificate.text,
+		                   certificate.stored ? certificate.stored : proposed->key };
+	struct tls_source source = { authority.name, certificate.name,
+		                     texts.key ? certificate.name : config->key_file, &texts,
+		                     .faulty_file = faulty_file };
 	/* A cluster of one that runs with a certificate for servers only may go on with it. */
-	source.is_alone = config->founder_count == 1 && !config->has_joined && state_folder_is_claimed(config->state_folder);
+	source.is_alone = config->founder_count == 1 && !config->has_joined &&
+	                  state_folder_is_claimed(config->state_folder);
 	if (err == ERR_OK)
 		err = tls_create_from(&source, &expected, out, complaint);
 	secret_destroy(authority.stored);
@@ -172,58 +203,74 @@ static enum err create_tls(const struct node_config *config, const struct tls_te
 	return err;
 }
 
-static enum err load_current(const struct node_config *config, struct tls **out, const char **faulty_file, struct complaint *complaint)
+static enum err load_current(const struct node_config *config, struct tls **out,
+                             const char **faulty_file, struct complaint *complaint)
 {
 	struct stat key;
 	*faulty_file = config->key_file;
 	/* The service could not use the files that root would make. */
 	if (geteuid() == 0 && stat(config->key_file, &key) == 0 && key.st_uid != 0)
-		return complain(complaint, ERR_CONFIG, "file %s: belongs to user %u; run the node as that user, not as root", config->key_file, key.st_uid);
+		return complain(
+			complaint, ERR_CONFIG,
+			"file %s: belongs to user %u; run the node as that user, not as root",
+			config->key_file, key.st_uid);
 	*faulty_file = NULL;
-	return create_tls(config, &(struct tls_texts){ .key = NULL }, NULL, out, faulty_file, complaint);
+	return create_tls(config, &(struct tls_texts){ .key = NULL }, NULL, out, faulty_file,
+	                  complaint);
 }
 
-enum err node_load_tls(const struct node_config *config, struct tls **out, struct complaint *complaint)
+enum err node_load_tls(const struct node_config *config, struct tls **out,
+                       struct complaint *complaint)
 {
 	const char *faulty_file;
 	return load_current(config, out, &faulty_file, complaint);
 }
 
-enum err tls_files_check(const struct node_config *config, const char **setting, struct complaint *complaint)
+enum err tls_files_check(const struct node_config *config, const char **setting,
+                         struct complaint *complaint)
 {
 	struct tls *tls = NULL;
 	const char *faulty_file;
 	enum err err = load_current(config, &tls, &faulty_file, complaint);
 	tls_destroy(tls);
-	*setting = faulty_file == config->key_file ? "[tls] key" : faulty_file == config->authority_file ? "[tls] authority" : "[tls] certificate";
+	*setting = faulty_file == config->key_file         ? "[tls] key"
+	           : faulty_file == config->authority_file ? "[tls] authority"
+	                                                   : "[tls] certificate";
 	return err;
 }
 
 /* ---- writing */
 
-static enum err write_stored(const struct node_config *config, enum tls_file file, const struct secret *text, struct complaint *complaint)
+static enum err write_stored(const struct node_config *config, enum tls_file file,
+                             const struct secret *text, struct complaint *complaint)
 {
 	struct path path = tls_files_locate(config, file);
 	file_sweep(path.text);
-	if (file_make_folder(path_parent(path.text).text, S_IRWXU) == ERR_OK && file_write(path.text, text->data, text->size, S_IRUSR | S_IWUSR) == ERR_OK)
+	if (file_make_folder(path_parent(path.text).text, S_IRWXU) == ERR_OK &&
+	    file_write(path.text, text->data, text->size, S_IRUSR | S_IWUSR) == ERR_OK)
 		return ERR_OK;
 	return complain(complaint, ERR_IO, "%s: cannot be written: %s", path.text, strerror(errno));
 }
 
-static enum err save_texts(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, struct complaint *complaint)
+static enum err save_texts(const struct node_config *config, enum tls_file file,
+                           const struct tls_texts *texts, struct complaint *complaint)
 {
 	char head[HEAD_SIZE + 1];
-	const struct buf *certificates = file == TLS_FILE_AUTHORITY ? &texts->authority : &texts->certificate;
-	size_t key_size = file == TLS_FILE_AUTHORITY ? 0 : texts->key->size, size = HEAD_SIZE + certificates->size + key_size;
+	const struct buf *certificates = file == TLS_FILE_AUTHORITY ? &texts->authority
+	                                                            : &texts->certificate;
+	size_t key_size = file == TLS_FILE_AUTHORITY ? 0 : texts->key->size,
+	       size = HEAD_SIZE + certificates->size + key_size;
 	if (size > STORED_SIZE_MAX)
-		return complain(complaint, ERR_CONFIG, "the certificates take more than %u MiB", STORED_SIZE_MAX >> 20);
+		return complain(complaint, ERR_CONFIG, "the certificates take more than %u MiB",
+		                STORED_SIZE_MAX >> 20);
 	enum err err = make_head(config, file, head, complaint);
 	if (err != ERR_OK)
 		return err;
 	struct secret *text = secret_create(NULL, size);
 	if (!text)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	uint8_t *end = mempcpy(mempcpy(text->data, head, HEAD_SIZE), certificates->data, certificates->size);
+	uint8_t *end = mempcpy(mempcpy(text->data, head, HEAD_SIZE), certificates->data,
+	                       certificates->size);
 	if (key_size)
 		memcpy(end, texts->key->data, key_size);
 	err = write_stored(config, file, text, complaint);
@@ -231,7 +278,8 @@ static enum err save_texts(const struct node_config *config, enum tls_file file,
 	return err;
 }
 
-enum err tls_files_try(const struct node_config *config, const struct tls_texts *texts, const char *name, struct complaint *complaint)
+enum err tls_files_try(const struct node_config *config, const struct tls_texts *texts,
+                       const char *name, struct complaint *complaint)
 {
 	struct tls *trial = NULL;
 	enum err err = create_tls(config, texts, name, &trial, NULL, complaint);
@@ -239,13 +287,16 @@ enum err tls_files_try(const struct node_config *config, const struct tls_texts 
 	return err;
 }
 
-enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, const char *name, struct complaint *complaint)
+enum err tls_files_save(const struct node_config *config, enum tls_file file,
+                        const struct tls_texts *texts, const char *name,
+                        struct complaint *complaint)
 {
 	enum err err = tls_files_try(config, texts, name, complaint);
 	return err == ERR_OK ? save_texts(config, file, texts, complaint) : err;
 }
 
-enum err tls_files_save_next_key(const struct node_config *config, const struct secret *key, struct complaint *complaint)
+enum err tls_files_save_next_key(const struct node_config *config, const struct secret *key,
+                                 struct complaint *complaint)
 {
 	return write_stored(config, TLS_FILE_NEXT_KEY, key, complaint);
 }
@@ -260,8 +311,9 @@ static bool is_superseded(const struct node_config *config, enum tls_file file)
 {
 	char head[HEAD_SIZE + 1];
 	struct secret *text;
-	bool has_other_head = read_stored(config, file, &text, NULL) == ERR_OK && make_head(config, file, head, NULL) == ERR_OK && text->size > HEAD_SIZE &&
-	                      memcmp(text->data, head, HEAD_SIZE) != 0;
+	bool has_other_head = read_stored(config, file, &text, NULL) == ERR_OK &&
+	                      make_head(config, file, head, NULL) == ERR_OK &&
+	                      text->size > HEAD_SIZE && memcmp(text->data, head, HEAD_SIZE) != 0;
 	secret_destroy(text);
 	return has_other_head;
 }

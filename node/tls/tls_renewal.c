@@ -6,11 +6,14 @@
 
 /* ---- keys */
 
-static enum err create_next_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
+static enum err create_next_key(const struct node_config *config, EVP_PKEY **out,
+                                struct complaint *complaint)
 {
 	EVP_PKEY *present = NULL;
 	struct secret *text = NULL;
-	enum err err = tls_files_read_key(config, &present, NULL) == ERR_OK ? pki_key_create_like(present, out, complaint) : pki_key_create(out, complaint);
+	enum err err = tls_files_read_key(config, &present, NULL) == ERR_OK
+	                       ? pki_key_create_like(present, out, complaint)
+	                       : pki_key_create(out, complaint);
 	if (err == ERR_OK)
 		err = pki_key_encode(*out, &text, complaint);
 	if (err == ERR_OK)
@@ -24,13 +27,15 @@ static enum err create_next_key(const struct node_config *config, EVP_PKEY **out
 static bool is_present_key(const struct node_config *config, const EVP_PKEY *key)
 {
 	EVP_PKEY *present = NULL;
-	bool is_same = tls_files_read_key(config, &present, NULL) == ERR_OK && EVP_PKEY_eq(present, key) == 1;
+	bool is_same = tls_files_read_key(config, &present, NULL) == ERR_OK &&
+	               EVP_PKEY_eq(present, key) == 1;
 	EVP_PKEY_free(present);
 	ERR_clear_error();
 	return is_same;
 }
 
-enum err tls_renewal_make_request(const struct node_config *config, struct buf *out, struct complaint *complaint)
+enum err tls_renewal_make_request(const struct node_config *config, struct buf *out,
+                                  struct complaint *complaint)
 {
 	struct identity identity = { .kind = IDENTITY_NODE };
 	EVP_PKEY *key = NULL;
@@ -49,7 +54,8 @@ enum err tls_renewal_make_request(const struct node_config *config, struct buf *
 
 /* ---- certificates */
 
-static enum err save_chain(const struct node_config *config, const pki_certificates *chain, const EVP_PKEY *key, const char *name, struct complaint *complaint)
+static enum err save_chain(const struct node_config *config, const pki_certificates *chain,
+                           const EVP_PKEY *key, const char *name, struct complaint *complaint)
 {
 	struct tls_texts texts = { .key = NULL };
 	buf_init(&texts.certificate, PKI_CERTIFICATES_SIZE_MAX);
@@ -63,29 +69,37 @@ static enum err save_chain(const struct node_config *config, const pki_certifica
 	return err;
 }
 
-static enum err save_for_present_key(const struct node_config *config, const pki_certificates *chain, const char *name, struct complaint *complaint)
+static enum err save_for_present_key(const struct node_config *config,
+                                     const pki_certificates *chain, const char *name,
+                                     struct complaint *complaint)
 {
 	EVP_PKEY *key = NULL;
 	enum err err = tls_files_read_key(config, &key, complaint);
 	if (err == ERR_OK && !pki_certificates_have_key(chain, key))
-		err = complain(complaint, ERR_CONFIG, "%s: not for the key of node %s or of its signing request; have a new request signed", name, config->name);
+		err = complain(complaint, ERR_CONFIG,
+		               "%s: not for the key of node %s or of its signing request; have a "
+		               "new request signed",
+		               name, config->name);
 	if (err == ERR_OK)
 		err = save_chain(config, chain, key, name, complaint);
 	EVP_PKEY_free(key);
 	return err;
 }
 
-enum err tls_renewal_install(const struct node_config *config, struct bytes chain, const char *name, struct complaint *complaint)
+enum err tls_renewal_install(const struct node_config *config, struct bytes chain, const char *name,
+                             struct complaint *complaint)
 {
 	pki_certificates *certificates = NULL;
 	EVP_PKEY *next = NULL;
-	enum err err = pki_certificates_parse(chain.data, chain.size, name, &certificates, complaint);
+	enum err err = pki_certificates_parse(chain.data, chain.size, name, &certificates,
+	                                      complaint);
 	if (err != ERR_OK)
 		return err;
 	err = tls_files_read_next_key(config, &next, complaint);
 	bool is_for_next = pki_certificates_have_key(certificates, next);
 	if (err != ERR_IO)
-		err = is_for_next ? save_chain(config, certificates, next, name, complaint) : save_for_present_key(config, certificates, name, complaint);
+		err = is_for_next ? save_chain(config, certificates, next, name, complaint)
+		                  : save_for_present_key(config, certificates, name, complaint);
 	if (err == ERR_OK && is_for_next)
 		tls_files_remove(config, TLS_FILE_NEXT_KEY);
 	EVP_PKEY_free(next);
@@ -95,13 +109,17 @@ enum err tls_renewal_install(const struct node_config *config, struct bytes chai
 
 /* ---- authorities */
 
-static enum err parse_optional(struct bytes text, pki_certificates **out, struct complaint *complaint)
+static enum err parse_optional(struct bytes text, pki_certificates **out,
+                               struct complaint *complaint)
 {
-	return text.size ? pki_certificates_parse(text.data, text.size, "the change of authorities", out, complaint) : ERR_OK;
+	return text.size ? pki_certificates_parse(text.data, text.size, "the change of authorities",
+	                                          out, complaint)
+	                 : ERR_OK;
 }
 
-static enum err encode_changed_list(const pki_certificates *present, const struct authority_change *change, struct buf *out, bool *differs,
-                                    struct complaint *complaint)
+static enum err encode_changed_list(const pki_certificates *present,
+                                    const struct authority_change *change, struct buf *out,
+                                    bool *differs, struct complaint *complaint)
 {
 	pki_certificates *added = NULL, *removed = NULL, *list = NULL;
 	enum err err = parse_optional(change->added, &added, complaint);
@@ -110,20 +128,25 @@ static enum err encode_changed_list(const pki_certificates *present, const struc
 	if (err == ERR_OK && !(list = authority_list_combine(present, added, removed)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && sk_X509_num(list) == 0)
-		err = complain(complaint, ERR_CONFIG, "the node would trust no authority; add the new one first");
+		err = complain(complaint, ERR_CONFIG,
+		               "the node would trust no authority; add the new one first");
 	if (err == ERR_OK)
 		err = pki_certificates_encode(list, out, complaint);
 	if (differs)
-		*differs = !authority_list_has_all(present, list) || !authority_list_has_all(list, present);
+		*differs = !authority_list_has_all(present, list) ||
+		           !authority_list_has_all(list, present);
 	pki_certificates_free(list);
 	pki_certificates_free(removed);
 	pki_certificates_free(added);
 	return err;
 }
 
-/* The authorities come from the files, not from the running node: the operator's last change must not be overwritten. */
-enum err tls_renewal_change_authorities(const struct node_config *config, const struct authority_change *change, struct bytes signature,
-                                        bool *would_differ, struct complaint *complaint)
+/* The authorities come from the files, not from the running node: the operator's last change must
+ * not be overwritten. */
+enum err tls_renewal_change_authorities(const struct node_config *config,
+                                        const struct authority_change *change,
+                                        struct bytes signature, bool *would_differ,
+                                        struct complaint *complaint)
 {
 	static const char name[] = "the changed list of authorities";
 	struct tls *tls = NULL;
@@ -134,12 +157,17 @@ enum err tls_renewal_change_authorities(const struct node_config *config, const 
 	if (err == ERR_OK && !tls_get_credentials(tls, &present))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && !authority_change_is_signed(change, signature, present.authorities))
-		err = complain(complaint, ERR_REFUSED, "the change is not signed with the key of an authority that this node trusts; make it in %s on its host",
+		err = complain(complaint, ERR_REFUSED,
+		               "the change is not signed with the key of an authority that this "
+		               "node trusts; make it in %s on its host",
 		               config->authority_file);
 	if (err == ERR_OK)
-		err = encode_changed_list(present.authorities, change, &texts.authority, would_differ, complaint);
+		err = encode_changed_list(present.authorities, change, &texts.authority,
+		                          would_differ, complaint);
 	if (err == ERR_OK)
-		err = would_differ ? tls_files_try(config, &texts, name, complaint) : tls_files_save(config, TLS_FILE_AUTHORITY, &texts, name, complaint);
+		err = would_differ
+		              ? tls_files_try(config, &texts, name, complaint)
+		              : tls_files_save(config, TLS_FILE_AUTHORITY, &texts, name, complaint);
 	buf_finish(&texts.authority);
 	tls_release_credentials(&present);
 	tls_destroy(tls);

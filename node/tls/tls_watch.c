@@ -10,20 +10,25 @@
 struct tls_watch {
 	const struct node_config *config;
 	struct tls *tls;
-	pthread_mutex_t files_lock;              /* held while the files are read or written; guards the next four */
+	/* held while the files are read or written; guards the next four */
+	pthread_mutex_t files_lock;
 	struct file_stamp stamps[WATCHED_FILES]; /* taken before the files were read */
 	deadline_ms load_at;
 	bool has_failed; /* with the files as they are now */
 	struct id challenge;
-	pthread_mutex_t failure_lock; /* a lock of its own, so that a status never waits for a disk */
+	/* a lock of its own, so that a status never waits for a disk */
+	pthread_mutex_t failure_lock;
 	struct complaint failure;
 };
 
 static bool update_stamps_locked(struct tls_watch *watch)
 {
 	const struct node_config *config = watch->config;
-	struct path certificate = tls_files_locate(config, TLS_FILE_CERTIFICATE), authority = tls_files_locate(config, TLS_FILE_AUTHORITY);
-	const char *const paths[WATCHED_FILES] = { config->authority_file, config->certificate_file, config->key_file, certificate.text, authority.text };
+	struct path certificate = tls_files_locate(config, TLS_FILE_CERTIFICATE),
+		    authority = tls_files_locate(config, TLS_FILE_AUTHORITY);
+	const char *const paths[WATCHED_FILES] = { config->authority_file, config->certificate_file,
+		                                   config->key_file, certificate.text,
+		                                   authority.text };
 	bool has_changed = false;
 	for (size_t i = 0; i < WATCHED_FILES; i++) {
 		struct file_stamp stamp = file_stamp_take(paths[i]);
@@ -73,7 +78,8 @@ void tls_watch_look(struct tls_watch *watch, int64_t now_ms)
 		watch->has_failed = false;
 	}
 	bool is_retry = watch->has_failed;
-	if (now_ms >= watch->load_at && load_locked(watch, now_ms, &reason) != ERR_OK && is_retry && set_failure(watch, &reason))
+	if (now_ms >= watch->load_at && load_locked(watch, now_ms, &reason) != ERR_OK && is_retry &&
+	    set_failure(watch, &reason))
 		log_failure(&reason);
 	pthread_mutex_unlock(&watch->files_lock);
 }
@@ -103,7 +109,8 @@ struct complaint tls_watch_get_failure(struct tls_watch *watch)
 
 /* ---- changes by an administrator */
 
-enum err tls_watch_make_request(struct tls_watch *watch, struct buf *out, struct complaint *complaint)
+enum err tls_watch_make_request(struct tls_watch *watch, struct buf *out,
+                                struct complaint *complaint)
 {
 	pthread_mutex_lock(&watch->files_lock);
 	enum err err = tls_renewal_make_request(watch->config, out, complaint);
@@ -121,13 +128,17 @@ enum err tls_watch_install(struct tls_watch *watch, struct bytes chain, struct c
 	return err;
 }
 
-enum err tls_watch_change_authorities(struct tls_watch *watch, struct bytes added, struct bytes removed, struct bytes signature, bool *would_differ,
-                                      struct complaint *complaint)
+enum err tls_watch_change_authorities(struct tls_watch *watch, struct bytes added,
+                                      struct bytes removed, struct bytes signature,
+                                      bool *would_differ, struct complaint *complaint)
 {
 	pthread_mutex_lock(&watch->files_lock);
 	struct id challenge = watch->challenge;
-	struct authority_change change = { watch->config->name, { challenge.bytes, sizeof challenge.bytes }, added, removed };
-	enum err err = tls_renewal_change_authorities(watch->config, &change, signature, would_differ, complaint);
+	struct authority_change change = {
+		watch->config->name, { challenge.bytes, sizeof challenge.bytes }, added, removed
+	};
+	enum err err = tls_renewal_change_authorities(watch->config, &change, signature,
+	                                              would_differ, complaint);
 	if (err == ERR_OK && !would_differ) {
 		watch->challenge = id_random();
 		err = load_locked(watch, clock_ms(), complaint);
@@ -146,12 +157,15 @@ struct id tls_watch_get_challenge(struct tls_watch *watch)
 
 /* ---- its life */
 
-enum err tls_watch_open(const struct node_config *config, struct tls_watch **out, struct tls **tls, struct complaint *complaint)
+enum err tls_watch_open(const struct node_config *config, struct tls_watch **out, struct tls **tls,
+                        struct complaint *complaint)
 {
 	struct tls_watch *watch = malloc(sizeof *watch);
 	if (!watch)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	*watch = (struct tls_watch){ .config = config, .load_at = DEADLINE_NEVER, .challenge = id_random() };
+	*watch = (struct tls_watch){ .config = config,
+		                     .load_at = DEADLINE_NEVER,
+		                     .challenge = id_random() };
 	pthread_mutex_init(&watch->files_lock, NULL);
 	pthread_mutex_init(&watch->failure_lock, NULL);
 	update_stamps_locked(watch);

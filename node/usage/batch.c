@@ -33,7 +33,8 @@ static char *describe_sum(const struct sum *sum, char text[AUDIT_DETAIL_SIZE])
 	if (sum->is_use_only || sum->first_ms / MINUTE_MS == sum->last_ms / MINUTE_MS)
 		return sum->detail;
 	struct date_text until = date_format(sum->last_ms, "%Y-%m-%dT%H:%M:%SZ", "");
-	snprintf(text, AUDIT_DETAIL_SIZE, "%s%smerged: until %s", sum->detail, *sum->detail ? "; " : "", until.text);
+	snprintf(text, AUDIT_DETAIL_SIZE, "%s%smerged: until %s", sum->detail,
+	         *sum->detail ? "; " : "", until.text);
 	return text;
 }
 
@@ -79,7 +80,8 @@ static void pack_sorted(struct buf *out, struct sum **sums, size_t count)
 
 static int compare_sums(const void *a, const void *b)
 {
-	int64_t a_ms = (*(struct sum *const *)a)->first_ms, b_ms = (*(struct sum *const *)b)->first_ms;
+	int64_t a_ms = (*(struct sum *const *)a)->first_ms,
+		b_ms = (*(struct sum *const *)b)->first_ms;
 	return (a_ms > b_ms) - (a_ms < b_ms);
 }
 

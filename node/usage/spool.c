@@ -36,12 +36,14 @@ static enum err list_files(const char *state_folder, bool sweeps, struct spool_l
 	return ERR_OK;
 }
 
-static enum err add_file(const char *state_folder, int64_t order_us, const struct buf *batch, bool is_limited)
+static enum err add_file(const char *state_folder, int64_t order_us, const struct buf *batch,
+                         bool is_limited)
 {
 	struct spool_listing listing;
 	uint64_t number;
 	random_bytes(&number, sizeof number);
-	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "-%016" PRIx64, state_folder, (uint64_t)order_us, number);
+	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "-%016" PRIx64,
+	                               state_folder, (uint64_t)order_us, number);
 	enum err err = batch->failed ? ERR_NO_MEMORY : list_files(state_folder, false, &listing);
 	if (err == ERR_OK && is_limited && listing.count >= SPOOL_FILES_MAX)
 		err = ERR_TOO_BIG;
@@ -55,7 +57,8 @@ enum err spool_add(const char *state_folder, int64_t order_us, const struct buf 
 	return add_file(state_folder, order_us, batch, true);
 }
 
-enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record, bool is_limited)
+enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record,
+                          bool is_limited)
 {
 	Craton__AuditRecord change = *record;
 	struct buf batch;
@@ -74,7 +77,9 @@ enum err spool_find_first(const char *state_folder, char **path)
 	enum err err = list_files(state_folder, false, &listing);
 	if (err == ERR_OK && !listing.count)
 		err = ERR_NOT_FOUND;
-	*path = err == ERR_OK ? file_path(state_folder, path_format(SPOOL_FOLDER "/%s", listing.first).text) : NULL;
+	*path = err == ERR_OK ? file_path(state_folder,
+	                                  path_format(SPOOL_FOLDER "/%s", listing.first).text)
+	                      : NULL;
 	return err == ERR_OK && !*path ? ERR_NO_MEMORY : err;
 }
 

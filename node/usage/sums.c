@@ -22,7 +22,8 @@ struct sums {
 	uint64_t seed;
 	struct stripe stripes[STRIPE_COUNT];
 	atomic_size_t count, last_use_count;
-	atomic_uint shares[SHARE_ROWS][SHARE_COUNTERS]; /* the sums of each client, as a count-min sketch */
+	/* the sums of each client, as a count-min sketch */
+	atomic_uint shares[SHARE_ROWS][SHARE_COUNTERS];
 	atomic_bool is_crowded;
 	_Atomic uint64_t merged;
 };
@@ -76,7 +77,8 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 
 static void reduce_call(struct usage_call *call, enum sum_kind kind)
 {
-	const char **texts[] = { &call->client, &call->origin, &call->program, &call->action, &call->detail, &call->failure };
+	const char **texts[] = { &call->client, &call->origin, &call->program,
+		                 &call->action, &call->detail, &call->failure };
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		if (!*texts[i])
 			*texts[i] = "";
@@ -85,7 +87,9 @@ static void reduce_call(struct usage_call *call, enum sum_kind kind)
 	if (kind == SUM_FULL || kind == SUM_LAST_USE)
 		return;
 	call->object = NULL;
-	call->detail = kind == SUM_NO_OBJECT ? "merged: any object" : kind == SUM_NO_SLOT ? "merged: any slot" : "merged: any client";
+	call->detail = kind == SUM_NO_OBJECT ? "merged: any object"
+	               : kind == SUM_NO_SLOT ? "merged: any slot"
+	                                     : "merged: any client";
 	if (kind == SUM_NO_OBJECT)
 		return;
 	call->slot = 0;
@@ -94,7 +98,8 @@ static void reduce_call(struct usage_call *call, enum sum_kind kind)
 		call->client = call->origin = call->program = "";
 }
 
-static struct sum_key make_key(const struct sums *sums, const struct usage_call *call, enum sum_kind kind)
+static struct sum_key make_key(const struct sums *sums, const struct usage_call *call,
+                               enum sum_kind kind)
 {
 	struct sum_key key = { .call = *call, .kind = kind };
 	uint64_t object = 0;
@@ -103,7 +108,8 @@ static struct sum_key make_key(const struct sums *sums, const struct usage_call 
 		memcpy(&object, key.call.object->id.bytes, sizeof object);
 	uint64_t hash = hash_text(sums->seed, key.call.client);
 	key.share = hash_number(hash, *key.call.failure != '\0');
-	hash = hash_text(hash_text(hash_text(hash, key.call.action), key.call.detail), key.call.failure);
+	hash = hash_text(hash_text(hash_text(hash, key.call.action), key.call.detail),
+	                 key.call.failure);
 	key.hash = hash_number(hash_number(hash, object), key.call.slot);
 	return key;
 }
@@ -111,12 +117,14 @@ static struct sum_key make_key(const struct sums *sums, const struct usage_call 
 static bool has_key(const struct sum *sum, const struct sum_key *key)
 {
 	const struct usage_call *call = &key->call;
-	if (sum->hash != key->hash || sum->slot != call->slot || sum->is_use_only != (key->kind == SUM_LAST_USE))
+	if (sum->hash != key->hash || sum->slot != call->slot ||
+	    sum->is_use_only != (key->kind == SUM_LAST_USE))
 		return false;
-	if (call->object ? !sum->has_object || !id_equal(&sum->object, &call->object->id) : sum->has_object)
+	if (call->object ? !sum->has_object || !id_equal(&sum->object, &call->object->id)
+	                 : sum->has_object)
 		return false;
-	return strcmp(sum->client, call->client) == 0 && strcmp(sum->action, call->action) == 0 && strcmp(sum->detail, call->detail) == 0 &&
-	       strcmp(sum->failure, call->failure) == 0;
+	return strcmp(sum->client, call->client) == 0 && strcmp(sum->action, call->action) == 0 &&
+	       strcmp(sum->detail, call->detail) == 0 && strcmp(sum->failure, call->failure) == 0;
 }
 
 /* ---- room. Threads that ask at the same moment may exceed a bound by one sum for each stripe. */
@@ -171,16 +179,20 @@ static void release_room(struct sums *sums, const struct sum *sum)
 
 /* ---- one sum */
 
-static struct sum *allocate_sum(const struct usage_call *call, const char *label, struct bytes key_id)
+static struct sum *allocate_sum(const struct usage_call *call, const char *label,
+                                struct bytes key_id)
 {
-	const char *texts[] = { call->client, call->action, call->detail, call->failure, label, call->origin, call->program };
+	const char *texts[] = { call->client, call->action, call->detail, call->failure,
+		                label,        call->origin, call->program };
 	size_t size = sizeof(struct sum) + key_id.size;
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		size += strlen(texts[i]) + 1;
 	struct sum *sum = calloc(1, size);
 	if (!sum)
 		return NULL;
-	char *end = sum->texts, **copies[] = { &sum->client, &sum->action, &sum->detail, &sum->failure, &sum->label, &sum->origin, &sum->program };
+	char *end = sum->texts,
+	     **copies[] = { &sum->client, &sum->action, &sum->detail, &sum->failure,
+		            &sum->label,  &sum->origin, &sum->program };
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
 		*copies[i] = end;
 		end = stpcpy(end, texts[i]) + 1;
@@ -222,7 +234,8 @@ static void merge_origin(char *common, const char *origin)
 		return;
 	const char *port = strncmp(origin, "pid:", 4) == 0 ? NULL : strrchr(origin, ':');
 	size_t size = port ? (size_t)(port - origin) : 0;
-	bool is_same_host = strncmp(common, origin, size) == 0 && (common[size] == ':' || !common[size]);
+	bool is_same_host = strncmp(common, origin, size) == 0 &&
+	                    (common[size] == ':' || !common[size]);
 	common[is_same_host ? size : 0] = '\0';
 }
 
@@ -243,7 +256,8 @@ static bool is_same_minute(int64_t a_ms, int64_t b_ms)
 
 /* ---- the table */
 
-/* A call that read the clock just before the minute ended may come after one of the next, so the search goes on behind the newest sum. */
+/* A call that read the clock just before the minute ended may come after one of the next, so the
+ * search goes on behind the newest sum. */
 static struct sum *find_sum(struct sum *list, const struct sum_key *key, int64_t now_ms)
 {
 	struct sum *newest = NULL;
@@ -257,11 +271,14 @@ static struct sum *find_sum(struct sum *list, const struct sum_key *key, int64_t
 	return newest;
 }
 
-static enum add_result add_locked(struct sums *sums, struct sum **bucket, const struct sum_key *key, int64_t now_ms)
+static enum add_result add_locked(struct sums *sums, struct sum **bucket, const struct sum_key *key,
+                                  int64_t now_ms)
 {
 	struct sum *found = find_sum(*bucket, key, now_ms);
 	bool is_exact = found && (found->is_use_only || is_same_minute(found->first_ms, now_ms));
-	struct sum *sum = !is_exact && has_room(sums, key, found ? SUM_FULL : key->kind) ? create_sum(key, now_ms) : NULL;
+	struct sum *sum = !is_exact && has_room(sums, key, found ? SUM_FULL : key->kind)
+	                          ? create_sum(key, now_ms)
+	                          : NULL;
 	if (sum) {
 		sum->next = *bucket;
 		*bucket = sum;
@@ -274,12 +291,14 @@ static enum add_result add_locked(struct sums *sums, struct sum **bucket, const 
 	return is_exact ? ADD_EXACT : ADD_TO_EARLIER_MINUTE;
 }
 
-static enum add_result add_as(struct sums *sums, const struct usage_call *call, enum sum_kind kind, int64_t now_ms)
+static enum add_result add_as(struct sums *sums, const struct usage_call *call, enum sum_kind kind,
+                              int64_t now_ms)
 {
 	struct sum_key key = make_key(sums, call, kind);
 	struct stripe *stripe = &sums->stripes[key.hash % STRIPE_COUNT];
 	pthread_mutex_lock(&stripe->lock);
-	enum add_result result = add_locked(sums, &stripe->buckets[key.hash / STRIPE_COUNT % STRIPE_BUCKETS], &key, now_ms);
+	enum add_result result = add_locked(
+		sums, &stripe->buckets[key.hash / STRIPE_COUNT % STRIPE_BUCKETS], &key, now_ms);
 	pthread_mutex_unlock(&stripe->lock);
 	return result;
 }
@@ -291,15 +310,18 @@ bool sums_add(struct sums *sums, const struct usage_call *call, int64_t now_ms)
 		atomic_fetch_add_explicit(&sums->merged, 1, memory_order_relaxed);
 	if (result != ADD_NO_ROOM)
 		return false;
-	for (enum sum_kind kind = SUM_NO_OBJECT; result == ADD_NO_ROOM && kind <= SUM_NO_CLIENT; kind++)
+	for (enum sum_kind kind = SUM_NO_OBJECT; result == ADD_NO_ROOM && kind <= SUM_NO_CLIENT;
+	     kind++)
 		result = add_as(sums, call, kind, now_ms);
 	if (!call->object || !call->is_use || (call->failure && *call->failure))
 		return false;
 	add_as(sums, call, SUM_LAST_USE, now_ms);
-	return atomic_load(&sums->last_use_count) >= LAST_USES_MAX / 2 && !atomic_exchange(&sums->is_crowded, true);
+	return atomic_load(&sums->last_use_count) >= LAST_USES_MAX / 2 &&
+	       !atomic_exchange(&sums->is_crowded, true);
 }
 
-static void take_bucket_locked(struct sums *sums, struct sum **place, int64_t keep_ms, struct sum **taken)
+static void take_bucket_locked(struct sums *sums, struct sum **place, int64_t keep_ms,
+                               struct sum **taken)
 {
 	while (*place) {
 		struct sum *sum = *place;
@@ -317,7 +339,8 @@ static void take_bucket_locked(struct sums *sums, struct sum **place, int64_t ke
 struct sum *sums_take(struct sums *sums, int64_t keep_ms)
 {
 	struct sum *taken = NULL;
-	for (struct stripe *stripe = sums->stripes; stripe < sums->stripes + STRIPE_COUNT; stripe++) {
+	for (struct stripe *stripe = sums->stripes; stripe < sums->stripes + STRIPE_COUNT;
+	     stripe++) {
 		pthread_mutex_lock(&stripe->lock);
 		for (size_t i = 0; i < STRIPE_BUCKETS; i++)
 			take_bucket_locked(sums, &stripe->buckets[i], keep_ms, &taken);
@@ -329,5 +352,6 @@ struct sum *sums_take(struct sums *sums, int64_t keep_ms)
 
 struct sums_totals sums_get_totals(struct sums *sums)
 {
-	return (struct sums_totals){ atomic_load(&sums->count) + atomic_load(&sums->last_use_count), atomic_load(&sums->merged) };
+	return (struct sums_totals){ atomic_load(&sums->count) + atomic_load(&sums->last_use_count),
+		                     atomic_load(&sums->merged) };
 }

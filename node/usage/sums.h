@@ -1,13 +1,15 @@
 /* Calls, summed by client, slot, object, action, detail, outcome and minute, in bounded memory.
  *
- * A client gets a further sum only while it has fewer than are still free, so it never takes more than half of those that the others have left. Its refused
- * calls have a smaller share of their own. A call for which there is no room is merged, in this order, into:
+ * A client gets a further sum only while it has fewer than are still free, so it never takes more
+ * than half of those that the others have left. Its refused calls have a smaller share of their
+ * own. A call for which there is no room is merged, in this order, into:
  *   1. the same sum of an earlier minute;
  *   2. a sum without object and detail. The object's last use is kept apart;
  *   3. a sum without slot and reason;
  *   4. a sum without client, if the table is full.
  *
- * All functions are for any thread. A call takes one of many locks, and memory only if it begins a sum. */
+ * All functions are for any thread. A call takes one of many locks, and memory only if it begins a
+ * sum. */
 #pragma once
 #include "node/usage/notes.h"
 
@@ -48,7 +50,8 @@ void sums_destroy(struct sums *sums);
 
 /* Returns true once, when the call has filled half of the room for last uses. */
 bool sums_add(struct sums *sums, const struct usage_call *call, int64_t now_ms);
-/* Removes all sums but those that began in the minute of `keep_ms`; 0 keeps none. Returns them as a list; free() each. */
+/* Removes all sums but those that began in the minute of `keep_ms`; 0 keeps none. Returns them as a
+ * list; free() each. */
 struct sum *sums_take(struct sums *sums, int64_t keep_ms);
 
 struct sums_totals {

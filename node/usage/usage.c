@@ -1,5 +1,6 @@
-/* One batch is under way at a time, and one event of it. The directory remembers each node's last event (store/apply/usage.c). So an event whose fate is
- * unknown must be the next to be proposed, also after a restart. */
+/* One batch is under way at a time, and one event of it. The directory remembers each node's last
+ * event (store/apply/usage.c). So an event whose fate is unknown must be the next to be proposed,
+ * also after a restart. */
 #include "node/usage/usage.h"
 #include "base/file.h"
 #include "base/log/log.h"
@@ -14,7 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TURN_MS 1000 /* the longest wait of the thread for a majority, which a stop may have to sit out */
+/* the longest wait of the thread for a majority, which a stop may have to sit out */
+#define TURN_MS 1000
 #define RETRY_MS 2000
 #define STOP_MS 200
 #define DISK_FREE_MIN (UINT64_C(2) << 20) /* bytes */
@@ -79,7 +81,8 @@ static enum err check_cluster(struct node *node)
 	return *least.name && least.free < DISK_FREE_MIN ? ERR_BUSY : ERR_OK;
 }
 
-static enum err propose_event(struct node *node, const Craton__UsageCounted *counted, deadline_ms deadline)
+static enum err propose_event(struct node *node, const Craton__UsageCounted *counted,
+                              deadline_ms deadline)
 {
 	Craton__UsageCounted own = *counted;
 	Craton__Event event = EVENT_OF(USAGE_COUNTED, usage_counted, &own);
@@ -98,10 +101,12 @@ static enum err propose_event(struct node *node, const Craton__UsageCounted *cou
 
 static enum err propose_next_event(struct usage *usage, deadline_ms deadline)
 {
-	struct cursor cursor = cursor_over(usage->batch.data + usage->applied_size, usage->batch.size - usage->applied_size);
+	struct cursor cursor = cursor_over(usage->batch.data + usage->applied_size,
+	                                   usage->batch.size - usage->applied_size);
 	size_t size;
 	const uint8_t *packed = cursor_block(&cursor, &size);
-	Craton__UsageCounted *counted = packed ? craton__usage_counted__unpack(NULL, size, packed) : NULL;
+	Craton__UsageCounted *counted = packed ? craton__usage_counted__unpack(NULL, size, packed)
+	                                       : NULL;
 	if (!counted)
 		return usage->file ? ERR_DAMAGED : ERR_NO_MEMORY;
 	enum err err = propose_event(usage->node, counted, deadline);
@@ -114,7 +119,8 @@ static enum err propose_next_event(struct usage *usage, deadline_ms deadline)
 /* A damaged file must not hold up those behind it. */
 static enum err drop_file(struct usage *usage, enum err why)
 {
-	log_warn("node", "pending audit records dropped file=%s err=%s", usage->file, err_name(why));
+	log_warn("node", "pending audit records dropped file=%s err=%s", usage->file,
+	         err_name(why));
 	return file_unlink(usage->file);
 }
 
@@ -137,7 +143,8 @@ static enum err propose_first_file(struct usage *usage, deadline_ms deadline)
 {
 	enum err err = spool_find_first(usage->node->config->state_folder, &usage->file);
 	if (err == ERR_IO)
-		log_warn("node", "pending audit records unreadable folder=%s/" SPOOL_FOLDER, usage->node->config->state_folder);
+		log_warn("node", "pending audit records unreadable folder=%s/" SPOOL_FOLDER,
+		         usage->node->config->state_folder);
 	if (err != ERR_OK)
 		return err == ERR_IO ? ERR_NOT_FOUND : err;
 	err = file_read(usage->file, &usage->batch);
@@ -232,9 +239,13 @@ bool usage_start(struct usage *usage)
 
 static void save_batch(struct usage *usage, int64_t order_us)
 {
-	enum err err = usage->batch.size && !usage->file ? spool_add(usage->node->config->state_folder, order_us, &usage->batch) : ERR_OK;
+	enum err err = usage->batch.size && !usage->file
+	                       ? spool_add(usage->node->config->state_folder, order_us,
+	                                   &usage->batch)
+	                       : ERR_OK;
 	if (err != ERR_OK)
-		log_warn("node", "audit sums lost sums=%zu err=%s", atomic_load(&usage->batch_sums), err_name(err));
+		log_warn("node", "audit sums lost sums=%zu err=%s", atomic_load(&usage->batch_sums),
+		         err_name(err));
 	clear_batch(usage);
 }
 
@@ -279,7 +290,8 @@ void usage_count(struct usage *usage, const struct usage_call *call)
 		request_turn(usage);
 }
 
-enum err usage_spool_change(struct usage *usage, const struct usage_call *call, const char *label, bool is_limited)
+enum err usage_spool_change(struct usage *usage, const struct usage_call *call, const char *label,
+                            bool is_limited)
 {
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
 	record.client = wire_text(call->client);

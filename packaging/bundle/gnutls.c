@@ -1,5 +1,6 @@
-/* Debian's libmicrohttpd is built with GnuTLS. cratond serves only plain HTTP with it, which calls no more than the first two of these functions.
- * They keep a second cryptographic library and its six dependencies out of the RPMs and the tar archive. */
+/* Debian's libmicrohttpd is built with GnuTLS. cratond serves only plain HTTP with it, which calls
+ * no more than the first two of these functions. They keep a second cryptographic library and its
+ * six dependencies out of the RPMs and the tar archive. */
 #include <stdlib.h>
 
 #define PROVIDE(name, function) extern __typeof__(function)(name) __attribute__((alias(#function)))

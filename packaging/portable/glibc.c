@@ -1,5 +1,6 @@
-/* Functions that the portable library and its static libraries call, and that glibc 2.17 lacks. None is exported.
- * For x86-64 and AArch64, where glibc's struct stat and struct flock are the kernel's. */
+/* Functions that the portable library and its static libraries call, and that glibc 2.17 lacks.
+ * None is exported. For x86-64 and AArch64, where glibc's struct stat and struct flock are the
+ * kernel's. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -12,7 +13,8 @@
 
 /* The symbols are named apart from the C functions, because glibc's headers rename some of them. */
 #define SYMBOL(name) __asm__(#name)
-#define PROVIDE(name, function) extern __typeof__(function) provided_##name SYMBOL(name) __attribute__((alias(#function)))
+#define PROVIDE(name, function) \
+	extern __typeof__(function) provided_##name SYMBOL(name) __attribute__((alias(#function)))
 
 /* ---- memory */
 
@@ -48,7 +50,8 @@ static ssize_t read_random(void *buffer, size_t size, unsigned flags)
 }
 PROVIDE(getrandom, read_random);
 
-/* After ENOSYS, OpenSSL waits until the kernel's generator is seeded and then reads the device itself. */
+/* After ENOSYS, OpenSSL waits until the kernel's generator is seeded and then reads the device
+ * itself. */
 static int read_entropy(void *buffer, size_t size)
 {
 	return syscall(SYS_getrandom, buffer, size, 0) == (long)size ? 0 : -1;
@@ -86,10 +89,11 @@ PROVIDE(fcntl64, control_descriptor);
 
 /* ---- condition variables */
 
-int old_cond_init(pthread_cond_t *condition, const pthread_condattr_t *attributes) SYMBOL(__real_pthread_cond_init);
+int old_cond_init(pthread_cond_t *condition, const pthread_condattr_t *attributes)
+	SYMBOL(__real_pthread_cond_init);
 
-/* An old glibc takes the clock when a condition variable is initialised, not at each wait. So one with timed waits must be initialised by this
- * function, not by PTHREAD_COND_INITIALIZER. */
+/* An old glibc takes the clock when a condition variable is initialised, not at each wait. So one
+ * with timed waits must be initialised by this function, not by PTHREAD_COND_INITIALIZER. */
 static int init_condition(pthread_cond_t *condition, const pthread_condattr_t *attributes)
 {
 	pthread_condattr_t monotonic;
@@ -101,9 +105,11 @@ static int init_condition(pthread_cond_t *condition, const pthread_condattr_t *a
 }
 PROVIDE(__wrap_pthread_cond_init, init_condition);
 
-static int wait_for_condition(pthread_cond_t *condition, pthread_mutex_t *lock, clockid_t clock, const struct timespec *deadline)
+static int wait_for_condition(pthread_cond_t *condition, pthread_mutex_t *lock, clockid_t clock,
+                              const struct timespec *deadline)
 {
-	return clock == CLOCK_MONOTONIC ? pthread_cond_timedwait(condition, lock, deadline) : EINVAL;
+	return clock == CLOCK_MONOTONIC ? pthread_cond_timedwait(condition, lock, deadline)
+	                                : EINVAL;
 }
 PROVIDE(pthread_cond_clockwait, wait_for_condition);
 

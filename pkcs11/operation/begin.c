@@ -1,5 +1,5 @@
-/* C_SignInit, C_EncryptInit and the like: check that the mechanism is offered and that the key permits the use, and choose what the library does
- * itself. */
+/* C_SignInit, C_EncryptInit and the like: check that the mechanism is offered and that the key
+ * permits the use, and choose what the library does itself. */
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/objects.h"
 #include "pkcs11/session/request.h"
@@ -26,7 +26,8 @@ CK_FLAGS operation_use(Craton__CryptKind kind)
 	return uses[kind].use;
 }
 
-/* The attributes known to the library may be outdated: read the permission from a member before refusing the key. */
+/* The attributes known to the library may be outdated: read the permission from a member before
+ * refusing the key. */
 static CK_RV request_permission(struct session *session, struct object *key, CK_ATTRIBUTE_TYPE type)
 {
 	Craton__Reply *reply;
@@ -54,7 +55,8 @@ static bool is_allowed(const struct object *key, CK_MECHANISM_TYPE mechanism)
 	return false;
 }
 
-CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission, CK_MECHANISM_TYPE mechanism, struct object *key)
+CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission,
+                          CK_MECHANISM_TYPE mechanism, struct object *key)
 {
 	if (!is_key(key))
 		return CKR_KEY_HANDLE_INVALID;
@@ -65,17 +67,20 @@ CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission,
 	return rv == CKR_OK && !is_allowed(key, mechanism) ? CKR_MECHANISM_INVALID : rv;
 }
 
-/* Whether the library hashes the data and a member signs the hash. Data of any size then takes one short round trip, and every token that signs
- * hashes can serve. Nodes accept the hash also for keys whose CKA_ALLOWED_MECHANISMS has only mechanisms that hash and sign. */
+/* Whether the library hashes the data and a member signs the hash. Data of any size then takes one
+ * short round trip, and every token that signs hashes can serve. Nodes accept the hash also for
+ * keys whose CKA_ALLOWED_MECHANISMS has only mechanisms that hash and sign. */
 static bool may_hash_here(struct session *session, const struct operation *operation)
 {
 	struct offered raw;
 	if (!operation->facts || !operation->facts->is_split)
 		return false;
-	return offer_find(session->library, operation->facts->raw, &raw) == CKR_OK && raw.remote & uses[operation->kind].use;
+	return offer_find(session->library, operation->facts->raw, &raw) == CKR_OK &&
+	       raw.remote & uses[operation->kind].use;
 }
 
-CK_RV operation_find_key(struct session *session, Craton__CryptKind kind, CK_MECHANISM_TYPE mechanism, CK_OBJECT_HANDLE handle,
+CK_RV operation_find_key(struct session *session, Craton__CryptKind kind,
+                         CK_MECHANISM_TYPE mechanism, CK_OBJECT_HANDLE handle,
                          struct offered *offered, struct object **key)
 {
 	*key = NULL;
@@ -93,8 +98,8 @@ CK_RV operation_find_key(struct session *session, Craton__CryptKind kind, CK_MEC
 	return rv;
 }
 
-/* Mechanisms that sign, encrypt or wrap their input directly, without a hash. The standard defines them for single-part operations only, and no
- * token accepts parts. */
+/* Mechanisms that sign, encrypt or wrap their input directly, without a hash. The standard defines
+ * them for single-part operations only, and no token accepts parts. */
 static bool is_one_part(const struct mechanism_facts *facts)
 {
 	if (!facts || facts->hash || facts->takes_parts)
@@ -103,18 +108,23 @@ static bool is_one_part(const struct mechanism_facts *facts)
 	return facts->result == RESULT_WRAPPED || (type && key_type_is_pair(type));
 }
 
-/* Computes the length of the result now if it does not depend on the data, so that the call with the data need not. */
+/* Computes the length of the result now if it does not depend on the data, so that the call with
+ * the data need not. */
 static void set_fixed_size(struct operation *operation)
 {
 	enum result_rule rule = operation->facts ? operation->facts->result : RESULT_UNKNOWN;
 	struct result_size *fixed = &operation->fixed_size;
-	operation->has_fixed_size = rule == RESULT_FIXED || rule == RESULT_GENERAL || rule == RESULT_MODULUS || rule == RESULT_ORDER_TWICE ||
+	operation->has_fixed_size = rule == RESULT_FIXED || rule == RESULT_GENERAL ||
+	                            rule == RESULT_MODULUS || rule == RESULT_ORDER_TWICE ||
 	                            rule == RESULT_PARAMETER_SET;
 	if (operation->has_fixed_size)
-		fixed->size = mechanism_result_size(operation->mechanism, uses[operation->kind].use, &operation->key->attributes, 0, &fixed->is_exact);
+		fixed->size = mechanism_result_size(operation->mechanism, uses[operation->kind].use,
+		                                    &operation->key->attributes, 0,
+		                                    &fixed->is_exact);
 }
 
-void operation_start(struct session *session, struct operation *operation, Craton__CryptKind kind, Craton__Mechanism *mechanism, struct object *key)
+void operation_start(struct session *session, struct operation *operation, Craton__CryptKind kind,
+                     Craton__Mechanism *mechanism, struct object *key)
 {
 	operation->kind = kind;
 	operation->is_active = true;
@@ -126,19 +136,23 @@ void operation_start(struct session *session, struct operation *operation, Crato
 	operation->facts = mechanism_facts((CK_MECHANISM_TYPE)mechanism->type);
 	operation->hashes_here = may_hash_here(session, operation);
 	set_fixed_size(operation);
-	parts_init(&operation->parts, is_one_part(operation->facts), (size_t)session->library->config.replay_size);
+	parts_init(&operation->parts, is_one_part(operation->facts),
+	           (size_t)session->library->config.replay_size);
 	operation->parts.is_once = crypt_is_once(operation->kind, mechanism->type);
 }
 
-/* PKCS#11 3.0: "C_EncryptInit can be called with pMechanism set to NULL_PTR to terminate an active encryption operation." */
-CK_RV operation_begin(struct session *session, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE handle)
+/* PKCS#11 3.0: "C_EncryptInit can be called with pMechanism set to NULL_PTR to terminate an active
+ * encryption operation." */
+CK_RV operation_begin(struct session *session, Craton__CryptKind kind,
+                      const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE handle)
 {
 	struct operation *operation = &session->operations->crypt[kind];
 	struct offered offered;
 	Craton__Mechanism *wire = NULL;
 	struct object *key;
 	if (!mechanism)
-		return operation->is_active ? operation_end_with(operation, CKR_OK) : CKR_ARGUMENTS_BAD;
+		return operation->is_active ? operation_end_with(operation, CKR_OK)
+		                            : CKR_ARGUMENTS_BAD;
 	if (operation->is_active)
 		return CKR_OPERATION_ACTIVE;
 	CK_RV rv = operation_find_key(session, kind, mechanism->mechanism, handle, &offered, &key);
@@ -158,9 +172,11 @@ CK_RV operation_begin(struct session *session, Craton__CryptKind kind, const CK_
 	return rv == CKR_OK ? CKR_OK : operation_end_with(operation, rv);
 }
 
-CK_RV operation_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+CK_RV operation_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind,
+                     const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, operation_begin(session, kind, mechanism, key)) : rv;
+	return rv == CKR_OK ? session_leave(session, operation_begin(session, kind, mechanism, key))
+	                    : rv;
 }

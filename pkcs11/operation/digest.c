@@ -1,4 +1,5 @@
-/* Digests (PKCS#11 2.40, 5.10): computed in this process, in the module's own OpenSSL library context. Members hold no state of the operation. */
+/* Digests (PKCS#11 2.40, 5.10): computed in this process, in the module's own OpenSSL library
+ * context. Members hold no state of the operation. */
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/objects.h"
 #include "pkcs11/session/request.h"
@@ -49,7 +50,9 @@ CK_RV digest_add(struct digest *digest, struct bytes part)
 	if (check_bytes(part.data, part.size) != CKR_OK)
 		return digest_end(digest, CKR_ARGUMENTS_BAD);
 	digest->has_parts = true;
-	return EVP_DigestUpdate(digest->context, part.data, part.size) == 1 ? CKR_OK : digest_end(digest, CKR_HOST_MEMORY);
+	return EVP_DigestUpdate(digest->context, part.data, part.size) == 1
+	               ? CKR_OK
+	               : digest_end(digest, CKR_HOST_MEMORY);
 }
 
 CK_RV digest_final(struct digest *digest, CK_BYTE_PTR out, CK_ULONG_PTR size)
@@ -82,7 +85,8 @@ CK_RV digest_once(struct digest *digest, struct bytes data, CK_BYTE_PTR out, CK_
 	return rv == CKR_OK ? digest_final(digest, out, size) : rv;
 }
 
-/* "CKR_KEY_INDIGESTIBLE: the value of the specified key cannot be digested for some reason": here, because the value may not be read. */
+/* "CKR_KEY_INDIGESTIBLE: the value of the specified key cannot be digested for some reason": here,
+ * because the value may not be read. */
 static CK_RV digest_value(struct session *session, struct digest *digest, struct object *key)
 {
 	Craton__Reply *reply;
@@ -91,7 +95,8 @@ static CK_RV digest_value(struct session *session, struct digest *digest, struct
 		return CKR_KEY_HANDLE_INVALID;
 	CK_RV rv = session_read_value(session, key, CKA_VALUE, &reply, &value);
 	if (rv == CKR_OK)
-		rv = value ? digest_add(digest, (struct bytes){ value->data, value->len }) : CKR_KEY_INDIGESTIBLE;
+		rv = value ? digest_add(digest, (struct bytes){ value->data, value->len })
+		           : CKR_KEY_INDIGESTIBLE;
 	if (value)
 		secret_wipe(value->data, value->len);
 	reply_free(reply);

@@ -1,4 +1,5 @@
-/* Digests: the session's digest operation, and the hash that is sent to a member for mechanisms that hash and sign. */
+/* Digests: the session's digest operation, and the hash that is sent to a member for mechanisms
+ * that hash and sign. */
 #pragma once
 #include "base/crypto/digest.h"
 #include "wire/cryptoki.h"
@@ -11,7 +12,7 @@ struct session;
 struct digest {
 	EVP_MD_CTX *context; /* NULL: none */
 	const struct hash_facts *facts;
-	bool has_parts;      /* C_DigestUpdate was called: C_Digest is refused */
+	bool has_parts; /* C_DigestUpdate was called: C_Digest is refused */
 };
 
 CK_RV digest_init(struct digest *digest, const CK_MECHANISM *mechanism);
@@ -21,11 +22,13 @@ CK_RV digest_add(struct digest *digest, struct bytes part);
 CK_RV digest_end(struct digest *digest, CK_RV rv);
 CK_RV digest_once(struct digest *digest, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR size);
 CK_RV digest_final(struct digest *digest, CK_BYTE_PTR out, CK_ULONG_PTR size);
-/* Adds the value of a secret key to the session's digest. CKR_KEY_INDIGESTIBLE if it may not be read. */
+/* Adds the value of a secret key to the session's digest. CKR_KEY_INDIGESTIBLE if it may not be
+ * read. */
 CK_RV digest_key(struct session *session, CK_OBJECT_HANDLE handle);
 
-/* Hash-then-sign: the library computes the hash in its own OpenSSL library context and sends only the hash to a member. Data of any size then
- * costs one short round trip, and the loss of a member loses no data. */
+/* Hash-then-sign: the library computes the hash in its own OpenSSL library context and sends only
+ * the hash to a member. Data of any size then costs one short round trip, and the loss of a member
+ * loses no data. */
 
 #define PREHASH_SIZE_MAX 96 /* bytes: DigestInfo and SHA-512 */
 
@@ -34,7 +37,8 @@ struct prehash {
 };
 
 CK_RV prehash_add(struct prehash *prehash, const struct mechanism_facts *facts, struct bytes part);
-/* Writes the input of the mechanism facts->raw: the digest, preceded by DigestInfo if the mechanism requires it. */
+/* Writes the input of the mechanism facts->raw: the digest, preceded by DigestInfo if the mechanism
+ * requires it. */
 CK_RV prehash_finish(struct prehash *prehash, const struct mechanism_facts *facts,
                      uint8_t out[PREHASH_SIZE_MAX], size_t *size);
 void prehash_drop(struct prehash *prehash);

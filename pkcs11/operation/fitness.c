@@ -18,21 +18,27 @@ void fitness_finish(struct fitness *fitness)
 
 /* ---- checks by size, without a request */
 
-/* RFC 8017, 9.1.1: "If emLen < hLen + sLen + 2, output 'encoding error'"; 7.1.1: the modulus must hold the message, two hashes and two bytes. */
+/* RFC 8017, 9.1.1: "If emLen < hLen + sLen + 2, output 'encoding error'"; 7.1.1: the modulus must
+ * hold the message, two hashes and two bytes. */
 static CK_RV check_rsa(const struct operation *operation, size_t modulus)
 {
 	const Craton__Mechanism *mechanism = operation->mechanism;
 	bool is_pss = mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_PSS;
 	bool is_oaep = mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_OAEP;
-	const struct hash_facts *hash = is_pss ? hash_facts((CK_MECHANISM_TYPE)mechanism->pss->hash) :
-	                                is_oaep ? hash_facts((CK_MECHANISM_TYPE)mechanism->oaep->hash) :
-	                                operation->facts && operation->facts->info ? hash_facts(operation->facts->hash) : NULL;
+	const struct hash_facts *hash =
+		is_pss    ? hash_facts((CK_MECHANISM_TYPE)mechanism->pss->hash)
+		: is_oaep ? hash_facts((CK_MECHANISM_TYPE)mechanism->oaep->hash)
+		: operation->facts && operation->facts->info ? hash_facts(operation->facts->hash)
+							     : NULL;
 	if (!hash)
 		return CKR_OK;
-	size_t least = is_pss ? hash->size + 2 : is_oaep ? 2 * hash->size + 2 : hash->info_size + hash->size + PKCS1_PADDING;
+	size_t least = is_pss    ? hash->size + 2
+	               : is_oaep ? 2 * hash->size + 2
+	                         : hash->info_size + hash->size + PKCS1_PADDING;
 	if (modulus < least)
 		return CKR_KEY_SIZE_RANGE;
-	return is_pss && mechanism->pss->salt_size > modulus - least ? CKR_MECHANISM_PARAM_INVALID : CKR_OK;
+	return is_pss && mechanism->pss->salt_size > modulus - least ? CKR_MECHANISM_PARAM_INVALID
+	                                                             : CKR_OK;
 }
 
 /* "CK_MAC_GENERAL_PARAMS … the length of the MAC": at most the full length. */
@@ -41,7 +47,8 @@ static CK_RV check_sizes(const struct operation *operation)
 	const struct mechanism_facts *facts = operation->facts;
 	const Craton__Mechanism *mechanism = operation->mechanism;
 	size_t modulus = operation->key->brief->modulus_size;
-	bool is_general = facts && facts->result == RESULT_GENERAL && mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_NUMBER;
+	bool is_general = facts && facts->result == RESULT_GENERAL &&
+	                  mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_NUMBER;
 	if (is_general && mechanism->number > facts->result_size)
 		return CKR_MECHANISM_PARAM_INVALID;
 	return modulus ? check_rsa(operation, modulus) : CKR_OK;
@@ -49,47 +56,62 @@ static CK_RV check_sizes(const struct operation *operation)
 
 /* ---- checks by a member's token */
 
-/* RSA keys in bits, secret keys in bytes; 0: unknown. If a token uses another unit in its list, one check by a member corrects the result. */
+/* RSA keys in bits, secret keys in bytes; 0: unknown. If a token uses another unit in its list, one
+ * check by a member corrects the result. */
 static uint64_t key_size(const struct object *key)
 {
-	return key->brief->modulus_size ? 8 * (uint64_t)key->brief->modulus_size : key->brief->secret_size;
+	return key->brief->modulus_size ? 8 * (uint64_t)key->brief->modulus_size
+	                                : key->brief->secret_size;
 }
 
 static bool is_size_in_doubt(const struct operation *operation, const struct offered *offered)
 {
 	uint64_t size = key_size(operation->key);
-	return size && offered->info.ulMaxKeySize && (size < offered->info.ulMinKeySize || size > offered->info.ulMaxKeySize);
+	return size && offered->info.ulMaxKeySize &&
+	       (size < offered->info.ulMinKeySize || size > offered->info.ulMaxKeySize);
 }
 
-/* Parameters that every token accepts need no check: OAEP with SHA-1, PSS with MGF1 of the signed hash, GCM with tags of 12 bytes or more and IVs
- * of 12 bytes. */
+/* Parameters that every token accepts need no check: OAEP with SHA-1, PSS with MGF1 of the signed
+ * hash, GCM with tags of 12 bytes or more and IVs of 12 bytes. */
 static bool is_parameter_in_doubt(const Craton__Mechanism *mechanism)
 {
 	switch (mechanism->parameter_case) {
 	case CRATON__MECHANISM__PARAMETER_OAEP:
-		return mechanism->oaep->hash != CKM_SHA_1 || mechanism->oaep->mgf != CKG_MGF1_SHA1 || mechanism->oaep->label.len;
+		return mechanism->oaep->hash != CKM_SHA_1 ||
+		       mechanism->oaep->mgf != CKG_MGF1_SHA1 || mechanism->oaep->label.len;
 	case CRATON__MECHANISM__PARAMETER_PSS:
-		return mechanism->pss->hash == CKM_SHA_1 ? mechanism->pss->mgf != CKG_MGF1_SHA1 : mechanism->pss->mgf == CKG_MGF1_SHA1;
+		return mechanism->pss->hash == CKM_SHA_1 ? mechanism->pss->mgf != CKG_MGF1_SHA1
+		                                         : mechanism->pss->mgf == CKG_MGF1_SHA1;
 	case CRATON__MECHANISM__PARAMETER_GCM:
-		return mechanism->gcm->tag_bits < 96 || (mechanism->gcm->iv.len && mechanism->gcm->iv.len != 12);
+		return mechanism->gcm->tag_bits < 96 ||
+		       (mechanism->gcm->iv.len && mechanism->gcm->iv.len != 12);
 	default:
 		return false;
 	}
 }
 
-/* A hash of everything that the token's decision depends on. The values of IV and additional data are left out, because they differ each time.
- * Never 0. */
-static uint64_t hash_combination(const struct operation *operation, const Craton__Mechanism *mechanism)
+/* A hash of everything that the token's decision depends on. The values of IV and additional data
+ * are left out, because they differ each time. Never 0. */
+static uint64_t hash_combination(const struct operation *operation,
+                                 const Craton__Mechanism *mechanism)
 {
-	uint64_t fields[8] = { operation->kind, mechanism->type, key_size(operation->key), (uint64_t)mechanism->parameter_case };
+	uint64_t fields[8] = { operation->kind, mechanism->type, key_size(operation->key),
+		               (uint64_t)mechanism->parameter_case };
 	uint8_t digest[SHA256_SIZE];
 	uint64_t hash;
 	if (mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_OAEP)
-		memcpy(&fields[4], (uint64_t[]){ mechanism->oaep->hash, mechanism->oaep->mgf, mechanism->oaep->label.len != 0 }, 3 * sizeof fields[0]);
+		memcpy(&fields[4],
+		       (uint64_t[]){ mechanism->oaep->hash, mechanism->oaep->mgf,
+		                     mechanism->oaep->label.len != 0 },
+		       3 * sizeof fields[0]);
 	else if (mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_PSS)
-		memcpy(&fields[4], (uint64_t[]){ mechanism->pss->hash, mechanism->pss->mgf, mechanism->pss->salt_size }, 3 * sizeof fields[0]);
+		memcpy(&fields[4],
+		       (uint64_t[]){ mechanism->pss->hash, mechanism->pss->mgf,
+		                     mechanism->pss->salt_size },
+		       3 * sizeof fields[0]);
 	else if (mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_GCM)
-		memcpy(&fields[4], (uint64_t[]){ mechanism->gcm->tag_bits, mechanism->gcm->iv.len }, 2 * sizeof fields[0]);
+		memcpy(&fields[4], (uint64_t[]){ mechanism->gcm->tag_bits, mechanism->gcm->iv.len },
+		       2 * sizeof fields[0]);
 	sha256(&(struct bytes){ fields, sizeof fields }, 1, digest);
 	memcpy(&hash, digest, sizeof hash);
 	return hash ? hash : 1;
@@ -113,19 +135,25 @@ static void add_known(struct fitness *fitness, uint64_t hash)
 	pthread_mutex_unlock(&fitness->lock);
 }
 
-/* Whether the token has refused the key or the parameter. Other errors say nothing about them: a machine has failed, or the node is too old to
- * know the request. */
+/* Whether the token has refused the key or the parameter. Other errors say nothing about them: a
+ * machine has failed, or the node is too old to know the request. */
 static bool is_refusal(CK_RV rv)
 {
 	switch (rv) {
-	case CKR_KEY_SIZE_RANGE: case CKR_MECHANISM_PARAM_INVALID: case CKR_MECHANISM_INVALID: case CKR_KEY_TYPE_INCONSISTENT:
-	case CKR_KEY_FUNCTION_NOT_PERMITTED: case CKR_KEY_HANDLE_INVALID: return true;
-	default: return false;
+	case CKR_KEY_SIZE_RANGE:
+	case CKR_MECHANISM_PARAM_INVALID:
+	case CKR_MECHANISM_INVALID:
+	case CKR_KEY_TYPE_INCONSISTENT:
+	case CKR_KEY_FUNCTION_NOT_PERMITTED:
+	case CKR_KEY_HANDLE_INVALID:
+		return true;
+	default:
+		return false;
 	}
 }
 
-/* If the library hashes the data, the member signs with the raw mechanism, so check that mechanism. A key with CKA_ALLOWED_MECHANISMS is checked
- * only by the request with its data. */
+/* If the library hashes the data, the member signs with the raw mechanism, so check that mechanism.
+ * A key with CKA_ALLOWED_MECHANISMS is checked only by the request with its data. */
 CK_RV fitness_check(struct session *session, struct operation *operation)
 {
 	struct offered offered;
@@ -136,12 +164,16 @@ CK_RV fitness_check(struct session *session, struct operation *operation)
 	if (operation->hashes_here)
 		mechanism.type = operation->facts->raw;
 	rv = offer_find(session->library, (CK_MECHANISM_TYPE)mechanism.type, &offered);
-	if (rv != CKR_OK || !(is_size_in_doubt(operation, &offered) || is_parameter_in_doubt(&mechanism)))
+	if (rv != CKR_OK ||
+	    !(is_size_in_doubt(operation, &offered) || is_parameter_in_doubt(&mechanism)))
 		return CKR_OK;
 	uint64_t hash = hash_combination(operation, &mechanism);
 	if (is_known(&session->library->shared_operations->fitness, hash))
 		return CKR_OK;
-	rv = operation_request(session, operation, &(struct crypt_request){ .mechanism = &mechanism, .stage = CRATON__CRYPT_STAGE__TRY }, NULL);
+	rv = operation_request(session, operation,
+	                       &(struct crypt_request){ .mechanism = &mechanism,
+	                                                .stage = CRATON__CRYPT_STAGE__TRY },
+	                       NULL);
 	if (rv == CKR_OK)
 		add_known(&session->library->shared_operations->fitness, hash);
 	return is_refusal(rv) ? rv : CKR_OK;

@@ -20,19 +20,26 @@ void message_destroy(struct message_process *message)
 
 static bool is_cipher(const struct message_process *message)
 {
-	return message->kind == CRATON__CRYPT_KIND__ENCRYPT || message->kind == CRATON__CRYPT_KIND__DECRYPT;
+	return message->kind == CRATON__CRYPT_KIND__ENCRYPT ||
+	       message->kind == CRATON__CRYPT_KIND__DECRYPT;
 }
 
-/* For ciphers, IV and tag come with each message. Signing and verifying use one parameter for all messages. */
-static CK_RV take_mechanism(struct message_process *message, const CK_MECHANISM *mechanism, bool takes_bytes)
+/* For ciphers, IV and tag come with each message. Signing and verifying use one parameter for all
+ * messages. */
+static CK_RV take_mechanism(struct message_process *message, const CK_MECHANISM *mechanism,
+                            bool takes_bytes)
 {
 	if (!is_cipher(message))
 		return mechanism_to_wire(mechanism, takes_bytes, &message->mechanism);
 	struct message_parameter ignored;
-	return mechanism->ulParameterLen ? message_parameter_read(message->type, mechanism->pParameter, mechanism->ulParameterLen, &ignored) : CKR_OK;
+	return mechanism->ulParameterLen
+	               ? message_parameter_read(message->type, mechanism->pParameter,
+	                                        mechanism->ulParameterLen, &ignored)
+	               : CKR_OK;
 }
 
-/* Checks key and mechanism with a temporary operation: every message becomes an operation with both of them. */
+/* Checks key and mechanism with a temporary operation: every message becomes an operation with both
+ * of them. */
 static CK_RV check_fitness(struct session *session, const struct message_process *message)
 {
 	struct operation first = { .is_active = false };
@@ -43,12 +50,14 @@ static CK_RV check_fitness(struct session *session, const struct message_process
 	return operation_end_with(&first, fitness_check(session, &first));
 }
 
-static CK_RV fill_message(struct session *session, struct message_process *message, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV fill_message(struct session *session, struct message_process *message,
+                          const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
 	struct offered offered;
 	if (is_cipher(message) && !mechanism_is_for_messages(message->type))
 		return CKR_MECHANISM_INVALID;
-	CK_RV rv = operation_find_key(session, message->kind, message->type, key, &offered, &message->key);
+	CK_RV rv = operation_find_key(session, message->kind, message->type, key, &offered,
+	                              &message->key);
 	if (rv != CKR_OK)
 		return rv;
 	message->login = login_ends(&session->library->login);
@@ -56,7 +65,8 @@ static CK_RV fill_message(struct session *session, struct message_process *messa
 	return rv == CKR_OK && message->mechanism ? check_fitness(session, message) : rv;
 }
 
-static CK_RV begin_process(struct session *session, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV begin_process(struct session *session, Craton__CryptKind kind,
+                           const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
 	bool is_active = session->operations->messages[kind] != NULL;
 	if (!mechanism) {
@@ -79,11 +89,13 @@ static CK_RV begin_process(struct session *session, Craton__CryptKind kind, cons
 	return rv;
 }
 
-CK_RV message_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+CK_RV message_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind, const CK_MECHANISM *mechanism,
+                   CK_OBJECT_HANDLE key)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, begin_process(session, kind, mechanism, key)) : rv;
+	return rv == CKR_OK ? session_leave(session, begin_process(session, kind, mechanism, key))
+	                    : rv;
 }
 
 void message_end(struct session *session, Craton__CryptKind kind)
@@ -92,7 +104,8 @@ void message_end(struct session *session, Craton__CryptKind kind)
 	session->operations->messages[kind] = NULL;
 }
 
-CK_RV message_find(struct session *session, Craton__CryptKind kind, bool in_parts, struct message_process **message)
+CK_RV message_find(struct session *session, Craton__CryptKind kind, bool in_parts,
+                   struct message_process **message)
 {
 	*message = session->operations->messages[kind];
 	if (!*message)
@@ -105,7 +118,8 @@ CK_RV message_find(struct session *session, Craton__CryptKind kind, bool in_part
 bool message_needs_pin(const struct message_process *message)
 {
 	const struct operation *operation = &message->operation;
-	return operation->is_active ? operation->needs_pin : message->key->brief->needs_pin && !message->pin;
+	return operation->is_active ? operation->needs_pin
+	                            : message->key->brief->needs_pin && !message->pin;
 }
 
 CK_RV message_store_pin(struct message_process *message, const void *pin, size_t size)
@@ -125,7 +139,8 @@ void message_wipe_pin(struct message_process *message)
 	message->pin = NULL;
 }
 
-CK_RV message_enter(struct session *session, Craton__CryptKind kind, bool in_parts, bool is_length_query, struct message_process **message)
+CK_RV message_enter(struct session *session, Craton__CryptKind kind, bool in_parts,
+                    bool is_length_query, struct message_process **message)
 {
 	CK_RV rv = message_find(session, kind, in_parts, message);
 	if (rv != CKR_OK)
@@ -150,12 +165,14 @@ CK_RV message_final(CK_SESSION_HANDLE handle, Craton__CryptKind kind)
 	return session_leave(session, rv);
 }
 
-CK_RV message_start(struct session *session, struct message_process *message, Craton__Mechanism *mechanism)
+CK_RV message_start(struct session *session, struct message_process *message,
+                    Craton__Mechanism *mechanism)
 {
 	operation_end(&message->operation);
 	if (!mechanism)
 		return CKR_HOST_MEMORY;
-	operation_start(session, &message->operation, message->kind, mechanism, object_hold(message->key));
+	operation_start(session, &message->operation, message->kind, mechanism,
+	                object_hold(message->key));
 	message->operation.pin = message->pin;
 	message->operation.needs_pin &= message->pin == NULL;
 	message->pin = NULL;
@@ -176,35 +193,53 @@ CK_RV message_end_current(struct message_process *message, CK_RV rv)
 
 static void read_gcm(const CK_GCM_MESSAGE_PARAMS *from, struct message_parameter *to)
 {
-	*to = (struct message_parameter){ .iv = from->pIv, .iv_size = from->ulIvLen, .fixed_bits = from->ulIvFixedBits,
-		.generator = from->ivGenerator, .tag = from->pTag, .data_size = SIZE_MAX };
+	*to = (struct message_parameter){ .iv = from->pIv,
+		                          .iv_size = from->ulIvLen,
+		                          .fixed_bits = from->ulIvFixedBits,
+		                          .generator = from->ivGenerator,
+		                          .tag = from->pTag,
+		                          .data_size = SIZE_MAX };
 	to->tag_size = from->ulTagBits % 8 == 0 ? from->ulTagBits / 8 : SIZE_MAX;
 }
 
 static void read_ccm(const CK_CCM_MESSAGE_PARAMS *from, struct message_parameter *to)
 {
-	*to = (struct message_parameter){ .iv = from->pNonce, .iv_size = from->ulNonceLen, .fixed_bits = from->ulNonceFixedBits,
-		.generator = from->nonceGenerator, .tag = from->pMAC, .tag_size = from->ulMACLen, .data_size = from->ulDataLen };
+	*to = (struct message_parameter){ .iv = from->pNonce,
+		                          .iv_size = from->ulNonceLen,
+		                          .fixed_bits = from->ulNonceFixedBits,
+		                          .generator = from->nonceGenerator,
+		                          .tag = from->pMAC,
+		                          .tag_size = from->ulMACLen,
+		                          .data_size = from->ulDataLen };
 }
 
-/* The standard's text gives the length of the nonce in bits, its header suggests bytes. Accept both: 64, 96 and 192 can only be bits, 8, 12 and 24
- * only bytes. */
-static void read_chacha(const CK_SALSA20_CHACHA20_POLY1305_MSG_PARAMS *from, struct message_parameter *to)
+/* The standard's text gives the length of the nonce in bits, its header suggests bytes. Accept
+ * both: 64, 96 and 192 can only be bits, 8, 12 and 24 only bytes. */
+static void read_chacha(const CK_SALSA20_CHACHA20_POLY1305_MSG_PARAMS *from,
+                        struct message_parameter *to)
 {
 	size_t size = from->ulNonceBits >= 64 ? from->ulNonceBits / 8 : from->ulNonceBits;
-	*to = (struct message_parameter){ .iv = from->pNonce, .iv_size = size, .fixed_bits = 8 * size, .generator = CKG_NO_GENERATE,
-		.tag = from->pTag, .tag_size = POLY1305_TAG_SIZE, .data_size = SIZE_MAX };
+	*to = (struct message_parameter){ .iv = from->pNonce,
+		                          .iv_size = size,
+		                          .fixed_bits = 8 * size,
+		                          .generator = CKG_NO_GENERATE,
+		                          .tag = from->pTag,
+		                          .tag_size = POLY1305_TAG_SIZE,
+		                          .data_size = SIZE_MAX };
 }
 
 /* Copies the structure before reading it, because the application's pointer may be unaligned. */
-static bool copy_structure(CK_MECHANISM_TYPE type, const void *parameter, CK_ULONG size, struct message_parameter *out)
+static bool copy_structure(CK_MECHANISM_TYPE type, const void *parameter, CK_ULONG size,
+                           struct message_parameter *out)
 {
 	union {
 		CK_GCM_MESSAGE_PARAMS gcm;
 		CK_CCM_MESSAGE_PARAMS ccm;
 		CK_SALSA20_CHACHA20_POLY1305_MSG_PARAMS chacha;
 	} copy;
-	size_t wanted = type == CKM_AES_GCM ? sizeof copy.gcm : type == CKM_AES_CCM ? sizeof copy.ccm : sizeof copy.chacha;
+	size_t wanted = type == CKM_AES_GCM   ? sizeof copy.gcm
+	                : type == CKM_AES_CCM ? sizeof copy.ccm
+	                                      : sizeof copy.chacha;
 	if (!parameter || size != wanted)
 		return false;
 	memcpy(&copy, parameter, size);
@@ -217,16 +252,20 @@ static bool copy_structure(CK_MECHANISM_TYPE type, const void *parameter, CK_ULO
 	return true;
 }
 
-CK_RV message_parameter_read(CK_MECHANISM_TYPE type, const void *parameter, CK_ULONG size, struct message_parameter *out)
+CK_RV message_parameter_read(CK_MECHANISM_TYPE type, const void *parameter, CK_ULONG size,
+                             struct message_parameter *out)
 {
-	bool is_valid = copy_structure(type, parameter, size, out) && out->iv && out->iv_size >= 1 && out->iv_size <= MESSAGE_IV_SIZE_MAX &&
-	            out->fixed_bits <= 8 * out->iv_size && out->tag_size <= 16 && (out->tag || !out->tag_size);
+	bool is_valid = copy_structure(type, parameter, size, out) && out->iv &&
+	                out->iv_size >= 1 && out->iv_size <= MESSAGE_IV_SIZE_MAX &&
+	                out->fixed_bits <= 8 * out->iv_size && out->tag_size <= 16 &&
+	                (out->tag || !out->tag_size);
 	return is_valid ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
 }
 
 /* ---- IVs */
 
-/* "the ulIvFixedBits most significant bits of pIV contain the fixed IV": returns the mask of these bits in byte `at`. */
+/* "the ulIvFixedBits most significant bits of pIV contain the fixed IV": returns the mask of these
+ * bits in byte `at`. */
 static uint8_t fixed_bits_of(const struct message_parameter *parameter, size_t at)
 {
 	if (parameter->fixed_bits >= 8 * (at + 1))
@@ -237,7 +276,8 @@ static uint8_t fixed_bits_of(const struct message_parameter *parameter, size_t a
 }
 
 /* "CKG_GENERATE_COUNTER … by use of an incrementing counter, the initial IV counter is zero." */
-static CK_RV make_counter_iv(struct message_process *message, const struct message_parameter *parameter, uint8_t *made)
+static CK_RV make_counter_iv(struct message_process *message,
+                             const struct message_parameter *parameter, uint8_t *made)
 {
 	size_t bits = 8 * parameter->iv_size - parameter->fixed_bits;
 	if (message->made == UINT64_MAX || (bits < 64 && message->made >> bits))
@@ -249,9 +289,10 @@ static CK_RV make_counter_iv(struct message_process *message, const struct messa
 	return CKR_OK;
 }
 
-/* "The value of the non-fixed portion passed must not vary from call to call": applications may pass the generated IV back, so the value of the
- * first message is stored and used for all. */
-static CK_RV make_counter_xor_iv(struct message_process *message, const struct message_parameter *parameter, uint8_t *made)
+/* "The value of the non-fixed portion passed must not vary from call to call": applications may
+ * pass the generated IV back, so the value of the first message is stored and used for all. */
+static CK_RV make_counter_xor_iv(struct message_process *message,
+                                 const struct message_parameter *parameter, uint8_t *made)
 {
 	if (message->made == 0)
 		memcpy(message->mask, parameter->iv, parameter->iv_size);
@@ -261,23 +302,34 @@ static CK_RV make_counter_xor_iv(struct message_process *message, const struct m
 	return rv;
 }
 
-static CK_RV make_random_iv(struct session *session, const struct message_parameter *parameter, uint8_t *made)
+static CK_RV make_random_iv(struct session *session, const struct message_parameter *parameter,
+                            uint8_t *made)
 {
 	if (8 * parameter->iv_size - parameter->fixed_bits < RANDOM_BITS_MIN)
 		return CKR_MECHANISM_PARAM_INVALID;
 	return random_request(session, made, parameter->iv_size);
 }
 
-CK_RV message_make_iv(struct session *session, struct message_process *message, const struct message_parameter *parameter)
+CK_RV message_make_iv(struct session *session, struct message_process *message,
+                      const struct message_parameter *parameter)
 {
 	uint8_t made[MESSAGE_IV_SIZE_MAX];
 	CK_RV rv = CKR_MECHANISM_PARAM_INVALID;
 	switch (parameter->generator) {
-	case CKG_NO_GENERATE: return CKR_OK;
-	case CKG_GENERATE: case CKG_GENERATE_RANDOM: rv = make_random_iv(session, parameter, made); break;
-	case CKG_GENERATE_COUNTER: rv = message ? make_counter_iv(message, parameter, made) : rv; break;
-	case CKG_GENERATE_COUNTER_XOR: rv = message ? make_counter_xor_iv(message, parameter, made) : rv; break;
-	default: break;
+	case CKG_NO_GENERATE:
+		return CKR_OK;
+	case CKG_GENERATE:
+	case CKG_GENERATE_RANDOM:
+		rv = make_random_iv(session, parameter, made);
+		break;
+	case CKG_GENERATE_COUNTER:
+		rv = message ? make_counter_iv(message, parameter, made) : rv;
+		break;
+	case CKG_GENERATE_COUNTER_XOR:
+		rv = message ? make_counter_xor_iv(message, parameter, made) : rv;
+		break;
+	default:
+		break;
 	}
 	for (size_t i = 0; rv == CKR_OK && i < parameter->iv_size; i++) {
 		uint8_t fixed = fixed_bits_of(parameter, i);
@@ -290,19 +342,30 @@ CK_RV message_make_iv(struct session *session, struct message_process *message, 
 
 CK_GCM_PARAMS message_gcm_parameter(const struct message_parameter *parameter, struct bytes aad)
 {
-	return (CK_GCM_PARAMS){ .pIv = parameter->iv, .ulIvLen = parameter->iv_size, .ulIvBits = 8 * parameter->iv_size,
-		.pAAD = (CK_BYTE_PTR)(uintptr_t)aad.data /* read only */, .ulAADLen = aad.size, .ulTagBits = 8 * parameter->tag_size };
+	return (CK_GCM_PARAMS){ .pIv = parameter->iv,
+		                .ulIvLen = parameter->iv_size,
+		                .ulIvBits = 8 * parameter->iv_size,
+		                .pAAD = (CK_BYTE_PTR)(uintptr_t)aad.data /* read only */,
+		                .ulAADLen = aad.size,
+		                .ulTagBits = 8 * parameter->tag_size };
 }
 
-CK_RV message_mechanism(const struct message_process *message, const struct message_parameter *parameter, struct bytes aad,
+CK_RV message_mechanism(const struct message_process *message,
+                        const struct message_parameter *parameter, struct bytes aad,
                         size_t data_size, Craton__Mechanism **out)
 {
 	CK_BYTE_PTR aad_data = (CK_BYTE_PTR)(uintptr_t)aad.data; /* read only */
 	CK_GCM_PARAMS gcm = message_gcm_parameter(parameter, aad);
-	CK_CCM_PARAMS ccm = { .ulDataLen = data_size, .pNonce = parameter->iv, .ulNonceLen = parameter->iv_size, .pAAD = aad_data,
-		.ulAADLen = aad.size, .ulMACLen = parameter->tag_size };
-	CK_SALSA20_CHACHA20_POLY1305_PARAMS chacha = { .pNonce = parameter->iv, .ulNonceBits = parameter->iv_size, .pAAD = aad_data,
-		.ulAADLen = aad.size };
+	CK_CCM_PARAMS ccm = { .ulDataLen = data_size,
+		              .pNonce = parameter->iv,
+		              .ulNonceLen = parameter->iv_size,
+		              .pAAD = aad_data,
+		              .ulAADLen = aad.size,
+		              .ulMACLen = parameter->tag_size };
+	CK_SALSA20_CHACHA20_POLY1305_PARAMS chacha = { .pNonce = parameter->iv,
+		                                       .ulNonceBits = parameter->iv_size,
+		                                       .pAAD = aad_data,
+		                                       .ulAADLen = aad.size };
 	CK_MECHANISM mechanism = { message->type, &gcm, sizeof gcm };
 	if (message->type == CKM_AES_CCM)
 		mechanism = (CK_MECHANISM){ message->type, &ccm, sizeof ccm };

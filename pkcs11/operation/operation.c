@@ -41,14 +41,17 @@ struct operation *operation_find(struct session *session, Craton__CryptKind kind
 }
 
 /* A result that waits for a larger output buffer needs no second login. */
-static CK_RV check_login(struct session *session, const struct operation *operation, bool is_length_query)
+static CK_RV check_login(struct session *session, const struct operation *operation,
+                         bool is_length_query)
 {
 	if (operation->needs_pin && !operation->has_result && !is_length_query)
 		return CKR_USER_NOT_LOGGED_IN;
-	return operation->is_private ? login_check_key(&session->library->login, operation->login) : CKR_OK;
+	return operation->is_private ? login_check_key(&session->library->login, operation->login)
+	                             : CKR_OK;
 }
 
-CK_RV operation_enter(struct session *session, Craton__CryptKind kind, bool is_length_query, struct operation **operation)
+CK_RV operation_enter(struct session *session, Craton__CryptKind kind, bool is_length_query,
+                      struct operation **operation)
 {
 	*operation = operation_find(session, kind);
 	if (!*operation)
@@ -57,8 +60,8 @@ CK_RV operation_enter(struct session *session, Craton__CryptKind kind, bool is_l
 	return rv == CKR_OK ? CKR_OK : operation_end_with(*operation, rv);
 }
 
-CK_RV operation_enter_whole(struct session *session, Craton__CryptKind kind, struct bytes data, const void *out, const CK_ULONG *out_size,
-                            struct operation **operation)
+CK_RV operation_enter_whole(struct session *session, Craton__CryptKind kind, struct bytes data,
+                            const void *out, const CK_ULONG *out_size, struct operation **operation)
 {
 	CK_RV rv = operation_enter(session, kind, !out, operation);
 	if (rv != CKR_OK)
@@ -74,14 +77,17 @@ CK_RV operation_enter_whole(struct session *session, Craton__CryptKind kind, str
 
 bool operation_is_long(const struct operation *operation, size_t size)
 {
-	return size > (operation->facts ? PIECE_SIZE_MAX : FRAME_SIZE_MAX / 2) && !operation->parts.is_one_part;
+	return size > (operation->facts ? PIECE_SIZE_MAX : FRAME_SIZE_MAX / 2) &&
+	       !operation->parts.is_one_part;
 }
 
-/* Checks the length of data for an RSA key here, because tokens return different errors for it. RFC 8017, 7.2.1 and 9.2: PKCS #1 adds 11 bytes. */
+/* Checks the length of data for an RSA key here, because tokens return different errors for it. RFC
+ * 8017, 7.2.1 and 9.2: PKCS #1 adds 11 bytes. */
 static CK_RV check_size(const struct operation *operation, size_t size)
 {
 	size_t added = operation->mechanism->type == CKM_RSA_PKCS ? 11 : 0;
-	bool is_raw = operation->mechanism->type == CKM_RSA_PKCS || operation->mechanism->type == CKM_RSA_X_509;
+	bool is_raw = operation->mechanism->type == CKM_RSA_PKCS ||
+	              operation->mechanism->type == CKM_RSA_X_509;
 	size_t modulus = is_raw ? operation->key->brief->modulus_size : 0;
 	if (!modulus || operation->kind == CRATON__CRYPT_KIND__VERIFY_RECOVER)
 		return CKR_OK;
@@ -90,14 +96,16 @@ static CK_RV check_size(const struct operation *operation, size_t size)
 	return size + added <= modulus ? CKR_OK : CKR_DATA_LEN_RANGE;
 }
 
-/* For data too long for one request, and for operations that a member has begun. `out` takes over the buffer of the result instead of a copy,
- * because the result may be long. */
-static CK_RV perform_in_parts(struct session *session, struct operation *operation, struct bytes data, struct bytes signature, struct buf *out)
+/* For data too long for one request, and for operations that a member has begun. `out` takes over
+ * the buffer of the result instead of a copy, because the result may be long. */
+static CK_RV perform_in_parts(struct session *session, struct operation *operation,
+                              struct bytes data, struct bytes signature, struct buf *out)
 {
 	struct parts_state *parts = &operation->parts;
 	bool is_remote = operation->uses_parts && parts_are_remote(parts);
 	operation->uses_parts = true;
-	CK_RV rv = is_remote ? parts_last(session, operation, signature, NULL) : parts_whole(session, operation, data, signature, NULL);
+	CK_RV rv = is_remote ? parts_last(session, operation, signature, NULL)
+	                     : parts_whole(session, operation, data, signature, NULL);
 	if (rv == CKR_OK && out) {
 		buf_finish(out);
 		*out = parts->pending;
@@ -107,20 +115,26 @@ static CK_RV perform_in_parts(struct session *session, struct operation *operati
 }
 
 /* Hashes the remaining data and writes the input of the mechanism operation->facts->raw. */
-static CK_RV hash_data(struct operation *operation, struct bytes data, uint8_t hash[PREHASH_SIZE_MAX], size_t *size)
+static CK_RV hash_data(struct operation *operation, struct bytes data,
+                       uint8_t hash[PREHASH_SIZE_MAX], size_t *size)
 {
 	if (!operation->has_parts)
 		prehash_drop(&operation->prehash); /* left by an earlier single-part call */
 	CK_RV rv = prehash_add(&operation->prehash, operation->facts, data);
-	return rv == CKR_OK ? prehash_finish(&operation->prehash, operation->facts, hash, size) : rv;
+	return rv == CKR_OK ? prehash_finish(&operation->prehash, operation->facts, hash, size)
+	                    : rv;
 }
 
 /* Performs the whole operation, or the rest of an operation in parts. */
-static CK_RV perform_operation(struct session *session, struct operation *operation, struct bytes data, struct bytes signature, struct buf *out)
+static CK_RV perform_operation(struct session *session, struct operation *operation,
+                               struct bytes data, struct bytes signature, struct buf *out)
 {
 	uint8_t hash[PREHASH_SIZE_MAX];
 	Craton__Mechanism mechanism = *operation->mechanism;
-	struct crypt_request whole = { .mechanism = &mechanism, .stage = CRATON__CRYPT_STAGE__WHOLE, .data = data, .signature = signature };
+	struct crypt_request whole = { .mechanism = &mechanism,
+		                       .stage = CRATON__CRYPT_STAGE__WHOLE,
+		                       .data = data,
+		                       .signature = signature };
 	CK_RV rv;
 	if (operation->hashes_here) {
 		mechanism.type = operation->facts->raw;
@@ -128,7 +142,9 @@ static CK_RV perform_operation(struct session *session, struct operation *operat
 		rv = hash_data(operation, data, hash, &whole.data.size);
 	} else {
 		rv = check_size(operation, data.size);
-		if (rv == CKR_OK && ((operation->uses_parts && parts_are_remote(&operation->parts)) || operation_is_long(operation, data.size)))
+		if (rv == CKR_OK &&
+		    ((operation->uses_parts && parts_are_remote(&operation->parts)) ||
+		     operation_is_long(operation, data.size)))
 			return perform_in_parts(session, operation, data, signature, out);
 	}
 	return rv == CKR_OK ? operation_request(session, operation, &whole, out) : rv;
@@ -137,14 +153,17 @@ static CK_RV perform_operation(struct session *session, struct operation *operat
 size_t operation_result_size(const struct operation *operation, size_t input_size, bool *exact)
 {
 	if (!operation->has_fixed_size)
-		return mechanism_result_size(operation->mechanism, operation_use(operation->kind), &operation->key->attributes, input_size, exact);
+		return mechanism_result_size(operation->mechanism, operation_use(operation->kind),
+		                             &operation->key->attributes, input_size, exact);
 	*exact = operation->fixed_size.is_exact;
 	return operation->fixed_size.size;
 }
 
-/* PKCS#11 5.2: a NULL output buffer requests the length; a short one gives CKR_BUFFER_TOO_SMALL and the length. The application then repeats the
- * call with a larger buffer. The hash of the data tells whether the kept result belongs to the repeated call. */
-static CK_RV deliver_result(struct operation *operation, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR out_size)
+/* PKCS#11 5.2: a NULL output buffer requests the length; a short one gives CKR_BUFFER_TOO_SMALL and
+ * the length. The application then repeats the call with a larger buffer. The hash of the data
+ * tells whether the kept result belongs to the repeated call. */
+static CK_RV deliver_result(struct operation *operation, struct bytes data, CK_BYTE_PTR out,
+                            CK_ULONG_PTR out_size)
 {
 	CK_RV rv = copy_output(operation->result.data, operation->result.size, 1, out, out_size);
 	if (rv == CKR_OK && out)
@@ -162,7 +181,8 @@ static bool is_result_of(const struct operation *operation, struct bytes data)
 	return secret_equal(hash, sizeof hash, operation->result_of, sizeof hash);
 }
 
-/* CKA_ALWAYS_AUTHENTICATE: a login is valid for one use of the key, even if the result still waits for a larger output buffer. */
+/* CKA_ALWAYS_AUTHENTICATE: a login is valid for one use of the key, even if the result still waits
+ * for a larger output buffer. */
 void operation_wipe_pin(struct operation *operation)
 {
 	operation->needs_pin |= operation->pin != NULL;
@@ -182,7 +202,10 @@ CK_RV operation_finish(struct session *session, struct operation *operation, str
 		forget_result(operation);
 		buf_init(&operation->result, FRAME_SIZE_MAX);
 		operation->has_result = true;
-		rv = operation->needs_pin ? CKR_USER_NOT_LOGGED_IN : perform_operation(session, operation, data, (struct bytes){ NULL, 0 }, &operation->result);
+		rv = operation->needs_pin
+		             ? CKR_USER_NOT_LOGGED_IN
+		             : perform_operation(session, operation, data,
+		                                 (struct bytes){ NULL, 0 }, &operation->result);
 		operation_wipe_pin(operation);
 	}
 	if (rv == CKR_OK)
@@ -210,13 +233,15 @@ CK_RV operation_keep_signature(struct operation *operation, struct bytes signatu
 
 #define ORDER_SIZE_MAX 66 /* bytes, for P-521 */
 
-/* ECDSA: "For signatures passed to a token for verification, the signature may have a shorter length": r and s may both lack leading zeros. Tokens
- * need the full length. */
-static struct bytes pad_signature(const struct operation *operation, struct bytes signature, size_t size, uint8_t padded[2 * ORDER_SIZE_MAX])
+/* ECDSA: "For signatures passed to a token for verification, the signature may have a shorter
+ * length": r and s may both lack leading zeros. Tokens need the full length. */
+static struct bytes pad_signature(const struct operation *operation, struct bytes signature,
+                                  size_t size, uint8_t padded[2 * ORDER_SIZE_MAX])
 {
 	const struct mechanism_facts *facts = operation->facts;
 	bool is_ecdsa = facts && facts->result == RESULT_ORDER_TWICE && facts->key_type == CKK_EC;
-	if (!is_ecdsa || !signature.size || signature.size % 2 || signature.size >= size || size > 2 * ORDER_SIZE_MAX)
+	if (!is_ecdsa || !signature.size || signature.size % 2 || signature.size >= size ||
+	    size > 2 * ORDER_SIZE_MAX)
 		return signature;
 	size_t half = signature.size / 2, zeros = (size - signature.size) / 2;
 	memset(padded, 0, size);
@@ -225,7 +250,8 @@ static struct bytes pad_signature(const struct operation *operation, struct byte
 	return (struct bytes){ padded, size };
 }
 
-CK_RV operation_verify(struct session *session, struct operation *operation, struct bytes data, struct bytes signature)
+CK_RV operation_verify(struct session *session, struct operation *operation, struct bytes data,
+                       struct bytes signature)
 {
 	uint8_t padded[2 * ORDER_SIZE_MAX];
 	bool exact;
@@ -253,7 +279,8 @@ void operation_begin_parts(struct operation *operation)
 CK_RV operation_continue_parts(struct operation *operation)
 {
 	operation_begin_parts(operation);
-	return operation->has_result || operation->parts.is_ended ? CKR_OPERATION_NOT_INITIALIZED : CKR_OK;
+	return operation->has_result || operation->parts.is_ended ? CKR_OPERATION_NOT_INITIALIZED
+	                                                          : CKR_OK;
 }
 
 CK_RV operation_add_part(struct session *session, struct operation *operation, struct bytes part)
@@ -277,7 +304,8 @@ struct bytes operation_parts(const struct operation *operation)
 
 static ProtobufCBinaryData wire_bytes(struct bytes bytes)
 {
-	return (ProtobufCBinaryData){ bytes.size, (uint8_t *)(uintptr_t)bytes.data }; /* read only */
+	/* read only */
+	return (ProtobufCBinaryData){ bytes.size, (uint8_t *)(uintptr_t)bytes.data };
 }
 
 /* An empty buffer takes over the memory of the reply instead of a copy. */
@@ -293,7 +321,8 @@ static void move_result(ProtobufCBinaryData *result, struct buf *out)
 	*result = (ProtobufCBinaryData){ 0, NULL };
 }
 
-/* An operation that begins again may reach a token that keeps the application's IV, after one that has replaced it. */
+/* An operation that begins again may reach a token that keeps the application's IV, after one that
+ * has replaced it. */
 static CK_RV take_iv(struct operation *operation, const ProtobufCBinaryData *iv, bool is_begin)
 {
 	const struct iv_place *place = &operation->iv;
@@ -308,9 +337,11 @@ static CK_RV take_iv(struct operation *operation, const ProtobufCBinaryData *iv,
 	return iv_place_fill(place, iv);
 }
 
-static CK_RV take_reply(struct operation *operation, Craton__CryptReply *reply, bool is_begin, struct buf *out)
+static CK_RV take_reply(struct operation *operation, Craton__CryptReply *reply, bool is_begin,
+                        struct buf *out)
 {
-	bool encrypts = operation->kind == CRATON__CRYPT_KIND__ENCRYPT; /* other changes that a token makes to the parameter are ignored */
+	/* other changes that a token makes to the parameter are ignored */
+	bool encrypts = operation->kind == CRATON__CRYPT_KIND__ENCRYPT;
 	CK_RV rv = encrypts ? take_iv(operation, &reply->iv, is_begin) : CKR_OK;
 	if (rv != CKR_OK || !out)
 		return rv;
@@ -319,8 +350,9 @@ static CK_RV take_reply(struct operation *operation, Craton__CryptReply *reply, 
 	return out->failed ? CKR_HOST_MEMORY : CKR_OK;
 }
 
-/* Replaces the key by its current version: it may have been changed or destroyed since C_*Init, and a member that does not know of the change yet
- * must not serve the request. A session object stays as it was at C_*Init. */
+/* Replaces the key by its current version: it may have been changed or destroyed since C_*Init, and
+ * a member that does not know of the change yet must not serve the request. A session object stays
+ * as it was at C_*Init. */
 static CK_RV renew_key(struct session *session, struct operation *operation)
 {
 	if (operation->key->carried || !atomic_load(&operation->key->is_outdated))
@@ -333,16 +365,22 @@ static CK_RV renew_key(struct session *session, struct operation *operation)
 	return CKR_OK;
 }
 
-CK_RV operation_request(struct session *session, struct operation *operation, struct crypt_request *crypt, struct buf *out)
+CK_RV operation_request(struct session *session, struct operation *operation,
+                        struct crypt_request *crypt, struct buf *out)
 {
 	struct request request = REQUEST_INIT;
 	Craton__Crypt body = CRATON__CRYPT__INIT;
 	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
 	Craton__Reply *reply;
-	bool is_trial = crypt->stage == CRATON__CRYPT_STAGE__TRY; /* of key and mechanism alone, at C_*Init */
+	/* of key and mechanism alone, at C_*Init */
+	bool is_trial = crypt->stage == CRATON__CRYPT_STAGE__TRY;
 	bool is_whole = is_trial || crypt->stage == CRATON__CRYPT_STAGE__WHOLE;
-	bool is_begin = is_whole || crypt->stage == CRATON__CRYPT_STAGE__FIRST; /* later stages carry neither key nor mechanism */
-	CK_RV rv = is_trial ? CKR_OK : operation->needs_pin ? CKR_USER_NOT_LOGGED_IN : is_begin ? renew_key(session, operation) : CKR_OK;
+	/* later stages carry neither key nor mechanism */
+	bool is_begin = is_whole || crypt->stage == CRATON__CRYPT_STAGE__FIRST;
+	CK_RV rv = is_trial               ? CKR_OK
+	           : operation->needs_pin ? CKR_USER_NOT_LOGGED_IN
+	           : is_begin             ? renew_key(session, operation)
+	                                  : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
 	body.kind = operation->kind;
@@ -355,7 +393,8 @@ CK_RV operation_request(struct session *session, struct operation *operation, st
 		body.mechanism = (Craton__Mechanism *)(uintptr_t)crypt->mechanism; /* read only */
 		request.about = operation->key;
 		if (operation->pin)
-			body.pin = (ProtobufCBinaryData){ operation->pin->size, operation->pin->data };
+			body.pin = (ProtobufCBinaryData){ operation->pin->size,
+				                          operation->pin->data };
 	}
 	request.multipart = is_whole ? NULL : &operation->parts.multipart;
 	request.is_look = is_trial;

@@ -13,7 +13,8 @@ static const struct bytes no_bytes = { NULL, 0 };
 
 void parts_init(struct parts_state *parts, bool is_one_part, size_t kept_max)
 {
-	*parts = (struct parts_state){ .is_one_part = is_one_part, .kept_max = is_one_part ? ONE_PART_SIZE_MAX : kept_max };
+	*parts = (struct parts_state){ .is_one_part = is_one_part,
+		                       .kept_max = is_one_part ? ONE_PART_SIZE_MAX : kept_max };
 	buf_init(&parts->kept, parts->kept_max);
 	buf_init(&parts->known, PENDING_SIZE_MAX);
 	buf_init(&parts->pending, PENDING_SIZE_MAX);
@@ -63,7 +64,8 @@ void parts_move_pending(struct parts_state *parts, struct output_buffer *buffer,
 
 /* ---- round trips */
 
-/* A restarted operation returns its result from the beginning. Drops the bytes that were received before the restart. */
+/* A restarted operation returns its result from the beginning. Drops the bytes that were received
+ * before the restart. */
 static void skip_known(struct parts_state *parts, size_t before)
 {
 	size_t came = parts->pending.size - before;
@@ -79,25 +81,33 @@ static void skip_known(struct parts_state *parts, size_t before)
 static void expect_known(const struct parts_state *parts, struct continuation *continuation)
 {
 	size_t size = parts->skip < parts->known.size ? (size_t)parts->skip : parts->known.size;
-	continuation->known = (struct bytes){ size ? parts->known.data + parts->known.size - size : NULL, size };
+	continuation->known =
+		(struct bytes){ size ? parts->known.data + parts->known.size - size : NULL, size };
 	continuation->offset = parts->skip - size;
 }
 
-static CK_RV send_stage(struct session *session, struct operation *operation, Craton__CryptStage stage, struct bytes data,
-                        struct bytes signature)
+static CK_RV send_stage(struct session *session, struct operation *operation,
+                        Craton__CryptStage stage, struct bytes data, struct bytes signature)
 {
 	struct parts_state *parts = &operation->parts;
 	size_t before = parts->pending.size;
 	parts->multipart.is_lost = false;
-	struct crypt_request request = { .mechanism = operation->mechanism, .stage = stage, .data = data, .signature = signature,
-	                                 .continuation = &operation->continuation };
+	struct crypt_request request = { .mechanism = operation->mechanism,
+		                         .stage = stage,
+		                         .data = data,
+		                         .signature = signature,
+		                         .continuation = &operation->continuation };
 	expect_known(parts, request.continuation);
-	CK_RV rv = operation_request(session, operation, &request, operation->kind == CRATON__CRYPT_KIND__VERIFY ? NULL : &parts->pending);
-	if (rv == CKR_OK && request.has_more && parts->pending.size == before) /* empty replies would never end */
+	CK_RV rv = operation_request(
+		session, operation, &request,
+		operation->kind == CRATON__CRYPT_KIND__VERIFY ? NULL : &parts->pending);
+	/* empty replies would never end */
+	if (rv == CKR_OK && request.has_more && parts->pending.size == before)
 		rv = failure_reject_length();
 	if (rv == CKR_OK)
 		skip_known(parts, before);
-	if (rv == CKR_OK && stage == CRATON__CRYPT_STAGE__LAST && !request.has_more && parts->skip) /* shorter than the output so far */
+	/* shorter than the output so far */
+	if (rv == CKR_OK && stage == CRATON__CRYPT_STAGE__LAST && !request.has_more && parts->skip)
 		rv = failure_reject_length();
 	if (rv == CKR_OK && parts->known.failed)
 		rv = CKR_HOST_MEMORY;
@@ -106,14 +116,15 @@ static CK_RV send_stage(struct session *session, struct operation *operation, Cr
 }
 
 /* Sends the data in pieces, the first at `stage`, the others as PART. */
-static CK_RV send_pieces(struct session *session, struct operation *operation, Craton__CryptStage stage, struct bytes data,
-                         struct output_buffer *buffer)
+static CK_RV send_pieces(struct session *session, struct operation *operation,
+                         Craton__CryptStage stage, struct bytes data, struct output_buffer *buffer)
 {
 	CK_RV rv;
 	size_t sent = 0;
 	do {
 		size_t left = data.size - sent;
-		struct bytes piece = { left ? (const uint8_t *)data.data + sent : NULL, left < PIECE_SIZE_MAX ? left : PIECE_SIZE_MAX };
+		struct bytes piece = { left ? (const uint8_t *)data.data + sent : NULL,
+			               left < PIECE_SIZE_MAX ? left : PIECE_SIZE_MAX };
 		rv = send_stage(session, operation, stage, piece, no_bytes);
 		stage = CRATON__CRYPT_STAGE__PART;
 		sent += piece.size;
@@ -130,12 +141,14 @@ static CK_RV start_on_member(struct session *session, struct operation *operatio
 	multipart_end(&parts->multipart);
 	parts->multipart.is_repeatable = !parts->is_once;
 	parts->skip = parts->received;
-	return send_pieces(session, operation, CRATON__CRYPT_STAGE__FIRST, (struct bytes){ parts->kept.data, parts->kept.size }, NULL);
+	return send_pieces(session, operation, CRATON__CRYPT_STAGE__FIRST,
+	                   (struct bytes){ parts->kept.data, parts->kept.size }, NULL);
 }
 
 static bool may_restart(const struct parts_state *parts, CK_RV rv, int attempt)
 {
-	return rv != CKR_OK && parts->multipart.is_lost && !parts->is_once && !parts->is_over_limit && !parts->has_made_iv && attempt < ATTEMPTS;
+	return rv != CKR_OK && parts->multipart.is_lost && !parts->is_once &&
+	       !parts->is_over_limit && !parts->has_made_iv && attempt < ATTEMPTS;
 }
 
 /* Reports an operation that has ended with the loss of its member. Returns `rv`. */
@@ -144,16 +157,21 @@ static CK_RV report_loss(const struct parts_state *parts, CK_RV rv)
 	if (rv == CKR_OK || !parts->multipart.is_lost)
 		return rv;
 	const char *reason = parts->is_once ? "a signature with a stateful key must not be repeated"
-	                   : parts->is_over_limit ? "its input exceeds [recovery] replay"
-	                   : parts->has_made_iv ? "the token has chosen the IV"
-	                   : parts->multipart.is_repeatable ? "too many members failed in a row" : "its output has overwritten its input";
-	report_line(LOG_ERROR_LINE, "pkcs11", NULL, "multi-part operation lost its member rv=CKR_DEVICE_ERROR reason=\"%s\"", reason);
+	                     : parts->is_over_limit ? "its input exceeds [recovery] replay"
+	                     : parts->has_made_iv   ? "the token has chosen the IV"
+	                     : parts->multipart.is_repeatable
+	                             ? "too many members failed in a row"
+	                             : "its output has overwritten its input";
+	report_line(LOG_ERROR_LINE, "pkcs11", NULL,
+	            "multi-part operation lost its member rv=CKR_DEVICE_ERROR reason=\"%s\"",
+	            reason);
 	return rv;
 }
 
 /* ---- Update */
 
-/* Keeps a part for a restart. False if it exceeds the limit or memory is short: the operation cannot be restarted then. */
+/* Keeps a part for a restart. False if it exceeds the limit or memory is short: the operation
+ * cannot be restarted then. */
 static bool keep_part(struct parts_state *parts, struct bytes part)
 {
 	if (parts->is_over_limit || part.size > parts->kept_max - parts->kept.size)
@@ -162,18 +180,23 @@ static bool keep_part(struct parts_state *parts, struct bytes part)
 	return !parts->kept.failed;
 }
 
-static CK_RV add_kept(struct session *session, struct operation *operation, struct bytes part, struct output_buffer *buffer)
+static CK_RV add_kept(struct session *session, struct operation *operation, struct bytes part,
+                      struct output_buffer *buffer)
 {
 	struct parts_state *parts = &operation->parts;
 	bool is_open = multipart_is_open(&parts->multipart);
-	CK_RV rv = is_open ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, part, buffer) : start_on_member(session, operation);
+	CK_RV rv = is_open ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, part,
+	                                 buffer)
+	                   : start_on_member(session, operation);
 	for (int attempt = 1; may_restart(parts, rv, attempt); attempt++)
 		rv = start_on_member(session, operation);
 	return rv;
 }
 
-/* Adds a part that cannot be kept, and frees the kept data. The operation cannot be restarted from here on. */
-static CK_RV add_unkept(struct session *session, struct operation *operation, struct bytes part, struct output_buffer *buffer)
+/* Adds a part that cannot be kept, and frees the kept data. The operation cannot be restarted from
+ * here on. */
+static CK_RV add_unkept(struct session *session, struct operation *operation, struct bytes part,
+                        struct output_buffer *buffer)
 {
 	struct parts_state *parts = &operation->parts;
 	CK_RV rv = CKR_OK;
@@ -182,27 +205,33 @@ static CK_RV add_unkept(struct session *session, struct operation *operation, st
 	parts->is_over_limit = true;
 	parts->multipart.is_repeatable = false;
 	buf_finish(&parts->kept);
-	return rv == CKR_OK ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, part, buffer) : rv;
+	return rv == CKR_OK
+	               ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, part, buffer)
+	               : rv;
 }
 
-CK_RV parts_add(struct session *session, struct operation *operation, struct bytes part, bool at_once, struct output_buffer *buffer)
+CK_RV parts_add(struct session *session, struct operation *operation, struct bytes part,
+                bool at_once, struct output_buffer *buffer)
 {
 	struct parts_state *parts = &operation->parts;
 	if (part.size == 0)
 		return CKR_OK;
 	bool is_kept = keep_part(parts, part);
 	if (!is_kept && parts->is_one_part)
-		return operation->kind == CRATON__CRYPT_KIND__DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
+		return operation->kind == CRATON__CRYPT_KIND__DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE
+		                                                      : CKR_DATA_LEN_RANGE;
 	parts->added += part.size;
 	if (is_kept && !at_once && !multipart_is_open(&parts->multipart))
 		return CKR_OK;
-	CK_RV rv = is_kept ? add_kept(session, operation, part, buffer) : add_unkept(session, operation, part, buffer);
+	CK_RV rv = is_kept ? add_kept(session, operation, part, buffer)
+	                   : add_unkept(session, operation, part, buffer);
 	if (rv == CKR_OK && buffer)
 		parts_move_pending(parts, buffer, buffer->size);
 	return report_loss(parts, rv);
 }
 
-CK_RV parts_take_over(struct session *session, struct operation *operation, size_t offset, struct bytes in, struct bytes out)
+CK_RV parts_take_over(struct session *session, struct operation *operation, size_t offset,
+                      struct bytes in, struct bytes out)
 {
 	struct parts_state *parts = &operation->parts;
 	uint8_t *zeros = calloc(offset + 1, 1);
@@ -213,15 +242,18 @@ CK_RV parts_take_over(struct session *session, struct operation *operation, size
 	parts->added = offset + in.size;
 	parts->received = parts->skip = offset + out.size;
 	operation->continuation.unlike = ~operation->continuation.source;
-	CK_RV rv = send_pieces(session, operation, CRATON__CRYPT_STAGE__FIRST, (struct bytes){ zeros, offset }, NULL);
+	CK_RV rv = send_pieces(session, operation, CRATON__CRYPT_STAGE__FIRST,
+	                       (struct bytes){ zeros, offset }, NULL);
 	free(zeros);
-	return rv == CKR_OK ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, in, NULL) : rv;
+	return rv == CKR_OK ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, in, NULL)
+	                    : rv;
 }
 
 /* ---- final call */
 
 /* Repeats LAST as long as the token holds back more output than one reply can carry. */
-static CK_RV send_last(struct session *session, struct operation *operation, struct bytes signature, struct output_buffer *buffer)
+static CK_RV send_last(struct session *session, struct operation *operation, struct bytes signature,
+                       struct output_buffer *buffer)
 {
 	CK_RV rv;
 	do {
@@ -232,7 +264,8 @@ static CK_RV send_last(struct session *session, struct operation *operation, str
 	return rv;
 }
 
-CK_RV parts_last(struct session *session, struct operation *operation, struct bytes signature, struct output_buffer *buffer)
+CK_RV parts_last(struct session *session, struct operation *operation, struct bytes signature,
+                 struct output_buffer *buffer)
 {
 	struct parts_state *parts = &operation->parts;
 	if (parts->is_ended)
@@ -253,8 +286,10 @@ static bool overlaps_data(const struct output_buffer *buffer, struct bytes data)
 	return to < from + data.size && from < to + buffer->size;
 }
 
-/* The application still has the data, so data of any size can be sent again, unless the output buffer overlaps it. */
-CK_RV parts_whole(struct session *session, struct operation *operation, struct bytes data, struct bytes signature, struct output_buffer *buffer)
+/* The application still has the data, so data of any size can be sent again, unless the output
+ * buffer overlaps it. */
+CK_RV parts_whole(struct session *session, struct operation *operation, struct bytes data,
+                  struct bytes signature, struct output_buffer *buffer)
 {
 	struct parts_state *parts = &operation->parts;
 	bool may_repeat = !parts->is_once && (!buffer || !overlaps_data(buffer, data));

@@ -28,16 +28,20 @@ static bool is_private(const Craton__ObjectBrief *brief)
 	return attribute_list_bool(&view, CKA_PRIVATE, false);
 }
 
-/* Pages grow with the number of objects found. A node searches all matching objects for the start of each page, so a large search should need few
- * pages. The memory for a page stays below that of the objects found. */
+/* Pages grow with the number of objects found. A node searches all matching objects for the start
+ * of each page, so a large search should need few pages. The memory for a page stays below that of
+ * the objects found. */
 static uint32_t page_size(const struct search *search)
 {
-	return search->total < PAGE_MIN ? PAGE_MIN : search->total > PAGE_MAX ? PAGE_MAX : (uint32_t)search->total;
+	return search->total < PAGE_MIN   ? PAGE_MIN
+	       : search->total > PAGE_MAX ? PAGE_MAX
+	                                  : (uint32_t)search->total;
 }
 
-/* `is_logged_out`: the login has ended since the request was sent. Private objects are skipped then, because their handles must not outlive the
- * login. */
-static CK_RV take_page(struct session *session, struct search *search, const Craton__Reply *reply, const struct objects_watch *watch, bool is_logged_out)
+/* `is_logged_out`: the login has ended since the request was sent. Private objects are skipped
+ * then, because their handles must not outlive the login. */
+static CK_RV take_page(struct session *session, struct search *search, const Craton__Reply *reply,
+                       const struct objects_watch *watch, bool is_logged_out)
 {
 	const Craton__FindReply *page = reply->find;
 	if (!ARRAY_RESERVE(search->handles, search->count + page->n_list + 1))
@@ -45,14 +49,16 @@ static CK_RV take_page(struct session *session, struct search *search, const Cra
 	for (size_t i = 0; i < page->n_list; i++) {
 		if (is_logged_out && is_private(page->list[i]))
 			continue;
-		CK_OBJECT_HANDLE handle = objects_learn_found(session->library->objects, watch, page->list[i], reply->index);
+		CK_OBJECT_HANDLE handle = objects_learn_found(session->library->objects, watch,
+		                                              page->list[i], reply->index);
 		if (handle != CK_INVALID_HANDLE)
 			search->handles[search->count++] = handle;
 	}
 	const Craton__ObjectBrief *last = page->n_list ? page->list[page->n_list - 1] : NULL;
 	search->total += page->n_list;
 	search->place = page->place;
-	search->has_more = page->more && last && id_from_bytes(&search->after, last->id.data, last->id.len);
+	search->has_more = page->more && last &&
+	                   id_from_bytes(&search->after, last->id.data, last->id.len);
 	return CKR_OK;
 }
 
@@ -76,26 +82,30 @@ static CK_RV request_page(struct session *session, struct search *search)
 		return CKR_HOST_MEMORY;
 	CK_RV rv = request_send(session->library, &request, CRATON__REPLY__BODY_FIND, &reply);
 	if (rv == CKR_OK)
-		rv = take_page(session, search, reply, watch, login_ends(&session->library->login) != logins_over);
+		rv = take_page(session, search, reply, watch,
+		               login_ends(&session->library->login) != logins_over);
 	objects_watch_end(session->library->objects, watch);
 	reply_free(reply);
 	return rv;
 }
 
-/* Older nodes compare bytes: 0.1.0 stored numbers and points as they were given, 0.2.0 in canonical form. */
+/* Older nodes compare bytes: 0.1.0 stored numbers and points as they were given, 0.2.0 in canonical
+ * form. */
 static CK_RV request_first_page(struct session *session, struct search *search)
 {
 	CK_RV rv = request_page(session, search);
-	if (rv != CKR_OK || search->total || search->has_more || !attributes_set_forms_sought(&search->wanted))
+	if (rv != CKR_OK || search->total || search->has_more ||
+	    !attributes_set_forms_sought(&search->wanted))
 		return rv;
 	return request_page(session, search);
 }
 
 static CK_RV find_session_objects(struct session *session, struct search *search);
 
-/* Finds session objects in the library and token objects on a member. CKA_TOKEN in the template may exclude either.
- * Takes `wanted` over, also on error. */
-static CK_RV search_begin(struct session *session, struct attribute_list *wanted, struct search **out)
+/* Finds session objects in the library and token objects on a member. CKA_TOKEN in the template may
+ * exclude either. Takes `wanted` over, also on error. */
+static CK_RV search_begin(struct session *session, struct attribute_list *wanted,
+                          struct search **out)
 {
 	struct search *search = calloc(1, sizeof *search);
 	if (!search) {
@@ -118,12 +128,15 @@ static void drop_given(struct search *search)
 {
 	search->count -= search->next;
 	if (search->count)
-		memmove(search->handles, search->handles + search->next, search->count * sizeof *search->handles);
+		memmove(search->handles, search->handles + search->next,
+		        search->count * sizeof *search->handles);
 	search->next = 0;
 }
 
-/* Receives all handles for a call before it returns any: a call that fails removes none from the search. */
-CK_RV search_next(struct session *session, struct search *search, CK_OBJECT_HANDLE *out, CK_ULONG count_max, CK_ULONG *count)
+/* Receives all handles for a call before it returns any: a call that fails removes none from the
+ * search. */
+CK_RV search_next(struct session *session, struct search *search, CK_OBJECT_HANDLE *out,
+                  CK_ULONG count_max, CK_ULONG *count)
 {
 	*count = 0;
 	while (search->has_more && search->count - search->next < count_max) {
@@ -140,16 +153,23 @@ CK_RV search_next(struct session *session, struct search *search, CK_OBJECT_HAND
 	return CKR_OK;
 }
 
-/* ---- sealed values: the value of a secret key or of private data, the private numbers of a key pair. The directory cannot compare them, so the
- * library requests the value of each readable object that matches otherwise. */
+/* ---- sealed values: the value of a secret key or of private data, the private numbers of a key
+ * pair. The directory cannot compare them, so the library requests the value of each readable
+ * object that matches otherwise. */
 
 #define CLASS_ANY CK_UNAVAILABLE_INFORMATION
 
 static bool is_sealed_type(uint64_t type)
 {
 	switch (type) {
-	case CKA_VALUE: case CKA_PRIVATE_EXPONENT: case CKA_PRIME_1: case CKA_PRIME_2:
-	case CKA_EXPONENT_1: case CKA_EXPONENT_2: case CKA_COEFFICIENT: case CKA_SEED:
+	case CKA_VALUE:
+	case CKA_PRIVATE_EXPONENT:
+	case CKA_PRIME_1:
+	case CKA_PRIME_2:
+	case CKA_EXPONENT_1:
+	case CKA_EXPONENT_2:
+	case CKA_COEFFICIENT:
+	case CKA_SEED:
 		return true;
 	default:
 		return false;
@@ -165,40 +185,49 @@ static struct bytes skip_zeros(const ProtobufCBinaryData *value, bool is_number)
 	return bytes;
 }
 
-static bool has_value(const Craton__AttributeAnswer *answer, const Craton__Attribute *want, bool is_number)
+static bool has_value(const Craton__AttributeAnswer *answer, const Craton__Attribute *want,
+                      bool is_number)
 {
-	struct bytes have = skip_zeros(&answer->value, is_number), wanted = skip_zeros(&want->value, is_number);
+	struct bytes have = skip_zeros(&answer->value, is_number),
+		     wanted = skip_zeros(&want->value, is_number);
 	return answer->rv == CKR_OK && secret_equal(have.data, have.size, wanted.data, wanted.size);
 }
 
 /* *matches is false also if the object was destroyed after it was found. */
-static CK_RV compare_sealed(struct session *session, struct object *object, const struct attribute_list *sealed, bool *matches)
+static CK_RV compare_sealed(struct session *session, struct object *object,
+                            const struct attribute_list *sealed, bool *matches)
 {
 	uint64_t types[ATTRIBUTES_MAX];
 	Craton__Reply *reply;
-	bool is_number = object->brief->class == CKO_PRIVATE_KEY && key_type_of(&object->attributes)->layout != KEY_LAYOUT_PARAMETER_SET;
+	bool is_number = object->brief->class == CKO_PRIVATE_KEY &&
+	                 key_type_of(&object->attributes)->layout != KEY_LAYOUT_PARAMETER_SET;
 	for (size_t i = 0; i < sealed->count; i++)
 		types[i] = sealed->items[i]->type;
 	CK_RV rv = session_read_attributes(session, object, types, sealed->count, &reply);
 	*matches = rv == CKR_OK && reply->attributes->n_list == sealed->count;
 	for (size_t i = 0; *matches && i < sealed->count; i++)
-		*matches = reply->attributes->list[i]->type == types[i] && has_value(reply->attributes->list[i], sealed->items[i], is_number);
+		*matches = reply->attributes->list[i]->type == types[i] &&
+		           has_value(reply->attributes->list[i], sealed->items[i], is_number);
 	reply_free(reply);
 	return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
 }
 
 /* A member computes a deferred check value. */
-static CK_RV compare_check_value(struct session *session, CK_OBJECT_HANDLE handle, Craton__Attribute *check, bool *matches)
+static CK_RV compare_check_value(struct session *session, CK_OBJECT_HANDLE handle,
+                                 Craton__Attribute *check, bool *matches)
 {
 	struct object *object = session_object(session, handle);
 	bool is_deferred = object && object->carried->defers_check_value && check->value.len;
 	*matches = object && attribute_matches(&object->attributes, check);
-	CK_RV rv = is_deferred ? compare_sealed(session, object, &(struct attribute_list){ &check, 1 }, matches) : CKR_OK;
+	CK_RV rv = is_deferred ? compare_sealed(session, object,
+	                                        &(struct attribute_list){ &check, 1 }, matches)
+	                       : CKR_OK;
 	object_release(object);
 	return rv;
 }
 
-static CK_RV keep_by_check_value(struct session *session, struct search *search, Craton__Attribute *check)
+static CK_RV keep_by_check_value(struct session *session, struct search *search,
+                                 Craton__Attribute *check)
 {
 	size_t count = search->count;
 	CK_RV rv = CKR_OK;
@@ -218,13 +247,17 @@ static CK_RV find_session_objects(struct session *session, struct search *search
 	struct attribute_list others = { items, 0 }; /* these belong to search->wanted */
 	bool is_user = login_role(&session->library->login) == CRATON__ROLE__ROLE_USER;
 	for (size_t i = 0; i < search->wanted.count && i < ATTRIBUTES_MAX; i++)
-		*(search->wanted.items[i]->type == CKA_CHECK_VALUE ? &check : &items[others.count++]) = search->wanted.items[i];
-	if (objects_find_carried(session->library->objects, check ? &others : &search->wanted, is_user, &search->handles, &search->count) != ERR_OK)
+		*(search->wanted.items[i]->type == CKA_CHECK_VALUE
+		          ? &check
+		          : &items[others.count++]) = search->wanted.items[i];
+	if (objects_find_carried(session->library->objects, check ? &others : &search->wanted,
+	                         is_user, &search->handles, &search->count) != ERR_OK)
 		return CKR_HOST_MEMORY;
 	return check ? keep_by_check_value(session, search, check) : CKR_OK;
 }
 
-static CK_RV add_matching(struct session *session, struct search *candidates, const struct attribute_list *sealed, struct search *search)
+static CK_RV add_matching(struct session *session, struct search *candidates,
+                          const struct attribute_list *sealed, struct search *search)
 {
 	CK_OBJECT_HANDLE handle;
 	CK_ULONG count;
@@ -234,7 +267,8 @@ static CK_RV add_matching(struct session *session, struct search *candidates, co
 		bool matches = false;
 		rv = object ? compare_sealed(session, object, sealed, &matches) : CKR_OK;
 		object_release(object);
-		if (rv == CKR_OK && matches && !ARRAY_APPEND(search->handles, search->count, handle))
+		if (rv == CKR_OK && matches &&
+		    !ARRAY_APPEND(search->handles, search->count, handle))
 			rv = CKR_HOST_MEMORY;
 		if (rv != CKR_OK)
 			return rv;
@@ -242,7 +276,8 @@ static CK_RV add_matching(struct session *session, struct search *candidates, co
 	return rv;
 }
 
-/* Sealed values are readable for keys that are extractable and not sensitive, and for private data. */
+/* Sealed values are readable for keys that are extractable and not sensitive, and for private
+ * data. */
 static const struct readable {
 	CK_OBJECT_CLASS class; /* or CLASS_ANY */
 	CK_ATTRIBUTE_TYPE yes, no;
@@ -255,22 +290,27 @@ static bool is_class(const struct readable *readable, uint64_t class)
 {
 	if (class == CLASS_ANY || class == readable->class)
 		return true;
-	return readable->class == CLASS_ANY && (class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY);
+	return readable->class == CLASS_ANY &&
+	       (class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY);
 }
 
 static bool may_match(const struct attribute_list *wanted, const struct readable *readable)
 {
-	return is_class(readable, attribute_list_ulong(wanted, CKA_CLASS, CLASS_ANY)) && attribute_list_bool(wanted, readable->yes, true) &&
+	return is_class(readable, attribute_list_ulong(wanted, CKA_CLASS, CLASS_ANY)) &&
+	       attribute_list_bool(wanted, readable->yes, true) &&
 	       !(readable->no && attribute_list_bool(wanted, readable->no, false));
 }
 
 /* Creates the template for the directory: without sealed values, and only for readable objects. */
-static enum err make_readable_template(const struct attribute_list *wanted, const struct readable *readable, struct attribute_list *out)
+static enum err make_readable_template(const struct attribute_list *wanted,
+                                       const struct readable *readable, struct attribute_list *out)
 {
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < wanted->count; i++)
 		if (!is_sealed_type(wanted->items[i]->type))
-			err = attribute_list_set(out, (CK_ATTRIBUTE_TYPE)wanted->items[i]->type, wanted->items[i]->value.data, wanted->items[i]->value.len);
+			err = attribute_list_set(out, (CK_ATTRIBUTE_TYPE)wanted->items[i]->type,
+			                         wanted->items[i]->value.data,
+			                         wanted->items[i]->value.len);
 	if (err == ERR_OK)
 		err = attribute_list_set_bool(out, readable->yes, true);
 	if (err == ERR_OK && readable->no)
@@ -280,14 +320,16 @@ static enum err make_readable_template(const struct attribute_list *wanted, cons
 	return err;
 }
 
-static CK_RV add_readable(struct session *session, const struct readable *readable, const struct attribute_list *sealed, struct search *search)
+static CK_RV add_readable(struct session *session, const struct readable *readable,
+                          const struct attribute_list *sealed, struct search *search)
 {
 	struct attribute_list wanted = { NULL, 0 };
 	struct search *candidates = NULL;
 	enum err err = make_readable_template(&search->wanted, readable, &wanted);
 	CK_RV rv = search_begin(session, &wanted, &candidates);
 	if (rv == CKR_OK)
-		rv = err == ERR_OK ? add_matching(session, candidates, sealed, search) : CKR_HOST_MEMORY;
+		rv = err == ERR_OK ? add_matching(session, candidates, sealed, search)
+		                   : CKR_HOST_MEMORY;
 	search_destroy(candidates);
 	return rv;
 }
@@ -307,7 +349,8 @@ static CK_RV search_add_sealed(struct session *session, struct search *search)
 	return rv;
 }
 
-CK_RV search_create(struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count, struct search **out)
+CK_RV search_create(struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count,
+                    struct search **out)
 {
 	struct attribute_list wanted;
 	struct search *search = NULL;

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KINDS 4 /* SIGN, VERIFY, ENCRYPT, DECRYPT: the other kinds have only single-part calls and so no state to save */
+/* SIGN, VERIFY, ENCRYPT, DECRYPT: the other kinds have only single-part calls and so no state to
+ * save */
+#define KINDS 4
 
 /* The state as the application gets it: the id of saved operations in the library. */
 struct exported_state {
@@ -13,12 +15,14 @@ struct exported_state {
 	uint8_t version[4];
 	struct id id;
 };
-static const struct exported_state state_start = { { 'C', 'r', 'O', 'S' }, { 0, 0, 0, 1 }, { { 0 } } };
+static const struct exported_state state_start = { { 'C', 'r', 'O', 'S' },
+	                                           { 0, 0, 0, 1 },
+	                                           { { 0 } } };
 
 struct saved_operations {
 	atomic_uint references;
 	struct id id;
-	size_t size;                    /* bytes of data kept in the operations */
+	size_t size; /* bytes of data kept in the operations */
 	struct operation crypt[KINDS];
 	struct digest digest;
 };
@@ -50,8 +54,10 @@ static CK_RV copy_hash(const EVP_MD_CTX *from, EVP_MD_CTX **to)
 	return CKR_HOST_MEMORY;
 }
 
-/* Leaves out operation->iv, which points to the application's memory and is not part of the state. */
-static CK_RV copy_operation(struct session *session, const struct operation *from, struct operation *to)
+/* Leaves out operation->iv, which points to the application's memory and is not part of the
+ * state. */
+static CK_RV copy_operation(struct session *session, const struct operation *from,
+                            struct operation *to)
 {
 	Craton__Mechanism *mechanism = mechanism_copy(from->mechanism);
 	if (!mechanism)
@@ -64,16 +70,19 @@ static CK_RV copy_operation(struct session *session, const struct operation *fro
 	to->parts.added = from->parts.added;
 	if (from->parts.kept.size)
 		buf_add(&to->parts.kept, from->parts.kept.data, from->parts.kept.size);
-	CK_RV rv = to->parts.kept.failed ? CKR_HOST_MEMORY : copy_hash(from->prehash.context, &to->prehash.context);
+	CK_RV rv = to->parts.kept.failed ? CKR_HOST_MEMORY
+	                                 : copy_hash(from->prehash.context, &to->prehash.context);
 	if (rv == CKR_OK && from->signature)
-		rv = operation_keep_signature(to, (struct bytes){ from->signature, from->signature_size });
+		rv = operation_keep_signature(
+			to, (struct bytes){ from->signature, from->signature_size });
 	if (rv != CKR_OK)
 		operation_end(to);
 	return rv;
 }
 
 /* `to` has no operations yet, and is to be ended after an error too. */
-static CK_RV copy_operations(struct session *session, const struct operation crypt[KINDS], const struct digest *digest, struct saved_operations *to)
+static CK_RV copy_operations(struct session *session, const struct operation crypt[KINDS],
+                             const struct digest *digest, struct saved_operations *to)
 {
 	to->digest = *digest;
 	CK_RV rv = copy_hash(digest->context, &to->digest.context);
@@ -88,15 +97,18 @@ static CK_RV copy_operations(struct session *session, const struct operation cry
 
 /* ---- what can be saved */
 
-/* An operation cannot be saved if a member performs it, if it needs or has a PIN, or if its result waits for a larger output buffer. */
+/* An operation cannot be saved if a member performs it, if it needs or has a PIN, or if its result
+ * waits for a larger output buffer. */
 static bool is_saveable(const struct operation *operation)
 {
 	const struct parts_state *parts = &operation->parts;
-	bool is_here = !parts_are_remote(parts) && !parts->is_over_limit && !parts->multipart.is_lost && parts->pending.size == 0;
+	bool is_here = !parts_are_remote(parts) && !parts->is_over_limit &&
+	               !parts->multipart.is_lost && parts->pending.size == 0;
 	return is_here && !operation->has_result && !operation->needs_pin && !operation->pin;
 }
 
-/* C_SetOperationState takes one encryption key and one authentication key, so two operations that need the same argument cannot be saved together. */
+/* C_SetOperationState takes one encryption key and one authentication key, so two operations that
+ * need the same argument cannot be saved together. */
 static CK_RV check_session(const struct session *session)
 {
 	const struct operation *all = session->operations->crypt;
@@ -106,8 +118,10 @@ static CK_RV check_session(const struct session *session)
 		if (all[i].is_active && (i >= KINDS || !is_saveable(&all[i])))
 			return CKR_STATE_UNSAVEABLE;
 	}
-	bool has_both_ciphers = all[CRATON__CRYPT_KIND__ENCRYPT].is_active && all[CRATON__CRYPT_KIND__DECRYPT].is_active;
-	bool has_both_signs = all[CRATON__CRYPT_KIND__SIGN].is_active && all[CRATON__CRYPT_KIND__VERIFY].is_active;
+	bool has_both_ciphers = all[CRATON__CRYPT_KIND__ENCRYPT].is_active &&
+	                        all[CRATON__CRYPT_KIND__DECRYPT].is_active;
+	bool has_both_signs = all[CRATON__CRYPT_KIND__SIGN].is_active &&
+	                      all[CRATON__CRYPT_KIND__VERIFY].is_active;
 	if (has_both_ciphers || has_both_signs)
 		return CKR_STATE_UNSAVEABLE;
 	return is_any ? CKR_OK : CKR_OPERATION_NOT_INITIALIZED;
@@ -198,8 +212,9 @@ CK_RV state_save(struct session *session, CK_BYTE_PTR state, CK_ULONG_PTR size)
 	return CKR_OK;
 }
 
-/* "CKR_KEY_NEEDED … an operation … which requires a key", "CKR_KEY_NOT_NEEDED: an extraneous key was supplied", "CKR_KEY_CHANGED: one
- * of the keys specified is not the same key that was being used in the original saved session". */
+/* "CKR_KEY_NEEDED … an operation … which requires a key", "CKR_KEY_NOT_NEEDED: an extraneous key
+ * was supplied", "CKR_KEY_CHANGED: one of the keys specified is not the same key that was being
+ * used in the original saved session". */
 static CK_RV take_key(struct session *session, struct operation *operation, CK_OBJECT_HANDLE handle)
 {
 	if (!operation)
@@ -207,7 +222,9 @@ static CK_RV take_key(struct session *session, struct operation *operation, CK_O
 	if (handle == CK_INVALID_HANDLE)
 		return CKR_KEY_NEEDED;
 	struct object *key = session_object(session, handle);
-	CK_RV rv = !key ? CKR_KEY_HANDLE_INVALID : id_equal(&key->id, &operation->key->id) ? CKR_OK : CKR_KEY_CHANGED;
+	CK_RV rv = !key                                      ? CKR_KEY_HANDLE_INVALID
+	           : id_equal(&key->id, &operation->key->id) ? CKR_OK
+	                                                     : CKR_KEY_CHANGED;
 	if (rv != CKR_OK) {
 		object_release(key);
 		return rv;
@@ -217,7 +234,8 @@ static CK_RV take_key(struct session *session, struct operation *operation, CK_O
 	return CKR_OK;
 }
 
-static struct operation *find_active(struct saved_operations *saved, Craton__CryptKind one, Craton__CryptKind other)
+static struct operation *find_active(struct saved_operations *saved, Craton__CryptKind one,
+                                     Craton__CryptKind other)
 {
 	if (saved->crypt[one].is_active)
 		return &saved->crypt[one];
@@ -237,15 +255,21 @@ static void replace_operations(struct session *session, const struct saved_opera
 }
 
 /* Copies the state, because it may be restored again. */
-static CK_RV restore_saved(struct session *session, const struct saved_operations *saved, CK_OBJECT_HANDLE encryption_key,
-                           CK_OBJECT_HANDLE authentication_key)
+static CK_RV restore_saved(struct session *session, const struct saved_operations *saved,
+                           CK_OBJECT_HANDLE encryption_key, CK_OBJECT_HANDLE authentication_key)
 {
 	struct saved_operations copy = { .size = 0 };
 	CK_RV rv = copy_operations(session, saved->crypt, &saved->digest, &copy);
 	if (rv == CKR_OK)
-		rv = take_key(session, find_active(&copy, CRATON__CRYPT_KIND__ENCRYPT, CRATON__CRYPT_KIND__DECRYPT), encryption_key);
+		rv = take_key(session,
+		              find_active(&copy, CRATON__CRYPT_KIND__ENCRYPT,
+		                          CRATON__CRYPT_KIND__DECRYPT),
+		              encryption_key);
 	if (rv == CKR_OK)
-		rv = take_key(session, find_active(&copy, CRATON__CRYPT_KIND__SIGN, CRATON__CRYPT_KIND__VERIFY), authentication_key);
+		rv = take_key(
+			session,
+			find_active(&copy, CRATON__CRYPT_KIND__SIGN, CRATON__CRYPT_KIND__VERIFY),
+			authentication_key);
 	if (rv == CKR_OK)
 		replace_operations(session, &copy);
 	else
@@ -254,8 +278,8 @@ static CK_RV restore_saved(struct session *session, const struct saved_operation
 	return rv;
 }
 
-CK_RV state_restore(struct session *session, const void *state, CK_ULONG size, CK_OBJECT_HANDLE encryption_key,
-                    CK_OBJECT_HANDLE authentication_key)
+CK_RV state_restore(struct session *session, const void *state, CK_ULONG size,
+                    CK_OBJECT_HANDLE encryption_key, CK_OBJECT_HANDLE authentication_key)
 {
 	struct exported_state exported;
 	if (!state)
@@ -265,8 +289,10 @@ CK_RV state_restore(struct session *session, const void *state, CK_ULONG size, C
 	memcpy(&exported, state, sizeof exported);
 	if (memcmp(&exported, &state_start, offsetof(struct exported_state, id)) != 0)
 		return CKR_SAVED_STATE_INVALID;
-	struct saved_operations *saved = find_saved(&session->library->shared_operations->states, &exported.id);
-	CK_RV rv = saved ? restore_saved(session, saved, encryption_key, authentication_key) : CKR_SAVED_STATE_INVALID;
+	struct saved_operations *saved = find_saved(&session->library->shared_operations->states,
+	                                            &exported.id);
+	CK_RV rv = saved ? restore_saved(session, saved, encryption_key, authentication_key)
+	                 : CKR_SAVED_STATE_INVALID;
 	saved_release(saved);
 	return rv;
 }

@@ -1,5 +1,6 @@
-/* Saved operations (PKCS#11 2.40, 5.6: C_GetOperationState). OpenSSL cannot export an unfinished hash, so the state stays in the library and the
- * application gets a random id for it: useless in other processes, and without content to read or alter. A state can be restored in any session
+/* Saved operations (PKCS#11 2.40, 5.6: C_GetOperationState). OpenSSL cannot export an unfinished
+ * hash, so the state stays in the library and the application gets a random id for it: useless in
+ * other processes, and without content to read or alter. A state can be restored in any session
  * until C_Finalize, any number of times. If the table is full, the oldest states are dropped. */
 #pragma once
 #include "wire/cryptoki.h"
@@ -13,7 +14,8 @@ struct saved_operations;
 struct session;
 struct states {
 	pthread_mutex_t lock;
-	struct saved_operations *list[STATES_MAX]; /* ring buffer; `next` is the index of the oldest */
+	/* ring buffer; `next` is the index of the oldest */
+	struct saved_operations *list[STATES_MAX];
 	size_t next, size;
 };
 void states_init(struct states *states);
@@ -21,5 +23,5 @@ void states_finish(struct states *states);
 
 /* C_GetOperationState and C_SetOperationState. */
 CK_RV state_save(struct session *session, CK_BYTE_PTR state, CK_ULONG_PTR size);
-CK_RV state_restore(struct session *session, const void *state, CK_ULONG size, CK_OBJECT_HANDLE encryption_key,
-                    CK_OBJECT_HANDLE authentication_key);
+CK_RV state_restore(struct session *session, const void *state, CK_ULONG size,
+                    CK_OBJECT_HANDLE encryption_key, CK_OBJECT_HANDLE authentication_key);

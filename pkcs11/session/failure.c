@@ -11,14 +11,16 @@
 static const struct failure_code {
 	CK_RV rv;
 	const char *name;
-	const char *reason; /* if a member returns the code without a fault; NULL: the code explains itself */
+	/* if a member returns the code without a fault; NULL: the code explains itself */
+	const char *reason;
 } codes[] = {
 	CODE(CKR_GENERAL_ERROR, FROM_TOKEN),
 	CODE(CKR_FUNCTION_FAILED, FROM_TOKEN),
 	CODE(CKR_FUNCTION_REJECTED, FROM_TOKEN),
 	CODE(CKR_DEVICE_ERROR, FROM_TOKEN),
 	CODE(CKR_DEVICE_REMOVED, FROM_TOKEN),
-	CODE(CKR_DEVICE_MEMORY, "the token or the directory is full, or the object or result is too large"),
+	CODE(CKR_DEVICE_MEMORY,
+	     "the token or the directory is full, or the object or result is too large"),
 	CODE(CKR_HOST_MEMORY, "the member is out of memory"),
 	CODE(CKR_PIN_LOCKED, "too many wrong PINs"),
 	CODE(CKR_USER_NOT_LOGGED_IN, NULL),
@@ -75,7 +77,8 @@ static const char *explain_reply(const struct request *request, const Craton__Re
 {
 	const struct failure_code *code = find_code(reply->rv);
 	if (request->is_ambiguous)
-		return "the member failed during a signature with a stateful key, which must not be repeated";
+		return "the member failed during a signature with a stateful key, which must not "
+		       "be repeated";
 	if (reply->fault != CRATON__FAULT__FAULT_NONE)
 		return explain_fault(reply->fault);
 	if (reply->rv == CKR_SLOT_ID_INVALID)
@@ -85,26 +88,34 @@ static const char *explain_reply(const struct request *request, const Craton__Re
 	return code ? code->reason : NULL;
 }
 
-void failure_report(const struct request *request, enum err err, const Craton__Reply *reply, CK_RV rv)
+void failure_report(const struct request *request, enum err err, const Craton__Reply *reply,
+                    CK_RV rv)
 {
-	const ProtobufCFieldDescriptor *body = protobuf_c_message_descriptor_get_field(&craton__request__descriptor, request->message.body_case);
+	const ProtobufCFieldDescriptor *body = protobuf_c_message_descriptor_get_field(
+		&craton__request__descriptor, request->message.body_case);
 	const struct failure_code *code = find_code(rv);
 	const char *reason = reply ? explain_reply(request, reply) : explain_silence(err);
-	const char *member = reply && request->failed_at[0] ? request->failed_at : "none", *detail = reply ? reply->complaint : "";
+	const char *member = reply && request->failed_at[0] ? request->failed_at : "none",
+		   *detail = reply ? reply->complaint : "";
 	char number[RV_TEXT_SIZE], cause[128];
 	snprintf(number, sizeof number, "0x%lx", rv);
 	if (!reason || request->is_look) {
-		log_debug("pkcs11", "request ended with an error request=%s rv=%s member=%s", body->name, code ? code->name : number, member);
+		log_debug("pkcs11", "request ended with an error request=%s rv=%s member=%s",
+		          body->name, code ? code->name : number, member);
 		return;
 	}
 	snprintf(cause, sizeof cause, "%s %s", number, reason);
-	report_line(LOG_ERROR_LINE, "pkcs11", cause, "request failed request=%s slot=%u rv=%s member=%s reason=\"%s%s%s\" do=\"run craton doctor\"", body->name,
-	            request->message.slot, code ? code->name : number, member, reason, detail[0] ? ": " : "", detail);
+	report_line(LOG_ERROR_LINE, "pkcs11", cause,
+	            "request failed request=%s slot=%u rv=%s member=%s reason=\"%s%s%s\" do=\"run "
+	            "craton doctor\"",
+	            body->name, request->message.slot, code ? code->name : number, member, reason,
+	            detail[0] ? ": " : "", detail);
 }
 
 CK_RV failure_reject_reply(const char *reason)
 {
-	report_line(LOG_ERROR_LINE, "pkcs11", NULL, "reply rejected rv=CKR_DEVICE_ERROR reason=\"%s\"", reason);
+	report_line(LOG_ERROR_LINE, "pkcs11", NULL,
+	            "reply rejected rv=CKR_DEVICE_ERROR reason=\"%s\"", reason);
 	return CKR_DEVICE_ERROR;
 }
 

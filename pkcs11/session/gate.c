@@ -8,26 +8,30 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-/* The application's mutex functions (PKCS#11 2.40, 5.4, C_Initialize). An application that supplies them and does not allow locks of the
- * operating system may have threads that only these functions know. Every call then holds one mutex made with them, so that the
- * application's threads never compete for the library's own locks. */
+/* The application's mutex functions (PKCS#11 2.40, 5.4, C_Initialize). An application that supplies
+ * them and does not allow locks of the operating system may have threads that only these functions
+ * know. Every call then holds one mutex made with them, so that the application's threads never
+ * compete for the library's own locks. */
 struct locking {
-	CK_DESTROYMUTEX destroy;  /* NULL: locks of the operating system are used */
+	CK_DESTROYMUTEX destroy; /* NULL: locks of the operating system are used */
 	CK_LOCKMUTEX lock;
 	CK_UNLOCKMUTEX unlock;
 	void *mutex;
 };
 
-/* CKR_ARGUMENTS_BAD: only some of the functions are supplied, or pReserved is set. Other errors are those of CreateMutex. `arguments` may be NULL.
- * "4. If the flag isn't set, and … supplied: the library must use the application-supplied functions"; with the flag it may use
- * either; with neither flag nor functions the application uses the library from one thread only. */
+/* CKR_ARGUMENTS_BAD: only some of the functions are supplied, or pReserved is set. Other errors are
+ * those of CreateMutex. `arguments` may be NULL. "4. If the flag isn't set, and … supplied: the
+ * library must use the application-supplied functions"; with the flag it may use either; with
+ * neither flag nor functions the application uses the library from one thread only. */
 static CK_RV locking_open(struct locking *locking, const CK_C_INITIALIZE_ARGS *arguments)
 {
 	*locking = (struct locking){ .destroy = NULL };
 	if (!arguments)
 		return CKR_OK;
-	int given = !!arguments->CreateMutex + !!arguments->DestroyMutex + !!arguments->LockMutex + !!arguments->UnlockMutex;
-	/* "If … some, but not all, of the supplied function pointers … are non-NULL_PTR, then C_Initialize should return CKR_ARGUMENTS_BAD." */
+	int given = !!arguments->CreateMutex + !!arguments->DestroyMutex + !!arguments->LockMutex +
+	            !!arguments->UnlockMutex;
+	/* "If … some, but not all, of the supplied function pointers … are non-NULL_PTR, then
+	 * C_Initialize should return CKR_ARGUMENTS_BAD." */
 	if ((given != 0 && given != 4) || arguments->pReserved)
 		return CKR_ARGUMENTS_BAD;
 	if (!given || arguments->flags & CKF_OS_LOCKING_OK)
@@ -67,15 +71,19 @@ static void locking_leave(const struct locking *locking)
 
 struct call_gate {
 	pid_t process;
-	struct call_gate *before; /* of the parent process, unchanged since the fork: its locks may stay locked for ever */
-	bool has_left_parent;     /* a child has closed the sockets it inherited */
+	/* of the parent process, unchanged since the fork: its locks may stay locked for ever */
+	struct call_gate *before;
+	bool has_left_parent; /* a child has closed the sockets it inherited */
 	pthread_mutex_t lock;
-	pthread_cond_t left;      /* a call has ended while the gate is shut, or C_Finalize is done */
-	struct library *library;  /* NULL: closed */
-	struct locking locking;   /* of the application, held during each call; valid while the gate is open */
-	atomic_uint calls;        /* GATE_CALL for each running call, plus GATE_SHUT while no new call may begin */
-	bool closing;             /* C_Finalize is running */
-	bool exiting;             /* the process is exiting: the gate stays shut, and the library is not destroyed */
+	pthread_cond_t left; /* a call has ended while the gate is shut, or C_Finalize is done */
+	struct library *library; /* NULL: closed */
+	/* of the application, held during each call; valid while the gate is open */
+	struct locking locking;
+	/* GATE_CALL for each running call, plus GATE_SHUT while no new call may begin */
+	atomic_uint calls;
+	bool closing; /* C_Finalize is running */
+	/* the process is exiting: the gate stays shut, and the library is not destroyed */
+	bool exiting;
 };
 #define GATE_SHUT 1u
 #define GATE_CALL 2u
@@ -101,7 +109,8 @@ static struct call_gate *gate_get_current(void)
 	return gate && gate->process == process_id_get() ? gate : NULL;
 }
 
-/* The gate of this process, created on first use. It is never freed: a process keeps the same gate until it ends. */
+/* The gate of this process, created on first use. It is never freed: a process keeps the same gate
+ * until it ends. */
 static struct call_gate *gate_get_or_create(void)
 {
 	struct call_gate *before = atomic_load(&newest);
@@ -124,7 +133,8 @@ static void end_call(struct call_gate *gate)
 	pthread_mutex_unlock(&gate->lock);
 }
 
-/* Checks the gate again after the call is counted: a call that began while the gate was being shut ends at once. */
+/* Checks the gate again after the call is counted: a call that began while the gate was being shut
+ * ends at once. */
 static bool begin_call(struct call_gate *gate)
 {
 	if (atomic_load(&gate->calls) & GATE_SHUT)
@@ -135,7 +145,8 @@ static bool begin_call(struct call_gate *gate)
 	return false;
 }
 
-/* The call is counted before it waits for the application's mutex, so that C_Finalize cannot destroy the mutex during the wait. */
+/* The call is counted before it waits for the application's mutex, so that C_Finalize cannot
+ * destroy the mutex during the wait. */
 CK_RV gate_enter(struct library **library)
 {
 	struct call_gate *gate = gate_get_current();
@@ -171,8 +182,9 @@ static bool has_calls(struct call_gate *gate)
 	return atomic_load(&gate->calls) >= GATE_CALL;
 }
 
-/* Running calls return soon, because group_stop has ended their waits. The time is limited because the exiting thread may itself be in a call
- * (in a mutex function of the application), or hold a lock that a running call waits for. */
+/* Running calls return soon, because group_stop has ended their waits. The time is limited because
+ * the exiting thread may itself be in a call (in a mutex function of the application), or hold a
+ * lock that a running call waits for. */
 static void wait_for_calls(struct call_gate *gate)
 {
 	deadline_ms until = deadline_in(EXIT_PATIENCE_MS);
@@ -183,8 +195,9 @@ static void wait_for_calls(struct call_gate *gate)
 	pthread_mutex_unlock(&gate->lock);
 }
 
-/* A process may exit without C_Finalize while its threads are in calls. Neither these threads nor the library's own may run while OpenSSL
- * cleans up. So the gate is shut for good and running calls are waited for, but nothing is freed. */
+/* A process may exit without C_Finalize while its threads are in calls. Neither these threads nor
+ * the library's own may run while OpenSSL cleans up. So the gate is shut for good and running calls
+ * are waited for, but nothing is freed. */
 static void shut_gate_at_exit(void)
 {
 	struct call_gate *gate = gate_get_current();
@@ -200,8 +213,9 @@ static void shut_gate_at_exit(void)
 	wait_for_calls(gate);
 }
 
-/* "Functions … are called in the reverse order of their registration" (atexit): OpenSSL registers its own function when it
- * is initialized, if at all, so that must happen before ours is registered. */
+/* "Functions … are called in the reverse order of their registration" (atexit): OpenSSL registers
+ * its own function when it is initialized, if at all, so that must happen before ours is
+ * registered. */
 static void register_exit_handler(void)
 {
 	static atomic_bool is_registered;
@@ -210,8 +224,9 @@ static void register_exit_handler(void)
 	atexit(shut_gate_at_exit);
 }
 
-/* The child closes its copies of the parent's sockets without any message to the nodes, so that the parent's connections stay usable. The parent's
- * locks are not taken: the threads that hold them may not exist in the child. */
+/* The child closes its copies of the parent's sockets without any message to the nodes, so that the
+ * parent's connections stay usable. The parent's locks are not taken: the threads that hold them
+ * may not exist in the child. */
 static void release_inherited_locked(struct call_gate *gate)
 {
 	if (!gate->before || gate->has_left_parent)
@@ -221,26 +236,30 @@ static void release_inherited_locked(struct call_gate *gate)
 	digest_leave_to_parent();
 }
 
-static const char without_environment[] = " (CRATON_CONF, CRATON_DEBUG and HOME are ignored: the program is setuid, setgid or has file capabilities)";
+static const char without_environment[] = " (CRATON_CONF, CRATON_DEBUG and HOME are ignored: the "
+					  "program is setuid, setgid or has file capabilities)";
 
-static CK_RV create_library_locked(struct call_gate *gate, const CK_C_INITIALIZE_ARGS *arguments, const struct operation_functions *functions)
+static CK_RV create_library_locked(struct call_gate *gate, const CK_C_INITIALIZE_ARGS *arguments,
+                                   const struct operation_functions *functions)
 {
 	struct complaint complaint = { "" };
-	bool may_start_threads = !arguments || !(arguments->flags & CKF_LIBRARY_CANT_CREATE_OS_THREADS);
+	bool may_start_threads = !arguments ||
+	                         !(arguments->flags & CKF_LIBRARY_CANT_CREATE_OS_THREADS);
 	if (gate->library)
 		return CKR_CRYPTOKI_ALREADY_INITIALIZED;
 	release_inherited_locked(gate);
 	log_as_environment_says();
 	report_to_syslog(true); /* until craton.conf says otherwise */
-	/* Calls that exit() ends let their threads end, and OpenSSL's own exit handler crashes beside an ending thread. No effect if the application
-	 * has initialized OpenSSL. */
+	/* Calls that exit() ends let their threads end, and OpenSSL's own exit handler crashes
+	 * beside an ending thread. No effect if the application has initialized OpenSSL. */
 	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
 	enum err err = library_create(functions, may_start_threads, &gate->library, &complaint);
 	if (err == ERR_OK) {
 		register_exit_handler();
 		return CKR_OK;
 	}
-	report_line(LOG_ERROR_LINE, "pkcs11", NULL, "C_Initialize failed reason=\"%s%s\"", complaint.text, report_is_privileged() ? without_environment : "");
+	report_line(LOG_ERROR_LINE, "pkcs11", NULL, "C_Initialize failed reason=\"%s%s\"",
+	            complaint.text, report_is_privileged() ? without_environment : "");
 	return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_GENERAL_ERROR;
 }
 

@@ -7,7 +7,8 @@
 #include "wire/transport/call.h"
 #include <stdlib.h>
 
-enum err library_create(const struct operation_functions *functions, bool may_start_threads, struct library **out, struct complaint *complaint)
+enum err library_create(const struct operation_functions *functions, bool may_start_threads,
+                        struct library **out, struct complaint *complaint)
 {
 	struct library *library = calloc(1, sizeof *library);
 	if (!library)
@@ -21,9 +22,11 @@ enum err library_create(const struct operation_functions *functions, bool may_st
 	library->shared_operations = functions->create_shared();
 	enum err err = inheritance_load(&library->config, &library->tls, complaint);
 	library->slot = (CK_SLOT_ID)library->config.slot;
-	if (err == ERR_OK && (!library->shared_operations || !(library->objects = objects_create())))
+	if (err == ERR_OK &&
+	    (!library->shared_operations || !(library->objects = objects_create())))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && !(library->group = group_create_configured(&library->config, library->tls, may_start_threads)))
+	if (err == ERR_OK && !(library->group = group_create_configured(
+				       &library->config, library->tls, may_start_threads)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err != ERR_OK) {
 		library_destroy(library);

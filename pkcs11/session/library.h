@@ -14,12 +14,14 @@
 struct operations;        /* of one session */
 struct shared_operations; /* what the operations of all sessions share */
 
-/* The operations of a session, as far as sessions know them. operation/ defines both structures and registers its functions with C_Initialize, so
- * that session/ calls nothing in operation/. */
+/* The operations of a session, as far as sessions know them. operation/ defines both structures and
+ * registers its functions with C_Initialize, so that session/ calls nothing in operation/. */
 struct operation_functions {
-	size_t size;                                              /* of struct operations; the session holds it, zeroed when the session opens */
-	void (*end)(struct operations *operations);               /* ends all operations, because the session ends */
-	void (*wipe_pins)(struct operations *operations);         /* of context-specific logins, because the login has ended */
+	size_t size; /* of struct operations; the session holds it, zeroed when the session opens */
+	/* ends all operations, because the session ends */
+	void (*end)(struct operations *operations);
+	/* of context-specific logins, because the login has ended */
+	void (*wipe_pins)(struct operations *operations);
 	struct shared_operations *(*create_shared)(void);         /* NULL without memory */
 	void (*destroy_shared)(struct shared_operations *shared); /* accepts NULL */
 };
@@ -31,21 +33,26 @@ struct library {
 	struct objects *objects;
 	struct login login;
 	struct offer offer;
-	struct seed seed;            /* given with C_SeedRandom */
+	struct seed seed; /* given with C_SeedRandom */
 	const struct operation_functions *operation_functions;
 	struct shared_operations *shared_operations;
-	atomic_uint_fast64_t changes_seen; /* changes of the group (group_changes) that C_WaitForSlotEvent has reported */
-	atomic_uint_fast64_t barrier_index; /* the log index of the latest barrier (c_vendor.c): no call sees an older state */
-	atomic_ulong slot;           /* slot id; 0: craton.conf gives the label, and the id has not been looked up yet */
-	atomic_ulong slot_flags;     /* of CK_SLOT_INFO; 0: no member has told them yet */
-	pthread_mutex_t slot_lock;   /* held while the slot id is looked up */
+	/* changes of the group (group_changes) that C_WaitForSlotEvent has reported */
+	atomic_uint_fast64_t changes_seen;
+	/* the log index of the latest barrier (c_vendor.c): no call sees an older state */
+	atomic_uint_fast64_t barrier_index;
+	/* slot id; 0: craton.conf gives the label, and the id has not been looked up yet */
+	atomic_ulong slot;
+	atomic_ulong slot_flags;   /* of CK_SLOT_INFO; 0: no member has told them yet */
+	pthread_mutex_t slot_lock; /* held while the slot id is looked up */
 	/* sessions (session.c) */
 	pthread_mutex_t sessions_lock;
-	struct table sessions;       /* handle → struct session; holds a reference to each */
+	struct table sessions; /* handle → struct session; holds a reference to each */
 	size_t sessions_read_only;
-	uint64_t losses_met;         /* group_total_losses after which all sessions were last ended (recovery.mode = basic) */
+	/* group_total_losses after which all sessions were last ended (recovery.mode = basic) */
+	uint64_t losses_met;
 };
 
 /* Reads craton.conf and creates the library's state. Uses no network and starts no thread. */
-enum err library_create(const struct operation_functions *functions, bool may_start_threads, struct library **out, struct complaint *complaint);
+enum err library_create(const struct operation_functions *functions, bool may_start_threads,
+                        struct library **out, struct complaint *complaint);
 void library_destroy(struct library *library); /* no call may be running; accepts NULL */

@@ -2,7 +2,8 @@
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
 
-CK_RV session_create_objects(struct session *session, struct request *request, Craton__Reply **reply)
+CK_RV session_create_objects(struct session *session, struct request *request,
+                             Craton__Reply **reply)
 {
 	session->login_ends_before = login_ends(&session->library->login);
 	CK_RV rv = request_send(session->library, request, CRATON__REPLY__BODY_CREATED, reply);
@@ -22,11 +23,14 @@ static bool is_private(Craton__Attribute **items, size_t count)
 	return attribute_list_bool(&view, CKA_PRIVATE, false);
 }
 
-/* Another thread may have closed the session or ended the login since the request was sent: objects that end with it are removed again. */
-static void forget_if_ended(struct session *session, CK_OBJECT_HANDLE handle, bool ends_with_login, bool ends_with_session)
+/* Another thread may have closed the session or ended the login since the request was sent: objects
+ * that end with it are removed again. */
+static void forget_if_ended(struct session *session, CK_OBJECT_HANDLE handle, bool ends_with_login,
+                            bool ends_with_session)
 {
 	struct library *library = session->library;
-	bool is_logged_out = ends_with_login && login_ends(&library->login) != session->login_ends_before;
+	bool is_logged_out = ends_with_login &&
+	                     login_ends(&library->login) != session->login_ends_before;
 	if (is_logged_out || (ends_with_session && atomic_load(&session->is_closed)))
 		objects_forget(library->objects, handle);
 }
@@ -34,44 +38,53 @@ static void forget_if_ended(struct session *session, CK_OBJECT_HANDLE handle, bo
 static void note_loaded(struct session *session, CK_OBJECT_HANDLE handle)
 {
 	struct object *object = objects_look_up(session->library->objects, handle);
-	if (object && !is_of_class(object->attributes.items, object->attributes.count, CKO_PUBLIC_KEY))
+	if (object &&
+	    !is_of_class(object->attributes.items, object->attributes.count, CKO_PUBLIC_KEY))
 		object_set_loaded(object, session->loaded_at);
 	object_release(object);
 }
 
-static CK_OBJECT_HANDLE add_session_object(struct session *session, Craton__Object *carried, uint64_t index)
+static CK_OBJECT_HANDLE add_session_object(struct session *session, Craton__Object *carried,
+                                           uint64_t index)
 {
 	bool ends_with_login = is_private(carried->attributes, carried->n_attributes);
 	session->has_objects = true;
-	CK_OBJECT_HANDLE handle = objects_carry(session->library->objects, session->handle, carried, index);
+	CK_OBJECT_HANDLE handle = objects_carry(session->library->objects, session->handle, carried,
+	                                        index);
 	if (session->loaded_at)
 		note_loaded(session, handle);
 	forget_if_ended(session, handle, ends_with_login, true);
 	return handle;
 }
 
-static CK_OBJECT_HANDLE add_token_object(struct session *session, const Craton__ObjectBrief *brief, uint64_t index)
+static CK_OBJECT_HANDLE add_token_object(struct session *session, const Craton__ObjectBrief *brief,
+                                         uint64_t index)
 {
 	CK_OBJECT_HANDLE handle = objects_learn(session->library->objects, brief, index);
 	forget_if_ended(session, handle, is_private(brief->attributes, brief->n_attributes), false);
 	return handle;
 }
 
-/* The reply has only the id of an object that was destroyed before the reply was made. The public key of a pair comes first. */
-static CK_OBJECT_HANDLE add_destroyed_object(struct session *session, const Craton__Reply *reply, CK_OBJECT_CLASS class)
+/* The reply has only the id of an object that was destroyed before the reply was made. The public
+ * key of a pair comes first. */
+static CK_OBJECT_HANDLE add_destroyed_object(struct session *session, const Craton__Reply *reply,
+                                             CK_OBJECT_CLASS class)
 {
 	const Craton__Created *created = reply->created;
 	size_t place = class == CKO_PRIVATE_KEY && created->n_list ? created->n_list - 1 : 0;
 	bool is_destroyed = place < created->n_list && created->list[place]->n_attributes == 0;
-	return is_destroyed ? add_token_object(session, created->list[place], reply->index) : CK_INVALID_HANDLE;
+	return is_destroyed ? add_token_object(session, created->list[place], reply->index)
+	                    : CK_INVALID_HANDLE;
 }
 
-CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE *handle)
+CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJECT_CLASS class,
+                          CK_OBJECT_HANDLE *handle)
 {
 	Craton__Created *created = reply->created;
 	*handle = CK_INVALID_HANDLE;
 	for (size_t i = 0; i < created->n_list && !*handle; i++)
-		if (is_of_class(created->list[i]->attributes, created->list[i]->n_attributes, class))
+		if (is_of_class(created->list[i]->attributes, created->list[i]->n_attributes,
+		                class))
 			*handle = add_token_object(session, created->list[i], reply->index);
 	for (size_t i = 0; i < created->n_carried && !*handle; i++) {
 		Craton__Object *carried = created->carried[i];
@@ -82,10 +95,13 @@ CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJE
 	}
 	if (!*handle)
 		*handle = add_destroyed_object(session, reply, class);
-	return *handle ? CKR_OK : failure_reject_reply("the new object is missing, or there is no memory for it");
+	return *handle ? CKR_OK
+	               : failure_reject_reply(
+				 "the new object is missing, or there is no memory for it");
 }
 
-CK_RV session_create_object(struct session *session, struct request *request, CK_OBJECT_HANDLE *handle)
+CK_RV session_create_object(struct session *session, struct request *request,
+                            CK_OBJECT_HANDLE *handle)
 {
 	Craton__Reply *reply;
 	CK_RV rv = session_create_objects(session, request, &reply);
@@ -95,7 +111,8 @@ CK_RV session_create_object(struct session *session, struct request *request, CK
 	return rv;
 }
 
-CK_RV session_read_attributes(struct session *session, struct object *object, uint64_t *types, size_t count, Craton__Reply **reply)
+CK_RV session_read_attributes(struct session *session, struct object *object, uint64_t *types,
+                              size_t count, Craton__Reply **reply)
 {
 	struct request request = REQUEST_INIT;
 	Craton__GetAttributes body = CRATON__GET_ATTRIBUTES__INIT;
@@ -109,10 +126,13 @@ CK_RV session_read_attributes(struct session *session, struct object *object, ui
 	return request_send(session->library, &request, CRATON__REPLY__BODY_ATTRIBUTES, reply);
 }
 
-CK_RV session_read_value(struct session *session, struct object *key, uint64_t type, Craton__Reply **reply, const ProtobufCBinaryData **value)
+CK_RV session_read_value(struct session *session, struct object *key, uint64_t type,
+                         Craton__Reply **reply, const ProtobufCBinaryData **value)
 {
 	CK_RV rv = session_read_attributes(session, key, &type, 1, reply);
-	const Craton__AttributeAnswer *answer = rv == CKR_OK && (*reply)->attributes->n_list == 1 ? (*reply)->attributes->list[0] : NULL;
+	const Craton__AttributeAnswer *answer = rv == CKR_OK && (*reply)->attributes->n_list == 1
+	                                                ? (*reply)->attributes->list[0]
+	                                                : NULL;
 	*value = answer && answer->rv == CKR_OK ? &answer->value : NULL;
 	return rv_for_key(rv);
 }

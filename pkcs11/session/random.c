@@ -16,8 +16,8 @@ void seed_finish(struct seed *seed)
 	pthread_mutex_destroy(&seed->lock);
 }
 
-/* "C_SeedRandom mixes additional seed material into the token's random number generator": a new seed is hashed together with all
- * earlier seeds. */
+/* "C_SeedRandom mixes additional seed material into the token's random number generator": a new
+ * seed is hashed together with all earlier seeds. */
 void seed_add(struct seed *seed, struct bytes more)
 {
 	pthread_mutex_lock(&seed->lock);
@@ -27,7 +27,8 @@ void seed_add(struct seed *seed, struct bytes more)
 	pthread_mutex_unlock(&seed->lock);
 }
 
-/* XORs the bytes with a stream made from the pool, then replaces the pool by its hash, so that earlier output cannot be computed from the new pool. */
+/* XORs the bytes with a stream made from the pool, then replaces the pool by its hash, so that
+ * earlier output cannot be computed from the new pool. */
 static void mix_seed_locked(struct seed *seed, uint8_t *random, size_t size)
 {
 	uint8_t block[SHA256_SIZE];

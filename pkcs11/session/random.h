@@ -1,6 +1,7 @@
-/* Random bytes, and the application's seed for them (C_SeedRandom). Each member has a random generator of its own, and a seed given to one member
- * would have no effect when another member serves. So the library mixes the seed into the random bytes of every member, which cannot make them
- * weaker. */
+/* Random bytes, and the application's seed for them (C_SeedRandom). Each member has a random
+ * generator of its own, and a seed given to one member would have no effect when another member
+ * serves. So the library mixes the seed into the random bytes of every member, which cannot make
+ * them weaker. */
 #pragma once
 #include "base/crypto/digest.h"
 #include "wire/cryptoki.h"

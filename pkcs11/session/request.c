@@ -27,7 +27,8 @@ CK_RV copy_output(const void *items, size_t count, size_t item_size, void *out, 
 void object_ref_init(const struct object *object, Craton__ObjectRef *ref)
 {
 	craton__object_ref__init(ref);
-	ref->id = (ProtobufCBinaryData){ ID_SIZE, (uint8_t *)(uintptr_t)object->id.bytes }; /* read only */
+	/* read only */
+	ref->id = (ProtobufCBinaryData){ ID_SIZE, (uint8_t *)(uintptr_t)object->id.bytes };
 	ref->carried = object->carried;
 }
 
@@ -39,8 +40,10 @@ void request_set_object(struct request *request, struct object *object, Craton__
 	request->about = object;
 }
 
-/* The message only borrows the references to named keys: mechanism_argument_finish removes them before it frees the message. */
-static CK_RV find_named_keys(struct session *session, const CK_MECHANISM *mechanism, struct mechanism_argument *argument)
+/* The message only borrows the references to named keys: mechanism_argument_finish removes them
+ * before it frees the message. */
+static CK_RV find_named_keys(struct session *session, const CK_MECHANISM *mechanism,
+                             struct mechanism_argument *argument)
 {
 	CK_OBJECT_HANDLE handles[MECHANISM_KEYS_MAX];
 	size_t count = mechanism_keys(mechanism, handles);
@@ -57,7 +60,8 @@ static CK_RV find_named_keys(struct session *session, const CK_MECHANISM *mechan
 	return CKR_OK;
 }
 
-CK_RV mechanism_argument_read(struct session *session, const CK_MECHANISM *mechanism, CK_FLAGS use, struct mechanism_argument *argument)
+CK_RV mechanism_argument_read(struct session *session, const CK_MECHANISM *mechanism, CK_FLAGS use,
+                              struct mechanism_argument *argument)
 {
 	struct offered offered;
 	*argument = (struct mechanism_argument){ .wire = NULL };
@@ -85,7 +89,8 @@ void mechanism_argument_finish(struct mechanism_argument *argument)
 	*argument = (struct mechanism_argument){ .wire = NULL };
 }
 
-CK_RV template_read(const struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count, struct attribute_list *list)
+CK_RV template_read(const struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count,
+                    struct attribute_list *list)
 {
 	*list = (struct attribute_list){ NULL, 0 };
 	CK_RV rv = attributes_from_template(template_, count, list);
@@ -106,7 +111,10 @@ Craton__Mechanism *mechanism_copy(const Craton__Mechanism *mechanism)
 {
 	struct buf packed;
 	buf_init(&packed, SIZE_MAX);
-	Craton__Mechanism *copy = wire_pack_into(&mechanism->base, &packed) ? craton__mechanism__unpack(NULL, packed.size, packed.data) : NULL;
+	Craton__Mechanism *copy = wire_pack_into(&mechanism->base, &packed)
+	                                  ? craton__mechanism__unpack(NULL, packed.size,
+	                                                              packed.data)
+	                                  : NULL;
 	buf_finish(&packed);
 	return copy;
 }
@@ -119,18 +127,23 @@ void mechanism_free(Craton__Mechanism *mechanism)
 
 /* ---- sending */
 
-/* With older nodes, a PIN change by this application makes its ticket invalid, and the login gets a new ticket. If the PIN change itself is
- * rejected because of its ticket, there is no new ticket to wait for. */
-static bool ticket_is_renewed(struct library *library, const struct request *request, const struct ticket_copy *dead)
+/* With older nodes, a PIN change by this application makes its ticket invalid, and the login gets a
+ * new ticket. If the PIN change itself is rejected because of its ticket, there is no new ticket to
+ * wait for. */
+static bool ticket_is_renewed(struct library *library, const struct request *request,
+                              const struct ticket_copy *dead)
 {
 	Craton__Request__BodyCase body = request->message.body_case;
-	bool changes_pin = body == CRATON__REQUEST__BODY_SET_PIN || body == CRATON__REQUEST__BODY_INIT_PIN;
+	bool changes_pin = body == CRATON__REQUEST__BODY_SET_PIN ||
+	                   body == CRATON__REQUEST__BODY_INIT_PIN;
 	return !changes_pin && login_has_another(&library->login, dead);
 }
 
-/* Handles a rejected ticket. True if the request must be sent again with the login's new ticket. A member ends a multi-part operation together
- * with the old ticket, so the operation then counts as lost and its request is not sent again. If there is no new ticket, the login ends. */
-static bool retry_with_ticket(struct library *library, struct request *request, const struct ticket_copy *dead, bool has_member)
+/* Handles a rejected ticket. True if the request must be sent again with the login's new ticket. A
+ * member ends a multi-part operation together with the old ticket, so the operation then counts as
+ * lost and its request is not sent again. If there is no new ticket, the login ends. */
+static bool retry_with_ticket(struct library *library, struct request *request,
+                              const struct ticket_copy *dead, bool has_member)
 {
 	bool is_renewed = ticket_is_renewed(library, request, dead);
 	if (!is_renewed)
@@ -141,25 +154,28 @@ static bool retry_with_ticket(struct library *library, struct request *request, 
 }
 
 /* The return code for the application. The reply is freed unless the code is CKR_OK. */
-static CK_RV take_result(struct library *library, struct request *request, enum err err, Craton__Reply__BodyCase wanted, bool has_member,
-                         Craton__Reply **reply)
+static CK_RV take_result(struct library *library, struct request *request, enum err err,
+                         Craton__Reply__BodyCase wanted, bool has_member, Craton__Reply **reply)
 {
 	CK_RV rv = err == ERR_OK ? rv_of_reply(*reply, wanted) : rv_of_err(err);
 	if (rv == CKR_OK)
 		return CKR_OK;
 	bool is_stopping = group_is_stopping(library->group);
 	if (has_member) {
-		request->multipart->is_lost |= err == ERR_OK ? fault_is_loss((*reply)->fault) : err_is_loss(err);
+		request->multipart->is_lost |= err == ERR_OK ? fault_is_loss((*reply)->fault)
+		                                             : err_is_loss(err);
 		request->multipart->is_lost &= !is_stopping;
 	}
-	if (!is_stopping && !(has_member && request->multipart->is_lost)) /* the operation may begin again on another member */
+	/* the operation may begin again on another member */
+	if (!is_stopping && !(has_member && request->multipart->is_lost))
 		failure_report(request, err, *reply, rv);
 	reply_free(*reply);
 	*reply = NULL;
 	return is_stopping ? CKR_CRYPTOKI_NOT_INITIALIZED : rv;
 }
 
-CK_RV request_send(struct library *library, struct request *request, Craton__Reply__BodyCase wanted, Craton__Reply **reply)
+CK_RV request_send(struct library *library, struct request *request, Craton__Reply__BodyCase wanted,
+                   Craton__Reply **reply)
 {
 	CK_SLOT_ID slot = atomic_load(&library->slot);
 	bool needs_slot = !slot && request->message.body_case != CRATON__REQUEST__BODY_SLOT_LIST;
@@ -188,7 +204,8 @@ CK_RV request_send(struct library *library, struct request *request, Craton__Rep
 	return take_result(library, request, err, wanted, has_member, reply);
 }
 
-CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look, Craton__Reply **reply)
+CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look,
+                        Craton__Reply **reply)
 {
 	struct request request = REQUEST_INIT;
 	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
@@ -203,11 +220,14 @@ CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look, 
 
 static void report_label_error(const struct client_config *config, const char *wrong)
 {
-	report_line(LOG_ERROR_LINE, "pkcs11", NULL, "slot not found by label file=%s line=%d label=\"%s\" reason=\"%s\"", config->file,
-	            config_find(config->file, "slot", "label", NULL, 0), config->slot_label, wrong);
+	report_line(LOG_ERROR_LINE, "pkcs11", NULL,
+	            "slot not found by label file=%s line=%d label=\"%s\" reason=\"%s\"",
+	            config->file, config_find(config->file, "slot", "label", NULL, 0),
+	            config->slot_label, wrong);
 }
 
-static CK_SLOT_ID find_slot_by_label(const Craton__SlotListReply *list, const struct client_config *config)
+static CK_SLOT_ID find_slot_by_label(const Craton__SlotListReply *list,
+                                     const struct client_config *config)
 {
 	const char *label = config->slot_label;
 	CK_SLOT_ID found = 0;
@@ -215,7 +235,9 @@ static CK_SLOT_ID find_slot_by_label(const Craton__SlotListReply *list, const st
 		if (strcmp(list->list[i]->label, label) != 0)
 			continue;
 		if (found) {
-			report_label_error(config, "several slots have this label; write [slot] id = NUMBER instead");
+			report_label_error(
+				config,
+				"several slots have this label; write [slot] id = NUMBER instead");
 			return 0;
 		}
 		found = list->list[i]->slot;
@@ -240,7 +262,8 @@ static CK_RV request_slot_id(struct library *library, bool is_look, CK_SLOT_ID *
 	return rv;
 }
 
-/* All other requests need the slot id first. One thread requests it, and the others wait for the lock instead of sending the same request. */
+/* All other requests need the slot id first. One thread requests it, and the others wait for the
+ * lock instead of sending the same request. */
 CK_RV library_slot(struct library *library, bool is_look, CK_SLOT_ID *slot)
 {
 	CK_RV rv = CKR_OK;
@@ -288,10 +311,12 @@ struct failure {
 	bool is_loss;
 };
 
-/* Errors of group_call: no member has replied. An error that is not in the table counts as ERR_CLOSED. */
+/* Errors of group_call: no member has replied. An error that is not in the table counts as
+ * ERR_CLOSED. */
 static const struct failure errors[] = {
-	[ERR_CLOSED] = { CKR_DEVICE_REMOVED, true },   /* every member is lost */
-	[ERR_TIMEOUT] = { CKR_DEVICE_REMOVED, true },  /* every member is lost, the last one by a timeout */
+	[ERR_CLOSED] = { CKR_DEVICE_REMOVED, true }, /* every member is lost */
+	/* every member is lost, the last one by a timeout */
+	[ERR_TIMEOUT] = { CKR_DEVICE_REMOVED, true },
 	[ERR_TOO_BIG] = { CKR_DATA_LEN_RANGE, false },
 	[ERR_NO_MEMORY] = { CKR_HOST_MEMORY, false },
 };
@@ -300,14 +325,18 @@ static const struct failure errors[] = {
 static const struct failure faults[] = {
 	[CRATON__FAULT__FAULT_BEHIND] = { CKR_DEVICE_ERROR, true },
 	[CRATON__FAULT__FAULT_NOT_SERVING] = { CKR_DEVICE_ERROR, true },
-	/* No majority in time. The mutation may have been applied or not; the next request shows which. */
+	/* No majority in time. The mutation may have been applied or not; the next request shows
+	 * which. */
 	[CRATON__FAULT__FAULT_NO_MAJORITY] = { CKR_FUNCTION_FAILED, true },
-	[CRATON__FAULT__FAULT_UNKNOWN_OBJECT] = { CKR_OBJECT_HANDLE_INVALID, false }, /* destroyed by another application */
+	/* destroyed by another application */
+	[CRATON__FAULT__FAULT_UNKNOWN_OBJECT] = { CKR_OBJECT_HANDLE_INVALID, false },
 	[CRATON__FAULT__FAULT_MALFORMED] = { CKR_DEVICE_ERROR, false },
-	[CRATON__FAULT__FAULT_REFUSED] = { CKR_FUNCTION_REJECTED, false },            /* not permitted to this client */
+	/* not permitted to this client */
+	[CRATON__FAULT__FAULT_REFUSED] = { CKR_FUNCTION_REJECTED, false },
 	[CRATON__FAULT__FAULT_BUSY] = { CKR_DEVICE_ERROR, true },
 	[CRATON__FAULT__FAULT_TICKET] = { CKR_USER_NOT_LOGGED_IN, false },
-	[CRATON__FAULT__FAULT_UNABLE] = { CKR_KEY_FUNCTION_NOT_PERMITTED, false },    /* no member's token can open or use the key */
+	/* no member's token can open or use the key */
+	[CRATON__FAULT__FAULT_UNABLE] = { CKR_KEY_FUNCTION_NOT_PERMITTED, false },
 };
 
 static const struct failure *failure_of_err(enum err err)
@@ -342,7 +371,8 @@ CK_RV rv_of_reply(const Craton__Reply *reply, Craton__Reply__BodyCase wanted)
 {
 	if (reply->fault != CRATON__FAULT__FAULT_NONE)
 		return failure_of_fault(reply->fault)->rv;
-	if (reply->rv == CKR_SLOT_ID_INVALID) /* the slot was removed, or this client may no longer use it: its token is gone */
+	/* the slot was removed, or this client may no longer use it: its token is gone */
+	if (reply->rv == CKR_SLOT_ID_INVALID)
 		return CKR_DEVICE_REMOVED;
 	if (reply->rv != CKR_OK)
 		return (CK_RV)reply->rv;

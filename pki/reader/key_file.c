@@ -19,11 +19,17 @@ static const struct {
 	unsigned parts; /* a bit for each enum key_file_part */
 	const char *wanted, *remedy;
 } uses[] = {
-	[KEY_FILE_FOR_IMPORT] = { 1U << KEY_FILE_PRIVATE_KEY | 1U << KEY_FILE_CERTIFICATE, "private key or certificate", "give the file of the private key" },
-	[KEY_FILE_FOR_CERTIFICATES] = { 1U << KEY_FILE_CERTIFICATE, "certificate", "give the file that the authority has issued" },
-	[KEY_FILE_FOR_KEY] = { 1U << KEY_FILE_PRIVATE_KEY, "private key", "give the file of the private key" },
-	[KEY_FILE_FOR_REQUEST] = { 1U << KEY_FILE_REQUEST, "certificate request", "`openssl req -new` makes one" },
-	[KEY_FILE_FOR_RECIPIENT] = { 1U << KEY_FILE_CERTIFICATE | 1U << KEY_FILE_PUBLIC_KEY, "public key or certificate", "give that of the offline key" },
+	[KEY_FILE_FOR_IMPORT] = { 1U << KEY_FILE_PRIVATE_KEY | 1U << KEY_FILE_CERTIFICATE,
+	                          "private key or certificate",
+	                          "give the file of the private key" },
+	[KEY_FILE_FOR_CERTIFICATES] = { 1U << KEY_FILE_CERTIFICATE, "certificate",
+	                                "give the file that the authority has issued" },
+	[KEY_FILE_FOR_KEY] = { 1U << KEY_FILE_PRIVATE_KEY, "private key",
+	                       "give the file of the private key" },
+	[KEY_FILE_FOR_REQUEST] = { 1U << KEY_FILE_REQUEST, "certificate request",
+	                           "`openssl req -new` makes one" },
+	[KEY_FILE_FOR_RECIPIENT] = { 1U << KEY_FILE_CERTIFICATE | 1U << KEY_FILE_PUBLIC_KEY,
+	                             "public key or certificate", "give that of the offline key" },
 };
 
 void key_file_note(struct key_file *file, const char *format, ...)
@@ -43,7 +49,8 @@ void key_file_note(struct key_file *file, const char *format, ...)
 
 bool key_file_admit(struct key_file *file, enum key_file_part part)
 {
-	static const char *const names[] = { "a private key", "a certificate", "a certificate request", "a public key" };
+	static const char *const names[] = { "a private key", "a certificate",
+		                             "a certificate request", "a public key" };
 	bool is_taken = uses[file->use].parts & 1U << part;
 	file->has_private_part |= part == KEY_FILE_PRIVATE_KEY;
 	if (!is_taken)
@@ -58,7 +65,9 @@ bool key_file_has_key(const struct key_file *file)
 
 static enum err report_several_keys(const struct key_file *file, struct complaint *complaint)
 {
-	return complain(complaint, ERR_CONFIG, "%s: holds several private keys; put each into a file of its own", file->path);
+	return complain(complaint, ERR_CONFIG,
+	                "%s: holds several private keys; put each into a file of its own",
+	                file->path);
 }
 
 enum err key_file_add_key(struct key_file *file, EVP_PKEY *key, struct complaint *complaint)
@@ -76,7 +85,10 @@ enum err key_file_add_key(struct key_file *file, EVP_PKEY *key, struct complaint
 const struct parameter_set *key_file_find_unknown_set(const PKCS8_PRIV_KEY_INFO *info)
 {
 	const X509_ALGOR *algorithm = NULL;
-	const struct parameter_set *set = info && PKCS8_pkey_get0(NULL, NULL, NULL, &algorithm, info) ? pki_key_find_set(algorithm) : NULL;
+	const struct parameter_set *set = info && PKCS8_pkey_get0(NULL, NULL, NULL, &algorithm,
+	                                                          info)
+	                                          ? pki_key_find_set(algorithm)
+	                                          : NULL;
 	EVP_KEYMGMT *manager = set ? EVP_KEYMGMT_fetch(digest_context(), set->name, NULL) : NULL;
 	if (!manager)
 		return set;
@@ -84,15 +96,18 @@ const struct parameter_set *key_file_find_unknown_set(const PKCS8_PRIV_KEY_INFO 
 	return NULL;
 }
 
-/* For a key that OpenSSL has not decoded. ERR_MALFORMED if it is damaged, or of another algorithm. */
-static enum err add_value(struct key_file *file, const PKCS8_PRIV_KEY_INFO *info, struct complaint *complaint)
+/* For a key that OpenSSL has not decoded. ERR_MALFORMED if it is damaged, or of another
+ * algorithm. */
+static enum err add_value(struct key_file *file, const PKCS8_PRIV_KEY_INFO *info,
+                          struct complaint *complaint)
 {
 	struct private_value value = { .set = NULL };
 	const unsigned char *content = NULL;
 	int size = 0;
 	const struct parameter_set *set = key_file_find_unknown_set(info);
 	enum err err = ERR_OK;
-	if (!set || !PKCS8_pkey_get0(NULL, &content, &size, NULL, info) || !private_value_parse(set, (struct bytes){ content, (size_t)size }, &value)) {
+	if (!set || !PKCS8_pkey_get0(NULL, &content, &size, NULL, info) ||
+	    !private_value_parse(set, (struct bytes){ content, (size_t)size }, &value)) {
 		err = ERR_MALFORMED;
 	} else if (!key_file_has_key(file)) {
 		file->value = value;
@@ -104,12 +119,18 @@ static enum err add_value(struct key_file *file, const PKCS8_PRIV_KEY_INFO *info
 	return err;
 }
 
-enum err key_file_add_certificate(struct key_file *file, X509 *certificate, struct complaint *complaint)
+enum err key_file_add_certificate(struct key_file *file, X509 *certificate,
+                                  struct complaint *complaint)
 {
-	bool is_for_tls = file->use == KEY_FILE_FOR_CERTIFICATES, is_needed = key_file_admit(file, KEY_FILE_CERTIFICATE);
+	bool is_for_tls = file->use == KEY_FILE_FOR_CERTIFICATES,
+	     is_needed = key_file_admit(file, KEY_FILE_CERTIFICATE);
 	size_t count_max = is_for_tls ? KEY_FILE_AUTHORITIES_MAX : KEY_FILE_CERTIFICATES_MAX;
-	if (is_for_tls && sk_ASN1_OBJECT_num(X509_get0_reject_objects(certificate)) > 0) { /* a system's list also has the authorities that it forbids */
-		complain(&file->warning, ERR_OK, "%s: a certificate is marked as rejected; `openssl x509` prints it without the mark", file->path);
+	/* a system's list also has the authorities that it forbids */
+	if (is_for_tls && sk_ASN1_OBJECT_num(X509_get0_reject_objects(certificate)) > 0) {
+		complain(&file->warning, ERR_OK,
+		         "%s: a certificate is marked as rejected; `openssl x509` prints it "
+		         "without the mark",
+		         file->path);
 		is_needed = false;
 	}
 	for (size_t i = 0; is_needed && i < file->certificate_count; i++)
@@ -119,7 +140,11 @@ enum err key_file_add_certificate(struct key_file *file, X509 *certificate, stru
 		return ERR_OK;
 	}
 	X509_free(certificate);
-	return is_needed ? complain(complaint, ERR_CONFIG, "%s: holds more than %zu certificates; keep only the key's chain", file->path, count_max) : ERR_OK;
+	return is_needed
+	               ? complain(complaint, ERR_CONFIG,
+	                          "%s: holds more than %zu certificates; keep only the key's chain",
+	                          file->path, count_max)
+	               : ERR_OK;
 }
 
 void key_file_finish(struct key_file *file)
@@ -138,7 +163,8 @@ void key_file_finish(struct key_file *file)
 
 /* ---- DER: each decoder is like pkcs12_decode */
 
-static enum err decode_certificate(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
+static enum err decode_certificate(struct key_file *file, const unsigned char **at, long size,
+                                   struct complaint *complaint)
 {
 	const unsigned char *start = *at;
 	X509 *certificate = d2i_X509_AUX(NULL, at, size);
@@ -149,12 +175,15 @@ static enum err decode_certificate(struct key_file *file, const unsigned char **
 	return certificate ? key_file_add_certificate(file, certificate, complaint) : ERR_MALFORMED;
 }
 
-static enum err decode_pkcs7(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
+static enum err decode_pkcs7(struct key_file *file, const unsigned char **at, long size,
+                             struct complaint *complaint)
 {
 	PKCS7 *message = d2i_PKCS7(NULL, at, size);
-	enum err err = message && PKCS7_type_is_signed(message) && message->d.sign ? ERR_OK : ERR_MALFORMED;
+	enum err err = message && PKCS7_type_is_signed(message) && message->d.sign ? ERR_OK
+	                                                                           : ERR_MALFORMED;
 	while (err == ERR_OK && sk_X509_num(message->d.sign->cert) > 0)
-		err = key_file_add_certificate(file, sk_X509_shift(message->d.sign->cert), complaint);
+		err = key_file_add_certificate(file, sk_X509_shift(message->d.sign->cert),
+		                               complaint);
 	if (err == ERR_OK && sk_X509_CRL_num(message->d.sign->crl) > 0)
 		key_file_note(file, "a revocation list");
 	PKCS7_free(message);
@@ -162,16 +191,20 @@ static enum err decode_pkcs7(struct key_file *file, const unsigned char **at, lo
 }
 
 /* PKCS #8, PKCS #1, SEC 1, or OpenSSL's form for DSA. */
-static enum err decode_plain_key(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
+static enum err decode_plain_key(struct key_file *file, const unsigned char **at, long size,
+                                 struct complaint *complaint)
 {
 	EVP_PKEY *key = d2i_AutoPrivateKey_ex(NULL, at, size, digest_context(), NULL);
 	return key ? key_file_add_key(file, key, complaint) : ERR_MALFORMED;
 }
 
-static enum err decode_plain_value(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
+static enum err decode_plain_value(struct key_file *file, const unsigned char **at, long size,
+                                   struct complaint *complaint)
 {
 	PKCS8_PRIV_KEY_INFO *info = d2i_PKCS8_PRIV_KEY_INFO(NULL, at, size);
-	enum err err = !info || key_file_admit(file, KEY_FILE_PRIVATE_KEY) ? add_value(file, info, complaint) : ERR_OK;
+	enum err err = !info || key_file_admit(file, KEY_FILE_PRIVATE_KEY)
+	                       ? add_value(file, info, complaint)
+	                       : ERR_OK;
 	PKCS8_PRIV_KEY_INFO_free(info);
 	return err;
 }
@@ -186,11 +219,13 @@ struct encrypted_key {
 static bool decrypt_pkcs8(void *context, const struct secret *passphrase)
 {
 	struct encrypted_key *encrypted = context;
-	encrypted->info = PKCS8_decrypt_ex(encrypted->pkcs8, (const char *)passphrase->data, (int)passphrase->size, digest_context(), NULL);
+	encrypted->info = PKCS8_decrypt_ex(encrypted->pkcs8, (const char *)passphrase->data,
+	                                   (int)passphrase->size, digest_context(), NULL);
 	return encrypted->info != NULL;
 }
 
-static enum err decode_encrypted_key(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
+static enum err decode_encrypted_key(struct key_file *file, const unsigned char **at, long size,
+                                     struct complaint *complaint)
 {
 	X509_SIG *pkcs8 = d2i_X509_SIG(NULL, at, size);
 	if (!pkcs8)
@@ -199,21 +234,27 @@ static enum err decode_encrypted_key(struct key_file *file, const unsigned char 
 	const X509_ALGOR *scheme;
 	X509_SIG_get0(pkcs8, &scheme, NULL);
 	bool is_taken = key_file_admit(file, KEY_FILE_PRIVATE_KEY);
-	enum err err = is_taken && file->use != KEY_FILE_FOR_KEY ? derivation_charge(file, scheme, NULL, complaint) : ERR_OK; /* the owner has chosen that work */
+	/* the owner has chosen that work */
+	enum err err = is_taken && file->use != KEY_FILE_FOR_KEY
+	                       ? derivation_charge(file, scheme, NULL, complaint)
+	                       : ERR_OK;
 	derivation_load_ciphers();
-	if (is_taken && err == ERR_OK && !decrypt_pkcs8(&encrypted, &(struct secret){ .data = (uint8_t[]){ 0 } }))
+	if (is_taken && err == ERR_OK &&
+	    !decrypt_pkcs8(&encrypted, &(struct secret){ .data = (uint8_t[]){ 0 } }))
 		err = pki_passphrase_try(file, decrypt_pkcs8, &encrypted, complaint);
 	X509_SIG_free(pkcs8);
 	if (!encrypted.info)
 		return err;
 	EVP_PKEY *key = EVP_PKCS82PKEY_ex(encrypted.info, digest_context(), NULL);
-	err = key ? key_file_add_key(file, key, complaint) : add_value(file, encrypted.info, complaint);
+	err = key ? key_file_add_key(file, key, complaint)
+	          : add_value(file, encrypted.info, complaint);
 	PKCS8_PRIV_KEY_INFO_free(encrypted.info);
 	return err;
 }
 
 /* A SubjectPublicKeyInfo, or PKCS #1. */
-static enum err decode_public_key(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
+static enum err decode_public_key(struct key_file *file, const unsigned char **at, long size,
+                                  struct complaint *complaint)
 {
 	EVP_PKEY *key = d2i_PUBKEY_ex(NULL, at, size, digest_context(), NULL);
 	if (!key && !(key = d2i_PublicKey(EVP_PKEY_RSA, NULL, at, size)))
@@ -223,10 +264,14 @@ static enum err decode_public_key(struct key_file *file, const unsigned char **a
 		file->public_key = key;
 	else
 		EVP_PKEY_free(key);
-	return is_another ? complain(complaint, ERR_CONFIG, "%s: holds several public keys; keep only one in it", file->path) : ERR_OK;
+	return is_another
+	               ? complain(complaint, ERR_CONFIG,
+	                          "%s: holds several public keys; keep only one in it", file->path)
+	               : ERR_OK;
 }
 
-static enum err decode_request(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
+static enum err decode_request(struct key_file *file, const unsigned char **at, long size,
+                               struct complaint *complaint)
 {
 	(void)complaint;
 	X509_REQ *request = d2i_X509_REQ(NULL, at, size);
@@ -250,13 +295,16 @@ static bool is_padding(struct bytes rest)
 /* Any number of structures, one behind the other. */
 static enum err decode_der(struct key_file *file, struct bytes der, struct complaint *complaint)
 {
-	static enum err (*const decoders[])(struct key_file *, const unsigned char **, long, struct complaint *) = {
-		decode_certificate, pkcs12_decode, decode_pkcs7, decode_request, decode_encrypted_key, decode_plain_key, decode_plain_value, decode_public_key,
+	static enum err (*const decoders[])(struct key_file *, const unsigned char **, long,
+	                                    struct complaint *) = {
+		decode_certificate,   pkcs12_decode,    decode_pkcs7,       decode_request,
+		decode_encrypted_key, decode_plain_key, decode_plain_value, decode_public_key,
 	};
 	do {
 		const unsigned char *start = der.data, *at = start;
 		enum err err = ERR_MALFORMED;
-		for (size_t i = 0; err == ERR_MALFORMED && i < sizeof decoders / sizeof *decoders; i++) {
+		for (size_t i = 0; err == ERR_MALFORMED && i < sizeof decoders / sizeof *decoders;
+		     i++) {
 			at = start;
 			err = decoders[i](file, &at, (long)der.size, complaint);
 		}
@@ -275,33 +323,48 @@ static bool decrypt_block(void *context, const struct secret *passphrase)
 	struct encrypted_key *encrypted = context;
 	char header[sizeof encrypted->block->cipher + 64];
 	EVP_CIPHER_INFO cipher;
-	struct secret *der = secret_create(encrypted->block->der->data, encrypted->block->der->size);
+	struct secret *der = secret_create(encrypted->block->der->data,
+	                                   encrypted->block->der->size);
 	long size = der ? (long)der->size : 0;
-	snprintf(header, sizeof header, "Proc-Type: 4,ENCRYPTED\nDEK-Info: %s\n", encrypted->block->cipher);
-	if (der && PEM_get_EVP_CIPHER_INFO(header, &cipher) && PEM_do_header(&cipher, der->data, &size, pki_give_passphrase, (void *)passphrase))
-		encrypted->key = d2i_AutoPrivateKey_ex(NULL, &(const unsigned char *){ der->data }, size, digest_context(), NULL);
-	/* The passphrase is also right if a damaged key begins as every key does: with a SEQUENCE, its length, and an INTEGER of one byte. */
-	bool is_opened = encrypted->key || (der && der->size >= 6 && der->data[0] == 0x30 && memmem(der->data + 2, 4, "\x02\x01", 2));
+	snprintf(header, sizeof header, "Proc-Type: 4,ENCRYPTED\nDEK-Info: %s\n",
+	         encrypted->block->cipher);
+	if (der && PEM_get_EVP_CIPHER_INFO(header, &cipher) &&
+	    PEM_do_header(&cipher, der->data, &size, pki_give_passphrase, (void *)passphrase))
+		encrypted->key = d2i_AutoPrivateKey_ex(NULL, &(const unsigned char *){ der->data },
+		                                       size, digest_context(), NULL);
+	/* The passphrase is also right if a damaged key begins as every key does: with a SEQUENCE,
+	 * its length, and an INTEGER of one byte. */
+	bool is_opened = encrypted->key || (der && der->size >= 6 && der->data[0] == 0x30 &&
+	                                    memmem(der->data + 2, 4, "\x02\x01", 2));
 	secret_destroy(der);
 	return is_opened;
 }
 
 static bool has_suffix(const char *text, const char *suffix)
 {
-	return strlen(text) >= strlen(suffix) && strcmp(text + strlen(text) - strlen(suffix), suffix) == 0;
+	return strlen(text) >= strlen(suffix) &&
+	       strcmp(text + strlen(text) - strlen(suffix), suffix) == 0;
 }
 
-/* By its type alone, so that a part that is not needed may be damaged or encrypted. Microsoft's authority calls PKCS #7 a CERTIFICATE. */
+/* By its type alone, so that a part that is not needed may be damaged or encrypted. Microsoft's
+ * authority calls PKCS #7 a CERTIFICATE. */
 static bool admit_block(struct key_file *file, const struct pem_block *block)
 {
 	const char *type = block->type;
-	bool is_further_key = has_suffix(type, "PRIVATE KEY") && file->use == KEY_FILE_FOR_KEY && file->has_private_part;
-	if ((is_further_key || (has_suffix(type, "REQUEST") && file->request)) && !*file->warning.text)
-		complain(&file->warning, ERR_OK, "%s:%u: is a further %s, and only the first counts", file->path, block->line, type);
+	bool is_further_key = has_suffix(type, "PRIVATE KEY") && file->use == KEY_FILE_FOR_KEY &&
+	                      file->has_private_part;
+	if ((is_further_key || (has_suffix(type, "REQUEST") && file->request)) &&
+	    !*file->warning.text)
+		complain(&file->warning, ERR_OK,
+		         "%s:%u: is a further %s, and only the first counts", file->path,
+		         block->line, type);
 	if (has_suffix(type, "PRIVATE KEY") || has_suffix(type, "CERTIFICATE"))
-		return !is_further_key && key_file_admit(file, has_suffix(type, "KEY") ? KEY_FILE_PRIVATE_KEY : KEY_FILE_CERTIFICATE);
+		return !is_further_key &&
+		       key_file_admit(file, has_suffix(type, "KEY") ? KEY_FILE_PRIVATE_KEY
+		                                                    : KEY_FILE_CERTIFICATE);
 	if (has_suffix(type, "PUBLIC KEY") || has_suffix(type, "CERTIFICATE REQUEST"))
-		return key_file_admit(file, has_suffix(type, "KEY") ? KEY_FILE_PUBLIC_KEY : KEY_FILE_REQUEST);
+		return key_file_admit(file, has_suffix(type, "KEY") ? KEY_FILE_PUBLIC_KEY
+		                                                    : KEY_FILE_REQUEST);
 	if (strstr(type, "PKCS") || strcmp(type, "CMS") == 0)
 		return true;
 	if (strcmp(type, "EC PARAMETERS") != 0) /* they repeat the curve of the key */
@@ -309,7 +372,8 @@ static bool admit_block(struct key_file *file, const struct pem_block *block)
 	return false;
 }
 
-static enum err decode_block(struct key_file *file, const struct pem_block *block, struct complaint *complaint)
+static enum err decode_block(struct key_file *file, const struct pem_block *block,
+                             struct complaint *complaint)
 {
 	struct bytes der = { block->der->data, block->der->size };
 	if (strcmp(block->type, "OPENSSH PRIVATE KEY") == 0)
@@ -324,8 +388,10 @@ static enum err decode_block(struct key_file *file, const struct pem_block *bloc
 	return encrypted.key ? key_file_add_key(file, encrypted.key, complaint) : ERR_MALFORMED;
 }
 
-/* An import is followed by the deletion of its file, so it takes all or nothing. Other uses go on, as TLS does with its files. */
-static enum err report_damage(struct key_file *file, const struct complaint *damage, struct complaint *complaint)
+/* An import is followed by the deletion of its file, so it takes all or nothing. Other uses go on,
+ * as TLS does with its files. */
+static enum err report_damage(struct key_file *file, const struct complaint *damage,
+                              struct complaint *complaint)
 {
 	if (file->use == KEY_FILE_FOR_IMPORT)
 		return complain(complaint, ERR_CONFIG, "%s", damage->text);
@@ -345,13 +411,18 @@ static enum err decode_pem(struct key_file *file, struct bytes content, struct c
 		if (!block.der && (is_taken || file->use == KEY_FILE_FOR_IMPORT))
 			err = ERR_MALFORMED;
 		else if (is_taken && (err = decode_block(file, &block, complaint)) == ERR_MALFORMED)
-			complain(&damage, err, "%s:%u: the %s is damaged, or of a kind that OpenSSL does not know; copy the file again", file->path, block.line, block.type);
+			complain(&damage, err,
+			         "%s:%u: the %s is damaged, or of a kind that OpenSSL does not "
+			         "know; copy the file again",
+			         file->path, block.line, block.type);
 		secret_destroy(block.der);
 		if (err == ERR_MALFORMED)
 			err = report_damage(file, &damage, complaint);
 	}
 	if (text.stray_end_line && !*file->warning.text)
-		complain(&file->warning, ERR_OK, "%s:%u: the block that ends here has no BEGIN line; copy the file again", file->path, text.stray_end_line);
+		complain(&file->warning, ERR_OK,
+		         "%s:%u: the block that ends here has no BEGIN line; copy the file again",
+		         file->path, text.stray_end_line);
 	return err;
 }
 
@@ -362,37 +433,57 @@ static bool has_word(struct bytes content, const char *word)
 	return memmem(content.data, content.size, word, strlen(word)) != NULL;
 }
 
-static enum err explain_lack(const struct key_file *file, struct bytes content, struct complaint *complaint)
+static enum err explain_lack(const struct key_file *file, struct bytes content,
+                             struct complaint *complaint)
 {
 	struct shell_word path = shell_word_quote(file->path);
 	char held[384] = "";
 	if (*file->warning.text)
 		return complain(complaint, ERR_CONFIG, "%s", file->warning.text);
 	for (size_t i = 0; i < file->other_count && i < KEY_FILE_OTHERS_MAX; i++)
-		snprintf(held + strlen(held), sizeof held - strlen(held), "%s%s", i ? " and " : "", file->others[i]);
+		snprintf(held + strlen(held), sizeof held - strlen(held), "%s%s", i ? " and " : "",
+		         file->others[i]);
 	if (*held)
-		return complain(complaint, ERR_CONFIG, "%s: holds no %s, only %s; %s", file->path, uses[file->use].wanted, held, uses[file->use].remedy);
-	if (text_has_prefix(content.data, content.size, "\xfe\xed\xfe\xed") || text_has_prefix(content.data, content.size, "\xce\xce\xce\xce"))
-		return complain(complaint, ERR_CONFIG, "%s: is a Java key store; convert it: keytool -importkeystore -srckeystore %s -destkeystore FILE.p12",
+		return complain(complaint, ERR_CONFIG, "%s: holds no %s, only %s; %s", file->path,
+		                uses[file->use].wanted, held, uses[file->use].remedy);
+	if (text_has_prefix(content.data, content.size, "\xfe\xed\xfe\xed") ||
+	    text_has_prefix(content.data, content.size, "\xce\xce\xce\xce"))
+		return complain(complaint, ERR_CONFIG,
+		                "%s: is a Java key store; convert it: keytool -importkeystore "
+		                "-srckeystore %s -destkeystore FILE.p12",
 		                file->path, path.text);
 	if (has_word(content, "PuTTY-User-Key-File"))
-		return complain(complaint, ERR_CONFIG, "%s: is a key of PuTTY; convert it: puttygen %s -O %s-openssh -o FILE", file->path, path.text,
-		                file->use == KEY_FILE_FOR_RECIPIENT ? "public" : "private");
-	if (has_word(content, "ssh-") || has_word(content, "ecdsa-sha2-") || has_word(content, "SSH2 PUBLIC KEY"))
-		return complain(complaint, ERR_CONFIG, "%s: holds only a public key, in a form of SSH; for --escrow, convert an RSA key: %s %s | "
-		                "ssh-keygen -e -m PKCS8 -f /dev/stdin", file->path, has_word(content, "SSH2") ? "ssh-keygen -i -f" : "cat", path.text);
-	return complain(complaint, ERR_CONFIG, "%s: is cut off or damaged, or holds no %s in a form that this host's OpenSSL knows%s", file->path,
-	                uses[file->use].wanted, file->use == KEY_FILE_FOR_IMPORT ? "; for an AES or HMAC key, give --type" : "");
+		return complain(
+			complaint, ERR_CONFIG,
+			"%s: is a key of PuTTY; convert it: puttygen %s -O %s-openssh -o FILE",
+			file->path, path.text,
+			file->use == KEY_FILE_FOR_RECIPIENT ? "public" : "private");
+	if (has_word(content, "ssh-") || has_word(content, "ecdsa-sha2-") ||
+	    has_word(content, "SSH2 PUBLIC KEY"))
+		return complain(complaint, ERR_CONFIG,
+		                "%s: holds only a public key, in a form of SSH; for --escrow, "
+		                "convert an RSA key: %s %s | "
+		                "ssh-keygen -e -m PKCS8 -f /dev/stdin",
+		                file->path, has_word(content, "SSH2") ? "ssh-keygen -i -f" : "cat",
+		                path.text);
+	return complain(complaint, ERR_CONFIG,
+	                "%s: is cut off or damaged, or holds no %s in a form that this host's "
+	                "OpenSSL knows%s",
+	                file->path, uses[file->use].wanted,
+	                file->use == KEY_FILE_FOR_IMPORT ? "; for an AES or HMAC key, give --type"
+	                                                 : "");
 }
 
-static enum err decode_content(struct key_file *file, struct bytes content, struct complaint *complaint)
+static enum err decode_content(struct key_file *file, struct bytes content,
+                               struct complaint *complaint)
 {
 	struct secret *narrow = pem_text_narrow(content), *der = NULL;
 	if (!narrow)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	struct bytes text = { narrow->data, narrow->size };
 	/* An extension of a certificate in DER may quote a block. */
-	bool is_binary = text_has_prefix(content.data, content.size, "\x30\x81") || text_has_prefix(content.data, content.size, "\x30\x82");
+	bool is_binary = text_has_prefix(content.data, content.size, "\x30\x81") ||
+	                 text_has_prefix(content.data, content.size, "\x30\x82");
 	enum err err = ERR_MALFORMED;
 	if (pem_text_has_block(text) && !is_binary)
 		err = decode_pem(file, text, complaint);
@@ -409,18 +500,26 @@ static enum err decode_content(struct key_file *file, struct bytes content, stru
 enum err key_file_parse(struct key_file *file, struct bytes content, struct complaint *complaint)
 {
 	if (!content.size)
-		return complain(complaint, ERR_CONFIG, "%s: is empty%s", file->path, strcmp(file->path, "-") == 0 ? "; only one option can read stdin" : "");
+		return complain(complaint, ERR_CONFIG, "%s: is empty%s", file->path,
+		                strcmp(file->path, "-") == 0 ? "; only one option can read stdin"
+		                                             : "");
 	if (content.size > KEY_FILE_SIZE_MAX)
-		return complain(complaint, ERR_CONFIG, "%s: is larger than %d bytes; is it the right file?", file->path, KEY_FILE_SIZE_MAX);
+		return complain(complaint, ERR_CONFIG,
+		                "%s: is larger than %d bytes; is it the right file?", file->path,
+		                KEY_FILE_SIZE_MAX);
 	OSSL_LIB_CTX *previous = OSSL_LIB_CTX_set0_default(digest_context());
 	enum err err = decode_content(file, content, complaint);
 	OSSL_LIB_CTX_set0_default(previous);
 	ERR_clear_error();
-	if (!key_file_has_key(file) && !file->certificate_count && !file->request && !file->public_key)
-		return err == ERR_OK || err == ERR_MALFORMED ? explain_lack(file, content, complaint) : err;
+	if (!key_file_has_key(file) && !file->certificate_count && !file->request &&
+	    !file->public_key)
+		return err == ERR_OK || err == ERR_MALFORMED
+		               ? explain_lack(file, content, complaint)
+		               : err;
 	if (err != ERR_MALFORMED)
 		return err;
-	complain(&file->warning, err, "%s: its end is cut off or damaged; copy the file again", file->path);
+	complain(&file->warning, err, "%s: its end is cut off or damaged; copy the file again",
+	         file->path);
 	return report_damage(file, &file->warning, complaint);
 }
 
@@ -428,11 +527,14 @@ enum err key_file_parse(struct key_file *file, struct bytes content, struct comp
 static struct secret *read_content(int fd)
 {
 	struct stat status;
-	bool is_small = fstat(fd, &status) == 0 && S_ISREG(status.st_mode) && status.st_size < KEY_FILE_SIZE_MAX;
-	struct secret *content = secret_create(NULL, (is_small ? (size_t)status.st_size : KEY_FILE_SIZE_MAX) + 1);
+	bool is_small = fstat(fd, &status) == 0 && S_ISREG(status.st_mode) &&
+	                status.st_size < KEY_FILE_SIZE_MAX;
+	struct secret *content =
+		secret_create(NULL, (is_small ? (size_t)status.st_size : KEY_FILE_SIZE_MAX) + 1);
 	size_t size = 0;
 	ssize_t got = 0;
-	while (content && size < content->size && (got = read(fd, content->data + size, content->size - size)) > 0)
+	while (content && size < content->size &&
+	       (got = read(fd, content->data + size, content->size - size)) > 0)
 		size += (size_t)got;
 	if (!content || got < 0) {
 		secret_destroy(content);
@@ -442,16 +544,20 @@ static struct secret *read_content(int fd)
 	return content;
 }
 
-static enum err load_content(const char *path, bool is_private, struct secret **out, struct complaint *complaint)
+static enum err load_content(const char *path, bool is_private, struct secret **out,
+                             struct complaint *complaint)
 {
 	bool is_input = strcmp(path, "-") == 0;
 	int fd = is_input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
 	*out = NULL;
 	if (fd < 0)
-		return complain(complaint, errno == ENOENT || errno == ENOTDIR ? ERR_NOT_FOUND : ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
+		return complain(complaint,
+		                errno == ENOENT || errno == ENOTDIR ? ERR_NOT_FOUND : ERR_CONFIG,
+		                "%s: cannot be read: %s", path, strerror(errno));
 	enum err err = is_private && !is_input ? secret_check_file(fd, path, complaint) : ERR_OK;
 	if (err == ERR_OK && !(*out = read_content(fd)))
-		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
+		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path,
+		               strerror(errno));
 	close(fd);
 	return err;
 }
@@ -466,9 +572,11 @@ enum err key_file_read(struct key_file *file, struct complaint *complaint)
 	struct secret *content = NULL;
 	enum err err = load_content(file->path, file->use == KEY_FILE_FOR_KEY, &content, complaint);
 	if (content)
-		err = key_file_parse(file, (struct bytes){ content->data, content->size }, complaint);
+		err = key_file_parse(file, (struct bytes){ content->data, content->size },
+		                     complaint);
 	secret_destroy(content);
 	if (err == ERR_OK && *file->warning.text)
-		output_printf(stderr, "%s: a part of a file is left out: %s\n", program_invocation_short_name, file->warning.text);
+		output_printf(stderr, "%s: a part of a file is left out: %s\n",
+		              program_invocation_short_name, file->warning.text);
 	return err;
 }

@@ -43,13 +43,16 @@ static bool collect_digits(struct bytes text, struct secret *digits)
 	bool is_padded = false;
 	digits->size = 0;
 	for (size_t i = 0; i < text.size; i++) {
-		if (bytes[i] == '\\' && i + 1 < text.size && (bytes[i + 1] == 'n' || bytes[i + 1] == 'r'))
+		if (bytes[i] == '\\' && i + 1 < text.size &&
+		    (bytes[i + 1] == 'n' || bytes[i + 1] == 'r'))
 			i++;
 		else if (bytes[i] == '=')
 			is_padded = true;
 		else if (!is_padded && (isalnum(bytes[i]) || bytes[i] == '+' || bytes[i] == '/'))
 			digits->data[digits->size++] = bytes[i];
-		else if (!isspace(bytes[i]) && bytes[i] != '\\' && bytes[i] != 0xc2 && bytes[i] != 0xa0) /* the last two: a no-break space */
+		/* the last two: a no-break space */
+		else if (!isspace(bytes[i]) && bytes[i] != '\\' && bytes[i] != 0xc2 &&
+		         bytes[i] != 0xa0)
 			return false;
 	}
 	return digits->size > 0 && digits->size % 4 != 1;
@@ -64,7 +67,9 @@ struct secret *pem_text_decode(struct bytes text)
 			digits->data[digits->size++] = 'A';
 		der = secret_create(NULL, digits->size);
 		if (der)
-			der->size = EVP_DecodeBlock(der->data, digits->data, (int)digits->size) > 0 ? size : 0;
+			der->size = EVP_DecodeBlock(der->data, digits->data, (int)digits->size) > 0
+			                    ? size
+			                    : 0;
 	}
 	secret_destroy(digits);
 	return der;
@@ -76,7 +81,8 @@ static unsigned count_line(struct pem_text *text, const char *place)
 {
 	const char *all = text->all.data;
 	for (; all + text->counted < place; text->counted++)
-		text->line_ends += all[text->counted] == '\n' || (all[text->counted] == '\r' && all[text->counted + 1] != '\n');
+		text->line_ends += all[text->counted] == '\n' ||
+		                   (all[text->counted] == '\r' && all[text->counted + 1] != '\n');
 	return text->line_ends + 1;
 }
 
@@ -103,14 +109,17 @@ static const char *take_cipher(const char *body, const char *end, struct pem_blo
 		return body;
 	for (at += strlen(CIPHER_HEADER); at < end && isblank((unsigned char)*at);)
 		at++;
-	for (size_t size = 0; at < end && isgraph((unsigned char)*at) && *at != '\\' && size < sizeof out->cipher - 1;)
+	for (size_t size = 0; at < end && isgraph((unsigned char)*at) && *at != '\\' &&
+	                      size < sizeof out->cipher - 1;)
 		out->cipher[size++] = *at++;
 	return at;
 }
 
-enum err pem_text_take_block(struct pem_text *text, struct pem_block *out, struct complaint *complaint)
+enum err pem_text_take_block(struct pem_text *text, struct pem_block *out,
+                             struct complaint *complaint)
 {
-	const char *all = text->all.data, *end = all + text->all.size, *begin = find_line(all + text->at, end, BEGIN_LINE);
+	const char *all = text->all.data, *end = all + text->all.size,
+		   *begin = find_line(all + text->at, end, BEGIN_LINE);
 	const char *stray_end = find_line(all + text->at, begin ? begin : end, END_LINE);
 	*out = (struct pem_block){ .der = NULL };
 	if (stray_end && !text->stray_end_line)
@@ -119,13 +128,19 @@ enum err pem_text_take_block(struct pem_text *text, struct pem_block *out, struc
 		return ERR_NOT_FOUND;
 	out->line = count_line(text, begin);
 	const char *type = begin + strlen(BEGIN_LINE), *dashes = find_word(type, end, DASHES);
-	const char *body = dashes ? dashes + strlen(DASHES) : end, *body_end = find_word(body, end, DASHES);
+	const char *body = dashes ? dashes + strlen(DASHES) : end,
+		   *body_end = find_word(body, end, DASHES);
 	snprintf(out->type, sizeof out->type, "%.*s", dashes ? (int)(dashes - type) : 0, type);
 	text->at = (size_t)(type - all);
 	if (!body_end || !text_has_prefix(body_end, (size_t)(end - body_end), END_LINE))
-		return complain(complaint, ERR_CONFIG, "%s:%u: the block has no END line; copy the file again", text->name, out->line);
+		return complain(complaint, ERR_CONFIG,
+		                "%s:%u: the block has no END line; copy the file again", text->name,
+		                out->line);
 	text->at = (size_t)(body_end - all) + strlen(END_LINE);
 	body = take_cipher(body, body_end, out);
 	out->der = pem_text_decode((struct bytes){ body, (size_t)(body_end - body) });
-	return out->der ? ERR_OK : complain(complaint, ERR_CONFIG, "%s:%u: the block is not valid Base64; copy the file again", text->name, out->line);
+	return out->der ? ERR_OK
+	                : complain(complaint, ERR_CONFIG,
+	                           "%s:%u: the block is not valid Base64; copy the file again",
+	                           text->name, out->line);
 }

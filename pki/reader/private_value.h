@@ -1,4 +1,5 @@
-/* A private key of ML-DSA, ML-KEM or SLH-DSA from a file: its seed, its expanded form, or both (RFC 9881, 6). */
+/* A private key of ML-DSA, ML-KEM or SLH-DSA from a file: its seed, its expanded form, or both (RFC
+ * 9881, 6). */
 #pragma once
 #include "base/crypto/digest.h"
 #include "base/secret.h"
@@ -9,8 +10,10 @@ struct private_value {
 	struct secret *seed, *expanded;  /* at least one of them */
 };
 
-/* From the content of the privateKey of PKCS #8, for a key that OpenSSL cannot decode. False if it has none of the forms. */
-bool private_value_parse(const struct parameter_set *set, struct bytes content, struct private_value *out);
+/* From the content of the privateKey of PKCS #8, for a key that OpenSSL cannot decode. False if it
+ * has none of the forms. */
+bool private_value_parse(const struct parameter_set *set, struct bytes content,
+                         struct private_value *out);
 /* False for a key of another type. */
 bool private_value_read_key(const EVP_PKEY *key, struct private_value *out);
 bool private_value_is_equal(const struct private_value *a, const struct private_value *b);

@@ -1,40 +1,52 @@
-/* A node whose state folder is not the one it last ran with has forgotten promises: votes, and entries that it said it had. It must not
- * vote, or an acknowledged entry may be lost. Of three nodes a, b, c, entry e is committed by b and c; c gets an older copy of its folder
- * back; b is down; a and c elect a, which lacks e. So the node *abstains*: it neither votes nor stands for election, and nothing that
- * it says counts towards a majority, until it has what it needs to keep every promise it may have made.
+/* A node whose state folder is not the one it last ran with has forgotten promises: votes, and
+ * entries that it said it had. It must not vote, or an acknowledged entry may be lost. Of three
+ * nodes a, b, c, entry e is committed by b and c; c gets an older copy of its folder back; b is
+ * down; a and c elect a, which lacks e. So the node *abstains*: it neither votes nor stands for
+ * election, and nothing that it says counts towards a majority, until it has what it needs to keep
+ * every promise it may have made.
  *
- * When is that? Let F be a term that is higher than any in which the node took part before (it voted, or acknowledged entries).
+ * When is that? Let F be a term that is higher than any in which the node took part before (it
+ * voted, or acknowledged entries).
  *
- * 1. A leader of a term above F was elected without this node: by a majority of all voters, none of them abstaining. Of 2f + 1
- *    voters that is f + 1 of the 2f others.
- * 2. An entry that was committed with this node's help is on f others, at least. f + 1 and f of 2f others have one in common (for three
- *    nodes: both others voted, one of them has the entry; for five: three of four voted, two have it). That one voted for the leader,
- *    so the leader's log has the entry: Raft's own argument (dissertation 3.6.3), with one voter less. With k nodes abstaining at once it
- *    is f + 1 and f + 1 - k of 2f + 1 - k, which have one in common, too.
- * 3. So once this node's log holds, durably, an entry of such a term, it holds all that it ever helped to commit: logs with the
- *    same entry are the same up to there. And it has never voted in a term above F, so it can't vote twice. It is a voter like any other.
- *    From the leader's first message on it may acknowledge entries: they are of a term in which it has forgotten nothing.
+ * 1. A leader of a term above F was elected without this node: by a majority of all voters, none of
+ *    them abstaining. Of 2f + 1 voters that is f + 1 of the 2f others.
+ * 2. An entry that was committed with this node's help is on f others, at least. f + 1 and f of 2f
+ *    others have one in common (for three nodes: both others voted, one of them has the entry; for
+ *    five: three of four voted, two have it). That one voted for the leader, so the leader's log
+ *    has the entry: Raft's own argument (dissertation 3.6.3), with one voter less. With k nodes
+ *    abstaining at once it is f + 1 and f + 1 - k of 2f + 1 - k, which have one in common, too.
+ * 3. So once this node's log holds, durably, an entry of such a term, it holds all that it ever
+ *    helped to commit: logs with the same entry are the same up to there. And it has never voted in
+ *    a term above F, so it can't vote twice. It is a voter like any other. From the leader's first
+ *    message on it may acknowledge entries: they are of a term in which it has forgotten nothing.
  *
- * What is F? The time in milliseconds since 1970: elections take longer than a millisecond each, so terms are below it, also where this node or
- * another has raised them like this before. What a leader says can't tell: it may be a former one that was held up, and knows no later term. Only
- * where the clock is behind the terms that this node knows does it take the highest of them + TERMS_SKIPPED.
+ * What is F? The time in milliseconds since 1970: elections take longer than a millisecond each, so
+ * terms are below it, also where this node or another has raised them like this before. What a
+ * leader says can't tell: it may be a former one that was held up, and knows no later term. Only
+ * where the clock is behind the terms that this node knows does it take the highest of them +
+ * TERMS_SKIPPED.
  *
- * To get a leader of a term above F, the node answers all others with a term above F. They step down, as Raft has it for a higher
- * term, and the others hold another election. Leaders of lower terms must go in any case: they
- * believe that this node has entries that it had before, and would neither send them nor stop counting on them.
+ * To get a leader of a term above F, the node answers all others with a term above F. They step
+ * down, as Raft has it for a higher term, and the others hold another election. Leaders of lower
+ * terms must go in any case: they believe that this node has entries that it had before, and would
+ * neither send them nor stop counting on them.
  *
- * What if a majority has forgotten, as after several nodes were moved or put back from copies? Then those that remember can't elect a leader, and
- * waiting brings nothing more once all voters are there: what none of them has is lost. Those that abstain tell each other how far their logs go
- * (MESSAGE_ABSTAINS; older nodes get none), those that remember say so when they stand for election. Then they vote, but only for a log
- * that goes as far as any voter's: so whatever is left of what was acknowledged last is kept. */
+ * What if a majority has forgotten, as after several nodes were moved or put back from copies? Then
+ * those that remember can't elect a leader, and waiting brings nothing more once all voters are
+ * there: what none of them has is lost. Those that abstain tell each other how far their logs go
+ * (MESSAGE_ABSTAINS; older nodes get none), those that remember say so when they stand for
+ * election. Then they vote, but only for a log that goes as far as any voter's: so whatever is left
+ * of what was acknowledged last is kept. */
 #include "base/log/log.h"
 #include "raft/driver/driver_private.h"
 
-#define STANDING_ELECTIONS 4 /* in so many election timeouts a node without a leader stands at least once */
+/* in so many election timeouts a node without a leader stands at least once */
+#define STANDING_ELECTIONS 4
 
 void driver_abstain_start(struct driver *d, bool has_forgotten)
 {
-	d->abstention = (struct abstention){ .is_on = has_forgotten, .forgotten_since_ms = d->now.ms };
+	d->abstention = (struct abstention){ .is_on = has_forgotten,
+		                             .forgotten_since_ms = d->now.ms };
 }
 
 bool driver_abstains(const struct driver *d)
@@ -52,7 +64,8 @@ static bool is_longest(const struct driver *d, uint64_t index, uint64_t term)
 {
 	for (size_t i = 0; i < d->heard_count; i++) {
 		const struct heard *heard = &d->heard[i];
-		if (driver_is_voter(d, heard->id) && is_longer(heard->last_index, heard->last_term, index, term))
+		if (driver_is_voter(d, heard->id) &&
+		    is_longer(heard->last_index, heard->last_term, index, term))
 			return false;
 	}
 	return true;
@@ -64,7 +77,8 @@ bool driver_may_stand(const struct driver *d)
 	return true;
 #endif
 	uint64_t last = memory_log_last(&d->log);
-	return !d->abstention.is_on || (d->abstention.has_majority_forgotten && is_longest(d, last, driver_term_of(d, last)));
+	return !d->abstention.is_on || (d->abstention.has_majority_forgotten &&
+	                                is_longest(d, last, driver_term_of(d, last)));
 }
 
 static void refuse_leader(struct driver *d, const struct message *m)
@@ -75,8 +89,9 @@ static void refuse_leader(struct driver *d, const struct message *m)
 		uint64_t known = m->term > d->raft.current_term ? m->term : d->raft.current_term;
 		uint64_t now = d->now.wall_ms > 0 ? (uint64_t)d->now.wall_ms : 0;
 		abstention->term = now > known ? now : known + TERMS_SKIPPED;
-		log_info("raft", "election requested to resume voting node=%llu leader=%llu term=%llu", d->raft.id,
-		         (unsigned long long)m->from, (unsigned long long)m->term);
+		log_info("raft",
+		         "election requested to resume voting node=%llu leader=%llu term=%llu",
+		         d->raft.id, (unsigned long long)m->from, (unsigned long long)m->term);
 	}
 	reply.term = abstention->term + 1; /* a leader of that very term must go, too */
 	reply.append_result.features = 1;
@@ -107,7 +122,8 @@ bool driver_abstain_receive(struct driver *d, const struct message *m)
 	if (m->kind == MESSAGE_VOTE)
 		note_log(d, m->from, m->vote.last_index, m->vote.last_term);
 	if (abstention->has_majority_forgotten)
-		return m->kind == MESSAGE_VOTE && !is_longest(d, m->vote.last_index, m->vote.last_term);
+		return m->kind == MESSAGE_VOTE &&
+		       !is_longest(d, m->vote.last_index, m->vote.last_term);
 	if (m->kind == MESSAGE_VOTE || m->kind == MESSAGE_TIMEOUT_NOW)
 		return true;
 	if (abstention->term && m->term > abstention->term)
@@ -117,7 +133,8 @@ bool driver_abstain_receive(struct driver *d, const struct message *m)
 	return true;
 }
 
-/* Known only while all voters are there. One that remembers and has no leader stands for election again and again. */
+/* Known only while all voters are there. One that remembers and has no leader stands for election
+ * again and again. */
 static bool has_majority_forgotten(struct driver *d, uint64_t *term)
 {
 	size_t remember = 0;
@@ -127,17 +144,19 @@ static bool has_majority_forgotten(struct driver *d, uint64_t *term)
 		const struct heard *heard = driver_heard(d, node->id);
 		if (!node->voter || node->id == d->raft.id)
 			continue;
-		if (!heard->log_told_ms || d->now.ms - heard->log_told_ms > STANDING_ELECTIONS * d->config.election_ms)
+		if (!heard->log_told_ms ||
+		    d->now.ms - heard->log_told_ms > STANDING_ELECTIONS * d->config.election_ms)
 			return false;
-		remember += !heard->abstained_ms || d->now.ms - heard->abstained_ms > d->config.election_ms;
+		remember += !heard->abstained_ms ||
+		            d->now.ms - heard->abstained_ms > d->config.election_ms;
 		if (heard->last_term > *term)
 			*term = heard->last_term;
 	}
 	return remember <= configuration_voters(&d->configuration) / 2;
 }
 
-/* What a node said of itself counts for an election timeout. Only if it has looked like this for twice as long did they all abstain at the
- * same time, and not one after another. */
+/* What a node said of itself counts for an election timeout. Only if it has looked like this for
+ * twice as long did they all abstain at the same time, and not one after another. */
 static void look_for_majority(struct driver *d)
 {
 	uint64_t term;
@@ -152,7 +171,8 @@ static void look_for_majority(struct driver *d)
 		return;
 	abstention->has_majority_forgotten = true;
 	abstention->term = term;
-	log_warn("raft", "most state folders were replaced node=%llu last_index=%llu", d->raft.id, (unsigned long long)memory_log_last(&d->log));
+	log_warn("raft", "most state folders were replaced node=%llu last_index=%llu", d->raft.id,
+	         (unsigned long long)memory_log_last(&d->log));
 }
 
 /* Also after a majority is known to have forgotten: others may not know yet. */
@@ -172,10 +192,11 @@ void driver_abstain_chores(struct driver *d)
 	struct abstention *abstention = &d->abstention;
 	if (d->dead != ERR_OK || !abstention->is_on)
 		return;
-	if (abstention->term && !d->guard.installing && driver_term_of(d, d->stored) > abstention->term) {
+	if (abstention->term && !d->guard.installing &&
+	    driver_term_of(d, d->stored) > abstention->term) {
 		abstention->is_on = false;
-		log_info("raft", "voting resumed node=%llu term=%llu index=%llu", d->raft.id, d->raft.current_term,
-		         (unsigned long long)d->stored);
+		log_info("raft", "voting resumed node=%llu term=%llu index=%llu", d->raft.id,
+		         d->raft.current_term, (unsigned long long)d->stored);
 		return;
 	}
 	look_for_majority(d);

@@ -1,5 +1,7 @@
-/* The apply barrier, on the leader. It is complete when every node has reported the index as applied, or its lease has expired. After that no node
- * in contact can act on an earlier state; contact.c has the proof. The barrier of an object leaves out witnesses, which never act on one. */
+/* The apply barrier, on the leader. It is complete when every node has reported the index as
+ * applied, or its lease has expired. After that no node in contact can act on an earlier state;
+ * contact.c has the proof. The barrier of an object leaves out witnesses, which never act on
+ * one. */
 #include "raft/driver/driver_private.h"
 #include <stdlib.h>
 
@@ -11,7 +13,11 @@ void driver_apply_barrier_add(struct driver *d, uint64_t origin, uint64_t number
 	struct barrier_wait *wait = index <= memory_log_last(&d->log) ? malloc(sizeof *wait) : NULL;
 	if (!wait)
 		return; /* it will ask again */
-	*wait = (struct barrier_wait){ .next = d->barrier_waits, .origin = origin, .number = number, .index = index, .since_ms = -1 };
+	*wait = (struct barrier_wait){ .next = d->barrier_waits,
+		                       .origin = origin,
+		                       .number = number,
+		                       .index = index,
+		                       .since_ms = -1 };
 	d->barrier_waits = wait;
 }
 
@@ -25,11 +31,13 @@ void driver_apply_barrier_lost(struct driver *d)
 }
 
 /* From when on this node can't be in contact without having applied the index. */
-static int64_t get_lease_end_ms(struct driver *d, const struct barrier_wait *wait, uint64_t id, int64_t earlier_ms)
+static int64_t get_lease_end_ms(struct driver *d, const struct barrier_wait *wait, uint64_t id,
+                                int64_t earlier_ms)
 {
 	const struct contact *contact = driver_contact_of(d, id);
 	int64_t last = contact->granted_ms < wait->since_ms ? contact->granted_ms : wait->since_ms;
-	if (contact->applied >= wait->index || ((wait->number & BARRIER_CONNECTED) && driver_heard(d, id)->gone_ms))
+	if (contact->applied >= wait->index ||
+	    ((wait->number & BARRIER_CONNECTED) && driver_heard(d, id)->gone_ms))
 		return NEVER_MS;
 	if ((wait->number & BARRIER_NO_WITNESS) && driver_is_witness(d, id))
 		return NEVER_MS;
@@ -41,7 +49,8 @@ static int64_t get_lease_end_ms(struct driver *d, const struct barrier_wait *wai
 /* The time at which the barrier is complete even without further reports. */
 static int64_t get_completion_ms(struct driver *d, const struct barrier_wait *wait)
 {
-	int64_t by = d->removed_ms + driver_contact_over_ms(d), earlier_ms = driver_contact_earlier_ms(d);
+	int64_t by = d->removed_ms + driver_contact_over_ms(d),
+		earlier_ms = driver_contact_earlier_ms(d);
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		int64_t from = get_lease_end_ms(d, wait, d->configuration.nodes[i].id, earlier_ms);
 		if (from > by)
@@ -61,8 +70,9 @@ static void send_result(struct driver *d, const struct barrier_wait *wait)
 		driver_send(d, wait->origin, &m);
 }
 
-/* Most entries have a client that waits until every node has applied them. Each node is asked for word of that together with the
- * entry: asked after the commit, its word would come a round trip later, and unasked with its next heartbeat. */
+/* Most entries have a client that waits until every node has applied them. Each node is asked for
+ * word of that together with the entry: asked after the commit, its word would come a round trip
+ * later, and unasked with its next heartbeat. */
 void driver_apply_barrier_ask(struct driver *d)
 {
 	struct message m = { .kind = MESSAGE_CONTACT_WANTED, .term = d->raft.current_term };
@@ -72,7 +82,8 @@ void driver_apply_barrier_ask(struct driver *d)
 	m.contact_wanted.index = index;
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		struct contact *contact = driver_contact_of(d, d->configuration.nodes[i].id);
-		if (contact->id == d->raft.id || contact->applied >= index || contact->wanted >= index)
+		if (contact->id == d->raft.id || contact->applied >= index ||
+		    contact->wanted >= index)
 			continue;
 		contact->wanted = index;
 		driver_timing_begin(d, contact, index);

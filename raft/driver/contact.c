@@ -1,33 +1,44 @@
-/* Leases, as the leader grants them. A node with a lease is in contact: it has applied every index whose apply barrier is complete.
+/* Leases, as the leader grants them. A node with a lease is in contact: it has applied every index
+ * whose apply barrier is complete.
  *
- * Every heartbeat a node sends the leader its clock as a stamp. The leader replies with the stamp, its commit index, and the age of its knowledge that a
- * majority was in its term. The lease lasts for contact_ms from the stamp on, less that age, and begins when the node has applied that commit index. A
- * leader grants the same to itself. It learns of its majority from the same messages: a voter echoes the leader's clock from the last reply, so it was
- * still in that term at that moment or later.
+ * Every heartbeat a node sends the leader its clock as a stamp. The leader replies with the stamp,
+ * its commit index, and the age of its knowledge that a majority was in its term. The lease lasts
+ * for contact_ms from the stamp on, less that age, and begins when the node has applied that commit
+ * index. A leader grants the same to itself. It learns of its majority from the same messages: a
+ * voter echoes the leader's clock from the last reply, so it was still in that term at that moment
+ * or later.
  *
- * An apply barrier (apply_barrier.c) is complete when each node has reported the index as applied, or when contact_ms and a margin have passed since the last
- * grant that did not include the index, and since this leader began to lead. That is enough:
+ * An apply barrier (apply_barrier.c) is complete when each node has reported the index as applied,
+ * or when contact_ms and a margin have passed since the last grant that did not include the index,
+ * and since this leader began to lead. That is enough:
  *
- * - Grants of this leader. Those made since the index was committed carry a commit index at or above it. Those made before end contact_ms after a stamp
- *   that was older than the grant.
- * - Grants of leaders of earlier terms, also to themselves. A grant ends contact_ms after a moment at which a majority was still in the granting leader's
- *   term. One voter of that majority voted for this leader later, since a vote moves it to this term for good; and this leadership began later still.
- *   The argument relies neither on pre-vote nor on a leader that steps down in time, and not on when the election took place. An early election
- *   (election.c) or a transfer only means that more of the wait is left. Delayed messages and closed connections play no part.
- *   After an election timeout the wait is usually over already. Each node tells a new leader for how long it has had no reply from another one, and in this
- *   term it will take none. Once a majority has told that, one of them was in the other majority too, so the latest of their times is a bound. If the two
- *   majorities are of configurations more than one change apart, one in between was committed in a later term than the other leader's, before the present one
- *   was made. So the time at which this node learned of the present one is a bound.
- * - Grants of leaders of later terms. They have the index in their logs, and grant nothing before a later entry of their own term is committed.
- * - A node that has reported the index and restarts with less has no lease: stamps count within one life. It takes grants only from the leader of its own
- *   term, and the term is on its disk.
- * - Only members of a committed configuration get grants, so every later leader knows of them. A node gets none once its removal is in the leader's log.
- *   Every other leader learns of the removal later, so contact_ms and a margin after that is late enough.
+ * - Grants of this leader. Those made since the index was committed carry a commit index at or
+ *   above it. Those made before end contact_ms after a stamp that was older than the grant.
+ * - Grants of leaders of earlier terms, also to themselves. A grant ends contact_ms after a moment
+ *   at which a majority was still in the granting leader's term. One voter of that majority voted
+ *   for this leader later, since a vote moves it to this term for good; and this leadership began
+ *   later still. The argument relies neither on pre-vote nor on a leader that steps down in time,
+ *   and not on when the election took place. An early election (election.c) or a transfer only
+ *   means that more of the wait is left. Delayed messages and closed connections play no part.
+ *   After an election timeout the wait is usually over already. Each node tells a new leader for
+ *   how long it has had no reply from another one, and in this term it will take none. Once a
+ *   majority has told that, one of them was in the other majority too, so the latest of their times
+ *   is a bound. If the two majorities are of configurations more than one change apart, one in
+ *   between was committed in a later term than the other leader's, before the present one was made.
+ *   So the time at which this node learned of the present one is a bound.
+ * - Grants of leaders of later terms. They have the index in their logs, and grant nothing before a
+ *   later entry of their own term is committed.
+ * - A node that has reported the index and restarts with less has no lease: stamps count within one
+ *   life. It takes grants only from the leader of its own term, and the term is on its disk.
+ * - Only members of a committed configuration get grants, so every later leader knows of them. A
+ *   node gets none once its removal is in the leader's log. Every other leader learns of the
+ *   removal later, so contact_ms and a margin after that is late enough.
  *
  * A lease ends sooner only if its holder returns it (lease_return.c).
  *
- * A clock is only compared with itself. The margin is for the clocks' rates: if they are within 4 % of the true one (0.9 / 1.1 of each other), a lease has
- * ended everywhere before the leader takes it for ended. */
+ * A clock is only compared with itself. The margin is for the clocks' rates: if they are within 4 %
+ * of the true one (0.9 / 1.1 of each other), a lease has ended everywhere before the leader takes
+ * it for ended. */
 #include "raft/driver/driver_private.h"
 #include <stdlib.h>
 
@@ -38,7 +49,8 @@ int64_t driver_contact_ms(const struct driver *d)
 
 int64_t driver_contact_over_ms(const struct driver *d)
 {
-	return driver_contact_ms(d) + driver_contact_ms(d) / 10 + 2; /* clocks are read in whole milliseconds */
+	/* clocks are read in whole milliseconds */
+	return driver_contact_ms(d) + driver_contact_ms(d) / 10 + 2;
 }
 
 struct contact *driver_contact_of(struct driver *d, uint64_t id)
@@ -48,11 +60,16 @@ struct contact *driver_contact_of(struct driver *d, uint64_t id)
 		struct contact *contact = &d->contacts[i];
 		if (contact->id == id)
 			return contact;
-		if (!free_one && (!contact->id || !configuration_find(&d->configuration, contact->id)))
+		if (!free_one &&
+		    (!contact->id || !configuration_find(&d->configuration, contact->id)))
 			free_one = contact;
 	}
 	/* there is one: who belongs is at most NODES_MAX, and we are only asked about those */
-	*free_one = (struct contact){ .id = id, .heard_ms = -1, .granted_ms = NEVER_MS, .others_granted_ms = NEVER_MS, .parted_ms = INT64_MAX };
+	*free_one = (struct contact){ .id = id,
+		                      .heard_ms = -1,
+		                      .granted_ms = NEVER_MS,
+		                      .others_granted_ms = NEVER_MS,
+		                      .parted_ms = INT64_MAX };
 	return free_one;
 }
 
@@ -73,23 +90,29 @@ int64_t driver_contact_earlier_ms(struct driver *d)
 	size_t voters = 0;
 	for (size_t i = 0; i < d->configuration.count; i++)
 		if (d->configuration.nodes[i].voter)
-			parted[voters++] = driver_contact_of(d, d->configuration.nodes[i].id)->parted_ms;
+			parted[voters++] =
+				driver_contact_of(d, d->configuration.nodes[i].id)->parted_ms;
 	if (!voters)
 		return d->led_since_ms;
 	qsort(parted, voters, sizeof parted[0], earlier_first);
-#ifdef PLANT_PARTED_ALONE /* a mistake for the simulator to find: one node's word is taken for all */
+/* a mistake for the simulator to find: one node's word is taken for all */
+#ifdef PLANT_PARTED_ALONE
 	return parted[0];
 #endif
-	int64_t bound = parted[voters / 2] > d->configured_ms ? parted[voters / 2] : d->configured_ms;
+	int64_t bound = parted[voters / 2] > d->configured_ms ? parted[voters / 2]
+	                                                      : d->configured_ms;
 	return bound < d->led_since_ms ? bound : d->led_since_ms;
 }
 
 void driver_contact_parted(struct driver *d, const struct message *m)
 {
-	if (!driver_leads(d) || m->term != d->raft.current_term || !configuration_find(&d->configuration, m->from))
+	if (!driver_leads(d) || m->term != d->raft.current_term ||
+	    !configuration_find(&d->configuration, m->from))
 		return;
 	struct contact *contact = driver_contact_of(d, m->from);
-	int64_t parted_ms = m->parted.since_ms < (uint64_t)d->now.ms ? d->now.ms - (int64_t)m->parted.since_ms : 0;
+	int64_t parted_ms = m->parted.since_ms < (uint64_t)d->now.ms
+	                            ? d->now.ms - (int64_t)m->parted.since_ms
+	                            : 0;
 	if (parted_ms < contact->parted_ms)
 		contact->parted_ms = parted_ms;
 }
@@ -102,7 +125,9 @@ static int64_t majority_ms(struct driver *d)
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		const struct consensus_node *node = &d->configuration.nodes[i];
 		if (node->voter)
-			heard[voters++] = node->id == d->raft.id ? d->now.ms : driver_contact_of(d, node->id)->heard_ms;
+			heard[voters++] = node->id == d->raft.id
+			                          ? d->now.ms
+			                          : driver_contact_of(d, node->id)->heard_ms;
 	}
 #ifdef PLANT_CONTACT_ALONE /* a mistake for the simulator to find */
 	return d->now.ms;
@@ -113,22 +138,26 @@ static int64_t majority_ms(struct driver *d)
 	return heard[voters / 2];
 }
 
-/* As of the committed configuration: one that is not may be forgotten again, and the next leader never hear of the node. */
+/* As of the committed configuration: one that is not may be forgotten again, and the next leader
+ * never hear of the node. */
 static bool is_committed_member(const struct driver *d, uint64_t id)
 {
-	const struct raft_configuration *committed =
-		d->raft.configuration_uncommitted_index ? &d->raft.configuration_committed : &d->raft.configuration;
+	const struct raft_configuration *committed = d->raft.configuration_uncommitted_index
+	                                                     ? &d->raft.configuration_committed
+	                                                     : &d->raft.configuration;
 	for (unsigned i = 0; i < committed->n; i++)
 		if (committed->servers[i].id == id)
 			return true;
 	return false;
 }
 
-/* May it grant, and from when on? Before an entry of its own term is committed a leader doesn't know all that was committed. */
+/* May it grant, and from when on? Before an entry of its own term is committed a leader doesn't
+ * know all that was committed. */
 static bool may_grant(struct driver *d, uint64_t id, int64_t *from_ms)
 {
 	*from_ms = majority_ms(d);
-	return is_committed_member(d, id) && *from_ms >= 0 && driver_own_term_committed(d) && d->now.ms - *from_ms < driver_contact_ms(d);
+	return is_committed_member(d, id) && *from_ms >= 0 && driver_own_term_committed(d) &&
+	       d->now.ms - *from_ms < driver_contact_ms(d);
 }
 
 static void reply_to_contact(struct driver *d, struct contact *contact, uint64_t stamp)
@@ -151,12 +180,15 @@ static void reply_to_contact(struct driver *d, struct contact *contact, uint64_t
 	driver_send(d, contact->id, &m);
 }
 
-/* Who speaks to us of our term is alive, whatever of the log lies in the connection before a word of the engine's: so the engine hears
- * that the node has what it is known to have. A majority that is heard of keeps the leader in its place. */
+/* Who speaks to us of our term is alive, whatever of the log lies in the connection before a word
+ * of the engine's: so the engine hears that the node has what it is known to have. A majority that
+ * is heard of keeps the leader in its place. */
 static void node_lives(struct driver *d, uint64_t id)
 {
 	raft_index match = 0;
-	struct message m = { .kind = MESSAGE_APPEND_RESULT, .from = id, .term = d->raft.current_term };
+	struct message m = { .kind = MESSAGE_APPEND_RESULT,
+		             .from = id,
+		             .term = d->raft.current_term };
 	if (raft_match_index(&d->raft, id, &match))
 		return;
 	m.append_result.last_index = match;
@@ -164,19 +196,23 @@ static void node_lives(struct driver *d, uint64_t id)
 	driver_step_message(d, &m);
 }
 
-/* A node reports each batch that it applies. Renewing its lease as often would cost a message each time, and gain nothing. */
+/* A node reports each batch that it applies. Renewing its lease as often would cost a message each
+ * time, and gain nothing. */
 static bool was_just_granted(const struct driver *d, const struct contact *contact)
 {
 	int64_t spare_ms = driver_contact_ms(d) - 2 * d->config.heartbeat_ms;
-	return d->now.ms - contact->granted_ms < (spare_ms < d->config.heartbeat_ms ? spare_ms : d->config.heartbeat_ms) / 4;
+	return d->now.ms - contact->granted_ms <
+	       (spare_ms < d->config.heartbeat_ms ? spare_ms : d->config.heartbeat_ms) / 4;
 }
 
 void driver_contact_asked(struct driver *d, const struct message *m)
 {
-	if (!driver_leads(d) || m->term != d->raft.current_term || !configuration_find(&d->configuration, m->from))
+	if (!driver_leads(d) || m->term != d->raft.current_term ||
+	    !configuration_find(&d->configuration, m->from))
 		return;
 	struct contact *contact = driver_contact_of(d, m->from);
-	if (m->contact.heard && m->contact.heard <= (uint64_t)d->now.ms && (int64_t)m->contact.heard > contact->heard_ms)
+	if (m->contact.heard && m->contact.heard <= (uint64_t)d->now.ms &&
+	    (int64_t)m->contact.heard > contact->heard_ms)
 		contact->heard_ms = (int64_t)m->contact.heard;
 	bool is_report = m->contact.applied > contact->applied;
 	if (is_report)
@@ -184,7 +220,8 @@ void driver_contact_asked(struct driver *d, const struct message *m)
 	driver_timing_end(d, contact, m->contact.heard);
 	struct heard *peer = driver_heard(d, m->from);
 	peer->declines = m->contact.declines;
-	if (contact->heard_ms > peer->gone_ms) /* it has heard us since: so there is a connection, even if we were not told */
+	/* it has heard us since: so there is a connection, even if we were not told */
+	if (contact->heard_ms > peer->gone_ms)
 		peer->gone_ms = 0;
 	if (!is_report || !was_just_granted(d, contact))
 		reply_to_contact(d, contact, m->contact.stamp);
@@ -225,7 +262,8 @@ static bool lacks_any_of(const struct configuration *next, const struct configur
 /* At the start, which nodes were removed before is not known. */
 void driver_contact_configured(struct driver *d, const struct configuration *next)
 {
-	if (d->raft.configuration_committed_index <= 1 && d->raft.configuration_uncommitted_index <= 1)
+	if (d->raft.configuration_committed_index <= 1 &&
+	    d->raft.configuration_uncommitted_index <= 1)
 		return;
 	d->configured_ms = d->now.ms;
 	if (!d->configuration.count || lacks_any_of(next, &d->configuration))

@@ -1,11 +1,14 @@
-/* Early elections: a voter that has lost its leader (driver_lost) does not wait for the election timeout.
+/* Early elections: a voter that has lost its leader (driver_lost) does not wait for the election
+ * timeout.
  *
- * It only makes the engine's timer expire, so the pre-vote comes first. A voter that still has its leader refuses the pre-vote (guard_vote_before), and
- * so does the leader. A leader is therefore replaced only if a majority has lost it, never because of one broken link. No lease ends early: contact.c
- * does not rely on the timing of elections.
+ * It only makes the engine's timer expire, so the pre-vote comes first. A voter that still has its
+ * leader refuses the pre-vote (guard_vote_before), and so does the leader. A leader is therefore
+ * replaced only if a majority has lost it, never because of one broken link. No lease ends early:
+ * contact.c does not rely on the timing of elections.
  *
- * Voters stand one after another, so that the vote is seldom split. For one election timeout a failed round is repeated; by then every voter has given
- * up a dead leader by itself, also one of an older release. After that the engine's own timer is left. */
+ * Voters stand one after another, so that the vote is seldom split. For one election timeout a
+ * failed round is repeated; by then every voter has given up a dead leader by itself, also one of
+ * an older release. After that the engine's own timer is left. */
 #include "base/log/log.h"
 #include "raft/driver/driver_private.h"
 
@@ -13,8 +16,9 @@
 #define STAGGER_MS 20 /* between two voters */
 #define RETRY_MS 50
 
-/* A node goes last if it would rather not lead, or if its apply barriers would have to wait for the lease of a removed node.
- * The other voters do not know that, so its usual turn stays empty. In a turn that two voters share, the vote would be split in every round. */
+/* A node goes last if it would rather not lead, or if its apply barriers would have to wait for the
+ * lease of a removed node. The other voters do not know that, so its usual turn stays empty. In a
+ * turn that two voters share, the vote would be split in every round. */
 static int64_t count_voters_ahead(struct driver *d)
 {
 	bool goes_last = d->declines || d->removed_ms + driver_contact_over_ms(d) > d->now.ms;
@@ -29,12 +33,14 @@ static int64_t count_voters_ahead(struct driver *d)
 	return goes_last ? voters + 1 + ahead : ahead;
 }
 
-/* The leader of this term. Before its first message, that is the candidate for which this node has just voted. */
+/* The leader of this term. Before its first message, that is the candidate for which this node has
+ * just voted. */
 static uint64_t find_awaited_leader(struct driver *d)
 {
 	if (d->guard.leader_seen_term == d->raft.current_term)
 		return d->leader;
-	return d->raft.voted_for && driver_heard(d, d->raft.voted_for)->ms >= 0 ? d->raft.voted_for : 0;
+	return d->raft.voted_for && driver_heard(d, d->raft.voted_for)->ms >= 0 ? d->raft.voted_for
+	                                                                        : 0;
 }
 
 enum err driver_lost(struct driver *d, struct moment now, uint64_t id)
@@ -44,7 +50,8 @@ enum err driver_lost(struct driver *d, struct moment now, uint64_t id)
 		return d->dead;
 	if (d->guard.is_leader_lost && d->election.lost_term == d->raft.current_term)
 		return ERR_OK;
-	log_info("raft", "leader lost node=%llu leader=%llu term=%llu", d->raft.id, (unsigned long long)id, d->raft.current_term);
+	log_info("raft", "leader lost node=%llu leader=%llu term=%llu", d->raft.id,
+	         (unsigned long long)id, d->raft.current_term);
 	d->guard.is_leader_lost = true;
 	d->election = (struct early_election){
 		.is_on = true,
@@ -70,7 +77,10 @@ static bool is_past_pre_vote(const struct driver *d)
 void driver_election_note_transfer(struct driver *d)
 {
 	if (is_past_pre_vote(d) && !d->election.is_on)
-		d->election = (struct early_election){ .is_on = true, .round_ms = d->now.ms, .until_ms = d->now.ms + d->config.election_ms };
+		d->election =
+			(struct early_election){ .is_on = true,
+			                         .round_ms = d->now.ms,
+			                         .until_ms = d->now.ms + d->config.election_ms };
 }
 
 static void postpone_round(struct driver *d, int64_t ms)
@@ -79,12 +89,15 @@ static void postpone_round(struct driver *d, int64_t ms)
 		d->election.next_ms = d->now.ms + ms;
 }
 
-/* A candidate that has this node's vote repeats its own rounds. One that has its pre-vote gets time to ask for the vote. One whose vote it has refused may win
- * with the others': a round in the next term would depose it. */
+/* A candidate that has this node's vote repeats its own rounds. One that has its pre-vote gets time
+ * to ask for the vote. One whose vote it has refused may win with the others': a round in the next
+ * term would depose it. */
 void driver_election_note_reply(struct driver *d, const struct raft_update *update)
 {
-	for (unsigned i = 0; (update->flags & (RAFT_UPDATE_MESSAGES)) && i < update->messages.n; i++) {
-		const struct raft_request_vote_result *reply = &update->messages.batch[i].request_vote_result;
+	for (unsigned i = 0; (update->flags & (RAFT_UPDATE_MESSAGES)) && i < update->messages.n;
+	     i++) {
+		const struct raft_request_vote_result *reply =
+			&update->messages.batch[i].request_vote_result;
 		if (update->messages.batch[i].type != RAFT_REQUEST_VOTE_RESULT)
 			continue;
 		if (reply->vote_granted && !reply->pre_vote)
@@ -96,22 +109,26 @@ void driver_election_note_reply(struct driver *d, const struct raft_update *upda
 	}
 }
 
-/* The vote may be split. The pause grows with the time that the round has taken: on slow disks or lines the other votes are still to come. */
+/* The vote may be split. The pause grows with the time that the round has taken: on slow disks or
+ * lines the other votes are still to come. */
 void driver_election_note_refusal(struct driver *d)
 {
 	struct early_election *election = &d->election;
-	if (!election->is_on || !is_past_pre_vote(d) || election->refused_term == d->raft.current_term)
+	if (!election->is_on || !is_past_pre_vote(d) ||
+	    election->refused_term == d->raft.current_term)
 		return;
 	int64_t round_ms = election->round_ms ? d->now.ms - election->round_ms : 0;
 	election->refused_term = d->raft.current_term;
-	election->next_ms = d->now.ms + STAGGER_MS + (count_voters_ahead(d) + 1) * (STAGGER_MS + round_ms);
+	election->next_ms = d->now.ms + STAGGER_MS +
+	                    (count_voters_ahead(d) + 1) * (STAGGER_MS + round_ms);
 }
 
-/* The engine does not stand while entries are on their way to the disk, and would begin a whole new timeout. A vote that no voter has refused is left
- * to run, however slow it is. */
+/* The engine does not stand while entries are on their way to the disk, and would begin a whole new
+ * timeout. A vote that no voter has refused is left to run, however slow it is. */
 static bool is_ready_to_stand(const struct driver *d)
 {
-	if (!d->election.is_on || !driver_is_voter(d, d->raft.id) || !driver_may_stand(d) || d->lease.is_returned)
+	if (!d->election.is_on || !driver_is_voter(d, d->raft.id) || !driver_may_stand(d) ||
+	    d->lease.is_returned)
 		return false;
 	if (d->guard.installing || d->stored < memory_log_last(&d->log))
 		return false;

@@ -1,16 +1,21 @@
 /* Leases that end before their time, so that an orderly stop delays no apply barrier.
  *
- * A node that stops gives its lease up for the rest of its life, and then tells the leader of its term (MESSAGE_LEASE_RETURN). However late or often that
- * message arrives, it proves two things and no more:
+ * A node that stops gives its lease up for the rest of its life, and then tells the leader of its
+ * term (MESSAGE_LEASE_RETURN). However late or often that message arrives, it proves two things and
+ * no more:
  *
- * - The grants to this life of the node are void. The upper half of a stamp is drawn at each start, and names the life. Grants to any other life
- *   are still waited for, because the leader cannot tell which of two lives is the later one.
- * - The node will never again hold a lease of an earlier term. Its earlier lives are over, and later ones begin in this term at least.
+ * - The grants to this life of the node are void. The upper half of a stamp is drawn at each start,
+ *   and names the life. Grants to any other life are still waited for, because the leader cannot
+ *   tell which of two lives is the later one.
+ * - The node will never again hold a lease of an earlier term. Its earlier lives are over, and
+ *   later ones begin in this term at least.
  *
- * A new leader does not know the grants of earlier leaders, and would wait for a node that has stopped a moment, or an hour, before. So the leader of term T
- * names to the leader of term T + 1 the nodes that hold no lease (MESSAGE_LEASE_ENDED). It grants nothing after its term, and no leader was in between.
- * It does the same for all removed nodes together: once it has committed an entry of its own term, its successor's log begins as its own does, and has
- * no removal that it has not seen. */
+ * A new leader does not know the grants of earlier leaders, and would wait for a node that has
+ * stopped a moment, or an hour, before. So the leader of term T names to the leader of term T + 1
+ * the nodes that hold no lease (MESSAGE_LEASE_ENDED). It grants nothing after its term, and no
+ * leader was in between. It does the same for all removed nodes together: once it has committed an
+ * entry of its own term, its successor's log begins as its own does, and has no removal that it has
+ * not seen. */
 #include "raft/driver/driver_private.h"
 
 #define RETURN_HEARTBEATS 3 /* how long a stopping node waits for the leader's reply */
@@ -52,7 +57,8 @@ static bool has_connected_majority(struct driver *d)
 	size_t connected = 0;
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		const struct consensus_node *node = &d->configuration.nodes[i];
-		connected += node->voter && (node->id == d->raft.id || !driver_heard(d, node->id)->gone_ms);
+		connected += node->voter &&
+		             (node->id == d->raft.id || !driver_heard(d, node->id)->gone_ms);
 	}
 	return connected > configuration_voters(&d->configuration) / 2;
 }
@@ -89,7 +95,9 @@ void driver_note_grant(struct driver *d, struct contact *contact, uint64_t stamp
 
 static void receive_return(struct driver *d, const struct message *m)
 {
-	struct message reply = { .kind = MESSAGE_LEASE_RETURN_RESULT, .term = m->term, .lease_return = m->lease_return };
+	struct message reply = { .kind = MESSAGE_LEASE_RETURN_RESULT,
+		                 .term = m->term,
+		                 .lease_return = m->lease_return };
 	if (!configuration_find(&d->configuration, m->from))
 		return;
 	struct contact *contact = driver_contact_of(d, m->from);
@@ -121,7 +129,8 @@ void driver_list_ended_leases(struct driver *d, uint64_t led_term)
 		ended->ids[ended->count++] = LEASE_OF_REMOVED;
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		const struct contact *contact = driver_contact_of(d, d->configuration.nodes[i].id);
-		if (contact->granted_ms <= ended_ms && (have_earlier_ended || contact->has_no_earlier_lease))
+		if (contact->granted_ms <= ended_ms &&
+		    (have_earlier_ended || contact->has_no_earlier_lease))
 			ended->ids[ended->count++] = contact->id;
 	}
 }
@@ -145,6 +154,7 @@ void driver_lease_return_receive(struct driver *d, const struct message *m)
 		receive_return(d, m);
 	else if (m->kind == MESSAGE_LEASE_ENDED && driver_leads(d))
 		receive_ended(d, m->lease_ended.id);
-	else if (m->kind == MESSAGE_LEASE_RETURN_RESULT && m->lease_return.stamp - d->lease.salt <= (uint64_t)d->now.ms)
+	else if (m->kind == MESSAGE_LEASE_RETURN_RESULT &&
+	         m->lease_return.stamp - d->lease.salt <= (uint64_t)d->now.ms)
 		finish_return(d, ERR_OK, "");
 }

@@ -7,7 +7,8 @@
 #include <sys/statvfs.h>
 
 #define LOOK_EVERY_MS 5000
-#define CHECKPOINT_BYTES_MAX (UINT64_C(16) << 20) /* proposals wait while a checkpoint runs, so they should be seldom */
+/* proposals wait while a checkpoint runs, so they should be seldom */
+#define CHECKPOINT_BYTES_MAX (UINT64_C(16) << 20)
 #define PAGE_BYTES 4096
 
 /* If the pragma fails, the file keeps its size until the next look. */
@@ -33,9 +34,12 @@ void disk_space_watch(struct disk_space *space, struct log_table *log)
 	uint64_t free_bytes = (uint64_t)about.f_bavail * about.f_frsize;
 	bool is_low = free_bytes < DISK_SPACE_LOW;
 	if (is_low && !space->is_low)
-		log_warn("raft", "disk nearly full folder=%s free_mib=%" PRIu64 " do=\"free disk space: a node with a full disk takes no changes\"",
+		log_warn("raft",
+		         "disk nearly full folder=%s free_mib=%" PRIu64
+		         " do=\"free disk space: a node with a full disk takes no changes\"",
 		         space->folder, free_bytes >> 20);
 	if (!is_low && space->is_low)
-		log_info("raft", "disk space recovered folder=%s free_mib=%" PRIu64, space->folder, free_bytes >> 20);
+		log_info("raft", "disk space recovered folder=%s free_mib=%" PRIu64, space->folder,
+		         free_bytes >> 20);
 	space->is_low = is_low;
 }

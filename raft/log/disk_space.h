@@ -12,6 +12,6 @@ struct disk_space {
 	bool is_low;
 };
 
-/* Looks every few seconds at most; logs one line when space becomes low and one when it no longer is. Fits the write-ahead log of `log` to
- * the disk (base/state/disk_budget.h). */
+/* Looks every few seconds at most; logs one line when space becomes low and one when it no longer
+ * is. Fits the write-ahead log of `log` to the disk (base/state/disk_budget.h). */
 void disk_space_watch(struct disk_space *space, struct log_table *log);

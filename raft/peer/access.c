@@ -1,8 +1,10 @@
-/* Which nodes are let in: members of the configuration, and where this node is out of contact others that hold the cluster's secret, too.
- * A node that was away does not know which nodes have joined, and one of them may lead now. In contact it has applied all that was
- * settled, so there a node that its configuration lacks has nothing to say.
+/* Which nodes are let in: members of the configuration, and where this node is out of contact
+ * others that hold the cluster's secret, too. A node that was away does not know which nodes have
+ * joined, and one of them may lead now. In contact it has applied all that was settled, so there a
+ * node that its configuration lacks has nothing to say.
  *
- * A removed node is told that it was removed. As long as the configuration still has it, it is a member: it may lead, and hand leadership over. */
+ * A removed node is told that it was removed. As long as the configuration still has it, it is a
+ * member: it may lead, and hand leadership over. */
 #include "raft/peer/peers_private.h"
 #include "base/terminal/advice.h"
 #include "base/log/log.h"
@@ -10,8 +12,9 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* An id is bound to its name. A name may come back under a new id, which is always a higher one: a node that reads the log from its beginning finds
- * members there that were replaced since, and has to listen to those that came after them. */
+/* An id is bound to its name. A name may come back under a new id, which is always a higher one: a
+ * node that reads the log from its beginning finds members there that were replaced since, and has
+ * to listen to those that came after them. */
 static bool contradicts(const struct peer *peer, uint64_t id, const char *name)
 {
 	bool same_id = peer->id == id, same_name = strcmp(peer->name, name) == 0;
@@ -30,7 +33,8 @@ static bool is_member(struct peers *peers, uint64_t id)
 
 static bool is_bound(struct peers *peers, uint64_t id, const char *name)
 {
-	bool is_right = id != peers->config.self && strcmp(name, tls_identity(peers->config.tls)->name) != 0;
+	bool is_right = id != peers->config.self &&
+	                strcmp(name, tls_identity(peers->config.tls)->name) != 0;
 	pthread_mutex_lock(&peers->lock);
 	for (size_t i = 0; i < peers->count && is_right; i++)
 		is_right = !contradicts(peers->all[i], id, name);
@@ -63,7 +67,8 @@ enum access peers_access(void *context, uint64_t id, const char *name)
 	const struct peers_config *config = &((struct peers *)context)->config;
 	bool belongs = is_member(context, id);
 	bool is_removed = !belongs && id != config->self && config->is_removed(config->context, id);
-	enum access access = access_decide(belongs, is_removed, config->is_in_contact(config->context));
+	enum access access = access_decide(belongs, is_removed,
+	                                   config->is_in_contact(config->context));
 	return access == ACCESS_GRANTED && !is_bound(context, id, name) ? ACCESS_REFUSED : access;
 }
 
@@ -72,7 +77,11 @@ bool peers_is_remembered(void *context, uint64_t id, const struct id *incarnatio
 	struct peers *peers = context;
 	if (incarnations_confirm(peers->config.incarnations, id, incarnation))
 		return true;
-	log_error("raft", "peer has wrong state folder id=%" PRIu64 " do=\"start it with the folder it had ([node] state), or " ADVICE_REPLACE_NODE "\"", id);
+	log_error("raft",
+	          "peer has wrong state folder id=%" PRIu64
+	          " do=\"start it with the folder it had ([node] state), or " ADVICE_REPLACE_NODE
+	          "\"",
+	          id);
 	return false;
 }
 
@@ -82,7 +91,8 @@ static void end_connections(struct peers *peers, struct peer *peer)
 {
 	peer->is_barred = true;
 	pthread_mutex_lock(&peers->lock);
-	for (const struct connection *connection = peers->connections; connection; connection = connection->next)
+	for (const struct connection *connection = peers->connections; connection;
+	     connection = connection->next)
 		if (connection->peer == peer && !connection->has_ended)
 			shutdown(connection->fd, SHUT_RDWR);
 	pthread_mutex_unlock(&peers->lock);
@@ -114,11 +124,13 @@ static size_t list_guests(struct peers *peers, struct guest guests[PEERS_MAX])
 	return count;
 }
 
-/* A node that joins listens to all that hold the secret, until it has its cluster's state, and with that an era. */
+/* A node that joins listens to all that hold the secret, until it has its cluster's state, and with
+ * that an era. */
 static bool stays(struct peers *peers, const struct guest *guest)
 {
 	uint64_t era = peers->greeter.era(peers);
-	return peers_access(peers, guest->peer->id, guest->name) == ACCESS_GRANTED && era_compare(era, guest->era) == ERA_SAME;
+	return peers_access(peers, guest->peer->id, guest->name) == ACCESS_GRANTED &&
+	       era_compare(era, guest->era) == ERA_SAME;
 }
 
 void peers_review(struct peers *peers)
@@ -133,7 +145,8 @@ void peers_review(struct peers *peers)
 			peers->has_guests = true;
 			continue;
 		}
-		log_info("raft", "peer is not a member id=%" PRIu64 " name=%s", peer->id, guests[i].name);
+		log_info("raft", "peer is not a member id=%" PRIu64 " name=%s", peer->id,
+		         guests[i].name);
 		end_connections(peers, peer);
 	}
 }

@@ -56,13 +56,15 @@ enum err confirmation_parse(const struct link_frame *frame, struct confirmation 
 	*out = (struct confirmation){ .verdict = cursor_u8(&cursor) };
 	const uint8_t *incarnation = cursor_bytes(&cursor, ID_SIZE);
 	bool is_valid = read_address(&cursor, &out->address);
-	out->level = cursor.size ? cursor_u32(&cursor) : 1; /* the first release ends here, and leaves alone what follows */
+	/* the first release ends here, and leaves alone what follows */
+	out->level = cursor.size ? cursor_u32(&cursor) : 1;
 	out->era = cursor.size ? cursor_u64(&cursor) : 0;
 	if (cursor.size)
 		out->received = read_place(&cursor);
 	const uint8_t *copy = cursor.size ? cursor_bytes(&cursor, ID_SIZE) : NULL;
 	const uint8_t *instance = cursor.size ? cursor_bytes(&cursor, ID_SIZE) : NULL;
-	if (frame->kind != LINK_CONFIRM || cursor.failed || !is_valid || (instance && !read_address(&cursor, &out->listen)))
+	if (frame->kind != LINK_CONFIRM || cursor.failed || !is_valid ||
+	    (instance && !read_address(&cursor, &out->listen)))
 		return ERR_MALFORMED;
 	memcpy(out->incarnation.bytes, incarnation, ID_SIZE);
 	if (copy)

@@ -16,15 +16,17 @@
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
 #define CONNECT_MS 1000
-/* Data that nobody acknowledges so long means a host or a network that went away; TCP itself would go on for a quarter of
- * an hour, and try ever more seldom, long after the network is back. */
+/* Data that nobody acknowledges so long means a host or a network that went away; TCP itself would
+ * go on for a quarter of an hour, and try ever more seldom, long after the network is back. */
 #define UNACKNOWLEDGED_MS 3000
-/* Bytes that wait in the kernel. On a slow line heartbeats would wait behind megabytes of a snapshot, and frames would be too old when they come. */
+/* Bytes that wait in the kernel. On a slow line heartbeats would wait behind megabytes of a
+ * snapshot, and frames would be too old when they come. */
 #define UNSENT_MAX (64 << 10)
 
-/* The connection that has just broken. The next attempt shows whether the process at its other end is still there. */
+/* The connection that has just broken. The next attempt shows whether the process at its other end
+ * is still there. */
 struct broken_connection {
-	struct place place;      /* size 0: there is none */
+	struct place place; /* size 0: there is none */
 	struct id instance;
 };
 
@@ -101,10 +103,13 @@ static void note_no_socket(struct peer *peer)
 
 static struct address find_address_locked(const struct peer *peer)
 {
-	return peer->route == ROUTE_REDIRECT ? peer->redirect : peer->route == ROUTE_SAID ? peer->said : peer->address;
+	return peer->route == ROUTE_REDIRECT ? peer->redirect
+	       : peer->route == ROUTE_SAID   ? peer->said
+	                                     : peer->address;
 }
 
-/* A node that was away does not know which others have moved. They connect to it, and say where they are. */
+/* A node that was away does not know which others have moved. They connect to it, and say where
+ * they are. */
 static void try_other_address(struct peer *peer)
 {
 	pthread_mutex_lock(&peer->peers->lock);
@@ -127,7 +132,8 @@ static enum err connect_to_place(const struct place *place, deadline_ms deadline
 	return err;
 }
 
-static enum err greet(struct peer *peer, const struct broken_connection *broken, struct greeted *with)
+static enum err greet(struct peer *peer, const struct broken_connection *broken,
+                      struct greeted *with)
 {
 	struct peers *peers = peer->peers;
 	struct address address;
@@ -139,19 +145,22 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 	bool is_reconnect = broken->place.size && peer_address_equal(&address, &peer->reached_at);
 	pthread_mutex_unlock(&peers->lock);
 	deadline_ms deadline = deadline_in(CONNECT_MS);
-	enum err err = is_reconnect ? connect_to_place(&broken->place, deadline, &fd) : address_connect(&address, deadline, &fd);
+	enum err err = is_reconnect ? connect_to_place(&broken->place, deadline, &fd)
+	                            : address_connect(&address, deadline, &fd);
 	if (err != ERR_OK)
 		return err;
 	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit, sizeof limit);
 	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
 	note_socket(peer, fd, false);
-	/* greeting_open closes it on failure, and peer_interrupt may meet it closed or reused: so it works on another
-	 * descriptor of the same connection, and this one lives until we say so. */
+	/* greeting_open closes it on failure, and peer_interrupt may meet it closed or reused: so
+	 * it works on another descriptor of the same connection, and this one lives until we say
+	 * so. */
 	int held = dup(fd);
 	note_socket(peer, held, false);
 	err = peers->is_stopping ? ERR_CLOSED : ERR_OK;
 	if (err == ERR_OK)
-		err = greeting_open(&peers->greeter, fd, peer->id, name, deadline_in(GREETING_MS), with);
+		err = greeting_open(&peers->greeter, fd, peer->id, name, deadline_in(GREETING_MS),
+		                    with);
 	else
 		close(fd);
 	if (err == ERR_REFUSED && with->era_order == ERA_LATER)
@@ -167,7 +176,10 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 	else if (err == ERR_REFUSED && !standing_is_good(with->standing))
 		peers_judge(peers, STANDING_REVOKED_TEXT, peer->id, name, err);
 	else
-		peers_judge(peers, with->is_foreign ? "node of another cluster" : with->era_order == ERA_EARLIER ? "node of an earlier era" : "handshake failed",
+		peers_judge(peers,
+		            with->is_foreign                 ? "node of another cluster"
+		            : with->era_order == ERA_EARLIER ? "node of an earlier era"
+		                                             : "handshake failed",
 		            peer->id, name, err);
 	if (err == ERR_OK)
 		peer_note_reached(peer, with, &address);
@@ -180,37 +192,44 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 	return err;
 }
 
-/* The raft thread has all of the node's messages before it hears of the loss: they come on the inbound connections. */
+/* The raft thread has all of the node's messages before it hears of the loss: they come on the
+ * inbound connections. */
 void peer_report_if_lost(struct peer *peer)
 {
 	if (peer->is_refusing && !peer->inbound && !peer->peers->is_stopping)
 		peer->peers->config.lost(peer->peers->config.context, peer->id);
 }
 
-/* A connection that is closed during the greeting counts as refused. A dying process may still accept it, and so does a proxy in front of a dead one. */
-static void note_attempt(struct peer *peer, const struct broken_connection *broken, enum err err, const struct greeted *with)
+/* A connection that is closed during the greeting counts as refused. A dying process may still
+ * accept it, and so does a proxy in front of a dead one. */
+static void note_attempt(struct peer *peer, const struct broken_connection *broken, enum err err,
+                         const struct greeted *with)
 {
 	const struct peers_config *config = &peer->peers->config;
 	peer->has_failed = err != ERR_OK;
 	peer->is_refusing = err == ERR_CLOSED;
 	if (peer->is_refusing && !peer->inbound && !peer->peers->is_stopping)
-		config->connected(config->context, peer->id, false); /* also if it has ended before this node's start */
+		/* also if it has ended before this node's start */
+		config->connected(config->context, peer->id, false);
 	peer_report_if_lost(peer);
 	if (err == ERR_OK && broken->place.size && !id_equal(&broken->instance, &with->instance))
 		config->lost(config->context, peer->id);
 }
 
-static void serve_connection(struct peer *peer, struct greeted *with, struct broken_connection *broken)
+static void serve_connection(struct peer *peer, struct greeted *with,
+                             struct broken_connection *broken)
 {
 	struct buf out;
 	buf_init(&out, OUT_MAX);
 	peer->level = with->level;
 	peer_note_certificate(peer, with);
-	log_info("raft", "peer connected id=%llu name=%s group=%s", (unsigned long long)peer->id, with->name, tls_group_name(with->stream.ssl));
+	log_info("raft", "peer connected id=%llu name=%s group=%s", (unsigned long long)peer->id,
+	         with->name, tls_group_name(with->stream.ssl));
 	peer->peers->config.connected(peer->peers->config.context, peer->id, true);
 	enum err err = peer_serve(peer, with, &out);
 	broken->instance = with->instance;
-	if (err == ERR_OK || !peer_is_wanted(peer) || !socket_get_peer(with->stream.fd, &broken->place))
+	if (err == ERR_OK || !peer_is_wanted(peer) ||
+	    !socket_get_peer(with->stream.fd, &broken->place))
 		broken->place.size = 0;
 	peer_note_reached(peer, NULL, NULL);
 	pthread_mutex_lock(&peer->lock);
@@ -220,8 +239,8 @@ static void serve_connection(struct peer *peer, struct greeted *with, struct bro
 	if (held >= 0)
 		close(held);
 	if (!peer->peers->is_stopping) {
-		log_info("raft", "peer connection ended id=%llu name=%s err=%s", (unsigned long long)peer->id, with->name,
-		         err_name(err));
+		log_info("raft", "peer connection ended id=%llu name=%s err=%s",
+		         (unsigned long long)peer->id, with->name, err_name(err));
 		peer->peers->config.connected(peer->peers->config.context, peer->id, false);
 	}
 	greeted_finish(with);
@@ -260,7 +279,8 @@ static void *send_forever(void *context)
 		if (peer->peers->is_stopping)
 			return NULL;
 		peer_forget_broken(peer, false);
-		struct greeted with = { 0 }; /* greet() reads it also where the node stops before the greeting */
+		/* greet() reads it also where the node stops before the greeting */
+		struct greeted with = { 0 };
 		enum err err = greet(peer, &broken, &with);
 		note_attempt(peer, &broken, err, &with);
 		if (err == ERR_OK) {
@@ -268,7 +288,8 @@ static void *send_forever(void *context)
 			backoff = BACKOFF_MIN_MS;
 			serve_connection(peer, &with, &broken);
 			if (broken.place.size && deadline_passed(again))
-				continue; /* at once, unless connections end as fast as they are made */
+				/* at once, unless connections end as fast as they are made */
+				continue;
 		} else {
 			broken.place.size = 0;
 			try_other_address(peer);

@@ -7,7 +7,8 @@
 #define STALL_MS 5000
 #define EARLY_FRAME_MAX (LINK_FRAME_OVERHEAD + LINK_PAYLOAD_EARLY_MAX)
 
-/* In a confirmation: do we know you as the one you are? The first release takes all but WELCOME for ANOTHER_INCARNATION. */
+/* In a confirmation: do we know you as the one you are? The first release takes all but WELCOME for
+ * ANOTHER_INCARNATION. */
 enum { WELCOME = 1, ANOTHER_INCARNATION = 2, REMOVED = 3, CLONE = 4, REVOKED = 5 };
 
 static struct id own_copy(const struct greeter *greeter)
@@ -15,8 +16,8 @@ static struct id own_copy(const struct greeter *greeter)
 	return greeter->copy ? greeter->copy(greeter->context) : (struct id){ { 0 } };
 }
 
-static enum err send_confirmation(const struct greeter *greeter, struct greeted *with, uint8_t verdict,
-                                  deadline_ms deadline)
+static enum err send_confirmation(const struct greeter *greeter, struct greeted *with,
+                                  uint8_t verdict, deadline_ms deadline)
 {
 	const struct confirmation confirmation = {
 		.verdict = verdict,
@@ -24,7 +25,8 @@ static enum err send_confirmation(const struct greeter *greeter, struct greeted 
 		.address = greeter->address(greeter->context),
 		.level = greeter->level,
 		.era = greeter->era(greeter->context),
-		.received = greeter->received ? greeter->received(greeter->context, with->id) : (struct snapshot_place){ 0 },
+		.received = greeter->received ? greeter->received(greeter->context, with->id)
+		                              : (struct snapshot_place){ 0 },
 		.copy = own_copy(greeter),
 		.instance = greeter->instance,
 		.listen = greeter->listen,
@@ -38,15 +40,17 @@ static enum err send_confirmation(const struct greeter *greeter, struct greeted 
 	if (err == ERR_OK)
 		err = link_seal(&with->out, LINK_CONFIRM, &part, 1, clock_wall_ms(), &frame);
 	if (err == ERR_OK)
-		err = deadline_passed(deadline) ? ERR_TIMEOUT
-		                                : stream_write_all(&with->stream, frame.data, frame.size, STALL_MS);
+		err = deadline_passed(deadline)
+		              ? ERR_TIMEOUT
+		              : stream_write_all(&with->stream, frame.data, frame.size, STALL_MS);
 	buf_finish(&payload);
 	buf_finish(&frame);
 	return err;
 }
 
 /* Byte by byte is good enough for one small frame, and leaves what follows it unread. */
-static enum err receive_confirmation(struct greeted *with, deadline_ms deadline, struct confirmation *out)
+static enum err receive_confirmation(struct greeted *with, deadline_ms deadline,
+                                     struct confirmation *out)
 {
 	uint8_t data[EARLY_FRAME_MAX];
 	struct link_frame frame;
@@ -96,8 +100,8 @@ static enum err send_hello(struct greeted *with, const struct link_hello *hello)
 	return stream_write_all(&with->stream, bytes, sizeof bytes, STALL_MS);
 }
 
-static enum err receive_hello(struct greeted *with, const struct greeter *greeter, deadline_ms deadline,
-                              struct link_hello *hello)
+static enum err receive_hello(struct greeted *with, const struct greeter *greeter,
+                              deadline_ms deadline, struct link_hello *hello)
 {
 	uint8_t bytes[LINK_HELLO_SIZE];
 	enum err err = stream_read_all(&with->stream, bytes, sizeof bytes, deadline);
@@ -105,7 +109,9 @@ static enum err receive_hello(struct greeted *with, const struct greeter *greete
 		err = link_hello_read(bytes, hello);
 	if (err != ERR_OK)
 		return err;
-	with->access = hello->to == greeter->self ? greeter->access(greeter->context, hello->from, with->name) : ACCESS_REFUSED;
+	with->access = hello->to == greeter->self
+	                       ? greeter->access(greeter->context, hello->from, with->name)
+	                       : ACCESS_REFUSED;
 	with->id = hello->from;
 	standing_judge(greeter, with);
 	if (with->access == ACCESS_GRANTED && !standing_is_good(with->standing))
@@ -113,14 +119,15 @@ static enum err receive_hello(struct greeted *with, const struct greeter *greete
 	return ERR_OK;
 }
 
-static enum err make_links(const struct greeter *greeter, struct greeted *with, const struct link_hello *opener,
-                           const struct link_hello *accepter, bool opened_by_us)
+static enum err make_links(const struct greeter *greeter, struct greeted *with,
+                           const struct link_hello *opener, const struct link_hello *accepter,
+                           bool opened_by_us)
 {
-	enum err err = link_init(&with->out, greeter->secret, opener, accepter, opened_by_us, greeter->age_ms_max,
-	                         greeter->payload_max);
+	enum err err = link_init(&with->out, greeter->secret, opener, accepter, opened_by_us,
+	                         greeter->age_ms_max, greeter->payload_max);
 	if (err == ERR_OK)
-		err = link_init(&with->in, greeter->secret, opener, accepter, !opened_by_us, greeter->age_ms_max,
-		                LINK_PAYLOAD_EARLY_MAX);
+		err = link_init(&with->in, greeter->secret, opener, accepter, !opened_by_us,
+		                greeter->age_ms_max, LINK_PAYLOAD_EARLY_MAX);
 	return err;
 }
 
@@ -128,9 +135,11 @@ static enum err begin_tls(const struct greeter *greeter, bool is_server, int fd,
                           deadline_ms deadline, struct greeted *out)
 {
 	struct identity expected = { .kind = IDENTITY_NODE }, peer;
-	*out = (struct greeted){ .stream = { NULL, fd }, .tls_generation = tls_generation(greeter->tls) };
+	*out = (struct greeted){ .stream = { NULL, fd },
+		                 .tls_generation = tls_generation(greeter->tls) };
 	snprintf(expected.name, sizeof expected.name, "%s", name);
-	enum err err = tls_handshake(greeter->tls, is_server, fd, &expected, deadline, &out->stream.ssl, &peer);
+	enum err err = tls_handshake(greeter->tls, is_server, fd, &expected, deadline,
+	                             &out->stream.ssl, &peer);
 	if (err == ERR_OK)
 		snprintf(out->name, sizeof out->name, "%s", peer.name);
 	return err == ERR_OK ? peer_certificate_take(out->stream.ssl, &out->certificate) : err;
@@ -145,19 +154,25 @@ static enum err end(struct greeted *with, const struct greeter *greeter, enum er
 	return err;
 }
 
-/* A copy of the cluster, made for a rehearsal, may have the same secret, and run where a node did. It is of a later era, but not of this cluster's. */
-static void compare_states(const struct greeter *greeter, struct greeted *with, const struct confirmation *confirmation)
+/* A copy of the cluster, made for a rehearsal, may have the same secret, and run where a node did.
+ * It is of a later era, but not of this cluster's. */
+static void compare_states(const struct greeter *greeter, struct greeted *with,
+                           const struct confirmation *confirmation)
 {
 	struct id ours = own_copy(greeter);
 	uint64_t era = greeter->era(greeter->context);
-	with->is_foreign = era != ERA_UNKNOWN && with->era != ERA_UNKNOWN && !id_equal(&ours, &confirmation->copy);
+	with->is_foreign = era != ERA_UNKNOWN && with->era != ERA_UNKNOWN &&
+	                   !id_equal(&ours, &confirmation->copy);
 	with->era_order = with->is_foreign ? ERA_SAME : era_compare(era, with->era);
-	if (with->era_order == ERA_LATER && !standing_is_good(with->standing)) /* a revoked certificate must not make this node end */
+	/* a revoked certificate must not make this node end */
+	if (with->era_order == ERA_LATER && !standing_is_good(with->standing))
 		with->era_order = ERA_SAME;
 }
 
-/* What a node of an earlier era says of this one does not count: it knows neither what the cluster has become nor whom that has removed. */
-static enum err judge_reply(const struct greeter *greeter, struct greeted *with, const struct confirmation *confirmation)
+/* What a node of an earlier era says of this one does not count: it knows neither what the cluster
+ * has become nor whom that has removed. */
+static enum err judge_reply(const struct greeter *greeter, struct greeted *with,
+                            const struct confirmation *confirmation)
 {
 	compare_states(greeter, with, confirmation);
 	if (with->is_foreign || with->era_order != ERA_SAME)
@@ -165,8 +180,11 @@ static enum err judge_reply(const struct greeter *greeter, struct greeted *with,
 	with->is_expelled = confirmation->verdict == REMOVED;
 	with->is_clone = confirmation->verdict == CLONE;
 	with->is_revoked = confirmation->verdict == REVOKED;
-	with->is_forgetful = confirmation->verdict != WELCOME && !with->is_expelled && !with->is_clone && !with->is_revoked;
-	bool is_welcome = confirmation->verdict == WELCOME && greeter->is_remembered(greeter->context, with->id, &confirmation->incarnation);
+	with->is_forgetful = confirmation->verdict != WELCOME && !with->is_expelled &&
+	                     !with->is_clone && !with->is_revoked;
+	bool is_welcome = confirmation->verdict == WELCOME &&
+	                  greeter->is_remembered(greeter->context, with->id,
+	                                         &confirmation->incarnation);
 	return is_welcome ? ERR_OK : ERR_REFUSED;
 }
 
@@ -193,23 +211,31 @@ enum err greeting_open(const struct greeter *greeter, int fd, uint64_t to, const
 	return end(out, greeter, err);
 }
 
-static uint8_t verdict_of(const struct greeter *greeter, const struct greeted *with, const struct confirmation *confirmation)
+static uint8_t verdict_of(const struct greeter *greeter, const struct greeted *with,
+                          const struct confirmation *confirmation)
 {
 	if (with->access == ACCESS_REMOVED || with->era_order == ERA_EARLIER)
 		return REMOVED;
 	if (with->access == ACCESS_REVOKED)
 		return REVOKED;
-	return greeter->is_remembered(greeter->context, with->id, &confirmation->incarnation) ? WELCOME : ANOTHER_INCARNATION;
+	return greeter->is_remembered(greeter->context, with->id, &confirmation->incarnation)
+	               ? WELCOME
+	               : ANOTHER_INCARNATION;
 }
 
-/* The other has shown that it holds the secret. One that is refused gets no reply, unless it is to end. */
-static enum err reply_to_caller(const struct greeter *greeter, struct greeted *with, const struct confirmation *confirmation, deadline_ms deadline)
+/* The other has shown that it holds the secret. One that is refused gets no reply, unless it is to
+ * end. */
+static enum err reply_to_caller(const struct greeter *greeter, struct greeted *with,
+                                const struct confirmation *confirmation, deadline_ms deadline)
 {
 	compare_states(greeter, with, confirmation);
-	if (with->is_foreign || with->era_order == ERA_LATER || (with->era_order == ERA_SAME && with->access == ACCESS_REFUSED))
+	if (with->is_foreign || with->era_order == ERA_LATER ||
+	    (with->era_order == ERA_SAME && with->access == ACCESS_REFUSED))
 		return ERR_REFUSED;
 	uint8_t verdict = verdict_of(greeter, with, confirmation);
-	enum instance_verdict instance = verdict == WELCOME && greeter->judge_instance ? greeter->judge_instance(greeter->context, with) : INSTANCE_ADMITTED;
+	enum instance_verdict instance = verdict == WELCOME && greeter->judge_instance
+	                                         ? greeter->judge_instance(greeter->context, with)
+	                                         : INSTANCE_ADMITTED;
 	if (instance == INSTANCE_REFUSED)
 		return ERR_CLOSED; /* it tries again */
 	verdict = instance == INSTANCE_CLONE ? CLONE : verdict;
@@ -219,7 +245,8 @@ static enum err reply_to_caller(const struct greeter *greeter, struct greeted *w
 	return err == ERR_OK && verdict != WELCOME ? ERR_REFUSED : err;
 }
 
-enum err greeting_accept(const struct greeter *greeter, int fd, deadline_ms deadline, struct greeted *out)
+enum err greeting_accept(const struct greeter *greeter, int fd, deadline_ms deadline,
+                         struct greeted *out)
 {
 	struct link_hello ours, theirs;
 	struct confirmation confirmation;
@@ -227,7 +254,8 @@ enum err greeting_accept(const struct greeter *greeter, int fd, deadline_ms dead
 	if (err == ERR_OK)
 		err = receive_hello(out, greeter, deadline, &theirs);
 	if (err == ERR_OK) {
-		ours = link_hello_make(theirs.to, theirs.from); /* also if it means another node: it may be of an earlier era, and to be told */
+		/* also if it means another node: it may be of an earlier era, and to be told */
+		ours = link_hello_make(theirs.to, theirs.from);
 		err = send_hello(out, &ours);
 	}
 	if (err == ERR_OK)

@@ -28,13 +28,15 @@ struct incarnations {
 };
 
 /* u64 id ‖ incarnation, for each; then an HMAC over it all. */
-static void seal(const struct incarnations *known, const void *data, size_t size, uint8_t mac[SHA256_SIZE])
+static void seal(const struct incarnations *known, const void *data, size_t size,
+                 uint8_t mac[SHA256_SIZE])
 {
 	struct bytes parts[] = { { "acquaintances", sizeof "acquaintances" }, { data, size } };
 	hmac_sha256(known->secret->data, known->secret->size, parts, size ? 2 : 1, mac);
 }
 
-static enum err parse(struct incarnations *known, const struct buf *file, struct complaint *complaint)
+static enum err parse(struct incarnations *known, const struct buf *file,
+                      struct complaint *complaint)
 {
 	uint8_t mac[SHA256_SIZE];
 	if (file->size < SHA256_SIZE || (file->size - SHA256_SIZE) % NODE_SIZE != 0)
@@ -46,7 +48,8 @@ static enum err parse(struct incarnations *known, const struct buf *file, struct
 	struct cursor cursor = cursor_over(file->data, size);
 	for (; known->count < size / NODE_SIZE; known->count++) {
 		known->nodes[known->count].id = cursor_u64(&cursor);
-		memcpy(known->nodes[known->count].incarnation.bytes, cursor_bytes(&cursor, ID_SIZE), ID_SIZE);
+		memcpy(known->nodes[known->count].incarnation.bytes, cursor_bytes(&cursor, ID_SIZE),
+		       ID_SIZE);
 	}
 	return ERR_OK;
 }
@@ -66,7 +69,8 @@ static enum err load(struct incarnations *known, struct complaint *complaint)
 	return err;
 }
 
-enum err incarnations_open(const char *folder, const struct secret *secret, struct incarnations **out, struct complaint *complaint)
+enum err incarnations_open(const char *folder, const struct secret *secret,
+                           struct incarnations **out, struct complaint *complaint)
 {
 	struct incarnations *known = calloc(1, sizeof *known);
 	if (!known)
@@ -75,8 +79,9 @@ enum err incarnations_open(const char *folder, const struct secret *secret, stru
 	known->path = file_path(folder, "acquaintances");
 	known->secret = secret_create(secret->data, secret->size);
 	known->nodes = calloc(NODES_KNOWN_MAX, sizeof *known->nodes);
-	enum err err = known->path && known->secret && known->nodes ? load(known, complaint)
-	                                                            : complain(complaint, ERR_NO_MEMORY, "no memory to open %s", folder);
+	enum err err = known->path && known->secret && known->nodes
+	                       ? load(known, complaint)
+	                       : complain(complaint, ERR_NO_MEMORY, "no memory to open %s", folder);
 	if (err == ERR_OK)
 		*out = known;
 	else
@@ -106,7 +111,8 @@ static enum err save_locked(const struct incarnations *known)
 	}
 	seal(known, file.data, file.size, mac);
 	buf_add(&file, mac, sizeof mac);
-	enum err err = file.failed ? ERR_NO_MEMORY : file_write(known->path, file.data, file.size, 0600);
+	enum err err = file.failed ? ERR_NO_MEMORY
+	                           : file_write(known->path, file.data, file.size, 0600);
 	buf_finish(&file);
 	return err;
 }

@@ -8,7 +8,8 @@
 /* A node's port for applications passes the TLS handshake too, but sends no hello. */
 static enum err exchange_hellos(struct stream *stream, uint64_t self, deadline_ms deadline)
 {
-	struct link_hello hello = link_hello_make(self, UINT64_MAX); /* a node also answers a hello that is meant for another id */
+	/* a node also answers a hello that is meant for another id */
+	struct link_hello hello = link_hello_make(self, UINT64_MAX);
 	uint8_t bytes[LINK_HELLO_SIZE];
 	link_hello_write(&hello, bytes);
 	enum err err = stream_write_all(stream, bytes, sizeof bytes, deadline_left(deadline));
@@ -17,7 +18,8 @@ static enum err exchange_hellos(struct stream *stream, uint64_t self, deadline_m
 	return err == ERR_OK ? link_hello_read(bytes, &hello) : err;
 }
 
-enum err peers_probe(struct peers *peers, const struct address *address, char name[IDENTITY_NAME_MAX + 1])
+enum err peers_probe(struct peers *peers, const struct address *address,
+                     char name[IDENTITY_NAME_MAX + 1])
 {
 	deadline_ms deadline = deadline_in(PROBE_MS);
 	struct stream stream = { NULL, -1 };
@@ -26,7 +28,9 @@ enum err peers_probe(struct peers *peers, const struct address *address, char na
 	*name = '\0';
 	if (err != ERR_OK)
 		return err;
-	err = tls_handshake(peers->config.tls, false, stream.fd, &(struct identity){ .kind = IDENTITY_NODE }, deadline, &stream.ssl, &peer);
+	err = tls_handshake(peers->config.tls, false, stream.fd,
+	                    &(struct identity){ .kind = IDENTITY_NODE }, deadline, &stream.ssl,
+	                    &peer);
 	if (err == ERR_OK)
 		err = exchange_hellos(&stream, peers->config.self, deadline);
 	if (err == ERR_OK)

@@ -1,4 +1,5 @@
-/* Reports: a few bytes that each node tells all others about itself, beside consensus. Only the latest one is kept, and sent once on each connection. */
+/* Reports: a few bytes that each node tells all others about itself, beside consensus. Only the
+ * latest one is kept, and sent once on each connection. */
 #include "raft/peer/peers_private.h"
 #include <string.h>
 

@@ -1,6 +1,8 @@
-/* The standing of another node's certificate. Each connection's own thread keeps it up to date, for the price of two atomics while nothing changes.
+/* The standing of another node's certificate. Each connection's own thread keeps it up to date, for
+ * the price of two atomics while nothing changes.
  *
- * Dates count in the handshake only. The nodes' certificates expire together, and the cluster would end with its connections. */
+ * Dates count in the handshake only. The nodes' certificates expire together, and the cluster would
+ * end with its connections. */
 #include "raft/peer/greeting.h"
 #include <openssl/x509.h>
 
@@ -12,7 +14,10 @@ static uint64_t count_revocations(const struct greeter *greeter)
 void standing_judge(const struct greeter *greeter, struct greeted *with)
 {
 	with->revocations = count_revocations(greeter);
-	with->standing = greeter->judge_certificate ? greeter->judge_certificate(greeter->context, with->id, &with->certificate.summary) : PEER_ACCEPTED;
+	with->standing = greeter->judge_certificate
+	                         ? greeter->judge_certificate(greeter->context, with->id,
+	                                                      &with->certificate.summary)
+	                         : PEER_ACCEPTED;
 }
 
 bool standing_is_good(enum peer_standing standing)
@@ -24,7 +29,9 @@ const char *standing_review(const struct greeter *greeter, struct greeted *with)
 {
 	uint64_t generation = tls_generation(greeter->tls);
 	int64_t expires_ms;
-	if (generation != with->tls_generation && peer_certificate_verify(&with->certificate, greeter->tls, PEER_ANY_TIME, &expires_ms) != X509_V_OK)
+	if (generation != with->tls_generation &&
+	    peer_certificate_verify(&with->certificate, greeter->tls, PEER_ANY_TIME, &expires_ms) !=
+	            X509_V_OK)
 		return "its certificate's authority was withdrawn";
 	with->tls_generation = generation;
 	if (with->standing == PEER_PROVISIONAL || count_revocations(greeter) != with->revocations)

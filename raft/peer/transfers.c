@@ -1,16 +1,20 @@
-/* Snapshots on their way to and from a node. A large one takes hours on a slow line: so what has come of it outlives the connection. */
+/* Snapshots on their way to and from a node. A large one takes hours on a slow line: so what has
+ * come of it outlives the connection. */
 #include "raft/peer/peers_private.h"
 #include "base/log/log.h"
 #include <inttypes.h>
 
-/* Until then the sending end keeps a file of which the receiving end may have a part; by then the cluster has newer ones. */
+/* Until then the sending end keeps a file of which the receiving end may have a part; by then the
+ * cluster has newer ones. */
 #define BROKEN_MS (10 * 60 * 1000)
-/* A snapshot that was sent whole is checked and restored at this speed, at least: another one would only be in its way. Bytes a millisecond. */
+/* A snapshot that was sent whole is checked and restored at this speed, at least: another one would
+ * only be in its way. Bytes a millisecond. */
 #define RESTORED_PER_MS 8192
 
 /* ------------------------------------------------------------------ sending */
 
-void peers_send_snapshot(struct peers *peers, uint64_t to, const struct message *install, const char *path)
+void peers_send_snapshot(struct peers *peers, uint64_t to, const struct message *install,
+                         const char *path)
 {
 	struct peer *peer = peers_find(peers, to);
 	if (!peer)
@@ -27,7 +31,8 @@ void peers_send_snapshot(struct peers *peers, uint64_t to, const struct message 
 }
 
 /* What the last connection has left behind goes on, though there may be a newer snapshot by now. */
-struct snapshot_source *peer_begin_snapshot(struct peer *peer, struct greeted *with, struct snapshot_source *wanted)
+struct snapshot_source *peer_begin_snapshot(struct peer *peer, struct greeted *with,
+                                            struct snapshot_source *wanted)
 {
 	struct snapshot_place place = with->received;
 	struct snapshot_source *broken = peer->broken_snapshot, *chosen = wanted;
@@ -45,8 +50,10 @@ struct snapshot_source *peer_begin_snapshot(struct peer *peer, struct greeted *w
 	pthread_mutex_unlock(&peer->lock);
 	snapshot_source_close(broken);
 	if (goes_on)
-		log_info("raft", "snapshot transfer resumed to=%" PRIu64 " index=%" PRIu64 " sent_mib=%" PRIu64 " size_mib=%" PRIu64, peer->id, place.index,
-		         place.offset >> 20, place.size >> 20);
+		log_info("raft",
+		         "snapshot transfer resumed to=%" PRIu64 " index=%" PRIu64
+		         " sent_mib=%" PRIu64 " size_mib=%" PRIu64,
+		         peer->id, place.index, place.offset >> 20, place.size >> 20);
 	return chosen;
 }
 
@@ -55,7 +62,8 @@ void peer_end_snapshot(struct peer *peer)
 	pthread_mutex_lock(&peer->lock);
 	struct snapshot_source *snapshot = peer->snapshot;
 	peer->snapshot = NULL;
-	peer->snapshot_restored_ms = clock_ms() + (int64_t)(snapshot_source_size(snapshot) / RESTORED_PER_MS);
+	peer->snapshot_restored_ms = clock_ms() +
+	                             (int64_t)(snapshot_source_size(snapshot) / RESTORED_PER_MS);
 	pthread_mutex_unlock(&peer->lock);
 	snapshot_source_close(snapshot);
 }
@@ -116,7 +124,8 @@ void peers_forget_received(struct peers *peers, uint64_t index)
 	forget_received(peers, NULL, index);
 }
 
-enum err peer_take_piece(struct peer *peer, const struct link_frame *frame, struct message *install, char **path)
+enum err peer_take_piece(struct peer *peer, const struct link_frame *frame, struct message *install,
+                         char **path)
 {
 	pthread_mutex_lock(&peer->sink_lock);
 	bool was_idle = snapshot_sink_place(&peer->sink).size == 0;

@@ -1,7 +1,7 @@
-/* From a committed entry to rows. Every node runs this on the same entries and must end with the same rows: no
- * clock, no randomness, no token; what an entry asks is done whole or not at all, and an entry that makes no
- * sense is recorded as such and changes nothing. An error here is the disk's or memory's, or says that this software is too old, and stops
- * the node. */
+/* From a committed entry to rows. Every node runs this on the same entries and must end with the
+ * same rows: no clock, no randomness, no token; what an entry asks is done whole or not at all, and
+ * an entry that makes no sense is recorded as such and changes nothing. An error here is the disk's
+ * or memory's, or says that this software is too old, and stops the node. */
 #include "base/log/log.h"
 #include "store/apply/audit_trail.h"
 #include "store/apply/event.h"
@@ -12,12 +12,14 @@
 #include "wire/transport/unpacking.h"
 #include <limits.h>
 
-/* NULL: no change, or one of a later release that this node may ignore (EVENT_LEVEL). The switch has no default, so that a kind that the generated list
- * lacks does not compile. */
+/* NULL: no change, or one of a later release that this node may ignore (EVENT_LEVEL). The switch
+ * has no default, so that a kind that the generated list lacks does not compile. */
 static const struct event_kind *find_kind(const Craton__Event *event)
 {
 	switch (event->change_case) {
-#define EVENT_KIND(CASE, name) case CRATON__EVENT__CHANGE_##CASE: return &event_##name;
+#define EVENT_KIND(CASE, name) \
+	case CRATON__EVENT__CHANGE_##CASE: \
+		return &event_##name;
 #include "store/event_kinds.h"
 	case CRATON__EVENT__CHANGE__NOT_SET:
 	case INT_MAX: /* protobuf-c's last value of each enum */
@@ -27,7 +29,8 @@ static const struct event_kind *find_kind(const Craton__Event *event)
 }
 
 /* The change and its audit records are in one transaction. */
-static enum err apply_and_record(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_and_record(struct directory *directory, const Craton__Event *event,
+                                 struct request_record *record)
 {
 	const struct event_kind *kind = find_kind(event);
 	if (!kind || kind->revocation == EVENT_MAY_REVOKE)
@@ -41,23 +44,31 @@ static enum err apply_and_record(struct directory *directory, const Craton__Even
 
 static enum err refuse_to_guess(const struct committed *entry, const Craton__Event *event)
 {
-	log_error("store", "log entry needs newer cratond index=%llu level=%u known=%u do=\"upgrade this node\"",
+	log_error("store",
+	          "log entry needs newer cratond index=%llu level=%u known=%u do=\"upgrade this "
+	          "node\"",
 	          (unsigned long long)entry->index, event->level, EVENT_LEVEL);
 	return ERR_REFUSED;
 }
 
-/* Whoever asked for it may have had it from another node long ago, and undone it since: once more it would be undone by nobody. */
-static enum err apply_in_time(struct directory *directory, const Craton__Event *event, struct request_record *record)
+/* Whoever asked for it may have had it from another node long ago, and undone it since: once more
+ * it would be undone by nobody. */
+static enum err apply_in_time(struct directory *directory, const Craton__Event *event,
+                              struct request_record *record)
 {
 	bool is_too_late = false, is_read_only = false;
-	enum err err = event->since ? table_request_forgotten(directory, event->since, &is_too_late) : ERR_OK;
-	if (err == ERR_OK && !is_too_late) /* a node that was behind may have accepted a revoked certificate */
+	enum err err = event->since ? table_request_forgotten(directory, event->since, &is_too_late)
+	                            : ERR_OK;
+	/* a node that was behind may have accepted a revoked certificate */
+	if (err == ERR_OK && !is_too_late)
 		err = certificates_judge_actor(directory, event->actor, &is_too_late);
 	if (err == ERR_OK && !is_too_late)
 		err = slot_judge_client(directory, event, &is_read_only);
 	if (is_too_late || is_read_only)
 		record->outcome = is_too_late ? OUTCOME_STALE : OUTCOME_READ_ONLY;
-	return err == ERR_OK && !is_too_late && !is_read_only ? apply_and_record(directory, event, record) : err;
+	return err == ERR_OK && !is_too_late && !is_read_only
+	               ? apply_and_record(directory, event, record)
+	               : err;
 }
 
 static enum err apply_event(struct directory *directory, const struct committed *entry,
@@ -65,9 +76,12 @@ static enum err apply_event(struct directory *directory, const struct committed 
 {
 	struct unpacking unpacking;
 	unpacking_begin(&unpacking, SIZE_MAX);
-	Craton__Event *event = craton__event__unpack(&unpacking.allocator, entry->size, entry->data);
-	/* An event that does not parse is ignored on all nodes. A lack of memory on this one must not look the same. */
-	enum err err = !event && unpacking_failure(&unpacking) == ERR_NO_MEMORY ? ERR_NO_MEMORY : ERR_OK;
+	Craton__Event *event = craton__event__unpack(&unpacking.allocator, entry->size,
+	                                             entry->data);
+	/* An event that does not parse is ignored on all nodes. A lack of memory on this one must
+	 * not look the same. */
+	enum err err = !event && unpacking_failure(&unpacking) == ERR_NO_MEMORY ? ERR_NO_MEMORY
+	                                                                        : ERR_OK;
 	directory->source = event ? event->source : NULL;
 	if (event && event->level > EVENT_LEVEL)
 		err = refuse_to_guess(entry, event);
@@ -88,8 +102,10 @@ static enum err apply_once(struct directory *directory, const struct committed *
 	enum err err = named ? table_request_known(directory, &entry->request) : ERR_NOT_FOUND;
 	if (err != ERR_NOT_FOUND)
 		return err;
-	struct request_row row = { .id = entry->request, .time_ms = directory->state.time_ms,
-	                           .record = { .outcome = OUTCOME_MALFORMED, .index = entry->index } };
+	struct request_row row = { .id = entry->request,
+		                   .time_ms = directory->state.time_ms,
+		                   .record = { .outcome = OUTCOME_MALFORMED,
+		                               .index = entry->index } };
 	buf_init(&directory->carried, CARRIED_SIZE_MAX);
 	err = apply_event(directory, entry, &row.record);
 	row.carried = (struct bytes){ directory->carried.data, directory->carried.size };
@@ -114,7 +130,8 @@ enum err directory_apply(void *machine, const struct committed *entry)
 	enum err err = begin(directory);
 	directory->index = entry->index;
 	directory->now_ms = entry->time_ms;
-	if (err == ERR_OK && (entry->time_ms > directory->state.time_ms || (directory->level >= TIME_LEVEL && entry->time_ms > 0)))
+	if (err == ERR_OK && (entry->time_ms > directory->state.time_ms ||
+	                      (directory->level >= TIME_LEVEL && entry->time_ms > 0)))
 		err = retention_advance(directory, entry->time_ms);
 	if (err == ERR_OK)
 		err = apply_once(directory, entry);
@@ -126,7 +143,8 @@ enum err directory_apply(void *machine, const struct committed *entry)
 	return err;
 }
 
-/* One transaction holds the batch and how far it goes: after a crash the one is there as far as the other says. */
+/* One transaction holds the batch and how far it goes: after a crash the one is there as far as the
+ * other says. */
 enum err directory_flush(void *machine, uint64_t index)
 {
 	struct directory *directory = machine;

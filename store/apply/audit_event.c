@@ -1,11 +1,13 @@
-/* The audit records of an event: what its kind reads before it is applied, and appends afterwards. */
+/* The audit records of an event: what its kind reads before it is applied, and appends
+ * afterwards. */
 #include "store/apply/event.h"
 #include "store/members.h"
 #include "store/parts.h"
 
 /* ------------------------------------------------------------------ before the event */
 
-enum err audit_read_object(struct event_record *record, uint32_t slot, const ProtobufCBinaryData *id)
+enum err audit_read_object(struct event_record *record, uint32_t slot,
+                           const ProtobufCBinaryData *id)
 {
 	struct id parsed;
 	if (!id_from_bytes(&parsed, id->data, id->len))
@@ -45,9 +47,12 @@ enum err audit_read_member(struct event_record *record, uint64_t id)
 
 /* ------------------------------------------------------------------ after it */
 
-static enum err append_record(const struct event_record *record, const char *action, uint32_t slot, const char *label)
+static enum err append_record(const struct event_record *record, const char *action, uint32_t slot,
+                              const char *label)
 {
-	struct audit_change change = { .action = action, .slot = slot, .label = label, .outcome = record->outcome };
+	struct audit_change change = {
+		.action = action, .slot = slot, .label = label, .outcome = record->outcome
+	};
 	change.detail = record->detail.text + (record->detail.text[0] == ' ');
 	return audit_append_change(record->directory, &change);
 }
@@ -61,10 +66,13 @@ enum err audit_record_slot(struct event_record *record, const char *action)
 {
 	struct slot_record slot;
 	enum err err = read_slot(record->directory, record->result->slot, &slot);
-	return err == ERR_OK ? append_record(record, action, record->result->slot, slot.slot ? slot.label : record->before.slot.label) : err;
+	return err == ERR_OK ? append_record(record, action, record->result->slot,
+	                                     slot.slot ? slot.label : record->before.slot.label)
+	                     : err;
 }
 
-/* NULL for the outcomes that are no refusal: a conflict or a stale event is retried, and a malformed one may lack any field. */
+/* NULL for the outcomes that are no refusal: a conflict or a stale event is retried, and a
+ * malformed one may lack any field. */
 static const char *name_refusal(enum outcome outcome)
 {
 	if (outcome == OUTCOME_NOT_FOUND)
@@ -78,16 +86,23 @@ static const char *name_refusal(enum outcome outcome)
 
 bool audit_is_recorded(const Craton__EventSource *source, enum outcome outcome)
 {
-	return outcome == OUTCOME_DONE || (source && source->is_authenticated && name_refusal(outcome));
+	return outcome == OUTCOME_DONE ||
+	       (source && source->is_authenticated && name_refusal(outcome));
 }
 
-enum err audit_apply_event(struct directory *directory, const struct event_kind *kind, const Craton__Event *event, struct request_record *result)
+enum err audit_apply_event(struct directory *directory, const struct event_kind *kind,
+                           const Craton__Event *event, struct request_record *result)
 {
-	struct event_record record = { .directory = directory, .result = result, .before.level = directory->level };
-	enum err err = kind->read_before && directory->level >= AUDIT_LEVEL ? kind->read_before(&record, event) : ERR_OK;
+	struct event_record record = { .directory = directory,
+		                       .result = result,
+		                       .before.level = directory->level };
+	enum err err = kind->read_before && directory->level >= AUDIT_LEVEL
+	                       ? kind->read_before(&record, event)
+	                       : ERR_OK;
 	if (err == ERR_OK)
 		err = kind->apply(directory, event, result);
-	if (err == ERR_OK && kind->record && directory->level >= AUDIT_LEVEL && audit_is_recorded(event->source, result->outcome)) {
+	if (err == ERR_OK && kind->record && directory->level >= AUDIT_LEVEL &&
+	    audit_is_recorded(event->source, result->outcome)) {
 		record.outcome = name_refusal(result->outcome);
 		audit_detail_begin(&record.detail);
 		err = kind->record(&record, event);

@@ -6,11 +6,14 @@
 #include "store/retention.h"
 #include <string.h>
 
-#define PRUNE_STEP (UINT64_C(64) << 10)  /* bytes that one entry prunes of a chain, beyond what it has appended */
-#define PRUNE_SLACK (UINT64_C(8) << 10)  /* bytes pruned below the size bound, so that most entries prune nothing */
+/* bytes that one entry prunes of a chain, beyond what it has appended */
+#define PRUNE_STEP (UINT64_C(64) << 10)
+/* bytes pruned below the size bound, so that most entries prune nothing */
+#define PRUNE_SLACK (UINT64_C(8) << 10)
 #define DUE_ROUNDING_MS (60 * QUANTITY_SECOND_MS) /* one Tick prunes the records of a minute */
 #define DISK_SHARE_MIN (UINT64_C(64) << 10)
-#define DISK_PRUNE_FACTOR 4              /* bytes pruned for each byte appended, while a chain exceeds its share of the disk */
+/* bytes pruned for each byte appended, while a chain exceeds its share of the disk */
+#define DISK_PRUNE_FACTOR 4
 
 /* ------------------------------------------------------------------ appending */
 
@@ -24,7 +27,9 @@ void audit_begin_entry(struct directory *directory, uint64_t index)
 
 static enum err read_entry_clock(struct directory *directory, int64_t *now_ms)
 {
-	enum err err = directory->audit.clock_ms < 0 ? retention_get_now(directory, &directory->audit.clock_ms) : ERR_OK;
+	enum err err = directory->audit.clock_ms < 0
+	                       ? retention_get_now(directory, &directory->audit.clock_ms)
+	                       : ERR_OK;
 	*now_ms = directory->audit.clock_ms;
 	return err;
 }
@@ -53,11 +58,13 @@ static char *as_field(const char *text)
 	return (char *)(uintptr_t)text;
 }
 
-static void name_object(Craton__AuditRecord *record, const Craton__Object *object, char label[AUDIT_NAME_SIZE])
+static void name_object(Craton__AuditRecord *record, const Craton__Object *object,
+                        char label[AUDIT_NAME_SIZE])
 {
 	struct attribute_list attributes = object_list(object);
 	const Craton__Attribute *found = attribute_list_get(&attributes, CKA_LABEL);
-	audit_escape_text(label, AUDIT_NAME_SIZE, found ? found->value.data : NULL, found ? found->value.len : 0);
+	audit_escape_text(label, AUDIT_NAME_SIZE, found ? found->value.data : NULL,
+	                  found ? found->value.len : 0);
 	record->label = label;
 	found = attribute_list_get(&attributes, CKA_ID);
 	if (found)
@@ -113,7 +120,8 @@ static enum err read_bounds(struct database *database, struct audit_trail *out)
 {
 	enum err err = quantity_setting_read(database, SETTING_AUDIT_SIZE, &out->bounds.size);
 	if (err == ERR_OK)
-		err = quantity_setting_read(database, SETTING_AUDIT_RETENTION, &out->bounds.retention_ms);
+		err = quantity_setting_read(database, SETTING_AUDIT_RETENTION,
+		                            &out->bounds.retention_ms);
 	return err == ERR_OK ? read_held(database, out) : err;
 }
 
@@ -134,21 +142,28 @@ static struct audit_bounds get_bounds_in_force(const struct audit_trail *trail, 
 {
 	if (now_ms >= trail->held_until_ms)
 		return trail->bounds;
-	return (struct audit_bounds){ get_higher(trail->bounds.size, trail->held.size), get_higher(trail->bounds.retention_ms, trail->held.retention_ms) };
+	return (struct audit_bounds){ get_higher(trail->bounds.size, trail->held.size),
+		                      get_higher(trail->bounds.retention_ms,
+		                                 trail->held.retention_ms) };
 }
 
 /* The time at which these bounds prune the chain's oldest record. */
-static int64_t get_due_time(const struct audit_chain *chain, struct audit_bounds bounds, int64_t now_ms)
+static int64_t get_due_time(const struct audit_chain *chain, struct audit_bounds bounds,
+                            int64_t now_ms)
 {
 	if (chain->extent.size > bounds.size / AUDIT_CHAIN_COUNT)
 		return now_ms;
-	return chain->extent.size ? chain->first_clock_ms + (int64_t)bounds.retention_ms : RETENTION_NEVER;
+	return chain->extent.size ? chain->first_clock_ms + (int64_t)bounds.retention_ms
+	                          : RETENTION_NEVER;
 }
 
-static int64_t get_first_due_time(const struct audit_trail *trail, struct audit_bounds bounds, int64_t now_ms)
+static int64_t get_first_due_time(const struct audit_trail *trail, struct audit_bounds bounds,
+                                  int64_t now_ms)
 {
-	int64_t changes_ms = get_due_time(&trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES], bounds, now_ms);
-	int64_t uses_ms = get_due_time(&trail->chains[CRATON__AUDIT_CHAIN__AUDIT_USES], bounds, now_ms);
+	int64_t changes_ms = get_due_time(&trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES],
+	                                  bounds, now_ms);
+	int64_t uses_ms = get_due_time(&trail->chains[CRATON__AUDIT_CHAIN__AUDIT_USES], bounds,
+	                               now_ms);
 	return changes_ms < uses_ms ? changes_ms : uses_ms;
 }
 
@@ -182,15 +197,19 @@ enum err directory_audit_hold(struct directory *directory, int64_t *left_ms)
 	return err;
 }
 
-/* A stolen administrator's certificate must not wipe the trail by a setting. So every lower bound waits for AUDIT_HOLD_MS, also one that prunes nothing
- * yet: many such steps would prune everything. A bound that is set on a node itself does not wait, and leaves the other one waiting. */
-static enum err update_hold(struct directory *directory, bool is_of_size, struct audit_bounds held, bool is_lower, int64_t now_ms)
+/* A stolen administrator's certificate must not wipe the trail by a setting. So every lower bound
+ * waits for AUDIT_HOLD_MS, also one that prunes nothing yet: many such steps would prune
+ * everything. A bound that is set on a node itself does not wait, and leaves the other one
+ * waiting. */
+static enum err update_hold(struct directory *directory, bool is_of_size, struct audit_bounds held,
+                            bool is_lower, int64_t now_ms)
 {
 	const struct audit_trail *trail = &directory->audit;
 	bool is_local = directory->source && directory->source->is_local;
 	if (is_local)
 		*(is_of_size ? &held.size : &held.retention_ms) = 0;
-	bool is_higher = held.size > trail->bounds.size || held.retention_ms > trail->bounds.retention_ms;
+	bool is_higher = held.size > trail->bounds.size ||
+	                 held.retention_ms > trail->bounds.retention_ms;
 	if (!is_higher)
 		return table_setting_remove(directory, SETTING_AUDIT_HELD);
 	int64_t until_ms = is_lower && !is_local ? now_ms + AUDIT_HOLD_MS : trail->held_until_ms;
@@ -203,13 +222,15 @@ enum err audit_take_setting(struct directory *directory, const char *name)
 	struct audit_trail *trail = &directory->audit;
 	bool is_of_size = strcmp(name, quantity_settings[SETTING_AUDIT_SIZE].name) == 0;
 	int64_t now_ms;
-	if (directory->level < AUDIT_LEVEL || (!is_of_size && strcmp(name, quantity_settings[SETTING_AUDIT_RETENTION].name) != 0))
+	if (directory->level < AUDIT_LEVEL ||
+	    (!is_of_size && strcmp(name, quantity_settings[SETTING_AUDIT_RETENTION].name) != 0))
 		return ERR_OK;
 	enum err err = read_entry_clock(directory, &now_ms);
 	struct audit_bounds in_force = get_bounds_in_force(trail, now_ms), before = trail->bounds;
 	if (err == ERR_OK)
 		err = read_bounds(&directory->writer, trail);
-	bool is_lower = trail->bounds.size < before.size || trail->bounds.retention_ms < before.retention_ms;
+	bool is_lower = trail->bounds.size < before.size ||
+	                trail->bounds.retention_ms < before.retention_ms;
 	if (err == ERR_OK)
 		err = update_hold(directory, is_of_size, in_force, is_lower, now_ms);
 	return err == ERR_OK ? read_held(&directory->writer, trail) : err;
@@ -217,24 +238,31 @@ enum err audit_take_setting(struct directory *directory, const char *name)
 
 /* ------------------------------------------------------------------ pruning */
 
-/* Each chain may take a quarter of the room that all other rows leave, so the trail shrinks while objects fill the directory. */
+/* Each chain may take a quarter of the room that all other rows leave, so the trail shrinks while
+ * objects fill the directory. */
 static uint64_t get_disk_share(const struct audit_trail *trail, const Craton__DiskSpace *disk)
 {
 	if (!disk)
 		return UINT64_MAX;
-	uint64_t own = trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES].extent.size + trail->chains[CRATON__AUDIT_CHAIN__AUDIT_USES].extent.size;
-	uint64_t others = disk->used - get_lower(own, disk->used), room = disk->limit - get_lower(others, disk->limit);
+	uint64_t own = trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES].extent.size +
+	               trail->chains[CRATON__AUDIT_CHAIN__AUDIT_USES].extent.size;
+	uint64_t others = disk->used - get_lower(own, disk->used),
+		 room = disk->limit - get_lower(others, disk->limit);
 	return get_higher(room / 4, get_higher(disk->limit / 32, DISK_SHARE_MIN));
 }
 
-/* A shortage of disk may pass, so it prunes only in proportion to new records. Uses never prune changes. */
-static uint64_t get_size_to_prune(const struct audit_trail *trail, Craton__AuditChain chain, uint64_t size_max, uint64_t disk_share)
+/* A shortage of disk may pass, so it prunes only in proportion to new records. Uses never prune
+ * changes. */
+static uint64_t get_size_to_prune(const struct audit_trail *trail, Craton__AuditChain chain,
+                                  uint64_t size_max, uint64_t disk_share)
 {
 	const struct audit_chain *state = &trail->chains[chain];
 	uint64_t size = state->extent.size, appended = state->appended;
 	if (chain != CRATON__AUDIT_CHAIN__AUDIT_CHANGES)
 		appended += trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES].appended;
-	uint64_t for_disk = size > disk_share ? get_lower(size - disk_share, DISK_PRUNE_FACTOR * appended) : 0;
+	uint64_t for_disk = size > disk_share
+	                            ? get_lower(size - disk_share, DISK_PRUNE_FACTOR * appended)
+	                            : 0;
 	return get_higher(for_disk, size > size_max ? size - size_max + PRUNE_SLACK : 0);
 }
 
@@ -249,9 +277,12 @@ enum err audit_prune_chains(struct directory *directory, const Craton__DiskSpace
 	uint64_t disk_share = get_disk_share(trail, disk);
 	for (Craton__AuditChain chain = 0; err == ERR_OK && chain < AUDIT_CHAIN_COUNT; chain++) {
 		const struct audit_chain *state = &trail->chains[chain];
-		struct audit_pruning pruning = { .expired_ms = now_ms - (int64_t)bounds.retention_ms,
-		                                 .size_wanted = get_size_to_prune(trail, chain, bounds.size / AUDIT_CHAIN_COUNT, disk_share),
-		                                 .size_max = PRUNE_STEP + DISK_PRUNE_FACTOR * state->appended };
+		struct audit_pruning pruning = {
+			.expired_ms = now_ms - (int64_t)bounds.retention_ms,
+			.size_wanted = get_size_to_prune(
+				trail, chain, bounds.size / AUDIT_CHAIN_COUNT, disk_share),
+			.size_max = PRUNE_STEP + DISK_PRUNE_FACTOR * state->appended
+		};
 		if (pruning.size_wanted || get_due_time(state, bounds, now_ms) <= now_ms)
 			err = table_audit_prune(directory, chain, &pruning);
 	}

@@ -1,4 +1,5 @@
-/* Destroyed objects and slots are kept, and undeleted. Both count towards their slot's quota all the time. */
+/* Destroyed objects and slots are kept, and undeleted. Both count towards their slot's quota all
+ * the time. */
 #include "store/apply/audit_trail.h"
 #include "store/apply/event.h"
 #include "store/apply/kmip_names.h"
@@ -8,10 +9,14 @@
 #include <stdio.h>
 #include <string.h>
 
-enum err destroyed_record(struct directory *directory, const Craton__Destroyed *destroyed, const char *verb, bool is_automatic)
+enum err destroyed_record(struct directory *directory, const Craton__Destroyed *destroyed,
+                          const char *verb, bool is_automatic)
 {
 	char action[32], detail[64];
-	struct audit_change change = { .action = action, .slot = destroyed->slot, .object = destroyed->object, .is_automatic = is_automatic };
+	struct audit_change change = { .action = action,
+		                       .slot = destroyed->slot,
+		                       .object = destroyed->object,
+		                       .is_automatic = is_automatic };
 	snprintf(action, sizeof action, "%s.%s", destroyed->object ? "object" : "slot", verb);
 	if (!destroyed->object) {
 		snprintf(detail, sizeof detail, "objects=%" PRIu64, destroyed->objects);
@@ -24,12 +29,14 @@ enum err destroyed_record(struct directory *directory, const Craton__Destroyed *
 /* ---- keeping */
 
 /* *is_kept: there is a period, and the slot exists. */
-static enum err begin_destroyed(struct directory *directory, uint64_t index, uint32_t slot_id, struct slot_record *slot, Craton__Destroyed *out, bool *is_kept)
+static enum err begin_destroyed(struct directory *directory, uint64_t index, uint32_t slot_id,
+                                struct slot_record *slot, Craton__Destroyed *out, bool *is_kept)
 {
 	struct grace grace;
 	*is_kept = false;
 	enum err err = grace_get(directory, &grace);
-	if (err != ERR_OK || !grace_get_period_ms(&grace) || (err = table_slot_read(directory, slot_id, slot)) != ERR_OK)
+	if (err != ERR_OK || !grace_get_period_ms(&grace) ||
+	    (err = table_slot_read(directory, slot_id, slot)) != ERR_OK)
 		return err;
 	craton__destroyed__init(out);
 	out->number = index;
@@ -41,13 +48,15 @@ static enum err begin_destroyed(struct directory *directory, uint64_t index, uin
 	return ERR_OK;
 }
 
-enum err destroyed_keep_object(struct directory *directory, uint64_t index, uint32_t slot_id, const struct id *id, bool *is_kept)
+enum err destroyed_keep_object(struct directory *directory, uint64_t index, uint32_t slot_id,
+                               const struct id *id, bool *is_kept)
 {
 	Craton__Destroyed destroyed;
 	struct packed_history history;
 	struct slot_record slot;
 	enum err err = begin_destroyed(directory, index, slot_id, &slot, &destroyed, is_kept);
-	if (err != ERR_OK || !*is_kept || (err = table_object_read(directory, slot_id, id, &destroyed.object)) != ERR_OK)
+	if (err != ERR_OK || !*is_kept ||
+	    (err = table_object_read(directory, slot_id, id, &destroyed.object)) != ERR_OK)
 		return err;
 	err = history_read(directory, slot_id, id, &history);
 	destroyed.history = (ProtobufCBinaryData){ history.size, history.data };
@@ -59,7 +68,8 @@ enum err destroyed_keep_object(struct directory *directory, uint64_t index, uint
 	return err;
 }
 
-static enum err add_slot_row(struct directory *directory, struct slot_record *slot, Craton__Destroyed *destroyed)
+static enum err add_slot_row(struct directory *directory, struct slot_record *slot,
+                             Craton__Destroyed *destroyed)
 {
 	struct slot_access access;
 	struct buf state;
@@ -76,10 +86,13 @@ static enum err add_slot_row(struct directory *directory, struct slot_record *sl
 	return err;
 }
 
-/* A life that has no object, destroyed or not, is not kept at C_InitToken: an application could fill the table with such rows. */
-static enum err check_worth(struct directory *directory, const Craton__Destroyed *destroyed, bool *is_kept)
+/* A life that has no object, destroyed or not, is not kept at C_InitToken: an application could
+ * fill the table with such rows. */
+static enum err check_worth(struct directory *directory, const Craton__Destroyed *destroyed,
+                            bool *is_kept)
 {
-	struct number_query query = { .statement = DESTROYED_OBJECT_SINCE, .arguments = { destroyed->slot, destroyed->life } };
+	struct number_query query = { .statement = DESTROYED_OBJECT_SINCE,
+		                      .arguments = { destroyed->slot, destroyed->life } };
 	if (destroyed->is_removed || destroyed->objects)
 		return ERR_OK;
 	enum err err = destroyed_query(&directory->writer, &query);
@@ -87,13 +100,15 @@ static enum err check_worth(struct directory *directory, const Craton__Destroyed
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-enum err destroyed_keep_slot(struct directory *directory, uint64_t index, uint32_t slot_id, bool is_removed, bool *is_kept)
+enum err destroyed_keep_slot(struct directory *directory, uint64_t index, uint32_t slot_id,
+                             bool is_removed, bool *is_kept)
 {
 	Craton__Destroyed destroyed;
 	struct slot_record slot;
 	struct number_query usage = { .statement = OBJECTS_USAGE, .arguments = { slot_id } };
 	enum err err = begin_destroyed(directory, index, slot_id, &slot, &destroyed, is_kept);
-	if (err != ERR_OK || !*is_kept || (err = destroyed_query(&directory->writer, &usage)) != ERR_OK)
+	if (err != ERR_OK || !*is_kept ||
+	    (err = destroyed_query(&directory->writer, &usage)) != ERR_OK)
 		return err;
 	destroyed.is_removed = is_removed;
 	destroyed.shelf = slot_id;
@@ -108,14 +123,16 @@ enum err destroyed_keep_slot(struct directory *directory, uint64_t index, uint32
 /* ---- undeleting objects */
 
 /* *out is NULL, and the outcome set, if the slot has no such row that can be undeleted. */
-static enum err find_kept(struct directory *directory, uint32_t slot, uint64_t number, Craton__Destroyed **out, struct request_record *record)
+static enum err find_kept(struct directory *directory, uint32_t slot, uint64_t number,
+                          Craton__Destroyed **out, struct request_record *record)
 {
 	struct grace grace;
 	*out = NULL;
 	enum err err = grace_get(directory, &grace);
 	if (err == ERR_OK)
 		err = destroyed_read(&directory->writer, number, out);
-	if (err == ERR_OK && (*out)->slot == slot && grace.now_ms < grace_get_end_ms(&grace, (*out)->expires_ms))
+	if (err == ERR_OK && (*out)->slot == slot &&
+	    grace.now_ms < grace_get_end_ms(&grace, (*out)->expires_ms))
 		return ERR_OK;
 	craton__destroyed__free_unpacked(*out, NULL);
 	*out = NULL;
@@ -124,7 +141,8 @@ static enum err find_kept(struct directory *directory, uint32_t slot, uint64_t n
 }
 
 /* Sets ids[count], and compares it with the earlier ones. */
-static enum err check_object(struct directory *directory, const Craton__Destroyed *destroyed, struct id *ids, size_t count, struct request_record *record)
+static enum err check_object(struct directory *directory, const Craton__Destroyed *destroyed,
+                             struct id *ids, size_t count, struct request_record *record)
 {
 	struct slot_record slot;
 	uint64_t version;
@@ -143,8 +161,10 @@ static enum err check_object(struct directory *directory, const Craton__Destroye
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Sets hashes[count], and compares it with the earlier ones: two destroyed KMIP objects may have had the same name. */
-static enum err check_name(struct directory *directory, const Craton__Object *object, uint64_t *hashes, size_t count, struct request_record *record)
+/* Sets hashes[count], and compares it with the earlier ones: two destroyed KMIP objects may have
+ * had the same name. */
+static enum err check_name(struct directory *directory, const Craton__Object *object,
+                           uint64_t *hashes, size_t count, struct request_record *record)
 {
 	struct bytes name = kmip_name_get(directory, object);
 	hashes[count] = name.size ? search_hash(name) : 0;
@@ -154,7 +174,8 @@ static enum err check_name(struct directory *directory, const Craton__Object *ob
 	return kmip_name_check(directory, object, record);
 }
 
-static enum err restore_object(struct directory *directory, uint64_t index, uint64_t number, const struct id *id)
+static enum err restore_object(struct directory *directory, uint64_t index, uint64_t number,
+                               const struct id *id)
 {
 	Craton__Destroyed *destroyed;
 	enum err err = destroyed_read(&directory->writer, number, &destroyed);
@@ -163,7 +184,9 @@ static enum err restore_object(struct directory *directory, uint64_t index, uint
 	if (err == ERR_OK)
 		err = table_object_add(directory, destroyed->object, index);
 	if (err == ERR_OK)
-		err = history_put(directory, destroyed->slot, id, &(struct bytes){ destroyed->history.data, destroyed->history.len });
+		err = history_put(
+			directory, destroyed->slot, id,
+			&(struct bytes){ destroyed->history.data, destroyed->history.len });
 	if (err == ERR_OK)
 		err = destroyed_record(directory, destroyed, "undelete", false);
 	craton__destroyed__free_unpacked(destroyed, NULL);
@@ -171,12 +194,14 @@ static enum err restore_object(struct directory *directory, uint64_t index, uint
 }
 
 /* All or none. */
-static enum err undelete_objects(struct directory *directory, uint64_t index, const Craton__Undelete *event, struct request_record *record)
+static enum err undelete_objects(struct directory *directory, uint64_t index,
+                                 const Craton__Undelete *event, struct request_record *record)
 {
 	struct id ids[UNDELETE_NUMBERS_MAX];
 	uint64_t name_hashes[UNDELETE_NUMBERS_MAX];
 	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers; i++) {
+	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers;
+	     i++) {
 		Craton__Destroyed *destroyed;
 		err = find_kept(directory, event->slot, event->numbers[i], &destroyed, record);
 		if (destroyed)
@@ -185,7 +210,8 @@ static enum err undelete_objects(struct directory *directory, uint64_t index, co
 			err = check_name(directory, destroyed->object, name_hashes, i, record);
 		craton__destroyed__free_unpacked(destroyed, NULL);
 	}
-	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers; i++)
+	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers;
+	     i++)
 		err = restore_object(directory, index, event->numbers[i], &ids[i]);
 	return err;
 }
@@ -209,15 +235,18 @@ static enum err vacate_slot_id(struct directory *directory, uint32_t slot)
 	return err;
 }
 
-/* No counter of a slot exceeds the log index, so no earlier login or PIN of any of its lives fits these. */
-static enum err restore_slot(struct directory *directory, uint64_t index, const Craton__Destroyed *destroyed, struct slot_record *slot,
+/* No counter of a slot exceeds the log index, so no earlier login or PIN of any of its lives fits
+ * these. */
+static enum err restore_slot(struct directory *directory, uint64_t index,
+                             const Craton__Destroyed *destroyed, struct slot_record *slot,
                              const struct slot_access *access)
 {
 	Craton__Destroyed labelled = *destroyed;
 	labelled.label = slot->label;
 	slot->generation = slot->so_logins = slot->user_logins = index;
 	slot->undeleted_index = directory->level >= BACKUP_MARK_LEVEL ? index : 0;
-	enum err err = destroyed->shelf == slot->slot ? ERR_OK : vacate_slot_id(directory, slot->slot);
+	enum err err = destroyed->shelf == slot->slot ? ERR_OK
+	                                              : vacate_slot_id(directory, slot->slot);
 	if (err == ERR_OK)
 		err = table_destroyed_remove(directory, destroyed->number);
 	if (err == ERR_OK && destroyed->shelf >= SHELF_FIRST)
@@ -227,12 +256,16 @@ static enum err restore_slot(struct directory *directory, uint64_t index, const 
 	if (err == ERR_OK)
 		err = table_slot_change(directory, slot, access);
 	if (err == ERR_OK)
-		err = audit_record_slot_objects(directory, slot->slot, "object.undelete", "with=slot.undelete");
+		err = audit_record_slot_objects(directory, slot->slot, "object.undelete",
+		                                "with=slot.undelete");
 	return err == ERR_OK ? destroyed_record(directory, &labelled, "undelete", false) : err;
 }
 
-/* The slot's id must be vacant. So no session of a later life can see the objects of an earlier one, not even for a moment. */
-static enum err undelete_slot(struct directory *directory, uint64_t index, const Craton__Destroyed *destroyed, const char *label, struct request_record *record)
+/* The slot's id must be vacant. So no session of a later life can see the objects of an earlier
+ * one, not even for a moment. */
+static enum err undelete_slot(struct directory *directory, uint64_t index,
+                              const Craton__Destroyed *destroyed, const char *label,
+                              struct request_record *record)
 {
 	struct slot_record slot;
 	struct slot_access access = { NULL, 0 };
@@ -242,7 +275,9 @@ static enum err undelete_slot(struct directory *directory, uint64_t index, const
 		record->outcome = OUTCOME_STALE;
 		return err;
 	}
-	err = slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot, &access) ? ERR_OK : ERR_NO_MEMORY;
+	err = slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot, &access)
+	              ? ERR_OK
+	              : ERR_NO_MEMORY;
 	if (*label)
 		snprintf(slot.label, sizeof slot.label, "%s", label);
 	if (err == ERR_OK)
@@ -255,15 +290,24 @@ static enum err undelete_slot(struct directory *directory, uint64_t index, const
 	return err;
 }
 
-static enum err record_refusal(struct directory *directory, const Craton__Undelete *event, enum outcome outcome)
+static enum err record_refusal(struct directory *directory, const Craton__Undelete *event,
+                               enum outcome outcome)
 {
-	const char *word = outcome == OUTCOME_NOT_FOUND ? "not-found" : outcome == OUTCOME_NAME_TAKEN ? "name-taken" : "conflict";
-	return audit_append_change(directory, &(struct audit_change){ .action = event->is_slot ? "slot.undelete" : "object.undelete", .slot = event->slot, .outcome = word });
+	const char *word = outcome == OUTCOME_NOT_FOUND    ? "not-found"
+	                   : outcome == OUTCOME_NAME_TAKEN ? "name-taken"
+	                                                   : "conflict";
+	return audit_append_change(
+		directory, &(struct audit_change){ .action = event->is_slot ? "slot.undelete"
+	                                                                    : "object.undelete",
+	                                           .slot = event->slot,
+	                                           .outcome = word });
 }
 
-/* OUTCOME_NOT_FOUND: not kept any more. OUTCOME_STALE: the slot of an object is gone, or in another life; the id of a slot is in use.
- * OUTCOME_CONFLICT: the id of an object, or the label of a slot, is taken. OUTCOME_NAME_TAKEN. */
-static enum err apply_undelete(struct directory *directory, const Craton__Event *event, struct request_record *record)
+/* OUTCOME_NOT_FOUND: not kept any more. OUTCOME_STALE: the slot of an object is gone, or in another
+ * life; the id of a slot is in use. OUTCOME_CONFLICT: the id of an object, or the label of a slot,
+ * is taken. OUTCOME_NAME_TAKEN. */
+static enum err apply_undelete(struct directory *directory, const Craton__Event *event,
+                               struct request_record *record)
 {
 	const Craton__Undelete *change = event->undelete;
 	Craton__Destroyed *destroyed = NULL;
@@ -271,19 +315,24 @@ static enum err apply_undelete(struct directory *directory, const Craton__Event 
 		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
 	record->slot = change->slot;
-	enum err err = change->is_slot ? find_kept(directory, change->slot, change->numbers[0], &destroyed, record)
+	enum err err = change->is_slot ? find_kept(directory, change->slot, change->numbers[0],
+	                                           &destroyed, record)
 	                               : undelete_objects(directory, record->index, change, record);
 	if (destroyed && destroyed->object)
 		record->outcome = OUTCOME_NOT_FOUND;
 	else if (destroyed)
 		err = undelete_slot(directory, record->index, destroyed, change->label, record);
 	craton__destroyed__free_unpacked(destroyed, NULL);
-	return err == ERR_OK && record->outcome != OUTCOME_DONE ? record_refusal(directory, change, record->outcome) : err;
+	return err == ERR_OK && record->outcome != OUTCOME_DONE
+	               ? record_refusal(directory, change, record->outcome)
+	               : err;
 }
 
 const struct event_kind event_undelete = { apply_undelete, NULL, NULL, EVENT_MAY_REVOKE };
 
 bool undelete_is_well_formed(const Craton__Undelete *undelete)
 {
-	return undelete->n_numbers > 0 && undelete->n_numbers <= (undelete->is_slot ? 1 : UNDELETE_NUMBERS_MAX) && slot_label_ok(undelete->label);
+	return undelete->n_numbers > 0 &&
+	       undelete->n_numbers <= (undelete->is_slot ? 1 : UNDELETE_NUMBERS_MAX) &&
+	       slot_label_ok(undelete->label);
 }

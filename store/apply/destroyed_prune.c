@@ -1,4 +1,5 @@
-/* Destroyed objects and slots leave the directory: when their period has ended, or when root purges them. One entry removes a bounded number. */
+/* Destroyed objects and slots leave the directory: when their period has ended, or when root purges
+ * them. One entry removes a bounded number. */
 #include "store/apply/event.h"
 #include "store/destroyed_private.h"
 
@@ -9,10 +10,14 @@ struct pruning {
 };
 
 /* *is_empty: the shelf has no object left. */
-static enum err empty_shelf(struct pruning *pruning, const Craton__Destroyed *destroyed, struct slot_usage *freed, bool *is_empty)
+static enum err empty_shelf(struct pruning *pruning, const Craton__Destroyed *destroyed,
+                            struct slot_usage *freed, bool *is_empty)
 {
 	enum err err = ERR_OK;
-	for (uint64_t size; pruning->left && (err = shelf_remove_object(pruning->directory, destroyed->shelf, &size)) == ERR_OK; pruning->left--) {
+	for (uint64_t size;
+	     pruning->left &&
+	     (err = shelf_remove_object(pruning->directory, destroyed->shelf, &size)) == ERR_OK;
+	     pruning->left--) {
 		freed->objects++;
 		freed->bytes += size;
 	}
@@ -21,9 +26,11 @@ static enum err empty_shelf(struct pruning *pruning, const Craton__Destroyed *de
 }
 
 /* A slot that has lost an object cannot be undeleted, even after a restore. */
-static enum err note_rest(struct directory *directory, Craton__Destroyed *destroyed, struct slot_usage freed)
+static enum err note_rest(struct directory *directory, Craton__Destroyed *destroyed,
+                          struct slot_usage freed)
 {
-	struct slot_usage rest = quota_subtract((struct slot_usage){ destroyed->objects, destroyed->bytes }, freed);
+	struct slot_usage rest =
+		quota_subtract((struct slot_usage){ destroyed->objects, destroyed->bytes }, freed);
 	destroyed->objects = rest.objects;
 	destroyed->bytes = rest.bytes;
 	destroyed->expires_ms = DESTROYED_PURGED;
@@ -54,14 +61,16 @@ static enum err prune_row(struct pruning *pruning, uint64_t number)
 	Craton__Destroyed *destroyed;
 	enum err err = destroyed_read(&pruning->directory->writer, number, &destroyed);
 	if (err == ERR_OK && destroyed->expires_ms != DESTROYED_PURGED)
-		err = destroyed_record(pruning->directory, destroyed, pruning->is_purge ? "purge" : "expire", !pruning->is_purge);
+		err = destroyed_record(pruning->directory, destroyed,
+		                       pruning->is_purge ? "purge" : "expire", !pruning->is_purge);
 	if (err == ERR_OK)
 		err = remove_contents(pruning, destroyed);
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err;
 }
 
-static enum err apply_tick(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_tick(struct directory *directory, const Craton__Event *event,
+                           struct request_record *record)
 {
 	(void)event;
 	struct pruning pruning = { directory, false, DESTROYED_PRUNE_MAX };
@@ -73,7 +82,8 @@ static enum err apply_tick(struct directory *directory, const Craton__Event *eve
 	enum err err = grace_get(directory, &grace);
 	if (err == ERR_OK && grace.now_ms >= grace.longer_end_ms)
 		err = grace_end_longer(directory, &grace);
-	while (err == ERR_OK && pruning.left && (err = destroyed_query(&directory->writer, &first)) == ERR_OK &&
+	while (err == ERR_OK && pruning.left &&
+	       (err = destroyed_query(&directory->writer, &first)) == ERR_OK &&
 	       grace_get_end_ms(&grace, (int64_t)first.results[1]) <= grace.now_ms)
 		err = prune_row(&pruning, first.results[0]);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -87,11 +97,15 @@ static enum err end_longer_period(struct directory *directory)
 	enum err err = grace_get(directory, &grace);
 	if (err != ERR_OK || grace_get_period_ms(&grace) == grace.setting_ms)
 		return err;
-	err = audit_append_change(directory, &(struct audit_change){ .action = "cluster.purge", .label = "keep-destroyed", .detail = "earlier period ended" });
+	err = audit_append_change(directory,
+	                          &(struct audit_change){ .action = "cluster.purge",
+	                                                  .label = "keep-destroyed",
+	                                                  .detail = "earlier period ended" });
 	return err == ERR_OK ? grace_end_longer(directory, &grace) : err;
 }
 
-static enum err apply_purge(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_purge(struct directory *directory, const Craton__Event *event,
+                            struct request_record *record)
 {
 	const Craton__Purge *change = event->purge;
 	struct pruning pruning = { directory, true, DESTROYED_PRUNE_MAX };
@@ -100,7 +114,8 @@ static enum err apply_purge(struct directory *directory, const Craton__Event *ev
 		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
 	enum err err = change->ends_longer_period ? end_longer_period(directory) : ERR_OK;
-	while (err == ERR_OK && pruning.left && (err = destroyed_find_purged(&directory->writer, change, &number)) == ERR_OK)
+	while (err == ERR_OK && pruning.left &&
+	       (err = destroyed_find_purged(&directory->writer, change, &number)) == ERR_OK)
 		err = prune_row(&pruning, number);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }

@@ -10,19 +10,22 @@ struct bytes kmip_name_get(const struct directory *directory, const Craton__Obje
 	return has_name ? attribute_list_bytes(&attributes, CKA_LABEL) : (struct bytes){ NULL, 0 };
 }
 
-enum err kmip_name_check(struct directory *directory, const Craton__Object *object, struct request_record *record)
+enum err kmip_name_check(struct directory *directory, const Craton__Object *object,
+                         struct request_record *record)
 {
 	struct bytes name = kmip_name_get(directory, object);
 	if (!name.size)
 		return ERR_OK;
-	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SEARCH_FROM, SQL_INT(object->slot), SQL_INT(CKA_LABEL), SQL_INT(search_hash(name)),
-	                                        SQL_BLOB(NULL, 0));
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SEARCH_FROM,
+	                                        SQL_INT(object->slot), SQL_INT(CKA_LABEL),
+	                                        SQL_INT(search_hash(name)), SQL_BLOB(NULL, 0));
 	enum err err = ERR_OK;
 	while (err == ERR_OK && (err = database_step(&directory->writer, statement)) == ERR_OK) {
 		Craton__Object *other = column_unpack(statement, 1, &craton__object__descriptor);
 		if (!other)
 			err = ERR_NO_MEMORY;
-		else if (bytes_equal(kmip_name_get(directory, other), name) && !bytes_equal(bytes_of_field(other->id), bytes_of_field(object->id)))
+		else if (bytes_equal(kmip_name_get(directory, other), name) &&
+		         !bytes_equal(bytes_of_field(other->id), bytes_of_field(object->id)))
 			record->outcome = OUTCOME_NAME_TAKEN;
 		craton__object__free_unpacked(other, NULL);
 	}

@@ -5,23 +5,28 @@
 #include <inttypes.h>
 
 /* ERR_NOT_FOUND: there were none yet, and *out is empty. */
-static enum err read_guesses(struct directory *directory, uint32_t slot, Craton__Role role, struct guesses *out)
+static enum err read_guesses(struct directory *directory, uint32_t slot, Craton__Role role,
+                             struct guesses *out)
 {
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);
 	enum err found = setting_read(&directory->writer, guesses_name(slot, role).text, &packed);
-	enum err err = found == ERR_OK || found == ERR_NOT_FOUND ? guesses_unpack(&(struct bytes){ packed.data, packed.size }, out) : found;
+	enum err err = found == ERR_OK || found == ERR_NOT_FOUND
+	                       ? guesses_unpack(&(struct bytes){ packed.data, packed.size }, out)
+	                       : found;
 	buf_finish(&packed);
 	return err == ERR_OK ? found : err;
 }
 
-static enum err write_guesses(struct directory *directory, uint32_t slot, Craton__Role role, const struct guesses *guesses)
+static enum err write_guesses(struct directory *directory, uint32_t slot, Craton__Role role,
+                              const struct guesses *guesses)
 {
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);
 	enum err err = guesses_pack(guesses, &packed);
 	if (err == ERR_OK)
-		err = table_setting_write(directory, guesses_name(slot, role).text, &(struct bytes){ packed.data, packed.size });
+		err = table_setting_write(directory, guesses_name(slot, role).text,
+		                          &(struct bytes){ packed.data, packed.size });
 	buf_finish(&packed);
 	return err;
 }
@@ -45,7 +50,8 @@ enum err table_guesses_remove(struct directory *directory, uint32_t slot)
 		struct guesses guesses;
 		err = read_guesses(directory, slot, roles[i], &guesses);
 		if (err == ERR_OK)
-			err = write_guesses(directory, slot, roles[i], &(struct guesses){ .count = 0 });
+			err = write_guesses(directory, slot, roles[i],
+			                    &(struct guesses){ .count = 0 });
 		else if (err == ERR_NOT_FOUND)
 			err = ERR_OK;
 	}
@@ -61,9 +67,10 @@ struct login_end {
 	bool has_failed;
 };
 
-/* Until the gate is open: one count for all clients, which locks for good. A guess at a PIN that has changed since is not counted. */
-static enum err count_together(struct directory *directory, const struct login_end *end, struct slot_record *slot,
-                               struct request_record *record)
+/* Until the gate is open: one count for all clients, which locks for good. A guess at a PIN that
+ * has changed since is not counted. */
+static enum err count_together(struct directory *directory, const struct login_end *end,
+                               struct slot_record *slot, struct request_record *record)
 {
 	struct pin_record *pin = slot_pin(slot, end->role);
 	if (end->generation != 0 && end->generation != slot->generation) {
@@ -78,10 +85,10 @@ static enum err count_together(struct directory *directory, const struct login_e
 	return table_slot_change(directory, slot, NULL);
 }
 
-/* An event without a client was proposed before the gate opened. A wrong PIN then counts as one of an unknown client, and a right one clears
- * no count. */
-static enum err count_by_client(struct directory *directory, const struct login_end *end, struct slot_record *slot,
-                                struct request_record *record)
+/* An event without a client was proposed before the gate opened. A wrong PIN then counts as one of
+ * an unknown client, and a right one clears no count. */
+static enum err count_by_client(struct directory *directory, const struct login_end *end,
+                                struct slot_record *slot, struct request_record *record)
 {
 	const uint8_t *client = end->client->len == GUESSER_SIZE ? end->client->data : NULL;
 	struct guesses guesses;
@@ -101,7 +108,8 @@ static enum err count_by_client(struct directory *directory, const struct login_
 	return write_guesses(directory, end->slot, end->role, &guesses);
 }
 
-static enum err count(struct directory *directory, const struct login_end *end, struct request_record *record)
+static enum err count(struct directory *directory, const struct login_end *end,
+                      struct request_record *record)
 {
 	struct slot_record slot;
 	if (!slot_pin(&slot, end->role))
@@ -109,33 +117,45 @@ static enum err count(struct directory *directory, const struct login_end *end, 
 	enum err err = slot_find(directory, end->slot, 0, &slot, record);
 	if (record->outcome != OUTCOME_DONE)
 		return err;
-	return (directory->level < LOGINS_LEVEL ? count_together : count_by_client)(directory, end, &slot, record);
+	return (directory->level < LOGINS_LEVEL ? count_together : count_by_client)(directory, end,
+	                                                                            &slot, record);
 }
 
-static enum err apply_login_failed(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_login_failed(struct directory *directory, const Craton__Event *event,
+                                   struct request_record *record)
 {
 	const Craton__LoginFailed *change = event->login_failed;
-	return count(directory, &(struct login_end){ change->slot, change->role, change->generation, &change->client, true }, record);
+	return count(directory,
+	             &(struct login_end){ change->slot, change->role, change->generation,
+	                                  &change->client, true },
+	             record);
 }
 
-static enum err apply_login_succeeded(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_login_succeeded(struct directory *directory, const Craton__Event *event,
+                                      struct request_record *record)
 {
 	const Craton__LoginSucceeded *change = event->login_succeeded;
-	return count(directory, &(struct login_end){ change->slot, change->role, change->generation, &change->client, false }, record);
+	return count(directory,
+	             &(struct login_end){ change->slot, change->role, change->generation,
+	                                  &change->client, false },
+	             record);
 }
 
 /* Logins are counted in the chain of uses. */
 const struct event_kind event_login_failed = { apply_login_failed, NULL, NULL, EVENT_MAY_REVOKE };
-const struct event_kind event_login_succeeded = { apply_login_succeeded, NULL, NULL, EVENT_REVOKES_NOTHING };
+const struct event_kind event_login_succeeded = { apply_login_succeeded, NULL, NULL,
+	                                          EVENT_REVOKES_NOTHING };
 
-static enum err apply_slot_unlocked(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_slot_unlocked(struct directory *directory, const Craton__Event *event,
+                                    struct request_record *record)
 {
 	struct slot_record slot;
 	enum err err = slot_find(directory, event->slot_unlocked->slot, 0, &slot, record);
 	if (record->outcome != OUTCOME_DONE)
 		return err;
 	err = table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_USER);
-	return err == ERR_OK ? table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_SO) : err;
+	return err == ERR_OK ? table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_SO)
+	                     : err;
 }
 
 static enum err record_unlock(struct event_record *record, const Craton__Event *event)
@@ -144,9 +164,11 @@ static enum err record_unlock(struct event_record *record, const Craton__Event *
 	return audit_record_slot(record, "slot.unlock");
 }
 
-const struct event_kind event_slot_unlocked = { apply_slot_unlocked, NULL, record_unlock, EVENT_MAY_REVOKE };
+const struct event_kind event_slot_unlocked = { apply_slot_unlocked, NULL, record_unlock,
+	                                        EVENT_MAY_REVOKE };
 
-static enum err apply_slot_logged_out(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_slot_logged_out(struct directory *directory, const Craton__Event *event,
+                                      struct request_record *record)
 {
 	struct slot_record slot;
 	enum err err = slot_find(directory, event->slot_logged_out->slot, 0, &slot, record);
@@ -162,4 +184,5 @@ static enum err record_logout(struct event_record *record, const Craton__Event *
 	return audit_record_slot(record, "slot.logout");
 }
 
-const struct event_kind event_slot_logged_out = { apply_slot_logged_out, NULL, record_logout, EVENT_MAY_REVOKE };
+const struct event_kind event_slot_logged_out = { apply_slot_logged_out, NULL, record_logout,
+	                                          EVENT_MAY_REVOKE };

@@ -11,8 +11,8 @@ static bool attributes_make_sense(const Craton__Object *object)
 		return false;
 	for (size_t i = 0; i < object->n_attributes; i++) {
 		const Craton__Attribute *attribute = object->attributes[i];
-		if (attribute->value.len > ATTRIBUTE_SIZE_MAX
-		    || (i && object->attributes[i - 1]->type >= attribute->type))
+		if (attribute->value.len > ATTRIBUTE_SIZE_MAX ||
+		    (i && object->attributes[i - 1]->type >= attribute->type))
 			return false;
 	}
 	return true;
@@ -21,8 +21,8 @@ static bool attributes_make_sense(const Craton__Object *object)
 /* The id in *id. An id of zeros is nobody's: searches start after it. */
 bool object_is_well_formed(const Craton__Object *object, struct id *id)
 {
-	return object && object->slot && id_from_bytes(id, object->id.data, object->id.len)
-	       && !id_is_zero(id) && attributes_make_sense(object);
+	return object && object->slot && id_from_bytes(id, object->id.data, object->id.len) &&
+	       !id_is_zero(id) && attributes_make_sense(object);
 }
 
 /* Before the first row is written, all of them are known to fit. */
@@ -32,7 +32,8 @@ static enum err check_all(struct directory *directory, const Craton__ObjectCreat
 	for (size_t i = 0; i < event->n_objects; i++) {
 		struct id *id = &record->objects[i];
 		uint64_t version;
-		if (!object_is_well_formed(event->objects[i], id) || event->objects[i]->slot != event->objects[0]->slot)
+		if (!object_is_well_formed(event->objects[i], id) ||
+		    event->objects[i]->slot != event->objects[0]->slot)
 			return ERR_REFUSED;
 		for (size_t k = 0; k < i; k++)
 			if (id_equal(id, &record->objects[k]))
@@ -47,7 +48,8 @@ static enum err check_all(struct directory *directory, const Craton__ObjectCreat
 }
 
 /* Is the slot there, in the life that the event speaks of? */
-static enum err check_slot(struct directory *directory, uint32_t slot, uint64_t life, struct request_record *record)
+static enum err check_slot(struct directory *directory, uint32_t slot, uint64_t life,
+                           struct request_record *record)
 {
 	struct slot_record found;
 	enum err err = table_slot_read(directory, slot, &found);
@@ -58,7 +60,8 @@ static enum err check_slot(struct directory *directory, uint32_t slot, uint64_t 
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static enum err add_all(struct directory *directory, uint64_t index, const Craton__ObjectCreated *event)
+static enum err add_all(struct directory *directory, uint64_t index,
+                        const Craton__ObjectCreated *event)
 {
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < event->n_objects; i++)
@@ -70,14 +73,17 @@ static bool carried_makes_sense(const Craton__ObjectCreated *event)
 {
 	struct id id;
 	const Craton__Object *carried = event->carried;
-	return !carried || (object_is_well_formed(carried, &id) && carried->slot == event->objects[0]->slot &&
-	                    craton__object__get_packed_size(carried) <= CARRIED_SIZE_MAX);
+	return !carried ||
+	       (object_is_well_formed(carried, &id) && carried->slot == event->objects[0]->slot &&
+	        craton__object__get_packed_size(carried) <= CARRIED_SIZE_MAX);
 }
 
-static enum err apply_object_created(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_object_created(struct directory *directory, const Craton__Event *event,
+                                     struct request_record *record)
 {
 	const Craton__ObjectCreated *change = event->object_created;
-	if (change->n_objects == 0 || change->n_objects > OBJECTS_PER_EVENT_MAX || !carried_makes_sense(change))
+	if (change->n_objects == 0 || change->n_objects > OBJECTS_PER_EVENT_MAX ||
+	    !carried_makes_sense(change))
 		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
 	enum err err = check_all(directory, change, record);
@@ -85,10 +91,12 @@ static enum err apply_object_created(struct directory *directory, const Craton__
 		record->outcome = OUTCOME_MALFORMED;
 	else if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = check_slot(directory, change->objects[0]->slot, change->life, record);
-	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < change->n_objects; i++)
+	for (size_t i = 0;
+	     err == ERR_OK && record->outcome == OUTCOME_DONE && i < change->n_objects; i++)
 		err = kmip_name_check(directory, change->objects[i], record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
-		err = quota_charge(directory, change->objects[0]->slot, NULL, quota_measure(change->objects, change->n_objects), record);
+		err = quota_charge(directory, change->objects[0]->slot, NULL,
+		                   quota_measure(change->objects, change->n_objects), record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE) {
 		record->object_count = change->n_objects;
 		if (change->carried)
@@ -101,17 +109,20 @@ static enum err apply_object_created(struct directory *directory, const Craton__
 	return err == ERR_REFUSED ? ERR_OK : err;
 }
 
-const struct event_kind event_object_created = { apply_object_created, NULL, audit_record_creation, EVENT_REVOKES_NOTHING };
+const struct event_kind event_object_created = { apply_object_created, NULL, audit_record_creation,
+	                                         EVENT_REVOKES_NOTHING };
 
 /* The objects of a removed slot may still be in the table (destroyed.h). */
-static enum err find_object(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *version)
+static enum err find_object(struct directory *directory, uint32_t slot, const struct id *id,
+                            uint64_t *version)
 {
 	struct slot_record record;
 	enum err err = table_slot_read(directory, slot, &record);
 	return err == ERR_OK ? table_object_find(directory, slot, id, version) : err;
 }
 
-static enum err apply_object_updated(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_object_updated(struct directory *directory, const Craton__Event *event,
+                                     struct request_record *record)
 {
 	const Craton__ObjectUpdated *change = event->object_updated;
 	struct id id;
@@ -127,7 +138,8 @@ static enum err apply_object_updated(struct directory *directory, const Craton__
 	if (err == ERR_OK)
 		err = kmip_name_check(directory, change->object, record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
-		err = quota_charge(directory, change->object->slot, &id, quota_measure(&change->object, 1), record);
+		err = quota_charge(directory, change->object->slot, &id,
+		                   quota_measure(&change->object, 1), record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
 	err = table_object_change(directory, change->object, record->index);
@@ -140,9 +152,11 @@ static enum err read_before_update(struct event_record *record, const Craton__Ev
 	return object ? audit_read_object(record, object->slot, &object->id) : ERR_OK;
 }
 
-const struct event_kind event_object_updated = { apply_object_updated, read_before_update, audit_record_update, EVENT_MAY_REVOKE };
+const struct event_kind event_object_updated = { apply_object_updated, read_before_update,
+	                                         audit_record_update, EVENT_MAY_REVOKE };
 
-static enum err apply_object_destroyed(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_object_destroyed(struct directory *directory, const Craton__Event *event,
+                                       struct request_record *record)
 {
 	const Craton__ObjectDestroyed *change = event->object_destroyed;
 	struct id id;
@@ -158,7 +172,8 @@ static enum err apply_object_destroyed(struct directory *directory, const Craton
 	if (err == ERR_OK)
 		err = destroyed_keep_object(directory, record->index, change->slot, &id, &is_kept);
 	if (err == ERR_OK && !is_kept)
-		err = quota_charge(directory, change->slot, &id, (struct slot_usage){ 0, 0 }, record);
+		err = quota_charge(directory, change->slot, &id, (struct slot_usage){ 0, 0 },
+		                   record);
 	if (err == ERR_OK)
 		err = table_object_remove(directory, change->slot, &id);
 	record->outcome = err == ERR_NOT_FOUND ? OUTCOME_NOT_FOUND : OUTCOME_DONE;
@@ -169,7 +184,8 @@ static enum err apply_object_destroyed(struct directory *directory, const Craton
 
 static enum err read_before_destruction(struct event_record *record, const Craton__Event *event)
 {
-	return audit_read_object(record, event->object_destroyed->slot, &event->object_destroyed->id);
+	return audit_read_object(record, event->object_destroyed->slot,
+	                         &event->object_destroyed->id);
 }
 
 static enum err record_destruction(struct event_record *record, const Craton__Event *event)
@@ -177,9 +193,12 @@ static enum err record_destruction(struct event_record *record, const Craton__Ev
 	Craton__Object missing = CRATON__OBJECT__INIT;
 	missing.slot = event->object_destroyed->slot;
 	missing.id = event->object_destroyed->id;
-	struct audit_change change = { .action = "object.destroy", .object = record->before.object ? record->before.object : &missing,
-	                               .outcome = record->outcome };
+	struct audit_change change = { .action = "object.destroy",
+		                       .object = record->before.object ? record->before.object
+		                                                       : &missing,
+		                       .outcome = record->outcome };
 	return audit_append_change(record->directory, &change);
 }
 
-const struct event_kind event_object_destroyed = { apply_object_destroyed, read_before_destruction, record_destruction, EVENT_MAY_REVOKE };
+const struct event_kind event_object_destroyed = { apply_object_destroyed, read_before_destruction,
+	                                           record_destruction, EVENT_MAY_REVOKE };

@@ -14,7 +14,8 @@ static bool fits_limit(uint64_t used, uint64_t added, uint64_t limit)
 
 bool quota_admits(const struct slot_record *slot, struct slot_usage added)
 {
-	return fits_limit(slot->usage.objects, added.objects, slot->limits.objects_max) && fits_limit(slot->usage.bytes, added.bytes, slot->limits.bytes_max);
+	return fits_limit(slot->usage.objects, added.objects, slot->limits.objects_max) &&
+	       fits_limit(slot->usage.bytes, added.bytes, slot->limits.bytes_max);
 }
 
 struct slot_usage quota_measure(Craton__Object *const *objects, size_t count)
@@ -32,14 +33,17 @@ static uint64_t subtract_to_zero(uint64_t from, uint64_t number)
 
 struct slot_usage quota_subtract(struct slot_usage from, struct slot_usage usage)
 {
-	return (struct slot_usage){ subtract_to_zero(from.objects, usage.objects), subtract_to_zero(from.bytes, usage.bytes) };
+	return (struct slot_usage){ subtract_to_zero(from.objects, usage.objects),
+		                    subtract_to_zero(from.bytes, usage.bytes) };
 }
 
 /* Of one object, or with `id` NULL of the whole slot. */
-static enum err read_usage(struct directory *directory, uint32_t slot, const struct id *id, struct slot_usage *out)
+static enum err read_usage(struct directory *directory, uint32_t slot, const struct id *id,
+                           struct slot_usage *out)
 {
 	struct database *writer = &directory->writer;
-	sqlite3_stmt *statement = id ? DATABASE_BIND(writer, OBJECT_USAGE, SQL_INT(slot), SQL_ID(id))
+	sqlite3_stmt *statement = id ? DATABASE_BIND(writer, OBJECT_USAGE, SQL_INT(slot),
+	                                             SQL_ID(id))
 	                             : DATABASE_BIND(writer, OBJECTS_USAGE, SQL_INT(slot));
 	enum err err = database_step(writer, statement);
 	if (err == ERR_OK)
@@ -48,7 +52,8 @@ static enum err read_usage(struct directory *directory, uint32_t slot, const str
 	return err;
 }
 
-enum err quota_charge(struct directory *directory, uint32_t slot_id, const struct id *replaced, struct slot_usage stored, struct request_record *record)
+enum err quota_charge(struct directory *directory, uint32_t slot_id, const struct id *replaced,
+                      struct slot_usage stored, struct request_record *record)
 {
 	struct slot_record slot;
 	struct slot_usage freed = { 0, 0 };
@@ -91,7 +96,8 @@ enum err quota_recount(struct directory *directory, struct slot_record *slot)
 	return err;
 }
 
-static enum err apply_slot_set(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_slot_set(struct directory *directory, const Craton__Event *event,
+                               struct request_record *record)
 {
 	const Craton__SlotSet *change = event->slot_set;
 	struct slot_record slot;
@@ -120,7 +126,8 @@ static enum err record_limits(struct event_record *record, const Craton__Event *
 	if (change->sets_bytes_max)
 		audit_detail_add(&record->detail, " bytes-max=%" PRIu64, change->bytes_max);
 	if (change->sets_requires_login)
-		audit_detail_add(&record->detail, " requires-login=%s", change->requires_login ? "yes" : "no");
+		audit_detail_add(&record->detail, " requires-login=%s",
+		                 change->requires_login ? "yes" : "no");
 	return audit_record_slot(record, "slot.set");
 }
 

@@ -6,7 +6,8 @@
 #include <string.h>
 
 /* As long as one has another value, or none, the change stands. */
-static enum err is_ruled_out(struct directory *directory, const Craton__SettingChanged *event, bool *is)
+static enum err is_ruled_out(struct directory *directory, const Craton__SettingChanged *event,
+                             bool *is)
 {
 	struct bytes value = { event->value.data, event->value.len };
 	enum err err = ERR_OK;
@@ -16,14 +17,16 @@ static enum err is_ruled_out(struct directory *directory, const Craton__SettingC
 	return err;
 }
 
-static enum err apply_setting(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_setting(struct directory *directory, const Craton__Event *event,
+                              struct request_record *record)
 {
 	const Craton__SettingChanged *change = event->setting_changed;
 	size_t size = strlen(change->name);
 	bool is_out;
 	if (size == 0 || size > SETTING_NAME_MAX || change->value.len > SETTING_SIZE_MAX)
 		return ERR_OK;
-	if (setting_is_of_type(change->name, SETTING_MEMBER)) /* changed by MemberChanged only; no release proposes such a setting */
+	/* changed by MemberChanged only; no release proposes such a setting */
+	if (setting_is_of_type(change->name, SETTING_MEMBER))
 		return ERR_OK;
 	enum err err = is_ruled_out(directory, change, &is_out);
 	record->outcome = is_out ? OUTCOME_CONFLICT : OUTCOME_DONE;
@@ -45,7 +48,9 @@ static enum err read_before_setting(struct event_record *record, const Craton__E
 {
 	const char *name = event->setting_changed->name;
 	const struct setting_type *type = setting_type_find(name);
-	return type->audit->label == SETTING_LABEL_MEMBER ? audit_read_member(record, strtoull(name + strlen(type->name), NULL, 10)) : ERR_OK;
+	return type->audit->label == SETTING_LABEL_MEMBER
+	               ? audit_read_member(record, strtoull(name + strlen(type->name), NULL, 10))
+	               : ERR_OK;
 }
 
 static enum err record_gate(struct event_record *record)
@@ -63,7 +68,8 @@ static enum err record_by_type(struct event_record *record, const Craton__Settin
 	const char *labels[] = {
 		[SETTING_LABEL_NAME] = change->name,
 		[SETTING_LABEL_KEY] = change->name + strlen(type->name),
-		[SETTING_LABEL_MEMBER] = record->before.member ? record->before.member->name : change->name,
+		[SETTING_LABEL_MEMBER] = record->before.member ? record->before.member->name
+		                                               : change->name,
 		[SETTING_LABEL_NONE] = NULL,
 	};
 	if (audit->value_name) {
@@ -71,7 +77,9 @@ static enum err record_by_type(struct event_record *record, const Craton__Settin
 		audit_escape_text(text, sizeof text, change->value.data, change->value.len);
 		audit_detail_add(&record->detail, "%s=%s", audit->value_name, text);
 	}
-	return audit_record_named(record, audit->removal && !change->value.len ? audit->removal : audit->action, labels[audit->label]);
+	return audit_record_named(
+		record, audit->removal && !change->value.len ? audit->removal : audit->action,
+		labels[audit->label]);
 }
 
 /* A setting without a source is the nodes' own bookkeeping. */
@@ -88,4 +96,5 @@ static enum err record_setting(struct event_record *record, const Craton__Event 
 	return audit_record_named(record, source->action, NULL);
 }
 
-const struct event_kind event_setting_changed = { apply_setting, read_before_setting, record_setting, EVENT_MAY_REVOKE };
+const struct event_kind event_setting_changed = { apply_setting, read_before_setting,
+	                                          record_setting, EVENT_MAY_REVOKE };

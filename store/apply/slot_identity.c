@@ -1,9 +1,11 @@
-/* The id and the label of a slot, by which applications find it. Neither may come to mean another slot. */
+/* The id and the label of a slot, by which applications find it. Neither may come to mean another
+ * slot. */
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
 #include <string.h>
 
-/* The ids of later eras begin above those of era 0, and leave room below INT32_MAX, the highest that craton.conf and Java accept. */
+/* The ids of later eras begin above those of era 0, and leave room below INT32_MAX, the highest
+ * that craton.conf and Java accept. */
 #define ERA_SLOT_FIRST 100000000u
 #define ERA_SLOT_SPAN 1999999973u /* a prime: round differences between eras give no equal ids */
 
@@ -33,8 +35,9 @@ static void skip_used_id(void *context, const struct slot_record *slot)
 	*id += slot->slot == *id;
 }
 
-/* A restore forgets the newest slots, but applications still hold their ids, in sessions and in sealed session objects. An id has too few bits to
- * contain the era, so each era counts from a place of its own. Two eras with 10 new slots each overlap with a chance of 1 in 100 million. */
+/* A restore forgets the newest slots, but applications still hold their ids, in sessions and in
+ * sealed session objects. An id has too few bits to contain the era, so each era counts from a
+ * place of its own. Two eras with 10 new slots each overlap with a chance of 1 in 100 million. */
 enum err table_slot_next(struct directory *directory, uint32_t *id)
 {
 	uint64_t era = directory_era(directory);
@@ -77,7 +80,8 @@ static void match_label(void *context, const struct slot_record *slot)
 }
 
 /* A blank label names no slot. Removed slots have one. */
-enum err slot_label_find(struct database *database, uint32_t except, const char *label, bool *is_taken)
+enum err slot_label_find(struct database *database, uint32_t except, const char *label,
+                         bool *is_taken)
 {
 	struct label_search search = { except, label, false };
 	enum err err = measure_label(label) ? visit_slots(database, match_label, &search) : ERR_OK;
@@ -85,7 +89,8 @@ enum err slot_label_find(struct database *database, uint32_t except, const char 
 	return err;
 }
 
-enum err directory_find_label(struct directory *directory, uint32_t except, const char *label, bool *is_taken)
+enum err directory_find_label(struct directory *directory, uint32_t except, const char *label,
+                              bool *is_taken)
 {
 	struct database *reader = NULL;
 	enum err err = readers_borrow(directory->readers, &reader);

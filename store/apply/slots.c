@@ -42,7 +42,8 @@ struct pin_record *slot_pin(struct slot_record *slot, Craton__Role role)
 	return role == CRATON__ROLE__ROLE_USER ? &slot->user : NULL;
 }
 
-enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generation, struct slot_record *out, struct request_record *record)
+enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generation,
+                   struct slot_record *out, struct request_record *record)
 {
 	enum err err = table_slot_read(directory, slot, out);
 	record->slot = slot;
@@ -50,20 +51,25 @@ enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generati
 		record->outcome = OUTCOME_NOT_FOUND;
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	}
-	record->outcome = generation == 0 || generation == out->generation ? OUTCOME_DONE : OUTCOME_STALE;
+	record->outcome = generation == 0 || generation == out->generation ? OUTCOME_DONE
+	                                                                   : OUTCOME_STALE;
 	return ERR_OK;
 }
 
-enum err slot_judge_client(struct directory *directory, const Craton__Event *event, bool *is_read_only)
+enum err slot_judge_client(struct directory *directory, const Craton__Event *event,
+                           bool *is_read_only)
 {
 	struct slot_access access = { NULL, 0 };
-	enum err err = *event->slot_client && directory->level >= RIGHTS_LEVEL ? table_slot_access(directory, event->client_slot, &access) : ERR_OK;
+	enum err err = *event->slot_client && directory->level >= RIGHTS_LEVEL
+	                       ? table_slot_access(directory, event->client_slot, &access)
+	                       : ERR_OK;
 	*is_read_only = slot_access_get_rights(&access, event->slot_client) != RIGHTS_ALL;
 	slot_access_finish(&access);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Which edition of its PINs the slot has: events say what they were based on. Until the gate was open each one ended all logins. */
+/* Which edition of its PINs the slot has: events say what they were based on. Until the gate was
+ * open each one ended all logins. */
 static void next_generation(const struct directory *directory, struct slot_record *slot)
 {
 	slot->generation++;
@@ -78,18 +84,20 @@ void slot_end_logins(const struct directory *directory, struct slot_record *slot
 }
 
 /* Below the gate such an event is malformed, as it is for the nodes of earlier releases. */
-static bool names_rights_early(const struct directory *directory, char *const *entries, size_t count)
+static bool names_rights_early(const struct directory *directory, char *const *entries,
+                               size_t count)
 {
 	return directory->level < RIGHTS_LEVEL && access_list_names_rights(entries, count);
 }
 
-static enum err add_slot(struct directory *directory, const struct slot_record *slot, char *const *allowed, size_t count,
-                         struct request_record *record)
+static enum err add_slot(struct directory *directory, const struct slot_record *slot,
+                         char *const *allowed, size_t count, struct request_record *record)
 {
 	struct slot_access access;
 	if (names_rights_early(directory, allowed, count))
 		return ERR_OK;
-	enum err err = slot_access_replace(&(struct slot_access){ NULL, 0 }, allowed, count, &access);
+	enum err err = slot_access_replace(&(struct slot_access){ NULL, 0 }, allowed, count,
+	                                   &access);
 	if (err == ERR_MALFORMED)
 		return ERR_OK;
 	if (err == ERR_OK)
@@ -101,13 +109,17 @@ static enum err add_slot(struct directory *directory, const struct slot_record *
 }
 
 /* No id is ever given twice: rows of slots are never deleted. */
-static enum err apply_slot_created(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_slot_created(struct directory *directory, const Craton__Event *event,
+                                   struct request_record *record)
 {
 	const Craton__SlotCreated *change = event->slot_created;
 	uint64_t logins = era_next_number(directory, 0);
-	struct slot_record slot = { .generation = 1, .life = record->index, .so_logins = logins, .user_logins = logins };
-	if (strlen(change->label) > SLOT_LABEL_SIZE_MAX || strlen(change->serial) > SERIAL_SIZE_MAX
-	    || !pin_makes_sense(change->so_pin) || (change->user_pin && !pin_makes_sense(change->user_pin)))
+	struct slot_record slot = {
+		.generation = 1, .life = record->index, .so_logins = logins, .user_logins = logins
+	};
+	if (strlen(change->label) > SLOT_LABEL_SIZE_MAX ||
+	    strlen(change->serial) > SERIAL_SIZE_MAX || !pin_makes_sense(change->so_pin) ||
+	    (change->user_pin && !pin_makes_sense(change->user_pin)))
 		return ERR_OK;
 	enum err err = table_slot_next(directory, &slot.slot);
 	if (err != ERR_OK || slot.slot == 0)
@@ -120,7 +132,8 @@ static enum err apply_slot_created(struct directory *directory, const Craton__Ev
 	return add_slot(directory, &slot, change->allowed, change->n_allowed, record);
 }
 
-static enum err record_access_list(struct event_record *record, const char *action, char *const *names, size_t count)
+static enum err record_access_list(struct event_record *record, const char *action,
+                                   char *const *names, size_t count)
 {
 	audit_detail_add(&record->detail, "allowed=%s", count ? "" : "all");
 	for (size_t i = 0; i < count; i++)
@@ -130,13 +143,16 @@ static enum err record_access_list(struct event_record *record, const char *acti
 
 static enum err record_creation(struct event_record *record, const Craton__Event *event)
 {
-	return record_access_list(record, "slot.create", event->slot_created->allowed, event->slot_created->n_allowed);
+	return record_access_list(record, "slot.create", event->slot_created->allowed,
+	                          event->slot_created->n_allowed);
 }
 
-const struct event_kind event_slot_created = { apply_slot_created, NULL, record_creation, EVENT_MAY_REVOKE };
+const struct event_kind event_slot_created = { apply_slot_created, NULL, record_creation,
+	                                       EVENT_MAY_REVOKE };
 
-/* A client that loses access may have a ticket that is good under another of its names, and could come back with it when it is let in again. Who
- * is only let in ends no login. Nor does a change of rights, which are not in the ticket. */
+/* A client that loses access may have a ticket that is good under another of its names, and could
+ * come back with it when it is let in again. Who is only let in ends no login. Nor does a change of
+ * rights, which are not in the ticket. */
 static bool shuts_out_client(const struct slot_access *before, const struct slot_access *access)
 {
 	bool is_closed = access->count && !before->count;
@@ -145,7 +161,8 @@ static bool shuts_out_client(const struct slot_access *before, const struct slot
 	return is_closed;
 }
 
-static enum err replace_access(struct directory *directory, struct slot_record *slot, const struct slot_access *asked)
+static enum err replace_access(struct directory *directory, struct slot_record *slot,
+                               const struct slot_access *asked)
 {
 	struct slot_access before, after = { NULL, 0 };
 	enum err err = table_slot_access(directory, slot->slot, &before);
@@ -160,7 +177,8 @@ static enum err replace_access(struct directory *directory, struct slot_record *
 	return err;
 }
 
-static enum err apply_slot_access_set(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_slot_access_set(struct directory *directory, const Craton__Event *event,
+                                      struct request_record *record)
 {
 	const Craton__SlotAccessSet *change = event->slot_access_set;
 	struct slot_record slot;
@@ -179,12 +197,15 @@ static enum err apply_slot_access_set(struct directory *directory, const Craton_
 
 static enum err record_access(struct event_record *record, const Craton__Event *event)
 {
-	return record_access_list(record, "slot.access", event->slot_access_set->allowed, event->slot_access_set->n_allowed);
+	return record_access_list(record, "slot.access", event->slot_access_set->allowed,
+	                          event->slot_access_set->n_allowed);
 }
 
-const struct event_kind event_slot_access_set = { apply_slot_access_set, NULL, record_access, EVENT_MAY_REVOKE };
+const struct event_kind event_slot_access_set = { apply_slot_access_set, NULL, record_access,
+	                                          EVENT_MAY_REVOKE };
 
-static enum err edit_access(struct directory *directory, const struct slot_record *slot, const Craton__SlotAccessEdit *event, struct request_record *record)
+static enum err edit_access(struct directory *directory, const struct slot_record *slot,
+                            const Craton__SlotAccessEdit *event, struct request_record *record)
 {
 	struct slot_access before, after = { NULL, 0 };
 	enum err err = table_slot_access(directory, slot->slot, &before);
@@ -201,31 +222,40 @@ static enum err edit_access(struct directory *directory, const struct slot_recor
 	return err;
 }
 
-/* No login ends: a name is removed together with its certificates, and a ticket is worth nothing without one. */
-static enum err apply_slot_access_edited(struct directory *directory, const Craton__Event *event, struct request_record *record)
+/* No login ends: a name is removed together with its certificates, and a ticket is worth nothing
+ * without one. */
+static enum err apply_slot_access_edited(struct directory *directory, const Craton__Event *event,
+                                         struct request_record *record)
 {
 	const Craton__SlotAccessEdit *change = event->slot_access_edited;
 	struct slot_record slot;
-	if (directory->level < ACCESS_EDIT_LEVEL || !slot_access_name_ok(change->name) || names_rights_early(directory, &change->name, 1))
+	if (directory->level < ACCESS_EDIT_LEVEL || !slot_access_name_ok(change->name) ||
+	    names_rights_early(directory, &change->name, 1))
 		return ERR_OK;
 	enum err err = slot_find(directory, change->slot, 0, &slot, record);
-	return record->outcome == OUTCOME_DONE ? edit_access(directory, &slot, change, record) : err;
+	return record->outcome == OUTCOME_DONE ? edit_access(directory, &slot, change, record)
+	                                       : err;
 }
 
 static enum err record_access_edit(struct event_record *record, const Craton__Event *event)
 {
 	const Craton__SlotAccessEdit *change = event->slot_access_edited;
-	audit_detail_add(&record->detail, "%s=%s", change->is_removed ? "removed" : "added", change->name);
+	audit_detail_add(&record->detail, "%s=%s", change->is_removed ? "removed" : "added",
+	                 change->name);
 	return audit_record_slot(record, "slot.access");
 }
 
-const struct event_kind event_slot_access_edited = { apply_slot_access_edited, NULL, record_access_edit, EVENT_MAY_REVOKE };
+const struct event_kind event_slot_access_edited = { apply_slot_access_edited, NULL,
+	                                             record_access_edit, EVENT_MAY_REVOKE };
 
 /* Before the slot's row is changed. */
-static enum err destroy_contents(struct directory *directory, uint64_t index, uint32_t slot, bool is_removed)
+static enum err destroy_contents(struct directory *directory, uint64_t index, uint32_t slot,
+                                 bool is_removed)
 {
 	bool is_kept = false;
-	enum err err = audit_record_slot_objects(directory, slot, "object.destroy", is_removed ? "with=slot.remove" : "with=slot.init");
+	enum err err = audit_record_slot_objects(directory, slot, "object.destroy",
+	                                         is_removed ? "with=slot.remove"
+	                                                    : "with=slot.init");
 	if (err == ERR_OK)
 		err = destroyed_keep_slot(directory, index, slot, is_removed, &is_kept);
 	if (err == ERR_OK && !is_kept)
@@ -233,7 +263,8 @@ static enum err destroy_contents(struct directory *directory, uint64_t index, ui
 	return err == ERR_OK ? table_carried_remove_all(directory, slot) : err;
 }
 
-static enum err apply_slot_removed(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_slot_removed(struct directory *directory, const Craton__Event *event,
+                                   struct request_record *record)
 {
 	struct slot_record slot;
 	enum err err = slot_find(directory, event->slot_removed->slot, 0, &slot, record);
@@ -258,20 +289,26 @@ static enum err record_removal(struct event_record *record, const Craton__Event 
 	return audit_record_slot(record, "slot.remove");
 }
 
-const struct event_kind event_slot_removed = { apply_slot_removed, read_before_removal, record_removal, EVENT_MAY_REVOKE };
+const struct event_kind event_slot_removed = { apply_slot_removed, read_before_removal,
+	                                       record_removal, EVENT_MAY_REVOKE };
 
-/* A slot that shares its label already keeps it, byte for byte. *is_refused: the label is another slot's. */
-static enum err set_label(struct directory *directory, struct slot_record *slot, const char *label, bool *is_refused)
+/* A slot that shares its label already keeps it, byte for byte. *is_refused: the label is another
+ * slot's. */
+static enum err set_label(struct directory *directory, struct slot_record *slot, const char *label,
+                          bool *is_refused)
 {
 	bool is_taken = false;
-	enum err err = directory->level >= LABELS_LEVEL ? slot_label_find(&directory->writer, slot->slot, label, &is_taken) : ERR_OK;
+	enum err err = directory->level >= LABELS_LEVEL
+	                       ? slot_label_find(&directory->writer, slot->slot, label, &is_taken)
+	                       : ERR_OK;
 	*is_refused = is_taken && !slot_label_equal(slot->label, label);
 	if (!is_taken)
 		snprintf(slot->label, sizeof slot->label, "%s", label);
 	return err;
 }
 
-static enum err apply_token_initialised(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_token_initialised(struct directory *directory, const Craton__Event *event,
+                                        struct request_record *record)
 {
 	const Craton__TokenInitialised *change = event->token_initialised;
 	struct slot_record slot;
@@ -306,12 +343,15 @@ static enum err read_before_initialisation(struct event_record *record, const Cr
 
 static enum err record_initialisation(struct event_record *record, const Craton__Event *event)
 {
-	if (!record->outcome && strcmp(record->before.slot.label, event->token_initialised->label) != 0)
+	if (!record->outcome &&
+	    strcmp(record->before.slot.label, event->token_initialised->label) != 0)
 		audit_detail_add(&record->detail, "old-label=%s", record->before.slot.label);
 	return audit_record_slot(record, "slot.init");
 }
 
-const struct event_kind event_token_initialised = { apply_token_initialised, read_before_initialisation, record_initialisation, EVENT_MAY_REVOKE };
+const struct event_kind event_token_initialised = { apply_token_initialised,
+	                                            read_before_initialisation,
+	                                            record_initialisation, EVENT_MAY_REVOKE };
 
 /* C_InitPIN: no login and no lock outlives the old PIN. */
 static enum err replace_user(struct directory *directory, struct slot_record *slot)
@@ -320,9 +360,10 @@ static enum err replace_user(struct directory *directory, struct slot_record *sl
 	return table_guesses_unlock(directory, slot->slot, CRATON__ROLE__ROLE_USER);
 }
 
-/* The old PIN is enough to set a new one, and the SO may set the user's without it. A lock that still counts for all clients together (before
- * the gate was open) stops the former. */
-static enum err apply_pin_set(struct directory *directory, const Craton__Event *event, struct request_record *record)
+/* The old PIN is enough to set a new one, and the SO may set the user's without it. A lock that
+ * still counts for all clients together (before the gate was open) stops the former. */
+static enum err apply_pin_set(struct directory *directory, const Craton__Event *event,
+                              struct request_record *record)
 {
 	const Craton__PinSet *change = event->pin_set;
 	struct slot_record slot;
@@ -349,7 +390,8 @@ static enum err record_pin(struct event_record *record, const Craton__Event *eve
 {
 	bool is_of_user = event->pin_set->role == CRATON__ROLE__ROLE_USER;
 	audit_detail_add(&record->detail, "role=%s", is_of_user ? "user" : "so");
-	return audit_record_slot(record, is_of_user && event->pin_set->by_so ? "pin.init" : "pin.set");
+	return audit_record_slot(record,
+	                         is_of_user && event->pin_set->by_so ? "pin.init" : "pin.set");
 }
 
 const struct event_kind event_pin_set = { apply_pin_set, NULL, record_pin, EVENT_MAY_REVOKE };

@@ -1,6 +1,7 @@
 /* A node's sums of uses, and its records of changes outside the log.
  *
- * A node that was cut off may propose an event again after the record of its request is gone. So a setting remembers each node's last event. */
+ * A node that was cut off may propose an event again after the record of its request is gone. So a
+ * setting remembers each node's last event. */
 #include "base/array.h"
 #include "store/apply/event.h"
 #include "store/history.h"
@@ -16,13 +17,15 @@ static bool is_well_formed(const Craton__UsageCounted *event)
 	return true;
 }
 
-static enum err find_event(struct directory *directory, const char *setting, const Craton__UsageCounted *event, bool *is_applied)
+static enum err find_event(struct directory *directory, const char *setting,
+                           const Craton__UsageCounted *event, bool *is_applied)
 {
 	struct buf mark;
 	buf_init(&mark, SETTING_SIZE_MAX);
 	enum err err = setting_read(&directory->writer, setting, &mark);
 	struct cursor cursor = cursor_over(mark.data, mark.size);
-	*is_applied = err == ERR_OK && cursor_u64(&cursor) == event->run && cursor_u64(&cursor) >= event->number;
+	*is_applied = err == ERR_OK && cursor_u64(&cursor) == event->run &&
+	              cursor_u64(&cursor) >= event->number;
 	buf_finish(&mark);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -30,7 +33,8 @@ static enum err find_event(struct directory *directory, const char *setting, con
 /* A time from a clock that is ahead would hide all later uses. */
 static int64_t bound_time(const struct directory *directory, int64_t time_ms)
 {
-	return time_ms <= 0 || time_ms - CLOCKS_APART_MS <= directory->now_ms ? time_ms : directory->now_ms;
+	return time_ms <= 0 || time_ms - CLOCKS_APART_MS <= directory->now_ms ? time_ms
+	                                                                      : directory->now_ms;
 }
 
 static enum err apply_sum(struct directory *directory, char *node, const Craton__UsageSum *sum)
@@ -40,12 +44,15 @@ static enum err apply_sum(struct directory *directory, char *node, const Craton_
 	record.node = node;
 	record.time_ms = bound_time(directory, record.time_ms);
 	enum err err = sum->is_use_only ? ERR_OK : audit_append(directory, &record);
-	if (err != ERR_OK || sum->used_ms <= 0 || !id_from_bytes(&object, record.object.data, record.object.len))
+	if (err != ERR_OK || sum->used_ms <= 0 ||
+	    !id_from_bytes(&object, record.object.data, record.object.len))
 		return err;
-	return history_note_use(directory, record.slot, &object, bound_time(directory, sum->used_ms), record.client, record.action);
+	return history_note_use(directory, record.slot, &object,
+	                        bound_time(directory, sum->used_ms), record.client, record.action);
 }
 
-static enum err apply_usage_counted(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_usage_counted(struct directory *directory, const Craton__Event *event,
+                                    struct request_record *record)
 {
 	const Craton__UsageCounted *change = event->usage_counted;
 	bool is_applied;
@@ -59,7 +66,10 @@ static enum err apply_usage_counted(struct directory *directory, const Craton__E
 	for (size_t i = 0; err == ERR_OK && i < change->n_sums; i++)
 		err = apply_sum(directory, change->node, change->sums[i]);
 	uint64_t mark[] = { change->run, change->number };
-	return err == ERR_OK ? table_setting_write_numbers(directory, setting.text, mark, COUNT(mark)) : err;
+	return err == ERR_OK
+	               ? table_setting_write_numbers(directory, setting.text, mark, COUNT(mark))
+	               : err;
 }
 
-const struct event_kind event_usage_counted = { apply_usage_counted, NULL, NULL, EVENT_REVOKES_NOTHING };
+const struct event_kind event_usage_counted = { apply_usage_counted, NULL, NULL,
+	                                        EVENT_REVOKES_NOTHING };

@@ -25,11 +25,13 @@ bool approver_set_is_well_formed(const Craton__ApproverSet *set)
 	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_RENEW)
 		return true;
 	return set->change == CRATON__APPROVER_CHANGE__APPROVER_ADD && is_name(approver->name) &&
-	       identity_parse_short(&identity, approver->certificate->identity) && identity.kind == IDENTITY_ADMIN;
+	       identity_parse_short(&identity, approver->certificate->identity) &&
+	       identity.kind == IDENTITY_ADMIN;
 }
 
 /* The approver that the event is about, as it is now; NULL if there is none. */
-static const Craton__Approver *find_subject(const Craton__Approvals *state, const Craton__Event *event)
+static const Craton__Approver *find_subject(const Craton__Approvals *state,
+                                            const Craton__Event *event)
 {
 	if (event->approver_set->change == CRATON__APPROVER_CHANGE__APPROVER_RENEW)
 		return approvals_find_actor(state, event->actor);
@@ -49,16 +51,20 @@ enum outcome approver_judge_change(const Craton__Approvals *state, const Craton_
 		return OUTCOME_DONE;
 	for (size_t i = 0; i < state->n_approvers; i++) {
 		const Craton__Approver *other = state->approvers[i];
-		if (other != subject && approval_key_equal(&other->certificate->key, &set->approver->certificate->key))
+		if (other != subject &&
+		    approval_key_equal(&other->certificate->key, &set->approver->certificate->key))
 			return OUTCOME_CONFLICT;
-		if (is_added && (other == subject || strcmp(other->certificate->identity, set->approver->certificate->identity) == 0))
+		if (is_added &&
+		    (other == subject || strcmp(other->certificate->identity,
+		                                set->approver->certificate->identity) == 0))
 			return OUTCOME_CONFLICT;
 	}
 	return is_added && state->n_approvers >= APPROVERS_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
 }
 
 /* Else an approver could gain ever more places for acts by renewing. */
-static enum err drop_acts_of(struct directory *directory, const Craton__Approvals *state, const ProtobufCBinaryData *key)
+static enum err drop_acts_of(struct directory *directory, const Craton__Approvals *state,
+                             const ProtobufCBinaryData *key)
 {
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < state->n_acts; i++)
@@ -68,23 +74,32 @@ static enum err drop_acts_of(struct directory *directory, const Craton__Approval
 }
 
 /* Stores or removes the approver, and records that. */
-static enum err write_change(struct directory *directory, Craton__ApproverChange change, const Craton__Approver *approver)
+static enum err write_change(struct directory *directory, Craton__ApproverChange change,
+                             const Craton__Approver *approver)
 {
-	static const char *const actions[] = { "approver.add", "approver.remove", "approver.renew" };
+	static const char *const actions[] = { "approver.add", "approver.remove",
+		                               "approver.renew" };
 	struct audit_detail detail;
 	audit_detail_begin(&detail);
 	audit_detail_add(&detail, "identity=%s", approver->certificate->identity);
-	audit_detail_add_hex(&detail, " key=", approver->certificate->key.data, approver->certificate->key.len);
-	struct audit_change record = { .action = actions[change], .label = approver->name, .detail = detail.text };
-	enum err err = table_approver_write(directory, approver->name, change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE ? NULL : approver);
+	audit_detail_add_hex(&detail, " key=", approver->certificate->key.data,
+	                     approver->certificate->key.len);
+	struct audit_change record = { .action = actions[change],
+		                       .label = approver->name,
+		                       .detail = detail.text };
+	enum err err = table_approver_write(
+		directory, approver->name,
+		change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE ? NULL : approver);
 	return err == ERR_OK ? audit_append_change(directory, &record) : err;
 }
 
 /* OUTCOME_LOCKED: the new key is revoked. */
-static enum err change_approver(struct directory *directory, const Craton__Approvals *state, const Craton__Event *event, struct request_record *record)
+static enum err change_approver(struct directory *directory, const Craton__Approvals *state,
+                                const Craton__Event *event, struct request_record *record)
 {
 	const Craton__ApproverSet *set = event->approver_set;
-	const Craton__Approver *subject = find_subject(state, event), *named = subject ? subject : set->approver;
+	const Craton__Approver *subject = find_subject(state, event),
+			       *named = subject ? subject : set->approver;
 	Craton__Approver approver = CRATON__APPROVER__INIT;
 	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
 	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE)
@@ -103,7 +118,8 @@ static enum err change_approver(struct directory *directory, const Craton__Appro
 	return err == ERR_OK ? write_change(directory, set->change, &approver) : err;
 }
 
-static enum err apply_approver_set(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_approver_set(struct directory *directory, const Craton__Event *event,
+                                   struct request_record *record)
 {
 	Craton__Approvals *state = NULL;
 	if (directory->level < APPROVALS_LEVEL)
@@ -117,4 +133,5 @@ static enum err apply_approver_set(struct directory *directory, const Craton__Ev
 	return err;
 }
 
-const struct event_kind event_approver_set = { apply_approver_set, NULL, NULL, EVENT_REVOKES_NOTHING };
+const struct event_kind event_approver_set = { apply_approver_set, NULL, NULL,
+	                                       EVENT_REVOKES_NOTHING };

@@ -13,21 +13,26 @@
 
 bool approval_key_equal(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b)
 {
-	return a->len == SHA256_SIZE && b->len == SHA256_SIZE && memcmp(a->data, b->data, SHA256_SIZE) == 0;
+	return a->len == SHA256_SIZE && b->len == SHA256_SIZE &&
+	       memcmp(a->data, b->data, SHA256_SIZE) == 0;
 }
 
-const Craton__Approver *approvals_find_voter(const Craton__Approvals *state, const ProtobufCBinaryData *key)
+const Craton__Approver *approvals_find_voter(const Craton__Approvals *state,
+                                             const ProtobufCBinaryData *key)
 {
 	for (size_t i = 0; i < state->n_approvers; i++)
-		if (!state->approvers[i]->is_revoked && approval_key_equal(&state->approvers[i]->certificate->key, key))
+		if (!state->approvers[i]->is_revoked &&
+		    approval_key_equal(&state->approvers[i]->certificate->key, key))
 			return state->approvers[i];
 	return NULL;
 }
 
-const Craton__Approver *approvals_find_actor(const Craton__Approvals *state, const Craton__CertificateInfo *actor)
+const Craton__Approver *approvals_find_actor(const Craton__Approvals *state,
+                                             const Craton__CertificateInfo *actor)
 {
 	const Craton__Approver *approver = actor ? approvals_find_voter(state, &actor->key) : NULL;
-	return approver && strcmp(approver->certificate->identity, actor->identity) == 0 ? approver : NULL;
+	return approver && strcmp(approver->certificate->identity, actor->identity) == 0 ? approver
+	                                                                                 : NULL;
 }
 
 const Craton__Approver *approvals_find_name(const Craton__Approvals *state, const char *name)
@@ -54,21 +59,27 @@ bool act_is_approved(const Craton__Approvals *state, const Craton__Act *act, int
 	return votes >= state->required || (act->due_ms && now_ms >= act->due_ms);
 }
 
-static enum err check_revoked(struct database *database, const Craton__CertificateInfo *certificate, bool *is_revoked)
+static enum err check_revoked(struct database *database, const Craton__CertificateInfo *certificate,
+                              bool *is_revoked)
 {
 	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
-	enum err err = certificate->key.len ? certificates_judge_entry(database, certificate, &revocation) : ERR_OK;
+	enum err err = certificate->key.len
+	                       ? certificates_judge_entry(database, certificate, &revocation)
+	                       : ERR_OK;
 	*is_revoked = revocation != CRATON__REVOCATION__NOT_REVOKED;
 	return err;
 }
 
-/* An act ends with its day, its era, or its asker's certificate. One from a leader whose clock was far ahead ends when the clock is corrected. Switching
- * approvals off ends all but root's, whose wait a thief could otherwise restart. */
-static enum err check_end(struct database *database, const Craton__Approvals *state, const Craton__Act *act, int64_t now_ms, bool *has_ended)
+/* An act ends with its day, its era, or its asker's certificate. One from a leader whose clock was
+ * far ahead ends when the clock is corrected. Switching approvals off ends all but root's, whose
+ * wait a thief could otherwise restart. */
+static enum err check_end(struct database *database, const Craton__Approvals *state,
+                          const Craton__Act *act, int64_t now_ms, bool *has_ended)
 {
 	uint64_t era = 0;
 	enum err err = era_read(database, &era);
-	*has_ended = act->index <= era || now_ms >= act->expires_ms || now_ms + CLOCK_SLACK_MS < act->asked_ms || (!state->required && !act->due_ms);
+	*has_ended = act->index <= era || now_ms >= act->expires_ms ||
+	             now_ms + CLOCK_SLACK_MS < act->asked_ms || (!state->required && !act->due_ms);
 	return err == ERR_OK && !*has_ended ? check_revoked(database, act->asker, has_ended) : err;
 }
 
@@ -82,8 +93,10 @@ bool approvals_setting_is_well_formed(const char *name, const struct bytes *valu
 		act = craton__act__unpack(NULL, value->size, value->data);
 	else
 		approver = craton__approver__unpack(NULL, value->size, value->data);
-	bool is_act = act && act->asker && (!act->asker->key.len || act->asker->key.len == SHA256_SIZE);
-	bool is_well_formed = is_act || (approver && approver->certificate && approver->certificate->key.len == SHA256_SIZE);
+	bool is_act = act && act->asker &&
+	              (!act->asker->key.len || act->asker->key.len == SHA256_SIZE);
+	bool is_well_formed = is_act || (approver && approver->certificate &&
+	                                 approver->certificate->key.len == SHA256_SIZE);
 	craton__act__free_unpacked(act, NULL);
 	craton__approver__free_unpacked(approver, NULL);
 	return is_well_formed;
@@ -132,7 +145,8 @@ static enum err load_state(struct database *database, Craton__Approvals **out)
 }
 
 /* Takes the acts that have ended out of `state`, and out of `directory` unless that is NULL. */
-static enum err drop_ended(struct database *database, struct directory *directory, Craton__Approvals *state, int64_t now_ms)
+static enum err drop_ended(struct database *database, struct directory *directory,
+                           Craton__Approvals *state, int64_t now_ms)
 {
 	for (size_t i = state->n_acts; i-- > 0;) {
 		bool has_ended;
@@ -152,7 +166,8 @@ static enum err drop_ended(struct database *database, struct directory *director
 enum err approvals_prune(struct directory *directory, Craton__Approvals **out)
 {
 	enum err err = load_state(&directory->writer, out);
-	return err == ERR_OK ? drop_ended(&directory->writer, directory, *out, directory->now_ms) : err;
+	return err == ERR_OK ? drop_ended(&directory->writer, directory, *out, directory->now_ms)
+	                     : err;
 }
 
 static enum err count_votes(const Craton__Approvals *state, Craton__Act *act, int64_t now_ms)
@@ -194,12 +209,15 @@ enum err approvals_read(struct directory *directory, int64_t wall_ms, Craton__Ap
 enum err table_act_write(struct directory *directory, uint32_t id, const Craton__Act *act)
 {
 	struct setting_name name = setting_name_member(SETTING_ACT, id);
-	return act ? table_setting_write_message(directory, name.text, &act->base) : table_setting_remove(directory, name.text);
+	return act ? table_setting_write_message(directory, name.text, &act->base)
+	           : table_setting_remove(directory, name.text);
 }
 
-enum err table_approver_write(struct directory *directory, const char *name, const Craton__Approver *approver)
+enum err table_approver_write(struct directory *directory, const char *name,
+                              const Craton__Approver *approver)
 {
 	struct setting_name setting;
 	snprintf(setting.text, sizeof setting.text, SETTING_APPROVER "%s", name);
-	return approver ? table_setting_write_message(directory, setting.text, &approver->base) : table_setting_remove(directory, setting.text);
+	return approver ? table_setting_write_message(directory, setting.text, &approver->base)
+	                : table_setting_remove(directory, setting.text);
 }

@@ -28,7 +28,10 @@ static enum err record_act(const struct step *step, const char *action, const Cr
 			audit_detail_add(&detail, "%s%s", count++ ? "," : "", voter->name);
 	}
 	audit_detail_add(&detail, " required=%u act=%s", step->state->required, act->words);
-	return audit_append_change(step->directory, &(struct audit_change){ .action = action, .label = label.text, .detail = detail.text });
+	return audit_append_change(step->directory,
+	                           &(struct audit_change){ .action = action,
+	                                                   .label = label.text,
+	                                                   .detail = detail.text });
 }
 
 bool event_is_from_root(const Craton__Event *event)
@@ -38,7 +41,8 @@ bool event_is_from_root(const Craton__Event *event)
 
 static bool is_asker(const Craton__Event *event, const Craton__Act *act)
 {
-	return event->actor ? approval_key_equal(&event->actor->key, &act->asker->key) : !act->asker->key.len;
+	return event->actor ? approval_key_equal(&event->actor->key, &act->asker->key)
+	                    : !act->asker->key.len;
 }
 
 /* ---- using */
@@ -55,7 +59,8 @@ static const Craton__Act *find_act(const struct step *step, const char *words)
 {
 	for (size_t i = 0; i < step->state->n_acts; i++) {
 		const Craton__Act *act = step->state->acts[i];
-		if (is_asker(step->event, act) && strcmp(act->words, words) == 0 && !is_done_by(act, step->event->source->node))
+		if (is_asker(step->event, act) && strcmp(act->words, words) == 0 &&
+		    !is_done_by(act, step->event->source->node))
 			return act;
 	}
 	return NULL;
@@ -80,7 +85,8 @@ static enum err use_on_node(const struct step *step, const Craton__Act *act)
 }
 
 /* A token that has got the domain keys should be on record, without a second round of votes. */
-static enum err pass_to_spare(const struct step *step, const Craton__Act *act, const Craton__SpareToken *token)
+static enum err pass_to_spare(const struct step *step, const Craton__Act *act,
+                              const Craton__SpareToken *token)
 {
 	Craton__Act rest = *act;
 	struct buf words;
@@ -88,24 +94,29 @@ static enum err pass_to_spare(const struct step *step, const Craton__Act *act, c
 	act_describe_spare(token, &words);
 	buf_add_u8(&words, 0);
 	rest.words = (char *)words.data;
-	enum err err = words.failed ? ERR_NO_MEMORY : table_act_write(step->directory, act->id, &rest);
+	enum err err = words.failed ? ERR_NO_MEMORY
+	                            : table_act_write(step->directory, act->id, &rest);
 	buf_finish(&words);
 	return err;
 }
 
 static enum err use_act(const struct step *step, const Craton__Act *act)
 {
-	const Craton__ActBegun *begun = step->event->change_case == CRATON__EVENT__CHANGE_ACT_BEGUN ? step->event->act_begun : NULL;
+	const Craton__ActBegun *begun = step->event->change_case == CRATON__EVENT__CHANGE_ACT_BEGUN
+	                                        ? step->event->act_begun
+	                                        : NULL;
 	enum err err = record_act(step, "approval.use", act);
 	if (err != ERR_OK)
 		return err;
 	if (begun && begun->is_for_each_node)
 		return use_on_node(step, act);
-	return begun && begun->spare ? pass_to_spare(step, act, begun->spare) : table_act_write(step->directory, act->id, NULL);
+	return begun && begun->spare ? pass_to_spare(step, act, begun->spare)
+	                             : table_act_write(step->directory, act->id, NULL);
 }
 
 /* A change that fails keeps its approval. */
-static enum err apply_if_approved(const struct step *step, const struct event_kind *kind, const Craton__Act *act)
+static enum err apply_if_approved(const struct step *step, const struct event_kind *kind,
+                                  const Craton__Act *act)
 {
 	if (!act_is_approved(step->state, act, step->directory->now_ms)) {
 		step->record->outcome = OUTCOME_WAITS;
@@ -126,7 +137,8 @@ static bool has_place(const struct step *step)
 		own += is_asker(step->event, act);
 		others += act->asker->key.len && !approvals_find_actor(step->state, act->asker);
 	}
-	bool is_other = step->event->actor && !approvals_find_actor(step->state, step->event->actor);
+	bool is_other = step->event->actor &&
+	                !approvals_find_actor(step->state, step->event->actor);
 	return own < ACTS_OF_ASKER_MAX && !(is_other && others >= ACTS_OF_OTHERS_MAX);
 }
 
@@ -134,14 +146,17 @@ static enum err set_times(const struct step *step, const struct act_words *words
 {
 	uint64_t wait_ms = 0;
 	bool is_rescue = event_is_from_root(step->event) && !words->required;
-	enum err err = is_rescue ? quantity_setting_read(&step->directory->writer, SETTING_APPROVALS_WAIT, &wait_ms) : ERR_OK;
+	enum err err = is_rescue ? quantity_setting_read(&step->directory->writer,
+	                                                 SETTING_APPROVALS_WAIT, &wait_ms)
+	                         : ERR_OK;
 	act->asked_ms = step->directory->now_ms;
 	act->due_ms = is_rescue ? act->asked_ms + (int64_t)wait_ms : 0;
 	act->expires_ms = act->asked_ms + (int64_t)wait_ms + ACT_LIFE_MS;
 	return err;
 }
 
-static enum err add_act(const struct step *step, const struct event_kind *kind, const struct act_words *words)
+static enum err add_act(const struct step *step, const struct event_kind *kind,
+                        const struct act_words *words)
 {
 	const Craton__Event *event = step->event;
 	Craton__CertificateInfo asker = CRATON__CERTIFICATE_INFO__INIT;
@@ -170,7 +185,8 @@ static enum err add_act(const struct step *step, const struct event_kind *kind, 
 	return err == ERR_OK ? apply_if_approved(step, kind, &act) : err;
 }
 
-static enum err apply_described(const struct step *step, const struct event_kind *kind, const struct act_words *words)
+static enum err apply_described(const struct step *step, const struct event_kind *kind,
+                                const struct act_words *words)
 {
 	if (words->text.size && words->approvers_left < words->required) {
 		step->record->outcome = OUTCOME_TOO_FEW_APPROVERS;
@@ -186,7 +202,8 @@ static enum err apply_described(const struct step *step, const struct event_kind
 	return act ? apply_if_approved(step, kind, act) : add_act(step, kind, words);
 }
 
-enum err approvals_apply_event(struct directory *directory, const struct event_kind *kind, const Craton__Event *event, struct request_record *record)
+enum err approvals_apply_event(struct directory *directory, const struct event_kind *kind,
+                               const Craton__Event *event, struct request_record *record)
 {
 	struct step step = { directory, event, record, NULL };
 	struct act_words words = { .required = 0 };
@@ -204,7 +221,8 @@ enum err approvals_apply_event(struct directory *directory, const struct event_k
 	return err;
 }
 
-static enum err apply_act_begun(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_act_begun(struct directory *directory, const Craton__Event *event,
+                                struct request_record *record)
 {
 	if (directory->level >= APPROVALS_LEVEL && event->source && event->act_begun->words[0])
 		record->outcome = OUTCOME_DONE;
@@ -216,19 +234,23 @@ const struct event_kind event_act_begun = { apply_act_begun, NULL, NULL, EVENT_R
 /* ---- voting */
 
 /* Votes that count no more are dropped, which bounds their number. */
-static enum err set_vote(const struct step *step, const Craton__Act *act, const Craton__Approver *voter, bool is_given)
+static enum err set_vote(const struct step *step, const Craton__Act *act,
+                         const Craton__Approver *voter, bool is_given)
 {
 	ProtobufCBinaryData votes[APPROVERS_MAX];
 	Craton__Act changed = *act;
 	changed.votes = votes;
 	changed.n_votes = 0;
 	for (size_t i = 0; i < act->n_votes && changed.n_votes < APPROVERS_MAX - 1; i++)
-		if (approvals_find_voter(step->state, &act->votes[i]) && !approval_key_equal(&act->votes[i], &voter->certificate->key))
+		if (approvals_find_voter(step->state, &act->votes[i]) &&
+		    !approval_key_equal(&act->votes[i], &voter->certificate->key))
 			votes[changed.n_votes++] = act->votes[i];
 	if (is_given)
 		votes[changed.n_votes++] = voter->certificate->key;
 	enum err err = table_act_write(step->directory, act->id, &changed);
-	return err == ERR_OK ? record_act(step, is_given ? "approval.vote" : "approval.unvote", &changed) : err;
+	return err == ERR_OK
+	               ? record_act(step, is_given ? "approval.vote" : "approval.unvote", &changed)
+	               : err;
 }
 
 /* No approver can remove another's act, or a thief could veto the revocation of the stolen key. */
@@ -246,7 +268,8 @@ static enum err vote_on(const struct step *step, const Craton__Act *act)
 }
 
 /* OUTCOME_NOT_FOUND: no such act waits. OUTCOME_LOCKED: the sender is no approver. */
-static enum err apply_approval_voted(struct directory *directory, const Craton__Event *event, struct request_record *record)
+static enum err apply_approval_voted(struct directory *directory, const Craton__Event *event,
+                                     struct request_record *record)
 {
 	const Craton__ApprovalVote *vote = event->approval_voted;
 	struct step step = { directory, event, record, NULL };
@@ -255,10 +278,12 @@ static enum err apply_approval_voted(struct directory *directory, const Craton__
 	enum err err = approvals_prune(directory, &step.state);
 	record->outcome = OUTCOME_NOT_FOUND;
 	for (size_t i = 0; err == ERR_OK && i < step.state->n_acts; i++)
-		if (step.state->acts[i]->id == vote->id && strcmp(step.state->acts[i]->words, vote->words) == 0)
+		if (step.state->acts[i]->id == vote->id &&
+		    strcmp(step.state->acts[i]->words, vote->words) == 0)
 			err = vote_on(&step, step.state->acts[i]);
 	craton__approvals__free_unpacked(step.state, NULL);
 	return err;
 }
 
-const struct event_kind event_approval_voted = { apply_approval_voted, NULL, NULL, EVENT_REVOKES_NOTHING };
+const struct event_kind event_approval_voted = { apply_approval_voted, NULL, NULL,
+	                                         EVENT_REVOKES_NOTHING };

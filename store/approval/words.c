@@ -1,7 +1,9 @@
-/* The events that are acts, and their words. Approvers read these words, and a repeated command is matched by them, so they name every parameter that matters. They
- * are stored and audited on all nodes alike: a released sentence changes only behind the version gate.
+/* The events that are acts, and their words. Approvers read these words, and a repeated command is
+ * matched by them, so they name every parameter that matters. They are stored and audited on all
+ * nodes alike: a released sentence changes only behind the version gate.
  *
- * An event that only takes access away from clients is no act, because it is the answer to a theft. Nor is one that its apply function is sure to refuse. */
+ * An event that only takes access away from clients is no act, because it is the answer to a theft.
+ * Nor is one that its apply function is sure to refuse. */
 #include "base/text/format.h"
 #include "store/approval/approval_private.h"
 #include "store/certificates.h"
@@ -54,7 +56,8 @@ static void add_entry(struct buf *text, const struct slot_access *access, const 
 	char name[AUDIT_NAME_SIZE];
 	snprintf(name, sizeof name, "%.*s", (int)access_entry_get_name_size(entry), entry);
 	act_add_quoted(text, name);
-	buf_add_format(text, " with the rights %s", rights_name(slot_access_get_rights(access, entry)));
+	buf_add_format(text, " with the rights %s",
+	               rights_name(slot_access_get_rights(access, entry)));
 }
 
 static void add_access(struct buf *text, const struct slot_access *access)
@@ -68,20 +71,26 @@ static void add_access(struct buf *text, const struct slot_access *access)
 
 static enum err describe_slot_removal(const struct description *description)
 {
-	return add_slot(description, "remove, with all its keys,", description->event->slot_removed->slot);
+	return add_slot(description, "remove, with all its keys,",
+	                description->event->slot_removed->slot);
 }
 
-/* The words of a new list have the rights that it will give, also to a name that keeps its present ones. */
+/* The words of a new list have the rights that it will give, also to a name that keeps its present
+ * ones. */
 static enum err describe_access(const struct description *description)
 {
 	const Craton__Event *event = description->event;
-	const Craton__SlotAccessSet *set = event->change_case == CRATON__EVENT__CHANGE_SLOT_ACCESS_SET ? event->slot_access_set : NULL;
+	const Craton__SlotAccessSet *set =
+		event->change_case == CRATON__EVENT__CHANGE_SLOT_ACCESS_SET ? event->slot_access_set
+									    : NULL;
 	uint32_t slot = set ? set->slot : event->slot_access_edited->slot;
 	struct slot_access before, after = { NULL, 0 };
 	enum err err = table_slot_access(description->directory, slot, &before);
 	if (err == ERR_OK)
-		err = set ? slot_access_replace(&before, set->allowed, set->n_allowed, &after) : slot_access_edit(&before, event->slot_access_edited, &after);
-	if (err == ERR_OK && slot_access_is_raised(&before, &after) && (err = add_slot(description, "give more access to", slot)) == ERR_OK) {
+		err = set ? slot_access_replace(&before, set->allowed, set->n_allowed, &after)
+		          : slot_access_edit(&before, event->slot_access_edited, &after);
+	if (err == ERR_OK && slot_access_is_raised(&before, &after) &&
+	    (err = add_slot(description, "give more access to", slot)) == ERR_OK) {
 		buf_add_format(description->text, ": admit ");
 		if (set)
 			add_access(description->text, &after);
@@ -98,7 +107,8 @@ static enum err describe_limits(const struct description *description)
 	const Craton__SlotSet *set = description->event->slot_set;
 	struct slot_record slot;
 	enum err err = table_slot_read(description->directory, set->slot, &slot);
-	if (err != ERR_OK || !slot.limits.requires_login || !set->sets_requires_login || set->requires_login)
+	if (err != ERR_OK || !slot.limits.requires_login || !set->sets_requires_login ||
+	    set->requires_login)
 		return err;
 	err = add_slot(description, "let clients without a login change objects of", set->slot);
 	if (set->sets_objects_max)
@@ -111,7 +121,8 @@ static enum err describe_limits(const struct description *description)
 /* With it, an administrator could guess a PIN without limit, and then change it. */
 static enum err describe_unlock(const struct description *description)
 {
-	return add_slot(description, "end the lockouts after wrong PINs in", description->event->slot_unlocked->slot);
+	return add_slot(description, "end the lockouts after wrong PINs in",
+	                description->event->slot_unlocked->slot);
 }
 
 /* The node gives the same PIN the same verifier until the slot's PINs change (node/login/pin.h). */
@@ -119,14 +130,17 @@ static enum err describe_pin(const struct description *description)
 {
 	const Craton__PinSet *set = description->event->pin_set;
 	const Craton__CertificateInfo *actor = description->event->actor;
-	bool is_by_administrator = set->by_administrator || (actor && strncmp(actor->identity, "admin:", strlen("admin:")) == 0);
+	bool is_by_administrator = set->by_administrator ||
+	                           (actor &&
+	                            strncmp(actor->identity, "admin:", strlen("admin:")) == 0);
 	struct slot_record slot;
 	if (!set->by_so || !is_by_administrator || !set->pin || set->pin->mac.len < PIN_MARK_SIZE)
 		return ERR_OK;
 	enum err err = table_slot_read(description->directory, set->slot, &slot);
 	if (err == ERR_OK && (!set->generation || set->generation == slot.generation)) {
 		err = add_slot(description, "reset the user PIN of", set->slot);
-		buf_add_format(description->text, " to the PIN with the mark %s", hex_format(set->pin->mac.data, PIN_MARK_SIZE).text);
+		buf_add_format(description->text, " to the PIN with the mark %s",
+		               hex_format(set->pin->mac.data, PIN_MARK_SIZE).text);
 	}
 	return err;
 }
@@ -139,12 +153,16 @@ static enum err describe_undelete(const struct description *description)
 	struct slot_access access = { NULL, 0 };
 	if (!undelete->is_slot || !undelete_is_well_formed(undelete))
 		return ERR_OK;
-	enum err err = destroyed_read(&description->directory->writer, undelete->numbers[0], &destroyed);
-	if (err == ERR_OK && !destroyed->object && !slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot, &access))
+	enum err err = destroyed_read(&description->directory->writer, undelete->numbers[0],
+	                              &destroyed);
+	if (err == ERR_OK && !destroyed->object &&
+	    !slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot, &access))
 		err = ERR_NO_MEMORY;
 	if (err == ERR_OK && !destroyed->object) {
-		buf_add_format(description->text, "undelete slot %u (number %" PRIu64 ") as ", undelete->slot, destroyed->number);
-		act_add_quoted(description->text, undelete->label[0] ? undelete->label : slot.label);
+		buf_add_format(description->text, "undelete slot %u (number %" PRIu64 ") as ",
+		               undelete->slot, destroyed->number);
+		act_add_quoted(description->text,
+		               undelete->label[0] ? undelete->label : slot.label);
 		buf_add_format(description->text, ", with its keys and PINs, and admit ");
 		add_access(description->text, &access);
 	}
@@ -166,16 +184,19 @@ void act_describe_spare(const Craton__SpareToken *token, struct buf *text)
 }
 
 /* The record of a check of a known token is no act. */
-static enum err describe_spare(const struct description *description, const Craton__SettingChanged *change)
+static enum err describe_spare(const struct description *description,
+                               const Craton__SettingChanged *change)
 {
 	struct buf stored;
 	buf_init(&stored, SETTING_SIZE_MAX);
 	enum err err = setting_read(&description->directory->writer, change->name, &stored);
 	Craton__SpareToken *before = craton__spare_token__unpack(NULL, stored.size, stored.data);
-	Craton__SpareToken *after = craton__spare_token__unpack(NULL, change->value.len, change->value.data);
+	Craton__SpareToken *after = craton__spare_token__unpack(NULL, change->value.len,
+	                                                        change->value.data);
 	if (!before || !after)
 		err = ERR_NO_MEMORY; /* nodes have packed both */
-	else if (!stored.size || strcmp(before->label, after->label) != 0 || strcmp(before->serial, after->serial) != 0)
+	else if (!stored.size || strcmp(before->label, after->label) != 0 ||
+	         strcmp(before->serial, after->serial) != 0)
 		act_describe_spare(after, description->text);
 	craton__spare_token__free_unpacked(before, NULL);
 	craton__spare_token__free_unpacked(after, NULL);
@@ -184,7 +205,8 @@ static enum err describe_spare(const struct description *description, const Crat
 }
 
 /* Any change of approvals is an act, and any lowering of another quantity. */
-static enum err describe_quantity(const struct description *description, enum quantity_setting_id id, const ProtobufCBinaryData *value)
+static enum err describe_quantity(const struct description *description,
+                                  enum quantity_setting_id id, const ProtobufCBinaryData *value)
 {
 	const struct quantity_setting *setting = &quantity_settings[id];
 	char text[QUANTITY_TEXT_SIZE], before_text[QUANTITY_TEXT_SIZE];
@@ -192,10 +214,12 @@ static enum err describe_quantity(const struct description *description, enum qu
 	enum err err = quantity_setting_read(&description->directory->writer, id, &before);
 	if (id == SETTING_APPROVALS)
 		description->out->required = after;
-	if (id == SETTING_APPROVALS && before && !after) /* without the number, whose change would void root's act */
+	/* without the number, whose change would void root's act */
+	if (id == SETTING_APPROVALS && before && !after)
 		buf_add_format(description->text, "switch approvals off");
 	else if (after < before || (after > before && setting->level == APPROVALS_LEVEL))
-		buf_add_format(description->text, "change the setting %s from %s to %s", setting->name, quantity_setting_format(setting, before, before_text),
+		buf_add_format(description->text, "change the setting %s from %s to %s",
+		               setting->name, quantity_setting_format(setting, before, before_text),
 		               quantity_setting_format(setting, after, text));
 	return err;
 }
@@ -205,11 +229,15 @@ static enum err describe_setting(const struct description *description)
 	const Craton__SettingChanged *change = description->event->setting_changed;
 	for (size_t i = 0; i < QUANTITY_SETTING_COUNT; i++)
 		if (strcmp(change->name, quantity_settings[i].name) == 0)
-			return describe_quantity(description, (enum quantity_setting_id)i, &change->value);
-	return setting_is_of_type(change->name, SETTING_SPARE) && change->value.len ? describe_spare(description, change) : ERR_OK;
+			return describe_quantity(description, (enum quantity_setting_id)i,
+			                         &change->value);
+	return setting_is_of_type(change->name, SETTING_SPARE) && change->value.len
+	               ? describe_spare(description, change)
+	               : ERR_OK;
 }
 
-/* A wrong address would cut the member off. The admission has used its approval before the keys were sent. */
+/* A wrong address would cut the member off. The admission has used its approval before the keys
+ * were sent. */
 static const char *name_member_act(const Craton__Member *before, const Craton__Member *after)
 {
 	if (member_is_removed(after))
@@ -228,10 +256,13 @@ static enum err describe_member(const struct description *description)
 	enum err err = members_load(&description->directory->writer, &members);
 	if (err != ERR_OK)
 		return err;
-	const Craton__MemberRecord *present = member->id ? members_find_id(&members, member->id) : members_find_name(&members, member->name);
+	const Craton__MemberRecord *present = member->id
+	                                              ? members_find_id(&members, member->id)
+	                                              : members_find_name(&members, member->name);
 	const char *verb = name_member_act(present ? present->member : NULL, member);
 	if (verb) {
-		buf_add_format(description->text, "%s the %s ", verb, member->learner ? "learner" : "member");
+		buf_add_format(description->text, "%s the %s ", verb,
+		               member->learner ? "learner" : "member");
 		act_add_quoted(description->text, member->name);
 		if (member->id)
 			buf_add_format(description->text, " (id %" PRIu64 ")", member->id);
@@ -244,7 +275,8 @@ static enum err describe_member(const struct description *description)
 
 /* ---- certificates */
 
-static void add_certificate(struct buf *text, const char *verb, const char *identity, const ProtobufCBinaryData *key)
+static void add_certificate(struct buf *text, const char *verb, const char *identity,
+                            const ProtobufCBinaryData *key)
 {
 	buf_add_format(text, "%s ", verb);
 	act_add_quoted(text, identity);
@@ -259,20 +291,28 @@ static enum err describe_recording(const struct description *description)
 	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
 	if (!certificate_entry_is_well_formed(entry) || !entry->key.len)
 		return ERR_OK;
-	enum err err = certificates_judge_entry(&description->directory->writer, entry, &revocation);
+	enum err err = certificates_judge_entry(&description->directory->writer, entry,
+	                                        &revocation);
 	if (revocation == CRATON__REVOCATION__REVOKED_IDENTITY)
-		add_certificate(description->text, "accept again the revoked name", entry->identity, &entry->key);
+		add_certificate(description->text, "accept again the revoked name", entry->identity,
+		                &entry->key);
 	for (size_t i = 0; !description->text->size && i < description->state->n_approvers; i++) {
 		const Craton__CertificateInfo *held = description->state->approvers[i]->certificate;
-		struct key_forms forms = certificate_get_forms(held), recorded = certificate_get_forms(entry);
-		if (key_forms_match(&forms, &recorded) && strcmp(held->identity, entry->identity) != 0)
-			add_certificate(description->text, "record an approver's key under the name", entry->identity, &entry->key);
+		struct key_forms forms = certificate_get_forms(held),
+				 recorded = certificate_get_forms(entry);
+		if (key_forms_match(&forms, &recorded) &&
+		    strcmp(held->identity, entry->identity) != 0)
+			add_certificate(description->text,
+			                "record an approver's key under the name", entry->identity,
+			                &entry->key);
 	}
 	return err;
 }
 
-/* Whether the event revokes this certificate. The revocation of a name also revokes each key that was recorded under it, for all names. */
-static enum err check_hit(const struct description *description, const Craton__CertificateInfo *certificate, bool *is_hit)
+/* Whether the event revokes this certificate. The revocation of a name also revokes each key that
+ * was recorded under it, for all names. */
+static enum err check_hit(const struct description *description,
+                          const Craton__CertificateInfo *certificate, bool *is_hit)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
 	struct key_forms forms = certificate_get_forms(certificate);
@@ -280,9 +320,12 @@ static enum err check_hit(const struct description *description, const Craton__C
 	*is_hit = false;
 	for (size_t i = 0; err == ERR_OK && !*is_hit && i < change->n_targets; i++) {
 		const Craton__CertificateInfo *target = change->targets[i];
-		*is_hit = target->key.len ? key_forms_has(&forms, target->key.data) : strcmp(target->identity, certificate->identity) == 0;
-		for (size_t j = 0; err == ERR_OK && !*is_hit && !target->key.len && j < forms.count; j++)
-			err = certificates_find_entry(&description->directory->writer, forms.hashes[j], target->identity, is_hit);
+		*is_hit = target->key.len ? key_forms_has(&forms, target->key.data)
+		                          : strcmp(target->identity, certificate->identity) == 0;
+		for (size_t j = 0; err == ERR_OK && !*is_hit && !target->key.len && j < forms.count;
+		     j++)
+			err = certificates_find_entry(&description->directory->writer,
+			                              forms.hashes[j], target->identity, is_hit);
 	}
 	return err;
 }
@@ -292,38 +335,46 @@ static bool is_of_node(const Craton__CertificateInfo *entry)
 	return strncmp(entry->identity, "node:", strlen("node:")) == 0;
 }
 
-/* A revoked node stops. The proposing node makes the event conditional if it revokes the key of a member, which need not be recorded. */
+/* A revoked node stops. The proposing node makes the event conditional if it revokes the key of a
+ * member, which need not be recorded. */
 static enum err check_node_hit(const struct description *description, bool *is_hit)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	enum err err = certificates_load(&description->directory->writer, SETTING_CERTIFICATE, &list);
+	enum err err = certificates_load(&description->directory->writer, SETTING_CERTIFICATE,
+	                                 &list);
 	*is_hit = change->is_conditional || is_of_node(change->targets[0]);
 	for (size_t i = 0; err == ERR_OK && !*is_hit && i < list.n_entries; i++)
-		if (is_of_node(list.entries[i]) && list.entries[i]->key.len && !list.entries[i]->revoked_ms)
+		if (is_of_node(list.entries[i]) && list.entries[i]->key.len &&
+		    !list.entries[i]->revoked_ms)
 			err = check_hit(description, list.entries[i], is_hit);
 	certificates_release(&list);
 	return err;
 }
 
-/* A thief may have switched approvals on, as the only approver. Root must be able to stop that one during its wait. */
+/* A thief may have switched approvals on, as the only approver. Root must be able to stop that one
+ * during its wait. */
 static bool is_rescue_under_way(const struct description *description)
 {
-	for (size_t i = 0; event_is_from_root(description->event) && i < description->state->n_acts; i++)
+	for (size_t i = 0; event_is_from_root(description->event) && i < description->state->n_acts;
+	     i++)
 		if (description->state->acts[i]->due_ms)
 			return true;
 	return false;
 }
 
-/* Only the first target is the administrator's. The node adds the keys that it has seen under that name, which differ from node to node. */
+/* Only the first target is the administrator's. The node adds the keys that it has seen under that
+ * name, which differ from node to node. */
 static enum err describe_revocation(const struct description *description)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
 	const Craton__Approvals *state = description->state;
 	bool is_hit = false;
-	if (!state->required || is_rescue_under_way(description) || !certificates_revocation_is_applicable(description->directory, change))
+	if (!state->required || is_rescue_under_way(description) ||
+	    !certificates_revocation_is_applicable(description->directory, change))
 		return ERR_OK;
-	add_certificate(description->text, "revoke", change->targets[0]->identity, &change->targets[0]->key);
+	add_certificate(description->text, "revoke", change->targets[0]->identity,
+	                &change->targets[0]->key);
 	size_t plain_size = description->text->size;
 	enum err err = check_node_hit(description, &is_hit);
 	if (is_hit)
@@ -332,7 +383,8 @@ static enum err describe_revocation(const struct description *description)
 		const Craton__Approver *approver = state->approvers[i];
 		err = check_hit(description, approver->certificate, &is_hit);
 		if (is_hit && !approver->is_revoked) {
-			buf_add_format(description->text, ", and so the approver %s", approver->name);
+			buf_add_format(description->text, ", and so the approver %s",
+			               approver->name);
 			description->out->approvers_left--;
 		}
 	}
@@ -345,11 +397,16 @@ static enum err describe_revocation(const struct description *description)
 static enum err describe_approver(const struct description *description)
 {
 	const Craton__ApproverSet *set = description->event->approver_set;
-	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_RENEW || approver_judge_change(description->state, description->event) != OUTCOME_DONE)
+	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_RENEW ||
+	    approver_judge_change(description->state, description->event) != OUTCOME_DONE)
 		return ERR_OK;
-	const Craton__Approver *removed = approvals_find_name(description->state, set->approver->name), *approver = removed ? removed : set->approver;
-	buf_add_format(description->text, "%s the approver %s, ", removed ? "remove" : "add", approver->name);
-	add_certificate(description->text, "who is", approver->certificate->identity, &approver->certificate->key);
+	const Craton__Approver *removed = approvals_find_name(description->state,
+	                                                      set->approver->name),
+			       *approver = removed ? removed : set->approver;
+	buf_add_format(description->text, "%s the approver %s, ", removed ? "remove" : "add",
+	               approver->name);
+	add_certificate(description->text, "who is", approver->certificate->identity,
+	                &approver->certificate->key);
 	if (removed)
 		description->out->approvers_left -= !removed->is_revoked;
 	return ERR_OK;
@@ -370,19 +427,31 @@ static enum err describe_outside_act(const struct description *description)
 static describer *find_describer(const Craton__Event *event)
 {
 	switch (event->change_case) {
-	case CRATON__EVENT__CHANGE_SLOT_REMOVED: return describe_slot_removal;
+	case CRATON__EVENT__CHANGE_SLOT_REMOVED:
+		return describe_slot_removal;
 	case CRATON__EVENT__CHANGE_SLOT_ACCESS_SET:
-	case CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED: return describe_access;
-	case CRATON__EVENT__CHANGE_SLOT_SET: return describe_limits;
-	case CRATON__EVENT__CHANGE_SLOT_UNLOCKED: return describe_unlock;
-	case CRATON__EVENT__CHANGE_PIN_SET: return describe_pin;
-	case CRATON__EVENT__CHANGE_UNDELETE: return describe_undelete;
-	case CRATON__EVENT__CHANGE_SETTING_CHANGED: return describe_setting;
-	case CRATON__EVENT__CHANGE_MEMBER_CHANGED: return describe_member;
-	case CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED: return describe_recording;
-	case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED: return describe_revocation;
-	case CRATON__EVENT__CHANGE_APPROVER_SET: return describe_approver;
-	case CRATON__EVENT__CHANGE_ACT_BEGUN: return describe_outside_act;
+	case CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED:
+		return describe_access;
+	case CRATON__EVENT__CHANGE_SLOT_SET:
+		return describe_limits;
+	case CRATON__EVENT__CHANGE_SLOT_UNLOCKED:
+		return describe_unlock;
+	case CRATON__EVENT__CHANGE_PIN_SET:
+		return describe_pin;
+	case CRATON__EVENT__CHANGE_UNDELETE:
+		return describe_undelete;
+	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
+		return describe_setting;
+	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
+		return describe_member;
+	case CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED:
+		return describe_recording;
+	case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED:
+		return describe_revocation;
+	case CRATON__EVENT__CHANGE_APPROVER_SET:
+		return describe_approver;
+	case CRATON__EVENT__CHANGE_ACT_BEGUN:
+		return describe_outside_act;
 	case CRATON__EVENT__CHANGE_OBJECT_CREATED:
 	case CRATON__EVENT__CHANGE_OBJECT_UPDATED:
 	case CRATON__EVENT__CHANGE_OBJECT_DESTROYED:
@@ -394,7 +463,8 @@ static describer *find_describer(const Craton__Event *event)
 	case CRATON__EVENT__CHANGE_TICK:
 	case CRATON__EVENT__CHANGE_PURGE: /* only root can send it, and the next */
 	case CRATON__EVENT__CHANGE_CERTIFICATE_FORGET:
-	case CRATON__EVENT__CHANGE_RENEWAL_CHANGED: /* an accepted key has asked for it, and the new key has signed that */
+	/* an accepted key has asked for it, and the new key has signed that */
+	case CRATON__EVENT__CHANGE_RENEWAL_CHANGED:
 	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
 	case CRATON__EVENT__CHANGE_APPROVAL_VOTED:
 	case CRATON__EVENT__CHANGE__NOT_SET:
@@ -408,14 +478,18 @@ static describer *find_describer(const Craton__Event *event)
 bool event_may_be_act(const Craton__Event *event)
 {
 	describer *describe = find_describer(event);
-	return describe && (event->source || (describe != describe_member && describe != describe_setting));
+	return describe &&
+	       (event->source || (describe != describe_member && describe != describe_setting));
 }
 
-enum err act_describe(struct directory *directory, const Craton__Approvals *state, const Craton__Event *event, struct act_words *out)
+enum err act_describe(struct directory *directory, const Craton__Approvals *state,
+                      const Craton__Event *event, struct act_words *out)
 {
-	*out = (struct act_words){ .approvers_left = approvals_count_voters(state), .required = state->required };
+	*out = (struct act_words){ .approvers_left = approvals_count_voters(state),
+		                   .required = state->required };
 	buf_init(&out->text, 3 * ACT_WORDS_MAX);
-	enum err err = find_describer(event)(&(struct description){ directory, state, event, out, &out->text });
+	enum err err = find_describer(event)(
+		&(struct description){ directory, state, event, out, &out->text });
 	if (out->text.size)
 		buf_add_u8(&out->text, 0);
 	if (out->text.failed)

@@ -18,7 +18,8 @@ struct page_search {
 	struct audit_block_search blocks;
 };
 
-enum err directory_audit_extents(struct directory *directory, struct audit_extent out[AUDIT_CHAIN_COUNT], uint64_t *index)
+enum err directory_audit_extents(struct directory *directory,
+                                 struct audit_extent out[AUDIT_CHAIN_COUNT], uint64_t *index)
 {
 	struct database *reader;
 	struct state_row state = { .applied = 0 };
@@ -43,7 +44,8 @@ static bool is_page_full(const struct page_search *search)
 	return search->page->n_records == search->count_max;
 }
 
-static enum err add_if_matching(struct page_search *search, const struct audit_row *row, const uint8_t previous[SHA256_SIZE])
+static enum err add_if_matching(struct page_search *search, const struct audit_row *row,
+                                const uint8_t previous[SHA256_SIZE])
 {
 	Craton__AuditRecord *record = audit_row_unpack(row, search->chain);
 	if (!record)
@@ -54,7 +56,10 @@ static enum err add_if_matching(struct page_search *search, const struct audit_r
 		return ERR_OK;
 	}
 	search->page->records[search->page->n_records++] = record;
-	return wire_set_bytes(&record->previous, previous, SHA256_SIZE) && wire_set_bytes(&record->hash, row->hash, SHA256_SIZE) ? ERR_OK : ERR_NO_MEMORY;
+	return wire_set_bytes(&record->previous, previous, SHA256_SIZE) &&
+	                       wire_set_bytes(&record->hash, row->hash, SHA256_SIZE)
+	               ? ERR_OK
+	               : ERR_NO_MEMORY;
 }
 
 /* The row before `from` is read for its hash. Only record 1 has none before it. */
@@ -64,7 +69,8 @@ static enum err read_records(struct page_search *search, uint64_t from, uint64_t
 	sqlite3_stmt *statement = audit_rows_select(search->reader, search->chain, from - 1, to);
 	struct audit_row row;
 	enum err err = ERR_OK;
-	while (err == ERR_OK && !is_page_full(search) && (err = audit_rows_step(search->reader, statement, &row)) == ERR_OK) {
+	while (err == ERR_OK && !is_page_full(search) &&
+	       (err = audit_rows_step(search->reader, statement, &row)) == ERR_OK) {
 		if (row.number >= from)
 			err = add_if_matching(search, &row, previous);
 		memcpy(previous, row.hash, SHA256_SIZE);
@@ -75,10 +81,12 @@ static enum err read_records(struct page_search *search, uint64_t from, uint64_t
 }
 
 /* ERR_NOT_FOUND: the block is not complete yet. */
-static enum err read_index(struct page_search *search, uint64_t block, uint8_t body[AUDIT_BLOCK_BODY_SIZE])
+static enum err read_index(struct page_search *search, uint64_t block,
+                           uint8_t body[AUDIT_BLOCK_BODY_SIZE])
 {
 	uint64_t id = audit_block_get_id(search->chain, block);
-	sqlite3_stmt *statement = DATABASE_BIND(search->reader, AUDIT_BLOCKS_SELECT, SQL_INT(id), SQL_INT(id));
+	sqlite3_stmt *statement = DATABASE_BIND(search->reader, AUDIT_BLOCKS_SELECT, SQL_INT(id),
+	                                        SQL_INT(id));
 	enum err err = database_step(search->reader, statement);
 	if (err == ERR_OK && !column_exactly(statement, 1, body, AUDIT_BLOCK_BODY_SIZE))
 		err = ERR_DAMAGED;
@@ -87,7 +95,8 @@ static enum err read_index(struct page_search *search, uint64_t block, uint8_t b
 	return err;
 }
 
-static enum err read_candidates(struct page_search *search, uint64_t block, const uint8_t body[AUDIT_BLOCK_BODY_SIZE])
+static enum err read_candidates(struct page_search *search, uint64_t block,
+                                const uint8_t body[AUDIT_BLOCK_BODY_SIZE])
 {
 	uint64_t numbers[AUDIT_BLOCK_SIZE];
 	size_t count = audit_block_search_keys(&search->blocks, block, body, numbers);
@@ -110,7 +119,8 @@ static enum err search_block(struct page_search *search)
 	if (err == ERR_NOT_FOUND)
 		err = read_records(search, page->after + 1, end);
 	else if (err == ERR_OK && audit_block_overlaps(&search->filter, body))
-		err = search->filter.key_count ? read_candidates(search, block, body) : read_records(search, page->after + 1, end);
+		err = search->filter.key_count ? read_candidates(search, block, body)
+		                               : read_records(search, page->after + 1, end);
 	if (!is_page_full(search))
 		page->after = end;
 	return err;
@@ -130,7 +140,8 @@ static enum err fill_page(struct page_search *search)
 	page->first = found.extent.first;
 	if (page->after < page->first)
 		page->after = page->first - 1;
-	while (err == ERR_OK && page->after < found.extent.last && !is_page_full(search) && search->work < PAGE_WORK_MAX)
+	while (err == ERR_OK && page->after < found.extent.last && !is_page_full(search) &&
+	       search->work < PAGE_WORK_MAX)
 		err = search_block(search);
 	page->more = page->after < found.extent.last;
 	return err;
@@ -143,17 +154,21 @@ static enum err create_page(struct page_search *search, uint64_t after)
 		return ERR_NO_MEMORY;
 	craton__audit_page__init(page);
 	page->after = after;
-	page->records = (Craton__AuditRecord **)calloc(search->count_max, sizeof(Craton__AuditRecord *));
+	page->records = (Craton__AuditRecord **)calloc(search->count_max,
+	                                               sizeof(Craton__AuditRecord *));
 	page->head = malloc(sizeof *page->head);
 	if (page->head)
 		craton__audit_head__init(page->head);
 	return page->records && page->head ? ERR_OK : ERR_NO_MEMORY;
 }
 
-static enum err run_query(struct directory *directory, const struct audit_query *query, struct page_search *search)
+static enum err run_query(struct directory *directory, const struct audit_query *query,
+                          struct page_search *search)
 {
 	search->chain = query->chain;
-	search->count_max = query->count_max && query->count_max < AUDIT_PAGE_RECORDS_MAX ? query->count_max : AUDIT_PAGE_RECORDS_MAX;
+	search->count_max = query->count_max && query->count_max < AUDIT_PAGE_RECORDS_MAX
+	                            ? query->count_max
+	                            : AUDIT_PAGE_RECORDS_MAX;
 	enum err err = audit_filter_init(&search->filter, query->filter);
 	if (err == ERR_OK)
 		err = create_page(search, query->after);
@@ -167,7 +182,8 @@ static enum err run_query(struct directory *directory, const struct audit_query 
 	return err;
 }
 
-enum err directory_audit_query(struct directory *directory, const struct audit_query *query, Craton__AuditPage **out)
+enum err directory_audit_query(struct directory *directory, const struct audit_query *query,
+                               Craton__AuditPage **out)
 {
 	*out = NULL;
 	if (!audit_chain_name(query->chain))

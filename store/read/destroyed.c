@@ -1,4 +1,5 @@
-/* Queries about destroyed objects and slots. A row whose period has ended by this node's clock is left out, although it may not be pruned yet. */
+/* Queries about destroyed objects and slots. A row whose period has ended by this node's clock is
+ * left out, although it may not be pruned yet. */
 #include "store/destroyed_private.h"
 
 /* One read transaction. */
@@ -16,7 +17,8 @@ static enum err begin_reading(struct directory *directory, struct grace_reading 
 	if (err == ERR_OK)
 		err = retention_read(reading->reader, &reading->time);
 	reading->time = retention_step(reading->time, clock_wall_ms());
-	return err == ERR_OK ? grace_read(reading->reader, reading->time.now_ms, &reading->grace) : err;
+	return err == ERR_OK ? grace_read(reading->reader, reading->time.now_ms, &reading->grace)
+	                     : err;
 }
 
 struct destroyed_visit {
@@ -28,7 +30,8 @@ struct destroyed_visit {
 	void *context;
 };
 
-static enum err visit_row(const struct grace_reading *reading, const struct destroyed_visit *visit, sqlite3_stmt *statement)
+static enum err visit_row(const struct grace_reading *reading, const struct destroyed_visit *visit,
+                          sqlite3_stmt *statement)
 {
 	Craton__Destroyed *destroyed;
 	enum err err = destroyed_unpack(statement, &destroyed);
@@ -44,7 +47,8 @@ static enum err visit_row(const struct grace_reading *reading, const struct dest
 
 static enum err visit_rows(const struct grace_reading *reading, const struct destroyed_visit *visit)
 {
-	sqlite3_stmt *statement = DATABASE_BIND(reading->reader, visit->statement, SQL_INT(visit->after), SQL_INT(visit->slot));
+	sqlite3_stmt *statement = DATABASE_BIND(reading->reader, visit->statement,
+	                                        SQL_INT(visit->after), SQL_INT(visit->slot));
 	enum err err;
 	while ((err = database_step(reading->reader, statement)) == ERR_OK)
 		if ((err = visit_row(reading, visit, statement)) != ERR_OK)
@@ -64,25 +68,32 @@ static enum err run_visit(struct directory *directory, const struct destroyed_vi
 	return err;
 }
 
-enum err directory_destroyed_objects(struct directory *directory, uint32_t slot, uint64_t after, destroyed_visitor *visit, void *context)
+enum err directory_destroyed_objects(struct directory *directory, uint32_t slot, uint64_t after,
+                                     destroyed_visitor *visit, void *context)
 {
 	struct slot_record record;
 	enum err err = directory_slot(directory, slot, &record);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	return run_visit(directory, &(struct destroyed_visit){ DESTROYED_OBJECTS_FROM, after, slot, record.life, visit, context });
+	return run_visit(directory, &(struct destroyed_visit){ DESTROYED_OBJECTS_FROM, after, slot,
+	                                                       record.life, visit, context });
 }
 
-enum err directory_destroyed_slots(struct directory *directory, uint64_t after, destroyed_visitor *visit, void *context)
+enum err directory_destroyed_slots(struct directory *directory, uint64_t after,
+                                   destroyed_visitor *visit, void *context)
 {
-	return run_visit(directory, &(struct destroyed_visit){ DESTROYED_SLOTS_FROM, after, 0, 0, visit, context });
+	return run_visit(directory, &(struct destroyed_visit){ DESTROYED_SLOTS_FROM, after, 0, 0,
+	                                                       visit, context });
 }
 
-enum err directory_has_destroyed(struct directory *directory, const Craton__Purge *purge, bool *has_any)
+enum err directory_has_destroyed(struct directory *directory, const Craton__Purge *purge,
+                                 bool *has_any)
 {
 	struct database *reader = NULL;
 	uint64_t number;
-	enum err err = directory_level(directory) < DESTROYED_LEVEL ? ERR_NOT_FOUND : readers_borrow(directory->readers, &reader);
+	enum err err = directory_level(directory) < DESTROYED_LEVEL
+	                       ? ERR_NOT_FOUND
+	                       : readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = destroyed_find_purged(reader, purge, &number);
 	readers_return(directory->readers, reader);
@@ -101,7 +112,8 @@ enum err directory_grace_period(struct directory *directory, uint64_t *period_ms
 
 static enum err count_kept(struct database *reader, Craton__GraceStatus *out)
 {
-	struct number_query rows = { .statement = DESTROYED_COUNT }, slots = { .statement = DESTROYED_SLOTS_COUNT };
+	struct number_query rows = { .statement = DESTROYED_COUNT },
+			    slots = { .statement = DESTROYED_SLOTS_COUNT };
 	enum err err = destroyed_query(reader, &rows);
 	if (err == ERR_OK)
 		err = destroyed_query(reader, &slots);
@@ -123,7 +135,8 @@ enum err directory_grace_status(struct directory *directory, Craton__GraceStatus
 	out->period_ms = grace_get_period_ms(&reading.grace);
 	out->next_period_ms = reading.grace.setting_ms;
 	if (out->next_period_ms != out->period_ms)
-		out->next_period_at_ms = retention_to_wall_ms(reading.time, reading.grace.longer_end_ms);
+		out->next_period_at_ms = retention_to_wall_ms(reading.time,
+		                                              reading.grace.longer_end_ms);
 	return err;
 }
 

@@ -1,4 +1,5 @@
-/* Searches, in the order of creation or of ids. Whatever way the candidates are found, each is compared whole. */
+/* Searches, in the order of creation or of ids. Whatever way the candidates are found, each is
+ * compared whole. */
 #include "base/array.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
@@ -6,11 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FEW 8     /* candidates: no use looking for a better key */
-#define MANY 256  /* beyond it, more are not counted */
-#define SORTED_MIN 4096  /* candidates that are sorted for each page rather than walked in order, */
-#define SORTED_SHARE 16  /* or one in so many of all objects */
-#define PAGE_SIZE_MAX (3u << 19) /* bytes of briefs, unless one alone has more; 4096 usual ones fit */
+#define FEW 8    /* candidates: no use looking for a better key */
+#define MANY 256 /* beyond it, more are not counted */
+/* candidates that are sorted for each page rather than walked in order, */
+#define SORTED_MIN 4096
+#define SORTED_SHARE 16 /* or one in so many of all objects */
+/* bytes of briefs, unless one alone has more; 4096 usual ones fit */
+#define PAGE_SIZE_MAX (3u << 19)
 
 struct find {
 	struct database *reader;
@@ -18,16 +21,17 @@ struct find {
 	const struct attribute_list *wanted;
 	struct match_cache cache;
 	bool with_private;
-	struct id after;          /* by id: the last one known */
-	uint64_t place;           /* in the order of creation */
+	struct id after; /* by id: the last one known */
+	uint64_t place;  /* in the order of creation */
 	uint32_t count_max;
-	size_t size;              /* of the briefs in out->list, packed */
+	size_t size; /* of the briefs in out->list, packed */
 	Craton__FindReply *out;
 };
 
-/* The key with the fewest candidates, of which `many` are counted; NULL: there is none, look at every object. */
-static enum err choose(const struct find *find, struct search_key keys[SEARCH_KEYS_MAX], uint64_t many,
-                       const struct search_key **best, uint64_t *fewest)
+/* The key with the fewest candidates, of which `many` are counted; NULL: there is none, look at
+ * every object. */
+static enum err choose(const struct find *find, struct search_key keys[SEARCH_KEYS_MAX],
+                       uint64_t many, const struct search_key **best, uint64_t *fewest)
 {
 	size_t key_count;
 	enum err err = search_find_keys(find->reader, find->slot, find->wanted, keys, &key_count);
@@ -35,7 +39,8 @@ static enum err choose(const struct find *find, struct search_key keys[SEARCH_KE
 	*best = NULL;
 	for (size_t i = 0; err == ERR_OK && i < key_count && *fewest > FEW; i++) {
 		uint64_t count = 0;
-		err = search_count_rows(find->reader, find->slot, &keys[i], &find->after, *fewest < many ? *fewest : many, &count);
+		err = search_count_rows(find->reader, find->slot, &keys[i], &find->after,
+		                        *fewest < many ? *fewest : many, &count);
 		if (err == ERR_OK && count < *fewest) {
 			*fewest = count;
 			*best = &keys[i];
@@ -47,7 +52,8 @@ static enum err choose(const struct find *find, struct search_key keys[SEARCH_KE
 static sqlite3_stmt *candidates(const struct find *find, const struct search_key *key)
 {
 	if (key)
-		return DATABASE_BIND(find->reader, SEARCH_FROM, SQL_INT(find->slot), SQL_INT(key->type), SQL_INT(key->value), SQL_ID(&find->after));
+		return DATABASE_BIND(find->reader, SEARCH_FROM, SQL_INT(find->slot),
+		                     SQL_INT(key->type), SQL_INT(key->value), SQL_ID(&find->after));
 	return DATABASE_BIND(find->reader, OBJECTS_FROM, SQL_INT(find->slot), SQL_ID(&find->after));
 }
 
@@ -75,7 +81,9 @@ static enum err judge(struct find *find, sqlite3_stmt *statement)
 		return ERR_OK;
 	Craton__Object *object = column_unpack(statement, 1, &craton__object__descriptor);
 	enum err err = object ? ERR_OK : ERR_NO_MEMORY;
-	if (object && attributes_match(&(struct attribute_list){ object->attributes, object->n_attributes }, find->wanted, &find->cache)) {
+	if (object &&
+	    attributes_match(&(struct attribute_list){ object->attributes, object->n_attributes },
+	                     find->wanted, &find->cache)) {
 		if (find->count_max && find->out->n_list == find->count_max)
 			find->out->more = true;
 		else
@@ -92,15 +100,16 @@ static enum err walk_by_id(struct find *find)
 	uint64_t ignored;
 	enum err err = choose(find, keys, MANY, &key, &ignored);
 	sqlite3_stmt *statement = err == ERR_OK ? candidates(find, key) : NULL;
-	while (err == ERR_OK && !find->out->more && (err = database_step(find->reader, statement)) == ERR_OK)
+	while (err == ERR_OK && !find->out->more &&
+	       (err = database_step(find->reader, statement)) == ERR_OK)
 		err = judge(find, statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 /* ---- in the order of creation */
 
-/* Few candidates are sorted, those of a key or all that the slot has. Of many, the next ones are found sooner by walking through all objects
- * as they were created. */
+/* Few candidates are sorted, those of a key or all that the slot has. Of many, the next ones are
+ * found sooner by walking through all objects as they were created. */
 static enum err places(const struct find *find, sqlite3_stmt **out)
 {
 	struct search_key keys[SEARCH_KEYS_MAX];
@@ -110,17 +119,23 @@ static enum err places(const struct find *find, sqlite3_stmt **out)
 	enum err err = state_read(find->reader, &state);
 	if (err != ERR_OK)
 		return err;
-	uint64_t many = state.objects / SORTED_SHARE > SORTED_MIN ? state.objects / SORTED_SHARE : SORTED_MIN;
+	uint64_t many = state.objects / SORTED_SHARE > SORTED_MIN ? state.objects / SORTED_SHARE
+	                                                          : SORTED_MIN;
 	err = choose(find, keys, many, &key, &count);
 	bool has_key = key && count < many;
 	if (err == ERR_OK && !has_key)
-		err = database_read_number(find->reader, DATABASE_BIND(find->reader, OBJECTS_COUNT, SQL_INT(find->slot), SQL_INT(many)), &count);
+		err = database_read_number(find->reader,
+		                           DATABASE_BIND(find->reader, OBJECTS_COUNT,
+		                                         SQL_INT(find->slot), SQL_INT(many)),
+		                           &count);
 	if (err != ERR_OK)
 		return err;
 	if (has_key)
-		*out = DATABASE_BIND(find->reader, SEARCH_PLACES, SQL_INT(find->slot), SQL_INT(key->type), SQL_INT(key->value), SQL_INT(find->place));
+		*out = DATABASE_BIND(find->reader, SEARCH_PLACES, SQL_INT(find->slot),
+		                     SQL_INT(key->type), SQL_INT(key->value), SQL_INT(find->place));
 	else
-		*out = DATABASE_BIND(find->reader, count < many ? PLACES_OF_SLOT : PLACES_ALL, SQL_INT(find->slot), SQL_INT(find->place));
+		*out = DATABASE_BIND(find->reader, count < many ? PLACES_OF_SLOT : PLACES_ALL,
+		                     SQL_INT(find->slot), SQL_INT(find->place));
 	return ERR_OK;
 }
 
@@ -140,17 +155,20 @@ static enum err walk_in_order(struct find *find)
 {
 	sqlite3_stmt *statement = NULL;
 	enum err err = places(find, &statement);
-	while (err == ERR_OK && !find->out->more && (err = database_step(find->reader, statement)) == ERR_OK)
+	while (err == ERR_OK && !find->out->more &&
+	       (err = database_step(find->reader, statement)) == ERR_OK)
 		err = judge_at(find, column_u64(statement, 0));
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 /* ---- */
 
-static enum err search(struct directory *directory, struct find *find, enum err (*walk)(struct find *))
+static enum err search(struct directory *directory, struct find *find,
+                       enum err (*walk)(struct find *))
 {
 	craton__find_reply__init(find->out);
-	enum err err = readers_begin(directory->readers, &find->reader); /* counts and candidates as of one moment */
+	/* counts and candidates as of one moment */
+	enum err err = readers_begin(directory->readers, &find->reader);
 	if (err == ERR_OK)
 		err = walk(find);
 	readers_return(directory->readers, find->reader);
@@ -159,22 +177,30 @@ static enum err search(struct directory *directory, struct find *find, enum err 
 	return err;
 }
 
-enum err directory_find(struct directory *directory, uint32_t slot, const struct attribute_list *attributes,
-                        bool with_private, const struct id *after, uint32_t count_max,
-                        Craton__FindReply *out)
+enum err directory_find(struct directory *directory, uint32_t slot,
+                        const struct attribute_list *attributes, bool with_private,
+                        const struct id *after, uint32_t count_max, Craton__FindReply *out)
 {
-	struct find find = { .slot = slot, .wanted = attributes, .with_private = with_private,
-	                     .count_max = count_max, .out = out };
+	struct find find = { .slot = slot,
+		             .wanted = attributes,
+		             .with_private = with_private,
+		             .count_max = count_max,
+		             .out = out };
 	if (after)
 		find.after = *after;
 	return search(directory, &find, walk_by_id);
 }
 
-enum err directory_find_in_order(struct directory *directory, uint32_t slot, const struct attribute_list *attributes,
-                                 bool with_private, uint64_t place, uint32_t count_max, Craton__FindReply *out)
+enum err directory_find_in_order(struct directory *directory, uint32_t slot,
+                                 const struct attribute_list *attributes, bool with_private,
+                                 uint64_t place, uint32_t count_max, Craton__FindReply *out)
 {
-	struct find find = { .slot = slot, .wanted = attributes, .with_private = with_private,
-	                     .place = place, .count_max = count_max, .out = out };
+	struct find find = { .slot = slot,
+		             .wanted = attributes,
+		             .with_private = with_private,
+		             .place = place,
+		             .count_max = count_max,
+		             .out = out };
 	return search(directory, &find, walk_in_order);
 }
 

@@ -1,5 +1,5 @@
-/* The rows of the search table that lead to a template's objects. A row has the hash of a value as it is stored, which may be another form
- * than the template's. */
+/* The rows of the search table that lead to a template's objects. A row has the hash of a value as
+ * it is stored, which may be another form than the template's. */
 #include "store/parts.h"
 #include "store/sql/search.h"
 #include "wire/encoding/attribute_match.h"
@@ -12,10 +12,12 @@ struct form_lookup {
 	enum err err;
 };
 
-enum err search_count_rows(struct database *reader, uint32_t slot, const struct search_key *key, const struct id *after, uint64_t limit, uint64_t *count)
+enum err search_count_rows(struct database *reader, uint32_t slot, const struct search_key *key,
+                           const struct id *after, uint64_t limit, uint64_t *count)
 {
 	static const struct id first = { { 0 } };
-	sqlite3_stmt *statement = DATABASE_BIND(reader, SEARCH_COUNT, SQL_INT(slot), SQL_INT(key->type), SQL_INT(key->value),
+	sqlite3_stmt *statement = DATABASE_BIND(reader, SEARCH_COUNT, SQL_INT(slot),
+	                                        SQL_INT(key->type), SQL_INT(key->value),
 	                                        SQL_ID(after ? after : &first), SQL_INT(limit));
 	return database_read_number(reader, statement, count);
 }
@@ -26,7 +28,9 @@ static void look_up_form(void *context, struct bytes form)
 	uint64_t hash = search_hash(form), count = 0;
 	if (lookup->err != ERR_OK || (lookup->has_rows && hash == lookup->key.value))
 		return;
-	lookup->err = search_count_rows(lookup->reader, lookup->slot, &(struct search_key){ lookup->key.type, hash }, NULL, 1, &count);
+	lookup->err = search_count_rows(lookup->reader, lookup->slot,
+	                                &(struct search_key){ lookup->key.type, hash }, NULL, 1,
+	                                &count);
 	if (!count)
 		return;
 	lookup->has_several_forms = lookup->has_rows;
@@ -39,8 +43,9 @@ static bool has_forms(CK_ATTRIBUTE_TYPE type)
 	return type == CKA_MODULUS || type == CKA_EC_POINT || type == CKA_VALUE;
 }
 
-enum err search_find_keys(struct database *reader, uint32_t slot, const struct attribute_list *wanted, struct search_key keys[SEARCH_KEYS_MAX],
-                          size_t *count)
+enum err search_find_keys(struct database *reader, uint32_t slot,
+                          const struct attribute_list *wanted,
+                          struct search_key keys[SEARCH_KEYS_MAX], size_t *count)
 {
 	size_t all = search_keys(wanted, keys);
 	*count = 0;

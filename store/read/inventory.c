@@ -40,13 +40,16 @@ static bool is_shown(CK_ATTRIBUTE_TYPE type)
 	return false;
 }
 
-/* The rest of the record belongs to the KMIP clients. With CKA_TOKEN, kmip_head_of_object accepts the entry. */
+/* The rest of the record belongs to the KMIP clients. With CKA_TOKEN, kmip_head_of_object accepts
+ * the entry. */
 static enum err copy_kmip_head(const Craton__Object *object, struct attribute_list *shown)
 {
 	struct attribute_list attributes = object_list(object);
 	if (!kmip_head_of_object(&attributes, NULL))
 		return ERR_OK;
-	enum err err = attribute_list_set(shown, CKA_CRATON_KMIP, attribute_list_bytes(&attributes, CKA_CRATON_KMIP).data, KMIP_HEAD_SIZE);
+	enum err err = attribute_list_set(shown, CKA_CRATON_KMIP,
+	                                  attribute_list_bytes(&attributes, CKA_CRATON_KMIP).data,
+	                                  KMIP_HEAD_SIZE);
 	return err == ERR_OK ? attribute_list_set_bool(shown, CKA_TOKEN, true) : err;
 }
 
@@ -57,7 +60,8 @@ static enum err copy_shown(const Craton__Object *object, Craton__InventoryEntry 
 	for (size_t i = 0; err == ERR_OK && i < object->n_attributes; i++) {
 		const Craton__Attribute *attribute = object->attributes[i];
 		if (is_shown(attribute->type))
-			err = attribute_list_set(&shown, attribute->type, attribute->value.data, attribute->value.len);
+			err = attribute_list_set(&shown, attribute->type, attribute->value.data,
+			                         attribute->value.len);
 	}
 	entry->attributes = shown.items;
 	entry->n_attributes = shown.count;
@@ -65,7 +69,8 @@ static enum err copy_shown(const Craton__Object *object, Craton__InventoryEntry 
 }
 
 /* The entry belongs to the page at once. ERR_BUSY: it does not fit, and begins the next page. */
-static enum err add_entry(struct inventory *inventory, const Craton__Object *object, const struct bytes *history, Craton__InventoryEntry **out)
+static enum err add_entry(struct inventory *inventory, const Craton__Object *object,
+                          const struct bytes *history, Craton__InventoryEntry **out)
 {
 	Craton__InventoryPage *page = inventory->page;
 	Craton__InventoryEntry *entry = *out = malloc(sizeof *entry);
@@ -74,7 +79,9 @@ static enum err add_entry(struct inventory *inventory, const Craton__Object *obj
 	craton__inventory_entry__init(entry);
 	entry->slot = object->slot;
 	entry->history = craton__object_history__unpack(NULL, history->size, history->data);
-	enum err err = entry->history && wire_set_bytes(&entry->id, object->id.data, object->id.len) ? copy_shown(object, entry) : ERR_NO_MEMORY;
+	enum err err = entry->history && wire_set_bytes(&entry->id, object->id.data, object->id.len)
+	                       ? copy_shown(object, entry)
+	                       : ERR_NO_MEMORY;
 	inventory->size += craton__inventory_entry__get_packed_size(entry);
 	if (err == ERR_OK && page->n_entries && inventory->size > PAGE_SIZE_MAX)
 		err = ERR_BUSY;
@@ -87,7 +94,8 @@ static enum err add_entry(struct inventory *inventory, const Craton__Object *obj
 
 static bool is_full(const struct inventory *inventory)
 {
-	return inventory->page->n_entries == inventory->count_max || inventory->work >= PAGE_WORK_MAX;
+	return inventory->page->n_entries == inventory->count_max ||
+	       inventory->work >= PAGE_WORK_MAX;
 }
 
 static bool compare_object(struct inventory *inventory, const Craton__Object *object)
@@ -105,38 +113,49 @@ static enum err mark_if_alone(const struct inventory *inventory, Craton__Invento
 	uint64_t count;
 	struct attribute_list attributes = { entry->attributes, entry->n_attributes };
 	const Craton__Attribute *link = key_find_link(&attributes);
-	if (!link || (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY && key_is_producing(&attributes)))
+	if (!link || (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY &&
+	              key_is_producing(&attributes)))
 		return ERR_OK;
-	struct search_key key = { link->type, search_hash((struct bytes){ link->value.data, link->value.len }) };
+	struct search_key key = { link->type, search_hash((struct bytes){ link->value.data,
+		                                                          link->value.len }) };
 	enum err err = search_count_rows(inventory->reader, entry->slot, &key, NULL, 2, &count);
 	entry->is_alone = count == 1;
 	return err;
 }
 
-/* An object without added_index is older than every backup whose index is recorded. An undelete is a change: the backup has the object, perhaps
- * as a destroyed one, which a restore keeps for a whole grace period. */
-static Craton__InBackup compare_with_backup(const struct inventory *inventory, const struct slot_record *slot, uint64_t added_index, uint64_t version)
+/* An object without added_index is older than every backup whose index is recorded. An undelete is
+ * a change: the backup has the object, perhaps as a destroyed one, which a restore keeps for a
+ * whole grace period. */
+static Craton__InBackup compare_with_backup(const struct inventory *inventory,
+                                            const struct slot_record *slot, uint64_t added_index,
+                                            uint64_t version)
 {
 	uint64_t index = inventory->backup_index;
 	if (inventory->has_no_backup || added_index > index)
 		return CRATON__IN_BACKUP__IN_BACKUP_LACKS;
 	if (!index)
 		return CRATON__IN_BACKUP__IN_BACKUP_UNKNOWN;
-	return version > index || slot->undeleted_index > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER : CRATON__IN_BACKUP__IN_BACKUP_HAS;
+	return version > index || slot->undeleted_index > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER
+	                                                        : CRATON__IN_BACKUP__IN_BACKUP_HAS;
 }
 
-static enum err add_object(struct inventory *inventory, const struct slot_record *slot, const Craton__Object *object, uint64_t place, uint64_t version)
+static enum err add_object(struct inventory *inventory, const struct slot_record *slot,
+                           const Craton__Object *object, uint64_t place, uint64_t version)
 {
 	struct packed_history history;
 	Craton__InventoryEntry *entry = NULL;
 	history.size = 0;
-	enum err err = inventory->page->keeps_history ? history_read_at(inventory->reader, place, &history) : ERR_OK;
+	enum err err = inventory->page->keeps_history
+	                       ? history_read_at(inventory->reader, place, &history)
+	                       : ERR_OK;
 	if (err == ERR_OK)
-		err = add_entry(inventory, object, &(struct bytes){ history.data, history.size }, &entry);
+		err = add_entry(inventory, object, &(struct bytes){ history.data, history.size },
+		                &entry);
 	if (err != ERR_OK)
 		return err;
 	entry->place = place;
-	entry->in_backup = compare_with_backup(inventory, slot, entry->history->added_index, version);
+	entry->in_backup = compare_with_backup(inventory, slot, entry->history->added_index,
+	                                       version);
 	return mark_if_alone(inventory, entry);
 }
 
@@ -149,9 +168,11 @@ static int compare_slot(const void *id, const void *record)
 /* During a grace period the table also has the objects of removed slots. */
 static const struct slot_record *find_listed_slot(const struct inventory *inventory, uint64_t slot)
 {
-	if (!inventory->slot_count || (inventory->request->slot && inventory->request->slot != slot))
+	if (!inventory->slot_count ||
+	    (inventory->request->slot && inventory->request->slot != slot))
 		return NULL;
-	return bsearch(&slot, inventory->slots, inventory->slot_count, sizeof *inventory->slots, compare_slot);
+	return bsearch(&slot, inventory->slots, inventory->slot_count, sizeof *inventory->slots,
+	               compare_slot);
 }
 
 /* The columns are place, id, slot, body and version. */
@@ -164,26 +185,33 @@ static enum err visit_row(struct inventory *inventory, sqlite3_stmt *statement)
 	Craton__Object *object = column_unpack(statement, 3, &craton__object__descriptor);
 	if (!object)
 		return ERR_NO_MEMORY;
-	enum err err = compare_object(inventory, object) ? add_object(inventory, slot, object, column_u64(statement, 0), column_u64(statement, 4)) : ERR_OK;
+	enum err err = compare_object(inventory, object)
+	                       ? add_object(inventory, slot, object, column_u64(statement, 0),
+	                                    column_u64(statement, 4))
+	                       : ERR_OK;
 	craton__object__free_unpacked(object, NULL);
 	return err;
 }
 
-/* A name leads through the search table, in the order of ids. Without one, all rows are walked in the order of creation. */
+/* A name leads through the search table, in the order of ids. Without one, all rows are walked in
+ * the order of creation. */
 static sqlite3_stmt *select_rows(const struct inventory *inventory, const struct id *after_id)
 {
 	const Craton__InventoryRequest *request = inventory->request;
 	struct search_key keys[SEARCH_KEYS_MAX];
 	if (request->slot && search_keys(&inventory->match, keys))
-		return DATABASE_BIND(inventory->reader, INVENTORY_SEARCH, SQL_INT(request->slot), SQL_INT(keys[0].type), SQL_INT(keys[0].value),
+		return DATABASE_BIND(inventory->reader, INVENTORY_SEARCH, SQL_INT(request->slot),
+		                     SQL_INT(keys[0].type), SQL_INT(keys[0].value),
 		                     SQL_ID(after_id));
-	return DATABASE_BIND(inventory->reader, INVENTORY_FROM, SQL_INT(request->after), SQL_INT(request->slot));
+	return DATABASE_BIND(inventory->reader, INVENTORY_FROM, SQL_INT(request->after),
+	                     SQL_INT(request->slot));
 }
 
 static enum err walk_rows(struct inventory *inventory)
 {
 	struct id after_id = { { 0 } };
-	id_from_bytes(&after_id, inventory->request->after_id.data, inventory->request->after_id.len);
+	id_from_bytes(&after_id, inventory->request->after_id.data,
+	              inventory->request->after_id.len);
 	struct id last_id = after_id;
 	sqlite3_stmt *statement = select_rows(inventory, &after_id);
 	enum err err = ERR_OK;
@@ -205,7 +233,9 @@ static enum err list_objects(struct inventory *inventory, struct directory *dire
 	struct backup_mark mark = { .backup_index = 0 };
 	enum err err = directory_backup_mark(directory, &mark);
 	inventory->backup_index = mark.backup_index;
-	inventory->has_no_backup = directory_level(directory) >= BACKUP_LEVEL && directory_find_setting(directory, SETTING_BACKUP) == ERR_NOT_FOUND;
+	inventory->has_no_backup = directory_level(directory) >= BACKUP_LEVEL &&
+	                           directory_find_setting(directory, SETTING_BACKUP) ==
+	                                   ERR_NOT_FOUND;
 	if (err == ERR_OK)
 		err = readers_begin(directory->readers, &inventory->reader);
 	if (err == ERR_OK)
@@ -223,7 +253,9 @@ static enum err visit_destroyed(void *context, const Craton__Destroyed *destroye
 	if (is_full(inventory))
 		return ERR_BUSY;
 	if (compare_object(inventory, destroyed->object)) {
-		enum err err = add_entry(inventory, destroyed->object, &(struct bytes){ destroyed->history.data, destroyed->history.len }, &entry);
+		enum err err = add_entry(
+			inventory, destroyed->object,
+			&(struct bytes){ destroyed->history.data, destroyed->history.len }, &entry);
 		if (err != ERR_OK)
 			return err;
 		entry->place = destroyed->number;
@@ -277,8 +309,11 @@ static enum err fill_page(struct inventory *inventory, struct directory *directo
 	case CRATON__INVENTORY_SUBJECT__INVENTORY_OBJECTS:
 		return list_objects(inventory, directory);
 	case CRATON__INVENTORY_SUBJECT__INVENTORY_DESTROYED:
-		return find_listed_slot(inventory, request->slot) ? directory_destroyed_objects(directory, request->slot, request->after, visit_destroyed, inventory)
-		                                                  : ERR_OK;
+		return find_listed_slot(inventory, request->slot)
+		               ? directory_destroyed_objects(directory, request->slot,
+		                                             request->after, visit_destroyed,
+		                                             inventory)
+		               : ERR_OK;
 	case CRATON__INVENTORY_SUBJECT__INVENTORY_SLOTS:
 		return list_slots(inventory);
 	default:
@@ -286,7 +321,8 @@ static enum err fill_page(struct inventory *inventory, struct directory *directo
 	}
 }
 
-enum err directory_inventory(struct directory *directory, const Craton__InventoryRequest *request, Craton__InventoryPage **out)
+enum err directory_inventory(struct directory *directory, const Craton__InventoryRequest *request,
+                             Craton__InventoryPage **out)
 {
 	struct inventory inventory = { .request = request, .count_max = INVENTORY_ENTRIES_MAX };
 	Craton__InventoryPage *page = inventory.page = malloc(sizeof *page);

@@ -25,14 +25,16 @@ enum err directory_object(struct directory *directory, uint32_t slot, const stru
 		if (version)
 			*version = column_u64(statement, 0);
 		*out = column_unpack(statement, 1, &craton__object__descriptor);
-		err = *out ? ERR_OK : ERR_NO_MEMORY; /* it was judged before it was stored, and when the file was opened */
+		/* it was judged before it was stored, and when the file was opened */
+		err = *out ? ERR_OK : ERR_NO_MEMORY;
 	}
 	readers_return(directory->readers, reader);
 	return err;
 }
 
 /* ERR_NOT_FOUND also if it was removed. */
-static enum err read_slot_row(struct directory *directory, uint32_t slot, struct slot_record *out, struct slot_access *access)
+static enum err read_slot_row(struct directory *directory, uint32_t slot, struct slot_record *out,
+                              struct slot_access *access)
 {
 	struct database *reader;
 	enum err err = readers_borrow(directory->readers, &reader);
@@ -46,7 +48,8 @@ static enum err read_slot_row(struct directory *directory, uint32_t slot, struct
 	return err == ERR_OK && SLOT_IS_REMOVED(out) ? ERR_NOT_FOUND : err;
 }
 
-static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out, struct slot_access *access)
+static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out,
+                          struct slot_access *access)
 {
 	struct slot_access found = { NULL, 0 };
 	uint64_t generation;
@@ -85,7 +88,8 @@ enum err directory_slots(struct directory *directory, struct slot_record **out, 
 		return err;
 	sqlite3_stmt *statement = database_statement(reader, SLOTS_ALL);
 	while (err == ERR_OK && (err = database_step(reader, statement)) == ERR_OK)
-		if (!slot_unpack_row(statement, &slot, NULL) || (!SLOT_IS_REMOVED(&slot) && !ARRAY_APPEND(*out, *count, slot)))
+		if (!slot_unpack_row(statement, &slot, NULL) ||
+		    (!SLOT_IS_REMOVED(&slot) && !ARRAY_APPEND(*out, *count, slot)))
 			err = ERR_NO_MEMORY;
 	readers_return(directory->readers, reader);
 	if (err == ERR_NOT_FOUND)
@@ -97,7 +101,8 @@ enum err directory_slots(struct directory *directory, struct slot_record **out, 
 }
 
 /* The request's row, on a borrowed connection. readers_return follows also after an error. */
-static enum err find_request(struct directory *directory, enum statement which, const struct id *request, struct database **reader,
+static enum err find_request(struct directory *directory, enum statement which,
+                             const struct id *request, struct database **reader,
                              sqlite3_stmt **statement)
 {
 	enum err err = readers_borrow(directory->readers, reader);
@@ -107,7 +112,8 @@ static enum err find_request(struct directory *directory, enum statement which, 
 	return database_step(*reader, *statement);
 }
 
-enum err directory_request(struct directory *directory, const struct id *request, struct request_record *out)
+enum err directory_request(struct directory *directory, const struct id *request,
+                           struct request_record *out)
 {
 	struct database *reader = NULL;
 	sqlite3_stmt *statement;
@@ -120,7 +126,8 @@ enum err directory_request(struct directory *directory, const struct id *request
 	return err;
 }
 
-enum err directory_carried(struct directory *directory, const struct id *request, Craton__Object **out)
+enum err directory_carried(struct directory *directory, const struct id *request,
+                           Craton__Object **out)
 {
 	struct database *reader = NULL;
 	sqlite3_stmt *statement;
@@ -146,7 +153,8 @@ enum err directory_setting(struct directory *directory, const char *name, struct
 	return err == ERR_NO_MEMORY && out->failed ? ERR_TOO_BIG : err;
 }
 
-enum err directory_settings(struct directory *directory, const char *prefix, setting_visitor *visit, void *context)
+enum err directory_settings(struct directory *directory, const char *prefix, setting_visitor *visit,
+                            void *context)
 {
 	struct database *reader = NULL;
 	enum err err = readers_borrow(directory->readers, &reader);

@@ -3,7 +3,8 @@
 #include "store/parts.h"
 #include <string.h>
 
-enum err directory_guesses(struct directory *directory, uint32_t slot, Craton__Role role, struct guesses *out)
+enum err directory_guesses(struct directory *directory, uint32_t slot, Craton__Role role,
+                           struct guesses *out)
 {
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);
@@ -33,7 +34,8 @@ bool directory_cluster_id(struct directory *directory, struct id *out)
 {
 	struct buf value;
 	buf_init(&value, ID_SIZE);
-	bool is_known = directory_setting(directory, SETTING_CLUSTER, &value) == ERR_OK && id_from_bytes(out, value.data, value.size);
+	bool is_known = directory_setting(directory, SETTING_CLUSTER, &value) == ERR_OK &&
+	                id_from_bytes(out, value.data, value.size);
 	buf_finish(&value);
 	return is_known;
 }
@@ -50,23 +52,30 @@ static enum err visit_record(void *context, const char *name, const struct bytes
 	const struct record_visit *visit = context;
 	if (!value->size || !setting_is_of_type(name, visit->type->name))
 		return ERR_OK;
-	void *message = protobuf_c_message_unpack(visit->type->message, NULL, value->size, value->data);
-	return message ? visit->visitor(visit->context, name + strlen(visit->type->name), message) : ERR_NO_MEMORY;
+	void *message = protobuf_c_message_unpack(visit->type->message, NULL, value->size,
+	                                          value->data);
+	return message ? visit->visitor(visit->context, name + strlen(visit->type->name), message)
+	               : ERR_NO_MEMORY;
 }
 
-enum err directory_records(struct directory *directory, const char *type_name, record_visitor *visit, void *context)
+enum err directory_records(struct directory *directory, const char *type_name,
+                           record_visitor *visit, void *context)
 {
-	return directory_settings(directory, type_name, visit_record, &(struct record_visit){ setting_type_find(type_name), visit, context });
+	return directory_settings(
+		directory, type_name, visit_record,
+		&(struct record_visit){ setting_type_find(type_name), visit, context });
 }
 
 static enum err add_to_digest(void *context, const char *name, const struct bytes *value)
 {
 	uint8_t *digest = context;
-	sha256((struct bytes[]){ { digest, SHA256_SIZE }, { name, strlen(name) }, *value }, 3, digest);
+	sha256((struct bytes[]){ { digest, SHA256_SIZE }, { name, strlen(name) }, *value }, 3,
+	       digest);
 	return ERR_OK;
 }
 
-enum err directory_settings_digest(struct directory *directory, const char *const *prefixes, size_t count, uint8_t out[SHA256_SIZE])
+enum err directory_settings_digest(struct directory *directory, const char *const *prefixes,
+                                   size_t count, uint8_t out[SHA256_SIZE])
 {
 	uint64_t versions[] = { atomic_load(&directory->open_members), directory_level(directory) };
 	enum err err = ERR_OK;

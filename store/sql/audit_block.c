@@ -27,7 +27,8 @@ static uint64_t hash_key(enum audit_key_kind kind, struct bytes name)
 	return hash;
 }
 
-/* It depends on the block, so that a key does not share its fingerprint with a busy key throughout the chain. Never 0. */
+/* It depends on the block, so that a key does not share its fingerprint with a busy key throughout
+ * the chain. Never 0. */
 static uint16_t make_fingerprint(uint64_t key_hash, uint64_t block)
 {
 	uint64_t mixed = (key_hash + block * FNV_PRIME) * GOLDEN_RATIO;
@@ -57,14 +58,17 @@ void audit_block_begin(uint8_t body[AUDIT_BLOCK_BODY_SIZE])
 
 void audit_block_add(uint8_t body[AUDIT_BLOCK_BODY_SIZE], const Craton__AuditRecord *record)
 {
-	uint8_t *entry = body + AUDIT_BLOCK_TIMES_SIZE + (record->number - 1) % AUDIT_BLOCK_SIZE * AUDIT_BLOCK_ENTRY_SIZE;
+	uint8_t *entry = body + AUDIT_BLOCK_TIMES_SIZE +
+	                 (record->number - 1) % AUDIT_BLOCK_SIZE * AUDIT_BLOCK_ENTRY_SIZE;
 	if (record->time_ms < get_time(body, EARLIEST))
 		set_time(body, EARLIEST, record->time_ms);
 	if (record->time_ms > get_time(body, LATEST))
 		set_time(body, LATEST, record->time_ms);
 	for (enum audit_key_kind kind = 0; kind < AUDIT_KEY_KIND_COUNT; kind++) {
 		struct bytes name = audit_get_key(record, kind);
-		uint16_t fingerprint = name.size ? make_fingerprint(hash_key(kind, name), audit_block_of(record->number)) : 0;
+		uint16_t fingerprint = name.size ? make_fingerprint(hash_key(kind, name),
+		                                                    audit_block_of(record->number))
+		                                 : 0;
 		*entry++ = (uint8_t)(fingerprint >> 8);
 		*entry++ = (uint8_t)fingerprint;
 	}
@@ -75,10 +79,13 @@ void audit_block_search_init(struct audit_block_search *search, const struct aud
 	search->filter = filter;
 	memset(search->is_wanted, 0, sizeof search->is_wanted);
 	for (size_t i = 0; i < filter->key_count; i++)
-		search->key_hashes[i] = hash_key(filter->keys[i].kind, (struct bytes){ filter->keys[i].bytes, filter->keys[i].size });
+		search->key_hashes[i] =
+			hash_key(filter->keys[i].kind,
+		                 (struct bytes){ filter->keys[i].bytes, filter->keys[i].size });
 }
 
-bool audit_block_overlaps(const struct audit_filter *filter, const uint8_t body[AUDIT_BLOCK_BODY_SIZE])
+bool audit_block_overlaps(const struct audit_filter *filter,
+                          const uint8_t body[AUDIT_BLOCK_BODY_SIZE])
 {
 	return audit_filter_overlaps(filter, get_time(body, EARLIEST), get_time(body, LATEST));
 }
@@ -89,7 +96,9 @@ static void mark_keys(struct audit_block_search *search, uint64_t block, bool is
 		search->is_wanted[make_fingerprint(search->key_hashes[i], block)] = is_wanted;
 }
 
-size_t audit_block_search_keys(struct audit_block_search *search, uint64_t block, const uint8_t body[AUDIT_BLOCK_BODY_SIZE], uint64_t numbers[AUDIT_BLOCK_SIZE])
+size_t audit_block_search_keys(struct audit_block_search *search, uint64_t block,
+                               const uint8_t body[AUDIT_BLOCK_BODY_SIZE],
+                               uint64_t numbers[AUDIT_BLOCK_SIZE])
 {
 	const uint8_t *entry = body + AUDIT_BLOCK_TIMES_SIZE;
 	size_t count = 0;

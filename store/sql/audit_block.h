@@ -1,7 +1,9 @@
-/* The index of one complete block of a chain: the range of its times, and a 16-bit fingerprint of each record's object id, label and CKA_ID. It fits
- * one page, so a query for a key reads one page for each block, and then only the records whose fingerprint fits.
+/* The index of one complete block of a chain: the range of its times, and a 16-bit fingerprint of
+ * each record's object id, label and CKA_ID. It fits one page, so a query for a key reads one page
+ * for each block, and then only the records whose fingerprint fits.
  *
- *   body = u64 earliest time ‖ u64 latest time ‖ for each record and each enum audit_key_kind: u16 fingerprint, 0 for an empty name */
+ *   body = u64 earliest time ‖ u64 latest time ‖ for each record and each enum audit_key_kind: u16
+ *     fingerprint, 0 for an empty name */
 #pragma once
 #include "audit/filter.h"
 
@@ -25,6 +27,10 @@ struct audit_block_search {
 };
 void audit_block_search_init(struct audit_block_search *search, const struct audit_filter *filter);
 /* Whether any record of the block has a time that can match. */
-bool audit_block_overlaps(const struct audit_filter *filter, const uint8_t body[AUDIT_BLOCK_BODY_SIZE]);
-/* The numbers of the block's records that may have one of the filter's keys, in order. Returns how many there are. */
-size_t audit_block_search_keys(struct audit_block_search *search, uint64_t block, const uint8_t body[AUDIT_BLOCK_BODY_SIZE], uint64_t numbers[AUDIT_BLOCK_SIZE]);
+bool audit_block_overlaps(const struct audit_filter *filter,
+                          const uint8_t body[AUDIT_BLOCK_BODY_SIZE]);
+/* The numbers of the block's records that may have one of the filter's keys, in order. Returns how
+ * many there are. */
+size_t audit_block_search_keys(struct audit_block_search *search, uint64_t block,
+                               const uint8_t body[AUDIT_BLOCK_BODY_SIZE],
+                               uint64_t numbers[AUDIT_BLOCK_SIZE]);

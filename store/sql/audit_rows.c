@@ -6,23 +6,32 @@
 #include <string.h>
 
 #define ROW_HEAD_SIZE (SHA256_SIZE + 2 * sizeof(uint64_t))
-#define ROW_SIZE_MAX (ROW_HEAD_SIZE + sizeof(struct audit_fields) + 256) /* with the integers, the object's id and protobuf's tags */
-#define ROW_OVERHEAD 32 /* bytes: the row's other columns, its part of the index, the unused rest of its page */
+/* with the integers, the object's id and protobuf's tags */
+#define ROW_SIZE_MAX (ROW_HEAD_SIZE + sizeof(struct audit_fields) + 256)
+/* bytes: the row's other columns, its part of the index, the unused rest of its page */
+#define ROW_OVERHEAD 32
 
-/* A row keeps only the first bytes of its keyed hash, as `tag`: enough to name the table of an altered row. The digest has the whole hash. */
+/* A row keeps only the first bytes of its keyed hash, as `tag`: enough to name the table of an
+ * altered row. The digest has the whole hash. */
 struct audit_table {
 	char letter;
 	enum statement select, last, add, remove;
 };
 static const struct audit_table chain_tables[AUDIT_CHAIN_COUNT] = {
-	[CRATON__AUDIT_CHAIN__AUDIT_CHANGES] = { 'C', AUDIT_CHANGES_SELECT, AUDIT_CHANGES_LAST, AUDIT_CHANGES_ADD, AUDIT_CHANGES_REMOVE },
-	[CRATON__AUDIT_CHAIN__AUDIT_USES] = { 'U', AUDIT_USES_SELECT, AUDIT_USES_LAST, AUDIT_USES_ADD, AUDIT_USES_REMOVE },
+	[CRATON__AUDIT_CHAIN__AUDIT_CHANGES] = { 'C', AUDIT_CHANGES_SELECT, AUDIT_CHANGES_LAST,
+	                                         AUDIT_CHANGES_ADD, AUDIT_CHANGES_REMOVE },
+	[CRATON__AUDIT_CHAIN__AUDIT_USES] = { 'U', AUDIT_USES_SELECT, AUDIT_USES_LAST,
+	                                      AUDIT_USES_ADD, AUDIT_USES_REMOVE },
 };
-static const struct audit_table block_table = { .letter = 'B', .select = AUDIT_BLOCKS_SELECT, .add = AUDIT_BLOCKS_ADD, .remove = AUDIT_BLOCKS_REMOVE };
+static const struct audit_table block_table = { .letter = 'B',
+	                                        .select = AUDIT_BLOCKS_SELECT,
+	                                        .add = AUDIT_BLOCKS_ADD,
+	                                        .remove = AUDIT_BLOCKS_REMOVE };
 
 /* ------------------------------------------------------------------ rows of any of the tables */
 
-static sqlite3_stmt *bind_range(struct database *database, enum statement which, uint64_t from, uint64_t to)
+static sqlite3_stmt *bind_range(struct database *database, enum statement which, uint64_t from,
+                                uint64_t to)
 {
 	return DATABASE_BIND(database, which, SQL_INT(from), SQL_INT(to));
 }
@@ -32,15 +41,18 @@ static uint64_t get_tag(const struct hash *hash)
 	return (uint64_t)hash->bytes[0] << 8 | hash->bytes[1];
 }
 
-static enum err insert_row(struct directory *directory, const struct audit_table *table, uint64_t number, struct bytes body)
+static enum err insert_row(struct directory *directory, const struct audit_table *table,
+                           uint64_t number, struct bytes body)
 {
 	struct hash hash;
 	numbered_row_hash(&directory->key, table->letter, number, &body, &hash);
 	hash_add(&directory->state.digest, &hash);
-	return DATABASE_RUN(&directory->writer, table->add, SQL_INT(number), SQL_BLOB(body.data, body.size), SQL_INT(get_tag(&hash)));
+	return DATABASE_RUN(&directory->writer, table->add, SQL_INT(number),
+	                    SQL_BLOB(body.data, body.size), SQL_INT(get_tag(&hash)));
 }
 
-static enum err remove_rows(struct directory *directory, const struct audit_table *table, uint64_t from, uint64_t to)
+static enum err remove_rows(struct directory *directory, const struct audit_table *table,
+                            uint64_t from, uint64_t to)
 {
 	struct database *writer = &directory->writer;
 	sqlite3_stmt *statement = bind_range(writer, table->select, from, to);
@@ -48,16 +60,21 @@ static enum err remove_rows(struct directory *directory, const struct audit_tabl
 	while ((err = database_step(writer, statement)) == ERR_OK) {
 		struct bytes body = column_bytes(statement, 1);
 		struct hash hash;
-		numbered_row_hash(&directory->key, table->letter, column_u64(statement, 0), &body, &hash);
+		numbered_row_hash(&directory->key, table->letter, column_u64(statement, 0), &body,
+		                  &hash);
 		hash_subtract(&directory->state.digest, &hash);
 	}
 	sqlite3_reset(statement);
-	return err == ERR_NOT_FOUND ? database_run(writer, bind_range(writer, table->remove, from, to)) : err;
+	return err == ERR_NOT_FOUND
+	               ? database_run(writer, bind_range(writer, table->remove, from, to))
+	               : err;
 }
 
-static const char *check_table(struct database *database, const struct audit_table *table, const struct row_key *key, struct hash *sum)
+static const char *check_table(struct database *database, const struct audit_table *table,
+                               const struct row_key *key, struct hash *sum)
 {
-	sqlite3_stmt *statement = bind_range(database, table->select, (uint64_t)INT64_MIN, INT64_MAX);
+	sqlite3_stmt *statement = bind_range(database, table->select, (uint64_t)INT64_MIN,
+	                                     INT64_MAX);
 	enum err err;
 	while ((err = database_step(database, statement)) == ERR_OK) {
 		struct bytes body = column_bytes(statement, 1);
@@ -70,7 +87,8 @@ static const char *check_table(struct database *database, const struct audit_tab
 	sqlite3_reset(statement);
 	if (err == ERR_NOT_FOUND)
 		return NULL;
-	return err == ERR_OK ? "has an audit record that was altered" : "has an audit trail that can't be read to its end";
+	return err == ERR_OK ? "has an audit record that was altered"
+	                     : "has an audit trail that can't be read to its end";
 }
 
 const char *audit_rows_check(struct database *database, const struct row_key *key, struct hash *sum)
@@ -83,7 +101,8 @@ const char *audit_rows_check(struct database *database, const struct row_key *ke
 
 /* ------------------------------------------------------------------ reading a chain */
 
-sqlite3_stmt *audit_rows_select(struct database *database, Craton__AuditChain chain, uint64_t from, uint64_t to)
+sqlite3_stmt *audit_rows_select(struct database *database, Craton__AuditChain chain, uint64_t from,
+                                uint64_t to)
 {
 	return bind_range(database, chain_tables[chain].select, from, to);
 }
@@ -107,7 +126,8 @@ enum err audit_rows_step(struct database *database, sqlite3_stmt *statement, str
 
 Craton__AuditRecord *audit_row_unpack(const struct audit_row *row, Craton__AuditChain chain)
 {
-	Craton__AuditRecord *record = craton__audit_record__unpack(NULL, row->record.size, row->record.data);
+	Craton__AuditRecord *record = craton__audit_record__unpack(NULL, row->record.size,
+	                                                           row->record.data);
 	if (record) {
 		record->chain = chain;
 		record->number = row->number;
@@ -115,7 +135,8 @@ Craton__AuditRecord *audit_row_unpack(const struct audit_row *row, Craton__Audit
 	return record;
 }
 
-static enum err read_head(struct database *database, Craton__AuditChain chain, struct audit_chain *out)
+static enum err read_head(struct database *database, Craton__AuditChain chain,
+                          struct audit_chain *out)
 {
 	struct audit_row row;
 	sqlite3_stmt *statement = database_statement(database, chain_tables[chain].last);
@@ -129,7 +150,8 @@ static enum err read_head(struct database *database, Craton__AuditChain chain, s
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static enum err take_first_time(const struct audit_row *row, Craton__AuditChain chain, struct audit_chain *out)
+static enum err take_first_time(const struct audit_row *row, Craton__AuditChain chain,
+                                struct audit_chain *out)
 {
 	Craton__AuditRecord *record = audit_row_unpack(row, chain);
 	if (!record)
@@ -141,7 +163,8 @@ static enum err take_first_time(const struct audit_row *row, Craton__AuditChain 
 }
 
 /* Sets all that depends on the oldest end. The head is known. */
-static enum err read_oldest(struct database *database, Craton__AuditChain chain, struct audit_chain *out)
+static enum err read_oldest(struct database *database, Craton__AuditChain chain,
+                            struct audit_chain *out)
 {
 	struct audit_row row;
 	sqlite3_stmt *statement = audit_rows_select(database, chain, 0, out->extent.last);
@@ -158,11 +181,13 @@ static enum err read_oldest(struct database *database, Craton__AuditChain chain,
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-enum err audit_chain_read(struct database *database, Craton__AuditChain chain, struct audit_chain *out)
+enum err audit_chain_read(struct database *database, Craton__AuditChain chain,
+                          struct audit_chain *out)
 {
 	uint64_t has_tables;
 	*out = (struct audit_chain){ .extent.first = 1 };
-	enum err err = database_read_number(database, database_statement(database, AUDIT_TABLES_FIND), &has_tables);
+	enum err err = database_read_number(
+		database, database_statement(database, AUDIT_TABLES_FIND), &has_tables);
 	if (!has_tables)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	err = read_head(database, chain, out);
@@ -178,12 +203,16 @@ static void pack_row_head(const struct audit_row *row, uint8_t body[ROW_HEAD_SIZ
 	memcpy(body + SHA256_SIZE, integers, sizeof integers);
 }
 
-static enum err insert_anchor(struct directory *directory, Craton__AuditChain chain, const struct audit_row *row)
+static enum err insert_anchor(struct directory *directory, Craton__AuditChain chain,
+                              const struct audit_row *row)
 {
 	uint8_t body[ROW_HEAD_SIZE];
 	pack_row_head(row, body);
-	enum err err = insert_row(directory, &chain_tables[chain], row->number, (struct bytes){ body, sizeof body });
-	return err == ERR_OK ? read_oldest(&directory->writer, chain, &directory->audit.chains[chain]) : err;
+	enum err err = insert_row(directory, &chain_tables[chain], row->number,
+	                          (struct bytes){ body, sizeof body });
+	return err == ERR_OK
+	               ? read_oldest(&directory->writer, chain, &directory->audit.chains[chain])
+	               : err;
 }
 
 enum err table_audit_anchor(struct directory *directory, const Craton__AuditHead *head)
@@ -205,7 +234,9 @@ static enum err index_block(struct directory *directory, Craton__AuditChain chai
 	struct audit_row row;
 	enum err err;
 	audit_block_begin(body);
-	sqlite3_stmt *statement = audit_rows_select(&directory->writer, chain, from > extent->first ? from : extent->first, extent->last);
+	sqlite3_stmt *statement = audit_rows_select(&directory->writer, chain,
+	                                            from > extent->first ? from : extent->first,
+	                                            extent->last);
 	while ((err = audit_rows_step(&directory->writer, statement, &row)) == ERR_OK) {
 		Craton__AuditRecord *record = audit_row_unpack(&row, chain);
 		if (!record) {
@@ -218,11 +249,15 @@ static enum err index_block(struct directory *directory, Craton__AuditChain chai
 	sqlite3_reset(statement);
 	if (err != ERR_NOT_FOUND)
 		return err;
-	return insert_row(directory, &block_table, audit_block_get_id(chain, audit_block_of(extent->last)), (struct bytes){ body, sizeof body });
+	return insert_row(directory, &block_table,
+	                  audit_block_get_id(chain, audit_block_of(extent->last)),
+	                  (struct bytes){ body, sizeof body });
 }
 
-/* Hashes and packs the record as the chain's next one, and makes it the head. Returns the size of `body`. */
-static size_t link_record(struct audit_chain *state, Craton__AuditRecord record, int64_t clock_ms, uint8_t body[ROW_SIZE_MAX])
+/* Hashes and packs the record as the chain's next one, and makes it the head. Returns the size of
+ * `body`. */
+static size_t link_record(struct audit_chain *state, Craton__AuditRecord record, int64_t clock_ms,
+                          uint8_t body[ROW_SIZE_MAX])
 {
 	struct audit_extent *extent = &state->extent;
 	struct audit_row row = { .clock_ms = clock_ms };
@@ -245,27 +280,34 @@ static size_t link_record(struct audit_chain *state, Craton__AuditRecord record,
 	return size;
 }
 
-enum err table_audit_add(struct directory *directory, const Craton__AuditRecord *record, int64_t clock_ms)
+enum err table_audit_add(struct directory *directory, const Craton__AuditRecord *record,
+                         int64_t clock_ms)
 {
 	struct audit_chain *state = &directory->audit.chains[record->chain];
 	uint8_t body[ROW_SIZE_MAX];
 	size_t size = link_record(state, *record, clock_ms, body);
-	enum err err = insert_row(directory, &chain_tables[record->chain], state->extent.last, (struct bytes){ body, size });
-	return err == ERR_OK && state->extent.last % AUDIT_BLOCK_SIZE == 0 ? index_block(directory, record->chain) : err;
+	enum err err = insert_row(directory, &chain_tables[record->chain], state->extent.last,
+	                          (struct bytes){ body, size });
+	return err == ERR_OK && state->extent.last % AUDIT_BLOCK_SIZE == 0
+	               ? index_block(directory, record->chain)
+	               : err;
 }
 
 /* ------------------------------------------------------------------ pruning */
 
 /* The last row to prune; its number is 0 if there is none. */
-static enum err find_anchor(struct directory *directory, Craton__AuditChain chain, const struct audit_pruning *pruning, struct audit_row *anchor)
+static enum err find_anchor(struct directory *directory, Craton__AuditChain chain,
+                            const struct audit_pruning *pruning, struct audit_row *anchor)
 {
 	const struct audit_chain *state = &directory->audit.chains[chain];
 	uint64_t start = state->end - state->extent.size, freed = 0;
-	sqlite3_stmt *statement = audit_rows_select(&directory->writer, chain, state->extent.first, state->extent.last);
+	sqlite3_stmt *statement = audit_rows_select(&directory->writer, chain, state->extent.first,
+	                                            state->extent.last);
 	struct audit_row row;
 	enum err err = ERR_OK;
 	*anchor = (struct audit_row){ .number = 0 };
-	while (freed < pruning->size_max && (err = audit_rows_step(&directory->writer, statement, &row)) == ERR_OK) {
+	while (freed < pruning->size_max &&
+	       (err = audit_rows_step(&directory->writer, statement, &row)) == ERR_OK) {
 		if (freed >= pruning->size_wanted && row.clock_ms > pruning->expired_ms)
 			break;
 		*anchor = row;
@@ -275,14 +317,17 @@ static enum err find_anchor(struct directory *directory, Craton__AuditChain chai
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-enum err table_audit_prune(struct directory *directory, Craton__AuditChain chain, const struct audit_pruning *pruning)
+enum err table_audit_prune(struct directory *directory, Craton__AuditChain chain,
+                           const struct audit_pruning *pruning)
 {
 	struct audit_row anchor;
 	enum err err = find_anchor(directory, chain, pruning, &anchor);
 	if (err != ERR_OK || !anchor.number)
 		return err;
-	for (uint64_t block = audit_block_of(directory->audit.chains[chain].extent.first); err == ERR_OK && block < audit_block_of(anchor.number + 1); block++)
-		err = remove_rows(directory, &block_table, audit_block_get_id(chain, block), audit_block_get_id(chain, block));
+	for (uint64_t block = audit_block_of(directory->audit.chains[chain].extent.first);
+	     err == ERR_OK && block < audit_block_of(anchor.number + 1); block++)
+		err = remove_rows(directory, &block_table, audit_block_get_id(chain, block),
+		                  audit_block_get_id(chain, block));
 	if (err == ERR_OK)
 		err = remove_rows(directory, &chain_tables[chain], 0, anchor.number);
 	return err == ERR_OK ? insert_anchor(directory, chain, &anchor) : err;

@@ -21,13 +21,13 @@ struct checkpoint {
 	/* the writer's thread's */
 	struct database reader;
 	enum step step;
-	int moved;               /* pages of the WAL, as of the last copy */
+	int moved; /* pages of the WAL, as of the last copy */
 
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
 	pthread_t thread;
 	bool is_running, is_stopping;
-	sqlite3_file *forcing;   /* NULL: done */
+	sqlite3_file *forcing; /* NULL: done */
 	bool has_failed;
 };
 
@@ -66,15 +66,18 @@ static void *force_forever(void *argument)
 	return NULL;
 }
 
-/* The reader's own handle of the WAL or of the file: to force one is to force all that was written to it, through any handle. */
+/* The reader's own handle of the WAL or of the file: to force one is to force all that was written
+ * to it, through any handle. */
 static bool force(struct checkpoint *checkpoint, int which)
 {
 	sqlite3_file *file = NULL;
-	if (sqlite3_file_control(checkpoint->reader.db, "main", which, &file) != SQLITE_OK || !file || !file->pMethods)
+	if (sqlite3_file_control(checkpoint->reader.db, "main", which, &file) != SQLITE_OK ||
+	    !file || !file->pMethods)
 		return false;
 	pthread_mutex_lock(&checkpoint->lock);
 	if (!checkpoint->is_running)
-		checkpoint->is_running = pthread_create(&checkpoint->thread, NULL, force_forever, checkpoint) == 0;
+		checkpoint->is_running = pthread_create(&checkpoint->thread, NULL, force_forever,
+		                                        checkpoint) == 0;
 	bool is_running = checkpoint->is_running;
 	if (is_running)
 		checkpoint->forcing = file;
@@ -83,8 +86,8 @@ static bool force(struct checkpoint *checkpoint, int which)
 	return is_running;
 }
 
-/* ERR_BUSY: not yet. What could not be forced once may be lost although the next attempt succeeds, so there is none: the WAL
- * still has all of it, until the next start or checkpoint_rewrite. */
+/* ERR_BUSY: not yet. What could not be forced once may be lost although the next attempt succeeds,
+ * so there is none: the WAL still has all of it, until the next start or checkpoint_rewrite. */
 static enum err forced(struct checkpoint *checkpoint, bool waits)
 {
 	pthread_mutex_lock(&checkpoint->lock);
@@ -120,7 +123,8 @@ bool checkpoint_await_failure(struct checkpoint *checkpoint)
 static enum err move(struct checkpoint *checkpoint, struct database *writer)
 {
 	int moved = 0;
-	int rv = sqlite3_wal_checkpoint_v2(writer->db, NULL, SQLITE_CHECKPOINT_PASSIVE, NULL, &moved);
+	int rv = sqlite3_wal_checkpoint_v2(writer->db, NULL, SQLITE_CHECKPOINT_PASSIVE, NULL,
+	                                   &moved);
 	if (rv == SQLITE_OK)
 		checkpoint->moved = moved;
 	if (rv == SQLITE_OK || rv == SQLITE_BUSY)
@@ -137,13 +141,15 @@ static void end_round(struct checkpoint *checkpoint)
 	checkpoint->step = STEP_IDLE;
 }
 
-/* Right after a commit there is a page that was not copied yet. A reader that begins then keeps the WAL as it is; one that finds
- * all copied would not. */
+/* Right after a commit there is a page that was not copied yet. A reader that begins then keeps the
+ * WAL as it is; one that finds all copied would not. */
 static enum err begin_round(struct checkpoint *checkpoint, struct database *writer)
 {
 	struct database *reader = &checkpoint->reader;
-	bool is_open = reader->db || database_open(reader, checkpoint->path, DATABASE_READ, NULL) == ERR_OK;
-	if (is_open && database_exec(reader, "BEGIN; SELECT 1 FROM sqlite_master LIMIT 1") && force(checkpoint, SQLITE_FCNTL_JOURNAL_POINTER)) {
+	bool is_open = reader->db ||
+	               database_open(reader, checkpoint->path, DATABASE_READ, NULL) == ERR_OK;
+	if (is_open && database_exec(reader, "BEGIN; SELECT 1 FROM sqlite_master LIMIT 1") &&
+	    force(checkpoint, SQLITE_FCNTL_JOURNAL_POINTER)) {
 		checkpoint->step = STEP_WAL;
 		return ERR_OK;
 	}
@@ -164,8 +170,9 @@ static enum err copy(struct checkpoint *checkpoint, struct database *writer)
 	return force(checkpoint, SQLITE_FCNTL_FILE_POINTER) ? ERR_OK : ERR_IO;
 }
 
-/* Where commits come faster than the disk takes them there is always one that a round leaves behind, and the WAL would grow for as long:
- * then the writer moves the little that is left, and the next commit starts the WAL from its beginning. */
+/* Where commits come faster than the disk takes them there is always one that a round leaves
+ * behind, and the WAL would grow for as long: then the writer moves the little that is left, and
+ * the next commit starts the WAL from its beginning. */
 enum err checkpoint_consider(struct checkpoint *checkpoint, struct database *writer, int pages)
 {
 	enum err err = forced(checkpoint, false);
@@ -195,13 +202,15 @@ enum err checkpoint_move_all(struct checkpoint *checkpoint, struct database *wri
 static bool rewrite_file(struct database *writer, int which)
 {
 	sqlite3_file *file = NULL;
-	return sqlite3_file_control(writer->db, "main", which, (void *)&file) == SQLITE_OK && file && file->pMethods &&
-	       sqlite_file_rewrite(file) == SQLITE_OK && file->pMethods->xSync(file, SQLITE_SYNC_FULL) == SQLITE_OK;
+	return sqlite3_file_control(writer->db, "main", which, (void *)&file) == SQLITE_OK &&
+	       file && file->pMethods && sqlite_file_rewrite(file) == SQLITE_OK &&
+	       file->pMethods->xSync(file, SQLITE_SYNC_FULL) == SQLITE_OK;
 }
 
 enum err checkpoint_rewrite(struct checkpoint *checkpoint, struct database *writer)
 {
-	bool is_durable = rewrite_file(writer, SQLITE_FCNTL_JOURNAL_POINTER) && rewrite_file(writer, SQLITE_FCNTL_FILE_POINTER);
+	bool is_durable = rewrite_file(writer, SQLITE_FCNTL_JOURNAL_POINTER) &&
+	                  rewrite_file(writer, SQLITE_FCNTL_FILE_POINTER);
 	set_failed(checkpoint, !is_durable);
 	return is_durable ? ERR_OK : ERR_IO;
 }
@@ -215,7 +224,8 @@ enum err checkpoint_sync(struct checkpoint *checkpoint)
 	int fd = open(wal.text, O_RDONLY | O_CLOEXEC);
 	enum err err = ERR_OK;
 	if ((fd < 0 && errno != ENOENT) || (fd >= 0 && fsync(fd) != 0)) {
-		log_error("store", "database sync failed file=%s reason=\"%s\"", wal.text, strerror(errno));
+		log_error("store", "database sync failed file=%s reason=\"%s\"", wal.text,
+		          strerror(errno));
 		err = ERR_IO;
 		if (fd >= 0)
 			set_failed(checkpoint, true);

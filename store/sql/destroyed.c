@@ -1,4 +1,5 @@
-/* The table of destroyed objects and slots. A row's body is a packed Destroyed; the other columns repeat the fields by which it is found and counted. */
+/* The table of destroyed objects and slots. A row's body is a packed Destroyed; the other columns
+ * repeat the fields by which it is found and counted. */
 #include "store/destroyed_private.h"
 #include "wire/encoding/bytes.h"
 #include <stdlib.h>
@@ -41,10 +42,12 @@ enum err table_destroyed_add(struct directory *directory, const Craton__Destroye
 	if (!wire_pack(&destroyed->base, &body))
 		return ERR_NO_MEMORY;
 	list_columns(destroyed, columns);
-	numbered_row_hash(&directory->key, DESTROYED_TABLE, destroyed->number, &(struct bytes){ body.data, body.len }, &hash);
+	numbered_row_hash(&directory->key, DESTROYED_TABLE, destroyed->number,
+	                  &(struct bytes){ body.data, body.len }, &hash);
 	hash_add(&directory->state.digest, &hash);
-	enum err err = DATABASE_RUN(&directory->writer, DESTROYED_ADD, SQL_INT(columns[0]), SQL_INT(columns[1]), SQL_INT(columns[2]),
-	                            SQL_INT(columns[3]), SQL_INT(columns[4]), SQL_INT(columns[5]), SQL_INT(columns[6]),
+	enum err err = DATABASE_RUN(&directory->writer, DESTROYED_ADD, SQL_INT(columns[0]),
+	                            SQL_INT(columns[1]), SQL_INT(columns[2]), SQL_INT(columns[3]),
+	                            SQL_INT(columns[4]), SQL_INT(columns[5]), SQL_INT(columns[6]),
 	                            SQL_HASH(&hash), SQL_BLOB(body.data, body.len));
 	free(body.data);
 	return err;
@@ -52,8 +55,11 @@ enum err table_destroyed_add(struct directory *directory, const Craton__Destroye
 
 enum err table_destroyed_remove(struct directory *directory, uint64_t number)
 {
-	enum err err = table_subtract_rows(directory, DATABASE_BIND(&directory->writer, DESTROYED_HASH, SQL_INT(number)), 0, NULL);
-	return err == ERR_OK ? DATABASE_RUN(&directory->writer, DESTROYED_REMOVE, SQL_INT(number)) : err;
+	enum err err = table_subtract_rows(
+		directory, DATABASE_BIND(&directory->writer, DESTROYED_HASH, SQL_INT(number)), 0,
+		NULL);
+	return err == ERR_OK ? DATABASE_RUN(&directory->writer, DESTROYED_REMOVE, SQL_INT(number))
+	                     : err;
 }
 
 enum err table_destroyed_change(struct directory *directory, const Craton__Destroyed *destroyed)
@@ -81,7 +87,8 @@ bool destroyed_check_row(sqlite3_stmt *statement, const struct row_key *key, str
 enum err destroyed_query(struct database *database, struct number_query *query)
 {
 	const uint64_t *arguments = query->arguments;
-	sqlite3_stmt *statement = DATABASE_BIND(database, query->statement, SQL_INT(arguments[0]), SQL_INT(arguments[1]), SQL_INT(arguments[2]));
+	sqlite3_stmt *statement = DATABASE_BIND(database, query->statement, SQL_INT(arguments[0]),
+	                                        SQL_INT(arguments[1]), SQL_INT(arguments[2]));
 	enum err err = database_step(database, statement);
 	for (int i = 0; err == ERR_OK && i < sqlite3_column_count(statement); i++)
 		query->results[i] = column_u64(statement, i);
@@ -89,12 +96,16 @@ enum err destroyed_query(struct database *database, struct number_query *query)
 	return err;
 }
 
-enum err destroyed_find_purged(struct database *database, const Craton__Purge *purge, uint64_t *number)
+enum err destroyed_find_purged(struct database *database, const Craton__Purge *purge,
+                               uint64_t *number)
 {
 	if (purge->first > INT64_MAX)
 		return ERR_NOT_FOUND;
-	struct number_query query = { .statement = purge->slot ? DESTROYED_BETWEEN_OF_SLOT : DESTROYED_BETWEEN,
-		                      .arguments = { purge->first, purge->last < INT64_MAX ? purge->last : INT64_MAX, purge->slot } };
+	struct number_query query = {
+		.statement = purge->slot ? DESTROYED_BETWEEN_OF_SLOT : DESTROYED_BETWEEN,
+		.arguments = { purge->first, purge->last < INT64_MAX ? purge->last : INT64_MAX,
+		               purge->slot }
+	};
 	enum err err = destroyed_query(database, &query);
 	*number = query.results[0];
 	return err;

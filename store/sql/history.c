@@ -12,7 +12,8 @@ enum err history_read_at(struct database *database, uint64_t place, struct packe
 	sqlite3_stmt *statement = DATABASE_BIND(database, HISTORY_READ, SQL_INT(place));
 	enum err err = database_step(database, statement);
 	size_t size = err == ERR_OK ? (size_t)sqlite3_column_bytes(statement, 0) : 0;
-	if (err == ERR_OK && (size > sizeof out->data || !column_exactly(statement, 0, out->data, size)))
+	if (err == ERR_OK &&
+	    (size > sizeof out->data || !column_exactly(statement, 0, out->data, size)))
 		err = ERR_DAMAGED;
 	if (err == ERR_OK)
 		out->size = size;
@@ -27,13 +28,17 @@ enum err history_add_at(struct directory *directory, uint64_t place, const struc
 		return ERR_OK;
 	numbered_row_hash(&directory->key, HISTORY_TABLE, place, packed, &hash);
 	hash_add(&directory->state.digest, &hash);
-	return DATABASE_RUN(&directory->writer, HISTORY_ADD, SQL_INT(place), SQL_BLOB(packed->data, packed->size), SQL_HASH(&hash));
+	return DATABASE_RUN(&directory->writer, HISTORY_ADD, SQL_INT(place),
+	                    SQL_BLOB(packed->data, packed->size), SQL_HASH(&hash));
 }
 
-/* Takes the rows that `hashes` selects out of the digest, then runs `removal`. Both take `number`. */
-static enum err remove_rows(struct directory *directory, enum statement hashes, enum statement removal, uint64_t number)
+/* Takes the rows that `hashes` selects out of the digest, then runs `removal`. Both take
+ * `number`. */
+static enum err remove_rows(struct directory *directory, enum statement hashes,
+                            enum statement removal, uint64_t number)
 {
-	enum err err = table_subtract_rows(directory, DATABASE_BIND(&directory->writer, hashes, SQL_INT(number)), 0, NULL);
+	enum err err = table_subtract_rows(
+		directory, DATABASE_BIND(&directory->writer, hashes, SQL_INT(number)), 0, NULL);
 	return err == ERR_OK ? DATABASE_RUN(&directory->writer, removal, SQL_INT(number)) : err;
 }
 
@@ -43,12 +48,16 @@ static enum err replace_at(struct directory *directory, uint64_t place, const st
 	return err == ERR_OK ? history_add_at(directory, place, packed) : err;
 }
 
-static enum err find_place(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *place)
+static enum err find_place(struct directory *directory, uint32_t slot, const struct id *id,
+                           uint64_t *place)
 {
-	return database_read_number(&directory->writer, DATABASE_BIND(&directory->writer, HISTORY_PLACE, SQL_INT(slot), SQL_ID(id)), place);
+	return database_read_number(
+		&directory->writer,
+		DATABASE_BIND(&directory->writer, HISTORY_PLACE, SQL_INT(slot), SQL_ID(id)), place);
 }
 
-enum err history_read(struct directory *directory, uint32_t slot, const struct id *id, struct packed_history *out)
+enum err history_read(struct directory *directory, uint32_t slot, const struct id *id,
+                      struct packed_history *out)
 {
 	uint64_t place;
 	out->size = 0;
@@ -58,7 +67,8 @@ enum err history_read(struct directory *directory, uint32_t slot, const struct i
 	return err == ERR_OK ? history_read_at(&directory->writer, place, out) : err;
 }
 
-enum err history_put(struct directory *directory, uint32_t slot, const struct id *id, const struct bytes *packed)
+enum err history_put(struct directory *directory, uint32_t slot, const struct id *id,
+                     const struct bytes *packed)
 {
 	uint64_t place;
 	if (directory->level < HISTORY_LEVEL)
@@ -74,24 +84,32 @@ enum err history_remove(struct directory *directory, uint32_t slot, const struct
 
 enum err history_remove_all(struct directory *directory, uint32_t slot)
 {
-	return directory->level < HISTORY_LEVEL ? ERR_OK : remove_rows(directory, HISTORY_HASHES_OF_SLOT, HISTORY_REMOVE_OF_SLOT, slot);
+	return directory->level < HISTORY_LEVEL ? ERR_OK
+	                                        : remove_rows(directory, HISTORY_HASHES_OF_SLOT,
+	                                                      HISTORY_REMOVE_OF_SLOT, slot);
 }
 
 /* ---- contents */
 
 static bool is_step_well_formed(const Craton__HistoryStep *step)
 {
-	return !step || (step->base.n_unknown_fields == 0 && strlen(step->client) <= HISTORY_TEXT_MAX && strlen(step->action) <= HISTORY_TEXT_MAX);
+	return !step ||
+	       (step->base.n_unknown_fields == 0 && strlen(step->client) <= HISTORY_TEXT_MAX &&
+	        strlen(step->action) <= HISTORY_TEXT_MAX);
 }
 
 /* With these limits, a history still fits HISTORY_SIZE_MAX after any of its steps is replaced. */
 bool history_is_well_formed(const struct bytes *packed)
 {
-	Craton__ObjectHistory *history = packed->size <= HISTORY_SIZE_MAX ? craton__object_history__unpack(NULL, packed->size, packed->data) : NULL;
+	Craton__ObjectHistory *history =
+		packed->size <= HISTORY_SIZE_MAX
+			? craton__object_history__unpack(NULL, packed->size, packed->data)
+			: NULL;
 	if (!history)
 		return false;
-	bool is_good = history->base.n_unknown_fields == 0 && is_step_well_formed(history->created) && is_step_well_formed(history->used) &&
-	               is_step_well_formed(history->retired);
+	bool is_good = history->base.n_unknown_fields == 0 &&
+	               is_step_well_formed(history->created) &&
+	               is_step_well_formed(history->used) && is_step_well_formed(history->retired);
 	craton__object_history__free_unpacked(history, NULL);
 	return is_good;
 }
@@ -101,7 +119,8 @@ struct step {
 	char client[HISTORY_TEXT_MAX + 1], action[HISTORY_TEXT_MAX + 1];
 };
 
-static Craton__HistoryStep *fill_step(struct step *step, int64_t time_ms, const char *client, const char *action)
+static Craton__HistoryStep *fill_step(struct step *step, int64_t time_ms, const char *client,
+                                      const char *action)
 {
 	craton__history_step__init(&step->message);
 	snprintf(step->client, sizeof step->client, "%s", client);
@@ -115,7 +134,8 @@ static Craton__HistoryStep *fill_step(struct step *step, int64_t time_ms, const 
 static Craton__HistoryStep *fill_step_of_entry(struct step *step, const struct directory *directory)
 {
 	const Craton__EventSource *source = directory->source;
-	return fill_step(step, directory->now_ms, source ? source->client : "", source ? source->action : "");
+	return fill_step(step, directory->now_ms, source ? source->client : "",
+	                 source ? source->action : "");
 }
 
 static enum err pack_history(const Craton__ObjectHistory *history, struct packed_history *out)
@@ -134,13 +154,17 @@ enum err history_note_creation(struct directory *directory, uint64_t place)
 	history.created = fill_step_of_entry(&step, directory);
 	history.added_index = directory->level >= BACKUP_MARK_LEVEL ? directory->index : 0;
 	enum err err = pack_history(&history, &packed);
-	return err == ERR_OK ? history_add_at(directory, place, &(struct bytes){ packed.data, packed.size }) : err;
+	return err == ERR_OK ? history_add_at(directory, place,
+	                                      &(struct bytes){ packed.data, packed.size })
+	                     : err;
 }
 
 /* Changes a shallow copy of the stored history. False: it stays as it is. */
-typedef bool history_edit(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step);
+typedef bool history_edit(const struct directory *directory, Craton__ObjectHistory *history,
+                          Craton__HistoryStep *step);
 
-static enum err edit_history(struct directory *directory, uint32_t slot, const struct id *id, history_edit *edit, Craton__HistoryStep *step)
+static enum err edit_history(struct directory *directory, uint32_t slot, const struct id *id,
+                             history_edit *edit, Craton__HistoryStep *step)
 {
 	uint64_t place;
 	struct packed_history packed;
@@ -151,7 +175,8 @@ static enum err edit_history(struct directory *directory, uint32_t slot, const s
 		err = history_read_at(&directory->writer, place, &packed);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	Craton__ObjectHistory *stored = craton__object_history__unpack(NULL, packed.size, packed.data);
+	Craton__ObjectHistory *stored = craton__object_history__unpack(NULL, packed.size,
+	                                                               packed.data);
 	if (!stored)
 		return ERR_NO_MEMORY;
 	Craton__ObjectHistory edited = *stored;
@@ -162,34 +187,42 @@ static enum err edit_history(struct directory *directory, uint32_t slot, const s
 }
 
 /* A time in the future, from a clock that was wrong, must not hide the uses that follow. */
-static bool edit_use(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step)
+static bool edit_use(const struct directory *directory, Craton__ObjectHistory *history,
+                     Craton__HistoryStep *step)
 {
-	if (history->used && history->used->time_ms > step->time_ms && history->used->time_ms <= directory->now_ms)
+	if (history->used && history->used->time_ms > step->time_ms &&
+	    history->used->time_ms <= directory->now_ms)
 		return false;
 	history->used = step;
 	return true;
 }
 
-enum err history_note_use(struct directory *directory, uint32_t slot, const struct id *id, int64_t time_ms, const char *client, const char *action)
+enum err history_note_use(struct directory *directory, uint32_t slot, const struct id *id,
+                          int64_t time_ms, const char *client, const char *action)
 {
 	struct step step;
-	return edit_history(directory, slot, id, edit_use, fill_step(&step, time_ms, client, action));
+	return edit_history(directory, slot, id, edit_use,
+	                    fill_step(&step, time_ms, client, action));
 }
 
-static bool edit_retirement(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step)
+static bool edit_retirement(const struct directory *directory, Craton__ObjectHistory *history,
+                            Craton__HistoryStep *step)
 {
 	(void)directory;
 	history->retired = step;
 	return true;
 }
 
-enum err history_note_change(struct directory *directory, const Craton__Object *before, const Craton__Object *after)
+enum err history_note_change(struct directory *directory, const Craton__Object *before,
+                             const Craton__Object *after)
 {
 	struct step step;
 	struct id id;
 	struct attribute_list old_attributes = object_list(before), attributes = object_list(after);
 	bool is_producing = key_is_producing(&attributes);
-	if (is_producing == key_is_producing(&old_attributes) || !id_from_bytes(&id, after->id.data, after->id.len))
+	if (is_producing == key_is_producing(&old_attributes) ||
+	    !id_from_bytes(&id, after->id.data, after->id.len))
 		return ERR_OK;
-	return edit_history(directory, after->slot, &id, edit_retirement, is_producing ? NULL : fill_step_of_entry(&step, directory));
+	return edit_history(directory, after->slot, &id, edit_retirement,
+	                    is_producing ? NULL : fill_step_of_entry(&step, directory));
 }

@@ -21,7 +21,9 @@ bool request_row_read(sqlite3_stmt *statement, struct request_row *row)
 enum err table_request_known(struct directory *directory, const struct id *id)
 {
 	uint64_t index;
-	return database_read_number(&directory->writer, DATABASE_BIND(&directory->writer, REQUEST_FIND, SQL_ID(id)), &index);
+	return database_read_number(&directory->writer,
+	                            DATABASE_BIND(&directory->writer, REQUEST_FIND, SQL_ID(id)),
+	                            &index);
 }
 
 /* They are forgotten in the order of their indexes, and none as long as there were few. */
@@ -31,7 +33,9 @@ enum err table_request_forgotten(struct directory *directory, uint64_t since, bo
 	*may = false;
 	if (directory->state.requests < REQUESTS_MIN)
 		return ERR_OK;
-	enum err err = database_read_number(&directory->writer, database_statement(&directory->writer, REQUEST_OLDEST), &oldest);
+	enum err err = database_read_number(&directory->writer,
+	                                    database_statement(&directory->writer, REQUEST_OLDEST),
+	                                    &oldest);
 	*may = oldest > since && oldest - since > 1;
 	return err;
 }
@@ -43,8 +47,10 @@ enum err table_request_add(struct directory *directory, const struct request_row
 	request_row_hash(&directory->key, row, &hash);
 	hash_add(&directory->state.digest, &hash);
 	directory->state.requests++;
-	return DATABASE_RUN(&directory->writer, REQUEST_ADD, SQL_INT(record->index), SQL_ID(&row->id), SQL_INT(row->time_ms),
-	                    SQL_INT(record->slot), SQL_INT(record->outcome), SQL_BLOB(record->objects, record->object_count * ID_SIZE),
+	return DATABASE_RUN(&directory->writer, REQUEST_ADD, SQL_INT(record->index),
+	                    SQL_ID(&row->id), SQL_INT(row->time_ms), SQL_INT(record->slot),
+	                    SQL_INT(record->outcome),
+	                    SQL_BLOB(record->objects, record->object_count * ID_SIZE),
 	                    SQL_BLOB(row->carried.data, row->carried.size), SQL_HASH(&hash));
 }
 
@@ -89,27 +95,34 @@ enum err table_requests_prune(struct directory *directory)
 	return err;
 }
 
-/* What was made for an asker to keep is remembered with the request (ObjectCreated.carried), for as long as it may be asked again: then, or when
- * its slot begins anew, it is blanked, and the rest of the row stays. When is decided by the log alone. */
+/* What was made for an asker to keep is remembered with the request (ObjectCreated.carried), for as
+ * long as it may be asked again: then, or when its slot begins anew, it is blanked, and the rest of
+ * the row stays. When is decided by the log alone. */
 
-/* The next row after this index that has something, without what it has; ERR_NOT_FOUND: there is none. */
-static enum err find_next(struct directory *directory, uint64_t after, struct request_row *row, struct hash *hash)
+/* The next row after this index that has something, without what it has; ERR_NOT_FOUND: there is
+ * none. */
+static enum err find_next(struct directory *directory, uint64_t after, struct request_row *row,
+                          struct hash *hash)
 {
-	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, REQUEST_CARRYING, SQL_INT(after));
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, REQUEST_CARRYING,
+	                                        SQL_INT(after));
 	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK && !(request_row_read(statement, row) && column_exactly(statement, 6, hash->bytes, SHA256_SIZE)))
+	if (err == ERR_OK && !(request_row_read(statement, row) &&
+	                       column_exactly(statement, 6, hash->bytes, SHA256_SIZE)))
 		err = ERR_DAMAGED;
 	sqlite3_reset(statement);
 	return err;
 }
 
-static enum err blank(struct directory *directory, const struct request_row *row, const struct hash *before)
+static enum err blank(struct directory *directory, const struct request_row *row,
+                      const struct hash *before)
 {
 	struct hash hash;
 	request_row_hash(&directory->key, row, &hash);
 	hash_subtract(&directory->state.digest, before);
 	hash_add(&directory->state.digest, &hash);
-	return DATABASE_RUN(&directory->writer, REQUEST_BLANK, SQL_INT(row->record.index), SQL_HASH(&hash));
+	return DATABASE_RUN(&directory->writer, REQUEST_BLANK, SQL_INT(row->record.index),
+	                    SQL_HASH(&hash));
 }
 
 /* At most two per entry: as many as come, and then some. The oldest is the first. */

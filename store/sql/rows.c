@@ -6,7 +6,8 @@
 void row_key_derive(struct row_key *key, const struct secret *secret)
 {
 	uint8_t bytes[SHA256_SIZE];
-	hkdf_sha256(secret->data, secret->size, NULL, 0, "craton directory rows", bytes, sizeof bytes);
+	hkdf_sha256(secret->data, secret->size, NULL, 0, "craton directory rows", bytes,
+	            sizeof bytes);
 	key->hmac = hmac_create(bytes, sizeof bytes);
 	secret_wipe(bytes, sizeof bytes);
 }
@@ -42,7 +43,8 @@ void hash_subtract(struct hash *sum, const struct hash *row)
 	}
 }
 
-/* ---- A row's hash covers its table's letter, its fixed fields, and at most one field of free length, last: no two rows read the same. */
+/* ---- A row's hash covers its table's letter, its fixed fields, and at most one field of free
+ * length, last: no two rows read the same. */
 
 void object_row_hash(const struct row_key *key, const struct object_row *row, struct hash *out)
 {
@@ -50,26 +52,32 @@ void object_row_hash(const struct row_key *key, const struct object_row *row, st
 	uint8_t is_private = row->is_private;
 	uint64_t version = htobe64(row->version);
 	const struct bytes parts[] = {
-		{ "o", 1 }, { &slot, sizeof slot }, { row->id.bytes, ID_SIZE }, { &is_private, 1 }, { &version, sizeof version }, row->body,
+		{ "o", 1 },         { &slot, sizeof slot },       { row->id.bytes, ID_SIZE },
+		{ &is_private, 1 }, { &version, sizeof version }, row->body,
 	};
 	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
 
-void slot_row_hash(const struct row_key *key, uint32_t slot, const struct bytes *body, struct hash *out)
+void slot_row_hash(const struct row_key *key, uint32_t slot, const struct bytes *body,
+                   struct hash *out)
 {
 	uint32_t fixed = htobe32(slot);
 	const struct bytes parts[] = { { "s", 1 }, { &fixed, sizeof fixed }, *body };
 	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
 
-void setting_row_hash(const struct row_key *key, const char *name, const struct bytes *value, struct hash *out)
+void setting_row_hash(const struct row_key *key, const char *name, const struct bytes *value,
+                      struct hash *out)
 {
 	uint32_t name_size = htobe32((uint32_t)strlen(name));
-	const struct bytes parts[] = { { "n", 1 }, { &name_size, sizeof name_size }, { name, strlen(name) }, *value };
+	const struct bytes parts[] = {
+		{ "n", 1 }, { &name_size, sizeof name_size }, { name, strlen(name) }, *value
+	};
 	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
 
-void numbered_row_hash(const struct row_key *key, char table, uint64_t number, const struct bytes *body, struct hash *out)
+void numbered_row_hash(const struct row_key *key, char table, uint64_t number,
+                       const struct bytes *body, struct hash *out)
 {
 	uint64_t fixed = htobe64(number);
 	const struct bytes parts[] = { { &table, 1 }, { &fixed, sizeof fixed }, *body };
@@ -81,14 +89,23 @@ void request_row_hash(const struct row_key *key, const struct request_row *row, 
 	const struct request_record *record = &row->record;
 	struct bytes objects = { record->objects, record->object_count * ID_SIZE };
 	const uint64_t wide[] = { htobe64(record->index), htobe64((uint64_t)row->time_ms) };
-	const uint32_t narrow[] = { htobe32(record->slot), htobe32((uint32_t)record->outcome), htobe32((uint32_t)objects.size) };
-	const struct bytes parts[] = { { "r", 1 }, { row->id.bytes, ID_SIZE }, { wide, sizeof wide }, { narrow, sizeof narrow }, objects, row->carried };
+	const uint32_t narrow[] = { htobe32(record->slot), htobe32((uint32_t)record->outcome),
+		                    htobe32((uint32_t)objects.size) };
+	const struct bytes parts[] = { { "r", 1 },
+		                       { row->id.bytes, ID_SIZE },
+		                       { wide, sizeof wide },
+		                       { narrow, sizeof narrow },
+		                       objects,
+		                       row->carried };
 	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
 
 void state_row_seal(const struct row_key *key, const struct state_row *row, struct hash *out)
 {
-	const uint64_t fixed[] = { htobe64(row->applied), htobe64((uint64_t)row->time_ms), htobe64(row->objects), htobe64(row->requests) };
-	const struct bytes parts[] = { { "t", 1 }, { fixed, sizeof fixed }, { row->digest.bytes, SHA256_SIZE } };
+	const uint64_t fixed[] = { htobe64(row->applied), htobe64((uint64_t)row->time_ms),
+		                   htobe64(row->objects), htobe64(row->requests) };
+	const struct bytes parts[] = { { "t", 1 },
+		                       { fixed, sizeof fixed },
+		                       { row->digest.bytes, SHA256_SIZE } };
 	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }

@@ -13,34 +13,47 @@
 
 #define APPLICATION_ID "1129464904" /* "CRDH" */
 
-/* requests.applied is the index of the entry, so the oldest request is the first row. The state, which is never empty, comes
- * last: an empty index at the end of a file would be the same without that end. */
-static const char schema[] =
-	"CREATE TABLE objects(slot INTEGER NOT NULL, id BLOB NOT NULL, private INTEGER NOT NULL, version INTEGER NOT NULL,"
-	" hash BLOB NOT NULL, body BLOB NOT NULL, UNIQUE(slot, id)) STRICT;"
-	"CREATE TABLE search(slot INTEGER NOT NULL, type INTEGER NOT NULL, value INTEGER NOT NULL, id BLOB NOT NULL,"
-	" PRIMARY KEY(slot, type, value, id)) STRICT, WITHOUT ROWID;"
-	"CREATE TABLE slots(slot INTEGER PRIMARY KEY, body BLOB NOT NULL, hash BLOB NOT NULL) STRICT;"
-	"CREATE TABLE settings(name TEXT NOT NULL UNIQUE, value BLOB NOT NULL, hash BLOB NOT NULL) STRICT;"
-	"CREATE TABLE requests(applied INTEGER PRIMARY KEY, id BLOB NOT NULL UNIQUE, time INTEGER NOT NULL,"
-	" slot INTEGER NOT NULL, outcome INTEGER NOT NULL, objects BLOB NOT NULL, carried BLOB NOT NULL, hash BLOB NOT NULL) STRICT;"
-	"CREATE INDEX carrying ON requests(applied) WHERE carried <> x'';"
-	"CREATE TABLE state(one INTEGER PRIMARY KEY, applied INTEGER NOT NULL, time INTEGER NOT NULL,"
-	" objects INTEGER NOT NULL, requests INTEGER NOT NULL, digest BLOB NOT NULL, seal BLOB NOT NULL) STRICT;";
+/* requests.applied is the index of the entry, so the oldest request is the first row. The state,
+ * which is never empty, comes last: an empty index at the end of a file would be the same without
+ * that end. */
+static const char schema[] = "CREATE TABLE objects(slot INTEGER NOT NULL, id BLOB NOT NULL, "
+			     "private INTEGER NOT NULL, version INTEGER NOT NULL,"
+			     " hash BLOB NOT NULL, body BLOB NOT NULL, UNIQUE(slot, id)) STRICT;"
+			     "CREATE TABLE search(slot INTEGER NOT NULL, type INTEGER NOT NULL, "
+			     "value INTEGER NOT NULL, id BLOB NOT NULL,"
+			     " PRIMARY KEY(slot, type, value, id)) STRICT, WITHOUT ROWID;"
+			     "CREATE TABLE slots(slot INTEGER PRIMARY KEY, body BLOB NOT NULL, "
+			     "hash BLOB NOT NULL) STRICT;"
+			     "CREATE TABLE settings(name TEXT NOT NULL UNIQUE, value BLOB NOT "
+			     "NULL, hash BLOB NOT NULL) STRICT;"
+			     "CREATE TABLE requests(applied INTEGER PRIMARY KEY, id BLOB NOT NULL "
+			     "UNIQUE, time INTEGER NOT NULL,"
+			     " slot INTEGER NOT NULL, outcome INTEGER NOT NULL, objects BLOB NOT "
+			     "NULL, carried BLOB NOT NULL, hash BLOB NOT NULL) STRICT;"
+			     "CREATE INDEX carrying ON requests(applied) WHERE carried <> x'';"
+			     "CREATE TABLE state(one INTEGER PRIMARY KEY, applied INTEGER NOT "
+			     "NULL, time INTEGER NOT NULL,"
+			     " objects INTEGER NOT NULL, requests INTEGER NOT NULL, digest BLOB "
+			     "NOT NULL, seal BLOB NOT NULL) STRICT;";
 
 /* Created when the gate opens, so that a node can go back to an older program until then. */
 static const char added_schema[] =
-	"CREATE TABLE IF NOT EXISTS audit_blocks(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag INTEGER NOT NULL) STRICT;"
-	"CREATE TABLE IF NOT EXISTS audit_changes(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag INTEGER NOT NULL) STRICT;"
-	"CREATE TABLE IF NOT EXISTS audit_uses(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag INTEGER NOT NULL) STRICT;"
-	"CREATE TABLE IF NOT EXISTS destroyed(number INTEGER PRIMARY KEY, slot INTEGER NOT NULL, is_slot INTEGER NOT NULL, shelf INTEGER NOT NULL,"
-	" expires INTEGER NOT NULL, objects INTEGER NOT NULL, bytes INTEGER NOT NULL, hash BLOB NOT NULL, body BLOB NOT NULL) STRICT;"
+	"CREATE TABLE IF NOT EXISTS audit_blocks(number INTEGER PRIMARY KEY, body BLOB NOT NULL, "
+	"tag INTEGER NOT NULL) STRICT;"
+	"CREATE TABLE IF NOT EXISTS audit_changes(number INTEGER PRIMARY KEY, body BLOB NOT NULL, "
+	"tag INTEGER NOT NULL) STRICT;"
+	"CREATE TABLE IF NOT EXISTS audit_uses(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag "
+	"INTEGER NOT NULL) STRICT;"
+	"CREATE TABLE IF NOT EXISTS destroyed(number INTEGER PRIMARY KEY, slot INTEGER NOT NULL, "
+	"is_slot INTEGER NOT NULL, shelf INTEGER NOT NULL,"
+	" expires INTEGER NOT NULL, objects INTEGER NOT NULL, bytes INTEGER NOT NULL, hash BLOB "
+	"NOT NULL, body BLOB NOT NULL) STRICT;"
 	"CREATE INDEX IF NOT EXISTS destroyed_by_slot ON destroyed(slot);"
 	"CREATE INDEX IF NOT EXISTS destroyed_by_expiry ON destroyed(expires);"
 	"CREATE INDEX IF NOT EXISTS destroyed_slots ON destroyed(is_slot) WHERE is_slot = 1;"
-	"CREATE TABLE IF NOT EXISTS history(place INTEGER PRIMARY KEY, body BLOB NOT NULL, hash BLOB NOT NULL) STRICT;"
-	""
-	;
+	"CREATE TABLE IF NOT EXISTS history(place INTEGER PRIMARY KEY, body BLOB NOT NULL, hash "
+	"BLOB NOT NULL) STRICT;"
+	"";
 
 enum err schema_add_tables(struct database *database, uint32_t level)
 {
@@ -53,13 +66,14 @@ enum err schema_set_version(struct database *database, uint32_t level)
 {
 	char text[64];
 	snprintf(text, sizeof text, "PRAGMA user_version = %u", level);
-	return database_exec(database, text) ? ERR_OK : database_failure(database, "set the version");
+	return database_exec(database, text) ? ERR_OK
+	                                     : database_failure(database, "set the version");
 }
 
 static enum err fill(struct database *database, const struct row_key *key)
 {
-	if (!database_exec(database, schema)
-	    || !database_exec(database, "PRAGMA application_id = " APPLICATION_ID))
+	if (!database_exec(database, schema) ||
+	    !database_exec(database, "PRAGMA application_id = " APPLICATION_ID))
 		return database_failure(database, "create");
 	enum err err = schema_set_version(database, LEVEL_FIRST);
 	if (err == ERR_OK)
@@ -71,7 +85,8 @@ static enum err fill(struct database *database, const struct row_key *key)
 
 static enum err remove_if_there(const char *path, const char *suffix)
 {
-	return unlink(path_format("%s%s", path, suffix).text) == 0 || errno == ENOENT ? ERR_OK : ERR_IO;
+	return unlink(path_format("%s%s", path, suffix).text) == 0 || errno == ENOENT ? ERR_OK
+	                                                                              : ERR_IO;
 }
 
 /* An empty file of mode 0600 for SQLite to fill: its companions get the same mode. */
@@ -107,7 +122,9 @@ enum err schema_create(const char *path, const struct row_key *key, struct compl
 	if (err == ERR_OK)
 		err = file_rename(beside.text, path);
 	if (err != ERR_OK)
-		complain(complaint, err, "%s can't be made: %s; is the folder there, writable, and the disk not full?",
+		complain(complaint, err,
+		         "%s can't be made: %s; is the folder there, writable, and the disk not "
+		         "full?",
 		         path, strerror(errno));
 	return err;
 }
@@ -117,9 +134,12 @@ static char *describe(sqlite3 *db)
 {
 	sqlite3_stmt *statement = NULL;
 	char *text = NULL;
-	if (sqlite3_prepare_v2(db, "SELECT group_concat(x, ';') FROM (SELECT type || ' ' || name || ' ' || tbl_name || ' '"
+	if (sqlite3_prepare_v2(db,
+	                       "SELECT group_concat(x, ';') FROM (SELECT type || ' ' || name || ' "
+	                       "' || tbl_name || ' '"
 	                       " || ifnull(sql, '') AS x FROM sqlite_master ORDER BY name)",
-	                       -1, &statement, NULL) == SQLITE_OK && sqlite3_step(statement) == SQLITE_ROW)
+	                       -1, &statement, NULL) == SQLITE_OK &&
+	    sqlite3_step(statement) == SQLITE_ROW)
 		text = sqlite3_mprintf("%s", sqlite3_column_text(statement, 0));
 	sqlite3_finalize(statement);
 	return text;
@@ -131,7 +151,8 @@ static char *first_model, *added_model;
 static void describe_models(void)
 {
 	sqlite3 *model = NULL;
-	if (sqlite3_open(":memory:", &model) == SQLITE_OK && sqlite3_exec(model, schema, NULL, NULL, NULL) == SQLITE_OK)
+	if (sqlite3_open(":memory:", &model) == SQLITE_OK &&
+	    sqlite3_exec(model, schema, NULL, NULL, NULL) == SQLITE_OK)
 		first_model = describe(model);
 	if (first_model && sqlite3_exec(model, added_schema, NULL, NULL, NULL) == SQLITE_OK)
 		added_model = describe(model);
@@ -156,23 +177,26 @@ bool schema_has_added_tables(struct database *database)
 /* The added tables may be missing at any level: the digest shows whether they had rows. */
 static bool tables_are_ours(struct database *database, uint32_t level)
 {
-	return (level >= ADDED_TABLES_LEVEL && schema_has_added_tables(database)) || is_like_model(database, &first_model);
+	return (level >= ADDED_TABLES_LEVEL && schema_has_added_tables(database)) ||
+	       is_like_model(database, &first_model);
 }
 
-/* For each row SQLite looks into the index of ids, whose pages come in no order: with the two MiB that a reader has it would read most of them for
- * each row again. */
+/* For each row SQLite looks into the index of ids, whose pages come in no order: with the two MiB
+ * that a reader has it would read most of them for each row again. */
 #define CHECK_CACHE "PRAGMA cache_size = -16000"
 
 bool schema_is_intact(struct database *database)
 {
-	return database_exec(database, CHECK_CACHE) && database_pragma_is(database, "PRAGMA integrity_check(1)", "ok");
+	return database_exec(database, CHECK_CACHE) &&
+	       database_pragma_is(database, "PRAGMA integrity_check(1)", "ok");
 }
 
 static bool read_version(struct database *database, uint32_t *version)
 {
 	sqlite3_stmt *statement = NULL;
-	bool ok = sqlite3_prepare_v2(database->db, "PRAGMA user_version", -1, &statement, NULL) == SQLITE_OK
-	          && sqlite3_step(statement) == SQLITE_ROW;
+	bool ok = sqlite3_prepare_v2(database->db, "PRAGMA user_version", -1, &statement, NULL) ==
+	                  SQLITE_OK &&
+	          sqlite3_step(statement) == SQLITE_ROW;
 	*version = ok ? (uint32_t)sqlite3_column_int64(statement, 0) : 0;
 	sqlite3_finalize(statement);
 	return ok;
@@ -196,8 +220,11 @@ enum err schema_check(struct database *database, const char *path, const struct 
 	else if (!read_version(database, &version) || !is_of_its_level(database, version))
 		wrong = "has a schema version that does not match its settings";
 	else if (version > LEVEL_KNOWN)
-		return complain(complaint, ERR_REFUSED, "%s was written by a newer cratond: it has level %u, and this program knows %u. "
-		                "Install the newer version on this node again", path, version, LEVEL_KNOWN);
+		return complain(complaint, ERR_REFUSED,
+		                "%s was written by a newer cratond: it has level %u, and this "
+		                "program knows %u. "
+		                "Install the newer version on this node again",
+		                path, version, LEVEL_KNOWN);
 	else if (!tables_are_ours(database, version))
 		wrong = "has unexpected tables";
 	else if (!check_rows(database, path, key, state, detail, sizeof detail))

@@ -5,9 +5,11 @@
 #include "store/parts.h"
 
 static const CK_ATTRIBUTE_TYPE searchable[] = {
-	CKA_UNIQUE_ID, CKA_ID, CKA_LABEL, CKA_MODULUS, CKA_EC_POINT, CKA_SERIAL_NUMBER, CKA_SUBJECT,
-	CKA_VALUE, CKA_HASH_OF_SUBJECT_PUBLIC_KEY, CKA_OBJECT_ID, CKA_ISSUER, CKA_APPLICATION,
-	CKA_KEY_TYPE, CKA_CLASS,
+	CKA_UNIQUE_ID, CKA_ID,       CKA_LABEL,
+	CKA_MODULUS,   CKA_EC_POINT, CKA_SERIAL_NUMBER,
+	CKA_SUBJECT,   CKA_VALUE,    CKA_HASH_OF_SUBJECT_PUBLIC_KEY,
+	CKA_OBJECT_ID, CKA_ISSUER,   CKA_APPLICATION,
+	CKA_KEY_TYPE,  CKA_CLASS,
 };
 _Static_assert(COUNT(searchable) <= SEARCH_KEYS_MAX, "room for every key");
 
@@ -27,13 +29,17 @@ size_t search_keys(const struct attribute_list *attributes, struct search_key ke
 	for (size_t i = 0; i < COUNT(searchable); i++) {
 		const Craton__Attribute *attribute = attribute_list_get(attributes, searchable[i]);
 		if (attribute && attribute->value.len)
-			keys[count++] = (struct search_key){ searchable[i], search_hash((struct bytes){ attribute->value.data, attribute->value.len }) };
+			keys[count++] = (struct search_key){
+				searchable[i], search_hash((struct bytes){ attribute->value.data,
+				                                           attribute->value.len })
+			};
 	}
 	return count;
 }
 
-/* Search rows of many objects at once. They come in no order: one by one each would change another page of their table, and a million objects would write
- * all of it many times over. So they are put aside, in a temporary file beside the directory, and written in order at the end. */
+/* Search rows of many objects at once. They come in no order: one by one each would change another
+ * page of their table, and a million objects would write all of it many times over. So they are put
+ * aside, in a temporary file beside the directory, and written in order at the end. */
 
 /* Where SQLite puts the file, and what it sorts with: there is the space for it. */
 static enum err use_own_folder(const struct directory *directory)
@@ -48,14 +54,16 @@ static enum err use_own_folder(const struct directory *directory)
 
 static enum err run(struct directory *directory, const char *sql)
 {
-	return database_exec(&directory->writer, sql) ? ERR_OK : database_failure(&directory->writer, sql);
+	return database_exec(&directory->writer, sql) ? ERR_OK
+	                                              : database_failure(&directory->writer, sql);
 }
 
 enum err table_search_defer(struct directory *directory)
 {
 	enum err err = use_own_folder(directory);
 	if (err == ERR_OK)
-		err = run(directory, "CREATE TEMP TABLE search_later(slot INTEGER, type INTEGER, value INTEGER, id BLOB)");
+		err = run(directory, "CREATE TEMP TABLE search_later(slot INTEGER, type INTEGER, "
+		                     "value INTEGER, id BLOB)");
 	directory->defers_search = err == ERR_OK;
 	return err;
 }
@@ -68,7 +76,8 @@ enum err table_search_load(struct directory *directory)
 	directory->defers_search = false;
 	enum err err = run(directory, SORTING_CACHE);
 	if (err == ERR_OK)
-		err = run(directory, "INSERT INTO search SELECT slot, type, value, id FROM search_later ORDER BY slot, type, value, id");
+		err = run(directory, "INSERT INTO search SELECT slot, type, value, id FROM "
+		                     "search_later ORDER BY slot, type, value, id");
 	sqlite3_finalize(directory->writer.statements[SEARCH_DEFER]);
 	directory->writer.statements[SEARCH_DEFER] = NULL;
 	return err == ERR_OK ? run(directory, "DROP TABLE search_later") : err;

@@ -1,13 +1,18 @@
-/* The objects of a destroyed slot (store/destroyed.h). Only the rows' slot column names the shelf: the bodies keep the slot's id. */
+/* The objects of a destroyed slot (store/destroyed.h). Only the rows' slot column names the shelf:
+ * the bodies keep the slot's id. */
 #include "store/destroyed_private.h"
 
 /* Replaces the row's hash in the digest by the one that it has in slot `to`. */
-static enum err rehash_object(struct directory *directory, uint64_t place, uint32_t to, struct hash *hash)
+static enum err rehash_object(struct directory *directory, uint64_t place, uint32_t to,
+                              struct hash *hash)
 {
 	struct object_row row = { .slot = to };
-	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SHELF_OBJECT_AT, SQL_INT(place));
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SHELF_OBJECT_AT,
+	                                        SQL_INT(place));
 	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_NOT_FOUND || (err == ERR_OK && !(column_id(statement, 0, &row.id) && column_exactly(statement, 3, hash->bytes, SHA256_SIZE))))
+	if (err == ERR_NOT_FOUND ||
+	    (err == ERR_OK && !(column_id(statement, 0, &row.id) &&
+	                        column_exactly(statement, 3, hash->bytes, SHA256_SIZE))))
 		err = ERR_DAMAGED;
 	if (err == ERR_OK) {
 		row.is_private = column_u64(statement, 1);
@@ -25,20 +30,27 @@ static enum err move_object(struct directory *directory, uint64_t place, uint32_
 {
 	struct hash hash;
 	enum err err = rehash_object(directory, place, to, &hash);
-	return err == ERR_OK ? DATABASE_RUN(&directory->writer, SHELF_OBJECT_MOVE, SQL_INT(place), SQL_INT(to), SQL_HASH(&hash)) : err;
+	return err == ERR_OK ? DATABASE_RUN(&directory->writer, SHELF_OBJECT_MOVE, SQL_INT(place),
+	                                    SQL_INT(to), SQL_HASH(&hash))
+	                     : err;
 }
 
-/* In the order of places, so that each page is written once. SQLite has sorted them all before the first row changes. */
+/* In the order of places, so that each page is written once. SQLite has sorted them all before the
+ * first row changes. */
 enum err shelf_move(struct directory *directory, uint32_t from, uint32_t to)
 {
-	sqlite3_stmt *places = DATABASE_BIND(&directory->writer, PLACES_OF_SLOT, SQL_INT(from), SQL_INT(0));
+	sqlite3_stmt *places = DATABASE_BIND(&directory->writer, PLACES_OF_SLOT, SQL_INT(from),
+	                                     SQL_INT(0));
 	enum err err = ERR_OK;
 	while (err == ERR_OK && (err = database_step(&directory->writer, places)) == ERR_OK)
 		err = move_object(directory, column_u64(places, 0), to);
 	sqlite3_reset(places);
 	if (err == ERR_NOT_FOUND)
-		err = DATABASE_RUN(&directory->writer, SHELF_SEARCH_COPY, SQL_INT(from), SQL_INT(to));
-	return err == ERR_OK ? DATABASE_RUN(&directory->writer, SEARCH_REMOVE_OF_SLOT, SQL_INT(from)) : err;
+		err = DATABASE_RUN(&directory->writer, SHELF_SEARCH_COPY, SQL_INT(from),
+		                   SQL_INT(to));
+	return err == ERR_OK
+	               ? DATABASE_RUN(&directory->writer, SEARCH_REMOVE_OF_SLOT, SQL_INT(from))
+	               : err;
 }
 
 enum err shelf_create(struct directory *directory, uint32_t from, uint32_t *shelf)
@@ -59,7 +71,8 @@ enum err shelf_create(struct directory *directory, uint32_t from, uint32_t *shel
 enum err shelf_remove_object(struct directory *directory, uint32_t shelf, uint64_t *size)
 {
 	struct id id;
-	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SHELF_FIRST_OBJECT, SQL_INT(shelf));
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SHELF_FIRST_OBJECT,
+	                                        SQL_INT(shelf));
 	enum err err = database_step(&directory->writer, statement);
 	if (err == ERR_OK && !column_id(statement, 0, &id))
 		err = ERR_DAMAGED;

@@ -43,7 +43,8 @@ void slot_cache_resume(struct slot_cache *cache)
 	pthread_mutex_unlock(&cache->lock);
 }
 
-bool slot_cache_get(struct slot_cache *cache, uint32_t slot, struct slot_record *record, struct slot_access *access, uint64_t *generation)
+bool slot_cache_get(struct slot_cache *cache, uint32_t slot, struct slot_record *record,
+                    struct slot_access *access, uint64_t *generation)
 {
 	const struct cached_slot *entry = &cache->slots[slot % SLOT_CACHE_SIZE];
 	pthread_mutex_lock(&cache->lock);
@@ -52,12 +53,14 @@ bool slot_cache_get(struct slot_cache *cache, uint32_t slot, struct slot_record 
 	if (is_found)
 		*record = entry->record;
 	if (is_found && access)
-		is_found = slot_access_copy(access, entry->access.allowed, entry->access.count) == ERR_OK;
+		is_found = slot_access_copy(access, entry->access.allowed, entry->access.count) ==
+		           ERR_OK;
 	pthread_mutex_unlock(&cache->lock);
 	return is_found;
 }
 
-void slot_cache_put(struct slot_cache *cache, uint64_t generation, const struct slot_record *record, const struct slot_access *access)
+void slot_cache_put(struct slot_cache *cache, uint64_t generation, const struct slot_record *record,
+                    const struct slot_access *access)
 {
 	struct cached_slot *entry = &cache->slots[record->slot % SLOT_CACHE_SIZE];
 	pthread_mutex_lock(&cache->lock);

@@ -12,11 +12,13 @@ bool object_is_private(const Craton__Object *object)
 	return attribute_list_bool(&attributes, CKA_PRIVATE, false);
 }
 
-enum err table_subtract_rows(struct directory *directory, sqlite3_stmt *statement, int column, uint64_t *count)
+enum err table_subtract_rows(struct directory *directory, sqlite3_stmt *statement, int column,
+                             uint64_t *count)
 {
 	struct hash hash;
 	enum err err;
-	while ((err = database_step(&directory->writer, statement)) == ERR_OK && column_exactly(statement, column, hash.bytes, SHA256_SIZE)) {
+	while ((err = database_step(&directory->writer, statement)) == ERR_OK &&
+	       column_exactly(statement, column, hash.bytes, SHA256_SIZE)) {
 		hash_subtract(&directory->state.digest, &hash);
 		if (count)
 			--*count;
@@ -28,43 +30,50 @@ enum err table_subtract_rows(struct directory *directory, sqlite3_stmt *statemen
 }
 
 /* The object as a row; `body` is allocated. */
-static enum err object_to_row(const Craton__Object *object, uint64_t version, struct object_row *row)
+static enum err object_to_row(const Craton__Object *object, uint64_t version,
+                              struct object_row *row)
 {
 	ProtobufCBinaryData body;
 	if (!wire_pack(&object->base, &body))
 		return ERR_NO_MEMORY;
-	*row = (struct object_row){ .slot = object->slot, .is_private = object_is_private(object),
-	                            .version = version, .body = { body.data, body.len } };
+	*row = (struct object_row){ .slot = object->slot,
+		                    .is_private = object_is_private(object),
+		                    .version = version,
+		                    .body = { body.data, body.len } };
 	id_from_bytes(&row->id, object->id.data, object->id.len);
 	return ERR_OK;
 }
 
 /* `place` only for OBJECT_PUT. */
-static enum err write_object(struct directory *directory, enum statement which, const struct object_row *row,
-                             const struct hash *hash, uint64_t place)
+static enum err write_object(struct directory *directory, enum statement which,
+                             const struct object_row *row, const struct hash *hash, uint64_t place)
 {
-	return DATABASE_RUN(&directory->writer, which, SQL_INT(row->slot), SQL_ID(&row->id), SQL_INT(row->is_private),
-	                    SQL_INT(row->version), SQL_HASH(hash), SQL_BLOB(row->body.data, row->body.size), SQL_INT(place));
+	return DATABASE_RUN(&directory->writer, which, SQL_INT(row->slot), SQL_ID(&row->id),
+	                    SQL_INT(row->is_private), SQL_INT(row->version), SQL_HASH(hash),
+	                    SQL_BLOB(row->body.data, row->body.size), SQL_INT(place));
 }
 
 /* Adds or removes the rows that the object is found by. */
-static enum err write_search(struct directory *directory, enum statement which, uint32_t slot, const Craton__Object *object)
+static enum err write_search(struct directory *directory, enum statement which, uint32_t slot,
+                             const Craton__Object *object)
 {
 	struct attribute_list attributes = object_list(object);
 	struct search_key keys[SEARCH_KEYS_MAX];
 	size_t count = search_keys(&attributes, keys);
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
-		err = DATABASE_RUN(&directory->writer, which, SQL_INT(slot), SQL_INT(keys[i].type), SQL_INT(keys[i].value),
+		err = DATABASE_RUN(&directory->writer, which, SQL_INT(slot), SQL_INT(keys[i].type),
+		                   SQL_INT(keys[i].value),
 		                   SQL_BLOB(object->id.data, object->id.len));
 	return err;
 }
 
 /* The stored row: its hash, and the object if it is asked for. */
-static enum err read_object(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *version,
-                            struct hash *hash, Craton__Object **object)
+static enum err read_object(struct directory *directory, uint32_t slot, const struct id *id,
+                            uint64_t *version, struct hash *hash, Craton__Object **object)
 {
-	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, OBJECT_ROW, SQL_INT(slot), SQL_ID(id));
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, OBJECT_ROW, SQL_INT(slot),
+	                                        SQL_ID(id));
 	enum err err = database_step(&directory->writer, statement);
 	if (err == ERR_OK) {
 		*version = column_u64(statement, 0);
@@ -79,20 +88,23 @@ static enum err read_object(struct directory *directory, uint32_t slot, const st
 	return err;
 }
 
-enum err table_object_find(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *version)
+enum err table_object_find(struct directory *directory, uint32_t slot, const struct id *id,
+                           uint64_t *version)
 {
 	struct hash hash;
 	return read_object(directory, slot, id, version, &hash, NULL);
 }
 
-enum err table_object_read(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out)
+enum err table_object_read(struct directory *directory, uint32_t slot, const struct id *id,
+                           Craton__Object **out)
 {
 	struct hash hash;
 	uint64_t version;
 	return read_object(directory, slot, id, &version, &hash, out);
 }
 
-static enum err add_object(struct directory *directory, enum statement which, uint32_t slot, const Craton__Object *object, uint64_t version, uint64_t place)
+static enum err add_object(struct directory *directory, enum statement which, uint32_t slot,
+                           const Craton__Object *object, uint64_t version, uint64_t place)
 {
 	struct object_row row;
 	struct hash hash;
@@ -103,26 +115,31 @@ static enum err add_object(struct directory *directory, enum statement which, ui
 	object_row_hash(&directory->key, &row, &hash);
 	err = write_object(directory, which, &row, &hash, place);
 	if (err == ERR_OK && which == OBJECT_ADD)
-		err = history_note_creation(directory, (uint64_t)sqlite3_last_insert_rowid(directory->writer.db));
+		err = history_note_creation(
+			directory, (uint64_t)sqlite3_last_insert_rowid(directory->writer.db));
 	if (err == ERR_OK)
-		err = write_search(directory, directory->defers_search ? SEARCH_DEFER : SEARCH_ADD, slot, object);
+		err = write_search(directory, directory->defers_search ? SEARCH_DEFER : SEARCH_ADD,
+		                   slot, object);
 	hash_add(&directory->state.digest, &hash);
 	directory->state.objects++;
 	free((void *)(uintptr_t)row.body.data);
 	return err;
 }
 
-enum err table_object_add(struct directory *directory, const Craton__Object *object, uint64_t version)
+enum err table_object_add(struct directory *directory, const Craton__Object *object,
+                          uint64_t version)
 {
 	return add_object(directory, OBJECT_ADD, object->slot, object, version, 0);
 }
 
-enum err table_object_put(struct directory *directory, uint32_t slot, const Craton__Object *object, uint64_t version, uint64_t place)
+enum err table_object_put(struct directory *directory, uint32_t slot, const Craton__Object *object,
+                          uint64_t version, uint64_t place)
 {
 	return add_object(directory, OBJECT_PUT, slot, object, version, place);
 }
 
-enum err table_object_change(struct directory *directory, const Craton__Object *object, uint64_t version)
+enum err table_object_change(struct directory *directory, const Craton__Object *object,
+                             uint64_t version)
 {
 	struct object_row row;
 	struct hash old, hash;
@@ -171,7 +188,9 @@ enum err table_object_remove(struct directory *directory, uint32_t slot, const s
 enum err table_objects_remove_all(struct directory *directory, uint32_t slot)
 {
 	struct database *writer = &directory->writer;
-	enum err err = table_subtract_rows(directory, DATABASE_BIND(writer, OBJECTS_OF_SLOT, SQL_INT(slot)), 1, &directory->state.objects);
+	enum err err = table_subtract_rows(directory,
+	                                   DATABASE_BIND(writer, OBJECTS_OF_SLOT, SQL_INT(slot)), 1,
+	                                   &directory->state.objects);
 	if (err == ERR_OK)
 		err = history_remove_all(directory, slot);
 	if (err == ERR_OK)
@@ -185,7 +204,8 @@ static enum err read_slot(struct directory *directory, uint32_t slot, struct slo
 {
 	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SLOT_READ, SQL_INT(slot));
 	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK && !(column_exactly(statement, 1, hash->bytes, SHA256_SIZE) && slot_unpack_row(statement, out, access)))
+	if (err == ERR_OK && !(column_exactly(statement, 1, hash->bytes, SHA256_SIZE) &&
+	                       slot_unpack_row(statement, out, access)))
 		err = ERR_DAMAGED;
 	sqlite3_reset(statement);
 	return err;
@@ -219,8 +239,8 @@ enum err table_slot_access(struct directory *directory, uint32_t slot, struct sl
 }
 
 /* `before`: the hash of the row it replaces; NULL: there is none. */
-static enum err write_slot(struct directory *directory, const struct slot_record *slot, const struct slot_access *access,
-                           const struct hash *before)
+static enum err write_slot(struct directory *directory, const struct slot_record *slot,
+                           const struct slot_access *access, const struct hash *before)
 {
 	struct hash hash;
 	struct buf body;
@@ -228,8 +248,10 @@ static enum err write_slot(struct directory *directory, const struct slot_record
 	buf_init(&body, SLOT_BODY_MAX);
 	enum err err = slot_pack(slot, access, &body);
 	if (err == ERR_OK) {
-		slot_row_hash(&directory->key, slot->slot, &(struct bytes){ body.data, body.size }, &hash);
-		err = DATABASE_RUN(&directory->writer, SLOT_WRITE, SQL_INT(slot->slot), SQL_BLOB(body.data, body.size), SQL_HASH(&hash));
+		slot_row_hash(&directory->key, slot->slot, &(struct bytes){ body.data, body.size },
+		              &hash);
+		err = DATABASE_RUN(&directory->writer, SLOT_WRITE, SQL_INT(slot->slot),
+		                   SQL_BLOB(body.data, body.size), SQL_HASH(&hash));
 		if (before)
 			hash_subtract(&directory->state.digest, before);
 		hash_add(&directory->state.digest, &hash);
@@ -238,12 +260,14 @@ static enum err write_slot(struct directory *directory, const struct slot_record
 	return err;
 }
 
-enum err table_slot_add(struct directory *directory, const struct slot_record *slot, const struct slot_access *access)
+enum err table_slot_add(struct directory *directory, const struct slot_record *slot,
+                        const struct slot_access *access)
 {
 	return write_slot(directory, slot, access, NULL);
 }
 
-enum err table_slot_change(struct directory *directory, const struct slot_record *slot, const struct slot_access *access)
+enum err table_slot_change(struct directory *directory, const struct slot_record *slot,
+                           const struct slot_access *access)
 {
 	struct slot_record before;
 	struct slot_access access_before = { NULL, 0 };
@@ -257,13 +281,15 @@ enum err table_slot_change(struct directory *directory, const struct slot_record
 
 enum err table_slot_remove(struct directory *directory, uint32_t slot)
 {
-	return table_slot_change(directory, &(struct slot_record){ .slot = slot }, &(struct slot_access){ NULL, 0 });
+	return table_slot_change(directory, &(struct slot_record){ .slot = slot },
+	                         &(struct slot_access){ NULL, 0 });
 }
 
 enum err table_slot_last(struct directory *directory, uint32_t *slot)
 {
 	uint64_t last; /* NULL, of an empty table, reads as 0 */
-	enum err err = database_read_number(&directory->writer, database_statement(&directory->writer, SLOT_LAST), &last);
+	enum err err = database_read_number(
+		&directory->writer, database_statement(&directory->writer, SLOT_LAST), &last);
 	*slot = (uint32_t)last;
 	return err;
 }
@@ -279,20 +305,22 @@ enum err state_read(struct database *database, struct state_row *row)
 		row->time_ms = (int64_t)column_u64(statement, 1);
 		row->objects = column_u64(statement, 2);
 		row->requests = column_u64(statement, 3);
-		if (!column_exactly(statement, 4, row->digest.bytes, SHA256_SIZE)
-		    || !column_exactly(statement, 5, row->stored_seal.bytes, SHA256_SIZE))
+		if (!column_exactly(statement, 4, row->digest.bytes, SHA256_SIZE) ||
+		    !column_exactly(statement, 5, row->stored_seal.bytes, SHA256_SIZE))
 			err = ERR_DAMAGED;
 	}
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_DAMAGED : err;
 }
 
-enum err state_write(struct database *database, const struct row_key *key, const struct state_row *row)
+enum err state_write(struct database *database, const struct row_key *key,
+                     const struct state_row *row)
 {
 	struct hash seal;
 	state_row_seal(key, row, &seal);
-	return DATABASE_RUN(database, STATE_WRITE, SQL_INT(row->applied), SQL_INT(row->time_ms), SQL_INT(row->objects),
-	                    SQL_INT(row->requests), SQL_HASH(&row->digest), SQL_HASH(&seal));
+	return DATABASE_RUN(database, STATE_WRITE, SQL_INT(row->applied), SQL_INT(row->time_ms),
+	                    SQL_INT(row->objects), SQL_INT(row->requests), SQL_HASH(&row->digest),
+	                    SQL_HASH(&seal));
 }
 
 int64_t state_age_ms(const struct state_row *state, int64_t time_ms)

@@ -8,13 +8,15 @@
 
 #define NUMBER_MAX (INT64_MAX / 4) /* leaves room for the records to come */
 
-static void add_head(struct audit_heads *out, Craton__AuditChain chain, uint64_t number, const uint8_t hash[SHA256_SIZE])
+static void add_head(struct audit_heads *out, Craton__AuditChain chain, uint64_t number,
+                     const uint8_t hash[SHA256_SIZE])
 {
 	Craton__AuditHead *head = out->list[out->count] = &out->heads[out->count];
 	craton__audit_head__init(head);
 	head->chain = chain;
 	head->number = number;
-	head->hash = (ProtobufCBinaryData){ SHA256_SIZE, memcpy(out->hashes[out->count], hash, SHA256_SIZE) };
+	head->hash = (ProtobufCBinaryData){ SHA256_SIZE,
+		                            memcpy(out->hashes[out->count], hash, SHA256_SIZE) };
 	out->count++;
 }
 
@@ -37,7 +39,8 @@ bool audit_heads_copy(const Craton__BackupHead *backup, struct audit_heads *out)
 	for (size_t i = 0; i < backup->n_audit_heads; i++) {
 		const Craton__AuditHead *head = backup->audit_heads[i];
 		bool is_in_order = i == 0 || head->chain > backup->audit_heads[i - 1]->chain;
-		if (!audit_chain_name(head->chain) || !is_in_order || !head->number || head->number > NUMBER_MAX || head->hash.len != SHA256_SIZE)
+		if (!audit_chain_name(head->chain) || !is_in_order || !head->number ||
+		    head->number > NUMBER_MAX || head->hash.len != SHA256_SIZE)
 			return false;
 		add_head(out, head->chain, head->number, head->hash.data);
 	}
@@ -54,7 +57,8 @@ enum err audit_heads_write(struct directory *directory, const struct audit_heads
 
 enum err audit_record_era(struct directory *directory, const struct refounding *refounding)
 {
-	char client[AUDIT_WORD_SIZE], program[] = "cratond", restore[] = "cluster.restore", recover[] = "cluster.recover";
+	char client[AUDIT_WORD_SIZE], program[] = "cratond", restore[] = "cluster.restore",
+				      recover[] = "cluster.recover";
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
 	struct audit_detail detail;
 	enum err err = ERR_OK;
@@ -69,10 +73,12 @@ enum err audit_record_era(struct directory *directory, const struct refounding *
 	for (record.chain = 0; err == ERR_OK && record.chain < AUDIT_CHAIN_COUNT; record.chain++) {
 		const struct audit_extent *extent = &directory->audit.chains[record.chain].extent;
 		audit_detail_begin(&detail);
-		audit_detail_add(&detail, "era=%" PRIu64 " last-index=%" PRIu64 " head=%" PRIu64, refounding->era, directory->state.applied, extent->last);
+		audit_detail_add(&detail, "era=%" PRIu64 " last-index=%" PRIu64 " head=%" PRIu64,
+		                 refounding->era, directory->state.applied, extent->last);
 		audit_detail_add_hex(&detail, ":", extent->hash, SHA256_SIZE);
 		if (refounding->cluster)
-			audit_detail_add_hex(&detail, " copy=", refounding->cluster->bytes, ID_SIZE);
+			audit_detail_add_hex(&detail, " copy=", refounding->cluster->bytes,
+			                     ID_SIZE);
 		err = audit_append(directory, &record);
 	}
 	return err;

@@ -1,5 +1,6 @@
-/* The directory's contents, record by record, in one read transaction. Rows are read in the order in which they are stored, so nothing is sorted or
- * collected, and a record is a view of the row. */
+/* The directory's contents, record by record, in one read transaction. Rows are read in the order
+ * in which they are stored, so nothing is sorted or collected, and a record is a view of the
+ * row. */
 #include "base/array.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
@@ -10,7 +11,13 @@
 #include "store/transfer/transfer.h"
 #include <stdlib.h>
 
-enum export_stage { EXPORT_SETTINGS, EXPORT_SLOTS, EXPORT_DESTROYED, EXPORT_OBJECTS, EXPORT_COMPLETE };
+enum export_stage {
+	EXPORT_SETTINGS,
+	EXPORT_SLOTS,
+	EXPORT_DESTROYED,
+	EXPORT_OBJECTS,
+	EXPORT_COMPLETE
+};
 
 struct directory_export {
 	const char *path; /* the directory's */
@@ -28,15 +35,18 @@ struct directory_export {
 	struct packed_history history;
 };
 
-static enum err complain_of_reading(const struct directory_export *export, enum err err, struct complaint *complaint)
+static enum err complain_of_reading(const struct directory_export *export, enum err err,
+                                    struct complaint *complaint)
 {
-	return complain(complaint, err, "%s can't be read: %s", export->path, err == ERR_NO_MEMORY ? "out of memory" : sqlite3_errmsg(export->reader.db));
+	return complain(complaint, err, "%s can't be read: %s", export->path,
+	                err == ERR_NO_MEMORY ? "out of memory" : sqlite3_errmsg(export->reader.db));
 }
 
 /* ------------------------------------------------------------------ the head */
 
 /* Empty if it was never set. */
-static enum err read_id(struct directory_export *export, const char *name, struct buf *memory, ProtobufCBinaryData *out)
+static enum err read_id(struct directory_export *export, const char *name, struct buf *memory,
+                        ProtobufCBinaryData *out)
 {
 	buf_init(memory, SETTING_SIZE_MAX);
 	enum err err = setting_read(&export->reader, name, memory);
@@ -50,14 +60,16 @@ static enum err read_members(struct directory_export *export)
 	if (err != ERR_OK)
 		return err;
 	for (size_t i = 0; i < export->members.count; i++)
-		if (!ARRAY_APPEND(export->head.members, export->head.n_members, export->members.list[i]->member))
+		if (!ARRAY_APPEND(export->head.members, export->head.n_members,
+		                  export->members.list[i]->member))
 			return ERR_NO_MEMORY;
 	return ERR_OK;
 }
 
 static enum err count_rows(struct directory_export *export, enum statement which, uint64_t *count)
 {
-	return database_read_number(&export->reader, database_statement(&export->reader, which), count);
+	return database_read_number(&export->reader, database_statement(&export->reader, which),
+	                            count);
 }
 
 static enum err read_place(struct directory_export *export)
@@ -100,7 +112,8 @@ static enum err read_head(struct directory_export *export)
 	return err;
 }
 
-enum err directory_export_begin(struct directory *directory, struct directory_export **out, struct complaint *complaint)
+enum err directory_export_begin(struct directory *directory, struct directory_export **out,
+                                struct complaint *complaint)
 {
 	struct directory_export *export = calloc(1, sizeof *export);
 	*out = NULL;
@@ -132,7 +145,8 @@ const Craton__BackupHead *directory_export_head(const struct directory_export *e
 static ProtobufCBinaryData column_view(sqlite3_stmt *statement, int column)
 {
 	const void *data = sqlite3_column_blob(statement, column);
-	return (ProtobufCBinaryData){ (size_t)sqlite3_column_bytes(statement, column), (uint8_t *)(uintptr_t)data };
+	return (ProtobufCBinaryData){ (size_t)sqlite3_column_bytes(statement, column),
+		                      (uint8_t *)(uintptr_t)data };
 }
 
 static enum err setting_from(struct directory_export *export, sqlite3_stmt *statement)
@@ -178,8 +192,12 @@ static enum err object_from(struct directory_export *export, sqlite3_stmt *state
 	export->object.object = column_view(statement, 3);
 	export->record.content_case = CRATON__BACKUP_RECORD__CONTENT_OBJECT;
 	export->record.object = &export->object;
-	enum err err = export->head.level >= HISTORY_LEVEL ? history_read_at(&export->reader, export->object.place, &export->history) : ERR_OK;
-	export->object.history = (ProtobufCBinaryData){ export->history.size, export->history.data };
+	enum err err = export->head.level >= HISTORY_LEVEL
+	                       ? history_read_at(&export->reader, export->object.place,
+	                                         &export->history)
+	                       : ERR_OK;
+	export->object.history = (ProtobufCBinaryData){ export->history.size,
+		                                        export->history.data };
 	return err;
 }
 
@@ -197,10 +215,13 @@ static const struct {
 static sqlite3_stmt *current_statement(struct directory_export *export)
 {
 	sqlite3_stmt *statement = export->reader.statements[stages[export->stage].statement];
-	return statement && sqlite3_stmt_busy(statement) ? statement : database_statement(&export->reader, stages[export->stage].statement);
+	return statement && sqlite3_stmt_busy(statement)
+	               ? statement
+	               : database_statement(&export->reader, stages[export->stage].statement);
 }
 
-enum err directory_export_next(struct directory_export *export, const Craton__BackupRecord **out, struct complaint *complaint)
+enum err directory_export_next(struct directory_export *export, const Craton__BackupRecord **out,
+                               struct complaint *complaint)
 {
 	*out = NULL;
 	craton__backup_record__init(&export->record);
@@ -216,7 +237,8 @@ enum err directory_export_next(struct directory_export *export, const Craton__Ba
 		if (err != ERR_NOT_FOUND)
 			return complain_of_reading(export, err, complaint);
 		export->stage++;
-		if (export->stage == EXPORT_DESTROYED && !export->head.destroyed) /* the table may not exist yet */
+		/* the table may not exist yet */
+		if (export->stage == EXPORT_DESTROYED && !export->head.destroyed)
 			export->stage++;
 	}
 	return ERR_OK;

@@ -1,4 +1,5 @@
-/* A new directory out of records. They may come from a file whose MAC was not checked: what no cluster could have written is refused. */
+/* A new directory out of records. They may come from a file whose MAC was not checked: what no
+ * cluster could have written is refused. */
 #include "base/array.h"
 #include "base/file.h"
 #include "base/path.h"
@@ -26,56 +27,65 @@
 #define TIME_MS_MAX (INDEX_MAX / 1000)
 
 struct directory_import {
-	char *path;                /* directory.db, once it is complete */
+	char *path;                 /* directory.db, once it is complete */
 	struct directory directory; /* what tables.c needs: key, writer, state, level */
-	uint64_t index;            /* the backup's */
+	uint64_t index;             /* the backup's */
 	struct audit_heads audit_heads;
 	char last_setting[SETTING_NAME_MAX + 1];
-	uint64_t last_place;       /* of an object */
-	uint64_t last_number;      /* the number of the last Destroyed */
+	uint64_t last_place;  /* of an object */
+	uint64_t last_number; /* the number of the last Destroyed */
 	uint32_t last_slot;
-	uint32_t *slots;           /* ids in ascending order, without removed slots */
+	uint32_t *slots; /* ids in ascending order, without removed slots */
 	size_t slot_count;
 };
 
-__attribute__((format(printf, 2, 3)))
-static enum err refuse(struct complaint *complaint, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static enum err refuse(struct complaint *complaint,
+                                                             const char *format, ...)
 {
 	char what[200];
 	va_list arguments;
 	va_start(arguments, format);
 	vsnprintf(what, sizeof what, format, arguments);
 	va_end(arguments);
-	return complain(complaint, ERR_MALFORMED, "the backup has invalid contents: %s. Use another backup", what);
+	return complain(complaint, ERR_MALFORMED,
+	                "the backup has invalid contents: %s. Use another backup", what);
 }
 
-static enum err complain_of_writing(const struct directory_import *import, enum err err, struct complaint *complaint)
+static enum err complain_of_writing(const struct directory_import *import, enum err err,
+                                    struct complaint *complaint)
 {
 	sqlite3 *db = import->directory.writer.db;
 	bool is_full = db && (sqlite3_errcode(db) & 0xff) == SQLITE_FULL;
-	return complain(complaint, err, "%s can't be written: %s%s", import->path, err == ERR_NO_MEMORY || !db ? "out of memory" : sqlite3_errmsg(db),
+	return complain(complaint, err, "%s can't be written: %s%s", import->path,
+	                err == ERR_NO_MEMORY || !db ? "out of memory" : sqlite3_errmsg(db),
 	                is_full ? ". Make room on that disk" : "");
 }
 
 /* ------------------------------------------------------------------ settings */
 
-static bool is_member_record(const struct directory_import *import, const char *name, const struct bytes *value)
+static bool is_member_record(const struct directory_import *import, const char *name,
+                             const struct bytes *value)
 {
-	Craton__MemberRecord *record = craton__member_record__unpack(NULL, value->size, value->data);
-	bool is = record && record->member && record->version <= import->index && (member_is_removed(record->member) || member_is_well_formed(record->member));
-	is = is && record->member->id && strcmp(name, setting_name_member(SETTING_MEMBER, record->member->id).text) == 0;
+	Craton__MemberRecord *record = craton__member_record__unpack(NULL, value->size,
+	                                                             value->data);
+	bool is = record && record->member && record->version <= import->index &&
+	          (member_is_removed(record->member) || member_is_well_formed(record->member));
+	is = is && record->member->id &&
+	     strcmp(name, setting_name_member(SETTING_MEMBER, record->member->id).text) == 0;
 	craton__member_record__free_unpacked(record, NULL);
 	return is;
 }
 
 /* What the store itself reads of a setting must be readable. */
-static bool is_setting_well_formed(const struct directory_import *import, const char *name, const struct bytes *value)
+static bool is_setting_well_formed(const struct directory_import *import, const char *name,
+                                   const struct bytes *value)
 {
 	uint64_t era;
 	uint32_t level;
 	struct guesses guesses;
 	size_t size = strlen(name);
-	if (size == 0 || size > SETTING_NAME_MAX || value->size > SETTING_SIZE_MAX || !certificates_setting_is_well_formed(name, value))
+	if (size == 0 || size > SETTING_NAME_MAX || value->size > SETTING_SIZE_MAX ||
+	    !certificates_setting_is_well_formed(name, value))
 		return false;
 	if (setting_is_of_type(name, SETTING_ACT) || setting_is_of_type(name, SETTING_APPROVER))
 		return approvals_setting_is_well_formed(name, value);
@@ -85,25 +95,31 @@ static bool is_setting_well_formed(const struct directory_import *import, const 
 		return setting_parse_decimal(value, &era) && era <= import->index;
 	if (setting_is_of_type(name, SETTING_MEMBER))
 		return is_member_record(import, name, value);
-	return !setting_is_of_type(name, SETTING_GUESSES) || guesses_unpack(value, &guesses) == ERR_OK;
+	return !setting_is_of_type(name, SETTING_GUESSES) ||
+	       guesses_unpack(value, &guesses) == ERR_OK;
 }
 
 /* The file's version is its level (schema.h). */
-static enum err write_setting(struct directory_import *import, const char *name, const struct bytes *value)
+static enum err write_setting(struct directory_import *import, const char *name,
+                              const struct bytes *value)
 {
 	struct directory *directory = &import->directory;
 	enum err err = table_setting_write(directory, name, value);
 	if (err != ERR_OK || strcmp(name, SETTING_LEVEL) != 0)
 		return err;
-	err = level_parse(value, &directory->level) ? schema_set_version(&directory->writer, directory->level) : ERR_MALFORMED;
+	err = level_parse(value, &directory->level)
+	              ? schema_set_version(&directory->writer, directory->level)
+	              : ERR_MALFORMED;
 	return err == ERR_OK ? schema_add_tables(&directory->writer, directory->level) : err;
 }
 
 /* They come by name, each once. */
-static enum err add_setting(struct directory_import *import, const Craton__BackupSetting *setting, struct complaint *complaint)
+static enum err add_setting(struct directory_import *import, const Craton__BackupSetting *setting,
+                            struct complaint *complaint)
 {
 	struct bytes value = { setting->value.data, setting->value.len };
-	if (!is_setting_well_formed(import, setting->name, &value) || strcmp(setting->name, import->last_setting) <= 0)
+	if (!is_setting_well_formed(import, setting->name, &value) ||
+	    strcmp(setting->name, import->last_setting) <= 0)
 		return refuse(complaint, "an invalid setting");
 	snprintf(import->last_setting, sizeof import->last_setting, "%s", setting->name);
 	enum err err = write_setting(import, setting->name, &value);
@@ -113,23 +129,31 @@ static enum err add_setting(struct directory_import *import, const Craton__Backu
 /* ------------------------------------------------------------------ slots */
 
 /* No count exceeds the log index. */
-static bool is_slot_well_formed(const struct directory_import *import, const struct slot_record *slot, uint32_t number)
+static bool is_slot_well_formed(const struct directory_import *import,
+                                const struct slot_record *slot, uint32_t number)
 {
-	return slot->slot == number && !SLOT_IS_REMOVED(slot) && slot->so.is_set && slot->generation && slot->life <= import->index &&
-	       slot->generation <= import->index && slot->so_logins <= import->index && slot->user_logins <= import->index;
+	return slot->slot == number && !SLOT_IS_REMOVED(slot) && slot->so.is_set &&
+	       slot->generation && slot->life <= import->index &&
+	       slot->generation <= import->index && slot->so_logins <= import->index &&
+	       slot->user_logins <= import->index;
 }
 
 /* They come by id, each once. A slot that was removed keeps its row. */
-static enum err add_slot(struct directory_import *import, const Craton__BackupSlot *slot, struct complaint *complaint)
+static enum err add_slot(struct directory_import *import, const Craton__BackupSlot *slot,
+                         struct complaint *complaint)
 {
 	struct slot_record record = { .slot = slot->slot };
 	struct slot_access access = { NULL, 0 };
 	bool is_there = slot->state.len > 0;
 	if (slot->slot <= import->last_slot || slot->slot > INT32_MAX)
 		return refuse(complaint, "slot %u after slot %u", slot->slot, import->last_slot);
-	bool is_good = !is_there || (slot_unpack(slot->state.data, slot->state.len, &record, &access) && is_slot_well_formed(import, &record, slot->slot));
-	enum err err = is_good ? table_slot_add(&import->directory, &record, &access) : ERR_MALFORMED;
-	if (err == ERR_OK && is_there && !ARRAY_APPEND(import->slots, import->slot_count, slot->slot))
+	bool is_good = !is_there ||
+	               (slot_unpack(slot->state.data, slot->state.len, &record, &access) &&
+	                is_slot_well_formed(import, &record, slot->slot));
+	enum err err = is_good ? table_slot_add(&import->directory, &record, &access)
+	                       : ERR_MALFORMED;
+	if (err == ERR_OK && is_there &&
+	    !ARRAY_APPEND(import->slots, import->slot_count, slot->slot))
 		err = ERR_NO_MEMORY;
 	slot_access_finish(&access);
 	if (!is_good)
@@ -148,25 +172,32 @@ static int compare_ids(const void *a, const void *b)
 
 static bool is_slot_there(const struct directory_import *import, uint32_t slot)
 {
-	return import->slot_count && bsearch(&slot, import->slots, import->slot_count, sizeof slot, compare_ids);
+	return import->slot_count &&
+	       bsearch(&slot, import->slots, import->slot_count, sizeof slot, compare_ids);
 }
 
 /* Whether the object lies in its own slot, or on the shelf of a destroyed life of that slot. */
-static bool is_in_its_slot(struct directory_import *import, uint32_t number, const Craton__Object *object)
+static bool is_in_its_slot(struct directory_import *import, uint32_t number,
+                           const Craton__Object *object)
 {
 	struct number_query query = { .statement = DESTROYED_ON_SHELF, .arguments = { number } };
 	if (is_slot_there(import, number))
 		return object->slot == number;
-	return import->last_number && number && destroyed_query(&import->directory.writer, &query) == ERR_OK && query.results[1] == object->slot;
+	return import->last_number && number &&
+	       destroyed_query(&import->directory.writer, &query) == ERR_OK &&
+	       query.results[1] == object->slot;
 }
 
 /* New objects need places after it. */
-static bool is_place_well_formed(const struct directory_import *import, const Craton__BackupObject *record)
+static bool is_place_well_formed(const struct directory_import *import,
+                                 const Craton__BackupObject *record)
 {
-	return record->version && record->version <= import->index && record->place > import->last_place && record->place <= INT64_MAX / 2;
+	return record->version && record->version <= import->index &&
+	       record->place > import->last_place && record->place <= INT64_MAX / 2;
 }
 
-static enum err put_object(struct directory_import *import, const Craton__BackupObject *record, const Craton__Object *object, struct complaint *complaint)
+static enum err put_object(struct directory_import *import, const Craton__BackupObject *record,
+                           const Craton__Object *object, struct complaint *complaint)
 {
 	struct id id;
 	char text[ID_TEXT_SIZE];
@@ -174,7 +205,8 @@ static enum err put_object(struct directory_import *import, const Craton__Backup
 	if (!is_in_its_slot(import, record->slot, object) || !object_is_well_formed(object, &id) ||
 	    !is_place_well_formed(import, record) || !history_is_well_formed(&history))
 		return refuse(complaint, "an invalid object");
-	enum err err = table_object_put(&import->directory, record->slot, object, record->version, record->place);
+	enum err err = table_object_put(&import->directory, record->slot, object, record->version,
+	                                record->place);
 	if (err == ERR_OK)
 		err = history_add_at(&import->directory, record->place, &history);
 	import->last_place = record->place;
@@ -186,11 +218,13 @@ static enum err put_object(struct directory_import *import, const Craton__Backup
 	return complain_of_writing(import, err, complaint);
 }
 
-static enum err add_object(struct directory_import *import, const Craton__BackupObject *record, struct complaint *complaint)
+static enum err add_object(struct directory_import *import, const Craton__BackupObject *record,
+                           struct complaint *complaint)
 {
 	struct unpacking unpacking;
 	unpacking_begin(&unpacking, OBJECT_MEMORY(record->object.len));
-	Craton__Object *object = craton__object__unpack(&unpacking.allocator, record->object.len, record->object.data);
+	Craton__Object *object = craton__object__unpack(&unpacking.allocator, record->object.len,
+	                                                record->object.data);
 	if (!object && unpacking_failure(&unpacking) == ERR_NO_MEMORY)
 		return complain_of_writing(import, ERR_NO_MEMORY, complaint);
 	if (!object)
@@ -205,40 +239,55 @@ static enum err add_object(struct directory_import *import, const Craton__Backup
 static bool is_destroyed_object_well_formed(const Craton__Destroyed *destroyed)
 {
 	struct id id;
-	return object_is_well_formed(destroyed->object, &id) && destroyed->object->slot == destroyed->slot && destroyed->shelf == 0 && destroyed->objects == 1 &&
-	       history_is_well_formed(&(struct bytes){ destroyed->history.data, destroyed->history.len });
+	return object_is_well_formed(destroyed->object, &id) &&
+	       destroyed->object->slot == destroyed->slot && destroyed->shelf == 0 &&
+	       destroyed->objects == 1 &&
+	       history_is_well_formed(
+		       &(struct bytes){ destroyed->history.data, destroyed->history.len });
 }
 
 /* A shelf has one owner, and is no slot that exists. */
-static bool is_destroyed_slot_well_formed(struct directory_import *import, const Craton__Destroyed *destroyed)
+static bool is_destroyed_slot_well_formed(struct directory_import *import,
+                                          const Craton__Destroyed *destroyed)
 {
 	struct slot_record slot;
 	struct slot_access access;
-	struct number_query owner = { .statement = DESTROYED_ON_SHELF, .arguments = { destroyed->shelf } };
-	bool is_good = slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot, &access) && is_slot_well_formed(import, &slot, destroyed->slot);
+	struct number_query owner = { .statement = DESTROYED_ON_SHELF,
+		                      .arguments = { destroyed->shelf } };
+	bool is_good = slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot,
+	                           &access) &&
+	               is_slot_well_formed(import, &slot, destroyed->slot);
 	slot_access_finish(&access);
 	if (!is_good || destroyed->shelf == 0)
 		return is_good;
-	return (destroyed->shelf >= SHELF_FIRST || destroyed->shelf == destroyed->slot) && !is_slot_there(import, destroyed->shelf) &&
+	return (destroyed->shelf >= SHELF_FIRST || destroyed->shelf == destroyed->slot) &&
+	       !is_slot_there(import, destroyed->shelf) &&
 	       destroyed_query(&import->directory.writer, &owner) == ERR_NOT_FOUND;
 }
 
 /* They come by number, each once. The limits keep sums from overflowing. */
-static bool is_destroyed_well_formed(struct directory_import *import, const Craton__Destroyed *destroyed)
+static bool is_destroyed_well_formed(struct directory_import *import,
+                                     const Craton__Destroyed *destroyed)
 {
 	struct number_query slot = { .statement = SLOT_READ, .arguments = { destroyed->slot } };
-	return import->directory.level >= DESTROYED_LEVEL && destroyed->number > import->last_number && destroyed->number <= import->index &&
-	       destroyed->expires_ms >= 0 && destroyed->expires_ms <= INDEX_MAX && destroyed->objects <= UINT32_MAX && destroyed->bytes <= SIZE_LIMITS.now &&
+	return import->directory.level >= DESTROYED_LEVEL &&
+	       destroyed->number > import->last_number && destroyed->number <= import->index &&
+	       destroyed->expires_ms >= 0 && destroyed->expires_ms <= INDEX_MAX &&
+	       destroyed->objects <= UINT32_MAX && destroyed->bytes <= SIZE_LIMITS.now &&
 	       destroyed_query(&import->directory.writer, &slot) == ERR_OK &&
-	       (destroyed->object ? is_destroyed_object_well_formed(destroyed) : is_destroyed_slot_well_formed(import, destroyed));
+	       (destroyed->object ? is_destroyed_object_well_formed(destroyed)
+	                          : is_destroyed_slot_well_formed(import, destroyed));
 }
 
-static enum err add_destroyed(struct directory_import *import, const Craton__BackupRecord *record, struct complaint *complaint)
+static enum err add_destroyed(struct directory_import *import, const Craton__BackupRecord *record,
+                              struct complaint *complaint)
 {
 	Craton__Destroyed *destroyed;
 	enum err err = backup_unpack_destroyed(record, &destroyed);
 	if (err == ERR_OK)
-		err = is_destroyed_well_formed(import, destroyed) ? table_destroyed_add(&import->directory, destroyed) : ERR_MALFORMED;
+		err = is_destroyed_well_formed(import, destroyed)
+		              ? table_destroyed_add(&import->directory, destroyed)
+		              : ERR_MALFORMED;
 	if (err == ERR_OK)
 		import->last_number = destroyed->number;
 	craton__destroyed__free_unpacked(destroyed, NULL);
@@ -249,8 +298,9 @@ static enum err add_destroyed(struct directory_import *import, const Craton__Bac
 
 /* ------------------------------------------------------------------ the file */
 
-/* Only this connection has the file, which is of no use until it is complete: nothing is forced to the disk before the end, and there is no write-ahead log that
- * would hold all of it a second time. */
+/* Only this connection has the file, which is of no use until it is complete: nothing is forced to
+ * the disk before the end, and there is no write-ahead log that would hold all of it a second
+ * time. */
 static enum err open_new(struct directory_import *import, struct complaint *complaint)
 {
 	struct directory *directory = &import->directory;
@@ -259,9 +309,11 @@ static enum err open_new(struct directory_import *import, struct complaint *comp
 		err = database_open(&directory->writer, directory->path, DATABASE_WRITE, complaint);
 	if (err != ERR_OK)
 		return err;
-	directory->writer.is_trusted = false; /* a row that is there already is the backup's fault */
-	if (!database_exec(&directory->writer, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = DELETE; PRAGMA synchronous = OFF;"
-	                   " PRAGMA cache_size = -65536"))
+	/* a row that is there already is the backup's fault */
+	directory->writer.is_trusted = false;
+	if (!database_exec(&directory->writer, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA "
+	                                       "journal_mode = DELETE; PRAGMA synchronous = OFF;"
+	                                       " PRAGMA cache_size = -65536"))
 		return complain_of_writing(import, ERR_IO, complaint);
 	err = database_do(&directory->writer, BEGIN_WRITE);
 	if (err == ERR_OK)
@@ -277,7 +329,8 @@ static void remove_files(const struct directory_import *import)
 		unlink(path_format("%s%s", import->directory.path, suffixes[i]).text);
 }
 
-enum err directory_import_begin(const char *folder, const struct secret *key, const Craton__BackupHead *head, struct directory_import **out,
+enum err directory_import_begin(const char *folder, const struct secret *key,
+                                const Craton__BackupHead *head, struct directory_import **out,
                                 struct complaint *complaint)
 {
 	struct directory_import *import = calloc(1, sizeof *import);
@@ -291,12 +344,16 @@ enum err directory_import_begin(const char *folder, const struct secret *key, co
 	import->path = file_path(folder, DIRECTORY_FILE);
 	import->directory.path = file_path(folder, DIRECTORY_FILE ".import");
 	enum err err = import->path && import->directory.path ? ERR_OK : ERR_NO_MEMORY;
-	if (err == ERR_OK && (head->index == 0 || head->index > INDEX_MAX || head->time_ms < 0 || head->time_ms > TIME_MS_MAX))
+	if (err == ERR_OK && (head->index == 0 || head->index > INDEX_MAX || head->time_ms < 0 ||
+	                      head->time_ms > TIME_MS_MAX))
 		err = refuse(complaint, "an invalid log position");
 	if (err == ERR_OK && !audit_heads_copy(head, &import->audit_heads))
 		err = refuse(complaint, "an invalid head of the audit trail");
 	if (err == ERR_OK && head->level > LEVEL_KNOWN)
-		err = complain(complaint, ERR_REFUSED, "the backup is of level %u, and this program knows %u: use a newer version", head->level, LEVEL_KNOWN);
+		err = complain(
+			complaint, ERR_REFUSED,
+			"the backup is of level %u, and this program knows %u: use a newer version",
+			head->level, LEVEL_KNOWN);
 	if (err == ERR_OK) {
 		remove_files(import);
 		err = open_new(import, complaint);
@@ -309,7 +366,8 @@ enum err directory_import_begin(const char *folder, const struct secret *key, co
 	return ERR_OK;
 }
 
-enum err directory_import_add(struct directory_import *import, const Craton__BackupRecord *record, struct complaint *complaint)
+enum err directory_import_add(struct directory_import *import, const Craton__BackupRecord *record,
+                              struct complaint *complaint)
 {
 	switch (record->content_case) {
 	case CRATON__BACKUP_RECORD__CONTENT_SETTING:
@@ -362,7 +420,8 @@ enum err directory_import_finish(struct directory_import *import, struct complai
 		return complain_of_writing(import, err, complaint);
 	database_close(&directory->writer);
 	if (!force_to_disk(directory->path) || file_rename(directory->path, import->path) != ERR_OK)
-		return complain(complaint, ERR_IO, "%s can't be written: %s", import->path, strerror(errno));
+		return complain(complaint, ERR_IO, "%s can't be written: %s", import->path,
+		                strerror(errno));
 	return ERR_OK;
 }
 

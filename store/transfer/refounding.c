@@ -21,8 +21,9 @@ static uint64_t later(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
-/* If the clock is not past the log, it does not bound the entries that were lost, so the era leaves room for them. The time in ms is added, so that
- * a second restore of the same backup still begins above the log of the first. */
+/* If the clock is not past the log, it does not bound the entries that were lost, so the era leaves
+ * room for them. The time in ms is added, so that a second restore of the same backup still begins
+ * above the log of the first. */
 void refounding_begin(struct refounding *out, const struct directory_place *last, int64_t now_us)
 {
 	uint64_t known = later(last->era, last->index), now = now_us > 0 ? (uint64_t)now_us : 0;
@@ -32,7 +33,8 @@ void refounding_begin(struct refounding *out, const struct directory_place *last
 
 struct directory_place directory_last_place(const struct directory *directory)
 {
-	return (struct directory_place){ atomic_load(&directory->open_era), directory->state.applied, directory->state.time_ms };
+	return (struct directory_place){ atomic_load(&directory->open_era),
+		                         directory->state.applied, directory->state.time_ms };
 }
 
 /* ------------------------------------------------------------------ its members */
@@ -47,7 +49,8 @@ static uint64_t next_id(const struct members *members, const struct refounding *
 	return last + 1;
 }
 
-static enum err remove_member(struct directory *directory, const Craton__Member *member, uint64_t self, uint64_t index)
+static enum err remove_member(struct directory *directory, const Craton__Member *member,
+                              uint64_t self, uint64_t index)
 {
 	Craton__Member removed = *member;
 	if (member->id == self || !member->id)
@@ -56,19 +59,23 @@ static enum err remove_member(struct directory *directory, const Craton__Member 
 	return table_member_write(directory, &removed, index);
 }
 
-static enum err remove_others(struct directory *directory, const struct members *members, const struct refounding *refounding, uint64_t self)
+static enum err remove_others(struct directory *directory, const struct members *members,
+                              const struct refounding *refounding, uint64_t self)
 {
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < refounding->other_count; i++)
 		if (!members_find_id(members, refounding->others[i]->id))
-			err = remove_member(directory, refounding->others[i], self, refounding->era);
+			err = remove_member(directory, refounding->others[i], self,
+			                    refounding->era);
 	for (size_t i = 0; err == ERR_OK && i < members->count; i++)
 		if (!member_is_removed(members->list[i]->member))
-			err = remove_member(directory, members->list[i]->member, self, refounding->era);
+			err = remove_member(directory, members->list[i]->member, self,
+			                    refounding->era);
 	return err;
 }
 
-static enum err write_members(struct directory *directory, const struct members *members, const struct refounding *refounding, uint64_t *id)
+static enum err write_members(struct directory *directory, const struct members *members,
+                              const struct refounding *refounding, uint64_t *id)
 {
 	Craton__Member self = *refounding->self;
 	*id = self.id = self.id ? self.id : next_id(members, refounding);
@@ -80,7 +87,8 @@ static enum err write_members(struct directory *directory, const struct members 
 
 /* ------------------------------------------------------------------ all of it */
 
-static enum err write_setting(struct directory *directory, const char *name, const void *value, size_t size)
+static enum err write_setting(struct directory *directory, const char *name, const void *value,
+                              size_t size)
 {
 	return table_setting_write(directory, name, &(struct bytes){ value, size });
 }
@@ -112,17 +120,25 @@ static enum err end_logins(struct directory *directory, uint64_t era)
 		err = table_slot_change(directory, &slots[i], NULL);
 	}
 	free(slots);
-	return err == ERR_OK ? write_setting(directory, SETTING_OLD_TICKETS, OLD_TICKETS_REFUSED, strlen(OLD_TICKETS_REFUSED)) : err;
+	return err == ERR_OK ? write_setting(directory, SETTING_OLD_TICKETS, OLD_TICKETS_REFUSED,
+	                                     strlen(OLD_TICKETS_REFUSED))
+	                     : err;
 }
 
 static enum err write_times(struct directory *directory, const struct refounding *refounding)
 {
-	int64_t backup_ms = refounding->backup_ms < refounding->now_ms ? refounding->backup_ms : refounding->now_ms;
-	enum err err = directory->state.time_ms > refounding->now_ms ? retention_advance(directory, refounding->now_ms) : ERR_OK;
-	return err == ERR_OK && backup_ms > 0 ? write_decimal(directory, SETTING_BACKUP, (uint64_t)backup_ms) : err;
+	int64_t backup_ms = refounding->backup_ms < refounding->now_ms ? refounding->backup_ms
+	                                                               : refounding->now_ms;
+	enum err err = directory->state.time_ms > refounding->now_ms
+	                       ? retention_advance(directory, refounding->now_ms)
+	                       : ERR_OK;
+	return err == ERR_OK && backup_ms > 0
+	               ? write_decimal(directory, SETTING_BACKUP, (uint64_t)backup_ms)
+	               : err;
 }
 
-static enum err write_all(struct directory *directory, const struct members *members, const struct refounding *refounding, uint64_t *id)
+static enum err write_all(struct directory *directory, const struct members *members,
+                          const struct refounding *refounding, uint64_t *id)
 {
 	enum err err = database_do(&directory->writer, BEGIN_WRITE);
 	directory->in_batch = err == ERR_OK;
@@ -141,7 +157,8 @@ static enum err write_all(struct directory *directory, const struct members *mem
 	if (err == ERR_OK && refounding->ends_logins)
 		err = end_logins(directory, refounding->era);
 	if (err == ERR_OK && refounding->cluster)
-		err = write_setting(directory, SETTING_CLUSTER, refounding->cluster->bytes, ID_SIZE);
+		err = write_setting(directory, SETTING_CLUSTER, refounding->cluster->bytes,
+		                    ID_SIZE);
 	if (err == ERR_OK && refounding->cluster)
 		err = write_setting(directory, SETTING_COPY, refounding->cluster->bytes, ID_SIZE);
 	if (err == ERR_OK)
@@ -151,13 +168,17 @@ static enum err write_all(struct directory *directory, const struct members *mem
 	return err == ERR_OK ? directory_flush(directory, refounding->era) : err;
 }
 
-enum err directory_refound(struct directory *directory, const struct refounding *refounding, uint64_t *id, struct complaint *complaint)
+enum err directory_refound(struct directory *directory, const struct refounding *refounding,
+                           uint64_t *id, struct complaint *complaint)
 {
 	struct members members;
 	if (!member_is_well_formed(refounding->self))
-		return complain(complaint, ERR_CONFIG, "this node's name or address is not valid for a member; check [node] name and --address");
+		return complain(complaint, ERR_CONFIG,
+		                "this node's name or address is not valid for a member; check "
+		                "[node] name and --address");
 	if (refounding->era <= directory->state.applied)
-		return complain(complaint, ERR_CONFIG, "%s has applied entries up to %llu already", directory->path, (unsigned long long)directory->state.applied);
+		return complain(complaint, ERR_CONFIG, "%s has applied entries up to %llu already",
+		                directory->path, (unsigned long long)directory->state.applied);
 	enum err err = members_read(directory, &members);
 	if (err == ERR_OK) {
 		err = write_all(directory, &members, refounding, id);
@@ -165,5 +186,7 @@ enum err directory_refound(struct directory *directory, const struct refounding 
 	}
 	if (err == ERR_OK)
 		err = directory_take_era(directory);
-	return err == ERR_OK ? err : complain(complaint, err, "%s can't be written (%s)", directory->path, err_name(err));
+	return err == ERR_OK ? err
+	                     : complain(complaint, err, "%s can't be written (%s)", directory->path,
+	                                err_name(err));
 }

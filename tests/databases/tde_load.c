@@ -1,7 +1,10 @@
-/* tde-load READERS: the calls of a database that keeps its master key in the slot. Each process has one session and one login for its whole life.
- * Readers decrypt table keys, one process sends heartbeats, and one keeps replacing the master key. No call is retried: a failure ends the program.
+/* tde-load READERS: the calls of a database that keeps its master key in the slot. Each process has
+ * one session and one login for its whole life. Readers decrypt table keys, one process sends
+ * heartbeats, and one keeps replacing the master key. No call is retried: a failure ends the
+ * program.
  *
- * For each line of standard input it prints the counts, once every process has completed a step that began after that line. */
+ * For each line of standard input it prints the counts, once every process has completed a step
+ * that began after that line. */
 #include "bench/module.h"
 #include <pthread.h>
 #include <signal.h>
@@ -17,7 +20,14 @@
 
 #define PROCESSES_MAX 1000
 enum { REKEYER, HEARTBEAT, FIRST_READER };
-enum { TABLES = 8, KEY_SIZE = 32, BLOCK_SIZE = 16, LABEL_SIZE = 48, PAUSE_US = 100000, REKEY_PAUSE_US = 300000 };
+enum {
+	TABLES = 8,
+	KEY_SIZE = 32,
+	BLOCK_SIZE = 16,
+	LABEL_SIZE = 48,
+	PAUSE_US = 100000,
+	REKEY_PAUSE_US = 300000
+};
 
 struct table_key {
 	char master[LABEL_SIZE];
@@ -33,7 +43,8 @@ static struct tde_database {
 
 static struct module module;
 
-#define MUST(function, ...) module_must(module.p11->function(module.session, __VA_ARGS__), #function)
+#define MUST(function, ...) \
+	module_must(module.p11->function(module.session, __VA_ARGS__), #function)
 
 static void exit_unless(bool is_true, const char *problem)
 {
@@ -80,7 +91,8 @@ static void decrypt_table_key(unsigned table)
 	CK_ULONG size = sizeof clear;
 	MUST(C_DecryptInit, &mechanism, find_master(&key));
 	MUST(C_Decrypt, key.wrapped, sizeof key.wrapped, clear, &size);
-	exit_unless(size == KEY_SIZE && memcmp(clear, key.clear, KEY_SIZE) == 0, "a table key decrypts to a wrong value");
+	exit_unless(size == KEY_SIZE && memcmp(clear, key.clear, KEY_SIZE) == 0,
+	            "a table key decrypts to a wrong value");
 }
 
 static void send_heartbeat(void)
@@ -90,7 +102,8 @@ static void send_heartbeat(void)
 	struct table_key again = key;
 	memset(again.wrapped, 0, sizeof again.wrapped);
 	encrypt_table_key(&again, find_master(&key));
-	exit_unless(memcmp(again.wrapped, key.wrapped, sizeof key.wrapped) == 0, "a heartbeat has a wrong result");
+	exit_unless(memcmp(again.wrapped, key.wrapped, sizeof key.wrapped) == 0,
+	            "a heartbeat has a wrong result");
 }
 
 /* The key, and a data object that records it. */
@@ -100,8 +113,12 @@ static CK_OBJECT_HANDLE generate_master(char *label)
 	CK_ULONG size = KEY_SIZE;
 	CK_OBJECT_CLASS class = CKO_DATA;
 	CK_MECHANISM mechanism = { CKM_AES_KEY_GEN, NULL, 0 };
-	CK_ATTRIBUTE key[] = { { CKA_TOKEN, &yes, 1 }, { CKA_LABEL, label, strlen(label) }, { CKA_VALUE_LEN, &size, sizeof size } };
-	CK_ATTRIBUTE data[] = { { CKA_TOKEN, &yes, 1 }, { CKA_VALUE, label, strlen(label) }, { CKA_CLASS, &class, sizeof class } };
+	CK_ATTRIBUTE key[] = { { CKA_TOKEN, &yes, 1 },
+		               { CKA_LABEL, label, strlen(label) },
+		               { CKA_VALUE_LEN, &size, sizeof size } };
+	CK_ATTRIBUTE data[] = { { CKA_TOKEN, &yes, 1 },
+		                { CKA_VALUE, label, strlen(label) },
+		                { CKA_CLASS, &class, sizeof class } };
 	CK_OBJECT_HANDLE master, record;
 	MUST(C_GenerateKey, &mechanism, key, sizeof key / sizeof *key, &master);
 	MUST(C_CreateObject, data, sizeof data / sizeof *data, &record);
@@ -167,14 +184,16 @@ static void print_counts(unsigned count)
 	unsigned long reads = 0;
 	for (unsigned i = FIRST_READER; i < count; i++)
 		reads += database->steps[i];
-	printf("%u heartbeats, %u master keys, %lu table keys read\n", database->steps[HEARTBEAT], database->steps[REKEYER], reads);
+	printf("%u heartbeats, %u master keys, %lu table keys read\n", database->steps[HEARTBEAT],
+	       database->steps[REKEYER], reads);
 	fflush(stdout);
 }
 
 static void create_database(void)
 {
 	pthread_mutexattr_t attributes;
-	database = mmap(NULL, sizeof *database, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	database = mmap(NULL, sizeof *database, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
+	                -1, 0);
 	exit_unless(database != MAP_FAILED, "no shared memory");
 	pthread_mutexattr_init(&attributes);
 	pthread_mutexattr_setpshared(&attributes, PTHREAD_PROCESS_SHARED);
@@ -185,7 +204,8 @@ static void create_database(void)
 int main(int argc, char **argv)
 {
 	unsigned long readers = argc == 2 ? strtoul(argv[1], NULL, 10) : 0;
-	exit_unless(readers >= 1 && readers <= PROCESSES_MAX - FIRST_READER, "usage: tde-load READERS (1 to 998)");
+	exit_unless(readers >= 1 && readers <= PROCESSES_MAX - FIRST_READER,
+	            "usage: tde-load READERS (1 to 998)");
 	unsigned count = FIRST_READER + (unsigned)readers;
 	create_database();
 	start_process(REKEYER);

@@ -39,10 +39,15 @@ void cipher_name(const struct key *key, const char *mode, char name[32], struct 
 	else if (key->type == CKK_CHACHA20)
 		snprintf(name, 32, "ChaCha20%s", mode);
 	else
-		snprintf(name, 32, "%s-%zu-%s", key->type == CKK_CAMELLIA ? "CAMELLIA" : key->type == CKK_ARIA ? "ARIA" : "AES", bits, mode);
+		snprintf(name, 32, "%s-%zu-%s",
+		         key->type == CKK_CAMELLIA ? "CAMELLIA"
+		         : key->type == CKK_ARIA   ? "ARIA"
+		                                   : "AES",
+		         bits, mode);
 }
 
-static EVP_CIPHER_CTX *begin_cipher(const struct key *key, const char *mode, bool encrypts, struct blob *value)
+static EVP_CIPHER_CTX *begin_cipher(const struct key *key, const char *mode, bool encrypts,
+                                    struct blob *value)
 {
 	char name[32];
 	cipher_name(key, mode, name, value);
@@ -57,16 +62,19 @@ static EVP_CIPHER_CTX *begin_cipher(const struct key *key, const char *mode, boo
 static bool finish_cipher(EVP_CIPHER_CTX *context, const uint8_t *in, size_t size, struct blob *out)
 {
 	int first = 0, rest = 0;
-	bool is_done = EVP_CipherUpdate(context, out->data, &first, in, (int)size) == 1 && EVP_CipherFinal_ex(context, out->data + first, &rest) == 1;
+	bool is_done = EVP_CipherUpdate(context, out->data, &first, in, (int)size) == 1 &&
+	               EVP_CipherFinal_ex(context, out->data + first, &rest) == 1;
 	out->size = is_done ? (size_t)(first + rest) : 0;
 	return is_done;
 }
 
-bool cipher_run(const struct key *key, const char *mode, const uint8_t *iv, bool encrypts, const struct blob *in, struct blob *out)
+bool cipher_run(const struct key *key, const char *mode, const uint8_t *iv, bool encrypts,
+                const struct blob *in, struct blob *out)
 {
 	struct blob value;
 	EVP_CIPHER_CTX *context = begin_cipher(key, mode, encrypts, &value);
-	bool is_done = EVP_CipherInit_ex2(context, NULL, value.data, iv, encrypts, NULL) == 1 && EVP_CIPHER_CTX_set_padding(context, 0) == 1 &&
+	bool is_done = EVP_CipherInit_ex2(context, NULL, value.data, iv, encrypts, NULL) == 1 &&
+	               EVP_CIPHER_CTX_set_padding(context, 0) == 1 &&
 	               finish_cipher(context, in->data, in->size, out);
 	EVP_CIPHER_CTX_free(context);
 	return is_done;
@@ -78,7 +86,8 @@ static enum verdict judge_done(bool is_done)
 }
 
 /* A cipher around the padding of PKCS #7. */
-static bool run_padded(const struct key *key, const char *mode, const uint8_t *iv, size_t block_size, bool encrypts, const struct blob *in, struct blob *out)
+static bool run_padded(const struct key *key, const char *mode, const uint8_t *iv,
+                       size_t block_size, bool encrypts, const struct blob *in, struct blob *out)
 {
 	if (encrypts) {
 		struct blob padded = *in;
@@ -111,7 +120,8 @@ static size_t draw_any_size(struct call *call)
 
 /* ---- modes of block ciphers */
 
-/* The counter is the end of the block. It starts at zero, anywhere, or two blocks before it overflows. */
+/* The counter is the end of the block. It starts at zero, anywhere, or two blocks before it
+ * overflows. */
 static void draw_counter(struct call *call)
 {
 	size_t bits = DRAW(128, 32, 64, 16, 8, 1, 127, 0, 129), start = DRAW(0, 1, 2);
@@ -122,7 +132,10 @@ static void draw_counter(struct call *call)
 	}
 	CALL_SET_PARAMETER(call, ctr, { .ulCounterBits = bits });
 	memcpy(call->parameter.ctr.cb, call->iv.data, 16);
-	call_note(call, " counter-bits=%zu counter=%s", bits, start == 0 ? "zero" : start == 1 ? "random" : "nearly-full");
+	call_note(call, " counter-bits=%zu counter=%s", bits,
+	          start == 0   ? "zero"
+	          : start == 1 ? "random"
+	                       : "nearly-full");
 }
 
 /* Tokens may refuse the last value of the counter, or wrap around. */
@@ -150,29 +163,42 @@ static size_t draw_block_input_size(struct call *call)
 {
 	size_t size = draw_message_size();
 	bool needs_blocks = call->subject->mode == MODE_ECB || call->subject->mode == MODE_CBC;
-	return needs_blocks && !draw_once_in(5) ? size - size % cipher_block_size(call->key->type) : size;
+	return needs_blocks && !draw_once_in(5) ? size - size % cipher_block_size(call->key->type)
+	                                        : size;
 }
 
-static enum verdict compute_block_mode(struct call *call, bool encrypts, const struct blob *in, struct blob *out)
+static enum verdict compute_block_mode(struct call *call, bool encrypts, const struct blob *in,
+                                       struct blob *out)
 {
-	static const char *const names[] = { [MODE_ECB] = "ECB", [MODE_CBC] = "CBC",   [MODE_CTR] = "CTR",    [MODE_CTS] = "CBC-CTS", [MODE_OFB] = "OFB",
-		                             [MODE_CFB1] = "CFB1", [MODE_CFB8] = "CFB8", [MODE_CFB128] = "CFB", [MODE_XTS] = "XTS" };
+	static const char *const names[] = {
+		[MODE_ECB] = "ECB",     [MODE_CBC] = "CBC",    [MODE_CTR] = "CTR",
+		[MODE_CTS] = "CBC-CTS", [MODE_OFB] = "OFB",    [MODE_CFB1] = "CFB1",
+		[MODE_CFB8] = "CFB8",   [MODE_CFB128] = "CFB", [MODE_XTS] = "XTS"
+	};
 	int mode = call->subject->mode;
 	if (mode == MODE_CBC_PAD)
-		return judge_done(run_padded(call->key, "CBC", call->iv.data, cipher_block_size(call->key->type), encrypts, in, out));
-	if (mode == MODE_CTR && (!call->parameter.ctr.ulCounterBits || call->parameter.ctr.ulCounterBits > 128))
+		return judge_done(run_padded(call->key, "CBC", call->iv.data,
+		                             cipher_block_size(call->key->type), encrypts, in,
+		                             out));
+	if (mode == MODE_CTR &&
+	    (!call->parameter.ctr.ulCounterBits || call->parameter.ctr.ulCounterBits > 128))
 		return VERDICT_WRONG;
 	bool is_own_name = key_has_parity(call->key->type) && mode == MODE_CFB64;
-	if ((mode == MODE_CFB64 && !is_own_name) || (mode == MODE_CTR && may_overflow(call, in->size)) || (!in->size && (mode == MODE_CTS || mode == MODE_XTS)))
+	if ((mode == MODE_CFB64 && !is_own_name) ||
+	    (mode == MODE_CTR && may_overflow(call, in->size)) ||
+	    (!in->size && (mode == MODE_CTS || mode == MODE_XTS)))
 		return VERDICT_OPEN;
-	return judge_done(cipher_run(call->key, is_own_name ? "CFB" : names[mode], call->iv.data, encrypts, in, out));
+	return judge_done(cipher_run(call->key, is_own_name ? "CFB" : names[mode], call->iv.data,
+	                             encrypts, in, out));
 }
 
-const struct family block_family = { 24, true, draw_block_mode, draw_block_input_size, compute_block_mode };
+const struct family block_family = { 24, true, draw_block_mode, draw_block_input_size,
+	                             compute_block_mode };
 
 /* ---- authenticated encryption: `iv`, `extra` and `tag_size` */
 
-static bool run_aead(struct call *call, const char *mode, bool encrypts, const struct blob *in, struct blob *out)
+static bool run_aead(struct call *call, const char *mode, bool encrypts, const struct blob *in,
+                     struct blob *out)
 {
 	bool is_ccm = strcmp(mode, "CCM") == 0;
 	int tag_size = (int)call->tag_size, ignored;
@@ -182,13 +208,18 @@ static bool run_aead(struct call *call, const char *mode, bool encrypts, const s
 		return false;
 	blob_set(&tag, in->data + size, encrypts ? 0 : call->tag_size);
 	EVP_CIPHER_CTX *context = begin_cipher(call->key, mode, encrypts, &value);
-	bool is_done = EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_IVLEN, (int)call->iv.size, NULL) == 1 &&
-	               ((encrypts && !is_ccm) || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, tag_size, blob_pointer(&tag)) == 1) &&
-	               EVP_CipherInit_ex2(context, NULL, value.data, call->iv.data, encrypts, NULL) == 1 &&
-	               (!is_ccm || EVP_CipherUpdate(context, NULL, &ignored, NULL, (int)size) == 1) &&
-	               (!call->extra.size || EVP_CipherUpdate(context, NULL, &ignored, call->extra.data, (int)call->extra.size) == 1) &&
-	               finish_cipher(context, in->data, size, out) &&
-	               (!encrypts || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, tag_size, out->data + out->size) == 1);
+	bool is_done =
+		EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_IVLEN, (int)call->iv.size, NULL) ==
+			1 &&
+		((encrypts && !is_ccm) || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG,
+	                                                      tag_size, blob_pointer(&tag)) == 1) &&
+		EVP_CipherInit_ex2(context, NULL, value.data, call->iv.data, encrypts, NULL) == 1 &&
+		(!is_ccm || EVP_CipherUpdate(context, NULL, &ignored, NULL, (int)size) == 1) &&
+		(!call->extra.size || EVP_CipherUpdate(context, NULL, &ignored, call->extra.data,
+	                                               (int)call->extra.size) == 1) &&
+		finish_cipher(context, in->data, size, out) &&
+		(!encrypts || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, tag_size,
+	                                          out->data + out->size) == 1);
 	out->size += is_done && encrypts ? call->tag_size : 0;
 	EVP_CIPHER_CTX_free(context);
 	return is_done;
@@ -208,11 +239,14 @@ static void draw_gcm(struct call *call)
 	size_t iv_size = DRAW(12, 12, 16, 1, 8, 13, 64, 128);
 	draw_aead(call, iv_size, DRAW(16, 16, 12, 13, 15, 8, 4, 1, 0, 17));
 	size_t iv_bits = draw_once_in(5) ? 0 : 8 * iv_size;
-	CALL_SET_PARAMETER(call, gcm, { call->iv.data, iv_size, iv_bits, blob_pointer(&call->extra), call->extra.size, 8 * call->tag_size });
+	CALL_SET_PARAMETER(call, gcm,
+	                   { call->iv.data, iv_size, iv_bits, blob_pointer(&call->extra),
+	                     call->extra.size, 8 * call->tag_size });
 	call_note(call, " iv-bits=%zu", iv_bits);
 }
 
-static enum verdict compute_gcm(struct call *call, bool encrypts, const struct blob *in, struct blob *out)
+static enum verdict compute_gcm(struct call *call, bool encrypts, const struct blob *in,
+                                struct blob *out)
 {
 	return call->tag_size ? judge_done(run_aead(call, "GCM", encrypts, in, out)) : VERDICT_OPEN;
 }
@@ -223,7 +257,9 @@ static void draw_ccm(struct call *call)
 {
 	size_t nonce_size = DRAW(12, 7, 13, 6, 14);
 	draw_aead(call, nonce_size, DRAW(16, 4, 8, 14, 5));
-	CALL_SET_PARAMETER(call, ccm, { call->input.size, call->iv.data, nonce_size, blob_pointer(&call->extra), call->extra.size, call->tag_size });
+	CALL_SET_PARAMETER(call, ccm,
+	                   { call->input.size, call->iv.data, nonce_size,
+	                     blob_pointer(&call->extra), call->extra.size, call->tag_size });
 }
 
 static size_t draw_ccm_size(struct call *call)
@@ -231,7 +267,8 @@ static size_t draw_ccm_size(struct call *call)
 	return call->parameter.ccm.ulDataLen = draw_message_size();
 }
 
-static enum verdict compute_ccm(struct call *call, bool encrypts, const struct blob *in, struct blob *out)
+static enum verdict compute_ccm(struct call *call, bool encrypts, const struct blob *in,
+                                struct blob *out)
 {
 	return judge_done(run_aead(call, "CCM", encrypts, in, out));
 }
@@ -243,16 +280,20 @@ static void draw_chacha_poly(struct call *call)
 {
 	draw_aead(call, DRAW(12, 12, 8, 24), 16);
 	size_t length = call->iv.size * (draw_once_in(4) ? 8 : 1);
-	CALL_SET_PARAMETER(call, chacha_poly, { call->iv.data, length, blob_pointer(&call->extra), call->extra.size });
+	CALL_SET_PARAMETER(call, chacha_poly,
+	                   { call->iv.data, length, blob_pointer(&call->extra), call->extra.size });
 	call_note(call, " stated-nonce=%zu", length);
 }
 
-static enum verdict compute_chacha_poly(struct call *call, bool encrypts, const struct blob *in, struct blob *out)
+static enum verdict compute_chacha_poly(struct call *call, bool encrypts, const struct blob *in,
+                                        struct blob *out)
 {
-	return call->iv.size == 12 ? judge_done(run_aead(call, "-Poly1305", encrypts, in, out)) : VERDICT_OPEN;
+	return call->iv.size == 12 ? judge_done(run_aead(call, "-Poly1305", encrypts, in, out))
+	                           : VERDICT_OPEN;
 }
 
-const struct family chacha_poly_family = { 30, true, draw_chacha_poly, draw_any_size, compute_chacha_poly };
+const struct family chacha_poly_family = { 30, true, draw_chacha_poly, draw_any_size,
+	                                   compute_chacha_poly };
 
 /* ---- ChaCha20: `iv` is the counter and then the nonce, as OpenSSL takes them */
 
@@ -263,11 +304,14 @@ static void draw_chacha(struct call *call)
 	draw_bytes(&call->iv, 16);
 	memset(call->iv.data, 0, counter_size);
 	call->iv.data[0] = (uint8_t)DRAW(0, 1, 255);
-	CALL_SET_PARAMETER(call, chacha, { call->iv.data, 8 * counter_size, call->iv.data + counter_size, 8 * (16 - counter_size) });
+	CALL_SET_PARAMETER(call, chacha,
+	                   { call->iv.data, 8 * counter_size, call->iv.data + counter_size,
+	                     8 * (16 - counter_size) });
 	call_note(call, " counter-bits=%zu counter=%d", 8 * counter_size, call->iv.data[0]);
 }
 
-static enum verdict compute_chacha(struct call *call, bool encrypts, const struct blob *in, struct blob *out)
+static enum verdict compute_chacha(struct call *call, bool encrypts, const struct blob *in,
+                                   struct blob *out)
 {
 	return judge_done(cipher_run(call->key, "", call->iv.data, encrypts, in, out));
 }
@@ -291,7 +335,8 @@ static size_t draw_key_wrap_size(struct call *call)
 	return DRAW(32, 16, 24, 8, 20, 1, 0, 512, 515);
 }
 
-static enum verdict compute_key_wrap(struct call *call, bool encrypts, const struct blob *in, struct blob *out)
+static enum verdict compute_key_wrap(struct call *call, bool encrypts, const struct blob *in,
+                                     struct blob *out)
 {
 	const uint8_t *iv = blob_pointer(&call->iv);
 	int mode = call->subject->mode;
@@ -300,15 +345,20 @@ static enum verdict compute_key_wrap(struct call *call, bool encrypts, const str
 	if (!encrypts && (in->size < 16 || in->size % 8))
 		return VERDICT_WRONG;
 	if (!encrypts && in->size == 16 && mode != WRAP_RFC5649)
-		return VERDICT_OPEN; /* a single block, which some tokens wrap and OpenSSL does not */
+		/* a single block, which some tokens wrap and OpenSSL does not */
+		return VERDICT_OPEN;
 	if (mode == WRAP_PKCS7)
-		return VERDICT_OPEN; /* the standard names no block size: tokens pad to 8 or to 16 bytes */
-	return judge_done(cipher_run(call->key, mode == WRAP_RFC5649 ? "WRAP-PAD" : "WRAP", iv, encrypts, in, out));
+		/* the standard names no block size: tokens pad to 8 or to 16 bytes */
+		return VERDICT_OPEN;
+	return judge_done(cipher_run(call->key, mode == WRAP_RFC5649 ? "WRAP-PAD" : "WRAP", iv,
+	                             encrypts, in, out));
 }
 
-const struct family key_wrap_family = { 40, false, draw_key_wrap, draw_key_wrap_size, compute_key_wrap };
+const struct family key_wrap_family = { 40, false, draw_key_wrap, draw_key_wrap_size,
+	                                compute_key_wrap };
 
-/* ---- a vendor's mechanism without a parameter. Its key type is unknown, so each is tried in turn. */
+/* ---- a vendor's mechanism without a parameter. Its key type is unknown, so each is tried in
+ * turn. */
 
 static void draw_vendor_call(struct call *call)
 {
@@ -329,10 +379,12 @@ static void draw_vendor_call(struct call *call)
 		draw_bytes(&call->input, draw_message_size());
 }
 
-static enum verdict compute_nothing(struct call *call, bool encrypts, const struct blob *in, struct blob *out)
+static enum verdict compute_nothing(struct call *call, bool encrypts, const struct blob *in,
+                                    struct blob *out)
 {
 	(void)call, (void)encrypts, (void)in, (void)out;
 	return VERDICT_OPEN;
 }
 
-const struct family vendor_family = { 24, false, draw_vendor_call, draw_key_wrap_size, compute_nothing };
+const struct family vendor_family = { 24, false, draw_vendor_call, draw_key_wrap_size,
+	                              compute_nothing };

@@ -5,7 +5,10 @@ static size_t find_fixed_size(CK_KEY_TYPE type)
 {
 	if (type == CKK_CHACHA20 || type == CKK_POLY1305)
 		return 32;
-	return type == CKK_DES ? 8 : type == CKK_DES2 || type == CKK_SEED ? 16 : type == CKK_DES3 ? 24 : 0;
+	return type == CKK_DES                        ? 8
+	       : type == CKK_DES2 || type == CKK_SEED ? 16
+	       : type == CKK_DES3                     ? 24
+	                                              : 0;
 }
 
 static size_t draw_secret_size(CK_KEY_TYPE type)
@@ -18,7 +21,8 @@ static size_t draw_secret_size(CK_KEY_TYPE type)
 	case CKK_AES_XTS:
 		return DRAW(64, 32, 48);
 	default:
-		return find_fixed_size(type) ? find_fixed_size(type) : DRAW(32, 1, 13, 16, 64, 65, 129, 300, 600);
+		return find_fixed_size(type) ? find_fixed_size(type)
+		                             : DRAW(32, 1, 13, 16, 64, 65, 129, 300, 600);
 	}
 }
 
@@ -69,7 +73,10 @@ static enum pair_name draw_pair_name(CK_KEY_TYPE type)
 static void draw_pair(struct call *call, CK_KEY_TYPE type)
 {
 	const struct key *model = key_get_pair(draw_pair_name(type));
-	call->made = (struct key){ .type = type, .is_closed = model->is_closed, .kind = model->kind, .pair = model->pair };
+	call->made = (struct key){ .type = type,
+		                   .is_closed = model->is_closed,
+		                   .kind = model->kind,
+		                   .pair = model->pair };
 }
 
 static void draw_pair_generation(struct call *call)
@@ -87,7 +94,8 @@ const struct family pair_generation_family = { .rounds = 6, .draw = draw_pair_ge
 static bool accepts_prime(struct call *call, const struct blob *value)
 {
 	BIGNUM *prime = BN_bin2bn(value->data, (int)value->size, NULL);
-	bool is_right = (size_t)BN_num_bits(prime) == 8 * call->stated_size && BN_check_prime(prime, NULL, NULL) == 1;
+	bool is_right = (size_t)BN_num_bits(prime) == 8 * call->stated_size &&
+	                BN_check_prime(prime, NULL, NULL) == 1;
 	BN_free(prime);
 	return is_right;
 }
@@ -106,10 +114,12 @@ const struct family domain_generation_family = { .rounds = 1, .draw = draw_domai
 static void draw_import(struct call *call)
 {
 	if (draw_once_in(3)) {
-		draw_pair(call, DRAW(CKK_EC, CKK_RSA, CKK_EC_EDWARDS, CKK_EC_MONTGOMERY, CKK_DSA, CKK_DH));
+		draw_pair(call, DRAW(CKK_EC, CKK_RSA, CKK_EC_EDWARDS, CKK_EC_MONTGOMERY, CKK_DSA,
+		                     CKK_DH));
 		return;
 	}
-	CK_KEY_TYPE type = DRAW(CKK_GENERIC_SECRET, CKK_AES, CKK_AES, CKK_DES3, CKK_DES2, CKK_CAMELLIA, CKK_CHACHA20, CKK_SHA256_HMAC);
+	CK_KEY_TYPE type = DRAW(CKK_GENERIC_SECRET, CKK_AES, CKK_AES, CKK_DES3, CKK_DES2,
+	                        CKK_CAMELLIA, CKK_CHACHA20, CKK_SHA256_HMAC);
 	call->made = (struct key){ .type = type, .is_closed = draw_once_in(2) };
 	draw_bytes(&call->made.value, draw_secret_size(type));
 	if (key_has_parity(type))
@@ -120,4 +130,6 @@ static void draw_import(struct call *call)
 }
 
 const struct family import_family = { .rounds = 50, .draw = draw_import };
-const struct subject import_subject = { CK_UNAVAILABLE_INFORMATION, "C_CreateObject", &import_family, NULL, 0, 0 };
+const struct subject import_subject = {
+	CK_UNAVAILABLE_INFORMATION, "C_CreateObject", &import_family, NULL, 0, 0
+};

@@ -1,4 +1,5 @@
-#define OPENSSL_SUPPRESS_DEPRECATED /* RAND_set_rand_method; its successor needs a whole provider */
+/* RAND_set_rand_method; its successor needs a whole provider */
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include "tests/differential/draw.h"
 #include <openssl/rand.h>
 
@@ -61,7 +62,9 @@ static int report_seeded(void)
 
 void draw_seed_openssl(void)
 {
-	static const RAND_METHOD method = { .bytes = draw_for_openssl, .pseudorand = draw_for_openssl, .status = report_seeded };
+	static const RAND_METHOD method = { .bytes = draw_for_openssl,
+		                            .pseudorand = draw_for_openssl,
+		                            .status = report_seeded };
 	CU_ASSERT_EQUAL_FATAL(RAND_set_rand_method(&method), 1);
 }
 
@@ -90,7 +93,8 @@ void draw_bytes(struct blob *blob, size_t size)
 
 size_t draw_message_size(void)
 {
-	return draw_once_in(3) ? draw_below(1500) : DRAW(32, 0, 1, 7, 8, 15, 16, 17, 24, 31, 33, 64, 512, 1025);
+	return draw_once_in(3) ? draw_below(1500)
+	                       : DRAW(32, 0, 1, 7, 8, 15, 16, 17, 24, 31, 33, 64, 512, 1025);
 }
 
 void draw_flipped_bit(struct blob *blob)

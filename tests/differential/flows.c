@@ -1,4 +1,5 @@
-/* The calls of one round: a drawn call, its inverse with a member's result, the inverse with wrong inputs, and the use of each key that was made. */
+/* The calls of one round: a drawn call, its inverse with a member's result, the inverse with wrong
+ * inputs, and the use of each key that was made. */
 #include "tests/differential/call.h"
 #include <openssl/x509.h>
 
@@ -19,12 +20,14 @@ static void draw_parts(struct call *call, bool has_parts)
 /* A mechanism without multi-part operations is sometimes given parts too. */
 static void draw_first_parts(struct call *call)
 {
-	draw_parts(call, !(call->use & CKF_SIGN_RECOVER) && draw_once_in(call->subject->family->has_parts ? 2 : 12));
+	draw_parts(call, !(call->use & CKF_SIGN_RECOVER) &&
+	                         draw_once_in(call->subject->family->has_parts ? 2 : 12));
 }
 
 static void draw_inverse_parts(struct call *call)
 {
-	draw_parts(call, call->use & (CKF_VERIFY | CKF_DECRYPT) && call->subject->family->has_parts && draw_once_in(2));
+	draw_parts(call, call->use & (CKF_VERIFY | CKF_DECRYPT) &&
+	                         call->subject->family->has_parts && draw_once_in(2));
 }
 
 /* ---- keys that were made */
@@ -37,8 +40,10 @@ static void use_secret_key(struct key *key)
 		CK_KEY_TYPE key_type;
 		CK_MECHANISM_TYPE type;
 	} ciphers[] = {
-		{ CKK_AES, CKM_AES_CBC },           { CKK_DES2, CKM_DES3_CBC }, { CKK_DES3, CKM_DES3_CBC },     { CKK_DES, CKM_DES_CBC },
-		{ CKK_CAMELLIA, CKM_CAMELLIA_CBC }, { CKK_SEED, CKM_SEED_CBC }, { CKK_CHACHA20, CKM_CHACHA20 }, { CKK_AES_XTS, CKM_AES_XTS },
+		{ CKK_AES, CKM_AES_CBC },           { CKK_DES2, CKM_DES3_CBC },
+		{ CKK_DES3, CKM_DES3_CBC },         { CKK_DES, CKM_DES_CBC },
+		{ CKK_CAMELLIA, CKM_CAMELLIA_CBC }, { CKK_SEED, CKM_SEED_CBC },
+		{ CKK_CHACHA20, CKM_CHACHA20 },     { CKK_AES_XTS, CKM_AES_XTS },
 	};
 	for (size_t i = 0; i < COUNT(ciphers); i++)
 		if (ciphers[i].key_type == key->type)
@@ -46,13 +51,17 @@ static void use_secret_key(struct key *key)
 	if (key->type == CKK_GENERIC_SECRET)
 		use_key(key, NULL, CKM_SHA256_HMAC, CKF_SIGN);
 	/* An HMAC does not show trailing zeros. */
-	use_key(NULL, key, offer_has(CKM_AES_KEY_WRAP_KWP, CKF_WRAP) ? CKM_AES_KEY_WRAP_KWP : CKM_AES_KEY_WRAP_PAD, CKF_WRAP);
+	use_key(NULL, key,
+	        offer_has(CKM_AES_KEY_WRAP_KWP, CKF_WRAP) ? CKM_AES_KEY_WRAP_KWP
+	                                                  : CKM_AES_KEY_WRAP_PAD,
+	        CKF_WRAP);
 }
 
 static void use_private_key(struct key *key)
 {
 	if (key->kind->parameter_set)
-		use_key(key, NULL, key->type == CKK_ML_KEM ? CKM_ML_KEM : CKM_ML_DSA, key->type == CKK_ML_KEM ? CKF_DECAPSULATE : CKF_SIGN);
+		use_key(key, NULL, key->type == CKK_ML_KEM ? CKM_ML_KEM : CKM_ML_DSA,
+		        key->type == CKK_ML_KEM ? CKF_DECAPSULATE : CKF_SIGN);
 	else if (key->type == CKK_DH)
 		use_key(key, NULL, CKM_DH_PKCS_DERIVE, CKF_DERIVE);
 	else if (key->kind->algorithm[0] == 'X')
@@ -60,7 +69,11 @@ static void use_private_key(struct key *key)
 	else if (key->type == CKK_EC_EDWARDS)
 		use_key(key, NULL, CKM_EDDSA, CKF_SIGN);
 	else
-		use_key(key, NULL, key->type == CKK_RSA ? CKM_SHA256_RSA_PKCS : key->type == CKK_EC ? CKM_ECDSA_SHA256 : CKM_DSA_SHA256, CKF_SIGN);
+		use_key(key, NULL,
+		        key->type == CKK_RSA  ? CKM_SHA256_RSA_PKCS
+		        : key->type == CKK_EC ? CKM_ECDSA_SHA256
+		                              : CKM_DSA_SHA256,
+		        CKF_SIGN);
 }
 
 static void use_made_key(const struct call *call, const char *label)
@@ -133,7 +146,8 @@ static void damage_bytes(struct call *call, struct blob *blob)
 
 static bool is_valid_signature(struct call *call, enum verdict verdict, const struct blob *right)
 {
-	return verdict == VERDICT_ACCEPTED ? call->accepts(call, &call->signature) : blob_equals(&call->signature, right);
+	return verdict == VERDICT_ACCEPTED ? call->accepts(call, &call->signature)
+	                                   : blob_equals(&call->signature, right);
 }
 
 static void verify_wrongly(struct call *call, enum verdict verdict, const struct blob *right)
@@ -141,7 +155,8 @@ static void verify_wrongly(struct call *call, enum verdict verdict, const struct
 	struct result results[ROUTES_MAX];
 	bool damages_data = call->input.size && draw_below(3) == 0;
 	if (damages_data) {
-		call->input.data[call->input.size > 1] ^= 1; /* near the start, because DSA and ECDSA ignore the end of a long input */
+		/* near the start, because DSA and ECDSA ignore the end of a long input */
+		call->input.data[call->input.size > 1] ^= 1;
 		call_note(call, " damage=data");
 	} else {
 		damage_bytes(call, &call->signature);
@@ -149,7 +164,8 @@ static void verify_wrongly(struct call *call, enum verdict verdict, const struct
 	/* By chance, a short MAC may fit other data. */
 	if (damages_data ? right->size < 4 : is_valid_signature(call, verdict, right))
 		return;
-	/* A vendor's mechanism may be a PRF that verifies any length, and may have its own codes. */
+	/* A vendor's mechanism may be a PRF that verifies any length, and may have its own
+	 * codes. */
 	bool is_standard = call->subject->family != &vendor_family;
 	call->verdict = is_standard || damages_data ? VERDICT_WRONG : VERDICT_OPEN;
 	call->must_work = false;
@@ -210,15 +226,19 @@ static CK_FLAGS run_recovery(struct call *call, CK_FLAGS offered)
 static bool decrypts_to_input(struct call *call, const struct blob *result)
 {
 	struct blob plain;
-	if (call->subject->family->compute(call, false, result, &plain) != VERDICT_BYTES || plain.size < call->input.size)
+	if (call->subject->family->compute(call, false, result, &plain) != VERDICT_BYTES ||
+	    plain.size < call->input.size)
 		return false;
 	size_t zeros = plain.size - call->input.size;
-	return (!zeros || call->subject->type == CKM_RSA_X_509) && memcmp(plain.data + zeros, call->input.data, call->input.size) == 0;
+	return (!zeros || call->subject->type == CKM_RSA_X_509) &&
+	       memcmp(plain.data + zeros, call->input.data, call->input.size) == 0;
 }
 
 static void expect_ciphertext(struct call *call)
 {
-	call->verdict = call->key->is_unknown ? VERDICT_OPEN : call->subject->family->compute(call, true, &call->input, &call->expected);
+	call->verdict = call->key->is_unknown ? VERDICT_OPEN
+	                                      : call->subject->family->compute(
+							call, true, &call->input, &call->expected);
 	call->accepts = decrypts_to_input;
 	if (call->is_randomised && call->verdict == VERDICT_BYTES)
 		call->verdict = VERDICT_ACCEPTED;
@@ -265,11 +285,13 @@ static CK_FLAGS run_encryption(struct call *call, CK_FLAGS offered)
 
 /* ---- wrapping */
 
-/* Without padding of its own, a mechanism wraps a key with zeros up to a multiple of this (PKCS#11 3.1, 6.10.4, 6.16.3). */
+/* Without padding of its own, a mechanism wraps a key with zeros up to a multiple of this (PKCS#11
+ * 3.1, 6.10.4, 6.16.3). */
 static size_t find_padding_unit(const struct call *call)
 {
 	const struct subject *subject = call->subject;
-	if (subject->family == &block_family && (subject->mode == MODE_ECB || subject->mode == MODE_CBC))
+	if (subject->family == &block_family &&
+	    (subject->mode == MODE_ECB || subject->mode == MODE_CBC))
 		return cipher_block_size(subject->key_type);
 	return subject->family == &key_wrap_family && subject->mode == WRAP_RFC3394 ? 8 : 1;
 }
@@ -287,7 +309,8 @@ static bool holds_private_key(struct call *call, const struct blob *result)
 	EVP_PKEY *pair = info ? EVP_PKCS82PKEY(info) : NULL;
 	struct blob ours = { 0 }, theirs = { 0 };
 	bool is_same = pair && EVP_PKEY_eq(pair, call->second_key->pair) == 1;
-	if (pair && call->second_key->type == CKK_DH) { /* its encoding has no subgroup order, which EVP_PKEY_eq compares */
+	/* its encoding has no subgroup order, which EVP_PKEY_eq compares */
+	if (pair && call->second_key->type == CKK_DH) {
 		pair_get_public_value(pair, &theirs);
 		pair_get_public_value(call->second_key->pair, &ours);
 		is_same = blob_equals(&ours, &theirs);
@@ -300,7 +323,8 @@ static bool holds_private_key(struct call *call, const struct blob *result)
 static struct key *draw_wrapped_key(void)
 {
 	if (draw_once_in(5))
-		return key_get_pair((enum pair_name)DRAW(P_256, RSA_2048, P_384, P_521, ED25519, X25519, DSA_1024, DH_2048));
+		return key_get_pair((enum pair_name)DRAW(P_256, RSA_2048, P_384, P_521, ED25519,
+		                                         X25519, DSA_1024, DH_2048));
 	if (draw_once_in(2))
 		return draw_generic_key();
 	return draw_cipher_key(DRAW(CKK_AES, CKK_AES, CKK_DES3, CKK_DES2));
@@ -308,14 +332,18 @@ static struct key *draw_wrapped_key(void)
 
 static void draw_wrapping(struct call *call)
 {
-	const struct key *wrapped = call->second_key ? call->second_key : (call->second_key = draw_wrapped_key());
+	const struct key *wrapped = call->second_key ? call->second_key
+	                                             : (call->second_key = draw_wrapped_key());
 	call->input = wrapped->value;
 	call->subject->family->draw(call);
 	while (call->input.size % find_padding_unit(call))
 		blob_add(&call->input, "", 1);
 	if (wrapped->kind) {
-		bool is_known = call->subject->family->compute(call, false, &(struct blob){ .size = 24 }, &call->expected) != VERDICT_OPEN;
-		call->verdict = is_known || call->key->type == CKK_RSA ? VERDICT_ACCEPTED : VERDICT_OPEN;
+		bool is_known = call->subject->family->compute(call, false,
+		                                               &(struct blob){ .size = 24 },
+		                                               &call->expected) != VERDICT_OPEN;
+		call->verdict = is_known || call->key->type == CKK_RSA ? VERDICT_ACCEPTED
+		                                                       : VERDICT_OPEN;
 		call->accepts = holds_private_key;
 		call->is_randomised = true;
 	} else if (!wrapped->is_unknown) {
@@ -326,16 +354,25 @@ static void draw_wrapping(struct call *call)
 /* The template states the length if the wrapped key does not show it, and otherwise sometimes. */
 static void draw_unwrapping(struct call *call, const struct key *wrapped)
 {
-	bool hides_size = find_padding_unit(call) > 1 || call->subject->type == CKM_RSA_X_509 || call->subject->family == &vendor_family;
+	bool hides_size = find_padding_unit(call) > 1 || call->subject->type == CKM_RSA_X_509 ||
+	                  call->subject->family == &vendor_family;
 	bool has_size = !wrapped->kind && !key_has_parity(wrapped->type);
 	call->use = CKF_UNWRAP;
 	call->second_key = NULL;
-	call->made = (struct key){ .type = wrapped->type, .is_closed = draw_once_in(5), .kind = wrapped->kind, .pair = wrapped->pair };
-	call->stated_size = has_size && (hides_size ? !draw_once_in(5) : draw_once_in(3)) ? wrapped->value.size : 0;
-	bool is_ambiguous = hides_size && has_size && !call->stated_size && (wrapped->value.size % find_padding_unit(call) || find_padding_unit(call) == 1);
+	call->made = (struct key){ .type = wrapped->type,
+		                   .is_closed = draw_once_in(5),
+		                   .kind = wrapped->kind,
+		                   .pair = wrapped->pair };
+	call->stated_size = has_size && (hides_size ? !draw_once_in(5) : draw_once_in(3))
+	                            ? wrapped->value.size
+	                            : 0;
+	bool is_ambiguous = hides_size && has_size && !call->stated_size &&
+	                    (wrapped->value.size % find_padding_unit(call) ||
+	                     find_padding_unit(call) == 1);
 	call->expected = wrapped->value;
 	call->verdict = is_ambiguous ? VERDICT_OPEN : VERDICT_BYTES;
-	call->must_work = !is_ambiguous && (!hides_size || call->stated_size || find_padding_unit(call) == 8);
+	call->must_work = !is_ambiguous &&
+	                  (!hides_size || call->stated_size || find_padding_unit(call) == 8);
 	call->is_randomised = false;
 }
 
@@ -343,7 +380,8 @@ static void unwrap_wrongly(struct call *call)
 {
 	struct result results[ROUTES_MAX];
 	damage_bytes(call, &call->input);
-	bool is_wrong = call->subject->family->compute(call, false, &call->input, &call->expected) == VERDICT_WRONG;
+	bool is_wrong = call->subject->family->compute(call, false, &call->input,
+	                                               &call->expected) == VERDICT_WRONG;
 	if (!is_wrong && (call->made.kind || key_has_parity(call->made.type)))
 		return; /* it decrypts to another key, which may or may not be valid */
 	call->verdict = is_wrong ? VERDICT_WRONG : VERDICT_OPEN;

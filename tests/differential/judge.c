@@ -20,9 +20,20 @@ static const char *name_use(CK_FLAGS use)
 		CK_FLAGS use;
 		const char *name;
 	} names[] = {
-		{ CKF_ENCRYPT, "encrypt" }, { CKF_DECRYPT, "decrypt" }, { CKF_DIGEST, "digest" }, { CKF_SIGN, "sign" }, { CKF_SIGN_RECOVER, "sign-recover" },
-		{ CKF_VERIFY, "verify" }, { CKF_VERIFY_RECOVER, "verify-recover" }, { CKF_GENERATE, "generate" }, { CKF_GENERATE_KEY_PAIR, "generate" },
-		{ CKF_WRAP, "wrap" }, { CKF_UNWRAP, "unwrap" }, { CKF_DERIVE, "derive" }, { CKF_ENCAPSULATE, "encapsulate" }, { CKF_DECAPSULATE, "decapsulate" },
+		{ CKF_ENCRYPT, "encrypt" },
+		{ CKF_DECRYPT, "decrypt" },
+		{ CKF_DIGEST, "digest" },
+		{ CKF_SIGN, "sign" },
+		{ CKF_SIGN_RECOVER, "sign-recover" },
+		{ CKF_VERIFY, "verify" },
+		{ CKF_VERIFY_RECOVER, "verify-recover" },
+		{ CKF_GENERATE, "generate" },
+		{ CKF_GENERATE_KEY_PAIR, "generate" },
+		{ CKF_WRAP, "wrap" },
+		{ CKF_UNWRAP, "unwrap" },
+		{ CKF_DERIVE, "derive" },
+		{ CKF_ENCAPSULATE, "encapsulate" },
+		{ CKF_DECAPSULATE, "decapsulate" },
 	};
 	for (size_t i = 0; i < COUNT(names); i++)
 		if (names[i].use == use)
@@ -48,9 +59,12 @@ static void print_call(const struct call *call)
 	if (call->second_key)
 		printf(" second=(%s)", strchr(call->second_key->label, ' ') + 1);
 	if (call_makes_key(call) && call->made.kind)
-		printf(" makes=(%s %s)", call->made.is_closed ? "closed" : "open", call->made.kind->name);
+		printf(" makes=(%s %s)", call->made.is_closed ? "closed" : "open",
+		       call->made.kind->name);
 	else if (call_makes_key(call))
-		printf(" makes=(%s type 0x%lx, CKA_VALUE_LEN %zu)", call->made.is_closed ? "closed" : "open", call->made.type, call->stated_size);
+		printf(" makes=(%s type 0x%lx, CKA_VALUE_LEN %zu)",
+		       call->made.is_closed ? "closed" : "open", call->made.type,
+		       call->stated_size);
 	printf(" input=%zu", call->input.size);
 	for (size_t i = 0; i < call->part_count; i++)
 		printf("%s%zu", i ? "+" : " parts=", call->part_sizes[i]);
@@ -78,10 +92,15 @@ void call_report(const struct call *call, const char *fault, const struct result
 	tally.differences++;
 	if (!note_kind(call, fault, results))
 		return;
-	printf("DIFFERENCE %s %s: %s (%s)\n", call->subject->name, name_use(call->use), fault, replay);
+	printf("DIFFERENCE %s %s: %s (%s)\n", call->subject->name, name_use(call->use), fault,
+	       replay);
 	print_call(call);
 	for (size_t i = 0; results && i <= member_count; i++) {
-		printf("    %-13s%s%s", routes[i].name, results[i].is_left ? "left, " : results[i].may_differ ? "refused, " : "", rv_text(results[i].rv));
+		printf("    %-13s%s%s", routes[i].name,
+		       results[i].is_left      ? "left, "
+		       : results[i].may_differ ? "refused, "
+		                               : "",
+		       rv_text(results[i].rv));
 		if (results[i].output.size)
 			print_bytes(&results[i].output);
 		printf("%s\n", results[i].attributes);
@@ -101,14 +120,16 @@ static bool is_about_input(CK_FLAGS use, CK_RV rv)
 	if (use == CKF_UNWRAP)
 		return rv == CKR_WRAPPED_KEY_INVALID || rv == CKR_WRAPPED_KEY_LEN_RANGE;
 	if (use == CKF_DECRYPT)
-		return rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_ENCRYPTED_DATA_LEN_RANGE || rv == CKR_AEAD_DECRYPT_FAILED;
+		return rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_ENCRYPTED_DATA_LEN_RANGE ||
+		       rv == CKR_AEAD_DECRYPT_FAILED;
 	return rv == CKR_SIGNATURE_INVALID || rv == CKR_SIGNATURE_LEN_RANGE;
 }
 
 /* A closed key shows no value. The flows find it out by using the key. */
 static bool is_checkable(const struct call *call, const struct result *result)
 {
-	return result->rv == CKR_OK && !result->label[0] && (call->verdict == VERDICT_BYTES || call->verdict == VERDICT_ACCEPTED);
+	return result->rv == CKR_OK && !result->label[0] &&
+	       (call->verdict == VERDICT_BYTES || call->verdict == VERDICT_ACCEPTED);
 }
 
 static const char *check_against_openssl(struct call *call, const struct result *result)
@@ -121,17 +142,21 @@ static const char *check_against_openssl(struct call *call, const struct result 
 		return "the result does not fit into any buffer";
 	if (call->verdict == VERDICT_WRONG && result->rv == CKR_OK)
 		return "a wrong input is accepted";
-	if (call->verdict == VERDICT_WRONG && call->must_name_input && !is_about_input(call->use, result->rv))
+	if (call->verdict == VERDICT_WRONG && call->must_name_input &&
+	    !is_about_input(call->use, result->rv))
 		return "a wrong input does not get the standard's code";
 	if (call->must_work && result->rv != CKR_OK)
 		return "the slot refuses what it has made";
 	if (!is_checkable(call, result))
 		return NULL;
-	bool is_right = call->verdict == VERDICT_BYTES ? blob_equals(&result->output, &call->expected) : call->accepts(call, &result->output);
+	bool is_right = call->verdict == VERDICT_BYTES
+	                        ? blob_equals(&result->output, &call->expected)
+	                        : call->accepts(call, &result->output);
 	return is_right ? NULL : "the result is not OpenSSL's";
 }
 
-static const char *compare_results(const struct call *call, const struct result *a, const struct result *b)
+static const char *compare_results(const struct call *call, const struct result *a,
+                                   const struct result *b)
 {
 	if (a->rv != b->rv)
 		return "the return codes differ";
@@ -140,25 +165,29 @@ static const char *compare_results(const struct call *call, const struct result 
 	return strcmp(a->attributes, b->attributes) != 0 ? "the attributes differ" : NULL;
 }
 
-/* A token's refusal leaves the call to others only if one of them has an answer. Otherwise it is the answer, and must be the same on each. */
+/* A token's refusal leaves the call to others only if one of them has an answer. Otherwise it is
+ * the answer, and must be the same on each. */
 static void settle_refusals(struct result *results)
 {
 	bool has_answer = false;
 	for (size_t i = 0; i < member_count; i++)
 		has_answer |= !results[i].is_left && !results[i].may_differ;
 	for (size_t i = 0; i < member_count; i++)
-		results[i].is_left |= has_answer && results[i].may_differ && results[i].rv != results[member_count].rv;
+		results[i].is_left |= has_answer && results[i].may_differ &&
+		                      results[i].rv != results[member_count].rv;
 }
 
-/* One member's token may have the curve and another's the KDF, or each has one of two keys. Then no member can serve the call, and the refusal is the
- * slot's answer. The usual call of a mechanism never needs that much. */
+/* One member's token may have the curve and another's the KDF, or each has one of two keys. Then no
+ * member can serve the call, and the refusal is the slot's answer. The usual call of a mechanism
+ * never needs that much. */
 static const char *check_unserved(struct call *call, const struct result *results)
 {
 	tally.unserved++;
 	for (size_t i = 0; i < member_count; i++)
 		if (results[i].rv != results[member_count].rv)
 			return "the return codes differ";
-	return draw_state.is_plain ? "every member leaves the call to the others" : check_against_openssl(call, &results[member_count]);
+	return draw_state.is_plain ? "every member leaves the call to the others"
+	                           : check_against_openssl(call, &results[member_count]);
 }
 
 /* Each member that serves the call is compared with the whole cluster, and so with the others. */
@@ -203,7 +232,8 @@ const struct result *call_judge(struct call *call, struct result *results)
 		routes[i].left += results[i].is_left;
 		routes[i].tried += results[i].is_left && results[i].may_differ;
 		routes[i].compared += !results[i].is_left;
-		routes[i].confirmed += !fault && call->use != CKF_DIGEST && is_checkable(call, &results[i]);
+		routes[i].confirmed += !fault && call->use != CKF_DIGEST &&
+		                       is_checkable(call, &results[i]);
 		if (!served && result->rv == CKR_OK)
 			served = result;
 	}

@@ -15,13 +15,16 @@ const struct pair_kind pair_kinds[PAIR_KINDS] = {
 	[P_521] = { "P-521", CKK_EC, "EC", "P-521", 521, "1.3.132.0.35", 0 },
 	[SECP256K1] = { "secp256k1", CKK_EC, "EC", "secp256k1", 256, "1.3.132.0.10", 0 },
 	[P_224] = { "P-224", CKK_EC, "EC", "P-224", 224, "1.3.132.0.33", 0 },
-	[BRAINPOOL_256] = { "brainpoolP256r1", CKK_EC, "EC", "brainpoolP256r1", 256, "1.3.36.3.3.2.8.1.1.7", 0 },
+	[BRAINPOOL_256] = { "brainpoolP256r1", CKK_EC, "EC", "brainpoolP256r1", 256,
+	                    "1.3.36.3.3.2.8.1.1.7", 0 },
 	[ED25519] = { "Ed25519", CKK_EC_EDWARDS, "ED25519", NULL, 256, "1.3.101.112", 0 },
 	[ED448] = { "Ed448", CKK_EC_EDWARDS, "ED448", NULL, 456, "1.3.101.113", 0 },
 	[X25519] = { "X25519", CKK_EC_EDWARDS, "X25519", NULL, 256, "1.3.101.110", 0 },
 	[X448] = { "X448", CKK_EC_EDWARDS, "X448", NULL, 448, "1.3.101.111", 0 },
-	[X25519_MONTGOMERY] = { "X25519-Montgomery", CKK_EC_MONTGOMERY, "X25519", NULL, 256, "1.3.101.110", 0 },
-	[X448_MONTGOMERY] = { "X448-Montgomery", CKK_EC_MONTGOMERY, "X448", NULL, 448, "1.3.101.111", 0 },
+	[X25519_MONTGOMERY] = { "X25519-Montgomery", CKK_EC_MONTGOMERY, "X25519", NULL, 256,
+	                        "1.3.101.110", 0 },
+	[X448_MONTGOMERY] = { "X448-Montgomery", CKK_EC_MONTGOMERY, "X448", NULL, 448,
+	                      "1.3.101.111", 0 },
 	[DSA_1024] = { "DSA-1024", CKK_DSA, "DSA", "dh_1024_160", 160, NULL, 0 },
 	[DSA_2048] = { "DSA-2048", CKK_DSA, "DSA", "dh_2048_256", 256, NULL, 0 },
 	[DH_2048] = { "DH-2048", CKK_DH, "DH", "modp_2048", 2048, NULL, 0 },
@@ -31,7 +34,8 @@ const struct pair_kind pair_kinds[PAIR_KINDS] = {
 	[ML_DSA_87] = { "ML-DSA-87", CKK_ML_DSA, "ML-DSA-87", .parameter_set = CKP_ML_DSA_87 },
 	[ML_KEM_512] = { "ML-KEM-512", CKK_ML_KEM, "ML-KEM-512", .parameter_set = CKP_ML_KEM_512 },
 	[ML_KEM_768] = { "ML-KEM-768", CKK_ML_KEM, "ML-KEM-768", .parameter_set = CKP_ML_KEM_768 },
-	[ML_KEM_1024] = { "ML-KEM-1024", CKK_ML_KEM, "ML-KEM-1024", .parameter_set = CKP_ML_KEM_1024 },
+	[ML_KEM_1024] = { "ML-KEM-1024", CKK_ML_KEM, "ML-KEM-1024",
+	                  .parameter_set = CKP_ML_KEM_1024 },
 };
 
 static struct key *keys;
@@ -43,7 +47,8 @@ static EVP_PKEY *generate_in_group(const char *algorithm, const char *group)
 {
 	EVP_PKEY *pair = NULL;
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, algorithm, NULL);
-	if (EVP_PKEY_keygen_init(context) == 1 && (!group || EVP_PKEY_CTX_set_group_name(context, group) == 1))
+	if (EVP_PKEY_keygen_init(context) == 1 &&
+	    (!group || EVP_PKEY_CTX_set_group_name(context, group) == 1))
 		EVP_PKEY_generate(context, &pair);
 	EVP_PKEY_CTX_free(context);
 	return pair;
@@ -93,14 +98,18 @@ void pair_get_public_value(EVP_PKEY *pair, struct blob *out)
 	if (EVP_PKEY_is_a(pair, "DH") || EVP_PKEY_is_a(pair, "DSA"))
 		get_number(pair, OSSL_PKEY_PARAM_PUB_KEY, out);
 	else
-		CU_ASSERT_EQUAL_FATAL(EVP_PKEY_get_octet_string_param(pair, OSSL_PKEY_PARAM_PUB_KEY, out->data, BLOB_SIZE_MAX, &out->size), 1);
+		CU_ASSERT_EQUAL_FATAL(EVP_PKEY_get_octet_string_param(pair, OSSL_PKEY_PARAM_PUB_KEY,
+		                                                      out->data, BLOB_SIZE_MAX,
+		                                                      &out->size),
+		                      1);
 }
 
 static bool read_attribute(struct key *key, size_t route, CK_ATTRIBUTE_TYPE type, struct blob *out)
 {
 	const struct module *module = &routes[route].module;
 	CK_ATTRIBUTE attribute = { type, out->data, BLOB_SIZE_MAX };
-	bool is_read = module->p11->C_GetAttributeValue(module->session, key_find(key, route, true), &attribute, 1) == CKR_OK;
+	bool is_read = module->p11->C_GetAttributeValue(module->session, key_find(key, route, true),
+	                                                &attribute, 1) == CKR_OK;
 	out->size = is_read ? attribute.ulValueLen : 0;
 	return is_read;
 }
@@ -112,17 +121,23 @@ static EVP_PKEY *read_public_numbers(struct key *key, size_t route)
 		CK_ATTRIBUTE_TYPE type;
 		const char *name;
 	} numbers[] = {
-		{ CKK_RSA, CKA_MODULUS, "n" }, { CKK_RSA, CKA_PUBLIC_EXPONENT, "e" }, { CKK_DSA, CKA_PRIME, "p" }, { CKK_DSA, CKA_SUBPRIME, "q" },
-		{ CKK_DSA, CKA_BASE, "g" },    { CKK_DSA, CKA_VALUE, "pub" },         { CKK_DH, CKA_PRIME, "p" },  { CKK_DH, CKA_BASE, "g" },
+		{ CKK_RSA, CKA_MODULUS, "n" }, { CKK_RSA, CKA_PUBLIC_EXPONENT, "e" },
+		{ CKK_DSA, CKA_PRIME, "p" },   { CKK_DSA, CKA_SUBPRIME, "q" },
+		{ CKK_DSA, CKA_BASE, "g" },    { CKK_DSA, CKA_VALUE, "pub" },
+		{ CKK_DH, CKA_PRIME, "p" },    { CKK_DH, CKA_BASE, "g" },
 		{ CKK_DH, CKA_VALUE, "pub" },
 	};
 	BIGNUM *values[COUNT(numbers)] = { NULL };
 	OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
 	struct blob value;
 	for (size_t i = 0; i < COUNT(numbers); i++)
-		if (numbers[i].key_type == key->type && read_attribute(key, route, numbers[i].type, &value))
-			OSSL_PARAM_BLD_push_BN(builder, numbers[i].name, values[i] = BN_bin2bn(value.data, (int)value.size, NULL));
-	EVP_PKEY *pair = build_pair(key->kind->algorithm, OSSL_PARAM_BLD_to_param(builder), EVP_PKEY_PUBLIC_KEY);
+		if (numbers[i].key_type == key->type &&
+		    read_attribute(key, route, numbers[i].type, &value))
+			OSSL_PARAM_BLD_push_BN(
+				builder, numbers[i].name,
+				values[i] = BN_bin2bn(value.data, (int)value.size, NULL));
+	EVP_PKEY *pair = build_pair(key->kind->algorithm, OSSL_PARAM_BLD_to_param(builder),
+	                            EVP_PKEY_PUBLIC_KEY);
 	OSSL_PARAM_BLD_free(builder);
 	for (size_t i = 0; i < COUNT(numbers); i++)
 		BN_free(values[i]);
@@ -139,9 +154,12 @@ EVP_PKEY *pair_read_public(struct key *key, size_t route)
 	size_t header_size = point.data[1] == 0x81 ? 3 : 2;
 	OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
 	if (key->kind->group)
-		OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, key->kind->group, 0);
-	OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point.data + header_size, point.size - header_size);
-	EVP_PKEY *pair = build_pair(key->kind->algorithm, OSSL_PARAM_BLD_to_param(builder), EVP_PKEY_PUBLIC_KEY);
+		OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME,
+		                                key->kind->group, 0);
+	OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point.data + header_size,
+	                                 point.size - header_size);
+	EVP_PKEY *pair = build_pair(key->kind->algorithm, OSSL_PARAM_BLD_to_param(builder),
+	                            EVP_PKEY_PUBLIC_KEY);
 	OSSL_PARAM_BLD_free(builder);
 	return pair;
 }
@@ -152,7 +170,8 @@ void template_add(struct template *template, CK_ATTRIBUTE_TYPE type, const void 
 {
 	CU_ASSERT_FATAL(template->count < COUNT(template->list));
 	template->values.size = (template->values.size + 7) / 8 * 8;
-	template->list[template->count++] = (CK_ATTRIBUTE){ type, template->values.data + template->values.size, size };
+	template->list[template->count++] =
+		(CK_ATTRIBUTE){ type, template->values.data + template->values.size, size };
 	blob_add(&template->values, value, size);
 }
 
@@ -166,7 +185,8 @@ static void template_add_flag(struct template *template, CK_ATTRIBUTE_TYPE type,
 	template_add(template, type, &(CK_BBOOL){ value }, sizeof(CK_BBOOL));
 }
 
-static void template_add_part(struct template *template, CK_ATTRIBUTE_TYPE type, const struct key *key, const char *name)
+static void template_add_part(struct template *template, CK_ATTRIBUTE_TYPE type,
+                              const struct key *key, const char *name)
 {
 	struct blob value;
 	get_number(key->pair, name, &value);
@@ -190,7 +210,9 @@ void template_begin(struct template *template, const struct key *key, bool is_pu
 		return;
 	template_add_flag(template, CKA_SENSITIVE, key->is_closed);
 	template_add_flag(template, CKA_EXTRACTABLE, true);
-	template_add_flag(template, CKA_DERIVE, key->type != CKK_RSA && key->type != CKK_DSA && !(key->kind && key->kind->parameter_set));
+	template_add_flag(template, CKA_DERIVE,
+	                  key->type != CKK_RSA && key->type != CKK_DSA &&
+	                          !(key->kind && key->kind->parameter_set));
 }
 
 void template_add_domain(struct template *template, const struct key *key)
@@ -236,11 +258,13 @@ void template_add_value(struct template *template, const struct key *key, bool i
 		template_add_rsa(template, key, is_public);
 	} else if (is_public) {
 		pair_get_public_value(key->pair, &value);
-		template_add(template, key->kind->oid ? CKA_EC_POINT : CKA_VALUE, value.data, value.size);
+		template_add(template, key->kind->oid ? CKA_EC_POINT : CKA_VALUE, value.data,
+		             value.size);
 	} else if (key->kind->group) {
 		template_add_part(template, CKA_VALUE, key, OSSL_PKEY_PARAM_PRIV_KEY);
 	} else {
-		CU_ASSERT_EQUAL_FATAL(EVP_PKEY_get_raw_private_key(key->pair, value.data, &value.size), 1);
+		CU_ASSERT_EQUAL_FATAL(
+			EVP_PKEY_get_raw_private_key(key->pair, value.data, &value.size), 1);
 		template_add(template, CKA_VALUE, value.data, value.size);
 	}
 }
@@ -263,7 +287,8 @@ CK_OBJECT_HANDLE key_find(struct key *key, size_t route, bool wants_public)
 	struct module *module = &routes[route].module;
 	CK_OBJECT_HANDLE *handle = &key->handles[route][wants_public && key->kind];
 	if (*handle == CK_INVALID_HANDLE)
-		*handle = module_find(module, module->session, find_class(key, wants_public), key->label);
+		*handle = module_find(module, module->session, find_class(key, wants_public),
+		                      key->label);
 	return *handle;
 }
 
@@ -273,7 +298,8 @@ static CK_RV import_half(struct key *key, bool is_public)
 	struct template template;
 	template_begin(&template, key, is_public, true);
 	template_add_value(&template, key, is_public);
-	return module->p11->C_CreateObject(module->session, template.list, template.count, &key->handles[member_count][is_public]);
+	return module->p11->C_CreateObject(module->session, template.list, template.count,
+	                                   &key->handles[member_count][is_public]);
 }
 
 /* The open and the closed key of a kind have the same value, which saves generating it. */
@@ -302,19 +328,27 @@ static CK_RV import_key(struct key *key, const char *name, size_t size)
 static CK_RV generate_in_slot(struct key *key)
 {
 	const struct module *module = &routes[member_count].module;
-	CK_MECHANISM mechanism = { key->type == CKK_ML_KEM ? CKM_ML_KEM_KEY_PAIR_GEN : CKM_ML_DSA_KEY_PAIR_GEN, NULL, 0 };
+	CK_MECHANISM mechanism = { key->type == CKK_ML_KEM ? CKM_ML_KEM_KEY_PAIR_GEN
+		                                           : CKM_ML_DSA_KEY_PAIR_GEN,
+		                   NULL, 0 };
 	CK_OBJECT_HANDLE *handles = key->handles[member_count];
 	struct template public, private;
 	template_begin(&public, key, true, true);
 	template_add_domain(&public, key);
 	template_begin(&private, key, false, true);
-	return module->p11->C_GenerateKeyPair(module->session, &mechanism, public.list, public.count, private.list, private.count, &handles[1], &handles[0]);
+	return module->p11->C_GenerateKeyPair(module->session, &mechanism, public.list,
+	                                      public.count, private.list, private.count,
+	                                      &handles[1], &handles[0]);
 }
 
-static struct key *get_key(const char *name, CK_KEY_TYPE type, size_t size, const struct pair_kind *kind)
+static struct key *get_key(const char *name, CK_KEY_TYPE type, size_t size,
+                           const struct pair_kind *kind)
 {
-	struct key wanted = { .type = type, .is_closed = draw_once_in(2), .kind = kind, .next = keys };
-	snprintf(wanted.label, sizeof wanted.label, "%d %s %s", (int)getpid(), wanted.is_closed ? "closed" : "open", name);
+	struct key wanted = {
+		.type = type, .is_closed = draw_once_in(2), .kind = kind, .next = keys
+	};
+	snprintf(wanted.label, sizeof wanted.label, "%d %s %s", (int)getpid(),
+	         wanted.is_closed ? "closed" : "open", name);
 	for (struct key *key = keys; key; key = key->next)
 		if (strcmp(key->label, wanted.label) == 0)
 			return key;
@@ -322,10 +356,12 @@ static struct key *get_key(const char *name, CK_KEY_TYPE type, size_t size, cons
 	CU_ASSERT_PTR_NOT_NULL_FATAL(key);
 	*key = wanted;
 	keys = key;
-	CK_RV rv = kind && kind->parameter_set ? generate_in_slot(key) : import_key(key, name, size);
+	CK_RV rv = kind && kind->parameter_set ? generate_in_slot(key)
+	                                       : import_key(key, name, size);
 	key->exists = rv == CKR_OK;
 	if (!key->exists)
-		printf("the slot does not import this key: %s: %s\n", strchr(key->label, ' ') + 1, rv_text(rv));
+		printf("the slot does not import this key: %s: %s\n", strchr(key->label, ' ') + 1,
+		       rv_text(rv));
 	return key;
 }
 

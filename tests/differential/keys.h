@@ -1,4 +1,5 @@
-/* The keys of the calls: token objects whose values the test knows. They follow from the seed, and are imported when a call first needs them. */
+/* The keys of the calls: token objects whose values the test knows. They follow from the seed, and
+ * are imported when a call first needs them. */
 #pragma once
 #include "tests/differential/draw.h"
 #include "tests/differential/route.h"
@@ -9,11 +10,36 @@ struct pair_kind {
 	const char *algorithm, *group; /* OpenSSL's names; `group` may be NULL */
 	size_t bits;                   /* of the modulus, the order or the raw key */
 	const char *oid;               /* of a curve */
-	CK_ULONG parameter_set;        /* 0: none. With one, the slot generates the key, and OpenSSL does not have it */
+	/* 0: none. With one, the slot generates the key, and OpenSSL does not have it */
+	CK_ULONG parameter_set;
 };
 enum pair_name {
-	RSA_2048, RSA_1024, RSA_2056, RSA_3072, P_256, P_384, P_521, SECP256K1, P_224, BRAINPOOL_256, ED25519, ED448, X25519, X448,
-	X25519_MONTGOMERY, X448_MONTGOMERY, DSA_1024, DSA_2048, DH_2048, DH_1024, ML_DSA_44, ML_DSA_65, ML_DSA_87, ML_KEM_512, ML_KEM_768, ML_KEM_1024,
+	RSA_2048,
+	RSA_1024,
+	RSA_2056,
+	RSA_3072,
+	P_256,
+	P_384,
+	P_521,
+	SECP256K1,
+	P_224,
+	BRAINPOOL_256,
+	ED25519,
+	ED448,
+	X25519,
+	X448,
+	X25519_MONTGOMERY,
+	X448_MONTGOMERY,
+	DSA_1024,
+	DSA_2048,
+	DH_2048,
+	DH_1024,
+	ML_DSA_44,
+	ML_DSA_65,
+	ML_DSA_87,
+	ML_KEM_512,
+	ML_KEM_768,
+	ML_KEM_1024,
 	PAIR_KINDS
 };
 extern const struct pair_kind pair_kinds[PAIR_KINDS];
@@ -48,15 +74,18 @@ EVP_PKEY *pair_read_public(struct key *key, size_t route);
 bool key_has_parity(CK_KEY_TYPE type);
 void key_set_parity(struct blob *value);
 
-struct template {
+struct template
+{
 	CK_ATTRIBUTE list[32];
 	CK_ULONG count;
 	struct blob values;
 };
-void template_add(struct template *template, CK_ATTRIBUTE_TYPE type, const void *value, size_t size);
+void template_add(struct template *template, CK_ATTRIBUTE_TYPE type, const void *value,
+                  size_t size);
 void template_add_number(struct template *template, CK_ATTRIBUTE_TYPE type, CK_ULONG value);
 /* Class, type, label and all uses that fit. */
-void template_begin(struct template *template, const struct key *key, bool is_public, bool is_token);
+void template_begin(struct template *template, const struct key *key, bool is_public,
+                    bool is_token);
 /* The curve, group or parameter set. */
 void template_add_domain(struct template *template, const struct key *key);
 /* All that C_CreateObject needs beside template_begin. */

@@ -1,12 +1,15 @@
-/* The differential test: the same seeded calls go through each member alone and through the whole cluster, and the results are compared with each other
- * and with OpenSSL. `run` starts the cluster and sets the environment. */
+/* The differential test: the same seeded calls go through each member alone and through the whole
+ * cluster, and the results are compared with each other and with OpenSSL. `run` starts the cluster
+ * and sets the environment. */
 #include "tests/differential/call.h"
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <openssl/err.h>
 #include <openssl/provider.h>
 
-#define FIRST_USES (CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_DERIVE | CKF_GENERATE | CKF_GENERATE_KEY_PAIR | CKF_ENCAPSULATE)
+#define FIRST_USES \
+	(CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_DERIVE | \
+	 CKF_GENERATE | CKF_GENERATE_KEY_PAIR | CKF_ENCAPSULATE)
 #define INVERSE_USES (CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_DECRYPT | CKF_UNWRAP | CKF_DECAPSULATE)
 /* A use that has not worked in its rounds gets further ones, up to this number. */
 #define ROUNDS_MAX 200
@@ -55,7 +58,11 @@ static CK_FLAGS find_inverse(CK_FLAGS use)
 {
 	if (use == CKF_ENCAPSULATE)
 		return CKF_DECAPSULATE;
-	return use == CKF_SIGN ? CKF_VERIFY : use == CKF_SIGN_RECOVER ? CKF_VERIFY_RECOVER : use == CKF_ENCRYPT ? CKF_DECRYPT : use == CKF_WRAP ? CKF_UNWRAP : 0;
+	return use == CKF_SIGN           ? CKF_VERIFY
+	       : use == CKF_SIGN_RECOVER ? CKF_VERIFY_RECOVER
+	       : use == CKF_ENCRYPT      ? CKF_DECRYPT
+	       : use == CKF_WRAP         ? CKF_UNWRAP
+	                                 : 0;
 }
 
 /* The first round makes the usual call. Returns the uses that have worked. */
@@ -64,8 +71,12 @@ static CK_FLAGS run_rounds(const struct subject *subject, CK_FLAGS use, CK_FLAGS
 	CK_FLAGS worked = 0, wanted = use | (offered & find_inverse(use));
 	unsigned differences = tally.differences, retried = tally.retried;
 	char name[96];
-	for (unsigned round = 0; round < subject->family->rounds || (worked != wanted && differences == tally.differences && round < ROUNDS_MAX); round++) {
-		snprintf(name, sizeof name, "--seed %" PRIu64 " --only %s, round %u", seed, subject->name, round);
+	for (unsigned round = 0;
+	     round < subject->family->rounds ||
+	     (worked != wanted && differences == tally.differences && round < ROUNDS_MAX);
+	     round++) {
+		snprintf(name, sizeof name, "--seed %" PRIu64 " --only %s, round %u", seed,
+		         subject->name, round);
 		judge_set_replay(name);
 		snprintf(name, sizeof name, "%s %lu", subject->name, use);
 		draw_restart(seed, name, round);
@@ -90,17 +101,23 @@ static void test_subject(const struct subject *subject, CK_FLAGS offered)
 	if (worked == offered)
 		return;
 	untested++;
-	printf("UNTESTED %s: no call has worked for the uses 0x%lx; the last one gave %s\n", subject->name, offered & ~worked,
-	       calls == tally.calls ? "nothing, because the slot takes no key for it" : rv_text(tally.last_rv));
+	printf("UNTESTED %s: no call has worked for the uses 0x%lx; the last one gave %s\n",
+	       subject->name, offered & ~worked,
+	       calls == tally.calls ? "nothing, because the slot takes no key for it"
+	                            : rv_text(tally.last_rv));
 }
 
 static void print_counts(void)
 {
-	printf("seed %" PRIu64 ": %zu mechanisms, %u calls, %u differences; %u right or open calls refused by all (%u left by all), %u not sent for lack of a key\n",
-	       seed, offer.count, tally.calls, tally.differences, tally.refused, tally.unserved, tally.without_key);
+	printf("seed %" PRIu64 ": %zu mechanisms, %u calls, %u differences; %u right or open calls "
+	       "refused by all (%u left by all), %u not sent for lack of a key\n",
+	       seed, offer.count, tally.calls, tally.differences, tally.refused, tally.unserved,
+	       tally.without_key);
 	for (size_t i = 0; i < member_count; i++)
-		printf("    %-13s %5u compared (%u results confirmed by OpenSSL), %u left to others (%u after a try)\n", routes[i].name, routes[i].compared,
-		       routes[i].confirmed, routes[i].left, routes[i].tried);
+		printf("    %-13s %5u compared (%u results confirmed by OpenSSL), %u left to "
+		       "others (%u after a try)\n",
+		       routes[i].name, routes[i].compared, routes[i].confirmed, routes[i].left,
+		       routes[i].tried);
 }
 
 static void every_member_gives_the_same_answer(void)

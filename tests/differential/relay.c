@@ -27,12 +27,14 @@ static bool pass_frame(struct relay *relay, int from, int to)
 		return false;
 	size_t size = ntohl(header);
 	uint8_t *frame = malloc(HEADER_SIZE + size);
-	bool is_passed = frame && recv(from, frame + HEADER_SIZE, size, MSG_WAITALL) == (ssize_t)size;
+	bool is_passed = frame &&
+	                 recv(from, frame + HEADER_SIZE, size, MSG_WAITALL) == (ssize_t)size;
 	if (is_passed) {
 		memcpy(frame, &header, HEADER_SIZE);
 		if (frame[HEADER_SIZE] == FRAME_REPLY)
 			count_reply(relay, frame + HEADER_SIZE + 1, size - 1);
-		is_passed = send(to, frame, HEADER_SIZE + size, MSG_NOSIGNAL) == (ssize_t)(HEADER_SIZE + size);
+		is_passed = send(to, frame, HEADER_SIZE + size, MSG_NOSIGNAL) ==
+		            (ssize_t)(HEADER_SIZE + size);
 	}
 	free(frame);
 	return is_passed;
@@ -59,7 +61,8 @@ static bool accept_connection(const struct relay *relay, struct pollfd *ends)
 	close_connection(&ends[at]);
 	ends[at].fd = library;
 	ends[at + 1].fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (connect(ends[at + 1].fd, (const struct sockaddr *)&relay->node, sizeof relay->node) != 0)
+	if (connect(ends[at + 1].fd, (const struct sockaddr *)&relay->node, sizeof relay->node) !=
+	    0)
 		close_connection(&ends[at]);
 	return true;
 }
@@ -87,7 +90,8 @@ static void *run_relay(void *context)
 static struct sockaddr_un make_address(const char *path)
 {
 	struct sockaddr_un address = { .sun_family = AF_UNIX };
-	CU_ASSERT_FATAL(snprintf(address.sun_path, sizeof address.sun_path, "%s", path) < (int)sizeof address.sun_path);
+	CU_ASSERT_FATAL(snprintf(address.sun_path, sizeof address.sun_path, "%s", path) <
+	                (int)sizeof address.sun_path);
 	return address;
 }
 
@@ -97,7 +101,8 @@ void relay_start(struct relay *relay, const char *path, const char *node_path)
 	relay->node = make_address(node_path);
 	relay->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	unlink(path);
-	CU_ASSERT_EQUAL_FATAL(bind(relay->listener, (const struct sockaddr *)&address, sizeof address), 0);
+	CU_ASSERT_EQUAL_FATAL(
+		bind(relay->listener, (const struct sockaddr *)&address, sizeof address), 0);
 	CU_ASSERT_EQUAL_FATAL(listen(relay->listener, CONNECTIONS_MAX), 0);
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&relay->thread, NULL, run_relay, relay), 0);
 }

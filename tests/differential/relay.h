@@ -1,5 +1,6 @@
-/* Passes the library's connections on to one node's Unix socket, and counts the node's replies that leave a call to other members.
- * The library's return code cannot show that: an application's mistake may give the same one. */
+/* Passes the library's connections on to one node's Unix socket, and counts the node's replies that
+ * leave a call to other members. The library's return code cannot show that: an application's
+ * mistake may give the same one. */
 #pragma once
 #include <pthread.h>
 #include <stdatomic.h>
@@ -10,7 +11,8 @@ struct relay {
 	int listener;
 	pthread_t thread;
 	atomic_uint unable_replies; /* FAULT_UNABLE; counted before the library gets the reply */
-	atomic_uint refusals;       /* Reply.may_differ: the token has refused, and the library is to try the others */
+	/* Reply.may_differ: the token has refused, and the library is to try the others */
+	atomic_uint refusals;
 };
 
 void relay_start(struct relay *relay, const char *path, const char *node_path);

@@ -1,4 +1,5 @@
-/* The ways to the slot: through each member alone, and last through the whole cluster. Each has its own copy of the library. */
+/* The ways to the slot: through each member alone, and last through the whole cluster. Each has its
+ * own copy of the library. */
 #pragma once
 #include "bench/module.h"
 #include "tests/differential/relay.h"
@@ -12,8 +13,10 @@ struct route {
 	char name[32];
 	struct module module;
 	struct relay relay; /* of a member */
-	unsigned compared, confirmed; /* calls; the confirmed ones gave a result that OpenSSL agrees with */
-	unsigned left, tried;         /* calls; the tried ones were left only after the token had refused them */
+	/* calls; the confirmed ones gave a result that OpenSSL agrees with */
+	unsigned compared, confirmed;
+	/* calls; the tried ones were left only after the token had refused them */
+	unsigned left, tried;
 };
 extern struct route routes[ROUTES_MAX];
 extern size_t member_count; /* routes[member_count] is the whole cluster */

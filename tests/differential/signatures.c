@@ -7,7 +7,8 @@
 static void draw_digest(struct call *call)
 {
 	draw_bytes(&call->input, draw_message_size());
-	call->expected.size = reference_digest(call->subject->algorithm, call->input.data, call->input.size, call->expected.data);
+	call->expected.size = reference_digest(call->subject->algorithm, call->input.data,
+	                                       call->input.size, call->expected.data);
 	call->verdict = VERDICT_BYTES;
 }
 
@@ -17,7 +18,8 @@ const struct family digest_family = { .rounds = 3, .has_parts = true, .draw = dr
 
 struct key *draw_generic_key(void)
 {
-	return key_get_secret(CKK_GENERIC_SECRET, DRAW(64, 32, 1, 8, 13, 16, 20, 40, 65, 128, 129, 200));
+	return key_get_secret(CKK_GENERIC_SECRET,
+	                      DRAW(64, 32, 1, 8, 13, 16, 20, 40, 65, 128, 129, 200));
 }
 
 static void take_last_block(const struct key *key, const struct blob *padded, struct blob *out)
@@ -64,21 +66,26 @@ static bool compute_mac(const struct call *call, enum mac_mode mode, struct blob
 	char name[32];
 	switch (mode) {
 	case MAC_HMAC:
-		out->size = reference_hmac(call->subject->algorithm, key.data, key.size, input->data, input->size, out->data);
+		out->size = reference_hmac(call->subject->algorithm, key.data, key.size,
+		                           input->data, input->size, out->data);
 		return true;
 	case MAC_CMAC:
 		cipher_name(call->key, "CBC", name, &key);
-		out->size = reference_cmac(name, key.data, key.size, input->data, input->size, out->data);
+		out->size = reference_cmac(name, key.data, key.size, input->data, input->size,
+		                           out->data);
 		return true;
 	case MAC_CBC:
 		return compute_cbc_mac(call, out);
 	case MAC_GMAC:
 		cipher_name(call->key, "GCM", name, &key);
-		out->size = reference_encrypt(&(struct reference_cipher){ name, key.data, call->iv.data, call->iv.size, false, input->data, input->size, 16 }, NULL,
-		                              0, out->data);
+		out->size = reference_encrypt(
+			&(struct reference_cipher){ name, key.data, call->iv.data, call->iv.size,
+		                                    false, input->data, input->size, 16 },
+			NULL, 0, out->data);
 		return true;
 	case MAC_POLY1305:
-		return EVP_Q_mac(NULL, "POLY1305", NULL, NULL, NULL, key.data, key.size, input->data, input->size, out->data, BLOB_SIZE_MAX, &out->size);
+		return EVP_Q_mac(NULL, "POLY1305", NULL, NULL, NULL, key.data, key.size,
+		                 input->data, input->size, out->data, BLOB_SIZE_MAX, &out->size);
 	default:
 		return compute_xcbc(call, out);
 	}
@@ -99,7 +106,8 @@ static void draw_mac(struct call *call)
 {
 	enum mac_mode mode = (enum mac_mode)(call->subject->mode & ~MAC_GENERAL);
 	if (!call->key)
-		call->key = mode == MAC_HMAC ? draw_generic_key() : draw_cipher_key(call->subject->key_type);
+		call->key = mode == MAC_HMAC ? draw_generic_key()
+		                             : draw_cipher_key(call->subject->key_type);
 	if (mode == MAC_GMAC)
 		call_draw_iv(call, DRAW(12, 1, 16));
 	draw_bytes(&call->input, draw_message_size());
@@ -121,12 +129,15 @@ static void hash_input(const struct call *call, struct blob *out)
 {
 	*out = call->input;
 	if (call->subject->algorithm)
-		out->size = reference_digest(call->subject->algorithm, call->input.data, call->input.size, out->data);
+		out->size = reference_digest(call->subject->algorithm, call->input.data,
+		                             call->input.size, out->data);
 }
 
-static bool verify_with(EVP_PKEY_CTX *context, const struct blob *signature, const struct blob *input)
+static bool verify_with(EVP_PKEY_CTX *context, const struct blob *signature,
+                        const struct blob *input)
 {
-	bool is_valid = EVP_PKEY_verify(context, signature->data, signature->size, input->data, input->size) == 1;
+	bool is_valid = EVP_PKEY_verify(context, signature->data, signature->size, input->data,
+	                                input->size) == 1;
 	EVP_PKEY_CTX_free(context);
 	return is_valid;
 }
@@ -145,12 +156,17 @@ static bool accepts_rsa(struct call *call, const struct blob *signature)
 		input.size = size;
 	}
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(NULL, call->key->pair, NULL);
-	CU_ASSERT_FATAL(EVP_PKEY_verify_init(context) == 1 && EVP_PKEY_CTX_set_rsa_padding(context, call->subject->mode) == 1);
+	CU_ASSERT_FATAL(EVP_PKEY_verify_init(context) == 1 &&
+	                EVP_PKEY_CTX_set_rsa_padding(context, call->subject->mode) == 1);
 	if (digest)
-		CU_ASSERT_EQUAL_FATAL(EVP_PKEY_CTX_set_signature_md(context, EVP_get_digestbyname(digest)), 1);
+		CU_ASSERT_EQUAL_FATAL(
+			EVP_PKEY_CTX_set_signature_md(context, EVP_get_digestbyname(digest)), 1);
 	if (call->hash) {
-		CU_ASSERT_EQUAL_FATAL(EVP_PKEY_CTX_set_rsa_mgf1_md_name(context, call->mask_hash->name, NULL), 1);
-		CU_ASSERT_EQUAL_FATAL(EVP_PKEY_CTX_set_rsa_pss_saltlen(context, (int)call->parameter.pss.sLen), 1);
+		CU_ASSERT_EQUAL_FATAL(
+			EVP_PKEY_CTX_set_rsa_mgf1_md_name(context, call->mask_hash->name, NULL), 1);
+		CU_ASSERT_EQUAL_FATAL(
+			EVP_PKEY_CTX_set_rsa_pss_saltlen(context, (int)call->parameter.pss.sLen),
+			1);
 	}
 	return verify_with(context, signature, &input);
 }
@@ -162,8 +178,11 @@ struct key *draw_rsa_key(void)
 
 static void draw_pss(struct call *call)
 {
-	const struct hash *hash = call->hash = call->subject->algorithm ? hash_find(call->subject->algorithm) : hash_draw("SHA256");
-	size_t salt_max = PAIR_SIZE(call->key->kind) - hash->size - 2, salt_size = DRAW(hash->size, 0, 1, 20, hash->size + 1, salt_max, salt_max + 1);
+	const struct hash *hash = call->hash = call->subject->algorithm
+	                                               ? hash_find(call->subject->algorithm)
+	                                               : hash_draw("SHA256");
+	size_t salt_max = PAIR_SIZE(call->key->kind) - hash->size - 2,
+	       salt_size = DRAW(hash->size, 0, 1, 20, hash->size + 1, salt_max, salt_max + 1);
 	call->mask_hash = draw_once_in(5) ? hash_draw("SHA1") : hash;
 	CALL_SET_PARAMETER(call, pss, { hash->type, call->mask_hash->mgf, salt_size });
 	call_note(call, " hash=%s mgf=%s salt=%zu", hash->name, call->mask_hash->name, salt_size);
@@ -178,7 +197,8 @@ static void draw_raw_rsa_input(struct call *call)
 {
 	bool is_padded = call->subject->mode == RSA_PKCS1_PADDING;
 	size_t size_max = PAIR_SIZE(call->key->kind) - (is_padded ? RSA_PKCS1_PADDING_SIZE : 0);
-	draw_bytes(&call->input, DRAW(is_padded ? 51 : size_max, size_max, 1, 32, size_max - 1, size_max + 1, 0));
+	draw_bytes(&call->input,
+	           DRAW(is_padded ? 51 : size_max, size_max, 1, 32, size_max - 1, size_max + 1, 0));
 	call->input.data[0] &= 0x7f; /* below the modulus */
 	if (call->input.size > size_max)
 		call->verdict = VERDICT_WRONG;
@@ -200,7 +220,9 @@ void draw_rsa_signature(struct call *call)
 }
 
 const struct family rsa_signature_family = { .rounds = 40, .draw = draw_rsa_signature };
-const struct family hashed_rsa_family = { .rounds = 8, .has_parts = true, .draw = draw_rsa_signature };
+const struct family hashed_rsa_family = { .rounds = 8,
+	                                  .has_parts = true,
+	                                  .draw = draw_rsa_signature };
 
 /* DSA and ECDSA: r and s, each as long as the order. */
 static bool accepts_dsa(struct call *call, const struct blob *signature)
@@ -212,7 +234,8 @@ static bool accepts_dsa(struct call *call, const struct blob *signature)
 	if (signature->size != 2 * half)
 		return false;
 	ECDSA_SIG *pair = ECDSA_SIG_new();
-	ECDSA_SIG_set0(pair, BN_bin2bn(signature->data, (int)half, NULL), BN_bin2bn(signature->data + half, (int)half, NULL));
+	ECDSA_SIG_set0(pair, BN_bin2bn(signature->data, (int)half, NULL),
+	               BN_bin2bn(signature->data + half, (int)half, NULL));
 	der.size = (size_t)i2d_ECDSA_SIG(pair, &end);
 	ECDSA_SIG_free(pair);
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(NULL, call->key->pair, NULL);
@@ -222,15 +245,21 @@ static bool accepts_dsa(struct call *call, const struct blob *signature)
 
 struct key *draw_ec_key(void)
 {
-	return key_get_pair((enum pair_name)DRAW(P_256, P_384, P_521, SECP256K1, P_224, BRAINPOOL_256));
+	return key_get_pair(
+		(enum pair_name)DRAW(P_256, P_384, P_521, SECP256K1, P_224, BRAINPOOL_256));
 }
 
 static void draw_dsa(struct call *call)
 {
 	if (!call->key)
-		call->key = call->subject->key_type == CKK_EC ? draw_ec_key() : key_get_pair((enum pair_name)DRAW(DSA_1024, DSA_2048));
+		call->key = call->subject->key_type == CKK_EC
+		                    ? draw_ec_key()
+		                    : key_get_pair((enum pair_name)DRAW(DSA_1024, DSA_2048));
 	size_t order_size = PAIR_SIZE(call->key->kind);
-	draw_bytes(&call->input, call->subject->algorithm ? draw_message_size() : DRAW(order_size, 20, 32, 64, 1, 0, order_size - 1, order_size + 1, 200));
+	draw_bytes(&call->input, call->subject->algorithm
+	                                 ? draw_message_size()
+	                                 : DRAW(order_size, 20, 32, 64, 1, 0, order_size - 1,
+	                                        order_size + 1, 200));
 	call->verdict = VERDICT_ACCEPTED;
 	call->accepts = accepts_dsa;
 	call->is_randomised = true;
@@ -244,12 +273,14 @@ static bool accepts_eddsa(struct call *call, const struct blob *signature)
 {
 	EVP_MD_CTX *context = EVP_MD_CTX_new();
 	CU_ASSERT_EQUAL_FATAL(EVP_DigestVerifyInit(context, NULL, NULL, NULL, call->key->pair), 1);
-	bool is_valid = EVP_DigestVerify(context, signature->data, signature->size, call->input.data, call->input.size) == 1;
+	bool is_valid = EVP_DigestVerify(context, signature->data, signature->size,
+	                                 call->input.data, call->input.size) == 1;
 	EVP_MD_CTX_free(context);
 	return is_valid;
 }
 
-/* Without a context and a prehash, the parameter means the pure signature for Ed448. For Ed25519 tokens read it either way. */
+/* Without a context and a prehash, the parameter means the pure signature for Ed448. For Ed25519
+ * tokens read it either way. */
 static void draw_eddsa(struct call *call)
 {
 	if (!call->key)
@@ -261,7 +292,8 @@ static void draw_eddsa(struct call *call)
 		return;
 	bool prehashes = draw_once_in(3);
 	draw_bytes(&call->extra, DRAW(0, 1, 16, 255));
-	CALL_SET_PARAMETER(call, eddsa, { prehashes, call->extra.size, blob_pointer(&call->extra) });
+	CALL_SET_PARAMETER(call, eddsa,
+	                   { prehashes, call->extra.size, blob_pointer(&call->extra) });
 	call_note(call, " prehash=%d context=%zu", prehashes, call->extra.size);
 	if (prehashes || call->extra.size || call->key->kind == &pair_kinds[ED25519])
 		call->verdict = VERDICT_OPEN;

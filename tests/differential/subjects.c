@@ -1,4 +1,5 @@
-/* The family of each mechanism. This list is the test's own: it shares nothing with the product's table or with the survey's questions. */
+/* The family of each mechanism. This list is the test's own: it shares nothing with the product's
+ * table or with the survey's questions. */
 #include "tests/differential/call.h"
 #include <openssl/rsa.h>
 
@@ -26,35 +27,58 @@ const struct hash *hash_find(const char *name)
 
 const struct hash *hash_draw(const char *usual)
 {
-	return draw_once_in(2) ? &hashes[draw_below(draw_once_in(4) ? COUNT(hashes) : COMMON_HASHES)] : hash_find(usual);
+	return draw_once_in(2)
+	               ? &hashes[draw_below(draw_once_in(4) ? COUNT(hashes) : COMMON_HASHES)]
+	               : hash_find(usual);
 }
 
-#define ROW(type, family, algorithm, key_type, mode) { CKM_##type, "CKM_" #type, &family##_family, algorithm, key_type, mode }
-#define HASH(stem, name)                                                                                                            \
-	ROW(stem, digest, name, 0, 0), ROW(stem##_HMAC, mac, name, CKK_GENERIC_SECRET, MAC_HMAC),                                   \
-	ROW(stem##_HMAC_GENERAL, mac, name, CKK_GENERIC_SECRET, MAC_HMAC | MAC_GENERAL)
+#define ROW(type, family, algorithm, key_type, mode) \
+	{ CKM_##type, "CKM_" #type, &family##_family, algorithm, key_type, mode }
+#define HASH(stem, name) \
+	ROW(stem, digest, name, 0, 0), ROW(stem##_HMAC, mac, name, CKK_GENERIC_SECRET, MAC_HMAC), \
+		ROW(stem##_HMAC_GENERAL, mac, name, CKK_GENERIC_SECRET, MAC_HMAC | MAC_GENERAL)
 #define HASH_KEY(stem) ROW(stem##_KEY_GEN, secret_generation, NULL, CKK_##stem##_HMAC, 0)
 #define DERIVATION(stem, name) ROW(stem##_KEY_DERIVATION, hash_derivation, name, 0, 0)
-#define SIGNATURES(stem, name)                                                                                                      \
-	ROW(stem##_RSA_PKCS, hashed_rsa, name, CKK_RSA, RSA_PKCS1_PADDING),                                                         \
-	ROW(stem##_RSA_PKCS_PSS, hashed_rsa, name, CKK_RSA, RSA_PKCS1_PSS_PADDING), ROW(ECDSA_##stem, hashed_dsa, name, CKK_EC, 0), \
-	ROW(DSA_##stem, hashed_dsa, name, CKK_DSA, 0)
-#define FULL_HASH(stem, name) HASH(stem, name), HASH_KEY(stem), DERIVATION(stem, name), SIGNATURES(stem, name)
+#define SIGNATURES(stem, name) \
+	ROW(stem##_RSA_PKCS, hashed_rsa, name, CKK_RSA, RSA_PKCS1_PADDING), \
+		ROW(stem##_RSA_PKCS_PSS, hashed_rsa, name, CKK_RSA, RSA_PKCS1_PSS_PADDING), \
+		ROW(ECDSA_##stem, hashed_dsa, name, CKK_EC, 0), \
+		ROW(DSA_##stem, hashed_dsa, name, CKK_DSA, 0)
+#define FULL_HASH(stem, name) \
+	HASH(stem, name), HASH_KEY(stem), DERIVATION(stem, name), SIGNATURES(stem, name)
 #define PREHASH(stem) ROW(HASH_ML_DSA_##stem, hashed_ml_dsa, NULL, CKK_ML_DSA, 0)
-#define CIPHER(stem)                                                                                                                \
-	ROW(stem##_KEY_GEN, secret_generation, NULL, CKK_##stem, 0), ROW(stem##_ECB, block, NULL, CKK_##stem, MODE_ECB),            \
-	ROW(stem##_CBC, block, NULL, CKK_##stem, MODE_CBC), ROW(stem##_CBC_PAD, block, NULL, CKK_##stem, MODE_CBC_PAD),             \
-	ROW(stem##_MAC, mac, NULL, CKK_##stem, MAC_CBC), ROW(stem##_MAC_GENERAL, mac, NULL, CKK_##stem, MAC_CBC | MAC_GENERAL),     \
-	ROW(stem##_ECB_ENCRYPT_DATA, encrypt_data, NULL, CKK_##stem, MODE_ECB),                                                     \
-	ROW(stem##_CBC_ENCRYPT_DATA, encrypt_data, NULL, CKK_##stem, MODE_CBC)
+#define CIPHER(stem) \
+	ROW(stem##_KEY_GEN, secret_generation, NULL, CKK_##stem, 0), \
+		ROW(stem##_ECB, block, NULL, CKK_##stem, MODE_ECB), \
+		ROW(stem##_CBC, block, NULL, CKK_##stem, MODE_CBC), \
+		ROW(stem##_CBC_PAD, block, NULL, CKK_##stem, MODE_CBC_PAD), \
+		ROW(stem##_MAC, mac, NULL, CKK_##stem, MAC_CBC), \
+		ROW(stem##_MAC_GENERAL, mac, NULL, CKK_##stem, MAC_CBC | MAC_GENERAL), \
+		ROW(stem##_ECB_ENCRYPT_DATA, encrypt_data, NULL, CKK_##stem, MODE_ECB), \
+		ROW(stem##_CBC_ENCRYPT_DATA, encrypt_data, NULL, CKK_##stem, MODE_CBC)
 
 static const struct subject subjects[] = {
-	HASH(MD5, "MD5"), DERIVATION(MD5, "MD5"), ROW(MD5_RSA_PKCS, hashed_rsa, "MD5", CKK_RSA, RSA_PKCS1_PADDING),
-	HASH(SHA_1, "SHA1"), HASH_KEY(SHA_1), DERIVATION(SHA1, "SHA1"), SIGNATURES(SHA1, "SHA1"),
-	FULL_HASH(SHA224, "SHA224"), FULL_HASH(SHA256, "SHA256"), FULL_HASH(SHA384, "SHA384"), FULL_HASH(SHA512, "SHA512"),
-	FULL_HASH(SHA3_224, "SHA3-224"), FULL_HASH(SHA3_256, "SHA3-256"), FULL_HASH(SHA3_384, "SHA3-384"), FULL_HASH(SHA3_512, "SHA3-512"),
-	HASH(SHA512_224, "SHA512-224"), HASH_KEY(SHA512_224), DERIVATION(SHA512_224, "SHA512-224"),
-	HASH(SHA512_256, "SHA512-256"), HASH_KEY(SHA512_256), DERIVATION(SHA512_256, "SHA512-256"),
+	HASH(MD5, "MD5"),
+	DERIVATION(MD5, "MD5"),
+	ROW(MD5_RSA_PKCS, hashed_rsa, "MD5", CKK_RSA, RSA_PKCS1_PADDING),
+	HASH(SHA_1, "SHA1"),
+	HASH_KEY(SHA_1),
+	DERIVATION(SHA1, "SHA1"),
+	SIGNATURES(SHA1, "SHA1"),
+	FULL_HASH(SHA224, "SHA224"),
+	FULL_HASH(SHA256, "SHA256"),
+	FULL_HASH(SHA384, "SHA384"),
+	FULL_HASH(SHA512, "SHA512"),
+	FULL_HASH(SHA3_224, "SHA3-224"),
+	FULL_HASH(SHA3_256, "SHA3-256"),
+	FULL_HASH(SHA3_384, "SHA3-384"),
+	FULL_HASH(SHA3_512, "SHA3-512"),
+	HASH(SHA512_224, "SHA512-224"),
+	HASH_KEY(SHA512_224),
+	DERIVATION(SHA512_224, "SHA512-224"),
+	HASH(SHA512_256, "SHA512-256"),
+	HASH_KEY(SHA512_256),
+	DERIVATION(SHA512_256, "SHA512-256"),
 
 	ROW(RSA_PKCS_KEY_PAIR_GEN, pair_generation, NULL, CKK_RSA, 0),
 	ROW(RSA_X9_31_KEY_PAIR_GEN, pair_generation, NULL, CKK_RSA, 0),
@@ -83,12 +107,25 @@ static const struct subject subjects[] = {
 	ROW(ML_DSA_KEY_PAIR_GEN, pair_generation, NULL, CKK_ML_DSA, 0),
 	ROW(ML_DSA, ml_dsa, NULL, CKK_ML_DSA, 0),
 	ROW(HASH_ML_DSA, ml_dsa_digest, NULL, CKK_ML_DSA, 0),
-	PREHASH(SHA224), PREHASH(SHA256), PREHASH(SHA384), PREHASH(SHA512), PREHASH(SHA3_224), PREHASH(SHA3_256), PREHASH(SHA3_384), PREHASH(SHA3_512),
-	PREHASH(SHAKE128), PREHASH(SHAKE256),
+	PREHASH(SHA224),
+	PREHASH(SHA256),
+	PREHASH(SHA384),
+	PREHASH(SHA512),
+	PREHASH(SHA3_224),
+	PREHASH(SHA3_256),
+	PREHASH(SHA3_384),
+	PREHASH(SHA3_512),
+	PREHASH(SHAKE128),
+	PREHASH(SHAKE256),
 	ROW(ML_KEM_KEY_PAIR_GEN, pair_generation, NULL, CKK_ML_KEM, 0),
 	ROW(ML_KEM, ml_kem, NULL, CKK_ML_KEM, 0),
 
-	CIPHER(AES), CIPHER(DES), CIPHER(DES3), CIPHER(CAMELLIA), CIPHER(ARIA), CIPHER(SEED),
+	CIPHER(AES),
+	CIPHER(DES),
+	CIPHER(DES3),
+	CIPHER(CAMELLIA),
+	CIPHER(ARIA),
+	CIPHER(SEED),
 	ROW(DES2_KEY_GEN, secret_generation, NULL, CKK_DES2, 0),
 	ROW(DES_OFB64, block, NULL, CKK_DES3, MODE_OFB),
 	ROW(DES_CFB8, block, NULL, CKK_DES3, MODE_CFB8),

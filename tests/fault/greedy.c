@@ -1,12 +1,17 @@
-/* A client with a certificate but no PIN, which takes as much as it gets. It uses the slot of $CRATON_CONF through $CRATON_MODULE.
+/* A client with a certificate but no PIN, which takes as much as it gets. It uses the slot of
+ * $CRATON_CONF through $CRATON_MODULE.
  *
- *	store SIZE THREADS   stores objects of SIZE random bytes until each thread is refused; prints their number
- *	churn SIZE THREADS   each thread stores such an object and destroys it again, 50 times; prints how many were stored
- *	press SECONDS        large requests, generations of RSA keys and small requests from 64 threads, for so long; prints the number of calls
- *	clear                destroys what was stored; prints the number
- *	memory               prints the total and the free memory of C_GetTokenInfo
+ *   store SIZE THREADS   stores objects of SIZE random bytes until each thread is refused; prints
+ *                        their number
+ *   churn SIZE THREADS   each thread stores such an object and destroys it again, 50 times; prints
+ *                        how many were stored
+ *   press SECONDS        large requests, generations of RSA keys and small requests from 64
+ *                        threads, for so long; prints the number of calls
+ *   clear                destroys what was stored; prints the number
+ *   memory               prints the total and the free memory of C_GetTokenInfo
  *
- * A refusal other than CKR_DEVICE_MEMORY ends it with status 1; `press` ends so only if one kind of its calls never succeeds. */
+ * A refusal other than CKR_DEVICE_MEMORY ends it with status 1; `press` ends so only if one kind of
+ * its calls never succeeds. */
 #include "bench/module.h"
 #include <openssl/rand.h>
 #include <pthread.h>
@@ -38,10 +43,14 @@ static bool store_object(CK_SESSION_HANDLE session, CK_BYTE *value, CK_OBJECT_HA
 {
 	CK_OBJECT_CLASS class = CKO_DATA;
 	CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
-	CK_ATTRIBUTE attributes[] = { { CKA_CLASS, &class, sizeof class }, { CKA_TOKEN, &yes, 1 }, { CKA_PRIVATE, &no, 1 },
-		                      { CKA_LABEL, label, strlen(label) }, { CKA_VALUE, value, value_size } };
+	CK_ATTRIBUTE attributes[] = { { CKA_CLASS, &class, sizeof class },
+		                      { CKA_TOKEN, &yes, 1 },
+		                      { CKA_PRIVATE, &no, 1 },
+		                      { CKA_LABEL, label, strlen(label) },
+		                      { CKA_VALUE, value, value_size } };
 	RAND_bytes(value, (int)value_size);
-	CK_RV rv = module.p11->C_CreateObject(session, attributes, sizeof attributes / sizeof *attributes, object);
+	CK_RV rv = module.p11->C_CreateObject(session, attributes,
+	                                      sizeof attributes / sizeof *attributes, object);
 	if (rv == CKR_DEVICE_MEMORY)
 		return false;
 	module_must(rv, "C_CreateObject");
@@ -67,7 +76,8 @@ static void *store_and_destroy(void *unused)
 	CK_BYTE *value = make_value();
 	for (unsigned i = 0; i < CHURN_ROUNDS; i++)
 		if (store_object(session, value, &object))
-			module_must(module.p11->C_DestroyObject(session, object), "C_DestroyObject");
+			module_must(module.p11->C_DestroyObject(session, object),
+			            "C_DestroyObject");
 	free(value);
 	return unused;
 }
@@ -100,9 +110,12 @@ static CK_RV send_large_request(CK_SESSION_HANDLE session)
 	CK_OBJECT_CLASS class = CKO_DATA;
 	CK_BBOOL no = CK_FALSE;
 	CK_OBJECT_HANDLE object;
-	CK_ATTRIBUTE attributes[] = { { CKA_CLASS, &class, sizeof class }, { CKA_PRIVATE, &no, 1 }, { CKA_VALUE, value, sizeof value },
+	CK_ATTRIBUTE attributes[] = { { CKA_CLASS, &class, sizeof class },
+		                      { CKA_PRIVATE, &no, 1 },
+		                      { CKA_VALUE, value, sizeof value },
 		                      { CKA_APPLICATION, value, sizeof value } };
-	CK_RV rv = module.p11->C_CreateObject(session, attributes, sizeof attributes / sizeof *attributes, &object);
+	CK_RV rv = module.p11->C_CreateObject(session, attributes,
+	                                      sizeof attributes / sizeof *attributes, &object);
 	return rv == CKR_OK ? module.p11->C_DestroyObject(session, object) : rv;
 }
 
@@ -113,8 +126,10 @@ static CK_RV generate_slowly(CK_SESSION_HANDLE session)
 	CK_ULONG bits = 3584;
 	CK_BBOOL no = CK_FALSE;
 	CK_OBJECT_HANDLE keys[2];
-	CK_ATTRIBUTE attributes[] = { { CKA_PRIVATE, &no, 1 }, { CKA_MODULUS_BITS, &bits, sizeof bits } };
-	return module.p11->C_GenerateKeyPair(session, &mechanism, attributes, 2, attributes, 1, &keys[0], &keys[1]);
+	CK_ATTRIBUTE attributes[] = { { CKA_PRIVATE, &no, 1 },
+		                      { CKA_MODULUS_BITS, &bits, sizeof bits } };
+	return module.p11->C_GenerateKeyPair(session, &mechanism, attributes, 2, attributes, 1,
+	                                     &keys[0], &keys[1]);
 }
 
 static CK_RV send_small_request(CK_SESSION_HANDLE session)
@@ -139,7 +154,8 @@ static void *repeat_call(void *argument)
 	CK_SESSION_HANDLE session = module_session(&module);
 	do {
 		CK_RV rv = pressure->call(session), before = pressure->rv;
-		while (before != CKR_OK && !atomic_compare_exchange_weak(&pressure->rv, &before, rv))
+		while (before != CKR_OK &&
+		       !atomic_compare_exchange_weak(&pressure->rv, &before, rv))
 			;
 		done_count++;
 	} while (!is_ending);
@@ -151,7 +167,8 @@ static void press_nodes(const char *seconds)
 {
 	pthread_t threads[PRESS_THREADS];
 	for (size_t i = 0; i < PRESS_THREADS; i++)
-		if (pthread_create(&threads[i], NULL, repeat_call, &pressures[i < 8 ? i % 2 : 2]) != 0)
+		if (pthread_create(&threads[i], NULL, repeat_call, &pressures[i < 8 ? i % 2 : 2]) !=
+		    0)
 			exit(2);
 	sleep((unsigned)strtoul(seconds, NULL, 10));
 	is_ending = true;
@@ -167,7 +184,9 @@ static void press_nodes(const char *seconds)
 static void clear_objects(void)
 {
 	CK_SESSION_HANDLE session = module_session(&module);
-	for (CK_OBJECT_HANDLE object; (object = module_find(&module, session, CKO_DATA, label)) != CK_INVALID_HANDLE; done_count++)
+	for (CK_OBJECT_HANDLE object;
+	     (object = module_find(&module, session, CKO_DATA, label)) != CK_INVALID_HANDLE;
+	     done_count++)
 		module_must(module.p11->C_DestroyObject(session, object), "C_DestroyObject");
 	printf("%u\n", done_count);
 }
@@ -176,7 +195,8 @@ static void print_memory(void)
 {
 	CK_TOKEN_INFO info;
 	module_must(module.p11->C_GetTokenInfo(module.slot, &info), "C_GetTokenInfo");
-	printf("%ld %ld %ld %ld\n", (long)info.ulTotalPublicMemory, (long)info.ulFreePublicMemory, (long)info.ulTotalPrivateMemory, (long)info.ulFreePrivateMemory);
+	printf("%ld %ld %ld %ld\n", (long)info.ulTotalPublicMemory, (long)info.ulFreePublicMemory,
+	       (long)info.ulTotalPrivateMemory, (long)info.ulFreePrivateMemory);
 }
 
 int main(int argc, char **argv)

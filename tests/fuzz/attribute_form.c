@@ -1,4 +1,5 @@
-/* Curves, points and numbers of a key, as an application gives them. What is accepted has one form from then on, also where it is searched for. */
+/* Curves, points and numbers of a key, as an application gives them. What is accepted has one form
+ * from then on, also where it is searched for. */
 #include "tests/fuzz/fuzz.h"
 #include "base/buf.h"
 #include "wire/encoding/attribute_form.h"
@@ -22,7 +23,8 @@ static void read_form(void *context, struct bytes form)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const CK_KEY_TYPE types[] = { CKK_EC, CKK_EC_EDWARDS, CKK_EC_MONTGOMERY, CKK_DSA, CKK_RSA, CKK_AES };
+	static const CK_KEY_TYPE types[] = { CKK_EC,  CKK_EC_EDWARDS, CKK_EC_MONTGOMERY,
+		                             CKK_DSA, CKK_RSA,        CKK_AES };
 	struct cursor input = cursor_over(data, size);
 	struct attribute_list key = { NULL, 0 }, again;
 	attribute_list_set_ulong(&key, CKA_KEY_TYPE, types[cursor_u8(&input) % 6]);
@@ -37,12 +39,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	for (size_t i = 0; i < key.count; i++)
 		attribute_visit_forms(&key, key.items[i]->type, read_form, digest);
 	curve_explicit_order_size((struct bytes){ data, size });
-	if (attributes_set_forms(&key, &key) == CKR_OK && attribute_list_copy(&again, key.items, key.count) == ERR_OK) {
+	if (attributes_set_forms(&key, &key) == CKR_OK &&
+	    attribute_list_copy(&again, key.items, key.count) == ERR_OK) {
 		attributes_match(&key, &given, &cache);
 		assert(attributes_set_forms(&again, &again) == CKR_OK && again.count == key.count);
 		for (size_t i = 0; i < key.count; i++)
 			assert(again.items[i]->value.len == key.items[i]->value.len &&
-			       (!key.items[i]->value.len || memcmp(again.items[i]->value.data, key.items[i]->value.data, key.items[i]->value.len) == 0));
+			       (!key.items[i]->value.len ||
+			        memcmp(again.items[i]->value.data, key.items[i]->value.data,
+			               key.items[i]->value.len) == 0));
 		attribute_list_finish(&again);
 	}
 	attributes_set_forms_sought(&key);

@@ -1,4 +1,5 @@
-/* Any bytes as lines of an export, as a head and as a time. A line that parses reads the same after it is written in either format. */
+/* Any bytes as lines of an export, as a head and as a time. A line that parses reads the same after
+ * it is written in either format. */
 #include "cli/audit/check.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
@@ -13,7 +14,8 @@ static void check_round_trip(const struct export_line *line, enum line_format fo
 	FILE *out = open_memstream(&text, &size);
 	assert(out && line_write(out, format, line->type, &line->record) && fclose(out) == 0);
 	if (size <= LINE_SIZE_MAX) {
-		assert(line_parse(text, size, &again, NULL) == ERR_OK && again.type == line->type && again.record.number == line->record.number);
+		assert(line_parse(text, size, &again, NULL) == ERR_OK && again.type == line->type &&
+		       again.record.number == line->record.number);
 		assert(format == LINE_JSON || strcmp(again.record.label, line->record.label) == 0);
 	}
 	free(text);

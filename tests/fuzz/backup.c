@@ -1,5 +1,6 @@
-/* A backup's file. The first byte tells what follows: 0, the file as it is; otherwise the size of a head as two bytes, the head, and the records of a
- * block, which get the hashes that they need to be looked at. */
+/* A backup's file. The first byte tells what follows: 0, the file as it is; otherwise the size of a
+ * head as two bytes, the head, and the records of a block, which get the hashes that they need to
+ * be looked at. */
 #include "backup/file.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/backup/forge.h"
@@ -41,7 +42,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		forge(&cursor, &out);
 	else
 		buf_add(&out, cursor.data, cursor.size);
-	if (out.failed || ftruncate(fd, 0) != 0 || pwrite(fd, out.data, out.size, 0) != (ssize_t)out.size)
+	if (out.failed || ftruncate(fd, 0) != 0 ||
+	    pwrite(fd, out.data, out.size, 0) != (ssize_t)out.size)
 		abort();
 	buf_finish(&out);
 	read_all(fd);

@@ -7,7 +7,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct client_table *table = client_table_create("/nonexistent"); /* parsing is no change, so nothing is written */
+	/* parsing is no change, so nothing is written */
+	struct client_table *table = client_table_create("/nonexistent");
 	Craton__ClientListReply *list = malloc(sizeof *list);
 	assert(table && list);
 	craton__client_list_reply__init(list);
@@ -15,7 +16,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	bool is_listed = client_table_list(table, list);
 	assert(is_listed && list->n_clients <= CLIENT_TABLE_MAX);
 	for (size_t i = 0; i < list->n_clients; i++)
-		assert(strlen(list->clients[i]->name) <= IDENTITY_NAME_MAX && !list->clients[i]->connections);
+		assert(strlen(list->clients[i]->name) <= IDENTITY_NAME_MAX &&
+		       !list->clients[i]->connections);
 	craton__client_list_reply__free_unpacked(list, NULL);
 	client_table_destroy(table);
 	return 0;

@@ -1,5 +1,6 @@
-/* Records of a backup, of any bytes, into a new directory: whatever they say, an import that accepts them all leaves a directory that opens. Each input is
- * some records: the size as two bytes, the record. */
+/* Records of a backup, of any bytes, into a new directory: whatever they say, an import that
+ * accepts them all leaves a directory that opens. Each input is some records: the size as two
+ * bytes, the record. */
 #include "base/buf.h"
 #include "base/log/log.h"
 #include "store/transfer/transfer.h"
@@ -46,7 +47,8 @@ static bool add_one(struct directory_import *import, struct cursor *cursor)
 	size_t high = cursor_u8(cursor), size = high << 8 | cursor_u8(cursor);
 	if (size > cursor->size)
 		size = cursor->size;
-	Craton__BackupRecord *record = craton__backup_record__unpack(NULL, size, cursor_bytes(cursor, size));
+	Craton__BackupRecord *record = craton__backup_record__unpack(NULL, size,
+	                                                             cursor_bytes(cursor, size));
 	if (!record)
 		return false;
 	enum err err = directory_import_add(import, record, &complaint);
@@ -60,7 +62,8 @@ static void open_result(struct directory_import *import)
 {
 	struct directory *directory;
 	struct complaint complaint = { "" };
-	if (directory_import_finish(import, &complaint) != ERR_OK || directory_open(folder, key, false, &directory, &complaint) != ERR_OK) {
+	if (directory_import_finish(import, &complaint) != ERR_OK ||
+	    directory_open(folder, key, false, &directory, &complaint) != ERR_OK) {
 		fprintf(stderr, "%s\n", complaint.text);
 		abort();
 	}

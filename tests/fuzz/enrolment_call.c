@@ -1,4 +1,5 @@
-/* The messages between a sponsor and a host that waits for the domain keys. Each parser gets the input without its first byte. */
+/* The messages between a sponsor and a host that waits for the domain keys. Each parser gets the
+ * input without its first byte. */
 #include "node/enrol/message.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>

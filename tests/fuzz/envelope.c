@@ -1,4 +1,5 @@
-/* Any bytes as a request and as a reply: the envelope accepts, and gives, the same as protobuf-c. */
+/* Any bytes as a request and as a reply: the envelope accepts, and gives, the same as
+ * protobuf-c. */
 #include "wire/transport/envelope.h"
 #include "tests/fuzz/fuzz.h"
 #include "wire/encoding/bytes.h"
@@ -29,7 +30,8 @@ static void check_equal(ProtobufCMessage *message, ProtobufCMessage *reference)
 	protobuf_c_message_free_unpacked(reference, NULL);
 }
 
-/* protobuf-c keeps an unknown field of number 0 if its tag is too long, and then refuses its own bytes. */
+/* protobuf-c keeps an unknown field of number 0 if its tag is too long, and then refuses its own
+ * bytes. */
 static void check_packing(const ProtobufCMessage *message)
 {
 	const ProtobufCMessageDescriptor *type = message->descriptor;
@@ -39,12 +41,14 @@ static void check_packing(const ProtobufCMessage *message)
 	uint8_t *ours = malloc(envelope.size ? envelope.size : 1);
 	assert(ours && envelope.size == theirs.len);
 	envelope_pack(&envelope, ours);
-	check_equal(protobuf_c_message_unpack(type, NULL, envelope.size, ours), protobuf_c_message_unpack(type, NULL, theirs.len, theirs.data));
+	check_equal(protobuf_c_message_unpack(type, NULL, envelope.size, ours),
+	            protobuf_c_message_unpack(type, NULL, theirs.len, theirs.data));
 	free(ours);
 	free(theirs.data);
 }
 
-static void check_unpacking(const ProtobufCMessageDescriptor *type, const uint8_t *data, size_t size)
+static void check_unpacking(const ProtobufCMessageDescriptor *type, const uint8_t *data,
+                            size_t size)
 {
 	ProtobufCMessage *message = envelope_unpack(type, NULL, size, data);
 	if (message)

@@ -12,7 +12,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (join_code_parse(data, size, &code, &complaint) != ERR_OK)
 		return 0;
 	join_code_format(code, text);
-	if (join_code_parse(text, strlen(text), &again, &complaint) != ERR_OK || !secret_equal(code->data, code->size, again->data, again->size))
+	if (join_code_parse(text, strlen(text), &again, &complaint) != ERR_OK ||
+	    !secret_equal(code->data, code->size, again->data, again->size))
 		abort();
 	secret_destroy(code);
 	secret_destroy(again);

@@ -10,26 +10,34 @@
 /* KEY_FILE_FOR_KEY is left out: it derives without a limit, and has no decoder of its own. */
 static void parse_for_other_use(struct bytes content)
 {
-	static const enum key_file_use uses[] = { KEY_FILE_FOR_CERTIFICATES, KEY_FILE_FOR_REQUEST, KEY_FILE_FOR_RECIPIENT };
-	struct key_file file = { .path = "input", .passphrase_file = "", .use = uses[content.size % COUNT(uses)] };
+	static const enum key_file_use uses[] = { KEY_FILE_FOR_CERTIFICATES, KEY_FILE_FOR_REQUEST,
+		                                  KEY_FILE_FOR_RECIPIENT };
+	struct key_file file = { .path = "input",
+		                 .passphrase_file = "",
+		                 .use = uses[content.size % COUNT(uses)] };
 	struct complaint complaint = { "" };
 	file.iterations = KEY_FILE_ITERATIONS_MAX - ITERATIONS_LEFT;
 	enum err err = key_file_parse(&file, content, &complaint);
-	assert(err == ERR_OK ? !key_file_has_key(&file) && (file.certificate_count || file.request || file.public_key) : complaint.text[0]);
+	assert(err == ERR_OK ? !key_file_has_key(&file) &&
+	                               (file.certificate_count || file.request || file.public_key)
+	                     : complaint.text[0]);
 	key_file_finish(&file);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct key_file file = { .path = "input", .passphrase_file = "" }; /* no passphrase, and no question on the terminal */
+	/* no passphrase, and no question on the terminal */
+	struct key_file file = { .path = "input", .passphrase_file = "" };
 	struct attribute_list public_key = { 0 };
 	struct complaint complaint = { "" };
 	struct chain chain;
 	uint8_t id[KEY_DEFAULT_ID_SIZE];
 	file.iterations = KEY_FILE_ITERATIONS_MAX - ITERATIONS_LEFT;
 	enum err err = key_file_parse(&file, (struct bytes){ data, size }, &complaint);
-	assert(err == ERR_OK ? key_file_has_key(&file) || file.certificate_count : complaint.text[0]);
-	if (err == ERR_OK && key_parts_describe_public(file.key, "input", &public_key, NULL) == ERR_OK) {
+	assert(err == ERR_OK ? key_file_has_key(&file) || file.certificate_count
+	                     : complaint.text[0]);
+	if (err == ERR_OK &&
+	    key_parts_describe_public(file.key, "input", &public_key, NULL) == ERR_OK) {
 		key_parts_choose_id(&public_key, id);
 		chain_select(&public_key, &file, &file, &chain);
 	}

@@ -1,4 +1,5 @@
-/* A key's name from a command line. The label and id of an accepted name must survive formatting as a URI and parsing again. */
+/* A key's name from a command line. The label and id of an accepted name must survive formatting as
+ * a URI and parsing again. */
 #include "pki/key_name.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
@@ -14,9 +15,12 @@ static void check_filter(const struct key_filter *filter, CK_OBJECT_CLASS class)
 	struct key_name again;
 	if (filter->label.size == 0 && filter->id.size == 0)
 		return;
-	char *uri = key_name_format_uri("a;b", filter->label.data, filter->label.size, filter->id.data, filter->id.size, class);
-	if (uri && (key_name_parse(uri, &again, NULL) != ERR_OK || !is_same(&filter->label, &again.filters[0].label) ||
-	            !is_same(&filter->id, &again.filters[0].id) || again.class != class || !key_name_fits_slot(&again, 1, "a;b", "")))
+	char *uri = key_name_format_uri("a;b", filter->label.data, filter->label.size,
+	                                filter->id.data, filter->id.size, class);
+	if (uri && (key_name_parse(uri, &again, NULL) != ERR_OK ||
+	            !is_same(&filter->label, &again.filters[0].label) ||
+	            !is_same(&filter->id, &again.filters[0].id) || again.class != class ||
+	            !key_name_fits_slot(&again, 1, "a;b", "")))
 		abort();
 	free(uri);
 }

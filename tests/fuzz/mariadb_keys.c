@@ -21,14 +21,17 @@ static void try_keys(const char *text, size_t size)
 	size_t key_size = data_keys_get(keys, 1, keys->latest_version, key);
 	assert(key_size >= 16 && key_size <= sizeof key);
 	struct data_keys *extended = data_keys_add_derived(keys, 1, &keys->master, &failure);
-	assert(extended ? data_keys_include(extended, keys) && !data_keys_include(keys, extended) : size > DATA_KEYS_SIZE_MAX - 512);
+	assert(extended ? data_keys_include(extended, keys) && !data_keys_include(keys, extended)
+	                : size > DATA_KEYS_SIZE_MAX - 512);
 	locked_free(extended);
 	locked_free(keys);
 }
 
 static void try_receipt(const char *text, size_t size)
 {
-	static const char known[] = "craton-mariadb-keys-1 aes_ctr\nversion 1 0000000000000000000000000000000000000000000000000000000000000000 01\n";
+	static const char known[] =
+		"craton-mariadb-keys-1 aes_ctr\nversion 1 "
+		"0000000000000000000000000000000000000000000000000000000000000000 01\n";
 	struct data_keys *keys = data_keys_parse(known, sizeof known - 1, &(struct failure){ 0 });
 	assert(keys);
 	bool fits = receipt_fit(text, size, &keys);

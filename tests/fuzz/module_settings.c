@@ -1,4 +1,5 @@
-/* The files in which cratond init looks for modules and tokens: p11-kit's module files, and softhsm2.conf. */
+/* The files in which cratond init looks for modules and tokens: p11-kit's module files, and
+ * softhsm2.conf. */
 #include "node/setup/setup_private.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
@@ -12,7 +13,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static struct module_list list;
 	int fd = memfd_create("settings", MFD_CLOEXEC);
 	struct path file = path_format("/proc/self/fd/%d", fd);
-	if (fd < 0 || write(fd, data, size) != (ssize_t)size || setup_add_variable(&setup, "SOFTHSM2_CONF", strlen("SOFTHSM2_CONF"), file.text) != ERR_OK)
+	if (fd < 0 || write(fd, data, size) != (ssize_t)size ||
+	    setup_add_variable(&setup, "SOFTHSM2_CONF", strlen("SOFTHSM2_CONF"), file.text) !=
+	            ERR_OK)
 		abort();
 	list.count = 0;
 	module_list_add_file(&list, file.text);

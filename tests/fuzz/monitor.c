@@ -21,9 +21,11 @@ static void judge_report(struct peer_report *report)
 	peer.vitals = status.vitals = (ProtobufCBinaryData){ report->size, report->data };
 	status.peers = peers;
 	status.n_peers = 1;
-	if (view_init(&view, &(struct view_answer){ .name = "a", .status = &status }, 1, NULL, NULL, 0)) {
+	if (view_init(&view, &(struct view_answer){ .name = "a", .status = &status }, 1, NULL, NULL,
+	              0)) {
 		for (size_t i = 0; i < VITAL_TEXT_COUNT; i++)
-			assert(escape_is_utf8(view.members[0].vitals.texts[i]) && escape_is_utf8(view.members[1].vitals.texts[i]));
+			assert(escape_is_utf8(view.members[0].vitals.texts[i]) &&
+			       escape_is_utf8(view.members[1].vitals.texts[i]));
 		status_judge(&view, check_finding, NULL);
 	}
 	view_finish(&view);

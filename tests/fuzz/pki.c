@@ -9,7 +9,8 @@ static void check_certificates(pki_certificates *chain, const pki_certificates *
 {
 	struct pki_description description;
 	if (pki_chain_describe(chain, "input", &description, NULL) == ERR_OK)
-		assert(strspn(description.serial, "0123456789ABCDEF") == strlen(description.serial));
+		assert(strspn(description.serial, "0123456789ABCDEF") ==
+		       strlen(description.serial));
 	pki_chain_verify(chain, authorities, NULL, "input", NULL);
 	assert(sk_X509_num(chain) > 0);
 }
@@ -20,7 +21,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	pki_certificates *chain = NULL, *authorities = NULL;
 	if (pki_csr_parse(data, size, "input", &key, NULL) == ERR_OK)
 		assert(pki_key_check(key, "input", NULL) == ERR_OK);
-	if (pki_certificates_parse(data, size, "input", &chain, NULL) == ERR_OK && pki_certificates_parse(data, size, "input", &authorities, NULL) == ERR_OK)
+	if (pki_certificates_parse(data, size, "input", &chain, NULL) == ERR_OK &&
+	    pki_certificates_parse(data, size, "input", &authorities, NULL) == ERR_OK)
 		check_certificates(chain, authorities);
 	pki_certificates_free(chain);
 	pki_certificates_free(authorities);

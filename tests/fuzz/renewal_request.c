@@ -11,7 +11,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!request)
 		return 0;
 	if (renewal_request_verify(request, &claim, NULL) == ERR_OK)
-		assert(renewal_has_role(claim.holder.identity.kind) && !pki_chain_has_key(claim.chain, claim.next_key));
+		assert(renewal_has_role(claim.holder.identity.kind) &&
+		       !pki_chain_has_key(claim.chain, claim.next_key));
 	assert(issuers_mark_chain(claim.chain).size <= ISSUER_MARKS_SIZE_MAX);
 	renewal_claim_finish(&claim);
 	craton__renewal_request__free_unpacked(request, NULL);

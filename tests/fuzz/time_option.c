@@ -1,4 +1,5 @@
-/* The value of --since, --until or --date. A time that is accepted must keep its value when craton prints it and reads it again. */
+/* The value of --since, --until or --date. A time that is accepted must keep its value when craton
+ * prints it and reads it again. */
 #include "cli/audit/times.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
@@ -17,7 +18,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!is_read || ms < 0 || ms >= YEAR_10000_MS)
 		return 0;
 	time_format_exact(ms, printed);
-	if (time_parse_option(printed, NOW_MS, &as_option) != ERR_OK || !time_parse_exact(printed, &as_exact) || as_option != ms || as_exact != ms)
+	if (time_parse_option(printed, NOW_MS, &as_option) != ERR_OK ||
+	    !time_parse_exact(printed, &as_exact) || as_option != ms || as_exact != ms)
 		abort();
 	return 0;
 }

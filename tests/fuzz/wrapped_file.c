@@ -1,4 +1,5 @@
-/* A wrapped file, and the public key of --escrow. An accepted line must survive formatting and parsing again. */
+/* A wrapped file, and the public key of --escrow. An accepted line must survive formatting and
+ * parsing again. */
 #include "cli/key/escrow.h"
 #include "keys/wrapped_file.h"
 #include "tests/fuzz/fuzz.h"
@@ -9,8 +10,10 @@ static void check_round_trip(const struct wrapped_file *file)
 {
 	struct wrapped_file again;
 	char *line = wrapped_file_format(file);
-	if (!line || wrapped_file_parse(line, strlen(line), &again) || !key_id_equal(&again.id, &file->id) || memcmp(again.iv, file->iv, sizeof again.iv) != 0 ||
-	    again.size != file->size || memcmp(again.ciphertext, file->ciphertext, file->size) != 0)
+	if (!line || wrapped_file_parse(line, strlen(line), &again) ||
+	    !key_id_equal(&again.id, &file->id) ||
+	    memcmp(again.iv, file->iv, sizeof again.iv) != 0 || again.size != file->size ||
+	    memcmp(again.ciphertext, file->ciphertext, file->size) != 0)
 		abort();
 	free(line);
 	wrapped_file_finish(&again);

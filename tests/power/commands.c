@@ -1,4 +1,5 @@
-/* The files that `craton` writes, across a power failure and across a failed sync. Each is the old or the new one, whole; after status 0 it is the new one. */
+/* The files that `craton` writes, across a power failure and across a failed sync. Each is the old
+ * or the new one, whole; after status 0 it is the new one. */
 #include "base/path.h"
 #include "cli/backup/backup_file.h"
 #include "cli/certificate/changeover.h"
@@ -29,7 +30,8 @@ static void enter_root(const char *settings)
 static void enter_root_with_socket(void)
 {
 	char settings[PATH_MAX + 64];
-	snprintf(settings, sizeof settings, "[member a]\naddress = unix:%s.socket\n[slot]\nid = 1\n", scenario_root);
+	snprintf(settings, sizeof settings,
+	         "[member a]\naddress = unix:%s.socket\n[slot]\nid = 1\n", scenario_root);
 	enter_root(settings);
 }
 
@@ -66,7 +68,9 @@ static void prepare_slot(void)
 static void prepare_old_file(void)
 {
 	prepare_slot();
-	REQUIRE(runner_run("key create master") == 0 && runner_run("key wrap master <plain >wrapped") == 0 && runner_run("key rotate master") == 0);
+	REQUIRE(runner_run("key create master") == 0 &&
+	        runner_run("key wrap master <plain >wrapped") == 0 &&
+	        runner_run("key rotate master") == 0);
 }
 
 /* The shell has emptied a redirected file, so only its state after status 0 is the command's. */
@@ -84,12 +88,19 @@ static void check_unwrapped_output(unsigned acknowledged)
 
 static void output_of_wrap_and_unwrap_survives(void)
 {
-	run_everywhere("key wrap master <plain >output", &(struct scenario){ .prepare = prepare_old_file, .work = run_command, .check = check_wrapped_output });
+	run_everywhere("key wrap master <plain >output",
+	               &(struct scenario){ .prepare = prepare_old_file,
+	                                   .work = run_command,
+	                                   .check = check_wrapped_output });
 	command = "key unwrap <wrapped >output";
-	scenario_cut_once(&(struct scenario){ .prepare = prepare_old_file, .work = run_command, .check = check_unwrapped_output }, POWER_NOTHING);
+	scenario_cut_once(&(struct scenario){ .prepare = prepare_old_file,
+	                                      .work = run_command,
+	                                      .check = check_unwrapped_output },
+	                  POWER_NOTHING);
 }
 
-/* Both a restore, which loses version 2, and the destruction of version 1 leave a file that opens. */
+/* Both a restore, which loses version 2, and the destruction of version 1 leave a file that
+ * opens. */
 static void check_rewrapped(unsigned acknowledged)
 {
 	fake_slot->objects[2].is_destroyed = true;
@@ -102,7 +113,9 @@ static void check_rewrapped(unsigned acknowledged)
 
 static void rewrapped_file_is_whole_and_then_needs_no_old_version(void)
 {
-	run_everywhere("key rewrap master wrapped", &(struct scenario){ .prepare = prepare_old_file, .work = run_command, .check = check_rewrapped });
+	run_everywhere("key rewrap master wrapped", &(struct scenario){ .prepare = prepare_old_file,
+	                                                                .work = run_command,
+	                                                                .check = check_rewrapped });
 }
 
 static bool has_seen_only_first_rename;
@@ -110,22 +123,28 @@ static bool has_seen_only_first_rename;
 static void look_for_first_rename(unsigned acknowledged)
 {
 	(void)acknowledged;
-	has_seen_only_first_rename |= measure_file("wrapped.earlier") > 0 && strstr(scenario_read("wrapped"), " 636b00000001") != NULL;
+	has_seen_only_first_rename |= measure_file("wrapped.earlier") > 0 &&
+	                              strstr(scenario_read("wrapped"), " 636b00000001") != NULL;
 }
 
-/* A real file system may keep only the second of two unsynced renames, but the simulated one never does. So this test looks for the sync between
- * them: one of the failures must leave the earlier envelope beside a file that still has version 1. */
+/* A real file system may keep only the second of two unsynced renames, but the simulated one never
+ * does. So this test looks for the sync between them: one of the failures must leave the earlier
+ * envelope beside a file that still has version 1. */
 static void earlier_envelope_is_durable_before_its_file_is_replaced(void)
 {
 	command = "key rewrap master wrapped";
-	scenario_fail_each_sync(&(struct scenario){ .prepare = prepare_old_file, .work = run_command, .check = look_for_first_rename });
+	scenario_fail_each_sync(&(struct scenario){
+		.prepare = prepare_old_file, .work = run_command, .check = look_for_first_rename });
 	CU_ASSERT_TRUE(has_seen_only_first_rename);
 }
 
 static void rewrap_that_finds_the_work_of_a_killed_run_syncs_it(void)
 {
 	command = "key rewrap master wrapped";
-	scenario_cut_everywhere(&(struct scenario){ .prepare = prepare_old_file, .work = run_command, .restart = run_command, .check = check_rewrapped });
+	scenario_cut_everywhere(&(struct scenario){ .prepare = prepare_old_file,
+	                                            .work = run_command,
+	                                            .restart = run_command,
+	                                            .check = check_rewrapped });
 }
 
 /* The cluster does not lose power with this host. */
@@ -136,13 +155,18 @@ static void check_escrow(unsigned acknowledged)
 	if (*path || fake_slot_count_stored())
 		CHECK_EQUAL(measure_file(path), 256);
 	if (fake_slot_count_stored())
-		CHECK_EQUAL(memcmp(runner_read(path), fake_slot_get(fake_slot->count, CKA_VALUE)->value, FAKE_KEY_SIZE), 0);
+		CHECK_EQUAL(memcmp(runner_read(path),
+		                   fake_slot_get(fake_slot->count, CKA_VALUE)->value,
+		                   FAKE_KEY_SIZE),
+		            0);
 }
 
 static void key_is_stored_only_when_its_escrow_file_survives(void)
 {
 	run_everywhere("key create master --escrow recipient --folder escrow",
-	               &(struct scenario){ .prepare = prepare_slot, .work = run_command, .check = check_escrow });
+	               &(struct scenario){ .prepare = prepare_slot,
+	                                   .work = run_command,
+	                                   .check = check_escrow });
 }
 
 /* ---- audit exports and heads */
@@ -182,16 +206,19 @@ static void prepare_earlier_export(void)
 	append_pairs(6);
 }
 
-/* An export is appended to, so its end may be damaged. But it has all that the head counts, and the next run completes it. Only a hole makes that
- * run ask for a new file. */
+/* An export is appended to, so its end may be damaged. But it has all that the head counts, and the
+ * next run completes it. Only a hole makes that run ask for a new file. */
 static void check_export(unsigned acknowledged)
 {
 	char expected[64];
-	snprintf(expected, sizeof expected, "uses: records 1 to %u match the head", (unsigned)trail.last[USES]);
+	snprintf(expected, sizeof expected, "uses: records 1 to %u match the head",
+	         (unsigned)trail.last[USES]);
 	bool has_hole = measure_file("exports/trail") > (off_t)strlen(runner_read("exports/trail"));
 	const char *size = strstr(runner_read("heads/head"), "\"output_size\":");
 	if (size)
-		CU_ASSERT_TRUE(strtoul(strchr(size, ':') + 1, NULL, 10) <= strlen(runner_read("exports/trail")) && measure_file("exports/trail") > 0);
+		CU_ASSERT_TRUE(strtoul(strchr(size, ':') + 1, NULL, 10) <=
+		                       strlen(runner_read("exports/trail")) &&
+		               measure_file("exports/trail") > 0);
 	if (!acknowledged && run_with_node(EXPORT) != 0) {
 		CU_ASSERT_TRUE(has_hole && strstr(runner_printed, "export to a new file"));
 		return;
@@ -201,36 +228,48 @@ static void check_export(unsigned acknowledged)
 
 static void first_export_loses_and_repeats_no_record(void)
 {
-	run_everywhere(EXPORT, &(struct scenario){ .prepare = prepare_trail, .work = run_audit_command, .check = check_export });
+	run_everywhere(EXPORT, &(struct scenario){ .prepare = prepare_trail,
+	                                           .work = run_audit_command,
+	                                           .check = check_export });
 }
 
 static void continued_export_loses_and_repeats_no_record(void)
 {
-	run_everywhere(EXPORT, &(struct scenario){ .prepare = prepare_earlier_export, .work = run_audit_command, .check = check_export });
+	run_everywhere(EXPORT, &(struct scenario){ .prepare = prepare_earlier_export,
+	                                           .work = run_audit_command,
+	                                           .check = check_export });
 }
 
 static void export_that_adopts_the_file_of_a_killed_run_syncs_it(void)
 {
 	command = EXPORT;
-	scenario_cut_everywhere(&(struct scenario){ .prepare = prepare_trail, .work = run_audit_command, .restart = run_audit_command, .check = check_export });
+	scenario_cut_everywhere(&(struct scenario){ .prepare = prepare_trail,
+	                                            .work = run_audit_command,
+	                                            .restart = run_audit_command,
+	                                            .check = check_export });
 }
 
 static void check_redirected_export(unsigned acknowledged)
 {
 	if (acknowledged || measure_file("heads/head") >= 0)
-		runner_check("audit verify exports/trail --head heads/head", 0, "uses: records 1 to 6 match the head");
+		runner_check("audit verify exports/trail --head heads/head", 0,
+		             "uses: records 1 to 6 match the head");
 }
 
 static void redirected_export_survives_if_its_head_does(void)
 {
 	command = "audit export --head heads/head >exports/trail";
-	scenario_cut_once(&(struct scenario){ .prepare = prepare_trail, .work = run_audit_command, .check = check_redirected_export }, POWER_NOTHING);
+	scenario_cut_once(&(struct scenario){ .prepare = prepare_trail,
+	                                      .work = run_audit_command,
+	                                      .check = check_redirected_export },
+	                  POWER_NOTHING);
 }
 
 static void check_printed_head(unsigned acknowledged)
 {
 	if (acknowledged)
-		runner_check("audit verify exports/trail --head printed", 0, "uses: records 1 to 6 match the head");
+		runner_check("audit verify exports/trail --head printed", 0,
+		             "uses: records 1 to 6 match the head");
 }
 
 static void prepare_export(void)
@@ -242,10 +281,13 @@ static void prepare_export(void)
 static void printed_head_survives(void)
 {
 	command = "audit head >printed";
-	scenario_fail_each_sync(&(struct scenario){ .prepare = prepare_export, .work = run_audit_command, .check = check_printed_head });
+	scenario_fail_each_sync(&(struct scenario){ .prepare = prepare_export,
+	                                            .work = run_audit_command,
+	                                            .check = check_printed_head });
 }
 
-/* ---- backups and the archive of `craton debug`; files.c and daemons cut the power during a backup */
+/* ---- backups and the archive of `craton debug`; files.c and daemons cut the power during a
+ * backup */
 
 static void prepare_file(void)
 {
@@ -270,7 +312,8 @@ static void save_backup(void)
 
 static void backup_is_not_reported_after_a_failed_sync(void)
 {
-	scenario_fail_each_sync(&(struct scenario){ .prepare = prepare_file, .work = save_backup, .check = check_file });
+	scenario_fail_each_sync(&(struct scenario){
+		.prepare = prepare_file, .work = save_backup, .check = check_file });
 }
 
 static void write_empty_archive(void)
@@ -282,7 +325,9 @@ static void write_empty_archive(void)
 
 static void debug_archive_is_old_or_new(void)
 {
-	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_file, .work = write_empty_archive, .check = check_file });
+	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_file,
+	                                         .work = write_empty_archive,
+	                                         .check = check_file });
 }
 
 /* ---- the authority's folder */
@@ -293,7 +338,8 @@ static struct authority first; /* as the scenario has prepared it */
 /* The settings name no certificate that exists, so no cluster is asked. */
 static void prepare_no_authority(void)
 {
-	enter_root("[member a]\naddress = a.invalid:7411\n[tls]\nauthority = missing\ncertificate = missing\nkey = missing\n");
+	enter_root("[member a]\naddress = a.invalid:7411\n[tls]\nauthority = missing\ncertificate "
+	           "= missing\nkey = missing\n");
 	REQUIRE_OK(authority_locate("ca", &files, &scenario_complaint));
 }
 
@@ -313,13 +359,17 @@ static void create_authority(void)
 static void check_created(unsigned acknowledged)
 {
 	struct authority authority;
-	CHECK_EQUAL((acknowledged ? authority_open : authority_create)(&files, NULL, &authority, NULL), ERR_OK);
+	CHECK_EQUAL(
+		(acknowledged ? authority_open : authority_create)(&files, NULL, &authority, NULL),
+		ERR_OK);
 	authority_close(&authority);
 }
 
 static void authority_survives_or_can_be_created_again(void)
 {
-	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_no_authority, .work = create_authority, .check = check_created });
+	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_no_authority,
+	                                         .work = create_authority,
+	                                         .check = check_created });
 }
 
 enum change { CHANGE_PREPARE, CHANGE_ADD, CHANGE_REMOVE_OLD, CHANGE_REMOVE_NEXT };
@@ -334,7 +384,8 @@ static bool change_folder(enum change change)
 		err = changeover_prepare(&changeover, NULL, &next, NULL);
 	if (err == ERR_OK && change == CHANGE_ADD)
 		err = changeover_begin(&changeover, next, NULL);
-	if (err == ERR_OK && (change == CHANGE_REMOVE_NEXT || (change == CHANGE_REMOVE_OLD && changeover.old)))
+	if (err == ERR_OK &&
+	    (change == CHANGE_REMOVE_NEXT || (change == CHANGE_REMOVE_OLD && changeover.old)))
 		err = changeover_remove(&changeover, next ? next : changeover.old, NULL);
 	pki_certificates_free(next);
 	changeover_close(&changeover);
@@ -349,7 +400,8 @@ static void check_changed(int trusted_count, const char *kept_pattern)
 	CU_ASSERT_EQUAL_FATAL(authority_open(&files, NULL, &now, NULL), ERR_OK);
 	CHECK_EQUAL(sk_X509_num(now.trusted), trusted_count);
 	CHECK_EQUAL(EVP_PKEY_eq(now.key, first.key), 0);
-	CU_ASSERT_TRUE(pki_key_load(runner_list(kept_pattern), NULL, &kept, NULL) == ERR_OK && EVP_PKEY_eq(kept, first.key) == 1);
+	CU_ASSERT_TRUE(pki_key_load(runner_list(kept_pattern), NULL, &kept, NULL) == ERR_OK &&
+	               EVP_PKEY_eq(kept, first.key) == 1);
 	EVP_PKEY_free(kept);
 	authority_close(&now);
 }
@@ -363,12 +415,15 @@ static void check_added(unsigned acknowledged)
 {
 	CU_ASSERT_TRUE(acknowledged || change_folder(CHANGE_ADD));
 	check_changed(2, "ca/previous-authority.key");
-	CU_ASSERT_STRING_EQUAL(runner_list("ca/*.pem"), "ca/authority.pem ca/previous-authority.pem");
+	CU_ASSERT_STRING_EQUAL(runner_list("ca/*.pem"),
+	                       "ca/authority.pem ca/previous-authority.pem");
 }
 
 static void added_authority_survives_or_can_be_added_again(void)
 {
-	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_authority, .work = add_authority, .check = check_added });
+	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_authority,
+	                                         .work = add_authority,
+	                                         .check = check_added });
 }
 
 static void prepare_change(void)
@@ -392,7 +447,9 @@ static void check_removed(unsigned acknowledged)
 
 static void finished_change_of_authority_does_not_come_back(void)
 {
-	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_change, .work = remove_old_authority, .check = check_removed });
+	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_change,
+	                                         .work = remove_old_authority,
+	                                         .check = check_removed });
 }
 
 static void prepare_interrupted_change(void)
@@ -414,7 +471,9 @@ static void check_withdrawn(unsigned acknowledged)
 
 static void withdrawn_next_authority_does_not_come_back(void)
 {
-	scenario_cut_at_end(&(struct scenario){ .prepare = prepare_interrupted_change, .work = remove_next_authority, .check = check_withdrawn });
+	scenario_cut_at_end(&(struct scenario){ .prepare = prepare_interrupted_change,
+	                                        .work = remove_next_authority,
+	                                        .check = check_withdrawn });
 }
 
 /* ---- certificates, keys and bundles */
@@ -433,7 +492,9 @@ static void prepare_issued(void)
 static void check_pair(void)
 {
 	struct tls *tls = NULL;
-	CHECK_EQUAL(tls_create("web/authority.pem", "web/client-web.pem", "web/client-web.key", NULL, &tls, NULL), ERR_OK);
+	CHECK_EQUAL(tls_create("web/authority.pem", "web/client-web.pem", "web/client-web.key",
+	                       NULL, &tls, NULL),
+	            ERR_OK);
 	tls_destroy(tls);
 }
 
@@ -446,7 +507,9 @@ static void check_renewed(unsigned acknowledged)
 
 static void replaced_key_and_certificate_are_old_or_new(void)
 {
-	run_everywhere(ISSUE "web", &(struct scenario){ .prepare = prepare_issued, .work = run_command, .check = check_renewed });
+	run_everywhere(ISSUE "web", &(struct scenario){ .prepare = prepare_issued,
+	                                                .work = run_command,
+	                                                .check = check_renewed });
 }
 
 static void check_new_folder(unsigned acknowledged)
@@ -459,7 +522,10 @@ static void check_new_folder(unsigned acknowledged)
 static void new_folder_survives_with_all_files(void)
 {
 	command = ISSUE "web";
-	scenario_cut_once(&(struct scenario){ .prepare = prepare_authority, .work = run_command, .check = check_new_folder }, POWER_NOTHING);
+	scenario_cut_once(&(struct scenario){ .prepare = prepare_authority,
+	                                      .work = run_command,
+	                                      .check = check_new_folder },
+	                  POWER_NOTHING);
 }
 
 static void prepare_bundle(void)
@@ -471,12 +537,15 @@ static void prepare_bundle(void)
 static void check_bundle(unsigned acknowledged)
 {
 	if (acknowledged || strcmp(runner_read("web.tar"), "old") != 0)
-		CU_ASSERT_STRING_EQUAL(runner_read("web.tar"), "client-web.pem"); /* the first name in the archive */
+		/* the first name in the archive */
+		CU_ASSERT_STRING_EQUAL(runner_read("web.tar"), "client-web.pem");
 }
 
 static void bundle_is_old_or_new(void)
 {
-	run_everywhere(ISSUE "web.tar", &(struct scenario){ .prepare = prepare_bundle, .work = run_command, .check = check_bundle });
+	run_everywhere(ISSUE "web.tar", &(struct scenario){ .prepare = prepare_bundle,
+	                                                    .work = run_command,
+	                                                    .check = check_bundle });
 }
 
 static void prepare_company(void)
@@ -501,7 +570,9 @@ static void check_request(unsigned acknowledged)
 
 static void signing_request_survives_only_with_its_key(void)
 {
-	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_company, .work = hand_out_request, .check = check_request });
+	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_company,
+	                                         .work = hand_out_request,
+	                                         .check = check_request });
 }
 
 /* ---- a renewed certificate */
@@ -512,7 +583,8 @@ static void prepare_answer(void)
 {
 	enter_root("");
 	fake_renewal_begin(path_format("%s.socket", scenario_root).text);
-	REQUIRE(fake_renewal_run(RENEW) == 0 && fake_renewal_run("certificate renew --due -c admin.conf --authority ca") == 0);
+	REQUIRE(fake_renewal_run(RENEW) == 0 &&
+	        fake_renewal_run("certificate renew --due -c admin.conf --authority ca") == 0);
 }
 
 static void install_answer(void)
@@ -524,17 +596,23 @@ static void install_answer(void)
 static void check_installed(unsigned acknowledged)
 {
 	struct tls *tls = NULL;
-	CU_ASSERT_EQUAL_FATAL(tls_create("web/authority.pem", "web/web.pem", "web/web.key", NULL, &tls, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		tls_create("web/authority.pem", "web/web.pem", "web/web.key", NULL, &tls, NULL),
+		ERR_OK);
 	bool is_new = tls_seconds_left(tls) > 50 * FAKE_DAY_S;
 	tls_destroy(tls);
 	CU_ASSERT_TRUE(is_new || !acknowledged);
 	if (!is_new)
-		CHECK_EQUAL(fake_renewal_run(RENEW) == 0 && strstr(runner_printed, "client:web renewed"), true);
+		CHECK_EQUAL(fake_renewal_run(RENEW) == 0 &&
+		                    strstr(runner_printed, "client:web renewed"),
+		            true);
 }
 
 static void renewed_key_and_certificate_are_a_pair_at_every_moment(void)
 {
-	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_answer, .work = install_answer, .check = check_installed });
+	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_answer,
+	                                         .work = install_answer,
+	                                         .check = check_installed });
 	fake_renewal_end();
 }
 
@@ -545,25 +623,21 @@ static void tear_down(void)
 	scenario_tear_down();
 }
 
-TESTS_WITH("power: commands", scenario_set_up, tear_down,
-	SAY(output_of_wrap_and_unwrap_survives),
-	SAY(rewrapped_file_is_whole_and_then_needs_no_old_version),
-	SAY(earlier_envelope_is_durable_before_its_file_is_replaced),
-	SAY(rewrap_that_finds_the_work_of_a_killed_run_syncs_it),
-	SAY(key_is_stored_only_when_its_escrow_file_survives),
-	SAY(first_export_loses_and_repeats_no_record),
-	SAY(continued_export_loses_and_repeats_no_record),
-	SAY(export_that_adopts_the_file_of_a_killed_run_syncs_it),
-	SAY(redirected_export_survives_if_its_head_does),
-	SAY(printed_head_survives),
-	SAY(backup_is_not_reported_after_a_failed_sync),
-	SAY(debug_archive_is_old_or_new),
-	SAY(authority_survives_or_can_be_created_again),
-	SAY(added_authority_survives_or_can_be_added_again),
-	SAY(finished_change_of_authority_does_not_come_back),
-	SAY(withdrawn_next_authority_does_not_come_back),
-	SAY(replaced_key_and_certificate_are_old_or_new),
-	SAY(renewed_key_and_certificate_are_a_pair_at_every_moment),
-	SAY(new_folder_survives_with_all_files),
-	SAY(bundle_is_old_or_new),
-	SAY(signing_request_survives_only_with_its_key))
+TESTS_WITH("power: commands", scenario_set_up, tear_down, SAY(output_of_wrap_and_unwrap_survives),
+           SAY(rewrapped_file_is_whole_and_then_needs_no_old_version),
+           SAY(earlier_envelope_is_durable_before_its_file_is_replaced),
+           SAY(rewrap_that_finds_the_work_of_a_killed_run_syncs_it),
+           SAY(key_is_stored_only_when_its_escrow_file_survives),
+           SAY(first_export_loses_and_repeats_no_record),
+           SAY(continued_export_loses_and_repeats_no_record),
+           SAY(export_that_adopts_the_file_of_a_killed_run_syncs_it),
+           SAY(redirected_export_survives_if_its_head_does), SAY(printed_head_survives),
+           SAY(backup_is_not_reported_after_a_failed_sync), SAY(debug_archive_is_old_or_new),
+           SAY(authority_survives_or_can_be_created_again),
+           SAY(added_authority_survives_or_can_be_added_again),
+           SAY(finished_change_of_authority_does_not_come_back),
+           SAY(withdrawn_next_authority_does_not_come_back),
+           SAY(replaced_key_and_certificate_are_old_or_new),
+           SAY(renewed_key_and_certificate_are_a_pair_at_every_moment),
+           SAY(new_folder_survives_with_all_files), SAY(bundle_is_old_or_new),
+           SAY(signing_request_survives_only_with_its_key))

@@ -1,4 +1,5 @@
-/* Small files, folders, the adoption of a new state folder and backup files across a power failure. */
+/* Small files, folders, the adoption of a new state folder and backup files across a power
+ * failure. */
 #include "backup/file.h"
 #include "base/file.h"
 #include "base/state/state_next.h"
@@ -28,7 +29,8 @@ static void replace_file(void)
 
 static void replaced_file_is_old_or_new_and_new_once_written(void)
 {
-	scenario_cut_everywhere(&(struct scenario){ .prepare = write_old_file, .work = replace_file, .check = check_old_or_new });
+	scenario_cut_everywhere(&(struct scenario){
+		.prepare = write_old_file, .work = replace_file, .check = check_old_or_new });
 }
 
 /* ------------------------------------------------------------------ folders */
@@ -46,7 +48,8 @@ static void check_nested_folder(unsigned acknowledged)
 
 static void created_folder_survives_with_its_parents(void)
 {
-	scenario_cut_at_end(&(struct scenario){ .work = make_nested_folder, .check = check_nested_folder });
+	scenario_cut_at_end(
+		&(struct scenario){ .work = make_nested_folder, .check = check_nested_folder });
 }
 
 static void make_parent(void)
@@ -62,7 +65,9 @@ static void make_folder_after_mkdir(void)
 
 static void folder_that_another_program_created_survives(void)
 {
-	scenario_cut_at_end(&(struct scenario){ .prepare = make_parent, .work = make_folder_after_mkdir, .check = check_nested_folder });
+	scenario_cut_at_end(&(struct scenario){ .prepare = make_parent,
+	                                        .work = make_folder_after_mkdir,
+	                                        .check = check_nested_folder });
 }
 
 /* ------------------------------------------------------------------ adoption */
@@ -107,7 +112,8 @@ static void adopt_files_and_folder(void)
 
 static void check_files(unsigned acknowledged)
 {
-	if (strcmp(scenario_read("log.db"), "new") == 0) /* even before the next start, SQLite never finds the old WAL beside the new file */
+	/* even before the next start, SQLite never finds the old WAL beside the new file */
+	if (strcmp(scenario_read("log.db"), "new") == 0)
 		CU_ASSERT_STRING_EQUAL(scenario_read("log.db-wal"), "(missing)");
 	REQUIRE_OK(state_next_finish(scenario_root, &scenario_complaint));
 	bool is_new = acknowledged || strcmp(scenario_read("node"), "old") != 0;
@@ -125,17 +131,22 @@ static void check_files_and_folder(unsigned acknowledged)
 
 static void adoption_leaves_all_old_or_all_new_files(void)
 {
-	scenario_cut_everywhere(&(struct scenario){ .prepare = write_old_state, .work = adopt_files, .check = check_files });
+	scenario_cut_everywhere(&(struct scenario){
+		.prepare = write_old_state, .work = adopt_files, .check = check_files });
 }
 
 static void adoption_fills_a_folder_that_the_old_state_had(void)
 {
-	scenario_cut_everywhere(&(struct scenario){ .prepare = write_old_state_with_snapshots, .work = adopt_files_and_folder, .check = check_files_and_folder });
+	scenario_cut_everywhere(&(struct scenario){ .prepare = write_old_state_with_snapshots,
+	                                            .work = adopt_files_and_folder,
+	                                            .check = check_files_and_folder });
 }
 
 static void adoption_keeps_a_folder_that_the_old_state_lacked(void)
 {
-	scenario_cut_everywhere(&(struct scenario){ .prepare = write_old_state, .work = adopt_files_and_folder, .check = check_files_and_folder });
+	scenario_cut_everywhere(&(struct scenario){ .prepare = write_old_state,
+	                                            .work = adopt_files_and_folder,
+	                                            .check = check_files_and_folder });
 }
 
 /* ------------------------------------------------------------------ backups */
@@ -152,7 +163,8 @@ static void save_backup_file(void)
 
 static void backup_file_is_old_or_new_and_new_once_complete(void)
 {
-	scenario_cut_everywhere(&(struct scenario){ .prepare = write_old_file, .work = save_backup_file, .check = check_old_or_new });
+	scenario_cut_everywhere(&(struct scenario){
+		.prepare = write_old_file, .work = save_backup_file, .check = check_old_or_new });
 }
 
 static void seal_empty_backup(void)
@@ -176,15 +188,15 @@ static void check_file_size(unsigned acknowledged)
 
 static void sealed_backup_survives(void)
 {
-	scenario_cut_at_end(&(struct scenario){ .prepare = write_old_file, .work = seal_empty_backup, .check = check_file_size });
+	scenario_cut_at_end(&(struct scenario){
+		.prepare = write_old_file, .work = seal_empty_backup, .check = check_file_size });
 }
 
 TESTS_WITH("power: files", scenario_set_up, scenario_tear_down,
-	SAY(replaced_file_is_old_or_new_and_new_once_written),
-	SAY(created_folder_survives_with_its_parents),
-	SAY(folder_that_another_program_created_survives),
-	SAY(adoption_leaves_all_old_or_all_new_files),
-	SAY(adoption_fills_a_folder_that_the_old_state_had),
-	SAY(adoption_keeps_a_folder_that_the_old_state_lacked),
-	SAY(backup_file_is_old_or_new_and_new_once_complete),
-	SAY(sealed_backup_survives))
+           SAY(replaced_file_is_old_or_new_and_new_once_written),
+           SAY(created_folder_survives_with_its_parents),
+           SAY(folder_that_another_program_created_survives),
+           SAY(adoption_leaves_all_old_or_all_new_files),
+           SAY(adoption_fills_a_folder_that_the_old_state_had),
+           SAY(adoption_keeps_a_folder_that_the_old_state_lacked),
+           SAY(backup_file_is_old_or_new_and_new_once_complete), SAY(sealed_backup_survives))

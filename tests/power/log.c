@@ -5,12 +5,18 @@
 #include "tests/power/scenario.h"
 #include <stdatomic.h>
 
-#define TERM            3
-#define VOTE            2
-#define ENTRY_COUNT     2
+#define TERM 3
+#define VOTE 2
+#define ENTRY_COUNT 2
 #define INSTALLED_INDEX 50
 
-enum log_step { STEP_CREATED = 1, STEP_VOTED, STEP_APPENDED, STEP_SNAPSHOT_TAKEN, STEP_SNAPSHOT_INSTALLED };
+enum log_step {
+	STEP_CREATED = 1,
+	STEP_VOTED,
+	STEP_APPENDED,
+	STEP_SNAPSHOT_TAKEN,
+	STEP_SNAPSHOT_INSTALLED
+};
 
 static struct {
 	struct secret *secret;
@@ -38,13 +44,18 @@ static void open_folder(void)
 {
 	node.secret = secret_create("the cluster's secret, 32 bytes..", 32);
 	node.chain = chain_create(node.secret, 1);
-	REQUIRE_OK(snapshots_open(scenario_path("snapshots"), node.secret, &node.snapshots, &scenario_complaint));
+	REQUIRE_OK(snapshots_open(scenario_path("snapshots"), node.secret, &node.snapshots,
+	                          &scenario_complaint));
 }
 
 static void open_log(void)
 {
 	struct log_store_config config = {
-		.folder = scenario_root, .chain = node.chain, .snapshots = node.snapshots, .written = note_written, .fatal = end_on_failure,
+		.folder = scenario_root,
+		.chain = node.chain,
+		.snapshots = node.snapshots,
+		.written = note_written,
+		.fatal = end_on_failure,
 	};
 	REQUIRE_OK(log_store_open(&config, &node.store, &node.saved, &scenario_complaint));
 }
@@ -79,16 +90,26 @@ static void append_entries(void)
 		abort();
 	for (size_t i = 0; i < ENTRY_COUNT; i++)
 		entries[i] = entry_create(TERM, ENTRY_COMMAND, "key", 3);
-	write_job((struct log_job){ .kind = LOG_ENTRIES, .index = 1, .entries = entries, .count = ENTRY_COUNT });
+	write_job((struct log_job){
+		.kind = LOG_ENTRIES, .index = 1, .entries = entries, .count = ENTRY_COUNT });
 }
 
 static struct log_job wrap_snapshot(enum log_job_kind kind, uint64_t index)
 {
-	struct log_job job = { .kind = kind, .meta = { .index = index, .term = TERM, .configuration_index = 1, .configuration.count = 1 } };
-	job.meta.configuration.nodes[0] = (struct consensus_node){ .id = 1, .name = "a", .address = { .host = "127.0.0.1", .port = 7410 }, .voter = true };
+	struct log_job job = { .kind = kind,
+		               .meta = { .index = index,
+		                         .term = TERM,
+		                         .configuration_index = 1,
+		                         .configuration.count = 1 } };
+	job.meta.configuration.nodes[0] =
+		(struct consensus_node){ .id = 1,
+		                         .name = "a",
+		                         .address = { .host = "127.0.0.1", .port = 7410 },
+		                         .voter = true };
 	job.file = snapshots_scratch(node.snapshots);
 	scenario_write("plain", "the directory");
-	REQUIRE_OK(snapshots_wrap(node.snapshots, &job.meta, scenario_path("plain"), job.file, &scenario_complaint));
+	REQUIRE_OK(snapshots_wrap(node.snapshots, &job.meta, scenario_path("plain"), job.file,
+	                          &scenario_complaint));
 	return job;
 }
 
@@ -114,7 +135,8 @@ static void install_snapshot(void)
 {
 	struct log_job job = wrap_snapshot(LOG_INSTALL, INSTALLED_INDEX);
 	receive_file(job.file);
-	REQUIRE_OK(snapshots_check_received(node.snapshots, job.file, INSTALLED_INDEX, TERM, &scenario_complaint));
+	REQUIRE_OK(snapshots_check_received(node.snapshots, job.file, INSTALLED_INDEX, TERM,
+	                                    &scenario_complaint));
 	write_job(job);
 }
 
@@ -160,7 +182,8 @@ static enum log_step find_last_step(const struct saved_state *saved)
 	if (saved->term != TERM || saved->vote != VOTE)
 		return STEP_CREATED;
 	if (saved->has_snapshot)
-		return saved->snapshot.index == INSTALLED_INDEX ? STEP_SNAPSHOT_INSTALLED : STEP_SNAPSHOT_TAKEN;
+		return saved->snapshot.index == INSTALLED_INDEX ? STEP_SNAPSHOT_INSTALLED
+		                                                : STEP_SNAPSHOT_TAKEN;
 	return saved->count == ENTRY_COUNT ? STEP_APPENDED : STEP_VOTED;
 }
 
@@ -183,7 +206,8 @@ static void created_log_opens(void)
 
 static void acknowledged_vote_entries_and_snapshots_survive(void)
 {
-	scenario_cut_everywhere(&(struct scenario){ .prepare = prepare_log, .work = write_all_kinds, .check = check_log });
+	scenario_cut_everywhere(&(struct scenario){
+		.prepare = prepare_log, .work = write_all_kinds, .check = check_log });
 }
 
 /* A node tells the leader of all entries that it finds at its start. */
@@ -196,10 +220,12 @@ static void acknowledge_loaded(void)
 
 static void commit_of_killed_process_survives_once_loaded(void)
 {
-	scenario_cut_everywhere(&(struct scenario){ .prepare = prepare_log, .work = vote_and_append, .restart = acknowledge_loaded, .check = check_log });
+	scenario_cut_everywhere(&(struct scenario){ .prepare = prepare_log,
+	                                            .work = vote_and_append,
+	                                            .restart = acknowledge_loaded,
+	                                            .check = check_log });
 }
 
-TESTS_WITH("power: log", scenario_set_up, scenario_tear_down,
-	SAY(created_log_opens),
-	SAY(acknowledged_vote_entries_and_snapshots_survive),
-	SAY(commit_of_killed_process_survives_once_loaded))
+TESTS_WITH("power: log", scenario_set_up, scenario_tear_down, SAY(created_log_opens),
+           SAY(acknowledged_vote_entries_and_snapshots_survive),
+           SAY(commit_of_killed_process_survives_once_loaded))

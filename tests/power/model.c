@@ -1,4 +1,5 @@
-/* The power failure itself (tests/fault/disk/power.h): it takes back each kind of unsynced change, and no synced one. */
+/* The power failure itself (tests/fault/disk/power.h): it takes back each kind of unsynced change,
+ * and no synced one. */
 #include "tests/check.h"
 #include "tests/fault/disk/power_private.h"
 #include "tests/power/scenario.h"
@@ -8,13 +9,13 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#define MISSING     "(missing)"
+#define MISSING "(missing)"
 #define BLOCK_COUNT 64
 
 /* A root with the synced file `old` and the empty folder `folder`. */
-#define BEGIN_OR_SKIP()                                                             \
-	do {                                                                        \
-		if (!begin_root())                                                  \
+#define BEGIN_OR_SKIP() \
+	do { \
+		if (!begin_root()) \
 			CHECK_SKIP("the file system of /tmp keeps no birth times"); \
 	} while (0)
 
@@ -48,7 +49,8 @@ static void unsynced_contents_are_lost_however_they_were_written(void)
 	char *mapped = mmap(NULL, 1, PROT_WRITE, MAP_SHARED, fd, 0);
 	CU_ASSERT_FATAL(mapped != MAP_FAILED);
 	*mapped = 'X';
-	CU_ASSERT(munmap(mapped, 1) == 0 && posix_fallocate(fd, 0, 10000) == 0 && lseek(fd, 1, SEEK_SET) == 1 && dprintf(fd, "Y") == 1 && close(fd) == 0);
+	CU_ASSERT(munmap(mapped, 1) == 0 && posix_fallocate(fd, 0, 10000) == 0 &&
+	          lseek(fd, 1, SEEK_SET) == 1 && dprintf(fd, "Y") == 1 && close(fd) == 0);
 	CU_ASSERT_STRING_EQUAL(scenario_read("old"), "XYd");
 	power_fail(scenario_root, POWER_NOTHING, 0);
 	CU_ASSERT_STRING_EQUAL(scenario_read("old"), "old");
@@ -85,7 +87,8 @@ static void new_file_needs_syncs_of_itself_and_all_new_folders(void)
 
 static void survivors_decide_which_unsynced_names_remain(void)
 {
-	static const char *const expected[][4] = { /* removed, created, the two names of a rename */
+	static const char *const expected[][4] = {
+		/* removed, created, the two names of a rename */
 		[POWER_NOTHING] = { "removed", MISSING, "old", MISSING },
 		[POWER_NAMES] = { MISSING, "", MISSING, "old" },
 		[POWER_REMOVALS] = { MISSING, MISSING, "old", MISSING },
@@ -95,8 +98,10 @@ static void survivors_decide_which_unsynced_names_remain(void)
 		BEGIN_OR_SKIP();
 		scenario_write("removed", "removed");
 		power_begin(scenario_root);
-		REQUIRE(unlink(scenario_path("removed")) == 0 && rename(scenario_path("old"), scenario_path("folder/renamed")) == 0);
-		scenario_write("created", "new"); /* many file systems give it the inode number of the removed file */
+		REQUIRE(unlink(scenario_path("removed")) == 0 &&
+		        rename(scenario_path("old"), scenario_path("folder/renamed")) == 0);
+		/* many file systems give it the inode number of the removed file */
+		scenario_write("created", "new");
 		power_fail(scenario_root, (enum power_survivors)survivors, 0);
 		CU_ASSERT_STRING_EQUAL(scenario_read("removed"), expected[survivors][0]);
 		CU_ASSERT_STRING_EQUAL(scenario_read("created"), expected[survivors][1]);
@@ -118,7 +123,8 @@ static void rename_is_atomic_across_folders(void)
 static void link_remains_only_if_its_folder_was_synced(void)
 {
 	BEGIN_OR_SKIP();
-	REQUIRE(link(scenario_path("old"), scenario_path("folder/synced")) == 0 && link(scenario_path("old"), scenario_path("unsynced")) == 0);
+	REQUIRE(link(scenario_path("old"), scenario_path("folder/synced")) == 0 &&
+	        link(scenario_path("old"), scenario_path("unsynced")) == 0);
 	sync_path("folder");
 	power_fail(scenario_root, POWER_NOTHING, 0);
 	CHECK_EQUAL(stat_path("folder/synced").st_ino, stat_path("old").st_ino);
@@ -186,12 +192,10 @@ static void unknown_file_type_ends_the_process(void)
 }
 
 TESTS_WITH("power: model", scenario_set_up, scenario_tear_down,
-	SAY(unsynced_contents_are_lost_however_they_were_written),
-	SAY(file_has_contents_and_size_of_its_last_sync),
-	SAY(new_file_needs_syncs_of_itself_and_all_new_folders),
-	SAY(survivors_decide_which_unsynced_names_remain),
-	SAY(rename_is_atomic_across_folders),
-	SAY(link_remains_only_if_its_folder_was_synced),
-	SAY(some_unsynced_blocks_survive_and_some_do_not),
-	SAY(cut_kills_each_process_before_its_sync),
-	SAY(unknown_file_type_ends_the_process))
+           SAY(unsynced_contents_are_lost_however_they_were_written),
+           SAY(file_has_contents_and_size_of_its_last_sync),
+           SAY(new_file_needs_syncs_of_itself_and_all_new_folders),
+           SAY(survivors_decide_which_unsynced_names_remain), SAY(rename_is_atomic_across_folders),
+           SAY(link_remains_only_if_its_folder_was_synced),
+           SAY(some_unsynced_blocks_survive_and_some_do_not),
+           SAY(cut_kills_each_process_before_its_sync), SAY(unknown_file_type_ends_the_process))

@@ -38,7 +38,8 @@ void scenario_require(enum err err, const char *what, const char *file, int line
 {
 	if (err == ERR_OK)
 		return;
-	fprintf(stderr, "%s:%d: FAILED: %s (%s): %s\n", file, line, what, circumstances, scenario_complaint.text);
+	fprintf(stderr, "%s:%d: FAILED: %s (%s): %s\n", file, line, what, circumstances,
+	        scenario_complaint.text);
 	_exit(1);
 }
 
@@ -47,8 +48,10 @@ void scenario_set_up(void)
 	char pattern[] = "/tmp/craton-power-XXXXXX";
 	REQUIRE(mkdtemp(pattern) && realpath(pattern, parent));
 	power_format_path(scenario_root, "%s/disk", parent);
-	acknowledged = mmap(NULL, sizeof *acknowledged, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	has_sync_failed = mmap(NULL, sizeof *has_sync_failed, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	acknowledged = mmap(NULL, sizeof *acknowledged, PROT_READ | PROT_WRITE,
+	                    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	has_sync_failed = mmap(NULL, sizeof *has_sync_failed, PROT_READ | PROT_WRITE,
+	                       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	REQUIRE(acknowledged != MAP_FAILED && has_sync_failed != MAP_FAILED);
 }
 
@@ -78,7 +81,8 @@ const char *scenario_path(const char *name)
 void scenario_write(const char *name, const char *text)
 {
 	int fd = open(scenario_path(name), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	REQUIRE(fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text) && close(fd) == 0);
+	REQUIRE(fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text) &&
+	        close(fd) == 0);
 }
 
 const char *scenario_read(const char *name)
@@ -114,7 +118,8 @@ static bool run_child(void (*work)(void), unsigned cut)
 static bool run_once(const struct scenario *scenario, unsigned cut, enum power_survivors survivors)
 {
 	unsigned failures = CU_get_number_of_failures();
-	snprintf(circumstances, sizeof circumstances, "cut=%u survivors=%s", cut, power_survivors_names[survivors]);
+	snprintf(circumstances, sizeof circumstances, "cut=%u survivors=%s", cut,
+	         power_survivors_names[survivors]);
 	power_remove_tree(scenario_root);
 	REQUIRE(mkdir(scenario_root, 0700) == 0);
 	*acknowledged = 0;
@@ -127,7 +132,8 @@ static bool run_once(const struct scenario *scenario, unsigned cut, enum power_s
 	power_fail(scenario_root, survivors, cut);
 	scenario->check(*acknowledged);
 	if (CU_get_number_of_failures() > failures)
-		fprintf(stderr, "after the power failure with %s acknowledged=%u\n", circumstances, *acknowledged);
+		fprintf(stderr, "after the power failure with %s acknowledged=%u\n", circumstances,
+		        *acknowledged);
 	return is_complete;
 }
 

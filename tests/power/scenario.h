@@ -1,4 +1,5 @@
-/* Runs product code in a child process, cuts the power (tests/fault/disk/power.h), and checks the files that are left. */
+/* Runs product code in a child process, cuts the power (tests/fault/disk/power.h), and checks the
+ * files that are left. */
 #pragma once
 #include "base/err.h"
 #include "tests/fault/disk/power.h"
@@ -6,10 +7,12 @@
 #include <stddef.h>
 
 struct scenario {
-	void (*prepare)(void);                /* optional; its files count as synced */
-	void (*work)(void);                   /* in a child, which ends without any cleaning up */
-	void (*restart)(void);                /* optional; in a second child, after the first was killed and before the power fails */
-	void (*check)(unsigned acknowledged); /* after the power failure, with the last value of scenario_acknowledge, or 0 */
+	void (*prepare)(void); /* optional; its files count as synced */
+	void (*work)(void);    /* in a child, which ends without any cleaning up */
+	/* optional; in a second child, after the first was killed and before the power fails */
+	void (*restart)(void);
+	/* after the power failure, with the last value of scenario_acknowledge, or 0 */
+	void (*check)(unsigned acknowledged);
 };
 
 /* The folder that loses power. It is empty when a scenario begins. */
@@ -21,13 +24,15 @@ extern struct complaint scenario_complaint;
 void scenario_set_up(void);
 void scenario_tear_down(void);
 
-/* The power fails before each sync of the work in turn, and after the work; each time with every kind of survivors. */
+/* The power fails before each sync of the work in turn, and after the work; each time with every
+ * kind of survivors. */
 void scenario_cut_everywhere(const struct scenario *scenario);
 /* Only after the work. */
 void scenario_cut_at_end(const struct scenario *scenario);
 /* Only after the work, and with one kind of survivors: for work that is expensive. */
 void scenario_cut_once(const struct scenario *scenario, enum power_survivors survivors);
-/* No cut: each sync of the work fails in turn with EIO, and the power fails afterwards. The work must acknowledge exactly if none has failed. */
+/* No cut: each sync of the work fails in turn with EIO, and the power fails afterwards. The work
+ * must acknowledge exactly if none has failed. */
 void scenario_fail_each_sync(const struct scenario *scenario);
 /* For the child: the product has reported that this step is durable. */
 void scenario_acknowledge(unsigned step);
@@ -40,6 +45,7 @@ void scenario_write(const char *name, const char *text);
 const char *scenario_read(const char *name);
 
 /* For steps without which a scenario cannot go on, also in the child: they end the process. */
-#define REQUIRE(condition) scenario_require((condition) ? ERR_OK : ERR_IO, #condition, __FILE__, __LINE__)
-#define REQUIRE_OK(call)   scenario_require(call, #call, __FILE__, __LINE__)
+#define REQUIRE(condition) \
+	scenario_require((condition) ? ERR_OK : ERR_IO, #condition, __FILE__, __LINE__)
+#define REQUIRE_OK(call) scenario_require(call, #call, __FILE__, __LINE__)
 void scenario_require(enum err err, const char *what, const char *file, int line);

@@ -1,5 +1,6 @@
-/* libport-map.so, for LD_PRELOAD: replaces IPv4 ports in bind and connect, as CRATON_PORT_MAP says: "OLD=NEW OLD=NEW ...".
- * A stored cluster then runs beside other copies of itself, without a network namespace. */
+/* libport-map.so, for LD_PRELOAD: replaces IPv4 ports in bind and connect, as CRATON_PORT_MAP says:
+ * "OLD=NEW OLD=NEW ...". A stored cluster then runs beside other copies of itself, without a
+ * network namespace. */
 #include <dlfcn.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -44,9 +45,11 @@ static int call_mapped(socket_call *call, int fd, const struct sockaddr *address
 	return call(fd, (const struct sockaddr *)&mapped, sizeof mapped);
 }
 
-/* With _GNU_SOURCE glibc declares the address as a transparent union, hence the names in assembly. */
+/* With _GNU_SOURCE glibc declares the address as a transparent union, hence the names in
+ * assembly. */
 EXPORT int bind_mapped(int fd, const struct sockaddr *address, socklen_t size) __asm__("bind");
-EXPORT int connect_mapped(int fd, const struct sockaddr *address, socklen_t size) __asm__("connect");
+EXPORT int connect_mapped(int fd, const struct sockaddr *address,
+                          socklen_t size) __asm__("connect");
 
 int bind_mapped(int fd, const struct sockaddr *address, socklen_t size)
 {

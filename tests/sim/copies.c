@@ -1,4 +1,5 @@
-/* An operator puts an older copy of a node's folder back. The node finds that out, and is told so (driver_config.has_forgotten). */
+/* An operator puts an older copy of a node's folder back. The node finds that out, and is told so
+ * (driver_config.has_forgotten). */
 #include "tests/sim/sim.h"
 #include <string.h>
 
@@ -14,7 +15,8 @@ void copies_finish(struct sim_node *node)
 
 void copies_take(struct sim_node *node)
 {
-	if (!sim.profile.copies || node->has_forgotten || !node->disk.count || (node->copy.chain && chance(700)))
+	if (!sim.profile.copies || node->has_forgotten || !node->disk.count ||
+	    (node->copy.chain && chance(700)))
 		return;
 	copies_finish(node);
 	disk_copy(&node->disk, &node->copy);
@@ -32,12 +34,14 @@ static bool may_forget(void)
 
 void copies_put_back(struct sim_node *node)
 {
-	if (!sim.profile.copies || !node->copy.chain || node->has_forgotten || !may_forget() || sim.count.copies == SIM_COPIES_MAX)
+	if (!sim.profile.copies || !node->copy.chain || node->has_forgotten || !may_forget() ||
+	    sim.count.copies == SIM_COPIES_MAX)
 		return;
 	if (node->up)
 		node_power_off(node);
-	trace("node %llu gets an older copy of its folder back, term %llu instead of %llu", (unsigned long long)node->id,
-	      (unsigned long long)node->copy.vote.term, (unsigned long long)node->disk.vote.term);
+	trace("node %llu gets an older copy of its folder back, term %llu instead of %llu",
+	      (unsigned long long)node->id, (unsigned long long)node->copy.vote.term,
+	      (unsigned long long)node->disk.vote.term);
 	disk_finish(&node->disk);
 	disk_copy(&node->copy, &node->disk);
 	machine_become(&node->machine, node->copy_of_machine);

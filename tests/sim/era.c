@@ -1,5 +1,6 @@
-/* A majority is lost for good, and the cluster is recovered from one survivor: a later era begins. Then the others return all the same, with what
- * their disks held. From there on the oracle judges the nodes of the later era only, and none of them may ever hear an older one. */
+/* A majority is lost for good, and the cluster is recovered from one survivor: a later era begins.
+ * Then the others return all the same, with what their disks held. From there on the oracle judges
+ * the nodes of the later era only, and none of them may ever hear an older one. */
 #include "tests/sim/sim.h"
 #include "raft/driver/envelope.h"
 #include "raft/peer/greeting.h"
@@ -35,7 +36,8 @@ static void tell(struct sim_node *node, const struct sim_node *by)
 {
 	if (!node->up)
 		return;
-	trace("node %llu hears from %llu that it was left behind", (unsigned long long)node->id, (unsigned long long)by->id);
+	trace("node %llu hears from %llu that it was left behind", (unsigned long long)node->id,
+	      (unsigned long long)by->id);
 	node->gone = true;
 	node_power_off(node);
 	sim.count.left_behind++;
@@ -55,7 +57,8 @@ void era_heard(const struct sim_node *node, const struct sim_node *from)
 {
 	bool is_known = era_of(node) != ERA_UNKNOWN && era_of(from) != ERA_UNKNOWN;
 	if (is_known && era_of(from) < era_of(node))
-		violation("HEARS AN EARLIER ERA: node %llu takes a message of %llu", (unsigned long long)node->id, (unsigned long long)from->id);
+		violation("HEARS AN EARLIER ERA: node %llu takes a message of %llu",
+		          (unsigned long long)node->id, (unsigned long long)from->id);
 }
 
 /* ------------------------------------------------------------------ the command */
@@ -72,7 +75,8 @@ static void replay(struct sim_node *node)
 		struct entry *entry = entry_create(row->term, ENTRY_COMMAND, row->data, row->size);
 		if (envelope_open(entry, &envelope) != ERR_OK)
 			violation("entry %llu can't be replayed", (unsigned long long)row->index);
-		struct committed committed = { row->index, envelope.time_ms, envelope.request, envelope.data, envelope.size };
+		struct committed committed = { row->index, envelope.time_ms, envelope.request,
+			                       envelope.data, envelope.size };
 		sim_machine_ops.apply(&node->machine, &committed);
 		entry_drop(entry);
 	}
@@ -80,7 +84,9 @@ static void replay(struct sim_node *node)
 
 static void refound(struct sim_node *node)
 {
-	struct snapshot_meta meta = { .index = LATER_INDEX, .term = node->disk.vote.term, .configuration_index = LATER_INDEX };
+	struct snapshot_meta meta = { .index = LATER_INDEX,
+		                      .term = node->disk.vote.term,
+		                      .configuration_index = LATER_INDEX };
 	replay(node);
 	node->machine.now.index = LATER_INDEX;
 	node->machine.now.era = LATER;
@@ -100,7 +106,8 @@ static struct sim_node *choose_survivor(void)
 	const struct sim_node *leader = node_leader();
 	for (unsigned tries = 0; leader && tries < 20; tries++) {
 		struct sim_node *node = &sim.nodes[1 + roll((unsigned)sim.next_id - 1)];
-		bool is_sound = node->up && !node->disk.damaged && node->port == node->next_port && era_of(node) != ERA_UNKNOWN;
+		bool is_sound = node->up && !node->disk.damaged && node->port == node->next_port &&
+		                era_of(node) != ERA_UNKNOWN;
 		if (is_sound && configuration_find(&leader->driver->configuration, node->id))
 			return node;
 	}

@@ -1,5 +1,6 @@
-/* One link between a healthy leader and another node breaks: its connections close, and new ones are refused. That looks to the node as if the leader had
- * been killed. Nothing else goes wrong in these runs, so the leader must stay. */
+/* One link between a healthy leader and another node breaks: its connections close, and new ones
+ * are refused. That looks to the node as if the leader had been killed. Nothing else goes wrong in
+ * these runs, so the leader must stay. */
 #include "tests/sim/sim.h"
 
 static struct {
@@ -11,8 +12,10 @@ static struct {
 static void check_leader(void)
 {
 	const struct sim_node *leader = healthy.leader;
-	if (leader && (!driver_leads(leader->driver) || leader->driver->raft.current_term != healthy.term))
-		violation("DEPOSED BY ONE LINK: node %llu, the leader of term %llu", (unsigned long long)leader->id, (unsigned long long)healthy.term);
+	if (leader &&
+	    (!driver_leads(leader->driver) || leader->driver->raft.current_term != healthy.term))
+		violation("DEPOSED BY ONE LINK: node %llu, the leader of term %llu",
+		          (unsigned long long)leader->id, (unsigned long long)healthy.term);
 }
 
 /* Mostly in both directions. */

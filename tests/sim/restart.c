@@ -1,5 +1,5 @@
-/* Orderly stops, as consensus_stop makes them: the node hands leadership over, returns its lease, and ends. In a rolling restart nothing else goes wrong, but
- * leadership may move at any moment. */
+/* Orderly stops, as consensus_stop makes them: the node hands leadership over, returns its lease,
+ * and ends. In a rolling restart nothing else goes wrong, but leadership may move at any moment. */
 #include "tests/sim/sim.h"
 
 #define STOP_MS 3000
@@ -14,7 +14,8 @@ void restart_begin(struct sim_node *node)
 		return;
 	trace("node %llu stops in order", (unsigned long long)node->id);
 	sim.count.restarts++;
-	node->stopping = (struct sim_stopping){ .step = STOPPING_HAND_OVER, .deadline = node_moment(node).ms + STOP_MS };
+	node->stopping = (struct sim_stopping){ .step = STOPPING_HAND_OVER,
+		                                .deadline = node_moment(node).ms + STOP_MS };
 }
 
 void restart_finished(struct sim_node *node, uint64_t ticket, enum err err)
@@ -22,16 +23,22 @@ void restart_finished(struct sim_node *node, uint64_t ticket, enum err err)
 	struct sim_stopping *stopping = &node->stopping;
 	if (ticket != stopping->ticket)
 		return;
-	trace("node %llu %s: %s", (unsigned long long)node->id, stopping->step == STOPPING_RETURN ? "returns its lease" : "hands over", err_name(err));
+	trace("node %llu %s: %s", (unsigned long long)node->id,
+	      stopping->step == STOPPING_RETURN ? "returns its lease" : "hands over",
+	      err_name(err));
 	stopping->ticket = 0;
 	if (stopping->step == STOPPING_HAND_OVER) {
-		stopping->may_repeat = !stopping->has_returned && err != ERR_REFUSED && err != ERR_TIMEOUT;
-		stopping->step = node->is_old || (stopping->has_returned && err != ERR_OK) ? STOPPING_END : STOPPING_RETURN;
+		stopping->may_repeat = !stopping->has_returned && err != ERR_REFUSED &&
+		                       err != ERR_TIMEOUT;
+		stopping->step = node->is_old || (stopping->has_returned && err != ERR_OK)
+		                         ? STOPPING_END
+		                         : STOPPING_RETURN;
 		return;
 	}
 	sim.count.returns += err == ERR_OK;
 	stopping->has_returned = true;
-	stopping->step = err == ERR_BUSY && stopping->may_repeat ? STOPPING_HAND_OVER : STOPPING_END;
+	stopping->step = err == ERR_BUSY && stopping->may_repeat ? STOPPING_HAND_OVER
+	                                                         : STOPPING_END;
 }
 
 static bool has_step_due(const struct sim_node *node)
@@ -48,9 +55,11 @@ static void take_step(struct sim_node *node)
 	}
 	stopping->ticket = TICKET_RESTART | ++tickets;
 	if (stopping->step == STOPPING_HAND_OVER)
-		driver_transfer(node->driver, node_moment(node), stopping->ticket, stopping->deadline, 0);
+		driver_transfer(node->driver, node_moment(node), stopping->ticket,
+		                stopping->deadline, 0);
 	else
-		driver_return_lease(node->driver, node_moment(node), stopping->ticket, stopping->deadline);
+		driver_return_lease(node->driver, node_moment(node), stopping->ticket,
+		                    stopping->deadline);
 	node_turn(node, ERR_OK);
 }
 
@@ -61,7 +70,8 @@ static void move_leadership(void)
 	if (!leader || healed())
 		return;
 	sim.count.transfers++;
-	driver_transfer(leader->driver, node_moment(leader), TICKET_RESTART | ++tickets, node_moment(leader).ms + STOP_MS, 0);
+	driver_transfer(leader->driver, node_moment(leader), TICKET_RESTART | ++tickets,
+	                node_moment(leader).ms + STOP_MS, 0);
 	node_turn(leader, ERR_OK);
 }
 

@@ -1,13 +1,19 @@
-/* Only the witness has the newest entries. One site falls behind, the other one commits with the witness and is then lost for good. The witness must lead,
- * bring the members that are left up to date, and hand over to one of them. Nothing else goes wrong. Afterwards the operator replaces the lost nodes. */
+/* Only the witness has the newest entries. One site falls behind, the other one commits with the
+ * witness and is then lost for good. The witness must lead, bring the members that are left up to
+ * date, and hand over to one of them. Nothing else goes wrong. Afterwards the operator replaces the
+ * lost nodes. */
 #include "tests/sim/sim.h"
 
 #define FIRST_STEP_MS 3000
 #define LOOK_MS 5
-#define ELECTION_LIMIT 10  /* election timeouts until the witness leads; a connection that died in the cut is noticed seconds later */
-#define HAND_OVER_LIMIT 2  /* election timeouts for which it leads */
-#define SNAPSHOT_LIMIT 15  /* the same if it sends a snapshot, which may outlast a transfer; the next one comes ten timeouts later */
-#define REQUEST_LIMIT 5    /* election timeouts until the new leader has acknowledged a request */
+/* election timeouts until the witness leads; a connection that died in the cut is noticed seconds
+ * later */
+#define ELECTION_LIMIT 10
+#define HAND_OVER_LIMIT 2 /* election timeouts for which it leads */
+/* the same if it sends a snapshot, which may outlast a transfer; the next one comes ten timeouts
+ * later */
+#define SNAPSHOT_LIMIT 15
+#define REQUEST_LIMIT 5 /* election timeouts until the new leader has acknowledged a request */
 
 enum scene_step { FALL_BEHIND, LOSE_SITE, AWAIT_WITNESS, AWAIT_HAND_OVER, AWAIT_REQUEST, DONE };
 
@@ -68,7 +74,8 @@ static bool is_acked_entry_missing(void)
 {
 	for (uint64_t id = 1; id < sim.next_id; id++) {
 		const struct sim_node *node = &sim.nodes[id];
-		uint64_t last = node->up ? memory_log_last(&node->driver->log) : node->disk.base + node->disk.count;
+		uint64_t last = node->up ? memory_log_last(&node->driver->log)
+		                         : node->disk.base + node->disk.count;
 		if (scene.is_behind[id] && last >= oracle_acked_index())
 			return false;
 	}
@@ -100,14 +107,16 @@ static void await_witness(const struct sim_node *leader)
 {
 	check_time(ELECTION_LIMIT, "there is no leader");
 	if (leader && !leader->is_witness)
-		violation("LEADS FROM BEHIND: node %llu was elected before the witness", (unsigned long long)leader->id);
+		violation("LEADS FROM BEHIND: node %llu was elected before the witness",
+		          (unsigned long long)leader->id);
 	if (leader)
 		begin_step(AWAIT_HAND_OVER);
 }
 
 static void await_hand_over(const struct sim_node *leader)
 {
-	check_time(sim.count.snapshots == scene.snapshots ? HAND_OVER_LIMIT : SNAPSHOT_LIMIT, "the witness has not handed over");
+	check_time(sim.count.snapshots == scene.snapshots ? HAND_OVER_LIMIT : SNAPSHOT_LIMIT,
+	           "the witness has not handed over");
 	if (leader && !leader->is_witness)
 		begin_step(AWAIT_REQUEST);
 }
@@ -128,19 +137,32 @@ void witness_events(void)
 	if (witness_next() > sim.now)
 		return;
 	if (healed())
-		violation("NOT TRIED: the run has ended before the witness was alone with an entry");
+		violation(
+			"NOT TRIED: the run has ended before the witness was alone with an entry");
 	scene.next_ms = sim.now + LOOK_MS;
 	switch (scene.step) {
-	case FALL_BEHIND: hold_site_back(); break;
-	case LOSE_SITE: lose_site(); break;
-	case AWAIT_WITNESS: await_witness(node_leader()); break;
-	case AWAIT_HAND_OVER: await_hand_over(node_leader()); break;
-	case AWAIT_REQUEST: await_request(); break;
-	case DONE: break;
+	case FALL_BEHIND:
+		hold_site_back();
+		break;
+	case LOSE_SITE:
+		lose_site();
+		break;
+	case AWAIT_WITNESS:
+		await_witness(node_leader());
+		break;
+	case AWAIT_HAND_OVER:
+		await_hand_over(node_leader());
+		break;
+	case AWAIT_REQUEST:
+		await_request();
+		break;
+	case DONE:
+		break;
 	}
 }
 
 int64_t witness_next(void)
 {
-	return sim.scenario == SCENARIO_WITNESS_AHEAD && scene.step != DONE ? scene.next_ms : INT64_MAX;
+	return sim.scenario == SCENARIO_WITNESS_AHEAD && scene.step != DONE ? scene.next_ms
+	                                                                    : INT64_MAX;
 }

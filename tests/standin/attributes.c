@@ -1,4 +1,5 @@
-/* What the token was told of attributes that SoftHSM shall not know, or can't take, is kept in CKA_ID, unless that is used. */
+/* What the token was told of attributes that SoftHSM shall not know, or can't take, is kept in
+ * CKA_ID, unless that is used. */
 #include "tests/standin/attributes.h"
 #include "tests/standin/module.h"
 #include "tests/standin/objects.h"
@@ -6,7 +7,9 @@
 #include "tests/standin/rules.h"
 #include <string.h>
 
-static const CK_ATTRIBUTE_TYPE marked[] = { CKA_TRUSTED, CKA_WRAP_WITH_TRUSTED, CKA_MODIFIABLE, CKA_COPYABLE, CKA_DERIVE, CKA_DESTROYABLE };
+static const CK_ATTRIBUTE_TYPE marked[] = { CKA_TRUSTED,    CKA_WRAP_WITH_TRUSTED,
+	                                    CKA_MODIFIABLE, CKA_COPYABLE,
+	                                    CKA_DERIVE,     CKA_DESTROYABLE };
 #define MARKED (sizeof marked / sizeof *marked)
 static const CK_BYTE marks_begin[MARKS - MARKED] = { 0xfe, 0xed };
 
@@ -20,7 +23,8 @@ const CK_ATTRIBUTE *attribute_find(const CK_ATTRIBUTE *list, CK_ULONG count, CK_
 
 struct kind kind_named(const CK_ATTRIBUTE *list, CK_ULONG count, struct kind preset)
 {
-	const CK_ATTRIBUTE *class = attribute_find(list, count, CKA_CLASS), *type = attribute_find(list, count, CKA_KEY_TYPE);
+	const CK_ATTRIBUTE *class = attribute_find(list, count, CKA_CLASS),
+			   *type = attribute_find(list, count, CKA_KEY_TYPE);
 	if (class && class->ulValueLen == sizeof preset.class)
 		memcpy(&preset.class, class->pValue, sizeof preset.class);
 	if (type && type->ulValueLen == sizeof preset.type)
@@ -32,33 +36,63 @@ struct kind kind_named(const CK_ATTRIBUTE *list, CK_ULONG count, struct kind pre
 
 static bool is_use_of_secret(CK_ATTRIBUTE_TYPE use, CK_KEY_TYPE type)
 {
-	bool is_plain = type == CKK_GENERIC_SECRET || (type >= CKK_SHA256_HMAC && type <= CKK_SHA224_HMAC) || type == CKK_SHA_1_HMAC;
+	bool is_plain = type == CKK_GENERIC_SECRET ||
+	                (type >= CKK_SHA256_HMAC && type <= CKK_SHA224_HMAC) ||
+	                type == CKK_SHA_1_HMAC;
 	switch (use) {
-	case CKA_SIGN: case CKA_VERIFY: case CKA_DERIVE: return true;
-	case CKA_ENCRYPT: case CKA_DECRYPT: case CKA_WRAP: case CKA_UNWRAP: return !is_plain;
-	default: return false;
+	case CKA_SIGN:
+	case CKA_VERIFY:
+	case CKA_DERIVE:
+		return true;
+	case CKA_ENCRYPT:
+	case CKA_DECRYPT:
+	case CKA_WRAP:
+	case CKA_UNWRAP:
+		return !is_plain;
+	default:
+		return false;
 	}
 }
 
 static bool is_use_of_half(CK_ATTRIBUTE_TYPE use, struct kind kind)
 {
-	bool is_public = kind.class == CKO_PUBLIC_KEY, derives = kind.type != CKK_RSA && kind.type != CKK_DSA && !pq_is_kind(kind); /* SoftHSM's X25519 is of type CKK_EC_EDWARDS */
-	bool signs = kind.type != CKK_DH && kind.type != CKK_EC_MONTGOMERY && kind.type != CKK_ML_KEM;
+	/* SoftHSM's X25519 is of type CKK_EC_EDWARDS */
+	bool is_public = kind.class == CKO_PUBLIC_KEY,
+	     derives = kind.type != CKK_RSA && kind.type != CKK_DSA && !pq_is_kind(kind);
+	bool signs = kind.type != CKK_DH && kind.type != CKK_EC_MONTGOMERY &&
+	             kind.type != CKK_ML_KEM;
 	switch (use) {
-	case CKA_SIGN: return !is_public && signs;
-	case CKA_VERIFY: return is_public && signs;
-	case CKA_DERIVE: return !is_public && derives;
-	case CKA_ENCRYPT: case CKA_WRAP: case CKA_VERIFY_RECOVER: return is_public && kind.type == CKK_RSA;
-	default: return !is_public && kind.type == CKK_RSA;
+	case CKA_SIGN:
+		return !is_public && signs;
+	case CKA_VERIFY:
+		return is_public && signs;
+	case CKA_DERIVE:
+		return !is_public && derives;
+	case CKA_ENCRYPT:
+	case CKA_WRAP:
+	case CKA_VERIFY_RECOVER:
+		return is_public && kind.type == CKK_RSA;
+	default:
+		return !is_public && kind.type == CKK_RSA;
 	}
 }
 
 static bool is_foreign_use(CK_ATTRIBUTE_TYPE type, struct kind kind)
 {
 	switch (type) {
-	case CKA_ENCRYPT: case CKA_DECRYPT: case CKA_SIGN: case CKA_VERIFY: case CKA_WRAP: case CKA_UNWRAP: case CKA_DERIVE: case CKA_SIGN_RECOVER:
-	case CKA_VERIFY_RECOVER: return !(kind.class == CKO_SECRET_KEY ? is_use_of_secret(type, kind.type) : is_use_of_half(type, kind));
-	default: return false;
+	case CKA_ENCRYPT:
+	case CKA_DECRYPT:
+	case CKA_SIGN:
+	case CKA_VERIFY:
+	case CKA_WRAP:
+	case CKA_UNWRAP:
+	case CKA_DERIVE:
+	case CKA_SIGN_RECOVER:
+	case CKA_VERIFY_RECOVER:
+		return !(kind.class == CKO_SECRET_KEY ? is_use_of_secret(type, kind.type)
+		                                      : is_use_of_half(type, kind));
+	default:
+		return false;
 	}
 }
 
@@ -94,7 +128,8 @@ static bool read_marks(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_BY
 {
 	CK_ATTRIBUTE attribute = { CKA_ID, marks, MARKS };
 	CK_RV rv = object ? real->C_GetAttributeValue(session, object, &attribute, 1) : CKR_OK;
-	bool is_there = object && rv == CKR_OK && attribute.ulValueLen == MARKS && memcmp(marks, marks_begin, sizeof marks_begin) == 0;
+	bool is_there = object && rv == CKR_OK && attribute.ulValueLen == MARKS &&
+	                memcmp(marks, marks_begin, sizeof marks_begin) == 0;
 	if (is_there)
 		return true;
 	memset(marks, 0, MARKS);
@@ -110,14 +145,16 @@ static bool has_marks(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_BYT
 /* SoftHSM takes CKA_COPYABLE for a new key, not for a copy. */
 static bool is_marked(CK_ATTRIBUTE_TYPE type, CK_OBJECT_HANDLE before)
 {
-	return switch_lists(IGNORES, type) || (type == CKA_COPYABLE && before && switch_on(LAX_COPY));
+	return switch_lists(IGNORES, type) ||
+	       (type == CKA_COPYABLE && before && switch_on(LAX_COPY));
 }
 
 static void mark(struct template *out, const CK_ATTRIBUTE *attribute)
 {
 	for (size_t i = 0; i < MARKED; i++)
 		if (marked[i] == attribute->type && attribute->ulValueLen == 1)
-			out->marks[sizeof marks_begin + i] = *(CK_BYTE *)attribute->pValue ? 'y' : 'n';
+			out->marks[sizeof marks_begin + i] = *(CK_BYTE *)attribute->pValue ? 'y'
+			                                                                   : 'n';
 }
 
 static void take_allowed(struct template *out, const CK_ATTRIBUTE *attribute)
@@ -138,20 +175,23 @@ static void preset_foreign_uses(struct template *out, struct kind kind)
 			template_set(out, uses[i], &no, sizeof no);
 }
 
-CK_RV template_take(struct template *out, const CK_ATTRIBUTE *list, CK_ULONG count, struct kind kind, CK_SESSION_HANDLE session,
-                    CK_OBJECT_HANDLE before)
+CK_RV template_take(struct template *out, const CK_ATTRIBUTE *list, CK_ULONG count,
+                    struct kind kind, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE before)
 {
 	CK_BYTE marks[MARKS];
 	out->count = 0;
 	CK_RV rv = rules_check(session, list, count, kind);
 	if (rv != CKR_OK)
 		return rv;
-	bool takes_marks = has_marks(session, before, out->marks) && !attribute_find(list, count, CKA_ID);
+	bool takes_marks = has_marks(session, before, out->marks) &&
+	                   !attribute_find(list, count, CKA_ID);
 	if (takes_marks)
 		memcpy(marks, out->marks, sizeof marks);
 	for (CK_ULONG i = 0; i < count; i++) {
 		if (switch_lists(REFUSES, list[i].type))
-			return switch_refuse(REFUSES, list[i].type, switch_number(REFUSES_WITH, CKR_ATTRIBUTE_TYPE_INVALID));
+			return switch_refuse(
+				REFUSES, list[i].type,
+				switch_number(REFUSES_WITH, CKR_ATTRIBUTE_TYPE_INVALID));
 		if (switch_on(STRICT_USES) && is_foreign_use(list[i].type, kind))
 			return switch_refuse(STRICT_USES, list[i].type, CKR_ATTRIBUTE_TYPE_INVALID);
 		if (is_marked(list[i].type, before))
@@ -174,7 +214,8 @@ CK_RV template_take(struct template *out, const CK_ATTRIBUTE *list, CK_ULONG cou
 
 CK_RV attribute_put(CK_ATTRIBUTE *attribute, const void *value, size_t size)
 {
-	CK_RV rv = attribute->pValue && attribute->ulValueLen < size ? CKR_BUFFER_TOO_SMALL : CKR_OK;
+	CK_RV rv = attribute->pValue && attribute->ulValueLen < size ? CKR_BUFFER_TOO_SMALL
+	                                                             : CKR_OK;
 	if (rv == CKR_OK && attribute->pValue)
 		memcpy(attribute->pValue, value, size);
 	attribute->ulValueLen = rv == CKR_OK ? size : CK_UNAVAILABLE_INFORMATION;
@@ -185,7 +226,9 @@ static bool tell_marked(CK_ATTRIBUTE *attribute, const CK_BYTE marks[MARKS], CK_
 {
 	for (size_t i = 0; i < MARKED; i++)
 		if (marked[i] == attribute->type && marks[sizeof marks_begin + i]) {
-			*rv = attribute_put(attribute, &(CK_BBOOL){ marks[sizeof marks_begin + i] == 'y' }, sizeof(CK_BBOOL));
+			*rv = attribute_put(attribute,
+			                    &(CK_BBOOL){ marks[sizeof marks_begin + i] == 'y' },
+			                    sizeof(CK_BBOOL));
 			return true;
 		}
 	return false;
@@ -195,10 +238,13 @@ static bool tell_readable(CK_ATTRIBUTE *attribute, CK_OBJECT_HANDLE handle, CK_R
 {
 	struct object object;
 	bool is_value = attribute->type == CKA_VALUE || attribute->type == CKA_PRIVATE_EXPONENT;
-	bool is_asked = is_value || attribute->type == CKA_SENSITIVE || attribute->type == CKA_ALWAYS_SENSITIVE;
-	if (!switch_on(READABLE_KEYS) || !is_asked || !object_find(handle, &object) || !object.is_readable)
+	bool is_asked = is_value || attribute->type == CKA_SENSITIVE ||
+	                attribute->type == CKA_ALWAYS_SENSITIVE;
+	if (!switch_on(READABLE_KEYS) || !is_asked || !object_find(handle, &object) ||
+	    !object.is_readable)
 		return false;
-	*rv = is_value ? attribute_put(attribute, object.value, object.size) : attribute_put(attribute, &(CK_BBOOL){ CK_FALSE }, sizeof(CK_BBOOL));
+	*rv = is_value ? attribute_put(attribute, object.value, object.size)
+	               : attribute_put(attribute, &(CK_BBOOL){ CK_FALSE }, sizeof(CK_BBOOL));
 	return true;
 }
 
@@ -206,7 +252,8 @@ static bool tell_readable(CK_ATTRIBUTE *attribute, CK_OBJECT_HANDLE handle, CK_R
 static bool tell_length(CK_ATTRIBUTE *attribute, CK_OBJECT_HANDLE handle, CK_RV *rv)
 {
 	struct object object;
-	if (attribute->type != CKA_VALUE_LEN || !values_are_needed() || !object_find(handle, &object) || !object.size || object.is_private)
+	if (attribute->type != CKA_VALUE_LEN || !values_are_needed() ||
+	    !object_find(handle, &object) || !object.size || object.is_private)
 		return false;
 	*rv = attribute_put(attribute, &(CK_ULONG){ object.size }, sizeof(CK_ULONG));
 	return true;
@@ -217,11 +264,13 @@ static CK_RV tell_real(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_AT
 	CK_RV rv = real->C_GetAttributeValue(session, object, attribute, 1);
 	if (rv == CKR_OK && attribute->type == CKA_ALLOWED_MECHANISMS && attribute->pValue)
 		for (size_t i = 0; i < attribute->ulValueLen / sizeof(CK_MECHANISM_TYPE); i++)
-			((CK_MECHANISM_TYPE *)attribute->pValue)[i] = mechanism_outside(((CK_MECHANISM_TYPE *)attribute->pValue)[i]);
+			((CK_MECHANISM_TYPE *)attribute->pValue)[i] =
+				mechanism_outside(((CK_MECHANISM_TYPE *)attribute->pValue)[i]);
 	return rv == CKR_ATTRIBUTE_SENSITIVE ? switch_code(SENSITIVE_WITH, rv) : rv;
 }
 
-CK_RV attributes_tell(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_PTR list, CK_ULONG count)
+CK_RV attributes_tell(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_PTR list,
+                      CK_ULONG count)
 {
 	CK_BYTE marks[MARKS];
 	CK_RV answer = CKR_OK;
@@ -233,7 +282,9 @@ CK_RV attributes_tell(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATT
 			rv = CKR_ATTRIBUTE_TYPE_INVALID;
 		} else if (tells_marks && list[i].type == CKA_ID) {
 			list[i].ulValueLen = 0;
-		} else if (!(tells_marks && tell_marked(&list[i], marks, &rv)) && !tell_readable(&list[i], object, &rv) && !tell_length(&list[i], object, &rv)) {
+		} else if (!(tells_marks && tell_marked(&list[i], marks, &rv)) &&
+		           !tell_readable(&list[i], object, &rv) &&
+		           !tell_length(&list[i], object, &rv)) {
 			rv = tell_real(session, object, &list[i]);
 		}
 		if (rv != CKR_OK)

@@ -1,4 +1,5 @@
-/* The 3.2 interface, which exists with the setting post-quantum. Of the functions that 2.40 lacks, only key encapsulation works. */
+/* The 3.2 interface, which exists with the setting post-quantum. Of the functions that 2.40 lacks,
+ * only key encapsulation works. */
 #include "tests/standin/module.h"
 #include <pthread.h>
 #include <stdlib.h>
@@ -37,7 +38,8 @@ static CK_INTERFACE *load_interface(void)
 	return interface.pFunctionList && switch_on(POST_QUANTUM) ? &interface : NULL;
 }
 
-__attribute__((visibility("default"))) CK_RV C_GetInterfaceList(CK_INTERFACE_PTR list, CK_ULONG_PTR count)
+__attribute__((visibility("default"))) CK_RV C_GetInterfaceList(CK_INTERFACE_PTR list,
+                                                                CK_ULONG_PTR count)
 {
 	if (!load_interface())
 		return CKR_FUNCTION_NOT_SUPPORTED;
@@ -49,11 +51,15 @@ __attribute__((visibility("default"))) CK_RV C_GetInterfaceList(CK_INTERFACE_PTR
 }
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): the standard's signature */
-__attribute__((visibility("default"))) CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_PTR_PTR out, CK_FLAGS flags)
+__attribute__((visibility("default"))) CK_RV C_GetInterface(CK_UTF8CHAR_PTR name,
+                                                            CK_VERSION_PTR version,
+                                                            CK_INTERFACE_PTR_PTR out,
+                                                            CK_FLAGS flags)
 {
 	if (!load_interface())
 		return CKR_FUNCTION_NOT_SUPPORTED;
-	if ((name && strcmp((const char *)name, "PKCS 11") != 0) || (version && (version->major != 3 || version->minor != 2)) || flags)
+	if ((name && strcmp((const char *)name, "PKCS 11") != 0) ||
+	    (version && (version->major != 3 || version->minor != 2)) || flags)
 		return CKR_ARGUMENTS_BAD;
 	*out = &interface;
 	return CKR_OK;

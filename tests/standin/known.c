@@ -15,7 +15,8 @@ static off_t read_size; /* of the file */
 
 static int open_file(void)
 {
-	const char *softhsm = getenv("SOFTHSM2_CONF"), *slash = softhsm ? strrchr(softhsm, '/') : NULL;
+	const char *softhsm = getenv("SOFTHSM2_CONF"),
+		   *slash = softhsm ? strrchr(softhsm, '/') : NULL;
 	char path[4096];
 	if (!slash)
 		return -1;
@@ -72,13 +73,17 @@ void known_add(const void *value, size_t size)
 static const EVP_CIPHER *cipher_for(size_t size, bool pads)
 {
 	switch (size) {
-	case 16: return pads ? EVP_aes_128_wrap_pad() : EVP_aes_128_wrap();
-	case 24: return pads ? EVP_aes_192_wrap_pad() : EVP_aes_192_wrap();
-	default: return pads ? EVP_aes_256_wrap_pad() : EVP_aes_256_wrap();
+	case 16:
+		return pads ? EVP_aes_128_wrap_pad() : EVP_aes_128_wrap();
+	case 24:
+		return pads ? EVP_aes_192_wrap_pad() : EVP_aes_192_wrap();
+	default:
+		return pads ? EVP_aes_256_wrap_pad() : EVP_aes_256_wrap();
 	}
 }
 
-static bool convert(const struct known *key, const uint8_t *data, size_t size, bool pads, bool seals, uint8_t out[SECRET_MAX], size_t *out_size)
+static bool convert(const struct known *key, const uint8_t *data, size_t size, bool pads,
+                    bool seals, uint8_t out[SECRET_MAX], size_t *out_size)
 {
 	int written = 0, rest = 0;
 	EVP_CIPHER_CTX *context = size + 16 > SECRET_MAX ? NULL : EVP_CIPHER_CTX_new();
@@ -86,15 +91,18 @@ static bool convert(const struct known *key, const uint8_t *data, size_t size, b
 		return false;
 	ERR_set_mark(); /* a wrong key is no error of the process */
 	EVP_CIPHER_CTX_set_flags(context, EVP_CIPHER_CTX_FLAG_WRAP_ALLOW);
-	bool done = EVP_CipherInit_ex(context, cipher_for(key->size, pads), NULL, key->value, NULL, seals) == 1 &&
-	            EVP_CipherUpdate(context, out, &written, data, (int)size) == 1 && EVP_CipherFinal_ex(context, out + written, &rest) == 1;
+	bool done = EVP_CipherInit_ex(context, cipher_for(key->size, pads), NULL, key->value, NULL,
+	                              seals) == 1 &&
+	            EVP_CipherUpdate(context, out, &written, data, (int)size) == 1 &&
+	            EVP_CipherFinal_ex(context, out + written, &rest) == 1;
 	EVP_CIPHER_CTX_free(context);
 	ERR_pop_to_mark();
 	*out_size = (size_t)written + (size_t)rest;
 	return done && *out_size > 0;
 }
 
-static bool open_locked(const uint8_t *wrapped, size_t size, bool pads, size_t from, struct known *key, uint8_t out[SECRET_MAX], size_t *out_size)
+static bool open_locked(const uint8_t *wrapped, size_t size, bool pads, size_t from,
+                        struct known *key, uint8_t out[SECRET_MAX], size_t *out_size)
 {
 	for (size_t i = count; i > from; i--)
 		if (convert(&keys[i - 1], wrapped, size, pads, false, out, out_size)) {
@@ -104,17 +112,20 @@ static bool open_locked(const uint8_t *wrapped, size_t size, bool pads, size_t f
 	return false;
 }
 
-bool known_open(const uint8_t *wrapped, size_t size, bool pads, struct known *key, uint8_t out[SECRET_MAX], size_t *out_size)
+bool known_open(const uint8_t *wrapped, size_t size, bool pads, struct known *key,
+                uint8_t out[SECRET_MAX], size_t *out_size)
 {
 	pthread_mutex_lock(&lock);
 	size_t before = count;
 	bool is_open = open_locked(wrapped, size, pads, 0, key, out, out_size) ||
-	               (read_file_locked() && open_locked(wrapped, size, pads, before, key, out, out_size));
+	               (read_file_locked() &&
+	                open_locked(wrapped, size, pads, before, key, out, out_size));
 	pthread_mutex_unlock(&lock);
 	return is_open;
 }
 
-bool known_seal(const struct known *key, const uint8_t *data, size_t size, bool pads, uint8_t out[SECRET_MAX], size_t *out_size)
+bool known_seal(const struct known *key, const uint8_t *data, size_t size, bool pads,
+                uint8_t out[SECRET_MAX], size_t *out_size)
 {
 	return convert(key, data, size, pads, true, out, out_size);
 }

@@ -30,20 +30,23 @@ bool mechanism_is_there(CK_MECHANISM_TYPE type)
 {
 	if (switch_lists(LACKS, type))
 		return false;
-	if (switch_on(HAS_ONLY) && !switch_lists(HAS_ONLY, type) && !switch_lists(RFC5649, type) && !switch_lists(PKCS7_PAD, type))
+	if (switch_on(HAS_ONLY) && !switch_lists(HAS_ONLY, type) && !switch_lists(RFC5649, type) &&
+	    !switch_lists(PKCS7_PAD, type))
 		return false;
 	return type != CKM_AES_KEY_WRAP_PAD || is_rfc5649(type) || switch_lists(PKCS7_PAD, type);
 }
 
 bool values_are_needed(void)
 {
-	return switch_on(PKCS7_PAD) || switch_on(EXACT_LENGTH) || switch_on(LAX_COPY) || switch_on(READABLE_KEYS) || switch_on(DEAF_CURVE) ||
+	return switch_on(PKCS7_PAD) || switch_on(EXACT_LENGTH) || switch_on(LAX_COPY) ||
+	       switch_on(READABLE_KEYS) || switch_on(DEAF_CURVE) ||
 	       switch_on(UNWRAP_WANTS_LENGTH) || switch_on(TELLS_LENGTH) || switch_on(POST_QUANTUM);
 }
 
 /* ---- the list */
 
-static void add_numbers(enum setting setting, CK_MECHANISM_TYPE list[MECHANISMS_MAX], CK_ULONG *count)
+static void add_numbers(enum setting setting, CK_MECHANISM_TYPE list[MECHANISMS_MAX],
+                        CK_ULONG *count)
 {
 	const CK_ULONG *numbers;
 	size_t more = switch_values(setting, &numbers);
@@ -61,7 +64,8 @@ static CK_RV get_mechanism_list(CK_SLOT_ID slot, CK_MECHANISM_TYPE_PTR list, CK_
 	if (rv != CKR_OK)
 		return rv;
 	for (CK_ULONG i = 0; i < there; i++)
-		if (mechanism_is_there(all[i]) && !(all[i] == CKM_AES_KEY_WRAP_PAD && switch_on(RFC5649)))
+		if (mechanism_is_there(all[i]) &&
+		    !(all[i] == CKM_AES_KEY_WRAP_PAD && switch_on(RFC5649)))
 			all[kept++] = all[i];
 	add_numbers(RFC5649, all, &kept);
 	add_numbers(PKCS7_PAD, all, &kept);
@@ -87,14 +91,18 @@ static CK_RV get_mechanism_info(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECH
 	if (!mechanism_is_there(type))
 		return CKR_MECHANISM_INVALID;
 	if (switch_lists(CRASHES, type) && info) {
-		*info = (CK_MECHANISM_INFO){ .ulMinKeySize = 1, .ulMaxKeySize = 128, .flags = CKF_SIGN | CKF_VERIFY };
+		*info = (CK_MECHANISM_INFO){ .ulMinKeySize = 1,
+			                     .ulMaxKeySize = 128,
+			                     .flags = CKF_SIGN | CKF_VERIFY };
 		return CKR_OK;
 	}
-	CK_RV rv = real->C_GetMechanismInfo(slot, inside == PKCS7_INSIDE ? CKM_AES_KEY_WRAP_PAD : inside, info);
+	CK_RV rv = real->C_GetMechanismInfo(
+		slot, inside == PKCS7_INSIDE ? CKM_AES_KEY_WRAP_PAD : inside, info);
 	if (rv == CKR_OK && type == CKM_RSA_PKCS_OAEP && switch_on(NO_OAEP_WRAP))
 		info->flags &= ~(CK_FLAGS)(CKF_WRAP | CKF_UNWRAP);
 	const CK_ULONG *bits = NULL;
-	if (rv == CKR_OK && type == CKM_RSA_PKCS_KEY_PAIR_GEN && switch_values(RSA_BITS, &bits) == 2) {
+	if (rv == CKR_OK && type == CKM_RSA_PKCS_KEY_PAIR_GEN &&
+	    switch_values(RSA_BITS, &bits) == 2) {
 		info->ulMinKeySize = bits[0];
 		info->ulMaxKeySize = bits[1];
 	}
@@ -103,7 +111,8 @@ static CK_RV get_mechanism_info(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECH
 
 /* ---- operations */
 
-static CK_RV check_begin(CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV check_begin(CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism,
+                         CK_OBJECT_HANDLE key)
 {
 	if (!mechanism)
 		return CKR_OK; /* that is for SoftHSM to answer */
@@ -124,11 +133,13 @@ static CK_MECHANISM move_counter(const CK_MECHANISM *mechanism, CK_AES_CTR_PARAM
 	return (CK_MECHANISM){ CKM_AES_CTR, moved, sizeof *moved };
 }
 
-static CK_RV begin_operation(CK_C_SignInit begin, CK_FLAGS use, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV begin_operation(CK_C_SignInit begin, CK_FLAGS use, CK_SESSION_HANDLE session,
+                             CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
 	CK_AES_CTR_PARAMS counter;
 	CK_MECHANISM moved;
-	if (switch_on(COUNTER_FIRST) && mechanism && mechanism->mechanism == CKM_AES_CTR && mechanism->ulParameterLen == sizeof counter) {
+	if (switch_on(COUNTER_FIRST) && mechanism && mechanism->mechanism == CKM_AES_CTR &&
+	    mechanism->ulParameterLen == sizeof counter) {
 		moved = move_counter(mechanism, &counter);
 		mechanism = &moved;
 	}
@@ -138,14 +149,16 @@ static CK_RV begin_operation(CK_C_SignInit begin, CK_FLAGS use, CK_SESSION_HANDL
 	if (rv == CKR_OK)
 		rv = begin(session, mechanism, key);
 	if (rv == CKR_OK && mechanism)
-		operation_note(&(struct operation){ .session = session, .mechanism = mechanism->mechanism, .use = use });
+		operation_note(&(struct operation){
+			.session = session, .mechanism = mechanism->mechanism, .use = use });
 	return rv;
 }
 
-#define BEGINNING(name, use)                                                                                \
-	static CK_RV begin_##name(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key) \
-	{                                                                                                   \
-		return begin_operation(real->name, use, session, mechanism, key);                           \
+#define BEGINNING(name, use) \
+	static CK_RV begin_##name(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, \
+	                          CK_OBJECT_HANDLE key) \
+	{ \
+		return begin_operation(real->name, use, session, mechanism, key); \
 	}
 BEGINNING(C_EncryptInit, CKF_ENCRYPT)
 BEGINNING(C_DecryptInit, CKF_DECRYPT)
@@ -157,7 +170,8 @@ BEGINNING(C_VerifyRecoverInit, CKF_VERIFY_RECOVER)
 
 static CK_RV digest_key(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key)
 {
-	return object_is_seen(session, key) ? real->C_DigestKey(session, key) : CKR_KEY_HANDLE_INVALID;
+	return object_is_seen(session, key) ? real->C_DigestKey(session, key)
+	                                    : CKR_KEY_HANDLE_INVALID;
 }
 
 void mechanisms_take_place(CK_FUNCTION_LIST *list)

@@ -1,8 +1,10 @@
-/* The time that each call takes on a network HSM, and a trace of the calls. With the setting `trace`, each call appends a line to $CRATON_STANDIN_TRACE:
+/* The time that each call takes on a network HSM, and a trace of the calls. With the setting
+ * `trace`, each call appends a line to $CRATON_STANDIN_TRACE:
  *
- *	MILLISECONDS PID THREAD FUNCTION RV RSA-BITS SESSION-OBJECTS TOKEN-OBJECTS
+ *   MILLISECONDS PID THREAD FUNCTION RV RSA-BITS SESSION-OBJECTS TOKEN-OBJECTS
  *
- * RSA-BITS is 0 unless the call has generated an RSA pair. The objects are those that the process sees after a call that has made one; otherwise 0. */
+ * RSA-BITS is 0 unless the call has generated an RSA pair. The objects are those that the process
+ * sees after a call that has made one; otherwise 0. */
 #include "tests/standin/module.h"
 #include <fcntl.h>
 #include <stdint.h>
@@ -27,7 +29,8 @@ void meter_wait_ms(CK_ULONG ms)
 
 static bool makes_object(const char *function)
 {
-	static const char *const makers[] = { "C_CreateObject", "C_CopyObject", "C_GenerateKey", "C_GenerateKeyPair", "C_UnwrapKey", "C_DeriveKey" };
+	static const char *const makers[] = { "C_CreateObject",    "C_CopyObject", "C_GenerateKey",
+		                              "C_GenerateKeyPair", "C_UnwrapKey",  "C_DeriveKey" };
 	for (size_t i = 0; i < sizeof makers / sizeof *makers; i++)
 		if (strcmp(makers[i], function) == 0)
 			return true;
@@ -42,8 +45,11 @@ static CK_ULONG count_objects(CK_SESSION_HANDLE beside, CK_BBOOL is_stored)
 	CK_SESSION_HANDLE session = 0;
 	CK_SESSION_INFO info;
 	CK_ULONG count = 0;
-	if (real->C_GetSessionInfo(beside, &info) != CKR_OK || real->C_OpenSession(info.slotID, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session) != CKR_OK ||
-	    real->C_FindObjectsInit(session, &wanted, 1) != CKR_OK || real->C_FindObjects(session, found, OBJECTS_MAX, &count) != CKR_OK)
+	if (real->C_GetSessionInfo(beside, &info) != CKR_OK ||
+	    real->C_OpenSession(info.slotID, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL,
+	                        &session) != CKR_OK ||
+	    real->C_FindObjectsInit(session, &wanted, 1) != CKR_OK ||
+	    real->C_FindObjects(session, found, OBJECTS_MAX, &count) != CKR_OK)
 		abort();
 	real->C_CloseSession(session);
 	return count;
@@ -60,8 +66,10 @@ static void trace_call(const char *function, CK_SESSION_HANDLE session, CK_RV rv
 	bool has_made = rv == CKR_OK && makes_object(function);
 	prctl(PR_GET_NAME, thread);
 	clock_gettime(CLOCK_MONOTONIC, &now);
-	dprintf(fd, "%ld %d %s %s 0x%lx %lu %lu %lu\n", now.tv_sec * 1000 + now.tv_nsec / 1000000, getpid(), thread, function, rv, rsa_bits,
-	        has_made ? count_objects(session, CK_FALSE) : 0, has_made ? count_objects(session, CK_TRUE) : 0);
+	dprintf(fd, "%ld %d %s %s 0x%lx %lu %lu %lu\n", now.tv_sec * 1000 + now.tv_nsec / 1000000,
+	        getpid(), thread, function, rv, rsa_bits,
+	        has_made ? count_objects(session, CK_FALSE) : 0,
+	        has_made ? count_objects(session, CK_TRUE) : 0);
 	close(fd);
 }
 
@@ -84,9 +92,9 @@ static CK_RV end_call(const char *function, CK_SESSION_HANDLE session, CK_RV rv)
 
 #define FIRST_OF(...) FIRST_OF_MANY(__VA_ARGS__, 0)
 #define FIRST_OF_MANY(first, ...) first
-#define FUNCTION(name, kind, parameters, arguments)                                     \
-	static CK_RV meter_##name parameters                                            \
-	{                                                                               \
+#define FUNCTION(name, kind, parameters, arguments) \
+	static CK_RV meter_##name parameters \
+	{ \
 		return end_call(#name, (uintptr_t)(FIRST_OF arguments), inner.name arguments); \
 	}
 #include "tests/fault/token/functions.h"

@@ -1,12 +1,14 @@
-/* standin-token.so: SoftHSM that behaves like another maker's token, as $CRATON_STANDIN says (switches.h).
+/* standin-token.so: SoftHSM that behaves like another maker's token, as $CRATON_STANDIN says
+ * (switches.h).
  *
- *	CRATON_STANDIN            settings and profiles; read by C_Initialize. Without it this is SoftHSM
- *	CRATON_STANDIN_ARGUMENTS  the text that init-arguments wants; any will do without it
- *	CRATON_STANDIN_TRACE      the file for the setting trace (meter.c)
- *	CRATON_STANDIN_MODULE     another SoftHSM than the build's
+ *   CRATON_STANDIN            settings and profiles; read by C_Initialize. Without it this is
+ *                             SoftHSM
+ *   CRATON_STANDIN_ARGUMENTS  the text that init-arguments wants; any will do without it
+ *   CRATON_STANDIN_TRACE      the file for the setting trace (meter.c)
+ *   CRATON_STANDIN_MODULE     another SoftHSM than the build's
  *
- * `craton dev start --module …/standin-token.so` makes each node a SoftHSM token of its own. A node of another kind than the others has
- * [environment CRATON_STANDIN] in its cratond.conf. */
+ * `craton dev start --module …/standin-token.so` makes each node a SoftHSM token of its own. A node
+ * of another kind than the others has [environment CRATON_STANDIN] in its cratond.conf. */
 #include "tests/standin/module.h"
 #include <dlfcn.h>
 #include <pthread.h>
@@ -21,7 +23,8 @@ static CK_RV load(void)
 	const char *named = getenv("CRATON_STANDIN_MODULE");
 	const char *path = named && *named ? named : SOFTHSM_MODULE;
 	void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
-	CK_C_GetFunctionList get = library ? (CK_C_GetFunctionList)dlsym(library, "C_GetFunctionList") : NULL;
+	CK_C_GetFunctionList get =
+		library ? (CK_C_GetFunctionList)dlsym(library, "C_GetFunctionList") : NULL;
 	if (get)
 		return get(&real);
 	fprintf(stderr, "standin: %s can't be loaded: %s\n", path, dlerror());

@@ -4,7 +4,8 @@
 
 extern CK_FUNCTION_LIST *real; /* SoftHSM */
 
-/* A mechanism's number in SoftHSM, and back. What SoftHSM lacks has a number there that it does not use. */
+/* A mechanism's number in SoftHSM, and back. What SoftHSM lacks has a number there that it does not
+ * use. */
 CK_MECHANISM_TYPE mechanism_inside(CK_MECHANISM_TYPE type);
 CK_MECHANISM_TYPE mechanism_outside(CK_MECHANISM_TYPE type);
 bool mechanism_is_there(CK_MECHANISM_TYPE type);
@@ -13,15 +14,16 @@ bool mechanism_is_there(CK_MECHANISM_TYPE type);
 /* True where the stand-in needs the values of keys for what it does. */
 bool values_are_needed(void);
 
-void keys_take_place(CK_FUNCTION_LIST *list);       /* keys.c: made, imported, copied, changed, told */
-void wrapping_takes_place(CK_FUNCTION_LIST *list);  /* wrap.c */
-void sessions_take_place(CK_FUNCTION_LIST *list);   /* sessions.c: start, logins, sessions */
-void mechanisms_take_place(CK_FUNCTION_LIST *list); /* mechanisms.c: the list, and operations' beginnings */
+void keys_take_place(CK_FUNCTION_LIST *list); /* keys.c: made, imported, copied, changed, told */
+void wrapping_takes_place(CK_FUNCTION_LIST *list); /* wrap.c */
+void sessions_take_place(CK_FUNCTION_LIST *list);  /* sessions.c: start, logins, sessions */
+/* mechanisms.c: the list, and operations' beginnings */
+void mechanisms_take_place(CK_FUNCTION_LIST *list);
 void operations_take_place(CK_FUNCTION_LIST *list); /* operations.c */
 void pq_keys_take_place(CK_FUNCTION_LIST *list);
 void pq_operations_take_place(CK_FUNCTION_LIST *list);
-void replay_takes_place(CK_FUNCTION_LIST *list);    /* replay.c, in replay-token.so only */
-void meter_takes_place(CK_FUNCTION_LIST *list);     /* meter.c: around every call */
+void replay_takes_place(CK_FUNCTION_LIST *list); /* replay.c, in replay-token.so only */
+void meter_takes_place(CK_FUNCTION_LIST *list);  /* meter.c: around every call */
 
 void meter_wait_ms(CK_ULONG ms);
 /* The pause of the setting `slow-storage`. The trace shows its start as the function "stored". */
@@ -32,13 +34,16 @@ void meter_note_rsa(CK_ULONG bits);
 /* CKR_OK, or what the security officer is told who may not make keys. */
 CK_RV session_may_make(CK_SESSION_HANDLE session);
 /* Tells the table of objects what was made. `value` may be NULL. */
-void key_note(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, const void *value, size_t size, bool is_readable);
+void key_note(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, const void *value, size_t size,
+              bool is_readable);
 /* The same of an unwrapped private key, whose value is in PKCS #8. */
-void key_note_private(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, const void *pkcs8, size_t size);
+void key_note_private(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, const void *pkcs8,
+                      size_t size);
 /* The value of a secret: noted, or found by a sample that the key wraps. */
 bool key_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, void *out, size_t *size);
 /* Creates a secret key with this value, which the stand-in then knows. */
-CK_RV key_import_secret(CK_SESSION_HANDLE session, struct template *template_, CK_KEY_TYPE type, void *value, CK_ULONG size, CK_OBJECT_HANDLE_PTR out);
+CK_RV key_import_secret(CK_SESSION_HANDLE session, struct template *template_, CK_KEY_TYPE type,
+                        void *value, CK_ULONG size, CK_OBJECT_HANDLE_PTR out);
 
 /* ---- pq_operations.c */
 
@@ -53,7 +58,11 @@ extern const struct pq_mechanism pq_mechanisms[PQ_MECHANISM_COUNT];
 const struct pq_mechanism *pq_find_mechanism(CK_MECHANISM_TYPE type, CK_FLAGS uses);
 /* Ends the signature or verification of `session`; 0: all. */
 void pq_end_signings(CK_SESSION_HANDLE session);
-CK_RV pq_encapsulate_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_PTR list, CK_ULONG count,
-                         CK_BYTE_PTR ciphertext, CK_ULONG_PTR ciphertext_size, CK_OBJECT_HANDLE_PTR out);
-CK_RV pq_decapsulate_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_PTR list, CK_ULONG count,
-                         CK_BYTE_PTR ciphertext, CK_ULONG ciphertext_size, CK_OBJECT_HANDLE_PTR out);
+CK_RV pq_encapsulate_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                         CK_OBJECT_HANDLE key, CK_ATTRIBUTE_PTR list, CK_ULONG count,
+                         CK_BYTE_PTR ciphertext, CK_ULONG_PTR ciphertext_size,
+                         CK_OBJECT_HANDLE_PTR out);
+CK_RV pq_decapsulate_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                         CK_OBJECT_HANDLE key, CK_ATTRIBUTE_PTR list, CK_ULONG count,
+                         CK_BYTE_PTR ciphertext, CK_ULONG ciphertext_size,
+                         CK_OBJECT_HANDLE_PTR out);

@@ -103,7 +103,8 @@ void objects_forget(CK_SESSION_HANDLE session)
 bool object_is_seen(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle)
 {
 	struct object object;
-	bool is_seen = !switch_on(OWN_OBJECTS) || !object_find(handle, &object) || !object.session || object.session == session;
+	bool is_seen = !switch_on(OWN_OBJECTS) || !object_find(handle, &object) ||
+	               !object.session || object.session == session;
 	if (!is_seen)
 		switch_refuse(OWN_OBJECTS, handle, CKR_OBJECT_HANDLE_INVALID);
 	return is_seen;

@@ -37,7 +37,10 @@ static struct operation find_operation(CK_SESSION_HANDLE session)
 {
 	pthread_mutex_lock(&lock);
 	size_t i = find_locked(session);
-	struct operation found = i < operation_count ? operations[i] : (struct operation){ .session = session, .mechanism = CK_UNAVAILABLE_INFORMATION };
+	struct operation found =
+		i < operation_count ? operations[i]
+				    : (struct operation){ .session = session,
+		                                          .mechanism = CK_UNAVAILABLE_INFORMATION };
 	pthread_mutex_unlock(&lock);
 	return found;
 }
@@ -60,9 +63,11 @@ CK_RV operation_make_iv(CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism
 {
 	static const CK_BYTE zeros[IV_SIZE];
 	const CK_GCM_PARAMS *parameter = mechanism->pParameter;
-	if (!switch_on(OWN_IV) || mechanism->mechanism != CKM_AES_GCM || !parameter || mechanism->ulParameterLen != sizeof *parameter)
+	if (!switch_on(OWN_IV) || mechanism->mechanism != CKM_AES_GCM || !parameter ||
+	    mechanism->ulParameterLen != sizeof *parameter)
 		return CKR_OK;
-	if (!parameter->pIv || parameter->ulIvLen != IV_SIZE || memcmp(parameter->pIv, zeros, IV_SIZE) != 0)
+	if (!parameter->pIv || parameter->ulIvLen != IV_SIZE ||
+	    memcmp(parameter->pIv, zeros, IV_SIZE) != 0)
 		return switch_refuse(OWN_IV, CKM_AES_GCM, CKR_MECHANISM_PARAM_INVALID);
 	return real->C_GenerateRandom(session, parameter->pIv, IV_SIZE);
 }
@@ -78,7 +83,8 @@ CK_RV operation_end(CK_SESSION_HANDLE session, CK_RV rv)
 	else if (use == CKF_VERIFY)
 		real->C_Verify(session, nothing, 0, nothing, 0);
 	else
-		(use == CKF_ENCRYPT ? real->C_Encrypt : real->C_Decrypt)(session, nothing, 0, out, &size);
+		(use == CKF_ENCRYPT ? real->C_Encrypt : real->C_Decrypt)(session, nothing, 0, out,
+		                                                         &size);
 	return rv;
 }
 
@@ -86,7 +92,8 @@ static CK_RV check_whole(CK_SESSION_HANDLE session, CK_ULONG size)
 {
 	struct operation operation = find_operation(session);
 	if (switch_lists(SHORT_DATA, operation.mechanism) && size > SHORT_DATA_MAX)
-		return operation_end(session, switch_refuse(SHORT_DATA, operation.mechanism, CKR_DATA_LEN_RANGE));
+		return operation_end(session, switch_refuse(SHORT_DATA, operation.mechanism,
+		                                            CKR_DATA_LEN_RANGE));
 	return CKR_OK;
 }
 
@@ -94,17 +101,19 @@ static CK_RV check_part(CK_SESSION_HANDLE session)
 {
 	struct operation operation = find_operation(session);
 	if (switch_lists(SINGLE_PART, operation.mechanism))
-		return operation_end(session, switch_refuse(SINGLE_PART, operation.mechanism, CKR_MECHANISM_INVALID));
+		return operation_end(session, switch_refuse(SINGLE_PART, operation.mechanism,
+		                                            CKR_MECHANISM_INVALID));
 	return CKR_OK;
 }
 
 /* ---- functions */
 
-#define WITH_OUTPUT(name, check)                                                                                               \
-	static CK_RV run_##name(CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG size, CK_BYTE_PTR out, CK_ULONG_PTR out_size) \
-	{                                                                                                                      \
-		CK_RV rv = (check);                                                                                            \
-		return rv == CKR_OK ? real->name(session, data, size, out, out_size) : rv;                                     \
+#define WITH_OUTPUT(name, check) \
+	static CK_RV run_##name(CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG size, \
+	                        CK_BYTE_PTR out, CK_ULONG_PTR out_size) \
+	{ \
+		CK_RV rv = (check); \
+		return rv == CKR_OK ? real->name(session, data, size, out, out_size) : rv; \
 	}
 WITH_OUTPUT(C_Encrypt, check_whole(session, size))
 WITH_OUTPUT(C_Decrypt, check_whole(session, size))
@@ -113,7 +122,8 @@ WITH_OUTPUT(C_EncryptUpdate, check_part(session))
 WITH_OUTPUT(C_DecryptUpdate, check_part(session))
 #undef WITH_OUTPUT
 
-static CK_RV verify_whole(CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG size, CK_BYTE_PTR signature, CK_ULONG signature_size)
+static CK_RV verify_whole(CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG size,
+                          CK_BYTE_PTR signature, CK_ULONG signature_size)
 {
 	CK_RV rv = check_whole(session, size);
 	return rv == CKR_OK ? real->C_Verify(session, data, size, signature, signature_size) : rv;

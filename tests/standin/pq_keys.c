@@ -7,7 +7,9 @@ static CK_FUNCTION_LIST next; /* the stand-in without these keys */
 
 bool pq_is_kind(struct kind kind)
 {
-	return switch_on(POST_QUANTUM) && (kind.class == CKO_PUBLIC_KEY || kind.class == CKO_PRIVATE_KEY) && pq_find_set(kind.type, 1);
+	return switch_on(POST_QUANTUM) &&
+	       (kind.class == CKO_PUBLIC_KEY || kind.class == CKO_PRIVATE_KEY) &&
+	       pq_find_set(kind.type, 1);
 }
 
 bool pq_find_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, struct pq_object *out)
@@ -19,8 +21,11 @@ bool pq_find_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, struct p
 
 void pq_convert_template(struct template *template_)
 {
-	static const CK_ATTRIBUTE_TYPE dropped[] = { CKA_PARAMETER_SET, CKA_SEED, CKA_VALUE, CKA_ENCAPSULATE, CKA_DECAPSULATE, CKA_SUBJECT,
-		                                     CKA_SIGN_RECOVER, CKA_VERIFY_RECOVER, CKA_ALWAYS_AUTHENTICATE, CKA_PUBLIC_KEY_INFO };
+	static const CK_ATTRIBUTE_TYPE dropped[] = {
+		CKA_PARAMETER_SET,       CKA_SEED,           CKA_VALUE,        CKA_ENCAPSULATE,
+		CKA_DECAPSULATE,         CKA_SUBJECT,        CKA_SIGN_RECOVER, CKA_VERIFY_RECOVER,
+		CKA_ALWAYS_AUTHENTICATE, CKA_PUBLIC_KEY_INFO
+	};
 	static CK_OBJECT_CLASS class = CKO_SECRET_KEY;
 	static CK_KEY_TYPE type = CKK_GENERIC_SECRET;
 	for (size_t i = 0; i < sizeof dropped / sizeof *dropped; i++)
@@ -29,20 +34,29 @@ void pq_convert_template(struct template *template_)
 	template_set(template_, CKA_KEY_TYPE, &type, sizeof type);
 }
 
-static CK_RV create_carrier(CK_SESSION_HANDLE session, const struct pq_key *key, CK_OBJECT_CLASS class, const struct template *given, CK_OBJECT_HANDLE_PTR out)
+static CK_RV create_carrier(CK_SESSION_HANDLE session, const struct pq_key *key,
+                            CK_OBJECT_CLASS class, const struct template *given,
+                            CK_OBJECT_HANDLE_PTR out)
 {
 	uint8_t pkcs8[PQ_PKCS8_MAX];
 	struct template template_ = *given;
 	struct pq_object object = { .key = *key, .class = class };
-	const CK_ATTRIBUTE *use = attribute_find(given->list, given->count, class == CKO_PUBLIC_KEY ? CKA_ENCAPSULATE : CKA_DECAPSULATE);
-	if (attribute_find(given->list, given->count, class == CKO_PUBLIC_KEY ? CKA_DECAPSULATE : CKA_ENCAPSULATE))
+	const CK_ATTRIBUTE *use = attribute_find(given->list, given->count,
+	                                         class == CKO_PUBLIC_KEY ? CKA_ENCAPSULATE
+	                                                                 : CKA_DECAPSULATE);
+	if (attribute_find(given->list, given->count,
+	                   class == CKO_PUBLIC_KEY ? CKA_DECAPSULATE : CKA_ENCAPSULATE))
 		return CKR_ATTRIBUTE_TYPE_INVALID;
-	object.allows_kem = use && use->ulValueLen == sizeof(CK_BBOOL) && *(const CK_BBOOL *)use->pValue;
+	object.allows_kem = use && use->ulValueLen == sizeof(CK_BBOOL) &&
+	                    *(const CK_BBOOL *)use->pValue;
 	pq_convert_template(&template_);
 	if (class == CKO_PUBLIC_KEY)
 		template_set(&template_, CKA_VALUE, object.key.public, key->set->public_size);
 	else
-		template_set(&template_, CKA_VALUE, pkcs8, pq_encode_key(key, (enum pq_form)switch_number(WRAPS_FORM, PQ_FORM_BOTH), pkcs8));
+		template_set(&template_, CKA_VALUE, pkcs8,
+		             pq_encode_key(key,
+		                           (enum pq_form)switch_number(WRAPS_FORM, PQ_FORM_BOTH),
+		                           pkcs8));
 	CK_RV rv = real->C_CreateObject(session, template_.list, template_.count, out);
 	if (rv != CKR_OK)
 		return rv;
@@ -61,25 +75,33 @@ static CK_RV read_set(const struct template *template_, CK_KEY_TYPE type, struct
 	return key->set ? CKR_OK : CKR_PARAMETER_SET_NOT_SUPPORTED;
 }
 
-static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_ATTRIBUTE_PTR public, CK_ULONG public_count,
-                           CK_ATTRIBUTE_PTR private, CK_ULONG private_count, CK_OBJECT_HANDLE_PTR public_out, CK_OBJECT_HANDLE_PTR private_out)
+static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                           CK_ATTRIBUTE_PTR public, CK_ULONG public_count, CK_ATTRIBUTE_PTR private,
+                           CK_ULONG private_count, CK_OBJECT_HANDLE_PTR public_out,
+                           CK_OBJECT_HANDLE_PTR private_out)
 {
-	const struct pq_mechanism *row = mechanism ? pq_find_mechanism(mechanism->mechanism, CKF_GENERATE_KEY_PAIR) : NULL;
+	const struct pq_mechanism *row =
+		mechanism ? pq_find_mechanism(mechanism->mechanism, CKF_GENERATE_KEY_PAIR) : NULL;
 	if (!row)
-		return next.C_GenerateKeyPair(session, mechanism, public, public_count, private, private_count, public_out, private_out);
+		return next.C_GenerateKeyPair(session, mechanism, public, public_count, private,
+		                              private_count, public_out, private_out);
 	struct template public_template, private_template;
 	struct pq_key key = { .has_seed = true };
 	CK_RV rv = session_may_make(session);
 	if (rv == CKR_OK)
-		rv = template_take(&public_template, public, public_count, (struct kind){ CKO_PUBLIC_KEY, row->key_type }, session, 0);
+		rv = template_take(&public_template, public, public_count,
+		                   (struct kind){ CKO_PUBLIC_KEY, row->key_type }, session, 0);
 	if (rv == CKR_OK)
-		rv = template_take(&private_template, private, private_count, (struct kind){ CKO_PRIVATE_KEY, row->key_type }, session, 0);
+		rv = template_take(&private_template, private, private_count,
+		                   (struct kind){ CKO_PRIVATE_KEY, row->key_type }, session, 0);
 	if (rv == CKR_OK)
 		rv = read_set(&public_template, row->key_type, &key);
 	if (rv == CKR_OK)
 		rv = real->C_GenerateRandom(session, key.seed, sizeof key.seed);
 	if (rv == CKR_OK)
-		rv = pq_complete_key(&key) ? create_carrier(session, &key, CKO_PUBLIC_KEY, &public_template, public_out) : CKR_FUNCTION_FAILED;
+		rv = pq_complete_key(&key) ? create_carrier(session, &key, CKO_PUBLIC_KEY,
+		                                            &public_template, public_out)
+		                           : CKR_FUNCTION_FAILED;
 	if (rv != CKR_OK)
 		return rv;
 	rv = create_carrier(session, &key, CKO_PRIVATE_KEY, &private_template, private_out);
@@ -96,7 +118,8 @@ static bool copy_value(const CK_ATTRIBUTE *attribute, uint8_t *out, size_t size)
 	return !attribute || attribute->ulValueLen == size;
 }
 
-static CK_RV read_values(const struct template *template_, CK_OBJECT_CLASS class, struct pq_key *key)
+static CK_RV read_values(const struct template *template_, CK_OBJECT_CLASS class,
+                         struct pq_key *key)
 {
 	const CK_ATTRIBUTE *value = attribute_find(template_->list, template_->count, CKA_VALUE);
 	const CK_ATTRIBUTE *seed = attribute_find(template_->list, template_->count, CKA_SEED);
@@ -105,14 +128,19 @@ static CK_RV read_values(const struct template *template_, CK_OBJECT_CLASS class
 	if (!value && !seed)
 		return CKR_TEMPLATE_INCOMPLETE;
 	if (class == CKO_PUBLIC_KEY)
-		return copy_value(value, key->public, key->set->public_size) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
+		return copy_value(value, key->public, key->set->public_size)
+		               ? CKR_OK
+		               : CKR_ATTRIBUTE_VALUE_INVALID;
 	key->has_seed = seed != NULL;
 	key->has_private = value != NULL;
-	bool is_valid = copy_value(seed, key->seed, key->set->seed_size) && copy_value(value, key->private, key->set->private_size) && pq_complete_key(key);
+	bool is_valid = copy_value(seed, key->seed, key->set->seed_size) &&
+	                copy_value(value, key->private, key->set->private_size) &&
+	                pq_complete_key(key);
 	return is_valid ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR list, CK_ULONG count, CK_OBJECT_HANDLE_PTR out)
+static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR list, CK_ULONG count,
+                           CK_OBJECT_HANDLE_PTR out)
 {
 	struct kind kind = kind_named(list, count, (struct kind){ CKO_DATA, CKK_GENERIC_SECRET });
 	if (!pq_is_kind(kind) || (kind.class == CKO_PRIVATE_KEY && switch_on(NO_CLEAR_SECRETS)))
@@ -129,20 +157,22 @@ static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR list, CK_
 	return rv == CKR_OK ? create_carrier(session, &key, kind.class, &template_, out) : rv;
 }
 
-CK_RV pq_import_pkcs8(CK_SESSION_HANDLE session, CK_KEY_TYPE type, const uint8_t *pkcs8, size_t size, const struct template *template_,
-                      CK_OBJECT_HANDLE_PTR out)
+CK_RV pq_import_pkcs8(CK_SESSION_HANDLE session, CK_KEY_TYPE type, const uint8_t *pkcs8,
+                      size_t size, const struct template *template_, CK_OBJECT_HANDLE_PTR out)
 {
 	struct pq_key key;
 	if (!pq_decode_key(type, pkcs8, size, &key))
 		return CKR_WRAPPED_KEY_INVALID;
 	if (switch_lists(LACKS_SETS, key.set->number))
 		return switch_refuse(LACKS_SETS, key.set->number, CKR_PARAMETER_SET_NOT_SUPPORTED);
-	if (attribute_find(template_->list, template_->count, CKA_PARAMETER_SET) && template_number(template_, CKA_PARAMETER_SET) != key.set->number)
+	if (attribute_find(template_->list, template_->count, CKA_PARAMETER_SET) &&
+	    template_number(template_, CKA_PARAMETER_SET) != key.set->number)
 		return CKR_TEMPLATE_INCONSISTENT;
 	return create_carrier(session, &key, CKO_PRIVATE_KEY, template_, out);
 }
 
-static CK_RV copy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, CK_ATTRIBUTE_PTR list, CK_ULONG count, CK_OBJECT_HANDLE_PTR out)
+static CK_RV copy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, CK_ATTRIBUTE_PTR list,
+                         CK_ULONG count, CK_OBJECT_HANDLE_PTR out)
 {
 	struct pq_object object;
 	CK_RV rv = next.C_CopyObject(session, handle, list, count, out);
@@ -159,7 +189,8 @@ static CK_RV refuse_attribute(CK_ATTRIBUTE *attribute, CK_RV rv)
 	return rv;
 }
 
-static CK_RV read_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, const struct pq_object *object, CK_ATTRIBUTE *attribute)
+static CK_RV read_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
+                        const struct pq_object *object, CK_ATTRIBUTE *attribute)
 {
 	const struct pq_key *key = &object->key;
 	bool is_seed = attribute->type == CKA_SEED;
@@ -167,7 +198,8 @@ static CK_RV read_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, cons
 		return refuse_attribute(attribute, CKR_ATTRIBUTE_TYPE_INVALID);
 	if (object->class == CKO_PUBLIC_KEY)
 		return attribute_put(attribute, key->public, key->set->public_size);
-	CK_RV rv = next.C_GetAttributeValue(session, handle, &(CK_ATTRIBUTE){ CKA_VALUE, NULL, 0 }, 1);
+	CK_RV rv = next.C_GetAttributeValue(session, handle, &(CK_ATTRIBUTE){ CKA_VALUE, NULL, 0 },
+	                                    1);
 	if (rv != CKR_OK)
 		return refuse_attribute(attribute, rv);
 	if (is_seed)
@@ -175,23 +207,32 @@ static CK_RV read_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, cons
 	return attribute_put(attribute, key->private, key->set->private_size);
 }
 
-static CK_RV read_attribute(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, const struct pq_object *object, CK_ATTRIBUTE *attribute)
+static CK_RV read_attribute(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
+                            const struct pq_object *object, CK_ATTRIBUTE *attribute)
 {
-	if (attribute->type == (object->class == CKO_PUBLIC_KEY ? CKA_ENCAPSULATE : CKA_DECAPSULATE))
+	if (attribute->type ==
+	    (object->class == CKO_PUBLIC_KEY ? CKA_ENCAPSULATE : CKA_DECAPSULATE))
 		return attribute_put(attribute, &object->allows_kem, sizeof object->allows_kem);
 	switch (attribute->type) {
-	case CKA_CLASS: return attribute_put(attribute, &object->class, sizeof object->class);
-	case CKA_KEY_TYPE: return attribute_put(attribute, &object->key.set->type, sizeof(CK_KEY_TYPE));
-	case CKA_PARAMETER_SET: return attribute_put(attribute, &object->key.set->number, sizeof(CK_ULONG));
+	case CKA_CLASS:
+		return attribute_put(attribute, &object->class, sizeof object->class);
+	case CKA_KEY_TYPE:
+		return attribute_put(attribute, &object->key.set->type, sizeof(CK_KEY_TYPE));
+	case CKA_PARAMETER_SET:
+		return attribute_put(attribute, &object->key.set->number, sizeof(CK_ULONG));
 	case CKA_VALUE:
-	case CKA_SEED: return read_value(session, handle, object, attribute);
+	case CKA_SEED:
+		return read_value(session, handle, object, attribute);
 	case CKA_VALUE_LEN:
-	case CKA_CHECK_VALUE: return refuse_attribute(attribute, CKR_ATTRIBUTE_TYPE_INVALID);
-	default: return next.C_GetAttributeValue(session, handle, attribute, 1);
+	case CKA_CHECK_VALUE:
+		return refuse_attribute(attribute, CKR_ATTRIBUTE_TYPE_INVALID);
+	default:
+		return next.C_GetAttributeValue(session, handle, attribute, 1);
 	}
 }
 
-static CK_RV read_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, CK_ATTRIBUTE_PTR list, CK_ULONG count)
+static CK_RV read_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
+                             CK_ATTRIBUTE_PTR list, CK_ULONG count)
 {
 	struct pq_object object;
 	CK_RV answer = CKR_OK;
@@ -204,11 +245,13 @@ static CK_RV read_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
 	return answer;
 }
 
-static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE_PTR out,
+static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                      CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE_PTR out,
                       CK_ULONG_PTR out_size)
 {
 	struct pq_object object;
-	if (pq_find_object(session, key, &object) && (object.class == CKO_PUBLIC_KEY || switch_lists(NO_WRAP, object.key.set->type)))
+	if (pq_find_object(session, key, &object) &&
+	    (object.class == CKO_PUBLIC_KEY || switch_lists(NO_WRAP, object.key.set->type)))
 		return switch_refuse(NO_WRAP, object.key.set->type, CKR_KEY_NOT_WRAPPABLE);
 	return next.C_WrapKey(session, mechanism, wrapping_key, key, out, out_size);
 }

@@ -1,6 +1,7 @@
-/* Post-quantum keys. Each is a generic secret in SoftHSM, its carrier, whose value is the public value or the PKCS#8 form. So SoftHSM keeps the
- * flags and does the wrapping. The rest is attached to the handle (objects.h) and ends with the process, also for a token object.
- * Unwrapping needs a wrapping key whose value the stand-in knows (known.h), or that may unwrap a readable secret. */
+/* Post-quantum keys. Each is a generic secret in SoftHSM, its carrier, whose value is the public
+ * value or the PKCS#8 form. So SoftHSM keeps the flags and does the wrapping. The rest is attached
+ * to the handle (objects.h) and ends with the process, also for a token object. Unwrapping needs a
+ * wrapping key whose value the stand-in knows (known.h), or that may unwrap a readable secret. */
 #pragma once
 #include "tests/standin/attributes.h"
 #include "tests/standin/pq_scheme.h"
@@ -18,5 +19,5 @@ bool pq_find_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, struct p
 /* Turns the template of such a key into that of its carrier, without a value. */
 void pq_convert_template(struct template *template_);
 /* The private key in `pkcs8`, with a template that template_take has passed. */
-CK_RV pq_import_pkcs8(CK_SESSION_HANDLE session, CK_KEY_TYPE type, const uint8_t *pkcs8, size_t size, const struct template *template_,
-                      CK_OBJECT_HANDLE_PTR out);
+CK_RV pq_import_pkcs8(CK_SESSION_HANDLE session, CK_KEY_TYPE type, const uint8_t *pkcs8,
+                      size_t size, const struct template *template_, CK_OBJECT_HANDLE_PTR out);

@@ -40,16 +40,21 @@ const struct pq_set *pq_find_set(CK_KEY_TYPE type, CK_ULONG number)
 
 /* ---- the toy scheme */
 
-static void hash_parts(const EVP_MD *digest, const void *first, size_t first_size, const void *second, size_t second_size, uint8_t *out, size_t size)
+static void hash_parts(const EVP_MD *digest, const void *first, size_t first_size,
+                       const void *second, size_t second_size, uint8_t *out, size_t size)
 {
 	EVP_MD_CTX *context = EVP_MD_CTX_new();
-	if (!context || !EVP_DigestInit(context, digest) || !EVP_DigestUpdate(context, first, first_size) || !EVP_DigestUpdate(context, second, second_size) ||
-	    !(EVP_MD_get_flags(digest) & EVP_MD_FLAG_XOF ? EVP_DigestFinalXOF(context, out, size) : EVP_DigestFinal(context, out, NULL)))
+	if (!context || !EVP_DigestInit(context, digest) ||
+	    !EVP_DigestUpdate(context, first, first_size) ||
+	    !EVP_DigestUpdate(context, second, second_size) ||
+	    !(EVP_MD_get_flags(digest) & EVP_MD_FLAG_XOF ? EVP_DigestFinalXOF(context, out, size)
+	                                                 : EVP_DigestFinal(context, out, NULL)))
 		abort();
 	EVP_MD_CTX_free(context);
 }
 
-static void expand_bytes(const void *first, size_t first_size, const void *second, size_t second_size, uint8_t *out, size_t size)
+static void expand_bytes(const void *first, size_t first_size, const void *second,
+                         size_t second_size, uint8_t *out, size_t size)
 {
 	hash_parts(EVP_shake256(), first, first_size, second, second_size, out, size);
 }
@@ -61,13 +66,15 @@ static void reduce_coefficients(uint8_t *data, size_t size)
 		data[i] &= 0x77;
 }
 
-/* The public key depends on the first 32 bytes of the private key, which contains it, or its hash, at the standard's place. Coefficients are in range. */
+/* The public key depends on the first 32 bytes of the private key, which contains it, or its hash,
+ * at the standard's place. Coefficients are in range. */
 static void complete_toy_key(struct pq_key *key)
 {
 	const struct pq_set *set = key->set;
 	uint8_t *private_end = key->private + set->private_size;
 	if (key->has_seed)
-		expand_bytes(set->name, strlen(set->name), key->seed, set->seed_size, key->private, set->private_size);
+		expand_bytes(set->name, strlen(set->name), key->seed, set->seed_size, key->private,
+		             set->private_size);
 	if (set->type == CKK_ML_KEM)
 		reduce_coefficients(key->private, set->public_size - 32);
 	expand_bytes(set->name, strlen(set->name), key->private, 32, key->public, set->public_size);
@@ -78,19 +85,25 @@ static void complete_toy_key(struct pq_key *key)
 	} else if (set->type == CKK_ML_KEM) {
 		reduce_coefficients(key->public, set->public_size);
 		memcpy(private_end - 64 - set->public_size, key->public, set->public_size);
-		hash_parts(EVP_sha3_256(), key->public, set->public_size, "", 0, private_end - 64, 32);
+		hash_parts(EVP_sha3_256(), key->public, set->public_size, "", 0, private_end - 64,
+		           32);
 	} else {
 		memcpy(private_end - set->public_size, key->public, set->public_size);
 	}
 }
 
-/* A toy signature is a nonce, which the caller has written, and a hash of the public key, the nonce, the context and the data. */
-static void finish_toy_signature(const struct pq_key *key, const struct pq_message *message, uint8_t *signature)
+/* A toy signature is a nonce, which the caller has written, and a hash of the public key, the
+ * nonce, the context and the data. */
+static void finish_toy_signature(const struct pq_key *key, const struct pq_message *message,
+                                 uint8_t *signature)
 {
 	uint8_t state[32];
-	expand_bytes(key->public, key->set->public_size, signature, TOY_NONCE_SIZE, state, sizeof state);
-	expand_bytes(state, sizeof state, message->context, message->context_size, state, sizeof state);
-	expand_bytes(state, sizeof state, message->data, message->size, signature + TOY_NONCE_SIZE, key->set->output_size - TOY_NONCE_SIZE);
+	expand_bytes(key->public, key->set->public_size, signature, TOY_NONCE_SIZE, state,
+	             sizeof state);
+	expand_bytes(state, sizeof state, message->context, message->context_size, state,
+	             sizeof state);
+	expand_bytes(state, sizeof state, message->data, message->size, signature + TOY_NONCE_SIZE,
+	             key->set->output_size - TOY_NONCE_SIZE);
 }
 
 /* ---- OpenSSL */
@@ -99,7 +112,9 @@ static void finish_toy_signature(const struct pq_key *key, const struct pq_messa
 static EVP_PKEY_CTX *find_algorithm(const struct pq_set *set)
 {
 	ERR_set_mark();
-	EVP_PKEY_CTX *context = switch_on(TOY_SCHEME) ? NULL : EVP_PKEY_CTX_new_from_name(NULL, set->name, NULL);
+	EVP_PKEY_CTX *context = switch_on(TOY_SCHEME)
+	                                ? NULL
+	                                : EVP_PKEY_CTX_new_from_name(NULL, set->name, NULL);
 	ERR_pop_to_mark();
 	return context;
 }
@@ -116,10 +131,16 @@ static EVP_PKEY *import_key(const struct pq_key *key)
 {
 	EVP_PKEY *imported = NULL;
 	EVP_PKEY_CTX *context = find_algorithm(key->set);
-	OSSL_PARAM private[] = { OSSL_PARAM_octet_string("priv", (void *)key->private, key->set->private_size), OSSL_PARAM_END };
-	OSSL_PARAM public[] = { OSSL_PARAM_octet_string("pub", (void *)key->public, key->set->public_size), OSSL_PARAM_END };
+	OSSL_PARAM private[] = { OSSL_PARAM_octet_string("priv", (void *)key->private,
+		                                         key->set->private_size),
+		                 OSSL_PARAM_END };
+	OSSL_PARAM public[] = { OSSL_PARAM_octet_string("pub", (void *)key->public,
+		                                        key->set->public_size),
+		                OSSL_PARAM_END };
 	if (EVP_PKEY_fromdata_init(context) == 1)
-		EVP_PKEY_fromdata(context, &imported, key->has_private ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY, key->has_private ? private : public);
+		EVP_PKEY_fromdata(context, &imported,
+		                  key->has_private ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY,
+		                  key->has_private ? private : public);
 	EVP_PKEY_CTX_free(context);
 	return imported;
 }
@@ -128,7 +149,8 @@ static EVP_PKEY *expand_seed(struct pq_key *key)
 {
 	EVP_PKEY *expanded = NULL;
 	EVP_PKEY_CTX *context = find_algorithm(key->set);
-	OSSL_PARAM seed[] = { OSSL_PARAM_octet_string("seed", key->seed, key->set->seed_size), OSSL_PARAM_END };
+	OSSL_PARAM seed[] = { OSSL_PARAM_octet_string("seed", key->seed, key->set->seed_size),
+		              OSSL_PARAM_END };
 	if (EVP_PKEY_keygen_init(context) == 1 && EVP_PKEY_CTX_set_params(context, seed) == 1)
 		EVP_PKEY_generate(context, &expanded);
 	EVP_PKEY_CTX_free(context);
@@ -138,38 +160,51 @@ static EVP_PKEY *expand_seed(struct pq_key *key)
 static bool complete_real_key(struct pq_key *key)
 {
 	EVP_PKEY *real = key->has_seed ? expand_seed(key) : import_key(key);
-	bool is_done = real && EVP_PKEY_get_octet_string_param(real, "priv", key->private, sizeof key->private, NULL) &&
-	               EVP_PKEY_get_octet_string_param(real, "pub", key->public, sizeof key->public, NULL);
+	bool is_done = real &&
+	               EVP_PKEY_get_octet_string_param(real, "priv", key->private,
+	                                               sizeof key->private, NULL) &&
+	               EVP_PKEY_get_octet_string_param(real, "pub", key->public, sizeof key->public,
+	                                               NULL);
 	EVP_PKEY_free(real);
 	return is_done;
 }
 
 /* Signs into `out`, or verifies `given` if `out` is NULL. */
-static bool run_real_signature(const struct pq_key *key, const struct pq_message *message, uint8_t *out, const uint8_t *given)
+static bool run_real_signature(const struct pq_key *key, const struct pq_message *message,
+                               uint8_t *out, const uint8_t *given)
 {
 	int is_deterministic = message->is_deterministic;
 	size_t size = key->set->output_size;
-	OSSL_PARAM parameters[] = { OSSL_PARAM_octet_string("context-string", (void *)message->context, message->context_size),
-		                    OSSL_PARAM_int("deterministic", &is_deterministic), OSSL_PARAM_END };
+	OSSL_PARAM parameters[] = { OSSL_PARAM_octet_string("context-string",
+		                                            (void *)message->context,
+		                                            message->context_size),
+		                    OSSL_PARAM_int("deterministic", &is_deterministic),
+		                    OSSL_PARAM_END };
 	EVP_PKEY *real = import_key(key);
 	EVP_MD_CTX *context = EVP_MD_CTX_new();
-	bool is_done = real && context && (out ? EVP_DigestSignInit_ex : EVP_DigestVerifyInit_ex)(context, NULL, NULL, NULL, NULL, real, parameters) == 1 &&
-	               (out ? EVP_DigestSign(context, out, &size, message->data, message->size)
-	                    : EVP_DigestVerify(context, given, size, message->data, message->size)) == 1;
+	bool is_done =
+		real && context &&
+		(out ? EVP_DigestSignInit_ex : EVP_DigestVerifyInit_ex)(
+			context, NULL, NULL, NULL, NULL, real, parameters) == 1 &&
+		(out ? EVP_DigestSign(context, out, &size, message->data, message->size)
+	             : EVP_DigestVerify(context, given, size, message->data, message->size)) == 1;
 	EVP_MD_CTX_free(context);
 	EVP_PKEY_free(real);
 	return is_done;
 }
 
 /* Encapsulates into `out`, or decapsulates `given` if `out` is NULL. */
-static bool run_real_kem(const struct pq_key *key, uint8_t *out, const uint8_t *given, uint8_t secret[PQ_SECRET_SIZE])
+static bool run_real_kem(const struct pq_key *key, uint8_t *out, const uint8_t *given,
+                         uint8_t secret[PQ_SECRET_SIZE])
 {
 	size_t size = key->set->output_size, secret_size = PQ_SECRET_SIZE;
 	EVP_PKEY *real = import_key(key);
 	EVP_PKEY_CTX *context = real ? EVP_PKEY_CTX_new_from_pkey(NULL, real, NULL) : NULL;
-	bool is_done = context && (out ? EVP_PKEY_encapsulate_init : EVP_PKEY_decapsulate_init)(context, NULL) == 1 &&
-	               (out ? EVP_PKEY_encapsulate(context, out, &size, secret, &secret_size)
-	                    : EVP_PKEY_decapsulate(context, secret, &secret_size, given, size)) == 1;
+	bool is_done =
+		context &&
+		(out ? EVP_PKEY_encapsulate_init : EVP_PKEY_decapsulate_init)(context, NULL) == 1 &&
+		(out ? EVP_PKEY_encapsulate(context, out, &size, secret, &secret_size)
+	             : EVP_PKEY_decapsulate(context, secret, &secret_size, given, size)) == 1;
 	EVP_PKEY_CTX_free(context);
 	EVP_PKEY_free(real);
 	return is_done;
@@ -186,7 +221,8 @@ bool pq_complete_key(struct pq_key *key)
 		return false;
 	key->has_private = true;
 	key->has_seed = key->has_seed && key->set->type != CKK_SLH_DSA;
-	return !given.has_private || memcmp(given.private, key->private, key->set->private_size) == 0;
+	return !given.has_private ||
+	       memcmp(given.private, key->private, key->set->private_size) == 0;
 }
 
 bool pq_sign_message(const struct pq_key *key, const struct pq_message *message, uint8_t *signature)
@@ -200,7 +236,8 @@ bool pq_sign_message(const struct pq_key *key, const struct pq_message *message,
 	return true;
 }
 
-bool pq_verify_message(const struct pq_key *key, const struct pq_message *message, const uint8_t *signature)
+bool pq_verify_message(const struct pq_key *key, const struct pq_message *message,
+                       const uint8_t *signature)
 {
 	uint8_t expected[SIGNATURE_MAX];
 	if (!is_toy(key->set))
@@ -210,18 +247,22 @@ bool pq_verify_message(const struct pq_key *key, const struct pq_message *messag
 	return memcmp(expected, signature, key->set->output_size) == 0;
 }
 
-bool pq_encapsulate_secret(const struct pq_key *key, uint8_t *ciphertext, uint8_t secret[PQ_SECRET_SIZE])
+bool pq_encapsulate_secret(const struct pq_key *key, uint8_t *ciphertext,
+                           uint8_t secret[PQ_SECRET_SIZE])
 {
 	if (!is_toy(key->set))
 		return run_real_kem(key, ciphertext, NULL, secret);
-	return RAND_bytes(ciphertext, (int)key->set->output_size) == 1 && pq_decapsulate_secret(key, ciphertext, secret);
+	return RAND_bytes(ciphertext, (int)key->set->output_size) == 1 &&
+	       pq_decapsulate_secret(key, ciphertext, secret);
 }
 
-bool pq_decapsulate_secret(const struct pq_key *key, const uint8_t *ciphertext, uint8_t secret[PQ_SECRET_SIZE])
+bool pq_decapsulate_secret(const struct pq_key *key, const uint8_t *ciphertext,
+                           uint8_t secret[PQ_SECRET_SIZE])
 {
 	if (!is_toy(key->set))
 		return run_real_kem(key, NULL, ciphertext, secret);
-	expand_bytes(key->public, key->set->public_size, ciphertext, key->set->output_size, secret, PQ_SECRET_SIZE);
+	expand_bytes(key->public, key->set->public_size, ciphertext, key->set->output_size, secret,
+	             PQ_SECRET_SIZE);
 	return true;
 }
 
@@ -248,7 +289,22 @@ static uint8_t *prepend_header(uint8_t *at, const uint8_t *end, uint8_t tag)
 size_t pq_encode_key(const struct pq_key *key, enum pq_form form, uint8_t out[PQ_PKCS8_MAX])
 {
 	const struct pq_set *set = key->set;
-	const uint8_t version_and_algorithm[] = { 2, 1, 0, 0x30, 11, 6, 9, 0x60, 0x86, 0x48, 1, 0x65, 3, 4, set->type == CKK_ML_KEM ? 4 : 3, set->last_arc };
+	const uint8_t version_and_algorithm[] = { 2,
+		                                  1,
+		                                  0,
+		                                  0x30,
+		                                  11,
+		                                  6,
+		                                  9,
+		                                  0x60,
+		                                  0x86,
+		                                  0x48,
+		                                  1,
+		                                  0x65,
+		                                  3,
+		                                  4,
+		                                  set->type == CKK_ML_KEM ? 4 : 3,
+		                                  set->last_arc };
 	uint8_t *end = out + PQ_PKCS8_MAX, *at = end;
 	if (set->type == CKK_SLH_DSA)
 		at = prepend_bytes(at, key->private, set->private_size);
@@ -257,25 +313,35 @@ size_t pq_encode_key(const struct pq_key *key, enum pq_form form, uint8_t out[PQ
 	else
 		at = prepend_header(prepend_bytes(at, key->private, set->private_size), end, 0x04);
 	if (key->has_seed && form == PQ_FORM_BOTH)
-		at = prepend_header(prepend_header(prepend_bytes(at, key->seed, set->seed_size), at, 0x04), end, 0x30);
-	at = prepend_bytes(prepend_header(at, end, 0x04), version_and_algorithm, sizeof version_and_algorithm);
+		at = prepend_header(
+			prepend_header(prepend_bytes(at, key->seed, set->seed_size), at, 0x04), end,
+			0x30);
+	at = prepend_bytes(prepend_header(at, end, 0x04), version_and_algorithm,
+	                   sizeof version_and_algorithm);
 	at = prepend_header(at, end, 0x30);
 	memmove(out, at, (size_t)(end - at));
 	return (size_t)(end - at);
 }
 
-/* Takes the values from the places that they have in this form, and checks that they encode to the same bytes. */
-static bool decode_form(const struct pq_set *set, enum pq_form form, const uint8_t *pkcs8, size_t padded_size, struct pq_key *out)
+/* Takes the values from the places that they have in this form, and checks that they encode to the
+ * same bytes. */
+static bool decode_form(const struct pq_set *set, enum pq_form form, const uint8_t *pkcs8,
+                        size_t padded_size, struct pq_key *out)
 {
 	uint8_t encoded[PQ_PKCS8_MAX];
-	*out = (struct pq_key){ .set = set, .has_seed = form != PQ_FORM_EXPANDED, .has_private = form != PQ_FORM_SEED };
+	*out = (struct pq_key){ .set = set,
+		                .has_seed = form != PQ_FORM_EXPANDED,
+		                .has_private = form != PQ_FORM_SEED };
 	size_t size = pq_encode_key(out, form, encoded);
 	if (size > padded_size || padded_size - size >= 8)
 		return false;
 	if (out->has_private)
 		memcpy(out->private, pkcs8 + size - set->private_size, set->private_size);
 	if (out->has_seed)
-		memcpy(out->seed, pkcs8 + size - (out->has_private ? set->private_size + 4 : 0) - set->seed_size, set->seed_size);
+		memcpy(out->seed,
+		       pkcs8 + size - (out->has_private ? set->private_size + 4 : 0) -
+		               set->seed_size,
+		       set->seed_size);
 	pq_encode_key(out, form, encoded);
 	return memcmp(encoded, pkcs8, size) == 0;
 }
@@ -283,8 +349,10 @@ static bool decode_form(const struct pq_set *set, enum pq_form form, const uint8
 bool pq_decode_key(CK_KEY_TYPE type, const uint8_t *pkcs8, size_t size, struct pq_key *out)
 {
 	for (size_t i = 0; i < SET_COUNT; i++)
-		for (enum pq_form form = PQ_FORM_SEED; sets[i].type == type && form <= PQ_FORM_BOTH; form++)
-			if ((type != CKK_SLH_DSA || form == PQ_FORM_EXPANDED) && decode_form(&sets[i], form, pkcs8, size, out))
+		for (enum pq_form form = PQ_FORM_SEED; sets[i].type == type && form <= PQ_FORM_BOTH;
+		     form++)
+			if ((type != CKK_SLH_DSA || form == PQ_FORM_EXPANDED) &&
+			    decode_form(&sets[i], form, pkcs8, size, out))
 				return pq_complete_key(out);
 	return false;
 }

@@ -1,4 +1,5 @@
-/* The stand-in's post-quantum keys and their settings. Where OpenSSL has the algorithms, it also judges the PKCS#8 forms. */
+/* The stand-in's post-quantum keys and their settings. Where OpenSSL has the algorithms, it also
+ * judges the PKCS#8 forms. */
 #include "base/array.h"
 #include "tests/check.h"
 #include "tests/standin/pq_scheme.h"
@@ -35,7 +36,8 @@ static void load_token(void)
 	setenv("CRATON_STANDIN", "post-quantum", 1);
 	const char *path = getenv("STANDIN_TOKEN");
 	void *library = path ? dlopen(path, RTLD_NOW | RTLD_LOCAL) : NULL;
-	CK_C_GetInterface get = library ? (CK_C_GetInterface)dlsym(library, "C_GetInterface") : NULL;
+	CK_C_GetInterface get = library ? (CK_C_GetInterface)dlsym(library, "C_GetInterface")
+	                                : NULL;
 	if (!get || get(NULL, &(CK_VERSION){ 3, 2 }, &interface, 0) != CKR_OK)
 		abort();
 	p11 = interface->pFunctionList;
@@ -52,35 +54,44 @@ static void start_token(const char *settings)
 	CK_BYTE pin[] = SOFTHSM_PIN;
 	CK_SLOT_ID slots[2] = { 0 }; /* the second is SoftHSM's free slot */
 	CK_ULONG count = COUNT(slots), size = 32;
-	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_VALUE_LEN, size), ATTRIBUTE(CKA_WRAP, yes), ATTRIBUTE(CKA_UNWRAP, yes) };
+	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_VALUE_LEN, size), ATTRIBUTE(CKA_WRAP, yes),
+		                ATTRIBUTE(CKA_UNWRAP, yes) };
 	p11->C_Finalize(NULL);
 	setenv("CRATON_STANDIN", settings, 1);
 	EXPECT(CKR_OK, p11->C_Initialize(NULL));
 	EXPECT(CKR_OK, p11->C_GetSlotList(CK_TRUE, slots, &count));
-	EXPECT(CKR_OK, p11->C_OpenSession(slots[0], CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session));
+	EXPECT(CKR_OK, p11->C_OpenSession(slots[0], CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL,
+	                                  &session));
 	EXPECT(CKR_OK, p11->C_Login(session, CKU_USER, pin, sizeof pin - 1));
-	EXPECT(CKR_OK, p11->C_GenerateKey(session, &(CK_MECHANISM){ CKM_AES_KEY_GEN, NULL, 0 }, list, COUNT(list), &wrapping_key));
+	EXPECT(CKR_OK, p11->C_GenerateKey(session, &(CK_MECHANISM){ CKM_AES_KEY_GEN, NULL, 0 },
+	                                  list, COUNT(list), &wrapping_key));
 }
 
 static CK_RV generate_pair(CK_MECHANISM_TYPE type, CK_ULONG set)
 {
 	bool is_kem = type == CKM_ML_KEM_KEY_PAIR_GEN;
-	CK_ATTRIBUTE public[] = { ATTRIBUTE(CKA_PARAMETER_SET, set), ATTRIBUTE(is_kem ? CKA_ENCAPSULATE : CKA_VERIFY, yes) };
+	CK_ATTRIBUTE public[] = { ATTRIBUTE(CKA_PARAMETER_SET, set),
+		                  ATTRIBUTE(is_kem ? CKA_ENCAPSULATE : CKA_VERIFY, yes) };
 	CK_ATTRIBUTE private[] = { ATTRIBUTE(CKA_EXTRACTABLE, yes), ATTRIBUTE(CKA_SENSITIVE, yes) };
-	return p11->C_GenerateKeyPair(session, &(CK_MECHANISM){ type, NULL, 0 }, public, COUNT(public), private, COUNT(private), &public_key, &private_key);
+	return p11->C_GenerateKeyPair(session, &(CK_MECHANISM){ type, NULL, 0 }, public,
+	                              COUNT(public), private, COUNT(private), &public_key,
+	                              &private_key);
 }
 
 static CK_RV wrap_private_key(void)
 {
 	buffer_size = sizeof buffer;
-	return p11->C_WrapKey(session, &padded_wrap, wrapping_key, private_key, buffer, &buffer_size);
+	return p11->C_WrapKey(session, &padded_wrap, wrapping_key, private_key, buffer,
+	                      &buffer_size);
 }
 
 static CK_RV unwrap_private_key(CK_KEY_TYPE type, CK_ATTRIBUTE more)
 {
 	CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
-	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, class), ATTRIBUTE(CKA_KEY_TYPE, type), ATTRIBUTE(CKA_SENSITIVE, yes), more };
-	return p11->C_UnwrapKey(session, &padded_wrap, wrapping_key, buffer, buffer_size, list, COUNT(list), &private_key);
+	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, class), ATTRIBUTE(CKA_KEY_TYPE, type),
+		                ATTRIBUTE(CKA_SENSITIVE, yes), more };
+	return p11->C_UnwrapKey(session, &padded_wrap, wrapping_key, buffer, buffer_size, list,
+	                        COUNT(list), &private_key);
 }
 
 /* Signs with the context "a", and verifies with this one. */
@@ -100,7 +111,8 @@ static CK_RV sign_and_verify(CK_MECHANISM_TYPE type, CK_BYTE verified_context)
 
 static void unwrapped_keys_sign_with_context(void)
 {
-	static const char *const forms[] = { "pq-nss", "post-quantum,wraps-form=expanded", "post-quantum,exact-length" };
+	static const char *const forms[] = { "pq-nss", "post-quantum,wraps-form=expanded",
+		                             "post-quantum,exact-length" };
 	static const CK_ULONG wrapped_sizes[] = { 64, 4072, 4976 };
 	for (size_t i = 0; i < COUNT(forms); i++) {
 		start_token(forms[i]);
@@ -108,7 +120,9 @@ static void unwrapped_keys_sign_with_context(void)
 		EXPECT(CKR_OK, wrap_private_key());
 		EXPECT(wrapped_sizes[i], buffer_size);
 		EXPECT(CKR_OK, unwrap_private_key(CKK_ML_DSA, ATTRIBUTE(CKA_SIGN, yes)));
-		EXPECT(CKR_ATTRIBUTE_SENSITIVE, p11->C_GetAttributeValue(session, private_key, &ATTRIBUTE(CKA_SEED, buffer), 1));
+		EXPECT(CKR_ATTRIBUTE_SENSITIVE,
+		       p11->C_GetAttributeValue(session, private_key, &ATTRIBUTE(CKA_SEED, buffer),
+		                                1));
 		EXPECT(CKR_OK, sign_and_verify(CKM_ML_DSA, 'a'));
 		EXPECT(CKR_SIGNATURE_INVALID, sign_and_verify(CKM_ML_DSA, 'b'));
 	}
@@ -128,20 +142,26 @@ static void opencryptoki_needs_length_and_refuses_parameter_set(void)
 	start_token("pq-opencryptoki");
 	EXPECT(CKR_OK, generate_pair(CKM_ML_KEM_KEY_PAIR_GEN, set));
 	EXPECT(CKR_OK, wrap_private_key());
-	EXPECT(CKR_ATTRIBUTE_READ_ONLY, unwrap_private_key(CKK_ML_KEM, ATTRIBUTE(CKA_PARAMETER_SET, set)));
+	EXPECT(CKR_ATTRIBUTE_READ_ONLY,
+	       unwrap_private_key(CKK_ML_KEM, ATTRIBUTE(CKA_PARAMETER_SET, set)));
 	EXPECT(CKR_OK, unwrap_private_key(CKK_ML_KEM, ATTRIBUTE(CKA_DECAPSULATE, yes)));
-	EXPECT(CKR_TEMPLATE_INCOMPLETE, p11->C_EncapsulateKey(session, &kem, public_key, list, 1, buffer, &buffer_size, &keys[0]));
-	EXPECT(CKR_OK, p11->C_EncapsulateKey(session, &kem, public_key, list, 2, buffer, &buffer_size, &keys[0]));
-	EXPECT(CKR_OK, p11->C_DecapsulateKey(session, &kem, private_key, list, 2, buffer, buffer_size, &keys[1]));
+	EXPECT(CKR_TEMPLATE_INCOMPLETE, p11->C_EncapsulateKey(session, &kem, public_key, list, 1,
+	                                                      buffer, &buffer_size, &keys[0]));
+	EXPECT(CKR_OK, p11->C_EncapsulateKey(session, &kem, public_key, list, 2, buffer,
+	                                     &buffer_size, &keys[0]));
+	EXPECT(CKR_OK, p11->C_DecapsulateKey(session, &kem, private_key, list, 2, buffer,
+	                                     buffer_size, &keys[1]));
 	for (size_t i = 0; i < COUNT(keys); i++)
-		EXPECT(CKR_OK, p11->C_GetAttributeValue(session, keys[i], &ATTRIBUTE(CKA_VALUE, secrets[i]), 1));
+		EXPECT(CKR_OK, p11->C_GetAttributeValue(session, keys[i],
+		                                        &ATTRIBUTE(CKA_VALUE, secrets[i]), 1));
 	EXPECT(0, memcmp(secrets[0], secrets[1], size) != 0);
 }
 
 static void faulty_habits_take_effect(void)
 {
 	start_token("pq-kryoptic,lacks-sets=3,ignores-context");
-	EXPECT(CKR_PARAMETER_SET_NOT_SUPPORTED, generate_pair(CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_87));
+	EXPECT(CKR_PARAMETER_SET_NOT_SUPPORTED,
+	       generate_pair(CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_87));
 	EXPECT(CKR_OK, generate_pair(CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_65));
 	EXPECT(CKR_KEY_NOT_WRAPPABLE, wrap_private_key());
 	EXPECT(CKR_OK, sign_and_verify(CKM_ML_DSA, 'b'));
@@ -158,9 +178,11 @@ static void check_forms(const struct pq_set *set)
 	for (enum pq_form form = PQ_FORM_SEED; form <= PQ_FORM_BOTH; form++) {
 		const uint8_t *at = buffer;
 		size_t size = pq_encode_key(&key, form, buffer);
-		EXPECT(true, pq_decode_key(set->type, buffer, size, &decoded) && memcmp(key.public, decoded.public, set->public_size) == 0);
+		EXPECT(true, pq_decode_key(set->type, buffer, size, &decoded) &&
+		                     memcmp(key.public, decoded.public, set->public_size) == 0);
 		EVP_PKEY *parsed = algorithm ? d2i_AutoPrivateKey(NULL, &at, (long)size) : NULL;
-		EXPECT(true, !algorithm || (parsed && EVP_PKEY_is_a(parsed, set->name) && (size_t)EVP_PKEY_get_size(parsed) == set->output_size));
+		EXPECT(true, !algorithm || (parsed && EVP_PKEY_is_a(parsed, set->name) &&
+		                            (size_t)EVP_PKEY_get_size(parsed) == set->output_size));
 		EVP_PKEY_free(parsed);
 	}
 	EVP_KEYMGMT_free(algorithm);
@@ -174,4 +196,5 @@ static void each_form_of_each_set_decodes(void)
 }
 
 TESTS_WITH("stand-in, post-quantum", load_token, stop_token, SAY(unwrapped_keys_sign_with_context),
-           SAY(opencryptoki_needs_length_and_refuses_parameter_set), SAY(faulty_habits_take_effect), SAY(each_form_of_each_set_decodes))
+           SAY(opencryptoki_needs_length_and_refuses_parameter_set), SAY(faulty_habits_take_effect),
+           SAY(each_form_of_each_set_decodes))

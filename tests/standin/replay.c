@@ -38,7 +38,8 @@ static CK_RV get_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO_PTR info)
 		return rv;
 	fill_field(info->manufacturerID, sizeof info->manufacturerID, replayed.maker);
 	fill_field(info->model, sizeof info->model, replayed.model);
-	info->firmwareVersion = (CK_VERSION){ (CK_BYTE)replayed.firmware[0], (CK_BYTE)replayed.firmware[1] };
+	info->firmwareVersion = (CK_VERSION){ (CK_BYTE)replayed.firmware[0],
+		                              (CK_BYTE)replayed.firmware[1] };
 	return CKR_OK;
 }
 
@@ -63,9 +64,12 @@ static CK_RV get_mechanism_info(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECH
 
 /* ---- kinds of keys */
 
-static bool is_of_kind(const struct trial_key *key, CK_MECHANISM_TYPE generation, const CK_ATTRIBUTE *curve)
+static bool is_of_kind(const struct trial_key *key, CK_MECHANISM_TYPE generation,
+                       const CK_ATTRIBUTE *curve)
 {
-	return key->generation == generation && (!curve || (curve->ulValueLen == key->curve_size && memcmp(curve->pValue, key->curve, key->curve_size) == 0));
+	return key->generation == generation &&
+	       (!curve || (curve->ulValueLen == key->curve_size &&
+	                   memcmp(curve->pValue, key->curve, key->curve_size) == 0));
 }
 
 /* The token's code comes at once, although the token may have given it at a later step. */
@@ -78,28 +82,38 @@ static CK_RV check_kind(const CK_MECHANISM *mechanism, const CK_ATTRIBUTE *list,
 	for (size_t i = 0; i < key_count; i++)
 		for (size_t k = 0; k < replayed.unserved_count; k++)
 			if (strcmp(keys[i].name, replayed.unserved[k].name) == 0 &&
-			    is_of_kind(&keys[i], mechanism->mechanism, attribute_find(list, count, CKA_EC_PARAMS)))
+			    is_of_kind(&keys[i], mechanism->mechanism,
+			               attribute_find(list, count, CKA_EC_PARAMS)))
 				return replayed.unserved[k].why;
 	return CKR_OK;
 }
 
-/* The node needs AES keys, generic secrets and RSA pairs for itself, and those need no sealing. They have no CKA_KEY_TYPE, or a label. */
+/* The node needs AES keys, generic secrets and RSA pairs for itself, and those need no sealing.
+ * They have no CKA_KEY_TYPE, or a label. */
 static bool is_for_application(const CK_ATTRIBUTE *list, CK_ULONG count)
 {
 	return attribute_find(list, count, CKA_KEY_TYPE) && !attribute_find(list, count, CKA_LABEL);
 }
 
-static CK_RV generate_secret(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_ATTRIBUTE_PTR list, CK_ULONG count, CK_OBJECT_HANDLE_PTR out)
+static CK_RV generate_secret(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                             CK_ATTRIBUTE_PTR list, CK_ULONG count, CK_OBJECT_HANDLE_PTR out)
 {
 	CK_RV rv = is_for_application(list, count) ? check_kind(mechanism, list, count) : CKR_OK;
 	return rv == CKR_OK ? standin.C_GenerateKey(session, mechanism, list, count, out) : rv;
 }
 
-static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_ATTRIBUTE_PTR public, CK_ULONG public_count, CK_ATTRIBUTE_PTR private,
-                           CK_ULONG private_count, CK_OBJECT_HANDLE_PTR public_out, CK_OBJECT_HANDLE_PTR private_out)
+static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                           CK_ATTRIBUTE_PTR public, CK_ULONG public_count, CK_ATTRIBUTE_PTR private,
+                           CK_ULONG private_count, CK_OBJECT_HANDLE_PTR public_out,
+                           CK_OBJECT_HANDLE_PTR private_out)
 {
-	CK_RV rv = is_for_application(public, public_count) ? check_kind(mechanism, public, public_count) : CKR_OK;
-	return rv == CKR_OK ? standin.C_GenerateKeyPair(session, mechanism, public, public_count, private, private_count, public_out, private_out) : rv;
+	CK_RV rv = is_for_application(public, public_count)
+	                   ? check_kind(mechanism, public, public_count)
+	                   : CKR_OK;
+	return rv == CKR_OK
+	               ? standin.C_GenerateKeyPair(session, mechanism, public, public_count,
+	                                           private, private_count, public_out, private_out)
+	               : rv;
 }
 
 void replay_takes_place(CK_FUNCTION_LIST *list)

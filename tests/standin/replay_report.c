@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A line of the report, or its first words, and the settings that give the stand-in the same one. */
+/* A line of the report, or its first words, and the settings that give the stand-in the same
+ * one. */
 static const struct {
 	const char *line, *settings;
 } habits[] = {
@@ -44,7 +45,9 @@ static void add_settings(struct replay_report *report, const char *settings)
 static const char *skip_words(const char *line, const char *words)
 {
 	size_t size = strlen(words);
-	return strncmp(line, words, size) == 0 && (line[size] == ' ' || !line[size]) ? line + size + (line[size] == ' ') : NULL;
+	return strncmp(line, words, size) == 0 && (line[size] == ' ' || !line[size])
+	               ? line + size + (line[size] == ' ')
+	               : NULL;
 }
 
 static unsigned long take_number(const char **at)
@@ -67,7 +70,8 @@ static uint8_t take_word(const char **at, const char *const words[], size_t coun
 
 static bool read_answer(struct replay_report *report, const char *at)
 {
-	static const char *const outcomes[] = { "refused", "standard", "other", "not-judged", "own-key", "crashed" };
+	static const char *const outcomes[] = { "refused",    "standard", "other",
+		                                "not-judged", "own-key",  "crashed" };
 	static const char *const parts[] = { "-", "same", "refused", "differ" };
 	struct question_answer answer = { .id = 0 };
 	at += strcspn(at, " "); /* the name */
@@ -79,7 +83,8 @@ static bool read_answer(struct replay_report *report, const char *at)
 	answer.parts_rv = (uint32_t)take_number(&at);
 	if (answer.meaning == MEANING_OWN_IV && !strstr(report->settings, "own-iv"))
 		add_settings(report, "own-iv");
-	return answer.id && answer.outcome < COUNT(outcomes) && answer.parts < COUNT(parts) && question_answers_set(&report->answers, &answer) == ERR_OK;
+	return answer.id && answer.outcome < COUNT(outcomes) && answer.parts < COUNT(parts) &&
+	       question_answers_set(&report->answers, &answer) == ERR_OK;
 }
 
 static bool read_mechanism(struct replay_report *report, const char *at)
@@ -99,7 +104,8 @@ static bool read_unserved(struct replay_report *report, const char *at)
 	if (report->unserved_count == COUNT(report->unserved))
 		return false;
 	report->unserved[report->unserved_count].why = take_number(&at);
-	snprintf(report->unserved[report->unserved_count].name, sizeof report->unserved->name, "%s", at);
+	snprintf(report->unserved[report->unserved_count].name, sizeof report->unserved->name, "%s",
+	         at);
 	report->unserved_count += report->unserved[report->unserved_count].why != CKR_OK;
 	return true;
 }
@@ -152,17 +158,22 @@ static bool read_line(struct reading *reading, const char *line)
 	return true;
 }
 
-/* Beside another number for RFC 5649, CKM_AES_KEY_WRAP_PAD is that too, or else is taken for PKCS#7 padding. */
+/* Beside another number for RFC 5649, CKM_AES_KEY_WRAP_PAD is that too, or else is taken for PKCS#7
+ * padding. */
 static void add_wrap_numbers(const struct reading *reading)
 {
-	const struct question plain = { .mechanism = CKM_AES_KEY_WRAP_PAD, .use = CKF_WRAP, .key_type = CKK_AES };
-	const struct question_answer *answer = question_answers_find(&reading->report->answers, question_id(&plain));
+	const struct question plain = { .mechanism = CKM_AES_KEY_WRAP_PAD,
+		                        .use = CKF_WRAP,
+		                        .key_type = CKK_AES };
+	const struct question_answer *answer = question_answers_find(&reading->report->answers,
+	                                                             question_id(&plain));
 	const char *second = "";
 	char text[64];
 	if (!reading->key_wrap || reading->key_wrap == CKM_AES_KEY_WRAP_PAD)
 		return;
 	if (replay_report_find_mechanism(reading->report, CKM_AES_KEY_WRAP_PAD))
-		second = answer && answer->outcome == OUTCOME_STANDARD ? "+0x210A" : ",pkcs7=0x210A";
+		second = answer && answer->outcome == OUTCOME_STANDARD ? "+0x210A"
+		                                                       : ",pkcs7=0x210A";
 	snprintf(text, sizeof text, "rfc5649=0x%lx%s", reading->key_wrap, second);
 	add_settings(reading->report, text);
 }
@@ -173,7 +184,8 @@ bool replay_report_read(const char *path, struct replay_report *out)
 	struct reading reading = { .report = out };
 	memset(out, 0, sizeof *out);
 	FILE *in = path ? fopen(path, "re") : NULL;
-	bool is_read = in && fgets(line, sizeof line, in) && strcmp(line, "craton-token-report 1\n") == 0;
+	bool is_read = in && fgets(line, sizeof line, in) &&
+	               strcmp(line, "craton-token-report 1\n") == 0;
 	add_settings(out, "tells-length");
 	while (is_read && fgets(line, sizeof line, in)) {
 		line[strcspn(line, "\n")] = '\0';
@@ -183,7 +195,10 @@ bool replay_report_read(const char *path, struct replay_report *out)
 		fclose(in);
 	add_wrap_numbers(&reading);
 	if (!is_read)
-		fprintf(stderr, "standin: CRATON_REPLAY names no report of `cratond domain check`; last line read: %s\n", line);
+		fprintf(stderr,
+		        "standin: CRATON_REPLAY names no report of `cratond domain check`; last "
+		        "line read: %s\n",
+		        line);
 	return is_read;
 }
 
@@ -192,7 +207,8 @@ void replay_report_finish(struct replay_report *report)
 	question_answers_finish(&report->answers);
 }
 
-const struct mechanism *replay_report_find_mechanism(const struct replay_report *report, CK_MECHANISM_TYPE type)
+const struct mechanism *replay_report_find_mechanism(const struct replay_report *report,
+                                                     CK_MECHANISM_TYPE type)
 {
 	for (size_t i = 0; i < report->mechanism_count; i++)
 		if (report->mechanisms[i].type == type)

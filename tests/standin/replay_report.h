@@ -1,4 +1,5 @@
-/* A file of `cratond domain check --report` (node/commands/domain/domain_report.h), as the stand-in needs it. */
+/* A file of `cratond domain check --report` (node/commands/domain/domain_report.h), as the stand-in
+ * needs it. */
 #pragma once
 #include "backend/survey/question/question_answers.h"
 #include "backend/token/offered.h"
@@ -17,8 +18,10 @@ struct replay_report {
 	struct question_answers answers;
 };
 
-/* False, with a line on stderr, if the file is no such report. `out` is to be finished in either case. */
+/* False, with a line on stderr, if the file is no such report. `out` is to be finished in either
+ * case. */
 bool replay_report_read(const char *path, struct replay_report *out);
 void replay_report_finish(struct replay_report *report);
 /* NULL if the token does not list it. */
-const struct mechanism *replay_report_find_mechanism(const struct replay_report *report, CK_MECHANISM_TYPE type);
+const struct mechanism *replay_report_find_mechanism(const struct replay_report *report,
+                                                     CK_MECHANISM_TYPE type);

@@ -28,11 +28,15 @@ static CK_ULONG read_bits(const CK_ATTRIBUTE *attribute)
 	if (attribute->ulValueLen == sizeof number)
 		memcpy(&number, attribute->pValue, sizeof number);
 	switch (attribute->type) {
-	case CKA_MODULUS_BITS: return number;
-	case CKA_VALUE_LEN: return 8 * number;
+	case CKA_MODULUS_BITS:
+		return number;
+	case CKA_VALUE_LEN:
+		return 8 * number;
 	case CKA_MODULUS:
-	case CKA_VALUE: return 8 * attribute->ulValueLen;
-	default: return 0;
+	case CKA_VALUE:
+		return 8 * attribute->ulValueLen;
+	default:
+		return 0;
 	}
 }
 
@@ -40,9 +44,11 @@ static CK_RV check_size(const CK_ATTRIBUTE *attribute, struct kind kind)
 {
 	const CK_ULONG *range = NULL;
 	CK_ULONG bits = read_bits(attribute);
-	if (bits && kind.type == CKK_RSA && switch_values(RSA_BITS, &range) == 2 && (bits < range[0] || bits > range[1]))
+	if (bits && kind.type == CKK_RSA && switch_values(RSA_BITS, &range) == 2 &&
+	    (bits < range[0] || bits > range[1]))
 		return switch_refuse(RSA_BITS, bits, CKR_ATTRIBUTE_VALUE_INVALID);
-	if (kind.class == CKO_SECRET_KEY && switch_on(SECRET_MAX_SIZE) && bits / 8 > switch_number(SECRET_MAX_SIZE, 0))
+	if (kind.class == CKO_SECRET_KEY && switch_on(SECRET_MAX_SIZE) &&
+	    bits / 8 > switch_number(SECRET_MAX_SIZE, 0))
 		return switch_refuse(SECRET_MAX_SIZE, bits / 8, CKR_ATTRIBUTE_VALUE_INVALID);
 	return CKR_OK;
 }
@@ -51,38 +57,45 @@ static CK_RV check_id(CK_SESSION_HANDLE session, CK_ATTRIBUTE id)
 {
 	CK_OBJECT_HANDLE other = 0;
 	CK_ULONG count = 0;
-	if (!switch_on(UNIQUE_IDS) || !id.ulValueLen || real->C_FindObjectsInit(session, &id, 1) != CKR_OK)
+	if (!switch_on(UNIQUE_IDS) || !id.ulValueLen ||
+	    real->C_FindObjectsInit(session, &id, 1) != CKR_OK)
 		return CKR_OK;
 	real->C_FindObjects(session, &other, 1, &count);
 	real->C_FindObjectsFinal(session);
 	return count ? switch_refuse(UNIQUE_IDS, CKA_ID, CKR_ATTRIBUTE_VALUE_INVALID) : CKR_OK;
 }
 
-CK_RV rules_check(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *list, CK_ULONG count, struct kind kind)
+CK_RV rules_check(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *list, CK_ULONG count,
+                  struct kind kind)
 {
 	CK_RV rv = CKR_OK;
 	for (CK_ULONG i = 0; i < count && rv == CKR_OK; i++) {
 		if (!list[i].pValue)
 			continue;
-		rv = list[i].type == CKA_ID ? check_id(session, list[i]) : check_size(&list[i], kind);
+		rv = list[i].type == CKA_ID ? check_id(session, list[i])
+		                            : check_size(&list[i], kind);
 		if (rv == CKR_OK && list[i].ulValueLen == sizeof(CK_BBOOL))
-			rv = check_flag(list[i].type, *(const CK_BBOOL *)list[i].pValue != CK_FALSE, kind);
+			rv = check_flag(list[i].type, *(const CK_BBOOL *)list[i].pValue != CK_FALSE,
+			                kind);
 	}
 	return rv;
 }
 
-static void preset_flags(struct template *template_, enum setting setting, CK_BBOOL *value, struct kind kind)
+static void preset_flags(struct template *template_, enum setting setting, CK_BBOOL *value,
+                         struct kind kind)
 {
 	const CK_ULONG *types = NULL;
 	size_t count = switch_values(setting, &types);
 	for (size_t i = 0; i < count; i++)
-		if (!attribute_find(template_->list, template_->count, types[i]) && (types[i] != CKA_SENSITIVE || is_secret(kind)))
+		if (!attribute_find(template_->list, template_->count, types[i]) &&
+		    (types[i] != CKA_SENSITIVE || is_secret(kind)))
 			template_set(template_, types[i], value, sizeof *value);
 }
 
 void rules_preset(struct template *template_, struct kind kind)
 {
-	if ((kind.class == CKO_SECRET_KEY && switch_on(HIDDEN_SECRETS)) || (kind.class == CKO_PRIVATE_KEY && switch_on(HIDDEN_PRIVATE_KEYS)))
+	if ((kind.class == CKO_SECRET_KEY && switch_on(HIDDEN_SECRETS)) ||
+	    (kind.class == CKO_PRIVATE_KEY && switch_on(HIDDEN_PRIVATE_KEYS)))
 		template_set(template_, CKA_SENSITIVE, &yes, sizeof yes);
 	preset_flags(template_, ONLY_TRUE, &yes, kind);
 	if (is_secret(kind))

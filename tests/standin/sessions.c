@@ -20,7 +20,8 @@ static CK_ULONG open_count;
 static bool arguments_are_right(const CK_C_INITIALIZE_ARGS *arguments)
 {
 	const char *wanted = getenv("CRATON_STANDIN_ARGUMENTS");
-	return arguments && arguments->pReserved && (!wanted || !*wanted || strcmp(arguments->pReserved, wanted) == 0);
+	return arguments && arguments->pReserved &&
+	       (!wanted || !*wanted || strcmp(arguments->pReserved, wanted) == 0);
 }
 
 static CK_RV initialize(CK_VOID_PTR given)
@@ -52,24 +53,29 @@ static CK_RV finalize(CK_VOID_PTR reserved)
 
 /* ---- logins */
 
-/* A token whose user has no PIN yet is just being initialised, which pkcs11-tool does as the security officer. */
+/* A token whose user has no PIN yet is just being initialised, which pkcs11-tool does as the
+ * security officer. */
 static bool is_new(CK_SESSION_HANDLE session)
 {
 	CK_SESSION_INFO info;
 	CK_TOKEN_INFO token;
-	return real->C_GetSessionInfo(session, &info) == CKR_OK && real->C_GetTokenInfo(info.slotID, &token) == CKR_OK && !(token.flags & CKF_USER_PIN_INITIALIZED);
+	return real->C_GetSessionInfo(session, &info) == CKR_OK &&
+	       real->C_GetTokenInfo(info.slotID, &token) == CKR_OK &&
+	       !(token.flags & CKF_USER_PIN_INITIALIZED);
 }
 
 static CK_RV login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR_PTR pin, CK_ULONG size)
 {
 	bool is_refused = user == CKU_SO && switch_on(NO_SO_LOGIN) && !is_new(session);
-	return is_refused ? switch_refuse(NO_SO_LOGIN, user, CKR_USER_TYPE_INVALID) : real->C_Login(session, user, pin, size);
+	return is_refused ? switch_refuse(NO_SO_LOGIN, user, CKR_USER_TYPE_INVALID)
+	                  : real->C_Login(session, user, pin, size);
 }
 
 CK_RV session_may_make(CK_SESSION_HANDLE session)
 {
 	CK_SESSION_INFO info;
-	if (!switch_on(NO_SO_KEYS) || real->C_GetSessionInfo(session, &info) != CKR_OK || info.state != CKS_RW_SO_FUNCTIONS)
+	if (!switch_on(NO_SO_KEYS) || real->C_GetSessionInfo(session, &info) != CKR_OK ||
+	    info.state != CKS_RW_SO_FUNCTIONS)
 		return CKR_OK;
 	return switch_refuse(NO_SO_KEYS, 0, CKR_USER_NOT_LOGGED_IN);
 }
@@ -84,13 +90,16 @@ static CK_ULONG count_locked(CK_SLOT_ID slot)
 	return count;
 }
 
-static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, CK_VOID_PTR application, CK_NOTIFY notify, CK_SESSION_HANDLE_PTR out)
+static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, CK_VOID_PTR application,
+                          CK_NOTIFY notify, CK_SESSION_HANDLE_PTR out)
 {
 	if (switch_on(NO_READ_ONLY) && !(flags & CKF_RW_SESSION))
 		return switch_refuse(NO_READ_ONLY, flags, CKR_FUNCTION_FAILED);
 	pthread_mutex_lock(&lock);
-	bool is_full = open_count == SESSIONS_MAX || (switch_on(SESSIONS) && count_locked(slot) >= switch_number(SESSIONS, 0));
-	CK_RV rv = is_full ? switch_refuse(SESSIONS, open_count, CKR_SESSION_COUNT) : real->C_OpenSession(slot, flags, application, notify, out);
+	bool is_full = open_count == SESSIONS_MAX ||
+	               (switch_on(SESSIONS) && count_locked(slot) >= switch_number(SESSIONS, 0));
+	CK_RV rv = is_full ? switch_refuse(SESSIONS, open_count, CKR_SESSION_COUNT)
+	                   : real->C_OpenSession(slot, flags, application, notify, out);
 	if (rv == CKR_OK) {
 		open_sessions[open_count].session = *out;
 		open_sessions[open_count++].slot = slot;
@@ -104,7 +113,8 @@ static void forget_sessions(CK_SESSION_HANDLE session, CK_SLOT_ID slot)
 {
 	pthread_mutex_lock(&lock);
 	for (CK_ULONG i = open_count; i > 0; i--)
-		if (session ? open_sessions[i - 1].session == session : open_sessions[i - 1].slot == slot) {
+		if (session ? open_sessions[i - 1].session == session
+		            : open_sessions[i - 1].slot == slot) {
 			objects_forget(open_sessions[i - 1].session);
 			operations_forget(open_sessions[i - 1].session);
 			open_sessions[i - 1] = open_sessions[--open_count];

@@ -26,15 +26,37 @@ static const struct {
 	const char *word;
 	CK_ULONG value;
 } words[] = {
-	{ "trusted", CKA_TRUSTED }, { "wrap-with-trusted", CKA_WRAP_WITH_TRUSTED }, { "wrap-template", CKA_WRAP_TEMPLATE },
-	{ "unwrap-template", CKA_UNWRAP_TEMPLATE }, { "copyable", CKA_COPYABLE }, { "modifiable", CKA_MODIFIABLE },
-	{ "allowed-mechanisms", CKA_ALLOWED_MECHANISMS }, { "derive", CKA_DERIVE }, { "extractable", CKA_EXTRACTABLE },
-	{ "value-len", CKA_VALUE_LEN }, { "destroyable", CKA_DESTROYABLE }, { "sensitive", CKA_SENSITIVE }, { "private", CKA_PRIVATE },
-	{ "sign-recover", CKA_SIGN_RECOVER }, { "verify-recover", CKA_VERIFY_RECOVER }, { "ec-params", CKA_EC_PARAMS },
-	{ "rsa", CKK_RSA }, { "dsa", CKK_DSA }, { "dh", CKK_DH }, { "ec", CKK_EC },
-	{ "ml-dsa", CKK_ML_DSA }, { "ml-kem", CKK_ML_KEM }, { "slh-dsa", CKK_SLH_DSA }, { "parameter-set", CKA_PARAMETER_SET },
-	{ "seed", PQ_FORM_SEED }, { "expanded", PQ_FORM_EXPANDED }, { "both", PQ_FORM_BOTH },
-	{ "p256", 256 }, { "p384", 384 }, { "p521", 521 }, { "k256", 257 },
+	{ "trusted", CKA_TRUSTED },
+	{ "wrap-with-trusted", CKA_WRAP_WITH_TRUSTED },
+	{ "wrap-template", CKA_WRAP_TEMPLATE },
+	{ "unwrap-template", CKA_UNWRAP_TEMPLATE },
+	{ "copyable", CKA_COPYABLE },
+	{ "modifiable", CKA_MODIFIABLE },
+	{ "allowed-mechanisms", CKA_ALLOWED_MECHANISMS },
+	{ "derive", CKA_DERIVE },
+	{ "extractable", CKA_EXTRACTABLE },
+	{ "value-len", CKA_VALUE_LEN },
+	{ "destroyable", CKA_DESTROYABLE },
+	{ "sensitive", CKA_SENSITIVE },
+	{ "private", CKA_PRIVATE },
+	{ "sign-recover", CKA_SIGN_RECOVER },
+	{ "verify-recover", CKA_VERIFY_RECOVER },
+	{ "ec-params", CKA_EC_PARAMS },
+	{ "rsa", CKK_RSA },
+	{ "dsa", CKK_DSA },
+	{ "dh", CKK_DH },
+	{ "ec", CKK_EC },
+	{ "ml-dsa", CKK_ML_DSA },
+	{ "ml-kem", CKK_ML_KEM },
+	{ "slh-dsa", CKK_SLH_DSA },
+	{ "parameter-set", CKA_PARAMETER_SET },
+	{ "seed", PQ_FORM_SEED },
+	{ "expanded", PQ_FORM_EXPANDED },
+	{ "both", PQ_FORM_BOTH },
+	{ "p256", 256 },
+	{ "p384", 384 },
+	{ "p521", 521 },
+	{ "k256", 257 },
 };
 
 static bool read_value(const char *text, CK_ULONG *out)
@@ -87,11 +109,15 @@ static bool read_items(const char *text, bool takes_profiles)
 	for (char *item = strtok_r(items, " ,", &rest); item; item = strtok_r(NULL, " ,", &rest)) {
 		const struct profile *profile = takes_profiles ? profile_find(item) : NULL;
 		if (profile && profile->mechanisms) {
-			memcpy(settings[HAS_ONLY].list, profile->mechanisms, profile->mechanism_count * sizeof *profile->mechanisms);
+			memcpy(settings[HAS_ONLY].list, profile->mechanisms,
+			       profile->mechanism_count * sizeof *profile->mechanisms);
 			settings[HAS_ONLY].count = profile->mechanism_count;
 		}
 		if (profile ? !read_items(profile->settings, false) : !read_setting(item)) {
-			fprintf(stderr, "standin: CRATON_STANDIN: \"%s\" is neither a setting nor a profile, or has a wrong value\n", item);
+			fprintf(stderr,
+			        "standin: CRATON_STANDIN: \"%s\" is neither a setting nor a "
+			        "profile, or has a wrong value\n",
+			        item);
 			return false;
 		}
 	}
@@ -134,7 +160,8 @@ CK_RV switch_code(enum setting setting, CK_RV preset)
 CK_RV switch_refuse(enum setting setting, CK_ULONG detail, CK_RV rv)
 {
 	if (switch_on(TELL))
-		fprintf(stderr, "standin: %s: 0x%lx is answered 0x%lx\n", names[setting], detail, rv);
+		fprintf(stderr, "standin: %s: 0x%lx is answered 0x%lx\n", names[setting], detail,
+		        rv);
 	return rv;
 }
 

@@ -1,5 +1,6 @@
-/* How the stand-in deviates from SoftHSM: settings.h has the settings, profiles.h named sets of them. Read from $CRATON_STANDIN,
- * where each may name a profile or a setting: "luna,sessions=2,no-copy=no". */
+/* How the stand-in deviates from SoftHSM: settings.h has the settings, profiles.h named sets of
+ * them. Read from $CRATON_STANDIN, where each may name a profile or a setting:
+ * "luna,sessions=2,no-copy=no". */
 #pragma once
 #include "wire/cryptoki.h"
 #include <stdbool.h>
@@ -11,7 +12,8 @@ enum setting {
 	SETTINGS
 };
 
-/* From `text`, which may be NULL. False, with a line on stderr, if it is not understood. No other thread is in the module. */
+/* From `text`, which may be NULL. False, with a line on stderr, if it is not understood. No other
+ * thread is in the module. */
 bool switches_read(const char *text);
 /* The same, unless they have been read: for calls that may come before C_Initialize. */
 bool switches_read_first(const char *text);

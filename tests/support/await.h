@@ -2,8 +2,9 @@
  *
  *     AWAIT("the node to lead", node_leads(node));
  *
- * It evaluates the condition until it holds. After PATIENCE_MS of real time it prints what it waited for and ends the program. It works on any thread,
- * without CUnit, and with a stepped clock (stepped_clock.h). */
+ * It evaluates the condition until it holds. After PATIENCE_MS of real time it prints what it
+ * waited for and ends the program. It works on any thread, without CUnit, and with a stepped clock
+ * (stepped_clock.h). */
 #pragma once
 #include <pthread.h>
 #include <stdint.h>
@@ -13,7 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
-/* The limit of every wait that is expected to end, also as a timeout for the code under test. It only ends a test that has failed. */
+/* The limit of every wait that is expected to end, also as a timeout for the code under test. It
+ * only ends a test that has failed. */
 #ifndef PATIENCE_FACTOR /* meson sets it for builds with a sanitizer */
 #define PATIENCE_FACTOR 1
 #endif
@@ -27,11 +29,13 @@ static inline int64_t await_real_ms(void)
 	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static inline void await_check_patience(int64_t start_ms, const char *what, const char *file, int line)
+static inline void await_check_patience(int64_t start_ms, const char *what, const char *file,
+                                        int line)
 {
 	if (await_real_ms() - start_ms <= (int64_t)PATIENCE_MS)
 		return;
-	fprintf(stderr, "%s:%d: FAILED: waited %d s for %s\n", file, line, PATIENCE_MS / 1000, what);
+	fprintf(stderr, "%s:%d: FAILED: waited %d s for %s\n", file, line, PATIENCE_MS / 1000,
+	        what);
 	abort();
 }
 
@@ -40,14 +44,18 @@ static inline void await_pause(int64_t start_ms, const char *what, const char *f
 {
 	int64_t waited_ms = await_real_ms() - start_ms;
 	await_check_patience(start_ms, what, file, line);
-	nanosleep(&(struct timespec){ .tv_nsec = waited_ms < 5 ? 50000 : waited_ms < 200 ? 1000000 : 5000000 }, NULL);
+	nanosleep(&(struct timespec){ .tv_nsec = waited_ms < 5     ? 50000
+	                                         : waited_ms < 200 ? 1000000
+	                                                           : 5000000 },
+	          NULL);
 }
 
-#define AWAIT(what, condition)                                              \
-	do {                                                                \
-		for (int64_t await_start = await_real_ms(); !(condition);)  \
+#define AWAIT(what, condition) \
+	do { \
+		for (int64_t await_start = await_real_ms(); !(condition);) \
 			await_pause(await_start, what, __FILE__, __LINE__); \
 	} while (0)
 
 /* pthread_join with the same limit. */
-#define AWAIT_THREAD(thread, result) AWAIT("the end of " #thread, pthread_tryjoin_np(thread, result) == 0)
+#define AWAIT_THREAD(thread, result) \
+	AWAIT("the end of " #thread, pthread_tryjoin_np(thread, result) == 0)

@@ -1,4 +1,5 @@
-/* The main() of the unit tests. A process runs the cases of one file, so files that share a program share no state. */
+/* The main() of the unit tests. A process runs the cases of one file, so files that share a program
+ * share no state. */
 #include "tests/check.h"
 
 static struct check_program *programs;
@@ -21,7 +22,8 @@ int main(int argc, char **argv)
 	for (const struct check_program *program = programs; program; program = program->next)
 		if (argc > 1 ? is_named(program, argv[1]) : !programs->next)
 			return check_run(program);
-	fprintf(stderr, "usage: %s NAME, which is one of these files without its folder and .c:\n", argv[0]);
+	fprintf(stderr, "usage: %s NAME, which is one of these files without its folder and .c:\n",
+	        argv[0]);
 	for (const struct check_program *program = programs; program; program = program->next)
 		fprintf(stderr, "  %s\n", program->source);
 	return 2;

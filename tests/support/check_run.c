@@ -24,16 +24,19 @@ static int check_list_cases(const struct check_program *program)
 	return 2;
 }
 
-/* Runs a case, the set-up or the tear-down, and prints its failed assertions. The name comes first, so that it is known after a crash. */
+/* Runs a case, the set-up or the tear-down, and prints its failed assertions. The name comes first,
+ * so that it is known after a crash. */
 static bool check_run_step(CU_pSuite suite, const char *name, void (*step)(void))
 {
 	if (!step)
 		return true;
 	printf("%s ...\n", name);
 	CU_pTest test = CU_add_test(suite, name, step);
-	bool has_passed = test && CU_run_test(suite, test) == CUE_SUCCESS && CU_get_number_of_failures() == 0;
+	bool has_passed = test && CU_run_test(suite, test) == CUE_SUCCESS &&
+	                  CU_get_number_of_failures() == 0;
 	for (CU_pFailureRecord failure = CU_get_failure_list(); failure; failure = failure->pNext)
-		printf("    %s:%u: %s\n", failure->strFileName, failure->uiLineNumber, failure->strCondition);
+		printf("    %s:%u: %s\n", failure->strFileName, failure->uiLineNumber,
+		       failure->strCondition);
 	if (!has_passed)
 		printf("FAILED: %s\n", name);
 	return has_passed;
@@ -43,7 +46,9 @@ int check_run(const struct check_program *program)
 {
 	if (!check_selects_any(program))
 		return check_list_cases(program);
-	CU_pSuite suite = CU_initialize_registry() == CUE_SUCCESS ? CU_add_suite(program->name, NULL, NULL) : NULL;
+	CU_pSuite suite = CU_initialize_registry() == CUE_SUCCESS
+	                          ? CU_add_suite(program->name, NULL, NULL)
+	                          : NULL;
 	if (!suite)
 		return 2;
 	bool is_set_up = check_run_step(suite, "(set-up)", program->set_up);

@@ -1,4 +1,5 @@
-/* A disk that fails on command, for one source file of a test program. It replaces the C library's functions, also for SQLite. */
+/* A disk that fails on command, for one source file of a test program. It replaces the C library's
+ * functions, also for SQLite. */
 #pragma once
 #include <errno.h>
 #include <limits.h>
@@ -16,7 +17,8 @@
 
 enum disk_fault {
 	DISK_WORKS,
-	DISK_FULL,       /* pwrite makes no file longer, and a file that ends in .tmp fails its sync: ENOSPC */
+	/* pwrite makes no file longer, and a file that ends in .tmp fails its sync: ENOSPC */
+	DISK_FULL,
 	DISK_SYNC_FAILS, /* EIO */
 };
 
@@ -27,16 +29,19 @@ static struct {
 		enum disk_fault fault;
 	} orders[DISK_FILES_MAX];
 	size_t order_count;
-	char in_doubt[DISK_FILES_MAX][PATH_MAX]; /* files whose sync has failed, and that were not written from their beginning since */
+	/* files whose sync has failed, and that were not written from their beginning since */
+	char in_doubt[DISK_FILES_MAX][PATH_MAX];
 	unsigned failures, retried_syncs;
 } disk = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-/* For the files below `folder` whose names end in `ending`. The last order that fits a file counts. */
+/* For the files below `folder` whose names end in `ending`. The last order that fits a file
+ * counts. */
 static inline void disk_set(const char *folder, const char *ending, enum disk_fault fault)
 {
 	pthread_mutex_lock(&disk.lock);
 	struct disk_order *order = &disk.orders[disk.order_count++];
-	snprintf(order->folder, sizeof order->folder, "%s/", strrchr(folder, '/')); /* the folders before it may be links */
+	/* the folders before it may be links */
+	snprintf(order->folder, sizeof order->folder, "%s/", strrchr(folder, '/'));
 	snprintf(order->ending, sizeof order->ending, "%s", ending);
 	order->fault = fault;
 	pthread_mutex_unlock(&disk.lock);
@@ -51,7 +56,8 @@ static inline unsigned disk_count_failures(void)
 	return count;
 }
 
-/* Syncs of a file whose earlier sync had failed, and that was not written again. On Linux they succeed, and prove nothing. */
+/* Syncs of a file whose earlier sync had failed, and that was not written again. On Linux they
+ * succeed, and prove nothing. */
 static inline unsigned disk_count_retried_syncs(void)
 {
 	pthread_mutex_lock(&disk.lock);
@@ -62,7 +68,8 @@ static inline unsigned disk_count_retried_syncs(void)
 
 static inline bool disk_ends_in(const char *path, const char *ending)
 {
-	return strlen(path) >= strlen(ending) && strcmp(path + strlen(path) - strlen(ending), ending) == 0;
+	return strlen(path) >= strlen(ending) &&
+	       strcmp(path + strlen(path) - strlen(ending), ending) == 0;
 }
 
 static inline enum disk_fault disk_find_fault_locked(int fd, char path[PATH_MAX])
@@ -72,7 +79,8 @@ static inline enum disk_fault disk_find_fault_locked(int fd, char path[PATH_MAX]
 	ssize_t size = readlink(link, path, PATH_MAX - 1);
 	path[size > 0 ? size : 0] = '\0';
 	for (size_t i = disk.order_count; i > 0; i--)
-		if (strstr(path, disk.orders[i - 1].folder) && disk_ends_in(path, disk.orders[i - 1].ending))
+		if (strstr(path, disk.orders[i - 1].folder) &&
+		    disk_ends_in(path, disk.orders[i - 1].ending))
 			return disk.orders[i - 1].fault;
 	return DISK_WORKS;
 }
@@ -119,7 +127,8 @@ DISK_EXPORT ssize_t pwrite64(int fd, const void *data, size_t size, off64_t at)
 	char path[PATH_MAX];
 	struct stat about;
 	pthread_mutex_lock(&disk.lock);
-	bool fails = disk_find_fault_locked(fd, path) == DISK_FULL && fstat(fd, &about) == 0 && at + (off64_t)size > about.st_size;
+	bool fails = disk_find_fault_locked(fd, path) == DISK_FULL && fstat(fd, &about) == 0 &&
+	             at + (off64_t)size > about.st_size;
 	char *in_doubt = disk_find_in_doubt_locked(path);
 	if (in_doubt && !fails && at == 0 && size >= DISK_PAGE_SIZE)
 		in_doubt[0] = '\0';

@@ -2,8 +2,10 @@
 #pragma once
 #include "wire/transport/call.h"
 
-/* Sends Hello and checks the reply (call_judge_hello). *out is the caller's: craton__hello_reply__free_unpacked(reply, NULL). */
-static inline enum err call_hello(struct channel *channel, const char *program, deadline_ms deadline, Craton__HelloReply **out)
+/* Sends Hello and checks the reply (call_judge_hello). *out is the caller's:
+ * craton__hello_reply__free_unpacked(reply, NULL). */
+static inline enum err call_hello(struct channel *channel, const char *program,
+                                  deadline_ms deadline, Craton__HelloReply **out)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = call_hello_for_reply(channel, program, deadline, &reply);

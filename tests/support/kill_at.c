@@ -10,7 +10,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define OPTIONS (PTRACE_O_EXITKILL | PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_TRACEEXEC)
+#define OPTIONS \
+	(PTRACE_O_EXITKILL | PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | \
+	 PTRACE_O_TRACEVFORK | PTRACE_O_TRACEEXEC)
 #define SYSCALL_STOP (SIGTRAP | 0x80)
 
 static bool changes_files(uint64_t call, const uint64_t arguments[6])
@@ -45,7 +47,8 @@ static bool changes_files(uint64_t call, const uint64_t arguments[6])
 static bool is_at_change(pid_t thread)
 {
 	struct __ptrace_syscall_info info = { 0 };
-	return ptrace(PTRACE_GET_SYSCALL_INFO, thread, sizeof info, &info) > 0 && info.op == PTRACE_SYSCALL_INFO_ENTRY &&
+	return ptrace(PTRACE_GET_SYSCALL_INFO, thread, sizeof info, &info) > 0 &&
+	       info.op == PTRACE_SYSCALL_INFO_ENTRY &&
 	       changes_files(info.entry.nr, (const uint64_t *)info.entry.args);
 }
 
@@ -53,7 +56,9 @@ static bool is_at_change(pid_t thread)
 static int signal_of(int status)
 {
 	int stopped_by = WSTOPSIG(status);
-	return stopped_by == SYSCALL_STOP || stopped_by == SIGTRAP || stopped_by == SIGSTOP ? 0 : stopped_by;
+	return stopped_by == SYSCALL_STOP || stopped_by == SIGTRAP || stopped_by == SIGSTOP
+	               ? 0
+	               : stopped_by;
 }
 
 static int follow(pid_t child, unsigned call)
@@ -84,7 +89,8 @@ bool kill_at(unsigned call, void (*work)(void *context), void *context, int *sta
 		work(context);
 		_exit(0);
 	}
-	if (child < 0 || waitpid(child, status, 0) != child || !WIFSTOPPED(*status) || ptrace(PTRACE_SETOPTIONS, child, 0, OPTIONS) != 0)
+	if (child < 0 || waitpid(child, status, 0) != child || !WIFSTOPPED(*status) ||
+	    ptrace(PTRACE_SETOPTIONS, child, 0, OPTIONS) != 0)
 		return false;
 	ptrace(PTRACE_SYSCALL, child, 0, 0);
 	*status = follow(child, call);

@@ -1,4 +1,5 @@
-/* KMIP records for tests. The head is written here by docs/disk-format.md, not by the product's encoder. */
+/* KMIP records for tests. The head is written here by docs/disk-format.md, not by the product's
+ * encoder. */
 #pragma once
 #include "wire/encoding/kmip_head.h"
 #include <string.h>
@@ -15,7 +16,8 @@ static inline void record_put_number(uint8_t *out, uint64_t value)
 		out[i] = (uint8_t)(value >> (56 - 8 * i));
 }
 
-static inline struct test_record record_with_dates(uint32_t state, uint64_t revision, int64_t activation_s, int64_t deactivation_s)
+static inline struct test_record record_with_dates(uint32_t state, uint64_t revision,
+                                                   int64_t activation_s, int64_t deactivation_s)
 {
 	struct test_record record = { { 0, 0, 0, 1, 0, 0, 0, (uint8_t)state } };
 	record_put_number(record.bytes + 8, revision);
@@ -31,4 +33,5 @@ static inline struct test_record record_of(uint32_t state, uint64_t revision)
 }
 
 /* Two arguments: the bytes and their number. The bytes last until the end of the block. */
-#define RECORD(state, revision) (struct test_record[]){ record_of(state, revision) }, sizeof(struct test_record)
+#define RECORD(state, revision) \
+	(struct test_record[]){ record_of(state, revision) }, sizeof(struct test_record)

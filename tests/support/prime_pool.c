@@ -1,9 +1,12 @@
-/* libprime-pool.so, for LD_PRELOAD. Each new token of a cluster generates an RSA-4096 pair, and RSA-2048 pairs for its survey. Searching for their
- * primes costs more processor time than most tests do. With this library SoftHSM takes them from files in the build folder instead: each pair is another
- * combination of two primes, so n primes give n(n-1)/2 different keys. Such keys work like any other, and protect nothing.
+/* libprime-pool.so, for LD_PRELOAD. Each new token of a cluster generates an RSA-4096 pair, and
+ * RSA-2048 pairs for its survey. Searching for their primes costs more processor time than most
+ * tests do. With this library SoftHSM takes them from files in the build folder instead: each pair
+ * is another combination of two primes, so n primes give n(n-1)/2 different keys. Such keys work
+ * like any other, and protect nothing.
  *
- * A running node still generates RSA-4096 itself: tests use that as a slow call. The unit tests of the gcc build and tests/package run without the pool.
- * It takes no lock, because tests stop and kill the processes that share it. */
+ * A running node still generates RSA-4096 itself: tests use that as a slow call. The unit tests of
+ * the gcc build and tests/package run without the pool. It takes no lock, because tests stop and
+ * kill the processes that share it. */
 #define OPENSSL_SUPPRESS_DEPRECATED /* SoftHSM 2.6 calls the old interface */
 #include <dlfcn.h>
 #include <errno.h>
@@ -23,7 +26,9 @@ __attribute__((constructor)) static void read_arguments(int count, char **argume
 {
 	pools_4096 = strncmp(program_invocation_short_name, "test-", strlen("test-")) == 0;
 	for (int i = 1; i < count; i++)
-		pools_4096 |= strcmp(arguments[i], "domain") == 0 || strcmp(arguments[i], "join") == 0 || strcmp(arguments[i], "probe") == 0;
+		pools_4096 |= strcmp(arguments[i], "domain") == 0 ||
+		              strcmp(arguments[i], "join") == 0 ||
+		              strcmp(arguments[i], "probe") == 0;
 }
 
 static void require(bool holds)
@@ -52,7 +57,8 @@ static BIGNUM *get_prime(int bits, long place)
 /* The counter file grows by one byte for each key. Negative: this process cannot use the pool. */
 static long take_key_number(int bits)
 {
-	int counter = open(bits == 4096 ? PRIME_POOL "-4096" : PRIME_POOL "-2048", O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+	int counter = open(bits == 4096 ? PRIME_POOL "-4096" : PRIME_POOL "-2048",
+	                   O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 	if (counter < 0)
 		return -1;
 	long number = write(counter, "", 1) == 1 ? (long)lseek(counter, 0, SEEK_CUR) - 1 : -1;
@@ -65,21 +71,27 @@ static void assemble_key(RSA *rsa, const BIGNUM *e, BIGNUM *p, BIGNUM *q)
 {
 	BN_CTX *context = BN_CTX_new();
 	BIGNUM *n = BN_new(), *order = BN_new(), *p1 = BN_dup(p), *q1 = BN_dup(q);
-	require(context && n && order && p1 && q1 && BN_sub_word(p1, 1) && BN_sub_word(q1, 1) && BN_mul(n, p, q, context) && BN_mul(order, p1, q1, context));
-	require(RSA_set0_key(rsa, n, BN_dup(e), BN_mod_inverse(NULL, e, order, context)) && RSA_set0_factors(rsa, p, q) &&
-	        RSA_set0_crt_params(rsa, BN_mod_inverse(NULL, e, p1, context), BN_mod_inverse(NULL, e, q1, context), BN_mod_inverse(NULL, q, p, context)));
+	require(context && n && order && p1 && q1 && BN_sub_word(p1, 1) && BN_sub_word(q1, 1) &&
+	        BN_mul(n, p, q, context) && BN_mul(order, p1, q1, context));
+	require(RSA_set0_key(rsa, n, BN_dup(e), BN_mod_inverse(NULL, e, order, context)) &&
+	        RSA_set0_factors(rsa, p, q) &&
+	        RSA_set0_crt_params(rsa, BN_mod_inverse(NULL, e, p1, context),
+	                            BN_mod_inverse(NULL, e, q1, context),
+	                            BN_mod_inverse(NULL, q, p, context)));
 	BN_free(order);
 	BN_free(p1);
 	BN_free(q1);
 	BN_CTX_free(context);
 }
 
-__attribute__((visibility("default"))) int RSA_generate_key_ex(RSA *rsa, int bits, BIGNUM *e, BN_GENCB *cb)
+__attribute__((visibility("default"))) int RSA_generate_key_ex(RSA *rsa, int bits, BIGNUM *e,
+                                                               BN_GENCB *cb)
 {
 	bool is_pooled = (bits == 2048 || (bits == 4096 && pools_4096)) && BN_is_word(e, RSA_F4);
 	long low = is_pooled ? take_key_number(bits) : -1, high = 1;
 	if (low < 0)
-		return ((typeof(RSA_generate_key_ex) *)dlsym(RTLD_NEXT, "RSA_generate_key_ex"))(rsa, bits, e, cb);
+		return ((typeof(RSA_generate_key_ex) *)dlsym(RTLD_NEXT, "RSA_generate_key_ex"))(
+			rsa, bits, e, cb);
 	while (low >= high) /* keys 0, 1, 2, 3 … have the primes (0, 1), (0, 2), (1, 2), (0, 3) … */
 		low -= high++;
 	assemble_key(rsa, e, get_prime(bits, low), get_prime(bits, high));

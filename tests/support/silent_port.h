@@ -1,4 +1,5 @@
-/* A TCP port on the loopback that drops packets, as an address behind a firewall does: its queue of connections is full. */
+/* A TCP port on the loopback that drops packets, as an address behind a firewall does: its queue of
+ * connections is full. */
 #pragma once
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -8,7 +9,8 @@
 #include <unistd.h>
 
 struct silent_port {
-	int listening, queued; /* accept one connection of `listening`, and the port answers again */
+	/* accept one connection of `listening`, and the port answers again */
+	int listening, queued;
 	struct sockaddr_in name;
 };
 
@@ -21,8 +23,10 @@ static inline struct silent_port silent_port_open(void)
 	};
 	struct sockaddr *name = (struct sockaddr *)&port.name;
 	socklen_t size = sizeof port.name;
-	if (bind(port.listening, name, size) != 0 || getsockname(port.listening, name, &size) != 0 || listen(port.listening, 0) != 0 ||
-	    connect(port.queued, name, size) != 0 || poll(&(struct pollfd){ .fd = port.listening, .events = POLLIN }, 1, -1) != 1)
+	if (bind(port.listening, name, size) != 0 ||
+	    getsockname(port.listening, name, &size) != 0 || listen(port.listening, 0) != 0 ||
+	    connect(port.queued, name, size) != 0 ||
+	    poll(&(struct pollfd){ .fd = port.listening, .events = POLLIN }, 1, -1) != 1)
 		abort();
 	return port;
 }

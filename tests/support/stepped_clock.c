@@ -1,4 +1,5 @@
-/* Built without sanitizers and with a lock of its own, so that the clock hides no race from ThreadSanitizer. */
+/* Built without sanitizers and with a lock of its own, so that the clock hides no race from
+ * ThreadSanitizer. */
 #include "tests/support/stepped_clock.h"
 #include "tests/support/thread_rest.h"
 #include <errno.h>
@@ -9,12 +10,12 @@
 #include <signal.h>
 #include <stdatomic.h>
 
-#define NS_PER_MS   1000000
+#define NS_PER_MS 1000000
 #define NO_DEADLINE INT64_MAX
 #define WAKE_SIGNAL SIGURG
 /* Real time between two looks at the other threads. It doubles while they work. */
 #define PAUSE_FIRST_NS 200000
-#define PAUSE_LAST_NS  3200000
+#define PAUSE_LAST_NS 3200000
 
 int __real_clock_gettime(clockid_t clock, struct timespec *time);
 int __real_poll(struct pollfd *fds, nfds_t count, int timeout_ms);
@@ -23,7 +24,8 @@ int __real_pthread_cond_broadcast(pthread_cond_t *changed);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *time);
 int __wrap_poll(struct pollfd *fds, nfds_t count, int timeout_ms);
 int __wrap___poll_chk(struct pollfd *fds, nfds_t count, int timeout_ms, size_t size);
-int __wrap_pthread_cond_clockwait(pthread_cond_t *changed, pthread_mutex_t *lock, clockid_t clock, const struct timespec *until);
+int __wrap_pthread_cond_clockwait(pthread_cond_t *changed, pthread_mutex_t *lock, clockid_t clock,
+                                  const struct timespec *until);
 int __wrap_pthread_cond_signal(pthread_cond_t *changed);
 int __wrap_pthread_cond_broadcast(pthread_cond_t *changed);
 
@@ -41,7 +43,8 @@ static _Atomic int64_t advanced_ms;
 static atomic_flag waiters_lock = ATOMIC_FLAG_INIT;
 static struct waiter *waiters;
 static _Thread_local bool expires_waits;
-/* A timeout of poll counts from the reading that it was computed from, even if the clock has advanced since. -1: no reading since the last poll. */
+/* A timeout of poll counts from the reading that it was computed from, even if the clock has
+ * advanced since. -1: no reading since the last poll. */
 static _Thread_local int64_t last_reading_ms = -1;
 
 static int64_t timespec_to_ms(struct timespec time)
@@ -214,7 +217,8 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *time)
 	return 0;
 }
 
-/* The signal stays blocked, so that a late one interrupts no other system call. Returns the mask for ppoll. */
+/* The signal stays blocked, so that a late one interrupts no other system call. Returns the mask
+ * for ppoll. */
 static sigset_t block_wake_signal(void)
 {
 	sigset_t wake, mask;
@@ -226,7 +230,8 @@ static sigset_t block_wake_signal(void)
 }
 
 /* Goes on after any signal. */
-static int poll_until_expired(struct pollfd *fds, nfds_t count, const struct waiter *waiter, const sigset_t *mask)
+static int poll_until_expired(struct pollfd *fds, nfds_t count, const struct waiter *waiter,
+                              const sigset_t *mask)
 {
 	struct timespec pause = { .tv_nsec = PAUSE_FIRST_NS };
 	while (!has_expired(waiter)) {
@@ -241,7 +246,9 @@ static int poll_until_expired(struct pollfd *fds, nfds_t count, const struct wai
 
 int __wrap_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
-	struct waiter waiter = { .deadline_ms = (last_reading_ms < 0 ? advanced_ms : last_reading_ms) + timeout_ms };
+	struct waiter waiter = {
+		.deadline_ms = (last_reading_ms < 0 ? advanced_ms : last_reading_ms) + timeout_ms
+	};
 	last_reading_ms = -1;
 	if (timeout_ms <= 0)
 		return __real_poll(fds, count, timeout_ms);
@@ -259,14 +266,17 @@ int __wrap___poll_chk(struct pollfd *fds, nfds_t count, int timeout_ms, size_t s
 	return __wrap_poll(fds, count, timeout_ms);
 }
 
-int __wrap_pthread_cond_clockwait(pthread_cond_t *changed, pthread_mutex_t *lock, clockid_t clock, const struct timespec *until)
+int __wrap_pthread_cond_clockwait(pthread_cond_t *changed, pthread_mutex_t *lock, clockid_t clock,
+                                  const struct timespec *until)
 {
-	struct waiter waiter = { .deadline_ms = timespec_to_ms(*until) - find_start_ms(clock), .changed = changed };
+	struct waiter waiter = { .deadline_ms = timespec_to_ms(*until) - find_start_ms(clock),
+		                 .changed = changed };
 	struct timespec pause = { .tv_nsec = PAUSE_FIRST_NS };
 	add_waiter(&waiter);
 	pthread_mutex_unlock(lock);
 	while (!waiter.is_woken && !has_expired(&waiter)) {
-		syscall(SYS_futex, &waiter.is_woken, FUTEX_WAIT_PRIVATE, false, expires_waits ? &pause : NULL);
+		syscall(SYS_futex, &waiter.is_woken, FUTEX_WAIT_PRIVATE, false,
+		        expires_waits ? &pause : NULL);
 		if (expires_waits && !waiter.is_woken && look_at_others(&pause) && !waiter.is_woken)
 			advance_to_next_deadline();
 	}

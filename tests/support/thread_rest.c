@@ -55,14 +55,17 @@ static bool sum_sleepers(long tasks, uint64_t *sum)
 	return size == 0;
 }
 
-/* One pass is not enough: a thread that it has not reached yet can wake one that it has passed, and fall asleep. */
+/* One pass is not enough: a thread that it has not reached yet can wake one that it has passed, and
+ * fall asleep. */
 bool threads_are_at_rest(void)
 {
 	uint64_t first = 0, second = 0;
-	long tasks = syscall(SYS_openat, AT_FDCWD, "/proc/self/task", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	long tasks = syscall(SYS_openat, AT_FDCWD, "/proc/self/task",
+	                     O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (tasks < 0)
 		return false;
-	bool are_at_rest = sum_sleepers(tasks, &first) && sum_sleepers(tasks, &second) && first == second;
+	bool are_at_rest = sum_sleepers(tasks, &first) && sum_sleepers(tasks, &second) &&
+	                   first == second;
 	syscall(SYS_close, tasks);
 	return are_at_rest;
 }

@@ -1,8 +1,9 @@
 /* The application of scripts/trace-calls: two C_Sign, the second of which is recorded.
  *
- * The module is compiled with -finstrument-functions, and the compiler's two hooks are here, as are the functions that send: a
- * dynamic library takes them from the program first. The output has a line for each function of the module: "call ADDRESS" for each
- * that was entered, then "frame ADDRESS" from C_Sign to the function that sends. Addresses are offsets in the module's file. */
+ * The module is compiled with -finstrument-functions, and the compiler's two hooks are here, as are
+ * the functions that send: a dynamic library takes them from the program first. The output has a
+ * line for each function of the module: "call ADDRESS" for each that was entered, then "frame
+ * ADDRESS" from C_Sign to the function that sends. Addresses are offsets in the module's file. */
 #include "bench/module.h"
 #include <dlfcn.h>
 #include <stdbool.h>
@@ -78,7 +79,8 @@ static void print_addresses(const char *what, void *const *functions, size_t cou
 	for (size_t i = 0; i < count; i++) {
 		Dl_info info;
 		if (dladdr(functions[i], &info))
-			printf("%s 0x%lx\n", what, (unsigned long)((char *)functions[i] - (char *)info.dli_fbase));
+			printf("%s 0x%lx\n", what,
+			       (unsigned long)((char *)functions[i] - (char *)info.dli_fbase));
 	}
 }
 
@@ -98,7 +100,8 @@ int main(void)
 {
 	struct module module;
 	module_open(&module);
-	CK_OBJECT_HANDLE key = module_make_ec(&module, module.session, CK_FALSE, "traced").private_key;
+	CK_OBJECT_HANDLE key =
+		module_make_ec(&module, module.session, CK_FALSE, "traced").private_key;
 	sign(&module, key, false);
 	sign(&module, key, true);
 	module_close(&module);

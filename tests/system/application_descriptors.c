@@ -1,5 +1,6 @@
-/* An application that closes every descriptor, also the library's, and has files and sockets of its own under the same numbers. The
- * library may neither write to, read from nor close them, and its calls succeed. */
+/* An application that closes every descriptor, also the library's, and has files and sockets of its
+ * own under the same numbers. The library may neither write to, read from nor close them, and its
+ * calls succeed. */
 #include "tests/system/application.h"
 #include <fcntl.h>
 #include <stdlib.h>
@@ -9,8 +10,8 @@
 #include <unistd.h>
 
 #define FIRST 3
-#define LAST 99        /* beyond all numbers that the library's descriptors have here */
-#define FAR 200        /* the other ends of the application's sockets */
+#define LAST 99 /* beyond all numbers that the library's descriptors have here */
+#define FAR 200 /* the other ends of the application's sockets */
 
 static struct stat own[LAST + 1];
 
@@ -54,8 +55,10 @@ static void expect_socket_untouched(int number)
 {
 	char got[8];
 	EXPECT_TRUE(recv(FAR + number, got, sizeof got, MSG_DONTWAIT) == -1);
-	EXPECT_TRUE(send(number, "there", 5, MSG_NOSIGNAL) == 5 && recv(FAR + number, got, sizeof got, MSG_DONTWAIT) == 5);
-	EXPECT_TRUE(send(FAR + number, "back", 4, MSG_NOSIGNAL) == 4 && recv(number, got, sizeof got, MSG_DONTWAIT) == 4);
+	EXPECT_TRUE(send(number, "there", 5, MSG_NOSIGNAL) == 5 &&
+	            recv(FAR + number, got, sizeof got, MSG_DONTWAIT) == 5);
+	EXPECT_TRUE(send(FAR + number, "back", 4, MSG_NOSIGNAL) == 4 &&
+	            recv(number, got, sizeof got, MSG_DONTWAIT) == 4);
 }
 
 static void expect_untouched(void)
@@ -63,7 +66,8 @@ static void expect_untouched(void)
 	for (int number = FIRST; number <= LAST; number++) {
 		struct stat now;
 		EXPECT_TRUE(fstat(number, &now) == 0);
-		EXPECT_TRUE(now.st_dev == own[number].st_dev && now.st_ino == own[number].st_ino && now.st_size == own[number].st_size);
+		EXPECT_TRUE(now.st_dev == own[number].st_dev && now.st_ino == own[number].st_ino &&
+		            now.st_size == own[number].st_size);
 		if (number % 2)
 			EXPECT_TRUE(lseek(number, 0, SEEK_CUR) == 4);
 		else
@@ -80,9 +84,10 @@ static CK_SESSION_HANDLE start_logged_in(void)
 	return session;
 }
 
-/* An operation in parts that one member has begun, for it has more data than the library keeps (replay in craton.conf), is lost with its
- * connection; a shorter one goes on. */
-static void sign_in_parts(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ULONG size, CK_RV expected)
+/* An operation in parts that one member has begun, for it has more data than the library keeps
+ * (replay in craton.conf), is lost with its connection; a shorter one goes on. */
+static void sign_in_parts(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ULONG size,
+                          CK_RV expected)
 {
 	CK_BYTE *data = calloc(1, size), mac[32];
 	CK_ULONG mac_size = sizeof mac;

@@ -1,5 +1,6 @@
-/* Keeps the library's threads out of the gap that wire/transport/descriptors.h describes. They wake on timeouts at any moment. So this program
- * replaces the calls that open a socket or compare its cookie, and a thread that is held waits before such a call. */
+/* Keeps the library's threads out of the gap that wire/transport/descriptors.h describes. They wake
+ * on timeouts at any moment. So this program replaces the calls that open a socket or compare its
+ * cookie, and a thread that is held waits before such a call. */
 #include "tests/system/application.h"
 #include "tests/support/await.h"
 #include "tests/support/thread_rest.h"
@@ -12,7 +13,8 @@
 static pthread_mutex_t hold = PTHREAD_MUTEX_INITIALIZER;
 static atomic_bool is_holding;
 static _Thread_local bool is_holder;
-static _Thread_local int cookies_unread; /* A thread must not wait before it has read the cookies of its new sockets. */
+/* A thread must not wait before it has read the cookies of its new sockets. */
+static _Thread_local int cookies_unread;
 
 void hold_other_threads(void)
 {

@@ -57,7 +57,8 @@ void run_told(void)
 		CK_ATTRIBUTE unique = { CKA_UNIQUE_ID, id, sizeof id - 1 };
 		CK_OBJECT_HANDLE key = make_key(session, true);
 		EXPECT(p11->C_GetAttributeValue(session, key, &unique, 1), CKR_OK);
-		EXPECT_TRUE(write(told[1], id, sizeof id) == sizeof id && read(answer[0], &done, 1) == 1);
+		EXPECT_TRUE(write(told[1], id, sizeof id) == sizeof id &&
+		            read(answer[0], &done, 1) == 1);
 		EXPECT(p11->C_DestroyObject(session, key), CKR_OK);
 	}
 	close(told[1]);

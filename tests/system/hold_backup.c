@@ -1,4 +1,5 @@
-/* libhold-backup.so, for LD_PRELOAD: `craton backup save` stops as by SIGSTOP, once, when it has written the first bytes of its partial file. */
+/* libhold-backup.so, for LD_PRELOAD: `craton backup save` stops as by SIGSTOP, once, when it has
+ * written the first bytes of its partial file. */
 #include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -14,7 +15,8 @@ static bool is_partial_file(int fd)
 	char link[32], path[PATH_MAX];
 	snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
 	ssize_t size = readlink(link, path, sizeof path), suffix_size = sizeof SUFFIX - 1;
-	return size > suffix_size && memcmp(path + size - suffix_size, SUFFIX, (size_t)suffix_size) == 0;
+	return size > suffix_size &&
+	       memcmp(path + size - suffix_size, SUFFIX, (size_t)suffix_size) == 0;
 }
 
 __attribute__((visibility("default"))) ssize_t write(int fd, const void *buf, size_t n)

@@ -1,4 +1,5 @@
-/* Preloaded: kills the process when it renames a file to the name in $KILL_BEFORE_RENAME or $KILL_AFTER_RENAME. */
+/* Preloaded: kills the process when it renames a file to the name in $KILL_BEFORE_RENAME or
+ * $KILL_AFTER_RENAME. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -12,7 +13,8 @@ static void kill_if_named(const char *variable, const char *path)
 		raise(SIGKILL);
 }
 
-/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): those of glibc are reserved */
+/* Those of glibc are reserved. */
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */
 __attribute__((visibility("default"))) int rename(const char *from, const char *to)
 {
 	kill_if_named("KILL_BEFORE_RENAME", to);

@@ -1,5 +1,6 @@
-/* Preloaded: gives a program a malloc of its own, and loads the module with RTLD_DEEPBIND, as BIND does with jemalloc and pkcs11-provider. A block that
- * goes to the wrong free ends the process, in either direction. */
+/* Preloaded: gives a program a malloc of its own, and loads the module with RTLD_DEEPBIND, as BIND
+ * does with jemalloc and pkcs11-provider. A block that goes to the wrong free ends the process, in
+ * either direction. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <malloc.h>
@@ -30,10 +31,12 @@ static struct header *get_header(void *memory)
 
 EXPORTED void *memalign(size_t alignment, size_t size)
 {
-	char *base = size < SIZE_MAX / 2 ? __libc_malloc(sizeof(struct header) + alignment + size) : NULL;
+	char *base = size < SIZE_MAX / 2 ? __libc_malloc(sizeof(struct header) + alignment + size)
+	                                 : NULL;
 	if (!base)
 		return NULL;
-	struct header *after = (struct header *)(((uintptr_t)base + sizeof *after + alignment - 1) / alignment * alignment);
+	struct header *after = (struct header *)(((uintptr_t)base + sizeof *after + alignment - 1) /
+	                                         alignment * alignment);
 	after[-1] = (struct header){ base, size, MAGIC, 0 };
 	return after;
 }

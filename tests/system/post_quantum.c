@@ -1,10 +1,11 @@
-/* post-quantum-program STEP [LABEL]: an application of the 3.2 interface. The module, slot and PIN come from the environment (bench/module.h).
+/* post-quantum-program STEP [LABEL]: an application of the 3.2 interface. The module, slot and PIN
+ * come from the environment (bench/module.h).
  *
- *	rules                 attribute rules, import and wrapping
- *	make [LABEL]          a token pair of each algorithm; without a label, a session pair
- *	use LABEL             signs, verifies, encapsulates and decapsulates with these pairs
- *	lose-reply LABEL      encapsulates a token key; the first reply is lost
- *	lose-member LABEL     the same; all replies of the first member are lost */
+ *   rules                 attribute rules, import and wrapping
+ *   make [LABEL]          a token pair of each algorithm; without a label, a session pair
+ *   use LABEL             signs, verifies, encapsulates and decapsulates with these pairs
+ *   lose-reply LABEL      encapsulates a token key; the first reply is lost
+ *   lose-member LABEL     the same; all replies of the first member are lost */
 #undef _FORTIFY_SOURCE /* it defines recv */
 #include "base/array.h"
 #include "bench/module.h"
@@ -73,22 +74,28 @@ static CK_ATTRIBUTE make_label(char *label)
 }
 
 /* A token pair if it has a label; otherwise a session pair whose private key is extractable. */
-static CK_RV generate_pair(const struct algorithm *algorithm, CK_ULONG set, char *label, struct module_pair *out)
+static CK_RV generate_pair(const struct algorithm *algorithm, CK_ULONG set, char *label,
+                           struct module_pair *out)
 {
 	bool is_kem = algorithm == ml_kem;
 	CK_BBOOL is_token = *label != '\0', is_extractable = !is_token;
-	CK_ATTRIBUTE public[] = { make_label(label), ATTRIBUTE(CKA_TOKEN, is_token), ATTRIBUTE(is_kem ? CKA_ENCAPSULATE : CKA_VERIFY, yes),
+	CK_ATTRIBUTE public[] = { make_label(label), ATTRIBUTE(CKA_TOKEN, is_token),
+		                  ATTRIBUTE(is_kem ? CKA_ENCAPSULATE : CKA_VERIFY, yes),
 		                  ATTRIBUTE(CKA_PARAMETER_SET, set) };
-	CK_ATTRIBUTE private[] = { make_label(label), ATTRIBUTE(CKA_TOKEN, is_token), ATTRIBUTE(is_kem ? CKA_DECAPSULATE : CKA_SIGN, yes),
-		                   ATTRIBUTE(CKA_SENSITIVE, yes), ATTRIBUTE(CKA_EXTRACTABLE, is_extractable) };
-	return p11->C_GenerateKeyPair(session, &(CK_MECHANISM){ algorithm->generation, NULL, 0 }, public, COUNT(public) - (set == 0), private, COUNT(private),
+	CK_ATTRIBUTE private[] = { make_label(label), ATTRIBUTE(CKA_TOKEN, is_token),
+		                   ATTRIBUTE(is_kem ? CKA_DECAPSULATE : CKA_SIGN, yes),
+		                   ATTRIBUTE(CKA_SENSITIVE, yes),
+		                   ATTRIBUTE(CKA_EXTRACTABLE, is_extractable) };
+	return p11->C_GenerateKeyPair(session, &(CK_MECHANISM){ algorithm->generation, NULL, 0 },
+	                              public, COUNT(public) - (set == 0), private, COUNT(private),
 	                              &out->public_key, &out->private_key);
 }
 
 /* There must be exactly one. */
 static CK_OBJECT_HANDLE find_key(CK_OBJECT_CLASS class, CK_KEY_TYPE type, char *label)
 {
-	CK_ATTRIBUTE wanted[] = { ATTRIBUTE(CKA_CLASS, class), ATTRIBUTE(CKA_KEY_TYPE, type), make_label(label) };
+	CK_ATTRIBUTE wanted[] = { ATTRIBUTE(CKA_CLASS, class), ATTRIBUTE(CKA_KEY_TYPE, type),
+		                  make_label(label) };
 	CK_OBJECT_HANDLE found[2] = { 0 };
 	CK_ULONG count = 0;
 	EXPECT(CKR_OK, p11->C_FindObjectsInit(session, wanted, COUNT(wanted)));
@@ -100,7 +107,8 @@ static CK_OBJECT_HANDLE find_key(CK_OBJECT_CLASS class, CK_KEY_TYPE type, char *
 
 static struct module_pair find_pair(const struct algorithm *algorithm, char *label)
 {
-	return (struct module_pair){ find_key(CKO_PUBLIC_KEY, algorithm->type, label), find_key(CKO_PRIVATE_KEY, algorithm->type, label) };
+	return (struct module_pair){ find_key(CKO_PUBLIC_KEY, algorithm->type, label),
+		                     find_key(CKO_PRIVATE_KEY, algorithm->type, label) };
 }
 
 /* ---- signatures */
@@ -113,9 +121,11 @@ static void sign_message(CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key, struct o
 	EXPECT(CKR_OK, p11->C_Sign(session, message, sizeof message, out->data, &out->size));
 }
 
-static CK_RV verify_in_parts(CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key, struct output *signature)
+static CK_RV verify_in_parts(CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key,
+                             struct output *signature)
 {
-	EXPECT(CKR_OK, p11->C_VerifySignatureInit(session, mechanism, key, signature->data, signature->size));
+	EXPECT(CKR_OK, p11->C_VerifySignatureInit(session, mechanism, key, signature->data,
+	                                          signature->size));
 	EXPECT(CKR_OK, p11->C_VerifySignatureUpdate(session, message, 5));
 	EXPECT(CKR_OK, p11->C_VerifySignatureUpdate(session, message + 5, sizeof message - 5));
 	return p11->C_VerifySignatureFinal(session);
@@ -125,8 +135,10 @@ static void check_signatures(const struct algorithm *algorithm, struct module_pa
 {
 	static struct output first, second;
 	CK_BYTE context[] = "context";
-	CK_SIGN_ADDITIONAL_CONTEXT parameter = { CKH_DETERMINISTIC_REQUIRED, context, sizeof context };
-	CK_MECHANISM with_context = { algorithm->mechanism, &parameter, sizeof parameter }, plain = { algorithm->mechanism, NULL, 0 };
+	CK_SIGN_ADDITIONAL_CONTEXT parameter = { CKH_DETERMINISTIC_REQUIRED, context,
+		                                 sizeof context };
+	CK_MECHANISM with_context = { algorithm->mechanism, &parameter, sizeof parameter },
+		     plain = { algorithm->mechanism, NULL, 0 };
 	sign_message(&with_context, pair.private_key, &first);
 	EXPECT(algorithm->output_size, first.size);
 	EXPECT(CKR_OK, verify_in_parts(&with_context, pair.public_key, &first));
@@ -149,24 +161,31 @@ static void check_signatures(const struct algorithm *algorithm, struct module_pa
 /* ---- key encapsulation */
 
 /* Makes a readable secret: a token key if it has a label. */
-static CK_RV encapsulate_secret(CK_OBJECT_HANDLE public_key, char *label, CK_BYTE *ciphertext, CK_ULONG *size, CK_OBJECT_HANDLE *out)
+static CK_RV encapsulate_secret(CK_OBJECT_HANDLE public_key, char *label, CK_BYTE *ciphertext,
+                                CK_ULONG *size, CK_OBJECT_HANDLE *out)
 {
 	CK_BBOOL is_token = *label != '\0';
 	CK_KEY_TYPE type = CKK_AES;
 	CK_ULONG length = SECRET_SIZE;
-	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, secret_class), ATTRIBUTE(CKA_KEY_TYPE, type), ATTRIBUTE(CKA_VALUE_LEN, length), make_label(label),
-		                ATTRIBUTE(CKA_TOKEN, is_token), ATTRIBUTE(CKA_SENSITIVE, no), ATTRIBUTE(CKA_EXTRACTABLE, yes) };
-	return p11->C_EncapsulateKey(session, &kem, public_key, list, COUNT(list), ciphertext, size, out);
+	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, secret_class), ATTRIBUTE(CKA_KEY_TYPE, type),
+		                ATTRIBUTE(CKA_VALUE_LEN, length),   make_label(label),
+		                ATTRIBUTE(CKA_TOKEN, is_token),     ATTRIBUTE(CKA_SENSITIVE, no),
+		                ATTRIBUTE(CKA_EXTRACTABLE, yes) };
+	return p11->C_EncapsulateKey(session, &kem, public_key, list, COUNT(list), ciphertext, size,
+	                             out);
 }
 
 /* The template has no length, which one of the tokens needs. */
-static bool is_ciphertext_of(CK_OBJECT_HANDLE secret, CK_BYTE ciphertext[CIPHERTEXT_SIZE], CK_OBJECT_HANDLE private_key)
+static bool is_ciphertext_of(CK_OBJECT_HANDLE secret, CK_BYTE ciphertext[CIPHERTEXT_SIZE],
+                             CK_OBJECT_HANDLE private_key)
 {
 	CK_BYTE sent[SECRET_SIZE] = { 0 }, received[SECRET_SIZE] = { 0 };
 	CK_KEY_TYPE type = CKK_GENERIC_SECRET;
-	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, secret_class), ATTRIBUTE(CKA_KEY_TYPE, type), ATTRIBUTE(CKA_SENSITIVE, no), ATTRIBUTE(CKA_EXTRACTABLE, yes) };
+	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, secret_class), ATTRIBUTE(CKA_KEY_TYPE, type),
+		                ATTRIBUTE(CKA_SENSITIVE, no), ATTRIBUTE(CKA_EXTRACTABLE, yes) };
 	CK_OBJECT_HANDLE decapsulated = 0;
-	EXPECT(CKR_OK, p11->C_DecapsulateKey(session, &kem, private_key, list, COUNT(list), ciphertext, CIPHERTEXT_SIZE, &decapsulated));
+	EXPECT(CKR_OK, p11->C_DecapsulateKey(session, &kem, private_key, list, COUNT(list),
+	                                     ciphertext, CIPHERTEXT_SIZE, &decapsulated));
 	EXPECT(SECRET_SIZE, read_attribute(secret, ATTRIBUTE(CKA_VALUE, sent)));
 	EXPECT(SECRET_SIZE, read_attribute(decapsulated, ATTRIBUTE(CKA_VALUE, received)));
 	return memcmp(sent, received, SECRET_SIZE) == 0;
@@ -200,15 +219,21 @@ static struct {
 	CK_BYTE ciphertext[CIPHERTEXT_SIZE];
 } loss;
 
-/* Replaces the C library's function for the PKCS#11 library. A reply with a ciphertext is sent after the commit; its connection breaks here.
- * NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): those of glibc are reserved */
+/* Replaces the C library's function for the PKCS#11 library. A reply with a ciphertext is sent
+ * after the commit; its connection breaks here. */
+/* Those of glibc are reserved. */
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */
 __attribute__((visibility("default"))) ssize_t recv(int fd, void *data, size_t size, int flags)
 {
-	static const CK_BYTE field[] = { 0xaa, 0x0a, 0xc0, 0x08 }; /* the tag of Created.ciphertext, and CIPHERTEXT_SIZE */
+	/* the tag of Created.ciphertext, and CIPHERTEXT_SIZE */
+	static const CK_BYTE field[] = { 0xaa, 0x0a, 0xc0, 0x08 };
 	struct ucred peer = { .pid = 0 };
 	ssize_t got = recvfrom(fd, data, size, flags, NULL, NULL);
-	const CK_BYTE *found = got > CIPHERTEXT_SIZE ? memmem(data, (size_t)got - CIPHERTEXT_SIZE, field, sizeof field) : NULL;
-	if (!found || loss.plan == LOSE_NOTHING || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){ sizeof peer }) != 0)
+	const CK_BYTE *found = got > CIPHERTEXT_SIZE ? memmem(data, (size_t)got - CIPHERTEXT_SIZE,
+	                                                      field, sizeof field)
+	                                             : NULL;
+	if (!found || loss.plan == LOSE_NOTHING ||
+	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){ sizeof peer }) != 0)
 		return got;
 	if (!loss.node) {
 		loss.node = peer.pid;
@@ -229,7 +254,8 @@ static void check_retry(char *pair_label, char *label, bool loses_member)
 	CK_ULONG size = 0;
 	EXPECT(CKR_OK, encapsulate_secret(pair.public_key, label, NULL, &size, &secret));
 	size--;
-	EXPECT(CKR_BUFFER_TOO_SMALL, encapsulate_secret(pair.public_key, label, ciphertext, &size, &secret));
+	EXPECT(CKR_BUFFER_TOO_SMALL,
+	       encapsulate_secret(pair.public_key, label, ciphertext, &size, &secret));
 	EXPECT(CIPHERTEXT_SIZE, size);
 	loss.plan = loses_member ? LOSE_MEMBER : LOSE_REPLY;
 	EXPECT(CKR_OK, encapsulate_secret(pair.public_key, label, ciphertext, &size, &secret));
@@ -248,12 +274,17 @@ static CK_OBJECT_HANDLE wrap_and_unwrap(CK_OBJECT_HANDLE key, CK_KEY_TYPE type)
 	CK_MECHANISM padded_wrap = { CKM_AES_KEY_WRAP_PAD, NULL, 0 };
 	CK_ULONG length = 32;
 	CK_OBJECT_HANDLE wrapping_key = 0, unwrapped = 0;
-	CK_ATTRIBUTE wrapping[] = { ATTRIBUTE(CKA_VALUE_LEN, length), ATTRIBUTE(CKA_WRAP, yes), ATTRIBUTE(CKA_UNWRAP, yes) };
-	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, private_class), ATTRIBUTE(CKA_KEY_TYPE, type), ATTRIBUTE(type == CKK_ML_KEM ? CKA_DECAPSULATE : CKA_SIGN, yes) };
+	CK_ATTRIBUTE wrapping[] = { ATTRIBUTE(CKA_VALUE_LEN, length), ATTRIBUTE(CKA_WRAP, yes),
+		                    ATTRIBUTE(CKA_UNWRAP, yes) };
+	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, private_class), ATTRIBUTE(CKA_KEY_TYPE, type),
+		                ATTRIBUTE(type == CKK_ML_KEM ? CKA_DECAPSULATE : CKA_SIGN, yes) };
 	wrapped.size = sizeof wrapped.data;
-	EXPECT(CKR_OK, p11->C_GenerateKey(session, &(CK_MECHANISM){ CKM_AES_KEY_GEN, NULL, 0 }, wrapping, COUNT(wrapping), &wrapping_key));
-	EXPECT(CKR_OK, p11->C_WrapKey(session, &padded_wrap, wrapping_key, key, wrapped.data, &wrapped.size));
-	EXPECT(CKR_OK, p11->C_UnwrapKey(session, &padded_wrap, wrapping_key, wrapped.data, wrapped.size, list, COUNT(list), &unwrapped));
+	EXPECT(CKR_OK, p11->C_GenerateKey(session, &(CK_MECHANISM){ CKM_AES_KEY_GEN, NULL, 0 },
+	                                  wrapping, COUNT(wrapping), &wrapping_key));
+	EXPECT(CKR_OK, p11->C_WrapKey(session, &padded_wrap, wrapping_key, key, wrapped.data,
+	                              &wrapped.size));
+	EXPECT(CKR_OK, p11->C_UnwrapKey(session, &padded_wrap, wrapping_key, wrapped.data,
+	                                wrapped.size, list, COUNT(list), &unwrapped));
 	return unwrapped;
 }
 
@@ -265,15 +296,22 @@ static void check_pair_rules(const struct algorithm *algorithm)
 	EXPECT(CKR_TEMPLATE_INCOMPLETE, generate_pair(algorithm, 0, "", &pair));
 	EXPECT(CKR_PARAMETER_SET_NOT_SUPPORTED, generate_pair(algorithm, 99, "", &pair));
 	EXPECT(CKR_OK, generate_pair(algorithm, algorithm->set, "", &pair));
-	EXPECT(CKR_ATTRIBUTE_SENSITIVE, p11->C_GetAttributeValue(session, pair.private_key, &ATTRIBUTE(CKA_VALUE, value.data), 1));
+	EXPECT(CKR_ATTRIBUTE_SENSITIVE,
+	       p11->C_GetAttributeValue(session, pair.private_key,
+	                                &ATTRIBUTE(CKA_VALUE, value.data), 1));
 	if (algorithm->type != CKK_SLH_DSA)
-		EXPECT(CKR_ATTRIBUTE_SENSITIVE, p11->C_GetAttributeValue(session, pair.private_key, &ATTRIBUTE(CKA_SEED, value.data), 1));
-	EXPECT(CKR_ATTRIBUTE_READ_ONLY, p11->C_SetAttributeValue(session, pair.public_key, &ATTRIBUTE(CKA_PARAMETER_SET, other_set), 1));
+		EXPECT(CKR_ATTRIBUTE_SENSITIVE,
+		       p11->C_GetAttributeValue(session, pair.private_key,
+		                                &ATTRIBUTE(CKA_SEED, value.data), 1));
+	EXPECT(CKR_ATTRIBUTE_READ_ONLY,
+	       p11->C_SetAttributeValue(session, pair.public_key,
+	                                &ATTRIBUTE(CKA_PARAMETER_SET, other_set), 1));
 
 	value.size = read_attribute(pair.public_key, ATTRIBUTE(CKA_VALUE, value.data));
 	info.size = read_attribute(pair.private_key, ATTRIBUTE(CKA_PUBLIC_KEY_INFO, info.data));
 	EXPECT(algorithm->public_size, value.size);
-	EXPECT(true, info.size > value.size && memcmp(info.data + info.size - value.size, value.data, value.size) == 0);
+	EXPECT(true, info.size > value.size && memcmp(info.data + info.size - value.size,
+	                                              value.data, value.size) == 0);
 
 	pair.private_key = wrap_and_unwrap(pair.private_key, algorithm->type);
 	use_pair(algorithm, pair);
@@ -286,15 +324,22 @@ static void check_encapsulation_rules(void)
 	CK_OBJECT_HANDLE secret = 0;
 	struct module_pair pair = { 0 };
 	EXPECT(CKR_OK, generate_pair(ml_kem, ml_kem->set, "", &pair));
-	EXPECT(CKR_WRAPPED_KEY_LEN_RANGE, p11->C_DecapsulateKey(session, &kem, pair.private_key, NULL, 0, ciphertext, size - 1, &secret));
-	EXPECT(CKR_OK, p11->C_SetAttributeValue(session, pair.public_key, &ATTRIBUTE(CKA_ENCAPSULATE, no), 1));
-	EXPECT(CKR_OK, p11->C_SetAttributeValue(session, pair.private_key, &ATTRIBUTE(CKA_DECAPSULATE, no), 1));
-	EXPECT(CKR_KEY_FUNCTION_NOT_PERMITTED, encapsulate_secret(pair.public_key, "", ciphertext, &size, &secret));
-	EXPECT(CKR_KEY_FUNCTION_NOT_PERMITTED, p11->C_DecapsulateKey(session, &kem, pair.private_key, NULL, 0, ciphertext, size, &secret));
+	EXPECT(CKR_WRAPPED_KEY_LEN_RANGE,
+	       p11->C_DecapsulateKey(session, &kem, pair.private_key, NULL, 0, ciphertext, size - 1,
+	                             &secret));
+	EXPECT(CKR_OK, p11->C_SetAttributeValue(session, pair.public_key,
+	                                        &ATTRIBUTE(CKA_ENCAPSULATE, no), 1));
+	EXPECT(CKR_OK, p11->C_SetAttributeValue(session, pair.private_key,
+	                                        &ATTRIBUTE(CKA_DECAPSULATE, no), 1));
+	EXPECT(CKR_KEY_FUNCTION_NOT_PERMITTED,
+	       encapsulate_secret(pair.public_key, "", ciphertext, &size, &secret));
+	EXPECT(CKR_KEY_FUNCTION_NOT_PERMITTED,
+	       p11->C_DecapsulateKey(session, &kem, pair.private_key, NULL, 0, ciphertext, size,
+	                             &secret));
 }
 
-/* A token key that is imported from a seed, and a session key with the value that this gives, make the same deterministic signature. The script
- * searches the nodes' files for the seed. */
+/* A token key that is imported from a seed, and a session key with the value that this gives, make
+ * the same deterministic signature. The script searches the nodes' files for the seed. */
 static void check_import(void)
 {
 	static struct output value, first, second;
@@ -304,11 +349,16 @@ static void check_import(void)
 	CK_OBJECT_HANDLE from_seed = 0, from_value = 0;
 	CK_SIGN_ADDITIONAL_CONTEXT parameter = { CKH_DETERMINISTIC_REQUIRED, NULL, 0 };
 	CK_MECHANISM mechanism = { CKM_ML_DSA, &parameter, sizeof parameter };
-	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_SEED, seed), ATTRIBUTE(CKA_CLASS, private_class), ATTRIBUTE(CKA_KEY_TYPE, type), ATTRIBUTE(CKA_PARAMETER_SET, set),
-		                ATTRIBUTE(CKA_SIGN, yes), ATTRIBUTE(CKA_SENSITIVE, no), ATTRIBUTE(CKA_EXTRACTABLE, yes), ATTRIBUTE(CKA_TOKEN, yes) };
+	CK_ATTRIBUTE list[] = {
+		ATTRIBUTE(CKA_SEED, seed),       ATTRIBUTE(CKA_CLASS, private_class),
+		ATTRIBUTE(CKA_KEY_TYPE, type),   ATTRIBUTE(CKA_PARAMETER_SET, set),
+		ATTRIBUTE(CKA_SIGN, yes),        ATTRIBUTE(CKA_SENSITIVE, no),
+		ATTRIBUTE(CKA_EXTRACTABLE, yes), ATTRIBUTE(CKA_TOKEN, yes)
+	};
 	memset(seed, 'S', sizeof seed);
 	EXPECT(CKR_OK, p11->C_CreateObject(session, list, COUNT(list), &from_seed));
-	list[0] = (CK_ATTRIBUTE){ CKA_VALUE, value.data, read_attribute(from_seed, ATTRIBUTE(CKA_VALUE, value.data)) };
+	list[0] = (CK_ATTRIBUTE){ CKA_VALUE, value.data,
+		                  read_attribute(from_seed, ATTRIBUTE(CKA_VALUE, value.data)) };
 	EXPECT(CKR_OK, p11->C_CreateObject(session, list, COUNT(list) - 1, &from_value));
 	sign_message(&mechanism, from_seed, &first);
 	sign_message(&mechanism, from_value, &second);
@@ -321,7 +371,8 @@ static void open_interface(void)
 {
 	CK_INTERFACE *interface = NULL;
 	module_open(&module);
-	CK_C_GetInterface get = (CK_C_GetInterface)dlsym(dlopen(getenv("CRATON_MODULE"), RTLD_NOW | RTLD_NOLOAD), "C_GetInterface");
+	CK_C_GetInterface get = (CK_C_GetInterface)dlsym(
+		dlopen(getenv("CRATON_MODULE"), RTLD_NOW | RTLD_NOLOAD), "C_GetInterface");
 	if (!get || get(NULL, &(CK_VERSION){ 3, 2 }, &interface, 0) != CKR_OK) {
 		fprintf(stderr, "the module has no 3.2 interface\n");
 		exit(1);

@@ -1,13 +1,16 @@
-/* The scriptable application: a process with one session that runs commands. The module, slot and PIN come from the environment (bench/module.h).
+/* The scriptable application: a process with one session that runs commands. The module, slot and
+ * PIN come from the environment (bench/module.h).
  *
- * teller [OPTION]              prints "ready", then runs each line of its input and replies with a line: RV BEGAN_US ENDED_US RESULT
- * teller [OPTION] COMMAND...   runs each argument and prints only the results; the first failure ends it with status 1
+ * teller [OPTION]              prints "ready", then runs each line of its input and replies with a
+ *                              line: RV BEGAN_US ENDED_US RESULT
+ * teller [OPTION] COMMAND...   runs each argument and prints only the results; the first failure
+ *                              ends it with status 1
  *
- *	--public    takes the only slot that has a token, and does not log in
- *	--patient   waits for a node that does not listen or serve yet
+ *   --public    takes the only slot that has a token, and does not log in
+ *   --patient   waits for a node that does not listen or serve yet
  *
- * The table `commands` lists the commands. RESULT is "-" for a command that has none. The times are CLOCK_MONOTONIC's, the same for every process
- * of this host. */
+ * The table `commands` lists the commands. RESULT is "-" for a command that has none. The times are
+ * CLOCK_MONOTONIC's, the same for every process of this host. */
 #include "base/array.h"
 #include "bench/module.h"
 #include "keys/interface.h"
@@ -38,7 +41,10 @@ static long long read_clock_us(clockid_t clock)
 	return (long long)time.tv_sec * 1000000 + time.tv_nsec / 1000;
 }
 
-static long parse_number(const char *word) { return strtol(word, NULL, 10); }
+static long parse_number(const char *word)
+{
+	return strtol(word, NULL, 10);
+}
 
 static CK_ULONG parse_hex(const char *text, CK_BYTE out[VALUE_SIZE])
 {
@@ -58,14 +64,19 @@ static void set_result(const CK_BYTE *value, CK_ULONG size)
 static void run_threads(long count, void *(*first)(void *), void *(*others)(void *))
 {
 	pthread_t threads[THREADS_MAX];
-	module_must(count >= 1 && count <= THREADS_MAX ? CKR_OK : CKR_ARGUMENTS_BAD, "the number of threads");
+	module_must(count >= 1 && count <= THREADS_MAX ? CKR_OK : CKR_ARGUMENTS_BAD,
+	            "the number of threads");
 	for (long i = 0; i < count; i++)
-		module_must(pthread_create(&threads[i], NULL, i ? others : first, NULL) ? CKR_HOST_MEMORY : CKR_OK, "pthread_create");
+		module_must(pthread_create(&threads[i], NULL, i ? others : first, NULL)
+		                    ? CKR_HOST_MEMORY
+		                    : CKR_OK,
+		            "pthread_create");
 	for (long i = 0; i < count; i++)
 		pthread_join(threads[i], NULL);
 }
 
-static CK_RV find_keys(CK_OBJECT_CLASS class, const char *label, CK_OBJECT_HANDLE *first, CK_ULONG *count)
+static CK_RV find_keys(CK_OBJECT_CLASS class, const char *label, CK_OBJECT_HANDLE *first,
+                       CK_ULONG *count)
 {
 	CK_ATTRIBUTE wanted[] = { ATTRIBUTE(CKA_CLASS, class), { CKA_LABEL, TEXT(label) } };
 	CK_OBJECT_HANDLE found[8] = { CK_INVALID_HANDLE };
@@ -88,7 +99,8 @@ static CK_RV find_key(CK_OBJECT_CLASS class, const char *label, CK_OBJECT_HANDLE
 }
 
 /* CKM_ECDSA and CKM_SHA256_HMAC, of fixed data. `out` has VALUE_SIZE bytes. */
-static CK_RV sign_data(CK_SESSION_HANDLE session, CK_MECHANISM_TYPE type, CK_OBJECT_HANDLE key, CK_BYTE *out)
+static CK_RV sign_data(CK_SESSION_HANDLE session, CK_MECHANISM_TYPE type, CK_OBJECT_HANDLE key,
+                       CK_BYTE *out)
 {
 	CK_MECHANISM mechanism = { type, NULL, 0 };
 	CK_BYTE data[32] = { 42 };
@@ -128,10 +140,15 @@ static CK_RV find_pair(const char *label, CK_OBJECT_HANDLE *private_key)
 static CK_RV run_make(char **words)
 {
 	CK_MECHANISM mechanism = { CKM_EC_KEY_PAIR_GEN, NULL, 0 };
-	CK_ATTRIBUTE public_key[] = { ATTRIBUTE(CKA_EC_PARAMS, p256), ATTRIBUTE(CKA_TOKEN, yes), { CKA_LABEL, TEXT(words[0]) } };
-	CK_ATTRIBUTE private_key[] = { ATTRIBUTE(CKA_TOKEN, yes), ATTRIBUTE(CKA_SIGN, yes), { CKA_LABEL, TEXT(words[0]) } };
+	CK_ATTRIBUTE public_key[] = { ATTRIBUTE(CKA_EC_PARAMS, p256),
+		                      ATTRIBUTE(CKA_TOKEN, yes),
+		                      { CKA_LABEL, TEXT(words[0]) } };
+	CK_ATTRIBUTE private_key[] = { ATTRIBUTE(CKA_TOKEN, yes),
+		                       ATTRIBUTE(CKA_SIGN, yes),
+		                       { CKA_LABEL, TEXT(words[0]) } };
 	CK_OBJECT_HANDLE public_handle, private_handle;
-	CK_RV rv = module.p11->C_GenerateKeyPair(module.session, &mechanism, public_key, 3, private_key, 3, &public_handle, &private_handle);
+	CK_RV rv = module.p11->C_GenerateKeyPair(module.session, &mechanism, public_key, 3,
+	                                         private_key, 3, &public_handle, &private_handle);
 	if (rv == CKR_OK)
 		remember_pair(words[0], private_handle);
 	return rv;
@@ -179,12 +196,16 @@ static const struct craton_functions *find_vendor_functions(void)
 {
 	CK_UTF8CHAR name[] = CRATON_INTERFACE_NAME;
 	CK_INTERFACE *interface;
-	CK_C_GetInterface get = (CK_C_GetInterface)dlsym(dlopen(getenv("CRATON_MODULE"), RTLD_NOW | RTLD_NOLOAD), "C_GetInterface");
+	CK_C_GetInterface get = (CK_C_GetInterface)dlsym(
+		dlopen(getenv("CRATON_MODULE"), RTLD_NOW | RTLD_NOLOAD), "C_GetInterface");
 	module_must(get(name, NULL, &interface, 0), "C_GetInterface");
 	return interface->pFunctionList;
 }
 
-static CK_RV run_synchronize(char **words) { return find_vendor_functions()->synchronize(module.session, strcmp(words[0], "wait") == 0); }
+static CK_RV run_synchronize(char **words)
+{
+	return find_vendor_functions()->synchronize(module.session, strcmp(words[0], "wait") == 0);
+}
 
 static CK_RV run_in_backup(char **words)
 {
@@ -209,9 +230,12 @@ static void *generate_rsa(void *nothing)
 {
 	CK_MECHANISM mechanism = { CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, 0 };
 	CK_ULONG bits = 4096;
-	CK_ATTRIBUTE public_key[] = { ATTRIBUTE(CKA_MODULUS_BITS, bits), ATTRIBUTE(CKA_TOKEN, no) }, private_key[] = { ATTRIBUTE(CKA_TOKEN, no) };
+	CK_ATTRIBUTE public_key[] = { ATTRIBUTE(CKA_MODULUS_BITS, bits), ATTRIBUTE(CKA_TOKEN, no) },
+		     private_key[] = { ATTRIBUTE(CKA_TOKEN, no) };
 	CK_OBJECT_HANDLE one, two;
-	module_must(module.p11->C_GenerateKeyPair(module_session(&module), &mechanism, public_key, 2, private_key, 1, &one, &two), "C_GenerateKeyPair");
+	module_must(module.p11->C_GenerateKeyPair(module_session(&module), &mechanism, public_key,
+	                                          2, private_key, 1, &one, &two),
+	            "C_GenerateKeyPair");
 	is_generated = true;
 	return nothing;
 }
@@ -244,17 +268,38 @@ static CK_RV generate_secret(CK_SESSION_HANDLE session, const char *label, CK_OB
 {
 	CK_MECHANISM mechanism = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
 	CK_ULONG size = 32;
-	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_VALUE_LEN, size), ATTRIBUTE(CKA_SIGN, yes), ATTRIBUTE(label ? CKA_TOKEN : CKA_PRIVATE, yes),
+	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_VALUE_LEN, size),
+		                ATTRIBUTE(CKA_SIGN, yes),
+		                ATTRIBUTE(label ? CKA_TOKEN : CKA_PRIVATE, yes),
 		                { CKA_LABEL, TEXT(label ? label : "") } };
 	return module.p11->C_GenerateKey(session, &mechanism, list, label ? 4 : 3, key);
 }
 
-static CK_RV run_login(char **words) { return module.p11->C_Login(module.session, strcmp(words[0], "so") == 0 ? CKU_SO : CKU_USER, TEXT(words[1])); }
-static CK_RV run_logout(NO_WORDS) { return module.p11->C_Logout(module.session); }
-static CK_RV run_set_pin(char **words) { return module.p11->C_SetPIN(module.session, TEXT(words[0]), TEXT(words[1])); }
-static CK_RV run_init_pin(char **words) { return module.p11->C_InitPIN(module.session, TEXT(words[0])); }
-static CK_RV run_key(NO_WORDS) { return generate_secret(module.session, NULL, &session_key); }
-static CK_RV run_use(NO_WORDS) { return sign_data(module.session, CKM_SHA256_HMAC, session_key, (CK_BYTE[VALUE_SIZE]){ 0 }); }
+static CK_RV run_login(char **words)
+{
+	return module.p11->C_Login(module.session, strcmp(words[0], "so") == 0 ? CKU_SO : CKU_USER,
+	                           TEXT(words[1]));
+}
+static CK_RV run_logout(NO_WORDS)
+{
+	return module.p11->C_Logout(module.session);
+}
+static CK_RV run_set_pin(char **words)
+{
+	return module.p11->C_SetPIN(module.session, TEXT(words[0]), TEXT(words[1]));
+}
+static CK_RV run_init_pin(char **words)
+{
+	return module.p11->C_InitPIN(module.session, TEXT(words[0]));
+}
+static CK_RV run_key(NO_WORDS)
+{
+	return generate_secret(module.session, NULL, &session_key);
+}
+static CK_RV run_use(NO_WORDS)
+{
+	return sign_data(module.session, CKM_SHA256_HMAC, session_key, (CK_BYTE[VALUE_SIZE]){ 0 });
+}
 
 /* ---- numbered secret keys */
 
@@ -273,7 +318,8 @@ static void *generate_secrets(void *nothing)
 	CK_SESSION_HANDLE session = module_session(&module);
 	CK_OBJECT_HANDLE key;
 	for (long number; (number = next_secret++) < secrets_end;)
-		module_must(generate_secret(session, label_secret(label, number), &key), "C_GenerateKey");
+		module_must(generate_secret(session, label_secret(label, number), &key),
+		            "C_GenerateKey");
 	return nothing;
 }
 
@@ -320,7 +366,9 @@ static CK_RV run_use_secrets(char **words)
 	unsigned seed = 1;
 	if (count < 1)
 		return CKR_ARGUMENTS_BAD;
-	AWAIT("a search", check_served(find_key(CKO_SECRET_KEY, label_secret(label, count - 1), &key), "the first search for the newest key"));
+	AWAIT("a search",
+	      check_served(find_key(CKO_SECRET_KEY, label_secret(label, count - 1), &key),
+	                   "the first search for the newest key"));
 	CK_RV rv = use_secret(count - 1, mac);
 	if (rv == CKR_OK)
 		fprintf(stderr, "%lld\n", read_clock_us(CLOCK_REALTIME) / 1000);
@@ -336,18 +384,27 @@ static CK_KEY_TYPE aes_type = CKK_AES;
 static CK_ULONG aes_size = 16;
 static CK_MECHANISM padded_wrap = { CKM_AES_KEY_WRAP_PAD, NULL, 0 };
 /* The length comes last: only a derivation states it. */
-static CK_ATTRIBUTE readable[] = { ATTRIBUTE(CKA_CLASS, secret_class), ATTRIBUTE(CKA_KEY_TYPE, aes_type), ATTRIBUTE(CKA_SENSITIVE, no),
-	                           ATTRIBUTE(CKA_EXTRACTABLE, yes), ATTRIBUTE(CKA_VALUE_LEN, aes_size) };
+static CK_ATTRIBUTE readable[] = { ATTRIBUTE(CKA_CLASS, secret_class),
+	                           ATTRIBUTE(CKA_KEY_TYPE, aes_type), ATTRIBUTE(CKA_SENSITIVE, no),
+	                           ATTRIBUTE(CKA_EXTRACTABLE, yes),
+	                           ATTRIBUTE(CKA_VALUE_LEN, aes_size) };
 
 /* Both keys are imported once in a process. */
 static CK_OBJECT_HANDLE import_aes_key(void)
 {
 	static CK_OBJECT_HANDLE key;
 	CK_BYTE value[16] = { 0x2a };
-	CK_ATTRIBUTE list[] = { readable[0], readable[1], readable[2], readable[3], ATTRIBUTE(CKA_VALUE, value), ATTRIBUTE(CKA_WRAP, yes),
-		                ATTRIBUTE(CKA_UNWRAP, yes), ATTRIBUTE(CKA_ENCRYPT, yes) };
+	CK_ATTRIBUTE list[] = { readable[0],
+		                readable[1],
+		                readable[2],
+		                readable[3],
+		                ATTRIBUTE(CKA_VALUE, value),
+		                ATTRIBUTE(CKA_WRAP, yes),
+		                ATTRIBUTE(CKA_UNWRAP, yes),
+		                ATTRIBUTE(CKA_ENCRYPT, yes) };
 	if (!key)
-		module_must(module.p11->C_CreateObject(module.session, list, COUNT(list), &key), "importing the AES key");
+		module_must(module.p11->C_CreateObject(module.session, list, COUNT(list), &key),
+		            "importing the AES key");
 	return key;
 }
 
@@ -357,10 +414,12 @@ static CK_OBJECT_HANDLE import_ec_key(void)
 	CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
 	CK_KEY_TYPE type = CKK_EC;
 	CK_BYTE value[32] = { 0x2a };
-	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, class), ATTRIBUTE(CKA_KEY_TYPE, type), ATTRIBUTE(CKA_EC_PARAMS, p256), ATTRIBUTE(CKA_VALUE, value),
+	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, class), ATTRIBUTE(CKA_KEY_TYPE, type),
+		                ATTRIBUTE(CKA_EC_PARAMS, p256), ATTRIBUTE(CKA_VALUE, value),
 		                ATTRIBUTE(CKA_DERIVE, yes) };
 	if (!key)
-		module_must(module.p11->C_CreateObject(module.session, list, COUNT(list), &key), "importing the EC key");
+		module_must(module.p11->C_CreateObject(module.session, list, COUNT(list), &key),
+		            "importing the EC key");
 	return key;
 }
 
@@ -390,7 +449,8 @@ static CK_RV run_unwrap(char **words)
 	CK_BYTE wrapped[VALUE_SIZE];
 	CK_ULONG size = parse_hex(words[0], wrapped);
 	CK_OBJECT_HANDLE made;
-	CK_RV rv = module.p11->C_UnwrapKey(module.session, &padded_wrap, import_aes_key(), wrapped, size, readable, COUNT(readable) - 1, &made);
+	CK_RV rv = module.p11->C_UnwrapKey(module.session, &padded_wrap, import_aes_key(), wrapped,
+	                                   size, readable, COUNT(readable) - 1, &made);
 	return rv == CKR_OK ? read_key_value(made) : rv;
 }
 
@@ -398,12 +458,15 @@ static CK_RV run_unwrap(char **words)
 static CK_RV run_derive(NO_WORDS)
 {
 	CK_BYTE point[VALUE_SIZE];
-	CK_ULONG size = parse_hex("046b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296"
-	                          "4fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5", point);
+	CK_ULONG size =
+		parse_hex("046b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296"
+	                  "4fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5",
+	                  point);
 	CK_ECDH1_DERIVE_PARAMS parameter = { CKD_NULL, 0, NULL, size, point };
 	CK_MECHANISM mechanism = { CKM_ECDH1_DERIVE, &parameter, sizeof parameter };
 	CK_OBJECT_HANDLE made;
-	CK_RV rv = module.p11->C_DeriveKey(module.session, &mechanism, import_ec_key(), readable, COUNT(readable), &made);
+	CK_RV rv = module.p11->C_DeriveKey(module.session, &mechanism, import_ec_key(), readable,
+	                                   COUNT(readable), &made);
 	return rv == CKR_OK ? read_key_value(made) : rv;
 }
 
@@ -412,10 +475,14 @@ static CK_RV run_ctr(char **words)
 	CK_AES_CTR_PARAMS counter = { 32, { 1, 2, 3, 4, [15] = 5 } };
 	CK_BYTE zeros[96] = { 0 }, out[VALUE_SIZE];
 	CK_ULONG step = (CK_ULONG)parse_number(words[0]), made = 0, size;
-	CK_RV rv = module.p11->C_EncryptInit(module.session, &(CK_MECHANISM){ CKM_AES_CTR, &counter, sizeof counter }, import_aes_key());
+	CK_RV rv = module.p11->C_EncryptInit(
+		module.session, &(CK_MECHANISM){ CKM_AES_CTR, &counter, sizeof counter },
+		import_aes_key());
 	for (CK_ULONG at = 0; rv == CKR_OK && at < sizeof zeros; at += step, made += size) {
 		size = sizeof out - made;
-		rv = module.p11->C_EncryptUpdate(module.session, zeros, step < sizeof zeros - at ? step : sizeof zeros - at, out + made, &size);
+		rv = module.p11->C_EncryptUpdate(
+			module.session, zeros, step < sizeof zeros - at ? step : sizeof zeros - at,
+			out + made, &size);
 	}
 	size = sizeof out - made;
 	if (rv == CKR_OK)
@@ -432,41 +499,49 @@ static const struct command {
 	size_t word_count;
 	CK_RV (*run)(char **words);
 } commands[] = {
-	{ "make", 1, run_make },                 /* LABEL: generates a P-256 pair */
-	{ "sign", 1, run_sign },                 /* LABEL */
-	{ "destroy", 1, run_destroy },           /* LABEL: the private key */
-	{ "count", 1, run_count },               /* LABEL: gives the number of private keys with it */
-	{ "copy", 2, run_copy },                 /* LABEL NEW-LABEL: a session copy of the private key */
-	{ "synchronize", 1, run_synchronize },   /* wait|once */
-	{ "in-backup", 1, run_in_backup },       /* LABEL: gives unknown, lacks, older or has */
-	{ "sign-beside", 2, run_sign_beside },   /* LABEL THREADS: they sign while an RSA-4096 session pair is generated; gives the number of signatures */
-	{ "login", 2, run_login },               /* user|so PIN */
+	{ "make", 1, run_make },       /* LABEL: generates a P-256 pair */
+	{ "sign", 1, run_sign },       /* LABEL */
+	{ "destroy", 1, run_destroy }, /* LABEL: the private key */
+	{ "count", 1, run_count },     /* LABEL: gives the number of private keys with it */
+	{ "copy", 2, run_copy },       /* LABEL NEW-LABEL: a session copy of the private key */
+	{ "synchronize", 1, run_synchronize }, /* wait|once */
+	{ "in-backup", 1, run_in_backup },     /* LABEL: gives unknown, lacks, older or has */
+	/* LABEL THREADS: they sign while an RSA-4096 session pair is generated; gives the number of
+	 * signatures */
+	{ "sign-beside", 2, run_sign_beside },
+	{ "login", 2, run_login }, /* user|so PIN */
 	{ "logout", 0, run_logout },
-	{ "set-pin", 2, run_set_pin },           /* OLD NEW */
-	{ "init-pin", 1, run_init_pin },         /* PIN */
-	{ "key", 0, run_key },                   /* generates a private session key */
-	{ "use", 0, run_use },                   /* signs with that key */
-	{ "make-secrets", 3, run_make_secrets }, /* FIRST COUNT THREADS: generates numbered secret keys */
-	{ "mac", 1, run_mac },                   /* NUMBER: gives an HMAC by that key */
-	/* COUNT STOP: the first search that is served must find the newest key. Prints the Unix time in ms on stderr when that key has worked, and
-	 * uses random ones until the file STOP exists. */
+	{ "set-pin", 2, run_set_pin },   /* OLD NEW */
+	{ "init-pin", 1, run_init_pin }, /* PIN */
+	{ "key", 0, run_key },           /* generates a private session key */
+	{ "use", 0, run_use },           /* signs with that key */
+	/* FIRST COUNT THREADS: generates numbered secret keys */
+	{ "make-secrets", 3, run_make_secrets },
+	{ "mac", 1, run_mac }, /* NUMBER: gives an HMAC by that key */
+	/* COUNT STOP: the first search that is served must find the newest key. Prints the Unix
+	 * time in ms on stderr when that key has worked, and uses random ones until the file STOP
+	 * exists. */
 	{ "use-secrets", 2, run_use_secrets },
-	{ "wrap", 0, run_wrap },                 /* gives a fixed AES key, wrapped with itself */
-	{ "unwrap", 1, run_unwrap },             /* HEX: gives the key's value */
-	{ "derive", 0, run_derive },             /* gives an AES key from ECDH with fixed keys */
-	{ "ctr", 1, run_ctr },                   /* SIZE: gives 96 bytes of the fixed key's AES-CTR key stream, made in parts of this size */
+	{ "wrap", 0, run_wrap },     /* gives a fixed AES key, wrapped with itself */
+	{ "unwrap", 1, run_unwrap }, /* HEX: gives the key's value */
+	{ "derive", 0, run_derive }, /* gives an AES key from ECDH with fixed keys */
+	/* SIZE: gives 96 bytes of the fixed key's AES-CTR key stream, made in parts of this size */
+	{ "ctr", 1, run_ctr },
 };
 
-/* A line that is no command ends the process, so that a mistake in a test never counts as an expected error. */
+/* A line that is no command ends the process, so that a mistake in a test never counts as an
+ * expected error. */
 static CK_RV run_line(char *line)
 {
 	char *words[WORDS_MAX + 1];
 	size_t count = 0;
-	for (char *word = strtok(line, " \n"); word && count < COUNT(words); word = strtok(NULL, " \n"))
+	for (char *word = strtok(line, " \n"); word && count < COUNT(words);
+	     word = strtok(NULL, " \n"))
 		words[count++] = word;
 	result[0] = '\0';
 	for (size_t i = 0; i < COUNT(commands); i++)
-		if (count && count - 1 == commands[i].word_count && strcmp(words[0], commands[i].name) == 0)
+		if (count && count - 1 == commands[i].word_count &&
+		    strcmp(words[0], commands[i].name) == 0)
 			return commands[i].run(words + 1);
 	fprintf(stderr, "teller: unknown command, or wrong number of words: %s\n", line);
 	exit(2);
@@ -479,7 +554,8 @@ static void run_input(void)
 	while (fgets(line, sizeof line, stdin)) {
 		long long began_us = read_clock_us(CLOCK_MONOTONIC);
 		CK_RV rv = run_line(line);
-		printf("0x%lx %lld %lld %s\n", rv, began_us, read_clock_us(CLOCK_MONOTONIC), result[0] ? result : "-");
+		printf("0x%lx %lld %lld %s\n", rv, began_us, read_clock_us(CLOCK_MONOTONIC),
+		       result[0] ? result : "-");
 	}
 }
 
@@ -502,10 +578,15 @@ static void open_slot(const char *option)
 		module.session = module_session(&module);
 	} else if (strcmp(option, "--patient") == 0 && pin) {
 		load_only_slot(CK_FALSE);
-		AWAIT("a session", check_served(module.p11->C_OpenSession(module.slot, flags, NULL, NULL, &module.session), "C_OpenSession"));
-		AWAIT("a login", check_served(module.p11->C_Login(module.session, CKU_USER, TEXT(pin)), "C_Login"));
+		AWAIT("a session", check_served(module.p11->C_OpenSession(module.slot, flags, NULL,
+		                                                          NULL, &module.session),
+		                                "C_OpenSession"));
+		AWAIT("a login",
+		      check_served(module.p11->C_Login(module.session, CKU_USER, TEXT(pin)),
+		                   "C_Login"));
 	} else {
-		fprintf(stderr, "usage: CRATON_PIN=PIN teller [--public | --patient] [COMMAND...]\n");
+		fprintf(stderr,
+		        "usage: CRATON_PIN=PIN teller [--public | --patient] [COMMAND...]\n");
 		exit(2);
 	}
 }

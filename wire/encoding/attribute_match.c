@@ -8,7 +8,8 @@
 
 #define NUMBER_SIZE_MAX 2048 /* bytes; RSA-16384 */
 #define ZEROS_MAX 4
-/* Every form of a point has a part of its x coordinate here: no header is longer, and no coordinate shorter. */
+/* Every form of a point has a part of its x coordinate here: no header is longer, and no coordinate
+ * shorter. */
 #define SAMPLE_OFFSET 5
 #define SAMPLE_SIZE 8
 
@@ -30,32 +31,38 @@ static struct curve_oid find_oid(struct bytes params, struct match_cache *cache)
 static bool match_curves(struct bytes a, struct bytes b, struct match_cache *cache)
 {
 	struct curve_oid first = find_oid(a, cache), second = find_oid(b, cache);
-	return first.size && bytes_equal((struct bytes){ first.der, first.size }, (struct bytes){ second.der, second.size });
+	return first.size && bytes_equal((struct bytes){ first.der, first.size },
+	                                 (struct bytes){ second.der, second.size });
 }
 
 /* On a curve that OpenSSL does not know, only the OCTET STRING may differ. */
 static bool add_canonical_point(struct bytes params, struct bytes point, struct buf *out)
 {
-	return curve_point_der(params, point, out) == CKR_OK || curve_any_point_der(point, out) == CKR_OK;
+	return curve_point_der(params, point, out) == CKR_OK ||
+	       curve_any_point_der(point, out) == CKR_OK;
 }
 
 static bool match_points(struct bytes params, struct bytes a, struct bytes b)
 {
-	if (a.size < SAMPLE_OFFSET + SAMPLE_SIZE || !memmem(b.data, b.size, (const uint8_t *)a.data + SAMPLE_OFFSET, SAMPLE_SIZE))
+	if (a.size < SAMPLE_OFFSET + SAMPLE_SIZE ||
+	    !memmem(b.data, b.size, (const uint8_t *)a.data + SAMPLE_OFFSET, SAMPLE_SIZE))
 		return false;
 	struct buf first, second;
 	buf_init(&first, ATTRIBUTE_SIZE_MAX);
 	buf_init(&second, ATTRIBUTE_SIZE_MAX);
 	ERR_set_mark();
-	bool is_same = add_canonical_point(params, a, &first) && add_canonical_point(params, b, &second) &&
-	               bytes_equal((struct bytes){ first.data, first.size }, (struct bytes){ second.data, second.size });
+	bool is_same = add_canonical_point(params, a, &first) &&
+	               add_canonical_point(params, b, &second) &&
+	               bytes_equal((struct bytes){ first.data, first.size },
+	                           (struct bytes){ second.data, second.size });
 	ERR_pop_to_mark();
 	buf_finish(&first);
 	buf_finish(&second);
 	return is_same;
 }
 
-static bool match_attribute(const struct attribute_list *object, const Craton__Attribute *wanted, struct match_cache *cache)
+static bool match_attribute(const struct attribute_list *object, const Craton__Attribute *wanted,
+                            struct match_cache *cache)
 {
 	CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)wanted->type;
 	const Craton__Attribute *stored = attribute_get_or_implied(object, type);
@@ -68,7 +75,8 @@ static bool match_attribute(const struct attribute_list *object, const Craton__A
 		return match_curves(has, wants, cache);
 	if (type == CKA_EC_POINT)
 		return match_points(attribute_list_bytes(object, CKA_EC_PARAMS), has, wants);
-	return attribute_is_number(object, type) && bytes_equal(bytes_skip_zeros(has), bytes_skip_zeros(wants));
+	return attribute_is_number(object, type) &&
+	       bytes_equal(bytes_skip_zeros(has), bytes_skip_zeros(wants));
 }
 
 bool attribute_matches(const struct attribute_list *object, const Craton__Attribute *wanted)
@@ -77,7 +85,8 @@ bool attribute_matches(const struct attribute_list *object, const Craton__Attrib
 	return match_attribute(object, wanted, &cache);
 }
 
-bool attributes_match(const struct attribute_list *object, const struct attribute_list *wanted, struct match_cache *cache)
+bool attributes_match(const struct attribute_list *object, const struct attribute_list *wanted,
+                      struct match_cache *cache)
 {
 	for (size_t i = 0; i < wanted->count; i++)
 		if (!match_attribute(object, wanted->items[i], cache))
@@ -99,12 +108,14 @@ static void visit_number_forms(struct bytes value, form_visitor *visit, void *co
 }
 
 /* A template need not name the key type, so each CKA_VALUE may be a number. */
-void attribute_visit_forms(const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE type, form_visitor *visit, void *context)
+void attribute_visit_forms(const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE type,
+                           form_visitor *visit, void *context)
 {
 	struct bytes value = attribute_list_bytes(wanted, type);
 	visit(context, value);
 	if (type == CKA_EC_POINT)
-		curve_visit_point_forms(attribute_list_bytes(wanted, CKA_EC_PARAMS), value, visit, context);
+		curve_visit_point_forms(attribute_list_bytes(wanted, CKA_EC_PARAMS), value, visit,
+		                        context);
 	else if (type == CKA_VALUE || attribute_is_number(wanted, type))
 		visit_number_forms(value, visit, context);
 }

@@ -51,7 +51,10 @@ bool wire_pack_into(const ProtobufCMessage *message, struct buf *out)
 void *wire_copy(const ProtobufCMessage *message)
 {
 	ProtobufCBinaryData packed;
-	void *copy = wire_pack(message, &packed) ? protobuf_c_message_unpack(message->descriptor, NULL, packed.len, packed.data) : NULL;
+	void *copy = wire_pack(message, &packed)
+	                     ? protobuf_c_message_unpack(message->descriptor, NULL, packed.len,
+	                                                 packed.data)
+	                     : NULL;
 	free(packed.data);
 	return copy;
 }

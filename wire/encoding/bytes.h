@@ -17,7 +17,8 @@ static inline struct bytes bytes_of_field(ProtobufCBinaryData field)
 	return (struct bytes){ field.data, field.len };
 }
 
-/* A text as a message's field, which is not const although packing only reads it. NULL gives an empty one. */
+/* A text as a message's field, which is not const although packing only reads it. NULL gives an
+ * empty one. */
 static inline char *wire_text(const char *text)
 {
 	return (char *)(uintptr_t)(text ? text : "");
@@ -36,12 +37,12 @@ bool wire_pack_into(const ProtobufCMessage *message, struct buf *out);
 /* A copy of the message and all its parts, for its free_unpacked. NULL without memory. */
 void *wire_copy(const ProtobufCMessage *message);
 
-/* One block of memory for a native structure and all it points to. The same walk lays it out twice: first to
- * count, then to fill, so nothing of it can be forgotten. */
+/* One block of memory for a native structure and all it points to. The same walk lays it out twice:
+ * first to count, then to fill, so nothing of it can be forgotten. */
 struct block {
 	uint8_t *data; /* NULL while counting */
 	size_t size;
-	bool failed;   /* a walk could not go all the way: the two may not have gone the same */
+	bool failed; /* a walk could not go all the way: the two may not have gone the same */
 };
 
 /* Room for `size` bytes, aligned for anything; NULL while counting. */

@@ -16,18 +16,44 @@
 #define P384 { "\x06\x05\x2b\x81\x04\x00\x22", 7 }
 #define P521 { "\x06\x05\x2b\x81\x04\x00\x23", 7 }
 
-/* Edwards' and Montgomery's curves, whose values are strings of one length: the identifiers of RFC 8410, which tokens know, those of
- * GnuPG, which older tools use, and the names of PKCS#11 3.0, 2.3.5 and 2.3.7. */
+/* Edwards' and Montgomery's curves, whose values are strings of one length: the identifiers of RFC
+ * 8410, which tokens know, those of GnuPG, which older tools use, and the names of PKCS#11 3.0,
+ * 2.3.5 and 2.3.7. */
 static const struct modern {
 	const char *name, *algorithm;
 	struct bytes oid, other_oid;
 	size_t size;
-	CK_KEY_TYPE type, type_also; /* X25519 and X448 keys are of Edwards' type on tokens that follow the drafts */
+	/* X25519 and X448 keys are of Edwards' type on tokens that follow the drafts */
+	CK_KEY_TYPE type, type_also;
 } moderns[] = {
-	{ "edwards25519", "ED25519", { "\x06\x03\x2b\x65\x70", 5 }, { "\x06\x09\x2b\x06\x01\x04\x01\xda\x47\x0f\x01", 11 }, 32, CKK_EC_EDWARDS, CKK_EC_EDWARDS },
-	{ "edwards448", "ED448", { "\x06\x03\x2b\x65\x71", 5 }, { NULL, 0 }, 57, CKK_EC_EDWARDS, CKK_EC_EDWARDS },
-	{ "curve25519", "X25519", { "\x06\x03\x2b\x65\x6e", 5 }, { "\x06\x0a\x2b\x06\x01\x04\x01\x97\x55\x01\x05\x01", 12 }, 32, CKK_EC_MONTGOMERY, CKK_EC_EDWARDS },
-	{ "curve448", "X448", { "\x06\x03\x2b\x65\x6f", 5 }, { NULL, 0 }, 56, CKK_EC_MONTGOMERY, CKK_EC_EDWARDS },
+	{ "edwards25519",
+	  "ED25519",
+	  { "\x06\x03\x2b\x65\x70", 5 },
+	  { "\x06\x09\x2b\x06\x01\x04\x01\xda\x47\x0f\x01", 11 },
+	  32,
+	  CKK_EC_EDWARDS,
+	  CKK_EC_EDWARDS },
+	{ "edwards448",
+	  "ED448",
+	  { "\x06\x03\x2b\x65\x71", 5 },
+	  { NULL, 0 },
+	  57,
+	  CKK_EC_EDWARDS,
+	  CKK_EC_EDWARDS },
+	{ "curve25519",
+	  "X25519",
+	  { "\x06\x03\x2b\x65\x6e", 5 },
+	  { "\x06\x0a\x2b\x06\x01\x04\x01\x97\x55\x01\x05\x01", 12 },
+	  32,
+	  CKK_EC_MONTGOMERY,
+	  CKK_EC_EDWARDS },
+	{ "curve448",
+	  "X448",
+	  { "\x06\x03\x2b\x65\x6f", 5 },
+	  { NULL, 0 },
+	  56,
+	  CKK_EC_MONTGOMERY,
+	  CKK_EC_EDWARDS },
 };
 
 /* Of one value that takes up all of the bytes. */
@@ -60,8 +86,11 @@ static const struct modern *find_modern(struct bytes params)
 		return NULL;
 	for (size_t i = 0; i < sizeof moderns / sizeof *moderns; i++) {
 		const struct modern *modern = &moderns[i];
-		bool named = der.tag == V_ASN1_PRINTABLESTRING && bytes_equal(der.content, (struct bytes){ modern->name, strlen(modern->name) });
-		if (named || bytes_equal(params, modern->oid) || bytes_equal(params, modern->other_oid))
+		bool named = der.tag == V_ASN1_PRINTABLESTRING &&
+		             bytes_equal(der.content,
+		                         (struct bytes){ modern->name, strlen(modern->name) });
+		if (named || bytes_equal(params, modern->oid) ||
+		    bytes_equal(params, modern->other_oid))
 			return modern;
 	}
 	return NULL;
@@ -72,8 +101,10 @@ static const struct common {
 	const char *name;
 	struct bytes oid;
 } commons[] = {
-	{ "P-256", P256 }, { "secp256r1", P256 }, { "prime256v1", P256 }, { "P-384", P384 }, { "secp384r1", P384 },
-	{ "P-521", P521 }, { "secp521r1", P521 }, { "secp256k1", { "\x06\x05\x2b\x81\x04\x00\x0a", 7 } },
+	{ "P-256", P256 },      { "secp256r1", P256 },
+	{ "prime256v1", P256 }, { "P-384", P384 },
+	{ "secp384r1", P384 },  { "P-521", P521 },
+	{ "secp521r1", P521 },  { "secp256k1", { "\x06\x05\x2b\x81\x04\x00\x0a", 7 } },
 };
 
 struct bytes curve_named(struct bytes params)
@@ -82,13 +113,17 @@ struct bytes curve_named(struct bytes params)
 	struct der der;
 	if (modern)
 		return modern->oid;
-	for (size_t i = 0; read_der(params, &der) && der.tag == V_ASN1_PRINTABLESTRING && i < sizeof commons / sizeof *commons; i++)
-		if (bytes_equal(der.content, (struct bytes){ commons[i].name, strlen(commons[i].name) }))
+	for (size_t i = 0; read_der(params, &der) && der.tag == V_ASN1_PRINTABLESTRING &&
+	                   i < sizeof commons / sizeof *commons;
+	     i++)
+		if (bytes_equal(der.content,
+		                (struct bytes){ commons[i].name, strlen(commons[i].name) }))
 			return commons[i].oid;
 	return (struct bytes){ NULL, 0 };
 }
 
-/* Is it one of these curves, whose keys are of CKK_EC? Building the group to find out costs as much as a signature. */
+/* Is it one of these curves, whose keys are of CKK_EC? Building the group to find out costs as much
+ * as a signature. */
 static bool is_common(struct bytes params)
 {
 	struct bytes named = curve_named(params);
@@ -145,7 +180,9 @@ CK_RV curve_params(struct bytes params, struct buf *out)
 	struct der der;
 	if (named.size)
 		return add(out, named.data, named.size);
-	if (!read_der(params, &der) || (der.tag != V_ASN1_OBJECT && der.tag != V_ASN1_PRINTABLESTRING && der.tag != V_ASN1_SEQUENCE))
+	if (!read_der(params, &der) ||
+	    (der.tag != V_ASN1_OBJECT && der.tag != V_ASN1_PRINTABLESTRING &&
+	     der.tag != V_ASN1_SEQUENCE))
 		return CKR_DOMAIN_PARAMS_INVALID;
 	if (der.tag == V_ASN1_OBJECT)
 		return add(out, params.data, params.size);
@@ -163,7 +200,8 @@ struct curve_oid curve_find_oid(struct bytes params)
 	struct buf form;
 	buf_init(&form, PARAMS_SIZE_MAX);
 	ERR_set_mark();
-	if (curve_params(params, &form) == CKR_OK && form.data[0] == V_ASN1_OBJECT && form.size <= sizeof oid.der) {
+	if (curve_params(params, &form) == CKR_OK && form.data[0] == V_ASN1_OBJECT &&
+	    form.size <= sizeof oid.der) {
 		memcpy(oid.der, form.data, form.size);
 		oid.size = form.size;
 	}
@@ -175,7 +213,9 @@ struct curve_oid curve_find_oid(struct bytes params)
 bool curve_is_standard_form(struct bytes params)
 {
 	struct der der;
-	return read_der(params, &der) && (der.tag == V_ASN1_SEQUENCE || (der.tag == V_ASN1_PRINTABLESTRING && find_modern(params)));
+	return read_der(params, &der) &&
+	       (der.tag == V_ASN1_SEQUENCE ||
+	        (der.tag == V_ASN1_PRINTABLESTRING && find_modern(params)));
 }
 
 /* SEC 1, C.2: SEQUENCE { version, fieldID, curve, base, order, … }. */
@@ -213,8 +253,8 @@ bool curve_takes_key_type(struct bytes params, CK_KEY_TYPE type)
 
 /* ---- public values */
 
-/* What stands in an OCTET STRING or BIT STRING of `size` bytes; the value itself if it is as long. The lengths never meet: a raw point may
- * begin like an OCTET STRING. */
+/* What stands in an OCTET STRING or BIT STRING of `size` bytes; the value itself if it is as long.
+ * The lengths never meet: a raw point may begin like an OCTET STRING. */
 static struct bytes take_out(struct bytes value, size_t size)
 {
 	struct der der;
@@ -222,9 +262,12 @@ static struct bytes take_out(struct bytes value, size_t size)
 		return value;
 	if (!read_der(value, &der))
 		return (struct bytes){ NULL, 0 };
-	if (der.tag == V_ASN1_BIT_STRING && der.content.size == size + 1 && *(const uint8_t *)der.content.data == 0)
+	if (der.tag == V_ASN1_BIT_STRING && der.content.size == size + 1 &&
+	    *(const uint8_t *)der.content.data == 0)
 		return (struct bytes){ (const uint8_t *)der.content.data + 1, size };
-	return der.tag == V_ASN1_OCTET_STRING && der.content.size == size ? der.content : (struct bytes){ NULL, 0 };
+	return der.tag == V_ASN1_OCTET_STRING && der.content.size == size
+	               ? der.content
+	               : (struct bytes){ NULL, 0 };
 }
 
 static CK_RV add_uncompressed(const EC_GROUP *group, struct bytes raw, struct buf *out)
@@ -233,7 +276,8 @@ static CK_RV add_uncompressed(const EC_GROUP *group, struct bytes raw, struct bu
 	EC_POINT *point = EC_POINT_new(group);
 	size_t size = 0;
 	if (point && EC_POINT_oct2point(group, point, raw.data, raw.size, NULL) == 1)
-		size = EC_POINT_point2oct(group, point, POINT_CONVERSION_UNCOMPRESSED, bytes, sizeof bytes, NULL);
+		size = EC_POINT_point2oct(group, point, POINT_CONVERSION_UNCOMPRESSED, bytes,
+		                          sizeof bytes, NULL);
 	EC_POINT_free(point);
 	return size ? add(out, bytes, size) : CKR_ATTRIBUTE_VALUE_INVALID;
 }
@@ -257,7 +301,8 @@ static bool has_point_form(struct bytes point)
 static CK_RV point_somewhere(struct bytes point, struct buf *out)
 {
 	struct der der;
-	bool good = read_der(point, &der) && der.tag == V_ASN1_OCTET_STRING && has_point_form(der.content);
+	bool good = read_der(point, &der) && der.tag == V_ASN1_OCTET_STRING &&
+	            has_point_form(der.content);
 	return good ? add(out, der.content.data, der.content.size) : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
@@ -276,9 +321,12 @@ CK_RV curve_point(struct bytes params, struct bytes point, struct buf *out)
 
 static CK_RV add_octets(struct bytes raw, struct buf *out)
 {
-	struct der_writer writer = { (uint8_t[SHORT_VALUE_SIZE_MAX]){ 0 }, SHORT_VALUE_SIZE_MAX, false };
+	struct der_writer writer = { (uint8_t[SHORT_VALUE_SIZE_MAX]){ 0 }, SHORT_VALUE_SIZE_MAX,
+		                     false };
 	der_prepend_value(&writer, DER_OCTETS, raw);
-	return writer.has_failed ? CKR_ATTRIBUTE_VALUE_INVALID : add(out, writer.data + writer.at, SHORT_VALUE_SIZE_MAX - writer.at);
+	return writer.has_failed
+	               ? CKR_ATTRIBUTE_VALUE_INVALID
+	               : add(out, writer.data + writer.at, SHORT_VALUE_SIZE_MAX - writer.at);
 }
 
 CK_RV curve_point_der(struct bytes params, struct bytes point, struct buf *out)
@@ -295,7 +343,8 @@ CK_RV curve_point_der(struct bytes params, struct bytes point, struct buf *out)
 CK_RV curve_any_point_der(struct bytes point, struct buf *out)
 {
 	struct der der;
-	bool is_octets = read_der(point, &der) && der.tag == V_ASN1_OCTET_STRING, is_point = is_octets && has_point_form(der.content);
+	bool is_octets = read_der(point, &der) && der.tag == V_ASN1_OCTET_STRING,
+	     is_point = is_octets && has_point_form(der.content);
 	for (size_t i = 0; is_octets && i < sizeof moderns / sizeof *moderns; i++)
 		is_point |= der.content.size == moderns[i].size;
 	return is_point ? add(out, point.data, point.size) : add_octets(point, out);
@@ -310,7 +359,8 @@ struct form_visit {
 
 static void visit_in_der(const struct form_visit *to, uint8_t tag, struct bytes raw)
 {
-	struct der_writer writer = { (uint8_t[SHORT_VALUE_SIZE_MAX]){ 0 }, SHORT_VALUE_SIZE_MAX, false };
+	struct der_writer writer = { (uint8_t[SHORT_VALUE_SIZE_MAX]){ 0 }, SHORT_VALUE_SIZE_MAX,
+		                     false };
 	der_prepend_value(&writer, tag, raw);
 	if (!writer.has_failed)
 		to->visit(to->context, der_get_written(&writer, SHORT_VALUE_SIZE_MAX));
@@ -323,7 +373,8 @@ static void visit_encodings(const struct form_visit *to, struct bytes raw)
 	visit_in_der(to, DER_BITS, raw);
 }
 
-/* `whole` has both coordinates. Only the curve tells which sign is the point's, so both are visited. */
+/* `whole` has both coordinates. Only the curve tells which sign is the point's, so both are
+ * visited. */
 static void visit_compressions(const struct form_visit *to, struct bytes whole)
 {
 	static const uint8_t forms[] = { 2, 3, 4, 6, 7 };
@@ -333,7 +384,8 @@ static void visit_compressions(const struct form_visit *to, struct bytes whole)
 	memcpy(point, whole.data, whole.size);
 	for (size_t i = 0; i < sizeof forms; i++) {
 		point[0] = forms[i];
-		visit_encodings(to, (struct bytes){ point, forms[i] < 4 ? 1 + whole.size / 2 : whole.size });
+		visit_encodings(to, (struct bytes){ point, forms[i] < 4 ? 1 + whole.size / 2
+		                                                        : whole.size });
 	}
 }
 
@@ -348,7 +400,8 @@ static void visit_expansion(const struct form_visit *to, EC_GROUP *group, struct
 	EC_GROUP_free(group);
 }
 
-static void visit_expansions(const struct form_visit *to, struct bytes params, struct bytes compressed)
+static void visit_expansions(const struct form_visit *to, struct bytes params,
+                             struct bytes compressed)
 {
 	EC_builtin_curve curves[NAMED_CURVES_MAX];
 	size_t count = params.size ? 0 : EC_get_builtin_curves(curves, NAMED_CURVES_MAX);
@@ -374,7 +427,8 @@ static void visit_raw_point(const struct form_visit *to, struct bytes params, st
 		visit_compressions(to, raw);
 }
 
-void curve_visit_point_forms(struct bytes params, struct bytes point, form_visitor *visit, void *context)
+void curve_visit_point_forms(struct bytes params, struct bytes point, form_visitor *visit,
+                             void *context)
 {
 	const struct form_visit to = { visit, context };
 	struct der der;
@@ -383,7 +437,8 @@ void curve_visit_point_forms(struct bytes params, struct bytes point, form_visit
 	visit_raw_point(&to, params, point);
 	if (!read_der(point, &der) || der.content.size < 2)
 		return;
-	struct bytes raw = take_out(point, der.content.size - (der.tag == V_ASN1_BIT_STRING ? 1 : 0));
+	struct bytes raw = take_out(point,
+	                            der.content.size - (der.tag == V_ASN1_BIT_STRING ? 1 : 0));
 	if (raw.size)
 		visit_raw_point(&to, params, raw);
 }
@@ -395,7 +450,9 @@ static CK_RV private_on(const EC_GROUP *group, struct bytes value, struct buf *o
 {
 	const BIGNUM *order = EC_GROUP_get0_order(group);
 	size_t size = (size_t)BN_num_bytes(order);
-	BIGNUM *number = value.size <= PARAMS_SIZE_MAX ? BN_bin2bn(value.data, (int)value.size, BN_secure_new()) : NULL;
+	BIGNUM *number = value.size <= PARAMS_SIZE_MAX
+	                         ? BN_bin2bn(value.data, (int)value.size, BN_secure_new())
+	                         : NULL;
 	bool good = number && !BN_is_zero(number) && BN_cmp(number, order) < 0;
 	uint8_t *padded = good ? buf_extend(out, size) : NULL;
 	if (padded)
@@ -408,7 +465,8 @@ CK_RV curve_private(struct bytes params, struct bytes value, struct buf *out)
 {
 	const struct modern *modern = find_modern(params);
 	if (modern)
-		return value.size == modern->size ? add(out, value.data, value.size) : CKR_ATTRIBUTE_VALUE_INVALID;
+		return value.size == modern->size ? add(out, value.data, value.size)
+		                                  : CKR_ATTRIBUTE_VALUE_INVALID;
 	EC_GROUP *group = group_of(params);
 	CK_RV rv = group ? private_on(group, value, out) : add(out, value.data, value.size);
 	EC_GROUP_free(group);

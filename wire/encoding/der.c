@@ -40,11 +40,14 @@ void der_prepend_value(struct der_writer *writer, uint8_t tag, struct bytes cont
 
 struct bytes der_get_written(const struct der_writer *writer, size_t end)
 {
-	return (struct bytes){ writer->data + writer->at, writer->has_failed ? 0 : end - writer->at };
+	return (struct bytes){ writer->data + writer->at,
+		               writer->has_failed ? 0 : end - writer->at };
 }
 
-/* SEQUENCE { SEQUENCE { algorithm, parameters }, BIT STRING }. NOLINTNEXTLINE(readability-non-const-parameter): the writer fills it */
-struct bytes der_write_key_info(uint8_t space[DER_KEY_INFO_SIZE_MAX], struct bytes algorithm, struct bytes parameters, struct bytes key)
+/* SEQUENCE { SEQUENCE { algorithm, parameters }, BIT STRING }. */
+/* NOLINTNEXTLINE(readability-non-const-parameter): the writer fills it */
+struct bytes der_write_key_info(uint8_t space[DER_KEY_INFO_SIZE_MAX], struct bytes algorithm,
+                                struct bytes parameters, struct bytes key)
 {
 	struct der_writer writer = { space, DER_KEY_INFO_SIZE_MAX, false };
 	der_prepend_value(&writer, DER_BITS, key);
@@ -57,9 +60,12 @@ struct bytes der_write_key_info(uint8_t space[DER_KEY_INFO_SIZE_MAX], struct byt
 	return der_get_written(&writer, DER_KEY_INFO_SIZE_MAX);
 }
 
-struct bytes der_write_set_info(uint8_t space[DER_KEY_INFO_SIZE_MAX], const struct parameter_set *set, const void *value)
+struct bytes der_write_set_info(uint8_t space[DER_KEY_INFO_SIZE_MAX],
+                                const struct parameter_set *set, const void *value)
 {
-	return der_write_key_info(space, (struct bytes){ set->oid, sizeof set->oid }, (struct bytes){ NULL, 0 }, (struct bytes){ value, set->public_size });
+	return der_write_key_info(space, (struct bytes){ set->oid, sizeof set->oid },
+	                          (struct bytes){ NULL, 0 },
+	                          (struct bytes){ value, set->public_size });
 }
 
 /* ---- reading */
@@ -76,7 +82,8 @@ struct cursor der_take(struct cursor *cursor, uint8_t tag)
 	size_t digits = size & 0x80 ? size & 0x7f : 0;
 	for (size_t i = 0; i < digits && i < LENGTH_DIGITS_MAX; i++)
 		size = (i ? size << 8 : 0) | cursor_u8(cursor);
-	const uint8_t *contents = is_tag && digits <= LENGTH_DIGITS_MAX ? cursor_bytes(cursor, size) : NULL;
+	const uint8_t *contents = is_tag && digits <= LENGTH_DIGITS_MAX ? cursor_bytes(cursor, size)
+	                                                                : NULL;
 	cursor->failed |= !contents;
 	return cursor->failed ? (struct cursor){ .failed = true } : cursor_over(contents, size);
 }
@@ -103,8 +110,11 @@ struct der_set_key der_read_set_key(const struct parameter_set *set, struct curs
 		value = der_take(&both, DER_OCTETS);
 	}
 	struct der_set_key out = { { seed.data, seed.size == set->seed_size ? seed.size : 0 },
-	                           { value.data, value.size == set->private_size ? value.size : 0 }, false };
-	size_t size = set->seed_size ? measure_value(out.seed.size) + measure_value(out.value.size) : out.value.size;
-	out.is_exact = size && given_size == (out.seed.size && out.value.size ? measure_value(size) : size);
+		                   { value.data, value.size == set->private_size ? value.size : 0 },
+		                   false };
+	size_t size = set->seed_size ? measure_value(out.seed.size) + measure_value(out.value.size)
+	                             : out.value.size;
+	out.is_exact = size &&
+	               given_size == (out.seed.size && out.value.size ? measure_value(size) : size);
 	return out;
 }

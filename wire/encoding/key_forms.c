@@ -10,7 +10,8 @@
 #define PKCS1_OID(last) "\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01" last
 #define SHA2_ALGORITHM(last) "\x30\x0d\x06\x09\x60\x86\x48\x01\x65\x03\x04\x02" last "\x05\x00"
 #define PSS_PARAMETERS(hash, salt_size) \
-	"\x30\x34\xa0\x0f" SHA2_ALGORITHM(hash) "\xa1\x1c\x30\x1a" PKCS1_OID("\x08") SHA2_ALGORITHM(hash) "\xa2\x03\x02\x01" salt_size
+	"\x30\x34\xa0\x0f" SHA2_ALGORITHM(hash) "\xa1\x1c\x30\x1a" PKCS1_OID("\x08") \
+		SHA2_ALGORITHM(hash) "\xa2\x03\x02\x01" salt_size
 
 /* ---- the list */
 
@@ -38,7 +39,8 @@ void key_forms_add(struct key_forms *forms, const uint8_t hash[SHA256_SIZE])
 
 /* ---- writing the forms. A key that is of another type adds none. */
 
-static void add_form(struct key_forms *forms, struct bytes algorithm, struct bytes parameters, struct bytes key)
+static void add_form(struct key_forms *forms, struct bytes algorithm, struct bytes parameters,
+                     struct bytes key)
 {
 	uint8_t space[DER_KEY_INFO_SIZE_MAX];
 	struct bytes info = der_write_key_info(space, algorithm, parameters, key);
@@ -50,7 +52,8 @@ static void prepend_number(struct der_writer *writer, const EVP_PKEY *key, const
 {
 	uint8_t digits[DER_KEY_INFO_SIZE_MAX];
 	BIGNUM *number = NULL;
-	int size = EVP_PKEY_get_bn_param(key, name, &number) ? BN_num_bits(number) / 8 + 1 : 0; /* with room for the sign */
+	/* with room for the sign */
+	int size = EVP_PKEY_get_bn_param(key, name, &number) ? BN_num_bits(number) / 8 + 1 : 0;
 	if (size && size <= (int)sizeof digits && BN_bn2binpad(number, digits, size) == size)
 		der_prepend_value(writer, DER_INTEGER, (struct bytes){ digits, (size_t)size });
 	else
@@ -74,15 +77,19 @@ static void add_rsa_forms(struct key_forms *forms, const EVP_PKEY *key)
 	prepend_number(&writer, key, OSSL_PKEY_PARAM_RSA_N);
 	der_prepend_header(&writer, DER_SEQUENCE, sizeof space);
 	for (size_t i = 0; !writer.has_failed && i < COUNT(algorithms); i++)
-		add_form(forms, algorithms[i], (struct bytes){ NULL, 0 }, der_get_written(&writer, sizeof space));
+		add_form(forms, algorithms[i], (struct bytes){ NULL, 0 },
+		         der_get_written(&writer, sizeof space));
 }
 
-/* OpenSSL names the curve of explicit parameters only if all of them fit, the generator too. The point's first byte is that of SEC 1, 2.3.3, and X9.62. */
+/* OpenSSL names the curve of explicit parameters only if all of them fit, the generator too. The
+ * point's first byte is that of SEC 1, 2.3.3, and X9.62. */
 static void add_ec_forms(struct key_forms *forms, EVP_PKEY *key)
 {
 	char name[64];
 	unsigned char *oid = NULL, *point = NULL;
-	int nid = EVP_PKEY_is_a(key, "EC") && EVP_PKEY_get_group_name(key, name, sizeof name, NULL) ? OBJ_sn2nid(name) : NID_undef;
+	int nid = EVP_PKEY_is_a(key, "EC") && EVP_PKEY_get_group_name(key, name, sizeof name, NULL)
+	                  ? OBJ_sn2nid(name)
+	                  : NID_undef;
 	int oid_size = nid == NID_undef ? 0 : i2d_ASN1_OBJECT(OBJ_nid2obj(nid), &oid);
 	size_t size = oid_size > 0 ? EVP_PKEY_get1_encoded_public_key(key, &point) : 0;
 	if (size && point[0] == POINT_CONVERSION_UNCOMPRESSED) {
@@ -130,7 +137,8 @@ bool key_forms_parse(struct bytes der, uint8_t written[SHA256_SIZE], struct key_
 {
 	const unsigned char *at = der.data;
 	X509_PUBKEY *info = X509_PUBKEY_new_ex(digest_context(), NULL);
-	bool is_done = info && d2i_X509_PUBKEY(&info, &at, (long)der.size) && key_forms_hash(info, written, out);
+	bool is_done = info && d2i_X509_PUBKEY(&info, &at, (long)der.size) &&
+	               key_forms_hash(info, written, out);
 	X509_PUBKEY_free(info);
 	ERR_clear_error();
 	return is_done;

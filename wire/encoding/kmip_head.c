@@ -7,7 +7,8 @@ bool kmip_head_parse(struct bytes record, struct kmip_head *out)
 {
 	struct cursor cursor = cursor_over(record.data, record.size);
 	uint32_t format = cursor_u32(&cursor), state = cursor_u32(&cursor);
-	if (record.size < KMIP_HEAD_SIZE || format != FORMAT || state < KMIP_PRE_ACTIVE || state > KMIP_COMPROMISED)
+	if (record.size < KMIP_HEAD_SIZE || format != FORMAT || state < KMIP_PRE_ACTIVE ||
+	    state > KMIP_COMPROMISED)
 		return false;
 	out->state = (enum kmip_state)state;
 	out->revision = cursor_u64(&cursor);
@@ -20,15 +21,19 @@ static bool may_have_record(const struct attribute_list *object)
 {
 	CK_OBJECT_CLASS class = attribute_list_ulong(object, CKA_CLASS, CK_UNAVAILABLE_INFORMATION);
 	enum key_layout layout = key_type_of(object)->layout;
-	bool is_known_secret = class == CKO_SECRET_KEY && (layout == KEY_LAYOUT_SIZED_SECRET || layout == KEY_LAYOUT_FIXED_SECRET);
-	return (class == CKO_DATA || is_known_secret) && attribute_list_bool(object, CKA_TOKEN, false) && attribute_list_bool(object, CKA_PRIVATE, false);
+	bool is_known_secret = class == CKO_SECRET_KEY && (layout == KEY_LAYOUT_SIZED_SECRET ||
+	                                                   layout == KEY_LAYOUT_FIXED_SECRET);
+	return (class == CKO_DATA || is_known_secret) &&
+	       attribute_list_bool(object, CKA_TOKEN, false) &&
+	       attribute_list_bool(object, CKA_PRIVATE, false);
 }
 
 bool kmip_head_of_object(const struct attribute_list *object, struct kmip_head *out)
 {
 	struct kmip_head unused;
 	struct bytes record = attribute_list_bytes(object, CKA_CRATON_KMIP);
-	return record.size && record.size <= KMIP_RECORD_SIZE_MAX && may_have_record(object) && kmip_head_parse(record, out ? out : &unused);
+	return record.size && record.size <= KMIP_RECORD_SIZE_MAX && may_have_record(object) &&
+	       kmip_head_parse(record, out ? out : &unused);
 }
 
 void kmip_head_encode(const struct kmip_head *head, struct buf *out)
@@ -43,7 +48,9 @@ void kmip_head_encode(const struct kmip_head *head, struct buf *out)
 
 enum kmip_state kmip_head_find_state(const struct kmip_head *head, int64_t now_s)
 {
-	enum kmip_state state = head->state == KMIP_PRE_ACTIVE && head->activation_s <= now_s ? KMIP_ACTIVE : head->state;
+	enum kmip_state state = head->state == KMIP_PRE_ACTIVE && head->activation_s <= now_s
+	                                ? KMIP_ACTIVE
+	                                : head->state;
 	return state == KMIP_ACTIVE && head->deactivation_s <= now_s ? KMIP_DEACTIVATED : state;
 }
 

@@ -4,14 +4,39 @@
 #include <strings.h>
 
 /* 2.16.840.1.101.3.4 */
-#define NIST_OID(group, number) { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, (group), (number) }
+#define NIST_OID(group, number) \
+	{ 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, (group), (number) }
 
 #define ML_KEM(set, number, public_, private_, ciphertext) \
-	{ CKK_ML_KEM, CKP_ML_KEM_##set, "ML-KEM-" #set, NIST_OID(4, number), (public_), (private_), 64, 0, (ciphertext) }
+	{ CKK_ML_KEM, \
+	  CKP_ML_KEM_##set, \
+	  "ML-KEM-" #set, \
+	  NIST_OID(4, number), \
+	  (public_), \
+	  (private_), \
+	  64, \
+	  0, \
+	  (ciphertext) }
 #define ML_DSA(set, number, public_, private_, signature) \
-	{ CKK_ML_DSA, CKP_ML_DSA_##set, "ML-DSA-" #set, NIST_OID(3, number), (public_), (private_), 32, (signature), 0 }
+	{ CKK_ML_DSA, \
+	  CKP_ML_DSA_##set, \
+	  "ML-DSA-" #set, \
+	  NIST_OID(3, number), \
+	  (public_), \
+	  (private_), \
+	  32, \
+	  (signature), \
+	  0 }
 #define SLH_DSA(set, name, number, public_, signature) \
-	{ CKK_SLH_DSA, CKP_SLH_DSA_##set, "SLH-DSA-" name, NIST_OID(3, number), (public_), (size_t)2 * (public_), 0, (signature), 0 }
+	{ CKK_SLH_DSA, \
+	  CKP_SLH_DSA_##set, \
+	  "SLH-DSA-" name, \
+	  NIST_OID(3, number), \
+	  (public_), \
+	  (size_t)2 * (public_), \
+	  0, \
+	  (signature), \
+	  0 }
 
 static const struct parameter_set sets[] = {
 	ML_DSA(44, 17, 1312, 2560, 2420),
@@ -50,7 +75,9 @@ const struct parameter_set *parameter_set_find(CK_KEY_TYPE key_type, uint64_t va
 
 const struct parameter_set *parameter_set_of(const struct attribute_list *key)
 {
-	return parameter_set_find((CK_KEY_TYPE)attribute_list_ulong(key, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION), attribute_list_ulong(key, CKA_PARAMETER_SET, 0));
+	return parameter_set_find(
+		(CK_KEY_TYPE)attribute_list_ulong(key, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION),
+		attribute_list_ulong(key, CKA_PARAMETER_SET, 0));
 }
 
 const struct parameter_set *parameter_set_find_name(const char *name)

@@ -1,4 +1,5 @@
-/* The parameter sets of ML-KEM (FIPS 203), ML-DSA (FIPS 204) and SLH-DSA (FIPS 205): the values of CKA_PARAMETER_SET. All sizes are in bytes. */
+/* The parameter sets of ML-KEM (FIPS 203), ML-DSA (FIPS 204) and SLH-DSA (FIPS 205): the values of
+ * CKA_PARAMETER_SET. All sizes are in bytes. */
 #pragma once
 #include "wire/encoding/attributes.h"
 #include <stddef.h>

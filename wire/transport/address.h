@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define RAFT_PORT   7410
+#define RAFT_PORT 7410
 #define CLIENT_PORT 7400
 
 struct address {
@@ -14,8 +14,10 @@ struct address {
 };
 /* ERR_CONFIG with a complaint that shows the forms. */
 enum err address_parse(struct address *address, const char *text, struct complaint *complaint);
-/* For every option and setting: the same forms, and also "host", "::1" and "[::1]", which get `port`. */
-enum err address_parse_given(struct address *address, const char *text, uint16_t port, struct complaint *complaint);
+/* For every option and setting: the same forms, and also "host", "::1" and "[::1]", which get
+ * `port`. */
+enum err address_parse_given(struct address *address, const char *text, uint16_t port,
+                             struct complaint *complaint);
 /* 0 to 65535. */
 bool address_parse_port(const char *text, uint16_t *out);
 /* The text that address_parse reads. */

@@ -8,9 +8,11 @@
 #include <stdlib.h>
 
 #define PROTOCOL 1
-#define UNFOLD_FACTOR 16              /* memory for a byte of a message; a list of boolean attributes takes 8 */
-#define REQUEST_GROWTH_MAX (1u << 20) /* bytes beyond its own size; the lists of a request are short */
-#define UNFOLD_SIZE_MIN (256u << 10)  /* bytes; a small message may always unfold to this */
+/* memory for a byte of a message; a list of boolean attributes takes 8 */
+#define UNFOLD_FACTOR 16
+/* bytes beyond its own size; the lists of a request are short */
+#define REQUEST_GROWTH_MAX (1u << 20)
+#define UNFOLD_SIZE_MIN (256u << 10) /* bytes; a small message may always unfold to this */
 
 static void wipe_and_free(void *user, void *at)
 {
@@ -21,7 +23,8 @@ static void wipe_and_free(void *user, void *at)
 	free(at);
 }
 
-static ProtobufCMessage *unpack_within(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size, size_t memory_max)
+static ProtobufCMessage *unpack_within(const ProtobufCMessageDescriptor *descriptor,
+                                       const void *data, size_t size, size_t memory_max)
 {
 	static const uint8_t nothing[1];
 	struct unpacking unpacking;
@@ -30,7 +33,8 @@ static ProtobufCMessage *unpack_within(const ProtobufCMessageDescriptor *descrip
 	return envelope_unpack(descriptor, &unpacking.allocator, size, size ? data : nothing);
 }
 
-ProtobufCMessage *unpack(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size)
+ProtobufCMessage *unpack(const ProtobufCMessageDescriptor *descriptor, const void *data,
+                         size_t size)
 {
 	return unpack_within(descriptor, data, size, size * UNFOLD_FACTOR);
 }
@@ -46,7 +50,9 @@ ProtobufCAllocator unpack_wiping = { .alloc = plain_take, .free = wipe_and_free 
 Craton__Request *request_unpack(const void *data, size_t size)
 {
 	size_t growth = size * (UNFOLD_FACTOR - 1);
-	return (Craton__Request *)unpack_within(&craton__request__descriptor, data, size, size + (growth < REQUEST_GROWTH_MAX ? growth : REQUEST_GROWTH_MAX));
+	return (Craton__Request *)unpack_within(
+		&craton__request__descriptor, data, size,
+		size + (growth < REQUEST_GROWTH_MAX ? growth : REQUEST_GROWTH_MAX));
 }
 
 Craton__Reply *reply_unpack(const void *data, size_t size)
@@ -78,7 +84,8 @@ static enum err reply_error(enum err err)
 }
 
 /* Takes the frame that was received. */
-static enum err take_reply(struct channel *channel, const struct frame *frame, enum received *received, Craton__Reply **reply)
+static enum err take_reply(struct channel *channel, const struct frame *frame,
+                           enum received *received, Craton__Reply **reply)
 {
 	bool is_good = frame->kind == FRAME_HEARTBEAT;
 	*received = is_good ? RECEIVED_HEARTBEAT : RECEIVED_REPLY;
@@ -91,24 +98,29 @@ static enum err take_reply(struct channel *channel, const struct frame *frame, e
 }
 
 /* Waits for the reply; a heartbeat says that the node is still at work. */
-static enum err await_reply(struct channel *channel, size_t size_max, int64_t patience_ms, deadline_ms last, Craton__Reply **reply)
+static enum err await_reply(struct channel *channel, size_t size_max, int64_t patience_ms,
+                            deadline_ms last, Craton__Reply **reply)
 {
 	struct frame frame;
 	enum received received = RECEIVED_NOTHING;
 	enum err err = ERR_OK;
 	while (err == ERR_OK && received != RECEIVED_REPLY) {
-		err = deadline_passed(last) ? ERR_TIMEOUT
-		    : channel_await_frame(channel, size_max, sooner(deadline_in(patience_ms), last), patience_ms, &frame);
+		err = deadline_passed(last)
+		              ? ERR_TIMEOUT
+		              : channel_await_frame(channel, size_max,
+		                                    sooner(deadline_in(patience_ms), last),
+		                                    patience_ms, &frame);
 		if (err == ERR_OK)
 			err = take_reply(channel, &frame, &received, reply);
 	}
 	return reply_error(err);
 }
 
-static enum err exchange(struct channel *channel, const Craton__Request *request, size_t size_max, int64_t patience_ms,
-                    deadline_ms last, Craton__Reply **out)
+static enum err exchange(struct channel *channel, const Craton__Request *request, size_t size_max,
+                         int64_t patience_ms, deadline_ms last, Craton__Reply **out)
 {
-	enum err err = channel_send_message(channel, FRAME_REQUEST, &request->base, sooner(deadline_in(patience_ms), last));
+	enum err err = channel_send_message(channel, FRAME_REQUEST, &request->base,
+	                                    sooner(deadline_in(patience_ms), last));
 	return err == ERR_OK ? await_reply(channel, size_max, patience_ms, last, out) : err;
 }
 
@@ -125,8 +137,8 @@ enum err call_send_request(struct channel *channel, const Craton__Request *reque
 	return err == ERR_OK ? channel_send_on(channel, &events) : err;
 }
 
-enum err call_receive_reply(struct channel *channel, size_t size_max, int64_t wait_ms, enum received *received,
-                            Craton__Reply **reply, short *events)
+enum err call_receive_reply(struct channel *channel, size_t size_max, int64_t wait_ms,
+                            enum received *received, Craton__Reply **reply, short *events)
 {
 	struct frame frame;
 	enum err err = ERR_OK;
@@ -158,13 +170,15 @@ static enum err err_of_fault(Craton__Fault fault)
 
 enum err call_judge_hello(const Craton__Reply *reply)
 {
-	bool good = reply->fault == CRATON__FAULT__FAULT_NONE && reply->body_case == CRATON__REPLY__BODY_HELLO &&
+	bool good = reply->fault == CRATON__FAULT__FAULT_NONE &&
+	            reply->body_case == CRATON__REPLY__BODY_HELLO &&
 	            reply->hello->protocol == PROTOCOL;
 	return good ? ERR_OK : err_of_fault(reply->fault);
 }
 
 /* The first request of a connection. It points to `hello`. */
-static Craton__Request make_greeting(Craton__Hello *hello, const char *program, uint64_t era, bool wants_health)
+static Craton__Request make_greeting(Craton__Hello *hello, const char *program, uint64_t era,
+                                     bool wants_health)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;
 	craton__hello__init(hello);
@@ -192,19 +206,22 @@ enum err call_send_hello_for_health(struct channel *channel, const char *program
 	return call_send_request(channel, &request);
 }
 
-enum err call_hello_for_health(struct channel *channel, const char *program, deadline_ms deadline, Craton__Reply **out)
+enum err call_hello_for_health(struct channel *channel, const char *program, deadline_ms deadline,
+                               Craton__Reply **out)
 {
 	Craton__Hello hello;
 	Craton__Request request = make_greeting(&hello, program, 0, true);
 	return exchange(channel, &request, FRAME_SIZE_MAX_EARLY, INT32_MAX, deadline, out);
 }
 
-enum err call_hello_for_reply(struct channel *channel, const char *program, deadline_ms deadline, Craton__Reply **out)
+enum err call_hello_for_reply(struct channel *channel, const char *program, deadline_ms deadline,
+                              Craton__Reply **out)
 {
 	Craton__Hello hello;
 	Craton__Request request = make_greeting(&hello, program, 0, false);
 	int64_t patience_ms = deadline == DEADLINE_NEVER ? INT32_MAX : deadline_left(deadline);
-	return reply_error(exchange(channel, &request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline, out));
+	return reply_error(
+		exchange(channel, &request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline, out));
 }
 
 /* Server side */

@@ -10,9 +10,10 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define KEPT_SIZE_MAX (256u << 10)    /* bytes of a buffer that outlive the frame they were needed for */
-#ifndef FRAMES_PER_KEY                /* a test can't wait so long */
-#define FRAMES_PER_KEY (1u << 22)     /* RFC 8446 5.5: AES-GCM keys are good for 2^24.5 records */
+/* bytes of a buffer that outlive the frame they were needed for */
+#define KEPT_SIZE_MAX (256u << 10)
+#ifndef FRAMES_PER_KEY            /* a test can't wait so long */
+#define FRAMES_PER_KEY (1u << 22) /* RFC 8446 5.5: AES-GCM keys are good for 2^24.5 records */
 #endif
 
 bool channel_has_socket(const struct channel *channel)
@@ -32,8 +33,9 @@ int channel_fd(const struct channel *channel)
 
 /* Bytes */
 
-/* Each change of the socket's timeout is a system call, and requests of different kinds alternate. So a timeout that is too short stays until it has
- * ended a wait: the caller then polls for the rest of the time. */
+/* Each change of the socket's timeout is a system call, and requests of different kinds alternate.
+ * So a timeout that is too short stays until it has ended a wait: the caller then polls for the
+ * rest of the time. */
 static void set_wait(struct channel *channel, int64_t wait_ms)
 {
 	bool may_grow = channel->has_timed_out || wait_ms == WAIT_FOREVER;
@@ -45,7 +47,8 @@ static void set_wait(struct channel *channel, int64_t wait_ms)
 	socket_set_wait(channel->fd, wait_ms == WAIT_FOREVER ? 0 : channel->wait_ms);
 }
 
-static enum err read_tls(struct channel *channel, void *data, size_t size, int64_t wait_ms, size_t *done, short *events)
+static enum err read_tls(struct channel *channel, void *data, size_t size, int64_t wait_ms,
+                         size_t *done, short *events)
 {
 	enum err err = wait_ms ? tls_await(channel->ssl, events) : ERR_OK;
 	if (wait_ms)
@@ -58,8 +61,9 @@ static enum err read_tls(struct channel *channel, void *data, size_t size, int64
 	return err;
 }
 
-/* Linux wakes a thread that waits in recv() on a Unix socket also when the peer has read what was sent, and one in poll() only for what it
- * waits for. A client sends and waits while the node reads, so one more system call costs it less than that. */
+/* Linux wakes a thread that waits in recv() on a Unix socket also when the peer has read what was
+ * sent, and one in poll() only for what it waits for. A client sends and waits while the node
+ * reads, so one more system call costs it less than that. */
 static enum err poll_unix(struct channel *channel, int64_t wait_ms, short *events)
 {
 	struct pollfd wanted = { .fd = channel->fd, .events = POLLIN };
@@ -69,7 +73,8 @@ static enum err poll_unix(struct channel *channel, int64_t wait_ms, short *event
 }
 
 /* As much as can be now. Waits for up to wait_ms, for the first bytes only. */
-static enum err read_bytes(struct channel *channel, void *data, size_t size, int64_t wait_ms, size_t *done, short *events)
+static enum err read_bytes(struct channel *channel, void *data, size_t size, int64_t wait_ms,
+                           size_t *done, short *events)
 {
 	enum err err = ERR_OK;
 	*done = 0;
@@ -88,7 +93,8 @@ static enum err read_bytes(struct channel *channel, void *data, size_t size, int
 	                    : socket_read(channel->fd, data, size, wait_ms != 0, done, events);
 }
 
-static enum err write_bytes(struct channel *channel, const void *data, size_t size, size_t *done, short *events)
+static enum err write_bytes(struct channel *channel, const void *data, size_t size, size_t *done,
+                            short *events)
 {
 	if (!channel->ssl)
 		return socket_write(channel->fd, data, size, done, events);
@@ -126,20 +132,24 @@ static void make_space(struct channel *channel, size_t size)
 	channel->in_end = here;
 }
 
-/* Reads until `size` unread bytes are in the inbox. Only the wait for the first of them happens inside the system call. */
+/* Reads until `size` unread bytes are in the inbox. Only the wait for the first of them happens
+ * inside the system call. */
 static enum err fill_inbox(struct channel *channel, size_t size, int64_t wait_ms, short *events)
 {
 	enum err err = ERR_OK;
 	make_space(channel, size);
 	while (err == ERR_OK && !*events && unread(channel) < size) {
 		size_t done;
-		err = read_bytes(channel, channel->inbox + channel->in_end, INBOX_SIZE - channel->in_end, unread(channel) ? 0 : wait_ms, &done, events);
+		err = read_bytes(channel, channel->inbox + channel->in_end,
+		                 INBOX_SIZE - channel->in_end, unread(channel) ? 0 : wait_ms, &done,
+		                 events);
 		channel->in_end += done;
 	}
 	return err;
 }
 
-static enum err read_header(struct channel *channel, size_t size_max, int64_t wait_ms, short *events)
+static enum err read_header(struct channel *channel, size_t size_max, int64_t wait_ms,
+                            short *events)
 {
 	enum err err = fill_inbox(channel, HEADER_SIZE, wait_ms, events);
 	if (err != ERR_OK || *events)
@@ -170,7 +180,8 @@ static enum err begin_large(struct channel *channel)
 	return ERR_OK;
 }
 
-/* A message that the inbox cannot hold. Space is taken for as many bytes again as have come, whatever size was announced. */
+/* A message that the inbox cannot hold. Space is taken for as many bytes again as have come,
+ * whatever size was announced. */
 static enum err fill_large(struct channel *channel, size_t size, short *events)
 {
 	struct buf *large = &channel->large;
@@ -189,11 +200,13 @@ static enum err fill_large(struct channel *channel, size_t size, short *events)
 	return err;
 }
 
-enum err channel_receive_frame(struct channel *channel, size_t size_max, int64_t wait_ms, struct frame *frame, short *events)
+enum err channel_receive_frame(struct channel *channel, size_t size_max, int64_t wait_ms,
+                               struct frame *frame, short *events)
 {
 	*events = 0;
 	channel->has_waited = false;
-	enum err err = channel->frame_size ? ERR_OK : read_header(channel, size_max, wait_ms, events);
+	enum err err = channel->frame_size ? ERR_OK
+	                                   : read_header(channel, size_max, wait_ms, events);
 	if (err != ERR_OK || *events)
 		return err;
 	size_t size = channel->frame_size - 1;
@@ -223,14 +236,17 @@ static bool has_begun(const struct channel *channel)
 	return channel->frame_size || unread(channel);
 }
 
-enum err channel_await_frame(struct channel *channel, size_t size_max, deadline_ms idle, int64_t rest_ms, struct frame *frame)
+enum err channel_await_frame(struct channel *channel, size_t size_max, deadline_ms idle,
+                             int64_t rest_ms, struct frame *frame)
 {
 	deadline_ms deadline = idle;
 	bool begun = false;
 	short events;
 	enum err err;
 	int64_t wait_ms = idle == DEADLINE_NEVER ? WAIT_FOREVER : deadline_left(idle);
-	while ((err = channel_receive_frame(channel, size_max, wait_ms, frame, &events)) == ERR_OK && events) {
+	while ((err = channel_receive_frame(channel, size_max, wait_ms, frame, &events)) ==
+	               ERR_OK &&
+	       events) {
 		wait_ms = 0;
 		if (!begun && (begun = has_begun(channel)))
 			deadline = deadline_in(rest_ms);
@@ -240,7 +256,8 @@ enum err channel_await_frame(struct channel *channel, size_t size_max, deadline_
 	return err;
 }
 
-enum err channel_await_header(struct channel *channel, size_t size_max, int64_t rest_ms, size_t *size)
+enum err channel_await_header(struct channel *channel, size_t size_max, int64_t rest_ms,
+                              size_t *size)
 {
 	deadline_ms deadline = DEADLINE_NEVER;
 	enum err err = ERR_OK;
@@ -277,7 +294,8 @@ bool channel_is_idle(struct channel *channel)
 	return !pending;
 }
 
-/* Sending: a frame is packed once, into the channel's own buffer, and goes out with one system call where the socket takes it. */
+/* Sending: a frame is packed once, into the channel's own buffer, and goes out with one system call
+ * where the socket takes it. */
 
 /* A frame goes out whole, so senders take turns. */
 static enum err begin_turn(struct channel *channel, deadline_ms deadline)
@@ -314,8 +332,10 @@ static void count_frame(struct channel *channel)
 	pthread_mutex_unlock(&channel->ssl_lock);
 }
 
-/* Takes the turn and writes the header. *at is the space for the message in the outbox. After an error the turn is not taken. */
-static enum err begin_frame(struct channel *channel, enum frame_kind kind, size_t size, deadline_ms deadline, uint8_t **at)
+/* Takes the turn and writes the header. *at is the space for the message in the outbox. After an
+ * error the turn is not taken. */
+static enum err begin_frame(struct channel *channel, enum frame_kind kind, size_t size,
+                            deadline_ms deadline, uint8_t **at)
 {
 	enum err err = size < FRAME_SIZE_MAX ? begin_turn(channel, deadline) : ERR_TOO_BIG;
 	if (err != ERR_OK)
@@ -335,7 +355,8 @@ static enum err begin_frame(struct channel *channel, enum frame_kind kind, size_
 }
 
 /* The turn is taken and the outbox holds the frame; or neither. */
-static enum err pack(struct channel *channel, enum frame_kind kind, const struct envelope *envelope, deadline_ms deadline)
+static enum err pack(struct channel *channel, enum frame_kind kind, const struct envelope *envelope,
+                     deadline_ms deadline)
 {
 	uint8_t *at;
 	enum err err = begin_frame(channel, kind, envelope->size, deadline, &at);
@@ -344,7 +365,8 @@ static enum err pack(struct channel *channel, enum frame_kind kind, const struct
 	return err;
 }
 
-enum err channel_pack(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message)
+enum err channel_pack(struct channel *channel, enum frame_kind kind,
+                      const ProtobufCMessage *message)
 {
 	struct envelope envelope;
 	envelope_init(&envelope, message);
@@ -362,7 +384,8 @@ enum err channel_send_on(struct channel *channel, short *events)
 	*events = 0;
 	while (err == ERR_OK && !*events && channel->sent < channel->outbox.size) {
 		size_t done;
-		err = write_bytes(channel, channel->outbox.data + channel->sent, channel->outbox.size - channel->sent, &done, events);
+		err = write_bytes(channel, channel->outbox.data + channel->sent,
+		                  channel->outbox.size - channel->sent, &done, events);
 		channel->sent += done;
 	}
 	if (err == ERR_OK && !*events && channel->outbox.size)
@@ -383,7 +406,8 @@ static enum err send_all(struct channel *channel, deadline_ms deadline)
 	return err;
 }
 
-enum err channel_send(struct channel *channel, enum frame_kind kind, const void *data, size_t size, deadline_ms deadline)
+enum err channel_send(struct channel *channel, enum frame_kind kind, const void *data, size_t size,
+                      deadline_ms deadline)
 {
 	uint8_t *at;
 	enum err err = begin_frame(channel, kind, size, deadline, &at);
@@ -392,13 +416,15 @@ enum err channel_send(struct channel *channel, enum frame_kind kind, const void 
 	return err == ERR_OK ? send_all(channel, deadline) : err;
 }
 
-enum err channel_send_envelope(struct channel *channel, enum frame_kind kind, const struct envelope *envelope, deadline_ms deadline)
+enum err channel_send_envelope(struct channel *channel, enum frame_kind kind,
+                               const struct envelope *envelope, deadline_ms deadline)
 {
 	enum err err = pack(channel, kind, envelope, deadline);
 	return err == ERR_OK ? send_all(channel, deadline) : err;
 }
 
-enum err channel_send_message(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message, deadline_ms deadline)
+enum err channel_send_message(struct channel *channel, enum frame_kind kind,
+                              const ProtobufCMessage *message, deadline_ms deadline)
 {
 	struct envelope envelope;
 	envelope_init(&envelope, message);

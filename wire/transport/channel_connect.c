@@ -28,7 +28,8 @@ static void close_socket(struct channel *channel)
 {
 	if (channel->is_dialing)
 		dial_finish(&channel->dial);
-	else if (channel->fd >= 0 && (!channel->cookie || descriptor_closing(channel->fd, channel->cookie)))
+	else if (channel->fd >= 0 &&
+	         (!channel->cookie || descriptor_closing(channel->fd, channel->cookie)))
 		close(channel->fd);
 	channel->fd = -1;
 	channel->cookie = 0;
@@ -53,7 +54,8 @@ void channel_close(struct channel *channel)
 
 void channel_interrupt(struct channel *channel)
 {
-	atomic_store(&channel->is_interrupted, true); /* before: the socket that is tried next is one that this may miss */
+	/* before: the socket that is tried next is one that this may miss */
+	atomic_store(&channel->is_interrupted, true);
 	if (channel_has_socket(channel))
 		shutdown(channel->fd, SHUT_RDWR);
 }
@@ -70,11 +72,11 @@ static enum err peer_of_unix(int fd, struct identity *peer, uid_t *uid)
 	return ERR_OK;
 }
 
-/* The peer must run as root, as this process, or as the owner of the socket's folder: in a folder that all may write to, any process can make
- * a socket of that name. */
+/* The peer must run as root, as this process, or as the owner of the socket's folder: in a folder
+ * that all may write to, any process can make a socket of that name. */
 static enum err judge_unix(struct channel *channel, const char *path)
 {
-	char folder[sizeof ((struct address *)0)->host];
+	char folder[sizeof((struct address *)0)->host];
 	struct stat st;
 	uid_t uid;
 	enum err err = peer_of_unix(channel->fd, &channel->peer, &uid);
@@ -97,7 +99,8 @@ enum err channel_accept(int fd, struct tls *tls, deadline_ms deadline, struct ch
 		close(fd);
 		return ERR_NO_MEMORY;
 	}
-	enum err err = tls ? tls_handshake(tls, true, fd, NULL, deadline, &channel->ssl, &channel->peer)
+	enum err err = tls ? tls_handshake(tls, true, fd, NULL, deadline, &channel->ssl,
+	                                   &channel->peer)
 	                   : peer_of_unix(fd, &channel->peer, &uid);
 	if (err == ERR_OK)
 		*out = channel;
@@ -106,7 +109,8 @@ enum err channel_accept(int fd, struct tls *tls, deadline_ms deadline, struct ch
 	return err;
 }
 
-/* Another thread may interrupt the channel meanwhile: it finds the old socket or the new one, or channel_dial_on sees that it came. */
+/* Another thread may interrupt the channel meanwhile: it finds the old socket or the new one, or
+ * channel_dial_on sees that it came. */
 static void set_socket(struct channel *channel, int fd, uint64_t cookie)
 {
 	channel->cookie = cookie;
@@ -118,7 +122,8 @@ static enum err step_dial(struct channel *channel)
 	const struct dial *dial = &channel->dial;
 	enum err err = dial_step(&channel->dial);
 	if (err == ERR_OK)
-		set_socket(channel, dial->sockets[dial->current].fd, dial->sockets[dial->current].cookie);
+		set_socket(channel, dial->sockets[dial->current].fd,
+		           dial->sockets[dial->current].cookie);
 	else
 		close_socket(channel);
 	return err;
@@ -135,7 +140,8 @@ static enum err dial_unix(struct channel *channel, const struct address *address
 	return judge_unix(channel, address->host);
 }
 
-static enum err dial_tcp(struct channel *channel, const struct address *address, const struct resolved *where)
+static enum err dial_tcp(struct channel *channel, const struct address *address,
+                         const struct resolved *where)
 {
 	struct resolved found;
 	if (!where && socket_resolve(address, &found) != ERR_OK)
@@ -145,8 +151,8 @@ static enum err dial_tcp(struct channel *channel, const struct address *address,
 	return step_dial(channel);
 }
 
-enum err channel_dial(const struct address *address, const struct resolved *where, struct tls *tls, const struct identity *expected,
-                      struct channel **out)
+enum err channel_dial(const struct address *address, const struct resolved *where, struct tls *tls,
+                      const struct identity *expected, struct channel **out)
 {
 	assert(tls || address->is_unix);
 	struct channel *channel = channel_create(-1);
@@ -156,7 +162,8 @@ enum err channel_dial(const struct address *address, const struct resolved *wher
 	channel->expects_anybody = !expected;
 	if (expected)
 		channel->expected = *expected;
-	enum err err = address->is_unix ? dial_unix(channel, address) : dial_tcp(channel, address, where);
+	enum err err = address->is_unix ? dial_unix(channel, address)
+	                                : dial_tcp(channel, address, where);
 	if (err == ERR_OK)
 		*out = channel;
 	else
@@ -188,7 +195,8 @@ enum err channel_dial_on(struct channel *channel, short *events)
 		err = ERR_CLOSED;
 	if (err != ERR_OK || *events || !channel->tls)
 		return err;
-	err = tls_shake(channel->ssl, channel->expects_anybody ? NULL : &channel->expected, &channel->peer, events);
+	err = tls_shake(channel->ssl, channel->expects_anybody ? NULL : &channel->expected,
+	                &channel->peer, events);
 	if (err == ERR_OK && !*events)
 		channel->tls = NULL; /* all is made */
 	return err;
@@ -201,7 +209,8 @@ deadline_ms channel_dial_until(const struct channel *channel)
 
 const struct place *channel_place(const struct channel *channel)
 {
-	return channel->dial.is_connected ? &channel->dial.where.places[channel->dial.current] : NULL;
+	return channel->dial.is_connected ? &channel->dial.where.places[channel->dial.current]
+	                                  : NULL;
 }
 
 enum err channel_dial_through(struct channel *channel, deadline_ms deadline)
@@ -209,13 +218,15 @@ enum err channel_dial_through(struct channel *channel, deadline_ms deadline)
 	short events;
 	enum err err;
 	while ((err = channel_dial_on(channel, &events)) == ERR_OK && events)
-		if ((err = socket_wait_until(channel->fd, events, channel_dial_until(channel), deadline)) != ERR_OK)
+		if ((err = socket_wait_until(channel->fd, events, channel_dial_until(channel),
+		                             deadline)) != ERR_OK)
 			break;
 	return err;
 }
 
 /* A Unix socket whose queue is full is waited for, which has no steps. */
-static enum err connect_unix(const struct address *address, deadline_ms deadline, struct channel **out)
+static enum err connect_unix(const struct address *address, deadline_ms deadline,
+                             struct channel **out)
 {
 	int fd;
 	enum err err = address_connect(address, deadline, &fd);
@@ -234,7 +245,8 @@ enum err channel_connect(const struct address *address, struct tls *tls,
 {
 	struct channel *channel = NULL;
 	assert(tls || address->is_unix);
-	enum err err = address->is_unix ? connect_unix(address, deadline, &channel) : channel_dial(address, NULL, tls, expected, &channel);
+	enum err err = address->is_unix ? connect_unix(address, deadline, &channel)
+	                                : channel_dial(address, NULL, tls, expected, &channel);
 	if (err == ERR_OK)
 		err = channel_dial_through(channel, deadline);
 	if (err == ERR_OK)

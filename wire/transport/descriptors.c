@@ -11,7 +11,8 @@
 /* Identity of the library's socket under each number; 0: none. Needed only in a forked child. */
 static _Atomic uint64_t opened[FD_COUNT];
 
-/* The kernel's cookie of a socket is never given out twice. Some sandboxes have no cookies; there the inode has to do. */
+/* The kernel's cookie of a socket is never given out twice. Some sandboxes have no cookies; there
+ * the inode has to do. */
 static uint64_t cookie_of(int fd)
 {
 	uint64_t cookie;
@@ -48,7 +49,8 @@ bool descriptor_closing(int fd, uint64_t cookie)
 {
 	uint64_t expected = cookie;
 	if (cookie && fd >= 0 && fd < FD_COUNT)
-		atomic_compare_exchange_strong(&opened[fd], &expected, 0); /* the number may belong to a newer socket of ours */
+		/* the number may belong to a newer socket of ours */
+		atomic_compare_exchange_strong(&opened[fd], &expected, 0);
 	return descriptor_is_ours(fd, cookie);
 }
 

@@ -5,7 +5,9 @@
 
 void dial_init(struct dial *dial, const struct resolved *where)
 {
-	*dial = (struct dial){ .where = *where, .until = DEADLINE_NEVER, .err = ERR_CLOSED, .error = EHOSTUNREACH };
+	*dial = (struct dial){
+		.where = *where, .until = DEADLINE_NEVER, .err = ERR_CLOSED, .error = EHOSTUNREACH
+	};
 }
 
 static void close_attempt(struct dial_socket *attempt)
@@ -22,7 +24,8 @@ static void note_failure(struct dial *dial, enum err err, int error)
 	dial->next_due = 0;
 }
 
-/* Closes the attempts that have failed, and returns how many are left. `current` becomes the first that is connected, or else the newest. */
+/* Closes the attempts that have failed, and returns how many are left. `current` becomes the first
+ * that is connected, or else the newest. */
 static size_t check_attempts(struct dial *dial)
 {
 	size_t open = 0;
@@ -30,7 +33,9 @@ static size_t check_attempts(struct dial *dial)
 		struct dial_socket *attempt = &dial->sockets[i];
 		if (attempt->fd < 0)
 			continue;
-		int error = descriptor_is_ours(attempt->fd, attempt->cookie) ? socket_dialled(attempt->fd) : EBADF;
+		int error = descriptor_is_ours(attempt->fd, attempt->cookie)
+		                    ? socket_dialled(attempt->fd)
+		                    : EBADF;
 		if (error && error != EINPROGRESS) {
 			close_attempt(attempt);
 			note_failure(dial, ERR_CLOSED, error);
@@ -69,7 +74,8 @@ enum err dial_step(struct dial *dial)
 	if (dial->started < dial->where.count)
 		dial->until = dial->next_due;
 	else if (open > 1)
-		dial->until = deadline_in(DIAL_DELAY_MS); /* the caller polls only the newest socket */
+		/* the caller polls only the newest socket */
+		dial->until = deadline_in(DIAL_DELAY_MS);
 	return open ? ERR_OK : dial->err;
 }
 
@@ -77,7 +83,8 @@ enum err dial_wait(struct dial *dial, deadline_ms deadline)
 {
 	enum err err = ERR_OK;
 	while ((err = dial_step(dial)) == ERR_OK && !dial->is_connected) {
-		err = socket_wait_until(dial->sockets[dial->current].fd, POLLOUT, dial->until, deadline);
+		err = socket_wait_until(dial->sockets[dial->current].fd, POLLOUT, dial->until,
+		                        deadline);
 		if (err != ERR_OK)
 			break;
 	}

@@ -7,7 +7,7 @@
 
 #define HEAD_FIELDS_MAX 24
 #define VARINT_SIZE_MAX 10
-#define TAG_SIZE_MAX 2    /* longer tags and lengths are left to protobuf-c */
+#define TAG_SIZE_MAX 2 /* longer tags and lengths are left to protobuf-c */
 #define LENGTH_SIZE_MAX 4
 
 /* A type of message without the members of its oneof. */
@@ -15,19 +15,23 @@ struct head_type {
 	const ProtobufCMessageDescriptor *whole;
 	ProtobufCMessageDescriptor descriptor;
 	ProtobufCFieldDescriptor fields[HEAD_FIELDS_MAX];
-	ProtobufCIntRange ranges[HEAD_FIELDS_MAX + 1]; /* protobuf-c's index of field numbers: one for each field, and the end */
-	const ProtobufCFieldDescriptor *first_body;    /* all bodies have its offsets */
+	/* protobuf-c's index of field numbers: one for each field, and the end */
+	ProtobufCIntRange ranges[HEAD_FIELDS_MAX + 1];
+	const ProtobufCFieldDescriptor *first_body; /* all bodies have its offsets */
 };
 
-static struct head_type head_types[] = { { .whole = &craton__request__descriptor }, { .whole = &craton__reply__descriptor } };
+static struct head_type head_types[] = { { .whole = &craton__request__descriptor },
+	                                 { .whole = &craton__reply__descriptor } };
 
 static void describe_head(struct head_type *type)
 {
 	unsigned count = 0;
-	for (const ProtobufCFieldDescriptor *field = type->whole->fields; field < type->whole->fields + type->whole->n_fields; field++) {
+	for (const ProtobufCFieldDescriptor *field = type->whole->fields;
+	     field < type->whole->fields + type->whole->n_fields; field++) {
 		if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
 			type->first_body = type->first_body ? type->first_body : field;
-			assert(field->type == PROTOBUF_C_TYPE_MESSAGE && field->offset == type->first_body->offset);
+			assert(field->type == PROTOBUF_C_TYPE_MESSAGE &&
+			       field->offset == type->first_body->offset);
 			continue;
 		}
 		assert(count < HEAD_FIELDS_MAX);
@@ -58,7 +62,8 @@ static const struct head_type *find_head_type(const ProtobufCMessageDescriptor *
 	return NULL;
 }
 
-static ProtobufCMessage *find_body(const struct head_type *type, const ProtobufCMessage *message, uint32_t *number)
+static ProtobufCMessage *find_body(const struct head_type *type, const ProtobufCMessage *message,
+                                   uint32_t *number)
 {
 	void *body;
 	memcpy(number, (const char *)message + type->first_body->quantifier_offset, sizeof *number);
@@ -78,7 +83,9 @@ static uint8_t *write_varint(uint8_t *out, uint64_t value)
 
 static uint8_t *write_body_prefix(const struct envelope *envelope, uint8_t *out)
 {
-	return write_varint(write_varint(out, envelope->body_number << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED), envelope->body_size);
+	return write_varint(write_varint(out, envelope->body_number << 3 |
+	                                              PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED),
+	                    envelope->body_size);
 }
 
 void envelope_init(struct envelope *envelope, const ProtobufCMessage *message)
@@ -93,7 +100,8 @@ void envelope_init(struct envelope *envelope, const ProtobufCMessage *message)
 		envelope->copy.base.descriptor = &type->descriptor;
 		envelope->head = &envelope->copy.base;
 		envelope->body_size = protobuf_c_message_get_packed_size(envelope->body);
-		envelope->size = (size_t)(write_body_prefix(envelope, prefix) - prefix) + envelope->body_size;
+		envelope->size = (size_t)(write_body_prefix(envelope, prefix) - prefix) +
+		                 envelope->body_size;
 	}
 	envelope->size += protobuf_c_message_get_packed_size(envelope->head);
 }
@@ -118,17 +126,23 @@ static bool read_varint(const uint8_t **at, const uint8_t *end, unsigned size_ma
 	return false;
 }
 
-/* The body's field if it is the last and the only one, with its start and that of its value. NULL also for any unusual or invalid encoding. */
-static const ProtobufCFieldDescriptor *locate_body(const struct head_type *type, const uint8_t *end, const uint8_t **start, const uint8_t **value)
+/* The body's field if it is the last and the only one, with its start and that of its value. NULL
+ * also for any unusual or invalid encoding. */
+static const ProtobufCFieldDescriptor *locate_body(const struct head_type *type, const uint8_t *end,
+                                                   const uint8_t **start, const uint8_t **value)
 {
 	uint64_t tag;
 	uint64_t size;
 	for (*value = *start; read_varint(value, end, TAG_SIZE_MAX, &tag); *start = *value) {
 		unsigned number = (unsigned)(tag >> 3);
 		bool has_length = (tag & 7) == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED;
-		if ((!has_length && (tag & 7) != PROTOBUF_C_WIRE_TYPE_VARINT) || !read_varint(value, end, has_length ? LENGTH_SIZE_MAX : VARINT_SIZE_MAX, &size))
+		if ((!has_length && (tag & 7) != PROTOBUF_C_WIRE_TYPE_VARINT) ||
+		    !read_varint(value, end, has_length ? LENGTH_SIZE_MAX : VARINT_SIZE_MAX, &size))
 			return NULL;
-		const ProtobufCFieldDescriptor *field = number < type->first_body->id ? NULL : protobuf_c_message_descriptor_get_field(type->whole, number);
+		const ProtobufCFieldDescriptor *field =
+			number < type->first_body->id
+				? NULL
+				: protobuf_c_message_descriptor_get_field(type->whole, number);
 		if (field && field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
 			return has_length && size == (size_t)(end - *value) ? field : NULL;
 		if (has_length && size > (size_t)(end - *value))
@@ -138,16 +152,21 @@ static const ProtobufCFieldDescriptor *locate_body(const struct head_type *type,
 	return NULL;
 }
 
-ProtobufCMessage *envelope_unpack(const ProtobufCMessageDescriptor *descriptor, ProtobufCAllocator *allocator, size_t size, const uint8_t *data)
+ProtobufCMessage *envelope_unpack(const ProtobufCMessageDescriptor *descriptor,
+                                  ProtobufCAllocator *allocator, size_t size, const uint8_t *data)
 {
 	const struct head_type *type = find_head_type(descriptor);
 	const uint8_t *start = data;
 	const uint8_t *value;
-	const ProtobufCFieldDescriptor *field = type ? locate_body(type, data + size, &start, &value) : NULL;
+	const ProtobufCFieldDescriptor *field =
+		type ? locate_body(type, data + size, &start, &value) : NULL;
 	if (!field)
 		return protobuf_c_message_unpack(descriptor, allocator, size, data);
-	ProtobufCMessage *message = protobuf_c_message_unpack(&type->descriptor, allocator, (size_t)(start - data), data);
-	void *body = message ? protobuf_c_message_unpack(field->descriptor, allocator, (size_t)(data + size - value), value) : NULL;
+	ProtobufCMessage *message = protobuf_c_message_unpack(&type->descriptor, allocator,
+	                                                      (size_t)(start - data), data);
+	void *body = message ? protobuf_c_message_unpack(field->descriptor, allocator,
+	                                                 (size_t)(data + size - value), value)
+	                     : NULL;
 	if (!body) {
 		protobuf_c_message_free_unpacked(message, allocator);
 		return NULL;

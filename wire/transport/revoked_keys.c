@@ -4,7 +4,8 @@
 #include "wire/transport/tls_private.h"
 #include <string.h>
 
-/* The list is a ring, so made-up keys cannot keep later ones out. `count`: all that were ever added. */
+/* The list is a ring, so made-up keys cannot keep later ones out. `count`: all that were ever
+ * added. */
 static bool has_key_locked(const struct tls *tls, size_t count, const uint8_t *key)
 {
 	for (size_t i = 0; i < count && i < TLS_REVOKED_KEYS_MAX; i++)
@@ -22,7 +23,8 @@ void revoked_keys_learn(struct channel *channel, const ProtobufCBinaryData *keys
 	size_t count = atomic_load(&tls->revoked_count);
 	for (size_t i = 0; i < keys->len / SHA256_SIZE && i < REVOKED_KEYS_MAX; i++)
 		if (!has_key_locked(tls, count, keys->data + i * SHA256_SIZE))
-			memcpy(tls->revoked_keys[count++ % TLS_REVOKED_KEYS_MAX], keys->data + i * SHA256_SIZE, SHA256_SIZE);
+			memcpy(tls->revoked_keys[count++ % TLS_REVOKED_KEYS_MAX],
+			       keys->data + i * SHA256_SIZE, SHA256_SIZE);
 	atomic_store(&tls->revoked_count, count);
 	pthread_mutex_unlock(&tls->lock);
 }

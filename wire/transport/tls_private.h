@@ -9,9 +9,9 @@
 #define TLS_REVOKED_KEYS_MAX 512
 
 struct tls {
-	pthread_mutex_t lock;  /* guards */
+	pthread_mutex_t lock; /* guards */
 	SSL_CTX *context;
-	STACK_OF(X509) *chain, *authorities; /* as in struct tls_credentials */
+	STACK_OF(X509) * chain, *authorities; /* as in struct tls_credentials */
 	_Atomic uint64_t generation;
 	BIO_METHOD *method;
 	struct identity self;
@@ -21,13 +21,14 @@ struct tls {
 	uint8_t revoked_keys[TLS_REVOKED_KEYS_MAX][SHA256_SIZE];
 };
 
-/* Makes our library context the thread's default one, and returns the one before, for tls_leave_context. OpenSSL looks up a name in the default
- * context for each certificate, and would first fill that context's table of names. */
+/* Makes our library context the thread's default one, and returns the one before, for
+ * tls_leave_context. OpenSSL looks up a name in the default context for each certificate, and would
+ * first fill that context's table of names. */
 OSSL_LIB_CTX *tls_enter_context(void);
 void tls_leave_context(OSSL_LIB_CTX *outer);
 
-/* tls_refusal.c: logs why the peer is refused, or refuses us: `reason`, or what OpenSSL says (NULL), which is in the thread's error queue
- * still. Not more often than is useful. */
+/* tls_refusal.c: logs why the peer is refused, or refuses us: `reason`, or what OpenSSL says
+ * (NULL), which is in the thread's error queue still. Not more often than is useful. */
 void tls_log_refusal(SSL *ssl, const char *reason);
 
 /* A socket as OpenSSL's own, but without SIGPIPE and without ever waiting; BIO_meth_free. */

@@ -12,12 +12,17 @@
 #include <time.h>
 
 #define RECENT_MAX 16
-#define SAME_MS 60000         /* the same refusal of the same host is logged this often */
-#define BURST_MAX 5           /* lines a second: any client can cause them */
-#define LOCK_S 1              /* the lock is held for microseconds, or for ever in an application's child that was forked at that moment */
+#define SAME_MS 60000 /* the same refusal of the same host is logged this often */
+#define BURST_MAX 5   /* lines a second: any client can cause them */
+/* the lock is held for microseconds, or for ever in an application's child that was forked at that
+ * moment */
+#define LOCK_S 1
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards what follows */
-static struct { char text[160]; int64_t logged_ms; } recent[RECENT_MAX];
+static struct {
+	char text[160];
+	int64_t logged_ms;
+} recent[RECENT_MAX];
 static size_t oldest;
 static int64_t second_began_ms;
 static unsigned in_second, untold;
@@ -25,7 +30,8 @@ static unsigned in_second, untold;
 static bool is_recent(const char *text, int64_t now_ms)
 {
 	for (size_t i = 0; i < RECENT_MAX; i++)
-		if (recent[i].logged_ms && now_ms - recent[i].logged_ms < SAME_MS && strcmp(recent[i].text, text) == 0)
+		if (recent[i].logged_ms && now_ms - recent[i].logged_ms < SAME_MS &&
+		    strcmp(recent[i].text, text) == 0)
 			return true;
 	return false;
 }
@@ -66,7 +72,8 @@ static void name_peer(SSL *ssl, char host[NI_MAXHOST], char port[NI_MAXSERV])
 {
 	struct place peer;
 	if (socket_get_peer(SSL_get_fd(ssl), &peer) &&
-	    getnameinfo((struct sockaddr *)&peer.name, peer.size, host, NI_MAXHOST, port, NI_MAXSERV, NI_NUMERICHOST | NI_NUMERICSERV) == 0)
+	    getnameinfo((struct sockaddr *)&peer.name, peer.size, host, NI_MAXHOST, port,
+	                NI_MAXSERV, NI_NUMERICHOST | NI_NUMERICSERV) == 0)
 		return;
 	snprintf(host, NI_MAXHOST, "unknown");
 	snprintf(port, NI_MAXSERV, "0");
@@ -84,13 +91,16 @@ void tls_log_refusal(SSL *ssl, const char *reason)
 	long verdict = SSL_get_verify_result(ssl);
 	if (!reason && verdict != X509_V_OK)
 		reason = X509_verify_cert_error_string(verdict);
-	bool is_peers_alert = !reason && ERR_GET_LIB(ERR_peek_last_error()) == ERR_LIB_SSL && is_alert(ERR_GET_REASON(ERR_peek_last_error()));
+	bool is_peers_alert = !reason && ERR_GET_LIB(ERR_peek_last_error()) == ERR_LIB_SSL &&
+	                      is_alert(ERR_GET_REASON(ERR_peek_last_error()));
 	if (!reason)
 		reason = ERR_reason_error_string(ERR_peek_last_error());
 	name_peer(ssl, host, port);
 	snprintf(text, sizeof text, "%.60s %.90s", host, reason ? reason : "");
 	if (is_due(text, &others))
-		report_line(LOG_WARN_LINE, "tls", text, "handshake refused peer=%s port=%s side=%s by=%s reason=\"%s\" suppressed=%u", host, port,
-		            SSL_is_server(ssl) ? "server" : "client", is_peers_alert ? "peer" : "us",
-		            reason ? reason : "unknown", others);
+		report_line(LOG_WARN_LINE, "tls", text,
+		            "handshake refused peer=%s port=%s side=%s by=%s reason=\"%s\" "
+		            "suppressed=%u",
+		            host, port, SSL_is_server(ssl) ? "server" : "client",
+		            is_peers_alert ? "peer" : "us", reason ? reason : "unknown", others);
 }

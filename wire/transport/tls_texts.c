@@ -27,7 +27,8 @@ static bool read_key(const char *path, const struct secret *earlier, struct secr
 	return *out || !earlier;
 }
 
-static struct tls_texts *read_texts(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *earlier)
+static struct tls_texts *read_texts(const char *authority_file, const char *certificate_file,
+                                    const char *key_file, const struct tls_texts *earlier)
 {
 	static const struct tls_texts none;
 	struct tls_texts *texts = calloc(1, sizeof *texts);
@@ -36,18 +37,22 @@ static struct tls_texts *read_texts(const char *authority_file, const char *cert
 	if (!earlier)
 		earlier = &none;
 	if (read_certificates(authority_file, &earlier->authority, &texts->authority) &&
-	    read_certificates(certificate_file, &earlier->certificate, &texts->certificate) && read_key(key_file, earlier->key, &texts->key))
+	    read_certificates(certificate_file, &earlier->certificate, &texts->certificate) &&
+	    read_key(key_file, earlier->key, &texts->key))
 		return texts;
 	tls_texts_destroy(texts);
 	return NULL;
 }
 
-/* A renewal changes the certificate's file before the key's. So if the former is still the same after the key was read, the two belong together. */
-struct tls_texts *tls_texts_read(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *earlier)
+/* A renewal changes the certificate's file before the key's. So if the former is still the same
+ * after the key was read, the two belong together. */
+struct tls_texts *tls_texts_read(const char *authority_file, const char *certificate_file,
+                                 const char *key_file, const struct tls_texts *earlier)
 {
 	for (int attempt = 1;; attempt++) {
 		struct file_stamp before = file_stamp_take(certificate_file);
-		struct tls_texts *texts = read_texts(authority_file, certificate_file, key_file, earlier);
+		struct tls_texts *texts = read_texts(authority_file, certificate_file, key_file,
+		                                     earlier);
 		struct file_stamp after = file_stamp_take(certificate_file);
 		if (attempt == ATTEMPTS_MAX || file_stamp_equal(&before, &after))
 			return texts;
@@ -57,8 +62,11 @@ struct tls_texts *tls_texts_read(const char *authority_file, const char *certifi
 
 bool tls_texts_equal(const struct tls_texts *a, const struct tls_texts *b)
 {
-	return secret_equal(a->authority.data, a->authority.size, b->authority.data, b->authority.size) &&
-	       secret_equal(a->certificate.data, a->certificate.size, b->certificate.data, b->certificate.size) && a->key && b->key &&
+	return secret_equal(a->authority.data, a->authority.size, b->authority.data,
+	                    b->authority.size) &&
+	       secret_equal(a->certificate.data, a->certificate.size, b->certificate.data,
+	                    b->certificate.size) &&
+	       a->key && b->key &&
 	       secret_equal(a->key->data, a->key->size, b->key->data, b->key->size);
 }
 

@@ -22,7 +22,8 @@ static void release(void *context, void *memory)
 
 void unpacking_begin(struct unpacking *unpacking, size_t limit)
 {
-	*unpacking = (struct unpacking){ .allocator = { allocate, release, unpacking }, .left = limit };
+	*unpacking = (struct unpacking){ .allocator = { allocate, release, unpacking },
+		                         .left = limit };
 }
 
 enum err unpacking_failure(const struct unpacking *unpacking)

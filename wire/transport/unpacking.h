@@ -1,12 +1,15 @@
-/* Memory for unpacking a message of unknown origin, up to a limit: two bytes of it can take up a hundred bytes of memory. */
+/* Memory for unpacking a message of unknown origin, up to a limit: two bytes of it can take up a
+ * hundred bytes of memory. */
 #pragma once
 #include "base/err.h"
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 
 struct unpacking {
-	ProtobufCAllocator allocator; /* for one *__unpack; what that gives is freed without it: *__free_unpacked(message, NULL) */
-	size_t left;                  /* bytes */
+	/* for one *__unpack; what that gives is freed without it: *__free_unpacked(message,
+	 * NULL) */
+	ProtobufCAllocator allocator;
+	size_t left; /* bytes */
 	bool has_no_memory;
 };
 void unpacking_begin(struct unpacking *unpacking, size_t limit); /* bytes */

@@ -21,7 +21,8 @@ static CK_RV set(struct attribute_list *list, const EVP_PKEY *key)
 {
 	unsigned char *der = NULL;
 	int size = i2d_PUBKEY(key, &der);
-	enum err err = size > 0 ? attribute_list_set(list, CKA_PUBLIC_KEY_INFO, der, (size_t)size) : ERR_OK;
+	enum err err = size > 0 ? attribute_list_set(list, CKA_PUBLIC_KEY_INFO, der, (size_t)size)
+	                        : ERR_OK;
 	OPENSSL_free(der);
 	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
 }
@@ -31,11 +32,16 @@ static CK_RV set(struct attribute_list *list, const EVP_PKEY *key)
 struct bytes key_info_find_public_value(const struct parameter_set *set, struct bytes info)
 {
 	uint8_t space[DER_KEY_INFO_SIZE_MAX];
-	const uint8_t *value = info.size > set->public_size ? (const uint8_t *)info.data + info.size - set->public_size : NULL;
-	return value && bytes_equal(info, der_write_set_info(space, set, value)) ? (struct bytes){ value, set->public_size } : (struct bytes){ NULL, 0 };
+	const uint8_t *value = info.size > set->public_size
+	                               ? (const uint8_t *)info.data + info.size - set->public_size
+	                               : NULL;
+	return value && bytes_equal(info, der_write_set_info(space, set, value))
+	               ? (struct bytes){ value, set->public_size }
+	               : (struct bytes){ NULL, 0 };
 }
 
-CK_RV key_info_set_public_value(struct attribute_list *list, const struct parameter_set *set, struct bytes value)
+CK_RV key_info_set_public_value(struct attribute_list *list, const struct parameter_set *set,
+                                struct bytes value)
 {
 	const Craton__Attribute *said = attribute_list_get(list, CKA_PUBLIC_KEY_INFO);
 	uint8_t space[DER_KEY_INFO_SIZE_MAX];
@@ -45,8 +51,11 @@ CK_RV key_info_set_public_value(struct attribute_list *list, const struct parame
 		return said ? CKR_ATTRIBUTE_TYPE_INVALID : CKR_OK;
 	struct bytes info = der_write_set_info(space, set, value.data);
 	if (said)
-		return bytes_equal(attribute_bytes(said), info) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
-	return attribute_list_set(list, CKA_PUBLIC_KEY_INFO, info.data, info.size) == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+		return bytes_equal(attribute_bytes(said), info) ? CKR_OK
+		                                                : CKR_ATTRIBUTE_VALUE_INVALID;
+	return attribute_list_set(list, CKA_PUBLIC_KEY_INFO, info.data, info.size) == ERR_OK
+	               ? CKR_OK
+	               : CKR_HOST_MEMORY;
 }
 
 /* ---- any key */
@@ -55,7 +64,8 @@ CK_RV key_info_set(struct attribute_list *list)
 {
 	const struct parameter_set *parameter_set = parameter_set_of(list);
 	if (parameter_set && attribute_list_ulong(list, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY)
-		return key_info_set_public_value(list, parameter_set, attribute_list_bytes(list, CKA_VALUE));
+		return key_info_set_public_value(list, parameter_set,
+		                                 attribute_list_bytes(list, CKA_VALUE));
 	const Craton__Attribute *said = attribute_list_get(list, CKA_PUBLIC_KEY_INFO);
 	if (said && said->value.len == 0)
 		return CKR_OK;
@@ -77,7 +87,9 @@ static struct bytes point_of(const struct attribute_list *key)
 	struct bytes octets = attribute_list_bytes(key, CKA_EC_POINT);
 	size_t header = octets.size > 0x82 ? 3 : 2;
 	bool is_short = octets.size > header && octets.size < 0x100;
-	return is_short ? (struct bytes){ (const uint8_t *)octets.data + header, octets.size - header } : (struct bytes){ NULL, 0 };
+	return is_short ? (struct bytes){ (const uint8_t *)octets.data + header,
+		                          octets.size - header }
+	                : (struct bytes){ NULL, 0 };
 }
 
 /* RFC 5480, 2: SEQUENCE { SEQUENCE { id-ecPublicKey, the curve's identifier }, BIT STRING }. */
@@ -85,13 +97,17 @@ static CK_RV set_point(struct attribute_list *list, struct bytes curve, struct b
 {
 	uint8_t space[DER_KEY_INFO_SIZE_MAX];
 	struct bytes info = der_write_key_info(space, DER_EC_ALGORITHM, curve, point);
-	return attribute_list_set(list, CKA_PUBLIC_KEY_INFO, info.data, info.size) == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	return attribute_list_set(list, CKA_PUBLIC_KEY_INFO, info.data, info.size) == ERR_OK
+	               ? CKR_OK
+	               : CKR_HOST_MEMORY;
 }
 
-/* An imported or unwrapped private key with a parameter set has been through key_info_set_public_value (post_quantum.h). */
+/* An imported or unwrapped private key with a parameter set has been through
+ * key_info_set_public_value (post_quantum.h). */
 static bool is_checked_already(const struct attribute_list *key)
 {
-	return attribute_list_ulong(key, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY && parameter_set_of(key) && !attribute_list_bool(key, CKA_LOCAL, false);
+	return attribute_list_ulong(key, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY &&
+	       parameter_set_of(key) && !attribute_list_bool(key, CKA_LOCAL, false);
 }
 
 CK_RV key_info_set_learned(struct attribute_list *list)
@@ -102,17 +118,21 @@ CK_RV key_info_set_learned(struct attribute_list *list)
 	             attribute_list_ulong(list, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION) == CKK_EC;
 	struct bytes curve = attribute_list_bytes(list, CKA_EC_PARAMS), point = point_of(list);
 	bool is_named = curve.size > 2 && curve.size < 0x20 && *(const uint8_t *)curve.data == 0x06;
-	if (!is_ec || !is_named || !point.size || point.size > 0xc0 || attribute_list_get(list, CKA_PUBLIC_KEY_INFO))
+	if (!is_ec || !is_named || !point.size || point.size > 0xc0 ||
+	    attribute_list_get(list, CKA_PUBLIC_KEY_INFO))
 		return key_info_set(list);
 	return set_point(list, curve, point);
 }
 
-static bool multiply(const EC_GROUP *group, struct bytes value, uint8_t out[POINT_SIZE_MAX], size_t *size)
+static bool multiply(const EC_GROUP *group, struct bytes value, uint8_t out[POINT_SIZE_MAX],
+                     size_t *size)
 {
 	BIGNUM *private = BN_secure_new();
 	EC_POINT *point = EC_POINT_new(group);
-	bool done = private && point && BN_bin2bn(value.data, (int)value.size, private) && EC_POINT_mul(group, point, private, NULL, NULL, NULL) == 1 &&
-	            (*size = EC_POINT_point2oct(group, point, POINT_CONVERSION_UNCOMPRESSED, out, POINT_SIZE_MAX, NULL)) > 0;
+	bool done = private && point && BN_bin2bn(value.data, (int)value.size, private) &&
+	            EC_POINT_mul(group, point, private, NULL, NULL, NULL) == 1 &&
+	            (*size = EC_POINT_point2oct(group, point, POINT_CONVERSION_UNCOMPRESSED, out,
+	                                        POINT_SIZE_MAX, NULL)) > 0;
 	EC_POINT_free(point);
 	BN_clear_free(private);
 	return done;
@@ -123,10 +143,13 @@ CK_RV key_info_set_private(struct attribute_list *list, struct bytes value)
 	int curve = openssl_key_find_curve(attribute_list_bytes(list, CKA_EC_PARAMS));
 	uint8_t point[POINT_SIZE_MAX];
 	size_t size;
-	if (curve == NID_undef || attribute_list_get(list, CKA_PUBLIC_KEY_INFO) || value.size > POINT_SIZE_MAX)
+	if (curve == NID_undef || attribute_list_get(list, CKA_PUBLIC_KEY_INFO) ||
+	    value.size > POINT_SIZE_MAX)
 		return CKR_OK;
 	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, curve);
-	EVP_PKEY *key = group && multiply(group, value, point, &size) ? openssl_key_from_point(curve, (struct bytes){ point, size }) : NULL;
+	EVP_PKEY *key = group && multiply(group, value, point, &size)
+	                        ? openssl_key_from_point(curve, (struct bytes){ point, size })
+	                        : NULL;
 	CK_RV rv = key ? set(list, key) : CKR_OK;
 	EVP_PKEY_free(key);
 	EC_GROUP_free(group);
@@ -141,6 +164,7 @@ struct bytes key_info_point(const struct attribute_list *list)
 	bool has_algorithm = !der_take(&key, DER_SEQUENCE).failed;
 	struct cursor bits = der_take(&key, DER_BITS);
 	bool is_whole = cursor_u8(&bits) == 0; /* no unused bits */
-	bool is_point = has_algorithm && is_whole && !bits.failed && bits.size && *bits.data == 0x04;
+	bool is_point = has_algorithm && is_whole && !bits.failed && bits.size &&
+	                *bits.data == 0x04;
 	return is_point ? (struct bytes){ bits.data, bits.size } : none;
 }

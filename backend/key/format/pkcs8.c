@@ -8,7 +8,8 @@
 
 /* RFC 8017, A.1.2. */
 static const CK_ATTRIBUTE_TYPE rsa_numbers[] = {
-	CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_PRIVATE_EXPONENT, CKA_PRIME_1, CKA_PRIME_2, CKA_EXPONENT_1, CKA_EXPONENT_2, CKA_COEFFICIENT,
+	CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_PRIVATE_EXPONENT, CKA_PRIME_1,
+	CKA_PRIME_2, CKA_EXPONENT_1,      CKA_EXPONENT_2,       CKA_COEFFICIENT,
 };
 
 struct bytes template_find(const CK_ATTRIBUTE *list, CK_ULONG count, CK_ATTRIBUTE_TYPE type)
@@ -24,7 +25,8 @@ bool pkcs8_holds(CK_ATTRIBUTE_TYPE type)
 	for (size_t i = 0; i < COUNT(rsa_numbers); i++)
 		if (rsa_numbers[i] == type)
 			return true;
-	return type == CKA_VALUE || type == CKA_EC_PARAMS || type == CKA_PRIME || type == CKA_SUBPRIME || type == CKA_BASE || type == CKA_SEED ||
+	return type == CKA_VALUE || type == CKA_EC_PARAMS || type == CKA_PRIME ||
+	       type == CKA_SUBPRIME || type == CKA_BASE || type == CKA_SEED ||
 	       type == CKA_PARAMETER_SET;
 }
 
@@ -45,7 +47,8 @@ static void prepend_octets(struct der_writer *writer, struct bytes value)
 
 static void prepend_version(struct der_writer *writer, uint8_t version)
 {
-	der_prepend_bytes(writer, (struct bytes){ (const uint8_t[]){ DER_INTEGER, 1, version }, 3 });
+	der_prepend_bytes(writer,
+	                  (struct bytes){ (const uint8_t[]){ DER_INTEGER, 1, version }, 3 });
 }
 
 static struct bytes find_given(struct given_key key, CK_ATTRIBUTE_TYPE type)
@@ -65,17 +68,20 @@ static void prepend_number(struct der_writer *writer, struct bytes number)
 	der_prepend_header(writer, DER_INTEGER, end);
 }
 
-static void prepend_numbers(struct der_writer *writer, struct given_key key, const CK_ATTRIBUTE_TYPE *types, size_t count)
+static void prepend_numbers(struct der_writer *writer, struct given_key key,
+                            const CK_ATTRIBUTE_TYPE *types, size_t count)
 {
 	while (count)
 		prepend_number(writer, find_given(key, types[--count]));
 }
 
-/* Each of the following writes the privateKey and, before it, the contents of the AlgorithmIdentifier, and returns where these end. */
+/* Each of the following writes the privateKey and, before it, the contents of the
+ * AlgorithmIdentifier, and returns where these end. */
 
 static size_t prepend_rsa_key(struct der_writer *writer, struct given_key key)
 {
-	static const uint8_t algorithm[] = { 0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01, 0x05, 0x00 };
+	static const uint8_t algorithm[] = { 0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7,
+		                             0x0d, 0x01, 0x01, 0x01, 0x05, 0x00 };
 	size_t end = writer->at;
 	prepend_numbers(writer, key, rsa_numbers, COUNT(rsa_numbers));
 	prepend_version(writer, 0);
@@ -87,7 +93,8 @@ static size_t prepend_rsa_key(struct der_writer *writer, struct given_key key)
 }
 
 /* RFC 5915. */
-static size_t prepend_ec_key(struct der_writer *writer, struct given_key key, struct bytes curve, struct bytes point)
+static size_t prepend_ec_key(struct der_writer *writer, struct given_key key, struct bytes curve,
+                             struct bytes point)
 {
 	size_t end = writer->at;
 	if (point.size) {
@@ -115,19 +122,30 @@ static size_t prepend_raw_key(struct der_writer *writer, struct given_key key, s
 	return end;
 }
 
-/* Keys in a group modulo a prime differ in their identifier and in the order of their parameters (RFC 3279, 2.3; PKCS #3). */
+/* Keys in a group modulo a prime differ in their identifier and in the order of their parameters
+ * (RFC 3279, 2.3; PKCS #3). */
 static const struct group_form {
 	CK_KEY_TYPE type;
 	struct bytes algorithm;
 	CK_ATTRIBUTE_TYPE parameters[3];
 	size_t count;
 } group_forms[] = {
-	{ CKK_DSA, { "\x06\x07\x2a\x86\x48\xce\x38\x04\x01", 9 }, { CKA_PRIME, CKA_SUBPRIME, CKA_BASE }, 3 },
-	{ CKK_X9_42_DH, { "\x06\x07\x2a\x86\x48\xce\x3e\x02\x01", 9 }, { CKA_PRIME, CKA_BASE, CKA_SUBPRIME }, 3 },
-	{ CKK_DH, { "\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x03\x01", 11 }, { CKA_PRIME, CKA_BASE }, 2 },
+	{ CKK_DSA,
+	  { "\x06\x07\x2a\x86\x48\xce\x38\x04\x01", 9 },
+	  { CKA_PRIME, CKA_SUBPRIME, CKA_BASE },
+	  3 },
+	{ CKK_X9_42_DH,
+	  { "\x06\x07\x2a\x86\x48\xce\x3e\x02\x01", 9 },
+	  { CKA_PRIME, CKA_BASE, CKA_SUBPRIME },
+	  3 },
+	{ CKK_DH,
+	  { "\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x03\x01", 11 },
+	  { CKA_PRIME, CKA_BASE },
+	  2 },
 };
 
-static size_t prepend_group_key(struct der_writer *writer, struct given_key key, const struct group_form *form)
+static size_t prepend_group_key(struct der_writer *writer, struct given_key key,
+                                const struct group_form *form)
 {
 	size_t end = writer->at;
 	prepend_number(writer, find_given(key, CKA_VALUE));
@@ -139,15 +157,19 @@ static size_t prepend_group_key(struct der_writer *writer, struct given_key key,
 	return end;
 }
 
-static size_t prepend_curve_key(struct der_writer *writer, struct given_key key, struct bytes params, struct bytes point)
+static size_t prepend_curve_key(struct der_writer *writer, struct given_key key,
+                                struct bytes params, struct bytes point)
 {
 	struct curve_oid oid = curve_find_oid(params);
 	struct bytes curve = oid.size ? (struct bytes){ oid.der, oid.size } : params;
-	return curve_algorithm(params) ? prepend_raw_key(writer, key, curve) : prepend_ec_key(writer, key, curve, point);
+	return curve_algorithm(params) ? prepend_raw_key(writer, key, curve)
+	                               : prepend_ec_key(writer, key, curve, point);
 }
 
-/* ML-DSA and ML-KEM have a choice of seed, value or both (RFC 9881, 6). The privateKey of SLH-DSA is its bare value. */
-static size_t prepend_set_key(struct der_writer *writer, struct given_key key, const struct parameter_set *set)
+/* ML-DSA and ML-KEM have a choice of seed, value or both (RFC 9881, 6). The privateKey of SLH-DSA
+ * is its bare value. */
+static size_t prepend_set_key(struct der_writer *writer, struct given_key key,
+                              const struct parameter_set *set)
 {
 	struct bytes seed = find_given(key, CKA_SEED), value = find_given(key, CKA_VALUE);
 	size_t end = writer->at;
@@ -181,7 +203,8 @@ static CK_ULONG find_given_number(struct given_key key, CK_ATTRIBUTE_TYPE type)
 static size_t prepend_key(struct der_writer *writer, struct given_key key, struct bytes point)
 {
 	CK_KEY_TYPE type = find_given_number(key, CKA_KEY_TYPE);
-	const struct parameter_set *set = parameter_set_find(type, find_given_number(key, CKA_PARAMETER_SET));
+	const struct parameter_set *set =
+		parameter_set_find(type, find_given_number(key, CKA_PARAMETER_SET));
 	struct bytes params = find_given(key, CKA_EC_PARAMS);
 	if (set)
 		return prepend_set_key(writer, key, set);
@@ -193,7 +216,8 @@ static size_t prepend_key(struct der_writer *writer, struct given_key key, struc
 	return prepend_rsa_key(writer, key); /* fails without its numbers */
 }
 
-CK_RV pkcs8_encode(const CK_ATTRIBUTE *list, CK_ULONG count, struct bytes point, struct secret **out)
+CK_RV pkcs8_encode(const CK_ATTRIBUTE *list, CK_ULONG count, struct bytes point,
+                   struct secret **out)
 {
 	size_t size = OVERHEAD_MAX + point.size;
 	for (CK_ULONG i = 0; i < count; i++)
@@ -202,7 +226,8 @@ CK_RV pkcs8_encode(const CK_ATTRIBUTE *list, CK_ULONG count, struct bytes point,
 	if (!space)
 		return CKR_HOST_MEMORY;
 	struct der_writer writer = { space->data, size, false };
-	der_prepend_header(&writer, DER_SEQUENCE, prepend_key(&writer, (struct given_key){ list, count }, point));
+	der_prepend_header(&writer, DER_SEQUENCE,
+	                   prepend_key(&writer, (struct given_key){ list, count }, point));
 	prepend_version(&writer, 0);
 	der_prepend_header(&writer, DER_SEQUENCE, size);
 	*out = writer.has_failed ? NULL : secret_create(writer.data + writer.at, size - writer.at);
@@ -224,7 +249,8 @@ static struct cursor find_rsa_number(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 	return (struct cursor){ .failed = true };
 }
 
-/* The structure tells the kind of key: a number (DSA, DH), bytes (RFC 8410), or a version followed by bytes (EC) or by numbers (RSA). */
+/* The structure tells the kind of key: a number (DSA, DH), bytes (RFC 8410), or a version followed
+ * by bytes (EC) or by numbers (RSA). */
 static struct cursor find_in_key(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 {
 	struct cursor fields = *key;
@@ -248,7 +274,9 @@ struct bytes pkcs8_find(struct bytes encoded, CK_ATTRIBUTE_TYPE type)
 	const struct parameter_set *set = parameter_set_find_oid(algorithm.data, algorithm.size);
 	if (set) {
 		struct der_set_key parts = der_read_set_key(set, key);
-		return type == CKA_SEED ? parts.seed : type == CKA_VALUE ? parts.value : (struct bytes){ NULL, 0 };
+		return type == CKA_SEED    ? parts.seed
+		       : type == CKA_VALUE ? parts.value
+		                           : (struct bytes){ NULL, 0 };
 	}
 	struct cursor found = find_in_key(&key, type);
 	return (struct bytes){ found.data, found.size };

@@ -18,7 +18,8 @@ static size_t run_cipher(const struct secret *key, bool wraps, struct bytes in, 
 	int size = 0;
 	EVP_CIPHER *cipher = EVP_CIPHER_fetch(digest_context(), "AES-256-WRAP-PAD", NULL);
 	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
-	bool is_done = cipher && context && key->size == RFC5649_KEY_SIZE && in.size <= INT_MAX - BLOCK_SIZE &&
+	bool is_done = cipher && context && key->size == RFC5649_KEY_SIZE &&
+	               in.size <= INT_MAX - BLOCK_SIZE &&
 	               EVP_CipherInit_ex2(context, cipher, key->data, NULL, wraps, NULL) == 1 &&
 	               EVP_CipherUpdate(context, out, &size, in.data, (int)in.size) == 1;
 	EVP_CIPHER_CTX_free(context);
@@ -54,7 +55,8 @@ struct token_cipher {
 	CK_RV *rv; /* the first failure; the token gets no call after it */
 };
 
-static void encrypt_block(const unsigned char in[BLOCK_SIZE], unsigned char out[BLOCK_SIZE], const void *context)
+static void encrypt_block(const unsigned char in[BLOCK_SIZE], unsigned char out[BLOCK_SIZE],
+                          const void *context)
 {
 	const struct token_cipher *cipher = context;
 	CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 };
@@ -64,21 +66,24 @@ static void encrypt_block(const unsigned char in[BLOCK_SIZE], unsigned char out[
 	if (*cipher->rv == CKR_OK)
 		*cipher->rv = cipher->p11->C_EncryptInit(cipher->session, &ecb, cipher->key);
 	if (*cipher->rv == CKR_OK)
-		*cipher->rv = cipher->p11->C_Encrypt(cipher->session, block, sizeof block, out, &size);
+		*cipher->rv = cipher->p11->C_Encrypt(cipher->session, block, sizeof block, out,
+		                                     &size);
 	if (*cipher->rv == CKR_OK && size != BLOCK_SIZE)
 		*cipher->rv = CKR_DEVICE_ERROR;
 	secret_wipe(block, sizeof block);
 }
 
 /* OpenSSL works in place, so a failure leaves parts of the value in its output. */
-CK_RV rfc5649_wrap_by_ecb(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, struct bytes value, struct buf *out)
+CK_RV rfc5649_wrap_by_ecb(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                          struct bytes value, struct buf *out)
 {
 	CK_RV rv = CKR_OK;
 	struct token_cipher cipher = { p11, session, key, &rv };
 	struct secret *wrapped = secret_create(NULL, rfc5649_pad_size(value.size) + SEMIBLOCK_SIZE);
 	if (!wrapped)
 		return CKR_HOST_MEMORY;
-	if (CRYPTO_128_wrap_pad(&cipher, NULL, wrapped->data, value.data, value.size, encrypt_block) != wrapped->size)
+	if (CRYPTO_128_wrap_pad(&cipher, NULL, wrapped->data, value.data, value.size,
+	                        encrypt_block) != wrapped->size)
 		rv = CKR_KEY_SIZE_RANGE;
 	if (rv == CKR_OK)
 		buf_add(out, wrapped->data, wrapped->size);

@@ -15,5 +15,7 @@ CK_RV rfc5649_wrap(const struct secret *key, struct bytes value, struct buf *out
 /* The caller destroys `*out`. CKR_ENCRYPTED_DATA_INVALID, CKR_HOST_MEMORY. */
 CK_RV rfc5649_unwrap(const struct secret *key, struct bytes wrapped, struct secret **out);
 
-/* Wraps under a key in a token, which encrypts six blocks with CKM_AES_ECB for every eight bytes. The token's codes. */
-CK_RV rfc5649_wrap_by_ecb(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, struct bytes value, struct buf *out);
+/* Wraps under a key in a token, which encrypts six blocks with CKM_AES_ECB for every eight bytes.
+ * The token's codes. */
+CK_RV rfc5649_wrap_by_ecb(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                          struct bytes value, struct buf *out);

@@ -18,22 +18,26 @@ static bool read_number(const struct attribute_list *list, CK_ATTRIBUTE_TYPE typ
 		BN_zero(out);
 		return true;
 	}
-	return attribute->value.len <= MODULUS_SIZE_MAX && BN_bin2bn(attribute->value.data, (int)attribute->value.len, out) && !BN_is_zero(out);
+	return attribute->value.len <= MODULUS_SIZE_MAX &&
+	       BN_bin2bn(attribute->value.data, (int)attribute->value.len, out) && !BN_is_zero(out);
 }
 
 enum outcome { FOUND, NEXT_BASE, NO_KEY };
 
 static enum outcome split(struct rsa *rsa, BIGNUM *root)
 {
-	bool done = BN_sub_word(root, 1) && BN_gcd(rsa->p, root, rsa->n, rsa->context) && BN_div(rsa->q, NULL, rsa->n, rsa->p, rsa->context);
+	bool done = BN_sub_word(root, 1) && BN_gcd(rsa->p, root, rsa->n, rsa->context) &&
+	            BN_div(rsa->q, NULL, rsa->n, rsa->p, rsa->context);
 	if (done && BN_cmp(rsa->p, rsa->q) < 0) /* as nearly all keys have them */
 		BN_swap(rsa->p, rsa->q);
 	return done ? FOUND : NO_KEY;
 }
 
-/* SP 800-56B, appendix C.2: "while … x is a square root of 1 other than ±1, gcd(x − 1, n) is a prime factor". One base: x^(2^i)
- * for i from 0, where k = d·e − 1 = 2^s · t and x = g^t. If it does not end at 1 these are no exponents of this modulus. */
-static enum outcome try_base(struct rsa *rsa, BIGNUM *x, BIGNUM *square, const BIGNUM *n_less_1, int doublings)
+/* SP 800-56B, appendix C.2: "while … x is a square root of 1 other than ±1, gcd(x − 1, n) is a
+ * prime factor". One base: x^(2^i) for i from 0, where k = d·e − 1 = 2^s · t and x = g^t. If it
+ * does not end at 1 these are no exponents of this modulus. */
+static enum outcome try_base(struct rsa *rsa, BIGNUM *x, BIGNUM *square, const BIGNUM *n_less_1,
+                             int doublings)
 {
 	for (int i = 0; i < doublings; i++) {
 		if (BN_is_one(x) || BN_cmp(x, n_less_1) == 0)
@@ -50,11 +54,14 @@ static enum outcome try_base(struct rsa *rsa, BIGNUM *x, BIGNUM *square, const B
 
 static bool factor(struct rsa *rsa)
 {
-	static const BN_ULONG bases[] = { 2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41, 43, 47, 53, 59, 61, 67, 71, 73, 79, 83, 89, 97 };
-	BIGNUM *k = BN_CTX_get(rsa->context), *n_less_1 = BN_CTX_get(rsa->context), *x = BN_CTX_get(rsa->context);
+	static const BN_ULONG bases[] = { 2,  3,  5,  7,  11, 13, 17, 19, 23, 29, 31, 37, 41,
+		                          43, 47, 53, 59, 61, 67, 71, 73, 79, 83, 89, 97 };
+	BIGNUM *k = BN_CTX_get(rsa->context), *n_less_1 = BN_CTX_get(rsa->context),
+	       *x = BN_CTX_get(rsa->context);
 	BIGNUM *base = BN_CTX_get(rsa->context), *square = BN_CTX_get(rsa->context);
-	if (!square || !BN_mul(k, rsa->d, rsa->e, rsa->context) || !BN_sub_word(k, 1) || !BN_copy(n_less_1, rsa->n) ||
-	    !BN_sub_word(n_less_1, 1) || BN_is_zero(k) || !BN_is_odd(rsa->n))
+	if (!square || !BN_mul(k, rsa->d, rsa->e, rsa->context) || !BN_sub_word(k, 1) ||
+	    !BN_copy(n_less_1, rsa->n) || !BN_sub_word(n_less_1, 1) || BN_is_zero(k) ||
+	    !BN_is_odd(rsa->n))
 		return false;
 	int doublings = 0;
 	while (!BN_is_bit_set(k, doublings))
@@ -77,12 +84,14 @@ static bool factor(struct rsa *rsa)
 
 static bool find_exponent(struct rsa *rsa)
 {
-	BIGNUM *root = BN_CTX_get(rsa->context), *square = BN_CTX_get(rsa->context), *power = BN_CTX_get(rsa->context);
+	BIGNUM *root = BN_CTX_get(rsa->context), *square = BN_CTX_get(rsa->context),
+	       *power = BN_CTX_get(rsa->context);
 	if (!power || !BN_is_odd(rsa->n) || !BN_set_word(power, 2))
 		return false;
 	BN_set_flags(rsa->d, BN_FLG_CONSTTIME);
-	if (!BN_mod_exp(root, power, rsa->d, rsa->n, rsa->context) || !BN_mod_sqr(square, root, rsa->n, rsa->context) ||
-	    !BN_set_word(rsa->e, EXPONENT_MAX) || !BN_mod_exp(power, root, rsa->e, rsa->n, rsa->context))
+	if (!BN_mod_exp(root, power, rsa->d, rsa->n, rsa->context) ||
+	    !BN_mod_sqr(square, root, rsa->n, rsa->context) || !BN_set_word(rsa->e, EXPONENT_MAX) ||
+	    !BN_mod_exp(power, root, rsa->e, rsa->n, rsa->context))
 		return false;
 	if (BN_is_word(power, 2)) /* nearly always */
 		return true;
@@ -100,11 +109,14 @@ static bool find_exponent(struct rsa *rsa)
 /* "λ(n) = LCM(p − 1, q − 1)", "e · d ≡ 1 (mod λ(n))": RFC 8017, 3.1 and 3.2. */
 static bool exponent_of_primes(struct rsa *rsa)
 {
-	BIGNUM *p_less_1 = BN_CTX_get(rsa->context), *q_less_1 = BN_CTX_get(rsa->context), *common = BN_CTX_get(rsa->context);
+	BIGNUM *p_less_1 = BN_CTX_get(rsa->context), *q_less_1 = BN_CTX_get(rsa->context),
+	       *common = BN_CTX_get(rsa->context);
 	BIGNUM *all = BN_CTX_get(rsa->context);
-	return all && BN_copy(p_less_1, rsa->p) && BN_sub_word(p_less_1, 1) && BN_copy(q_less_1, rsa->q) && BN_sub_word(q_less_1, 1) &&
-	       !BN_is_zero(p_less_1) && !BN_is_zero(q_less_1) && BN_gcd(common, p_less_1, q_less_1, rsa->context) &&
-	       BN_mul(all, p_less_1, q_less_1, rsa->context) && BN_div(all, NULL, all, common, rsa->context) &&
+	return all && BN_copy(p_less_1, rsa->p) && BN_sub_word(p_less_1, 1) &&
+	       BN_copy(q_less_1, rsa->q) && BN_sub_word(q_less_1, 1) && !BN_is_zero(p_less_1) &&
+	       !BN_is_zero(q_less_1) && BN_gcd(common, p_less_1, q_less_1, rsa->context) &&
+	       BN_mul(all, p_less_1, q_less_1, rsa->context) &&
+	       BN_div(all, NULL, all, common, rsa->context) &&
 	       BN_mod_inverse(rsa->e, rsa->d, all, rsa->context);
 }
 
@@ -112,8 +124,10 @@ static bool exponent_of_primes(struct rsa *rsa)
 static bool take_primes(struct rsa *rsa)
 {
 	BIGNUM *rest = BN_CTX_get(rsa->context), *quotient = BN_CTX_get(rsa->context);
-	BIGNUM *known = BN_is_zero(rsa->p) ? rsa->q : rsa->p, *other = known == rsa->p ? rsa->q : rsa->p;
-	return quotient && BN_div(quotient, rest, rsa->n, known, rsa->context) && BN_is_zero(rest) && !BN_is_one(known) && !BN_is_one(quotient) &&
+	BIGNUM *known = BN_is_zero(rsa->p) ? rsa->q : rsa->p,
+	       *other = known == rsa->p ? rsa->q : rsa->p;
+	return quotient && BN_div(quotient, rest, rsa->n, known, rsa->context) &&
+	       BN_is_zero(rest) && !BN_is_one(known) && !BN_is_one(quotient) &&
 	       (BN_is_zero(other) || BN_cmp(other, quotient) == 0) && BN_copy(other, quotient);
 }
 
@@ -129,11 +143,15 @@ static CK_RV set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, con
 	return rv;
 }
 
-/* "dP = d mod (p − 1)", and e · dP = 1 there, if the exponents belong to the modulus: RFC 8017, 3.2. */
-static CK_RV set_exponent(struct rsa *rsa, struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *prime)
+/* "dP = d mod (p − 1)", and e · dP = 1 there, if the exponents belong to the modulus: RFC 8017,
+ * 3.2. */
+static CK_RV set_exponent(struct rsa *rsa, struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
+                          const BIGNUM *prime)
 {
-	BIGNUM *less_1 = BN_CTX_get(rsa->context), *exponent = BN_CTX_get(rsa->context), *product = BN_CTX_get(rsa->context);
-	if (!product || !BN_copy(less_1, prime) || !BN_sub_word(less_1, 1) || !BN_mod(exponent, rsa->d, less_1, rsa->context) ||
+	BIGNUM *less_1 = BN_CTX_get(rsa->context), *exponent = BN_CTX_get(rsa->context),
+	       *product = BN_CTX_get(rsa->context);
+	if (!product || !BN_copy(less_1, prime) || !BN_sub_word(less_1, 1) ||
+	    !BN_mod(exponent, rsa->d, less_1, rsa->context) ||
 	    !BN_mod_mul(product, exponent, rsa->e, less_1, rsa->context))
 		return CKR_HOST_MEMORY;
 	return BN_is_one(product) ? set_number(list, type, exponent) : CKR_ATTRIBUTE_VALUE_INVALID;
@@ -156,18 +174,22 @@ static CK_RV set_parts(struct rsa *rsa, struct attribute_list *list)
 	return rv == CKR_OK ? set_number(list, CKA_COEFFICIENT, coefficient) : rv;
 }
 
-static bool read_parts(struct rsa *rsa, const struct attribute_list *shown, const struct attribute_list *secret)
+static bool read_parts(struct rsa *rsa, const struct attribute_list *shown,
+                       const struct attribute_list *secret)
 {
-	return read_number(shown, CKA_MODULUS, rsa->n) && read_number(shown, CKA_PUBLIC_EXPONENT, rsa->e) &&
-	       read_number(secret, CKA_PRIVATE_EXPONENT, rsa->d) && read_number(secret, CKA_PRIME_1, rsa->p) &&
-	       read_number(secret, CKA_PRIME_2, rsa->q) && !BN_is_zero(rsa->n) && !BN_is_zero(rsa->d) && BN_cmp(rsa->e, rsa->n) < 0 &&
-	       BN_cmp(rsa->d, rsa->n) < 0;
+	return read_number(shown, CKA_MODULUS, rsa->n) &&
+	       read_number(shown, CKA_PUBLIC_EXPONENT, rsa->e) &&
+	       read_number(secret, CKA_PRIVATE_EXPONENT, rsa->d) &&
+	       read_number(secret, CKA_PRIME_1, rsa->p) &&
+	       read_number(secret, CKA_PRIME_2, rsa->q) && !BN_is_zero(rsa->n) &&
+	       !BN_is_zero(rsa->d) && BN_cmp(rsa->e, rsa->n) < 0 && BN_cmp(rsa->d, rsa->n) < 0;
 }
 
 /* CKR_TEMPLATE_INCOMPLETE: the public exponent can't be computed. */
 static CK_RV find_missing(struct rsa *rsa)
 {
-	bool has_primes = !BN_is_zero(rsa->p) || !BN_is_zero(rsa->q), has_exponent = !BN_is_zero(rsa->e);
+	bool has_primes = !BN_is_zero(rsa->p) || !BN_is_zero(rsa->q),
+	     has_exponent = !BN_is_zero(rsa->e);
 	if (has_primes && !take_primes(rsa))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
 	if (!has_exponent && !(has_primes ? exponent_of_primes(rsa) : find_exponent(rsa)))
@@ -190,7 +212,8 @@ static CK_RV complete(struct rsa *rsa, struct attribute_list *shown, struct attr
 	return rv == CKR_OK ? set_number(shown, CKA_PUBLIC_EXPONENT, rsa->e) : rv;
 }
 
-CK_RV rsa_parts_complete(Craton__Object *object, const struct attribute_list *secret, struct attribute_list *out)
+CK_RV rsa_parts_complete(Craton__Object *object, const struct attribute_list *secret,
+                         struct attribute_list *out)
 {
 	struct attribute_list shown = object_list(object);
 	*out = (struct attribute_list){ 0 };

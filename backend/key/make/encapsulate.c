@@ -14,12 +14,15 @@ struct kem_call {
 	struct buf *output; /* for the ciphertext of an encapsulation; NULL for a decapsulation */
 };
 
-static CK_RV run_encapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem_call *call, struct adapted *template_, struct made_key *made)
+static CK_RV run_encapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem_call *call,
+                               struct adapted *template_, struct made_key *made)
 {
 	CK_BYTE ciphertext[PARAMETER_SET_CIPHERTEXT_SIZE_MAX];
 	CK_ULONG size = sizeof ciphertext;
 	CK_OBJECT_HANDLE secret = 0;
-	CK_RV rv = p11->C_EncapsulateKey(made->session, call->mechanism, call->key->handle, template_->list, template_->count, ciphertext, &size, &secret);
+	CK_RV rv = p11->C_EncapsulateKey(made->session, call->mechanism, call->key->handle,
+	                                 template_->list, template_->count, ciphertext, &size,
+	                                 &secret);
 	if (rv != CKR_OK)
 		return rv;
 	made->handle = secret;
@@ -29,11 +32,14 @@ static CK_RV run_encapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem
 	return call->output->failed ? CKR_HOST_MEMORY : CKR_OK;
 }
 
-static CK_RV run_decapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem_call *call, struct adapted *template_, struct made_key *made)
+static CK_RV run_decapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem_call *call,
+                               struct adapted *template_, struct made_key *made)
 {
 	CK_BYTE *ciphertext = (CK_BYTE *)call->input.data; /* PKCS#11 has no const */
 	CK_OBJECT_HANDLE secret = 0;
-	CK_RV rv = p11->C_DecapsulateKey(made->session, call->mechanism, call->key->handle, template_->list, template_->count, ciphertext, call->input.size, &secret);
+	CK_RV rv = p11->C_DecapsulateKey(made->session, call->mechanism, call->key->handle,
+	                                 template_->list, template_->count, ciphertext,
+	                                 call->input.size, &secret);
 	if (rv == CKR_OK)
 		made->handle = secret;
 	return rv;
@@ -51,17 +57,23 @@ static CK_RV make_secret(const struct kem_call *call, struct made_key *made)
 	plan_new_key(&physical, &token, made->object);
 	physical_from(&physical, made->object, CKA_VALUE_LEN);
 	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, physical.list, physical.count);
-	return call->output ? run_encapsulation(module->p11_3_2, call, &template_, made) : run_decapsulation(module->p11_3_2, call, &template_, made);
+	return call->output ? run_encapsulation(module->p11_3_2, call, &template_, made)
+	                    : run_decapsulation(module->p11_3_2, call, &template_, made);
 }
 
-static CK_RV make_sealed_secret(struct domain *domain, const struct kem_call *call, Craton__Object *object)
+static CK_RV make_sealed_secret(struct domain *domain, const struct kem_call *call,
+                                Craton__Object *object)
 {
 	struct made_key made;
-	CK_RV rv = has_fixed_length(object_key_type(object)) ? CKR_OK : object_set_number(object, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
+	CK_RV rv = has_fixed_length(object_key_type(object))
+	                   ? CKR_OK
+	                   : object_set_number(object, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
 	if (rv != CKR_OK)
 		return rv;
 	made_key_begin(&made, domain, object, KEEP_COPY);
-	rv = token_borrow_for(domain_token(domain), &(struct token_need){ .generation = call->key->generation }, &made.session);
+	rv = token_borrow_for(domain_token(domain),
+	                      &(struct token_need){ .generation = call->key->generation },
+	                      &made.session);
 	if (rv != CKR_OK)
 		return rv;
 	rv = make_secret(call, &made);
@@ -70,12 +82,24 @@ static CK_RV make_sealed_secret(struct domain *domain, const struct kem_call *ca
 	return made_key_end(&made, rv);
 }
 
-CK_RV encapsulate_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *public_key, Craton__Object *object, struct buf *ciphertext)
+CK_RV encapsulate_key(struct domain *domain, CK_MECHANISM *mechanism,
+                      const struct loaded_key *public_key, Craton__Object *object,
+                      struct buf *ciphertext)
 {
-	return make_sealed_secret(domain, &(struct kem_call){ .mechanism = mechanism, .key = public_key, .output = ciphertext }, object);
+	return make_sealed_secret(domain,
+	                          &(struct kem_call){ .mechanism = mechanism,
+	                                              .key = public_key,
+	                                              .output = ciphertext },
+	                          object);
 }
 
-CK_RV decapsulate_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *private_key, struct bytes ciphertext, Craton__Object *object)
+CK_RV decapsulate_key(struct domain *domain, CK_MECHANISM *mechanism,
+                      const struct loaded_key *private_key, struct bytes ciphertext,
+                      Craton__Object *object)
 {
-	return make_sealed_secret(domain, &(struct kem_call){ .mechanism = mechanism, .key = private_key, .input = ciphertext }, object);
+	return make_sealed_secret(domain,
+	                          &(struct kem_call){ .mechanism = mechanism,
+	                                              .key = private_key,
+	                                              .input = ciphertext },
+	                          object);
 }

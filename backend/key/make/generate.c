@@ -8,11 +8,13 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 
-/* What the token must be told to make a key of the kind: from the template, of which everything else is virtual. */
+/* What the token must be told to make a key of the kind: from the template, of which everything
+ * else is virtual. */
 static void add_parts(struct physical *physical, const Craton__Object *object)
 {
 	static const CK_ATTRIBUTE_TYPE parts[] = {
-		CKA_VALUE_LEN, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_PRIME, CKA_SUBPRIME, CKA_BASE,
+		CKA_VALUE_LEN, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_PRIME,
+		CKA_SUBPRIME,  CKA_BASE,
 	};
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		physical_from(physical, object, parts[i]);
@@ -20,14 +22,19 @@ static void add_parts(struct physical *physical, const Craton__Object *object)
 	plan_public_exponent(physical, object);
 }
 
-/* An empty CKA_CHECK_VALUE saves the token from computing one (PKCS#11 3.1, 4.11). Not every token takes it. */
-static CK_RV call_generate(const struct made_key *key, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, struct physical *physical, CK_OBJECT_HANDLE *out)
+/* An empty CKA_CHECK_VALUE saves the token from computing one (PKCS#11 3.1, 4.11). Not every token
+ * takes it. */
+static CK_RV call_generate(const struct made_key *key, CK_SESSION_HANDLE session,
+                           CK_MECHANISM *mechanism, struct physical *physical,
+                           CK_OBJECT_HANDLE *out)
 {
 	const struct module *module = token_module(domain_token(key->domain));
 	CK_ULONG count = physical->count;
-	if (key->object->defers_check_value && !domain_has_observed(key->domain, OBSERVED_EMPTY_CHECK, false))
+	if (key->object->defers_check_value &&
+	    !domain_has_observed(key->domain, OBSERVED_EMPTY_CHECK, false))
 		physical_bytes(physical, CKA_CHECK_VALUE, "", 0);
-	CK_RV rv = module_generate_key(module, session, mechanism, physical->list, physical->count, out);
+	CK_RV rv = module_generate_key(module, session, mechanism, physical->list, physical->count,
+	                               out);
 	if (rv == CKR_OK || physical->count == count || answer_is_transient(rv))
 		return rv;
 	rv = module_generate_key(module, session, mechanism, physical->list, count, out);
@@ -36,7 +43,8 @@ static CK_RV call_generate(const struct made_key *key, CK_SESSION_HANDLE session
 	return rv;
 }
 
-static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism, CK_SESSION_HANDLE session)
+static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism,
+                         CK_SESSION_HANDLE session)
 {
 	struct plan_token plan = seal_token(key->domain);
 	CK_MECHANISM own = *mechanism;
@@ -52,7 +60,8 @@ static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism, CK
 	return rv;
 }
 
-/* The keeper's session owns the key from its first moment, so that it can wait there for its first use. */
+/* The keeper's session owns the key from its first moment, so that it can wait there for its first
+ * use. */
 static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
 {
 	struct token *token = domain_token(key->domain);
@@ -64,7 +73,8 @@ static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
 	rv = make_secret(key, mechanism, keeper);
 	token_keeper_leave(token);
 	if (rv == CKR_OK)
-		rv = token_borrow_for(token, &(struct token_need){ .generation = generation }, &key->session);
+		rv = token_borrow_for(token, &(struct token_need){ .generation = generation },
+		                      &key->session);
 	if (rv == CKR_OK)
 		return made_key_end(key, made_key_learn(key));
 	token_key_destroy(token, &(struct token_key){ key->handle, generation });
@@ -85,8 +95,10 @@ CK_RV generate_key(struct domain *domain, const CK_MECHANISM *mechanism, Craton_
 {
 	struct plan_token plan = seal_token(domain);
 	struct made_key key;
-	made_key_begin(&key, domain, object, plan_is_sealed_as_used(&plan, object) ? KEEP_ITSELF : KEEP_COPY);
-	return key.keeping == KEEP_ITSELF ? generate_kept(&key, mechanism) : generate_copied(&key, mechanism);
+	made_key_begin(&key, domain, object,
+	               plan_is_sealed_as_used(&plan, object) ? KEEP_ITSELF : KEEP_COPY);
+	return key.keeping == KEEP_ITSELF ? generate_kept(&key, mechanism)
+	                                  : generate_copied(&key, mechanism);
 }
 
 struct made_pair {
@@ -108,7 +120,8 @@ static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	return rv == CKR_OK ? learn_from_public(pair->public_object, pair->key.object) : rv;
 }
 
-/* The token lends no spare session during long work. If it was suspended, the session is gone, and the keys with it. */
+/* The token lends no spare session during long work. If it was suspended, the session is gone, and
+ * the keys with it. */
 static CK_RV end_long_work(struct made_key *key)
 {
 	struct token *token = domain_token(key->domain);
@@ -141,17 +154,23 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	add_parts(&public_half, public_object);
 	plan_new_key(&private_half, &plan, private_object);
 	physical_from(&private_half, private_object, CKA_VALUE_BITS);
-	enum token_hold hold = is_quickly_generated(public_object) ? TOKEN_HOLD_CURVE_PAIR : TOKEN_HOLD_GENERATION;
+	enum token_hold hold = is_quickly_generated(public_object) ? TOKEN_HOLD_CURVE_PAIR
+	                                                           : TOKEN_HOLD_GENERATION;
 	made_key_begin(&pair.key, domain, private_object, KEEP_COPY);
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG, .hold = hold }, &pair.key.session);
+	CK_RV rv = token_borrow_for(token,
+	                            &(struct token_need){ .work = TOKEN_WORK_LONG, .hold = hold },
+	                            &pair.key.session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = module_generate_pair(token_module(token), pair.key.session, &own, public_half.list, public_half.count,
-	                          private_half.list, private_half.count, &pair.key.public_handle, &pair.key.handle);
+	rv = module_generate_pair(token_module(token), pair.key.session, &own, public_half.list,
+	                          public_half.count, private_half.list, private_half.count,
+	                          &pair.key.public_handle, &pair.key.handle);
 	if (rv == CKR_OK && hold == TOKEN_HOLD_CURVE_PAIR)
 		rv = end_long_work(&pair.key);
 	if (rv == CKR_OK)
-		rv = made_key_wrap(&pair.key, &(struct overlap){ .run = learn_pair, .context = &pair, .timer = &timer });
+		rv = made_key_wrap(
+			&pair.key,
+			&(struct overlap){ .run = learn_pair, .context = &pair, .timer = &timer });
 	return made_key_end(&pair.key, rv);
 }
 
@@ -159,11 +178,14 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 static bool has_size(const Craton__Object *object, CK_ATTRIBUTE_TYPE number, CK_ATTRIBUTE_TYPE bits)
 {
 	const Craton__Attribute *made = object_get(object, number);
-	return !made || attribute_count_bits(made) == object_number(object, bits, attribute_count_bits(made));
+	return !made || attribute_count_bits(made) ==
+	                        object_number(object, bits, attribute_count_bits(made));
 }
 
-/* Some tokens take no CKA_SUB_PRIME_BITS and make what belongs to the prime, which may be the same. */
-static CK_RV make_parameters(const struct module *module, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, const Craton__Object *object,
+/* Some tokens take no CKA_SUB_PRIME_BITS and make what belongs to the prime, which may be the
+ * same. */
+static CK_RV make_parameters(const struct module *module, CK_SESSION_HANDLE session,
+                             CK_MECHANISM *mechanism, const Craton__Object *object,
                              bool names_subprime, CK_OBJECT_HANDLE *parameters)
 {
 	static const CK_ATTRIBUTE_TYPE wanted[] = { CKA_PRIME_BITS, CKA_PRIME, CKA_SUBPRIME };
@@ -173,7 +195,8 @@ static CK_RV make_parameters(const struct module *module, CK_SESSION_HANDLE sess
 		physical_from(&physical, object, wanted[i]);
 	if (names_subprime)
 		physical_from(&physical, object, CKA_SUB_PRIME_BITS);
-	return module_generate_key(module, session, mechanism, physical.list, physical.count, parameters);
+	return module_generate_key(module, session, mechanism, physical.list, physical.count,
+	                           parameters);
 }
 
 CK_RV generate_parameters(struct domain *domain, CK_MECHANISM *mechanism, Craton__Object *object)
@@ -182,15 +205,20 @@ CK_RV generate_parameters(struct domain *domain, CK_MECHANISM *mechanism, Craton
 	CK_FUNCTION_LIST *p11 = token_functions(token);
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE parameters = 0;
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG, .hold = TOKEN_HOLD_GENERATION }, &session);
+	CK_RV rv = token_borrow_for(
+		token,
+		&(struct token_need){ .work = TOKEN_WORK_LONG, .hold = TOKEN_HOLD_GENERATION },
+		&session);
 	if (rv != CKR_OK)
 		return rv;
 	rv = make_parameters(token_module(token), session, mechanism, object, true, &parameters);
 	if (rv == CKR_ATTRIBUTE_TYPE_INVALID)
-		rv = make_parameters(token_module(token), session, mechanism, object, false, &parameters);
+		rv = make_parameters(token_module(token), session, mechanism, object, false,
+		                     &parameters);
 	if (rv == CKR_OK)
 		rv = learn(p11, session, parameters, object);
-	if (rv == CKR_OK && !(has_size(object, CKA_PRIME, CKA_PRIME_BITS) && has_size(object, CKA_SUBPRIME, CKA_SUB_PRIME_BITS)))
+	if (rv == CKR_OK && !(has_size(object, CKA_PRIME, CKA_PRIME_BITS) &&
+	                      has_size(object, CKA_SUBPRIME, CKA_SUB_PRIME_BITS)))
 		rv = CKR_ATTRIBUTE_VALUE_INVALID;
 	seal_session_return(domain, session, rv, &parameters, 1);
 	return rv;

@@ -10,7 +10,8 @@
 #include "backend/key/transfer.h"
 #include "wire/encoding/attribute_form.h"
 
-static void import_parts(const struct plan_token *token, struct physical *physical, const struct attribute_list *secret, const Craton__Object *object)
+static void import_parts(const struct plan_token *token, struct physical *physical,
+                         const struct attribute_list *secret, const Craton__Object *object)
 {
 	static const CK_ATTRIBUTE_TYPE shared[] = {
 		CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_PRIME, CKA_SUBPRIME, CKA_BASE,
@@ -20,7 +21,8 @@ static void import_parts(const struct plan_token *token, struct physical *physic
 		physical_from(physical, object, shared[i]);
 	plan_parameter_set(physical, object);
 	for (size_t i = 0; i < secret->count; i++)
-		physical_bytes(physical, secret->items[i]->type, secret->items[i]->value.data, secret->items[i]->value.len);
+		physical_bytes(physical, secret->items[i]->type, secret->items[i]->value.data,
+		               secret->items[i]->value.len);
 }
 
 /* Some tokens want to be told an EC key's point whenever it is opened (plan_opened_key). */
@@ -39,7 +41,8 @@ static CK_RV set_point(const struct attribute_list *secret, Craton__Object *obje
 static CK_RV set_length(const struct attribute_list *secret, Craton__Object *object)
 {
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
-	bool has_length = object_class(object) == CKO_SECRET_KEY && !has_fixed_length(object_key_type(object));
+	bool has_length = object_class(object) == CKO_SECRET_KEY &&
+	                  !has_fixed_length(object_key_type(object));
 	if (!has_length || !value || !value->value.len || object_get(object, CKA_VALUE_LEN))
 		return CKR_OK;
 	return object_set_number(object, CKA_VALUE_LEN, value->value.len);
@@ -47,7 +50,8 @@ static CK_RV set_length(const struct attribute_list *secret, Craton__Object *obj
 
 #define SECRET_PARTS_MAX 10 /* of an RSA private key there are eight */
 
-static CK_RV import_key(struct domain *domain, const struct attribute_list *secret, enum key_keeping keeping, Craton__Object *object)
+static CK_RV import_key(struct domain *domain, const struct attribute_list *secret,
+                        enum key_keeping keeping, Craton__Object *object)
 {
 	struct token *token = domain_token(domain);
 	struct made_key key;
@@ -61,7 +65,8 @@ static CK_RV import_key(struct domain *domain, const struct attribute_list *secr
 	rv = token_borrow(token, &key.session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = transfer_create_key(token_module(token), key.session, physical.list, physical.count, &key.handle);
+	rv = transfer_create_key(token_module(token), key.session, physical.list, physical.count,
+	                         &key.handle);
 	if (rv == CKR_OK)
 		rv = made_key_learn(&key);
 	if (rv == CKR_OK)
@@ -69,7 +74,8 @@ static CK_RV import_key(struct domain *domain, const struct attribute_list *secr
 	return made_key_end(&key, rv);
 }
 
-static CK_RV import_data(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+static CK_RV import_data(struct domain *domain, const struct attribute_list *secret,
+                         Craton__Object *object)
 {
 	struct bytes bytes = attribute_list_bytes(secret, CKA_VALUE);
 	CK_SESSION_HANDLE session;
@@ -81,7 +87,8 @@ static CK_RV import_data(struct domain *domain, const struct attribute_list *sec
 	return rv;
 }
 
-static CK_RV import_rsa(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+static CK_RV import_rsa(struct domain *domain, const struct attribute_list *secret,
+                        Craton__Object *object)
 {
 	struct attribute_list all;
 	CK_RV rv = rsa_parts_complete(object, secret, &all);
@@ -91,7 +98,8 @@ static CK_RV import_rsa(struct domain *domain, const struct attribute_list *secr
 	return rv;
 }
 
-static CK_RV check_post_quantum(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+static CK_RV check_post_quantum(struct domain *domain, const struct attribute_list *secret,
+                                Craton__Object *object)
 {
 	struct token *token = domain_token(domain);
 	CK_SESSION_HANDLE session;
@@ -103,70 +111,87 @@ static CK_RV check_post_quantum(struct domain *domain, const struct attribute_li
 	return rv;
 }
 
-CK_RV seal_import(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+CK_RV seal_import(struct domain *domain, const struct attribute_list *secret,
+                  Craton__Object *object)
 {
 	if (secret->count > SECRET_PARTS_MAX)
 		return CKR_TEMPLATE_INCONSISTENT;
 	if (object_class(object) == CKO_DATA)
 		return import_data(domain, secret, object);
-	CK_RV rv = post_quantum_is_private_key(object) ? check_post_quantum(domain, secret, object) : CKR_OK;
+	CK_RV rv = post_quantum_is_private_key(object) ? check_post_quantum(domain, secret, object)
+	                                               : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
 	if (held_kind(object) & domain_held_made(domain))
 		return held_import(domain, secret, object);
 	bool is_rsa = object_class(object) == CKO_PRIVATE_KEY && object_key_type(object) == CKK_RSA;
-	return is_rsa ? import_rsa(domain, secret, object) : import_key(domain, secret, KEEP_NOTHING, object);
+	return is_rsa ? import_rsa(domain, secret, object)
+	              : import_key(domain, secret, KEEP_NOTHING, object);
 }
 
-CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *secret,
+                          Craton__Object *object)
 {
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
-	bool is_kept = object_class(object) == CKO_SECRET_KEY && secret->count == 1 && value && value->value.len % 8 == 0;
-	return is_kept ? import_key(domain, secret, KEEP_COPY, object) : seal_import(domain, secret, object);
+	bool is_kept = object_class(object) == CKO_SECRET_KEY && secret->count == 1 && value &&
+	               value->value.len % 8 == 0;
+	return is_kept ? import_key(domain, secret, KEEP_COPY, object)
+	               : seal_import(domain, secret, object);
 }
 
 /* A number as it was sealed: a token drops the zeros before an EC key's private value. */
-static CK_RV add_number(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, const struct secret *value, struct buf *out)
+static CK_RV add_number(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type,
+                        const struct secret *value, struct buf *out)
 {
 	struct attribute_list number = { 0 };
-	CK_RV rv = attribute_list_set(&number, type, value->data, value->size) == ERR_OK ? attributes_set_forms(key, &number) : CKR_HOST_MEMORY;
+	CK_RV rv = attribute_list_set(&number, type, value->data, value->size) == ERR_OK
+	                   ? attributes_set_forms(key, &number)
+	                   : CKR_HOST_MEMORY;
 	if (rv == CKR_OK)
 		buf_add(out, number.items[0]->value.data, number.items[0]->value.len);
 	attribute_list_finish(&number);
 	return rv == CKR_OK || rv == CKR_HOST_MEMORY ? rv : CKR_DEVICE_ERROR;
 }
 
-/* Data and secret keys are bytes as they were sealed; a token may have left zeros behind those of a key. */
-static CK_RV add_value(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, const struct secret *value, struct buf *out)
+/* Data and secret keys are bytes as they were sealed; a token may have left zeros behind those of a
+ * key. */
+static CK_RV add_value(const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
+                       const struct secret *value, struct buf *out)
 {
 	struct attribute_list list = object_list(object);
 	CK_OBJECT_CLASS class = object_class(object);
 	if (class != CKO_SECRET_KEY && class != CKO_DATA)
 		return add_number(&list, type, value, out);
-	uint64_t size = class == CKO_SECRET_KEY ? attribute_list_ulong(&list, CKA_VALUE_LEN, value->size) : value->size;
+	uint64_t size = class == CKO_SECRET_KEY
+	                        ? attribute_list_ulong(&list, CKA_VALUE_LEN, value->size)
+	                        : value->size;
 	buf_add(out, value->data, size < value->size ? (size_t)size : value->size);
 	return CKR_OK;
 }
 
-static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
-                      CK_OBJECT_HANDLE *key, struct secret **out)
+static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session,
+                      const Craton__Object *object, CK_ATTRIBUTE_TYPE type, CK_OBJECT_HANDLE *key,
+                      struct secret **out)
 {
 	const struct module *module = token_module(domain_token(domain));
 	CK_RV rv = unseal_checked(domain, session, object, key);
 	if (rv != CKR_OK)
 		return rv;
-	return post_quantum_is_private_key(object) ? post_quantum_read_value(module, session, *key, object, type, out)
-	                                           : transfer_read_value(module, session, *key, type, out);
+	return post_quantum_is_private_key(object)
+	               ? post_quantum_read_value(module, session, *key, object, type, out)
+	               : transfer_read_value(module, session, *key, type, out);
 }
 
-CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRIBUTE_TYPE type, struct buf *out)
+CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
+                   struct buf *out)
 {
 	struct token *token = domain_token(domain);
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE key = 0;
 	struct secret *value = NULL;
 	bool data = object_class(object) == CKO_DATA;
-	if (!data && (object_flag(object, CKA_SENSITIVE, true) || !object_flag(object, CKA_EXTRACTABLE, false)))
+	if (!data && (object_flag(object, CKA_SENSITIVE, true) ||
+	              !object_flag(object, CKA_EXTRACTABLE, false)))
 		return CKR_ATTRIBUTE_SENSITIVE;
 	if (data && type != CKA_VALUE)
 		return CKR_ATTRIBUTE_TYPE_INVALID;
@@ -175,7 +200,8 @@ CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRI
 		return rv;
 	rv = seal_check_on(domain, session, object);
 	if (rv == CKR_OK)
-		rv = data ? unseal_data(domain, session, object->sealed, &value) : read_key(domain, session, object, type, &key, &value);
+		rv = data ? unseal_data(domain, session, object->sealed, &value)
+		          : read_key(domain, session, object, type, &key, &value);
 	if (rv == CKR_OK)
 		rv = add_value(object, type, value, out);
 	secret_destroy(value);

@@ -27,11 +27,13 @@ struct fact {
 bool has_fixed_length(CK_KEY_TYPE type)
 {
 	const struct key_type *row = key_type_find(type);
-	return row && row->layout == KEY_LAYOUT_FIXED_SECRET && !key_type_find_part(row, CKO_SECRET_KEY, CKA_VALUE_LEN);
+	return row && row->layout == KEY_LAYOUT_FIXED_SECRET &&
+	       !key_type_find_part(row, CKO_SECRET_KEY, CKA_VALUE_LEN);
 }
 
 /* A token's CK_ULONG is as long as ours; the directory's is eight bytes. */
-static enum err set_learned(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const struct bytes *value)
+static enum err set_learned(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
+                            const struct bytes *value)
 {
 	if (attribute_shape(type) != SHAPE_ULONG)
 		return attribute_list_set(list, type, value->data, value->size);
@@ -45,16 +47,19 @@ static enum err set_learned(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
 }
 
 /* What the token says of one attribute; size 0: nothing. */
-static CK_RV take_fact(enum part_need need, CK_ATTRIBUTE_TYPE type, const struct bytes *value, struct attribute_list *list)
+static CK_RV take_fact(enum part_need need, CK_ATTRIBUTE_TYPE type, const struct bytes *value,
+                       struct attribute_list *list)
 {
 	if (value->size == 0)
-		return need == PART_OPTIONAL ? CKR_OK : CKR_DEVICE_ERROR; /* it does not say what every such key has */
+		/* it does not say what every such key has */
+		return need == PART_OPTIONAL ? CKR_OK : CKR_DEVICE_ERROR;
 	enum err err = set_learned(list, type, value);
 	return err == ERR_OK ? CKR_OK : err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_DEVICE_ERROR;
 }
 
-/* "If a value is supplied in the application template (allowed but never necessary) then, if supported, it MUST match what the library
- * calculates it to be or the library returns a CKR_ATTRIBUTE_VALUE_INVALID." */
+/* "If a value is supplied in the application template (allowed but never necessary) then, if
+ * supported, it MUST match what the library calculates it to be or the library returns a
+ * CKR_ATTRIBUTE_VALUE_INVALID." */
 static CK_RV compare_check(const Craton__Attribute *said, const struct bytes *value)
 {
 	bool differs = value->size > 0 && !bytes_equal(*value, attribute_bytes(said));
@@ -64,14 +69,17 @@ static CK_RV compare_check(const Craton__Attribute *said, const struct bytes *va
 static CK_RV take_value(struct fact fact, const struct bytes *value, struct attribute_list *list)
 {
 	const Craton__Attribute *said = attribute_list_get(list, fact.type);
-	return said && fact.type == CKA_CHECK_VALUE ? compare_check(said, value) : take_fact(fact.need, fact.type, value, list);
+	return said && fact.type == CKA_CHECK_VALUE ? compare_check(said, value)
+	                                            : take_fact(fact.need, fact.type, value, list);
 }
 
 /* Into an empty `out`, which stays empty if the token does not tell. */
-static CK_RV read_attribute(const struct learning *learning, CK_ATTRIBUTE_TYPE type, struct buf *out)
+static CK_RV read_attribute(const struct learning *learning, CK_ATTRIBUTE_TYPE type,
+                            struct buf *out)
 {
 	CK_ATTRIBUTE attribute = { type, NULL, 0 };
-	CK_RV rv = learning->p11->C_GetAttributeValue(learning->session, learning->key, &attribute, 1);
+	CK_RV rv = learning->p11->C_GetAttributeValue(learning->session, learning->key, &attribute,
+	                                              1);
 	if (rv != CKR_OK)
 		return rv;
 	if (attribute.ulValueLen > VALUE_SIZE_MAX)
@@ -87,8 +95,10 @@ static CK_RV read_attribute(const struct learning *learning, CK_ATTRIBUTE_TYPE t
 	return rv;
 }
 
-/* A value that the call for all of them did not give: one that is longer, or that the token does not have. */
-static CK_RV read_fact(const struct learning *learning, struct fact fact, struct attribute_list *list)
+/* A value that the call for all of them did not give: one that is longer, or that the token does
+ * not have. */
+static CK_RV read_fact(const struct learning *learning, struct fact fact,
+                       struct attribute_list *list)
 {
 	struct buf value;
 	buf_init(&value, VALUE_SIZE_MAX);
@@ -99,8 +109,8 @@ static CK_RV read_fact(const struct learning *learning, struct fact fact, struct
 	return rv;
 }
 
-/* Attributes of the template need not be read, with two exceptions: a check value is compared, unless it is empty, and a token may have chosen
- * another public exponent than the template's. */
+/* Attributes of the template need not be read, with two exceptions: a check value is compared,
+ * unless it is empty, and a token may have chosen another public exponent than the template's. */
 static bool is_known(struct fact fact, CK_OBJECT_CLASS class, const struct attribute_list *list)
 {
 	const Craton__Attribute *said = attribute_list_get(list, fact.type);
@@ -125,24 +135,29 @@ static size_t choose_facts(const Craton__Object *object, struct fact out[KEY_PAR
 }
 
 /* One call for all. */
-static CK_RV learn_facts(const struct learning *learning, const struct fact *wanted, size_t count, struct attribute_list *list)
+static CK_RV learn_facts(const struct learning *learning, const struct fact *wanted, size_t count,
+                         struct attribute_list *list)
 {
 	CK_BYTE values[KEY_PARTS_MAX][FACT_SIZE];
 	CK_ATTRIBUTE attributes[KEY_PARTS_MAX];
 	for (size_t i = 0; i < count; i++)
 		attributes[i] = (CK_ATTRIBUTE){ wanted[i].type, values[i], sizeof values[i] };
-	CK_RV rv = count ? learning->p11->C_GetAttributeValue(learning->session, learning->key, attributes, count) : CKR_OK;
+	CK_RV rv = count ? learning->p11->C_GetAttributeValue(learning->session, learning->key,
+	                                                      attributes, count)
+	                 : CKR_OK;
 	bool has_all = rv == CKR_OK;
 	rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < count; i++)
 		rv = has_all && attributes[i].ulValueLen <= FACT_SIZE
-		     ? take_value(wanted[i], &(struct bytes){ values[i], attributes[i].ulValueLen }, list)
-		     : read_fact(learning, wanted[i], list);
+		             ? take_value(wanted[i],
+		                          &(struct bytes){ values[i], attributes[i].ulValueLen },
+		                          list)
+		             : read_fact(learning, wanted[i], list);
 	return rv;
 }
 
-/* Tokens of 3.1 give Edwards' points as plain bytes, others give numbers with zeros before them. Explicit parameters stay: the token has them
- * from the key that it unwrapped. */
+/* Tokens of 3.1 give Edwards' points as plain bytes, others give numbers with zeros before them.
+ * Explicit parameters stay: the token has them from the key that it unwrapped. */
 static CK_RV set_forms(struct attribute_list *list)
 {
 	const Craton__Attribute *params = attribute_list_get(list, CKA_EC_PARAMS);
@@ -151,7 +166,8 @@ static CK_RV set_forms(struct attribute_list *list)
 	if (params && curve_explicit_order_size(attribute_bytes(params)))
 		buf_add(&explicit, params->value.data, params->value.len);
 	CK_RV rv = explicit.failed ? CKR_HOST_MEMORY : attributes_set_forms(list, list);
-	if (rv == CKR_OK && explicit.size && attribute_list_set(list, CKA_EC_PARAMS, explicit.data, explicit.size) != ERR_OK)
+	if (rv == CKR_OK && explicit.size &&
+	    attribute_list_set(list, CKA_EC_PARAMS, explicit.data, explicit.size) != ERR_OK)
 		rv = CKR_HOST_MEMORY;
 	buf_finish(&explicit);
 	return rv == CKR_OK || rv == CKR_HOST_MEMORY ? rv : CKR_DEVICE_ERROR;
@@ -163,7 +179,8 @@ bool learn_calls_token(const Craton__Object *object)
 	return choose_facts(object, wanted) > 0;
 }
 
-CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
+CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+            Craton__Object *object)
 {
 	CK_OBJECT_CLASS class = object_class(object);
 	struct attribute_list list = object_list(object);
@@ -178,7 +195,8 @@ CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE k
 	return rv;
 }
 
-static CK_RV copy_public_parts(const Craton__Object *public_object, Craton__Object *private_object, bool with_key_info)
+static CK_RV copy_public_parts(const Craton__Object *public_object, Craton__Object *private_object,
+                               bool with_key_info)
 {
 	struct attribute_list from = object_list(public_object);
 	const struct key_type *key_type = key_type_of(&from);
@@ -186,7 +204,9 @@ static CK_RV copy_public_parts(const Craton__Object *public_object, Craton__Obje
 	for (size_t i = 0; rv == CKR_OK && i < from.count; i++) {
 		const Craton__Attribute *attribute = from.items[i];
 		CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)attribute->type;
-		if (type == CKA_PUBLIC_KEY_INFO ? with_key_info && !object_get(private_object, type) : key_type_find_part(key_type, CKO_PRIVATE_KEY, type) != NULL)
+		if (type == CKA_PUBLIC_KEY_INFO
+		            ? with_key_info && !object_get(private_object, type)
+		            : key_type_find_part(key_type, CKO_PRIVATE_KEY, type) != NULL)
 			rv = object_set_value(private_object, type, attribute_bytes(attribute));
 	}
 	return rv;

@@ -4,20 +4,26 @@
 #include "backend/key/seal_private.h"
 #include "backend/token/adapt.h"
 
-void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object *object, enum key_keeping keeping)
+void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object *object,
+                    enum key_keeping keeping)
 {
 	struct plan_token token = seal_token(domain);
-	*key = (struct made_key){ .domain = domain, .object = object, .keeping = keeping, .check = check_value_plan(domain, object) };
+	*key = (struct made_key){ .domain = domain,
+		                  .object = object,
+		                  .keeping = keeping,
+		                  .check = check_value_plan(domain, object) };
 	plan_kept_copy(&key->copy_template, &token, object);
 	buf_init(&key->wrapped, SEALED_SIZE_MAX);
 }
 
 /* ---- keeping a copy */
 
-/* An open key is kept only if it is surely the same as its unsealed form: an application can wrap it, and tokens change a DES key's parity when they load it. */
+/* An open key is kept only if it is surely the same as its unsealed form: an application can wrap
+ * it, and tokens change a DES key's parity when they load it. */
 static bool is_copy_kept(const struct made_key *key)
 {
-	bool is_sized_secret = object_class(key->object) == CKO_SECRET_KEY && object_number(key->object, CKA_VALUE_LEN, 0);
+	bool is_sized_secret = object_class(key->object) == CKO_SECRET_KEY &&
+	                       object_number(key->object, CKA_VALUE_LEN, 0);
 	uint32_t kind = key->object->sealed->kind;
 	return key->copying.run && (kind == SEAL_CLOSED || (kind == SEAL_OPEN && is_sized_secret));
 }
@@ -31,7 +37,9 @@ static CK_RV copy_to_keeper(void *context, CK_SESSION_HANDLE session, CK_OBJECT_
 	*temporary = 0;
 	if (token_keeper_enter_any(token, &session) != CKR_OK)
 		return CKR_OK;
-	if (module_copy_object(token_module(token), session, CKO_SECRET_KEY, key->handle, key->copy_template.list, key->copy_template.count, &copy.handle) == CKR_OK)
+	if (module_copy_object(token_module(token), session, CKO_SECRET_KEY, key->handle,
+	                       key->copy_template.list, key->copy_template.count,
+	                       &copy.handle) == CKR_OK)
 		key->kept = copy;
 	token_keeper_leave(token);
 	return CKR_OK;
@@ -41,7 +49,8 @@ static CK_RV copy_to_keeper(void *context, CK_SESSION_HANDLE session, CK_OBJECT_
 static void begin_copying(struct made_key *key, const struct traits *traits)
 {
 	static struct job_timer timer;
-	bool is_likely = seal_kind_for(key->object) == SEAL_CLOSED || object_class(key->object) == CKO_SECRET_KEY;
+	bool is_likely = seal_kind_for(key->object) == SEAL_CLOSED ||
+	                 object_class(key->object) == CKO_SECRET_KEY;
 	if (key->keeping != KEEP_COPY || !traits->copies || !traits->shares_objects || !is_likely)
 		return;
 	key->copying = (struct overlap){ .run = copy_to_keeper, .context = key, .timer = &timer };
@@ -50,15 +59,18 @@ static void begin_copying(struct made_key *key, const struct traits *traits)
 
 /* ---- wrapping */
 
-/* The way is planned before the length of a secret may be known. Few lengths need another way, and then the key is wrapped again. */
+/* The way is planned before the length of a secret may be known. Few lengths need another way, and
+ * then the key is wrapped again. */
 CK_RV made_key_wrap(struct made_key *key, struct overlap *learning)
 {
 	struct plan_token token = seal_token(key->domain);
-	key->is_wrapped = plan_seal(&token, key->object, &key->way) == CKR_OK && key->way.kind != SEAL_VALUE;
+	key->is_wrapped = plan_seal(&token, key->object, &key->way) == CKR_OK &&
+	                  key->way.kind != SEAL_VALUE;
 	begin_copying(key, &token.traits);
 	overlap_begin(domain_background(key->domain), learning);
 	if (key->is_wrapped)
-		key->wrap_rv = seal_wrap(key->domain, key->session, key->way, key->handle, &key->wrapped);
+		key->wrap_rv = seal_wrap(key->domain, key->session, key->way, key->handle,
+		                         &key->wrapped);
 	return overlap_end(learning, key->session);
 }
 
@@ -72,7 +84,10 @@ static CK_RV learn_key(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDL
 CK_RV made_key_learn(struct made_key *key)
 {
 	static struct job_timer timers[2];
-	return made_key_wrap(key, &(struct overlap){ .run = learn_key, .context = key, .timer = &timers[learn_calls_token(key->object)] });
+	return made_key_wrap(key,
+	                     &(struct overlap){ .run = learn_key,
+	                                        .context = key,
+	                                        .timer = &timers[learn_calls_token(key->object)] });
 }
 
 /* ---- sealing */
@@ -80,16 +95,21 @@ CK_RV made_key_learn(struct made_key *key)
 static CK_RV complete_check_value(struct made_key *key)
 {
 	bool is_learned = !key->check.is_given && object_get(key->object, CKA_CHECK_VALUE);
-	return is_learned ? CKR_OK : check_value_complete(key->domain, key->session, key->handle, key->object);
+	return is_learned
+	               ? CKR_OK
+	               : check_value_complete(key->domain, key->session, key->handle, key->object);
 }
 
 /* A check value that is there before the MAC saves a second one. */
 static CK_RV seal_wrapped(struct made_key *key)
 {
 	bool is_check_first = !check_value_needs_seal(key->object);
-	CK_RV rv = key->wrap_rv == CKR_OK && is_check_first ? complete_check_value(key) : key->wrap_rv;
+	CK_RV rv = key->wrap_rv == CKR_OK && is_check_first ? complete_check_value(key)
+	                                                    : key->wrap_rv;
 	if (rv == CKR_OK)
-		rv = seal_set_wrapped(key->domain, key->session, key->way, (struct bytes){ key->wrapped.data, key->wrapped.size }, key->object);
+		rv = seal_set_wrapped(key->domain, key->session, key->way,
+		                      (struct bytes){ key->wrapped.data, key->wrapped.size },
+		                      key->object);
 	if (rv == CKR_OK)
 		rv = seal_check_curve(key->domain, key->session, key->object);
 	return rv == CKR_OK && !is_check_first ? complete_check_value(key) : rv;
@@ -102,15 +122,18 @@ static CK_RV seal_made(struct made_key *key)
 	CK_RV rv = plan_seal(&token, key->object, &way);
 	if (rv != CKR_OK)
 		return rv;
-	bool is_wrapped = key->is_wrapped && way.kind == key->way.kind && way.format == key->way.format;
-	return is_wrapped ? seal_wrapped(key) : seal_key(key->domain, key->session, key->handle, key->object);
+	bool is_wrapped = key->is_wrapped && way.kind == key->way.kind &&
+	                  way.format == key->way.format;
+	return is_wrapped ? seal_wrapped(key)
+	                  : seal_key(key->domain, key->session, key->handle, key->object);
 }
 
 /* Returns whether `kept` is to stay in the token. */
 static bool end_keeping(struct made_key *key, CK_RV rv)
 {
 	if (key->keeping == KEEP_ITSELF) {
-		key->kept = (struct token_key){ key->handle, token_generation(domain_token(key->domain)) };
+		key->kept = (struct token_key){ key->handle,
+			                        token_generation(domain_token(key->domain)) };
 		key->handle = 0;
 		return rv == CKR_OK;
 	}
@@ -125,8 +148,11 @@ CK_RV made_key_end(struct made_key *key, CK_RV rv)
 	if (rv == CKR_OK)
 		rv = seal_made(key);
 	bool is_kept = end_keeping(key, rv);
-	CK_RV last_rv = rv == CKR_OK && key->check.is_trial ? check_value_try(key->domain, key->session, key->object) : rv;
-	seal_session_return(key->domain, key->session, last_rv, (const CK_OBJECT_HANDLE[]){ key->handle, key->public_handle }, 2);
+	CK_RV last_rv = rv == CKR_OK && key->check.is_trial
+	                        ? check_value_try(key->domain, key->session, key->object)
+	                        : rv;
+	seal_session_return(key->domain, key->session, last_rv,
+	                    (const CK_OBJECT_HANDLE[]){ key->handle, key->public_handle }, 2);
 	buf_finish(&key->wrapped);
 	if (is_kept)
 		new_keys_add(domain_new_keys(key->domain), key->object, &key->kept);

@@ -1,8 +1,10 @@
 /* A private or secret key from its making in the token to its seal, with few token calls in turn:
  *
- *	make the key → wrap it, read what only the token knows, copy it for its first use → MAC → destroy the original
+ *   make the key → wrap it, read what only the token knows, copy it for its first use → MAC →
+ *     destroy the original
  *
- * On a slow token the calls of one step overlap, and the last step is not waited for (backend/token/background.h). Inside backend/ only. */
+ * On a slow token the calls of one step overlap, and the last step is not waited for
+ * (backend/token/background.h). Inside backend/ only. */
 #pragma once
 #include "backend/key/check_value.h"
 #include "backend/key/physical.h"
@@ -34,7 +36,8 @@ struct made_key {
 };
 
 /* Call it with the object as plan_new_key will see it. */
-void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object *object, enum key_keeping keeping);
+void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object *object,
+                    enum key_keeping keeping);
 /* Wraps the key beside `learning`, which completes the object. Returns the result of `learning`. */
 CK_RV made_key_wrap(struct made_key *key, struct overlap *learning);
 /* The same beside learn(). */

@@ -3,11 +3,13 @@
 #include "wire/encoding/curve.h"
 #include <openssl/bn.h>
 
-/* "verify that 2 ≤ y ≤ p − 2" (SP 800-56A, 5.6.2.3.1): with any other value the secret is known in advance. */
+/* "verify that 2 ≤ y ≤ p − 2" (SP 800-56A, 5.6.2.3.1): with any other value the secret is known in
+ * advance. */
 static bool is_public_value(const BIGNUM *value, const BIGNUM *prime)
 {
 	BIGNUM *last = BN_dup(prime);
-	bool good = last && BN_sub_word(last, 2) && !BN_is_zero(value) && !BN_is_one(value) && BN_cmp(value, last) <= 0;
+	bool good = last && BN_sub_word(last, 2) && !BN_is_zero(value) && !BN_is_one(value) &&
+	            BN_cmp(value, last) <= 0;
 	BN_free(last);
 	return good;
 }
@@ -15,7 +17,8 @@ static bool is_public_value(const BIGNUM *value, const BIGNUM *prime)
 static CK_RV add_number(struct bytes value, const Craton__Object *base, struct buf *out)
 {
 	const Craton__Attribute *prime = object_get(base, CKA_PRIME);
-	BIGNUM *y = BN_bin2bn(value.data, (int)value.size, NULL), *p = prime ? BN_bin2bn(prime->value.data, (int)prime->value.len, NULL) : NULL;
+	BIGNUM *y = BN_bin2bn(value.data, (int)value.size, NULL),
+	       *p = prime ? BN_bin2bn(prime->value.data, (int)prime->value.len, NULL) : NULL;
 	bool good = y && !BN_is_zero(y) && (!prime || (p && is_public_value(y, p)));
 	uint8_t *number = good ? buf_extend(out, (size_t)BN_num_bytes(y)) : NULL;
 	if (number)
@@ -42,14 +45,16 @@ static CK_RV set_structure(struct peer_value *peer, const Craton__Object *base)
 	peer->parameter = *(const CK_ECDH1_DERIVE_PARAMS *)peer->mechanism.pParameter;
 	struct bytes value = { peer->parameter.pPublicData, peer->parameter.ulPublicDataLen };
 	bool is_number = peer->mechanism.mechanism == CKM_X9_42_DH_DERIVE;
-	CK_RV rv = is_number ? add_number(value, base, &peer->value) : add_point(value, base, &peer->value);
+	CK_RV rv = is_number ? add_number(value, base, &peer->value)
+	                     : add_point(value, base, &peer->value);
 	peer->parameter.pPublicData = peer->value.data;
 	peer->parameter.ulPublicDataLen = peer->value.size;
 	peer->mechanism.pParameter = &peer->parameter;
 	return rv;
 }
 
-CK_RV peer_value_init(struct peer_value *peer, const CK_MECHANISM *mechanism, const Craton__Object *base)
+CK_RV peer_value_init(struct peer_value *peer, const CK_MECHANISM *mechanism,
+                      const Craton__Object *base)
 {
 	CK_RV rv = CKR_OK;
 	*peer = (struct peer_value){ .mechanism = *mechanism };
@@ -61,7 +66,8 @@ CK_RV peer_value_init(struct peer_value *peer, const CK_MECHANISM *mechanism, co
 		rv = set_structure(peer, base);
 		break;
 	case CKM_DH_PKCS_DERIVE:
-		rv = add_number((struct bytes){ mechanism->pParameter, mechanism->ulParameterLen }, base, &peer->value);
+		rv = add_number((struct bytes){ mechanism->pParameter, mechanism->ulParameterLen },
+		                base, &peer->value);
 		peer->mechanism.pParameter = peer->value.data;
 		peer->mechanism.ulParameterLen = peer->value.size;
 		break;

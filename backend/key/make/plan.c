@@ -13,21 +13,29 @@ static CK_FLAGS type_uses(const struct plan_token *token, const Craton__Object *
 {
 	struct attribute_list list = object_list(object);
 	const struct key_type *type = key_type_of(&list);
-	return type->uses | (type->type == CKK_EC && token->traits.wraps_by_ec ? CKF_WRAP | CKF_UNWRAP : 0);
+	return type->uses |
+	       (type->type == CKK_EC && token->traits.wraps_by_ec ? CKF_WRAP | CKF_UNWRAP : 0);
 }
 
 /* PKCS#11 3.2, 4.7 to 4.10. */
 static CK_FLAGS class_uses(CK_OBJECT_CLASS class)
 {
 	switch (class) {
-	case CKO_PUBLIC_KEY: return CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_ENCAPSULATE;
-	case CKO_PRIVATE_KEY: return CKF_SIGN | CKF_SIGN_RECOVER | CKF_DECRYPT | CKF_UNWRAP | CKF_DERIVE | CKF_DECAPSULATE;
-	case CKO_SECRET_KEY: return CKF_SIGN | CKF_VERIFY | CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE;
-	default: return 0;
+	case CKO_PUBLIC_KEY:
+		return CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_ENCAPSULATE;
+	case CKO_PRIVATE_KEY:
+		return CKF_SIGN | CKF_SIGN_RECOVER | CKF_DECRYPT | CKF_UNWRAP | CKF_DERIVE |
+		       CKF_DECAPSULATE;
+	case CKO_SECRET_KEY:
+		return CKF_SIGN | CKF_VERIFY | CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP |
+		       CKF_DERIVE;
+	default:
+		return 0;
 	}
 }
 
-void plan_identity(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+void plan_identity(struct physical *template_, const struct plan_token *token,
+                   const Craton__Object *object)
 {
 	CK_OBJECT_CLASS class = object_class(object);
 	CK_KEY_TYPE type = object_key_type(object);
@@ -36,9 +44,11 @@ void plan_identity(struct physical *template_, const struct plan_token *token, c
 	physical_number(template_, CKA_CLASS, class);
 	physical_number(template_, CKA_KEY_TYPE, type);
 	physical_flag(template_, CKA_TOKEN, false);
-	for (const struct key_use_flag *flag = key_use_flags; flag < key_use_flags + KEY_USE_FLAG_COUNT; flag++) {
+	for (const struct key_use_flag *flag = key_use_flags;
+	     flag < key_use_flags + KEY_USE_FLAG_COUNT; flag++) {
 		bool is_allowed = attribute_is_true(&list, flag->type);
-		bool is_told_if_true = flag->use & (CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER); /* not every token knows it */
+		/* not every token knows it */
+		bool is_told_if_true = flag->use & (CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER);
 		if ((possible & flag->use) && (is_allowed || !is_told_if_true))
 			physical_flag(template_, flag->type, is_allowed);
 	}
@@ -61,7 +71,8 @@ void plan_parameter_set(struct physical *template_, const Craton__Object *object
 		physical_from(template_, object, CKA_PARAMETER_SET);
 }
 
-/* Wrapping changes the length of a secret that is no multiple of eight bytes; unknown lengths count as such. */
+/* Wrapping changes the length of a secret that is no multiple of eight bytes; unknown lengths count
+ * as such. */
 static bool may_change_length(const struct plan_token *token, const Craton__Object *object)
 {
 	uint64_t size = object_number(object, CKA_VALUE_LEN, 0);
@@ -80,10 +91,12 @@ static void guard_closed(struct physical *template_, const struct plan_token *to
 /* The value of an open secret may have to be read to be sealed. */
 bool plan_is_made_readable(const struct plan_token *token, const Craton__Object *object)
 {
-	return seal_kind_for(object) == SEAL_OPEN && (may_change_length(token, object) || !object_flag(object, CKA_SENSITIVE, true));
+	return seal_kind_for(object) == SEAL_OPEN &&
+	       (may_change_length(token, object) || !object_flag(object, CKA_SENSITIVE, true));
 }
 
-void plan_new_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+void plan_new_key(struct physical *template_, const struct plan_token *token,
+                  const Craton__Object *object)
 {
 	plan_identity(template_, token, object);
 	if (seal_kind_for(object) == SEAL_CLOSED)
@@ -93,30 +106,36 @@ void plan_new_key(struct physical *template_, const struct plan_token *token, co
 }
 
 /* Some tokens refuse to set a flag to the value that it has. */
-void plan_kept_copy(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+void plan_kept_copy(struct physical *template_, const struct plan_token *token,
+                    const Craton__Object *object)
 {
 	physical_flag(template_, CKA_TOKEN, false);
-	if (plan_is_made_readable(token, object) && !token->traits.hides_secrets && object_flag(object, CKA_SENSITIVE, true))
+	if (plan_is_made_readable(token, object) && !token->traits.hides_secrets &&
+	    object_flag(object, CKA_SENSITIVE, true))
 		physical_flag(template_, CKA_SENSITIVE, true);
 	if (seal_kind_for(object) == SEAL_OPEN && !object_flag(object, CKA_EXTRACTABLE, false))
 		physical_flag(template_, CKA_EXTRACTABLE, false);
 }
 
-static void plan_used_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object, bool is_closed)
+static void plan_used_key(struct physical *template_, const struct plan_token *token,
+                          const Craton__Object *object, bool is_closed)
 {
 	plan_identity(template_, token, object);
 	if (is_closed)
 		guard_closed(template_, token);
 	else
-		physical_guard(template_, object_flag(object, CKA_SENSITIVE, true), object_flag(object, CKA_EXTRACTABLE, false));
+		physical_guard(template_, object_flag(object, CKA_SENSITIVE, true),
+		               object_flag(object, CKA_EXTRACTABLE, false));
 }
 
-void plan_kept_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+void plan_kept_key(struct physical *template_, const struct plan_token *token,
+                   const Craton__Object *object)
 {
 	plan_used_key(template_, token, object, seal_kind_for(object) == SEAL_CLOSED);
 }
 
-static CK_RV add_public_value(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+static CK_RV add_public_value(struct physical *template_, const struct plan_token *token,
+                              const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	CK_ATTRIBUTE_TYPE type = token->traits.ec_public_value;
@@ -129,13 +148,15 @@ static CK_RV add_public_value(struct physical *template_, const struct plan_toke
 	return CKR_OK;
 }
 
-CK_RV plan_opened_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+CK_RV plan_opened_key(struct physical *template_, const struct plan_token *token,
+                      const Craton__Object *object)
 {
 	plan_used_key(template_, token, object, object->sealed->kind == SEAL_CLOSED);
 	return add_public_value(template_, token, object);
 }
 
-CK_RV plan_closed_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+CK_RV plan_closed_key(struct physical *template_, const struct plan_token *token,
+                      const Craton__Object *object)
 {
 	plan_used_key(template_, token, object, true);
 	return add_public_value(template_, token, object);
@@ -143,8 +164,9 @@ CK_RV plan_closed_key(struct physical *template_, const struct plan_token *token
 
 /* ---- sealing */
 
-/* Where wrapping leaves zeros at the end, an HMAC key no longer than the shortest block is none the worse ("if the length of K
- * is less than B: append zeros to the end of K", RFC 2104); a longer one is hashed first and would be another key. */
+/* Where wrapping leaves zeros at the end, an HMAC key no longer than the shortest block is none the
+ * worse ("if the length of K is less than B: append zeros to the end of K", RFC 2104); a longer one
+ * is hashed first and would be another key. */
 #define CLOSED_SIZE_ODD_MAX 64
 
 enum seal_format plan_data_format(const struct plan_token *token)
@@ -152,13 +174,17 @@ enum seal_format plan_data_format(const struct plan_token *token)
 	return token->cluster_level >= SEAL_ENCRYPTED_LEVEL ? SEAL_ENCRYPTED : SEAL_KEY_WRAP;
 }
 
-/* CKA_DERIVE may be set later, when the key can't be sealed again. Without an exact seal, the token that loads the key cuts it, or leaves the uses that
- * depend on the length to other members. */
-static enum seal_format choose_short_format(const struct plan_token *token, const Craton__Object *object)
+/* CKA_DERIVE may be set later, when the key can't be sealed again. Without an exact seal, the token
+ * that loads the key cuts it, or leaves the uses that depend on the length to other members. */
+static enum seal_format choose_short_format(const struct plan_token *token,
+                                            const Craton__Object *object)
 {
 	if (token->has_pair && token->cluster_level >= SEAL_KEY_WRAP_AND_OAEP_LEVEL)
 		return SEAL_KEY_WRAP_AND_OAEP;
-	return token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL && object_flag(object, CKA_DERIVE, false) ? SEAL_OAEP : SEAL_KEY_WRAP;
+	return token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL &&
+	                       object_flag(object, CKA_DERIVE, false)
+	               ? SEAL_OAEP
+	               : SEAL_KEY_WRAP;
 }
 
 CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, struct seal_way *way)
@@ -171,7 +197,8 @@ CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, st
 		way->kind = SEAL_VALUE;
 	else if (size <= CLOSED_SIZE_ODD_MAX)
 		way->format = choose_short_format(token, object);
-	else if (token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL && size <= DOMAIN_PAIR_SECRET_MAX)
+	else if (token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL &&
+	         size <= DOMAIN_PAIR_SECRET_MAX)
 		way->format = SEAL_OAEP;
 	else
 		return CKR_ATTRIBUTE_VALUE_INVALID;
@@ -186,5 +213,6 @@ bool plan_may_be_padded(const Craton__Object *object)
 
 bool plan_is_sealed_as_used(const struct plan_token *token, const Craton__Object *object)
 {
-	return seal_kind_for(object) == SEAL_CLOSED || (object_flag(object, CKA_EXTRACTABLE, false) && !may_change_length(token, object));
+	return seal_kind_for(object) == SEAL_CLOSED ||
+	       (object_flag(object, CKA_EXTRACTABLE, false) && !may_change_length(token, object));
 }

@@ -9,12 +9,14 @@
 #include "wire/encoding/key_types.h"
 #include <string.h>
 
-/* Mechanisms that derive the public key from a private key. Each is tried only on a token that lists `listed`. */
+/* Mechanisms that derive the public key from a private key. Each is tried only on a token that
+ * lists `listed`. */
 static const struct public_derivation {
 	CK_MECHANISM_TYPE type, listed;
 } public_derivations[] = {
-	{ 0x403aUL, 0x403aUL },         /* CKM_PUB_KEY_FROM_PRIV_KEY */
-	{ 0xce534378UL, 0xce534351UL }, /* CKM_NSS_PUB_FROM_PRIV, which NSS does not list, and CKM_NSS_AES_KEY_WRAP */
+	{ 0x403aUL, 0x403aUL }, /* CKM_PUB_KEY_FROM_PRIV_KEY */
+	/* CKM_NSS_PUB_FROM_PRIV, which NSS does not list, and CKM_NSS_AES_KEY_WRAP */
+	{ 0xce534378UL, 0xce534351UL },
 };
 
 /* A private key in the token, and its public key once that is known. */
@@ -30,7 +32,8 @@ struct key_inquiry {
 bool post_quantum_is_private_key(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
-	return object_class(object) == CKO_PRIVATE_KEY && key_type_of(&list)->layout == KEY_LAYOUT_PARAMETER_SET;
+	return object_class(object) == CKO_PRIVATE_KEY &&
+	       key_type_of(&list)->layout == KEY_LAYOUT_PARAMETER_SET;
 }
 
 /* ---- secret values */
@@ -55,16 +58,21 @@ static CK_RV read_private_value(const struct key_inquiry *it, struct secret **ou
 	*out = NULL;
 	rv = read_part(it, CKA_SEED, &seed);
 	if (rv == CKR_OK)
-		rv = seed->size == it->set->seed_size ? expansion_compute_private(it->set, view_secret(seed), out) : CKR_FUNCTION_NOT_SUPPORTED;
+		rv = seed->size == it->set->seed_size
+		             ? expansion_compute_private(it->set, view_secret(seed), out)
+		             : CKR_FUNCTION_NOT_SUPPORTED;
 	secret_destroy(seed);
 	return rv;
 }
 
-CK_RV post_quantum_read_value(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, const Craton__Object *object,
+CK_RV post_quantum_read_value(const struct module *module, CK_SESSION_HANDLE session,
+                              CK_OBJECT_HANDLE key, const Craton__Object *object,
                               CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
 	struct attribute_list list = object_list(object);
-	const struct key_inquiry it = { .module = module, .session = session, .key = key, .set = parameter_set_of(&list) };
+	const struct key_inquiry it = {
+		.module = module, .session = session, .key = key, .set = parameter_set_of(&list)
+	};
 	return type == CKA_VALUE ? read_private_value(&it, out) : read_part(&it, type, out);
 }
 
@@ -77,7 +85,8 @@ static CK_RV read_key_info(struct key_inquiry *it)
 	CK_RV rv = it->module->p11->C_GetAttributeValue(it->session, it->key, &attribute, 1);
 	if (rv != CKR_OK || attribute.ulValueLen > sizeof info)
 		return answer_ignore_refusal(rv);
-	struct bytes value = key_info_find_public_value(it->set, (struct bytes){ info, attribute.ulValueLen });
+	struct bytes value =
+		key_info_find_public_value(it->set, (struct bytes){ info, attribute.ulValueLen });
 	it->has_public = value.size > 0;
 	if (it->has_public)
 		memcpy(it->public_value, value.data, value.size);
@@ -93,11 +102,14 @@ static CK_RV derive_public_key(struct key_inquiry *it, const struct public_deriv
 	CK_RV rv = p11->C_GetMechanismInfo(it->module->slot, derivation->listed, &info);
 	if (rv != CKR_OK)
 		return answer_ignore_refusal(rv);
-	rv = p11->C_DeriveKey(it->session, &(CK_MECHANISM){ derivation->type, NULL, 0 }, it->key, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1, &public_key);
+	rv = p11->C_DeriveKey(it->session, &(CK_MECHANISM){ derivation->type, NULL, 0 }, it->key,
+	                      &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1, &public_key);
 	if (rv != CKR_OK)
-		return rv == CKR_DEVICE_ERROR ? CKR_OK : answer_ignore_refusal(rv); /* NSS's code for an ML-DSA key without a seed */
+		/* NSS's code for an ML-DSA key without a seed */
+		return rv == CKR_DEVICE_ERROR ? CKR_OK : answer_ignore_refusal(rv);
 	CK_ATTRIBUTE value = { CKA_VALUE, it->public_value, sizeof it->public_value };
-	it->has_public = p11->C_GetAttributeValue(it->session, public_key, &value, 1) == CKR_OK && value.ulValueLen == it->set->public_size;
+	it->has_public = p11->C_GetAttributeValue(it->session, public_key, &value, 1) == CKR_OK &&
+	                 value.ulValueLen == it->set->public_size;
 	return p11->C_DestroyObject(it->session, public_key);
 }
 
@@ -119,7 +131,9 @@ static CK_RV compute_public_value(struct key_inquiry *it, struct bytes private_v
 static CK_RV set_key_info(const struct key_inquiry *it, Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
-	CK_RV rv = key_info_set_public_value(&list, it->set, (struct bytes){ it->public_value, it->has_public ? it->set->public_size : 0 });
+	CK_RV rv = key_info_set_public_value(
+		&list, it->set,
+		(struct bytes){ it->public_value, it->has_public ? it->set->public_size : 0 });
 	object_take_list(object, &list);
 	return rv;
 }
@@ -127,18 +141,22 @@ static CK_RV set_key_info(const struct key_inquiry *it, Craton__Object *object)
 /* ---- import */
 
 /* A readable session key of this one part. It holds nothing that the node does not have already. */
-static CK_RV create_twin(struct key_inquiry *it, const Craton__Object *object, const Craton__Attribute *part)
+static CK_RV create_twin(struct key_inquiry *it, const Craton__Object *object,
+                         const Craton__Attribute *part)
 {
 	struct physical physical = { .count = 0 };
 	plan_identity(&physical, &(struct plan_token){ .traits = it->module->traits }, object);
 	plan_parameter_set(&physical, object);
 	physical_guard(&physical, false, true);
 	physical_bytes(&physical, (CK_ATTRIBUTE_TYPE)part->type, part->value.data, part->value.len);
-	return transfer_create_key(it->module, it->session, physical.list, physical.count, &it->key);
+	return transfer_create_key(it->module, it->session, physical.list, physical.count,
+	                           &it->key);
 }
 
-/* Asks the token for the public key, and for the private value unless `expanded` is NULL. `*expanded` stays NULL if the token does not give it. */
-static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object, const Craton__Attribute *part, struct secret **expanded)
+/* Asks the token for the public key, and for the private value unless `expanded` is NULL.
+ * `*expanded` stays NULL if the token does not give it. */
+static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object,
+                      const Craton__Attribute *part, struct secret **expanded)
 {
 	CK_RV rv = create_twin(it, object, part);
 	if (rv != CKR_OK)
@@ -150,14 +168,17 @@ static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object, cons
 	return rv == CKR_OK ? destroyed : rv;
 }
 
-/* Some tokens take a seed and a value of different keys, which other members' tokens then refuse. */
-static CK_RV inspect_seed(struct key_inquiry *it, const Craton__Object *object, const Craton__Attribute *seed, const Craton__Attribute *value)
+/* Some tokens take a seed and a value of different keys, which other members' tokens then
+ * refuse. */
+static CK_RV inspect_seed(struct key_inquiry *it, const Craton__Object *object,
+                          const Craton__Attribute *seed, const Craton__Attribute *value)
 {
 	struct secret *expanded = NULL;
 	CK_RV rv = expansion_compute_private(it->set, attribute_bytes(seed), &expanded);
 	if (rv == CKR_FUNCTION_NOT_SUPPORTED)
 		rv = ask_twin(it, object, seed, &expanded);
-	if (rv == CKR_OK && expanded && value && !secret_equal(expanded->data, expanded->size, value->value.data, value->value.len))
+	if (rv == CKR_OK && expanded && value &&
+	    !secret_equal(expanded->data, expanded->size, value->value.data, value->value.len))
 		rv = CKR_ATTRIBUTE_VALUE_INVALID;
 	if (rv == CKR_OK && expanded && !it->has_public)
 		rv = compute_public_value(it, view_secret(expanded));
@@ -165,11 +186,15 @@ static CK_RV inspect_seed(struct key_inquiry *it, const Craton__Object *object, 
 	return rv;
 }
 
-CK_RV post_quantum_check_import(const struct module *module, CK_SESSION_HANDLE session, const struct attribute_list *secret, Craton__Object *object)
+CK_RV post_quantum_check_import(const struct module *module, CK_SESSION_HANDLE session,
+                                const struct attribute_list *secret, Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
-	struct key_inquiry it = { .module = module, .session = session, .set = parameter_set_of(&list) };
-	const Craton__Attribute *seed = attribute_list_get(secret, CKA_SEED), *value = attribute_list_get(secret, CKA_VALUE);
+	struct key_inquiry it = { .module = module,
+		                  .session = session,
+		                  .set = parameter_set_of(&list) };
+	const Craton__Attribute *seed = attribute_list_get(secret, CKA_SEED),
+				*value = attribute_list_get(secret, CKA_VALUE);
 	if (!it.set || (!seed && !value))
 		return CKR_TEMPLATE_INCOMPLETE;
 	CK_RV rv = seed ? inspect_seed(&it, object, seed, value) : CKR_OK;
@@ -188,7 +213,9 @@ static CK_RV learn_parameter_set(struct key_inquiry *it, Craton__Object *object)
 	struct attribute_list list = object_list(object);
 	const struct parameter_set *named = parameter_set_of(&list);
 	CK_ULONG value = 0;
-	CK_RV rv = it->module->p11->C_GetAttributeValue(it->session, it->key, &(CK_ATTRIBUTE){ CKA_PARAMETER_SET, &value, sizeof value }, 1);
+	CK_RV rv = it->module->p11->C_GetAttributeValue(
+		it->session, it->key, &(CK_ATTRIBUTE){ CKA_PARAMETER_SET, &value, sizeof value },
+		1);
 	if (rv != CKR_OK && answer_is_transient(rv))
 		return rv;
 	it->set = rv == CKR_OK ? parameter_set_find(object_key_type(object), value) : named;
@@ -203,15 +230,18 @@ static CK_RV compute_from_readable(struct key_inquiry *it)
 {
 	struct secret *value = NULL;
 	CK_RV rv = read_private_value(it, &value);
-	rv = rv == CKR_OK ? compute_public_value(it, view_secret(value)) : answer_ignore_refusal(rv);
+	rv = rv == CKR_OK ? compute_public_value(it, view_secret(value))
+	                  : answer_ignore_refusal(rv);
 	secret_destroy(value);
 	return rv == CKR_ATTRIBUTE_VALUE_INVALID ? CKR_WRAPPED_KEY_INVALID : rv;
 }
 
-CK_RV post_quantum_learn_unwrapped(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
+CK_RV post_quantum_learn_unwrapped(const struct module *module, CK_SESSION_HANDLE session,
+                                   CK_OBJECT_HANDLE key, Craton__Object *object)
 {
 	struct key_inquiry it = { .module = module, .session = session, .key = key };
-	bool is_readable = !object_flag(object, CKA_SENSITIVE, true) && object_flag(object, CKA_EXTRACTABLE, false);
+	bool is_readable = !object_flag(object, CKA_SENSITIVE, true) &&
+	                   object_flag(object, CKA_EXTRACTABLE, false);
 	CK_RV rv = learn_parameter_set(&it, object);
 	if (rv == CKR_OK)
 		rv = ask_public_value(&it);

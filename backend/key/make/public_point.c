@@ -19,32 +19,45 @@ struct point_signature {
 /* ---- arithmetic */
 
 /* Q = (s R - e G) / r, where R is one of the two points whose x is r. */
-static bool recover_candidate(const EC_GROUP *group, const struct point_signature *signature, int y_bit, EC_POINT *out, BN_CTX *context)
+static bool recover_candidate(const EC_GROUP *group, const struct point_signature *signature,
+                              int y_bit, EC_POINT *out, BN_CTX *context)
 {
 	const BIGNUM *order = EC_GROUP_get0_order(group);
 	int half = (int)signature->size / 2, excess = 8 * DIGEST_SIZE - BN_num_bits(order);
 	EC_POINT *nonce_point = EC_POINT_new(group);
 	BN_CTX_start(context);
-	BIGNUM *r = BN_CTX_get(context), *s = BN_CTX_get(context), *e = BN_CTX_get(context), *inverse = BN_CTX_get(context);
-	bool is_done = nonce_point && inverse && BN_bin2bn(signature->numbers, half, r) && BN_bin2bn(signature->numbers + half, half, s) &&
-	               BN_bin2bn(signature->digest, DIGEST_SIZE, e) && BN_rshift(e, e, excess > 0 ? excess : 0) && BN_sub(e, order, e) &&
-	               BN_mod_inverse(inverse, r, order, context) && BN_mod_mul(e, e, inverse, order, context) && BN_mod_mul(s, s, inverse, order, context) &&
-	               EC_POINT_set_compressed_coordinates(group, nonce_point, r, y_bit, context) && EC_POINT_mul(group, out, e, nonce_point, s, context);
+	BIGNUM *r = BN_CTX_get(context), *s = BN_CTX_get(context), *e = BN_CTX_get(context),
+	       *inverse = BN_CTX_get(context);
+	bool is_done = nonce_point && inverse && BN_bin2bn(signature->numbers, half, r) &&
+	               BN_bin2bn(signature->numbers + half, half, s) &&
+	               BN_bin2bn(signature->digest, DIGEST_SIZE, e) &&
+	               BN_rshift(e, e, excess > 0 ? excess : 0) && BN_sub(e, order, e) &&
+	               BN_mod_inverse(inverse, r, order, context) &&
+	               BN_mod_mul(e, e, inverse, order, context) &&
+	               BN_mod_mul(s, s, inverse, order, context) &&
+	               EC_POINT_set_compressed_coordinates(group, nonce_point, r, y_bit, context) &&
+	               EC_POINT_mul(group, out, e, nonce_point, s, context);
 	BN_CTX_end(context);
 	EC_POINT_free(nonce_point);
 	return is_done;
 }
 
 /* The candidate that both signatures share, not compressed. Its size, or 0. */
-static size_t recover_point(const EC_GROUP *group, const struct point_signature signatures[SIGNATURE_COUNT], uint8_t *out, size_t size_max)
+static size_t recover_point(const EC_GROUP *group,
+                            const struct point_signature signatures[SIGNATURE_COUNT], uint8_t *out,
+                            size_t size_max)
 {
 	BN_CTX *context = BN_CTX_new_ex(digest_context());
 	EC_POINT *first = EC_POINT_new(group), *second = EC_POINT_new(group);
 	size_t size = 0;
 	for (int bits = 0; context && first && second && !size && bits < 4; bits++) {
-		bool has_first = (bits & 1) || recover_candidate(group, &signatures[0], bits >> 1, first, context);
-		if (has_first && recover_candidate(group, &signatures[1], bits & 1, second, context) && EC_POINT_cmp(group, first, second, context) == 0)
-			size = EC_POINT_point2oct(group, first, POINT_CONVERSION_UNCOMPRESSED, out, size_max, context);
+		bool has_first = (bits & 1) || recover_candidate(group, &signatures[0], bits >> 1,
+		                                                 first, context);
+		if (has_first &&
+		    recover_candidate(group, &signatures[1], bits & 1, second, context) &&
+		    EC_POINT_cmp(group, first, second, context) == 0)
+			size = EC_POINT_point2oct(group, first, POINT_CONVERSION_UNCOMPRESSED, out,
+			                          size_max, context);
 	}
 	EC_POINT_free(first);
 	EC_POINT_free(second);
@@ -52,24 +65,31 @@ static size_t recover_point(const EC_GROUP *group, const struct point_signature 
 	return size;
 }
 
-static CK_RV describe_public_key(const struct curve_oid *curve, struct bytes point, struct attribute_list *out)
+static CK_RV describe_public_key(const struct curve_oid *curve, struct bytes point,
+                                 struct attribute_list *out)
 {
 	struct buf der;
 	buf_init(&der, CURVE_PARAMS_SIZE_MAX);
 	CK_RV rv = curve_point_der((struct bytes){ curve->der, curve->size }, point, &der);
-	bool is_set = rv == CKR_OK && attribute_list_set_ulong(out, CKA_CLASS, CKO_PUBLIC_KEY) == ERR_OK && attribute_list_set_ulong(out, CKA_KEY_TYPE, CKK_EC) == ERR_OK &&
-	              attribute_list_set(out, CKA_EC_PARAMS, curve->der, curve->size) == ERR_OK && attribute_list_set(out, CKA_EC_POINT, der.data, der.size) == ERR_OK;
+	bool is_set = rv == CKR_OK &&
+	              attribute_list_set_ulong(out, CKA_CLASS, CKO_PUBLIC_KEY) == ERR_OK &&
+	              attribute_list_set_ulong(out, CKA_KEY_TYPE, CKK_EC) == ERR_OK &&
+	              attribute_list_set(out, CKA_EC_PARAMS, curve->der, curve->size) == ERR_OK &&
+	              attribute_list_set(out, CKA_EC_POINT, der.data, der.size) == ERR_OK;
 	buf_finish(&der);
 	if (rv != CKR_OK)
 		return rv;
 	return is_set ? key_info_set_learned(out) : CKR_HOST_MEMORY;
 }
 
-static CK_RV compute_public_key(struct bytes params, const struct point_signature signatures[SIGNATURE_COUNT], struct attribute_list *out)
+static CK_RV compute_public_key(struct bytes params,
+                                const struct point_signature signatures[SIGNATURE_COUNT],
+                                struct attribute_list *out)
 {
 	struct curve_oid curve = curve_find_oid(params);
 	uint8_t point[1 + 2 * NUMBER_SIZE_MAX];
-	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, openssl_key_find_curve(params));
+	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL,
+	                                                openssl_key_find_curve(params));
 	size_t size = group ? recover_point(group, signatures, point, sizeof point) : 0;
 	EC_GROUP_free(group);
 	ERR_clear_error();
@@ -78,29 +98,40 @@ static CK_RV compute_public_key(struct bytes params, const struct point_signatur
 
 /* ---- the token */
 
-static CK_RV sign_digest(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, struct point_signature *signature)
+static CK_RV sign_digest(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                         struct point_signature *signature)
 {
 	signature->size = sizeof signature->numbers;
 	CK_RV rv = p11->C_SignInit(session, &(CK_MECHANISM){ CKM_ECDSA, NULL, 0 }, key);
 	if (rv == CKR_OK)
-		rv = p11->C_Sign(session, signature->digest, sizeof signature->digest, signature->numbers, &signature->size);
-	return rv == CKR_BUFFER_TOO_SMALL || (rv == CKR_OK && signature->size > sizeof signature->numbers) ? CKR_DEVICE_ERROR : rv;
+		rv = p11->C_Sign(session, signature->digest, sizeof signature->digest,
+		                 signature->numbers, &signature->size);
+	return rv == CKR_BUFFER_TOO_SMALL ||
+	                       (rv == CKR_OK && signature->size > sizeof signature->numbers)
+	               ? CKR_DEVICE_ERROR
+	               : rv;
 }
 
-static CK_RV recover_from_key(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, struct attribute_list *out)
+static CK_RV recover_from_key(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                              CK_OBJECT_HANDLE key, struct attribute_list *out)
 {
-	struct point_signature signatures[SIGNATURE_COUNT] = { { .digest = { 1 } }, { .digest = { 2 } } };
+	struct point_signature signatures[SIGNATURE_COUNT] = { { .digest = { 1 } },
+		                                               { .digest = { 2 } } };
 	CK_BYTE params[CURVE_PARAMS_SIZE_MAX];
 	CK_ATTRIBUTE curve = { CKA_EC_PARAMS, params, sizeof params };
 	CK_RV rv = p11->C_GetAttributeValue(session, key, &curve, 1);
-	if (rv != CKR_OK || curve.ulValueLen > sizeof params || !curve_find_oid((struct bytes){ params, curve.ulValueLen }).size)
+	if (rv != CKR_OK || curve.ulValueLen > sizeof params ||
+	    !curve_find_oid((struct bytes){ params, curve.ulValueLen }).size)
 		return rv;
 	for (size_t i = 0; rv == CKR_OK && i < SIGNATURE_COUNT; i++)
 		rv = sign_digest(p11, session, key, &signatures[i]);
-	return rv == CKR_OK ? compute_public_key((struct bytes){ params, curve.ulValueLen }, signatures, out) : rv;
+	return rv == CKR_OK ? compute_public_key((struct bytes){ params, curve.ulValueLen },
+	                                         signatures, out)
+	                    : rv;
 }
 
-CK_RV public_point_recover(const struct module *module, CK_SESSION_HANDLE session, const struct unwrap_source *from, const struct physical *template_,
+CK_RV public_point_recover(const struct module *module, CK_SESSION_HANDLE session,
+                           const struct unwrap_source *from, const struct physical *template_,
                            struct attribute_list *out)
 {
 	static const uint8_t placeholder[65] = { 0x04 }; /* signing does not use it */
@@ -108,7 +139,8 @@ CK_RV public_point_recover(const struct module *module, CK_SESSION_HANDLE sessio
 	CK_OBJECT_HANDLE key = 0;
 	physical_set_flag(&signing, CKA_SIGN, true);
 	if (module->traits.ec_public_value)
-		physical_bytes(&signing, module->traits.ec_public_value, placeholder, sizeof placeholder);
+		physical_bytes(&signing, module->traits.ec_public_value, placeholder,
+		               sizeof placeholder);
 	CK_RV rv = unwrap_key_as(module, session, from, signing.list, signing.count, &key);
 	if (rv == CKR_OK)
 		rv = recover_from_key(module->p11, session, key, out);

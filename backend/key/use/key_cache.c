@@ -15,16 +15,17 @@
 struct key_cache {
 	struct domain *domain;
 	size_t capacity;
-	pthread_mutex_t lock;   /* guards all below */
-	pthread_cond_t loaded;  /* an entry is not ENTRY_LOADING any more */
+	pthread_mutex_t lock;  /* guards all below */
+	pthread_cond_t loaded; /* an entry is not ENTRY_LOADING any more */
 	struct key_table table;
-	struct entry *removed;  /* from the table, and still in the token until key_cache_clean */
-	uint64_t epoch;         /* changes with every removal */
+	struct entry *removed; /* from the table, and still in the token until key_cache_clean */
+	uint64_t epoch;        /* changes with every removal */
 	uint64_t last_serial;
 	struct key_cache_counts counts;
 	void (*gone)(void *context, uint64_t serial);
 	void *gone_context;
-	_Atomic bool is_clean;  /* nothing has been removed since the last cleaning; read without the lock */
+	/* nothing has been removed since the last cleaning; read without the lock */
+	_Atomic bool is_clean;
 };
 
 struct key_cache *key_cache_create(struct domain *domain, size_t capacity)
@@ -78,7 +79,8 @@ static void drop_borrower_locked(struct key_cache *cache, struct entry *entry)
 		discard_locked(cache, entry);
 }
 
-/* Evicts the least recently used keys until no more than count_max are left, or all that are left are borrowed. */
+/* Evicts the least recently used keys until no more than count_max are left, or all that are left
+ * are borrowed. */
 static void evict_locked(struct key_cache *cache, size_t count_max)
 {
 	struct entry *entry = cache->table.oldest;
@@ -106,7 +108,9 @@ static void destroy_entry(struct key_cache *cache, struct entry *entry)
 {
 	struct token_key key = { entry->key.handle, entry->key.generation };
 	tell_watcher(cache, entry->key.serial);
-	CK_RV rv = entry->state == ENTRY_READY ? token_key_destroy(domain_token(cache->domain), &key) : CKR_OK;
+	CK_RV rv = entry->state == ENTRY_READY
+	                   ? token_key_destroy(domain_token(cache->domain), &key)
+	                   : CKR_OK;
 	if (rv != CKR_OK)
 		log_warn("backend", "key eviction failed rv=%s", answer_name(rv).text);
 	craton__object__free_unpacked(entry->key.object, NULL);
@@ -140,7 +144,8 @@ void key_cache_tidy(struct key_cache *cache)
 	static struct job_timer timer;
 	domain_prepare_macs(cache->domain);
 	if (!cache->is_clean || new_keys_have_removed(domain_new_keys(cache->domain)))
-		background_run(domain_background(cache->domain), &timer, run_cleaning, &cache, sizeof(struct key_cache *));
+		background_run(domain_background(cache->domain), &timer, run_cleaning, &cache,
+		               sizeof(struct key_cache *));
 }
 
 bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv)
@@ -162,11 +167,13 @@ bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv)
 
 /* ---- borrowing */
 
-/* A handle of an earlier generation of the token means nothing: such an entry is as good as not there. */
+/* A handle of an earlier generation of the token means nothing: such an entry is as good as not
+ * there. */
 static struct entry *find_locked(struct key_cache *cache, const struct id *id)
 {
 	struct entry *entry = key_table_find(&cache->table, id);
-	bool is_stale = entry && entry->state == ENTRY_READY && entry->key.generation != token_generation(domain_token(cache->domain));
+	bool is_stale = entry && entry->state == ENTRY_READY &&
+	                entry->key.generation != token_generation(domain_token(cache->domain));
 	if (!is_stale)
 		return entry;
 	remove_locked(cache, entry);
@@ -196,7 +203,8 @@ void key_cache_return(struct key_cache *cache, struct loaded_key *key)
 	pthread_mutex_lock(&cache->lock);
 	assert(entry->borrowers > 0);
 	drop_borrower_locked(cache, entry);
-	evict_locked(cache, cache->capacity); /* more keys than the capacity may have been borrowed */
+	/* more keys than the capacity may have been borrowed */
+	evict_locked(cache, cache->capacity);
 	pthread_mutex_unlock(&cache->lock);
 }
 
@@ -207,22 +215,27 @@ static bool is_sealed_class(CK_OBJECT_CLASS class)
 	return class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY;
 }
 
-/* The seal is checked on a session of the pool: the keeper's session stays open when an operation on it fails half way, so none is begun there. */
-static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *object, bool is_checked, struct token_key *out, bool *is_padded)
+/* The seal is checked on a session of the pool: the keeper's session stays open when an operation
+ * on it fails half way, so none is begun there. */
+static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *object, bool is_checked,
+                             struct token_key *out, bool *is_padded)
 {
 	struct token *token = domain_token(cache->domain);
 	CK_OBJECT_CLASS class = object_class(object);
 	CK_SESSION_HANDLE keeper;
 	if (class != CKO_PUBLIC_KEY && !is_sealed_class(class))
 		return CKR_KEY_HANDLE_INVALID;
-	CK_RV rv = is_sealed_class(class) && !is_checked ? seal_check(cache->domain, object) : CKR_OK;
-	if (rv != CKR_OK || (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out)))
+	CK_RV rv = is_sealed_class(class) && !is_checked ? seal_check(cache->domain, object)
+	                                                 : CKR_OK;
+	if (rv != CKR_OK ||
+	    (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out)))
 		return rv;
 	if ((rv = token_keeper_enter_any(token, &keeper)) != CKR_OK)
 		return rv;
 	out->generation = token_generation(token);
-	rv = class == CKO_PUBLIC_KEY ? load_public_key(token_module(token), keeper, object, &out->handle)
-	                             : unseal_for_use(cache->domain, keeper, object, &out->handle, is_padded);
+	rv = class == CKO_PUBLIC_KEY
+	             ? load_public_key(token_module(token), keeper, object, &out->handle)
+	             : unseal_for_use(cache->domain, keeper, object, &out->handle, is_padded);
 	token_keeper_leave(token);
 	return rv;
 }
@@ -231,9 +244,11 @@ static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *obje
 static CK_RV load_entry(struct key_cache *cache, struct entry *entry, bool is_checked)
 {
 	struct token_key key = { .handle = 0 };
-	CK_RV rv = load_into_token(cache, entry->key.object, is_checked, &key, &entry->key.is_padded);
+	CK_RV rv = load_into_token(cache, entry->key.object, is_checked, &key,
+	                           &entry->key.is_padded);
 	if (key_cache_make_room_after(cache, rv))
-		rv = load_into_token(cache, entry->key.object, is_checked, &key, &entry->key.is_padded);
+		rv = load_into_token(cache, entry->key.object, is_checked, &key,
+		                     &entry->key.is_padded);
 	pthread_mutex_lock(&cache->lock);
 	entry->key.handle = key.handle;
 	entry->key.generation = key.generation;
@@ -248,7 +263,8 @@ static CK_RV load_entry(struct key_cache *cache, struct entry *entry, bool is_ch
 	return rv;
 }
 
-/* Waits for the thread that loads the key; not while the token is suspended, for that thread may never return from it. */
+/* Waits for the thread that loads the key; not while the token is suspended, for that thread may
+ * never return from it. */
 static CK_RV await_loading_locked(struct key_cache *cache, struct entry *entry)
 {
 	struct token *token = domain_token(cache->domain);
@@ -289,9 +305,10 @@ static void insert_locked(struct key_cache *cache, struct entry *entry)
 	evict_locked(cache, cache->capacity);
 }
 
-/* The entry stays out of the table if a key was removed since the object was read: it may have been this one, and a key that is not in the table
- * can't outlive its object. */
-static struct entry *begin_loading_locked(struct key_cache *cache, uint64_t epoch, Craton__Object *object, const struct id *id)
+/* The entry stays out of the table if a key was removed since the object was read: it may have been
+ * this one, and a key that is not in the table can't outlive its object. */
+static struct entry *begin_loading_locked(struct key_cache *cache, uint64_t epoch,
+                                          Craton__Object *object, const struct id *id)
 {
 	struct entry *entry = entry_create(object, id);
 	if (!entry)
@@ -303,7 +320,8 @@ static struct entry *begin_loading_locked(struct key_cache *cache, uint64_t epoc
 	return entry;
 }
 
-static CK_RV load_object(struct key_cache *cache, uint64_t epoch, Craton__Object *object, bool is_checked, struct loaded_key **out)
+static CK_RV load_object(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
+                         bool is_checked, struct loaded_key **out)
 {
 	struct id id;
 	*out = NULL;
@@ -329,17 +347,20 @@ static CK_RV load_object(struct key_cache *cache, uint64_t epoch, Craton__Object
 	return rv;
 }
 
-CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
+CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
+                     struct loaded_key **out)
 {
 	return load_object(cache, epoch, object, false, out);
 }
 
-CK_RV key_cache_load_checked(struct key_cache *cache, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
+CK_RV key_cache_load_checked(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
+                             struct loaded_key **out)
 {
 	return load_object(cache, epoch, object, true, out);
 }
 
-static struct entry *entry_of_new_key(const struct token_key *key, const Craton__Object *object, const struct id *id)
+static struct entry *entry_of_new_key(const struct token_key *key, const Craton__Object *object,
+                                      const struct id *id)
 {
 	Craton__Object *copy = object_copy(object);
 	struct entry *entry = copy ? entry_create(copy, id) : NULL;
@@ -358,7 +379,8 @@ bool key_cache_add_new(struct key_cache *cache, const Craton__Object *object)
 {
 	struct token_key key;
 	struct id id;
-	if (!id_from_bytes(&id, object->id.data, object->id.len) || !new_keys_take(domain_new_keys(cache->domain), object, &key))
+	if (!id_from_bytes(&id, object->id.data, object->id.len) ||
+	    !new_keys_take(domain_new_keys(cache->domain), object, &key))
 		return false;
 	struct entry *entry = entry_of_new_key(&key, object, &id);
 	if (!entry) {
@@ -401,7 +423,8 @@ void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids)
 		id_from_bytes(&id, (const uint8_t *)ids.data + (i * ID_SIZE), ID_SIZE);
 		pthread_mutex_lock(&cache->lock);
 		struct entry *entry = key_table_find(&cache->table, &id);
-		if (entry && entry->slot == slot && entry->borrowers == 0 && !object_flag(entry->key.object, CKA_TOKEN, true))
+		if (entry && entry->slot == slot && entry->borrowers == 0 &&
+		    !object_flag(entry->key.object, CKA_TOKEN, true))
 			remove_locked(cache, entry);
 		pthread_mutex_unlock(&cache->lock);
 	}
@@ -440,7 +463,8 @@ void key_cache_wake(struct key_cache *cache)
 	pthread_mutex_unlock(&cache->lock);
 }
 
-void key_cache_watch(struct key_cache *cache, void (*gone)(void *context, uint64_t serial), void *context)
+void key_cache_watch(struct key_cache *cache, void (*gone)(void *context, uint64_t serial),
+                     void *context)
 {
 	pthread_mutex_lock(&cache->lock);
 	cache->gone = gone;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BLOCK_ROOM 4096 /* bytes that may come out besides: what a cipher adds */
+#define BLOCK_ROOM 4096                 /* bytes that may come out besides: what a cipher adds */
 #define OWED_SIZE_MAX ((size_t)1 << 30) /* bytes that a token may be made to hold back */
 
 #define MAC_SIZE_MAX 64
@@ -18,21 +18,30 @@ typedef CK_RV (*init_function)(CK_SESSION_HANDLE, CK_MECHANISM *, CK_OBJECT_HAND
 static init_function init_of(CK_FUNCTION_LIST *p11, Craton__CryptKind kind)
 {
 	switch (kind) {
-	case CRATON__CRYPT_KIND__SIGN: return p11->C_SignInit;
-	case CRATON__CRYPT_KIND__VERIFY: return p11->C_VerifyInit;
-	case CRATON__CRYPT_KIND__ENCRYPT: return p11->C_EncryptInit;
-	case CRATON__CRYPT_KIND__DECRYPT: return p11->C_DecryptInit;
-	default: return NULL;
+	case CRATON__CRYPT_KIND__SIGN:
+		return p11->C_SignInit;
+	case CRATON__CRYPT_KIND__VERIFY:
+		return p11->C_VerifyInit;
+	case CRATON__CRYPT_KIND__ENCRYPT:
+		return p11->C_EncryptInit;
+	case CRATON__CRYPT_KIND__DECRYPT:
+		return p11->C_DecryptInit;
+	default:
+		return NULL;
 	}
 }
 
 static CK_RV begin_on_session(struct parts *parts, enum token_hold hold)
 {
 	CK_SESSION_HANDLE session;
-	CK_RV rv = token_borrow_for(parts->token, &(struct token_need){ .generation = parts->key->generation, .hold = hold }, &session);
+	CK_RV rv = token_borrow_for(
+		parts->token,
+		&(struct token_need){ .generation = parts->key->generation, .hold = hold },
+		&session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = init_of(token_functions(parts->token), parts->kind)(session, parts->mechanism, parts->key->handle);
+	rv = init_of(token_functions(parts->token), parts->kind)(session, parts->mechanism,
+	                                                         parts->key->handle);
 	if (rv == CKR_OK)
 		parts->ticket = token_lay_aside(parts->token, session);
 	else
@@ -51,12 +60,18 @@ static size_t find_mac_size(const CK_MECHANISM *mechanism)
 	return size <= MAC_SIZE_MAX ? size : 0;
 }
 
-static CK_RV begin_parts(struct parts *parts, struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
-                         const struct loaded_key *key, enum token_hold hold)
+static CK_RV begin_parts(struct parts *parts, struct token *token, Craton__CryptKind kind,
+                         CK_MECHANISM *mechanism, const struct loaded_key *key,
+                         enum token_hold hold)
 {
 	if (!init_of(token_functions(token), kind))
 		return CKR_FUNCTION_NOT_SUPPORTED;
-	struct parts begun = { .token = token, .kind = kind, .mechanism = mechanism, .key = key, .is_kept = token_sessions(token, 2) == 1, .has_all_input = true };
+	struct parts begun = { .token = token,
+		               .kind = kind,
+		               .mechanism = mechanism,
+		               .key = key,
+		               .is_kept = token_sessions(token, 2) == 1,
+		               .has_all_input = true };
 	begun.mac_size = find_mac_size(mechanism);
 	buf_init(&begun.input, KEPT_SIZE_MAX);
 	buf_init(&begun.first_output, COPY_SIZE_MAX);
@@ -66,13 +81,14 @@ static CK_RV begin_parts(struct parts *parts, struct token *token, Craton__Crypt
 	return rv;
 }
 
-CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
-                  const struct loaded_key *key)
+CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind kind,
+                  CK_MECHANISM *mechanism, const struct loaded_key *key)
 {
 	return begin_parts(parts, token, kind, mechanism, key, TOKEN_HOLD_PARTS);
 }
 
-CK_RV parts_try(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism, const struct loaded_key *key)
+CK_RV parts_try(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
+                const struct loaded_key *key)
 {
 	struct parts parts = { .token = NULL };
 	CK_RV rv = begin_parts(&parts, token, kind, mechanism, key, TOKEN_HOLD_NONE);
@@ -82,15 +98,19 @@ CK_RV parts_try(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mecha
 
 static CK_RV length_refusal(const struct parts *parts)
 {
-	return parts->kind == CRATON__CRYPT_KIND__DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
+	return parts->kind == CRATON__CRYPT_KIND__DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE
+	                                                  : CKR_DATA_LEN_RANGE;
 }
 
-/* A token may ask for room for all that it holds back though it gives nothing yet (SoftHSM does, when it deciphers with GCM): so there is
- * room for all of it. What is not written to costs nothing. */
-static CK_RV cipher(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data, struct buf *out)
+/* A token may ask for room for all that it holds back though it gives nothing yet (SoftHSM does,
+ * when it deciphers with GCM): so there is room for all of it. What is not written to costs
+ * nothing. */
+static CK_RV cipher(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data,
+                    struct buf *out)
 {
 	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
-	run_function update = parts->kind == CRATON__CRYPT_KIND__ENCRYPT ? p11->C_EncryptUpdate : p11->C_DecryptUpdate;
+	run_function update = parts->kind == CRATON__CRYPT_KIND__ENCRYPT ? p11->C_EncryptUpdate
+	                                                                 : p11->C_DecryptUpdate;
 	size_t room = parts->owed + data->size + BLOCK_ROOM;
 	CK_ULONG size = room;
 	if (parts->owed > OWED_SIZE_MAX)
@@ -112,20 +132,26 @@ static CK_RV cipher(struct parts *parts, CK_SESSION_HANDLE session, const struct
 	return out->failed ? CKR_DEVICE_MEMORY : CKR_OK;
 }
 
-static CK_RV update_on(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data, struct buf *out)
+static CK_RV update_on(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data,
+                       struct buf *out)
 {
 	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
 	CK_BYTE *input = (CK_BYTE *)(uintptr_t)data->data; /* PKCS#11 knows no const */
 	switch (parts->kind) {
-	case CRATON__CRYPT_KIND__SIGN: return p11->C_SignUpdate(session, input, data->size);
-	case CRATON__CRYPT_KIND__VERIFY: return p11->C_VerifyUpdate(session, input, data->size);
-	default: return cipher(parts, session, data, out);
+	case CRATON__CRYPT_KIND__SIGN:
+		return p11->C_SignUpdate(session, input, data->size);
+	case CRATON__CRYPT_KIND__VERIFY:
+		return p11->C_VerifyUpdate(session, input, data->size);
+	default:
+		return cipher(parts, session, data, out);
 	}
 }
 
-typedef CK_RV (*step_function)(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *input, struct buf *out);
+typedef CK_RV (*step_function)(struct parts *parts, CK_SESSION_HANDLE session,
+                               const struct bytes *input, struct buf *out);
 
-static CK_RV step(struct parts *parts, step_function function, const struct bytes *input, struct buf *out)
+static CK_RV step(struct parts *parts, step_function function, const struct bytes *input,
+                  struct buf *out)
 {
 	CK_SESSION_HANDLE session;
 	CK_RV rv = token_take_up(parts->token, parts->ticket, &session);
@@ -145,7 +171,8 @@ static CK_RV keep_more(struct parts *parts, const struct bytes *data)
 
 static void copy_input(struct parts *parts, const struct bytes *data)
 {
-	if (!parts->has_all_input || (data->size <= COPY_SIZE_MAX - parts->input.size && keep_more(parts, data) == CKR_OK))
+	if (!parts->has_all_input ||
+	    (data->size <= COPY_SIZE_MAX - parts->input.size && keep_more(parts, data) == CKR_OK))
 		return;
 	parts->has_all_input = false;
 	buf_finish(&parts->input);
@@ -155,12 +182,15 @@ static void copy_input(struct parts *parts, const struct bytes *data)
 #define BLOCK_SIZE 16
 #define FIRST_COUNTER 2 /* 1 is for the tag */
 
-/* The ciphertext of AES-GCM is that of counter mode (SP 800-38D, 7.1). So a token that does GCM only in a single part can still give output with each
- * part, as other tokens do. That needs an IV of 12 bytes, whose first counter block is known, and not of zeros, which the token may replace. */
+/* The ciphertext of AES-GCM is that of counter mode (SP 800-38D, 7.1). So a token that does GCM
+ * only in a single part can still give output with each part, as other tokens do. That needs an IV
+ * of 12 bytes, whose first counter block is known, and not of zeros, which the token may
+ * replace. */
 static bool gcm_stream_is_possible(const CK_MECHANISM *mechanism)
 {
 	static const uint8_t zeros[IV_SIZE];
-	const CK_GCM_PARAMS *gcm = mechanism->mechanism == CKM_AES_GCM ? mechanism->pParameter : NULL;
+	const CK_GCM_PARAMS *gcm = mechanism->mechanism == CKM_AES_GCM ? mechanism->pParameter
+	                                                               : NULL;
 	return gcm && gcm->ulIvLen == IV_SIZE && memcmp(gcm->pIv, zeros, IV_SIZE) != 0;
 }
 
@@ -173,13 +203,15 @@ static CK_AES_CTR_PARAMS make_counter(const CK_GCM_PARAMS *gcm, size_t block)
 	return counter;
 }
 
-/* Adds the ciphertext of the input that has given no output yet. In whole blocks, because some tokens take no others. Returns the code for CKM_AES_CTR. */
+/* Adds the ciphertext of the input that has given no output yet. In whole blocks, because some
+ * tokens take no others. Returns the code for CKM_AES_CTR. */
 static CK_RV gcm_stream_encrypt(const struct parts *parts, struct buf *out)
 {
 	static const uint8_t zeros[BLOCK_SIZE];
 	const struct bytes plain = { parts->input.data, parts->input.size };
 	size_t start = parts->output_size;
-	size_t known = start % BLOCK_SIZE, size = plain.size - start, filling = (BLOCK_SIZE - plain.size % BLOCK_SIZE) % BLOCK_SIZE;
+	size_t known = start % BLOCK_SIZE, size = plain.size - start,
+	       filling = (BLOCK_SIZE - plain.size % BLOCK_SIZE) % BLOCK_SIZE;
 	CK_AES_CTR_PARAMS counter = make_counter(parts->mechanism->pParameter, start / BLOCK_SIZE);
 	CK_MECHANISM ctr = { CKM_AES_CTR, &counter, sizeof counter };
 	struct buf blocks, encrypted;
@@ -187,7 +219,9 @@ static CK_RV gcm_stream_encrypt(const struct parts *parts, struct buf *out)
 	buf_init(&encrypted, known + size + filling + BLOCK_SIZE);
 	buf_add(&blocks, (const uint8_t *)plain.data + start - known, known + size);
 	buf_add(&blocks, zeros, filling);
-	CK_RV rv = blocks.failed ? CKR_HOST_MEMORY : operate(parts->token, parts->kind, &ctr, parts->key, blocks.data, blocks.size, NULL, 0, &encrypted);
+	CK_RV rv = blocks.failed ? CKR_HOST_MEMORY
+	                         : operate(parts->token, parts->kind, &ctr, parts->key, blocks.data,
+	                                   blocks.size, NULL, 0, &encrypted);
 	if (rv == CKR_OK && encrypted.size != blocks.size)
 		rv = CKR_DEVICE_ERROR;
 	if (rv == CKR_OK)
@@ -216,7 +250,8 @@ CK_RV parts_update(struct parts *parts, const struct bytes *data, struct buf *ou
 {
 	if (!data->size) /* not every token takes an empty part */
 		return CKR_OK;
-	bool has_output = parts->kind != CRATON__CRYPT_KIND__SIGN && parts->kind != CRATON__CRYPT_KIND__VERIFY;
+	bool has_output = parts->kind != CRATON__CRYPT_KIND__SIGN &&
+	                  parts->kind != CRATON__CRYPT_KIND__VERIFY;
 	size_t before = has_output ? out->size : 0;
 	CK_RV rv = parts->is_kept ? keep_more(parts, data) : step(parts, update_on, data, out);
 	if (rv == CKR_OK && !parts->is_kept)
@@ -231,7 +266,8 @@ CK_RV parts_update(struct parts *parts, const struct bytes *data, struct buf *ou
 typedef CK_RV (*final_function)(CK_SESSION_HANDLE, CK_BYTE *, CK_ULONG *);
 
 /* operate_run has a place for data, Final none. */
-static CK_RV finish(final_function function, CK_SESSION_HANDLE session, size_t room, struct buf *out)
+static CK_RV finish(final_function function, CK_SESSION_HANDLE session, size_t room,
+                    struct buf *out)
 {
 	CK_ULONG size = room;
 	CK_BYTE *result = buf_extend(out, room);
@@ -243,37 +279,49 @@ static CK_RV finish(final_function function, CK_SESSION_HANDLE session, size_t r
 	operate_keep(out, result, room, rv == CKR_OK ? size : 0);
 	if (rv != CKR_BUFFER_TOO_SMALL || size <= room)
 		return rv;
-	return out->size_max - out->size < size ? CKR_DEVICE_MEMORY : finish(function, session, size, out);
+	return out->size_max - out->size < size ? CKR_DEVICE_MEMORY
+	                                        : finish(function, session, size, out);
 }
 
-static CK_RV final_on(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *signature, struct buf *out)
+static CK_RV final_on(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *signature,
+                      struct buf *out)
 {
 	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
 	switch (parts->kind) {
-	case CRATON__CRYPT_KIND__SIGN: return finish(p11->C_SignFinal, session, operate_room(out, PARAMETER_SET_SIGNATURE_SIZE_MAX), out);
-	case CRATON__CRYPT_KIND__VERIFY: return p11->C_VerifyFinal(session, (CK_BYTE *)(uintptr_t)signature->data, signature->size);
-	case CRATON__CRYPT_KIND__ENCRYPT: return finish(p11->C_EncryptFinal, session, operate_room(out, parts->owed), out);
-	default: return finish(p11->C_DecryptFinal, session, operate_room(out, parts->owed), out);
+	case CRATON__CRYPT_KIND__SIGN:
+		return finish(p11->C_SignFinal, session,
+		              operate_room(out, PARAMETER_SET_SIGNATURE_SIZE_MAX), out);
+	case CRATON__CRYPT_KIND__VERIFY:
+		return p11->C_VerifyFinal(session, (CK_BYTE *)(uintptr_t)signature->data,
+		                          signature->size);
+	case CRATON__CRYPT_KIND__ENCRYPT:
+		return finish(p11->C_EncryptFinal, session, operate_room(out, parts->owed), out);
+	default:
+		return finish(p11->C_DecryptFinal, session, operate_room(out, parts->owed), out);
 	}
 }
 
-static CK_RV update_with_all(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data, struct buf *out)
+static CK_RV update_with_all(struct parts *parts, CK_SESSION_HANDLE session,
+                             const struct bytes *data, struct buf *out)
 {
 	CK_RV rv = CKR_OK;
 	parts->owed = 0;
 	for (size_t at = 0, size; rv == CKR_OK && at < data->size; at += size) {
 		size = data->size - at < PIECE_SIZE ? data->size - at : PIECE_SIZE;
-		rv = update_on(parts, session, &(struct bytes){ (const uint8_t *)data->data + at, size }, out);
+		rv = update_on(parts, session,
+		               &(struct bytes){ (const uint8_t *)data->data + at, size }, out);
 	}
 	return rv;
 }
 
-static CK_RV run_kept_on(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *signature, struct buf *out)
+static CK_RV run_kept_on(struct parts *parts, CK_SESSION_HANDLE session,
+                         const struct bytes *signature, struct buf *out)
 {
 	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
 	const struct bytes data = { parts->input.data, parts->input.size };
 	if (parts->is_whole)
-		return operate_on(p11, session, parts->kind, parts->mechanism, parts->key->handle, &data, signature, out);
+		return operate_on(p11, session, parts->kind, parts->mechanism, parts->key->handle,
+		                  &data, signature, out);
 	CK_RV rv = init_of(p11, parts->kind)(session, parts->mechanism, parts->key->handle);
 	if (rv == CKR_OK)
 		rv = update_with_all(parts, session, &data, out);
@@ -283,8 +331,10 @@ static CK_RV run_kept_on(struct parts *parts, CK_SESSION_HANDLE session, const s
 /* The result in `out` from `start` on begins with the output that has come already. */
 static CK_RV drop_known_output(const struct parts *parts, struct buf *out, size_t start)
 {
-	size_t size = out->size - start, known = parts->output_size, compared = parts->first_output.size;
-	if (size < known || parts->first_output.failed || !secret_equal(out->data + start, compared, parts->first_output.data, compared))
+	size_t size = out->size - start, known = parts->output_size,
+	       compared = parts->first_output.size;
+	if (size < known || parts->first_output.failed ||
+	    !secret_equal(out->data + start, compared, parts->first_output.data, compared))
 		return CKR_DEVICE_ERROR;
 	memmove(out->data + start, out->data + start + known, size - known);
 	operate_keep(out, out->data + start, size, size - known);
@@ -327,7 +377,8 @@ static void finish_abandoned_mac(const struct parts *parts, CK_SESSION_HANDLE se
 static void return_session(struct parts *parts, CK_RV rv)
 {
 	CK_SESSION_HANDLE session;
-	if (!parts->token || parts->is_kept || token_take_up(parts->token, parts->ticket, &session) != CKR_OK)
+	if (!parts->token || parts->is_kept ||
+	    token_take_up(parts->token, parts->ticket, &session) != CKR_OK)
 		return;
 	if (rv != CKR_OK && parts->mac_size && (parts->input.size || !parts->has_all_input))
 		finish_abandoned_mac(parts, session);
@@ -349,11 +400,13 @@ static void go_back_to_mark(struct parts *parts)
 {
 	return_session(parts, CKR_OPERATION_ACTIVE);
 	if (parts->input.size > parts->marked_input_size)
-		secret_wipe(parts->input.data + parts->marked_input_size, parts->input.size - parts->marked_input_size);
+		secret_wipe(parts->input.data + parts->marked_input_size,
+		            parts->input.size - parts->marked_input_size);
 	parts->input.size = parts->marked_input_size;
 	parts->output_size = parts->marked_output_size;
 	if (parts->first_output.size > parts->output_size)
-		operate_keep(&parts->first_output, parts->first_output.data, parts->first_output.size, parts->output_size);
+		operate_keep(&parts->first_output, parts->first_output.data,
+		             parts->first_output.size, parts->output_size);
 }
 
 CK_RV parts_rewind(struct parts *parts)
@@ -365,7 +418,8 @@ CK_RV parts_rewind(struct parts *parts)
 	buf_init(&known, COPY_SIZE_MAX + BLOCK_ROOM);
 	CK_RV rv = begin_on_session(parts, TOKEN_HOLD_PARTS);
 	if (rv == CKR_OK)
-		rv = step(parts, update_with_all, &(struct bytes){ parts->input.data, parts->input.size }, &known);
+		rv = step(parts, update_with_all,
+		          &(struct bytes){ parts->input.data, parts->input.size }, &known);
 	if (rv == CKR_OK && known.size != parts->output_size)
 		rv = CKR_DEVICE_ERROR;
 	if (rv == CKR_OK && known.size)
@@ -378,7 +432,8 @@ void parts_keep_whole(struct parts *parts, bool has_own_iv)
 {
 	go_back_to_mark(parts);
 	parts->is_kept = parts->is_whole = true;
-	parts->streams_gcm = parts->kind == CRATON__CRYPT_KIND__ENCRYPT && !has_own_iv && gcm_stream_is_possible(parts->mechanism);
+	parts->streams_gcm = parts->kind == CRATON__CRYPT_KIND__ENCRYPT && !has_own_iv &&
+	                     gcm_stream_is_possible(parts->mechanism);
 }
 
 void parts_end(struct parts *parts, CK_RV rv)

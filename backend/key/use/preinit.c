@@ -5,13 +5,13 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#define READY_MAX 64     /* sessions */
-#define STALE_MS 1000    /* a session that was ready for so long gives way to one for another key */
+#define READY_MAX 64  /* sessions */
+#define STALE_MS 1000 /* a session that was ready for so long gives way to one for another key */
 
 struct ready {
-	uint64_t serial;     /* of the loaded key */
+	uint64_t serial; /* of the loaded key */
 	CK_MECHANISM_TYPE mechanism;
-	uint64_t ticket;     /* of the session, which lies aside */
+	uint64_t ticket; /* of the session, which lies aside */
 	int64_t since_ms;
 };
 
@@ -20,10 +20,10 @@ struct preinit {
 	struct token *token;
 	size_t count_max;
 	_Atomic uint64_t hits;
-	pthread_mutex_t lock;   /* guards all below; no token call is made under it */
+	pthread_mutex_t lock;          /* guards all below; no token call is made under it */
 	struct ready ready[READY_MAX]; /* the oldest first */
 	size_t count;
-	size_t reserved;        /* places for sessions that are being prepared */
+	size_t reserved; /* places for sessions that are being prepared */
 };
 
 /* ---- the table */
@@ -48,13 +48,14 @@ static uint64_t take_ticket(struct preinit *preinit, uint64_t serial, CK_MECHANI
 	return ticket;
 }
 
-/* A session that found no place afterwards would have to be closed: three wasted calls. A stale session gives up its place: *ended is its ticket then,
- * else 0. */
+/* A session that found no place afterwards would have to be closed: three wasted calls. A stale
+ * session gives up its place: *ended is its ticket then, else 0. */
 static bool reserve_place(struct preinit *preinit, int64_t now_ms, uint64_t *ended)
 {
 	*ended = 0;
 	pthread_mutex_lock(&preinit->lock);
-	if (preinit->count && preinit->count + preinit->reserved >= preinit->count_max && now_ms - preinit->ready[0].since_ms > STALE_MS)
+	if (preinit->count && preinit->count + preinit->reserved >= preinit->count_max &&
+	    now_ms - preinit->ready[0].since_ms > STALE_MS)
 		*ended = remove_locked(preinit, 0);
 	bool is_free = preinit->count + preinit->reserved < preinit->count_max;
 	preinit->reserved += is_free;
@@ -89,7 +90,8 @@ static void forget_key(void *context, uint64_t serial)
 
 /* ---- signing */
 
-static void note_signature(struct preinit_last *last, const struct loaded_key *key, CK_MECHANISM_TYPE mechanism)
+static void note_signature(struct preinit_last *last, const struct loaded_key *key,
+                           CK_MECHANISM_TYPE mechanism)
 {
 	last->is_due = last->serial == key->serial && last->mechanism == mechanism;
 	if (last->is_due)
@@ -99,15 +101,18 @@ static void note_signature(struct preinit_last *last, const struct loaded_key *k
 	id_from_bytes(&last->key, key->object->id.data, key->object->id.len);
 }
 
-/* The token no longer has the operation (it was reset, or allows it only for a while): nothing has been signed yet. */
+/* The token no longer has the operation (it was reset, or allows it only for a while): nothing has
+ * been signed yet. */
 static bool has_lapsed(CK_RV rv)
 {
-	return rv == CKR_OPERATION_NOT_INITIALIZED || rv == CKR_SESSION_HANDLE_INVALID || rv == CKR_SESSION_CLOSED;
+	return rv == CKR_OPERATION_NOT_INITIALIZED || rv == CKR_SESSION_HANDLE_INVALID ||
+	       rv == CKR_SESSION_CLOSED;
 }
 
 /* False if no session was prepared, or the token has ended it. */
-static bool sign_prepared(struct preinit *preinit, const struct loaded_key *key, CK_MECHANISM_TYPE mechanism, const struct bytes *data,
-                          struct buf *out, CK_RV *rv)
+static bool sign_prepared(struct preinit *preinit, const struct loaded_key *key,
+                          CK_MECHANISM_TYPE mechanism, const struct bytes *data, struct buf *out,
+                          CK_RV *rv)
 {
 	uint64_t ticket = take_ticket(preinit, key->serial, mechanism);
 	CK_SESSION_HANDLE session;
@@ -121,8 +126,9 @@ static bool sign_prepared(struct preinit *preinit, const struct loaded_key *key,
 	return true;
 }
 
-CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton__CryptKind kind, CK_MECHANISM *mechanism,
-                      const struct loaded_key *key, const struct bytes *data, const struct bytes *signature, struct buf *out)
+CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton__CryptKind kind,
+                      CK_MECHANISM *mechanism, const struct loaded_key *key,
+                      const struct bytes *data, const struct bytes *signature, struct buf *out)
 {
 	CK_RV rv;
 	if (kind == CRATON__CRYPT_KIND__SIGN && mechanism->ulParameterLen == 0) {
@@ -130,7 +136,8 @@ CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton
 		if (sign_prepared(preinit, key, mechanism->mechanism, data, out, &rv))
 			return rv;
 	}
-	return operate(preinit->token, kind, mechanism, key, data->data, data->size, signature->data, signature->size, out);
+	return operate(preinit->token, kind, mechanism, key, data->data, data->size,
+	               signature->data, signature->size, out);
 }
 
 uint64_t preinit_hits(struct preinit *preinit)
@@ -140,8 +147,10 @@ uint64_t preinit_hits(struct preinit *preinit)
 
 /* ---- preparing */
 
-/* Returns the ticket of a session on which the signature has been initialised; 0 if the token has none to spare, or refuses. */
-static uint64_t prepare_signature(struct preinit *preinit, const struct loaded_key *key, CK_MECHANISM_TYPE type)
+/* Returns the ticket of a session on which the signature has been initialised; 0 if the token has
+ * none to spare, or refuses. */
+static uint64_t prepare_signature(struct preinit *preinit, const struct loaded_key *key,
+                                  CK_MECHANISM_TYPE type)
 {
 	struct token_need need = { .generation = key->generation, .is_spare = true };
 	CK_MECHANISM mechanism = { type, NULL, 0 };
@@ -168,7 +177,9 @@ void preinit_next(struct preinit *preinit, struct preinit_last *last)
 	if (ended)
 		token_give_up(preinit->token, ended);
 	struct loaded_key *key = key_cache_borrow(preinit->key_cache, &last->key);
-	uint64_t ticket = key && key->serial == last->serial ? prepare_signature(preinit, key, last->mechanism) : 0;
+	uint64_t ticket = key && key->serial == last->serial
+	                          ? prepare_signature(preinit, key, last->mechanism)
+	                          : 0;
 	fill_place(preinit, &(struct ready){ last->serial, last->mechanism, ticket, now_ms });
 	key_cache_return(preinit->key_cache, key);
 }

@@ -15,7 +15,8 @@
 #define FIXED_SECRET_WRAPPED_SIZE_MAX 32 /* a DES3 key under RFC 5649 */
 #define DIGEST_SIZE 32
 
-/* Some tokens make a cipher's key of any bytes. Of a type with one length only the seal tells how many they were; fewer may be a valid key of a related type. */
+/* Some tokens make a cipher's key of any bytes. Of a type with one length only the seal tells how
+ * many they were; fewer may be a valid key of a related type. */
 static bool has_wrong_size(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
@@ -23,8 +24,10 @@ static bool has_wrong_size(const Craton__Object *object)
 	if (object_class(object) != CKO_SECRET_KEY || !object->sealed || !type->sizes[0])
 		return false;
 	if (type->layout == KEY_LAYOUT_FIXED_SECRET)
-		return object->sealed->format == SEAL_KEY_WRAP && object->sealed->wrapped.len > FIXED_SECRET_WRAPPED_SIZE_MAX;
-	return !key_type_takes_size(type, attribute_list_ulong(&list, CKA_VALUE_LEN, type->sizes[0]));
+		return object->sealed->format == SEAL_KEY_WRAP &&
+		       object->sealed->wrapped.len > FIXED_SECRET_WRAPPED_SIZE_MAX;
+	return !key_type_takes_size(type,
+	                            attribute_list_ulong(&list, CKA_VALUE_LEN, type->sizes[0]));
 }
 
 /* A generated key on a curve is like its sample, or has been unsealed already (seal_key). */
@@ -36,36 +39,46 @@ static bool needs_trial(const Craton__Object *object, enum key_origin origin)
 		return false;
 	if (object_class(object) == CKO_SECRET_KEY)
 		return size && (size < USUAL_SECRET_SIZE_MIN || size > USUAL_SECRET_SIZE_MAX);
-	return object_class(object) == CKO_PRIVATE_KEY && (origin != ORIGIN_GENERATED || !attribute_list_get(&list, CKA_EC_PARAMS));
+	return object_class(object) == CKO_PRIVATE_KEY &&
+	       (origin != ORIGIN_GENERATED || !attribute_list_get(&list, CKA_EC_PARAMS));
 }
 
-/* The type's first mechanism that signs without hashing; NULL if there is none. Keys of X25519 and X448 may have the Edwards type. */
+/* The type's first mechanism that signs without hashing; NULL if there is none. Keys of X25519 and
+ * X448 may have the Edwards type. */
 static const struct mechanism_facts *find_signature(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	const Craton__Attribute *params = attribute_list_get(&list, CKA_EC_PARAMS);
-	const char *algorithm = params ? curve_algorithm((struct bytes){ params->value.data, params->value.len }) : NULL;
+	const char *algorithm =
+		params ? curve_algorithm((struct bytes){ params->value.data, params->value.len })
+		       : NULL;
 	size_t count;
 	const struct mechanism_facts *all = mechanism_facts_all(&count);
 	for (size_t i = 0; i < count && !(algorithm && algorithm[0] == 'X'); i++)
-		if (all[i].uses & CKF_SIGN && !all[i].hash && all[i].key_type == object_key_type(object))
+		if (all[i].uses & CKF_SIGN && !all[i].hash &&
+		    all[i].key_type == object_key_type(object))
 			return &all[i];
 	return NULL;
 }
 
-/* A token may also refuse by its policy, or lack the mechanism. The key may have other uses then. The survey has accepted the size of a parameter set, and
- * NSS calls any malformed ML-DSA key one of the wrong size. */
+/* A token may also refuse by its policy, or lack the mechanism. The key may have other uses then.
+ * The survey has accepted the size of a parameter set, and NSS calls any malformed ML-DSA key one
+ * of the wrong size. */
 static bool is_about_key(const Craton__Object *object, CK_RV rv)
 {
 	struct attribute_list list = object_list(object);
 	if (rv == CKR_KEY_SIZE_RANGE)
 		return parameter_set_of(&list) != NULL;
-	return answer_classify(rv) != ANSWER_CALL || rv == CKR_ARGUMENTS_BAD || rv == CKR_KEY_TYPE_INCONSISTENT || rv == CKR_TEMPLATE_INCOMPLETE;
+	return answer_classify(rv) != ANSWER_CALL || rv == CKR_ARGUMENTS_BAD ||
+	       rv == CKR_KEY_TYPE_INCONSISTENT || rv == CKR_TEMPLATE_INCOMPLETE;
 }
 
-static CK_RV try_signature(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE key)
+static CK_RV try_signature(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                           const Craton__Object *object, CK_OBJECT_HANDLE key)
 {
-	const struct mechanism_facts *facts = object_flag(object, CKA_SIGN, false) ? find_signature(object) : NULL;
+	const struct mechanism_facts *facts = object_flag(object, CKA_SIGN, false)
+	                                              ? find_signature(object)
+	                                              : NULL;
 	if (!facts)
 		return CKR_OK;
 	struct attribute_list list = object_list(object);
@@ -74,15 +87,20 @@ static CK_RV try_signature(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, con
 	uint8_t digest[DIGEST_SIZE];
 	struct buf signature;
 	sha256(&(struct bytes){ object->id.data, object->id.len }, 1, digest);
-	struct bytes data = { digest, order && order->value.len < sizeof digest ? order->value.len : sizeof digest };
+	struct bytes data = { digest, order && order->value.len < sizeof digest ? order->value.len
+		                                                                : sizeof digest };
 	buf_init(&signature, ATTRIBUTE_SIZE_MAX);
-	CK_RV rv = operate_on(p11, session, CRATON__CRYPT_KIND__SIGN, &mechanism, key, &data, NULL, &signature);
+	CK_RV rv = operate_on(p11, session, CRATON__CRYPT_KIND__SIGN, &mechanism, key, &data, NULL,
+	                      &signature);
 	buf_finish(&signature);
 	return rv;
 }
 
-/* Every ciphertext of the right length gives a secret (FIPS 203, 6.3). The caller destroys `*secret`. */
-static CK_RV try_decapsulation(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE key, CK_OBJECT_HANDLE *secret)
+/* Every ciphertext of the right length gives a secret (FIPS 203, 6.3). The caller destroys
+ * `*secret`. */
+static CK_RV try_decapsulation(struct domain *domain, CK_SESSION_HANDLE session,
+                               const Craton__Object *object, CK_OBJECT_HANDLE key,
+                               CK_OBJECT_HANDLE *secret)
 {
 	const struct module *module = token_module(domain_token(domain));
 	struct attribute_list list = object_list(object);
@@ -99,13 +117,15 @@ static CK_RV try_decapsulation(struct domain *domain, CK_SESSION_HANDLE session,
 	physical_flag(&physical, CKA_TOKEN, false);
 	physical_flag(&physical, CKA_SENSITIVE, true);
 	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, physical.list, physical.count);
-	CK_RV rv = module->p11_3_2->C_DecapsulateKey(session, &(CK_MECHANISM){ CKM_ML_KEM, NULL, 0 }, key, template_.list, template_.count, ciphertext,
-	                                             set->ciphertext_size, &made);
+	CK_RV rv = module->p11_3_2->C_DecapsulateKey(
+		session, &(CK_MECHANISM){ CKM_ML_KEM, NULL, 0 }, key, template_.list,
+		template_.count, ciphertext, set->ciphertext_size, &made);
 	*secret = rv == CKR_OK ? made : 0;
 	return rv;
 }
 
-CK_RV usable_check_type(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE key)
+CK_RV usable_check_type(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                        const Craton__Object *object, CK_OBJECT_HANDLE key)
 {
 	CK_KEY_TYPE type = object_key_type(object);
 	CK_ATTRIBUTE attribute = { CKA_KEY_TYPE, &type, sizeof type };
@@ -129,8 +149,10 @@ CK_RV usable_check(struct domain *domain, const Craton__Object *object, enum key
 		return rv;
 	rv = unseal_checked(domain, session, object, &key);
 	if (rv == CKR_OK && origin == ORIGIN_UNWRAPPED && object_class(object) == CKO_PRIVATE_KEY)
-		used_rv = object_key_type(object) == CKK_ML_KEM ? try_decapsulation(domain, session, object, key, &secret)
-		                                                : try_signature(token_functions(token), session, object, key);
-	seal_session_return(domain, session, rv == CKR_OK ? used_rv : rv, (const CK_OBJECT_HANDLE[]){ key, secret }, 2);
+		used_rv = object_key_type(object) == CKK_ML_KEM
+		                  ? try_decapsulation(domain, session, object, key, &secret)
+		                  : try_signature(token_functions(token), session, object, key);
+	seal_session_return(domain, session, rv == CKR_OK ? used_rv : rv,
+	                    (const CK_OBJECT_HANDLE[]){ key, secret }, 2);
 	return rv == CKR_OK && is_about_key(object, used_rv) ? used_rv : rv;
 }

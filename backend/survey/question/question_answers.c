@@ -19,7 +19,8 @@ bool question_meanings_differ(const struct question_answer *a, const struct ques
 {
 	if (a->outcome == OUTCOME_STANDARD && b->outcome == OUTCOME_STANDARD)
 		return false;
-	return a->meaning != MEANING_UNKNOWN && b->meaning != MEANING_UNKNOWN && a->meaning != b->meaning;
+	return a->meaning != MEANING_UNKNOWN && b->meaning != MEANING_UNKNOWN &&
+	       a->meaning != b->meaning;
 }
 
 void question_answers_finish(struct question_answers *answers)
@@ -28,19 +29,25 @@ void question_answers_finish(struct question_answers *answers)
 	*answers = (struct question_answers){ 0 };
 }
 
-const struct question_answer *question_answers_find(const struct question_answers *answers, uint64_t id)
+const struct question_answer *question_answers_find(const struct question_answers *answers,
+                                                    uint64_t id)
 {
 	size_t index = array_find_key(answers->list, answers->count, sizeof *answers->list, id);
-	return index < answers->count && answers->list[index].id == id ? &answers->list[index] : NULL;
+	return index < answers->count && answers->list[index].id == id ? &answers->list[index]
+	                                                               : NULL;
 }
 
-enum err question_answers_set(struct question_answers *answers, const struct question_answer *answer)
+enum err question_answers_set(struct question_answers *answers,
+                              const struct question_answer *answer)
 {
-	size_t index = array_find_key(answers->list, answers->count, sizeof *answers->list, answer->id);
+	size_t index = array_find_key(answers->list, answers->count, sizeof *answers->list,
+	                              answer->id);
 	if (index == answers->count || answers->list[index].id != answer->id) {
-		if (answers->count == QUESTION_ANSWERS_MAX || !ARRAY_RESERVE(answers->list, answers->count + 1))
+		if (answers->count == QUESTION_ANSWERS_MAX ||
+		    !ARRAY_RESERVE(answers->list, answers->count + 1))
 			return ERR_NO_MEMORY;
-		memmove(&answers->list[index + 1], &answers->list[index], (answers->count - index) * sizeof *answer);
+		memmove(&answers->list[index + 1], &answers->list[index],
+		        (answers->count - index) * sizeof *answer);
 		answers->count++;
 	}
 	answers->list[index] = *answer;
@@ -87,9 +94,11 @@ void question_answers_pack(const struct question_answers *answers, struct buf *o
 {
 	for (size_t i = 0; i < answers->count; i++) {
 		const struct question_answer *answer = &answers->list[i];
-		unsigned fields = (answer->meaning ? HAS_MEANING : 0) | (answer->rv ? HAS_RV : 0) | (answer->parts_rv ? HAS_PARTS_RV : 0);
+		unsigned fields = (answer->meaning ? HAS_MEANING : 0) | (answer->rv ? HAS_RV : 0) |
+		                  (answer->parts_rv ? HAS_PARTS_RV : 0);
 		write_varint(out, answer->id - (i ? answers->list[i - 1].id : 0));
-		buf_add_u8(out, (uint8_t)(answer->outcome | (unsigned)answer->parts << PARTS_SHIFT | fields));
+		buf_add_u8(out, (uint8_t)(answer->outcome | (unsigned)answer->parts << PARTS_SHIFT |
+		                          fields));
 		if (answer->meaning)
 			buf_add_u32(out, answer->meaning);
 		if (answer->rv)
@@ -101,7 +110,8 @@ void question_answers_pack(const struct question_answers *answers, struct buf *o
 
 static struct question_answer read_answer(struct cursor *cursor, uint64_t id_before)
 {
-	struct question_answer answer = { .id = id_before + read_varint(cursor, UINT64_MAX - id_before) };
+	struct question_answer answer = { .id = id_before +
+		                                read_varint(cursor, UINT64_MAX - id_before) };
 	uint8_t state = cursor_u8(cursor);
 	answer.outcome = state & OUTCOME_MASK;
 	answer.parts = state >> PARTS_SHIFT & PARTS_MASK;

@@ -25,12 +25,18 @@ struct question_request {
 static Craton__CryptKind find_crypt_kind(CK_FLAGS use)
 {
 	switch (use) {
-	case CKF_SIGN: return CRATON__CRYPT_KIND__SIGN;
-	case CKF_VERIFY: return CRATON__CRYPT_KIND__VERIFY;
-	case CKF_SIGN_RECOVER: return CRATON__CRYPT_KIND__SIGN_RECOVER;
-	case CKF_VERIFY_RECOVER: return CRATON__CRYPT_KIND__VERIFY_RECOVER;
-	case CKF_ENCRYPT: return CRATON__CRYPT_KIND__ENCRYPT;
-	default: return CRATON__CRYPT_KIND__DECRYPT;
+	case CKF_SIGN:
+		return CRATON__CRYPT_KIND__SIGN;
+	case CKF_VERIFY:
+		return CRATON__CRYPT_KIND__VERIFY;
+	case CKF_SIGN_RECOVER:
+		return CRATON__CRYPT_KIND__SIGN_RECOVER;
+	case CKF_VERIFY_RECOVER:
+		return CRATON__CRYPT_KIND__VERIFY_RECOVER;
+	case CKF_ENCRYPT:
+		return CRATON__CRYPT_KIND__ENCRYPT;
+	default:
+		return CRATON__CRYPT_KIND__DECRYPT;
 	}
 }
 
@@ -42,14 +48,16 @@ static const struct blob *find_input(const struct question_request *call)
 static struct bytes find_signature(const struct question_request *call)
 {
 	const struct buf *signature = call->exchange->signature;
-	return signature ? (struct bytes){ signature->data, signature->size } : (struct bytes){ call->data->data, call->data->size };
+	return signature ? (struct bytes){ signature->data, signature->size }
+	                 : (struct bytes){ call->data->data, call->data->size };
 }
 
 static CK_RV call_whole(struct question_request *call)
 {
 	const struct blob *input = find_input(call);
 	struct bytes signature = find_signature(call);
-	return operate(domain_token(call->domain), find_crypt_kind(call->use), call->mechanism, call->key, input->data, input->size, signature.data,
+	return operate(domain_token(call->domain), find_crypt_kind(call->use), call->mechanism,
+	               call->key, input->data, input->size, signature.data,
 	               call->use == CKF_VERIFY ? signature.size : 0, &call->output);
 }
 
@@ -60,7 +68,8 @@ static CK_RV call_in_parts(struct question_request *call)
 	const struct blob *input = find_input(call);
 	struct bytes signature = find_signature(call);
 	struct parts parts = { .token = NULL };
-	CK_RV rv = parts_begin(&parts, domain_token(call->domain), find_crypt_kind(call->use), call->mechanism, call->key);
+	CK_RV rv = parts_begin(&parts, domain_token(call->domain), find_crypt_kind(call->use),
+	                       call->mechanism, call->key);
 	for (size_t i = 0, at = 0; rv == CKR_OK && i < sizeof sizes / sizeof *sizes; i++) {
 		size_t size = sizes[i] < input->size - at ? sizes[i] : input->size - at;
 		rv = parts_update(&parts, &(struct bytes){ input->data + at, size }, &call->output);
@@ -83,7 +92,8 @@ static CK_RV call_wrap(struct question_request *call)
 	return rv;
 }
 
-/* Equal secrets have equal seals, so a key that can't be read can still be compared within this domain. */
+/* Equal secrets have equal seals, so a key that can't be read can still be compared within this
+ * domain. */
 static CK_RV read_secret(struct question_request *call, const Craton__Object *object)
 {
 	CK_RV rv = unseal_value(call->domain, object, CKA_VALUE, &call->output);
@@ -99,7 +109,9 @@ static CK_RV read_secret(struct question_request *call, const Craton__Object *ob
 static CK_RV use_private_key(struct question_request *call, const Craton__Object *object)
 {
 	const struct fixed_key *target = &call->exchange->target->fixed;
-	struct question_input input = { .row = mechanism_find(target->type == CKK_RSA ? CKM_RSA_PKCS : CKM_ECDSA), .data.size = 32 };
+	struct question_input input = { .row = mechanism_find(target->type == CKK_RSA ? CKM_RSA_PKCS
+		                                                                      : CKM_ECDSA),
+		                        .data.size = 32 };
 	CK_MECHANISM mechanism = { input.row.type, NULL, 0 };
 	struct blob signature = { 0 };
 	struct loaded_key *key;
@@ -107,9 +119,12 @@ static CK_RV use_private_key(struct question_request *call, const Craton__Object
 	CK_RV rv = question_keys_borrow(call->keys, object, &key);
 	if (rv != CKR_OK)
 		return rv;
-	rv = operate(domain_token(call->domain), CRATON__CRYPT_KIND__SIGN, &mechanism, key, input.data.data, input.data.size, NULL, 0, &call->output);
+	rv = operate(domain_token(call->domain), CRATON__CRYPT_KIND__SIGN, &mechanism, key,
+	             input.data.data, input.data.size, NULL, 0, &call->output);
 	key_cache_return(call->keys->cache, key);
-	if (rv == CKR_OK && (!blob_add(&signature, call->output.data, call->output.size) || reference_check_signature(&input, target, &signature) == VERDICT_WRONG))
+	if (rv == CKR_OK &&
+	    (!blob_add(&signature, call->output.data, call->output.size) ||
+	     reference_check_signature(&input, target, &signature) == VERDICT_WRONG))
 		rv = CKR_WRAPPED_KEY_INVALID;
 	buf_reset(&call->output);
 	return rv;
@@ -118,13 +133,18 @@ static CK_RV use_private_key(struct question_request *call, const Craton__Object
 static CK_RV call_for_key(struct question_request *call)
 {
 	const struct question_input *input = &call->exchange->input;
-	Craton__Object *object = question_create_template(call->use == CKF_UNWRAP ? call->exchange->target->request.type : input->new_type, input->new_size);
+	Craton__Object *object = question_create_template(
+		call->use == CKF_UNWRAP ? call->exchange->target->request.type : input->new_type,
+		input->new_size);
 	if (!object)
 		return CKR_HOST_MEMORY;
-	CK_RV rv = call->use == CKF_UNWRAP ? unwrap_key(call->domain, call->mechanism, call->key, call->data->data, call->data->size, object)
-	                                   : derive_key(call->domain, call->mechanism, call->key, object);
+	CK_RV rv = call->use == CKF_UNWRAP
+	                   ? unwrap_key(call->domain, call->mechanism, call->key, call->data->data,
+	                                call->data->size, object)
+	                   : derive_key(call->domain, call->mechanism, call->key, object);
 	if (rv == CKR_OK)
-		rv = object_class(object) == CKO_SECRET_KEY ? read_secret(call, object) : use_private_key(call, object);
+		rv = object_class(object) == CKO_SECRET_KEY ? read_secret(call, object)
+		                                            : use_private_key(call, object);
 	question_keys_discard(call->keys, object);
 	return rv;
 }
@@ -148,7 +168,8 @@ static CK_RV encapsulate_secret(struct question_request *call, Craton__Object *o
 
 static CK_RV decapsulate_secret(struct question_request *call, Craton__Object *object)
 {
-	CK_RV rv = decapsulate_key(call->domain, call->mechanism, call->key, (struct bytes){ call->data->data, call->data->size }, object);
+	CK_RV rv = decapsulate_key(call->domain, call->mechanism, call->key,
+	                           (struct bytes){ call->data->data, call->data->size }, object);
 	return rv == CKR_OK ? read_secret(call, object) : rv;
 }
 
@@ -157,7 +178,8 @@ static CK_RV call_kem(struct question_request *call)
 	Craton__Object *object = question_create_template(CKK_GENERIC_SECRET, 0);
 	if (!object)
 		return CKR_HOST_MEMORY;
-	CK_RV rv = call->use == CKF_ENCAPSULATE ? encapsulate_secret(call, object) : decapsulate_secret(call, object);
+	CK_RV rv = call->use == CKF_ENCAPSULATE ? encapsulate_secret(call, object)
+	                                        : decapsulate_secret(call, object);
 	question_keys_discard(call->keys, object);
 	return rv;
 }
@@ -185,16 +207,24 @@ static void keep_new_iv(struct exchange *exchange, const CK_MECHANISM *mechanism
 	exchange->has_own_iv = true;
 }
 
-static void run_call(struct exchange *exchange, CK_FLAGS use, const struct blob *data, CK_RV (*function)(struct question_request *), struct token_reply *out)
+static void run_call(struct exchange *exchange, CK_FLAGS use, const struct blob *data,
+                     CK_RV (*function)(struct question_request *), struct token_reply *out)
 {
 	const struct question_key *key = exchange->key;
 	const Craton__Mechanism *wire = &exchange->input.mechanism;
-	struct question_request call = { .exchange = exchange, .keys = exchange->keys, .domain = exchange->keys->survey->domain, .use = use, .data = data };
-	bool is_public = key->public_object && (use & (CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_ENCAPSULATE));
+	struct question_request call = { .exchange = exchange,
+		                         .keys = exchange->keys,
+		                         .domain = exchange->keys->survey->domain,
+		                         .use = use,
+		                         .data = data };
+	bool is_public = key->public_object && (use & (CKF_VERIFY | CKF_VERIFY_RECOVER |
+	                                               CKF_ENCRYPT | CKF_WRAP | CKF_ENCAPSULATE));
 	buf_init(&call.output, OUTPUT_SIZE_MAX);
-	CK_RV rv = question_keys_borrow(call.keys, is_public ? key->public_object : key->object, &call.key);
+	CK_RV rv = question_keys_borrow(call.keys, is_public ? key->public_object : key->object,
+	                                &call.key);
 	if (rv == CKR_OK)
-		rv = mechanism_from_wire(mechanism_find(wire->type), wire, false, &call.key->handle, &call.mechanism);
+		rv = mechanism_from_wire(mechanism_find(wire->type), wire, false, &call.key->handle,
+		                         &call.mechanism);
 	if (rv == CKR_OK)
 		rv = function(&call);
 	if (rv == CKR_OK && use == CKF_SIGN && exchange->signature)
@@ -210,7 +240,8 @@ static void run_call(struct exchange *exchange, CK_FLAGS use, const struct blob 
 }
 
 /* A code that gives no reason, or may be transient, counts only if the token repeats it. */
-static void confirm_call(struct exchange *exchange, CK_FLAGS use, const struct blob *data, CK_RV (*function)(struct question_request *), struct token_reply *out)
+static void confirm_call(struct exchange *exchange, CK_FLAGS use, const struct blob *data,
+                         CK_RV (*function)(struct question_request *), struct token_reply *out)
 {
 	run_call(exchange, use, data, function, out);
 	if (answer_classify(out->rv) == ANSWER_CALL)
@@ -222,15 +253,21 @@ static void confirm_call(struct exchange *exchange, CK_FLAGS use, const struct b
 		exchange->keys->survey->out->is_doubtful = true;
 }
 
-void exchange_call(struct exchange *exchange, CK_FLAGS use, const struct blob *data, struct token_reply *out)
+void exchange_call(struct exchange *exchange, CK_FLAGS use, const struct blob *data,
+                   struct token_reply *out)
 {
 	if (use == CKF_ENCAPSULATE || use == CKF_DECAPSULATE)
 		confirm_call(exchange, use, data, call_kem, out);
 	else
-		confirm_call(exchange, use, data, use == CKF_WRAP ? call_wrap : use == CKF_UNWRAP || use == CKF_DERIVE ? call_for_key : call_whole, out);
+		confirm_call(exchange, use, data,
+		             use == CKF_WRAP                          ? call_wrap
+		             : use == CKF_UNWRAP || use == CKF_DERIVE ? call_for_key
+		                                                      : call_whole,
+		             out);
 }
 
-void exchange_call_parts(struct exchange *exchange, CK_FLAGS use, const struct blob *data, struct token_reply *out)
+void exchange_call_parts(struct exchange *exchange, CK_FLAGS use, const struct blob *data,
+                         struct token_reply *out)
 {
 	confirm_call(exchange, use, data, call_in_parts, out);
 }

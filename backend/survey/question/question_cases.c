@@ -1,4 +1,5 @@
-/* The list of questions: the cases of a mechanism follow from its row and from the form of its parameter. */
+/* The list of questions: the cases of a mechanism follow from its row and from the form of its
+ * parameter. */
 #include "backend/survey/question/question_private.h"
 
 #define BIT(name) CASE_BIT(CASE_##name)
@@ -7,7 +8,8 @@ static const uint64_t form_cases[FORM_COUNT] = {
 	[FORM_PSS] = BIT(OTHER_MGF) | BIT(NO_SALT) | BIT(SHORT_SALT) | BIT(LONG_SALT),
 	[FORM_OAEP] = BIT(OTHER_MGF) | BIT(LABEL),
 	[FORM_RSA_AES] = BIT(OTHER_MGF) | BIT(LABEL),
-	[FORM_GCM] = BIT(SHORT_IV) | BIT(LONG_IV) | BIT(HUGE_IV) | BIT(ZERO_IV) | BIT(IV_BITS) | BIT(SHORT_TAG) | BIT(TINY_TAG) | BIT(ODD_TAG) | BIT(AAD),
+	[FORM_GCM] = BIT(SHORT_IV) | BIT(LONG_IV) | BIT(HUGE_IV) | BIT(ZERO_IV) | BIT(IV_BITS) |
+	             BIT(SHORT_TAG) | BIT(TINY_TAG) | BIT(ODD_TAG) | BIT(AAD),
 	[FORM_CCM] = BIT(SHORT_IV) | BIT(LONG_IV) | BIT(SHORT_TAG) | BIT(TINY_TAG) | BIT(AAD),
 	[FORM_CTR] = BIT(NARROW_COUNTER) | BIT(ZERO_COUNTER) | BIT(COUNTER_OVERFLOW),
 	[FORM_CHACHA] = BIT(SHORT_IV) | BIT(HUGE_IV),
@@ -16,9 +18,11 @@ static const uint64_t form_cases[FORM_COUNT] = {
 	[FORM_EDDSA] = BIT(PARAMETER) | BIT(CONTEXT) | BIT(PREHASH),
 	[FORM_ECDH] = BIT(SHARED_DATA),
 	[FORM_ECDH_AES] = BIT(SHARED_DATA),
-	[FORM_HKDF] = BIT(SHARED_DATA) | BIT(SALT) | BIT(SALT_KEY) | BIT(EXTRACT_ONLY) | BIT(EXPAND_ONLY),
+	[FORM_HKDF] = BIT(SHARED_DATA) | BIT(SALT) | BIT(SALT_KEY) | BIT(EXTRACT_ONLY) |
+	              BIT(EXPAND_ONLY),
 	[FORM_KDF] = BIT(LENGTH_FIELD) | BIT(LITTLE_ENDIAN) | BIT(NARROW_COUNTER),
-	[FORM_KDF_FEEDBACK] = BIT(LENGTH_FIELD) | BIT(LITTLE_ENDIAN) | BIT(NARROW_COUNTER) | BIT(GIVEN_IV),
+	[FORM_KDF_FEEDBACK] = BIT(LENGTH_FIELD) | BIT(LITTLE_ENDIAN) | BIT(NARROW_COUNTER) |
+	                      BIT(GIVEN_IV),
 };
 
 static uint64_t list_parameter_cases(struct mechanism_row row, const struct question *question)
@@ -27,7 +31,8 @@ static uint64_t list_parameter_cases(struct mechanism_row row, const struct ques
 	if (form == FORM_NUMBER && question->use == CKF_DERIVE)
 		return BIT(BIT_OFFSET);
 	if (form == FORM_NUMBER)
-		return BIT(TINY_TAG) | (row.facts && row.facts->result_size <= 8 ? 0 : BIT(SHORT_TAG));
+		return BIT(TINY_TAG) |
+		       (row.facts && row.facts->result_size <= 8 ? 0 : BIT(SHORT_TAG));
 	if (form != FORM_BYTES || question->use == CKF_DERIVE || row.form->min == row.form->max)
 		return form_cases[form];
 	return row.form->min == 0 ? BIT(GIVEN_IV) : BIT(SHORT_IV) | BIT(LONG_IV) | BIT(HUGE_IV);
@@ -40,7 +45,9 @@ static uint64_t list_key_cases(struct mechanism_row row, const struct question *
 	if (question->key_type == CKK_AES)
 		return BIT(KEY_16) | BIT(KEY_24);
 	bool is_hmac = row.facts && row.facts->key_type == CKK_GENERIC_SECRET && row.facts->hash;
-	return is_hmac ? BIT(TINY_KEY) | BIT(LONG_KEY) | (row.facts->result_size > 16 ? BIT(SHORT_KEY) : 0) : 0;
+	return is_hmac ? BIT(TINY_KEY) | BIT(LONG_KEY) |
+	                         (row.facts->result_size > 16 ? BIT(SHORT_KEY) : 0)
+	               : 0;
 }
 
 static enum result_rule find_result(struct mechanism_row row)
@@ -50,11 +57,13 @@ static enum result_rule find_result(struct mechanism_row row)
 
 static bool signs_digest(struct mechanism_row row)
 {
-	return row.facts && !row.facts->hash && (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA);
+	return row.facts && !row.facts->hash &&
+	       (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA);
 }
 
-/* Two wrong lengths are not asked, and never reach a token (node/rules/input.h), because modules crash on them: more data than RSA can sign or raw
- * RSA can encrypt, and a MAC of the wrong length. */
+/* Two wrong lengths are not asked, and never reach a token (node/rules/input.h), because modules
+ * crash on them: more data than RSA can sign or raw RSA can encrypt, and a MAC of the wrong
+ * length. */
 static uint64_t list_signature_cases(struct mechanism_row row, CK_FLAGS use)
 {
 	uint64_t cases = 0;
@@ -69,7 +78,8 @@ static uint64_t list_signature_cases(struct mechanism_row row, CK_FLAGS use)
 	if (row.type == CKM_RSA_X_509)
 		cases |= BIT(SHORT_INPUT);
 	if (use == CKF_SIGN || use == CKF_SIGN_RECOVER)
-		return cases | (is_raw_rsa && question_form(row) == FORM_PSS ? BIT(WRONG_LENGTH) : 0);
+		return cases |
+		       (is_raw_rsa && question_form(row) == FORM_PSS ? BIT(WRONG_LENGTH) : 0);
 	if (row.facts && !is_mac)
 		cases |= BIT(WRONG_SIGNATURE_LENGTH) | BIT(SIGNATURE_OUT_OF_RANGE);
 	if (use == CKF_VERIFY)
@@ -89,7 +99,9 @@ static uint64_t list_cipher_cases(struct mechanism_row row, bool decrypts)
 		return row.facts->block_size ? BIT(EMPTY) | BIT(WRONG_LENGTH) : any_length;
 	case RESULT_PADDED:
 		return any_length | (decrypts ? BIT(WRONG_LENGTH) | BIT(WRONG_PADDING) : 0);
-	case RESULT_TAGGED: case RESULT_WRAPPED: case RESULT_PADDED_WRAPPED:
+	case RESULT_TAGGED:
+	case RESULT_WRAPPED:
+	case RESULT_PADDED_WRAPPED:
 		return any_length | (decrypts ? BIT(WRONG_LENGTH) | BIT(WRONG_TAG) : 0);
 	default:
 		return any_length;
@@ -99,20 +111,23 @@ static uint64_t list_cipher_cases(struct mechanism_row row, bool decrypts)
 static uint64_t list_wrap_cases(struct mechanism_row row, bool unwraps)
 {
 	enum result_rule result = find_result(row);
-	uint64_t cases = BIT(HALF_BLOCK_SECRET) | BIT(ODD_SECRET) | BIT(TINY_SECRET) | BIT(PRIVATE_KEY);
+	uint64_t cases = BIT(HALF_BLOCK_SECRET) | BIT(ODD_SECRET) | BIT(TINY_SECRET) |
+	                 BIT(PRIVATE_KEY);
 	if (result != RESULT_MODULUS)
 		cases |= BIT(RSA_KEY);
 	if (!unwraps)
 		return cases;
 	bool shows_damage = result != RESULT_INPUT && row.type != CKM_RSA_X_509;
-	return cases | BIT(STATED_LENGTH) | BIT(STATED_ODD_LENGTH) | BIT(WRONG_LENGTH) | (shows_damage ? BIT(DAMAGED_KEY) : 0);
+	return cases | BIT(STATED_LENGTH) | BIT(STATED_ODD_LENGTH) | BIT(WRONG_LENGTH) |
+	       (shows_damage ? BIT(DAMAGED_KEY) : 0);
 }
 
 static bool encrypts_data(struct mechanism_row row)
 {
 	enum form_kind form = question_form(row);
 	bool has_cipher = !row.facts || row.facts->key_type != KEY_TYPE_NONE;
-	return form == FORM_ENCRYPT_DATA_8 || form == FORM_ENCRYPT_DATA_16 || (form == FORM_STRING && has_cipher);
+	return form == FORM_ENCRYPT_DATA_8 || form == FORM_ENCRYPT_DATA_16 ||
+	       (form == FORM_STRING && has_cipher);
 }
 
 static uint64_t list_derivation_cases(struct mechanism_row row, const struct question *question)
@@ -124,7 +139,8 @@ static uint64_t list_derivation_cases(struct mechanism_row row, const struct que
 	bool agrees = form == FORM_ECDH || form == FORM_BYTES;
 	if (agrees || encrypts_data(row) || question->variant)
 		cases |= BIT(TRUNCATED) | BIT(TRUNCATED_AES) | BIT(LONG_OUTPUT);
-	if (agrees && question->key_type != CKK_EC_EDWARDS && question->key_type != CKK_EC_MONTGOMERY)
+	if (agrees && question->key_type != CKK_EC_EDWARDS &&
+	    question->key_type != CKK_EC_MONTGOMERY)
 		cases |= BIT(LEADING_ZERO);
 	if (question->curve && question->variant == 1)
 		cases |= BIT(DER_POINT);
@@ -134,9 +150,11 @@ static uint64_t list_derivation_cases(struct mechanism_row row, const struct que
 static uint64_t list_use_cases(struct mechanism_row row, const struct question *question)
 {
 	switch (question->use) {
-	case CKF_ENCRYPT: case CKF_DECRYPT:
+	case CKF_ENCRYPT:
+	case CKF_DECRYPT:
 		return list_cipher_cases(row, question->use == CKF_DECRYPT);
-	case CKF_WRAP: case CKF_UNWRAP:
+	case CKF_WRAP:
+	case CKF_UNWRAP:
 		return list_wrap_cases(row, question->use == CKF_UNWRAP);
 	case CKF_DERIVE:
 		return list_derivation_cases(row, question);
@@ -146,35 +164,44 @@ static uint64_t list_use_cases(struct mechanism_row row, const struct question *
 }
 
 #define CASES_OF_TARGET \
-	(BIT(HALF_BLOCK_SECRET) | BIT(ODD_SECRET) | BIT(TINY_SECRET) | BIT(RSA_KEY) | BIT(PRIVATE_KEY) | BIT(STATED_LENGTH) | BIT(STATED_ODD_LENGTH))
+	(BIT(HALF_BLOCK_SECRET) | BIT(ODD_SECRET) | BIT(TINY_SECRET) | BIT(RSA_KEY) | \
+	 BIT(PRIVATE_KEY) | BIT(STATED_LENGTH) | BIT(STATED_ODD_LENGTH))
 
 struct question question_find_general(struct mechanism_row row, const struct question *question)
 {
 	struct question general = *question;
 	enum form_kind form = question_form(row);
-	if (question->key_type == CKK_EC && (form == FORM_ECDH_AES || (form == FORM_ECDH && question->variant > 1)))
+	if (question->key_type == CKK_EC &&
+	    (form == FORM_ECDH_AES || (form == FORM_ECDH && question->variant > 1)))
 		general.curve = question_curve_of(key_type_find(CKK_EC)->examples);
-	if (general.curve == question->curve && question->variant && (question->use & (CKF_WRAP | CKF_UNWRAP)))
+	if (general.curve == question->curve && question->variant &&
+	    (question->use & (CKF_WRAP | CKF_UNWRAP)))
 		general.variant = question_usual_variant(row);
 	if (form == FORM_HASH_SIGN_CONTEXT)
 		general.variant = question_usual_variant(row);
 	return general;
 }
 
-/* The pre-hash variants have fewer cases, because there are eleven of them for each parameter set. The node itself checks the length of a ciphertext, and
- * ML-KEM refuses no other. */
+/* The pre-hash variants have fewer cases, because there are eleven of them for each parameter set.
+ * The node itself checks the length of a ciphertext, and ML-KEM refuses no other. */
 static uint64_t list_set_cases(struct mechanism_row row, const struct question *question)
 {
-	bool takes_digest = question_form(row) == FORM_HASH_SIGN_CONTEXT, is_pure = !takes_digest && !row.facts->prehash;
-	if (!(question->use & (CKF_SIGN | CKF_VERIFY)) || question->variant != question_usual_variant(row))
+	bool takes_digest = question_form(row) == FORM_HASH_SIGN_CONTEXT,
+	     is_pure = !takes_digest && !row.facts->prehash;
+	if (!(question->use & (CKF_SIGN | CKF_VERIFY)) ||
+	    question->variant != question_usual_variant(row))
 		return BIT(PLAIN);
-	uint64_t cases = BIT(PLAIN) | BIT(CONTEXT) | BIT(DETERMINISTIC) | (takes_digest ? 0 : BIT(EMPTY)) | (is_pure ? BIT(PARAMETER) | BIT(HEDGED) : 0);
+	uint64_t cases = BIT(PLAIN) | BIT(CONTEXT) | BIT(DETERMINISTIC) |
+	                 (takes_digest ? 0 : BIT(EMPTY)) |
+	                 (is_pure ? BIT(PARAMETER) | BIT(HEDGED) : 0);
 	if (question->use == CKF_SIGN)
 		return cases;
-	return cases | BIT(WRONG_SIGNATURE) | (is_pure ? BIT(DAMAGED_SIGNATURE) | BIT(WRONG_SIGNATURE_LENGTH) : 0);
+	return cases | BIT(WRONG_SIGNATURE) |
+	       (is_pure ? BIT(DAMAGED_SIGNATURE) | BIT(WRONG_SIGNATURE_LENGTH) : 0);
 }
 
-/* A mechanism that hashes and signs has few cases, because the library hashes and sends the raw mechanism wherever the slot has that. */
+/* A mechanism that hashes and signs has few cases, because the library hashes and sends the raw
+ * mechanism wherever the slot has that. */
 uint64_t question_cases(struct mechanism_row row, const struct question *question)
 {
 	if (!row.form)
@@ -184,7 +211,8 @@ uint64_t question_cases(struct mechanism_row row, const struct question *questio
 	if (row.facts && row.facts->is_split)
 		return BIT(PLAIN) | (question->use == CKF_VERIFY ? BIT(WRONG_SIGNATURE) : 0);
 	struct question general = question_find_general(row, question);
-	uint64_t cases = BIT(PLAIN) | list_use_cases(row, question) | list_parameter_cases(row, question) | list_key_cases(row, question);
+	uint64_t cases = BIT(PLAIN) | list_use_cases(row, question) |
+	                 list_parameter_cases(row, question) | list_key_cases(row, question);
 	if (general.curve != question->curve)
 		return cases & (BIT(PLAIN) | BIT(LEADING_ZERO));
 	return general.variant != question->variant ? cases & ~CASES_OF_TARGET : cases;
@@ -194,7 +222,8 @@ uint64_t question_cases(struct mechanism_row row, const struct question *questio
 
 bool question_signs_randomly(struct mechanism_row row)
 {
-	return question_form(row) == FORM_PSS || question_has_set(row) || (row.facts && (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA));
+	return question_form(row) == FORM_PSS || question_has_set(row) ||
+	       (row.facts && (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA));
 }
 
 /* At most 64 bytes, the longest hash: P-521's order is no whole number of bytes. */
@@ -202,11 +231,13 @@ size_t question_digest_size(struct mechanism_row row, const struct attribute_lis
 {
 	if (!signs_digest(row))
 		return 0;
-	size_t size = row.facts->key_type == CKK_EC ? key_order_size(key) : attribute_list_bytes(key, CKA_SUBPRIME).size;
+	size_t size = row.facts->key_type == CKK_EC ? key_order_size(key)
+	                                            : attribute_list_bytes(key, CKA_SUBPRIME).size;
 	return size < 64 ? size : 64;
 }
 
-size_t question_derived_size(struct mechanism_row row, const struct question *question, const struct attribute_list *key, size_t data_size)
+size_t question_derived_size(struct mechanism_row row, const struct question *question,
+                             const struct attribute_list *key, size_t data_size)
 {
 	const struct question_variant *variant = question_find_variant(row, question->variant);
 	enum form_kind form = question_form(row);
@@ -219,5 +250,6 @@ size_t question_derived_size(struct mechanism_row row, const struct question *qu
 	if (!question->curve)
 		return attribute_list_bytes(key, CKA_PRIME).size;
 	size_t order_size = key_order_size(key);
-	return order_size ? order_size : (question_find_key(question->key_type, question->curve)->size + 7) / 8;
+	return order_size ? order_size
+	                  : (question_find_key(question->key_type, question->curve)->size + 7) / 8;
 }

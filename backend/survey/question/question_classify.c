@@ -1,11 +1,12 @@
-/* From a real call to its questions. Each function lists the respects in which a part of the call differs from the plain one; those that are not asked for
- * the mechanism are dropped at the end. */
+/* From a real call to its questions. Each function lists the respects in which a part of the call
+ * differs from the plain one; those that are not asked for the mechanism are dropped at the end. */
 #include "backend/survey/question/question_private.h"
 #include "wire/encoding/curve.h"
 #include <string.h>
 
 #define BIT(name) CASE_BIT(CASE_##name)
-#define WHEN(condition, name) ((condition) ? CASE_BIT(CASE_##name) : 0) /* pasted here, or <endian.h> would replace LITTLE_ENDIAN */
+/* pasted here, or <endian.h> would replace LITTLE_ENDIAN */
+#define WHEN(condition, name) ((condition) ? CASE_BIT(CASE_##name) : 0)
 #define BLOCK_SIZE 16
 
 /* ---- mechanism, use, key and variant */
@@ -20,7 +21,8 @@ static uint8_t classify_curve(const struct attribute_list *key)
 		oid = named;
 	const struct key_example *examples = key_type_of(key)->examples;
 	for (size_t i = 0; oid.size && i < KEY_EXAMPLES_MAX; i++)
-		if (examples[i].curve.size == oid.size && memcmp(examples[i].curve.data, oid.data, oid.size) == 0)
+		if (examples[i].curve.size == oid.size &&
+		    memcmp(examples[i].curve.data, oid.data, oid.size) == 0)
 			return question_curve_of(&examples[i]);
 	return question_curve_of(examples);
 }
@@ -28,15 +30,24 @@ static uint8_t classify_curve(const struct attribute_list *key)
 static uint64_t read_variant(const Craton__Mechanism *mechanism)
 {
 	switch (mechanism->parameter_case) {
-	case CRATON__MECHANISM__PARAMETER_PSS: return mechanism->pss->hash;
-	case CRATON__MECHANISM__PARAMETER_OAEP: return mechanism->oaep->hash;
-	case CRATON__MECHANISM__PARAMETER_RSA_AES: return mechanism->rsa_aes->oaep ? mechanism->rsa_aes->oaep->hash : 0;
-	case CRATON__MECHANISM__PARAMETER_ECDH: return mechanism->ecdh->kdf;
-	case CRATON__MECHANISM__PARAMETER_ECDH_AES: return mechanism->ecdh_aes->kdf;
-	case CRATON__MECHANISM__PARAMETER_HKDF: return mechanism->hkdf->prf;
-	case CRATON__MECHANISM__PARAMETER_KDF: return mechanism->kdf->prf;
-	case CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT: return mechanism->sign_context->hash;
-	default: return 0;
+	case CRATON__MECHANISM__PARAMETER_PSS:
+		return mechanism->pss->hash;
+	case CRATON__MECHANISM__PARAMETER_OAEP:
+		return mechanism->oaep->hash;
+	case CRATON__MECHANISM__PARAMETER_RSA_AES:
+		return mechanism->rsa_aes->oaep ? mechanism->rsa_aes->oaep->hash : 0;
+	case CRATON__MECHANISM__PARAMETER_ECDH:
+		return mechanism->ecdh->kdf;
+	case CRATON__MECHANISM__PARAMETER_ECDH_AES:
+		return mechanism->ecdh_aes->kdf;
+	case CRATON__MECHANISM__PARAMETER_HKDF:
+		return mechanism->hkdf->prf;
+	case CRATON__MECHANISM__PARAMETER_KDF:
+		return mechanism->kdf->prf;
+	case CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT:
+		return mechanism->sign_context->hash;
+	default:
+		return 0;
 	}
 }
 
@@ -53,10 +64,14 @@ static uint8_t classify_variant(const struct question_call *call)
 
 static struct question find_plain_question(const struct question_call *call)
 {
-	CK_KEY_TYPE type = question_key_type(call->row, attribute_list_ulong(call->key, CKA_KEY_TYPE, KEY_TYPE_NONE));
+	CK_KEY_TYPE type = question_key_type(
+		call->row, attribute_list_ulong(call->key, CKA_KEY_TYPE, KEY_TYPE_NONE));
 	return (struct question){
-		.mechanism = (uint32_t)call->row.type, .use = call->use, .key_type = type < UINT8_MAX ? (uint8_t)type : UINT8_MAX,
-		.curve = classify_curve(call->key), .variant = classify_variant(call),
+		.mechanism = (uint32_t)call->row.type,
+		.use = call->use,
+		.key_type = type < UINT8_MAX ? (uint8_t)type : UINT8_MAX,
+		.curve = classify_curve(call->key),
+		.variant = classify_variant(call),
 	};
 }
 
@@ -67,9 +82,12 @@ static uint64_t classify_key(const struct question_call *call, const struct ques
 	if (question->key_type == CKK_RSA)
 		return WHEN(key_modulus_size(call->key) < 256, SHORT_KEY);
 	uint64_t size = question->curve ? 0 : attribute_list_ulong(call->key, CKA_VALUE_LEN, 0);
-	const struct hash_facts *hash = size && call->row.facts ? hash_facts(call->row.facts->hash) : NULL;
+	const struct hash_facts *hash = size && call->row.facts ? hash_facts(call->row.facts->hash)
+	                                                        : NULL;
 	if (hash)
-		return WHEN(size < 16, TINY_KEY) | WHEN(size >= 16 && size < hash->size, SHORT_KEY) | WHEN(size > hash->block_size, LONG_KEY);
+		return WHEN(size < 16, TINY_KEY) |
+		       WHEN(size >= 16 && size < hash->size, SHORT_KEY) |
+		       WHEN(size > hash->block_size, LONG_KEY);
 	return WHEN(size == 16, KEY_16) | WHEN(size == 24, KEY_24);
 }
 
@@ -77,7 +95,8 @@ static uint64_t classify_key(const struct question_call *call, const struct ques
 
 static uint64_t classify_iv(size_t size)
 {
-	return WHEN(size < 12, SHORT_IV) | WHEN(size > 12 && size <= 16, LONG_IV) | WHEN(size > 16, HUGE_IV);
+	return WHEN(size < 12, SHORT_IV) | WHEN(size > 12 && size <= 16, LONG_IV) |
+	       WHEN(size > 16, HUGE_IV);
 }
 
 static uint64_t classify_tag(uint64_t size, uint64_t whole, uint64_t tiny_below)
@@ -87,24 +106,30 @@ static uint64_t classify_tag(uint64_t size, uint64_t whole, uint64_t tiny_below)
 
 static uint64_t classify_oaep(const Craton__OaepParameter *oaep)
 {
-	return oaep ? WHEN(oaep->mgf != question_mgf_of_hash(oaep->hash), OTHER_MGF) | WHEN(oaep->label.len, LABEL) : 0;
+	return oaep ? WHEN(oaep->mgf != question_mgf_of_hash(oaep->hash), OTHER_MGF) |
+	                       WHEN(oaep->label.len, LABEL)
+	            : 0;
 }
 
 static uint64_t classify_pss(const Craton__PssParameter *pss)
 {
 	const struct hash_facts *hash = hash_facts(pss->hash);
 	uint64_t salt = pss->salt_size, usual = hash ? hash->size : salt;
-	return WHEN(pss->mgf != question_mgf_of_hash(pss->hash), OTHER_MGF) | WHEN(!salt, NO_SALT) | WHEN(salt && salt < usual, SHORT_SALT) |
-	       WHEN(salt > usual, LONG_SALT);
+	return WHEN(pss->mgf != question_mgf_of_hash(pss->hash), OTHER_MGF) | WHEN(!salt, NO_SALT) |
+	       WHEN(salt && salt < usual, SHORT_SALT) | WHEN(salt > usual, LONG_SALT);
 }
 
 static uint64_t classify_gcm(const Craton__GcmParameter *gcm)
 {
 	static const uint8_t zeros[12];
-	bool is_odd = gcm->tag_bits % 8 || (gcm->tag_bits < 96 && gcm->tag_bits != 32 && gcm->tag_bits != 64);
-	bool is_zero = gcm->iv.len == sizeof zeros && memcmp(gcm->iv.data, zeros, sizeof zeros) == 0;
-	return classify_iv(gcm->iv.len) | WHEN(is_zero, ZERO_IV) | WHEN(gcm->iv_bits != 8 * gcm->iv.len, IV_BITS) |
-	       (is_odd ? BIT(ODD_TAG) : classify_tag(gcm->tag_bits, 128, 96)) | WHEN(gcm->aad.len, AAD);
+	bool is_odd = gcm->tag_bits % 8 ||
+	              (gcm->tag_bits < 96 && gcm->tag_bits != 32 && gcm->tag_bits != 64);
+	bool is_zero = gcm->iv.len == sizeof zeros &&
+	               memcmp(gcm->iv.data, zeros, sizeof zeros) == 0;
+	return classify_iv(gcm->iv.len) | WHEN(is_zero, ZERO_IV) |
+	       WHEN(gcm->iv_bits != 8 * gcm->iv.len, IV_BITS) |
+	       (is_odd ? BIT(ODD_TAG) : classify_tag(gcm->tag_bits, 128, 96)) |
+	       WHEN(gcm->aad.len, AAD);
 }
 
 /* The counter, or its complement; it stops at a value above UINT32_MAX. */
@@ -112,7 +137,8 @@ static uint64_t read_counter(const Craton__CtrParameter *ctr, bool is_complement
 {
 	uint64_t value = 0;
 	for (uint64_t bit = ctr->counter_bits; bit-- > 0 && value <= UINT32_MAX;)
-		value = value << 1 | ((ctr->block.data[BLOCK_SIZE - 1 - bit / 8] >> bit % 8 & 1U) ^ is_complement);
+		value = value << 1 | ((ctr->block.data[BLOCK_SIZE - 1 - bit / 8] >> bit % 8 & 1U) ^
+		                      is_complement);
 	return value;
 }
 
@@ -120,7 +146,8 @@ static uint64_t classify_ctr(const Craton__CtrParameter *ctr, size_t input_size)
 {
 	if (ctr->block.len != BLOCK_SIZE || ctr->counter_bits >= 128)
 		return 0;
-	if (input_size && input_size != QUESTION_SIZE_UNKNOWN && (input_size - 1) / BLOCK_SIZE > read_counter(ctr, true))
+	if (input_size && input_size != QUESTION_SIZE_UNKNOWN &&
+	    (input_size - 1) / BLOCK_SIZE > read_counter(ctr, true))
 		return BIT(COUNTER_OVERFLOW);
 	return read_counter(ctr, false) ? BIT(NARROW_COUNTER) : BIT(ZERO_COUNTER);
 }
@@ -133,22 +160,28 @@ static uint64_t classify_eddsa(const Craton__EddsaParameter *eddsa)
 
 static uint64_t classify_sign_context(const Craton__SignContextParameter *parameter)
 {
-	uint64_t cases = WHEN(parameter->context.len, CONTEXT) | WHEN(parameter->hedge == CKH_DETERMINISTIC_REQUIRED, DETERMINISTIC) |
+	uint64_t cases = WHEN(parameter->context.len, CONTEXT) |
+	                 WHEN(parameter->hedge == CKH_DETERMINISTIC_REQUIRED, DETERMINISTIC) |
 	                 WHEN(parameter->hedge == CKH_HEDGE_REQUIRED, HEDGED);
 	return cases ? cases : BIT(PARAMETER);
 }
 
-/* A raw point is the field's size, or a byte and one or two such numbers. An OCTET STRING adds two or three bytes. */
+/* A raw point is the field's size, or a byte and one or two such numbers. An OCTET STRING adds two
+ * or three bytes. */
 static uint64_t classify_ecdh(const struct question_call *call, const struct question *question)
 {
 	const Craton__EcdhParameter *ecdh = call->mechanism->ecdh;
-	size_t field = question_derived_size(call->row, question, call->key, 0), size = ecdh->public_data.len;
-	return WHEN(ecdh->shared_data.len, SHARED_DATA) | WHEN(size != field && size != field + 1 && size != 2 * field + 1, DER_POINT);
+	size_t field = question_derived_size(call->row, question, call->key, 0),
+	       size = ecdh->public_data.len;
+	return WHEN(ecdh->shared_data.len, SHARED_DATA) |
+	       WHEN(size != field && size != field + 1 && size != 2 * field + 1, DER_POINT);
 }
 
 static uint64_t classify_hkdf(const Craton__HkdfParameter *hkdf)
 {
-	return WHEN(hkdf->info.len, SHARED_DATA) | WHEN(hkdf->salt_type == CKF_HKDF_SALT_DATA, SALT) | WHEN(hkdf->salt_type == CKF_HKDF_SALT_KEY, SALT_KEY) |
+	return WHEN(hkdf->info.len, SHARED_DATA) |
+	       WHEN(hkdf->salt_type == CKF_HKDF_SALT_DATA, SALT) |
+	       WHEN(hkdf->salt_type == CKF_HKDF_SALT_KEY, SALT_KEY) |
 	       WHEN(!hkdf->expand, EXTRACT_ONLY) | WHEN(!hkdf->extract, EXPAND_ONLY);
 }
 
@@ -158,36 +191,57 @@ static uint64_t classify_kdf(const Craton__KdfParameter *kdf)
 	for (size_t i = 0; i < kdf->n_parts; i++) {
 		const Craton__KdfPart *part = kdf->parts[i];
 		cases |= WHEN(part->little_endian, LITTLE_ENDIAN);
-		cases |= part->type == CK_SP800_108_DKM_LENGTH ? BIT(LENGTH_FIELD) : WHEN(part->bits && part->bits < 32, NARROW_COUNTER);
+		cases |= part->type == CK_SP800_108_DKM_LENGTH
+		                 ? BIT(LENGTH_FIELD)
+		                 : WHEN(part->bits && part->bits < 32, NARROW_COUNTER);
 	}
 	return cases;
 }
 
-static uint64_t classify_parameter(const struct question_call *call, const struct question *question)
+static uint64_t classify_parameter(const struct question_call *call,
+                                   const struct question *question)
 {
 	const Craton__Mechanism *wire = call->mechanism;
 	switch (wire->parameter_case) {
 	case CRATON__MECHANISM__PARAMETER_RAW:
 		return wire->raw.len ? BIT(GIVEN_IV) | classify_iv(wire->raw.len) : 0;
 	case CRATON__MECHANISM__PARAMETER_NUMBER:
-		return WHEN(wire->number % 8, BIT_OFFSET) | classify_tag(wire->number, call->row.facts ? call->row.facts->result_size : BLOCK_SIZE, 8);
-	case CRATON__MECHANISM__PARAMETER_PSS: return classify_pss(wire->pss);
-	case CRATON__MECHANISM__PARAMETER_OAEP: return classify_oaep(wire->oaep);
-	case CRATON__MECHANISM__PARAMETER_RSA_AES: return classify_oaep(wire->rsa_aes->oaep);
-	case CRATON__MECHANISM__PARAMETER_GCM: return classify_gcm(wire->gcm);
+		return WHEN(wire->number % 8, BIT_OFFSET) |
+		       classify_tag(wire->number,
+		                    call->row.facts ? call->row.facts->result_size : BLOCK_SIZE, 8);
+	case CRATON__MECHANISM__PARAMETER_PSS:
+		return classify_pss(wire->pss);
+	case CRATON__MECHANISM__PARAMETER_OAEP:
+		return classify_oaep(wire->oaep);
+	case CRATON__MECHANISM__PARAMETER_RSA_AES:
+		return classify_oaep(wire->rsa_aes->oaep);
+	case CRATON__MECHANISM__PARAMETER_GCM:
+		return classify_gcm(wire->gcm);
 	case CRATON__MECHANISM__PARAMETER_CCM:
-		return classify_iv(wire->ccm->nonce.len) | classify_tag(wire->ccm->mac_size, 16, 12) | WHEN(wire->ccm->aad.len, AAD);
-	case CRATON__MECHANISM__PARAMETER_CTR: return classify_ctr(wire->ctr, call->input_size);
-	case CRATON__MECHANISM__PARAMETER_CHACHA: return classify_iv(wire->chacha->nonce.len);
+		return classify_iv(wire->ccm->nonce.len) |
+		       classify_tag(wire->ccm->mac_size, 16, 12) | WHEN(wire->ccm->aad.len, AAD);
+	case CRATON__MECHANISM__PARAMETER_CTR:
+		return classify_ctr(wire->ctr, call->input_size);
+	case CRATON__MECHANISM__PARAMETER_CHACHA:
+		return classify_iv(wire->chacha->nonce.len);
 	case CRATON__MECHANISM__PARAMETER_CHACHA_POLY:
-		return classify_iv(wire->chacha_poly->nonce.len) | WHEN(wire->chacha_poly->counts_bits, IV_BITS) | WHEN(wire->chacha_poly->aad.len, AAD);
-	case CRATON__MECHANISM__PARAMETER_EDDSA: return classify_eddsa(wire->eddsa);
-	case CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT: return classify_sign_context(wire->sign_context);
-	case CRATON__MECHANISM__PARAMETER_ECDH: return classify_ecdh(call, question);
-	case CRATON__MECHANISM__PARAMETER_ECDH_AES: return WHEN(wire->ecdh_aes->shared_data.len, SHARED_DATA);
-	case CRATON__MECHANISM__PARAMETER_HKDF: return classify_hkdf(wire->hkdf);
-	case CRATON__MECHANISM__PARAMETER_KDF: return classify_kdf(wire->kdf);
-	default: return 0;
+		return classify_iv(wire->chacha_poly->nonce.len) |
+		       WHEN(wire->chacha_poly->counts_bits, IV_BITS) |
+		       WHEN(wire->chacha_poly->aad.len, AAD);
+	case CRATON__MECHANISM__PARAMETER_EDDSA:
+		return classify_eddsa(wire->eddsa);
+	case CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT:
+		return classify_sign_context(wire->sign_context);
+	case CRATON__MECHANISM__PARAMETER_ECDH:
+		return classify_ecdh(call, question);
+	case CRATON__MECHANISM__PARAMETER_ECDH_AES:
+		return WHEN(wire->ecdh_aes->shared_data.len, SHARED_DATA);
+	case CRATON__MECHANISM__PARAMETER_HKDF:
+		return classify_hkdf(wire->hkdf);
+	case CRATON__MECHANISM__PARAMETER_KDF:
+		return classify_kdf(wire->kdf);
+	default:
+		return 0;
 	}
 }
 
@@ -198,11 +252,13 @@ static uint64_t classify_rsa_input(const struct question_call *call)
 	size_t size = call->input_size, modulus = key_modulus_size(call->key);
 	if (call->use == CKF_DECRYPT || call->use == CKF_VERIFY_RECOVER)
 		return WHEN(size != modulus, WRONG_LENGTH);
-	if (call->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_PSS && !call->row.facts->hash) {
+	if (call->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_PSS &&
+	    !call->row.facts->hash) {
 		const struct hash_facts *hash = hash_facts(call->mechanism->pss->hash);
 		return WHEN(hash && size != hash->size, WRONG_LENGTH);
 	}
-	return size ? WHEN(size < modulus, SHORT_INPUT) | WHEN(size > modulus, WRONG_LENGTH) : BIT(EMPTY);
+	return size ? WHEN(size < modulus, SHORT_INPUT) | WHEN(size > modulus, WRONG_LENGTH)
+	            : BIT(EMPTY);
 }
 
 static uint64_t classify_plaintext(const struct mechanism_facts *facts, size_t size)
@@ -210,7 +266,8 @@ static uint64_t classify_plaintext(const struct mechanism_facts *facts, size_t s
 	size_t block = facts && facts->block_size ? facts->block_size : BLOCK_SIZE;
 	if (facts && facts->result == RESULT_INPUT && facts->block_size && size % block)
 		return BIT(WRONG_LENGTH);
-	return size ? WHEN(size % block, PARTIAL_BLOCK) | WHEN(size < BLOCK_SIZE, SHORT_INPUT) : BIT(EMPTY);
+	return size ? WHEN(size % block, PARTIAL_BLOCK) | WHEN(size < BLOCK_SIZE, SHORT_INPUT)
+	            : BIT(EMPTY);
 }
 
 /* Padding hides the plaintext's length. */
@@ -221,13 +278,17 @@ static uint64_t classify_ciphertext(const struct question_call *call)
 	bool is_exact;
 	switch (facts ? facts->result : RESULT_UNKNOWN) {
 	case RESULT_TAGGED: {
-		size_t tag_size = mechanism_result_size(call->mechanism, CKF_ENCRYPT, call->key, 0, &is_exact);
-		return size < tag_size ? BIT(WRONG_LENGTH) : classify_plaintext(facts, size - tag_size);
+		size_t tag_size = mechanism_result_size(call->mechanism, CKF_ENCRYPT, call->key, 0,
+		                                        &is_exact);
+		return size < tag_size ? BIT(WRONG_LENGTH)
+		                       : classify_plaintext(facts, size - tag_size);
 	}
 	case RESULT_PADDED:
 		return WHEN(!size || size % facts->block_size, WRONG_LENGTH);
-	case RESULT_WRAPPED: case RESULT_PADDED_WRAPPED:
-		return size < BLOCK_SIZE || size % 8 ? BIT(WRONG_LENGTH) : WHEN(size == BLOCK_SIZE, SHORT_INPUT);
+	case RESULT_WRAPPED:
+	case RESULT_PADDED_WRAPPED:
+		return size < BLOCK_SIZE || size % 8 ? BIT(WRONG_LENGTH)
+		                                     : WHEN(size == BLOCK_SIZE, SHORT_INPUT);
 	default:
 		return classify_plaintext(facts, size);
 	}
@@ -243,14 +304,16 @@ static uint64_t classify_input(const struct question_call *call)
 	size_t digest_size = question_digest_size(call->row, call->key);
 	if (digest_size && size)
 		return WHEN(size < digest_size, SHORT_INPUT) | WHEN(size > digest_size, LONG_INPUT);
-	return call->use == CKF_DECRYPT ? classify_ciphertext(call) : classify_plaintext(call->row.facts, size);
+	return call->use == CKF_DECRYPT ? classify_ciphertext(call)
+	                                : classify_plaintext(call->row.facts, size);
 }
 
 /* ---- the wrapped, unwrapped or derived key */
 
 static uint64_t classify_secret(uint64_t size)
 {
-	return WHEN(size % 8, ODD_SECRET) | (size <= 8 ? BIT(TINY_SECRET) : WHEN(size % 16 == 8, HALF_BLOCK_SECRET));
+	return WHEN(size % 8, ODD_SECRET) |
+	       (size <= 8 ? BIT(TINY_SECRET) : WHEN(size % 16 == 8, HALF_BLOCK_SECRET));
 }
 
 static uint64_t classify_wrapped_key(const struct question_call *call)
@@ -264,22 +327,27 @@ static uint64_t classify_wrapped_key(const struct question_call *call)
 	if (size)
 		return classify_secret(size);
 	if (question_has_parity(type))
-		return WHEN(type == CKK_DES, TINY_SECRET) | WHEN(type == CKK_DES3, HALF_BLOCK_SECRET);
-	return type == CKK_AES ? 0 : BIT(PLAIN) | BIT(ODD_SECRET); /* only the token will see the length */
+		return WHEN(type == CKK_DES, TINY_SECRET) |
+		       WHEN(type == CKK_DES3, HALF_BLOCK_SECRET);
+	/* only the token will see the length */
+	return type == CKK_AES ? 0 : BIT(PLAIN) | BIT(ODD_SECRET);
 }
 
 static size_t measure_parameter_data(const Craton__Mechanism *mechanism)
 {
 	if (mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA)
 		return mechanism->encrypt_data->data.len;
-	return mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_RAW ? mechanism->raw.len : 0;
+	return mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_RAW ? mechanism->raw.len
+	                                                                     : 0;
 }
 
-static uint64_t classify_derived_key(const struct question_call *call, const struct question *question)
+static uint64_t classify_derived_key(const struct question_call *call,
+                                     const struct question *question)
 {
 	CK_KEY_TYPE type = attribute_list_ulong(call->other, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
 	uint64_t size = attribute_list_ulong(call->other, CKA_VALUE_LEN, 0);
-	size_t whole = question_derived_size(call->row, question, call->key, measure_parameter_data(call->mechanism));
+	size_t whole = question_derived_size(call->row, question, call->key,
+	                                     measure_parameter_data(call->mechanism));
 	if (question_has_parity(type))
 		return BIT(DES_KEY);
 	if (!size)
@@ -297,7 +365,8 @@ static uint64_t classify_use(const struct question_call *call, const struct ques
 		return classify_input(call);
 	if (!call->other)
 		return 0;
-	return call->use == CKF_DERIVE ? classify_derived_key(call, question) : classify_wrapped_key(call);
+	return call->use == CKF_DERIVE ? classify_derived_key(call, question)
+	                               : classify_wrapped_key(call);
 }
 
 static void add_cases(const struct question *plain, uint64_t cases, struct question_set *out)
@@ -312,11 +381,16 @@ void question_classify(const struct question_call *call, struct question_set *ou
 {
 	struct question plain = find_plain_question(call);
 	uint64_t asked = question_cases(call->row, &plain);
-	uint64_t cases = classify_key(call, &plain) | classify_parameter(call, &plain) | classify_use(call, &plain);
+	uint64_t cases = classify_key(call, &plain) | classify_parameter(call, &plain) |
+	                 classify_use(call, &plain);
 	/* The standard's truncation drops the leading bytes of a secret that no KDF has hashed. */
-	bool drops_zero = plain.variant <= 1 && (cases & (BIT(TRUNCATED) | BIT(TRUNCATED_AES) | BIT(DES_KEY)));
+	bool drops_zero = plain.variant <= 1 &&
+	                  (cases & (BIT(TRUNCATED) | BIT(TRUNCATED_AES) | BIT(DES_KEY)));
 	out->count = 0;
-	add_cases(&plain, (cases & asked ? cases & asked : BIT(PLAIN)) | (drops_zero ? 0 : asked & BIT(LEADING_ZERO)), out);
+	add_cases(&plain,
+	          (cases & asked ? cases & asked : BIT(PLAIN)) |
+	                  (drops_zero ? 0 : asked & BIT(LEADING_ZERO)),
+	          out);
 	for (cases &= ~asked; cases && plain.variant; cases &= ~asked) {
 		struct question general = question_find_general(call->row, &plain);
 		if (general.curve == plain.curve && general.variant == plain.variant)

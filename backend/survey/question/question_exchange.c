@@ -29,16 +29,19 @@ static bool is_randomised(const struct exchange *exchange)
 {
 	if (is_signature(exchange))
 		return question_signs_randomly(exchange->row);
-	return exchange->question.use != CKF_DERIVE && (exchange->key->public_object || wraps_private_key(exchange));
+	return exchange->question.use != CKF_DERIVE &&
+	       (exchange->key->public_object || wraps_private_key(exchange));
 }
 
 /* ---- meanings */
 
 static uint32_t digest_meaning(uint32_t before, const struct blob *result)
 {
-	const uint8_t prefix[] = { (uint8_t)(before >> 24), (uint8_t)(before >> 16), (uint8_t)(before >> 8), (uint8_t)before };
+	const uint8_t prefix[] = { (uint8_t)(before >> 24), (uint8_t)(before >> 16),
+		                   (uint8_t)(before >> 8), (uint8_t)before };
 	uint8_t digest[SHA256_SIZE];
-	sha256((const struct bytes[]){ { prefix, sizeof prefix }, { result->data, result->size } }, 2, digest);
+	sha256((const struct bytes[]){ { prefix, sizeof prefix }, { result->data, result->size } },
+	       2, digest);
 	struct cursor cursor = cursor_over(digest, sizeof digest);
 	uint32_t meaning = cursor_u32(&cursor);
 	return meaning > MEANING_NAMED_MAX ? meaning : ~meaning;
@@ -51,14 +54,20 @@ static struct question_answer make_answer(enum question_outcome outcome, uint32_
 
 static struct question_answer make_refusal(const struct token_reply *reply)
 {
-	return (struct question_answer){ .outcome = reply->disables_token ? OUTCOME_CRASHED : OUTCOME_REFUSED, .rv = (uint32_t)reply->rv };
+	return (struct question_answer){ .outcome = reply->disables_token ? OUTCOME_CRASHED
+		                                                          : OUTCOME_REFUSED,
+		                         .rv = (uint32_t)reply->rv };
 }
 
-/* A randomised result has no digest. If it is wrong, its length may at least tell one token's mistake from another's. */
-static struct question_answer judge_result(const struct exchange *exchange, enum verdict verdict, const struct blob *result)
+/* A randomised result has no digest. If it is wrong, its length may at least tell one token's
+ * mistake from another's. */
+static struct question_answer judge_result(const struct exchange *exchange, enum verdict verdict,
+                                           const struct blob *result)
 {
 	static const struct blob nothing;
-	enum question_outcome outcome = verdict == VERDICT_RIGHT ? OUTCOME_STANDARD : verdict == VERDICT_WRONG ? OUTCOME_OTHER : OUTCOME_NOT_JUDGED;
+	enum question_outcome outcome = verdict == VERDICT_RIGHT   ? OUTCOME_STANDARD
+	                                : verdict == VERDICT_WRONG ? OUTCOME_OTHER
+	                                                           : OUTCOME_NOT_JUDGED;
 	if (!is_randomised(exchange))
 		return make_answer(outcome, digest_meaning(0, result));
 	if (verdict == VERDICT_WRONG)
@@ -68,7 +77,8 @@ static struct question_answer judge_result(const struct exchange *exchange, enum
 
 /* ---- the standard's results */
 
-/* The plaintext with the zeros that raw RSA puts before it, and that wrapping without padding puts behind it. */
+/* The plaintext with the zeros that raw RSA puts before it, and that wrapping without padding puts
+ * behind it. */
 static struct blob pad_plaintext(const struct exchange *exchange)
 {
 	const struct mechanism_facts *facts = exchange->row.facts;
@@ -76,7 +86,9 @@ static struct blob pad_plaintext(const struct exchange *exchange)
 	struct attribute_list key = object_list(exchange->key->object);
 	struct blob padded = { 0 };
 	size_t modulus_size = exchange->row.type == CKM_RSA_X_509 ? key_modulus_size(&key) : 0;
-	size_t block_size = exchange->target && facts && facts->result != RESULT_PADDED ? facts->block_size : 0;
+	size_t block_size = exchange->target && facts && facts->result != RESULT_PADDED
+	                            ? facts->block_size
+	                            : 0;
 	if (modulus_size > data->size && modulus_size <= sizeof padded.data)
 		padded.size = modulus_size - data->size;
 	blob_add(&padded, data->data, data->size);
@@ -88,7 +100,8 @@ static struct blob pad_plaintext(const struct exchange *exchange)
 static bool make_standard_ciphertext(const struct exchange *exchange, struct blob *out)
 {
 	struct blob plaintext = pad_plaintext(exchange);
-	return is_judged(exchange) && !is_signature(exchange) && !question_has_set(exchange->row) && (plaintext.size || !exchange->target) &&
+	return is_judged(exchange) && !is_signature(exchange) && !question_has_set(exchange->row) &&
+	       (plaintext.size || !exchange->target) &&
 	       reference_encrypt(&exchange->input, &exchange->key->fixed, &plaintext, out);
 }
 
@@ -101,27 +114,33 @@ static enum verdict check_ciphertext(const struct exchange *exchange, const stru
 		return blob_equal(&standard, ciphertext) ? VERDICT_RIGHT : VERDICT_WRONG;
 	if (!reference_decrypt(&exchange->input, &exchange->key->fixed, ciphertext, &opened))
 		return VERDICT_WRONG;
-	bool is_right = wraps_private_key(exchange) ? reference_holds_private_key(&exchange->target->fixed, &opened) : blob_equal(&opened, &plaintext);
+	bool is_right = wraps_private_key(exchange)
+	                        ? reference_holds_private_key(&exchange->target->fixed, &opened)
+	                        : blob_equal(&opened, &plaintext);
 	return is_right ? VERDICT_RIGHT : VERDICT_WRONG;
 }
 
-static struct question_answer judge_derived_key(const struct exchange *exchange, const struct blob *value)
+static struct question_answer judge_derived_key(const struct exchange *exchange,
+                                                const struct blob *value)
 {
 	struct blob standard, leading;
 	if (!reference_derive(&exchange->input, &exchange->key->fixed, &standard, &leading))
 		return judge_result(exchange, VERDICT_NONE, value);
 	if (!blob_equal(value, &standard) && leading.size && blob_equal(value, &leading))
 		return make_answer(OUTCOME_OTHER, MEANING_LEADING_BYTES);
-	return judge_result(exchange, blob_equal(value, &standard) ? VERDICT_RIGHT : VERDICT_WRONG, value);
+	return judge_result(exchange, blob_equal(value, &standard) ? VERDICT_RIGHT : VERDICT_WRONG,
+	                    value);
 }
 
 /* ---- the first direction */
 
-/* A private key that is not wrapped as the standard says has the meaning of the plain case, which can be compared. */
+/* A private key that is not wrapped as the standard says has the meaning of the plain case, which
+ * can be compared. */
 static struct question_answer judge_forth(const struct exchange *exchange)
 {
 	const struct token_reply *reply = &exchange->replies[FORTH];
-	const struct question_answer *plain = exchange->plain ? &exchange->plain->answers[FORTH] : NULL;
+	const struct question_answer *plain = exchange->plain ? &exchange->plain->answers[FORTH]
+	                                                      : NULL;
 	if (reply->rv != CKR_OK)
 		return make_refusal(reply);
 	if (!is_judged(exchange) || reply->is_sealed)
@@ -129,28 +148,45 @@ static struct question_answer judge_forth(const struct exchange *exchange)
 	if (exchange->question.use == CKF_DERIVE)
 		return judge_derived_key(exchange, &reply->output);
 	if (exchange->question.use == CKF_ENCAPSULATE)
-		return judge_result(exchange, reference_check_encapsulation(&exchange->key->fixed, &reply->output, &exchange->input.data), &reply->output);
+		return judge_result(exchange,
+		                    reference_check_encapsulation(&exchange->key->fixed,
+		                                                  &reply->output,
+		                                                  &exchange->input.data),
+		                    &reply->output);
 	if (exchange->signature)
-		return judge_result(exchange, reference_check_set_signature(&exchange->input, &exchange->key->fixed, exchange->signature), &reply->output);
+		return judge_result(exchange,
+		                    reference_check_set_signature(&exchange->input,
+		                                                  &exchange->key->fixed,
+		                                                  exchange->signature),
+		                    &reply->output);
 	if (is_signature(exchange))
-		return judge_result(exchange, reference_check_signature(&exchange->input, &exchange->key->fixed, &reply->output), &reply->output);
+		return judge_result(exchange,
+		                    reference_check_signature(&exchange->input,
+		                                              &exchange->key->fixed,
+		                                              &reply->output),
+		                    &reply->output);
 	enum verdict verdict = check_ciphertext(exchange, &reply->output);
-	if (verdict != VERDICT_RIGHT && wraps_private_key(exchange) && plain && question_is_answered(plain) && plain->outcome != OUTCOME_STANDARD)
+	if (verdict != VERDICT_RIGHT && wraps_private_key(exchange) && plain &&
+	    question_is_answered(plain) && plain->outcome != OUTCOME_STANDARD)
 		return make_answer(plain->outcome, plain->meaning);
 	return judge_result(exchange, verdict, &reply->output);
 }
 
-static bool is_repeated(struct exchange *exchange, enum direction direction, const struct blob *data)
+static bool is_repeated(struct exchange *exchange, enum direction direction,
+                        const struct blob *data)
 {
 	struct token_reply again;
-	exchange_call(exchange, direction == FORTH ? exchange->question.use : exchange->back_use, data, &again);
-	return again.rv == CKR_OK && blob_equal(&again.output, &exchange->replies[direction].output);
+	exchange_call(exchange, direction == FORTH ? exchange->question.use : exchange->back_use,
+	              data, &again);
+	return again.rv == CKR_OK &&
+	       blob_equal(&again.output, &exchange->replies[direction].output);
 }
 
 static bool ignores_hedging(struct exchange *exchange)
 {
 	enum question_case kind = exchange->question.kind;
-	return (kind == CASE_DETERMINISTIC || kind == CASE_HEDGED) && is_repeated(exchange, FORTH, &exchange->input.data) == (kind == CASE_HEDGED);
+	return (kind == CASE_DETERMINISTIC || kind == CASE_HEDGED) &&
+	       is_repeated(exchange, FORTH, &exchange->input.data) == (kind == CASE_HEDGED);
 }
 
 /* This needs no OpenSSL: the signature must not verify with another context. */
@@ -173,28 +209,34 @@ static void ask_forth(struct exchange *exchange)
 	bool derives = exchange->question.use == CKF_DERIVE;
 	exchange_call(exchange, exchange->question.use, &exchange->input.data, reply);
 	*answer = judge_forth(exchange);
-	if (reply->rv != CKR_OK || answer->outcome == OUTCOME_STANDARD || is_randomised(exchange) || exchange->has_own_iv)
+	if (reply->rv != CKR_OK || answer->outcome == OUTCOME_STANDARD || is_randomised(exchange) ||
+	    exchange->has_own_iv)
 		return;
-	if ((derives || answer->meaning != MEANING_UNKNOWN) && !is_repeated(exchange, FORTH, &exchange->input.data))
-		*answer = derives ? make_refusal(&(struct token_reply){ .rv = CKR_FUNCTION_FAILED }) : make_answer(answer->outcome, MEANING_UNKNOWN);
+	if ((derives || answer->meaning != MEANING_UNKNOWN) &&
+	    !is_repeated(exchange, FORTH, &exchange->input.data))
+		*answer = derives ? make_refusal(&(struct token_reply){ .rv = CKR_FUNCTION_FAILED })
+		                  : make_answer(answer->outcome, MEANING_UNKNOWN);
 }
 
 /* ---- the second direction */
 
 /* `is_exact`: no zeros were added to a wrapped key. */
-static bool is_undone(const struct exchange *exchange, const struct token_reply *reply, bool is_exact)
+static bool is_undone(const struct exchange *exchange, const struct token_reply *reply,
+                      bool is_exact)
 {
 	const struct question_key *target = exchange->target;
 	if (reply->rv != CKR_OK || exchange->back_use == CKF_VERIFY || wraps_private_key(exchange))
 		return reply->rv == CKR_OK;
 	if (target && reply->is_sealed) {
 		const ProtobufCBinaryData *seal = &target->object->sealed->wrapped;
-		return seal->len == reply->output.size && memcmp(seal->data, reply->output.data, seal->len) == 0;
+		return seal->len == reply->output.size &&
+		       memcmp(seal->data, reply->output.data, seal->len) == 0;
 	}
 	struct blob padded = pad_plaintext(exchange);
 	if (!target)
 		return blob_equal(&reply->output, &padded);
-	return blob_equal(&reply->output, &exchange->input.data) || (!is_exact && !exchange->input.new_size && blob_equal(&reply->output, &padded));
+	return blob_equal(&reply->output, &exchange->input.data) ||
+	       (!is_exact && !exchange->input.new_size && blob_equal(&reply->output, &padded));
 }
 
 /* A token that does not give the standard's result may still open it. */
@@ -220,7 +262,8 @@ static bool accepts_any_signature(struct exchange *exchange)
 {
 	struct blob other = exchange->given;
 	struct token_reply reply;
-	if (exchange->back_use != CKF_VERIFY || exchange->row.type != CKM_RSA_X_509 || exchange->question.kind != CASE_EMPTY || !other.size)
+	if (exchange->back_use != CKF_VERIFY || exchange->row.type != CKM_RSA_X_509 ||
+	    exchange->question.kind != CASE_EMPTY || !other.size)
 		return false;
 	other.data[other.size - 1] ^= 0x02;
 	exchange_call(exchange, CKF_VERIFY, &other, &reply);
@@ -241,7 +284,8 @@ static struct question_answer judge_back(struct exchange *exchange)
 		return make_answer(OUTCOME_OWN_KEY, MEANING_UNKNOWN);
 	bool is_stable = forth->meaning > MEANING_NAMED_MAX || forth->outcome == OUTCOME_STANDARD;
 	is_stable = is_stable && is_repeated(exchange, BACK, &exchange->given);
-	return make_answer(OUTCOME_OTHER, is_stable ? digest_meaning(forth->meaning, &reply->output) : MEANING_UNKNOWN);
+	return make_answer(OUTCOME_OTHER, is_stable ? digest_meaning(forth->meaning, &reply->output)
+	                                            : MEANING_UNKNOWN);
 }
 
 static void ask_back(struct exchange *exchange)
@@ -251,7 +295,8 @@ static void ask_back(struct exchange *exchange)
 	exchange->replies[BACK].rv = forth->rv;
 	if (forth->rv == CKR_OK) {
 		exchange->given = forth->output;
-		exchange_call(exchange, exchange->back_use, &exchange->given, &exchange->replies[BACK]);
+		exchange_call(exchange, exchange->back_use, &exchange->given,
+		              &exchange->replies[BACK]);
 		exchange->answers[BACK] = judge_back(exchange);
 	}
 	exchange->works = is_undone(exchange, &exchange->replies[BACK], true);
@@ -261,34 +306,43 @@ static void ask_back(struct exchange *exchange)
 
 /* ---- wrong inputs */
 
-static void ask_wrong_input(struct exchange *exchange, enum direction direction, const struct blob *data)
+static void ask_wrong_input(struct exchange *exchange, enum direction direction,
+                            const struct blob *data)
 {
 	struct token_reply *reply = &exchange->replies[direction];
-	exchange_call(exchange, direction == FORTH ? exchange->question.use : exchange->back_use, data, reply);
+	exchange_call(exchange, direction == FORTH ? exchange->question.use : exchange->back_use,
+	              data, reply);
 	if (reply->rv != CKR_OK) {
 		exchange->answers[direction] = make_refusal(reply);
 		return;
 	}
-	bool has_digest = is_judged(exchange) && !reply->is_sealed && is_repeated(exchange, direction, data);
-	exchange->answers[direction] = make_answer(OUTCOME_OTHER, has_digest ? digest_meaning(0, &reply->output) : MEANING_UNKNOWN);
+	bool has_digest = is_judged(exchange) && !reply->is_sealed &&
+	                  is_repeated(exchange, direction, data);
+	exchange->answers[direction] = make_answer(
+		OUTCOME_OTHER, has_digest ? digest_meaning(0, &reply->output) : MEANING_UNKNOWN);
 }
 
 static void init_input(struct exchange *exchange, CK_FLAGS use)
 {
-	struct attribute_list key = object_list(exchange->key->public_object ? exchange->key->public_object : exchange->key->object);
+	struct attribute_list key = object_list(exchange->key->public_object
+	                                                ? exchange->key->public_object
+	                                                : exchange->key->object);
 	struct question question = exchange->question;
 	question.use = use;
-	question_input_init(&exchange->input, exchange->row, &question, &key, exchange->key->fixed.peers);
+	question_input_init(&exchange->input, exchange->row, &question, &key,
+	                    exchange->key->fixed.peers);
 }
 
-/* openCryptoki 3.27 writes eight bytes past its buffer when RFC 5649 finds damage. The allocator notices that only behind a large block that has no slack.
- * The reply does not count: the question is whether the module survives. */
+/* openCryptoki 3.27 writes eight bytes past its buffer when RFC 5649 finds damage. The allocator
+ * notices that only behind a large block that has no slack. The reply does not count: the question
+ * is whether the module survives. */
 static void unwrap_long_damage(struct exchange *exchange)
 {
 	enum { LONG_DAMAGE_SIZE = 2048 };
 	const struct mechanism_facts *facts = exchange->row.facts;
 	struct token_reply *reply = &exchange->replies[BACK];
-	if (exchange->question.kind != CASE_DAMAGED_KEY || !facts || facts->result != RESULT_WRAPPED)
+	if (exchange->question.kind != CASE_DAMAGED_KEY || !facts ||
+	    facts->result != RESULT_WRAPPED)
 		return;
 	exchange->given = (struct blob){ .size = LONG_DAMAGE_SIZE };
 	exchange_call(exchange, CKF_UNWRAP, &exchange->given, reply);
@@ -302,7 +356,9 @@ static void spoil_signature(struct exchange *exchange)
 	const struct buf *right = exchange->plain->signature;
 	struct buf *wrong = exchange->signature;
 	buf_reset(wrong);
-	buf_add(wrong, right->data, right->size - (right->size && exchange->question.kind == CASE_WRONG_SIGNATURE_LENGTH));
+	buf_add(wrong, right->data,
+	        right->size -
+	                (right->size && exchange->question.kind == CASE_WRONG_SIGNATURE_LENGTH));
 	if (wrong->size && exchange->question.kind == CASE_DAMAGED_SIGNATURE)
 		wrong->data[0] ^= 0x01;
 }
@@ -341,7 +397,9 @@ static void take_target_value(struct exchange *exchange)
 	if (target->is_fixed)
 		return;
 	buf_init(&value, BLOB_SIZE_MAX);
-	if (unseal_value(exchange->keys->survey->domain, target->object, CKA_VALUE, &value) == CKR_OK && value.size == data->size)
+	if (unseal_value(exchange->keys->survey->domain, target->object, CKA_VALUE, &value) ==
+	            CKR_OK &&
+	    value.size == data->size)
 		memcpy(data->data, value.data, value.size);
 	buf_finish(&value);
 }
@@ -358,11 +416,13 @@ void exchange_run(struct exchange *exchange)
 	ask_forth(exchange);
 	const struct token_reply *forth = &exchange->replies[FORTH];
 	size_t size = exchange->input.new_size;
-	exchange->works = question_is_answered(&exchange->answers[FORTH]) && (!size || forth->is_sealed || forth->output.size == size);
+	exchange->works = question_is_answered(&exchange->answers[FORTH]) &&
+	                  (!size || forth->is_sealed || forth->output.size == size);
 	if (exchange->back_use)
 		ask_back(exchange);
 	if (ignores_context(exchange))
-		exchange->answers[FORTH] = exchange->answers[BACK] = make_answer(OUTCOME_OTHER, MEANING_UNKNOWN);
+		exchange->answers[FORTH] = exchange->answers[BACK] = make_answer(OUTCOME_OTHER,
+		                                                                 MEANING_UNKNOWN);
 	if (forth->rv == CKR_OK && ignores_hedging(exchange))
 		exchange->answers[FORTH] = make_answer(OUTCOME_OTHER, MEANING_UNKNOWN);
 	if (exchange->has_own_iv && forth->rv == CKR_OK)
@@ -370,12 +430,14 @@ void exchange_run(struct exchange *exchange)
 }
 
 /* A result that differs each time is right if the second direction undoes it. */
-static bool is_same_in_parts(struct exchange *exchange, enum direction direction, const struct token_reply *in_parts)
+static bool is_same_in_parts(struct exchange *exchange, enum direction direction,
+                             const struct token_reply *in_parts)
 {
 	struct token_reply back;
 	if (exchange->replies[direction].rv != CKR_OK)
 		return false;
-	if (direction == BACK || (!is_randomised(exchange) && exchange->answers[FORTH].meaning != MEANING_OWN_IV))
+	if (direction == BACK ||
+	    (!is_randomised(exchange) && exchange->answers[FORTH].meaning != MEANING_OWN_IV))
 		return blob_equal(&in_parts->output, &exchange->replies[direction].output);
 	exchange_call(exchange, exchange->back_use, &in_parts->output, &back);
 	return is_undone(exchange, &back, true);
@@ -385,14 +447,17 @@ static void ask_in_parts(struct exchange *exchange, enum direction direction)
 {
 	struct question_answer *answer = &exchange->answers[direction];
 	struct token_reply reply;
-	if (!exchange->is_asked[direction] || !(question_is_answered(answer) || is_wrong_input(exchange)))
+	if (!exchange->is_asked[direction] ||
+	    !(question_is_answered(answer) || is_wrong_input(exchange)))
 		return;
 	if (direction == FORTH)
 		init_input(exchange, exchange->question.use);
-	exchange_call_parts(exchange, direction == FORTH ? exchange->question.use : exchange->back_use,
+	exchange_call_parts(exchange,
+	                    direction == FORTH ? exchange->question.use : exchange->back_use,
 	                    direction == FORTH ? &exchange->input.data : &exchange->given, &reply);
 	if (reply.rv == CKR_OK)
-		answer->parts = is_same_in_parts(exchange, direction, &reply) ? PARTS_SAME : PARTS_DIFFER;
+		answer->parts = is_same_in_parts(exchange, direction, &reply) ? PARTS_SAME
+		                                                              : PARTS_DIFFER;
 	else
 		answer->parts = reply.rv == answer->rv ? PARTS_SAME : PARTS_REFUSED;
 	answer->parts_rv = answer->parts == PARTS_REFUSED ? (uint32_t)reply.rv : 0;

@@ -1,8 +1,8 @@
 #include "backend/survey/question/question_input.h"
 #include <string.h>
 
-#define DATA_SIZE 32      /* of the plain case: whole blocks of every cipher */
-#define TEXT_SIZE 13      /* of a label, a context or additional data */
+#define DATA_SIZE 32 /* of the plain case: whole blocks of every cipher */
+#define TEXT_SIZE 13 /* of a label, a context or additional data */
 #define CURVE_P256 0x07
 
 static bool is_case(const struct question_input *input, enum question_case kind)
@@ -19,12 +19,23 @@ struct key_request question_request_key(struct mechanism_row row, const struct q
 	if (variant->value == CKM_AES_CMAC)
 		request.type = CKK_AES;
 	switch (question->kind) {
-	case CASE_TINY_KEY: request.size = 8; break;
-	case CASE_KEY_16: request.size = 16; break;
-	case CASE_KEY_24: request.size = 24; break;
-	case CASE_SHORT_KEY: request.size = request.type == CKK_RSA ? 1024 : 16; break;
-	case CASE_LONG_KEY: request.size = 200; break;
-	default: break;
+	case CASE_TINY_KEY:
+		request.size = 8;
+		break;
+	case CASE_KEY_16:
+		request.size = 16;
+		break;
+	case CASE_KEY_24:
+		request.size = 24;
+		break;
+	case CASE_SHORT_KEY:
+		request.size = request.type == CKK_RSA ? 1024 : 16;
+		break;
+	case CASE_LONG_KEY:
+		request.size = 200;
+		break;
+	default:
+		break;
 	}
 	return request;
 }
@@ -32,25 +43,44 @@ struct key_request question_request_key(struct mechanism_row row, const struct q
 struct key_request question_request_target(const struct question *question)
 {
 	switch (question->kind) {
-	case CASE_HALF_BLOCK_SECRET: return (struct key_request){ CKK_AES, 0, 24 };
-	case CASE_ODD_SECRET: case CASE_STATED_ODD_LENGTH: return (struct key_request){ CKK_GENERIC_SECRET, 0, 20 };
-	case CASE_TINY_SECRET: return (struct key_request){ CKK_GENERIC_SECRET, 0, 8 };
-	case CASE_RSA_KEY: return (struct key_request){ CKK_RSA, 0, 0 };
-	case CASE_PRIVATE_KEY: return (struct key_request){ CKK_EC, CURVE_P256, 0 };
-	default: return (struct key_request){ CKK_AES, 0, 16 };
+	case CASE_HALF_BLOCK_SECRET:
+		return (struct key_request){ CKK_AES, 0, 24 };
+	case CASE_ODD_SECRET:
+	case CASE_STATED_ODD_LENGTH:
+		return (struct key_request){ CKK_GENERIC_SECRET, 0, 20 };
+	case CASE_TINY_SECRET:
+		return (struct key_request){ CKK_GENERIC_SECRET, 0, 8 };
+	case CASE_RSA_KEY:
+		return (struct key_request){ CKK_RSA, 0, 0 };
+	case CASE_PRIVATE_KEY:
+		return (struct key_request){ CKK_EC, CURVE_P256, 0 };
+	default:
+		return (struct key_request){ CKK_AES, 0, 16 };
 	}
 }
 
 static void choose_derived_key(struct question_input *input, const struct attribute_list *key)
 {
 	size_t whole = question_derived_size(input->row, &input->question, key, DATA_SIZE);
-	input->new_type = is_case(input, CASE_TRUNCATED_AES) || is_case(input, CASE_NO_LENGTH_AES) ? CKK_AES : CKK_GENERIC_SECRET;
+	input->new_type = is_case(input, CASE_TRUNCATED_AES) || is_case(input, CASE_NO_LENGTH_AES)
+	                          ? CKK_AES
+	                          : CKK_GENERIC_SECRET;
 	switch (input->question.kind) {
-	case CASE_TRUNCATED: case CASE_TRUNCATED_AES: input->new_size = 16; break;
-	case CASE_LONG_OUTPUT: input->new_size = whole + 8; break;
-	case CASE_DES_KEY: input->new_type = CKK_DES3; break;
-	case CASE_NO_LENGTH: case CASE_NO_LENGTH_AES: break;
-	default: input->new_size = whole ? whole : SIZE_ANY_RESULT;
+	case CASE_TRUNCATED:
+	case CASE_TRUNCATED_AES:
+		input->new_size = 16;
+		break;
+	case CASE_LONG_OUTPUT:
+		input->new_size = whole + 8;
+		break;
+	case CASE_DES_KEY:
+		input->new_type = CKK_DES3;
+		break;
+	case CASE_NO_LENGTH:
+	case CASE_NO_LENGTH_AES:
+		break;
+	default:
+		input->new_size = whole ? whole : SIZE_ANY_RESULT;
 	}
 }
 
@@ -61,7 +91,8 @@ static const struct hash_facts *find_pss_hash(const struct question_input *input
 	return hash_facts(input->variant->hash ? input->variant->hash : input->row.facts->hash);
 }
 
-static size_t choose_plain_size(const struct question_input *input, const struct attribute_list *key)
+static size_t choose_plain_size(const struct question_input *input,
+                                const struct attribute_list *key)
 {
 	size_t digest_size = question_digest_size(input->row, key);
 	if (input->row.type == CKM_RSA_X_509)
@@ -79,15 +110,23 @@ static size_t choose_data_size(const struct question_input *input, const struct 
 	bool is_pair = input->question.key_type == CKK_RSA || question_digest_size(input->row, key);
 	bool is_opened = input->question.use == CKF_DECRYPT || input->question.use == CKF_UNWRAP;
 	switch (input->question.kind) {
-	case CASE_EMPTY: return 0;
-	case CASE_PARTIAL_BLOCK: return 3 * DATA_SIZE + 5;
-	case CASE_SHORT_INPUT: return is_pair ? (plain > 20 ? 20 : 16) : input->row.facts && input->row.facts->block_size == 8 ? 8 : 5;
-	case CASE_LONG_INPUT: return plain < 64 ? 64 : 80;
+	case CASE_EMPTY:
+		return 0;
+	case CASE_PARTIAL_BLOCK:
+		return 3 * DATA_SIZE + 5;
+	case CASE_SHORT_INPUT:
+		return is_pair ? (plain > 20 ? 20 : 16)
+		       : input->row.facts && input->row.facts->block_size == 8 ? 8
+		                                                               : 5;
+	case CASE_LONG_INPUT:
+		return plain < 64 ? 64 : 80;
 	case CASE_WRONG_LENGTH:
 		if (is_opened)
 			return plain;
-		return is_pair && question_form(input->row) != FORM_PSS ? key_modulus_size(key) + 1 : plain - 1;
-	default: return plain;
+		return is_pair && question_form(input->row) != FORM_PSS ? key_modulus_size(key) + 1
+		                                                        : plain - 1;
+	default:
+		return plain;
 	}
 }
 
@@ -102,24 +141,32 @@ static void choose_data(struct question_input *input, const struct attribute_lis
 
 /* ---- parameters */
 
-#define BEGIN(input, field, CASE, type)                                                 \
-	((input)->mechanism.parameter_case = CRATON__MECHANISM__PARAMETER_##CASE,       \
-	 craton__##type##_parameter__init(&(input)->parameter.field), (input)->mechanism.field = &(input)->parameter.field)
+#define BEGIN(input, field, CASE, type) \
+	((input)->mechanism.parameter_case = CRATON__MECHANISM__PARAMETER_##CASE, \
+	 craton__##type##_parameter__init(&(input)->parameter.field), \
+	 (input)->mechanism.field = &(input)->parameter.field)
 
 static ProtobufCBinaryData choose_text(struct question_input *input, enum question_case kind)
 {
 	return (ProtobufCBinaryData){ is_case(input, kind) ? TEXT_SIZE : 0, input->text };
 }
 
-static ProtobufCBinaryData choose_iv(struct question_input *input, size_t long_size, size_t huge_size)
+static ProtobufCBinaryData choose_iv(struct question_input *input, size_t long_size,
+                                     size_t huge_size)
 {
-	size_t size = is_case(input, CASE_SHORT_IV) ? 8 : is_case(input, CASE_LONG_IV) ? long_size : is_case(input, CASE_HUGE_IV) ? huge_size : 12;
+	size_t size = is_case(input, CASE_SHORT_IV)  ? 8
+	              : is_case(input, CASE_LONG_IV) ? long_size
+	              : is_case(input, CASE_HUGE_IV) ? huge_size
+	                                             : 12;
 	return (ProtobufCBinaryData){ size, input->iv };
 }
 
 static size_t choose_tag_size(const struct question_input *input)
 {
-	return is_case(input, CASE_SHORT_TAG) ? 12 : is_case(input, CASE_ODD_TAG) ? 6 : is_case(input, CASE_TINY_TAG) ? 4 : 16;
+	return is_case(input, CASE_SHORT_TAG)  ? 12
+	       : is_case(input, CASE_ODD_TAG)  ? 6
+	       : is_case(input, CASE_TINY_TAG) ? 4
+	                                       : 16;
 }
 
 static CK_ULONG choose_mgf(const struct question_input *input, CK_MECHANISM_TYPE hash)
@@ -147,7 +194,12 @@ static void set_bytes(struct question_input *input)
 	} else if (form->min) {
 		set_raw(input, choose_iv(input, 16, 64));
 	} else if (is_case(input, CASE_GIVEN_IV)) {
-		set_raw(input, (ProtobufCBinaryData){ input->row.type == CKM_AES_KEY_WRAP || input->row.type == CKM_AES_KEY_WRAP_PKCS7 ? 8 : 4, input->iv });
+		set_raw(input, (ProtobufCBinaryData){ input->row.type == CKM_AES_KEY_WRAP ||
+		                                                      input->row.type ==
+		                                                              CKM_AES_KEY_WRAP_PKCS7
+		                                              ? 8
+		                                              : 4,
+		                                      input->iv });
 	}
 }
 
@@ -169,7 +221,10 @@ static void set_pss(struct question_input *input)
 	Craton__PssParameter *pss = BEGIN(input, pss, PSS, pss);
 	pss->hash = hash->type;
 	pss->mgf = choose_mgf(input, hash->type);
-	pss->salt_size = is_case(input, CASE_NO_SALT) ? 0 : is_case(input, CASE_SHORT_SALT) ? 16 : hash->size + (is_case(input, CASE_LONG_SALT) ? 64 : 0);
+	pss->salt_size = is_case(input, CASE_NO_SALT) ? 0
+	                 : is_case(input, CASE_SHORT_SALT)
+	                         ? 16
+	                         : hash->size + (is_case(input, CASE_LONG_SALT) ? 64 : 0);
 }
 
 static Craton__OaepParameter *fill_oaep(struct question_input *input)
@@ -221,7 +276,9 @@ static void set_ctr(struct question_input *input)
 	Craton__CtrParameter *ctr = BEGIN(input, ctr, CTR, ctr);
 	input->iv[12] = 0;
 	input->iv[15] = 0xff;
-	ctr->counter_bits = is_case(input, CASE_COUNTER_OVERFLOW) ? 8 : is_case(input, CASE_NARROW_COUNTER) ? 32 : 128;
+	ctr->counter_bits = is_case(input, CASE_COUNTER_OVERFLOW) ? 8
+	                    : is_case(input, CASE_NARROW_COUNTER) ? 32
+	                                                          : 128;
 	if (is_case(input, CASE_ZERO_COUNTER)) {
 		ctr->counter_bits = 32;
 		memset(input->iv + 12, 0, 4);
@@ -241,7 +298,8 @@ static void set_chacha(struct question_input *input)
 
 static void set_chacha_poly(struct question_input *input)
 {
-	Craton__ChachaPolyParameter *chacha_poly = BEGIN(input, chacha_poly, CHACHA_POLY, chacha_poly);
+	Craton__ChachaPolyParameter *chacha_poly = BEGIN(input, chacha_poly, CHACHA_POLY,
+	                                                 chacha_poly);
 	chacha_poly->nonce = choose_iv(input, 12, 24);
 	chacha_poly->aad = choose_text(input, CASE_AAD);
 	chacha_poly->counts_bits = is_case(input, CASE_IV_BITS);
@@ -249,7 +307,8 @@ static void set_chacha_poly(struct question_input *input)
 
 static void set_eddsa(struct question_input *input)
 {
-	if (!is_case(input, CASE_PARAMETER) && !is_case(input, CASE_CONTEXT) && !is_case(input, CASE_PREHASH))
+	if (!is_case(input, CASE_PARAMETER) && !is_case(input, CASE_CONTEXT) &&
+	    !is_case(input, CASE_PREHASH))
 		return;
 	Craton__EddsaParameter *eddsa = BEGIN(input, eddsa, EDDSA, eddsa);
 	eddsa->prehashed = is_case(input, CASE_PREHASH);
@@ -258,10 +317,14 @@ static void set_eddsa(struct question_input *input)
 
 static void set_sign_context(struct question_input *input)
 {
-	CK_HEDGE_TYPE hedge = is_case(input, CASE_DETERMINISTIC) ? CKH_DETERMINISTIC_REQUIRED : is_case(input, CASE_HEDGED) ? CKH_HEDGE_REQUIRED : CKH_HEDGE_PREFERRED;
-	if (question_form(input->row) == FORM_SIGN_CONTEXT && hedge == CKH_HEDGE_PREFERRED && !is_case(input, CASE_PARAMETER) && !is_case(input, CASE_CONTEXT))
+	CK_HEDGE_TYPE hedge = is_case(input, CASE_DETERMINISTIC) ? CKH_DETERMINISTIC_REQUIRED
+	                      : is_case(input, CASE_HEDGED)      ? CKH_HEDGE_REQUIRED
+	                                                         : CKH_HEDGE_PREFERRED;
+	if (question_form(input->row) == FORM_SIGN_CONTEXT && hedge == CKH_HEDGE_PREFERRED &&
+	    !is_case(input, CASE_PARAMETER) && !is_case(input, CASE_CONTEXT))
 		return;
-	Craton__SignContextParameter *parameter = BEGIN(input, sign_context, SIGN_CONTEXT, sign_context);
+	Craton__SignContextParameter *parameter = BEGIN(input, sign_context, SIGN_CONTEXT,
+	                                                sign_context);
 	parameter->hedge = hedge;
 	parameter->context = choose_text(input, CASE_CONTEXT);
 	parameter->hash = input->variant->value;
@@ -271,9 +334,11 @@ static void set_ecdh(struct question_input *input)
 {
 	Craton__EcdhParameter *ecdh = BEGIN(input, ecdh, ECDH, ecdh);
 	const struct blob *value = &input->peer->value;
-	const uint8_t short_header[] = { 0x04, (uint8_t)value->size }, long_header[] = { 0x04, 0x81, (uint8_t)value->size };
+	const uint8_t short_header[] = { 0x04, (uint8_t)value->size },
+		      long_header[] = { 0x04, 0x81, (uint8_t)value->size };
 	if (is_case(input, CASE_DER_POINT))
-		blob_add(&input->point, value->size < 128 ? short_header : long_header, value->size < 128 ? 2 : 3);
+		blob_add(&input->point, value->size < 128 ? short_header : long_header,
+		         value->size < 128 ? 2 : 3);
 	blob_add(&input->point, value->data, value->size);
 	ecdh->kdf = input->variant->value;
 	ecdh->shared_data = choose_text(input, CASE_SHARED_DATA);
@@ -295,8 +360,11 @@ static void set_string(struct question_input *input)
 
 static void set_encrypt_data(struct question_input *input)
 {
-	Craton__EncryptDataParameter *encrypt_data = BEGIN(input, encrypt_data, ENCRYPT_DATA, encrypt_data);
-	encrypt_data->iv = (ProtobufCBinaryData){ question_form(input->row) == FORM_ENCRYPT_DATA_8 ? 8 : 16, input->iv };
+	Craton__EncryptDataParameter *encrypt_data = BEGIN(input, encrypt_data, ENCRYPT_DATA,
+	                                                   encrypt_data);
+	encrypt_data->iv = (ProtobufCBinaryData){
+		question_form(input->row) == FORM_ENCRYPT_DATA_8 ? 8 : 16, input->iv
+	};
 	encrypt_data->data = (ProtobufCBinaryData){ DATA_SIZE, input->text };
 }
 
@@ -311,7 +379,9 @@ static void set_hkdf(struct question_input *input)
 	hkdf->extract = !is_case(input, CASE_EXPAND_ONLY);
 	hkdf->expand = !is_case(input, CASE_EXTRACT_ONLY);
 	hkdf->prf = input->variant->value;
-	hkdf->salt_type = is_case(input, CASE_SALT) ? CKF_HKDF_SALT_DATA : is_case(input, CASE_SALT_KEY) ? CKF_HKDF_SALT_KEY : CKF_HKDF_SALT_NULL;
+	hkdf->salt_type = is_case(input, CASE_SALT)       ? CKF_HKDF_SALT_DATA
+	                  : is_case(input, CASE_SALT_KEY) ? CKF_HKDF_SALT_KEY
+	                                                  : CKF_HKDF_SALT_NULL;
 	hkdf->salt = choose_text(input, CASE_SALT);
 	hkdf->info = choose_text(input, CASE_SHARED_DATA);
 	if (is_case(input, CASE_SALT_KEY))
@@ -336,12 +406,15 @@ static void set_kdf(struct question_input *input)
 	kdf->iv = (ProtobufCBinaryData){ is_case(input, CASE_GIVEN_IV) ? 16 : 0, input->iv };
 	Craton__KdfPart *counter = add_kdf_part(input, CK_SP800_108_ITERATION_VARIABLE);
 	if (input->row.type != CKM_SP800_108_COUNTER_KDF)
-		counter = is_case(input, CASE_LITTLE_ENDIAN) || is_case(input, CASE_NARROW_COUNTER) ? add_kdf_part(input, CK_SP800_108_COUNTER) : NULL;
+		counter = is_case(input, CASE_LITTLE_ENDIAN) || is_case(input, CASE_NARROW_COUNTER)
+		                  ? add_kdf_part(input, CK_SP800_108_COUNTER)
+		                  : NULL;
 	if (counter) {
 		counter->bits = is_case(input, CASE_NARROW_COUNTER) ? 8 : 32;
 		counter->little_endian = is_case(input, CASE_LITTLE_ENDIAN);
 	}
-	add_kdf_part(input, CK_SP800_108_BYTE_ARRAY)->value = (ProtobufCBinaryData){ TEXT_SIZE, input->text };
+	add_kdf_part(input, CK_SP800_108_BYTE_ARRAY)->value = (ProtobufCBinaryData){ TEXT_SIZE,
+		                                                                     input->text };
 	if (!is_case(input, CASE_LENGTH_FIELD))
 		return;
 	Craton__KdfPart *length = add_kdf_part(input, CK_SP800_108_DKM_LENGTH);
@@ -350,18 +423,39 @@ static void set_kdf(struct question_input *input)
 }
 
 static void (*const setters[FORM_COUNT])(struct question_input *input) = {
-	[FORM_BYTES] = set_bytes, [FORM_NUMBER] = set_number, [FORM_KEY] = set_key, [FORM_PSS] = set_pss, [FORM_OAEP] = set_oaep, [FORM_GCM] = set_gcm,
-	[FORM_CTR] = set_ctr, [FORM_CCM] = set_ccm, [FORM_ECDH] = set_ecdh, [FORM_STRING] = set_string, [FORM_ENCRYPT_DATA_8] = set_encrypt_data,
-	[FORM_ENCRYPT_DATA_16] = set_encrypt_data, [FORM_HKDF] = set_hkdf, [FORM_RSA_AES] = set_rsa_aes, [FORM_ECDH_AES] = set_ecdh_aes,
-	[FORM_CHACHA] = set_chacha, [FORM_SALSA] = set_chacha, [FORM_CHACHA_POLY] = set_chacha_poly, [FORM_EDDSA] = set_eddsa, [FORM_KDF] = set_kdf,
-	[FORM_KDF_FEEDBACK] = set_kdf, [FORM_SIGN_CONTEXT] = set_sign_context, [FORM_HASH_SIGN_CONTEXT] = set_sign_context,
+	[FORM_BYTES] = set_bytes,
+	[FORM_NUMBER] = set_number,
+	[FORM_KEY] = set_key,
+	[FORM_PSS] = set_pss,
+	[FORM_OAEP] = set_oaep,
+	[FORM_GCM] = set_gcm,
+	[FORM_CTR] = set_ctr,
+	[FORM_CCM] = set_ccm,
+	[FORM_ECDH] = set_ecdh,
+	[FORM_STRING] = set_string,
+	[FORM_ENCRYPT_DATA_8] = set_encrypt_data,
+	[FORM_ENCRYPT_DATA_16] = set_encrypt_data,
+	[FORM_HKDF] = set_hkdf,
+	[FORM_RSA_AES] = set_rsa_aes,
+	[FORM_ECDH_AES] = set_ecdh_aes,
+	[FORM_CHACHA] = set_chacha,
+	[FORM_SALSA] = set_chacha,
+	[FORM_CHACHA_POLY] = set_chacha_poly,
+	[FORM_EDDSA] = set_eddsa,
+	[FORM_KDF] = set_kdf,
+	[FORM_KDF_FEEDBACK] = set_kdf,
+	[FORM_SIGN_CONTEXT] = set_sign_context,
+	[FORM_HASH_SIGN_CONTEXT] = set_sign_context,
 };
 
-void question_input_init(struct question_input *input, struct mechanism_row row, const struct question *question, const struct attribute_list *key,
+void question_input_init(struct question_input *input, struct mechanism_row row,
+                         const struct question *question, const struct attribute_list *key,
                          const struct fixed_peer peers[2])
 {
 	*input = (struct question_input){
-		.question = *question, .row = row, .variant = question_find_variant(row, question->variant),
+		.question = *question,
+		.row = row,
+		.variant = question_find_variant(row, question->variant),
 		.peer = &peers[question->kind == CASE_LEADING_ZERO],
 	};
 	craton__mechanism__init(&input->mechanism);
@@ -380,7 +474,8 @@ void question_input_init(struct question_input *input, struct mechanism_row row,
 
 /* ---- wrong inputs */
 
-/* A result with padding gets a last byte that no padding has. An RSA block is replaced, so that it is the same each time. */
+/* A result with padding gets a last byte that no padding has. An RSA block is replaced, so that it
+ * is the same each time. */
 static void spoil_content(const struct mechanism_facts *facts, struct blob *result)
 {
 	if (facts && facts->result == RESULT_MODULUS) {

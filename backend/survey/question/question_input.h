@@ -1,4 +1,5 @@
-/* The call by which a question is asked: its parameter, its data, and the sizes of its keys. Pure, and the inverse of question_classify. */
+/* The call by which a question is asked: its parameter, its data, and the sizes of its keys. Pure,
+ * and the inverse of question_classify. */
 #pragma once
 #include "backend/survey/question/question_fixed.h"
 
@@ -15,10 +16,12 @@ struct question_input {
 	struct mechanism_row row;
 	const struct question_variant *variant;
 	Craton__Mechanism mechanism;
-	struct blob data;                /* the input for signing or encrypting; for wrapping, the caller puts the key's value here; an encapsulation, its secret */
-	const struct fixed_peer *peer;   /* of a key agreement */
-	CK_KEY_TYPE new_type;            /* of the derived key */
-	size_t new_size;                 /* CKA_VALUE_LEN of the derived or unwrapped key; 0: not stated */
+	/* the input for signing or encrypting; for wrapping, the caller puts the key's value here;
+	 * an encapsulation, its secret */
+	struct blob data;
+	const struct fixed_peer *peer; /* of a key agreement */
+	CK_KEY_TYPE new_type;          /* of the derived key */
+	size_t new_size; /* CKA_VALUE_LEN of the derived or unwrapped key; 0: not stated */
 
 	union {
 		Craton__PssParameter pss;
@@ -47,9 +50,12 @@ struct key_request question_request_key(struct mechanism_row row, const struct q
 /* The key that is wrapped. */
 struct key_request question_request_target(const struct question *question);
 
-/* `row` describes the question's mechanism, or one that it stands for. `key`: the attributes of the key that question_request_key asked for. `peers`: as
- * in struct fixed_key. A key that the parameter names (mechanism.n_keys) is that same key. */
-void question_input_init(struct question_input *input, struct mechanism_row row, const struct question *question, const struct attribute_list *key,
+/* `row` describes the question's mechanism, or one that it stands for. `key`: the attributes of the
+ * key that question_request_key asked for. `peers`: as in struct fixed_key. A key that the
+ * parameter names (mechanism.n_keys) is that same key. */
+void question_input_init(struct question_input *input, struct mechanism_row row,
+                         const struct question *question, const struct attribute_list *key,
                          const struct fixed_peer peers[2]);
-/* Turns the input's data, or the result of the plain case (a signature, ciphertext or wrapped key), into the question's wrong input. */
+/* Turns the input's data, or the result of the plain case (a signature, ciphertext or wrapped key),
+ * into the question's wrong input. */
 void question_input_spoil(struct question_input *input, struct blob *result);

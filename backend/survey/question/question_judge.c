@@ -1,4 +1,5 @@
-/* The standard's signatures and ciphertexts. Those of key pairs may be randomised, so they are checked and not compared. */
+/* The standard's signatures and ciphertexts. Those of key pairs may be randomised, so they are
+ * checked and not compared. */
 #include "backend/survey/question/question_reference.h"
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -20,9 +21,11 @@ static const char *name_hash(CK_MECHANISM_TYPE hash)
 /* ---- signatures */
 
 /* The block that RSA signs (RFC 8017, 9.2), or raw RSA's input with its leading zeros. */
-static bool pad_block(const struct question_input *input, const struct blob *data, size_t size, struct blob *out)
+static bool pad_block(const struct question_input *input, const struct blob *data, size_t size,
+                      struct blob *out)
 {
-	const struct hash_facts *hash = input->row.facts->info ? hash_facts(input->row.facts->hash) : NULL;
+	const struct hash_facts *hash = input->row.facts->info ? hash_facts(input->row.facts->hash)
+	                                                       : NULL;
 	size_t info_size = hash ? hash->info_size : 0;
 	bool is_raw = input->row.type == CKM_RSA_X_509;
 	if (data->size + info_size + (is_raw ? 0 : 11) > size)
@@ -33,18 +36,24 @@ static bool pad_block(const struct question_input *input, const struct blob *dat
 		out->data[0] = out->data[out->size - 1] = 0;
 		out->data[1] = 1;
 	}
-	return blob_add(out, hash ? hash->info : NULL, info_size) && blob_add(out, data->data, data->size);
+	return blob_add(out, hash ? hash->info : NULL, info_size) &&
+	       blob_add(out, data->data, data->size);
 }
 
-static enum verdict check_rsa_block(const struct question_input *input, const struct fixed_key *key, const struct blob *data, const struct blob *signature)
+static enum verdict check_rsa_block(const struct question_input *input, const struct fixed_key *key,
+                                    const struct blob *data, const struct blob *signature)
 {
 	struct blob wanted, found = { .size = sizeof found.data };
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key->pair, NULL);
 	enum verdict verdict = VERDICT_NONE;
-	if (context && input->row.type != CKM_RSA_9796 && pad_block(input, data, key_modulus_size(&key->shared_parts), &wanted) &&
-	    EVP_PKEY_verify_recover_init(context) == 1 && EVP_PKEY_CTX_set_rsa_padding(context, RSA_NO_PADDING) == 1)
+	if (context && input->row.type != CKM_RSA_9796 &&
+	    pad_block(input, data, key_modulus_size(&key->shared_parts), &wanted) &&
+	    EVP_PKEY_verify_recover_init(context) == 1 &&
+	    EVP_PKEY_CTX_set_rsa_padding(context, RSA_NO_PADDING) == 1)
 		verdict = verdict_of(signature->size == wanted.size &&
-		                     EVP_PKEY_verify_recover(context, found.data, &found.size, signature->data, signature->size) == 1 &&
+		                     EVP_PKEY_verify_recover(context, found.data, &found.size,
+		                                             signature->data,
+		                                             signature->size) == 1 &&
 		                     blob_equal(&found, &wanted));
 	EVP_PKEY_CTX_free(context);
 	return verdict;
@@ -52,19 +61,26 @@ static enum verdict check_rsa_block(const struct question_input *input, const st
 
 static bool set_pss(EVP_PKEY_CTX *context, const Craton__PssParameter *pss)
 {
-	const OSSL_PARAM hash[] = { OSSL_PARAM_construct_utf8_string(OSSL_SIGNATURE_PARAM_DIGEST, (char *)name_hash(pss->hash), 0), OSSL_PARAM_END };
-	return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PSS_PADDING) == 1 && EVP_PKEY_CTX_set_params(context, hash) == 1 &&
-	       EVP_PKEY_CTX_set_rsa_mgf1_md_name(context, name_hash(question_hash_of_mgf(pss->mgf)), NULL) == 1 &&
+	const OSSL_PARAM hash[] = { OSSL_PARAM_construct_utf8_string(OSSL_SIGNATURE_PARAM_DIGEST,
+		                                                     (char *)name_hash(pss->hash),
+		                                                     0),
+		                    OSSL_PARAM_END };
+	return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PSS_PADDING) == 1 &&
+	       EVP_PKEY_CTX_set_params(context, hash) == 1 &&
+	       EVP_PKEY_CTX_set_rsa_mgf1_md_name(context, name_hash(question_hash_of_mgf(pss->mgf)),
+	                                         NULL) == 1 &&
 	       EVP_PKEY_CTX_set_rsa_pss_saltlen(context, (int)pss->salt_size) == 1;
 }
 
 /* `pss` is NULL for ECDSA and DSA. */
-static enum verdict check_digest(const struct fixed_key *key, const Craton__PssParameter *pss, const struct blob *digest, const struct blob *signature)
+static enum verdict check_digest(const struct fixed_key *key, const Craton__PssParameter *pss,
+                                 const struct blob *digest, const struct blob *signature)
 {
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key->pair, NULL);
 	int result = -1;
 	if (context && EVP_PKEY_verify_init(context) == 1 && (!pss || set_pss(context, pss)))
-		result = EVP_PKEY_verify(context, signature->data, signature->size, digest->data, digest->size);
+		result = EVP_PKEY_verify(context, signature->data, signature->size, digest->data,
+		                         digest->size);
 	EVP_PKEY_CTX_free(context);
 	return result < 0 ? VERDICT_NONE : verdict_of(result == 1);
 }
@@ -74,9 +90,11 @@ static bool encode_signature(const struct blob *signature, struct blob *out)
 {
 	int half = (int)signature->size / 2;
 	ECDSA_SIG *pair = ECDSA_SIG_new();
-	BIGNUM *r = BN_bin2bn(signature->data, half, NULL), *s = BN_bin2bn(signature->data + half, half, NULL);
+	BIGNUM *r = BN_bin2bn(signature->data, half, NULL),
+	       *s = BN_bin2bn(signature->data + half, half, NULL);
 	unsigned char *end = out->data;
-	bool is_set = pair && r && s && signature->size < sizeof out->data / 2 && ECDSA_SIG_set0(pair, r, s) == 1;
+	bool is_set = pair && r && s && signature->size < sizeof out->data / 2 &&
+	              ECDSA_SIG_set0(pair, r, s) == 1;
 	bool is_done = is_set && i2d_ECDSA_SIG(pair, &end) > 0;
 	if (!is_set) {
 		BN_free(r);
@@ -87,24 +105,33 @@ static bool encode_signature(const struct blob *signature, struct blob *out)
 	return is_done;
 }
 
-/* OpenSSL 3.0 has neither contexts nor prehashing. Ed25519 with a parameter is Ed25519ctx, which RFC 8032 leaves open for an empty context. */
-static enum verdict check_eddsa(const struct question_input *input, const struct fixed_key *key, const struct blob *signature)
+/* OpenSSL 3.0 has neither contexts nor prehashing. Ed25519 with a parameter is Ed25519ctx, which
+ * RFC 8032 leaves open for an empty context. */
+static enum verdict check_eddsa(const struct question_input *input, const struct fixed_key *key,
+                                const struct blob *signature)
 {
 	EVP_MD_CTX *context = EVP_MD_CTX_new();
 	enum verdict verdict = VERDICT_NONE;
-	if (context && !input->mechanism.parameter_case && EVP_DigestVerifyInit_ex(context, NULL, NULL, digest_context(), NULL, key->pair, NULL) == 1)
-		verdict = verdict_of(EVP_DigestVerify(context, signature->data, signature->size, input->data.data, input->data.size) == 1);
+	if (context && !input->mechanism.parameter_case &&
+	    EVP_DigestVerifyInit_ex(context, NULL, NULL, digest_context(), NULL, key->pair, NULL) ==
+	            1)
+		verdict = verdict_of(EVP_DigestVerify(context, signature->data, signature->size,
+		                                      input->data.data, input->data.size) == 1);
 	EVP_MD_CTX_free(context);
 	return verdict;
 }
 
-enum verdict reference_check_signature(const struct question_input *input, const struct fixed_key *key, const struct blob *signature)
+enum verdict reference_check_signature(const struct question_input *input,
+                                       const struct fixed_key *key, const struct blob *signature)
 {
 	const struct mechanism_facts *facts = input->row.facts;
 	struct blob digest = input->data, other;
 	if (!key->shared_parts.count)
-		return reference_compute_mac(input, key, &other) ? verdict_of(blob_equal(&other, signature)) : VERDICT_NONE;
-	if (!key->pair || !facts || (facts->hash && !reference_compute_hash(facts->hash, &input->data, &digest)))
+		return reference_compute_mac(input, key, &other)
+		               ? verdict_of(blob_equal(&other, signature))
+		               : VERDICT_NONE;
+	if (!key->pair || !facts ||
+	    (facts->hash && !reference_compute_hash(facts->hash, &input->data, &digest)))
 		return VERDICT_NONE;
 	if (question_form(input->row) == FORM_EDDSA)
 		return check_eddsa(input, key, signature);
@@ -112,16 +139,23 @@ enum verdict reference_check_signature(const struct question_input *input, const
 		return check_digest(key, input->mechanism.pss, &digest, signature);
 	if (key->type == CKK_RSA)
 		return check_rsa_block(input, key, &digest, signature);
-	return question_signs_randomly(input->row) && encode_signature(signature, &other) ? check_digest(key, NULL, &digest, &other) : VERDICT_NONE;
+	return question_signs_randomly(input->row) && encode_signature(signature, &other)
+	               ? check_digest(key, NULL, &digest, &other)
+	               : VERDICT_NONE;
 }
 
 /* ---- ciphertexts */
 
 static bool set_oaep(EVP_PKEY_CTX *context, const Craton__OaepParameter *oaep)
 {
-	const OSSL_PARAM label[] = { OSSL_PARAM_construct_octet_string(OSSL_ASYM_CIPHER_PARAM_OAEP_LABEL, oaep->label.data, oaep->label.len), OSSL_PARAM_END };
-	return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) == 1 && EVP_PKEY_CTX_set_rsa_oaep_md_name(context, name_hash(oaep->hash), NULL) == 1 &&
-	       EVP_PKEY_CTX_set_rsa_mgf1_md_name(context, name_hash(question_hash_of_mgf(oaep->mgf)), NULL) == 1 &&
+	const OSSL_PARAM label[] = { OSSL_PARAM_construct_octet_string(
+					     OSSL_ASYM_CIPHER_PARAM_OAEP_LABEL, oaep->label.data,
+					     oaep->label.len),
+		                     OSSL_PARAM_END };
+	return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) == 1 &&
+	       EVP_PKEY_CTX_set_rsa_oaep_md_name(context, name_hash(oaep->hash), NULL) == 1 &&
+	       EVP_PKEY_CTX_set_rsa_mgf1_md_name(
+		       context, name_hash(question_hash_of_mgf(oaep->mgf)), NULL) == 1 &&
 	       (!oaep->label.len || EVP_PKEY_CTX_set_params(context, label) == 1);
 }
 
@@ -131,21 +165,29 @@ static bool set_padding(EVP_PKEY_CTX *context, const struct question_input *inpu
 		return set_oaep(context, &input->oaep);
 	if (input->row.type != CKM_RSA_PKCS && input->row.type != CKM_RSA_X_509)
 		return false;
-	return EVP_PKEY_CTX_set_rsa_padding(context, input->row.type == CKM_RSA_PKCS ? RSA_PKCS1_PADDING : RSA_NO_PADDING) == 1;
+	return EVP_PKEY_CTX_set_rsa_padding(context, input->row.type == CKM_RSA_PKCS
+	                                                     ? RSA_PKCS1_PADDING
+	                                                     : RSA_NO_PADDING) == 1;
 }
 
-static bool run_rsa(const struct question_input *input, const struct fixed_key *key, bool encrypts, const uint8_t *data, size_t size, struct blob *out)
+static bool run_rsa(const struct question_input *input, const struct fixed_key *key, bool encrypts,
+                    const uint8_t *data, size_t size, struct blob *out)
 {
-	EVP_PKEY_CTX *context = key->pair ? EVP_PKEY_CTX_new_from_pkey(digest_context(), key->pair, NULL) : NULL;
+	EVP_PKEY_CTX *context =
+		key->pair ? EVP_PKEY_CTX_new_from_pkey(digest_context(), key->pair, NULL) : NULL;
 	out->size = sizeof out->data;
-	bool is_done = context && (encrypts ? EVP_PKEY_encrypt_init : EVP_PKEY_decrypt_init)(context) == 1 && set_padding(context, input) &&
-	               (encrypts ? EVP_PKEY_encrypt : EVP_PKEY_decrypt)(context, out->data, &out->size, data, size) == 1;
+	bool is_done = context &&
+	               (encrypts ? EVP_PKEY_encrypt_init : EVP_PKEY_decrypt_init)(context) == 1 &&
+	               set_padding(context, input) &&
+	               (encrypts ? EVP_PKEY_encrypt : EVP_PKEY_decrypt)(
+			       context, out->data, &out->size, data, size) == 1;
 	EVP_PKEY_CTX_free(context);
 	return is_done;
 }
 
 /* CKM_RSA_AES_KEY_WRAP is an AES key under OAEP, and the target under that key. */
-bool reference_encrypt(const struct question_input *input, const struct fixed_key *key, const struct blob *in, struct blob *out)
+bool reference_encrypt(const struct question_input *input, const struct fixed_key *key,
+                       const struct blob *in, struct blob *out)
 {
 	struct blob aes = { .size = 32 }, wrapped;
 	if (key->type != CKK_RSA)
@@ -153,10 +195,13 @@ bool reference_encrypt(const struct question_input *input, const struct fixed_ke
 	if (question_form(input->row) != FORM_RSA_AES)
 		return run_rsa(input, key, true, in->data, in->size, out);
 	fixed_bytes("ephemeral key", aes.data, aes.size);
-	return run_rsa(input, key, true, aes.data, aes.size, out) && reference_run_key_wrap(&aes, true, in, &wrapped) && blob_add(out, wrapped.data, wrapped.size);
+	return run_rsa(input, key, true, aes.data, aes.size, out) &&
+	       reference_run_key_wrap(&aes, true, in, &wrapped) &&
+	       blob_add(out, wrapped.data, wrapped.size);
 }
 
-bool reference_decrypt(const struct question_input *input, const struct fixed_key *key, const struct blob *in, struct blob *out)
+bool reference_decrypt(const struct question_input *input, const struct fixed_key *key,
+                       const struct blob *in, struct blob *out)
 {
 	struct blob aes, wrapped = { 0 };
 	if (key->type != CKK_RSA)
@@ -164,7 +209,8 @@ bool reference_decrypt(const struct question_input *input, const struct fixed_ke
 	if (question_form(input->row) != FORM_RSA_AES)
 		return run_rsa(input, key, false, in->data, in->size, out);
 	size_t size = key_modulus_size(&key->shared_parts);
-	return in->size > size && run_rsa(input, key, false, in->data, size, &aes) && blob_add(&wrapped, in->data + size, in->size - size) &&
+	return in->size > size && run_rsa(input, key, false, in->data, size, &aes) &&
+	       blob_add(&wrapped, in->data + size, in->size - size) &&
 	       reference_run_key_wrap(&aes, false, &wrapped, out);
 }
 
@@ -187,7 +233,8 @@ bool reference_holds_private_key(const struct fixed_key *key, const struct blob 
 	const unsigned char *der = encoded->data, *content = NULL;
 	int size = 0;
 	PKCS8_PRIV_KEY_INFO *info = d2i_PKCS8_PRIV_KEY_INFO(NULL, &der, (long)encoded->size);
-	bool holds = info && PKCS8_pkey_get0(NULL, &content, &size, NULL, info) == 1 && memmem(content, (size_t)size, key->value.data, key->value.size);
+	bool holds = info && PKCS8_pkey_get0(NULL, &content, &size, NULL, info) == 1 &&
+	             memmem(content, (size_t)size, key->value.data, key->value.size);
 	PKCS8_PRIV_KEY_INFO_free(info);
 	return holds;
 }

@@ -14,7 +14,8 @@
 /* ---- objects */
 
 /* `own` may be NULL. */
-static bool add_parts(Craton__Object *object, const struct attribute_list *shared, const struct attribute_list *own)
+static bool add_parts(Craton__Object *object, const struct attribute_list *shared,
+                      const struct attribute_list *own)
 {
 	struct attribute_list list = object_list(object);
 	attribute_list_remove(&list, CKA_MODULUS_BITS);
@@ -47,7 +48,9 @@ static void drop_objects(struct question_key *key)
 static bool create_objects(struct question_key *key, const struct trial_key *kind, size_t size)
 {
 	drop_objects(key);
-	if (trial_objects(kind, size, key->uses ? key->uses : key_type_find(kind->key_type)->main_uses, &key->object, &key->public_object) != ERR_OK)
+	if (trial_objects(kind, size,
+	                  key->uses ? key->uses : key_type_find(kind->key_type)->main_uses,
+	                  &key->object, &key->public_object) != ERR_OK)
 		return false;
 	if (key->uses)
 		return true;
@@ -67,8 +70,10 @@ Craton__Object *question_create_template(CK_KEY_TYPE type, size_t size)
 
 /* ---- loading */
 
-/* A key that was just made waits in the token for its first use; that one is dropped, because other members only get the seal. */
-CK_RV question_keys_borrow(struct question_keys *keys, const Craton__Object *object, struct loaded_key **out)
+/* A key that was just made waits in the token for its first use; that one is dropped, because other
+ * members only get the seal. */
+CK_RV question_keys_borrow(struct question_keys *keys, const Craton__Object *object,
+                           struct loaded_key **out)
 {
 	struct id id;
 	id_from_bytes(&id, object->id.data, object->id.len);
@@ -77,7 +82,8 @@ CK_RV question_keys_borrow(struct question_keys *keys, const Craton__Object *obj
 	key_cache_remove(keys->cache, &id);
 	key_cache_clean(keys->cache);
 	Craton__Object *copy = object_copy(object);
-	return copy ? key_cache_load(keys->cache, key_cache_epoch(keys->cache), copy, out) : CKR_HOST_MEMORY;
+	return copy ? key_cache_load(keys->cache, key_cache_epoch(keys->cache), copy, out)
+	            : CKR_HOST_MEMORY;
 }
 
 void question_keys_discard(struct question_keys *keys, Craton__Object *object)
@@ -104,17 +110,23 @@ static CK_RV load_both(struct question_keys *keys, const struct question_key *ke
 
 static void describe_own_key(struct question_key *key)
 {
-	struct attribute_list list = object_list(key->public_object ? key->public_object : key->object);
-	const Craton__Attribute *point = attribute_list_get(&list, CKA_EC_POINT), *value = point ? point : attribute_list_get(&list, CKA_VALUE);
-	size_t header = !point || point->value.len < 3 ? 0 : point->value.data[1] == 0x81 ? 3 : 2; /* of the OCTET STRING */
+	struct attribute_list list = object_list(key->public_object ? key->public_object
+	                                                            : key->object);
+	const Craton__Attribute *point = attribute_list_get(&list, CKA_EC_POINT),
+				*value = point ? point : attribute_list_get(&list, CKA_VALUE);
+	/* of the OCTET STRING */
+	size_t header = !point || point->value.len < 3 ? 0 : point->value.data[1] == 0x81 ? 3 : 2;
 	fixed_key_finish(&key->fixed);
-	key->fixed = (struct fixed_key){ .type = key->request.type, .value.size = key->public_object ? 0 : key->request.size };
+	key->fixed = (struct fixed_key){ .type = key->request.type,
+		                         .value.size = key->public_object ? 0 : key->request.size };
 	key->is_fixed = false;
 	for (size_t i = 0; value && i < 2; i++)
-		blob_add(&key->fixed.peers[i].value, value->value.data + header, value->value.len - header);
+		blob_add(&key->fixed.peers[i].value, value->value.data + header,
+		         value->value.len - header);
 }
 
-static CK_RV generate_secret(struct question_keys *keys, struct question_key *key, const struct trial_key *kind)
+static CK_RV generate_secret(struct question_keys *keys, struct question_key *key,
+                             const struct trial_key *kind)
 {
 	const CK_MECHANISM mechanism = { kind->generation, NULL, 0 };
 	if (!create_objects(key, kind, key->request.size ? key->request.size : kind->size))
@@ -127,24 +139,34 @@ static CK_RV generate_secret(struct question_keys *keys, struct question_key *ke
 /* ---- fixed keys */
 
 /* The node holds the value of such a key where it holds the sample's (backend/key/held.h). */
-static CK_RV import_fixed(struct question_keys *keys, struct question_key *key, const struct trial_key *kind)
+static CK_RV import_fixed(struct question_keys *keys, struct question_key *key,
+                          const struct trial_key *kind)
 {
 	struct domain *domain = keys->survey->domain;
-	if (!create_objects(key, kind, kind->size ? key->fixed.value.size : 0) || !add_parts(key->object, &key->fixed.shared_parts, NULL) ||
-	    (key->public_object && !add_parts(key->public_object, &key->fixed.shared_parts, &key->fixed.public_parts)))
+	if (!create_objects(key, kind, kind->size ? key->fixed.value.size : 0) ||
+	    !add_parts(key->object, &key->fixed.shared_parts, NULL) ||
+	    (key->public_object &&
+	     !add_parts(key->public_object, &key->fixed.shared_parts, &key->fixed.public_parts)))
 		return CKR_HOST_MEMORY;
 	bool is_held = held_kind(key->object) && keys->sample->object->sealed->kind == SEAL_VALUE;
-	CK_RV rv = is_held ? held_import(domain, &key->fixed.secret_parts, key->object) : seal_import(domain, &key->fixed.secret_parts, key->object);
+	CK_RV rv = is_held ? held_import(domain, &key->fixed.secret_parts, key->object)
+	                   : seal_import(domain, &key->fixed.secret_parts, key->object);
 	return rv == CKR_OK ? load_both(keys, key) : rv;
 }
 
-static CK_RV make_fixed(struct question_keys *keys, struct question_key *key, const struct trial_key *kind)
+static CK_RV make_fixed(struct question_keys *keys, struct question_key *key,
+                        const struct trial_key *kind)
 {
 	const struct key_type *type = key_type_find(kind->key_type);
 	const Craton__Object *public_sample = keys->sample->public_object;
-	struct attribute_list group = public_sample ? object_list(public_sample) : (struct attribute_list){ 0 };
-	size_t size = key->request.size ? key->request.size : kind->size ? kind->size : type->sizes[0];
-	if (!fixed_key_init(&key->fixed, type, question_find_key(kind->key_type, key->request.curve), size, key->uses ? "key" : "target", &group))
+	struct attribute_list group = public_sample ? object_list(public_sample)
+	                                            : (struct attribute_list){ 0 };
+	size_t size = key->request.size ? key->request.size
+	              : kind->size      ? kind->size
+	                                : type->sizes[0];
+	if (!fixed_key_init(&key->fixed, type,
+	                    question_find_key(kind->key_type, key->request.curve), size,
+	                    key->uses ? "key" : "target", &group))
 		return CKR_FUNCTION_NOT_SUPPORTED;
 	CK_RV rv = import_fixed(keys, key, kind);
 	question_restore_token(keys, rv);
@@ -155,25 +177,35 @@ static CK_RV make_fixed(struct question_keys *keys, struct question_key *key, co
 	return rv;
 }
 
-static bool begin_key_step(struct question_keys *keys, const struct question_key *key, const struct trial_key *kind, bool generates)
+static bool begin_key_step(struct question_keys *keys, const struct question_key *key,
+                           const struct trial_key *kind, bool generates)
 {
-	uint64_t number = STEP_OF_KEY | key->request.size << 2 | (uint64_t)generates << 1 | !key->uses;
-	return survey_begin_step(keys->survey, &(struct survey_step){ kind->generation, 0, survey_key_place(kind), number }, TOKEN_WORK_LONG);
+	uint64_t number = STEP_OF_KEY | key->request.size << 2 | (uint64_t)generates << 1 |
+	                  !key->uses;
+	return survey_begin_step(
+		keys->survey,
+		&(struct survey_step){ kind->generation, 0, survey_key_place(kind), number },
+		TOKEN_WORK_LONG);
 }
 
 static CK_RV make_key(struct question_keys *keys, struct question_key *key)
 {
 	const struct trial_key *kind = find_kind(key->request.type, key->request.curve);
-	CK_RV rv = begin_key_step(keys, key, kind, false) ? make_fixed(keys, key, kind) : CKR_FUNCTION_NOT_SUPPORTED;
+	CK_RV rv = begin_key_step(keys, key, kind, false) ? make_fixed(keys, key, kind)
+	                                                  : CKR_FUNCTION_NOT_SUPPORTED;
 	if (rv == CKR_OK)
 		return rv;
-	log_debug("backend", "fixed key not imported key=\"%s\" size=%zu reason=\"%s\"", kind->name, key->request.size, answer_describe(rv).text);
+	log_debug("backend", "fixed key not imported key=\"%s\" size=%zu reason=\"%s\"", kind->name,
+	          key->request.size, answer_describe(rv).text);
 	if (!key->request.size)
 		survey_note_repeated_failure(keys->survey, rv);
-	return !kind->is_pair && begin_key_step(keys, key, kind, true) ? generate_secret(keys, key, kind) : rv;
+	return !kind->is_pair && begin_key_step(keys, key, kind, true)
+	               ? generate_secret(keys, key, kind)
+	               : rv;
 }
 
-static struct question_key *add_key(struct question_keys *keys, struct key_request request, CK_FLAGS uses)
+static struct question_key *add_key(struct question_keys *keys, struct key_request request,
+                                    CK_FLAGS uses)
 {
 	struct question_key *key = calloc(1, sizeof *key);
 	if (!key)
@@ -186,17 +218,20 @@ static struct question_key *add_key(struct question_keys *keys, struct key_reque
 
 static bool is_key_for(const struct question_key *key, struct key_request request, CK_FLAGS uses)
 {
-	return key->request.type == request.type && key->request.curve == request.curve && key->request.size == request.size && key->uses == uses;
+	return key->request.type == request.type && key->request.curve == request.curve &&
+	       key->request.size == request.size && key->uses == uses;
 }
 
-const struct question_key *question_keys_find(struct question_keys *keys, struct key_request request, CK_FLAGS uses)
+const struct question_key *question_keys_find(struct question_keys *keys,
+                                              struct key_request request, CK_FLAGS uses)
 {
 	struct question_key *key = keys->list;
 	while (key && (key == keys->sample || !is_key_for(key, request, uses)))
 		key = key->next;
 	if (!key && (key = add_key(keys, request, uses)))
 		key->rv = make_key(keys, key);
-	return key && key->rv != CKR_OK && is_key_for(keys->sample, request, uses) ? keys->sample : key;
+	return key && key->rv != CKR_OK && is_key_for(keys->sample, request, uses) ? keys->sample
+	                                                                           : key;
 }
 
 bool question_restore_token(struct question_keys *keys, CK_RV rv)
@@ -204,25 +239,36 @@ bool question_restore_token(struct question_keys *keys, CK_RV rv)
 	struct domain *domain = keys->survey->domain;
 	struct token *token = domain_token(domain);
 	struct complaint why;
-	if (answer_classify(rv) == ANSWER_CALL || keys->restarts == RESTARTS_MAX || seal_check(domain, keys->sample->object) == CKR_OK)
+	if (answer_classify(rv) == ANSWER_CALL || keys->restarts == RESTARTS_MAX ||
+	    seal_check(domain, keys->sample->object) == CKR_OK)
 		return false;
 	token_shut(token);
 	enum err err = token_reopen(token, true, &why);
 	token_admit(token);
-	keys->restarts = err == ERR_OK && seal_check(domain, keys->sample->object) == CKR_OK ? keys->restarts + 1 : RESTARTS_MAX;
-	keys->survey->out->is_doubtful = keys->survey->out->is_doubtful || keys->restarts == RESTARTS_MAX;
+	keys->restarts = err == ERR_OK && seal_check(domain, keys->sample->object) == CKR_OK
+	                         ? keys->restarts + 1
+	                         : RESTARTS_MAX;
+	keys->survey->out->is_doubtful = keys->survey->out->is_doubtful ||
+	                                 keys->restarts == RESTARTS_MAX;
 	return keys->restarts < RESTARTS_MAX;
 }
 
-CK_RV question_keys_init(struct question_keys *keys, struct survey *survey, const struct trial_key *kind, CK_FLAGS uses, const Craton__Object *object,
+CK_RV question_keys_init(struct question_keys *keys, struct survey *survey,
+                         const struct trial_key *kind, CK_FLAGS uses, const Craton__Object *object,
                          const Craton__Object *public_object)
 {
-	struct key_request request = { kind->key_type, kind->curve_size ? kind->curve[kind->curve_size - 1] : (uint8_t)kind->parameter_set, 0 };
-	*keys = (struct question_keys){ .survey = survey, .cache = key_cache_create(survey->domain, LOADED_KEYS_MAX), .kind = kind };
+	struct key_request request = { kind->key_type,
+		                       kind->curve_size ? kind->curve[kind->curve_size - 1]
+		                                        : (uint8_t)kind->parameter_set,
+		                       0 };
+	*keys = (struct question_keys){ .survey = survey,
+		                        .cache = key_cache_create(survey->domain, LOADED_KEYS_MAX),
+		                        .kind = kind };
 	buf_init(&keys->plain_signature, PARAMETER_SET_SIGNATURE_SIZE_MAX);
 	buf_init(&keys->other_signature, PARAMETER_SET_SIGNATURE_SIZE_MAX);
 	struct question_key *sample = keys->sample = add_key(keys, request, uses);
-	if (!keys->cache || !sample || !(sample->object = object_copy(object)) || (public_object && !(sample->public_object = object_copy(public_object))))
+	if (!keys->cache || !sample || !(sample->object = object_copy(object)) ||
+	    (public_object && !(sample->public_object = object_copy(public_object))))
 		return CKR_HOST_MEMORY;
 	describe_own_key(sample);
 	return load_both(keys, sample);

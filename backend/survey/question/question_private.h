@@ -10,13 +10,14 @@
 
 /* The hash, KDF or pseudorandom function that a parameter names. */
 struct question_variant {
-	uint8_t number;          /* in ids */
+	uint8_t number; /* in ids */
 	const char *name;
-	CK_ULONG value;          /* as it stands in the parameter */
-	CK_MECHANISM_TYPE hash;  /* 0: it uses none */
-	CK_ULONG mgf;            /* of a hash: its MGF1 */
+	CK_ULONG value;         /* as it stands in the parameter */
+	CK_MECHANISM_TYPE hash; /* 0: it uses none */
+	CK_ULONG mgf;           /* of a hash: its MGF1 */
 };
-/* The variants that are asked for a mechanism. Without any, `count` is 1 and that variant's number is 0. */
+/* The variants that are asked for a mechanism. Without any, `count` is 1 and that variant's number
+ * is 0. */
 const struct question_variant *question_variants(struct mechanism_row row, size_t *count);
 /* The one that most tokens have. */
 uint8_t question_usual_variant(struct mechanism_row row);
@@ -28,7 +29,8 @@ CK_MECHANISM_TYPE question_hash_of_mgf(CK_ULONG mgf);
 
 /* ---- keys (question.c) */
 
-/* The key type by which the mechanism is asked for a key of this type: a generic secret where any secret will do. */
+/* The key type by which the mechanism is asked for a key of this type: a generic secret where any
+ * secret will do. */
 CK_KEY_TYPE question_key_type(struct mechanism_row row, CK_KEY_TYPE type);
 uint8_t question_curve_of(const struct key_example *key);
 /* The parameter set of the example that stands for this key; 0 if it has none. */
@@ -43,7 +45,8 @@ static inline bool question_has_parity(CK_KEY_TYPE type)
 
 /* ---- mechanisms, and their sizes in bytes (question_cases.c) */
 
-#define SIZE_ANY_RESULT 16 /* of the plain derived key, where the length of the whole result is not known */
+/* of the plain derived key, where the length of the whole result is not known */
+#define SIZE_ANY_RESULT 16
 
 static inline enum form_kind question_form(struct mechanism_row row)
 {
@@ -53,10 +56,13 @@ static inline bool question_has_set(struct mechanism_row row)
 {
 	return row.facts && row.facts->result == RESULT_PARAMETER_SET;
 }
-/* The question whose further cases also stand for this one's, or this one. A KDF does not depend on the curve, nor a wrapped key on the parameter's hash. */
+/* The question whose further cases also stand for this one's, or this one. A KDF does not depend on
+ * the curve, nor a wrapped key on the parameter's hash. */
 struct question question_find_general(struct mechanism_row row, const struct question *question);
 bool question_signs_randomly(struct mechanism_row row);
 /* The input that ECDSA or DSA takes whole; 0 for other mechanisms. */
 size_t question_digest_size(struct mechanism_row row, const struct attribute_list *key);
-/* The whole result of a derivation, or one block of its KDF; 0 if it is not known. `data_size`: of the data in the parameter. */
-size_t question_derived_size(struct mechanism_row row, const struct question *question, const struct attribute_list *key, size_t data_size);
+/* The whole result of a derivation, or one block of its KDF; 0 if it is not known. `data_size`: of
+ * the data in the parameter. */
+size_t question_derived_size(struct mechanism_row row, const struct question *question,
+                             const struct attribute_list *key, size_t data_size);

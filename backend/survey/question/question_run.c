@@ -14,13 +14,19 @@
 /* A step's number is variant << 8 | case, or 0 for the plain case of the usual variant. */
 #define STEP_IN_PARTS 0x80u
 #define STEP_CASE_MASK 0xffu
-#define CRASHES_PER_CASE_MAX 3 /* then the case is asked of no mechanism, so that one habit can't use up the survey's exclusions */
+/* then the case is asked of no mechanism, so that one habit can't use up the survey's exclusions */
+#define CRASHES_PER_CASE_MAX 3
 
-/* Both directions are offered or neither, because what one member signs another must verify. A token may wrap without unwrapping. */
+/* Both directions are offered or neither, because what one member signs another must verify. A
+ * token may wrap without unwrapping. */
 static const struct use_pair {
 	CK_FLAGS forth, back;
 } use_pairs[] = {
-	{ CKF_SIGN, CKF_VERIFY }, { CKF_SIGN_RECOVER, CKF_VERIFY_RECOVER }, { CKF_ENCRYPT, CKF_DECRYPT }, { CKF_WRAP, CKF_UNWRAP }, { CKF_DERIVE, 0 },
+	{ CKF_SIGN, CKF_VERIFY },
+	{ CKF_SIGN_RECOVER, CKF_VERIFY_RECOVER },
+	{ CKF_ENCRYPT, CKF_DECRYPT },
+	{ CKF_WRAP, CKF_UNWRAP },
+	{ CKF_DERIVE, 0 },
 	{ CKF_ENCAPSULATE, CKF_DECAPSULATE },
 };
 
@@ -28,11 +34,11 @@ static const struct use_pair {
 struct topic {
 	struct question_keys *keys;
 	struct mechanism_row row;
-	struct question question;     /* of the current variant */
+	struct question question; /* of the current variant */
 	CK_FLAGS back_use;
-	bool uses_sample;             /* in place of the fixed key */
+	bool uses_sample; /* in place of the fixed key */
 	bool keeps_answers;
-	bool has_crashed;             /* in its first question, so no other is asked */
+	bool has_crashed; /* in its first question, so no other is asked */
 	struct exchange plain, other;
 };
 
@@ -42,7 +48,9 @@ static bool is_fatal_case(const struct capabilities *found, uint64_t number)
 {
 	size_t crashes = 0;
 	for (size_t i = 0; i < found->exclusion_count; i++)
-		crashes += found->exclusions[i].uses && (found->exclusions[i].question & STEP_CASE_MASK) == (number & STEP_CASE_MASK);
+		crashes += found->exclusions[i].uses &&
+		           (found->exclusions[i].question & STEP_CASE_MASK) ==
+		                   (number & STEP_CASE_MASK);
 	return (number & STEP_CASE_MASK) && crashes >= CRASHES_PER_CASE_MAX;
 }
 
@@ -54,9 +62,15 @@ static bool is_first_question(const struct topic *topic, enum question_case kind
 static bool begin_step(struct topic *topic, enum question_case kind, bool is_in_parts)
 {
 	struct survey *survey = topic->keys->survey;
-	uint64_t number = (is_first_question(topic, kind) ? 0 : (uint64_t)topic->question.variant << 8 | kind) | (is_in_parts ? STEP_IN_PARTS : 0);
-	const struct survey_step step = { topic->question.mechanism, topic->question.use | topic->back_use, survey_key_place(topic->keys->kind), number };
-	bool begins = !is_fatal_case(survey->out, number) && survey_begin_step(survey, &step, TOKEN_WORK_SHORT);
+	uint64_t number = (is_first_question(topic, kind)
+	                           ? 0
+	                           : (uint64_t)topic->question.variant << 8 | kind) |
+	                  (is_in_parts ? STEP_IN_PARTS : 0);
+	const struct survey_step step = { topic->question.mechanism,
+		                          topic->question.use | topic->back_use,
+		                          survey_key_place(topic->keys->kind), number };
+	bool begins = !is_fatal_case(survey->out, number) &&
+	              survey_begin_step(survey, &step, TOKEN_WORK_SHORT);
 	topic->has_crashed = topic->has_crashed || (!begins && !number);
 	return begins;
 }
@@ -74,17 +88,24 @@ static uint64_t list_cases(const struct topic *topic, enum direction direction)
 static CK_RV find_keys(const struct topic *topic, struct exchange *exchange)
 {
 	struct question_keys *keys = topic->keys;
-	exchange->key = topic->uses_sample ? keys->sample : question_keys_find(keys, question_request_key(topic->row, &exchange->question), keys->sample->uses);
+	exchange->key =
+		topic->uses_sample
+			? keys->sample
+			: question_keys_find(keys,
+	                                     question_request_key(topic->row, &exchange->question),
+	                                     keys->sample->uses);
 	if (!exchange->key || exchange->key->rv != CKR_OK || exchange->question.use != CKF_WRAP)
 		return exchange->key ? exchange->key->rv : CKR_HOST_MEMORY;
-	exchange->target = question_keys_find(keys, question_request_target(&exchange->question), 0);
+	exchange->target = question_keys_find(keys, question_request_target(&exchange->question),
+	                                      0);
 	return exchange->target ? exchange->target->rv : CKR_HOST_MEMORY;
 }
 
 static void set_answers(struct exchange *exchange, enum question_outcome outcome, CK_RV rv)
 {
 	for (size_t i = 0; i < DIRECTION_COUNT; i++) {
-		exchange->answers[i] = (struct question_answer){ .outcome = (uint8_t)outcome, .rv = (uint32_t)rv };
+		exchange->answers[i] = (struct question_answer){ .outcome = (uint8_t)outcome,
+			                                         .rv = (uint32_t)rv };
 		exchange->replies[i].rv = rv == CKR_OK ? CKR_FUNCTION_NOT_SUPPORTED : rv;
 	}
 }
@@ -93,16 +114,20 @@ static void set_answers(struct exchange *exchange, enum question_outcome outcome
 static bool may_have_parts(const struct topic *topic)
 {
 	const struct mechanism_facts *facts = topic->row.facts;
-	bool is_raw = facts && !facts->hash && !facts->takes_parts && (topic->keys->kind->is_pair || facts->result == RESULT_WRAPPED);
+	bool is_raw = facts && !facts->hash && !facts->takes_parts &&
+	              (topic->keys->kind->is_pair || facts->result == RESULT_WRAPPED);
 	return (topic->question.use == CKF_SIGN || topic->question.use == CKF_ENCRYPT) && !is_raw;
 }
 
-/* A case is like the plain one if that fails in parts. So are the cases of key pairs, which would take long. */
+/* A case is like the plain one if that fails in parts. So are the cases of key pairs, which would
+ * take long. */
 static void add_parts(struct topic *topic, struct exchange *exchange)
 {
 	const struct exchange *plain = exchange->plain;
 	bool is_wrong = CASE_BIT(exchange->question.kind) & CASES_WRONG;
-	if (plain && plain->works && (plain->answers[FORTH].parts != PARTS_SAME || (topic->keys->kind->is_pair && !is_wrong))) {
+	if (plain && plain->works &&
+	    (plain->answers[FORTH].parts != PARTS_SAME ||
+	     (topic->keys->kind->is_pair && !is_wrong))) {
 		for (size_t i = 0; i < DIRECTION_COUNT; i++)
 			if (question_is_answered(&exchange->answers[i]) && !is_wrong) {
 				exchange->answers[i].parts = plain->answers[i].parts;
@@ -123,7 +148,8 @@ static void keep_answers(const struct topic *topic, const struct exchange *excha
 		struct question_answer answer = exchange->answers[i];
 		question.use = i == FORTH ? question.use : topic->back_use;
 		answer.id = question_id(&question);
-		if (exchange->is_asked[i] && question_answers_set(&found->answers, &answer) != ERR_OK)
+		if (exchange->is_asked[i] &&
+		    question_answers_set(&found->answers, &answer) != ERR_OK)
 			found->is_doubtful = true;
 	}
 }
@@ -131,12 +157,18 @@ static void keep_answers(const struct topic *topic, const struct exchange *excha
 static void ask_case(struct topic *topic, enum question_case kind, struct exchange *exchange)
 {
 	*exchange = (struct exchange){
-		.keys = topic->keys, .row = topic->row, .question = topic->question, .back_use = topic->back_use, .plain = kind == CASE_PLAIN ? NULL : &topic->plain,
-		.is_asked = { list_cases(topic, FORTH) & CASE_BIT(kind), list_cases(topic, BACK) & CASE_BIT(kind) },
+		.keys = topic->keys,
+		.row = topic->row,
+		.question = topic->question,
+		.back_use = topic->back_use,
+		.plain = kind == CASE_PLAIN ? NULL : &topic->plain,
+		.is_asked = { list_cases(topic, FORTH) & CASE_BIT(kind),
+		              list_cases(topic, BACK) & CASE_BIT(kind) },
 	};
 	exchange->question.kind = kind;
 	if (question_has_set(topic->row) && topic->question.use == CKF_SIGN)
-		exchange->signature = kind == CASE_PLAIN ? &topic->keys->plain_signature : &topic->keys->other_signature;
+		exchange->signature = kind == CASE_PLAIN ? &topic->keys->plain_signature
+		                                         : &topic->keys->other_signature;
 	CK_RV rv = find_keys(topic, exchange);
 	if (rv != CKR_OK) {
 		set_answers(exchange, OUTCOME_REFUSED, rv);
@@ -152,22 +184,29 @@ static void ask_case(struct topic *topic, enum question_case kind, struct exchan
 
 /* ---- one mechanism */
 
-/* A mechanism without a row is tried with keys and parameters that may not suit it, so its codes say nothing about the token. */
+/* A mechanism without a row is tried with keys and parameters that may not suit it, so its codes
+ * say nothing about the token. */
 static void note_refusal(const struct topic *topic)
 {
 	const struct exchange *plain = &topic->plain;
-	CK_RV rv = plain->replies[FORTH].rv != CKR_OK ? plain->replies[FORTH].rv : plain->replies[BACK].rv;
+	CK_RV rv = plain->replies[FORTH].rv != CKR_OK ? plain->replies[FORTH].rv
+	                                              : plain->replies[BACK].rv;
 	if (topic->row.facts)
 		survey_note_repeated_failure(topic->keys->survey, rv);
-	log_debug("backend", "mechanism failed in probe mechanism=%s type=0x%x uses=0x%lx key=\"%s\" reason=\"%s\"", topic->row.facts ? topic->row.facts->name : "?",
-	          topic->question.mechanism, topic->question.use | topic->back_use, topic->keys->kind->name, answer_describe(rv).text);
+	log_debug("backend",
+	          "mechanism failed in probe mechanism=%s type=0x%x uses=0x%lx key=\"%s\" "
+	          "reason=\"%s\"",
+	          topic->row.facts ? topic->row.facts->name : "?", topic->question.mechanism,
+	          topic->question.use | topic->back_use, topic->keys->kind->name,
+	          answer_describe(rv).text);
 }
 
 /* Returns whether any of them works. */
 static bool ask_cases(struct topic *topic, uint64_t cases)
 {
 	bool works = false;
-	for (; cases && !topic->has_crashed && (topic->keeps_answers || !works); cases &= cases - 1) {
+	for (; cases && !topic->has_crashed && (topic->keeps_answers || !works);
+	     cases &= cases - 1) {
 		ask_case(topic, (enum question_case)__builtin_ctzll(cases), &topic->other);
 		if (topic->keeps_answers)
 			keep_answers(topic, &topic->other);
@@ -176,13 +215,15 @@ static bool ask_cases(struct topic *topic, uint64_t cases)
 	return works;
 }
 
-/* The further cases are asked if a usual one works. A mechanism without a row is tried with each key type, so its refusals are not kept. */
+/* The further cases are asked if a usual one works. A mechanism without a row is tried with each
+ * key type, so its refusals are not kept. */
 static bool ask_variant(struct topic *topic, uint8_t variant)
 {
 	topic->question.variant = variant;
 	uint64_t cases = (list_cases(topic, FORTH) | list_cases(topic, BACK)) & ~BIT(PLAIN);
 	ask_case(topic, CASE_PLAIN, &topic->plain);
-	bool works = topic->plain.works, is_usual = is_first_question(topic, CASE_PLAIN), keeps_answers = topic->keeps_answers;
+	bool works = topic->plain.works, is_usual = is_first_question(topic, CASE_PLAIN),
+	     keeps_answers = topic->keeps_answers;
 	if (!works && is_usual) {
 		topic->keeps_answers = false;
 		works = ask_cases(topic, cases & CASES_USUAL);
@@ -212,27 +253,33 @@ static bool ask_variants(struct topic *topic, bool uses_sample)
 	return works;
 }
 
-/* Questions are asked with one example of each key type and curve. The other samples only decide what is offered. */
+/* Questions are asked with one example of each key type and curve. The other samples only decide
+ * what is offered. */
 static bool has_questions(const struct topic *topic)
 {
 	const struct trial_key *kind = topic->keys->kind;
-	return question_key_type(topic->row, kind->key_type) == kind->key_type && question_find_key(kind->key_type, topic->question.curve)->name == kind->name;
+	return question_key_type(topic->row, kind->key_type) == kind->key_type &&
+	       question_find_key(kind->key_type, topic->question.curve)->name == kind->name;
 }
 
 static void keep_sample_refusal(struct topic *topic)
 {
 	topic->question.variant = question_usual_variant(topic->row);
 	ask_case(topic, CASE_PLAIN, &topic->plain);
-	if (!question_is_answered(&topic->plain.answers[FORTH]) || !question_is_answered(&topic->plain.answers[BACK]))
+	if (!question_is_answered(&topic->plain.answers[FORTH]) ||
+	    !question_is_answered(&topic->plain.answers[BACK]))
 		keep_answers(topic, &topic->plain);
 }
 
-/* A token that can't use the keys that it generates and unseals has no answers but that refusal, even if it can use an imported key. A mechanism that works
- * only with the token's own key is offered, and its answers keep calls away while another member does better. */
+/* A token that can't use the keys that it generates and unseals has no answers but that refusal,
+ * even if it can use an imported key. A mechanism that works only with the token's own key is
+ * offered, and its answers keep calls away while another member does better. */
 static bool ask_topic(struct topic *topic, bool *is_usable)
 {
-	const Craton__MechanismInfo *offered = capabilities_find(topic->keys->survey->out, topic->question.mechanism);
-	if (*is_usable && !has_questions(topic) && offered && (offered->flags & topic->question.use))
+	const Craton__MechanismInfo *offered = capabilities_find(topic->keys->survey->out,
+	                                                         topic->question.mechanism);
+	if (*is_usable && !has_questions(topic) && offered &&
+	    (offered->flags & topic->question.use))
 		return true;
 	bool tries_sample_first = !*is_usable || !has_questions(topic) || !topic->row.facts;
 	if (tries_sample_first && !ask_variants(topic, true)) {
@@ -243,18 +290,21 @@ static bool ask_topic(struct topic *topic, bool *is_usable)
 	*is_usable = true;
 	if (!has_questions(topic))
 		return true;
-	return ask_variants(topic, false) || tries_sample_first || (!topic->has_crashed && ask_variants(topic, true));
+	return ask_variants(topic, false) || tries_sample_first ||
+	       (!topic->has_crashed && ask_variants(topic, true));
 }
 
 /* The token's own number for RFC 5649 gets the questions of the standard's. */
 static struct mechanism_row find_row(const struct question_keys *keys, CK_MECHANISM_TYPE type)
 {
 	struct mechanism_row row = mechanism_find(type);
-	bool is_key_wrap = !row.form && keys->kind->key_type == CKK_AES && type == token_traits(domain_token(keys->survey->domain)).key_wrap;
+	bool is_key_wrap = !row.form && keys->kind->key_type == CKK_AES &&
+	                   type == token_traits(domain_token(keys->survey->domain)).key_wrap;
 	return is_key_wrap ? mechanism_find(CKM_AES_KEY_WRAP_KWP) : row;
 }
 
-static CK_FLAGS ask_mechanism(struct question_keys *keys, struct topic *topic, CK_MECHANISM_TYPE type, CK_FLAGS uses, bool *is_usable)
+static CK_FLAGS ask_mechanism(struct question_keys *keys, struct topic *topic,
+                              CK_MECHANISM_TYPE type, CK_FLAGS uses, bool *is_usable)
 {
 	const struct key_request *sample = &keys->sample->request;
 	CK_FLAGS working = 0;
@@ -264,8 +314,13 @@ static CK_FLAGS ask_mechanism(struct question_keys *keys, struct topic *topic, C
 		if ((uses & needed) != needed)
 			continue;
 		*topic = (struct topic){
-			.keys = keys, .row = find_row(keys, type), .back_use = uses & pair->back,
-			.question = { .mechanism = (uint32_t)type, .use = pair->forth, .key_type = (uint8_t)sample->type, .curve = sample->curve },
+			.keys = keys,
+			.row = find_row(keys, type),
+			.back_use = uses & pair->back,
+			.question = { .mechanism = (uint32_t)type,
+			              .use = pair->forth,
+			              .key_type = (uint8_t)sample->type,
+			              .curve = sample->curve },
 		};
 		if (ask_topic(topic, is_usable))
 			working |= pair->forth | topic->back_use;
@@ -273,7 +328,8 @@ static CK_FLAGS ask_mechanism(struct question_keys *keys, struct topic *topic, C
 	return working;
 }
 
-CK_RV question_run(struct survey *survey, const struct trial_key *kind, CK_FLAGS uses, const Craton__Object *object, const Craton__Object *public_object,
+CK_RV question_run(struct survey *survey, const struct trial_key *kind, CK_FLAGS uses,
+                   const Craton__Object *object, const Craton__Object *public_object,
                    bool *is_usable)
 {
 	struct question_keys keys;
@@ -282,7 +338,11 @@ CK_RV question_run(struct survey *survey, const struct trial_key *kind, CK_FLAGS
 	*is_usable = false;
 	for (size_t i = 0; topic && rv == CKR_OK && i < survey->offered_count; i++) {
 		CK_MECHANISM_TYPE type = survey->offered[i].type;
-		CK_FLAGS working = type <= UINT32_MAX ? ask_mechanism(&keys, topic, type, survey_uses(survey, type, kind), is_usable) : 0;
+		CK_FLAGS working = type <= UINT32_MAX
+		                           ? ask_mechanism(&keys, topic, type,
+		                                           survey_uses(survey, type, kind),
+		                                           is_usable)
+		                           : 0;
 		if (working)
 			survey_offer(survey, type, working, kind);
 	}

@@ -12,11 +12,15 @@ struct chain {
 	size_t left_out;                      /* further certificates of the files */
 };
 
-/* The certificate that no other one in the file is below. NULL if there are several, and not exactly one of them is an end entity's. */
+/* The certificate that no other one in the file is below. NULL if there are several, and not
+ * exactly one of them is an end entity's. */
 X509 *chain_find_leaf(const struct key_file *file);
-/* The newest certificate of the public key (key_parts.h) from `extra`, or else from `file`, and its authorities from both. `extra` may be empty.
- * Certificates that are valid now are preferred. Of several authorities with one name, the best comes first, and the others follow if they are valid. */
-void chain_select(const struct attribute_list *key, const struct key_file *file, const struct key_file *extra, struct chain *out);
+/* The newest certificate of the public key (key_parts.h) from `extra`, or else from `file`, and its
+ * authorities from both. `extra` may be empty. Certificates that are valid now are preferred. Of
+ * several authorities with one name, the best comes first, and the others follow if they are
+ * valid. */
+void chain_select(const struct attribute_list *key, const struct key_file *file,
+                  const struct key_file *extra, struct chain *out);
 /* Whether the file has a part of the chain, and is not the chain of another key. */
 bool chain_fits_file(const struct chain *chain, const struct key_file *file);
 /* The chain's best authority for a certificate, or NULL. */

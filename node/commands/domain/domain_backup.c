@@ -1,4 +1,5 @@
-/* cratond domain show BACKUP: whether the token would open the keys in that file, for the yearly look at a spare token. */
+/* cratond domain show BACKUP: whether the token would open the keys in that file, for the yearly
+ * look at a spare token. */
 #include "base/clock.h"
 #include "base/text/format.h"
 #include "base/text/shell_word.h"
@@ -13,10 +14,12 @@ static void show_backup(const char *name, const Craton__BackupHead *head)
 	json_put_text(json_result(), "file", name);
 	json_put_signed(json_result(), "taken_ms", head->taken_ms);
 	json_put_unsigned(json_result(), "objects", backup_head_count_objects(head));
-	printf("opens:  %s, of %s, with %" PRIu64 " objects\n", name, taken.text, backup_head_count_objects(head));
+	printf("opens:  %s, of %s, with %" PRIu64 " objects\n", name, taken.text,
+	       backup_head_count_objects(head));
 }
 
-enum err domain_check_backup(struct domain *domain, int fd, const char *name, struct complaint *complaint)
+enum err domain_check_backup(struct domain *domain, int fd, const char *name,
+                             struct complaint *complaint)
 {
 	struct backup_reader *reader = NULL;
 	uint8_t hash[SHA256_SIZE];
@@ -25,7 +28,10 @@ enum err domain_check_backup(struct domain *domain, int fd, const char *name, st
 	if (err != ERR_OK)
 		return err;
 	if (!backup_is_of(reader, domain))
-		err = complain(complaint, ERR_CONFIG, "%s is of another domain than this token, which can't open the keys in it", name);
+		err = complain(
+			complaint, ERR_CONFIG,
+			"%s is of another domain than this token, which can't open the keys in it",
+			name);
 	if (err == ERR_OK)
 		err = backup_check(reader, domain, name, hash, &slots, complaint);
 	backup_reader_close(reader);
@@ -36,7 +42,8 @@ enum err domain_check_backup(struct domain *domain, int fd, const char *name, st
 static void show_record_command(const char *name, const CK_TOKEN_INFO *token)
 {
 	struct date_text day = date_format(clock_wall_ms(), "%Y-%m-%d", "");
-	printf("record: craton spare passed %s --serial %s --date %s\n", name, shell_word_quote(TOKEN_TEXT(token->serialNumber)).text, day.text);
+	printf("record: craton spare passed %s --serial %s --date %s\n", name,
+	       shell_word_quote(TOKEN_TEXT(token->serialNumber)).text, day.text);
 }
 
 enum err domain_try_backup(struct domain_task *task, const CK_TOKEN_INFO *token)
@@ -46,7 +53,10 @@ enum err domain_try_backup(struct domain_task *task, const CK_TOKEN_INFO *token)
 	struct complaint why = { "" };
 	enum err err = backup_trial_run(task->config, &task->token, task->backup, name, &why);
 	if (err != ERR_OK)
-		return complain(&task->complaint, err, "%s. Do not rely on it alone: enrol a token from one that passes this check", why.text);
+		return complain(&task->complaint, err,
+		                "%s. Do not rely on it alone: enrol a token from one that passes "
+		                "this check",
+		                why.text);
 	err = backup_reader_begin(task->backup, name, &reader, &task->complaint);
 	if (err != ERR_OK)
 		return err;

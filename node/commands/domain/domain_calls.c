@@ -12,9 +12,14 @@
 /* NULL if no node of these settings answers. */
 static Craton__Reply *request_status(const struct node_config *config)
 {
-	struct local_call local = { .socket = &config->unix_listen, .program = "cratond domain check", .connect_ms = NODE_MS, .reply_ms = NODE_MS };
+	struct local_call local = { .socket = &config->unix_listen,
+		                    .program = "cratond domain check",
+		                    .connect_ms = NODE_MS,
+		                    .reply_ms = NODE_MS };
 	Craton__Reply *reply = NULL;
-	if (config->listens_unix && local_call_run(&local, REQUEST_FOR(status, NULL), &reply) == ERR_OK && strcmp(local.node, config->name) == 0)
+	if (config->listens_unix &&
+	    local_call_run(&local, REQUEST_FOR(status, NULL), &reply) == ERR_OK &&
+	    strcmp(local.node, config->name) == 0)
 		return reply;
 	reply_free(reply);
 	return NULL;
@@ -30,7 +35,9 @@ static bool concerns_node(const Craton__CallNote *note, const char *name)
 
 static void move_notes(Craton__Status *from, const char *name, Craton__Status *to)
 {
-	Craton__CallNote **notes = reallocarray(to->call_notes, to->n_call_notes + from->n_call_notes + 1, sizeof(Craton__CallNote *));
+	Craton__CallNote **notes = reallocarray(to->call_notes,
+	                                        to->n_call_notes + from->n_call_notes + 1,
+	                                        sizeof(Craton__CallNote *));
 	size_t kept = 0;
 	if (!notes)
 		return;
@@ -43,7 +50,8 @@ static void move_notes(Craton__Status *from, const char *name, Craton__Status *t
 	from->n_call_notes = kept;
 }
 
-Craton__Status *domain_calls_find(const struct node_config *config, const struct question_answers *answers)
+Craton__Status *domain_calls_find(const struct node_config *config,
+                                  const struct question_answers *answers)
 {
 	Craton__Status *calls = message_create(&craton__status__descriptor);
 	if (!calls || report_token(answers, calls) != ERR_OK) {
@@ -51,9 +59,14 @@ Craton__Status *domain_calls_find(const struct node_config *config, const struct
 		return NULL;
 	}
 	Craton__Reply *reply = request_status(config);
-	Craton__Status *status = reply && reply->body_case == CRATON__REPLY__BODY_STATUS ? reply->status : NULL;
+	Craton__Status *status = reply && reply->body_case == CRATON__REPLY__BODY_STATUS
+	                                 ? reply->status
+	                                 : NULL;
 	if (status && !view_hears_leader(status))
-		fprintf(stderr, "cratond: warning: node %s is out of contact with the majority, so what it knows of its cluster may be out of date\n", config->name);
+		fprintf(stderr,
+		        "cratond: warning: node %s is out of contact with the majority, so what it "
+		        "knows of its cluster may be out of date\n",
+		        config->name);
 	if (status)
 		move_notes(status, config->name, calls);
 	reply_free(reply);
@@ -64,7 +77,12 @@ void domain_calls_show(const Craton__Status *calls)
 {
 	for (size_t i = 0; calls && i < calls->n_call_notes; i++) {
 		const Craton__CallNote *note = calls->call_notes[i];
-		bool is_of_token = note->kind == CRATON__CALL_NOTE_KIND__CALLS_REFUSED || note->kind == CRATON__CALL_NOTE_KIND__CALLS_NOT_STANDARD;
-		printf("%-10s%s %s\n", i ? "" : "calls:", is_of_token ? "the token" : note->n_nodes ? "its node" : "its cluster", call_note_describe(note).text);
+		bool is_of_token = note->kind == CRATON__CALL_NOTE_KIND__CALLS_REFUSED ||
+		                   note->kind == CRATON__CALL_NOTE_KIND__CALLS_NOT_STANDARD;
+		printf("%-10s%s %s\n", i ? "" : "calls:",
+		       is_of_token     ? "the token"
+		       : note->n_nodes ? "its node"
+		                       : "its cluster",
+		       call_note_describe(note).text);
 	}
 }

@@ -27,7 +27,8 @@ static enum err take_pin(struct domain_task *task)
 		return node_read_token_pin(task->options->pin_file, &task->pin, &task->complaint);
 	enum err err = node_load_token_pin(config, &task->pin, &why);
 	snprintf(question, sizeof question, "PIN of token %s (%.180s)", config->name, config->uri);
-	if (err != ERR_OK && config->is_spare && !config->pin_file && prompt_secret(question, 1, 256, &task->pin, &unheeded) == ERR_OK)
+	if (err != ERR_OK && config->is_spare && !config->pin_file &&
+	    prompt_secret(question, 1, 256, &task->pin, &unheeded) == ERR_OK)
 		return ERR_OK;
 	if (err != ERR_OK)
 		task->complaint = why;
@@ -37,7 +38,10 @@ static enum err take_pin(struct domain_task *task)
 static enum err begin(struct domain_task *task, bool is_alone)
 {
 	const struct node_config *config = task->config;
-	enum err err = is_alone && !config->is_spare ? state_folder_lock(config->state_folder, &task->folder, &task->complaint) : ERR_OK;
+	enum err err = is_alone && !config->is_spare
+	                       ? state_folder_lock(config->state_folder, &task->folder,
+	                                           &task->complaint)
+	                       : ERR_OK;
 	if (err == ERR_OK)
 		err = take_pin(task);
 	task->token = node_config_token(config, task->pin);
@@ -47,7 +51,9 @@ static enum err begin(struct domain_task *task, bool is_alone)
 
 enum err domain_take_so_pin(struct domain_task *task)
 {
-	return task->level == DOMAIN_TRUSTED ? so_pin_load(task->config, task->options->so_pin, &task->so_pin, &task->complaint) : ERR_OK;
+	return task->level == DOMAIN_TRUSTED ? so_pin_load(task->config, task->options->so_pin,
+	                                                   &task->so_pin, &task->complaint)
+	                                     : ERR_OK;
 }
 
 static void finish(struct domain_task *task)
@@ -72,7 +78,9 @@ static void show_fact(const char *title, const char *field, const char *text)
 /* `lack` NULL: there is none. */
 static void show_safety(const char *lack)
 {
-	show_fact("safety:", "safety", lack ? path_format("less than level trusted: %s", lack).text : "as level trusted");
+	show_fact("safety:", "safety",
+	          lack ? path_format("less than level trusted: %s", lack).text
+	               : "as level trusted");
 }
 
 static enum err show_exposure(struct domain_task *task, struct domain *domain)
@@ -88,7 +96,10 @@ static enum err show_exposure(struct domain_task *task, struct domain *domain)
 
 	show_fact("risk:", "risk", EXPOSURE_RISK);
 	if (*exposure.by_pair.text)
-		show_fact("remedy:", "remedy", path_format("cratond -c %s domain renew", shell_word_quote(task->config->file).text).text);
+		show_fact("remedy:", "remedy",
+		          path_format("cratond -c %s domain renew",
+		                      shell_word_quote(task->config->file).text)
+		                  .text);
 	else
 		show_fact("remedy:", "remedy", "see \"Exposed keys\" in security.md");
 	return ERR_OK;
@@ -111,7 +122,8 @@ static enum err show(struct domain_task *task)
 		if (domain_level(domain) == DOMAIN_TRUSTED)
 			err = show_exposure(task, domain);
 		if (err == ERR_OK && task->options->backup)
-			err = domain_check_backup(domain, task->backup, task->options->backup, &task->complaint);
+			err = domain_check_backup(domain, task->backup, task->options->backup,
+			                          &task->complaint);
 		domain_close(domain);
 	}
 	token_close(token);
@@ -125,7 +137,10 @@ static enum err create(struct domain_task *task)
 	if (err == ERR_OK)
 		err = domain_create(&task->token, task->so_pin, &task->complaint);
 	if (err == ERR_OK && domain_add_pair(&task->token, task->so_pin, &why) != ERR_OK)
-		fprintf(stderr, "cratond: unextractable secret keys of more than 64 bytes whose length is no multiple of eight may be refused: %s\n", why.text);
+		fprintf(stderr,
+		        "cratond: unextractable secret keys of more than 64 bytes whose length is "
+		        "no multiple of eight may be refused: %s\n",
+		        why.text);
 	return err == ERR_OK ? show(task) : err;
 }
 
@@ -133,8 +148,10 @@ static enum err renew(struct domain_task *task)
 {
 	static const char *const reports[] = {
 		[PAIR_UNCHANGED] = "the token needed no change",
-		[PAIR_ADDED] = ("the token had no RSA pair, and has made a new one. Do not run this command on a second token that lacks the pair, because "
-		                "two pairs do not open each other's keys. Enrol such tokens from this one; see \"From 0.1.0\" in upgrade.md"),
+		[PAIR_ADDED] = ("the token had no RSA pair, and has made a new one. Do not run "
+		                "this command on a second token that lacks the pair, because "
+		                "two pairs do not open each other's keys. Enrol such tokens from "
+		                "this one; see \"From 0.1.0\" in upgrade.md"),
 		[PAIR_REPAIRED] = "the domain's RSA pair in this token is repaired",
 	};
 	enum pair_change change = PAIR_UNCHANGED;
@@ -166,28 +183,45 @@ static const struct {
 	bool is_alone; /* holds the state folder, so that no cratond runs on it */
 	enum err (*act)(struct domain_task *task);
 } verbs[] = {
-	{ "check", false, domain_check_token }, { "create", true, create }, { "adopt", true, adopt }, { "enroll", true, domain_enroll },
-	{ "admit", false, domain_admit_other }, { "renew", true, renew }, { "show", true, show },
+	{ "check", false, domain_check_token },
+	{ "create", true, create },
+	{ "adopt", true, adopt },
+	{ "enroll", true, domain_enroll },
+	{ "admit", false, domain_admit_other },
+	{ "renew", true, renew },
+	{ "show", true, show },
 };
 
 /* A node's files belong to its service's user. */
-static enum err take_place(struct node_config *config, const struct domain_options *options, struct complaint *complaint)
+static enum err take_place(struct node_config *config, const struct domain_options *options,
+                           struct complaint *complaint)
 {
 	enum err err = config->is_spare ? ERR_OK : node_id_find(config, complaint);
-	return err == ERR_OK && !config->is_spare ? service_user_become(config, options->so_pin, complaint) : err;
+	return err == ERR_OK && !config->is_spare
+	               ? service_user_become(config, options->so_pin, complaint)
+	               : err;
 }
 
-int domain_command(struct node_config *config, const char *verb, const struct domain_options *options)
+int domain_command(struct node_config *config, const char *verb,
+                   const struct domain_options *options)
 {
-	struct domain_task task = { .config = config, .options = options, .caller = getuid(), .backup = -1 };
+	struct domain_task task = {
+		.config = config, .options = options, .caller = getuid(), .backup = -1
+	};
 	if (options->from && strcmp(verb, "enroll") == 0)
 		return domain_pair_run(config, options);
 	for (size_t i = 0; i < COUNT(verbs); i++) {
 		if (strcmp(verbs[i].verb, verb) != 0)
 			continue;
-		enum err err = options->backup ? backup_open(options->backup, &task.backup, &task.complaint) : ERR_OK;
-		if (err == ERR_OK && options->report && !(task.report = fopen(options->report, "we"))) /* as the caller, before the command becomes the service's user */
-			err = complain(&task.complaint, ERR_IO, "the report %s can't be written: %s", options->report, strerror(errno));
+		enum err err = options->backup
+		                       ? backup_open(options->backup, &task.backup, &task.complaint)
+		                       : ERR_OK;
+		/* as the caller, before the command becomes the service's user */
+		if (err == ERR_OK && options->report &&
+		    !(task.report = fopen(options->report, "we")))
+			err = complain(&task.complaint, ERR_IO,
+			               "the report %s can't be written: %s", options->report,
+			               strerror(errno));
 		if (err == ERR_OK)
 			err = take_place(config, options, &task.complaint);
 		if (err == ERR_OK)
@@ -195,9 +229,13 @@ int domain_command(struct node_config *config, const char *verb, const struct do
 		if (err == ERR_OK)
 			err = verbs[i].act(&task);
 		finish(&task);
-		bool is_reported = options->is_paired && err == ERR_CLOSED; /* by the other process */
+		/* by the other process */
+		bool is_reported = options->is_paired && err == ERR_CLOSED;
 		return is_reported ? exit_status(err) : exit_report(err, &task.complaint);
 	}
-	fprintf(stderr, "cratond: domain %s: no such command; there are check, create, adopt, enroll, admit, renew and show\n", verb);
+	fprintf(stderr,
+	        "cratond: domain %s: no such command; there are check, create, adopt, enroll, "
+	        "admit, renew and show\n",
+	        verb);
 	return EX_USAGE;
 }

@@ -11,13 +11,15 @@
 
 #define HELD_FOLDER ".power-failure" /* holds the inodes while the tree is rebuilt */
 
-const char *const power_survivors_names[POWER_SURVIVORS_COUNT] = { "nothing", "names", "removals", "additions", "blocks" };
+const char *const power_survivors_names[POWER_SURVIVORS_COUNT] = { "nothing", "names", "removals",
+	                                                           "additions", "blocks" };
 
 struct power_failure {
 	const char *root;
 	enum power_survivors survivors;
 	unsigned seed;
-	struct folder_entries present, synced, surviving; /* each of the whole tree, a folder before its entries */
+	/* each of the whole tree, a folder before its entries */
+	struct folder_entries present, synced, surviving;
 };
 
 static bool is_same_inode(struct inode_id a, struct inode_id b)
@@ -25,9 +27,11 @@ static bool is_same_inode(struct inode_id a, struct inode_id b)
 	return a.number == b.number && a.born_ns == b.born_ns;
 }
 
-static void format_held_path(char path[PATH_MAX], const struct power_failure *failure, struct inode_id inode)
+static void format_held_path(char path[PATH_MAX], const struct power_failure *failure,
+                             struct inode_id inode)
 {
-	power_format_path(path, "%s/" HELD_FOLDER "/%" PRIu64 "-%" PRId64, failure->root, inode.number, inode.born_ns);
+	power_format_path(path, "%s/" HELD_FOLDER "/%" PRIu64 "-%" PRId64, failure->root,
+	                  inode.number, inode.born_ns);
 }
 
 /* ------------------------------------------------------------------ reading both trees */
@@ -49,9 +53,13 @@ static void dismantle_folder(struct power_failure *failure, int fd)
 			dismantle_folder(failure, below);
 			close(below);
 		} else {
-			power_require(linkat(fd, entry->name, AT_FDCWD, held, 0) == 0 || errno == EEXIST, "hold", entry->name);
+			power_require(linkat(fd, entry->name, AT_FDCWD, held, 0) == 0 ||
+			                      errno == EEXIST,
+			              "hold", entry->name);
 		}
-		power_require(unlinkat(fd, entry->name, S_ISDIR(entry->mode) ? AT_REMOVEDIR : 0) == 0, "remove", entry->name);
+		power_require(unlinkat(fd, entry->name, S_ISDIR(entry->mode) ? AT_REMOVEDIR : 0) ==
+		                      0,
+		              "remove", entry->name);
 	}
 	free(entries.at);
 }
@@ -88,7 +96,8 @@ static bool was_moved(const struct power_failure *failure, const struct folder_e
 {
 	for (size_t i = 0; i < failure->synced.count; i++) {
 		const struct folder_entry *other = &failure->synced.at[i];
-		if (is_same_inode(other->inode, entry->inode) && !other->has_other_names && other->synced_ns > entry->synced_ns)
+		if (is_same_inode(other->inode, entry->inode) && !other->has_other_names &&
+		    other->synced_ns > entry->synced_ns)
 			return true;
 	}
 	return false;
@@ -99,7 +108,9 @@ static bool was_removed(const struct power_failure *failure, const struct folder
 {
 	for (size_t i = 0; i < failure->present.count; i++) {
 		const struct folder_entry *other = &failure->present.at[i];
-		if (is_same_inode(other->inode, entry->inode) || (is_same_inode(other->folder, entry->folder) && strcmp(other->name, entry->name) == 0))
+		if (is_same_inode(other->inode, entry->inode) ||
+		    (is_same_inode(other->folder, entry->folder) &&
+		     strcmp(other->name, entry->name) == 0))
 			return false;
 	}
 	return true;
@@ -123,7 +134,8 @@ static bool keeps_synced_name(const struct power_failure *failure, const struct 
 
 static void choose_names(struct power_failure *failure)
 {
-	bool keeps_present = failure->survivors != POWER_NOTHING && failure->survivors != POWER_REMOVALS;
+	bool keeps_present = failure->survivors != POWER_NOTHING &&
+	                     failure->survivors != POWER_REMOVALS;
 	for (size_t i = 0; keeps_present && i < failure->present.count; i++)
 		power_append_entry(&failure->surviving, &failure->present.at[i]);
 	for (size_t i = 0; i < failure->synced.count; i++)
@@ -144,28 +156,38 @@ static bool keeps_new_block(const struct power_failure *failure, const char *nam
 	return failure->survivors == POWER_BLOCKS && (hash >> 40 & 1);
 }
 
-/* A file that was never synced has no record, and is empty. With POWER_BLOCKS a file keeps the larger of its sizes, and lost new blocks are zeros. */
-static void restore_contents(const struct power_failure *failure, const struct folder_entry *entry, int fd)
+/* A file that was never synced has no record, and is empty. With POWER_BLOCKS a file keeps the
+ * larger of its sizes, and lost new blocks are zeros. */
+static void restore_contents(const struct power_failure *failure, const struct folder_entry *entry,
+                             int fd)
 {
 	char record[PATH_MAX];
 	struct stat present = { 0 }, synced = { 0 };
 	power_record_path(record, failure->root, entry->inode);
 	int from = open(record, O_RDONLY | O_CLOEXEC);
-	power_require((from >= 0 ? fstat(from, &synced) == 0 : errno == ENOENT) && fstat(fd, &present) == 0, "open", record);
-	off_t size = failure->survivors == POWER_BLOCKS && present.st_size > synced.st_size ? present.st_size : synced.st_size;
+	power_require((from >= 0 ? fstat(from, &synced) == 0 : errno == ENOENT) &&
+	                      fstat(fd, &present) == 0,
+	              "open", record);
+	off_t size = failure->survivors == POWER_BLOCKS && present.st_size > synced.st_size
+	                     ? present.st_size
+	                     : synced.st_size;
 	for (off_t offset = 0; offset < size; offset += POWER_BLOCK_SIZE) {
 		char block[POWER_BLOCK_SIZE] = { 0 };
-		if (offset < present.st_size && present.st_size >= synced.st_size && keeps_new_block(failure, entry->name, offset))
+		if (offset < present.st_size && present.st_size >= synced.st_size &&
+		    keeps_new_block(failure, entry->name, offset))
 			continue;
-		power_require(from < 0 || pread(from, block, sizeof block, offset) >= 0, "read", record);
-		power_require(pwrite(fd, block, sizeof block, offset) == sizeof block, "restore", entry->name);
+		power_require(from < 0 || pread(from, block, sizeof block, offset) >= 0, "read",
+		              record);
+		power_require(pwrite(fd, block, sizeof block, offset) == sizeof block, "restore",
+		              entry->name);
 	}
 	power_require(ftruncate(fd, size) == 0, "restore", entry->name);
 	if (from >= 0)
 		close(from);
 }
 
-static void rebuild_file(const struct power_failure *failure, const struct folder_entry *entry, const char *path)
+static void rebuild_file(const struct power_failure *failure, const struct folder_entry *entry,
+                         const char *path)
 {
 	char held[PATH_MAX];
 	format_held_path(held, failure, entry->inode);
@@ -175,7 +197,8 @@ static void rebuild_file(const struct power_failure *failure, const struct folde
 	close(fd);
 }
 
-static void rebuild_folder(const struct power_failure *failure, struct inode_id folder, const char *path)
+static void rebuild_folder(const struct power_failure *failure, struct inode_id folder,
+                           const char *path)
 {
 	for (size_t i = 0; i < failure->surviving.count; i++) {
 		const struct folder_entry *entry = &failure->surviving.at[i];

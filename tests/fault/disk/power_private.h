@@ -39,7 +39,8 @@ static inline void power_require(bool is_done, const char *action, const char *n
 	abort();
 }
 
-__attribute__((format(printf, 2, 3))) void power_format_path(char path[PATH_MAX], const char *format, ...);
+__attribute__((format(printf, 2, 3))) void power_format_path(char path[PATH_MAX],
+                                                             const char *format, ...);
 void power_record_path(char path[PATH_MAX], const char *root, struct inode_id inode);
 struct inode_id power_identify(int fd);
 void power_append_entry(struct folder_entries *entries, const struct folder_entry *entry);

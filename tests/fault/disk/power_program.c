@@ -1,4 +1,5 @@
-/* power.h for scripts. The processes under test run with libfault-disk.so and CRATON_DISK_POWER=ROOT.
+/* power.h for scripts. The processes under test run with libfault-disk.so and
+ * CRATON_DISK_POWER=ROOT.
  *
  *     power begin ROOT                  exits with 77 if the file system is not supported
  *     power cut ROOT SYNC
@@ -11,7 +12,8 @@
 
 static int print_usage(void)
 {
-	fprintf(stderr, "usage: power begin ROOT | power cut ROOT SYNC | power fail ROOT SURVIVORS SEED; ROOT is an existing folder\n");
+	fprintf(stderr, "usage: power begin ROOT | power cut ROOT SYNC | power fail ROOT SURVIVORS "
+	                "SEED; ROOT is an existing folder\n");
 	return 2;
 }
 

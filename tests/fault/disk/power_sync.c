@@ -1,4 +1,5 @@
-/* Records what each sync has made durable (power.h). Clocks and statx are called by number, because libfaketime may be loaded too. */
+/* Records what each sync has made durable (power.h). Clocks and statx are called by number, because
+ * libfaketime may be loaded too. */
 #include "tests/fault/disk/power_private.h"
 #include <dirent.h>
 #include <errno.h>
@@ -17,20 +18,22 @@
 #include <unistd.h>
 
 #define NS_PER_SECOND 1000000000
-#define COPY_SIZE     ((size_t)16 * POWER_BLOCK_SIZE)
+#define COPY_SIZE ((size_t)16 * POWER_BLOCK_SIZE)
 
 void power_format_path(char path[PATH_MAX], const char *format, ...)
 {
 	va_list arguments;
 	va_start(arguments, format);
-	int size = vsnprintf(path, PATH_MAX, format, arguments); /* NOLINT(clang-analyzer-valist.Uninitialized): it misses va_start */
+	/* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it misses va_start */
+	int size = vsnprintf(path, PATH_MAX, format, arguments);
 	va_end(arguments);
 	power_require(size < PATH_MAX, "name", path);
 }
 
 void power_record_path(char path[PATH_MAX], const char *root, struct inode_id inode)
 {
-	power_format_path(path, "%s.synced/%" PRIu64 "-%" PRId64, root, inode.number, inode.born_ns);
+	power_format_path(path, "%s.synced/%" PRIu64 "-%" PRId64, root, inode.number,
+	                  inode.born_ns);
 }
 
 /* ------------------------------------------------------------------ inodes */
@@ -45,14 +48,19 @@ static int64_t read_clock_ns(clockid_t clock)
 static bool stat_inode(int folder, const char *name, struct statx *out)
 {
 	*out = (struct statx){ 0 };
-	return syscall(SYS_statx, folder, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, out) == 0;
+	return syscall(SYS_statx, folder, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW,
+	               STATX_BASIC_STATS | STATX_BTIME, out) == 0;
 }
 
-/* Waits for the clock tick after the birth, so that a later file with the same number has a later birth time. */
+/* Waits for the clock tick after the birth, so that a later file with the same number has a later
+ * birth time. */
 static struct inode_id settle_id(const struct statx *status)
 {
-	struct inode_id id = { status->stx_ino, status->stx_btime.tv_sec * NS_PER_SECOND + status->stx_btime.tv_nsec };
-	for (int64_t ahead_ns; (ahead_ns = id.born_ns - read_clock_ns(CLOCK_REALTIME_COARSE)) >= 0 && ahead_ns < NS_PER_SECOND;)
+	struct inode_id id = { status->stx_ino, status->stx_btime.tv_sec * NS_PER_SECOND +
+		                                        status->stx_btime.tv_nsec };
+	for (int64_t ahead_ns;
+	     (ahead_ns = id.born_ns - read_clock_ns(CLOCK_REALTIME_COARSE)) >= 0 &&
+	     ahead_ns < NS_PER_SECOND;)
 		usleep(1000);
 	return id;
 }
@@ -91,10 +99,14 @@ struct folder_entries power_list_folder(int fd)
 	power_require(folder, "read", "a folder");
 	for (struct dirent *found; (found = readdir(folder));) {
 		struct statx status;
-		if (strcmp(found->d_name, ".") == 0 || strcmp(found->d_name, "..") == 0 || !stat_inode(fd, found->d_name, &status))
+		if (strcmp(found->d_name, ".") == 0 || strcmp(found->d_name, "..") == 0 ||
+		    !stat_inode(fd, found->d_name, &status))
 			continue;
-		power_require(S_ISREG(status.stx_mode) || S_ISDIR(status.stx_mode), "model the file type of", found->d_name);
-		struct folder_entry entry = { .folder = id, .inode = settle_id(&status), .mode = status.stx_mode };
+		power_require(S_ISREG(status.stx_mode) || S_ISDIR(status.stx_mode),
+		              "model the file type of", found->d_name);
+		struct folder_entry entry = { .folder = id,
+			                      .inode = settle_id(&status),
+			                      .mode = status.stx_mode };
 		entry.has_other_names = S_ISREG(status.stx_mode) && status.stx_nlink > 1;
 		snprintf(entry.name, sizeof entry.name, "%s", found->d_name);
 		power_append_entry(&entries, &entry);
@@ -109,7 +121,9 @@ static struct folder_entries list_stable(int fd)
 	struct folder_entries entries = power_list_folder(fd);
 	for (bool is_stable = false; !is_stable;) {
 		struct folder_entries again = power_list_folder(fd);
-		is_stable = again.count == entries.count && (!again.count || memcmp(again.at, entries.at, again.count * sizeof *again.at) == 0);
+		is_stable = again.count == entries.count &&
+		            (!again.count ||
+		             memcmp(again.at, entries.at, again.count * sizeof *again.at) == 0);
 		free(entries.at);
 		entries = again;
 	}
@@ -122,7 +136,9 @@ static void replace_file(const char *path, const void *data, size_t size)
 	char draft[PATH_MAX];
 	power_format_path(draft, "%s.new", path);
 	int fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	power_require(fd >= 0 && (!size || write(fd, data, size) == (ssize_t)size) && close(fd) == 0 && rename(draft, path) == 0, "write", path);
+	power_require(fd >= 0 && (!size || write(fd, data, size) == (ssize_t)size) &&
+	                      close(fd) == 0 && rename(draft, path) == 0,
+	              "write", path);
 }
 
 static void record_folder(int fd, const char *record)
@@ -137,7 +153,8 @@ static void record_folder(int fd, const char *record)
 
 /* ------------------------------------------------------------------ files */
 
-/* In place: a process that is killed here leaves some of the new blocks, as an interrupted fsync does. */
+/* In place: a process that is killed here leaves some of the new blocks, as an interrupted fsync
+ * does. */
 static void copy_changes(int from, const char *record)
 {
 	char *present = malloc(2 * COPY_SIZE);
@@ -149,18 +166,23 @@ static void copy_changes(int from, const char *record)
 	off_t offset = 0;
 	ssize_t size;
 	for (; (size = pread(from, present, COPY_SIZE, offset)) > 0; offset += size)
-		if (pread(to, recorded, (size_t)size, offset) != size || memcmp(present, recorded, (size_t)size) != 0)
-			power_require(pwrite(to, present, (size_t)size, offset) == size, "write", record);
+		if (pread(to, recorded, (size_t)size, offset) != size ||
+		    memcmp(present, recorded, (size_t)size) != 0)
+			power_require(pwrite(to, present, (size_t)size, offset) == size, "write",
+			              record);
 	power_require(size == 0 && ftruncate(to, offset) == 0 && close(to) == 0, "write", record);
 	free(present);
 }
 
-/* Closing a second descriptor would release the process's record locks on the file. SQLite, which has such locks, opens its files for reading too. */
+/* Closing a second descriptor would release the process's record locks on the file. SQLite, which
+ * has such locks, opens its files for reading too. */
 static void record_file(int fd, const char *record)
 {
 	char link[PATH_MAX];
 	power_format_path(link, "/proc/self/fd/%d", fd);
-	int readable = (fcntl(fd, F_GETFL) & O_ACCMODE) == O_WRONLY ? open(link, O_RDONLY | O_CLOEXEC) : fd;
+	int readable = (fcntl(fd, F_GETFL) & O_ACCMODE) == O_WRONLY
+	                       ? open(link, O_RDONLY | O_CLOEXEC)
+	                       : fd;
 	power_require(readable >= 0, "read the file of", record);
 	copy_changes(readable, record);
 	if (readable != fd)
@@ -217,7 +239,8 @@ static bool is_below(const char *root, int fd)
 	char link[PATH_MAX], path[PATH_MAX] = "";
 	size_t size = strlen(root);
 	power_format_path(link, "/proc/self/fd/%d", fd);
-	return readlink(link, path, sizeof path - 1) > 0 && strncmp(path, root, size) == 0 && (path[size] == '/' || path[size] == '\0');
+	return readlink(link, path, sizeof path - 1) > 0 && strncmp(path, root, size) == 0 &&
+	       (path[size] == '/' || path[size] == '\0');
 }
 
 bool power_sync(const char *root, int fd)
@@ -246,7 +269,8 @@ static int remove_one(const char *path, const struct stat *status, int kind, str
 
 void power_remove_tree(const char *path)
 {
-	power_require(nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT, "remove", path);
+	power_require(nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT,
+	              "remove", path);
 }
 
 static void record_tree(const char *root, int folder, const char *name, bool is_folder)
@@ -254,7 +278,8 @@ static void record_tree(const char *root, int folder, const char *name, bool is_
 	int fd = openat(folder, name, O_RDONLY | O_CLOEXEC);
 	power_require(fd >= 0, "open", name);
 	record_inode(root, fd);
-	struct folder_entries entries = is_folder ? power_list_folder(fd) : (struct folder_entries){ 0 };
+	struct folder_entries entries = is_folder ? power_list_folder(fd)
+	                                          : (struct folder_entries){ 0 };
 	for (size_t i = 0; i < entries.count; i++)
 		record_tree(root, fd, entries.at[i].name, S_ISDIR(entries.at[i].mode));
 	free(entries.at);

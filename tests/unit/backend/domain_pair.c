@@ -1,4 +1,5 @@
-/* The domain's RSA pair: made in one token, given to the next with the other keys, and good for nothing but sealing. */
+/* The domain's RSA pair: made in one token, given to the next with the other keys, and good for
+ * nothing but sealing. */
 #include "backend/domain/domain_pair.h"
 #include "tests/unit/backend/house.h"
 #include <string.h>
@@ -23,7 +24,9 @@ static void open_side(struct side *side, const struct token_config *config)
 	CU_ASSERT_EQUAL_FATAL(token_open(config, &side->token, &complaint), ERR_OK);
 	side->p11 = token_functions(side->token);
 	CU_ASSERT_EQUAL_FATAL(token_borrow(side->token, &side->session), CKR_OK);
-	CHECK_EQUAL(domain_pair_find(token_module(side->token), side->session, DOMAIN_TRUSTED, &side->pair), CKR_OK);
+	CHECK_EQUAL(domain_pair_find(token_module(side->token), side->session, DOMAIN_TRUSTED,
+	                             &side->pair),
+	            CKR_OK);
 }
 
 static void close_side(struct side *side)
@@ -36,20 +39,36 @@ static CK_OBJECT_HANDLE create_closed(const struct side *side, CK_BYTE value[SIZ
 {
 	CK_OBJECT_HANDLE key = 0;
 	CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &key_generic, sizeof key_generic }, { CKA_TOKEN, &no, 1 }, { CKA_PRIVATE, &yes, 1 },
-		{ CKA_SENSITIVE, &yes, 1 }, { CKA_EXTRACTABLE, &yes, 1 }, { CKA_WRAP_WITH_TRUSTED, &yes, 1 }, { CKA_SIGN, &yes, 1 }, { CKA_VALUE, value, SIZE },
+		{ CKA_CLASS, &secret_class, sizeof secret_class },
+		{ CKA_KEY_TYPE, &key_generic, sizeof key_generic },
+		{ CKA_TOKEN, &no, 1 },
+		{ CKA_PRIVATE, &yes, 1 },
+		{ CKA_SENSITIVE, &yes, 1 },
+		{ CKA_EXTRACTABLE, &yes, 1 },
+		{ CKA_WRAP_WITH_TRUSTED, &yes, 1 },
+		{ CKA_SIGN, &yes, 1 },
+		{ CKA_VALUE, value, SIZE },
 	};
 	CHECK_EQUAL(side->p11->C_CreateObject(side->session, template_, 9, &key), CKR_OK);
 	return key;
 }
 
-static CK_RV open_sealed(const struct side *side, const struct bytes *sealed, CK_BBOOL sensitive, CK_OBJECT_HANDLE *out)
+static CK_RV open_sealed(const struct side *side, const struct bytes *sealed, CK_BBOOL sensitive,
+                         CK_OBJECT_HANDLE *out)
 {
 	CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &key_generic, sizeof key_generic }, { CKA_TOKEN, &no, 1 }, { CKA_PRIVATE, &yes, 1 },
-		{ CKA_SENSITIVE, &sensitive, 1 }, { CKA_EXTRACTABLE, &yes, 1 }, { CKA_WRAP_WITH_TRUSTED, &yes, 1 }, { CKA_SIGN, &yes, 1 },
+		{ CKA_CLASS, &secret_class, sizeof secret_class },
+		{ CKA_KEY_TYPE, &key_generic, sizeof key_generic },
+		{ CKA_TOKEN, &no, 1 },
+		{ CKA_PRIVATE, &yes, 1 },
+		{ CKA_SENSITIVE, &sensitive, 1 },
+		{ CKA_EXTRACTABLE, &yes, 1 },
+		{ CKA_WRAP_WITH_TRUSTED, &yes, 1 },
+		{ CKA_SIGN, &yes, 1 },
 	};
-	return side->p11->C_UnwrapKey(side->session, &domain_pair_mechanism, side->pair.private_half, (CK_BYTE *)(uintptr_t)sealed->data, sealed->size, template_, 8, out);
+	return side->p11->C_UnwrapKey(side->session, &domain_pair_mechanism,
+	                              side->pair.private_half, (CK_BYTE *)(uintptr_t)sealed->data,
+	                              sealed->size, template_, 8, out);
 }
 
 static void sign(const struct side *side, CK_OBJECT_HANDLE key, CK_BYTE mac[SHA256_SIZE])
@@ -67,7 +86,9 @@ static void secret_of_one_token_opens_in_another(const struct side *a, const str
 	CK_OBJECT_HANDLE key, back;
 	memset(value, 0x5b, sizeof value);
 	key = create_closed(a, value);
-	CHECK_EQUAL(a->p11->C_WrapKey(a->session, &domain_pair_mechanism, a->pair.public_half, key, wrapped, &size), CKR_OK);
+	CHECK_EQUAL(a->p11->C_WrapKey(a->session, &domain_pair_mechanism, a->pair.public_half, key,
+	                              wrapped, &size),
+	            CKR_OK);
 	struct bytes sealed = { wrapped, size };
 	CHECK_EQUAL(open_sealed(b, &sealed, CK_FALSE, &back), CKR_TEMPLATE_INCONSISTENT);
 	CHECK_EQUAL(open_sealed(b, &sealed, CK_TRUE, &back), CKR_OK);
@@ -80,8 +101,12 @@ static void private_half_gets_no_other_use(const struct side *side)
 {
 	CK_ATTRIBUTE decrypts = { CKA_DECRYPT, &yes, 1 };
 	CK_OBJECT_HANDLE copy;
-	CU_ASSERT_NOT_EQUAL(side->p11->C_CopyObject(side->session, side->pair.private_half, &decrypts, 1, &copy), CKR_OK);
-	CU_ASSERT_NOT_EQUAL(side->p11->C_SetAttributeValue(side->session, side->pair.private_half, &decrypts, 1), CKR_OK);
+	CU_ASSERT_NOT_EQUAL(side->p11->C_CopyObject(side->session, side->pair.private_half,
+	                                            &decrypts, 1, &copy),
+	                    CKR_OK);
+	CU_ASSERT_NOT_EQUAL(side->p11->C_SetAttributeValue(side->session, side->pair.private_half,
+	                                                   &decrypts, 1),
+	                    CKR_OK);
 }
 
 static void pair_is_given_on_with_the_domain_keys(void)
@@ -94,7 +119,8 @@ static void pair_is_given_on_with_the_domain_keys(void)
 	struct token_config a = softhsm_config(&softhsm, 0), b = softhsm_config(&softhsm, 1);
 	CU_ASSERT_EQUAL_FATAL(domain_create(&a, softhsm.so_pin, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(domain_add_pair(&a, softhsm.so_pin, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(domain_add_pair(&a, softhsm.so_pin, &complaint), ERR_OK); /* it has one now */
+	/* it has one now */
+	CU_ASSERT_EQUAL_FATAL(domain_add_pair(&a, softhsm.so_pin, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(house_enrol(&a, &b, softhsm.so_pin, &complaint), ERR_OK);
 	open_side(&sides[0], &a);
 	open_side(&sides[1], &b);
@@ -113,7 +139,9 @@ static void remove_objects(const struct token_config *config, CK_OBJECT_CLASS cl
 	CK_OBJECT_HANDLE found[8];
 	CK_ULONG count = 0;
 	open_side(&side, config);
-	CHECK_EQUAL(side.p11->C_FindObjectsInit(side.session, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1), CKR_OK);
+	CHECK_EQUAL(side.p11->C_FindObjectsInit(
+			    side.session, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1),
+	            CKR_OK);
 	CHECK_EQUAL(side.p11->C_FindObjects(side.session, found, 8, &count), CKR_OK);
 	CHECK_EQUAL(side.p11->C_FindObjectsFinal(side.session), CKR_OK);
 	CU_ASSERT(count > 0);
@@ -142,4 +170,5 @@ static void pair_of_an_earlier_domain_is_not_taken_over(void)
 	softhsm_stop(&softhsm);
 }
 
-TESTS("backend: domain_pair", SAY(pair_is_given_on_with_the_domain_keys), SAY(pair_of_an_earlier_domain_is_not_taken_over))
+TESTS("backend: domain_pair", SAY(pair_is_given_on_with_the_domain_keys),
+      SAY(pair_of_an_earlier_domain_is_not_taken_over))

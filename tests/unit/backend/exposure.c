@@ -1,5 +1,5 @@
-/* Keys that let the user PIN get at the domain keys: how they are found, refused and repaired. The token is the stand-in, which is SoftHSM
- * until a case gives it a habit. */
+/* Keys that let the user PIN get at the domain keys: how they are found, refused and repaired. The
+ * token is the stand-in, which is SoftHSM until a case gives it a habit. */
 #include "backend/domain/domain_pair.h"
 #include "backend/domain/template.h"
 #include "tests/unit/backend/house.h"
@@ -34,7 +34,8 @@ static void make_tokens(void)
 
 static void begin_session(void)
 {
-	CU_ASSERT_EQUAL_FATAL(ceremony_begin_as_user(&config, softhsm.so_pin, &ceremony, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		ceremony_begin_as_user(&config, softhsm.so_pin, &ceremony, &complaint), ERR_OK);
 }
 
 static void end_session(void)
@@ -45,28 +46,36 @@ static void end_session(void)
 /* Stores a session object of the SO as a private token object. */
 static void store_key(CK_OBJECT_HANDLE key, const char *label, bool is_modifiable)
 {
-	CK_ATTRIBUTE template_[] = { YES(CKA_TOKEN), YES(CKA_PRIVATE), LABELLED(label), FLAG(CKA_MODIFIABLE, is_modifiable) };
+	CK_ATTRIBUTE template_[] = { YES(CKA_TOKEN), YES(CKA_PRIVATE), LABELLED(label),
+		                     FLAG(CKA_MODIFIABLE, is_modifiable) };
 	CK_OBJECT_HANDLE copy;
 	CHECK_EQUAL(ceremony_be_user(&ceremony, &complaint), ERR_OK);
-	CHECK_EQUAL(ceremony.module.p11->C_CopyObject(ceremony.session, key, template_, COUNT(template_), &copy), CKR_OK);
+	CHECK_EQUAL(ceremony.module.p11->C_CopyObject(ceremony.session, key, template_,
+	                                              COUNT(template_), &copy),
+	            CKR_OK);
 }
 
 /* A sensitive AES key with no use but those among the attributes. */
-#define ADD_KEY(label, is_modifiable, ...) add_key(label, is_modifiable, (const CK_ATTRIBUTE[]){ __VA_ARGS__ }, COUNT(((const CK_ATTRIBUTE[]){ __VA_ARGS__ })))
+#define ADD_KEY(label, is_modifiable, ...) \
+	add_key(label, is_modifiable, (const CK_ATTRIBUTE[]){ __VA_ARGS__ }, \
+	        COUNT(((const CK_ATTRIBUTE[]){ __VA_ARGS__ })))
 
-static void add_key(const char *label, bool is_modifiable, const CK_ATTRIBUTE *attributes, size_t count)
+static void add_key(const char *label, bool is_modifiable, const CK_ATTRIBUTE *attributes,
+                    size_t count)
 {
 	CK_ULONG size = 32;
 	struct domain_template template_ = { .count = 0 };
-	APPEND(&template_, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE), NO(CKA_ENCRYPT), NO(CKA_DECRYPT), NO(CKA_SIGN),
-	       { CKA_VALUE_LEN, &size, sizeof size });
+	APPEND(&template_, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE), NO(CKA_ENCRYPT),
+	       NO(CKA_DECRYPT), NO(CKA_SIGN), { CKA_VALUE_LEN, &size, sizeof size });
 	template_append(&template_, attributes, count);
 
 	CK_OBJECT_HANDLE key = 0;
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
 	begin_session();
 	CHECK_EQUAL(ceremony_be_so(&ceremony, &complaint), ERR_OK);
-	CHECK_EQUAL(ceremony.module.p11->C_GenerateKey(ceremony.session, &generation, template_.list, template_.count, &key), CKR_OK);
+	CHECK_EQUAL(ceremony.module.p11->C_GenerateKey(ceremony.session, &generation,
+	                                               template_.list, template_.count, &key),
+	            CKR_OK);
 	store_key(key, label, is_modifiable);
 	end_session();
 }
@@ -78,23 +87,28 @@ static void add_old_pair(enum pair_limits limits)
 {
 	CK_ULONG bits = 2048;
 	CK_BYTE exponent[] = { 1, 0, 1 };
-	CK_ATTRIBUTE closed[] = { YES(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED) };
+	CK_ATTRIBUTE closed[] = { YES(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_EXTRACTABLE),
+		                  YES(CKA_WRAP_WITH_TRUSTED) };
 	struct domain_template public = { .count = 0 }, private = { .count = 0 };
-	APPEND(&public, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_WRAP), NO(CKA_ENCRYPT), NO(CKA_VERIFY), YES(CKA_TRUSTED),
-	       { CKA_MODULUS_BITS, &bits, sizeof bits }, { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
-	APPEND(&private, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_UNWRAP), NO(CKA_DECRYPT), NO(CKA_SIGN), YES(CKA_EXTRACTABLE),
-	       YES(CKA_WRAP_WITH_TRUSTED), { CKA_UNWRAP_TEMPLATE, closed, sizeof closed });
+	APPEND(&public, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_WRAP), NO(CKA_ENCRYPT),
+	       NO(CKA_VERIFY), YES(CKA_TRUSTED), { CKA_MODULUS_BITS, &bits, sizeof bits },
+	       { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
+	APPEND(&private, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_UNWRAP),
+	       NO(CKA_DECRYPT), NO(CKA_SIGN), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED),
+	       { CKA_UNWRAP_TEMPLATE, closed, sizeof closed });
 	if (limits == ONLY_WRAP_TEMPLATE)
 		APPEND(&public, WRAPS_NO_DOMAIN_KEY);
 	if (limits == ONLY_MECHANISMS)
-		APPEND(&private, { CKA_ALLOWED_MECHANISMS, &domain_pair_mechanism.mechanism, sizeof(CK_MECHANISM_TYPE) });
+		APPEND(&private, { CKA_ALLOWED_MECHANISMS, &domain_pair_mechanism.mechanism,
+		                   sizeof(CK_MECHANISM_TYPE) });
 
 	struct domain_pair pair = { 0 };
 	CK_MECHANISM generation = { CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, 0 };
 	begin_session();
 	CHECK_EQUAL(ceremony_be_so(&ceremony, &complaint), ERR_OK);
-	CHECK_EQUAL(ceremony.module.p11->C_GenerateKeyPair(ceremony.session, &generation, public.list, public.count, private.list, private.count,
-	                                                   &pair.public_half, &pair.private_half),
+	CHECK_EQUAL(ceremony.module.p11->C_GenerateKeyPair(
+			    ceremony.session, &generation, public.list, public.count, private.list,
+			    private.count, &pair.public_half, &pair.private_half),
 	            CKR_OK);
 	store_key(pair.public_half, PAIR, false);
 	store_key(pair.private_half, PAIR, false);
@@ -110,7 +124,8 @@ static struct domain_pair begin_with_pair(void)
 {
 	struct domain_pair pair = { 0 };
 	begin_session();
-	CHECK_EQUAL(domain_pair_find(&ceremony.module, ceremony.session, DOMAIN_TRUSTED, &pair), CKR_OK);
+	CHECK_EQUAL(domain_pair_find(&ceremony.module, ceremony.session, DOMAIN_TRUSTED, &pair),
+	            CKR_OK);
 	return pair;
 }
 
@@ -143,7 +158,9 @@ static size_t count_halves(void)
 {
 	struct handle_list found;
 	begin_session();
-	CHECK_EQUAL(template_find_all(&ceremony.module, ceremony.session, &(CK_ATTRIBUTE)LABELLED(PAIR), 1, &found), CKR_OK);
+	CHECK_EQUAL(template_find_all(&ceremony.module, ceremony.session,
+	                              &(CK_ATTRIBUTE)LABELLED(PAIR), 1, &found),
+	            CKR_OK);
 	free(found.handles);
 	end_session();
 	return found.count;
@@ -159,8 +176,12 @@ static struct modulus read_modulus(void)
 	struct modulus public = { { 0 } }, private = { { 0 } };
 	struct domain_pair pair = begin_with_pair();
 	CK_C_GetAttributeValue read = ceremony.module.p11->C_GetAttributeValue;
-	CHECK_EQUAL(read(ceremony.session, pair.public_half, &(CK_ATTRIBUTE){ CKA_MODULUS, &public, sizeof public }, 1), CKR_OK);
-	CHECK_EQUAL(read(ceremony.session, pair.private_half, &(CK_ATTRIBUTE){ CKA_MODULUS, &private, sizeof private }, 1), CKR_OK);
+	CHECK_EQUAL(read(ceremony.session, pair.public_half,
+	                 &(CK_ATTRIBUTE){ CKA_MODULUS, &public, sizeof public }, 1),
+	            CKR_OK);
+	CHECK_EQUAL(read(ceremony.session, pair.private_half,
+	                 &(CK_ATTRIBUTE){ CKA_MODULUS, &private, sizeof private }, 1),
+	            CKR_OK);
 	end_session();
 
 	CHECK_EQUAL(memcmp(&public, &private, sizeof public), 0);
@@ -222,7 +243,9 @@ static void pair_without_wrap_template_is_reported_and_repaired(void)
 	create_domain();
 	add_old_pair(ONLY_MECHANISMS);
 	struct exposure exposure = start_node();
-	CU_ASSERT_STRING_EQUAL(exposure.by_pair.text, "its key \"craton domain pair\" wraps the domain key \"craton domain closed\"");
+	CU_ASSERT_STRING_EQUAL(
+		exposure.by_pair.text,
+		"its key \"craton domain pair\" wraps the domain key \"craton domain closed\"");
 	CU_ASSERT_STRING_EQUAL(exposure.by_other.text, "");
 	check_repair();
 }
@@ -232,7 +255,8 @@ static void pair_that_is_a_padding_oracle_is_reported_and_repaired(void)
 	make_tokens();
 	create_domain();
 	add_old_pair(ONLY_WRAP_TEMPLATE);
-	CU_ASSERT_STRING_EQUAL(start_node().by_pair.text, "its key \"craton domain pair\" unwraps by RSA without OAEP");
+	CU_ASSERT_STRING_EQUAL(start_node().by_pair.text,
+	                       "its key \"craton domain pair\" unwraps by RSA without OAEP");
 	check_repair();
 }
 
@@ -246,7 +270,10 @@ static void repair_destroys_every_copy_of_the_old_pair(void)
 	CK_ATTRIBUTE no_change[1];
 	CK_OBJECT_HANDLE copy;
 	for (int i = 0; i < 70; i++) /* more than one call of C_FindObjects returns */
-		CHECK_EQUAL(ceremony.module.p11->C_CopyObject(ceremony.session, i ? pair.public_half : pair.private_half, no_change, 0, &copy), CKR_OK);
+		CHECK_EQUAL(ceremony.module.p11->C_CopyObject(
+				    ceremony.session, i ? pair.public_half : pair.private_half,
+				    no_change, 0, &copy),
+		            CKR_OK);
 	end_session();
 	check_repair();
 }
@@ -333,8 +360,9 @@ static void pair_that_no_other_member_has_seals_nothing(void)
 		int64_t ids[2];
 		bool is_reported, seals;
 	} steps[] = {
-		{ { -1, 0 }, false, true },  { { other, 0 }, true, false },   { { other, other }, false, false },
-		{ { 0, -1 }, false, false }, { { other, own }, false, true },
+		{ { -1, 0 }, false, true },         { { other, 0 }, true, false },
+		{ { other, other }, false, false }, { { 0, -1 }, false, false },
+		{ { other, own }, false, true },
 	};
 
 	for (size_t i = 0; i < COUNT(steps); i++) {
@@ -372,7 +400,8 @@ static void owners_trusted_key_is_reported_and_survives_renewal(void)
 
 	enum pair_change change = PAIR_UNCHANGED;
 	CHECK_EQUAL(domain_renew(&config, softhsm.so_pin, &change, &complaint), ERR_OK);
-	check_other_exposure("its key \"back\\x0aup\" wraps the domain key \"craton domain closed\"");
+	check_other_exposure(
+		"its key \"back\\x0aup\" wraps the domain key \"craton domain closed\"");
 }
 
 static void owners_trusted_key_that_wraps_only_closed_keys_is_reported(void)
@@ -388,7 +417,8 @@ static void owners_trusted_key_that_could_be_made_to_wrap_is_reported(void)
 	make_tokens();
 	create_domain();
 	ADD_KEY("backup", true, NO(CKA_WRAP), YES(CKA_TRUSTED));
-	check_other_exposure("its key \"backup\" is trusted and modifiable, so it can be made to wrap");
+	check_other_exposure(
+		"its key \"backup\" is trusted and modifiable, so it can be made to wrap");
 }
 
 static void owners_trusted_key_with_an_untested_mechanism_is_reported(void)
@@ -396,8 +426,10 @@ static void owners_trusted_key_with_an_untested_mechanism_is_reported(void)
 	make_tokens();
 	CK_MECHANISM_TYPE gcm = CKM_AES_GCM;
 	create_domain();
-	ADD_KEY("backup", false, YES(CKA_WRAP), YES(CKA_TRUSTED), { CKA_ALLOWED_MECHANISMS, &gcm, sizeof gcm });
-	check_other_exposure("its key \"backup\" is trusted, and wraps by a mechanism that cannot be tested");
+	ADD_KEY("backup", false, YES(CKA_WRAP), YES(CKA_TRUSTED),
+	        { CKA_ALLOWED_MECHANISMS, &gcm, sizeof gcm });
+	check_other_exposure(
+		"its key \"backup\" is trusted, and wraps by a mechanism that cannot be tested");
 }
 
 static void further_domain_key_is_tried_against_the_wrapping_keys(void)
@@ -412,7 +444,8 @@ static void domain_key_that_derives_is_reported(void)
 {
 	make_tokens();
 	create_domain();
-	ADD_KEY("craton domain later", false, NO(CKA_WRAP), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED), YES(CKA_DERIVE));
+	ADD_KEY("craton domain later", false, NO(CKA_WRAP), YES(CKA_EXTRACTABLE),
+	        YES(CKA_WRAP_WITH_TRUSTED), YES(CKA_DERIVE));
 	check_other_exposure("its key \"craton domain later\" has or can get CKA_DERIVE");
 }
 
@@ -420,7 +453,8 @@ static void domain_key_that_can_be_given_a_use_is_reported(void)
 {
 	make_tokens();
 	create_domain();
-	ADD_KEY("craton domain later", true, NO(CKA_WRAP), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED));
+	ADD_KEY("craton domain later", true, NO(CKA_WRAP), YES(CKA_EXTRACTABLE),
+	        YES(CKA_WRAP_WITH_TRUSTED));
 	check_other_exposure("its key \"craton domain later\" has or can get CKA_DECRYPT");
 }
 
@@ -459,7 +493,8 @@ static void add_adopted_keys(void)
 	struct domain_keys keys = { .level = DOMAIN_TRUSTED };
 	begin_session();
 	CHECK_EQUAL(ceremony_be_so(&ceremony, &complaint), ERR_OK);
-	CHECK_EQUAL(domain_keys_generate(&ceremony.module, ceremony.session, &keys, &complaint), ERR_OK);
+	CHECK_EQUAL(domain_keys_generate(&ceremony.module, ceremony.session, &keys, &complaint),
+	            ERR_OK);
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++)
 		store_key(keys.key[i], domain_key_label(DOMAIN_ADOPTED, (enum domain_key)i), false);
 	end_session();
@@ -475,7 +510,8 @@ static void adoption_reports_a_trusted_key(void)
 
 	ADD_KEY("backup", false, YES(CKA_WRAP), YES(CKA_TRUSTED));
 	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_OK);
-	CU_ASSERT_STRING_EQUAL(lack.text, "its key \"backup\" wraps the domain key \"craton-adopted-closed\"");
+	CU_ASSERT_STRING_EQUAL(lack.text,
+	                       "its key \"backup\" wraps the domain key \"craton-adopted-closed\"");
 }
 
 /* clang-format off */

@@ -1,11 +1,13 @@
-/* Tokens that can't hold the domain keys at level trusted: the stand-in's, each with one habit of other makers' tokens. */
+/* Tokens that can't hold the domain keys at level trusted: the stand-in's, each with one habit of
+ * other makers' tokens. */
 #include "tests/unit/backend/house.h"
 #include <stdlib.h>
 #include <string.h>
 
 static const char *const one[] = { "a" };
 
-/* The domain is refused with the reason and the way out, and no key is left; at level user it is made. */
+/* The domain is refused with the reason and the way out, and no key is left; at level user it is
+ * made. */
 static void check_habit(const char *habit, const char *reason)
 {
 	struct softhsm softhsm;
@@ -48,8 +50,7 @@ static void trusted_is_refused_if_templates_have_no_effect(void)
 	check_habit("ignores=unwrap-template", "unwraps keys that can be read");
 }
 
-TESTS("backend: level",
-      SAY(trusted_is_refused_without_so),
+TESTS("backend: level", SAY(trusted_is_refused_without_so),
       SAY(trusted_is_refused_without_templates),
       SAY(trusted_is_refused_if_unwrapped_keys_are_readable),
       SAY(trusted_is_refused_if_templates_have_no_effect))

@@ -15,7 +15,8 @@ static Craton__Object base_with(CK_ATTRIBUTE_TYPE type, const void *value, size_
 	return object;
 }
 
-static void becomes(CK_MECHANISM mechanism, Craton__Object *base, CK_RV rv, const void *want, size_t size)
+static void becomes(CK_MECHANISM mechanism, Craton__Object *base, CK_RV rv, const void *want,
+                    size_t size)
 {
 	struct peer_value peer;
 	CU_ASSERT_EQUAL(peer_value_init(&peer, &mechanism, base), rv);
@@ -27,18 +28,29 @@ static void becomes(CK_MECHANISM mechanism, Craton__Object *base, CK_RV rv, cons
 /* p = 0x10001. */
 static void a_diffie_hellman_value_is_a_number_of_its_group(void)
 {
-	static const struct { const char *value; size_t size, zeros; CK_RV rv; } cases[] = {
-		{ "\2", 1, 0, CKR_OK }, { "\0\0\xff", 3, 2, CKR_OK }, { "\xff\xff", 2, 0, CKR_OK },
-		{ "\0", 1, 0, CKR_MECHANISM_PARAM_INVALID }, { "\0\1", 2, 0, CKR_MECHANISM_PARAM_INVALID },
+	static const struct {
+		const char *value;
+		size_t size, zeros;
+		CK_RV rv;
+	} cases[] = {
+		{ "\2", 1, 0, CKR_OK },
+		{ "\0\0\xff", 3, 2, CKR_OK },
+		{ "\xff\xff", 2, 0, CKR_OK },
+		{ "\0", 1, 0, CKR_MECHANISM_PARAM_INVALID },
+		{ "\0\1", 2, 0, CKR_MECHANISM_PARAM_INVALID },
 		{ "\1\0\0", 3, 0, CKR_MECHANISM_PARAM_INVALID },
-		{ "\1\0\1", 3, 0, CKR_MECHANISM_PARAM_INVALID }, { "\1\0\3", 3, 0, CKR_MECHANISM_PARAM_INVALID },
+		{ "\1\0\1", 3, 0, CKR_MECHANISM_PARAM_INVALID },
+		{ "\1\0\3", 3, 0, CKR_MECHANISM_PARAM_INVALID },
 	};
 	Craton__Object base = base_with(CKA_PRIME, "\1\0\1", 3);
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		CK_BYTE *value = (CK_BYTE *)(uintptr_t)cases[i].value;
-		CK_ECDH1_DERIVE_PARAMS x9_42 = { .pPublicData = value, .ulPublicDataLen = cases[i].size };
-		becomes((CK_MECHANISM){ CKM_DH_PKCS_DERIVE, value, cases[i].size }, &base, cases[i].rv, value + cases[i].zeros, cases[i].size - cases[i].zeros);
-		becomes((CK_MECHANISM){ CKM_X9_42_DH_DERIVE, &x9_42, sizeof x9_42 }, &base, cases[i].rv, value + cases[i].zeros, cases[i].size - cases[i].zeros);
+		CK_ECDH1_DERIVE_PARAMS x9_42 = { .pPublicData = value,
+			                         .ulPublicDataLen = cases[i].size };
+		becomes((CK_MECHANISM){ CKM_DH_PKCS_DERIVE, value, cases[i].size }, &base,
+		        cases[i].rv, value + cases[i].zeros, cases[i].size - cases[i].zeros);
+		becomes((CK_MECHANISM){ CKM_X9_42_DH_DERIVE, &x9_42, sizeof x9_42 }, &base,
+		        cases[i].rv, value + cases[i].zeros, cases[i].size - cases[i].zeros);
 	}
 	struct attribute_list list = object_list(&base);
 	attribute_list_finish(&list);
@@ -49,19 +61,25 @@ static void a_point_is_raw_and_not_compressed(void)
 	uint8_t raw[67] = { 4, 65 }, compressed[33];
 	EC_GROUP *group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
 	const EC_POINT *point = EC_GROUP_get0_generator(group);
-	Craton__Object base = base_with(CKA_EC_PARAMS, "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10);
+	Craton__Object base = base_with(CKA_EC_PARAMS, "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07",
+	                                10);
 	EC_POINT_point2oct(group, point, POINT_CONVERSION_UNCOMPRESSED, raw + 2, 65, NULL);
-	EC_POINT_point2oct(group, point, POINT_CONVERSION_COMPRESSED, compressed, sizeof compressed, NULL);
+	EC_POINT_point2oct(group, point, POINT_CONVERSION_COMPRESSED, compressed, sizeof compressed,
+	                   NULL);
 	const struct bytes forms[] = { { raw + 2, 65 }, { raw, 67 }, { compressed, 33 } };
 	for (size_t i = 0; i < 3; i++) {
-		CK_ECDH1_DERIVE_PARAMS ecdh = { .pPublicData = (CK_BYTE *)(uintptr_t)forms[i].data, .ulPublicDataLen = forms[i].size };
-		becomes((CK_MECHANISM){ CKM_ECDH1_DERIVE, &ecdh, sizeof ecdh }, &base, CKR_OK, raw + 2, 65);
+		CK_ECDH1_DERIVE_PARAMS ecdh = { .pPublicData = (CK_BYTE *)(uintptr_t)forms[i].data,
+			                        .ulPublicDataLen = forms[i].size };
+		becomes((CK_MECHANISM){ CKM_ECDH1_DERIVE, &ecdh, sizeof ecdh }, &base, CKR_OK,
+		        raw + 2, 65);
 		ecdh.ulPublicDataLen--;
-		becomes((CK_MECHANISM){ CKM_ECDH1_DERIVE, &ecdh, sizeof ecdh }, &base, CKR_MECHANISM_PARAM_INVALID, NULL, 0);
+		becomes((CK_MECHANISM){ CKM_ECDH1_DERIVE, &ecdh, sizeof ecdh }, &base,
+		        CKR_MECHANISM_PARAM_INVALID, NULL, 0);
 	}
 	struct attribute_list list = object_list(&base);
 	attribute_list_finish(&list);
 	EC_GROUP_free(group);
 }
 
-TESTS("backend: peer value", SAY(a_diffie_hellman_value_is_a_number_of_its_group), SAY(a_point_is_raw_and_not_compressed))
+TESTS("backend: peer value", SAY(a_diffie_hellman_value_is_a_number_of_its_group),
+      SAY(a_point_is_raw_and_not_compressed))

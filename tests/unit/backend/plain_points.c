@@ -1,4 +1,5 @@
-/* A token of PKCS#11 3.1: points on Edwards' curves are plain bytes there, and OCTET STRINGS in the directory and on tokens of 3.0. */
+/* A token of PKCS#11 3.1: points on Edwards' curves are plain bytes there, and OCTET STRINGS in the
+ * directory and on tokens of 3.0. */
 #include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
 #include "tests/check.h"
@@ -8,11 +9,14 @@
 #define ED25519 "\x06\x03\x2b\x65\x70"
 static const uint8_t octets[34] = { 0x04, 32, 1, 2, 3, [33] = 9 };
 
-static CK_RV create(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template_, CK_ULONG count, CK_OBJECT_HANDLE *key)
+static CK_RV create(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template_, CK_ULONG count,
+                    CK_OBJECT_HANDLE *key)
 {
 	(void)session;
 	for (CK_ULONG i = 0; i < count; i++)
-		if (template_[i].type == CKA_EC_POINT && (template_[i].ulValueLen != 32 || memcmp(template_[i].pValue, octets + 2, 32) != 0))
+		if (template_[i].type == CKA_EC_POINT &&
+		    (template_[i].ulValueLen != 32 ||
+		     memcmp(template_[i].pValue, octets + 2, 32) != 0))
 			return CKR_ATTRIBUTE_VALUE_INVALID;
 	*key = 1;
 	return CKR_OK;
@@ -27,7 +31,8 @@ static void get_one(CK_ATTRIBUTE *attribute)
 	attribute->ulValueLen = size;
 }
 
-static CK_RV get(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE *attributes, CK_ULONG count)
+static CK_RV get(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE *attributes,
+                 CK_ULONG count)
 {
 	(void)session, (void)key;
 	for (CK_ULONG i = 0; i < count; i++)
@@ -65,9 +70,11 @@ static void what_others_make_such_a_token_can_load(void)
 	CK_OBJECT_HANDLE key = 0;
 	attribute_list_set(&list, CKA_EC_POINT, octets, sizeof octets);
 	object_take_list(&object, &list);
-	CU_ASSERT_EQUAL(load_public_key(&(struct module){ .p11 = &token }, 1, &object, &key), CKR_OK);
+	CU_ASSERT_EQUAL(load_public_key(&(struct module){ .p11 = &token }, 1, &object, &key),
+	                CKR_OK);
 	CU_ASSERT_EQUAL(key, 1);
 	attribute_list_finish(&list);
 }
 
-TESTS("backend: plain points", SAY(what_such_a_token_makes_others_can_load), SAY(what_others_make_such_a_token_can_load))
+TESTS("backend: plain points", SAY(what_such_a_token_makes_others_can_load),
+      SAY(what_others_make_such_a_token_can_load))

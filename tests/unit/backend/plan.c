@@ -2,8 +2,15 @@
 #include "backend/key/make/plan.h"
 #include "tests/unit/backend/house.h"
 
-static const struct traits softhsm = { .copies = true, .takes_clear_keys = true, .unwraps_named_open = true, .unwraps_sensitive = true };
-static const struct traits nss = { .copies = true, .keeps_length = true, .unwraps_named_open = true, .unwraps_sensitive = true, .ec_public_value = 0xD5A0DB00 };
+static const struct traits softhsm = { .copies = true,
+	                               .takes_clear_keys = true,
+	                               .unwraps_named_open = true,
+	                               .unwraps_sensitive = true };
+static const struct traits nss = { .copies = true,
+	                           .keeps_length = true,
+	                           .unwraps_named_open = true,
+	                           .unwraps_sensitive = true,
+	                           .ec_public_value = 0xD5A0DB00 };
 
 /* -1: the template does not name it. */
 static int told(const struct physical *template_, CK_ATTRIBUTE_TYPE type)
@@ -28,9 +35,12 @@ static void only_uses_of_the_type_are_named(void)
 		{ CKO_SECRET_KEY, CKK_GENERIC_SECRET, 1, -1, -1, 1 },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		Craton__Object *object = object_new((struct kind){ cases[i].class, cases[i].type, CLOSED_KEY });
+		Craton__Object *object =
+			object_new((struct kind){ cases[i].class, cases[i].type, CLOSED_KEY });
 		struct physical template_ = { .count = 0 };
-		plan_identity(&template_, &(struct plan_token){ .traits = softhsm, .is_trusted = true }, object);
+		plan_identity(&template_,
+		              &(struct plan_token){ .traits = softhsm, .is_trusted = true },
+		              object);
 		CHECK_EQUAL(told(&template_, CKA_SIGN), cases[i].sign);
 		CHECK_EQUAL(told(&template_, CKA_DECRYPT), cases[i].decrypt);
 		CHECK_EQUAL(told(&template_, CKA_UNWRAP), cases[i].unwrap);
@@ -44,7 +54,8 @@ static void uses_that_are_not_allowed_are_named_false(void)
 	Craton__Object *object = object_new((struct kind){ CKO_PRIVATE_KEY, CKK_RSA, CLOSED_KEY });
 	struct physical template_ = { .count = 0 };
 	object_set_bool(object, CKA_DECRYPT, false);
-	plan_identity(&template_, &(struct plan_token){ .traits = softhsm, .is_trusted = true }, object);
+	plan_identity(&template_, &(struct plan_token){ .traits = softhsm, .is_trusted = true },
+	              object);
 	CHECK_EQUAL(told(&template_, CKA_DECRYPT), 0);
 	object_free(object);
 }
@@ -53,7 +64,8 @@ static void closed_keys_name_trust_only_under_a_trusted_key(void)
 {
 	Craton__Object *object = object_new((struct kind){ CKO_SECRET_KEY, CKK_AES, CLOSED_KEY });
 	struct physical trusted = { .count = 0 }, user = { .count = 0 };
-	plan_new_key(&trusted, &(struct plan_token){ .traits = softhsm, .is_trusted = true }, object);
+	plan_new_key(&trusted, &(struct plan_token){ .traits = softhsm, .is_trusted = true },
+	             object);
 	plan_new_key(&user, &(struct plan_token){ .traits = softhsm, .is_trusted = false }, object);
 	CHECK_EQUAL(told(&trusted, CKA_WRAP_WITH_TRUSTED), 1);
 	CHECK_EQUAL(told(&user, CKA_WRAP_WITH_TRUSTED), -1);
@@ -68,7 +80,8 @@ static void data_is_encrypted_only_after_the_gate_has_opened(void)
 	CHECK_EQUAL(plan_data_format(&(struct plan_token){ .cluster_level = 3 }), SEAL_ENCRYPTED);
 }
 
-/* An open secret is sealed as a value, and made readable for it, only where wrapping would change its length. */
+/* An open secret is sealed as a value, and made readable for it, only where wrapping would change
+ * its length. */
 static void odd_secrets_are_sealed_as_the_token_allows(void)
 {
 	static const struct {
@@ -78,25 +91,49 @@ static void odd_secrets_are_sealed_as_the_token_allows(void)
 		CK_RV rv;
 		enum seal_kind seal;
 	} cases[] = {
-		{ &softhsm, { CKO_SECRET_KEY, CKK_GENERIC_SECRET, OPEN_KEY }, 20, CKR_OK, SEAL_VALUE },
-		{ &softhsm, { CKO_SECRET_KEY, CKK_GENERIC_SECRET, OPEN_KEY }, 24, CKR_OK, SEAL_OPEN },
-		{ &softhsm, { CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY }, 20, CKR_OK, SEAL_CLOSED },
-		{ &softhsm, { CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY }, 66, CKR_ATTRIBUTE_VALUE_INVALID, SEAL_CLOSED },
+		{ &softhsm,
+		  { CKO_SECRET_KEY, CKK_GENERIC_SECRET, OPEN_KEY },
+		  20,
+		  CKR_OK,
+		  SEAL_VALUE },
+		{ &softhsm,
+		  { CKO_SECRET_KEY, CKK_GENERIC_SECRET, OPEN_KEY },
+		  24,
+		  CKR_OK,
+		  SEAL_OPEN },
+		{ &softhsm,
+		  { CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY },
+		  20,
+		  CKR_OK,
+		  SEAL_CLOSED },
+		{ &softhsm,
+		  { CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY },
+		  66,
+		  CKR_ATTRIBUTE_VALUE_INVALID,
+		  SEAL_CLOSED },
 		{ &nss, { CKO_SECRET_KEY, CKK_GENERIC_SECRET, OPEN_KEY }, 20, CKR_OK, SEAL_OPEN },
-		{ &nss, { CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY }, 66, CKR_OK, SEAL_CLOSED },
+		{ &nss,
+		  { CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY },
+		  66,
+		  CKR_OK,
+		  SEAL_CLOSED },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		Craton__Object *object = object_new(cases[i].kind);
 		struct seal_way way;
 		object_set_number(object, CKA_VALUE_LEN, cases[i].size);
-		CHECK_EQUAL(plan_seal(&(struct plan_token){ .traits = *cases[i].traits, .is_trusted = false }, object, &way), cases[i].rv);
+		CHECK_EQUAL(plan_seal(&(struct plan_token){ .traits = *cases[i].traits,
+		                                            .is_trusted = false },
+		                      object, &way),
+		            cases[i].rv);
 		CHECK_EQUAL(way.kind, cases[i].seal);
 		CHECK_EQUAL(way.format, SEAL_KEY_WRAP);
 		object_free(object);
 	}
 }
 
-/* Closed secrets whose length the key wrap would change; CKA_DERIVE: every byte counts, however short they are. */
+/* Closed secrets whose length the key wrap would change; CKA_DERIVE: every byte counts, however
+ * short they are. */
 static void odd_closed_secrets_are_sealed_by_oaep(void)
 {
 	static const struct {
@@ -121,11 +158,15 @@ static void odd_closed_secrets_are_sealed_by_oaep(void)
 		{ 66, false, true, 3, CKR_OK, SEAL_OAEP },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		Craton__Object *object = object_new((struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY });
+		Craton__Object *object =
+			object_new((struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY });
 		struct seal_way way;
 		object_set_number(object, CKA_VALUE_LEN, cases[i].size);
 		object_set_bool(object, CKA_DERIVE, cases[i].derives);
-		struct plan_token token = { .traits = softhsm, .is_trusted = true, .has_pair = cases[i].has_pair, .cluster_level = cases[i].cluster_level };
+		struct plan_token token = { .traits = softhsm,
+			                    .is_trusted = true,
+			                    .has_pair = cases[i].has_pair,
+			                    .cluster_level = cases[i].cluster_level };
 		CHECK_EQUAL(plan_seal(&token, object, &way), cases[i].rv);
 		CHECK_EQUAL(way.format, cases[i].format);
 		object_free(object);
@@ -134,7 +175,8 @@ static void odd_closed_secrets_are_sealed_by_oaep(void)
 
 /* A SubjectPublicKeyInfo of P-256; its last 65 bytes are the point. */
 static const uint8_t info[91] = {
-	0x30, 0x59, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01, 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07, 0x03, 0x42, 0x00, 0x04, 0x77,
+	0x30, 0x59, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01, 0x06,
+	0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07, 0x03, 0x42, 0x00, 0x04, 0x77,
 };
 
 static void ec_keys_are_opened_with_their_point_where_it_is_wanted(void)
@@ -155,11 +197,9 @@ static void ec_keys_are_opened_with_their_point_where_it_is_wanted(void)
 	object_free(object);
 }
 
-TESTS("backend: plan",
-      SAY(only_uses_of_the_type_are_named),
+TESTS("backend: plan", SAY(only_uses_of_the_type_are_named),
       SAY(uses_that_are_not_allowed_are_named_false),
       SAY(closed_keys_name_trust_only_under_a_trusted_key),
       SAY(data_is_encrypted_only_after_the_gate_has_opened),
-      SAY(odd_secrets_are_sealed_as_the_token_allows),
-      SAY(odd_closed_secrets_are_sealed_by_oaep),
+      SAY(odd_secrets_are_sealed_as_the_token_allows), SAY(odd_closed_secrets_are_sealed_by_oaep),
       SAY(ec_keys_are_opened_with_their_point_where_it_is_wanted))

@@ -1,4 +1,5 @@
-/* The session pool of a token that takes a millisecond for each call, however many it gets at once. */
+/* The session pool of a token that takes a millisecond for each call, however many it gets at
+ * once. */
 #include "backend/token/token_private.h"
 #include "base/wait.h"
 #include "tests/check.h"
@@ -15,7 +16,8 @@ static pthread_t threads[THREADS];
 static atomic_uint open_sessions, open_max, inside, failures;
 static atomic_bool is_load_over;
 
-static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify, CK_SESSION_HANDLE *session)
+static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify,
+                          CK_SESSION_HANDLE *session)
 {
 	if (atomic_fetch_add(&open_sessions, 1) < open_max)
 		return real.C_OpenSession(slot, flags, application, notify, session);
@@ -164,7 +166,8 @@ static void long_work_gets_no_further_sessions(void)
 	open_token(true);
 	begin_load();
 	end_load();
-	while (token_borrow_for(token, &(struct token_need){ .hold = TOKEN_HOLD_PARTS }, &sessions[count]) == CKR_OK)
+	while (token_borrow_for(token, &(struct token_need){ .hold = TOKEN_HOLD_PARTS },
+	                        &sessions[count]) == CKR_OK)
 		count++;
 	CHECK_EQUAL(count, TOKEN_SESSIONS_DEFAULT / 2);
 	while (count)
@@ -180,7 +183,9 @@ static void operation_on_a_further_session_survives_trimming(void)
 	end_load();
 	for (size_t i = 0; i < TOKEN_SESSIONS_DEFAULT; i++)
 		CU_ASSERT_EQUAL_FATAL(token_borrow(token, &sessions[i]), CKR_OK);
-	CU_ASSERT_EQUAL_FATAL(token_borrow_for(token, &(struct token_need){ .hold = TOKEN_HOLD_PARTS }, &further), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		token_borrow_for(token, &(struct token_need){ .hold = TOKEN_HOLD_PARTS }, &further),
+		CKR_OK);
 	uint64_t ticket = token_lay_aside(token, further);
 	for (size_t i = 0; i < TOKEN_SESSIONS_DEFAULT; i++)
 		token_return(token, sessions[i], CKR_OK);
@@ -225,12 +230,9 @@ static void configured_or_refusing_token_keeps_one_keeper(void)
 	expect_single_keeper();
 }
 
-TESTS("backend: pool growth",
-      SAY(configured_or_refusing_token_keeps_one_keeper),
+TESTS("backend: pool growth", SAY(configured_or_refusing_token_keeps_one_keeper),
       SAY(pool_grows_under_load_and_closes_its_further_sessions_afterwards),
-      SAY(configured_size_is_never_exceeded),
-      SAY(refusal_of_a_further_session_fails_no_call),
-      SAY(growth_leaves_a_quarter_of_the_stated_sessions),
-      SAY(stalled_call_ends_the_growth),
+      SAY(configured_size_is_never_exceeded), SAY(refusal_of_a_further_session_fails_no_call),
+      SAY(growth_leaves_a_quarter_of_the_stated_sessions), SAY(stalled_call_ends_the_growth),
       SAY(long_work_gets_no_further_sessions),
       SAY(operation_on_a_further_session_survives_trimming))

@@ -6,16 +6,20 @@
 #define MOST 64
 #define CALL_US 1000
 
-/* One measurement on a token that works on `parallel` calls at once. Further calls queue inside it. */
+/* One measurement on a token that works on `parallel` calls at once. Further calls queue inside
+ * it. */
 static void run_measurement(struct pool_size *size, size_t parallel, int64_t call_us)
 {
-	int64_t stay_us = size->limit > parallel ? call_us * (int64_t)size->limit / (int64_t)parallel : call_us;
+	int64_t stay_us = size->limit > parallel
+	                          ? call_us * (int64_t)size->limit / (int64_t)parallel
+	                          : call_us;
 	for (size_t calls = POOL_ROUNDS * size->limit; calls; calls--)
 		pool_size_count(size, stay_us);
 }
 
 /* The number of measurements that began with more sessions than `limit`. */
-static unsigned count_above(struct pool_size *size, size_t limit, unsigned measurements, size_t parallel, int64_t call_us)
+static unsigned count_above(struct pool_size *size, size_t limit, unsigned measurements,
+                            size_t parallel, int64_t call_us)
 {
 	unsigned above = 0;
 	for (unsigned i = 0; i < measurements; i++) {
@@ -38,7 +42,8 @@ static void pool_outgrows_each_parallel_token_in_two_measurements(void)
 {
 	for (size_t parallel = 20; parallel < MOST; parallel++) {
 		struct pool_size size = pool_size_make(LEAST, MOST);
-		CHECK_EQUAL(count_above(&size, parallel, 2, parallel, CALL_US), parallel < 2 * LEAST);
+		CHECK_EQUAL(count_above(&size, parallel, 2, parallel, CALL_US),
+		            parallel < 2 * LEAST);
 		CHECK_EQUAL(count_above(&size, parallel, 100, parallel, CALL_US), 100);
 		CU_ASSERT(size.limit <= MOST);
 	}
@@ -50,7 +55,9 @@ static void token_without_more_parallelism_gets_only_rare_trials(void)
 	for (size_t i = 0; i < sizeof parallels / sizeof *parallels; i++) {
 		struct pool_size size = pool_size_make(LEAST, MOST);
 		CHECK_EQUAL(count_above(&size, 2 * LEAST, 100, parallels[i], CALL_US), 0);
-		CHECK_EQUAL(count_above(&size, LEAST, 10 * (POOL_REST_MAX + 3), parallels[i], CALL_US), 10 * 2);
+		CHECK_EQUAL(
+			count_above(&size, LEAST, 10 * (POOL_REST_MAX + 3), parallels[i], CALL_US),
+			10 * 2);
 	}
 }
 
@@ -96,11 +103,8 @@ static void cap_holds_but_not_below_the_least_size(void)
 	CHECK_EQUAL(size.limit, LEAST);
 }
 
-TESTS("backend: pool size",
-      SAY(pool_outgrows_each_parallel_token_in_two_measurements),
-      SAY(token_without_more_parallelism_gets_only_rare_trials),
-      SAY(slow_calls_get_no_trial),
+TESTS("backend: pool size", SAY(pool_outgrows_each_parallel_token_in_two_measurements),
+      SAY(token_without_more_parallelism_gets_only_rare_trials), SAY(slow_calls_get_no_trial),
       SAY(one_spoilt_measurement_does_not_shrink_the_pool),
-      SAY(pool_shrinks_when_the_token_turns_serial),
-      SAY(growth_from_a_change_of_load_ends),
+      SAY(pool_shrinks_when_the_token_turns_serial), SAY(growth_from_a_change_of_load_ends),
       SAY(cap_holds_but_not_below_the_least_size))

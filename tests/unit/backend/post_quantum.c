@@ -1,5 +1,6 @@
-/* ML-DSA, ML-KEM and SLH-DSA keys between two stand-in tokens of one domain. The first takes and shows values in the clear. The second does neither, and
- * refuses CKA_PARAMETER_SET when it unwraps. */
+/* ML-DSA, ML-KEM and SLH-DSA keys between two stand-in tokens of one domain. The first takes and
+ * shows values in the clear. The second does neither, and refuses CKA_PARAMETER_SET when it
+ * unwraps. */
 #include "backend/key/format/key_info.h"
 #include "backend/key/format/pkcs8.h"
 #include "backend/key/format/rfc5649.h"
@@ -58,10 +59,14 @@ static void use_member(size_t member)
 
 static struct pair generate_pair(const struct parameter_set *set, struct kind kind)
 {
-	static const CK_MECHANISM mechanisms[] = { { CKM_ML_KEM_KEY_PAIR_GEN, NULL, 0 }, { CKM_ML_DSA_KEY_PAIR_GEN, NULL, 0 }, { CKM_SLH_DSA_KEY_PAIR_GEN, NULL, 0 } };
-	struct pair pair = { object_new((struct kind){ CKO_PUBLIC_KEY, set->key_type, OPEN_KEY }), object_new(kind) };
+	static const CK_MECHANISM mechanisms[] = { { CKM_ML_KEM_KEY_PAIR_GEN, NULL, 0 },
+		                                   { CKM_ML_DSA_KEY_PAIR_GEN, NULL, 0 },
+		                                   { CKM_SLH_DSA_KEY_PAIR_GEN, NULL, 0 } };
+	struct pair pair = { object_new((struct kind){ CKO_PUBLIC_KEY, set->key_type, OPEN_KEY }),
+		             object_new(kind) };
 	object_set_number(pair.public, CKA_PARAMETER_SET, set->value);
-	CK_RV rv = generate_key_pair(shop.domain, &mechanisms[set->key_type - CKK_ML_KEM], pair.public, pair.private);
+	CK_RV rv = generate_key_pair(shop.domain, &mechanisms[set->key_type - CKK_ML_KEM],
+	                             pair.public, pair.private);
 	CHECK_EQUAL(rv, CKR_OK);
 	CU_ASSERT_FATAL(rv == CKR_OK);
 	return pair;
@@ -115,10 +120,12 @@ static bool is_same(struct bytes a, struct bytes b)
 static struct bytes get_bytes(const Craton__Object *object, CK_ATTRIBUTE_TYPE type)
 {
 	const Craton__Attribute *attribute = object_get(object, type);
-	return attribute ? (struct bytes){ attribute->value.data, attribute->value.len } : (struct bytes){ NULL, 0 };
+	return attribute ? (struct bytes){ attribute->value.data, attribute->value.len }
+	                 : (struct bytes){ NULL, 0 };
 }
 
-static void check_secret(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, struct bytes expected)
+static void check_secret(const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
+                         struct bytes expected)
 {
 	struct buf value = read_secret(object, type);
 	CU_ASSERT(is_same((struct bytes){ value.data, value.size }, expected));
@@ -134,7 +141,9 @@ static void check_shared_secret(const Craton__Object *public, const Craton__Obje
 	struct buf ciphertext;
 	buf_init(&ciphertext, RESULT_MAX);
 	CHECK_EQUAL(encapsulate_key(shop.domain, &mechanism, keys[0], sent, &ciphertext), CKR_OK);
-	CHECK_EQUAL(decapsulate_key(shop.domain, &mechanism, keys[1], (struct bytes){ ciphertext.data, ciphertext.size }, received), CKR_OK);
+	CHECK_EQUAL(decapsulate_key(shop.domain, &mechanism, keys[1],
+	                            (struct bytes){ ciphertext.data, ciphertext.size }, received),
+	            CKR_OK);
 	struct buf value = read_secret(sent, CKA_VALUE);
 	check_secret(received, CKA_VALUE, (struct bytes){ value.data, value.size });
 	buf_finish(&value);
@@ -145,18 +154,22 @@ static void check_shared_secret(const Craton__Object *public, const Craton__Obje
 	key_cache_return(shop.key_cache, keys[1]);
 }
 
-static void check_signature(const struct parameter_set *set, const Craton__Object *public, const Craton__Object *private)
+static void check_signature(const struct parameter_set *set, const Craton__Object *public,
+                            const Craton__Object *private)
 {
 	CK_MECHANISM_TYPE mechanism = set->key_type == CKK_ML_DSA ? CKM_ML_DSA : CKM_SLH_DSA;
 	struct buf signature;
 	buf_init(&signature, RESULT_MAX);
 	CHECK_EQUAL(sign_with(shop.domain, private, mechanism, text, &signature), CKR_OK);
 	CHECK_EQUAL(signature.size, set->signature_size);
-	CHECK_EQUAL(verify_with(shop.domain, public, mechanism, text, (struct bytes){ signature.data, signature.size }), CKR_OK);
+	CHECK_EQUAL(verify_with(shop.domain, public, mechanism, text,
+	                        (struct bytes){ signature.data, signature.size }),
+	            CKR_OK);
 	buf_finish(&signature);
 }
 
-static void check_pair(const struct parameter_set *set, const Craton__Object *public, const Craton__Object *private)
+static void check_pair(const struct parameter_set *set, const Craton__Object *public,
+                       const Craton__Object *private)
 {
 	CHECK_EQUAL(number_of(private, CKA_PARAMETER_SET), set->value);
 	CU_ASSERT(!object_get(private, CKA_VALUE) && !object_get(private, CKA_SEED));
@@ -171,15 +184,18 @@ static void check_key_info(const struct known_pair *it, const Craton__Object *pr
 {
 	struct bytes info = get_bytes(private, CKA_PUBLIC_KEY_INFO);
 	CU_ASSERT(info.size || it->set->key_type == CKK_ML_DSA);
-	CU_ASSERT(!info.size || is_same(key_info_find_public_value(it->set, info), get_bytes(it->pair.public, CKA_VALUE)));
+	CU_ASSERT(!info.size || is_same(key_info_find_public_value(it->set, info),
+	                                get_bytes(it->pair.public, CKA_VALUE)));
 }
 
-static void check_arrived(const struct known_pair *it, enum key_form form, const Craton__Object *private)
+static void check_arrived(const struct known_pair *it, enum key_form form,
+                          const Craton__Object *private)
 {
 	check_pair(it->set, it->pair.public, private);
 	check_key_info(it, private);
 	check_secret(private, CKA_VALUE, (struct bytes){ it->value.data, it->value.size });
-	check_secret(private, CKA_SEED, (struct bytes){ it->seed.data, form & FORM_SEED ? it->seed.size : 0 });
+	check_secret(private, CKA_SEED,
+	             (struct bytes){ it->seed.data, form & FORM_SEED ? it->seed.size : 0 });
 }
 
 /* The second member is slow, so it gets one set. */
@@ -193,7 +209,8 @@ static void check_each_form(void (*check)(const struct known_pair *it, enum key_
 				if (known[i].set->seed_size || form == FORM_VALUE)
 					check(&known[i], form);
 				if (CU_get_number_of_failures() != failures)
-					fprintf(stderr, "with %s in form %d on member %zu\n", set_names[i], form, member);
+					fprintf(stderr, "with %s in form %d on member %zu\n",
+					        set_names[i], form, member);
 			}
 	}
 }
@@ -216,14 +233,18 @@ static struct buf wrap_form(const struct known_pair *it, enum key_form form)
 	CK_KEY_TYPE type = it->set->key_type;
 	CK_ULONG set = it->set->value;
 	const CK_ATTRIBUTE parts[] = {
-		{ CKA_KEY_TYPE, &type, sizeof type }, { CKA_PARAMETER_SET, &set, sizeof set },
-		{ CKA_SEED, it->seed.data, form & FORM_SEED ? it->seed.size : 0 }, { CKA_VALUE, it->value.data, form & FORM_VALUE ? it->value.size : 0 },
+		{ CKA_KEY_TYPE, &type, sizeof type },
+		{ CKA_PARAMETER_SET, &set, sizeof set },
+		{ CKA_SEED, it->seed.data, form & FORM_SEED ? it->seed.size : 0 },
+		{ CKA_VALUE, it->value.data, form & FORM_VALUE ? it->value.size : 0 },
 	};
 	struct secret *encoded = NULL, *key = secret_create(wrapping_value, sizeof wrapping_value);
 	struct buf wrapped;
 	buf_init(&wrapped, RESULT_MAX);
-	CU_ASSERT_EQUAL_FATAL(pkcs8_encode(parts, COUNT(parts), (struct bytes){ NULL, 0 }, &encoded), CKR_OK);
-	CHECK_EQUAL(rfc5649_wrap(key, (struct bytes){ encoded->data, encoded->size }, &wrapped), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		pkcs8_encode(parts, COUNT(parts), (struct bytes){ NULL, 0 }, &encoded), CKR_OK);
+	CHECK_EQUAL(rfc5649_wrap(key, (struct bytes){ encoded->data, encoded->size }, &wrapped),
+	            CKR_OK);
 	secret_destroy(encoded);
 	secret_destroy(key);
 	return wrapped;
@@ -232,7 +253,8 @@ static struct buf wrap_form(const struct known_pair *it, enum key_form form)
 static CK_RV unwrap_form(const struct known_pair *it, enum key_form form, Craton__Object *object)
 {
 	CK_MECHANISM mechanism = { token_module(token)->traits.key_wrap, NULL, 0 };
-	Craton__Object *unwrapping = secret_of(&shop, CKK_AES, wrapping_value, sizeof wrapping_value);
+	Craton__Object *unwrapping = secret_of(&shop, CKK_AES, wrapping_value,
+	                                       sizeof wrapping_value);
 	struct loaded_key *key = take(&shop, unwrapping);
 	struct buf wrapped = wrap_form(it, form);
 	CK_RV rv = unwrap_key(shop.domain, &mechanism, key, wrapped.data, wrapped.size, object);
@@ -250,11 +272,14 @@ static void closed_key_of_one_token_works_on_the_other(void)
 		struct pair pairs[COUNT(known)];
 		use_member(member);
 		for (size_t i = 0; i < COUNT(known); i++)
-			pairs[i] = generate_pair(known[i].set, PRIVATE_KEY(known[i].set, CLOSED_KEY));
+			pairs[i] = generate_pair(known[i].set,
+			                         PRIVATE_KEY(known[i].set, CLOSED_KEY));
 		use_member(1 - member);
 		for (size_t i = 0; i < COUNT(known); i++) {
-			struct bytes value = key_info_find_public_value(known[i].set, get_bytes(pairs[i].private, CKA_PUBLIC_KEY_INFO));
-			CU_ASSERT(value.size && is_same(value, get_bytes(pairs[i].public, CKA_VALUE)));
+			struct bytes value = key_info_find_public_value(
+				known[i].set, get_bytes(pairs[i].private, CKA_PUBLIC_KEY_INFO));
+			CU_ASSERT(value.size &&
+			          is_same(value, get_bytes(pairs[i].public, CKA_VALUE)));
 			CHECK_EQUAL(pairs[i].private->sealed->kind, SEAL_CLOSED);
 			check_pair(known[i].set, pairs[i].public, pairs[i].private);
 			pair_free(&pairs[i]);
@@ -294,9 +319,11 @@ static void key_is_unwrapped_from_each_form(void)
 
 static CK_C_SignInit sign_init;
 
-static CK_RV refuse_ml_dsa_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
+static CK_RV refuse_ml_dsa_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                               CK_OBJECT_HANDLE key)
 {
-	return mechanism->mechanism == CKM_ML_DSA ? CKR_KEY_SIZE_RANGE : sign_init(session, mechanism, key);
+	return mechanism->mechanism == CKM_ML_DSA ? CKR_KEY_SIZE_RANGE
+	                                          : sign_init(session, mechanism, key);
 }
 
 /* NSS unwraps a truncated ML-DSA key, and answers so to each use. */
@@ -344,14 +371,19 @@ static void set_seed_or_key_info_of_another_key_is_refused(void)
 /* The first bytes are those of the examples in RFC 9881, appendix C. */
 static void encodings_have_the_standard_headers(void)
 {
-	static const char info_start[] = "\x30\x82\x0a\x32\x30\x0b\x06\x09\x60\x86\x48\x01\x65\x03\x04\x03\x13\x03\x82\x0a\x21\x00";
-	static const char seed_start[] = "\x30\x34\x02\x01\x00\x30\x0b\x06\x09\x60\x86\x48\x01\x65\x03\x04\x03\x13\x04\x22\x80\x20";
+	static const char info_start[] = "\x30\x82\x0a\x32\x30\x0b\x06\x09\x60\x86\x48\x01\x65\x03"
+					 "\x04\x03\x13\x03\x82\x0a\x21\x00";
+	static const char seed_start[] = "\x30\x34\x02\x01\x00\x30\x0b\x06\x09\x60\x86\x48\x01\x65"
+					 "\x03\x04\x03\x13\x04\x22\x80\x20";
 	struct bytes info = get_bytes(known[0].pair.public, CKA_PUBLIC_KEY_INFO);
 	struct secret *key = secret_create(wrapping_value, sizeof wrapping_value), *encoded = NULL;
 	struct buf wrapped = wrap_form(&known[0], FORM_SEED);
 	CU_ASSERT(info.size == 2614 && memcmp(info.data, info_start, sizeof info_start - 1) == 0);
-	CU_ASSERT_EQUAL_FATAL(rfc5649_unwrap(key, (struct bytes){ wrapped.data, wrapped.size }, &encoded), CKR_OK);
-	CU_ASSERT(encoded->size == 54 && memcmp(encoded->data, seed_start, sizeof seed_start - 1) == 0);
+	CU_ASSERT_EQUAL_FATAL(
+		rfc5649_unwrap(key, (struct bytes){ wrapped.data, wrapped.size }, &encoded),
+		CKR_OK);
+	CU_ASSERT(encoded->size == 54 &&
+	          memcmp(encoded->data, seed_start, sizeof seed_start - 1) == 0);
 	secret_destroy(encoded);
 	secret_destroy(key);
 	buf_finish(&wrapped);
@@ -359,8 +391,7 @@ static void encodings_have_the_standard_headers(void)
 
 TESTS_WITH("backend: post_quantum", create_domain, remove_domain,
            SAY(closed_key_of_one_token_works_on_the_other),
-           SAY(key_is_imported_from_seed_value_or_both),
-           SAY(key_is_unwrapped_from_each_form),
+           SAY(key_is_imported_from_seed_value_or_both), SAY(key_is_unwrapped_from_each_form),
            SAY(unwrapped_key_that_cannot_sign_is_refused),
            SAY(set_seed_or_key_info_of_another_key_is_refused),
            SAY(encodings_have_the_standard_headers))

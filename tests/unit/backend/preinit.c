@@ -39,15 +39,19 @@ static struct loaded_key *borrow(struct signing *signing, const Craton__Object *
 	CU_ASSERT_FATAL(id_from_bytes(&id, object->id.data, object->id.len));
 	uint64_t epoch = key_cache_epoch(signing->key_cache);
 	if (!(key = key_cache_borrow(signing->key_cache, &id)))
-		CU_ASSERT_EQUAL_FATAL(key_cache_load(signing->key_cache, epoch, object_copy(object), &key), CKR_OK);
+		CU_ASSERT_EQUAL_FATAL(
+			key_cache_load(signing->key_cache, epoch, object_copy(object), &key),
+			CKR_OK);
 	return key;
 }
 
-static CK_RV sign(struct signing *signing, struct preinit_last *last, const struct pair *pair, CK_MECHANISM *mechanism, struct buf *out)
+static CK_RV sign(struct signing *signing, struct preinit_last *last, const struct pair *pair,
+                  CK_MECHANISM *mechanism, struct buf *out)
 {
 	struct bytes data = { hash, sizeof hash }, none = { NULL, 0 };
 	struct loaded_key *key = borrow(signing, pair->private);
-	CK_RV rv = preinit_operate(signing->preinit, last, CRATON__CRYPT_KIND__SIGN, mechanism, key, &data, &none, out);
+	CK_RV rv = preinit_operate(signing->preinit, last, CRATON__CRYPT_KIND__SIGN, mechanism, key,
+	                           &data, &none, out);
 	key_cache_return(signing->key_cache, key);
 	return rv;
 }
@@ -58,7 +62,8 @@ static bool signs(struct signing *signing, struct preinit_last *last, const stru
 	struct buf out;
 	buf_init(&out, 8192);
 	bool is_good = sign(signing, last, pair, &ecdsa, &out) == CKR_OK &&
-	               verify_with(signing->house.domains[0], pair->public, CKM_ECDSA, (struct bytes){ hash, sizeof hash },
+	               verify_with(signing->house.domains[0], pair->public, CKM_ECDSA,
+	                           (struct bytes){ hash, sizeof hash },
 	                           (struct bytes){ out.data, out.size }) == CKR_OK;
 	buf_finish(&out);
 	preinit_next(signing->preinit, last);
@@ -185,10 +190,12 @@ static void connections_never_sign_with_each_others_keys(void)
 	pthread_t threads[4];
 	signing_open(&signing);
 	for (size_t i = 0; i < 2; i++)
-		CU_ASSERT_EQUAL_FATAL(pair_ec(signing.house.domains[0], curve_p256, &pairs[i]), CKR_OK);
+		CU_ASSERT_EQUAL_FATAL(pair_ec(signing.house.domains[0], curve_p256, &pairs[i]),
+		                      CKR_OK);
 	for (size_t i = 0; i < 4; i++) {
 		signers[i] = (struct signer){ &signing, &pairs[i % 2], 0 };
-		CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, sign_often, &signers[i]), 0);
+		CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, sign_often, &signers[i]),
+		                      0);
 	}
 	for (int i = 0; i < 20; i++) {
 		CU_ASSERT(signs(&signing, &signing.last, &pairs[0]));
@@ -216,7 +223,8 @@ static void prepare_for_another_connection(void)
 	preinit_next(overlapping.signing->preinit, &last);
 }
 
-static CK_RV sign_init_slowly(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV sign_init_slowly(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                              CK_OBJECT_HANDLE key)
 {
 	overlapping.calls++;
 	prepare_for_another_connection();
@@ -241,11 +249,10 @@ static void overlapping_preparations_waste_no_calls(void)
 	signing_close(&signing);
 }
 
-TESTS("backend: preinit",
-	SAY(third_signature_in_a_row_finds_a_prepared_session),
-	SAY(prepared_session_ends_with_its_key),
-	SAY(signature_succeeds_after_the_token_lost_its_prepared_session),
-	SAY(prepared_session_gives_way_when_the_pool_has_no_other),
-	SAY(overlapping_preparations_waste_no_calls),
-	SAY(mechanism_with_a_parameter_is_never_prepared),
-	SAY(connections_never_sign_with_each_others_keys))
+TESTS("backend: preinit", SAY(third_signature_in_a_row_finds_a_prepared_session),
+      SAY(prepared_session_ends_with_its_key),
+      SAY(signature_succeeds_after_the_token_lost_its_prepared_session),
+      SAY(prepared_session_gives_way_when_the_pool_has_no_other),
+      SAY(overlapping_preparations_waste_no_calls),
+      SAY(mechanism_with_a_parameter_is_never_prepared),
+      SAY(connections_never_sign_with_each_others_keys))

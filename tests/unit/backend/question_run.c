@@ -50,7 +50,8 @@ static bool has_answer(CK_MECHANISM_TYPE mechanism, CK_FLAGS use)
 {
 	for (size_t i = 0; i < found.answers.count; i++) {
 		struct question question = question_from_id(found.answers.list[i].id);
-		if (question.mechanism == mechanism && question.use == use && question_is_answered(&found.answers.list[i]))
+		if (question.mechanism == mechanism && question.use == use &&
+		    question_is_answered(&found.answers.list[i]))
 			return true;
 	}
 	return false;
@@ -62,15 +63,21 @@ static void check_offers_have_answers(void)
 		const struct mechanism_facts *facts = mechanism_facts(found.list[i].type);
 		for (CK_FLAGS use = 1; use <= CKF_DERIVE; use <<= 1)
 			if (found.list[i].flags & use & QUESTION_USES)
-				CHECK_EQUAL(has_answer(facts->is_split ? facts->raw : facts->type, use) ? 0 : facts->type, 0);
+				CHECK_EQUAL(
+					has_answer(facts->is_split ? facts->raw : facts->type, use)
+						? 0
+						: facts->type,
+					0);
 	}
 }
 
-/* From OpenSSL 3.2 on, a wrong PKCS #1 v1.5 padding decrypts to random bytes, and SoftHSM passes them on. */
+/* From OpenSSL 3.2 on, a wrong PKCS #1 v1.5 padding decrypts to random bytes, and SoftHSM passes
+ * them on. */
 static bool is_rejected_implicitly(const char *name)
 {
 	return OpenSSL_version_num() >= 0x30200000 &&
-	       (strcmp(name, "CKM_RSA_PKCS/decrypt/wrong-padding") == 0 || strcmp(name, "CKM_RSA_PKCS/unwrap/damaged-key") == 0);
+	       (strcmp(name, "CKM_RSA_PKCS/decrypt/wrong-padding") == 0 ||
+	        strcmp(name, "CKM_RSA_PKCS/unwrap/damaged-key") == 0);
 }
 
 static void softhsm_gives_the_standards_results(void)
@@ -79,21 +86,36 @@ static void softhsm_gives_the_standards_results(void)
 	check_offers_have_answers();
 	for (size_t i = 0; i < found.answers.count; i++) {
 		const struct question_answer *answer = &found.answers.list[i];
-		if (answer->outcome == OUTCOME_OWN_KEY || (answer->outcome == OUTCOME_OTHER && !is_rejected_implicitly(question_name(answer->id).text)))
+		if (answer->outcome == OUTCOME_OWN_KEY ||
+		    (answer->outcome == OUTCOME_OTHER &&
+		     !is_rejected_implicitly(question_name(answer->id).text)))
 			CU_ASSERT_STRING_EQUAL(question_name(answer->id).text, "");
 	}
 	const char *wrong_padding = "CKM_RSA_PKCS/decrypt/wrong-padding";
-	CHECK_EQUAL(find_answer(wrong_padding).outcome, is_rejected_implicitly(wrong_padding) ? OUTCOME_OTHER : OUTCOME_REFUSED);
+	CHECK_EQUAL(find_answer(wrong_padding).outcome,
+	            is_rejected_implicitly(wrong_padding) ? OUTCOME_OTHER : OUTCOME_REFUSED);
 	static const char *const judged[] = {
-		"CKM_RSA_PKCS_PSS/sign/SHA384/no-salt", "CKM_RSA_X_509/sign/short-input", "CKM_RSA_PKCS_OAEP/unwrap/SHA1", "CKM_DSA/sign", "CKM_EDDSA/sign/Ed25519",
-		"CKM_ECDSA/sign/EC-P-521/long-input", "CKM_ECDH1_DERIVE/derive/EC-P-384/des-key", "CKM_DH_PKCS_DERIVE/derive/leading-zero",
-		"CKM_AES_GCM/decrypt/aad", "CKM_AES_KEY_WRAP_PAD/wrap/odd-secret", "CKM_AES_KEY_WRAP_PAD/unwrap/private-key", "CKM_SHA256_HMAC/sign/long-key",
+		"CKM_RSA_PKCS_PSS/sign/SHA384/no-salt",
+		"CKM_RSA_X_509/sign/short-input",
+		"CKM_RSA_PKCS_OAEP/unwrap/SHA1",
+		"CKM_DSA/sign",
+		"CKM_EDDSA/sign/Ed25519",
+		"CKM_ECDSA/sign/EC-P-521/long-input",
+		"CKM_ECDH1_DERIVE/derive/EC-P-384/des-key",
+		"CKM_DH_PKCS_DERIVE/derive/leading-zero",
+		"CKM_AES_GCM/decrypt/aad",
+		"CKM_AES_KEY_WRAP_PAD/wrap/odd-secret",
+		"CKM_AES_KEY_WRAP_PAD/unwrap/private-key",
+		"CKM_SHA256_HMAC/sign/long-key",
 	};
 	for (size_t i = 0; i < sizeof judged / sizeof *judged; i++)
-		CU_ASSERT_STRING_EQUAL(find_answer(judged[i]).outcome == OUTCOME_STANDARD ? judged[i] : "", judged[i]);
+		CU_ASSERT_STRING_EQUAL(
+			find_answer(judged[i]).outcome == OUTCOME_STANDARD ? judged[i] : "",
+			judged[i]);
 	CHECK_EQUAL(find_answer("CKM_AES_CBC/encrypt").parts, PARTS_SAME);
 	CHECK_EQUAL(find_answer("CKM_RSA_PKCS_OAEP/encrypt/SHA1/label").outcome, OUTCOME_REFUSED);
-	CHECK_EQUAL(find_answer("CKM_ECDSA/verify/EC-P-256/wrong-signature").rv, CKR_SIGNATURE_INVALID);
+	CHECK_EQUAL(find_answer("CKM_ECDSA/verify/EC-P-256/wrong-signature").rv,
+	            CKR_SIGNATURE_INVALID);
 	CHECK_EQUAL(find_answer("CKM_AES_GCM/decrypt/wrong-tag").outcome, OUTCOME_REFUSED);
 	CHECK_EQUAL(found.is_doubtful, false);
 	/* Members of other releases compare these, so keys and inputs must never change. */
@@ -118,12 +140,15 @@ static void key_wrap_has_its_meaning_under_any_number(void)
 
 static void strict_token_gives_the_same_meanings(void)
 {
-	static const char *const names[] = { "CKM_AES_KEY_WRAP/unwrap", "CKM_ECDH1_DERIVE/derive/EC-P-256/truncated-aes", "CKM_AES_CMAC/sign" };
+	static const char *const names[] = { "CKM_AES_KEY_WRAP/unwrap",
+		                             "CKM_ECDH1_DERIVE/derive/EC-P-256/truncated-aes",
+		                             "CKM_AES_CMAC/sign" };
 	uint32_t meanings[3];
 	survey_with(LACKS_PAIRS);
 	for (size_t i = 0; i < 3; i++)
 		meanings[i] = find_answer(names[i]).meaning;
-	survey_with("lacks=0x10+0x20+0x2000+0x2001+0x1055,only-true=sensitive,no-clear-secrets,exact-length");
+	survey_with("lacks=0x10+0x20+0x2000+0x2001+0x1055,only-true=sensitive,no-clear-secrets,"
+	            "exact-length");
 	for (size_t i = 0; i < 3; i++) {
 		CHECK_EQUAL(find_answer(names[i]).outcome, OUTCOME_STANDARD);
 		CHECK_EQUAL(find_answer(names[i]).meaning, meanings[i]);
@@ -168,11 +193,13 @@ static CK_ATTRIBUTE *find_attribute(CK_ATTRIBUTE *list, CK_ULONG count, CK_ATTRI
 }
 
 /* Makes a key of 16 bytes from the beginning of the shared secret. */
-static CK_RV derive_leading_bytes(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE base, CK_ATTRIBUTE *list, CK_ULONG count,
+static CK_RV derive_leading_bytes(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                                  CK_OBJECT_HANDLE base, CK_ATTRIBUTE *list, CK_ULONG count,
                                   CK_OBJECT_HANDLE *out)
 {
 	CK_ATTRIBUTE *length = find_attribute(list, count, CKA_VALUE_LEN);
-	if (mechanism->mechanism != CKM_ECDH1_DERIVE || !length || *(CK_ULONG *)length->pValue != 16)
+	if (mechanism->mechanism != CKM_ECDH1_DERIVE || !length ||
+	    *(CK_ULONG *)length->pValue != 16)
 		return real.C_DeriveKey(session, mechanism, base, list, count, out);
 	CK_BYTE secret[66];
 	CK_ATTRIBUTE value = { CKA_VALUE, secret, sizeof secret }, stated = *length;
@@ -196,13 +223,16 @@ static void truncation_at_the_wrong_end_is_another_meaning(void)
 	open_token(LACKS_PAIRS)->C_DeriveKey = derive_leading_bytes;
 	survey_and_close();
 	CHECK_EQUAL(find_answer("CKM_ECDH1_DERIVE/derive/EC-P-256").outcome, OUTCOME_STANDARD);
-	CHECK_EQUAL(find_answer("CKM_ECDH1_DERIVE/derive/EC-P-256/truncated-aes").outcome, OUTCOME_OTHER);
-	CHECK_EQUAL(find_answer("CKM_ECDH1_DERIVE/derive/EC-P-256/truncated-aes").meaning, MEANING_LEADING_BYTES);
+	CHECK_EQUAL(find_answer("CKM_ECDH1_DERIVE/derive/EC-P-256/truncated-aes").outcome,
+	            OUTCOME_OTHER);
+	CHECK_EQUAL(find_answer("CKM_ECDH1_DERIVE/derive/EC-P-256/truncated-aes").meaning,
+	            MEANING_LEADING_BYTES);
 }
 
 static CK_RV refuse_eddsa(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
-	return mechanism->mechanism == CKM_EDDSA ? CKR_DEVICE_ERROR : real.C_SignInit(session, mechanism, key);
+	return mechanism->mechanism == CKM_EDDSA ? CKR_DEVICE_ERROR
+	                                         : real.C_SignInit(session, mechanism, key);
 }
 
 static void unusable_key_is_a_lasting_refusal(void)
@@ -217,14 +247,19 @@ static void unusable_key_is_a_lasting_refusal(void)
 /* As NSS in FIPS mode: after one kind of call, all fail until the module is initialised again. */
 static uint64_t disabled_generation;
 
-static CK_RV sign_unless_disabled(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV sign_unless_disabled(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                                  CK_OBJECT_HANDLE key)
 {
-	return disabled_generation == token_generation(house.tokens[0]) ? CKR_DEVICE_ERROR : real.C_SignInit(session, mechanism, key);
+	return disabled_generation == token_generation(house.tokens[0])
+	               ? CKR_DEVICE_ERROR
+	               : real.C_SignInit(session, mechanism, key);
 }
 
-static CK_RV disable_on_aad(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV disable_on_aad(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                            CK_OBJECT_HANDLE key)
 {
-	if (mechanism->mechanism != CKM_AES_GCM || !((CK_GCM_PARAMS *)mechanism->pParameter)->ulAADLen)
+	if (mechanism->mechanism != CKM_AES_GCM ||
+	    !((CK_GCM_PARAMS *)mechanism->pParameter)->ulAADLen)
 		return real.C_EncryptInit(session, mechanism, key);
 	disabled_generation = token_generation(house.tokens[0]);
 	return CKR_DEVICE_ERROR;
@@ -253,7 +288,9 @@ static void crash_in_one_case_leaves_the_mechanism_offered(void)
 		aes++;
 	open_token(LACKS_PAIRS);
 	capabilities_finish(&found);
-	found.exclusions[found.exclusion_count++] = (struct survey_step){ CKM_AES_CTR, CKF_ENCRYPT | CKF_DECRYPT, aes, CASE_PARTIAL_BLOCK };
+	found.exclusions[found.exclusion_count++] = (struct survey_step){ CKM_AES_CTR,
+		                                                          CKF_ENCRYPT | CKF_DECRYPT,
+		                                                          aes, CASE_PARTIAL_BLOCK };
 	CHECK_EQUAL(survey_token(house.domains[0], &settings, &found), ERR_OK);
 	house_close(&house);
 	CU_ASSERT_PTR_NOT_NULL(capabilities_find(&found, CKM_AES_CTR));
@@ -268,7 +305,8 @@ static void crash_in_one_case_leaves_the_mechanism_offered(void)
 static Craton__KeySample *find_sample(const char *name)
 {
 	size_t i = 0;
-	while (i < found.sample_count && strcmp(sample_kind_name(sample_kind(found.samples[i]->object)), name) != 0)
+	while (i < found.sample_count &&
+	       strcmp(sample_kind_name(sample_kind(found.samples[i]->object)), name) != 0)
 		i++;
 	CU_ASSERT_FATAL(i < found.sample_count);
 	return found.samples[i];
@@ -283,7 +321,8 @@ static void check_sample_is_compared(const char *name)
 	CHECK_EQUAL(sample_open(house.domains[0], &found, sample, &is_final), CKR_OK);
 	CHECK_EQUAL(sample_open(house.domains[0], &none, sample, &is_final), CKR_MECHANISM_INVALID);
 	sample->result.data[0] ^= 1;
-	CHECK_EQUAL(sample_open(house.domains[0], &found, sample, &is_final), CKR_WRAPPED_KEY_INVALID);
+	CHECK_EQUAL(sample_open(house.domains[0], &found, sample, &is_final),
+	            CKR_WRAPPED_KEY_INVALID);
 }
 
 static void each_parameter_set_has_its_answers_and_its_sample(void)
@@ -299,14 +338,16 @@ static void each_parameter_set_has_its_answers_and_its_sample(void)
 	house_close(&house);
 	CHECK_EQUAL(found.is_doubtful, false);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(capabilities_find(&found, CKM_ML_KEM));
-	CHECK_EQUAL(capabilities_find(&found, CKM_ML_KEM)->flags, CKF_ENCAPSULATE | CKF_DECAPSULATE);
+	CHECK_EQUAL(capabilities_find(&found, CKM_ML_KEM)->flags,
+	            CKF_ENCAPSULATE | CKF_DECAPSULATE);
 	CHECK_EQUAL(capabilities_find(&found, CKM_ML_KEM)->key_size_min, 800);
 	CHECK_EQUAL(find_answer("CKM_ML_KEM/decapsulate/ML-KEM-768").outcome, right);
 	CHECK_EQUAL(find_answer("CKM_ML_DSA/verify/ML-DSA-44/context").outcome, right);
 	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-65/deterministic").outcome, right);
 	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-65/hedged").outcome, right);
 	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-65").parts, PARTS_SAME);
-	CHECK_EQUAL(find_answer("CKM_ML_DSA/verify/ML-DSA-65/damaged-signature").rv, CKR_SIGNATURE_INVALID);
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/verify/ML-DSA-65/damaged-signature").rv,
+	            CKR_SIGNATURE_INVALID);
 	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-87").outcome, OUTCOME_COUNT);
 }
 
@@ -323,8 +364,15 @@ static void tear_down(void)
 	capabilities_finish(&found);
 }
 
-TESTS_WITH("backend: question_run", NULL, tear_down, SAY(softhsm_gives_the_standards_results), SAY(key_wrap_has_its_meaning_under_any_number),
-           SAY(strict_token_gives_the_same_meanings), SAY(wrapping_is_offered_if_it_works_on_the_nodes_path), SAY(own_iv_and_missing_parts_are_answers),
-           SAY(token_without_fixed_keys_agrees_with_itself), SAY(truncation_at_the_wrong_end_is_another_meaning), SAY(unusable_key_is_a_lasting_refusal),
-           SAY(question_that_disables_the_token_costs_no_other_answer), SAY(crash_in_one_case_leaves_the_mechanism_offered),
-           SAY(each_parameter_set_has_its_answers_and_its_sample), SAY(ignored_context_is_another_result))
+TESTS_WITH("backend: question_run", NULL, tear_down, SAY(softhsm_gives_the_standards_results),
+           SAY(key_wrap_has_its_meaning_under_any_number),
+           SAY(strict_token_gives_the_same_meanings),
+           SAY(wrapping_is_offered_if_it_works_on_the_nodes_path),
+           SAY(own_iv_and_missing_parts_are_answers),
+           SAY(token_without_fixed_keys_agrees_with_itself),
+           SAY(truncation_at_the_wrong_end_is_another_meaning),
+           SAY(unusable_key_is_a_lasting_refusal),
+           SAY(question_that_disables_the_token_costs_no_other_answer),
+           SAY(crash_in_one_case_leaves_the_mechanism_offered),
+           SAY(each_parameter_set_has_its_answers_and_its_sample),
+           SAY(ignored_context_is_another_result))

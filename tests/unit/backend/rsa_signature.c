@@ -24,7 +24,9 @@ static bool is_wrong(CK_MECHANISM_TYPE type, const char *text)
 	memset(modulus, 0xf1, sizeof modulus);
 	CHECK_EQUAL(attribute_list_set(&key, CKA_MODULUS, modulus, sizeof modulus), ERR_OK);
 	CHECK_EQUAL(attribute_list_set(&key, CKA_PUBLIC_EXPONENT, "\1", 1), ERR_OK);
-	bool result = rsa_signature_is_wrong(&key, type, text ? &(struct bytes){ text, strlen(text) } : NULL, (struct bytes){ block, sizeof block });
+	bool result = rsa_signature_is_wrong(&key, type,
+	                                     text ? &(struct bytes){ text, strlen(text) } : NULL,
+	                                     (struct bytes){ block, sizeof block });
 	attribute_list_finish(&key);
 	return result;
 }
@@ -53,4 +55,5 @@ static void signature_of_other_data_or_with_other_padding_is_wrong(void)
 	CU_ASSERT_TRUE(is_wrong(CKM_RSA_X_509, ""));
 }
 
-TESTS("backend: rsa_signature", SAY(right_signature_is_never_called_wrong), SAY(signature_of_other_data_or_with_other_padding_is_wrong))
+TESTS("backend: rsa_signature", SAY(right_signature_is_never_called_wrong),
+      SAY(signature_of_other_data_or_with_other_padding_is_wrong))

@@ -34,7 +34,8 @@ static void a_token_without_a_count_says_so(void)
 static void the_last_count_lasts(void)
 {
 	struct complaint complaint = { "" };
-	struct run_count first = { id_random(), 7 }, second = { first.folder, 8 }, other = { id_random(), 1 };
+	struct run_count first = { id_random(), 7 }, second = { first.folder, 8 },
+			 other = { id_random(), 1 };
 	house_open(&house, 1);
 	reopen();
 	CU_ASSERT_EQUAL(run_count_write(house.tokens[0], &first, &complaint), ERR_OK);
@@ -43,7 +44,8 @@ static void the_last_count_lasts(void)
 	struct run_count count = read_count();
 	CU_ASSERT_EQUAL(count.runs, 8);
 	CU_ASSERT(id_equal(&count.folder, &first.folder));
-	CU_ASSERT_EQUAL(run_count_write(house.tokens[0], &other, &complaint), ERR_OK); /* a new node's folder: it counts from 1 */
+	/* a new node's folder: it counts from 1 */
+	CU_ASSERT_EQUAL(run_count_write(house.tokens[0], &other, &complaint), ERR_OK);
 	reopen();
 	count = read_count();
 	CU_ASSERT_EQUAL(count.runs, 1);

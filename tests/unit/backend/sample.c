@@ -28,7 +28,9 @@ static Craton__KeySample *find(const char *name)
 
 static void each_kind_that_is_offered_has_a_sample(void)
 {
-	static const char *const names[] = { "RSA", "EC P-256", "EC P-384", "EC P-521", "DSA", "DH", "AES-128", "AES-192", "AES-256", "DES3", "generic secret", "Ed25519" };
+	static const char *const names[] = { "RSA",     "EC P-256", "EC P-384",       "EC P-521",
+		                             "DSA",     "DH",       "AES-128",        "AES-192",
+		                             "AES-256", "DES3",     "generic secret", "Ed25519" };
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		CU_ASSERT_EQUAL(find(names[i])->object->slot, 0);
 	unsigned aes_ways = 0;
@@ -37,7 +39,8 @@ static void each_kind_that_is_offered_has_a_sample(void)
 			aes_ways |= 1u << sample_way(offered.samples[i]->object);
 	CU_ASSERT_EQUAL(aes_ways, 1u << SAMPLE_CLOSED | 1u << SAMPLE_OPEN);
 	CU_ASSERT_EQUAL(find("Ed25519")->object->sealed->kind, SEAL_VALUE);
-	CU_ASSERT(find("RSA")->result.len && find("AES-256")->result.len && find("generic secret")->result.len);
+	CU_ASSERT(find("RSA")->result.len && find("AES-256")->result.len &&
+	          find("generic secret")->result.len);
 }
 
 static void another_token_of_the_domain_opens_them(void)
@@ -47,7 +50,8 @@ static void another_token_of_the_domain_opens_them(void)
 	for (size_t i = 0; i < offered.sample_count; i++) {
 		CK_RV rv = sample_open(house.domains[1], &offered, offered.samples[i], &is_final);
 		if (rv != CKR_OK)
-			printf("\n\t%s: 0x%lx", sample_kind_name(sample_kind(offered.samples[i]->object)), rv);
+			printf("\n\t%s: 0x%lx",
+			       sample_kind_name(sample_kind(offered.samples[i]->object)), rv);
 		CU_ASSERT_EQUAL(rv, CKR_OK);
 		CU_ASSERT(is_final);
 	}
@@ -57,7 +61,8 @@ static void a_kind_that_the_operator_does_not_allow_stays_closed(void)
 {
 	bool is_final;
 	domain_set_held(house.domains[1], 0, 0);
-	CU_ASSERT_EQUAL(sample_open(house.domains[1], &offered, find("Ed25519"), &is_final), CKR_KEY_FUNCTION_NOT_PERMITTED);
+	CU_ASSERT_EQUAL(sample_open(house.domains[1], &offered, find("Ed25519"), &is_final),
+	                CKR_KEY_FUNCTION_NOT_PERMITTED);
 	CU_ASSERT(is_final);
 }
 
@@ -67,7 +72,8 @@ static void another_key_is_noticed(void)
 	bool is_final;
 	Craton__KeySample *sample = find("AES-256");
 	sample->result.data[0] ^= 1;
-	CU_ASSERT_EQUAL(sample_open(house.domains[1], &offered, sample, &is_final), CKR_WRAPPED_KEY_INVALID);
+	CU_ASSERT_EQUAL(sample_open(house.domains[1], &offered, sample, &is_final),
+	                CKR_WRAPPED_KEY_INVALID);
 	CU_ASSERT(is_final);
 	sample->result.data[0] ^= 1;
 }
@@ -77,7 +83,8 @@ static void samples_have_only_the_main_uses(void)
 {
 	const Craton__Object *rsa = find("RSA")->object, *aes = find("AES-256")->object;
 	CU_ASSERT_TRUE(object_flag(rsa, CKA_SIGN, false));
-	CU_ASSERT_FALSE(object_flag(rsa, CKA_DECRYPT, false) || object_flag(rsa, CKA_UNWRAP, false));
+	CU_ASSERT_FALSE(object_flag(rsa, CKA_DECRYPT, false) ||
+	                object_flag(rsa, CKA_UNWRAP, false));
 	CU_ASSERT_TRUE(object_flag(aes, CKA_ENCRYPT, false));
 	CU_ASSERT_FALSE(object_flag(aes, CKA_WRAP, false) || object_flag(aes, CKA_DERIVE, false));
 }
@@ -87,10 +94,13 @@ static void sample_is_refused_if_unsealing_its_kind_crashed_the_survey(void)
 {
 	bool is_final;
 	struct capabilities crashed = offered;
-	crashed.exclusions[crashed.exclusion_count++] = sample_unseal_step(sample_kind(find("EC P-384")->object), SAMPLE_CLOSED);
-	CU_ASSERT_EQUAL(sample_open(house.domains[1], &crashed, find("EC P-384"), &is_final), CKR_FUNCTION_NOT_SUPPORTED);
+	crashed.exclusions[crashed.exclusion_count++] =
+		sample_unseal_step(sample_kind(find("EC P-384")->object), SAMPLE_CLOSED);
+	CU_ASSERT_EQUAL(sample_open(house.domains[1], &crashed, find("EC P-384"), &is_final),
+	                CKR_FUNCTION_NOT_SUPPORTED);
 	CU_ASSERT(is_final);
-	CU_ASSERT_EQUAL(sample_open(house.domains[1], &crashed, find("EC P-256"), &is_final), CKR_OK);
+	CU_ASSERT_EQUAL(sample_open(house.domains[1], &crashed, find("EC P-256"), &is_final),
+	                CKR_OK);
 }
 
 static void a_token_that_is_out_proves_nothing(void)
@@ -120,12 +130,9 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("backend: sample", set_up, tear_down,
-      SAY(each_kind_that_is_offered_has_a_sample),
-      SAY(another_token_of_the_domain_opens_them),
-      SAY(a_kind_that_the_operator_does_not_allow_stays_closed),
-      SAY(another_key_is_noticed),
-      SAY(samples_have_only_the_main_uses),
-      SAY(sample_is_refused_if_unsealing_its_kind_crashed_the_survey),
-      SAY(a_token_that_is_out_proves_nothing),
-      SAY(tokens_of_one_model_have_one_digest))
+TESTS_WITH("backend: sample", set_up, tear_down, SAY(each_kind_that_is_offered_has_a_sample),
+           SAY(another_token_of_the_domain_opens_them),
+           SAY(a_kind_that_the_operator_does_not_allow_stays_closed), SAY(another_key_is_noticed),
+           SAY(samples_have_only_the_main_uses),
+           SAY(sample_is_refused_if_unsealing_its_kind_crashed_the_survey),
+           SAY(a_token_that_is_out_proves_nothing), SAY(tokens_of_one_model_have_one_digest))

@@ -1,4 +1,5 @@
-/* Tokens that have one session, or show a session object only to the session that made it: the stand-in for other makers' tokens is one of each. */
+/* Tokens that have one session, or show a session object only to the session that made it: the
+ * stand-in for other makers' tokens is one of each. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/use/key_cache.h"
 #include "backend/key/use/parts.h"
@@ -30,7 +31,8 @@ static void bench_open(struct bench *bench, const char *standin)
 	bench->key_cache = key_cache_create(bench->house.domains[0], KEYS - 2);
 	CU_ASSERT_FATAL(bench->key_cache && bench->token->is_single);
 	for (size_t i = 0; i < KEYS; i++)
-		CU_ASSERT_EQUAL_FATAL(pair_ec(bench->house.domains[0], curve_p256, &bench->pairs[i]), CKR_OK);
+		CU_ASSERT_EQUAL_FATAL(
+			pair_ec(bench->house.domains[0], curve_p256, &bench->pairs[i]), CKR_OK);
 }
 
 static void bench_close(struct bench *bench)
@@ -41,15 +43,18 @@ static void bench_close(struct bench *bench)
 	house_close(&bench->house);
 }
 
-static CK_RV run(struct bench *bench, const Craton__Object *object, Craton__CryptKind kind, CK_MECHANISM_TYPE type, const struct buf *signature, struct buf *out)
+static CK_RV run(struct bench *bench, const Craton__Object *object, Craton__CryptKind kind,
+                 CK_MECHANISM_TYPE type, const struct buf *signature, struct buf *out)
 {
 	static const uint8_t digest[32] = { 1 };
 	CK_MECHANISM mechanism = { type, NULL, 0 };
 	struct loaded_key *key;
-	CK_RV rv = key_cache_load(bench->key_cache, key_cache_epoch(bench->key_cache), object_copy(object), &key);
+	CK_RV rv = key_cache_load(bench->key_cache, key_cache_epoch(bench->key_cache),
+	                          object_copy(object), &key);
 	if (rv != CKR_OK)
 		return rv;
-	rv = operate(bench->token, kind, &mechanism, key, digest, sizeof digest, signature ? signature->data : NULL, signature ? signature->size : 0, out);
+	rv = operate(bench->token, kind, &mechanism, key, digest, sizeof digest,
+	             signature ? signature->data : NULL, signature ? signature->size : 0, out);
 	key_cache_return(bench->key_cache, key);
 	key_cache_clean(bench->key_cache);
 	return rv;
@@ -61,7 +66,8 @@ static CK_RV sign_and_verify(struct bench *bench, const struct pair *pair)
 	buf_init(&signature, 8192);
 	CK_RV rv = run(bench, pair->private, CRATON__CRYPT_KIND__SIGN, CKM_ECDSA, NULL, &signature);
 	if (rv == CKR_OK)
-		rv = run(bench, pair->public, CRATON__CRYPT_KIND__VERIFY, CKM_ECDSA, &signature, NULL);
+		rv = run(bench, pair->public, CRATON__CRYPT_KIND__VERIFY, CKM_ECDSA, &signature,
+		         NULL);
 	buf_finish(&signature);
 	return rv;
 }
@@ -100,7 +106,9 @@ static void failed_operation_costs_no_key(void)
 	bench_open(&bench, "sessions=1");
 	uint64_t generation = token_generation(bench.token);
 	CHECK_EQUAL(sign_and_verify(&bench, &bench.pairs[0]), CKR_OK);
-	CU_ASSERT_NOT_EQUAL(run(&bench, bench.pairs[0].private, CRATON__CRYPT_KIND__SIGN, CKM_AES_ECB, NULL, NULL), CKR_OK);
+	CU_ASSERT_NOT_EQUAL(run(&bench, bench.pairs[0].private, CRATON__CRYPT_KIND__SIGN,
+	                        CKM_AES_ECB, NULL, NULL),
+	                    CKR_OK);
 	uint64_t hits = key_cache_counts(bench.key_cache).hits;
 	CHECK_EQUAL(sign_and_verify(&bench, &bench.pairs[0]), CKR_OK);
 	CHECK_EQUAL(key_cache_counts(bench.key_cache).hits, hits + 2);
@@ -111,7 +119,8 @@ static void failed_operation_costs_no_key(void)
 static CK_C_Sign sign_really;
 
 /* With too small a buffer the operation goes on. */
-static CK_RV keep_operation(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *signature, CK_ULONG *signature_size)
+static CK_RV keep_operation(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size,
+                            CK_BYTE *signature, CK_ULONG *signature_size)
 {
 	*signature_size = 1;
 	sign_really(session, data, size, signature, signature_size);
@@ -143,7 +152,9 @@ static void only_session_is_never_spare(void)
 	CK_SESSION_HANDLE session, keeper;
 	bench_open(&bench, "own-objects");
 	CHECK_EQUAL(token_sessions(bench.token, 2), 1);
-	CHECK_EQUAL(token_borrow_for(bench.token, &(struct token_need){ .is_spare = true }, &session), CKR_SESSION_COUNT);
+	CHECK_EQUAL(
+		token_borrow_for(bench.token, &(struct token_need){ .is_spare = true }, &session),
+		CKR_SESSION_COUNT);
 	CU_ASSERT_EQUAL_FATAL(token_borrow(bench.token, &session), CKR_OK);
 	CU_ASSERT_EQUAL_FATAL(token_keeper_enter(bench.token, &keeper), CKR_OK);
 	CHECK_EQUAL(keeper, session);
@@ -152,7 +163,8 @@ static void only_session_is_never_spare(void)
 	bench_close(&bench);
 }
 
-static CK_RV in_parts(struct bench *bench, struct loaded_key *key, size_t parts_count, CK_RV *between, struct buf *out)
+static CK_RV in_parts(struct bench *bench, struct loaded_key *key, size_t parts_count,
+                      CK_RV *between, struct buf *out)
 {
 	static uint8_t part[1 << 20];
 	CK_MECHANISM hmac = { CKM_SHA256_HMAC, NULL, 0 };
@@ -180,9 +192,17 @@ static void operation_in_parts_is_done_at_its_end(void)
 	bench_open(&bench, "own-objects");
 	buf_init(&once, 8192);
 	buf_init(&parts, 8192);
-	CU_ASSERT_EQUAL_FATAL(secret_key(bench.house.domains[0], CKM_GENERIC_SECRET_KEY_GEN, (struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY }, 32, &secret), CKR_OK);
-	CU_ASSERT_EQUAL_FATAL(key_cache_load(bench.key_cache, key_cache_epoch(bench.key_cache), object_copy(secret), &key), CKR_OK);
-	CHECK_EQUAL(operate(bench.token, CRATON__CRYPT_KIND__SIGN, &hmac, key, whole, sizeof whole, NULL, 0, &once), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		secret_key(bench.house.domains[0], CKM_GENERIC_SECRET_KEY_GEN,
+	                   (struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY }, 32,
+	                   &secret),
+		CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(key_cache_load(bench.key_cache, key_cache_epoch(bench.key_cache),
+	                                     object_copy(secret), &key),
+	                      CKR_OK);
+	CHECK_EQUAL(operate(bench.token, CRATON__CRYPT_KIND__SIGN, &hmac, key, whole, sizeof whole,
+	                    NULL, 0, &once),
+	            CKR_OK);
 	CHECK_EQUAL(in_parts(&bench, key, 3, &between, &parts), CKR_OK);
 	CHECK_EQUAL(between, CKR_OK);
 	CHECK_EQUAL(parts.size, 32);
@@ -207,10 +227,7 @@ static void two_sessions_are_used_side_by_side(void)
 	house_close(&house);
 }
 
-TESTS("backend: single session",
-      SAY(threads_share_the_only_session),
+TESTS("backend: single session", SAY(threads_share_the_only_session),
       SAY(failed_operation_costs_no_key),
-      SAY(operation_that_the_token_keeps_ends_with_a_fresh_start),
-      SAY(only_session_is_never_spare),
-      SAY(operation_in_parts_is_done_at_its_end),
-      SAY(two_sessions_are_used_side_by_side))
+      SAY(operation_that_the_token_keeps_ends_with_a_fresh_start), SAY(only_session_is_never_spare),
+      SAY(operation_in_parts_is_done_at_its_end), SAY(two_sessions_are_used_side_by_side))

@@ -1,4 +1,5 @@
-/* Tokens with the rules of strict HSMs: the stand-in's, with each rule and with all that fit together. */
+/* Tokens with the rules of strict HSMs: the stand-in's, with each rule and with all that fit
+ * together. */
 #include "backend/domain/ceremony.h"
 #include "backend/token/records.h"
 #include "backend/token/unwrap.h"
@@ -7,7 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LUNA_RULES "only-true=sensitive,secret-only-true=private,unwrap-wants-length=0x12,no-clear-secrets,exact-length"
+#define LUNA_RULES \
+	"only-true=sensitive,secret-only-true=private,unwrap-wants-length=0x12,no-clear-secrets," \
+	"exact-length"
 
 static const char *const labels[] = { "a", "b" };
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
@@ -75,7 +78,8 @@ static void rules_are_found_without_a_readable_or_imported_key(void)
 	CHECK_EQUAL(find_traits("only-true=sensitive,no-clear-secrets").keeps_length, false);
 }
 
-/* SoftHSM fills a key up with zeros for RFC 3394, so its results are as long as those of RFC 5649. */
+/* SoftHSM fills a key up with zeros for RFC 3394, so its results are as long as those of RFC
+ * 5649. */
 static void rfc3394_is_not_taken_for_rfc5649_without_imported_keys(void)
 {
 	static const char *const rules[] = { "no-clear-secrets", "no-clear-secrets,no-oaep-wrap" };
@@ -93,12 +97,15 @@ static void rfc3394_is_not_taken_for_rfc5649_without_imported_keys(void)
 static CK_C_UnwrapKey real_unwrap;
 
 /* Takes CKA_SENSITIVE false for true, for private keys only. */
-static CK_RV unwrap_hiding(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key, CK_BYTE_PTR wrapped, CK_ULONG size, CK_ATTRIBUTE_PTR list,
-                           CK_ULONG count, CK_OBJECT_HANDLE_PTR out)
+static CK_RV unwrap_hiding(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                           CK_OBJECT_HANDLE key, CK_BYTE_PTR wrapped, CK_ULONG size,
+                           CK_ATTRIBUTE_PTR list, CK_ULONG count, CK_OBJECT_HANDLE_PTR out)
 {
 	struct adapted template_;
-	adapt_template(&template_, &(struct traits){ .hides_private_keys = true }, CKO_SECRET_KEY, list, count);
-	return real_unwrap(session, mechanism, key, wrapped, size, template_.list, template_.count, out);
+	adapt_template(&template_, &(struct traits){ .hides_private_keys = true }, CKO_SECRET_KEY,
+	               list, count);
+	return real_unwrap(session, mechanism, key, wrapped, size, template_.list, template_.count,
+	                   out);
 }
 
 static void silently_hidden_private_keys_are_found(void)
@@ -116,10 +123,13 @@ static void silently_hidden_private_keys_are_found(void)
 
 static unsigned calls, failing_call;
 
-static CK_RV unwrap_failing_once(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key, CK_BYTE_PTR wrapped, CK_ULONG size,
+static CK_RV unwrap_failing_once(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                                 CK_OBJECT_HANDLE key, CK_BYTE_PTR wrapped, CK_ULONG size,
                                  CK_ATTRIBUTE_PTR list, CK_ULONG count, CK_OBJECT_HANDLE_PTR out)
 {
-	return ++calls == failing_call ? CKR_GENERAL_ERROR : real_unwrap(session, mechanism, key, wrapped, size, list, count, out);
+	return ++calls == failing_call
+	               ? CKR_GENERAL_ERROR
+	               : real_unwrap(session, mechanism, key, wrapped, size, list, count, out);
 }
 
 static void single_failure_is_not_taken_for_a_rule(void)
@@ -145,21 +155,33 @@ static void single_failure_is_not_taken_for_a_rule(void)
 static void secret_of_unknown_length_is_unwrapped(void)
 {
 	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
-	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 }, key_wrap = { CKM_AES_KEY_WRAP_PAD, NULL, 0 };
+	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 },
+		     key_wrap = { CKM_AES_KEY_WRAP_PAD, NULL, 0 };
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE key, back;
 	CK_BYTE wrapped[64];
 	CK_ULONG length = 24, size = sizeof wrapped;
-	const CK_ATTRIBUTE made[] = { { CKA_TOKEN, &no, 1 }, { CKA_EXTRACTABLE, &yes, 1 }, { CKA_WRAP, &yes, 1 }, { CKA_UNWRAP, &yes, 1 }, { CKA_VALUE_LEN, &length, sizeof length } };
+	const CK_ATTRIBUTE made[] = { { CKA_TOKEN, &no, 1 },
+		                      { CKA_EXTRACTABLE, &yes, 1 },
+		                      { CKA_WRAP, &yes, 1 },
+		                      { CKA_UNWRAP, &yes, 1 },
+		                      { CKA_VALUE_LEN, &length, sizeof length } };
 	start_tokens(LUNA_RULES, 1);
 	const struct module *module = token_module(open_token(0));
 	CU_ASSERT_EQUAL_FATAL(token_borrow(house.tokens[0], &session), CKR_OK);
-	CHECK_EQUAL(module_generate_key(module, session, &generation, made, COUNT(made), &key), CKR_OK);
+	CHECK_EQUAL(module_generate_key(module, session, &generation, made, COUNT(made), &key),
+	            CKR_OK);
 	CHECK_EQUAL(module->p11->C_WrapKey(session, &key_wrap, key, key, wrapped, &size), CKR_OK);
 	CK_KEY_TYPE types[] = { CKK_AES, CKK_GENERIC_SECRET };
 	for (size_t i = 0; i < COUNT(types); i++) {
-		const CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class }, { CKA_KEY_TYPE, &types[i], sizeof *types }, { CKA_TOKEN, &no, 1 } };
-		CHECK_EQUAL(unwrap_key_as(module, session, &(struct unwrap_source){ &key_wrap, key, { wrapped, size }, 0 }, template_, COUNT(template_), &back), CKR_OK);
+		const CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class },
+			                           { CKA_KEY_TYPE, &types[i], sizeof *types },
+			                           { CKA_TOKEN, &no, 1 } };
+		CHECK_EQUAL(unwrap_key_as(
+				    module, session,
+				    &(struct unwrap_source){ &key_wrap, key, { wrapped, size }, 0 },
+				    template_, COUNT(template_), &back),
+		            CKR_OK);
 	}
 	token_return(house.tokens[0], session, CKR_OK);
 	house_close(&house);
@@ -167,13 +189,19 @@ static void secret_of_unknown_length_is_unwrapped(void)
 
 /* ---- the life of a domain */
 
-static void check_signature(const Craton__Object *signing, const Craton__Object *verifying, CK_MECHANISM_TYPE mechanism)
+static void check_signature(const Craton__Object *signing, const Craton__Object *verifying,
+                            CK_MECHANISM_TYPE mechanism)
 {
 	static const uint8_t data[32] = { 1 };
 	struct buf signature;
 	buf_init(&signature, 1024);
-	CHECK_EQUAL(sign_with(house.domains[1], signing, mechanism, (struct bytes){ data, sizeof data }, &signature), CKR_OK);
-	CHECK_EQUAL(verify_with(house.domains[0], verifying, mechanism, (struct bytes){ data, sizeof data }, (struct bytes){ signature.data, signature.size }), CKR_OK);
+	CHECK_EQUAL(sign_with(house.domains[1], signing, mechanism,
+	                      (struct bytes){ data, sizeof data }, &signature),
+	            CKR_OK);
+	CHECK_EQUAL(verify_with(house.domains[0], verifying, mechanism,
+	                        (struct bytes){ data, sizeof data },
+	                        (struct bytes){ signature.data, signature.size }),
+	            CKR_OK);
 	buf_finish(&signature);
 }
 
@@ -183,8 +211,15 @@ static void check_keys(void)
 	Craton__Object *closed, *open;
 	CU_ASSERT_EQUAL_FATAL(pair_ec(house.domains[0], curve_p256, &ec), CKR_OK);
 	CU_ASSERT_EQUAL_FATAL(pair_rsa(house.domains[0], 2048, &rsa), CKR_OK);
-	CU_ASSERT_EQUAL_FATAL(secret_key(house.domains[0], CKM_GENERIC_SECRET_KEY_GEN, (struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY }, 70, &closed), CKR_OK);
-	CU_ASSERT_EQUAL_FATAL(secret_key(house.domains[0], CKM_AES_KEY_GEN, (struct kind){ CKO_SECRET_KEY, CKK_AES, OPEN_KEY }, 16, &open), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		secret_key(house.domains[0], CKM_GENERIC_SECRET_KEY_GEN,
+	                   (struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY }, 70,
+	                   &closed),
+		CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(secret_key(house.domains[0], CKM_AES_KEY_GEN,
+	                                 (struct kind){ CKO_SECRET_KEY, CKK_AES, OPEN_KEY }, 16,
+	                                 &open),
+	                      CKR_OK);
 	check_signature(ec.private, ec.public, CKM_ECDSA);
 	check_signature(rsa.private, rsa.public, CKM_RSA_PKCS);
 	check_signature(closed, closed, CKM_SHA256_HMAC);
@@ -209,7 +244,8 @@ static void check_domain(const char *rules, enum domain_level level)
 	struct complaint complaint = { "" };
 	start_tokens(rules, 2);
 	const struct secret *so_pin = level == DOMAIN_TRUSTED ? house.softhsm.so_pin : NULL;
-	struct token_config first = softhsm_config(&house.softhsm, 0), second = softhsm_config(&house.softhsm, 1);
+	struct token_config first = softhsm_config(&house.softhsm, 0),
+			    second = softhsm_config(&house.softhsm, 1);
 	check_done(domain_create(&first, so_pin, &complaint), &complaint);
 	check_done(domain_add_pair(&first, so_pin, &complaint), &complaint);
 	check_done(house_enrol(&first, &second, so_pin, &complaint), &complaint);
@@ -226,7 +262,8 @@ static void check_domain(const char *rules, enum domain_level level)
 
 static void domain_works_with_only_private_objects(void)
 {
-	check_domain("only-true=private+modifiable,no-data,no-copy,no-set,strict-uses", DOMAIN_USER);
+	check_domain("only-true=private+modifiable,no-data,no-copy,no-set,strict-uses",
+	             DOMAIN_USER);
 }
 
 static void domain_works_with_only_sensitive_keys_that_need_their_length(void)
@@ -239,7 +276,8 @@ static void level_trusted_works_on_a_strict_token(void)
 	check_domain("only-true=sensitive,public-only-false=private", DOMAIN_TRUSTED);
 }
 
-/* The token needs a length that the checks must give, or it would refuse their forbidden calls for the wrong reason. */
+/* The token needs a length that the checks must give, or it would refuse their forbidden calls for
+ * the wrong reason. */
 static void level_trusted_is_refused_if_a_strict_token_ignores_templates(void)
 {
 	struct complaint complaint = { "" };
@@ -258,12 +296,18 @@ static void make_adopted_keys(const struct ceremony *ceremony)
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++) {
 		const char *label = domain_key_label(DOMAIN_ADOPTED, (enum domain_key)i);
 		bool is_mac = i == DOMAIN_MAC;
-		CK_MECHANISM generation = { is_mac ? CKM_GENERIC_SECRET_KEY_GEN : CKM_AES_KEY_GEN, NULL, 0 };
+		CK_MECHANISM generation = { is_mac ? CKM_GENERIC_SECRET_KEY_GEN : CKM_AES_KEY_GEN,
+			                    NULL, 0 };
 		const CK_ATTRIBUTE template_[] = {
-			{ CKA_TOKEN, &yes, 1 }, { CKA_LABEL, (char *)(uintptr_t)label, strlen(label) }, { CKA_VALUE_LEN, &size, sizeof size },
-			{ is_mac ? CKA_SIGN : CKA_WRAP, &yes, 1 }, { is_mac ? CKA_VERIFY : CKA_UNWRAP, &yes, 1 },
+			{ CKA_TOKEN, &yes, 1 },
+			{ CKA_LABEL, (char *)(uintptr_t)label, strlen(label) },
+			{ CKA_VALUE_LEN, &size, sizeof size },
+			{ is_mac ? CKA_SIGN : CKA_WRAP, &yes, 1 },
+			{ is_mac ? CKA_VERIFY : CKA_UNWRAP, &yes, 1 },
 		};
-		CHECK_EQUAL(module_generate_key(&ceremony->module, ceremony->session, &generation, template_, COUNT(template_), &key), CKR_OK);
+		CHECK_EQUAL(module_generate_key(&ceremony->module, ceremony->session, &generation,
+		                                template_, COUNT(template_), &key),
+		            CKR_OK);
 	}
 }
 
@@ -283,7 +327,8 @@ static void keys_are_adopted_on_a_strict_token(void)
 	house_close(&house);
 }
 
-/* The token generates the transport key, but imports no public key as the other side of an enrolment must. */
+/* The token generates the transport key, but imports no public key as the other side of an
+ * enrolment must. */
 static void trial_of_enrolment_imports_the_transport_key(void)
 {
 	struct ceremony ceremony;
@@ -315,18 +360,13 @@ static void entry_point_is_called_if_the_module_has_it(void)
 	house_close(&house);
 }
 
-TESTS("backend: strict",
-      SAY(token_without_rules_has_no_strict_trait),
-      SAY(rules_for_public_keys_are_found),
-      SAY(rules_are_found_without_a_readable_or_imported_key),
+TESTS("backend: strict", SAY(token_without_rules_has_no_strict_trait),
+      SAY(rules_for_public_keys_are_found), SAY(rules_are_found_without_a_readable_or_imported_key),
       SAY(rfc3394_is_not_taken_for_rfc5649_without_imported_keys),
-      SAY(silently_hidden_private_keys_are_found),
-      SAY(single_failure_is_not_taken_for_a_rule),
-      SAY(secret_of_unknown_length_is_unwrapped),
-      SAY(domain_works_with_only_private_objects),
+      SAY(silently_hidden_private_keys_are_found), SAY(single_failure_is_not_taken_for_a_rule),
+      SAY(secret_of_unknown_length_is_unwrapped), SAY(domain_works_with_only_private_objects),
       SAY(domain_works_with_only_sensitive_keys_that_need_their_length),
       SAY(level_trusted_works_on_a_strict_token),
       SAY(level_trusted_is_refused_if_a_strict_token_ignores_templates),
-      SAY(keys_are_adopted_on_a_strict_token),
-      SAY(trial_of_enrolment_imports_the_transport_key),
+      SAY(keys_are_adopted_on_a_strict_token), SAY(trial_of_enrolment_imports_the_transport_key),
       SAY(entry_point_is_called_if_the_module_has_it))

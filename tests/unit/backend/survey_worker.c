@@ -1,4 +1,5 @@
-/* The survey in a worker, whose module crashes, hangs or is killed at one mechanism. That process is this program, too: its token is the same. */
+/* The survey in a worker, whose module crashes, hangs or is killed at one mechanism. That process
+ * is this program, too: its token is the same. */
 #include "backend/domain/domain_private.h"
 #include "backend/survey/survey_worker.h"
 #include "tests/support/stepped_clock.h"
@@ -8,8 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define TROUBLE "CRATON_TEST_TROUBLE" /* what happens at TROUBLED, in the other process: a word of act() */
-#define TROUBLED CKM_DSA              /* which one kind of key has, and that has others */
+/* what happens at TROUBLED, in the other process: a word of act() */
+#define TROUBLE "CRATON_TEST_TROUBLE"
+#define TROUBLED CKM_DSA /* which one kind of key has, and that has others */
 
 static void act(const char *trouble)
 {
@@ -102,9 +104,12 @@ static void set_up(void)
 	CU_ASSERT_EQUAL_FATAL(token_stop(house.tokens[0]), ERR_OK);
 }
 
-static enum err run(void (*tell)(void *context, const struct survey_progress *progress), struct capabilities *out, struct complaint *why)
+static enum err run(void (*tell)(void *context, const struct survey_progress *progress),
+                    struct capabilities *out, struct complaint *why)
 {
-	const struct survey_job job = { .token = &config, .settings = &wishes, .is_wanted = is_wanted, .tell = tell };
+	const struct survey_job job = {
+		.token = &config, .settings = &wishes, .is_wanted = is_wanted, .tell = tell
+	};
 	enum err err = survey_run(&job, out, why);
 	stepped_clock_expire_waits(false);
 	return err;
@@ -112,7 +117,8 @@ static enum err run(void (*tell)(void *context, const struct survey_progress *pr
 
 static bool is_same(const Craton__MechanismInfo *a, const Craton__MechanismInfo *b)
 {
-	return b && a->flags == b->flags && a->key_size_min == b->key_size_min && a->key_size_max == b->key_size_max;
+	return b && a->flags == b->flags && a->key_size_min == b->key_size_min &&
+	       a->key_size_max == b->key_size_max;
 }
 
 /* All that is expected, and TROUBLED only if it `works`. */
@@ -145,12 +151,15 @@ static void excludes_one_step_at(const char *trouble)
 	struct complaint why = { "" };
 	begin(trouble);
 	wishes.limits_ms[TOKEN_WORK_SHORT] = 3000;
-	CU_ASSERT_EQUAL_FATAL(run(strcmp(trouble, "hang") == 0 ? pass_time_there : hear_nothing, &found, &why), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		run(strcmp(trouble, "hang") == 0 ? pass_time_there : hear_nothing, &found, &why),
+		ERR_OK);
 	is_found(&found, false);
 	CU_ASSERT_EQUAL_FATAL(found.exclusion_count, 1);
 	CU_ASSERT_EQUAL(found.exclusions[0].mechanism, TROUBLED);
 	CU_ASSERT_EQUAL(found.exclusions[0].uses, CKF_SIGN | CKF_VERIFY);
-	/* Remembered, it is not tried again: the process would end, and there would be another exclusion. */
+	/* Remembered, it is not tried again: the process would end, and there would be another
+	 * exclusion. */
 	memcpy(again.exclusions, found.exclusions, sizeof again.exclusions);
 	again.exclusion_count = 1;
 	CU_ASSERT_EQUAL_FATAL(run(hear_nothing, &again, &why), ERR_OK);
@@ -212,17 +221,24 @@ static void token_that_cannot_be_opened_is_a_failure(void)
 static void mechanism_excluded_with_two_keys_is_excluded_with_all(void)
 {
 	struct capabilities found = {
-		.exclusions = { { CKM_AES_CTR, CKF_ENCRYPT | CKF_DECRYPT, 1, 0 }, { CKM_AES_CTR, CKF_ENCRYPT | CKF_DECRYPT, 2, 0 }, { CKM_EC_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, 1, 0 },
+		.exclusions = { { CKM_AES_CTR, CKF_ENCRYPT | CKF_DECRYPT, 1, 0 },
+		                { CKM_AES_CTR, CKF_ENCRYPT | CKF_DECRYPT, 2, 0 },
+		                { CKM_EC_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, 1, 0 },
 		                { CKM_EC_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, 2, 0 } },
 		.exclusion_count = 1,
 	};
-	const struct survey_step third = { CKM_AES_CTR, CKF_ENCRYPT | CKF_DECRYPT, 3, 0 }, other = { CKM_AES_CTR, CKF_SIGN, 1, 0 };
+	const struct survey_step third = { CKM_AES_CTR, CKF_ENCRYPT | CKF_DECRYPT, 3, 0 },
+				 other = { CKM_AES_CTR, CKF_SIGN, 1, 0 };
 	CU_ASSERT_FALSE(capabilities_exclude(&found, &third));
 	found.exclusion_count = 4;
 	CU_ASSERT_TRUE(capabilities_exclude(&found, &third));
 	CU_ASSERT_FALSE(capabilities_exclude(&found, &other));
-	CU_ASSERT_FALSE(capabilities_exclude(&found, &(struct survey_step){ CKM_AES_CTR, CKF_ENCRYPT | CKF_DECRYPT, 1, 7 })); /* another question */
-	CU_ASSERT_FALSE(capabilities_exclude(&found, &(struct survey_step){ CKM_EC_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, 3, 0 })); /* another curve */
+	/* another question */
+	CU_ASSERT_FALSE(capabilities_exclude(
+		&found, &(struct survey_step){ CKM_AES_CTR, CKF_ENCRYPT | CKF_DECRYPT, 1, 7 }));
+	/* another curve */
+	CU_ASSERT_FALSE(capabilities_exclude(
+		&found, &(struct survey_step){ CKM_EC_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, 3, 0 }));
 }
 
 static void tear_down(void)
@@ -231,6 +247,9 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("backend: survey_worker", set_up, tear_down, SAY(another_process_finds_what_this_one_does), SAY(crash_excludes_one_step), SAY(exit_of_the_module_excludes_one_step),
-      SAY(hang_excludes_one_step), SAY(process_killed_from_outside_is_no_finding), SAY(unwanted_process_is_ended_at_once),
-      SAY(token_that_cannot_be_opened_is_a_failure), SAY(mechanism_excluded_with_two_keys_is_excluded_with_all))
+TESTS_WITH("backend: survey_worker", set_up, tear_down,
+           SAY(another_process_finds_what_this_one_does), SAY(crash_excludes_one_step),
+           SAY(exit_of_the_module_excludes_one_step), SAY(hang_excludes_one_step),
+           SAY(process_killed_from_outside_is_no_finding), SAY(unwanted_process_is_ended_at_once),
+           SAY(token_that_cannot_be_opened_is_a_failure),
+           SAY(mechanism_excluded_with_two_keys_is_excluded_with_all))

@@ -55,6 +55,4 @@ static void wrong_wrap_mechanism_is_refused(void)
 	house_close(&house);
 }
 
-TESTS("backend: traits",
-      SAY(softhsm_traits_are_found),
-      SAY(wrong_wrap_mechanism_is_refused))
+TESTS("backend: traits", SAY(softhsm_traits_are_found), SAY(wrong_wrap_mechanism_is_refused))

@@ -3,8 +3,13 @@
 #include "tests/check.h"
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
-static const CK_ATTRIBUTE closed[] = { { CKA_SENSITIVE, &yes, 1 }, { CKA_EXTRACTABLE, &yes, 1 }, { CKA_SIGN, &no, 1 }, { CKA_PRIVATE, &yes, 1 } };
-static const CK_ATTRIBUTE open_[] = { { CKA_SENSITIVE, &no, 1 }, { CKA_EXTRACTABLE, &no, 1 }, { CKA_PRIVATE, &yes, 1 } };
+static const CK_ATTRIBUTE closed[] = { { CKA_SENSITIVE, &yes, 1 },
+	                               { CKA_EXTRACTABLE, &yes, 1 },
+	                               { CKA_SIGN, &no, 1 },
+	                               { CKA_PRIVATE, &yes, 1 } };
+static const CK_ATTRIBUTE open_[] = { { CKA_SENSITIVE, &no, 1 },
+	                              { CKA_EXTRACTABLE, &no, 1 },
+	                              { CKA_PRIVATE, &yes, 1 } };
 
 static void template_stays_for_a_token_that_heeds_it(void)
 {
@@ -14,7 +19,8 @@ static void template_stays_for_a_token_that_heeds_it(void)
 	CHECK_EQUAL(template_.count, 4);
 }
 
-/* openCryptoki refuses CKA_EXTRACTABLE true and CKA_SENSITIVE false, and forgets CKA_SENSITIVE true. */
+/* openCryptoki refuses CKA_EXTRACTABLE true and CKA_SENSITIVE false, and forgets CKA_SENSITIVE
+ * true. */
 static void open_flags_are_left_out_where_they_are_refused(void)
 {
 	const struct traits traits = { .unwraps_named_open = false, .unwraps_sensitive = false };
@@ -28,6 +34,5 @@ static void open_flags_are_left_out_where_they_are_refused(void)
 	CHECK_EQUAL(template_.list[0].type, CKA_EXTRACTABLE);
 }
 
-TESTS("backend: unwrap",
-      SAY(template_stays_for_a_token_that_heeds_it),
+TESTS("backend: unwrap", SAY(template_stays_for_a_token_that_heeds_it),
       SAY(open_flags_are_left_out_where_they_are_refused))

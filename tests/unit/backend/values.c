@@ -1,5 +1,6 @@
-/* Values that go into a token or come back from it, with two tokens of one domain. One is SoftHSM, which pads what it wraps. The other is the stand-in with the
- * rules of strict HSMs, or the token that tests/support/with-token names. */
+/* Values that go into a token or come back from it, with two tokens of one domain. One is SoftHSM,
+ * which pads what it wraps. The other is the stand-in with the rules of strict HSMs, or the token
+ * that tests/support/with-token names. */
 #include "backend/key/length.h"
 #include "backend/key/make/plan.h"
 #include "backend/key/format/rfc5649.h"
@@ -15,7 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STRICT_RULES "only-true=sensitive,sensitive-with=0x12,no-clear-secrets=0xd1,unwrap-refuses=ec-params,secret-max=800"
+#define STRICT_RULES \
+	"only-true=sensitive,sensitive-with=0x12,no-clear-secrets=0xd1,unwrap-refuses=ec-params," \
+	"secret-max=800"
 #define GENERIC(...) ((struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, __VA_ARGS__ })
 
 enum member { SOFTHSM, OTHER, MEMBER_COUNT };
@@ -63,12 +66,19 @@ static const char *get_variable(const char *name)
 static void describe_given_token(struct token_config *config)
 {
 	static char uri[80], arguments[512];
-	const char *label = get_variable("LABEL"), *pin = get_variable("PIN"), *given = get_variable("ARGS");
+	const char *label = get_variable("LABEL"), *pin = get_variable("PIN"),
+		   *given = get_variable("ARGS");
 	snprintf(uri, sizeof uri, "pkcs11:token=%s", label);
-	snprintf(arguments, sizeof arguments, *given ? "%s FIPSTokenDescription='%s'" : "%s", given, label);
+	snprintf(arguments, sizeof arguments, *given ? "%s FIPSTokenDescription='%s'" : "%s", given,
+	         label);
 	other_pin = secret_create(pin, strlen(pin));
 	*config = (struct token_config){
-		.module = getenv("MODULE"), .entry_point = getenv("ENTRY_POINT"), .uri = uri, .init_arguments = arguments, .pin = other_pin, .sessions_max = 4,
+		.module = getenv("MODULE"),
+		.entry_point = getenv("ENTRY_POINT"),
+		.uri = uri,
+		.init_arguments = arguments,
+		.pin = other_pin,
+		.sessions_max = 4,
 	};
 }
 
@@ -122,7 +132,8 @@ static Craton__Object *import_pattern(struct kind kind, size_t size)
 	return object;
 }
 
-static void check_attribute(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, const void *expected, size_t size)
+static void check_attribute(const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
+                            const void *expected, size_t size)
 {
 	struct buf read;
 	buf_init(&read, ATTRIBUTE_SIZE_MAX);
@@ -166,7 +177,8 @@ static void data_of_any_size_opens_on_both_tokens(void)
 static void equal_data_is_encrypted_under_different_keys(void)
 {
 	use_member(SOFTHSM, 3);
-	Craton__Object *first = import_pattern(data_kind, 64), *second = import_pattern(data_kind, 64);
+	Craton__Object *first = import_pattern(data_kind, 64),
+		       *second = import_pattern(data_kind, 64);
 	const ProtobufCBinaryData *a = &first->sealed->wrapped, *b = &second->sealed->wrapped;
 	CU_ASSERT_PTR_NULL(memmem(a->data, a->len, pattern, 8));
 	CU_ASSERT_PTR_NULL(memmem(a->data, a->len, b->data + b->len - 8, 8));
@@ -233,7 +245,9 @@ static void generated_secret_is_read_from_a_strict_token(void)
 		Craton__Object *key;
 		struct buf value;
 		buf_init(&value, RESULT_MAX);
-		CU_ASSERT_EQUAL_FATAL(secret_key(shop.domain, CKM_GENERIC_SECRET_KEY_GEN, GENERIC(OPEN_KEY), size, &key), CKR_OK);
+		CU_ASSERT_EQUAL_FATAL(secret_key(shop.domain, CKM_GENERIC_SECRET_KEY_GEN,
+		                                 GENERIC(OPEN_KEY), size, &key),
+		                      CKR_OK);
 		read_value(&shop, key, &value);
 		CHECK_EQUAL(value.size, size);
 		check_hmac(key, value.data, value.size);
@@ -242,23 +256,31 @@ static void generated_secret_is_read_from_a_strict_token(void)
 	}
 }
 
-/* With the curve's base point as the peer's value and 1 as the private one, the shared secret is the base point's x. */
+/* With the curve's base point as the peer's value and 1 as the private one, the shared secret is
+ * the base point's x. */
 static void ec_key_is_imported_and_its_shared_secret_is_read(void)
 {
-	static uint8_t base_point[] = "\x04\x6b\x17\xd1\xf2\xe1\x2c\x42\x47\xf8\xbc\xe6\xe5\x63\xa4\x40\xf2\x77\x03\x7d\x81\x2d\xeb\x33\xa0\xf4\xa1\x39\x45\xd8\x98\xc2\x96"
-	                              "\x4f\xe3\x42\xe2\xfe\x1a\x7f\x9b\x8e\xe7\xeb\x4a\x7c\x0f\x9e\x16\x2b\xce\x33\x57\x6b\x31\x5e\xce\xcb\xb6\x40\x68\x37\xbf\x51\xf5";
+	static uint8_t base_point[] =
+		"\x04\x6b\x17\xd1\xf2\xe1\x2c\x42\x47\xf8\xbc\xe6\xe5\x63\xa4\x40\xf2\x77\x03\x7d"
+		"\x81\x2d\xeb\x33\xa0\xf4\xa1\x39\x45\xd8\x98\xc2\x96"
+		"\x4f\xe3\x42\xe2\xfe\x1a\x7f\x9b\x8e\xe7\xeb\x4a\x7c\x0f\x9e\x16\x2b\xce\x33\x57"
+		"\x6b\x31\x5e\xce\xcb\xb6\x40\x68\x37\xbf\x51\xf5";
 	static const uint8_t one[32] = { [31] = 1 };
 	CK_ECDH1_DERIVE_PARAMS parameter = { CKD_NULL, 0, NULL, 65, base_point };
 	struct attribute_list secret = { 0 };
 	use_member(OTHER, 3);
-	Craton__Object *key = object_new((struct kind){ CKO_PRIVATE_KEY, CKK_EC, OPEN_KEY }), *shared = object_new(GENERIC(OPEN_KEY));
+	Craton__Object *key = object_new((struct kind){ CKO_PRIVATE_KEY, CKK_EC, OPEN_KEY }),
+		       *shared = object_new(GENERIC(OPEN_KEY));
 	object_set_bytes(key, CKA_EC_PARAMS, curve_p256.data, curve_p256.size);
 	object_set_number(shared, CKA_VALUE_LEN, 32);
 	CU_ASSERT_EQUAL_FATAL(attribute_list_set(&secret, CKA_VALUE, one, sizeof one), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(seal_import(shop.domain, &secret, key), CKR_OK);
 	check_attribute(key, CKA_VALUE, one, sizeof one);
 	struct loaded_key *base = take(&shop, key);
-	CHECK_EQUAL(derive_key(shop.domain, &(CK_MECHANISM){ CKM_ECDH1_DERIVE, &parameter, sizeof parameter }, base, shared), CKR_OK);
+	CHECK_EQUAL(derive_key(shop.domain,
+	                       &(CK_MECHANISM){ CKM_ECDH1_DERIVE, &parameter, sizeof parameter },
+	                       base, shared),
+	            CKR_OK);
 	key_cache_return(shop.key_cache, base);
 	check_attribute(shared, CKA_VALUE, base_point + 1, 32);
 	attribute_list_finish(&secret);
@@ -281,8 +303,12 @@ static void rsa_key_is_imported_and_its_numbers_are_read(void)
 		CK_ATTRIBUTE_TYPE type;
 		const char *name;
 	} numbers[] = {
-		{ CKA_PRIVATE_EXPONENT, OSSL_PKEY_PARAM_RSA_D }, { CKA_PRIME_1, OSSL_PKEY_PARAM_RSA_FACTOR1 }, { CKA_PRIME_2, OSSL_PKEY_PARAM_RSA_FACTOR2 },
-		{ CKA_EXPONENT_1, OSSL_PKEY_PARAM_RSA_EXPONENT1 }, { CKA_EXPONENT_2, OSSL_PKEY_PARAM_RSA_EXPONENT2 }, { CKA_COEFFICIENT, OSSL_PKEY_PARAM_RSA_COEFFICIENT1 },
+		{ CKA_PRIVATE_EXPONENT, OSSL_PKEY_PARAM_RSA_D },
+		{ CKA_PRIME_1, OSSL_PKEY_PARAM_RSA_FACTOR1 },
+		{ CKA_PRIME_2, OSSL_PKEY_PARAM_RSA_FACTOR2 },
+		{ CKA_EXPONENT_1, OSSL_PKEY_PARAM_RSA_EXPONENT1 },
+		{ CKA_EXPONENT_2, OSSL_PKEY_PARAM_RSA_EXPONENT2 },
+		{ CKA_COEFFICIENT, OSSL_PKEY_PARAM_RSA_COEFFICIENT1 },
 	};
 	struct attribute_list secret = { 0 };
 	uint8_t number[256];
@@ -290,12 +316,16 @@ static void rsa_key_is_imported_and_its_numbers_are_read(void)
 	EVP_PKEY *pair = EVP_RSA_gen(2048);
 	Craton__Object *key = object_new((struct kind){ CKO_PRIVATE_KEY, CKK_RSA, OPEN_KEY });
 	object_set_bytes(key, CKA_MODULUS, number, get_number(pair, OSSL_PKEY_PARAM_RSA_N, number));
-	object_set_bytes(key, CKA_PUBLIC_EXPONENT, number, get_number(pair, OSSL_PKEY_PARAM_RSA_E, number));
+	object_set_bytes(key, CKA_PUBLIC_EXPONENT, number,
+	                 get_number(pair, OSSL_PKEY_PARAM_RSA_E, number));
 	for (size_t i = 0; i < COUNT(numbers); i++)
-		CHECK_EQUAL(attribute_list_set(&secret, numbers[i].type, number, get_number(pair, numbers[i].name, number)), ERR_OK);
+		CHECK_EQUAL(attribute_list_set(&secret, numbers[i].type, number,
+		                               get_number(pair, numbers[i].name, number)),
+		            ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(seal_import(shop.domain, &secret, key), CKR_OK);
 	for (size_t i = 0; i < COUNT(numbers); i++)
-		check_attribute(key, numbers[i].type, number, get_number(pair, numbers[i].name, number));
+		check_attribute(key, numbers[i].type, number,
+		                get_number(pair, numbers[i].name, number));
 	attribute_list_finish(&secret);
 	object_free(key);
 	EVP_PKEY_free(pair);
@@ -327,13 +357,15 @@ static void transfer_leaves_no_key_in_the_token(void)
 
 static void sensitive_key_is_not_read_from_a_strict_token(void)
 {
-	const struct kind kinds[] = { GENERIC(CLOSED_KEY), GENERIC(true, true), GENERIC(false, false) };
+	const struct kind kinds[] = { GENERIC(CLOSED_KEY), GENERIC(true, true),
+		                      GENERIC(false, false) };
 	use_member(OTHER, 3);
 	for (size_t i = 0; i < COUNT(kinds); i++) {
 		struct buf read;
 		buf_init(&read, RESULT_MAX);
 		Craton__Object *key = import_pattern(kinds[i], 32);
-		CHECK_EQUAL(unseal_value(shop.domain, key, CKA_VALUE, &read), CKR_ATTRIBUTE_SENSITIVE);
+		CHECK_EQUAL(unseal_value(shop.domain, key, CKA_VALUE, &read),
+		            CKR_ATTRIBUTE_SENSITIVE);
 		check_hmac(key, pattern, 32);
 		buf_finish(&read);
 		object_free(key);
@@ -350,7 +382,8 @@ static Craton__Object *import_wrapping_key(void)
 	return key;
 }
 
-/* By OpenSSL: the first `size` bytes of the pattern and `zeros` zeros, under the key of import_wrapping_key. */
+/* By OpenSSL: the first `size` bytes of the pattern and `zeros` zeros, under the key of
+ * import_wrapping_key. */
 static void wrap_pattern(size_t size, size_t zeros, struct buf *out)
 {
 	uint8_t value[128] = { 0 };
@@ -361,7 +394,8 @@ static void wrap_pattern(size_t size, size_t zeros, struct buf *out)
 	secret_destroy(key);
 }
 
-static void check_wrapping(const Craton__Object *wrapping_key, const Craton__Object *key, size_t size)
+static void check_wrapping(const Craton__Object *wrapping_key, const Craton__Object *key,
+                           size_t size)
 {
 	CK_MECHANISM mechanism = { token_traits(token).key_wrap, NULL, 0 };
 	struct loaded_key *wrapping = take(&shop, wrapping_key), *target = take(&shop, key);
@@ -369,7 +403,8 @@ static void check_wrapping(const Craton__Object *wrapping_key, const Craton__Obj
 	buf_init(&wrapped, RESULT_MAX);
 	wrap_pattern(size, 0, &expected);
 	CHECK_EQUAL(wrap_key(shop.domain, &mechanism, wrapping, target, &wrapped), CKR_OK);
-	CU_ASSERT(wrapped.size == expected.size && memcmp(wrapped.data, expected.data, expected.size) == 0);
+	CU_ASSERT(wrapped.size == expected.size &&
+	          memcmp(wrapped.data, expected.data, expected.size) == 0);
 	key_cache_return(shop.key_cache, wrapping);
 	key_cache_return(shop.key_cache, target);
 	buf_finish(&wrapped);
@@ -381,7 +416,8 @@ static void odd_secret_is_wrapped_exactly_on_both_tokens(void)
 	static const size_t sizes[] = { 5, 20, 70 };
 	for (size_t i = 0; i < COUNT(sizes); i++) {
 		use_member(i % 2 ? OTHER : SOFTHSM, 3);
-		Craton__Object *wrapping_key = import_wrapping_key(), *key = import_pattern(GENERIC(true, true), sizes[i]);
+		Craton__Object *wrapping_key = import_wrapping_key(),
+			       *key = import_pattern(GENERIC(true, true), sizes[i]);
 		for (enum member member = SOFTHSM; member < MEMBER_COUNT; member++) {
 			use_member(member, 3);
 			check_wrapping(wrapping_key, key, sizes[i]);
@@ -401,7 +437,9 @@ static Craton__Object *unwrap_pattern(struct kind kind, size_t size, size_t zero
 	wrap_pattern(size, zeros, &wrapped);
 	if (length)
 		object_set_number(key, CKA_VALUE_LEN, length);
-	CU_ASSERT_EQUAL_FATAL(unwrap_key(shop.domain, &mechanism, unwrapping, wrapped.data, wrapped.size, key), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		unwrap_key(shop.domain, &mechanism, unwrapping, wrapped.data, wrapped.size, key),
+		CKR_OK);
 	key_cache_return(shop.key_cache, unwrapping);
 	buf_finish(&wrapped);
 	object_free(wrapping_key);
@@ -419,13 +457,15 @@ static void unwrapped_secret_has_its_exact_length(void)
 	}
 }
 
-/* HMAC hashes a key of more than 64 bytes, so padding would show. The stand-in pads too, and has no RSA pair to seal such a key when it is closed. */
+/* HMAC hashes a key of more than 64 bytes, so padding would show. The stand-in pads too, and has no
+ * RSA pair to seal such a key when it is closed. */
 static void padded_wrapping_is_cut_to_the_length_in_the_template(void)
 {
 	for (enum member member = SOFTHSM; member < MEMBER_COUNT; member++) {
 		use_member(member, 3);
 		bool seals_closed = member == SOFTHSM || !is_standin();
-		Craton__Object *zeros = unwrap_pattern(GENERIC(true, !seals_closed), 70, 2, 70), *other_bytes = unwrap_pattern(GENERIC(CLOSED_KEY), 40, 0, 35);
+		Craton__Object *zeros = unwrap_pattern(GENERIC(true, !seals_closed), 70, 2, 70),
+			       *other_bytes = unwrap_pattern(GENERIC(CLOSED_KEY), 40, 0, 35);
 		CHECK_EQUAL(number_of(zeros, CKA_VALUE_LEN), 70);
 		check_hmac(zeros, pattern, 70);
 		check_hmac(other_bytes, pattern, 35);
@@ -434,14 +474,17 @@ static void padded_wrapping_is_cut_to_the_length_in_the_template(void)
 	}
 }
 
-/* The size of the loaded key in the token, whose user can read closed keys at level user. 0 if it is marked as padded. */
+/* The size of the loaded key in the token, whose user can read closed keys at level user. 0 if it
+ * is marked as padded. */
 static size_t measure_loaded(const Craton__Object *object)
 {
 	struct loaded_key *key = take(&shop, object);
 	struct secret *value = NULL;
 	CK_SESSION_HANDLE session;
 	CU_ASSERT_EQUAL_FATAL(token_borrow(token, &session), CKR_OK);
-	CU_ASSERT_EQUAL_FATAL(transfer_read_value(token_module(token), session, key->handle, CKA_VALUE, &value), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		transfer_read_value(token_module(token), session, key->handle, CKA_VALUE, &value),
+		CKR_OK);
 	token_return(token, session, CKR_OK);
 	CU_ASSERT_EQUAL(memcmp(value->data, pattern, number_of(object, CKA_VALUE_LEN)), 0);
 	size_t size = key->is_padded ? 0 : value->size;
@@ -497,26 +540,35 @@ static void secret_that_was_sealed_padded_is_cut_or_marked(void)
 
 static CK_MECHANISM_TYPE only_derivation;
 
-static CK_RV unwrap_without_length(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key, CK_BYTE *wrapped, CK_ULONG size, CK_ATTRIBUTE *list,
-                                   CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV unwrap_without_length(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                                   CK_OBJECT_HANDLE key, CK_BYTE *wrapped, CK_ULONG size,
+                                   CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	count -= list[count - 1].type == CKA_VALUE_LEN;
-	return token_functions(token)->C_UnwrapKey(session, mechanism, key, wrapped, size, list, count, out);
+	return token_functions(token)->C_UnwrapKey(session, mechanism, key, wrapped, size, list,
+	                                           count, out);
 }
 
 static CK_RV tell_only_derivation(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_INFO *info)
 {
-	return type == only_derivation ? token_functions(token)->C_GetMechanismInfo(slot, type, info) : CKR_MECHANISM_INVALID;
+	return type == only_derivation
+	               ? token_functions(token)->C_GetMechanismInfo(slot, type, info)
+	               : CKR_MECHANISM_INVALID;
 }
 
-static void check_cut(const struct module *module, CK_SESSION_HANDLE session, const struct unwrap_source *from, const struct physical *template_)
+static void check_cut(const struct module *module, CK_SESSION_HANDLE session,
+                      const struct unwrap_source *from, const struct physical *template_)
 {
 	struct secret *value = NULL;
 	CK_OBJECT_HANDLE key;
 	bool can_cut = has_mechanism(only_derivation);
-	CU_ASSERT_EQUAL_FATAL(unwrap_key_as(module, session, from, template_->list, template_->count, &key), CKR_OK);
-	CHECK_EQUAL(length_cut(module, session, from, template_, 35, &key), can_cut ? CKR_OK : CKR_FUNCTION_NOT_SUPPORTED);
-	CU_ASSERT_EQUAL_FATAL(transfer_read_value(token_module(token), session, key, CKA_VALUE, &value), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		unwrap_key_as(module, session, from, template_->list, template_->count, &key),
+		CKR_OK);
+	CHECK_EQUAL(length_cut(module, session, from, template_, 35, &key),
+	            can_cut ? CKR_OK : CKR_FUNCTION_NOT_SUPPORTED);
+	CU_ASSERT_EQUAL_FATAL(
+		transfer_read_value(token_module(token), session, key, CKA_VALUE, &value), CKR_OK);
 	CHECK_EQUAL(value->size, can_cut ? 35 : 40);
 	CU_ASSERT_EQUAL(memcmp(value->data, pattern, 35), 0);
 	CHECK_EQUAL(module->p11->C_DestroyObject(session, key), CKR_OK);
@@ -525,7 +577,8 @@ static void check_cut(const struct module *module, CK_SESSION_HANDLE session, co
 
 static void token_that_ignores_the_length_cuts_by_each_derivation_it_has(void)
 {
-	static const CK_MECHANISM_TYPE derivations[] = { CKM_EXTRACT_KEY_FROM_KEY, CKM_CONCATENATE_BASE_AND_DATA };
+	static const CK_MECHANISM_TYPE derivations[] = { CKM_EXTRACT_KEY_FROM_KEY,
+		                                         CKM_CONCATENATE_BASE_AND_DATA };
 	struct physical template_ = { .count = 0 };
 	struct buf wrapped;
 	CK_SESSION_HANDLE session;
@@ -535,12 +588,16 @@ static void token_that_ignores_the_length_cuts_by_each_derivation_it_has(void)
 	functions.C_UnwrapKey = unwrap_without_length;
 	functions.C_GetMechanismInfo = tell_only_derivation;
 	module.p11 = &functions;
-	Craton__Object *wrapping_key = import_wrapping_key(), *key = object_new(GENERIC(CLOSED_KEY));
+	Craton__Object *wrapping_key = import_wrapping_key(),
+		       *key = object_new(GENERIC(CLOSED_KEY));
 	struct loaded_key *unwrapping = take(&shop, wrapping_key);
 	object_set_bool(key, CKA_DERIVE, false);
 	plan_new_key(&template_, &(struct plan_token){ .traits = module.traits }, key);
 	wrap_pattern(35, 5, &wrapped);
-	const struct unwrap_source from = { &(CK_MECHANISM){ module.traits.key_wrap, NULL, 0 }, unwrapping->handle, { wrapped.data, wrapped.size }, 0 };
+	const struct unwrap_source from = { &(CK_MECHANISM){ module.traits.key_wrap, NULL, 0 },
+		                            unwrapping->handle,
+		                            { wrapped.data, wrapped.size },
+		                            0 };
 	CU_ASSERT_EQUAL_FATAL(token_borrow(token, &session), CKR_OK);
 	for (size_t i = 0; i < COUNT(derivations); i++) {
 		only_derivation = derivations[i];
@@ -555,20 +612,26 @@ static void token_that_ignores_the_length_cuts_by_each_derivation_it_has(void)
 
 static void padding_matters_to_all_but_hmac(void)
 {
-	static const CK_MECHANISM_TYPE unaffected[] = { CKM_SHA_1_HMAC, CKM_SHA512_HMAC_GENERAL, CKM_SP800_108_COUNTER_KDF };
-	static const CK_MECHANISM_TYPE affected[] = { CKM_HKDF_DERIVE, CKM_CONCATENATE_BASE_AND_KEY, CKM_SHA256_KEY_DERIVATION, CKM_SSL3_SHA1_MAC, 0x80000001 };
+	static const CK_MECHANISM_TYPE unaffected[] = { CKM_SHA_1_HMAC, CKM_SHA512_HMAC_GENERAL,
+		                                        CKM_SP800_108_COUNTER_KDF };
+	static const CK_MECHANISM_TYPE affected[] = { CKM_HKDF_DERIVE, CKM_CONCATENATE_BASE_AND_KEY,
+		                                      CKM_SHA256_KEY_DERIVATION, CKM_SSL3_SHA1_MAC,
+		                                      0x80000001 };
 	for (size_t i = 0; i < COUNT(unaffected) + COUNT(affected); i++) {
-		struct mechanism_row row = mechanism_find(i < COUNT(unaffected) ? unaffected[i] : affected[i - COUNT(unaffected)]);
+		struct mechanism_row row = mechanism_find(
+			i < COUNT(unaffected) ? unaffected[i] : affected[i - COUNT(unaffected)]);
 		CHECK_EQUAL(length_matters_to(&row), i >= COUNT(unaffected));
 	}
 }
 
 /* ---- attributes that only some tokens tell */
 
-static bool has_attribute(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, const void *expected, size_t size)
+static bool has_attribute(const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
+                          const void *expected, size_t size)
 {
 	const Craton__Attribute *attribute = object_get(object, type);
-	return attribute && attribute->value.len == size && memcmp(attribute->value.data, expected, size) == 0;
+	return attribute && attribute->value.len == size &&
+	       memcmp(attribute->value.data, expected, size) == 0;
 }
 
 static void check_value_is_the_same_on_both_tokens(void)
@@ -577,15 +640,20 @@ static void check_value_is_the_same_on_both_tokens(void)
 	CU_ASSERT_FATAL(EVP_Q_digest(NULL, "SHA1", NULL, pattern, 35, digest, NULL) == 1);
 	use_member(SOFTHSM, 3);
 	Craton__Object *reference = import_wrapping_key();
-	const uint8_t *aes_check = object_get(reference, CKA_CHECK_VALUE)->value.data; /* SoftHSM's own */
+	/* SoftHSM's own */
+	const uint8_t *aes_check = object_get(reference, CKA_CHECK_VALUE)->value.data;
 	for (enum member member = SOFTHSM; member < MEMBER_COUNT; member++) {
 		use_member(member, 3);
 		Craton__Object *keys[4] = {
-			import_wrapping_key(), unwrap_pattern((struct kind){ CKO_SECRET_KEY, CKK_AES, CLOSED_KEY }, 32, 0, 0),
-			import_pattern(GENERIC(CLOSED_KEY), 35), unwrap_pattern(GENERIC(CLOSED_KEY), 35, 5, 35),
+			import_wrapping_key(),
+			unwrap_pattern((struct kind){ CKO_SECRET_KEY, CKK_AES, CLOSED_KEY }, 32, 0,
+			               0),
+			import_pattern(GENERIC(CLOSED_KEY), 35),
+			unwrap_pattern(GENERIC(CLOSED_KEY), 35, 5, 35),
 		};
 		for (size_t i = 0; i < 4; i++) {
-			CU_ASSERT_TRUE(has_attribute(keys[i], CKA_CHECK_VALUE, i < 2 ? aes_check : digest, 3));
+			CU_ASSERT_TRUE(has_attribute(keys[i], CKA_CHECK_VALUE,
+			                             i < 2 ? aes_check : digest, 3));
 			CHECK_EQUAL(seal_check(shop.domain, keys[i]), CKR_OK);
 			object_free(keys[i]);
 		}
@@ -597,11 +665,14 @@ static void des_key_gets_its_parity_bits(void)
 {
 	uint8_t corrected[24];
 	for (size_t i = 0; i < sizeof corrected; i++)
-		corrected[i] = (uint8_t)((pattern[i] & 0xfe) | !__builtin_parity(pattern[i] & 0xfeu));
+		corrected[i] = (uint8_t)((pattern[i] & 0xfe) |
+		                         !__builtin_parity(pattern[i] & 0xfeu));
 	CU_ASSERT_FATAL(memcmp(corrected, pattern, sizeof corrected) != 0);
 	use_member(SOFTHSM, 3);
-	Craton__Object *des = import_pattern((struct kind){ CKO_SECRET_KEY, CKK_DES3, OPEN_KEY }, sizeof corrected);
-	Craton__Object *aes = import_pattern((struct kind){ CKO_SECRET_KEY, CKK_AES, OPEN_KEY }, sizeof corrected);
+	Craton__Object *des = import_pattern((struct kind){ CKO_SECRET_KEY, CKK_DES3, OPEN_KEY },
+	                                     sizeof corrected);
+	Craton__Object *aes = import_pattern((struct kind){ CKO_SECRET_KEY, CKK_AES, OPEN_KEY },
+	                                     sizeof corrected);
 	CHECK_EQUAL(parity_set(shop.domain, des), CKR_OK);
 	CHECK_EQUAL(parity_set(shop.domain, aes), CKR_OK);
 	check_attribute(des, CKA_VALUE, corrected, sizeof corrected);
@@ -618,14 +689,20 @@ static void derived_aes_key_has_the_check_value_of_its_value(void)
 	use_member(SOFTHSM, 3);
 	buf_init(&value, RESULT_MAX);
 	const struct kind kind = { CKO_SECRET_KEY, CKK_AES, OPEN_KEY };
-	Craton__Object *base_key = import_pattern(kind, 32), *derived = object_new(kind), *imported = object_new(kind);
+	Craton__Object *base_key = import_pattern(kind, 32), *derived = object_new(kind),
+		       *imported = object_new(kind);
 	struct loaded_key *base = take(&shop, base_key);
 	object_set_number(derived, CKA_VALUE_LEN, 32);
-	CU_ASSERT_EQUAL_FATAL(derive_key(shop.domain, &(CK_MECHANISM){ CKM_AES_ECB_ENCRYPT_DATA, &data, sizeof data }, base, derived), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		derive_key(shop.domain,
+	                   &(CK_MECHANISM){ CKM_AES_ECB_ENCRYPT_DATA, &data, sizeof data }, base,
+	                   derived),
+		CKR_OK);
 	read_value(&shop, derived, &value);
 	CHECK_EQUAL(attribute_list_set(&secret, CKA_VALUE, value.data, value.size), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(seal_import(shop.domain, &secret, imported), CKR_OK);
-	CU_ASSERT_TRUE(has_attribute(derived, CKA_CHECK_VALUE, object_get(imported, CKA_CHECK_VALUE)->value.data, 3));
+	CU_ASSERT_TRUE(has_attribute(derived, CKA_CHECK_VALUE,
+	                             object_get(imported, CKA_CHECK_VALUE)->value.data, 3));
 	key_cache_return(shop.key_cache, base);
 	attribute_list_finish(&secret);
 	buf_finish(&value);
@@ -638,7 +715,8 @@ static void wrong_check_value_is_refused_on_both_tokens(void)
 {
 	for (enum member member = SOFTHSM; member < MEMBER_COUNT; member++) {
 		use_member(member, 3);
-		Craton__Object *key = object_new((struct kind){ CKO_SECRET_KEY, CKK_AES, CLOSED_KEY });
+		Craton__Object *key =
+			object_new((struct kind){ CKO_SECRET_KEY, CKK_AES, CLOSED_KEY });
 		object_set_bytes(key, CKA_CHECK_VALUE, "abc", 3);
 		CHECK_EQUAL(import_value(key, 32), CKR_ATTRIBUTE_VALUE_INVALID);
 		object_free(key);
@@ -648,7 +726,8 @@ static void wrong_check_value_is_refused_on_both_tokens(void)
 static Craton__Object *unwrap_ec_key(const EVP_PKEY *pair)
 {
 	CK_MECHANISM mechanism = { token_traits(token).key_wrap, NULL, 0 };
-	Craton__Object *wrapping_key = import_wrapping_key(), *key = object_new((struct kind){ CKO_PRIVATE_KEY, CKK_EC, CLOSED_KEY });
+	Craton__Object *wrapping_key = import_wrapping_key(),
+		       *key = object_new((struct kind){ CKO_PRIVATE_KEY, CKK_EC, CLOSED_KEY });
 	struct secret *value = secret_create(pattern, RFC5649_KEY_SIZE);
 	PKCS8_PRIV_KEY_INFO *info = EVP_PKEY2PKCS8(pair);
 	unsigned char *encoded = NULL;
@@ -657,7 +736,9 @@ static Craton__Object *unwrap_ec_key(const EVP_PKEY *pair)
 	buf_init(&wrapped, RESULT_MAX);
 	CHECK_EQUAL(rfc5649_wrap(value, (struct bytes){ encoded, size }, &wrapped), CKR_OK);
 	struct loaded_key *unwrapping = take(&shop, wrapping_key);
-	CU_ASSERT_EQUAL_FATAL(unwrap_key(shop.domain, &mechanism, unwrapping, wrapped.data, wrapped.size, key), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		unwrap_key(shop.domain, &mechanism, unwrapping, wrapped.data, wrapped.size, key),
+		CKR_OK);
 	key_cache_return(shop.key_cache, unwrapping);
 	buf_finish(&wrapped);
 	OPENSSL_free(encoded);
@@ -680,7 +761,9 @@ static void unwrapped_ec_key_has_its_public_key_and_signs_on_both_tokens(void)
 		Craton__Object *key = unwrap_ec_key(pair);
 		CU_ASSERT_TRUE(has_attribute(key, CKA_PUBLIC_KEY_INFO, info, size));
 		use_member(i % 2 ? SOFTHSM : OTHER, 3);
-		CHECK_EQUAL(sign_with(shop.domain, key, CKM_ECDSA, (struct bytes){ pattern, 32 }, &signature), CKR_OK);
+		CHECK_EQUAL(sign_with(shop.domain, key, CKM_ECDSA, (struct bytes){ pattern, 32 },
+		                      &signature),
+		            CKR_OK);
 		buf_finish(&signature);
 		object_free(key);
 		OPENSSL_free(info);
@@ -705,9 +788,7 @@ TESTS_WITH("backend: values", create_domain, remove_domain,
            SAY(closed_secret_is_exact_when_derive_is_allowed_later),
            SAY(secret_that_was_sealed_padded_is_cut_or_marked),
            SAY(token_that_ignores_the_length_cuts_by_each_derivation_it_has),
-           SAY(padding_matters_to_all_but_hmac),
-           SAY(check_value_is_the_same_on_both_tokens),
-           SAY(des_key_gets_its_parity_bits),
-           SAY(derived_aes_key_has_the_check_value_of_its_value),
+           SAY(padding_matters_to_all_but_hmac), SAY(check_value_is_the_same_on_both_tokens),
+           SAY(des_key_gets_its_parity_bits), SAY(derived_aes_key_has_the_check_value_of_its_value),
            SAY(wrong_check_value_is_refused_on_both_tokens),
            SAY(unwrapped_ec_key_has_its_public_key_and_signs_on_both_tokens))

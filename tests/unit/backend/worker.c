@@ -1,4 +1,5 @@
-/* The supervisor, with workers that are functions of this test, or this program with an argument. */
+/* The supervisor, with workers that are functions of this test, or this program with an
+ * argument. */
 #include "backend/worker/worker.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"
@@ -63,7 +64,8 @@ static void get_killed(void)
 
 static int lifeline[2];
 
-/* As a module's helper process, which inherits the link and lives until the test closes the lifeline. */
+/* As a module's helper process, which inherits the link and lives until the test closes the
+ * lifeline. */
 static void fork_and_exit(void)
 {
 	char byte;
@@ -75,7 +77,8 @@ static void receive_step(void *context, struct cursor message)
 {
 	struct steps *steps = context;
 	steps->next = (uint8_t)(cursor_u8(&message) + 1);
-	stepped_clock_expire_waits(steps->next == 2 && (steps->fail == hang || steps->fail == fork_and_exit));
+	stepped_clock_expire_waits(steps->next == 2 &&
+	                           (steps->fail == hang || steps->fail == fork_and_exit));
 }
 
 static bool resume_steps(void *context, const struct worker_end *end)
@@ -93,7 +96,11 @@ static void check_resumption(void (*fail)(void), enum worker_outcome outcome, co
 {
 	struct steps steps = { .fail = fail };
 	const struct worker_job job = {
-		.run = take_steps, .limits_ms[TOKEN_WORK_SHORT] = fail == hang ? 3000 : 0, .receive = receive_step, .resume = resume_steps, .context = &steps,
+		.run = take_steps,
+		.limits_ms[TOKEN_WORK_SHORT] = fail == hang ? 3000 : 0,
+		.receive = receive_step,
+		.resume = resume_steps,
+		.context = &steps,
 	};
 	struct worker_end end;
 	struct complaint why;
@@ -149,7 +156,11 @@ static bool exit_when_started(void *context)
 static void *start_program(void *context)
 {
 	char *arguments[] = { "worker", "echo", NULL };
-	const struct worker_job job = { .arguments = arguments, .write_request = write_number, .receive = receive_pid, .is_wanted = exit_when_started, .context = context };
+	const struct worker_job job = { .arguments = arguments,
+		                        .write_request = write_number,
+		                        .receive = receive_pid,
+		                        .is_wanted = exit_when_started,
+		                        .context = context };
 	struct worker_end end;
 	struct complaint why;
 	worker_run(&job, &end, &why);
@@ -169,5 +180,7 @@ static void program_ends_with_the_thread_that_started_it(void)
 	CU_ASSERT_EQUAL(WTERMSIG(status), SIGKILL);
 }
 
-TESTS("backend: worker", SAY(next_worker_continues_after_a_crash), SAY(worker_is_killed_at_the_deadline_of_its_step), SAY(kill_from_outside_is_no_crash),
-      SAY(end_is_noticed_while_a_fork_of_the_worker_lives), SAY(program_ends_with_the_thread_that_started_it))
+TESTS("backend: worker", SAY(next_worker_continues_after_a_crash),
+      SAY(worker_is_killed_at_the_deadline_of_its_step), SAY(kill_from_outside_is_no_crash),
+      SAY(end_is_noticed_while_a_fork_of_the_worker_lives),
+      SAY(program_ends_with_the_thread_that_started_it))

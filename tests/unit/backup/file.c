@@ -100,10 +100,13 @@ static int write_backup(uint64_t objects)
 	Craton__BackupHead head = head_of(1, 1, objects);
 	int fd = new_file();
 	CU_ASSERT_EQUAL_FATAL(backup_writer_begin(fd, NAME, &head, &writer, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(backup_writer_add(writer, sample_setting(&sample, "minority"), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(backup_writer_add(writer, sample_setting(&sample, "minority"), &complaint),
+	                ERR_OK);
 	CU_ASSERT_EQUAL(backup_writer_add(writer, sample_slot(&sample, 1), &complaint), ERR_OK);
 	for (uint64_t i = 0; i < objects; i++)
-		CU_ASSERT_EQUAL_FATAL(backup_writer_add(writer, sample_object(&sample, i + 1), &complaint), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(
+			backup_writer_add(writer, sample_object(&sample, i + 1), &complaint),
+			ERR_OK);
 	CU_ASSERT_EQUAL(backup_writer_close(writer, hash, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(backup_writer_seal(writer, mac, &complaint), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(complaint.text, "");
@@ -121,7 +124,8 @@ static enum err read_backup(int fd, size_t *count, struct complaint *complaint)
 	*count = 0;
 	*complaint = (struct complaint){ "" };
 	enum err err = backup_reader_begin(fd, NAME, &reader, complaint);
-	while (err == ERR_OK && (err = backup_reader_next(reader, &record, complaint)) == ERR_OK && record)
+	while (err == ERR_OK && (err = backup_reader_next(reader, &record, complaint)) == ERR_OK &&
+	       record)
 		(*count)++;
 	backup_reader_close(reader);
 	return err;
@@ -161,7 +165,8 @@ static void records_come_back_as_they_were_written(void)
 		CU_ASSERT_EQUAL_FATAL(backup_reader_next(reader, &record, &complaint), ERR_OK);
 		sample_object(&sample, i + 1);
 		CU_ASSERT_EQUAL_FATAL(record->object->place, i + 1);
-		CU_ASSERT_EQUAL(memcmp(record->object->object.data, sample.bytes, sizeof sample.bytes), 0);
+		CU_ASSERT_EQUAL(
+			memcmp(record->object->object.data, sample.bytes, sizeof sample.bytes), 0);
 	}
 	for (int i = 0; i < 2; i++) {
 		CU_ASSERT_EQUAL(backup_reader_next(reader, &record, &complaint), ERR_OK);
@@ -209,9 +214,13 @@ static void writer_refuses_records_that_were_not_announced(void)
 	Craton__BackupHead head = head_of(1, 0, 1);
 	int fd = new_file();
 	CU_ASSERT_EQUAL_FATAL(backup_writer_begin(fd, NAME, &head, &writer, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(backup_writer_add(writer, sample_object(&sample, 1), &complaint), ERR_MALFORMED); /* before the setting */
-	CU_ASSERT_EQUAL(backup_writer_add(writer, sample_setting(&sample, "a"), &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(backup_writer_add(writer, sample_slot(&sample, 1), &complaint), ERR_MALFORMED);
+	/* before the setting */
+	CU_ASSERT_EQUAL(backup_writer_add(writer, sample_object(&sample, 1), &complaint),
+	                ERR_MALFORMED);
+	CU_ASSERT_EQUAL(backup_writer_add(writer, sample_setting(&sample, "a"), &complaint),
+	                ERR_OK);
+	CU_ASSERT_EQUAL(backup_writer_add(writer, sample_slot(&sample, 1), &complaint),
+	                ERR_MALFORMED);
 	CU_ASSERT_EQUAL(backup_writer_close(writer, hash, &complaint), ERR_MALFORMED);
 	backup_writer_destroy(writer);
 	close(fd);
@@ -225,7 +234,9 @@ static void full_disk_is_told_with_what_to_do(void)
 	int fd = open("/dev/full", O_WRONLY | O_CLOEXEC);
 	CU_ASSERT_EQUAL(backup_writer_begin(fd, NAME, &head, &writer, &complaint), ERR_IO);
 	CU_ASSERT_PTR_NULL(writer);
-	CU_ASSERT_STRING_EQUAL(complaint.text, NAME " can't be written: No space left on device. Make room, or write the backup to another disk");
+	CU_ASSERT_STRING_EQUAL(complaint.text,
+	                       NAME " can't be written: No space left on device. Make room, or "
+	                            "write the backup to another disk");
 	close(fd);
 }
 
@@ -250,7 +261,8 @@ static void every_altered_byte_is_found(void)
 			CU_ASSERT_EQUAL_FATAL(pread(fd, &byte, 1, (off_t)i), 1);
 			altered = byte ^ (uint8_t)(1u << bit);
 			CU_ASSERT_EQUAL_FATAL(pwrite(fd, &altered, 1, (off_t)i), 1);
-			found += read_backup(fd, &count, &complaint) == ERR_DAMAGED && strstr(complaint.text, NAME " ");
+			found += read_backup(fd, &count, &complaint) == ERR_DAMAGED &&
+			         strstr(complaint.text, NAME " ");
 			expected++;
 			CU_ASSERT_EQUAL_FATAL(pwrite(fd, &byte, 1, (off_t)i), 1);
 		}
@@ -268,7 +280,8 @@ static void every_cut_is_found(void)
 	size_t size = size_of(fd);
 	for (size_t left = size; left-- > 0;) {
 		CU_ASSERT_EQUAL_FATAL(ftruncate(fd, (off_t)left), 0);
-		found += read_backup(fd, &count, &complaint) == ERR_DAMAGED && strstr(complaint.text, left ? "is cut short" : "is empty");
+		found += read_backup(fd, &count, &complaint) == ERR_DAMAGED &&
+		         strstr(complaint.text, left ? "is cut short" : "is empty");
 	}
 	CU_ASSERT_EQUAL(found, size);
 	close(fd);
@@ -287,12 +300,14 @@ static void other_kinds_of_files_are_refused(void)
 	struct backup_reader *reader;
 	expect_refusal(file_with("", 0), ERR_DAMAGED, "is empty");
 	expect_refusal(file_with("text", 4), ERR_DAMAGED, "is not a backup of Craton");
-	expect_refusal(file_with("another kind of file", 20), ERR_DAMAGED, "is not a backup of Craton");
+	expect_refusal(file_with("another kind of file", 20), ERR_DAMAGED,
+	               "is not a backup of Craton");
 	CU_ASSERT_EQUAL(backup_reader_open("/", &reader, &complaint), ERR_DAMAGED);
 	CU_ASSERT_STRING_EQUAL(complaint.text, "/ is a folder. Name the backup's file");
 	CU_ASSERT_EQUAL(backup_reader_open("/dev/null", &reader, &complaint), ERR_DAMAGED);
 	CU_ASSERT_EQUAL(backup_reader_open("/nowhere", &reader, &complaint), ERR_IO);
-	CU_ASSERT_STRING_EQUAL(complaint.text, "/nowhere can't be opened: No such file or directory");
+	CU_ASSERT_STRING_EQUAL(complaint.text,
+	                       "/nowhere can't be opened: No such file or directory");
 	CU_ASSERT_PTR_NULL(reader);
 }
 
@@ -322,7 +337,8 @@ static void add_objects(struct buf *out, size_t count)
 	uint8_t packed[1000];
 	buf_init(&plain, 1u << 20);
 	for (size_t i = 0; i < count; i++)
-		forge_record(&plain, packed, craton__backup_record__pack(sample_object(&sample, i + 1), packed));
+		forge_record(&plain, packed,
+		             craton__backup_record__pack(sample_object(&sample, i + 1), packed));
 	forge_block(out, plain.data, plain.size);
 	buf_finish(&plain);
 }
@@ -331,7 +347,8 @@ static void later_format_is_refused_with_the_version_that_wrote_it(void)
 {
 	struct buf out;
 	begin_forged(&out, BACKUP_FORMAT + 1, 0);
-	expect_refusal(end_forged(&out), ERR_REFUSED, "was written by cratond 1.2.3: use that version, or a later one");
+	expect_refusal(end_forged(&out), ERR_REFUSED,
+	               "was written by cratond 1.2.3: use that version, or a later one");
 }
 
 static void unknown_kind_of_record_is_refused(void)
@@ -340,12 +357,14 @@ static void unknown_kind_of_record_is_refused(void)
 	struct buf out;
 	begin_forged(&out, BACKUP_FORMAT_FIRST, 1);
 	forge_block(&out, record, sizeof record);
-	expect_refusal(end_forged(&out), ERR_REFUSED, "was written by cratond 1.2.3: use that version, or a later one");
+	expect_refusal(end_forged(&out), ERR_REFUSED,
+	               "was written by cratond 1.2.3: use that version, or a later one");
 }
 
 static void unknown_field_of_a_record_is_ignored(void)
 {
-	static const uint8_t record[] = { 0, 0, 0, 6, 3 << 3 | 2, 2, 15 << 3, 1, 15 << 3, 1 }; /* in the object and beside it */
+	/* in the object and beside it */
+	static const uint8_t record[] = { 0, 0, 0, 6, 3 << 3 | 2, 2, 15 << 3, 1, 15 << 3, 1 };
 	struct buf out;
 	struct complaint complaint;
 	size_t count;
@@ -385,7 +404,9 @@ static void expect_false_sizes(uint32_t plain_size, uint32_t size)
 
 static void false_sizes_are_refused(void)
 {
-	static const uint32_t false_sizes[] = { 0, 1, 100, BACKUP_BLOCK_SIZE, BACKUP_BLOCK_MAX, BACKUP_BLOCK_MAX + 1, UINT32_MAX };
+	static const uint32_t false_sizes[] = {
+		0, 1, 100, BACKUP_BLOCK_SIZE, BACKUP_BLOCK_MAX, BACKUP_BLOCK_MAX + 1, UINT32_MAX
+	};
 	for (size_t i = 0; i < sizeof false_sizes / sizeof *false_sizes; i++) {
 		expect_false_sizes(false_sizes[i], 4000);
 		expect_false_sizes(4900, false_sizes[i]);
@@ -445,20 +466,13 @@ static void backup_fails_if_a_sync_fails(void)
 	fail_each_sync(try_seal);
 }
 
-TESTS("backup: file",
-      SAY(records_come_back_as_they_were_written),
-      SAY(largest_record_is_written_and_read),
-      SAY(writer_refuses_records_that_were_not_announced),
-      SAY(full_disk_is_told_with_what_to_do),
-      SAY(every_altered_byte_is_found),
-      SAY(every_cut_is_found),
-      SAY(bytes_after_the_end_are_found),
+TESTS("backup: file", SAY(records_come_back_as_they_were_written),
+      SAY(largest_record_is_written_and_read), SAY(writer_refuses_records_that_were_not_announced),
+      SAY(full_disk_is_told_with_what_to_do), SAY(every_altered_byte_is_found),
+      SAY(every_cut_is_found), SAY(bytes_after_the_end_are_found),
       SAY(other_kinds_of_files_are_refused),
       SAY(later_format_is_refused_with_the_version_that_wrote_it),
-      SAY(unknown_kind_of_record_is_refused),
-      SAY(unknown_field_of_a_record_is_ignored),
-      SAY(numbers_of_records_must_be_right),
-      SAY(false_sizes_are_refused),
+      SAY(unknown_kind_of_record_is_refused), SAY(unknown_field_of_a_record_is_ignored),
+      SAY(numbers_of_records_must_be_right), SAY(false_sizes_are_refused),
       SAY(compression_bomb_ends_at_its_first_record),
-      SAY(message_that_takes_much_memory_is_refused),
-      SAY(backup_fails_if_a_sync_fails))
+      SAY(message_that_takes_much_memory_is_refused), SAY(backup_fails_if_a_sync_fails))

@@ -61,5 +61,6 @@ static void file_tells_nothing(void)
 	CU_ASSERT_TRUE(armour_await_enrolled());
 }
 
-TESTS("base: armour", SAY(message_ends_with_its_end_line), SAY(message_that_is_cut_short_or_too_long_is_refused), SAY(command_that_ended_early_did_not_enroll),
-      SAY(file_tells_nothing))
+TESTS("base: armour", SAY(message_ends_with_its_end_line),
+      SAY(message_that_is_cut_short_or_too_long_is_refused),
+      SAY(command_that_ended_early_did_not_enroll), SAY(file_tells_nothing))

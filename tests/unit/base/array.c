@@ -18,9 +18,12 @@ static void appended_items_keep_their_order(void)
 
 static void reserved_room_is_the_next_power_of_two(void)
 {
-	static const size_t cases[][2] = { { 0, 1 }, { 1, 1 }, { 2, 2 }, { 3, 4 }, { 64, 64 }, { 65, 128 } };
+	static const size_t cases[][2] = { { 0, 1 }, { 1, 1 },   { 2, 2 },
+		                           { 3, 4 }, { 64, 64 }, { 65, 128 } };
 	for (size_t i = 0; i < COUNT(cases); i++) {
-		struct { char bytes[256]; } *items = NULL;
+		struct {
+			char bytes[256];
+		} *items = NULL;
 		CU_ASSERT_FATAL(ARRAY_RESERVE(items, cases[i][0]));
 		CHECK_EQUAL(malloc_usable_size(items) / sizeof *items, cases[i][1]);
 		free(items);
@@ -40,4 +43,5 @@ static void failed_append_changes_and_evaluates_nothing(void)
 	free(items);
 }
 
-TESTS("base: array", SAY(appended_items_keep_their_order), SAY(reserved_room_is_the_next_power_of_two), SAY(failed_append_changes_and_evaluates_nothing))
+TESTS("base: array", SAY(appended_items_keep_their_order),
+      SAY(reserved_room_is_the_next_power_of_two), SAY(failed_append_changes_and_evaluates_nothing))

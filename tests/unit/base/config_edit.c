@@ -60,7 +60,5 @@ static void value_cannot_add_a_line(void)
 	check_text("[tls]\nkey = k\n");
 }
 
-TESTS_WITH("base: config_edit", create_file, remove_file,
-	SAY(new_setting_goes_below_its_neighbour),
-	SAY(section_is_added_changed_and_removed),
-	SAY(value_cannot_add_a_line))
+TESTS_WITH("base: config_edit", create_file, remove_file, SAY(new_setting_goes_below_its_neighbour),
+           SAY(section_is_added_changed_and_removed), SAY(value_cannot_add_a_line))

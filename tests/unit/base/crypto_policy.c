@@ -55,16 +55,23 @@ static void file_without_providers_has_the_default_one(void)
 /* Both would fail if they were loaded. */
 static void other_providers_and_engines_are_left_out(void)
 {
-	CHECK_EQUAL(follow("config_diagnostics = 1\n" TOP "engines = engines\n" ONLY_APPROVED "[providers]\npkcs11 = pkcs11\nfips = fips\n" FIPS_SECTION
-	                   "[pkcs11]\nmodule = missing.so\nactivate = 1\n[engines]\npkcs11 = engine\n[engine]\ndynamic_path = missing.so\n"), ERR_OK);
+	CHECK_EQUAL(follow("config_diagnostics = 1\n" TOP "engines = engines\n" ONLY_APPROVED
+	                   "[providers]\npkcs11 = pkcs11\nfips = fips\n" FIPS_SECTION
+	                   "[pkcs11]\nmodule = missing.so\nactivate = 1\n[engines]\npkcs11 = "
+	                   "engine\n[engine]\ndynamic_path = missing.so\n"),
+	            ERR_OK);
 	CU_ASSERT_PTR_NULL(digest_algorithm("MD5"));
 }
 
 static void broken_policy_never_becomes_the_default_provider(void)
 {
-	check_refusal(TOP "[algorithms]\n[providers]\nfips = fips\n[fips]\nmodule = missing.so\nactivate = 1\n", "the provider fips cannot be loaded");
-	check_refusal(TOP "[algorithms]\n[providers]\nother = other\n[other]\nactivate = 1\n", "neither the provider fips nor default");
-	check_refusal(TOP ONLY_APPROVED "[providers]\ndefault = own\n[own]\nactivate = 1\n", "has SHA-256 and HMAC");
+	check_refusal(TOP "[algorithms]\n[providers]\nfips = fips\n[fips]\nmodule = "
+	                  "missing.so\nactivate = 1\n",
+	              "the provider fips cannot be loaded");
+	check_refusal(TOP "[algorithms]\n[providers]\nother = other\n[other]\nactivate = 1\n",
+	              "neither the provider fips nor default");
+	check_refusal(TOP ONLY_APPROVED "[providers]\ndefault = own\n[own]\nactivate = 1\n",
+	              "has SHA-256 and HMAC");
 	check_refusal("\n[top\n", ":2: OpenSSL cannot read this line");
 	CHECK_EQUAL(digest_follow_host(&complaint), ERR_CONFIG);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "No such file"));
@@ -72,8 +79,11 @@ static void broken_policy_never_becomes_the_default_provider(void)
 
 static void tls_settings_are_read(void)
 {
-	CHECK_EQUAL(follow("Groups = X448\nopenssl_conf = top\n[top]\nssl_conf = ssl\n[ssl]\nsystem_default = tls\n[tls]\nCipherSuites = A:B\n"), ERR_OK);
-	CU_ASSERT_STRING_EQUAL(host_policy_tls_setting(digest_host_policy(), "Ciphersuites"), "A:B");
+	CHECK_EQUAL(follow("Groups = X448\nopenssl_conf = top\n[top]\nssl_conf = "
+	                   "ssl\n[ssl]\nsystem_default = tls\n[tls]\nCipherSuites = A:B\n"),
+	            ERR_OK);
+	CU_ASSERT_STRING_EQUAL(host_policy_tls_setting(digest_host_policy(), "Ciphersuites"),
+	                       "A:B");
 	CU_ASSERT_PTR_NULL(host_policy_tls_setting(digest_host_policy(), "Groups"));
 }
 
@@ -86,5 +96,7 @@ static void worker_that_cannot_read_the_file_keeps_the_policy(void)
 	CU_ASSERT_PTR_NOT_NULL(digest_algorithm("SHA256"));
 }
 
-TESTS("base/crypto_policy", SAY(host_forbids_md5), SAY(file_without_providers_has_the_default_one), SAY(other_providers_and_engines_are_left_out),
-      SAY(broken_policy_never_becomes_the_default_provider), SAY(tls_settings_are_read), SAY(worker_that_cannot_read_the_file_keeps_the_policy))
+TESTS("base/crypto_policy", SAY(host_forbids_md5), SAY(file_without_providers_has_the_default_one),
+      SAY(other_providers_and_engines_are_left_out),
+      SAY(broken_policy_never_becomes_the_default_provider), SAY(tls_settings_are_read),
+      SAY(worker_that_cannot_read_the_file_keeps_the_policy))

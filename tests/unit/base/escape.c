@@ -20,16 +20,29 @@ static void text_stays_text(void)
 static void control_characters_are_escaped(void)
 {
 	shows("a\nb\x1b[31m\x7f", "a\\x0ab\\x1b[31m\\x7f");
-	shows("\xc2\x9b" "1m", "\\xc2\\x9b1m");                /* CSI in the second row */
-	static const char reversed[] = { (char)0xe2, (char)0x80, (char)0xae, 'f', 'n', 'o', 'c', 0 }; /* right-to-left override */
-	shows(reversed, "\\xe2\\x80\\xae" "fnoc");
+	shows("\xc2\x9b"
+	      "1m",
+	      "\\xc2\\x9b1m"); /* CSI in the second row */
+	/* right-to-left override */
+	static const char reversed[] = {
+		(char)0xe2, (char)0x80, (char)0xae, 'f', 'n', 'o', 'c', 0
+	};
+	shows(reversed, "\\xe2\\x80\\xae"
+	                "fnoc");
 }
 
 static void bytes_that_are_no_utf_8_are_escaped(void)
 {
-	shows("gr\xfc\xdf" "e", "gr\\xfc\\xdf" "e");
-	shows("\x9b" "1m\xe2\x82", "\\x9b1m\\xe2\\x82");
-	shows("\xc0\x8a\xed\xa0\x80\xf4\x90\x80\x80", "\\xc0\\x8a\\xed\\xa0\\x80\\xf4\\x90\\x80\\x80"); /* overlong, surrogate, too large */
+	shows("gr\xfc\xdf"
+	      "e",
+	      "gr\\xfc\\xdf"
+	      "e");
+	shows("\x9b"
+	      "1m\xe2\x82",
+	      "\\x9b1m\\xe2\\x82");
+	/* overlong, surrogate, too large */
+	shows("\xc0\x8a\xed\xa0\x80\xf4\x90\x80\x80",
+	      "\\xc0\\x8a\\xed\\xa0\\x80\\xf4\\x90\\x80\\x80");
 }
 
 static void what_does_not_fit_is_cut_between_characters(void)
@@ -41,5 +54,5 @@ static void what_does_not_fit_is_cut_between_characters(void)
 	CU_ASSERT_STRING_EQUAL(out, "ab");
 }
 
-TESTS("base/escape", SAY(text_stays_text), SAY(control_characters_are_escaped), SAY(bytes_that_are_no_utf_8_are_escaped),
-      SAY(what_does_not_fit_is_cut_between_characters))
+TESTS("base/escape", SAY(text_stays_text), SAY(control_characters_are_escaped),
+      SAY(bytes_that_are_no_utf_8_are_escaped), SAY(what_does_not_fit_is_cut_between_characters))

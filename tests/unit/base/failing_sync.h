@@ -1,4 +1,5 @@
-/* An fsync that fails when the test says so. For one file of a program that is linked with --wrap=fsync. */
+/* An fsync that fails when the test says so. For one file of a program that is linked with
+ * --wrap=fsync. */
 #pragma once
 #include "base/err.h"
 #include "tests/check.h"
@@ -17,7 +18,8 @@ int __wrap_fsync(int fd)
 	return -1;
 }
 
-/* Checks the result of an operation: ERR_IO if an fsync has failed, otherwise ERR_OK. Returns whether one has failed. */
+/* Checks the result of an operation: ERR_IO if an fsync has failed, otherwise ERR_OK. Returns
+ * whether one has failed. */
 static inline bool check_sync_result(enum err err)
 {
 	bool has_failed = syncs_until_failure == 0;
@@ -26,8 +28,8 @@ static inline bool check_sync_result(enum err err)
 	return has_failed;
 }
 
-/* Repeats `attempt` with its first fsync failing, then its second, until none is left. The attempt sets syncs_until_failure to `call` just
- * before its operation, and returns check_sync_result. */
+/* Repeats `attempt` with its first fsync failing, then its second, until none is left. The attempt
+ * sets syncs_until_failure to `call` just before its operation, and returns check_sync_result. */
 static inline void fail_each_sync(bool (*attempt)(unsigned call))
 {
 	unsigned call = 1;

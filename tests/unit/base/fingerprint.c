@@ -3,8 +3,14 @@
 #include "tests/check.h"
 #include <string.h>
 
-static const uint8_t hash[32] = { 0x01, 0x23, 0x45, 0x67, 0x89, 0xab, 0xcd, 0xef, 0x10, [31] = 0x5a };
-#define WHOLE "0123456789abcdef" "1000000000000000" "0000000000000000" "000000000000005a"
+static const uint8_t hash[32] = {
+	0x01, 0x23, 0x45, 0x67, 0x89, 0xab, 0xcd, 0xef, 0x10, [31] = 0x5a
+};
+#define WHOLE \
+	"0123456789abcdef" \
+	"1000000000000000" \
+	"0000000000000000" \
+	"000000000000005a"
 
 static bool matches(const char *text)
 {
@@ -37,7 +43,12 @@ static void each_digit_counts(void)
 
 static void what_is_no_fingerprint_is_refused(void)
 {
-	static const char *const texts[] = { "", "0123456789abcde", "0:1:2:3:4:5:6:7:8:9:a:b:c:d:e", "0123456789abcdeg", "0x0123456789abcdef", WHOLE "0" };
+	static const char *const texts[] = { "",
+		                             "0123456789abcde",
+		                             "0:1:2:3:4:5:6:7:8:9:a:b:c:d:e",
+		                             "0123456789abcdeg",
+		                             "0x0123456789abcdef",
+		                             WHOLE "0" };
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
 		struct fingerprint typed;
 		struct complaint complaint = { "" };
@@ -56,5 +67,6 @@ static void nothing_matches_a_hash_of_another_size(void)
 	CU_ASSERT_FALSE(fingerprint_matches(&none, hash, sizeof hash));
 }
 
-TESTS("base: fingerprint", SAY(a_fingerprint_matches_from_16_digits_on), SAY(blanks_colons_and_case_are_ignored), SAY(each_digit_counts),
+TESTS("base: fingerprint", SAY(a_fingerprint_matches_from_16_digits_on),
+      SAY(blanks_colons_and_case_are_ignored), SAY(each_digit_counts),
       SAY(what_is_no_fingerprint_is_refused), SAY(nothing_matches_a_hash_of_another_size))

@@ -12,14 +12,17 @@ static void hex_is_written_in_both_cases(void)
 
 static void hex_format_leaves_out_bytes_beyond_its_limit(void)
 {
-	const uint8_t bytes[HEX_BYTES_MAX + 1] = { [HEX_BYTES_MAX - 1] = 0xab, [HEX_BYTES_MAX] = 0xcd };
+	const uint8_t bytes[HEX_BYTES_MAX + 1] = {
+		[HEX_BYTES_MAX - 1] = 0xab, [HEX_BYTES_MAX] = 0xcd
+	};
 	struct hex_text hex = hex_format(bytes, sizeof bytes);
 	CU_ASSERT_STRING_EQUAL(hex.text + sizeof hex.text - 5, "00ab");
 }
 
 static void hex_parse_takes_only_digits_of_either_case(void)
 {
-	static const char *const wrong[] = { "", "0", "0g", "G0", "0:", "/0", "@0", "`0", " 0", "0\xe9" };
+	static const char *const wrong[] = { "",   "0",  "0g", "G0", "0:",
+		                             "/0", "@0", "`0", " 0", "0\xe9" };
 	uint8_t bytes[3];
 	CU_ASSERT_TRUE(hex_parse(bytes, sizeof bytes, "09aFAf and more"));
 	CHECK_EQUAL(memcmp(bytes, "\x09\xaf\xaf", sizeof bytes), 0);
@@ -47,5 +50,7 @@ static void byte_order_mark_counts_only_when_whole_and_first(void)
 	CU_ASSERT_FALSE(bom_is_utf16("\xff\xff", 2));
 }
 
-TESTS("base: format", SAY(hex_is_written_in_both_cases), SAY(hex_format_leaves_out_bytes_beyond_its_limit), SAY(hex_parse_takes_only_digits_of_either_case),
-      SAY(date_is_in_utc_or_the_fallback), SAY(byte_order_mark_counts_only_when_whole_and_first))
+TESTS("base: format", SAY(hex_is_written_in_both_cases),
+      SAY(hex_format_leaves_out_bytes_beyond_its_limit),
+      SAY(hex_parse_takes_only_digits_of_either_case), SAY(date_is_in_utc_or_the_fallback),
+      SAY(byte_order_mark_counts_only_when_whole_and_first))

@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct join_offer offer = { "b", "trusted", { "tls key", 7 }, { "transport key", 13 } };
+static const struct join_offer offer = {
+	"b", "trusted", { "tls key", 7 }, { "transport key", 13 }
+};
 static struct secret *code;
 static char text[JOIN_CODE_TEXT_SIZE];
 static struct complaint complaint;
@@ -37,7 +39,11 @@ static void code_survives_pasting(void)
 	CHECK_EQUAL(strlen(text), 71);
 	CHECK_EQUAL(parse_text(text), ERR_OK);
 	for (const char *from = text; *from; from++)
-		at += *from == '-' ? sprintf(at, "\r\n\t\xc2\xa0") : sprintf(at, "%c", *from == '0' ? 'o' : *from == '1' ? 'l' : tolower(*from));
+		at += *from == '-' ? sprintf(at, "\r\n\t\xc2\xa0")
+		                   : sprintf(at, "%c",
+		                             *from == '0'   ? 'o'
+		                             : *from == '1' ? 'l'
+		                                            : tolower(*from));
 	sprintf(at, "\"\n\n");
 	CHECK_EQUAL(parse_text(pasted), ERR_OK);
 }
@@ -74,8 +80,10 @@ static void short_code_may_be_continued(void)
 static void code_commits_to_each_part_of_the_offer(void)
 {
 	const struct join_offer others[] = {
-		{ "c", "trusted", offer.tls_key, offer.transport_key },   { "b", "user", offer.tls_key, offer.transport_key },
-		{ "b", "trusted", { "other", 5 }, offer.transport_key },  { "b", "trusted", offer.tls_key, { NULL, 0 } },
+		{ "c", "trusted", offer.tls_key, offer.transport_key },
+		{ "b", "user", offer.tls_key, offer.transport_key },
+		{ "b", "trusted", { "other", 5 }, offer.transport_key },
+		{ "b", "trusted", offer.tls_key, { NULL, 0 } },
 		{ "bt", "rusted", offer.tls_key, offer.transport_key },
 	};
 	CU_ASSERT_TRUE(join_code_matches(code, &offer));
@@ -90,9 +98,6 @@ static void each_code_has_a_new_secret(void)
 	secret_destroy(next);
 }
 
-TESTS_WITH("base: join_code", create_code, destroy_code,
-	SAY(code_survives_pasting),
-	SAY(every_wrong_digit_is_a_typing_error),
-	SAY(short_code_may_be_continued),
-	SAY(code_commits_to_each_part_of_the_offer),
-	SAY(each_code_has_a_new_secret))
+TESTS_WITH("base: join_code", create_code, destroy_code, SAY(code_survives_pasting),
+           SAY(every_wrong_digit_is_a_typing_error), SAY(short_code_may_be_continued),
+           SAY(code_commits_to_each_part_of_the_offer), SAY(each_code_has_a_new_secret))

@@ -52,4 +52,5 @@ static void forked_child_has_no_history(void)
 	CU_ASSERT_EQUAL(status, 0);
 }
 
-TESTS("base/log/log_history", SAY(history_has_info_and_above_from_its_start), SAY(history_keeps_the_newest_lines_in_order), SAY(forked_child_has_no_history))
+TESTS("base/log/log_history", SAY(history_has_info_and_above_from_its_start),
+      SAY(history_keeps_the_newest_lines_in_order), SAY(forked_child_has_no_history))

@@ -14,15 +14,21 @@ __attribute__((format(printf, 1, 2))) static const char *format_text(const char 
 
 static void values_are_quoted_where_needed(void)
 {
-	CU_ASSERT_STRING_EQUAL(format_text("seen a=%s b=0x%lx c=%.*s d=%.1f", "x", 255UL, 2, "abc", 0.5), "seen a=x b=0xff c=ab d=0.5");
-	CU_ASSERT_STRING_EQUAL(format_text("seen a=%s b=%s c=%s:%d", "", "x=y", "x y", 1), "seen a=\"\" b=\"x=y\" c=\"x y:1\"");
-	CU_ASSERT_STRING_EQUAL(format_text("seen a=\"%s\" do=\"set x=%s now\"", "x", "y z"), "seen a=\"x\" do=\"set x=y z now\"");
+	CU_ASSERT_STRING_EQUAL(
+		format_text("seen a=%s b=0x%lx c=%.*s d=%.1f", "x", 255UL, 2, "abc", 0.5),
+		"seen a=x b=0xff c=ab d=0.5");
+	CU_ASSERT_STRING_EQUAL(format_text("seen a=%s b=%s c=%s:%d", "", "x=y", "x y", 1),
+	                       "seen a=\"\" b=\"x=y\" c=\"x y:1\"");
+	CU_ASSERT_STRING_EQUAL(format_text("seen a=\"%s\" do=\"set x=%s now\"", "x", "y z"),
+	                       "seen a=\"x\" do=\"set x=y z now\"");
 }
 
 static void value_cannot_forge_a_fact_or_a_line(void)
 {
-	CU_ASSERT_STRING_EQUAL(format_text("seen a=\"%s\" b=%s", "\" client=\"root", "\\"), "seen a=\"\\\" client=\\\"root\" b=\"\\\\\"");
-	CU_ASSERT_STRING_EQUAL(format_text("seen a=%s", "\n\xc3\"\xc3\xa4\xe2\x80\xa8"), "seen a=\"\\x0a\\xc3\\\"\xc3\xa4\\xe2\\x80\\xa8\"");
+	CU_ASSERT_STRING_EQUAL(format_text("seen a=\"%s\" b=%s", "\" client=\"root", "\\"),
+	                       "seen a=\"\\\" client=\\\"root\" b=\"\\\\\"");
+	CU_ASSERT_STRING_EQUAL(format_text("seen a=%s", "\n\xc3\"\xc3\xa4\xe2\x80\xa8"),
+	                       "seen a=\"\\x0a\\xc3\\\"\xc3\xa4\\xe2\\x80\\xa8\"");
 }
 
 static void long_value_is_shortened_and_later_facts_stay(void)
@@ -33,7 +39,8 @@ static void long_value_is_shortened_and_later_facts_stay(void)
 	for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
 		for (size_t at = 0; at < sizeof value - 1; at++)
 			value[at] = pairs[i][at % 2];
-		const char *text = format_text("seen a=%s b=\"%s\" client=%s", value, value, "alice");
+		const char *text = format_text("seen a=%s b=\"%s\" client=%s", value, value,
+		                               "alice");
 		CU_ASSERT_PTR_NOT_NULL(strstr(text, "...\" b=\""));
 		CU_ASSERT_PTR_NULL(strstr(text, "\\xc3"));
 		CU_ASSERT_STRING_EQUAL(text + strlen(text) - strlen(end), end);
@@ -41,4 +48,5 @@ static void long_value_is_shortened_and_later_facts_stay(void)
 	}
 }
 
-TESTS("base/log/log_text", SAY(values_are_quoted_where_needed), SAY(value_cannot_forge_a_fact_or_a_line), SAY(long_value_is_shortened_and_later_facts_stay))
+TESTS("base/log/log_text", SAY(values_are_quoted_where_needed),
+      SAY(value_cannot_forge_a_fact_or_a_line), SAY(long_value_is_shortened_and_later_facts_stay))

@@ -65,7 +65,8 @@ static void check_stream(int reader, int writer)
 
 	log_lines(writer, 2);
 	const char *text = read_log(reader);
-	snprintf(expected, sizeof expected, "warn log: log lines dropped count=%llu\n", (unsigned long long)dropped);
+	snprintf(expected, sizeof expected, "warn log: log lines dropped count=%llu\n",
+	         (unsigned long long)dropped);
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, expected));
 	CHECK_EQUAL(count_lines(text), 3);
 	CHECK_EQUAL(log_dropped() - before, dropped);
@@ -94,5 +95,6 @@ static void stuck_journal_drops_and_counts_lines(void)
 	check_stream(ends[0], ends[1]);
 }
 
-TESTS("base/log/log_write", SAY(full_pipe_drops_and_counts_lines), SAY(full_pipe_of_another_user_drops_and_counts_lines),
+TESTS("base/log/log_write", SAY(full_pipe_drops_and_counts_lines),
+      SAY(full_pipe_of_another_user_drops_and_counts_lines),
       SAY(stuck_journal_drops_and_counts_lines))

@@ -36,7 +36,8 @@ static void only_the_format_begins_a_line(void)
 static void arguments_drive_no_terminal(void)
 {
 	begin_capture();
-	output_printf(stderr, "%s %s %s %s %s", "\x9b", "\xc2\x9b", "\xe2\x80\x8f\xd8\x9c", "\xe2\x80\xa8", "Zürich 東京");
+	output_printf(stderr, "%s %s %s %s %s", "\x9b", "\xc2\x9b", "\xe2\x80\x8f\xd8\x9c",
+	              "\xe2\x80\xa8", "Zürich 東京");
 	check_captured("\\x9b \\xc2\\x9b \\xe2\\x80\\x8f\\xd8\\x9c \\xe2\\x80\\xa8 Zürich 東京");
 }
 
@@ -69,11 +70,14 @@ static void file_gets_the_bytes_as_they_are(void)
 
 static void shell_word_expands_to_its_text(void)
 {
-	CU_ASSERT_STRING_EQUAL(shell_word_quote("/etc/craton/zürich-1.conf").text, "/etc/craton/zürich-1.conf");
+	CU_ASSERT_STRING_EQUAL(shell_word_quote("/etc/craton/zürich-1.conf").text,
+	                       "/etc/craton/zürich-1.conf");
 	CU_ASSERT_STRING_EQUAL(shell_word_quote("").text, "''");
 	CU_ASSERT_STRING_EQUAL(shell_word_quote("a \"$(b)';").text, "a\\ \\\"\\$\\(b\\)\\'\\;");
-	CU_ASSERT_STRING_EQUAL(shell_word_quote("\xfcz\n\xe2\x80\x8e").text, "$'\\xfc'z$'\\x0a'$'\\xe2\\x80\\x8e'");
+	CU_ASSERT_STRING_EQUAL(shell_word_quote("\xfcz\n\xe2\x80\x8e").text,
+	                       "$'\\xfc'z$'\\x0a'$'\\xe2\\x80\\x8e'");
 }
 
-TESTS("base/output", SAY(only_the_format_begins_a_line), SAY(arguments_drive_no_terminal), SAY(long_message_is_printed_whole),
-      SAY(text_of_several_lines_keeps_them), SAY(file_gets_the_bytes_as_they_are), SAY(shell_word_expands_to_its_text))
+TESTS("base/output", SAY(only_the_format_begins_a_line), SAY(arguments_drive_no_terminal),
+      SAY(long_message_is_printed_whole), SAY(text_of_several_lines_keeps_them),
+      SAY(file_gets_the_bytes_as_they_are), SAY(shell_word_expands_to_its_text))

@@ -25,7 +25,8 @@ static void nothing_reaches_syslog_unless_it_was_asked_for(void)
 static void a_line_names_its_program(void)
 {
 	char expected[128];
-	snprintf(expected, sizeof expected, "<11>craton[%d]: %s: /etc/x\\x1b[2J: no slot=7", (int)getpid(), program_invocation_short_name);
+	snprintf(expected, sizeof expected, "<11>craton[%d]: %s: /etc/x\\x1b[2J: no slot=7",
+	         (int)getpid(), program_invocation_short_name);
 	report_line(LOG_ERROR_LINE, "ha", NULL, "%s: no slot=%d", "/etc/x\x1b[2J", 7);
 	CU_ASSERT_STRING_EQUAL(syslog_line(), expected);
 }
@@ -54,7 +55,8 @@ static size_t count_descriptors(void)
 	return count;
 }
 
-/* An application that has closed everything owns the lowest number; its own openlog() stays as it was. */
+/* An application that has closed everything owns the lowest number; its own openlog() stays as it
+ * was. */
 static void no_descriptor_is_kept_and_the_applications_log_is_left_alone(void)
 {
 	size_t before = count_descriptors();
@@ -71,7 +73,8 @@ static void no_descriptor_is_kept_and_the_applications_log_is_left_alone(void)
 static void a_syslog_that_takes_no_more_holds_nothing_up(void)
 {
 	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	while (sendto(fd, "x", 1, MSG_DONTWAIT, (const struct sockaddr *)&syslog_address, sizeof syslog_address) == 1)
+	while (sendto(fd, "x", 1, MSG_DONTWAIT, (const struct sockaddr *)&syslog_address,
+	              sizeof syslog_address) == 1)
 		;
 	CU_ASSERT_EQUAL(errno, EAGAIN);
 	close(fd);
@@ -97,6 +100,9 @@ static void causes_without_end_are_a_few_lines(void)
 	CU_ASSERT_EQUAL(count, 16);
 }
 
-TESTS_WITH("base/log/report", set_up, syslog_close, SAY(nothing_reaches_syslog_unless_it_was_asked_for), SAY(a_line_names_its_program), SAY(each_cause_is_told_once_a_minute),
-      SAY(no_descriptor_is_kept_and_the_applications_log_is_left_alone), SAY(a_syslog_that_takes_no_more_holds_nothing_up),
-      SAY(causes_without_end_are_a_few_lines))
+TESTS_WITH("base/log/report", set_up, syslog_close,
+           SAY(nothing_reaches_syslog_unless_it_was_asked_for), SAY(a_line_names_its_program),
+           SAY(each_cause_is_told_once_a_minute),
+           SAY(no_descriptor_is_kept_and_the_applications_log_is_left_alone),
+           SAY(a_syslog_that_takes_no_more_holds_nothing_up),
+           SAY(causes_without_end_are_a_few_lines))

@@ -60,7 +60,6 @@ static void routine_that_never_started_is_stopped_and_destroyed(void)
 	CU_ASSERT_EQUAL(atomic_load(&work.turns), 0);
 }
 
-TESTS("base: routine",
-	SAY(routine_takes_a_turn_when_woken),
-	SAY(routine_takes_a_turn_when_its_time_has_come),
-	SAY(routine_that_never_started_is_stopped_and_destroyed))
+TESTS("base: routine", SAY(routine_takes_a_turn_when_woken),
+      SAY(routine_takes_a_turn_when_its_time_has_come),
+      SAY(routine_that_never_started_is_stopped_and_destroyed))

@@ -1,4 +1,5 @@
-/* The owner and the mode of a secret's file. The test supplies them, because only root can give a file away. */
+/* The owner and the mode of a secret's file. The test supplies them, because only root can give a
+ * file away. */
 #include "base/secret.h"
 #include "tests/check.h"
 #include <string.h>
@@ -81,7 +82,7 @@ static void remove_file(void)
 }
 
 TESTS_WITH("base: secret_owner", create_file, remove_file,
-	SAY(file_must_belong_to_root_or_to_this_user),
-	SAY(file_of_root_may_be_read_by_its_group_only),
-	SAY(root_reads_the_private_file_of_a_service),
-	SAY(any_permission_for_group_or_others_is_refused))
+           SAY(file_must_belong_to_root_or_to_this_user),
+           SAY(file_of_root_may_be_read_by_its_group_only),
+           SAY(root_reads_the_private_file_of_a_service),
+           SAY(any_permission_for_group_or_others_is_refused))

@@ -34,8 +34,10 @@ static void line_ends_and_byte_order_mark_are_removed(void)
 static void utf16_becomes_utf8(void)
 {
 	static const char marked[] = "a byte-order mark and the encoding UTF-16";
-	expect_trimmed(BYTES("\xff\xfep\0\xe4\0\xac\x20\x3d\xd8\x11\xdd\r\0\n\0"), "p\xc3\xa4\xe2\x82\xac\xf0\x9f\x94\x91", marked);
-	expect_trimmed(BYTES("\xfe\xff\0p\0i\0n\0"), "pin", marked); /* the last byte, 0x0a, is gone by now */
+	expect_trimmed(BYTES("\xff\xfep\0\xe4\0\xac\x20\x3d\xd8\x11\xdd\r\0\n\0"),
+	               "p\xc3\xa4\xe2\x82\xac\xf0\x9f\x94\x91", marked);
+	/* the last byte, 0x0a, is gone by now */
+	expect_trimmed(BYTES("\xfe\xff\0p\0i\0n\0"), "pin", marked);
 	expect_trimmed(BYTES("p\0i\0n\0"), "pin", "the encoding UTF-16");
 }
 
@@ -54,13 +56,15 @@ static void limits_apply_to_the_text_alone(void)
 	struct complaint complaint = { "" };
 	struct secret *secret = NULL;
 	setenv(VARIABLE, "\xef\xbb\xbfpins\r\n\r\n", 1);
-	CU_ASSERT_EQUAL_FATAL(secret_text_load(NULL, VARIABLE, NULL, 4, 4, &secret, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(secret_text_load(NULL, VARIABLE, NULL, 4, 4, &secret, &complaint),
+	                      ERR_OK);
 	CU_ASSERT(secret_equal(secret->data, secret->size, "pins", 4));
 	secret_destroy(secret);
 	setenv(VARIABLE, "pin\r\n", 1);
 	CHECK_EQUAL(secret_text_load(NULL, VARIABLE, NULL, 4, 9, &secret, &complaint), ERR_CONFIG);
-	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "holds 3 bytes apart from a carriage return"));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(complaint.text, "holds 3 bytes apart from a carriage return"));
 }
 
-TESTS("secret text", SAY(line_ends_and_byte_order_mark_are_removed), SAY(utf16_becomes_utf8), SAY(anything_but_one_line_of_text_is_unchanged),
-      SAY(limits_apply_to_the_text_alone))
+TESTS("secret text", SAY(line_ends_and_byte_order_mark_are_removed), SAY(utf16_becomes_utf8),
+      SAY(anything_but_one_line_of_text_is_unchanged), SAY(limits_apply_to_the_text_alone))

@@ -1,4 +1,5 @@
-/* The VFS that joins the writes to a write-ahead log. Readers use SQLite's own VFS, so they see only what is in the file. */
+/* The VFS that joins the writes to a write-ahead log. Readers use SQLite's own VFS, so they see
+ * only what is in the file. */
 #include "base/sqlite_wal.h"
 #include "tests/check.h"
 #include <errno.h>
@@ -26,7 +27,8 @@ static void hook_writes(void)
 	sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
 	const char *name = vfs->xGetSystemCall(vfs, "pwrite64") ? "pwrite64" : "pwrite";
 	real_pwrite = (pwrite_function *)vfs->xGetSystemCall(vfs, name);
-	CU_ASSERT_EQUAL_FATAL(vfs->xSetSystemCall(vfs, name, (sqlite3_syscall_ptr)count_pwrite), SQLITE_OK);
+	CU_ASSERT_EQUAL_FATAL(vfs->xSetSystemCall(vfs, name, (sqlite3_syscall_ptr)count_pwrite),
+	                      SQLITE_OK);
 }
 
 static int run_sql(const char *sql)
@@ -38,7 +40,8 @@ static int64_t query_number(const char *sql)
 {
 	sqlite3_stmt *statement = NULL;
 	CHECK_EQUAL(sqlite3_prepare_v2(reader, sql, -1, &statement, NULL), SQLITE_OK);
-	int64_t number = sqlite3_step(statement) == SQLITE_ROW ? sqlite3_column_int64(statement, 0) : -1;
+	int64_t number = sqlite3_step(statement) == SQLITE_ROW ? sqlite3_column_int64(statement, 0)
+	                                                       : -1;
 	sqlite3_finalize(statement);
 	return number;
 }
@@ -49,15 +52,23 @@ static void open_database(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
 	snprintf(path, sizeof path, "%s/test.db", folder);
 	failing_write = 0;
-	CU_ASSERT_EQUAL_FATAL(sqlite3_open_v2(path, &writer, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, sqlite_wal_get_vfs()), SQLITE_OK);
-	CHECK_EQUAL(run_sql("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE t(n INTEGER, body BLOB)"), SQLITE_OK);
-	CU_ASSERT_EQUAL_FATAL(sqlite3_open_v2(path, &reader, SQLITE_OPEN_READONLY, NULL), SQLITE_OK);
+	CU_ASSERT_EQUAL_FATAL(sqlite3_open_v2(path, &writer,
+	                                      SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+	                                      sqlite_wal_get_vfs()),
+	                      SQLITE_OK);
+	CHECK_EQUAL(run_sql("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE t(n "
+	                    "INTEGER, body BLOB)"),
+	            SQLITE_OK);
+	CU_ASSERT_EQUAL_FATAL(sqlite3_open_v2(path, &reader, SQLITE_OPEN_READONLY, NULL),
+	                      SQLITE_OK);
 	write_count = 0;
 }
 
 static void remove_database(void)
 {
-	CHECK_EQUAL(query_number("SELECT count(*) FROM pragma_integrity_check WHERE integrity_check <> 'ok'"), 0);
+	CHECK_EQUAL(query_number("SELECT count(*) FROM pragma_integrity_check WHERE "
+	                         "integrity_check <> 'ok'"),
+	            0);
 	sqlite3_close(reader);
 	sqlite3_close(writer);
 	CHECK_EQUAL(unlink(path), 0);
@@ -68,11 +79,15 @@ static void remove_database(void)
 static int insert_rows(unsigned count)
 {
 	char sql[200];
-	snprintf(sql, sizeof sql, "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < %u) INSERT INTO t SELECT 1, randomblob(3000) FROM c", count);
+	snprintf(sql, sizeof sql,
+	         "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < %u) "
+	         "INSERT INTO t SELECT 1, randomblob(3000) FROM c",
+	         count);
 	return run_sql(sql);
 }
 
-/* Opens a copy of the files without the index of the WAL, as after a crash. That checks the frames' checksums. */
+/* Opens a copy of the files without the index of the WAL, as after a crash. That checks the frames'
+ * checksums. */
 static int64_t sum_after_recovery(void)
 {
 	char command[400], copy[80];
@@ -148,6 +163,8 @@ static void failure_of_any_write_fails_its_commit(void)
 	}
 }
 
-TESTS_WITH("sqlite_wal", hook_writes, NULL, SAY(commit_of_many_pages_is_one_write), SAY(commit_of_any_size_is_in_the_file_without_a_sync),
-           SAY(transaction_larger_than_the_cache_survives_a_crash), SAY(frames_of_a_rollback_do_not_replace_the_next_commit),
+TESTS_WITH("sqlite_wal", hook_writes, NULL, SAY(commit_of_many_pages_is_one_write),
+           SAY(commit_of_any_size_is_in_the_file_without_a_sync),
+           SAY(transaction_larger_than_the_cache_survives_a_crash),
+           SAY(frames_of_a_rollback_do_not_replace_the_next_commit),
            SAY(failure_of_any_write_fails_its_commit))

@@ -51,7 +51,8 @@ static struct state_folder *lock(void)
 }
 
 /* One start, as far as `step`: what state_folder_identify finds is in *found. */
-static enum err start(const struct state_owner *as, enum state_folder_step step, enum state_folder_step *found)
+static enum err start(const struct state_owner *as, enum state_folder_step step,
+                      enum state_folder_step *found)
 {
 	struct state_folder *folder = lock();
 	enum err err = state_folder_identify(folder, as, &complaint);
@@ -76,7 +77,8 @@ static void refuses(const struct state_owner *as, enum err expected, const char 
 	enum state_folder_step found;
 	enum err err = start(as, STATE_FOLDER_EMPTY, &found);
 	if (err != expected || !strstr(complaint.text, words))
-		fprintf(stderr, "expected %s \"%s\", got %s \"%s\"\n", err_name(expected), words, err_name(err), complaint.text);
+		fprintf(stderr, "expected %s \"%s\", got %s \"%s\"\n", err_name(expected), words,
+		        err_name(err), complaint.text);
 	CU_ASSERT_EQUAL(err, expected);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, words));
 }
@@ -108,7 +110,8 @@ static void new_volume_is_made_private(void)
 	struct stat st;
 	begin();
 	char *lost = file_path(place, "lost+found");
-	CU_ASSERT_FATAL(mkdir(place, 0700) == 0 && chmod(place, 0755) == 0 && mkdir(lost, 0700) == 0);
+	CU_ASSERT_FATAL(mkdir(place, 0700) == 0 && chmod(place, 0755) == 0 &&
+	                mkdir(lost, 0700) == 0);
 	CHECK_EQUAL(state_folder_check(place, 5, "e", &complaint), ERR_OK);
 	state_folder_unlock(lock());
 	CHECK_EQUAL(stat(place, &st), 0);
@@ -121,7 +124,8 @@ static void new_volume_is_made_private(void)
 static void volume_of_the_own_group_is_used_unless_all_may_write(void)
 {
 	begin();
-	CU_ASSERT_FATAL(mkdir(place, 0700) == 0 && chown(place, geteuid(), getegid()) == 0 && chmod(place, 02775) == 0);
+	CU_ASSERT_FATAL(mkdir(place, 0700) == 0 && chown(place, geteuid(), getegid()) == 0 &&
+	                chmod(place, 02775) == 0);
 	state_folder_unlock(lock());
 	put("directory.db"); /* a first start that was interrupted */
 	CHECK_EQUAL(chmod(place, 02770), 0);
@@ -141,7 +145,10 @@ static void second_process_is_told_which_process_has_the_folder(void)
 	if (child == 0) {
 		struct state_folder *second;
 		enum err err = state_folder_lock(place, &second, &complaint);
-		_exit(err == ERR_BUSY && !second && strstr(complaint.text, expected) && strstr(complaint.text, place) ? 0 : 1);
+		_exit(err == ERR_BUSY && !second && strstr(complaint.text, expected) &&
+		                      strstr(complaint.text, place)
+		              ? 0
+		              : 1);
 	}
 	int status = -1;
 	AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
@@ -320,10 +327,16 @@ static void owners_are_compared_without_a_change(void)
 	end();
 }
 
-TESTS("state_folder", SAY(folder_is_created_for_its_owner_alone), SAY(folder_that_others_can_reach_is_refused),
-      SAY(new_volume_is_made_private), SAY(volume_of_the_own_group_is_used_unless_all_may_write),
+TESTS("state_folder", SAY(folder_is_created_for_its_owner_alone),
+      SAY(folder_that_others_can_reach_is_refused), SAY(new_volume_is_made_private),
+      SAY(volume_of_the_own_group_is_used_unless_all_may_write),
       SAY(second_process_is_told_which_process_has_the_folder), SAY(interrupted_writes_are_removed),
-      SAY(first_start_is_repeated_from_where_it_was_interrupted), SAY(claim_without_a_state_file_is_repeated),
-      SAY(incarnation_is_kept_once_the_folder_is_complete), SAY(folder_of_another_node_or_cluster_is_refused),
-      SAY(ids_are_found_for_the_node_they_were_recorded_for), SAY(log_without_the_file_that_names_its_owner_is_damage), SAY(any_flipped_byte_of_the_state_file_is_refused),
-      SAY(a_folder_that_a_command_made_is_complete_and_its_owners), SAY(owners_are_compared_without_a_change))
+      SAY(first_start_is_repeated_from_where_it_was_interrupted),
+      SAY(claim_without_a_state_file_is_repeated),
+      SAY(incarnation_is_kept_once_the_folder_is_complete),
+      SAY(folder_of_another_node_or_cluster_is_refused),
+      SAY(ids_are_found_for_the_node_they_were_recorded_for),
+      SAY(log_without_the_file_that_names_its_owner_is_damage),
+      SAY(any_flipped_byte_of_the_state_file_is_refused),
+      SAY(a_folder_that_a_command_made_is_complete_and_its_owners),
+      SAY(owners_are_compared_without_a_change))

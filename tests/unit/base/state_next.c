@@ -34,7 +34,9 @@ static bool holds(const char *name, const char *text)
 {
 	char *path = file_path(scratch.path, name);
 	struct bytes_of found = scratch_read(path);
-	bool is = text ? found.exists && found.size == strlen(text) && memcmp(found.data, text, found.size) == 0 : !found.exists;
+	bool is = text ? found.exists && found.size == strlen(text) &&
+	                          memcmp(found.data, text, found.size) == 0
+	               : !found.exists;
 	free(found.data);
 	free(path);
 	return is;
@@ -69,18 +71,21 @@ static void put_next(void)
 
 static bool is_old(void)
 {
-	return holds("directory.db", "old") && holds("directory.db-wal", "old") && holds("member", NULL) && holds("snapshots/2", NULL);
+	return holds("directory.db", "old") && holds("directory.db-wal", "old") &&
+	       holds("member", NULL) && holds("snapshots/2", NULL);
 }
 
 static bool is_new(void)
 {
-	return holds("directory.db", "new") && holds("directory.db-wal", NULL) && holds("member", "new") && holds("snapshots/2", "new");
+	return holds("directory.db", "new") && holds("directory.db-wal", NULL) &&
+	       holds("member", "new") && holds("snapshots/2", "new");
 }
 
 /* Either way these stay. */
 static bool is_tidy(void)
 {
-	return holds("probe", "old") && holds("next/directory.db", NULL) && holds("adopted/directory.db", NULL);
+	return holds("probe", "old") && holds("next/directory.db", NULL) &&
+	       holds("adopted/directory.db", NULL);
 }
 
 static void adopted_contents_take_the_places_of_the_old_ones(void)
@@ -144,7 +149,8 @@ static void finish(void *context)
 		_exit(1);
 }
 
-/* Killed before its first change of a file, its second, and so on, until it comes to its end; the start after it likewise. */
+/* Killed before its first change of a file, its second, and so on, until it comes to its end; the
+ * start after it likewise. */
 static void an_adoption_that_is_killed_leaves_the_old_contents_or_the_new_ones(void)
 {
 	int status = 0;
@@ -190,7 +196,9 @@ static void adoption_fails_if_a_sync_fails(void)
 	fail_each_sync(try_adopt);
 }
 
-TESTS("state_next", SAY(adopted_contents_take_the_places_of_the_old_ones), SAY(contents_that_were_not_adopted_are_removed_at_the_next_start),
-      SAY(a_database_that_is_still_open_is_not_adopted), SAY(adopted_files_are_found_before_they_are_in_their_places),
+TESTS("state_next", SAY(adopted_contents_take_the_places_of_the_old_ones),
+      SAY(contents_that_were_not_adopted_are_removed_at_the_next_start),
+      SAY(a_database_that_is_still_open_is_not_adopted),
+      SAY(adopted_files_are_found_before_they_are_in_their_places),
       SAY(an_adoption_that_is_killed_leaves_the_old_contents_or_the_new_ones),
       SAY(adoption_fails_if_a_sync_fails))

@@ -124,6 +124,7 @@ static void own_wait_expires_only_when_no_other_thread_works(void)
 	close(reply.fd);
 }
 
-TESTS("stepped clock", SAY(clocks_move_only_when_they_are_advanced), SAY(waits_end_at_their_deadline_and_not_before),
-      SAY(signal_ends_a_wait_for_a_condition), SAY(timeouts_expire_in_order_until_the_condition_holds),
+TESTS("stepped clock", SAY(clocks_move_only_when_they_are_advanced),
+      SAY(waits_end_at_their_deadline_and_not_before), SAY(signal_ends_a_wait_for_a_condition),
+      SAY(timeouts_expire_in_order_until_the_condition_holds),
       SAY(own_wait_expires_only_when_no_other_thread_works))

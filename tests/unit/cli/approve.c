@@ -1,4 +1,5 @@
-/* craton approve and craton approver, against a node that has one act and notes the changes that it gets. */
+/* craton approve and craton approver, against a node that has one act and notes the changes that it
+ * gets. */
 #include "cli/command.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
@@ -24,18 +25,21 @@ static bool is_old_release;
 
 static void note_vote(const Craton__ApprovalVote *vote)
 {
-	snprintf(sent, sizeof sent, "%s %u %s", vote->is_withdrawn ? "withdraw" : "vote", vote->id, vote->words);
+	snprintf(sent, sizeof sent, "%s %u %s", vote->is_withdrawn ? "withdraw" : "vote", vote->id,
+	         vote->words);
 	approvals.n_acts = !vote->is_withdrawn;
 	act.n_voters = 2;
 	act.is_approved = true;
 }
 
-static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
+                           Craton__Reply *reply)
 {
 	(void)context;
 	if (request->body_case == CRATON__REQUEST__BODY_TLS_SHOW) {
 		reply->body_case = CRATON__REPLY__BODY_TLS_STATE;
-		craton__tls_state__init(reply->tls_state = fake_alloc(call, sizeof *reply->tls_state));
+		craton__tls_state__init(
+			reply->tls_state = fake_alloc(call, sizeof *reply->tls_state));
 		reply->tls_state->authorities = authority_text;
 	} else if (is_old_release) {
 		reply->fault = CRATON__FAULT__FAULT_MALFORMED;
@@ -47,7 +51,8 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		note_vote(request->approval_vote);
 	} else if (request->body_case == CRATON__REQUEST__BODY_APPROVER_SET) {
 		const Craton__Approver *given = request->approver_set->approver;
-		snprintf(sent, sizeof sent, "%d %s %s", (int)request->approver_set->change, given->name, given->certificate->identity);
+		snprintf(sent, sizeof sent, "%d %s %s", (int)request->approver_set->change,
+		         given->name, given->certificate->identity);
 	}
 }
 
@@ -60,10 +65,19 @@ static void reset_node(void)
 	craton__approver__init(&approver);
 	approver.name = TEXT("alice");
 	approver.certificate = &certificate;
-	act = (Craton__Act){ PROTOBUF_C_MESSAGE_INIT(&craton__act__descriptor), .id = 7, .words = TEXT(WORDS), .asker = &asker, .voters = voters, .n_voters = 1,
+	act = (Craton__Act){ PROTOBUF_C_MESSAGE_INIT(&craton__act__descriptor),
+		             .id = 7,
+		             .words = TEXT(WORDS),
+		             .asker = &asker,
+		             .voters = voters,
+		             .n_voters = 1,
 		             .expires_ms = INT64_C(1798243200000) };
-	approvals = (Craton__Approvals){ PROTOBUF_C_MESSAGE_INIT(&craton__approvals__descriptor), .required = 2, .approvers = approvers, .n_approvers = 1,
-		                         .acts = acts, .n_acts = 1 };
+	approvals = (Craton__Approvals){ PROTOBUF_C_MESSAGE_INIT(&craton__approvals__descriptor),
+		                         .required = 2,
+		                         .approvers = approvers,
+		                         .n_approvers = 1,
+		                         .acts = acts,
+		                         .n_acts = 1 };
 	*sent = '\0';
 	is_old_release = false;
 	fake_node_set_health(node, (struct fake_health){ .index = 0 });
@@ -74,11 +88,15 @@ static void set_up(void)
 	char folder[PATH_MAX], text[2 * PATH_MAX];
 	runner_enter_folder();
 	CU_ASSERT_PTR_NOT_NULL_FATAL(getcwd(folder, sizeof folder));
-	snprintf(text, sizeof text, "[member a]\naddress = unix:%s/a\n[members]\nlearn = no\n[timeouts]\ncommand = 1s\n", folder);
+	snprintf(text, sizeof text,
+	         "[member a]\naddress = unix:%s/a\n[members]\nlearn = no\n[timeouts]\ncommand = "
+	         "1s\n",
+	         folder);
 	runner_write("conf", text);
 	snprintf(text, sizeof text, "%s/a", folder);
 	authority = test_authority_create();
-	snprintf(authority_text, sizeof authority_text, "%s", runner_read(test_authority_file(authority, "authority", "crt")));
+	snprintf(authority_text, sizeof authority_text, "%s",
+	         runner_read(test_authority_file(authority, "authority", "crt")));
 	node = fake_node_start("a", text, answer_request, NULL);
 	stepped_clock_expire_waits(true);
 }
@@ -94,9 +112,12 @@ static void list_shows_words_as_text_with_votes_and_expiry(void)
 {
 	reset_node();
 	CHECK_EQUAL(runner_run("-c conf approve"), COMMAND_OK);
-	CU_ASSERT_STRING_EQUAL(runner_printed, "act 7: remove slot 1 \"a\\x1b[2J\\x0aact 8: nothing\"\n  asked by  admin:alice, the approver alice\n"
-	                                       "  votes     1 of 2: alice\n  expires   2026-12-26 00:00 UTC\n");
-	runner_check("-c conf approve --json", COMMAND_OK, "\"acts\":[{\"id\":7,\"words\":\"remove slot 1 \\\"a\\u001");
+	CU_ASSERT_STRING_EQUAL(runner_printed,
+	                       "act 7: remove slot 1 \"a\\x1b[2J\\x0aact 8: nothing\"\n  asked by  "
+	                       "admin:alice, the approver alice\n"
+	                       "  votes     1 of 2: alice\n  expires   2026-12-26 00:00 UTC\n");
+	runner_check("-c conf approve --json", COMMAND_OK,
+	             "\"acts\":[{\"id\":7,\"words\":\"remove slot 1 \\\"a\\u001");
 	runner_check("-c conf approver list", COMMAND_OK, "alice     admin:alice  votes  0100");
 	approvals.n_acts = approvals.required = 0;
 	runner_check("-c conf approve", COMMAND_OK, "No act waits: approvals are off.");
@@ -112,7 +133,8 @@ static void asker_with_an_approvers_name_but_another_key_is_no_approver(void)
 static void vote_carries_the_words_that_were_shown(void)
 {
 	reset_node();
-	runner_check("-c conf approve 7 --yes", COMMAND_OK, "Act 7 is approved: admin:alice can now repeat the command.");
+	runner_check("-c conf approve 7 --yes", COMMAND_OK,
+	             "Act 7 is approved: admin:alice can now repeat the command.");
 	CU_ASSERT_STRING_EQUAL(sent, "vote 7 " WORDS);
 	runner_check("-c conf approve 7 --withdraw", COMMAND_OK, "Act 7 no longer waits.");
 	CU_ASSERT_STRING_EQUAL(sent, "withdraw 7 " WORDS);
@@ -126,7 +148,10 @@ static void nothing_is_approved_without_a_terminal_or_yes(void)
 	fflush(NULL);
 	pid_t child = fork();
 	if (child == 0)
-		_exit(setsid() > 0 && runner_run("-c conf approve 7") == COMMAND_FAILED && strstr(runner_printed, "say --yes") ? 0 : 1);
+		_exit(setsid() > 0 && runner_run("-c conf approve 7") == COMMAND_FAILED &&
+		                      strstr(runner_printed, "say --yes")
+		              ? 0
+		              : 1);
 	CHECK_EQUAL(waitpid(child, &status, 0), child);
 	CHECK_EQUAL(status, 0);
 	CU_ASSERT_STRING_EQUAL(sent, "");
@@ -138,8 +163,10 @@ static void vote_needs_the_exact_id_and_a_current_view(void)
 	runner_check("-c conf approve 4294967303 --yes", COMMAND_FAILED, "no act 4294967303 waits");
 	runner_check("-c conf approve 7x --yes", COMMAND_FAILED, "no act 7x waits");
 	runner_check("-c conf approve --yes", COMMAND_FAILED, "ID is missing");
-	fake_node_set_health(node, (struct fake_health){ .lacks_lease = true, .is_disconnected = true });
-	runner_check("-c conf approve 7 --yes", COMMAND_FAILED, "needs the cluster's current state");
+	fake_node_set_health(node,
+	                     (struct fake_health){ .lacks_lease = true, .is_disconnected = true });
+	runner_check("-c conf approve 7 --yes", COMMAND_FAILED,
+	             "needs the cluster's current state");
 	runner_check("-c conf approve", COMMAND_OK, "majority");
 	CU_ASSERT_STRING_EQUAL(sent, "");
 }
@@ -154,11 +181,13 @@ static void old_node_and_damaged_list_are_named(void)
 	runner_check("-c conf approver remove bob", COMMAND_FAILED, "its cratond is too old");
 }
 
-static void check_addition(const struct test_certificate *what, bool with_key, int status, const char *expected)
+static void check_addition(const struct test_certificate *what, bool with_key, int status,
+                           const char *expected)
 {
 	char text[8192];
 	test_authority_issue(authority, "bob", what);
-	snprintf(text, sizeof text, "%s%s", runner_read(test_authority_file(authority, "bob", "crt")),
+	snprintf(text, sizeof text, "%s%s",
+	         runner_read(test_authority_file(authority, "bob", "crt")),
 	         with_key ? runner_read(test_authority_file(authority, "bob", "key")) : "");
 	runner_write("bob.pem", text);
 	runner_check("-c conf approver add bob --certificate bob.pem", status, expected);
@@ -167,20 +196,27 @@ static void check_addition(const struct test_certificate *what, bool with_key, i
 static void approver_needs_a_valid_administrators_certificate_without_its_key(void)
 {
 	reset_node();
-	check_addition(&(struct test_certificate){ .uris = { "craton:admin:bob" } }, true, COMMAND_FAILED, "holds a private key");
-	check_addition(&(struct test_certificate){ .uris = { "craton:client:bob" } }, false, COMMAND_FAILED, "not for craton:admin:NAME");
-	check_addition(&(struct test_certificate){ .uris = { "craton:admin:bob" }, .is_its_own_authority = true }, false, COMMAND_FAILED, "bob.pem: ");
-	check_addition(&(struct test_certificate){ .uris = { "craton:admin:bob" }, .from_s = -900, .until_s = -600 }, false, COMMAND_FAILED, "expired");
+	check_addition(&(struct test_certificate){ .uris = { "craton:admin:bob" } }, true,
+	               COMMAND_FAILED, "holds a private key");
+	check_addition(&(struct test_certificate){ .uris = { "craton:client:bob" } }, false,
+	               COMMAND_FAILED, "not for craton:admin:NAME");
+	check_addition(&(struct test_certificate){ .uris = { "craton:admin:bob" },
+	                                           .is_its_own_authority = true },
+	               false, COMMAND_FAILED, "bob.pem: ");
+	check_addition(&(struct test_certificate){ .uris = { "craton:admin:bob" },
+	                                           .from_s = -900,
+	                                           .until_s = -600 },
+	               false, COMMAND_FAILED, "expired");
 	CU_ASSERT_STRING_EQUAL(sent, "");
-	check_addition(&(struct test_certificate){ .uris = { "craton:admin:bob" } }, false, COMMAND_OK, "bob is an approver");
+	check_addition(&(struct test_certificate){ .uris = { "craton:admin:bob" } }, false,
+	               COMMAND_OK, "bob is an approver");
 	CU_ASSERT_STRING_EQUAL(sent, "0 bob admin:bob");
 }
 
-TESTS_WITH("cli approve", set_up, tear_down,
-	SAY(list_shows_words_as_text_with_votes_and_expiry),
-	SAY(asker_with_an_approvers_name_but_another_key_is_no_approver),
-	SAY(vote_carries_the_words_that_were_shown),
-	SAY(nothing_is_approved_without_a_terminal_or_yes),
-	SAY(vote_needs_the_exact_id_and_a_current_view),
-	SAY(old_node_and_damaged_list_are_named),
-	SAY(approver_needs_a_valid_administrators_certificate_without_its_key))
+TESTS_WITH("cli approve", set_up, tear_down, SAY(list_shows_words_as_text_with_votes_and_expiry),
+           SAY(asker_with_an_approvers_name_but_another_key_is_no_approver),
+           SAY(vote_carries_the_words_that_were_shown),
+           SAY(nothing_is_approved_without_a_terminal_or_yes),
+           SAY(vote_needs_the_exact_id_and_a_current_view),
+           SAY(old_node_and_damaged_list_are_named),
+           SAY(approver_needs_a_valid_administrators_certificate_without_its_key))

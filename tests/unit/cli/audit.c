@@ -47,11 +47,13 @@ static void copy_file(const char *from, const char *to)
 	write_file(to, read_file(from, text));
 }
 
-/* Runs `craton audit WORDS`. Its stderr, and its stdout unless that is `out_fd`, are in `printed`. */
+/* Runs `craton audit WORDS`. Its stderr, and its stdout unless that is `out_fd`, are in
+ * `printed`. */
 static int run_into(int out_fd, const char *words)
 {
 	char copy[256], *rest = copy, *argv[16] = { "craton", "audit" };
-	int argc = 2, out = dup(STDOUT_FILENO), err = dup(STDERR_FILENO), fd = open("printed", O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
+	int argc = 2, out = dup(STDOUT_FILENO), err = dup(STDERR_FILENO),
+	    fd = open("printed", O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
 	snprintf(copy, sizeof copy, "%s", words);
 	while (*words && rest)
 		argv[argc++] = strsep(&rest, " ");
@@ -72,7 +74,8 @@ static int run_into(int out_fd, const char *words)
 static void check_printed(const char *words, const char *expected)
 {
 	if (!strstr(printed, expected))
-		fprintf(stderr, "\ncraton audit %s\nexpected: %s\nprinted: %s\n", words, expected, printed);
+		fprintf(stderr, "\ncraton audit %s\nexpected: %s\nprinted: %s\n", words, expected,
+		        printed);
 	CU_ASSERT_PTR_NOT_NULL(strstr(printed, expected));
 }
 
@@ -90,12 +93,14 @@ static void export_trail(void)
 /* Writes these lines of the file "trail", each a digit or a letter from a (10), to "edited". */
 static void pick_lines(const char *picks)
 {
-	char text[TEXT_SIZE], edited[TEXT_SIZE] = "", *rest = read_file("trail", text), *lines[LINES_MAX] = { NULL };
+	char text[TEXT_SIZE], edited[TEXT_SIZE] = "", *rest = read_file("trail", text),
+			      *lines[LINES_MAX] = { NULL };
 	size_t size = 0;
 	for (size_t i = 1; i < LINES_MAX && rest; i++)
 		lines[i] = strsep(&rest, "\n");
 	for (const char *at = picks; *at; at++)
-		size += (size_t)snprintf(edited + size, sizeof edited - size, "%s\n", lines[*at <= '9' ? *at - '0' : *at - 'a' + 10]);
+		size += (size_t)snprintf(edited + size, sizeof edited - size, "%s\n",
+		                         lines[*at <= '9' ? *at - '0' : *at - 'a' + 10]);
 	write_file("edited", edited);
 }
 
@@ -107,7 +112,8 @@ static void replace_text(const char *path, const char *old, const char *replacem
 	size_t size = 0;
 	CU_ASSERT_PTR_NOT_NULL_FATAL(strstr(rest, old));
 	for (const char *at; (at = strstr(rest, old)); rest = at + strlen(old))
-		size += (size_t)snprintf(edited + size, sizeof edited - size, "%.*s%s", (int)(at - rest), rest, replacement);
+		size += (size_t)snprintf(edited + size, sizeof edited - size, "%.*s%s",
+		                         (int)(at - rest), rest, replacement);
 	snprintf(edited + size, sizeof edited - size, "%s", rest);
 	write_file("edited", edited);
 }
@@ -121,7 +127,8 @@ static void check_is_whole_export(const char *path)
 
 static void remove_outputs(void)
 {
-	static const char *const names[] = { "printed", "trail", "trail.csv", "edited", "head", "head.lock", "old", "next", "next.lock" };
+	static const char *const names[] = { "printed",   "trail", "trail.csv", "edited",   "head",
+		                             "head.lock", "old",   "next",      "next.lock" };
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		unlink(names[i]);
 }
@@ -141,9 +148,13 @@ static void set_up(void)
 	char settings[256], paths[2][64];
 	for (size_t i = 0; i < 2; i++) {
 		snprintf(paths[i], sizeof paths[i], "%s/%s", folder, i ? "b" : "a");
-		nodes[i] = fake_node_start(i ? "b" : "a", paths[i], answer_from_trail, &trail.pages[i]);
+		nodes[i] = fake_node_start(i ? "b" : "a", paths[i], answer_from_trail,
+		                           &trail.pages[i]);
 	}
-	snprintf(settings, sizeof settings, "[member a]\naddress = unix:%s\n[member b]\naddress = unix:%s\n[members]\nlearn = no\n", paths[0], paths[1]);
+	snprintf(settings, sizeof settings,
+	         "[member a]\naddress = unix:%s\n[member b]\naddress = unix:%s\n[members]\nlearn = "
+	         "no\n",
+	         paths[0], paths[1]);
 	write_file("conf", settings);
 	setenv("CRATON_ADMIN_CONF", "conf", 1);
 }
@@ -168,14 +179,18 @@ static void listing_is_in_order_of_time_and_goes_on_at_another_member(void)
 	hash_record(USES, 4);
 	trail.pages_of_a_max = 2;
 	check_command("", 0, "");
-	CU_ASSERT_STRING_EQUAL(printed, "TIME (UTC)           CLIENT      ACTION           SLOT  NAME       COUNT  OUTCOME  DETAIL\n"
-	                                "2026-03-02 09:13     client:web  sign             1     \"a \\\"b\\\"\"  1      ok\n"
-	                                "2026-03-02 09:14:08  client:web  object.generate  1     tls        1      ok\n"
-	                                "2026-03-02 09:14     client:web  sign             1     tls        1      ok\n"
-	                                "2026-03-02 09:14:10  client:web  object.generate  1     tls        1      ok\n"
-	                                "2026-03-02 09:14     client:web  sign             1     tls        1      ok\n"
-	                                "2026-03-02 09:14:12  client:web  object.generate  1     tls        1      ok\n"
-	                                "2026-03-02 09:14     client:web  sign             1     tls        1      ok\n");
+	CU_ASSERT_STRING_EQUAL(
+		printed,
+		"TIME (UTC)           CLIENT      ACTION           SLOT  NAME       COUNT  OUTCOME "
+		" DETAIL\n"
+		"2026-03-02 09:13     client:web  sign             1     \"a \\\"b\\\"\"  1      "
+		"ok\n"
+		"2026-03-02 09:14:08  client:web  object.generate  1     tls        1      ok\n"
+		"2026-03-02 09:14     client:web  sign             1     tls        1      ok\n"
+		"2026-03-02 09:14:10  client:web  object.generate  1     tls        1      ok\n"
+		"2026-03-02 09:14     client:web  sign             1     tls        1      ok\n"
+		"2026-03-02 09:14:12  client:web  object.generate  1     tls        1      ok\n"
+		"2026-03-02 09:14     client:web  sign             1     tls        1      ok\n");
 	CHECK_EQUAL(trail.pages[1], 2);
 }
 
@@ -187,7 +202,8 @@ static void member_that_has_failed_is_not_asked_for_pages(void)
 	CHECK_EQUAL(trail.cuts, 2); /* the list of members, and the flush */
 }
 
-/* All objects have the same CKA_ID. A `detail` makes it a creation by this log entry; otherwise it is a use. */
+/* All objects have the same CKA_ID. A `detail` makes it a creation by this log entry; otherwise it
+ * is a use. */
 static void append_for_object(uint8_t object, char *label, char *detail, uint64_t index)
 {
 	static uint8_t ids[RECORDS_MAX][ID_SIZE], key_id[] = { 1 };
@@ -305,16 +321,21 @@ static void gap_counts_only_if_the_head_has_it(void)
 	write_file("old", printed);
 	trail.pruned[USES] = 5;
 	check_command("export --head head --output trail", 0, "gap: records 4 to 5 of uses");
-	check_command("verify trail --head head", 0, "uses: records that match the head: 4, the last is number 6");
-	check_printed("", "uses: records that are missing, and that the cluster had pruned when the head was taken: 2");
+	check_command("verify trail --head head", 0,
+	              "uses: records that match the head: 4, the last is number 6");
+	check_printed("", "uses: records that are missing, and that the cluster had pruned when "
+	                  "the head was taken: 2");
 	check_command("verify trail --head old", 1, "trail:7: records 4 to 5 of uses are missing");
-	check_command("verify trail --head old --allow-gaps", 0, "uses: records 6 to 6 match the head");
+	check_command("verify trail --head old --allow-gaps", 0,
+	              "uses: records 6 to 6 match the head");
 	check_printed("", "uses: records before a gap or a fork, which are not proven: 3");
 	pick_lines("12345789ab");
-	check_command("verify edited --head head", 1, "edited:6: the notice does not fit after record 2 of uses");
+	check_command("verify edited --head head", 1,
+	              "edited:6: the notice does not fit after record 2 of uses");
 	copy_file("edited", "next");
 	replace_text("next", "\"count\":2", "\"count\":3");
-	check_command("verify edited --head head", 1, "edited:6: records 3 to 5 of uses are missing");
+	check_command("verify edited --head head", 1,
+	              "edited:6: records 3 to 5 of uses are missing");
 }
 
 static void start_that_the_head_lacks_is_reported(void)
@@ -325,10 +346,14 @@ static void start_that_the_head_lacks_is_reported(void)
 	CHECK_EQUAL(run_into(-1, "head"), 0);
 	write_file("old", printed);
 	pick_lines("23456");
-	check_command("verify edited --head old", 0, "changes: records that are missing, and that the cluster had pruned when the head was taken: 1");
+	check_command("verify edited --head old", 0,
+	              "changes: records that are missing, and that the cluster had pruned when the "
+	              "head was taken: 1");
 	check_command("export --output next", 0, "gap");
-	replace_text("next", "\"gap\",\"chain\":\"changes\",\"number\":1,\"count\":1", "\"fork\",\"chain\":\"changes\",\"number\":0,\"count\":0");
-	check_command("verify edited --head old", 1, "edited:1: the file says that a restore forked changes");
+	replace_text("next", "\"gap\",\"chain\":\"changes\",\"number\":1,\"count\":1",
+	             "\"fork\",\"chain\":\"changes\",\"number\":0,\"count\":0");
+	check_command("verify edited --head old", 1,
+	              "edited:1: the file says that a restore forked changes");
 }
 
 static void export_goes_on_at_the_fork_after_a_recovery(void)
@@ -339,12 +364,16 @@ static void export_goes_on_at_the_fork_after_a_recovery(void)
 	trail.index = trail.era = 1000;
 	for (int i = 0; i < 4; i++)
 		append_record(CHANGES, "new");
-	check_command("export --head head --output trail", 0, "changes goes on after record 1; it had reached 3");
-	check_command("verify trail --head head", 0, "changes: records that match the head: 7, the last is number 5");
+	check_command("export --head head --output trail", 0,
+	              "changes goes on after record 1; it had reached 3");
+	check_command("verify trail --head head", 0,
+	              "changes: records that match the head: 7, the last is number 5");
 	pick_lines("123456735789ab");
-	check_command("verify edited --head head", 1, "edited:10: the file says that a restore forked changes");
+	check_command("verify edited --head head", 1,
+	              "edited:10: the file says that a restore forked changes");
 	pick_lines("124689ab");
-	check_command("verify edited --head head", 1, "edited:6: record 3 of changes has another hash");
+	check_command("verify edited --head head", 1,
+	              "edited:6: record 3 of changes has another hash");
 }
 
 static void export_stops_at_a_chain_that_was_rewritten(void)
@@ -354,7 +383,8 @@ static void export_stops_at_a_chain_that_was_rewritten(void)
 	trail.records[CHANGES][3].label = "other";
 	check_command("export", 1, "a: it has sent a damaged audit record");
 	hash_record(CHANGES, 3);
-	check_command("export --head head --output trail", 1, "record 3 of changes in the cluster is not the one that was exported");
+	check_command("export --head head --output trail", 1,
+	              "record 3 of changes in the cluster is not the one that was exported");
 }
 
 static void csv_keeps_formulas_as_text(void)
@@ -366,7 +396,8 @@ static void csv_keeps_formulas_as_text(void)
 		append_record(CHANGES, labels[i]);
 	check_command("export --head head --output trail.csv", 0, "");
 	read_file("trail.csv", text);
-	CU_ASSERT_TRUE(strstr(text, ",'=1+1,") && strstr(text, ",\"a;'@b\",") && strstr(text, ",''x,") && strstr(text, ",\"' -\"\"y\"\",\",") &&
+	CU_ASSERT_TRUE(strstr(text, ",'=1+1,") && strstr(text, ",\"a;'@b\",") &&
+	               strstr(text, ",''x,") && strstr(text, ",\"' -\"\"y\"\",\",") &&
 	               strstr(text, ",'\uff0b1,"));
 	check_command("verify trail.csv --head head", 0, "changes: records 1 to 8 match");
 	replace_text("trail.csv", "'=1+1", "=1+1");
@@ -449,11 +480,13 @@ static void export_to_a_rotated_file_first_saves_where_it_begins(void)
 	getrlimit(RLIMIT_FSIZE, &usual);
 	signal(SIGXFSZ, SIG_IGN);
 	fflush(NULL);
-	setrlimit(RLIMIT_FSIZE, &(struct rlimit){ strlen(read_file("head", text)), usual.rlim_max });
+	setrlimit(RLIMIT_FSIZE,
+	          &(struct rlimit){ strlen(read_file("head", text)), usual.rlim_max });
 	int status = run_into(-1, "export --head head --output trail");
 	setrlimit(RLIMIT_FSIZE, &usual);
 	CHECK_EQUAL(status, 1);
-	CU_ASSERT_PTR_NULL(strstr(read_file("head", text), "output_size")); /* the next run looks for lines from the start of the new file */
+	/* the next run looks for lines from the start of the new file */
+	CU_ASSERT_PTR_NULL(strstr(read_file("head", text), "output_size"));
 }
 
 static void *close_unread(void *end)
@@ -468,7 +501,8 @@ static void export_saves_no_head_for_lines_that_stayed_in_the_pipe(void)
 	int ends[2];
 	pthread_t reader = 0;
 	begin_trail();
-	CU_ASSERT_TRUE_FATAL(pipe2(ends, O_CLOEXEC) == 0 && pthread_create(&reader, NULL, close_unread, &ends[0]) == 0);
+	CU_ASSERT_TRUE_FATAL(pipe2(ends, O_CLOEXEC) == 0 &&
+	                     pthread_create(&reader, NULL, close_unread, &ends[0]) == 0);
 	CHECK_EQUAL(run_into(ends[1], "export --head head"), 1);
 	close(ends[1]);
 	AWAIT_THREAD(reader, NULL);
@@ -512,8 +546,10 @@ static void verify_names_the_line_of_a_changed_record(void)
 		{ "\"sign\"", "\"verify\"", "edited:2: record 1 of uses was changed" },
 		{ "09:14:10.512Z", "09:14:10.513Z", "edited:3: record 2 of changes was changed" },
 		{ "09:14:10.512Z", "10:14:10.512+01:00", "edited:3: \"time\" has a value" },
-		{ "\"index\":4,", "\"index\":4,\"note\":1,", "edited:4: the member \"note\" was added" },
-		{ "\"index\":4,", "\"index\":4,\"label\":\"tls\",", "edited:4: the line was changed or cut off: duplicate" },
+		{ "\"index\":4,", "\"index\":4,\"note\":1,",
+		  "edited:4: the member \"note\" was added" },
+		{ "\"index\":4,", "\"index\":4,\"label\":\"tls\",",
+		  "edited:4: the line was changed or cut off: duplicate" },
 		{ "\"index\":4,", "", "edited:4: the member \"index\" is missing" },
 		{ "\"tls\"", "\"tls\\u0000x\"", "edited:1: the line was changed" },
 		{ "{", "{\n", "jq -c ." },
@@ -535,10 +571,12 @@ static void only_the_head_reveals_a_recomputed_chain(void)
 	hash_record(CHANGES, 3);
 	check_command("export --output next", 0, "");
 	check_command("verify next", 0, "without --head");
-	check_command("verify next --head head --allow-gaps", 1, "next:5: record 3 of changes has another hash than the head");
+	check_command("verify next --head head --allow-gaps", 1,
+	              "next:5: record 3 of changes has another hash than the head");
 }
 
-/* The forged record has a right hash of its own, and the last record still has the head's. Only the link between them shows the change. */
+/* The forged record has a right hash of its own, and the last record still has the head's. Only the
+ * link between them shows the change. */
 static void verify_notices_a_record_that_was_replaced_with_its_hash(void)
 {
 	char forged[TEXT_SIZE], genuine[TEXT_SIZE];
@@ -554,7 +592,8 @@ static void verify_notices_a_record_that_was_replaced_with_its_hash(void)
 	copy_file("next", "trail");
 	pick_lines("3");
 	replace_text("old", genuine, read_file("edited", forged));
-	check_command("verify edited --head head", 1, "edited:5: record 3 of changes does not continue the one at edited:3");
+	check_command("verify edited --head head", 1,
+	              "edited:5: record 3 of changes does not continue the one at edited:3");
 	check_command("verify edited --head head --allow-gaps", 1, "does not continue");
 	check_command("verify edited", 1, "does not continue");
 }
@@ -570,7 +609,9 @@ static void verify_links_the_first_record_to_the_head_of_after(void)
 	unlink("trail");
 	check_command("export --output trail", 0, "");
 	pick_lines("78");
-	check_command("verify edited --after old", 1, "record 4 of uses does not continue the start of the chain, or the head of --after");
+	check_command("verify edited --after old", 1,
+	              "record 4 of uses does not continue the start of the chain, or the head of "
+	              "--after");
 }
 
 static void verify_fails_without_a_record_or_with_an_unreadable_file(void)
@@ -591,7 +632,8 @@ static void verify_compares_the_whole_hash_of_the_head(void)
 	trail.hashes[CHANGES][3][SHA256_SIZE - 1] ^= 1;
 	CHECK_EQUAL(run_into(-1, "head"), 0);
 	write_file("old", printed);
-	check_command("verify trail --head old", 1, "record 3 of changes has another hash than the head");
+	check_command("verify trail --head old", 1,
+	              "record 3 of changes has another hash than the head");
 }
 
 static void verify_takes_several_files_and_says_what_follows_the_head(void)
@@ -601,8 +643,11 @@ static void verify_takes_several_files_and_says_what_follows_the_head(void)
 	copy_file("head", "old");
 	append_pairs(1);
 	check_command("export --head head --output next --format csv", 0, "");
-	check_command("verify trail next --head old", 0, "changes: records 1 to 3 match the head\nchanges: records 4 to 4 are consistent, but come after the head");
-	check_command("verify next --head head --after old", 0, "uses: records 4 to 4 match the head");
+	check_command("verify trail next --head old", 0,
+	              "changes: records 1 to 3 match the head\nchanges: records 4 to 4 are "
+	              "consistent, but come after the head");
+	check_command("verify next --head head --after old", 0,
+	              "uses: records 4 to 4 match the head");
 	check_command("verify next trail --head head", 1, "next:2: changes begins with record 4");
 }
 
@@ -625,31 +670,28 @@ static void verify_takes_files_that_were_saved_again(void)
 }
 
 TESTS_WITH("cli: audit", set_up, tear_down,
-	SAY(listing_is_in_order_of_time_and_goes_on_at_another_member),
-	SAY(member_that_has_failed_is_not_asked_for_pages),
-	SAY(key_selects_both_halves_of_its_pair_or_the_type_of_its_uri),
-	SAY(audit_is_a_command_and_a_group),
-	SAY(export_adopts_the_lines_of_a_run_that_was_killed),
-	SAY(export_keeps_its_head_when_the_disk_is_full),
-	SAY(export_saves_no_head_when_the_pipe_is_closed),
-	SAY(gap_counts_only_if_the_head_has_it),
-	SAY(start_that_the_head_lacks_is_reported),
-	SAY(export_goes_on_at_the_fork_after_a_recovery),
-	SAY(export_stops_at_a_chain_that_was_rewritten),
-	SAY(csv_keeps_formulas_as_text),
-	SAY(verify_names_the_line_of_a_removed_repeated_or_moved_record),
-	SAY(verify_names_the_line_of_a_changed_record),
-	SAY(only_the_head_reveals_a_recomputed_chain),
-	SAY(verify_takes_several_files_and_says_what_follows_the_head),
-	SAY(verify_takes_files_that_were_saved_again),
-	SAY(export_has_its_head_to_itself_and_replaces_no_link),
-	SAY(export_is_hidden_from_others_and_the_head_keeps_its_mode),
-	SAY(head_of_another_cluster_is_refused),
-	SAY(export_adopts_no_lines_of_another_chain),
-	SAY(export_to_a_rotated_file_first_saves_where_it_begins),
-	SAY(export_saves_no_head_for_lines_that_stayed_in_the_pipe),
-	SAY(head_that_cannot_be_written_fails_the_command),
-	SAY(verify_notices_a_record_that_was_replaced_with_its_hash),
-	SAY(verify_links_the_first_record_to_the_head_of_after),
-	SAY(verify_fails_without_a_record_or_with_an_unreadable_file),
-	SAY(verify_compares_the_whole_hash_of_the_head))
+           SAY(listing_is_in_order_of_time_and_goes_on_at_another_member),
+           SAY(member_that_has_failed_is_not_asked_for_pages),
+           SAY(key_selects_both_halves_of_its_pair_or_the_type_of_its_uri),
+           SAY(audit_is_a_command_and_a_group),
+           SAY(export_adopts_the_lines_of_a_run_that_was_killed),
+           SAY(export_keeps_its_head_when_the_disk_is_full),
+           SAY(export_saves_no_head_when_the_pipe_is_closed),
+           SAY(gap_counts_only_if_the_head_has_it), SAY(start_that_the_head_lacks_is_reported),
+           SAY(export_goes_on_at_the_fork_after_a_recovery),
+           SAY(export_stops_at_a_chain_that_was_rewritten), SAY(csv_keeps_formulas_as_text),
+           SAY(verify_names_the_line_of_a_removed_repeated_or_moved_record),
+           SAY(verify_names_the_line_of_a_changed_record),
+           SAY(only_the_head_reveals_a_recomputed_chain),
+           SAY(verify_takes_several_files_and_says_what_follows_the_head),
+           SAY(verify_takes_files_that_were_saved_again),
+           SAY(export_has_its_head_to_itself_and_replaces_no_link),
+           SAY(export_is_hidden_from_others_and_the_head_keeps_its_mode),
+           SAY(head_of_another_cluster_is_refused), SAY(export_adopts_no_lines_of_another_chain),
+           SAY(export_to_a_rotated_file_first_saves_where_it_begins),
+           SAY(export_saves_no_head_for_lines_that_stayed_in_the_pipe),
+           SAY(head_that_cannot_be_written_fails_the_command),
+           SAY(verify_notices_a_record_that_was_replaced_with_its_hash),
+           SAY(verify_links_the_first_record_to_the_head_of_after),
+           SAY(verify_fails_without_a_record_or_with_an_unreadable_file),
+           SAY(verify_compares_the_whole_hash_of_the_head))

@@ -36,22 +36,23 @@ static const char *in_folder(const char *name)
 static struct node {
 	const char *name;
 	struct fake_node *node;
-	uint8_t *data;               /* the backup that it takes */
+	uint8_t *data; /* the backup that it takes */
 	size_t size;
-	struct id id;                /* of the one that it has; zero: none */
+	struct id id; /* of the one that it has; zero: none */
 	unsigned begun, ended, pieces;
-	unsigned cuts_after;         /* so many pieces; 0: never */
-	bool forgets, goes_down;     /* when the connection is cut */
-	_Atomic bool is_down;        /* every connection is cut */
+	unsigned cuts_after;     /* so many pieces; 0: never */
+	bool forgets, goes_down; /* when the connection is cut */
+	_Atomic bool is_down;    /* every connection is cut */
 	bool was_cut;
-	bool is_taken;               /* the backup is there already */
-	Craton__Fault fault;         /* of BackupBegin */
-	bool is_cut_off;             /* from the majority */
-	uint32_t stray_slot;         /* of the last object in its backup; 0: the usual one */
+	bool is_taken;       /* the backup is there already */
+	Craton__Fault fault; /* of BackupBegin */
+	bool is_cut_off;     /* from the majority */
+	uint32_t stray_slot; /* of the last object in its backup; 0: the usual one */
 	int64_t noted_ms;
 } nodes[2] = { { .name = "a" }, { .name = "b" } };
 
-static void write_record(struct backup_writer *writer, Craton__BackupRecord__ContentCase content, void *body)
+static void write_record(struct backup_writer *writer, Craton__BackupRecord__ContentCase content,
+                         void *body)
 {
 	Craton__BackupRecord record = CRATON__BACKUP_RECORD__INIT;
 	record.content_case = content;
@@ -119,7 +120,8 @@ static void reply_status(struct fake_call *call, Craton__Reply *reply)
 	reply->status->in_contact = true;
 }
 
-static void begin(struct node *node, struct fake_call *call, const ProtobufCBinaryData *id, Craton__Reply *reply)
+static void begin(struct node *node, struct fake_call *call, const ProtobufCBinaryData *id,
+                  Craton__Reply *reply)
 {
 	if (node->fault != CRATON__FAULT__FAULT_NONE) {
 		fail(call, reply, node->fault, "token out");
@@ -138,13 +140,16 @@ static void begin(struct node *node, struct fake_call *call, const ProtobufCBina
 	reply->backup_state->size = is_new ? 0 : node->size;
 }
 
-static void read_piece(struct node *node, struct fake_call *call, const Craton__BackupRead *request, Craton__Reply *reply)
+static void read_piece(struct node *node, struct fake_call *call, const Craton__BackupRead *request,
+                       Craton__Reply *reply)
 {
 	if (memcmp(request->id.data, node->id.bytes, ID_SIZE) != 0) {
-		fail(call, reply, CRATON__FAULT__FAULT_UNKNOWN_OBJECT, "there is no such backup here");
+		fail(call, reply, CRATON__FAULT__FAULT_UNKNOWN_OBJECT,
+		     "there is no such backup here");
 		return;
 	}
-	size_t left = node->size - request->offset, size = request->size < PIECE ? request->size : PIECE;
+	size_t left = node->size - request->offset,
+	       size = request->size < PIECE ? request->size : PIECE;
 	if (size && node->cuts_after && node->pieces == node->cuts_after && !node->was_cut) {
 		node->was_cut = true;
 		if (node->forgets)
@@ -157,10 +162,12 @@ static void read_piece(struct node *node, struct fake_call *call, const Craton__
 	reply->body_case = CRATON__REPLY__BODY_BACKUP_PIECE;
 	reply->backup_piece = fake_alloc(call, sizeof *reply->backup_piece);
 	craton__backup_piece__init(reply->backup_piece);
-	reply->backup_piece->data = fake_bytes(call, node->data + request->offset, size < left ? size : left);
+	reply->backup_piece->data = fake_bytes(call, node->data + request->offset,
+	                                       size < left ? size : left);
 }
 
-static void answer(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer(void *context, struct fake_call *call, const Craton__Request *request,
+                   Craton__Reply *reply)
 {
 	struct node *node = context;
 	if (node->is_down) {
@@ -262,7 +269,9 @@ static void a_backup_is_saved_checked_and_noted(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "cluster   66616b65000000000000000000000000"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "payments"));
 	CU_ASSERT_EQUAL(RUN("verify", file_name(), "--json"), COMMAND_OK);
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "\"objects\":300,\"slots\":[{\"slot\":7,\"label\":\"payments\",\"objects\":300}]"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(
+		said,
+		"\"objects\":300,\"slots\":[{\"slot\":7,\"label\":\"payments\",\"objects\":300}]"));
 }
 
 static void a_file_that_exists_is_replaced_by_force_alone(void)
@@ -314,7 +323,8 @@ static void a_repeated_command_goes_on_where_the_first_ended(void)
 	nodes[0].goes_down = true;
 	nodes[1].is_down = true;
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_FAILED);
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "craton: 14 KiB of the backup were fetched; repeat the command to resume\n"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(
+		said, "craton: 14 KiB of the backup were fetched; repeat the command to resume\n"));
 	CU_ASSERT_EQUAL(count(folder, ".part"), 1);
 	CU_ASSERT_EQUAL(access(file_name(), F_OK), -1);
 	nodes[0].is_down = nodes[1].is_down = false;
@@ -394,7 +404,9 @@ static void touch(const char *name, const char *text)
 
 static void a_folder_keeps_the_newest_backups_and_every_other_file(void)
 {
-	static const char *const others[] = { "many/notes", "many/craton-66616b65-20200101T000000Z.backup", "many/craton-66616b65-20200101T000000Z.backup.old" };
+	static const char *const others[] = { "many/notes",
+		                              "many/craton-66616b65-20200101T000000Z.backup",
+		                              "many/craton-66616b65-20200101T000000Z.backup.old" };
 	char many[160], name[BACKUP_NAME_SIZE];
 	reset();
 	snprintf(many, sizeof many, "%s", in_folder("many"));
@@ -411,7 +423,8 @@ static void a_folder_keeps_the_newest_backups_and_every_other_file(void)
 	CU_ASSERT_EQUAL(RUN("save", "--folder", many), COMMAND_OK);
 	CU_ASSERT_EQUAL(count(many, ""), 3 + 4 + 2);
 	CU_ASSERT_EQUAL(RUN("save", "--folder", many, "--keep", "0"), COMMAND_USAGE);
-	CU_ASSERT_EQUAL(RUN("save", "--folder", many, "--keep", "2", "--force"), COMMAND_OK); /* in the same second, perhaps */
+	/* in the same second, perhaps */
+	CU_ASSERT_EQUAL(RUN("save", "--folder", many, "--keep", "2", "--force"), COMMAND_OK);
 	CU_ASSERT_EQUAL(count(many, ""), 3 + 2 + 2);
 	for (size_t i = 0; i < 3; i++)
 		CU_ASSERT_EQUAL(unlink(in_folder(others[i])), 0);
@@ -434,7 +447,8 @@ static void a_new_backup_stays_after_the_clock_was_set_back(void)
 	CU_ASSERT_EQUAL(count(many, ".backup"), 2);
 	CU_ASSERT_NOT_EQUAL(access(path[0], F_OK), 0);
 	CU_ASSERT_EQUAL(access(path[1], F_OK), 0);
-	backup_name(name, &cluster, clock_wall_ms() - INT64_C(86400000)); /* yesterday's is newer than they are */
+	/* yesterday's is newer than they are */
+	backup_name(name, &cluster, clock_wall_ms() - INT64_C(86400000));
 	snprintf(path[0], sizeof path[0], "%s/%s", many, name);
 	CU_ASSERT_EQUAL(RUN("save", path[0]), COMMAND_OK);
 	CU_ASSERT_EQUAL(RUN("save", "--folder", many, "--keep", "2", "--force"), COMMAND_OK);
@@ -562,14 +576,19 @@ static void thinning_and_rotation_remove_only_their_own_files(void)
 	CHECK_EQUAL(backup_folder_next(shared, &cluster, TAKEN_MS, nightly, NULL), ERR_OK);
 	CHECK_EQUAL(RUN("save", nightly), COMMAND_OK);
 	for (int i = 0; i < 5; i++) { /* the last is no backup */
-		CHECK_EQUAL(backup_folder_name_followed(shared, &cluster, TAKEN_MS + i * INT64_C(1000), followed[i], NULL), ERR_OK);
-		CHECK_EQUAL(i < 4 ? link(nightly, followed[i]) : close(creat(followed[i], 0600)), 0);
+		CHECK_EQUAL(backup_folder_name_followed(shared, &cluster,
+		                                        TAKEN_MS + i * INT64_C(1000), followed[i],
+		                                        NULL),
+		            ERR_OK);
+		CHECK_EQUAL(i < 4 ? link(nightly, followed[i]) : close(creat(followed[i], 0600)),
+		            0);
 	}
 	CHECK_EQUAL(backup_folder_rotate(shared, &cluster, nightly, 1, &removed, NULL), ERR_OK);
 	CHECK_EQUAL(backup_folder_thin(shared, &twin, 1, NULL), ERR_OK);
 	CHECK_EQUAL(count(shared, "-follow.backup"), 5);
 	CHECK_EQUAL(backup_folder_thin(shared, &cluster, 1, NULL), ERR_OK);
-	CU_ASSERT_TRUE(count(shared, "-follow.backup") <= 3 && count(shared, "-follow.backup") >= 2);
+	CU_ASSERT_TRUE(count(shared, "-follow.backup") <= 3 &&
+	               count(shared, "-follow.backup") >= 2);
 	CHECK_EQUAL(unlink(nightly), 0);
 	CHECK_EQUAL(unlink(followed[4]), 0);
 	for (int i = 0; i < 4; i++)
@@ -615,8 +634,10 @@ static void start_nodes(void)
 	FILE *file = fopen(conf, "we");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
 	for (int i = 0; i < 2; i++) {
-		fprintf(file, "[member %s]\naddress = unix:%s\n", nodes[i].name, in_folder(nodes[i].name));
-		nodes[i].node = fake_node_start(nodes[i].name, in_folder(nodes[i].name), answer, &nodes[i]);
+		fprintf(file, "[member %s]\naddress = unix:%s\n", nodes[i].name,
+		        in_folder(nodes[i].name));
+		nodes[i].node = fake_node_start(nodes[i].name, in_folder(nodes[i].name), answer,
+		                                &nodes[i]);
 	}
 	fputs("[timeouts]\ncommand = 1s\n", file);
 	CU_ASSERT_EQUAL(fclose(file), 0);
@@ -634,24 +655,22 @@ static void stop_nodes(void)
 	rmdir(folder);
 }
 
-TESTS_WITH("cli backup", start_nodes, stop_nodes,
-	SAY(a_backup_is_saved_checked_and_noted),
-	SAY(a_file_that_exists_is_replaced_by_force_alone),
-	SAY(a_lost_connection_is_made_again_and_the_backup_goes_on),
-	SAY(another_member_takes_a_backup_when_the_first_has_lost_its_own),
-	SAY(a_repeated_command_goes_on_where_the_first_ended),
-	SAY(a_member_without_its_token_is_passed_over),
-	SAY(a_full_disk_leaves_nothing_behind),
-	SAY(damaged_and_short_files_are_told_from_whole_ones),
-	SAY(a_folder_keeps_the_newest_backups_and_every_other_file),
-	SAY(a_new_backup_stays_after_the_clock_was_set_back),
-	SAY(an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent),
-	SAY(damaged_backup_gets_no_name_and_displaces_no_other),
-	SAY(backup_with_an_object_but_not_its_slot_is_refused),
-	SAY(backup_without_a_majority_warns_and_does_not_count_as_recent),
-	SAY(thinning_and_rotation_remove_only_their_own_files),
-	SAY(follower_refuses_a_cluster_that_reports_no_changes),
-	SAY(partial_file_is_locked_and_no_link),
-	SAY(file_that_appears_during_the_backup_is_not_replaced),
-	SAY(partial_file_with_holes_is_fetched_again),
-	SAY(rotation_keeps_the_saved_file_and_backups_of_a_cluster_with_the_same_prefix))
+TESTS_WITH("cli backup", start_nodes, stop_nodes, SAY(a_backup_is_saved_checked_and_noted),
+           SAY(a_file_that_exists_is_replaced_by_force_alone),
+           SAY(a_lost_connection_is_made_again_and_the_backup_goes_on),
+           SAY(another_member_takes_a_backup_when_the_first_has_lost_its_own),
+           SAY(a_repeated_command_goes_on_where_the_first_ended),
+           SAY(a_member_without_its_token_is_passed_over), SAY(a_full_disk_leaves_nothing_behind),
+           SAY(damaged_and_short_files_are_told_from_whole_ones),
+           SAY(a_folder_keeps_the_newest_backups_and_every_other_file),
+           SAY(a_new_backup_stays_after_the_clock_was_set_back),
+           SAY(an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent),
+           SAY(damaged_backup_gets_no_name_and_displaces_no_other),
+           SAY(backup_with_an_object_but_not_its_slot_is_refused),
+           SAY(backup_without_a_majority_warns_and_does_not_count_as_recent),
+           SAY(thinning_and_rotation_remove_only_their_own_files),
+           SAY(follower_refuses_a_cluster_that_reports_no_changes),
+           SAY(partial_file_is_locked_and_no_link),
+           SAY(file_that_appears_during_the_backup_is_not_replaced),
+           SAY(partial_file_with_holes_is_fetched_again),
+           SAY(rotation_keeps_the_saved_file_and_backups_of_a_cluster_with_the_same_prefix))

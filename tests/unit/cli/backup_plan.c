@@ -12,7 +12,10 @@
 
 static void backup_is_due_at_start_after_a_change_a_restore_and_midnight(void)
 {
-	struct backup_plan plan = backup_plan_next(&(Craton__BackupHead){ .era = 5, .index = 100, .taken_ms = START_MS + 23 * HOUR_MS }, 10, 0);
+	struct backup_plan plan = backup_plan_next(
+		&(Craton__BackupHead){
+			.era = 5, .index = 100, .taken_ms = START_MS + 23 * HOUR_MS },
+		10, 0);
 	CU_ASSERT_TRUE(backup_plan_is_due(&(struct backup_plan){ .era = 0 }, 0, 0, 0));
 	CU_ASSERT_FALSE(backup_plan_is_due(&plan, 5, 100, HOUR_MS - 1));
 	CU_ASSERT_TRUE(backup_plan_is_due(&plan, 5, 100, HOUR_MS));
@@ -28,7 +31,8 @@ static int64_t simulate_work_in_an_hour(int64_t work_ms, bool fails)
 	for (int64_t now_ms = 0; now_ms < HOUR_MS; now_ms += 100) {
 		if (!backup_plan_is_due(&plan, 0, (uint64_t)now_ms, now_ms))
 			continue;
-		Craton__BackupHead saved = { .index = (uint64_t)now_ms, .taken_ms = START_MS + now_ms };
+		Craton__BackupHead saved = { .index = (uint64_t)now_ms,
+			                     .taken_ms = START_MS + now_ms };
 		plan = backup_plan_next(fails ? NULL : &saved, work_ms, now_ms + work_ms);
 		worked_ms += work_ms;
 	}
@@ -61,7 +65,9 @@ static void save(int64_t taken_ms, int64_t wall_ms, uint64_t days)
 {
 	size_t kept = 0;
 	CU_ASSERT_FATAL(folder.count < KEPT_MAX);
-	folder.list[folder.count++] = (struct backup_entry){ .era = folder.era, .index = ++folder.index, .taken_ms = taken_ms };
+	folder.list[folder.count++] = (struct backup_entry){ .era = folder.era,
+		                                             .index = ++folder.index,
+		                                             .taken_ms = taken_ms };
 	backup_plan_thinning(folder.list, folder.count, wall_ms, days);
 	for (size_t i = 0; i < folder.count; i++)
 		if (folder.list[i].is_kept)
@@ -101,11 +107,13 @@ static int count_daily_backups(void)
 
 static void flood_of_backups_is_thinned_and_leaves_the_daily_ones(void)
 {
-	int64_t from_ms = begin_with_daily_backups() - 11 * HOUR_MS, until_ms = from_ms + 2 * HOUR_MS;
+	int64_t from_ms = begin_with_daily_backups() - 11 * HOUR_MS,
+		until_ms = from_ms + 2 * HOUR_MS;
 	save_each(1000, from_ms, until_ms, 14);
 	CHECK_EQUAL(count_daily_backups(), 14);
 	CHECK_EQUAL(folder.count, 14 + 1 + 12 + 60);
-	CU_ASSERT_TRUE(has_backup(from_ms) && has_backup(until_ms - 5 * MINUTE_MS) && has_backup(until_ms - 1000));
+	CU_ASSERT_TRUE(has_backup(from_ms) && has_backup(until_ms - 5 * MINUTE_MS) &&
+	               has_backup(until_ms - 1000));
 }
 
 static void daily_backups_end_after_their_days_or_never(void)
@@ -129,7 +137,8 @@ static void backup_of_the_last_day_outlives_midnight(void)
 
 static void wrong_clocks_remove_neither_daily_backups_nor_the_newest(void)
 {
-	static const int64_t errors_ms[] = { 0, 400 * DAY_MS, -400 * DAY_MS, -5 * DAY_MS - 20 * HOUR_MS };
+	static const int64_t errors_ms[] = { 0, 400 * DAY_MS, -400 * DAY_MS,
+		                             -5 * DAY_MS - 20 * HOUR_MS };
 	for (size_t node = 0; node < 4; node++) {
 		for (size_t own = 0; own < 4; own++) {
 			int64_t now_ms = begin_with_daily_backups() - HOUR_MS;
@@ -162,11 +171,11 @@ static void last_backup_before_a_restore_is_kept(void)
 }
 
 TESTS_WITH("cli backup plan", NULL, NULL,
-	SAY(backup_is_due_at_start_after_a_change_a_restore_and_midnight),
-	SAY(flood_of_changes_gets_a_tenth_of_the_time),
-	SAY(failed_backup_is_retried_without_a_change),
-	SAY(flood_of_backups_is_thinned_and_leaves_the_daily_ones),
-	SAY(daily_backups_end_after_their_days_or_never),
-	SAY(wrong_clocks_remove_neither_daily_backups_nor_the_newest),
-	SAY(days_of_the_future_do_not_count), SAY(backup_of_the_last_day_outlives_midnight),
-	SAY(last_backup_before_a_restore_is_kept))
+           SAY(backup_is_due_at_start_after_a_change_a_restore_and_midnight),
+           SAY(flood_of_changes_gets_a_tenth_of_the_time),
+           SAY(failed_backup_is_retried_without_a_change),
+           SAY(flood_of_backups_is_thinned_and_leaves_the_daily_ones),
+           SAY(daily_backups_end_after_their_days_or_never),
+           SAY(wrong_clocks_remove_neither_daily_backups_nor_the_newest),
+           SAY(days_of_the_future_do_not_count), SAY(backup_of_the_last_day_outlives_midnight),
+           SAY(last_backup_before_a_restore_is_kept))

@@ -1,4 +1,5 @@
-/* The authority's folder during a change of authority, and the checks before a node is renewed. No node runs. */
+/* The authority's folder during a change of authority, and the checks before a node is renewed. No
+ * node runs. */
 #include "cli/certificate/changeover.h"
 #include "cli/certificate/trust_view.h"
 #include "pki/authority_change.h"
@@ -8,7 +9,8 @@
 
 /* ---- the folder */
 
-/* The command is killed at its nth rename, which every write of a file ends with. Linked with --wrap. */
+/* The command is killed at its nth rename, which every write of a file ends with. Linked with
+ * --wrap. */
 static int renames_left = -1;
 
 int __real_rename(const char *from, const char *to);
@@ -46,7 +48,8 @@ static enum err run_remove(const struct authority_files *files)
 }
 
 /* True if the command had no more than `renames` of them. */
-static bool kill_and_repeat(enum err (*command)(const struct authority_files *files), const struct authority_files *files, int renames)
+static bool kill_and_repeat(enum err (*command)(const struct authority_files *files),
+                            const struct authority_files *files, int renames)
 {
 	renames_left = renames;
 	bool is_finished = command(files) == ERR_OK;
@@ -55,7 +58,8 @@ static bool kill_and_repeat(enum err (*command)(const struct authority_files *fi
 	return is_finished;
 }
 
-static void check_folder(const struct authority_files *files, const struct authority *first, int count)
+static void check_folder(const struct authority_files *files, const struct authority *first,
+                         int count)
 {
 	struct authority now;
 	CU_ASSERT_EQUAL_FATAL(authority_open(files, NULL, &now, NULL), ERR_OK);
@@ -72,7 +76,8 @@ static void commands_can_be_repeated_after_a_kill_at_each_step(void)
 		struct test_authority *folder = test_authority_create();
 		struct authority_files files;
 		struct authority first;
-		CU_ASSERT_EQUAL(authority_locate(test_authority_folder(folder), &files, NULL), ERR_OK);
+		CU_ASSERT_EQUAL(authority_locate(test_authority_folder(folder), &files, NULL),
+		                ERR_OK);
 		unlink(files.key);
 		CU_ASSERT_EQUAL_FATAL(authority_create(&files, NULL, &first, NULL), ERR_OK);
 		is_finished = kill_and_repeat(run_add, &files, renames);
@@ -95,12 +100,19 @@ static void change_replaces_no_key_and_takes_only_a_valid_authority(void)
 	unlink(files.key);
 	CU_ASSERT_EQUAL_FATAL(authority_create(&files, NULL, &first, NULL), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(changeover_open(&files, NULL, &changeover, NULL), ERR_OK);
-	test_authority_issue_identity(expired, "leaf", &(struct identity){ IDENTITY_CLIENT, "web" });
+	test_authority_issue_identity(expired, "leaf",
+	                              &(struct identity){ IDENTITY_CLIENT, "web" });
 	test_authority_renew(expired, -60);
-	CU_ASSERT_EQUAL(changeover_prepare(&changeover, test_authority_file(expired, "leaf", "crt"), &leaf, NULL), ERR_CONFIG);
-	CU_ASSERT_EQUAL(changeover_prepare(&changeover, test_authority_file(expired, "authority", "crt"), &old, NULL), ERR_CONFIG);
+	CU_ASSERT_EQUAL(changeover_prepare(&changeover, test_authority_file(expired, "leaf", "crt"),
+	                                   &leaf, NULL),
+	                ERR_CONFIG);
+	CU_ASSERT_EQUAL(changeover_prepare(&changeover,
+	                                   test_authority_file(expired, "authority", "crt"), &old,
+	                                   NULL),
+	                ERR_CONFIG);
 	CU_ASSERT_EQUAL(changeover_prepare(&changeover, NULL, &added, NULL), ERR_OK);
-	CU_ASSERT_EQUAL(link(changeover.next.key, changeover.previous.key), 0); /* the present key cannot move there */
+	/* the present key cannot move there */
+	CU_ASSERT_EQUAL(link(changeover.next.key, changeover.previous.key), 0);
 	CU_ASSERT_EQUAL(changeover_begin(&changeover, added, NULL), ERR_CONFIG);
 	changeover_close(&changeover);
 	pki_certificates_free(added);
@@ -117,19 +129,24 @@ static void node_is_renewed_only_if_another_member_has_it_as_not_revoked(void)
 {
 	struct trust_view view = { .count = 2, .members = { { .name = "a" }, { .name = "b" } } };
 	struct certificate_summary shown = { .identity = "node:a", .forms = { .count = 1 } };
-	Craton__CertificateInfo revoked = certificate_summary_message(&shown), *entries[] = { &revoked };
+	Craton__CertificateInfo revoked = certificate_summary_message(&shown),
+				*entries[] = { &revoked };
 	Craton__CertificateListReply empty = CRATON__CERTIFICATE_LIST_REPLY__INIT, list = empty;
-	Craton__Reply without = { .certificate_list = &empty }, with = { .certificate_list = &list };
+	Craton__Reply without = { .certificate_list = &empty },
+		      with = { .certificate_list = &list };
 	revoked.revoked_ms = 1;
 	list.entries = entries;
 	list.n_entries = 1;
 	view.members[0].records = &without;
-	CU_ASSERT_EQUAL(trust_view_check_not_revoked(&view, view.members, &shown, NULL), ERR_REFUSED);
+	CU_ASSERT_EQUAL(trust_view_check_not_revoked(&view, view.members, &shown, NULL),
+	                ERR_REFUSED);
 	view.members[1].records = &without;
 	CU_ASSERT_EQUAL(trust_view_check_not_revoked(&view, view.members, &shown, NULL), ERR_OK);
 	view.members[1].records = &with;
-	CU_ASSERT_EQUAL(trust_view_check_not_revoked(&view, view.members, &shown, NULL), ERR_REFUSED);
+	CU_ASSERT_EQUAL(trust_view_check_not_revoked(&view, view.members, &shown, NULL),
+	                ERR_REFUSED);
 }
 
-TESTS("cli: changeover", SAY(commands_can_be_repeated_after_a_kill_at_each_step), SAY(node_is_renewed_only_if_another_member_has_it_as_not_revoked),
-	SAY(change_replaces_no_key_and_takes_only_a_valid_authority))
+TESTS("cli: changeover", SAY(commands_can_be_repeated_after_a_kill_at_each_step),
+      SAY(node_is_renewed_only_if_another_member_has_it_as_not_revoked),
+      SAY(change_replaces_no_key_and_takes_only_a_valid_authority))

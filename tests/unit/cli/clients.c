@@ -1,4 +1,5 @@
-/* The merging of access lists, certificate records and the members' tables into the rows of `craton client list`. */
+/* The merging of access lists, certificate records and the members' tables into the rows of `craton
+ * client list`. */
 #include "base/crypto/digest.h"
 #include "cli/certificate/client.h"
 #include "tests/check.h"
@@ -31,25 +32,38 @@ static void begin_cluster(void)
 	cluster.records.entries = cluster.entry_pointers;
 	cluster.replies[0].slot_list = &cluster.slots;
 	cluster.replies[1].certificate_list = &cluster.records;
-	cluster.facts = (struct client_facts){ .slots = &cluster.replies[0], .records = &cluster.replies[1], .table_count = 2 };
+	cluster.facts = (struct client_facts){ .slots = &cluster.replies[0],
+		                               .records = &cluster.replies[1],
+		                               .table_count = 2 };
 }
 
 /* `key` NULL: the identity is revoked. */
-static void add_record(const char *identity, uint8_t *key, int64_t recorded_ms, int64_t expires_ms, bool is_revoked)
+static void add_record(const char *identity, uint8_t *key, int64_t recorded_ms, int64_t expires_ms,
+                       bool is_revoked)
 {
 	Craton__CertificateInfo *entry = &cluster.entries[cluster.records.n_entries];
-	*entry = (Craton__CertificateInfo){ .identity = TEXT(identity), .recorded_ms = recorded_ms, .expires_ms = expires_ms, .revoked_ms = is_revoked };
+	*entry = (Craton__CertificateInfo){ .identity = TEXT(identity),
+		                            .recorded_ms = recorded_ms,
+		                            .expires_ms = expires_ms,
+		                            .revoked_ms = is_revoked };
 	entry->key.data = key;
 	entry->key.len = key ? SHA256_SIZE : 0;
 	cluster.entry_pointers[cluster.records.n_entries++] = entry;
 }
 
-static void set_connection(size_t member, Craton__Library library, int64_t last_ms, int64_t expires_ms)
+static void set_connection(size_t member, Craton__Library library, int64_t last_ms,
+                           int64_t expires_ms)
 {
-	cluster.infos[member] = (Craton__ClientInfo){ .name = TEXT("web"), .library = library, .last_ms = last_ms, .expires_ms = expires_ms,
-		                                      .key = { SHA256_SIZE, keys[0] }, .connections = 1 };
+	cluster.infos[member] = (Craton__ClientInfo){ .name = TEXT("web"),
+		                                      .library = library,
+		                                      .last_ms = last_ms,
+		                                      .expires_ms = expires_ms,
+		                                      .key = { SHA256_SIZE, keys[0] },
+		                                      .connections = 1 };
 	cluster.info_pointers[member] = &cluster.infos[member];
-	cluster.tables[member] = (Craton__ClientListReply){ .n_clients = 1, .clients = &cluster.info_pointers[member] };
+	cluster.tables[member] = (Craton__ClientListReply){
+		.n_clients = 1, .clients = &cluster.info_pointers[member]
+	};
 	cluster.replies[2 + member].client_list = &cluster.tables[member];
 	cluster.facts.tables[member] = &cluster.replies[2 + member];
 }
@@ -112,8 +126,5 @@ static void revoked_certificate_gives_no_expiry(void)
 	CHECK_EQUAL(merge_one().expires_ms, 100);
 }
 
-TESTS("cli clients",
-      SAY(only_clients_get_rows),
-      SAY(last_connection_is_the_latest_of_any_member),
-      SAY(expiry_is_that_of_the_newest_record),
-      SAY(revoked_certificate_gives_no_expiry))
+TESTS("cli clients", SAY(only_clients_get_rows), SAY(last_connection_is_the_latest_of_any_member),
+      SAY(expiry_is_that_of_the_newest_record), SAY(revoked_certificate_gives_no_expiry))

@@ -61,7 +61,8 @@ static void help_is_an_answer(void)
 		snprintf(words, sizeof words, "%s", command->name);
 		if ((second = strchr(words, ' ')))
 			*second++ = '\0';
-		CU_ASSERT_EQUAL(second ? RUN(words, second, "--help") : RUN(words, "--help"), COMMAND_OK);
+		CU_ASSERT_EQUAL(second ? RUN(words, second, "--help") : RUN(words, "--help"),
+		                COMMAND_OK);
 	}
 }
 
@@ -103,7 +104,8 @@ static void every_option_that_a_command_takes_exists(void)
 	for (const struct command *command = commands; command->name; command++) {
 		size_t taken = 0, words = 0;
 		for (const struct option *option = command_options; option->name; option++)
-			taken += !command_lists("help json", option->name) && command_takes(command, option->name);
+			taken += !command_lists("help json", option->name) &&
+			         command_takes(command, option->name);
 		for (const char *at = command->takes; at; at = strchr(at + 1, ' '))
 			words++;
 		CHECK_EQUAL(taken + !command_takes(command, "json"), words);
@@ -115,22 +117,30 @@ static void every_command_takes_json_unless_it_prints_other_data(void)
 	char others[256] = "";
 	for (const struct command *command = commands; command->name; command++)
 		if (!command->hidden && !command_takes(command, "json"))
-			snprintf(others + strlen(others), sizeof others - strlen(others), "%s; ", command->name);
+			snprintf(others + strlen(others), sizeof others - strlen(others), "%s; ",
+			         command->name);
 	CU_ASSERT_STRING_EQUAL(others, "key unwrap; spare admit; completion; ");
 }
 
 /* With --help the line is parsed, and nothing is run. */
 static void settings_option_has_three_spellings_in_every_command(void)
 {
-	char *spellings[][2] = { { "-c", "FILE" }, { "--conf", "FILE" }, { "--config", "FILE" }, { "--conf=FILE", "-h" }, { "--config=FILE", "-h" } };
+	char *spellings[][2] = { { "-c", "FILE" },
+		                 { "--conf", "FILE" },
+		                 { "--config", "FILE" },
+		                 { "--conf=FILE", "-h" },
+		                 { "--config=FILE", "-h" } };
 	for (const struct command *command = commands; command->name; command++) {
 		char words[64], *second = words;
 		snprintf(words, sizeof words, "%s", command->name);
 		strsep(&second, " ");
 		int expected = command_takes(command, "conf") ? COMMAND_OK : COMMAND_USAGE;
 		for (size_t i = 0; i < sizeof spellings / sizeof *spellings; i++) {
-			CHECK_EQUAL(RUN("-h", spellings[i][0], spellings[i][1], words, second), expected);
-			CHECK_EQUAL(RUN("-h", words, second ? second : "-h", spellings[i][0], spellings[i][1]), expected);
+			CHECK_EQUAL(RUN("-h", spellings[i][0], spellings[i][1], words, second),
+			            expected);
+			CHECK_EQUAL(RUN("-h", words, second ? second : "-h", spellings[i][0],
+			                spellings[i][1]),
+			            expected);
 		}
 	}
 }
@@ -140,8 +150,10 @@ static void options_that_take_a_time_are_known(void)
 {
 	char names[256] = "";
 	for (const struct option *option = command_options; option->name; option++)
-		if (option->value && (strstr(option->value, "TIME") || strstr(option->value, "DATE") || strstr(option->value, "YY")))
-			snprintf(names + strlen(names), sizeof names - strlen(names), "%s %s; ", option->name, option->value);
+		if (option->value && (strstr(option->value, "TIME") ||
+		                      strstr(option->value, "DATE") || strstr(option->value, "YY")))
+			snprintf(names + strlen(names), sizeof names - strlen(names), "%s %s; ",
+			         option->name, option->value);
 	CU_ASSERT_STRING_EQUAL(names, "date TIME; since TIME; until TIME; ");
 }
 
@@ -172,13 +184,10 @@ static void admin_conf_of_the_authority_follows_the_variables(void)
 	unlink(admin);
 }
 
-TESTS_WITH("cli command", make_folder, remove_folder,
-      SAY(help_is_an_answer),
-      SAY(what_makes_no_sense_is_refused),
-      SAY(a_cluster_that_is_not_there_is_not_touched),
-      SAY(every_command_takes_json_unless_it_prints_other_data),
-      SAY(settings_option_has_three_spellings_in_every_command),
-      SAY(options_that_take_a_time_are_known),
-      SAY(operand_may_begin_with_one_dash),
-      SAY(admin_conf_of_the_authority_follows_the_variables),
-      SAY(every_option_that_a_command_takes_exists))
+TESTS_WITH("cli command", make_folder, remove_folder, SAY(help_is_an_answer),
+           SAY(what_makes_no_sense_is_refused), SAY(a_cluster_that_is_not_there_is_not_touched),
+           SAY(every_command_takes_json_unless_it_prints_other_data),
+           SAY(settings_option_has_three_spellings_in_every_command),
+           SAY(options_that_take_a_time_are_known), SAY(operand_may_begin_with_one_dash),
+           SAY(admin_conf_of_the_authority_follows_the_variables),
+           SAY(every_option_that_a_command_takes_exists))

@@ -19,14 +19,17 @@ static void require_done(bool is_done)
 		abort();
 }
 
-pki_certificates *fake_renewal_issue(const struct authority *authority, const char *identity, EVP_PKEY *key, long age_days, long left_days)
+pki_certificates *fake_renewal_issue(const struct authority *authority, const char *identity,
+                                     EVP_PKEY *key, long age_days, long left_days)
 {
 	struct identity parsed;
 	pki_certificates *chain = NULL;
-	require_done(identity_parse_short(&parsed, identity) && authority_issue(authority, &parsed, key, 0, &chain, NULL) == ERR_OK);
+	require_done(identity_parse_short(&parsed, identity) &&
+	             authority_issue(authority, &parsed, key, 0, &chain, NULL) == ERR_OK);
 	X509 *certificate = sk_X509_value(chain, 0);
 	require_done(X509_gmtime_adj(X509_getm_notBefore(certificate), -age_days * FAKE_DAY_S) &&
-	             X509_gmtime_adj(X509_getm_notAfter(certificate), left_days * FAKE_DAY_S) && X509_sign(certificate, authority->key, EVP_sha256()) > 0);
+	             X509_gmtime_adj(X509_getm_notAfter(certificate), left_days * FAKE_DAY_S) &&
+	             X509_sign(certificate, authority->key, EVP_sha256()) > 0);
 	return chain;
 }
 
@@ -34,8 +37,10 @@ void fake_renewal_give_files(long age_days, long left_days)
 {
 	EVP_PKEY *key = NULL;
 	require_done(pki_key_create(&key, NULL) == ERR_OK);
-	pki_certificates *chain = fake_renewal_issue(&fake_renewal.authority, "client:web", key, age_days, left_days);
-	require_done(pki_key_save(key, "web/web.key", NULL) == ERR_OK && pki_certificates_save(chain, "web/web.pem", NULL) == ERR_OK);
+	pki_certificates *chain = fake_renewal_issue(&fake_renewal.authority, "client:web", key,
+	                                             age_days, left_days);
+	require_done(pki_key_save(key, "web/web.key", NULL) == ERR_OK &&
+	             pki_certificates_save(chain, "web/web.pem", NULL) == ERR_OK);
 	pki_certificates_free(chain);
 	EVP_PKEY_free(key);
 }
@@ -55,14 +60,22 @@ void fake_renewal_begin(const char *socket)
 	struct authority_files files;
 	fake_renewal_end();
 	snprintf(fake_renewal.socket, sizeof fake_renewal.socket, "%s", socket);
-	require_done(authority_locate("ca", &files, NULL) == ERR_OK && authority_create(&files, NULL, &fake_renewal.authority, NULL) == ERR_OK &&
-	             mkdir("web", 0700) == 0 && pki_certificates_save(fake_renewal.authority.trusted, "web/authority.pem", NULL) == ERR_OK);
-	pki_certificates *chain = fake_renewal_issue(&fake_renewal.authority, "node:a", fake_renewal.authority.key, 1, 100);
+	require_done(authority_locate("ca", &files, NULL) == ERR_OK &&
+	             authority_create(&files, NULL, &fake_renewal.authority, NULL) == ERR_OK &&
+	             mkdir("web", 0700) == 0 &&
+	             pki_certificates_save(fake_renewal.authority.trusted, "web/authority.pem",
+	                                   NULL) == ERR_OK);
+	pki_certificates *chain = fake_renewal_issue(&fake_renewal.authority, "node:a",
+	                                             fake_renewal.authority.key, 1, 100);
 	node_chain = pki_certificates_format(chain);
 	pki_certificates_free(chain);
 	fake_renewal_give_files(80, 20);
 	runner_write("admin.conf", path_format("[member a]\naddress = unix:%s\n", socket).text);
-	runner_write("web/craton.conf", path_format("[member a]\naddress = unix:%s\n[tls]\nauthority = authority.pem\ncertificate = web.pem\nkey = web.key\n", socket).text);
+	runner_write("web/craton.conf",
+	             path_format("[member a]\naddress = unix:%s\n[tls]\nauthority = "
+	                         "authority.pem\ncertificate = web.pem\nkey = web.key\n",
+	                         socket)
+	                     .text);
 }
 
 /* ---- the node */
@@ -101,7 +114,8 @@ static Craton__Renewal *describe_renewal(struct fake_call *call)
 	return renewal;
 }
 
-static void answer_holder(struct fake_call *call, const Craton__RenewalRequest *request, Craton__Reply *reply)
+static void answer_holder(struct fake_call *call, const Craton__RenewalRequest *request,
+                          Craton__Reply *reply)
 {
 	if (*request->chain) {
 		craton__renewal_request__free_unpacked(fake_renewal.request, NULL);
@@ -115,7 +129,8 @@ static void answer_holder(struct fake_call *call, const Craton__RenewalRequest *
 
 static void list_certificates(struct fake_call *call, Craton__Reply *reply)
 {
-	Craton__CertificateListReply *list = create_message(call, &craton__certificate_list_reply__descriptor);
+	Craton__CertificateListReply *list =
+		create_message(call, &craton__certificate_list_reply__descriptor);
 	reply->body_case = CRATON__REPLY__BODY_CERTIFICATE_LIST;
 	reply->certificate_list = list;
 	list->entries = &fake_renewal.revoked;
@@ -125,7 +140,8 @@ static void list_certificates(struct fake_call *call, Craton__Reply *reply)
 		list->renewals[list->n_renewals++] = describe_renewal(call);
 }
 
-static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
+                           Craton__Reply *reply)
 {
 	(void)context;
 	if (request->body_case == CRATON__REQUEST__BODY_RENEWAL_REQUEST) {
@@ -140,7 +156,8 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		reply->tls_state = create_message(call, &craton__tls_state__descriptor);
 		reply->tls_state->chain = node_chain;
 		reply->tls_state->authorities = copy_file(call, "ca/authority.pem");
-	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST && !fake_renewal.refuses_member_list) {
+	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST &&
+	           !fake_renewal.refuses_member_list) {
 		reply->body_case = CRATON__REPLY__BODY_MEMBER_LIST;
 		reply->member_list = create_message(call, &craton__member_list_reply__descriptor);
 		reply->member_list->members = &fake_renewal.listed;

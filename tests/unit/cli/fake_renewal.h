@@ -1,5 +1,6 @@
-/* A node that carries renewals without checking anything, as a captured one may. All files are in the current folder: the authority in ca/, the client
- * in web/, and the administrator's settings in admin.conf. The node runs only during a command, so that no thread is alive at a fork. */
+/* A node that carries renewals without checking anything, as a captured one may. All files are in
+ * the current folder: the authority in ca/, the client in web/, and the administrator's settings in
+ * admin.conf. The node runs only during a command, so that no thread is alive at a fork. */
 #pragma once
 #include "pki/authority.h"
 #include "pki/renewal_request.h"
@@ -8,10 +9,11 @@
 
 extern struct fake_renewal {
 	struct authority authority;
-	Craton__RenewalRequest *request; /* the last that came; the node lists it while there is no answer */
+	/* the last that came; the node lists it while there is no answer */
+	Craton__RenewalRequest *request;
 	Craton__RenewalAnswer *answer;
 	Craton__CertificateInfo *revoked; /* borrowed; an entry of the node's list, or NULL */
-	Craton__Member *listed;           /* borrowed; the only one in its list of members, or NULL */
+	Craton__Member *listed; /* borrowed; the only one in its list of members, or NULL */
 	bool refuses_member_list;
 	char socket[PATH_MAX];
 } fake_renewal;
@@ -22,6 +24,7 @@ void fake_renewal_end(void);
 /* runner_run beside the node. */
 int fake_renewal_run(const char *words);
 /* A chain that was valid from `age_days` ago, until `left_days` from now. */
-pki_certificates *fake_renewal_issue(const struct authority *authority, const char *identity, EVP_PKEY *key, long age_days, long left_days);
+pki_certificates *fake_renewal_issue(const struct authority *authority, const char *identity,
+                                     EVP_PKEY *key, long age_days, long left_days);
 /* Writes web/web.pem and web/web.key for a new key. */
 void fake_renewal_give_files(long age_days, long left_days);

@@ -21,7 +21,8 @@ void fake_slot_reset(void)
 	Dl_info self;
 	if (fake_slot)
 		munmap(fake_slot, sizeof *fake_slot);
-	fake_slot = mmap(NULL, sizeof *fake_slot, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	fake_slot = mmap(NULL, sizeof *fake_slot, PROT_READ | PROT_WRITE,
+	                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (fake_slot == MAP_FAILED || !dladdr(&found_count, &self))
 		abort();
 	fake_slot->manufacturer = "Craton";
@@ -60,13 +61,18 @@ static void apply_template(CK_OBJECT_HANDLE object, const CK_ATTRIBUTE *template
 	for (size_t i = 0; i < count; i++) {
 		const CK_ATTRIBUTE *inner = template[i].pValue;
 		if (template[i].type != CKA_WRAP_TEMPLATE)
-			fake_slot_set(object, template[i].type, template[i].pValue, template[i].ulValueLen);
-		for (size_t k = 0; template[i].type == CKA_WRAP_TEMPLATE && k < template[i].ulValueLen / sizeof *inner; k++)
-			fake_slot_set(object, FAKE_WRAPS_ONLY(inner[k].type), inner[k].pValue, inner[k].ulValueLen);
+			fake_slot_set(object, template[i].type, template[i].pValue,
+			              template[i].ulValueLen);
+		for (size_t k = 0; template[i].type == CKA_WRAP_TEMPLATE &&
+		                   k < template[i].ulValueLen / sizeof *inner;
+		     k++)
+			fake_slot_set(object, FAKE_WRAPS_ONLY(inner[k].type), inner[k].pValue,
+			              inner[k].ulValueLen);
 	}
 }
 
-CK_OBJECT_HANDLE fake_slot_add(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *template, size_t count)
+CK_OBJECT_HANDLE fake_slot_add(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *template,
+                               size_t count)
 {
 	char unique_id[33];
 	CK_OBJECT_HANDLE object = ++fake_slot->count;
@@ -74,7 +80,8 @@ CK_OBJECT_HANDLE fake_slot_add(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *te
 	fake_slot->objects[object].session = session;
 	fake_slot->objects[object].backup_state = fake_slot->new_backup_state;
 	apply_template(object, template, count);
-	fake_slot_set(object, CKA_UNIQUE_ID, unique_id, (size_t)snprintf(unique_id, sizeof unique_id, "%032lx", object));
+	fake_slot_set(object, CKA_UNIQUE_ID, unique_id,
+	              (size_t)snprintf(unique_id, sizeof unique_id, "%032lx", object));
 	return object;
 }
 
@@ -89,7 +96,8 @@ size_t fake_slot_count_stored(void)
 {
 	size_t count = 0;
 	for (CK_OBJECT_HANDLE object = 1; object <= fake_slot->count; object++)
-		count += !fake_slot->objects[object].is_destroyed && fake_slot_flag(object, CKA_TOKEN) == CK_TRUE;
+		count += !fake_slot->objects[object].is_destroyed &&
+		         fake_slot_flag(object, CKA_TOKEN) == CK_TRUE;
 	return count;
 }
 
@@ -101,7 +109,8 @@ static bool admit_change(void)
 	return true;
 }
 
-static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count,
+                           CK_OBJECT_HANDLE *out)
 {
 	if (!admit_change())
 		return CKR_DEVICE_ERROR;
@@ -112,7 +121,8 @@ static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK
 	return CKR_OK;
 }
 
-static CK_RV copy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV copy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template,
+                         CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	CK_RV rv = create_object(session, NULL, 0, out);
 	if (rv != CKR_OK)
@@ -131,12 +141,14 @@ static CK_RV destroy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
 	return CKR_OK;
 }
 
-static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template, CK_ULONG count)
+static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
+                            CK_ATTRIBUTE *template, CK_ULONG count)
 {
 	if (fake_slot_flag(object, CKA_MODIFIABLE) == CK_FALSE)
 		return CKR_ACTION_PROHIBITED;
 	for (size_t i = 0; i < count; i++)
-		if (template[i].type == CKA_WRAP_WITH_TRUSTED && fake_slot_flag(object, CKA_WRAP_WITH_TRUSTED) == CK_TRUE)
+		if (template[i].type == CKA_WRAP_WITH_TRUSTED &&
+		    fake_slot_flag(object, CKA_WRAP_WITH_TRUSTED) == CK_TRUE)
 			return CKR_ATTRIBUTE_READ_ONLY;
 	if (session != fake_slot->objects[object].session || !admit_change())
 		return CKR_DEVICE_ERROR;
@@ -146,7 +158,8 @@ static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, 
 	return CKR_OK;
 }
 
-static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template, CK_ULONG count)
+static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
+                            CK_ATTRIBUTE *template, CK_ULONG count)
 {
 	CK_RV rv = CKR_OK;
 	(void)session;
@@ -159,7 +172,8 @@ static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, 
 		rv = fits ? rv : stored ? CKR_BUFFER_TOO_SMALL : CKR_ATTRIBUTE_TYPE_INVALID;
 	}
 	if (fake_slot->next_label && count && !template->pValue) {
-		fake_slot_set(object, CKA_LABEL, fake_slot->next_label, strlen(fake_slot->next_label));
+		fake_slot_set(object, CKA_LABEL, fake_slot->next_label,
+		              strlen(fake_slot->next_label));
 		fake_slot->next_label = NULL;
 	}
 	return rv;
@@ -169,7 +183,8 @@ static bool has_attributes(CK_OBJECT_HANDLE object, const CK_ATTRIBUTE *template
 {
 	for (size_t i = 0; i < count; i++) {
 		const struct fake_attribute *stored = fake_slot_get(object, template[i].type);
-		if (!stored || stored->size != template[i].ulValueLen || (stored->size && memcmp(stored->value, template[i].pValue, stored->size) != 0))
+		if (!stored || stored->size != template[i].ulValueLen ||
+		    (stored->size && memcmp(stored->value, template[i].pValue, stored->size) != 0))
 			return false;
 	}
 	return true;
@@ -179,12 +194,15 @@ static CK_RV begin_search(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_
 {
 	found_count = 0;
 	for (CK_OBJECT_HANDLE object = 1; object <= fake_slot->count; object++)
-		if (fake_slot->objects[object].session == session && !fake_slot->objects[object].is_destroyed && has_attributes(object, template, count))
+		if (fake_slot->objects[object].session == session &&
+		    !fake_slot->objects[object].is_destroyed &&
+		    has_attributes(object, template, count))
 			found[found_count++] = object;
 	return CKR_OK;
 }
 
-static CK_RV continue_search(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *out, CK_ULONG count_max, CK_ULONG *count)
+static CK_RV continue_search(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *out, CK_ULONG count_max,
+                             CK_ULONG *count)
 {
 	(void)session;
 	assert(found_count <= count_max);
@@ -214,25 +232,32 @@ static void mark_generated(CK_OBJECT_HANDLE key, CK_OBJECT_CLASS class, CK_KEY_T
 	fake_slot_set(key, CKA_CLASS, &class, sizeof class);
 	fake_slot_set(key, CKA_KEY_TYPE, &type, sizeof type);
 	fake_slot_set(key, CKA_LOCAL, &(CK_BBOOL){ CK_TRUE }, 1);
-	fake_slot_set(key, CKA_ALWAYS_SENSITIVE, &(CK_BBOOL){ fake_slot_flag(key, CKA_SENSITIVE) == CK_TRUE }, 1);
-	fake_slot_set(key, CKA_NEVER_EXTRACTABLE, &(CK_BBOOL){ fake_slot_flag(key, CKA_EXTRACTABLE) == CK_FALSE }, 1);
+	fake_slot_set(key, CKA_ALWAYS_SENSITIVE,
+	              &(CK_BBOOL){ fake_slot_flag(key, CKA_SENSITIVE) == CK_TRUE }, 1);
+	fake_slot_set(key, CKA_NEVER_EXTRACTABLE,
+	              &(CK_BBOOL){ fake_slot_flag(key, CKA_EXTRACTABLE) == CK_FALSE }, 1);
 }
 
-static CK_RV generate_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV generate_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                          CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	CK_RV rv = create_object(session, template, count, out);
 	if (rv != CKR_OK)
 		return rv;
-	mark_generated(*out, CKO_SECRET_KEY, mechanism->mechanism == CKM_AES_KEY_GEN ? CKK_AES : CKK_GENERIC_SECRET);
+	mark_generated(*out, CKO_SECRET_KEY,
+	               mechanism->mechanism == CKM_AES_KEY_GEN ? CKK_AES : CKK_GENERIC_SECRET);
 	set_random(*out, CKA_VALUE, FAKE_KEY_SIZE);
 	return CKR_OK;
 }
 
 /* Always of the type RSA, with a made-up modulus. */
-static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *public_template, CK_ULONG public_count,
-                           CK_ATTRIBUTE *private_template, CK_ULONG private_count, CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
+static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                           CK_ATTRIBUTE *public_template, CK_ULONG public_count,
+                           CK_ATTRIBUTE *private_template, CK_ULONG private_count,
+                           CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
 {
-	if (mechanism->mechanism != CKM_RSA_PKCS_KEY_PAIR_GEN || create_object(session, public_template, public_count, public_key) != CKR_OK)
+	if (mechanism->mechanism != CKM_RSA_PKCS_KEY_PAIR_GEN ||
+	    create_object(session, public_template, public_count, public_key) != CKR_OK)
 		return CKR_DEVICE_ERROR;
 	*private_key = fake_slot_add(session, private_template, private_count);
 	mark_generated(*public_key, CKO_PUBLIC_KEY, CKK_RSA);
@@ -245,22 +270,29 @@ static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, C
 }
 
 /* The key's value, and zeros up to the size of the wrapping key's modulus. */
-static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE *out, CK_ULONG *size)
+static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                      CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE *out,
+                      CK_ULONG *size)
 {
 	const struct fake_attribute *modulus = fake_slot_get(wrapping_key, CKA_MODULUS);
 	(void)session;
-	if (fake_slot_flag(key, CKA_EXTRACTABLE) != CK_TRUE || (modulus && mechanism->mechanism != CKM_RSA_PKCS_OAEP))
+	if (fake_slot_flag(key, CKA_EXTRACTABLE) != CK_TRUE ||
+	    (modulus && mechanism->mechanism != CKM_RSA_PKCS_OAEP))
 		return CKR_KEY_UNEXTRACTABLE;
-	*size = (modulus && modulus->size > FAKE_KEY_SIZE ? modulus->size : FAKE_KEY_SIZE) - fake_slot->shortens_wrapped_keys;
+	*size = (modulus && modulus->size > FAKE_KEY_SIZE ? modulus->size : FAKE_KEY_SIZE) -
+	        fake_slot->shortens_wrapped_keys;
 	memcpy(out, fake_slot_get(key, CKA_VALUE)->value, *size);
 	return CKR_OK;
 }
 
-static CK_RV unwrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE unwrapping_key, CK_BYTE *wrapped, CK_ULONG size,
+static CK_RV unwrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                        CK_OBJECT_HANDLE unwrapping_key, CK_BYTE *wrapped, CK_ULONG size,
                         CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	(void)mechanism;
-	CK_RV rv = fake_slot_flag(unwrapping_key, CKA_UNWRAP) == CK_TRUE ? create_object(session, template, count, out) : CKR_KEY_FUNCTION_NOT_PERMITTED;
+	CK_RV rv = fake_slot_flag(unwrapping_key, CKA_UNWRAP) == CK_TRUE
+	                   ? create_object(session, template, count, out)
+	                   : CKR_KEY_FUNCTION_NOT_PERMITTED;
 	if (rv == CKR_OK)
 		fake_slot_set(*out, CKA_VALUE, wrapped, size);
 	return rv;
@@ -268,15 +300,18 @@ static CK_RV unwrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_O
 
 /* ---- AES-256 */
 
-static CK_RV begin_decryption(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV begin_decryption(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                              CK_OBJECT_HANDLE key)
 {
 	(void)session;
 	cipher = *mechanism;
 	cipher_key = key;
-	return fake_slot_flag(key, CKA_DECRYPT) == CK_TRUE ? CKR_OK : CKR_KEY_FUNCTION_NOT_PERMITTED;
+	return fake_slot_flag(key, CKA_DECRYPT) == CK_TRUE ? CKR_OK
+	                                                   : CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
-static CK_RV begin_encryption(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV begin_encryption(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                              CK_OBJECT_HANDLE key)
 {
 	static const uint8_t zeros[GCM_IV_SIZE];
 	CK_GCM_PARAMS *gcm = mechanism->pParameter;
@@ -285,32 +320,43 @@ static CK_RV begin_encryption(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism
 		return CKR_MECHANISM_PARAM_INVALID;
 	if (fake_slot->iv == FAKE_IV_OWN)
 		memset(gcm->pIv, 0x5a, GCM_IV_SIZE);
-	return fake_slot_flag(key, CKA_ENCRYPT) == CK_TRUE ? CKR_OK : CKR_KEY_FUNCTION_NOT_PERMITTED;
+	return fake_slot_flag(key, CKA_ENCRYPT) == CK_TRUE ? CKR_OK
+	                                                   : CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
-static CK_RV run_cipher(bool encrypts, CK_BYTE *in, CK_ULONG in_size, CK_BYTE *out, CK_ULONG *out_size)
+static CK_RV run_cipher(bool encrypts, CK_BYTE *in, CK_ULONG in_size, CK_BYTE *out,
+                        CK_ULONG *out_size)
 {
 	const CK_GCM_PARAMS *gcm = cipher.mechanism == CKM_AES_GCM ? cipher.pParameter : NULL;
-	int tag_size = gcm ? (int)gcm->ulTagBits / 8 : 0, text_size = (int)in_size - (encrypts ? 0 : tag_size), size = 0, last = 0;
+	int tag_size = gcm ? (int)gcm->ulTagBits / 8 : 0,
+	    text_size = (int)in_size - (encrypts ? 0 : tag_size), size = 0, last = 0;
 	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
-	bool is_done = EVP_CipherInit(context, gcm ? EVP_aes_256_gcm() : EVP_aes_256_cbc(), fake_slot_get(cipher_key, CKA_VALUE)->value,
-	                              gcm ? gcm->pIv : cipher.pParameter, encrypts) &&
-	               (!gcm || !gcm->ulAADLen || EVP_CipherUpdate(context, NULL, &size, gcm->pAAD, (int)gcm->ulAADLen)) &&
-	               (!gcm || encrypts || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_SET_TAG, tag_size, in + text_size)) &&
-	               EVP_CipherUpdate(context, out, &size, in, text_size) && EVP_CipherFinal(context, out + size, &last) &&
-	               (!encrypts || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_GET_TAG, tag_size, out + size));
+	bool is_done =
+		EVP_CipherInit(context, gcm ? EVP_aes_256_gcm() : EVP_aes_256_cbc(),
+	                       fake_slot_get(cipher_key, CKA_VALUE)->value,
+	                       gcm ? gcm->pIv : cipher.pParameter, encrypts) &&
+		(!gcm || !gcm->ulAADLen ||
+	         EVP_CipherUpdate(context, NULL, &size, gcm->pAAD, (int)gcm->ulAADLen)) &&
+		(!gcm || encrypts ||
+	         EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_SET_TAG, tag_size, in + text_size)) &&
+		EVP_CipherUpdate(context, out, &size, in, text_size) &&
+		EVP_CipherFinal(context, out + size, &last) &&
+		(!encrypts ||
+	         EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_GET_TAG, tag_size, out + size));
 	EVP_CIPHER_CTX_free(context);
 	*out_size = (CK_ULONG)size + (CK_ULONG)last + (CK_ULONG)(encrypts ? tag_size : 0);
 	return is_done ? CKR_OK : CKR_ENCRYPTED_DATA_INVALID;
 }
 
-static CK_RV encrypt_data(CK_SESSION_HANDLE session, CK_BYTE *in, CK_ULONG in_size, CK_BYTE *out, CK_ULONG *out_size)
+static CK_RV encrypt_data(CK_SESSION_HANDLE session, CK_BYTE *in, CK_ULONG in_size, CK_BYTE *out,
+                          CK_ULONG *out_size)
 {
 	(void)session;
 	return run_cipher(true, in, in_size, out, out_size);
 }
 
-static CK_RV decrypt_data(CK_SESSION_HANDLE session, CK_BYTE *in, CK_ULONG in_size, CK_BYTE *out, CK_ULONG *out_size)
+static CK_RV decrypt_data(CK_SESSION_HANDLE session, CK_BYTE *in, CK_ULONG in_size, CK_BYTE *out,
+                          CK_ULONG *out_size)
 {
 	(void)session;
 	CK_RV rv = run_cipher(false, in, in_size, out, out_size);
@@ -330,7 +376,8 @@ static CK_RV finalise_module(void *reserved)
 {
 	(void)reserved;
 	for (CK_OBJECT_HANDLE object = 1; object <= fake_slot->count; object++)
-		fake_slot->objects[object].is_destroyed |= fake_slot_flag(object, CKA_TOKEN) != CK_TRUE;
+		fake_slot->objects[object].is_destroyed |= fake_slot_flag(object, CKA_TOKEN) !=
+		                                           CK_TRUE;
 	return CKR_OK;
 }
 
@@ -358,7 +405,8 @@ static CK_RV get_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 	return CKR_OK;
 }
 
-static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify, CK_SESSION_HANDLE *out)
+static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify,
+                          CK_SESSION_HANDLE *out)
 {
 	(void)slot, (void)application, (void)notify;
 	*out = flags & CKF_RW_SESSION ? FAKE_SLOT : FAKE_SOURCE;
@@ -368,19 +416,37 @@ static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK
 static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_BYTE *pin, CK_ULONG size)
 {
 	fake_slot->logins[session]++;
-	return user == CKU_USER && size == strlen("1234") && memcmp(pin, "1234", size) == 0 ? CKR_OK : CKR_PIN_INCORRECT;
+	return user == CKU_USER && size == strlen("1234") && memcmp(pin, "1234", size) == 0
+	               ? CKR_OK
+	               : CKR_PIN_INCORRECT;
 }
 
 CK_RV C_GetFunctionList(CK_FUNCTION_LIST **out)
 {
 	static CK_FUNCTION_LIST functions = {
-		.C_Initialize = initialise_module, .C_Finalize = finalise_module, .C_GetInfo = get_info, .C_GetSlotList = list_slots,
-		.C_GetTokenInfo = get_token_info, .C_OpenSession = open_session, .C_Login = log_in,
-		.C_CreateObject = create_object, .C_CopyObject = copy_object, .C_DestroyObject = destroy_object,
-		.C_GetAttributeValue = get_attributes, .C_SetAttributeValue = set_attributes,
-		.C_FindObjectsInit = begin_search, .C_FindObjects = continue_search, .C_FindObjectsFinal = end_search,
-		.C_GenerateKey = generate_key, .C_GenerateKeyPair = generate_pair, .C_WrapKey = wrap_key, .C_UnwrapKey = unwrap_key,
-		.C_EncryptInit = begin_encryption, .C_Encrypt = encrypt_data, .C_DecryptInit = begin_decryption, .C_Decrypt = decrypt_data,
+		.C_Initialize = initialise_module,
+		.C_Finalize = finalise_module,
+		.C_GetInfo = get_info,
+		.C_GetSlotList = list_slots,
+		.C_GetTokenInfo = get_token_info,
+		.C_OpenSession = open_session,
+		.C_Login = log_in,
+		.C_CreateObject = create_object,
+		.C_CopyObject = copy_object,
+		.C_DestroyObject = destroy_object,
+		.C_GetAttributeValue = get_attributes,
+		.C_SetAttributeValue = set_attributes,
+		.C_FindObjectsInit = begin_search,
+		.C_FindObjects = continue_search,
+		.C_FindObjectsFinal = end_search,
+		.C_GenerateKey = generate_key,
+		.C_GenerateKeyPair = generate_pair,
+		.C_WrapKey = wrap_key,
+		.C_UnwrapKey = unwrap_key,
+		.C_EncryptInit = begin_encryption,
+		.C_Encrypt = encrypt_data,
+		.C_DecryptInit = begin_decryption,
+		.C_Decrypt = decrypt_data,
 	};
 	*out = &functions;
 	return CKR_OK;
@@ -397,18 +463,23 @@ static CK_RV synchronize_view(CK_SESSION_HANDLE session, CK_BBOOL waits)
 
 static CK_RV get_backup_state(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ULONG *state)
 {
-	if (!object || object > fake_slot->count || session != fake_slot->objects[object].session || fake_slot->objects[object].is_destroyed)
+	if (!object || object > fake_slot->count || session != fake_slot->objects[object].session ||
+	    fake_slot->objects[object].is_destroyed)
 		return CKR_OBJECT_HANDLE_INVALID;
 	*state = fake_slot->objects[object].backup_state;
 	return CKR_OK;
 }
 
-CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_PTR_PTR out, CK_FLAGS flags)
+CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_PTR_PTR out,
+                     CK_FLAGS flags)
 {
 	static char vendor_name[] = CRATON_INTERFACE_NAME;
-	static struct craton_functions functions = { .version = { 1, 0 }, .synchronize = synchronize_view, .get_backup_state = get_backup_state };
+	static struct craton_functions functions = { .version = { 1, 0 },
+		                                     .synchronize = synchronize_view,
+		                                     .get_backup_state = get_backup_state };
 	static CK_INTERFACE interface = { vendor_name, &functions, 0 };
-	if (fake_slot->lacks_interface || !name || strcmp((const char *)name, vendor_name) != 0 || flags || (version && version->major != 1))
+	if (fake_slot->lacks_interface || !name || strcmp((const char *)name, vendor_name) != 0 ||
+	    flags || (version && version->major != 1))
 		return CKR_FUNCTION_FAILED;
 	*out = &interface;
 	return CKR_OK;

@@ -1,5 +1,6 @@
-/* A PKCS#11 module in memory, for `craton key --module`. It stores exactly the attributes that it is given and has no defaults, so a test sees what a
- * command asks for. AES is real; wrapping a key is not. The state is shared with child processes.
+/* A PKCS#11 module in memory, for `craton key --module`. It stores exactly the attributes that it
+ * is given and has no defaults, so a test sees what a command asks for. AES is real; wrapping a key
+ * is not. The state is shared with child processes.
  *
  * A read-only session sees a second token: the source of `craton key import --from-module`. */
 #pragma once
@@ -27,33 +28,40 @@ struct fake_attribute {
 struct fake_object {
 	CK_SESSION_HANDLE session;
 	bool is_destroyed;
-	CK_ULONG backup_state; /* CK_CRATON_BACKUP_*. A new object begins with fake_slot.new_backup_state, and a change turns HAS into OLDER */
+	/* CK_CRATON_BACKUP_*. A new object begins with fake_slot.new_backup_state, and a change
+	 * turns HAS into OLDER */
+	CK_ULONG backup_state;
 	size_t count;
 	struct fake_attribute attributes[FAKE_ATTRIBUTES_MAX];
 };
 
-enum fake_iv { FAKE_IV_GIVEN, FAKE_IV_OWN, FAKE_IV_ZEROS }; /* the last two take only zeros, and replace or use them */
+/* the last two take only zeros, and replace or use them */
+enum fake_iv { FAKE_IV_GIVEN, FAKE_IV_OWN, FAKE_IV_ZEROS };
 
 struct fake_slot {
 	const char *manufacturer;
 	enum fake_iv iv;
 	bool garbles_plaintext, shortens_wrapped_keys, has_two_sources;
-	unsigned changes_until_failure; /* 1: every creation, change and destruction fails; 0: none will */
-	bool lacks_interface;           /* like the library of 0.3.0, it has no vendor interface */
-	bool is_stale;                  /* `synchronize` returns CKR_CRATON_NOT_CURRENT */
-	unsigned barriers[2];           /* calls of `synchronize`, by `waits` */
-	CK_ULONG new_backup_state;      /* CK_CRATON_BACKUP_UNKNOWN at first */
-	const char *next_label;         /* an object gets it right after the next question for the sizes of its attributes */
+	/* 1: every creation, change and destruction fails; 0: none will */
+	unsigned changes_until_failure;
+	bool lacks_interface;      /* like the library of 0.3.0, it has no vendor interface */
+	bool is_stale;             /* `synchronize` returns CKR_CRATON_NOT_CURRENT */
+	unsigned barriers[2];      /* calls of `synchronize`, by `waits` */
+	CK_ULONG new_backup_state; /* CK_CRATON_BACKUP_UNKNOWN at first */
+	/* an object gets it right after the next question for the sizes of its attributes */
+	const char *next_label;
 	unsigned logins[FAKE_SOURCE + 1];
 	size_t count;
-	struct fake_object objects[FAKE_OBJECTS_MAX + 1]; /* by handle, which counts from 1 in the order of creation */
+	/* by handle, which counts from 1 in the order of creation */
+	struct fake_object objects[FAKE_OBJECTS_MAX + 1];
 };
 
 extern struct fake_slot *fake_slot;
 
 /* Begins with empty tokens, and points $CRATON_MODULE at this module. */
 void fake_slot_reset(void);
-CK_OBJECT_HANDLE fake_slot_add(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *template, size_t count);
+CK_OBJECT_HANDLE fake_slot_add(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *template,
+                               size_t count);
 void fake_slot_set(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, const void *value, size_t size);
 /* NULL if the object lacks it. */
 const struct fake_attribute *fake_slot_get(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);

@@ -8,7 +8,8 @@ struct fake_trail trail;
 
 void hash_record(Craton__AuditChain chain, uint64_t number)
 {
-	CU_ASSERT_TRUE_FATAL(audit_hash_record(&trail.records[chain][number], trail.hashes[chain][number]));
+	CU_ASSERT_TRUE_FATAL(
+		audit_hash_record(&trail.records[chain][number], trail.hashes[chain][number]));
 }
 
 Craton__AuditRecord *append_record(Craton__AuditChain chain, char *label)
@@ -66,7 +67,8 @@ static void reply_extents(struct fake_call *call, Craton__Reply *reply)
 	extents->era = trail.era;
 	extents->chains = fake_alloc(call, AUDIT_CHAIN_COUNT * sizeof(Craton__AuditExtent *));
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++) {
-		Craton__AuditExtent *extent = extents->chains[extents->n_chains++] = fake_alloc(call, sizeof *extent);
+		Craton__AuditExtent *extent = extents->chains[extents->n_chains++] =
+			fake_alloc(call, sizeof *extent);
 		craton__audit_extent__init(extent);
 		extent->first = trail.pruned[i] + 1;
 		extent->last = trail.last[i];
@@ -74,7 +76,8 @@ static void reply_extents(struct fake_call *call, Craton__Reply *reply)
 	}
 }
 
-void answer_from_trail(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+void answer_from_trail(void *context, struct fake_call *call, const Craton__Request *request,
+                       Craton__Reply *reply)
 {
 	unsigned *pages = context;
 	reply->index = trail.index;
@@ -88,7 +91,8 @@ void answer_from_trail(void *context, struct fake_call *call, const Craton__Requ
 		reply_extents(call, reply);
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
 		reply->body_case = CRATON__REPLY__BODY_MEMBER_LIST;
-		craton__member_list_reply__init(reply->member_list = fake_alloc(call, sizeof *reply->member_list));
+		craton__member_list_reply__init(
+			reply->member_list = fake_alloc(call, sizeof *reply->member_list));
 	} else {
 		reply->body_case = CRATON__REPLY__BODY_DONE;
 		craton__done__init(reply->done = fake_alloc(call, sizeof *reply->done));

@@ -4,19 +4,24 @@
 #include "tests/unit/cli/key_case.h"
 #include <limits.h>
 
-/* a.key, with the certificates a.pem and, from a day earlier, earlier.pem; and other.key with other.pem. */
+/* a.key, with the certificates a.pem and, from a day earlier, earlier.pem; and other.key with
+ * other.pem. */
 static void write_key_files(void)
 {
 	struct authority_files files;
 	struct authority authority = { .key = NULL };
 	pki_certificates *chain = NULL;
 	const struct identity identity = { IDENTITY_CLIENT, "a" };
-	CU_ASSERT_TRUE_FATAL(authority_locate("ca", &files, NULL) == ERR_OK && authority_create(&files, NULL, &authority, NULL) == ERR_OK);
-	CHECK_EQUAL(authority_issue_files(&authority, &identity, 0, "a.pem", "a.key", NULL), ERR_OK);
-	CHECK_EQUAL(authority_issue_files(&authority, &identity, 0, "other.pem", "other.key", NULL), ERR_OK);
+	CU_ASSERT_TRUE_FATAL(authority_locate("ca", &files, NULL) == ERR_OK &&
+	                     authority_create(&files, NULL, &authority, NULL) == ERR_OK);
+	CHECK_EQUAL(authority_issue_files(&authority, &identity, 0, "a.pem", "a.key", NULL),
+	            ERR_OK);
+	CHECK_EQUAL(authority_issue_files(&authority, &identity, 0, "other.pem", "other.key", NULL),
+	            ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(pki_certificates_read("a.pem", &chain, NULL), ERR_OK);
 	X509 *earlier = sk_X509_value(chain, 0);
-	CU_ASSERT_TRUE(X509_gmtime_adj(X509_getm_notBefore(earlier), -86400) && X509_sign(earlier, authority.key, EVP_sha256()));
+	CU_ASSERT_TRUE(X509_gmtime_adj(X509_getm_notBefore(earlier), -86400) &&
+	               X509_sign(earlier, authority.key, EVP_sha256()));
 	CHECK_EQUAL(pki_certificates_save(chain, "earlier.pem", NULL), ERR_OK);
 	pki_certificates_free(chain);
 	authority_close(&authority);
@@ -53,14 +58,24 @@ static void import_takes_no_foreign_name_and_no_foreign_or_earlier_certificate(v
 static const char *compose_move(const char *options)
 {
 	static char words[PATH_MAX];
-	snprintf(words, sizeof words, "key import moved --from-module %s --from-pin-file pin%s", getenv("CRATON_MODULE"), options);
+	snprintf(words, sizeof words, "key import moved --from-module %s --from-pin-file pin%s",
+	         getenv("CRATON_MODULE"), options);
 	runner_write("pin", "1234");
 	return words;
 }
 
 static void moved_key_is_never_readable_on_its_way(void)
 {
-	enum { SOURCE = 1, PUBLIC_HALF, PRIVATE_HALF, SOURCE_PUBLIC, SOURCE_TRANSPORT, SLOT_TRANSPORT, TRIAL, STORED };
+	enum {
+		SOURCE = 1,
+		PUBLIC_HALF,
+		PRIVATE_HALF,
+		SOURCE_PUBLIC,
+		SOURCE_TRANSPORT,
+		SLOT_TRANSPORT,
+		TRIAL,
+		STORED
+	};
 	begin_case();
 	set_flag(add_key(FAKE_SOURCE, "moved", "an id of its own"), CKA_EXTRACTABLE, CK_TRUE);
 	set_flag(SOURCE, CKA_DERIVE, CK_FALSE);
@@ -68,7 +83,8 @@ static void moved_key_is_never_readable_on_its_way(void)
 	runner_check(compose_move(""), 0, "created");
 	CU_ASSERT_EQUAL_FATAL(fake_slot->count, STORED);
 	CHECK_FLAGS(PRIVATE_HALF, CK_TRUE, CKA_SENSITIVE);
-	CHECK_FLAGS(PRIVATE_HALF, CK_FALSE, CKA_EXTRACTABLE, CKA_DECRYPT, CKA_SIGN, CKA_SIGN_RECOVER);
+	CHECK_FLAGS(PRIVATE_HALF, CK_FALSE, CKA_EXTRACTABLE, CKA_DECRYPT, CKA_SIGN,
+	            CKA_SIGN_RECOVER);
 	CHECK_FLAGS(SOURCE_TRANSPORT, CK_TRUE, CKA_SENSITIVE, CKA_PRIVATE);
 	CHECK_FLAGS(SOURCE_TRANSPORT, CK_FALSE, CKA_DECRYPT);
 	CHECK_FLAGS(SLOT_TRANSPORT, CK_TRUE, CKA_SENSITIVE);
@@ -87,8 +103,7 @@ static void pin_of_the_source_goes_only_to_a_token_that_is_named(void)
 	CHECK_EQUAL(fake_slot->logins[FAKE_SOURCE], 0);
 }
 
-TESTS_WITH("cli: import commands", NULL, end_case,
-	SAY(imported_key_is_extractable_only_on_request),
-	SAY(import_takes_no_foreign_name_and_no_foreign_or_earlier_certificate),
-	SAY(moved_key_is_never_readable_on_its_way),
-	SAY(pin_of_the_source_goes_only_to_a_token_that_is_named))
+TESTS_WITH("cli: import commands", NULL, end_case, SAY(imported_key_is_extractable_only_on_request),
+           SAY(import_takes_no_foreign_name_and_no_foreign_or_earlier_certificate),
+           SAY(moved_key_is_never_readable_on_its_way),
+           SAY(pin_of_the_source_goes_only_to_a_token_that_is_named))

@@ -1,4 +1,5 @@
-/* The checks of `craton certificate issue`, which `craton client add` shares. The settings name no certificate that exists, so no cluster is asked. */
+/* The checks of `craton certificate issue`, which `craton client add` shares. The settings name no
+ * certificate that exists, so no cluster is asked. */
 #include "pki/authority.h"
 #include "tests/check.h"
 #include "tests/unit/cli/runner.h"
@@ -16,7 +17,8 @@ static void create_authority(const char *folder)
 {
 	struct authority_files files;
 	struct authority authority;
-	CU_ASSERT_TRUE_FATAL(authority_locate(folder, &files, NULL) == ERR_OK && authority_create(&files, NULL, &authority, NULL) == ERR_OK);
+	CU_ASSERT_TRUE_FATAL(authority_locate(folder, &files, NULL) == ERR_OK &&
+	                     authority_create(&files, NULL, &authority, NULL) == ERR_OK);
 	authority_close(&authority);
 }
 
@@ -24,7 +26,8 @@ static void begin_case(void)
 {
 	runner_enter_folder();
 	create_authority("ca");
-	runner_write("conf", "[member a]\naddress = a.invalid:7411\n[tls]\nauthority = missing\ncertificate = missing\nkey = missing\n");
+	runner_write("conf", "[member a]\naddress = a.invalid:7411\n[tls]\nauthority = "
+	                     "missing\ncertificate = missing\nkey = missing\n");
 	setenv("CRATON_ADMIN_CONF", "conf", 1);
 }
 
@@ -100,7 +103,9 @@ static void key_is_written_through_no_planted_link(void)
 {
 	begin_case();
 	runner_write("victim", "victim");
-	CU_ASSERT_TRUE(mkdir("web", 0755) == 0 && symlink("../victim", "web/.client-web.1.new") == 0 && symlink("../victim", "web/client-web.key") == 0);
+	CU_ASSERT_TRUE(mkdir("web", 0755) == 0 &&
+	               symlink("../victim", "web/.client-web.1.new") == 0 &&
+	               symlink("../victim", "web/client-web.key") == 0);
 	runner_check(ISSUE "--output web --force", 0, "");
 	CU_ASSERT_STRING_EQUAL(runner_read("victim"), "victim");
 }
@@ -130,13 +135,17 @@ static void certificate_has_a_new_key_and_serial_and_cannot_issue(void)
 	begin_case();
 	runner_check(ISSUE "--output web --days 30", 0, "");
 	runner_check(ISSUE "--output again", 0, "");
-	pki_certificates *first = read_chain("web/client-web.pem"), *second = read_chain("again/client-web.pem"), *root = read_chain("ca/authority.pem");
+	pki_certificates *first = read_chain("web/client-web.pem"),
+			 *second = read_chain("again/client-web.pem"),
+			 *root = read_chain("ca/authority.pem");
 	X509 *leaf = sk_X509_value(first, 0), *other = sk_X509_value(second, 0);
-	CU_ASSERT_NOT_EQUAL(ASN1_INTEGER_cmp(X509_get0_serialNumber(leaf), X509_get0_serialNumber(other)), 0);
+	CU_ASSERT_NOT_EQUAL(
+		ASN1_INTEGER_cmp(X509_get0_serialNumber(leaf), X509_get0_serialNumber(other)), 0);
 	CU_ASSERT_FALSE(pki_chain_has_key(first, X509_get0_pubkey(other)));
 	CHECK_EQUAL(X509_get_extension_flags(leaf) & (EXFLAG_BCONS | EXFLAG_CA), EXFLAG_BCONS);
 	CHECK_EQUAL(X509_get_key_usage(leaf), KU_DIGITAL_SIGNATURE);
-	CHECK_EQUAL(ASN1_TIME_cmp_time_t(X509_get0_notAfter(leaf), time(NULL) + (time_t)31 * 86400), -1);
+	CHECK_EQUAL(ASN1_TIME_cmp_time_t(X509_get0_notAfter(leaf), time(NULL) + (time_t)31 * 86400),
+	            -1);
 	CHECK_EQUAL(X509_get_pathlen(sk_X509_value(root, 0)), 0);
 	pki_certificates_free(first);
 	pki_certificates_free(second);
@@ -149,9 +158,14 @@ static void given_certificate_must_fit_the_authority_the_identity_and_the_key(vo
 	create_authority("foreign");
 	runner_check(ISSUE "--output web", 0, "");
 	runner_check("certificate issue client:web --authority foreign --output stranger", 0, "");
-	runner_check(ISSUE "--output new --certificate stranger/client-web.pem", 1, "one of the cluster's authorities");
-	runner_check("certificate issue admin:web --authority ca --output new --certificate web/client-web.pem", 1, "not for craton:admin:web");
-	runner_check(ISSUE "--output new --certificate web/client-web.pem --key stranger/client-web.key", 1, "is not for the key");
+	runner_check(ISSUE "--output new --certificate stranger/client-web.pem", 1,
+	             "one of the cluster's authorities");
+	runner_check("certificate issue admin:web --authority ca --output new --certificate "
+	             "web/client-web.pem",
+	             1, "not for craton:admin:web");
+	runner_check(ISSUE
+	             "--output new --certificate web/client-web.pem --key stranger/client-web.key",
+	             1, "is not for the key");
 	runner_write("client-web.key", runner_read("stranger/client-web.key"));
 	runner_check(ISSUE "--output web.tar --certificate web/client-web.pem", 0, "");
 	CHECK_EQUAL(read_mode_in_archive("web.tar", "client-web.key"), -1);
@@ -164,7 +178,8 @@ static void weak_or_exposed_key_is_refused(void)
 	EVP_PKEY *weak = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "secp256k1");
 	CHECK_EQUAL(pki_key_save(weak, "weak.key", NULL), ERR_OK);
 	EVP_PKEY_free(weak);
-	runner_check(ISSUE "--output web --key weak.key", 1, "weak.key: the key (EC, 256 bits) is too weak");
+	runner_check(ISSUE "--output web --key weak.key", 1,
+	             "weak.key: the key (EC, 256 bits) is too weak");
 	CHECK_EQUAL(chmod("ca/authority.key", 0644), 0);
 	runner_check(ISSUE "--output web", 1, "others may read it");
 }
@@ -183,12 +198,11 @@ static void key_of_a_request_is_private_and_stays_until_its_certificate_comes(vo
 }
 
 TESTS_WITH("cli: issue", NULL, runner_leave_folder,
-	SAY(only_the_owner_can_read_a_key_or_change_a_file),
-	SAY(replaced_key_keeps_its_owner_and_gets_no_wider_mode),
-	SAY(file_is_replaced_only_with_force),
-	SAY(key_is_written_through_no_planted_link),
-	SAY(failed_write_changes_no_file_and_leaves_no_key_behind),
-	SAY(certificate_has_a_new_key_and_serial_and_cannot_issue),
-	SAY(given_certificate_must_fit_the_authority_the_identity_and_the_key),
-	SAY(weak_or_exposed_key_is_refused),
-	SAY(key_of_a_request_is_private_and_stays_until_its_certificate_comes))
+           SAY(only_the_owner_can_read_a_key_or_change_a_file),
+           SAY(replaced_key_keeps_its_owner_and_gets_no_wider_mode),
+           SAY(file_is_replaced_only_with_force), SAY(key_is_written_through_no_planted_link),
+           SAY(failed_write_changes_no_file_and_leaves_no_key_behind),
+           SAY(certificate_has_a_new_key_and_serial_and_cannot_issue),
+           SAY(given_certificate_must_fit_the_authority_the_identity_and_the_key),
+           SAY(weak_or_exposed_key_is_refused),
+           SAY(key_of_a_request_is_private_and_stays_until_its_certificate_comes))

@@ -1,12 +1,15 @@
-/* The setting of a test of `craton key`: an empty folder, a node that lists one slot, and that slot in memory. */
+/* The setting of a test of `craton key`: an empty folder, a node that lists one slot, and that slot
+ * in memory. */
 #pragma once
 #include "tests/unit/cli/fake_slot.h"
 #include "tests/unit/cli/runner.h"
 
 #define SECRET "the database's password"
-#define CHECK_FLAGS(object, value, ...) check_flags(object, value, (const CK_ATTRIBUTE_TYPE[]){ __VA_ARGS__, CKA_CLASS }, __LINE__)
+#define CHECK_FLAGS(object, value, ...) \
+	check_flags(object, value, (const CK_ATTRIBUTE_TYPE[]){ __VA_ARGS__, CKA_CLASS }, __LINE__)
 
-/* The folder has the files "plain", with SECRET, and "recipient", for --escrow. It ends an earlier case. */
+/* The folder has the files "plain", with SECRET, and "recipient", for --escrow. It ends an earlier
+ * case. */
 void begin_case(void);
 void end_case(void);
 

@@ -1,4 +1,5 @@
-/* The checks of `craton key` that protect keys and wrapped files, on a slot in memory. tests/power/commands.c has the durability of their files. */
+/* The checks of `craton key` that protect keys and wrapped files, on a slot in memory.
+ * tests/power/commands.c has the durability of their files. */
 #include "base/array.h"
 #include "base/text/format.h"
 #include "cli/key/module/session.h"
@@ -88,7 +89,8 @@ static void check_master(CK_OBJECT_HANDLE key)
 {
 	check_protected(key);
 	CHECK_FLAGS(key, CK_TRUE, CKA_ENCRYPT, CKA_DECRYPT);
-	CHECK_FLAGS(key, CK_FALSE, CKA_COPYABLE, CKA_WRAP, CKA_UNWRAP, CKA_DERIVE, CKA_SIGN, CKA_VERIFY, FAKE_WRAPS_ONLY(CKA_EXTRACTABLE));
+	CHECK_FLAGS(key, CK_FALSE, CKA_COPYABLE, CKA_WRAP, CKA_UNWRAP, CKA_DERIVE, CKA_SIGN,
+	            CKA_VERIFY, FAKE_WRAPS_ONLY(CKA_EXTRACTABLE));
 }
 
 static void new_keys_are_protected_and_have_only_their_own_uses(void)
@@ -98,7 +100,9 @@ static void new_keys_are_protected_and_have_only_their_own_uses(void)
 	check_master(1);
 	CHECK_EQUAL(fake_slot_flag(1, CKA_NEVER_EXTRACTABLE), CK_TRUE);
 	CU_ASSERT_PTR_NOT_NULL(fake_slot_get(1, CKA_START_DATE));
-	CHECK_EQUAL(memcmp(fake_slot_get(1, CKA_VALUE_LEN)->value, &(CK_ULONG){ 32 }, sizeof(CK_ULONG)), 0);
+	CHECK_EQUAL(
+		memcmp(fake_slot_get(1, CKA_VALUE_LEN)->value, &(CK_ULONG){ 32 }, sizeof(CK_ULONG)),
+		0);
 	runner_check("key create mac --type hmac-sha256", 0, "");
 	check_protected(2);
 	CHECK_FLAGS(2, CK_FALSE, CKA_ENCRYPT, CKA_DECRYPT, CKA_DERIVE);
@@ -106,7 +110,8 @@ static void new_keys_are_protected_and_have_only_their_own_uses(void)
 	check_protected(4);
 	CHECK_FLAGS(3, CK_FALSE, CKA_WRAP, CKA_VERIFY_RECOVER);
 	CHECK_FLAGS(4, CK_FALSE, CKA_UNWRAP, CKA_DERIVE, CKA_SIGN_RECOVER);
-	CU_ASSERT_NOT_EQUAL(memcmp(fake_slot_get(1, CKA_ID)->value, fake_slot_get(2, CKA_ID)->value, 16), 0);
+	CU_ASSERT_NOT_EQUAL(
+		memcmp(fake_slot_get(1, CKA_ID)->value, fake_slot_get(2, CKA_ID)->value, 16), 0);
 }
 
 static void new_key_has_no_use_before_it_has_won_its_number(void)
@@ -124,7 +129,8 @@ static void new_key_has_no_use_before_it_has_won_its_number(void)
 /* A client needs no PIN to generate an AES key with CKA_PRIVATE false, under any label and id. */
 static void plant_public_object(const char *label, const char *id)
 {
-	static const CK_ATTRIBUTE_TYPE proofs[] = { CKA_LOCAL, CKA_SENSITIVE, CKA_ALWAYS_SENSITIVE, CKA_NEVER_EXTRACTABLE };
+	static const CK_ATTRIBUTE_TYPE proofs[] = { CKA_LOCAL, CKA_SENSITIVE, CKA_ALWAYS_SENSITIVE,
+		                                    CKA_NEVER_EXTRACTABLE };
 	CK_OBJECT_HANDLE key = add_key(FAKE_SLOT, label, id);
 	set_flag(key, CKA_PRIVATE, CK_FALSE);
 	for (size_t i = 0; i < COUNT(proofs); i++)
@@ -140,7 +146,8 @@ static void creation_takes_no_label_that_is_in_use(void)
 	set_flag(2, CKA_ENCRYPT, CK_FALSE);
 	set_flag(2, CKA_DECRYPT, CK_FALSE);
 	runner_check("key create public", 1, "already has a key");
-	CHECK_FLAGS(2, CK_FALSE, CKA_ENCRYPT); /* a public object is not completed as if it were a pending version */
+	/* a public object is not completed as if it were a pending version */
+	CHECK_FLAGS(2, CK_FALSE, CKA_ENCRYPT);
 	runner_check("key create a\tb", 1, "control character");
 	CHECK_EQUAL(fake_slot->count, 2);
 }
@@ -177,13 +184,18 @@ static void interrupted_rotation_leaves_a_version_that_wraps(void)
 	}
 }
 
-/* A rotation destroys a pending version that has lost its number. Each of these marks shows that a key was in use. */
+/* A rotation destroys a pending version that has lost its number. Each of these marks shows that a
+ * key was in use. */
 static void rotation_destroys_only_a_version_that_never_had_a_use(void)
 {
-	static const CK_ATTRIBUTE_TYPE marks[] = { CKA_START_DATE, CKA_END_DATE, CKA_DECRYPT, CKA_SIGN, CKA_ID, CKA_CLASS /* none */ };
+	static const CK_ATTRIBUTE_TYPE marks[] = { CKA_START_DATE, CKA_END_DATE,
+		                                   CKA_DECRYPT,    CKA_SIGN,
+		                                   CKA_ID,         CKA_CLASS /* none */ };
 	for (size_t i = 0; i < COUNT(marks); i++) {
 		begin_with_file();
-		CK_OBJECT_HANDLE key = add_key(FAKE_SLOT, "master", marks[i] == CKA_ID ? "another program." : VERSION_ID("\1"));
+		CK_OBJECT_HANDLE key = add_key(FAKE_SLOT, "master",
+		                               marks[i] == CKA_ID ? "another program."
+		                                                  : VERSION_ID("\1"));
 		set_flag(key, CKA_LOCAL, CK_TRUE);
 		set_flag(key, CKA_SENSITIVE, CK_TRUE);
 		set_flag(key, CKA_ENCRYPT, CK_FALSE);
@@ -245,14 +257,17 @@ static void id_of_two_master_keys_names_neither(void)
 static void escrowed_key_is_protected_and_its_file_private(void)
 {
 	begin_case();
-	runner_check("key create master --escrow recipient --folder escrow", 0, "Keep the escrow file");
+	runner_check("key create master --escrow recipient --folder escrow", 0,
+	             "Keep the escrow file");
 	CHECK_EQUAL(fake_slot_count_stored(), 1);
 	CHECK_FLAGS(1, CK_TRUE, CKA_PRIVATE, CKA_SENSITIVE); /* the extractable original */
 	CHECK_FLAGS(1, CK_FALSE, CKA_TOKEN, CKA_ENCRYPT, CKA_DECRYPT);
 	check_master(3);
 	CHECK_EQUAL(runner_read_mode("escrow"), 0700);
 	CHECK_EQUAL(runner_read_mode(runner_list("escrow/*")), 0600);
-	CHECK_EQUAL(memcmp(runner_read(runner_list("escrow/*")), fake_slot_get(3, CKA_VALUE)->value, FAKE_KEY_SIZE), 0);
+	CHECK_EQUAL(memcmp(runner_read(runner_list("escrow/*")), fake_slot_get(3, CKA_VALUE)->value,
+	                   FAKE_KEY_SIZE),
+	            0);
 	runner_check("key rotate master", 1, "is in escrow");
 	CHECK_EQUAL(fake_slot_count_stored(), 1);
 }
@@ -262,7 +277,8 @@ static void no_key_is_stored_without_a_whole_escrow_file(void)
 	begin_case();
 	fake_slot->shortens_wrapped_keys = true;
 	runner_check("key create master --escrow recipient", 1, "no key was made");
-	runner_check("key create signer --type rsa-2048 --escrow recipient", 1, "--escrow is for AES");
+	runner_check("key create signer --type rsa-2048 --escrow recipient", 1,
+	             "--escrow is for AES");
 	runner_write("private", "-----BEGIN PRIVATE KEY-----\n");
 	runner_check("key create master --escrow private", 1, "belongs offline");
 	CHECK_EQUAL(fake_slot_count_stored(), 0);
@@ -306,7 +322,8 @@ static void each_byte_of_the_iv_is_random(void)
 	for (int round = 0; round < 8; round++) {
 		runner_check("key wrap master <plain", 0, "craton-wrapped-1 ");
 		for (size_t i = 0; i < COUNT(has_varied); i++)
-			has_varied[i] |= memcmp(first + IV_AT + 2 * i, runner_printed + IV_AT + 2 * i, 2) != 0;
+			has_varied[i] |= memcmp(first + IV_AT + 2 * i,
+			                        runner_printed + IV_AT + 2 * i, 2) != 0;
 	}
 	for (size_t i = 0; i < COUNT(has_varied); i++)
 		CU_ASSERT_TRUE(has_varied[i]);
@@ -321,7 +338,8 @@ static void iv_of_zeros_is_used_only_if_the_token_replaces_it(void)
 	check_refused_output("key wrap master <plain", "cannot encrypt");
 }
 
-/* As docs/disk-format.md has it: the first two fields are the additional data, and the tag has 16 bytes. */
+/* As docs/disk-format.md has it: the first two fields are the additional data, and the tag has 16
+ * bytes. */
 static void openssl_authenticates_the_header_and_the_data(void)
 {
 	uint8_t iv[12], data[64], plain[64] = "";
@@ -332,9 +350,12 @@ static void openssl_authenticates_the_header_and_the_data(void)
 	CU_ASSERT_EQUAL_FATAL(strlen(text), DATA_AT + 52 + 1);
 	CHECK_EQUAL(EVP_DecodeBlock(data, (const uint8_t *)text + DATA_AT, 52), size + 16);
 	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
-	CU_ASSERT_TRUE(EVP_DecryptInit(context, EVP_aes_256_gcm(), fake_slot_get(1, CKA_VALUE)->value, iv) &&
-	               EVP_DecryptUpdate(context, NULL, &done, (const uint8_t *)text, IV_AT - 1) && EVP_DecryptUpdate(context, plain, &done, data, size) &&
-	               EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_SET_TAG, 16, data + size) && EVP_DecryptFinal(context, plain + size, &done));
+	CU_ASSERT_TRUE(EVP_DecryptInit(context, EVP_aes_256_gcm(),
+	                               fake_slot_get(1, CKA_VALUE)->value, iv) &&
+	               EVP_DecryptUpdate(context, NULL, &done, (const uint8_t *)text, IV_AT - 1) &&
+	               EVP_DecryptUpdate(context, plain, &done, data, size) &&
+	               EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_SET_TAG, 16, data + size) &&
+	               EVP_DecryptFinal(context, plain + size, &done));
 	EVP_CIPHER_CTX_free(context);
 	CU_ASSERT_STRING_EQUAL(plain, SECRET);
 }
@@ -383,28 +404,36 @@ static void write_slot_secret(const char *path, CK_OBJECT_HANDLE key, const char
 	sha256(&(struct bytes){ checked_text, strlen(checked_text) }, 1, hash);
 	snprintf(plain, sizeof plain, "%.64shunter2", hex_format(hash, sizeof hash).text);
 	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
-	CU_ASSERT_TRUE(EVP_EncryptInit(context, EVP_aes_256_cbc(), fake_slot_get(key, CKA_VALUE)->value, iv) &&
-	               EVP_EncryptUpdate(context, data, &size, (const uint8_t *)plain, (int)strlen(plain)) && EVP_EncryptFinal(context, data + size, &last));
+	CU_ASSERT_TRUE(EVP_EncryptInit(context, EVP_aes_256_cbc(),
+	                               fake_slot_get(key, CKA_VALUE)->value, iv) &&
+	               EVP_EncryptUpdate(context, data, &size, (const uint8_t *)plain,
+	                                 (int)strlen(plain)) &&
+	               EVP_EncryptFinal(context, data + size, &last));
 	EVP_CIPHER_CTX_free(context);
 	EVP_EncodeBlock(base64, data, size + last);
-	snprintf(line, sizeof line, "%s %.32s %s\n", format_id(key, id), hex_format(iv, sizeof iv).text, base64);
+	snprintf(line, sizeof line, "%s %.32s %s\n", format_id(key, id),
+	         hex_format(iv, sizeof iv).text, base64);
 	runner_write(path, line);
 }
 
 static void file_of_slot_secret_needs_its_checksum_and_its_own_key(void)
 {
 	begin_with_file();
-	CK_OBJECT_HANDLE own = add_key(FAKE_SLOT, "database-master-636b0000000130313233343536373839", VERSION_ID("\1"));
+	CK_OBJECT_HANDLE own = add_key(
+		FAKE_SLOT, "database-master-636b0000000130313233343536373839", VERSION_ID("\1"));
 	write_slot_secret("legacy", own, "hunter2");
 	runner_check("key unwrap master <legacy", 0, "hunter2\n");
 	write_slot_secret("legacy", own, "hunter3");
 	check_refused_output("key unwrap <legacy", "it was changed");
-	write_slot_secret("legacy", add_key(FAKE_SLOT, "database-master-01", VERSION_ID("\2")), "hunter2");
+	write_slot_secret("legacy", add_key(FAKE_SLOT, "database-master-01", VERSION_ID("\2")),
+	                  "hunter2");
 	check_refused_output("key unwrap master <legacy", "belongs to the key");
-	runner_check("key wrap database-master-636b0000000130313233343536373839 <plain >wrapped", 0, "");
+	runner_check("key wrap database-master-636b0000000130313233343536373839 <plain >wrapped", 0,
+	             "");
 	check_refused_output("key unwrap master <wrapped", "belongs to the key");
 	write_slot_secret("legacy", 1, "hunter2");
-	runner_check("key rewrap master legacy", 0, "rewrapped"); /* to AES-GCM, although its key is the newest */
+	/* to AES-GCM, although its key is the newest */
+	runner_check("key rewrap master legacy", 0, "rewrapped");
 }
 
 static void input_and_output_are_never_cut_off_silently(void)
@@ -432,7 +461,8 @@ static void rewrap_keeps_mode_and_link_and_follows_no_planted_draft(void)
 {
 	begin_with_old_file();
 	runner_write("victim", "victim");
-	CU_ASSERT_TRUE(chmod("wrapped", 0440) == 0 && symlink("wrapped", "link") == 0 && symlink("victim", ".craton-rewrap") == 0);
+	CU_ASSERT_TRUE(chmod("wrapped", 0440) == 0 && symlink("wrapped", "link") == 0 &&
+	               symlink("victim", ".craton-rewrap") == 0);
 	runner_check("key rewrap master link", 0, "rewrapped");
 	check_wrapped_by("wrapped", 2);
 	CHECK_EQUAL(runner_read_mode("wrapped"), 0440);
@@ -456,8 +486,12 @@ static void rewrap_keeps_the_owner(void)
 static void rewrap_keeps_the_access_list_and_adds_none(void)
 {
 	/* user::rw-, user:1234:r--, group::---, mask::r--, other::--- */
-	static const char list[] = "\2\0\0\0" "\1\0\6\0\377\377\377\377" "\2\0\4\0\322\4\0\0" "\4\0\0\0\377\377\377\377" "\20\0\4\0\377\377\377\377"
-	                           "\40\0\0\0\377\377\377\377";
+	static const char list[] = "\2\0\0\0"
+				   "\1\0\6\0\377\377\377\377"
+				   "\2\0\4\0\322\4\0\0"
+				   "\4\0\0\0\377\377\377\377"
+				   "\20\0\4\0\377\377\377\377"
+				   "\40\0\0\0\377\377\377\377";
 	begin_with_old_file();
 	runner_write("listed", runner_read("wrapped"));
 	if (setxattr("listed", "system.posix_acl_access", list, sizeof list - 1, 0) != 0)
@@ -492,7 +526,9 @@ static atomic_bool has_ended;
 static bool has_waited_or_ended(void)
 {
 	char printed[256] = "";
-	return (pread(STDERR_FILENO, printed, sizeof printed - 1, 0) > 0 && strstr(printed, "has locked")) || atomic_load(&has_ended);
+	return (pread(STDERR_FILENO, printed, sizeof printed - 1, 0) > 0 &&
+	        strstr(printed, "has locked")) ||
+	       atomic_load(&has_ended);
 }
 
 /* As the MariaDB plugin would: it replaces the file while it holds the lock. */
@@ -513,7 +549,8 @@ static void rewrap_reads_the_file_only_when_it_has_the_lock(void)
 	runner_check("key wrap master <plain >newer", 0, "");
 	runner_check("key rotate master", 0, "");
 	int folder = open(".", O_RDONLY | O_CLOEXEC);
-	CU_ASSERT_TRUE_FATAL(flock(folder, LOCK_SH) == 0 && pthread_create(&holder, NULL, replace_when_awaited, &folder) == 0);
+	CU_ASSERT_TRUE_FATAL(flock(folder, LOCK_SH) == 0 &&
+	                     pthread_create(&holder, NULL, replace_when_awaited, &folder) == 0);
 	runner_check("key rewrap master wrapped", 0, "has locked the folder");
 	atomic_store(&has_ended, true);
 	AWAIT_THREAD(holder, &result);
@@ -590,40 +627,38 @@ static void part_that_another_key_shares_is_not_destroyed(void)
 }
 
 TESTS_WITH("cli: key commands", NULL, end_case,
-	SAY(pin_goes_only_to_our_library_and_the_named_slot),
-	SAY(wrong_pin_is_tried_once_and_ends_the_command),
-	SAY(commands_that_set_pins_wipe_them),
-	SAY(new_keys_are_protected_and_have_only_their_own_uses),
-	SAY(new_key_has_no_use_before_it_has_won_its_number),
-	SAY(creation_takes_no_label_that_is_in_use),
-	SAY(no_key_is_made_while_a_required_member_is_not_ready),
-	SAY(rotation_leaves_the_old_version_only_its_decryption),
-	SAY(interrupted_rotation_leaves_a_version_that_wraps),
-	SAY(rotation_destroys_only_a_version_that_never_had_a_use),
-	SAY(version_that_was_stripped_of_its_uses_is_not_switched_on_again),
-	SAY(keys_of_other_programs_are_not_taken_for_versions),
-	SAY(public_object_is_no_version_and_hides_none),
-	SAY(id_of_two_master_keys_names_neither),
-	SAY(escrowed_key_is_protected_and_its_file_private),
-	SAY(no_key_is_stored_without_a_whole_escrow_file),
-	SAY(rotation_ends_with_a_whole_file_for_its_own_recipient),
-	SAY(rotation_with_escrow_goes_beyond_a_version_that_was_begun_without),
-	SAY(each_byte_of_the_iv_is_random),
-	SAY(iv_of_zeros_is_used_only_if_the_token_replaces_it),
-	SAY(openssl_authenticates_the_header_and_the_data),
-	SAY(changed_character_anywhere_gives_no_output),
-	SAY(result_that_does_not_unwrap_is_discarded),
-	SAY(unwrap_takes_only_a_private_key_of_the_given_label),
-	SAY(file_of_slot_secret_needs_its_checksum_and_its_own_key),
-	SAY(input_and_output_are_never_cut_off_silently),
-	SAY(rewrap_keeps_mode_and_link_and_follows_no_planted_draft),
-	SAY(rewrap_keeps_the_owner),
-	SAY(rewrap_keeps_the_access_list_and_adds_none),
-	SAY(failed_rewrap_leaves_the_file_and_is_reported),
-	SAY(rewrap_reads_the_file_only_when_it_has_the_lock),
-	SAY(retired_key_makes_nothing_new_and_still_decrypts),
-	SAY(interrupted_retirement_makes_no_old_version_the_newest),
-	SAY(version_that_forbids_it_stops_a_command_before_any_change),
-	SAY(destruction_takes_only_the_version_that_was_named),
-	SAY(pair_is_destroyed_only_by_its_private_name_and_that_half_last),
-	SAY(part_that_another_key_shares_is_not_destroyed))
+           SAY(pin_goes_only_to_our_library_and_the_named_slot),
+           SAY(wrong_pin_is_tried_once_and_ends_the_command), SAY(commands_that_set_pins_wipe_them),
+           SAY(new_keys_are_protected_and_have_only_their_own_uses),
+           SAY(new_key_has_no_use_before_it_has_won_its_number),
+           SAY(creation_takes_no_label_that_is_in_use),
+           SAY(no_key_is_made_while_a_required_member_is_not_ready),
+           SAY(rotation_leaves_the_old_version_only_its_decryption),
+           SAY(interrupted_rotation_leaves_a_version_that_wraps),
+           SAY(rotation_destroys_only_a_version_that_never_had_a_use),
+           SAY(version_that_was_stripped_of_its_uses_is_not_switched_on_again),
+           SAY(keys_of_other_programs_are_not_taken_for_versions),
+           SAY(public_object_is_no_version_and_hides_none),
+           SAY(id_of_two_master_keys_names_neither),
+           SAY(escrowed_key_is_protected_and_its_file_private),
+           SAY(no_key_is_stored_without_a_whole_escrow_file),
+           SAY(rotation_ends_with_a_whole_file_for_its_own_recipient),
+           SAY(rotation_with_escrow_goes_beyond_a_version_that_was_begun_without),
+           SAY(each_byte_of_the_iv_is_random),
+           SAY(iv_of_zeros_is_used_only_if_the_token_replaces_it),
+           SAY(openssl_authenticates_the_header_and_the_data),
+           SAY(changed_character_anywhere_gives_no_output),
+           SAY(result_that_does_not_unwrap_is_discarded),
+           SAY(unwrap_takes_only_a_private_key_of_the_given_label),
+           SAY(file_of_slot_secret_needs_its_checksum_and_its_own_key),
+           SAY(input_and_output_are_never_cut_off_silently),
+           SAY(rewrap_keeps_mode_and_link_and_follows_no_planted_draft),
+           SAY(rewrap_keeps_the_owner), SAY(rewrap_keeps_the_access_list_and_adds_none),
+           SAY(failed_rewrap_leaves_the_file_and_is_reported),
+           SAY(rewrap_reads_the_file_only_when_it_has_the_lock),
+           SAY(retired_key_makes_nothing_new_and_still_decrypts),
+           SAY(interrupted_retirement_makes_no_old_version_the_newest),
+           SAY(version_that_forbids_it_stops_a_command_before_any_change),
+           SAY(destruction_takes_only_the_version_that_was_named),
+           SAY(pair_is_destroyed_only_by_its_private_name_and_that_half_last),
+           SAY(part_that_another_key_shares_is_not_destroyed))

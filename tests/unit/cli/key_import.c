@@ -1,4 +1,5 @@
-/* The parts of `craton key import` that need no slot, and public keys as text. It runs in the top of the source tree. */
+/* The parts of `craton key import` that need no slot, and public keys as text. It runs in the top
+ * of the source tree. */
 #include "base/array.h"
 #include "base/file.h"
 #include "cli/key/import/chain.h"
@@ -12,7 +13,8 @@
 
 #define CORPUS "tests/fuzz/corpus/key_file/"
 #define TEXT(text) ((struct bytes){ (text), strlen(text) })
-#define CHECK_COMPLAINT(part) CU_ASSERT_STRING_EQUAL(strstr(complaint.text, part) ? (part) : complaint.text, part)
+#define CHECK_COMPLAINT(part) \
+	CU_ASSERT_STRING_EQUAL(strstr(complaint.text, part) ? (part) : complaint.text, part)
 
 static char passphrase_file[] = "/tmp/craton-passphrase-XXXXXX";
 static struct key_file sample = { .path = CORPUS "pem" }, file;
@@ -35,10 +37,13 @@ static void tear_down(void)
 	key_file_finish(&file);
 }
 
-static enum err parse_bytes(const void *data, size_t size, const char *passphrase, const char *alias)
+static enum err parse_bytes(const void *data, size_t size, const char *passphrase,
+                            const char *alias)
 {
 	key_file_finish(&file);
-	file = (struct key_file){ .path = "f", .passphrase_file = passphrase_file, .wanted_alias = alias };
+	file = (struct key_file){ .path = "f",
+		                  .passphrase_file = passphrase_file,
+		                  .wanted_alias = alias };
 	FILE *out = fopen(passphrase_file, "w");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(out);
 	fputs(passphrase, out);
@@ -61,7 +66,8 @@ static enum err parse_saved(const char *start, const char *line_end, bool is_wid
 	buf_init(&text, KEY_FILE_SIZE_MAX);
 	buf_add(&text, start, strlen(start));
 	for (size_t i = 0; i < pem.size; i++) {
-		struct bytes piece = pem.data[i] == '\n' ? TEXT(line_end) : (struct bytes){ &pem.data[i], 1 };
+		struct bytes piece = pem.data[i] == '\n' ? TEXT(line_end)
+		                                         : (struct bytes){ &pem.data[i], 1 };
 		buf_add(&text, piece.data, piece.size);
 		buf_add(&text, "", is_wide);
 	}
@@ -82,9 +88,12 @@ static void pem_is_read_however_it_was_saved(void)
 static void damaged_block_is_refused_with_its_line(void)
 {
 	static const char *const cases[][2] = {
-		{ "text\r\n-----BEGIN CERTIFICATE-----\nMIIB\n-----BEGIN PRIVATE KEY-----\n", "f:2: the block has no END line" },
-		{ "-----BEGIN CERTIFICATE-----\nMI?B\n-----END CERTIFICATE-----\n", "f:1: the block is not valid Base64" },
-		{ "\n\n-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n", "f:3: the CERTIFICATE is damaged" },
+		{ "text\r\n-----BEGIN CERTIFICATE-----\nMIIB\n-----BEGIN PRIVATE KEY-----\n",
+		  "f:2: the block has no END line" },
+		{ "-----BEGIN CERTIFICATE-----\nMI?B\n-----END CERTIFICATE-----\n",
+		  "f:1: the block is not valid Base64" },
+		{ "\n\n-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n",
+		  "f:3: the CERTIFICATE is damaged" },
 		{ "ssh-ed25519 AAAA", "only a public key" },
 		{ "\xfe\xed\xfe\xed", "keytool -importkeystore" },
 		{ "", "is empty" },
@@ -111,7 +120,8 @@ static PKCS12 *create_old_pkcs12(const char *password)
 {
 	derivation_load_ciphers();
 	OSSL_LIB_CTX *previous = OSSL_LIB_CTX_set0_default(digest_context());
-	PKCS12 *pkcs12 = PKCS12_create(password, "web", sample.key, sample.certificates[0], NULL, NID_pbe_WithSHA1And3_Key_TripleDES_CBC,
+	PKCS12 *pkcs12 = PKCS12_create(password, "web", sample.key, sample.certificates[0], NULL,
+	                               NID_pbe_WithSHA1And3_Key_TripleDES_CBC,
 	                               NID_pbe_WithSHA1And40BitRC2_CBC, 1, 1, 0);
 	OSSL_LIB_CTX_set0_default(previous);
 	return pkcs12;
@@ -121,7 +131,8 @@ static void pkcs12_opens_with_old_ciphers_and_any_password(void)
 {
 	check_sample(parse_pkcs12(create_old_pkcs12(""), "unused", NULL));
 	check_sample(parse_pkcs12(create_old_pkcs12(NULL), "unused", NULL));
-	check_sample(parse_pkcs12(create_old_pkcs12("p\xc3\xa4\xe2\x82\xac"), "\xef\xbb\xbfp\xc3\xa4\xe2\x82\xac\r\n", NULL));
+	check_sample(parse_pkcs12(create_old_pkcs12("p\xc3\xa4\xe2\x82\xac"),
+	                          "\xef\xbb\xbfp\xc3\xa4\xe2\x82\xac\r\n", NULL));
 	CU_ASSERT_STRING_EQUAL(file.alias, "web");
 	CHECK_EQUAL(parse_pkcs12(create_old_pkcs12("right"), "wrong", NULL), ERR_CONFIG);
 	CHECK_COMPLAINT("the passphrase is wrong");
@@ -174,8 +185,10 @@ static void costly_derivation_is_refused_in_pkcs8(void)
 	unsigned char salt[8] = { 0 }, iv[16] = { 0 };
 	OSSL_LIB_CTX *previous = OSSL_LIB_CTX_set0_default(digest_context());
 	X509_ALGOR *schemes[] = {
-		PKCS5_pbe_set(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, KEY_FILE_ITERATIONS_MAX + 1, salt, sizeof salt),
-		PKCS5_pbe2_set_iv(EVP_aes_128_cbc(), KEY_FILE_ITERATIONS_MAX + 1, salt, sizeof salt, iv, -1),
+		PKCS5_pbe_set(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, KEY_FILE_ITERATIONS_MAX + 1,
+		              salt, sizeof salt),
+		PKCS5_pbe2_set_iv(EVP_aes_128_cbc(), KEY_FILE_ITERATIONS_MAX + 1, salt, sizeof salt,
+		                  iv, -1),
 		PKCS5_pbe2_set_scrypt(EVP_aes_128_cbc(), salt, sizeof salt, iv, 16384, 8, 100),
 		NULL,
 	};
@@ -204,15 +217,21 @@ static void costly_derivation_is_refused_in_each_part_of_pkcs12(void)
 {
 	unsigned char salt[8] = { 0 };
 	OSSL_LIB_CTX *previous = OSSL_LIB_CTX_set0_default(digest_context());
-	X509_ALGOR *scheme = PKCS5_pbe_set(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, KEY_FILE_ITERATIONS_MAX, salt, sizeof salt);
+	X509_ALGOR *scheme = PKCS5_pbe_set(NID_pbe_WithSHA1And3_Key_TripleDES_CBC,
+	                                   KEY_FILE_ITERATIONS_MAX, salt, sizeof salt);
 	STACK_OF(PKCS12_SAFEBAG) *bags = sk_PKCS12_SAFEBAG_new_null();
-	PKCS7 *encrypted = PKCS12_pack_p7encdata(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, "", 0, salt, sizeof salt, 1, bags);
+	PKCS7 *encrypted = PKCS12_pack_p7encdata(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, "", 0,
+	                                         salt, sizeof salt, 1, bags);
 	X509_ALGOR_copy(encrypted->d.encrypted->enc_data->algorithm, scheme);
 	sk_PKCS12_SAFEBAG_push(bags, PKCS12_SAFEBAG_create0_pkcs8(create_encrypted_key(scheme)));
-	PKCS12 *archives[] = { create_archive(encrypted), create_archive(PKCS12_pack_p7data(bags)), NULL }, *mac_only = create_key_store(sample.key);
+	PKCS12 *archives[] = { create_archive(encrypted), create_archive(PKCS12_pack_p7data(bags)),
+		               NULL },
+	       *mac_only = create_key_store(sample.key);
 	for (size_t i = 0; archives[i]; i++)
 		CHECK_EQUAL(PKCS12_set_mac(archives[i], "", 0, salt, sizeof salt, 2, NULL), 1);
-	CHECK_EQUAL(PKCS12_setup_mac(mac_only, KEY_FILE_ITERATIONS_MAX + 1, salt, sizeof salt, EVP_sha256()), 1);
+	CHECK_EQUAL(PKCS12_setup_mac(mac_only, KEY_FILE_ITERATIONS_MAX + 1, salt, sizeof salt,
+	                             EVP_sha256()),
+	            1);
 	OSSL_LIB_CTX_set0_default(previous);
 	for (size_t i = 0; archives[i]; i++)
 		check_too_costly(parse_pkcs12(archives[i], "", NULL));
@@ -224,14 +243,19 @@ static void costly_derivation_is_refused_in_each_part_of_pkcs12(void)
 static void openssh_key_gives_the_public_line_of_ssh_keygen(void)
 {
 	static const char *const cases[][2] = {
-		{ CORPUS "openssh-ecdsa",
-		  "ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBKBAhGoWmUaEN/jd/0PmdULNKvPz75IBNyHaz2"
-		  "oTXtb2AwBmpG7IjjPPTlbTjd4X4Y2+CBlSaooorUWu4qWYVGY=" },
+		{ CORPUS "openssh-ecdsa", "ecdsa-sha2-nistp256 "
+		                          "AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBKBA"
+		                          "hGoWmUaEN/jd/0PmdULNKvPz75IBNyHaz2"
+		                          "oTXtb2AwBmpG7IjjPPTlbTjd4X4Y2+CBlSaooorUWu4qWYVGY=" },
 		{ CORPUS "openssh-ed25519",
-		  "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIE6F8QWSwJM7JNBOg4D7ycJ5oFTtEzPCYE0d0ZN+GmZa" },
-		{ CORPUS "openssh-rsa",
-		  "ssh-rsa AAAAB3NzaC1yc2EAAAADAQABAAAAgQC7oLkfr1rZSrkOfrUJvFyPTX1nsjWLagNvNb9YeO5ZWh28hIeoabRwvC2+7D08wlx65VQFk2"
-		  "8jYqmRnw3nVojeDTJtA0W/Z7ODUou61u0jFHBdSnb5bYb0O+Tqr+uxGOALfqa2gkaRhswMsR491PLFT0/4r/p12GvDvArzpLRWjw==" },
+		  "ssh-ed25519 "
+		  "AAAAC3NzaC1lZDI1NTE5AAAAIE6F8QWSwJM7JNBOg4D7ycJ5oFTtEzPCYE0d0ZN+GmZa" },
+		{ CORPUS "openssh-rsa", "ssh-rsa "
+		                        "AAAAB3NzaC1yc2EAAAADAQABAAAAgQC7oLkfr1rZSrkOfrUJvFyPTX1nsj"
+		                        "WLagNvNb9YeO5ZWh28hIeoabRwvC2+7D08wlx65VQFk2"
+		                        "8jYqmRnw3nVojeDTJtA0W/"
+		                        "Z7ODUou61u0jFHBdSnb5bYb0O+Tqr+"
+		                        "uxGOALfqa2gkaRhswMsR491PLFT0/4r/p12GvDvArzpLRWjw==" },
 	};
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		struct key_file key = { .path = cases[i][0] };
@@ -273,17 +297,20 @@ static void certificate_of_another_key_is_not_selected(void)
 
 /* ---- post-quantum keys; these cases pass with and without the algorithms in OpenSSL */
 
-static void read_post_quantum_key(const char *path, struct attribute_list *key, struct key_secrets *secrets)
+static void read_post_quantum_key(const char *path, struct attribute_list *key,
+                                  struct key_secrets *secrets)
 {
 	key_file_finish(&file);
 	file = (struct key_file){ .path = path };
 	enum err err = key_file_read(&file, &complaint);
 	CU_ASSERT_STRING_EQUAL_FATAL(err == ERR_OK ? "" : complaint.text, "");
-	err = file.key ? key_parts_describe_private(file.key, "f", key, secrets, &complaint) : key_parts_describe_value(&file.value, key, secrets, &complaint);
+	err = file.key ? key_parts_describe_private(file.key, "f", key, secrets, &complaint)
+	               : key_parts_describe_value(&file.value, key, secrets, &complaint);
 	CU_ASSERT_EQUAL_FATAL(err, ERR_OK);
 }
 
-/* OpenSSL made the files from the seed 00 01 02 and so on. `end` is the last two bytes of the first secret. */
+/* OpenSSL made the files from the seed 00 01 02 and so on. `end` is the last two bytes of the first
+ * secret. */
 static void each_pkcs8_form_gives_its_secrets(void)
 {
 	static const struct {
@@ -293,7 +320,8 @@ static void each_pkcs8_form_gives_its_secrets(void)
 		unsigned end;
 	} cases[] = {
 		{ CORPUS "ml-dsa-seed", "ML-DSA-44", CKA_SIGN, CKA_SEED, 32, 0x1e1f },
-		{ CORPUS "ml-kem-expanded", "ML-KEM-512", CKA_DECAPSULATE, CKA_VALUE, 1632, 0x3e3f },
+		{ CORPUS "ml-kem-expanded", "ML-KEM-512", CKA_DECAPSULATE, CKA_VALUE, 1632,
+		  0x3e3f },
 		{ CORPUS "ml-kem-both", "ML-KEM-512", CKA_DECAPSULATE, CKA_SEED, 64, 0x3e3f },
 		{ CORPUS "slh-dsa", "SLH-DSA-SHA2-128f", CKA_SIGN, CKA_VALUE, 64, 0xe1b5 },
 	};
@@ -317,7 +345,9 @@ static void private_value_of_another_size_is_refused(void)
 	const uint8_t seed[2 + 32 + 1] = { 0x80, 32 };
 	for (size_t size = 0; size <= sizeof seed; size++) {
 		struct private_value value;
-		CHECK_EQUAL(private_value_parse(parameter_set_find_name("ML-DSA-44"), (struct bytes){ seed, size }, &value), size == 2 + 32);
+		CHECK_EQUAL(private_value_parse(parameter_set_find_name("ML-DSA-44"),
+		                                (struct bytes){ seed, size }, &value),
+		            size == 2 + 32);
 		private_value_finish(&value);
 	}
 }
@@ -325,7 +355,8 @@ static void private_value_of_another_size_is_refused(void)
 /* The file has a certificate, then its public key as OpenSSL 3.5 prints it. */
 static void ml_dsa_certificate_gives_the_public_key_of_openssl(void)
 {
-	struct key_file certificate = { .path = CORPUS "ml-dsa-certificate" }, none = { .path = NULL };
+	struct key_file certificate = { .path = CORPUS "ml-dsa-certificate" },
+			none = { .path = NULL };
 	struct attribute_list key = { 0 };
 	struct buf expected, text;
 	struct chain chain;
@@ -333,11 +364,14 @@ static void ml_dsa_certificate_gives_the_public_key_of_openssl(void)
 	buf_init(&text, PUBLIC_KEY_TEXT_SIZE_MAX);
 	CU_ASSERT_EQUAL_FATAL(file_read(certificate.path, &expected), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(key_file_read(&certificate, &complaint), ERR_OK);
-	CHECK_EQUAL(key_parts_describe_certificate(certificate.certificates[0], "f", &key, &complaint), ERR_OK);
+	CHECK_EQUAL(
+		key_parts_describe_certificate(certificate.certificates[0], "f", &key, &complaint),
+		ERR_OK);
 	CHECK_EQUAL(public_key_write_pem(&key, &text, &complaint), ERR_OK);
 	buf_add_u8(&expected, 0);
 	buf_add_u8(&text, 0);
-	CU_ASSERT_STRING_EQUAL(text.data, strstr((const char *)expected.data, "-----BEGIN PUBLIC KEY"));
+	CU_ASSERT_STRING_EQUAL(text.data,
+	                       strstr((const char *)expected.data, "-----BEGIN PUBLIC KEY"));
 	CHECK_EQUAL(public_key_write_ssh(&key, &text, &complaint), ERR_CONFIG);
 	chain_select(&key, &certificate, &none, &chain);
 	CHECK_EQUAL(chain.count, 1);
@@ -366,44 +400,60 @@ static void each_parameter_set_is_a_type_to_create(void)
 
 /* ---- names */
 
-#define OBJECT(class, label, id, likeness) { CKO_##class, TEXT(label), TEXT(id), LIKENESS_##likeness, .handle = 0 }
-#define CHECK_PLACE(request, expected_verdict, expected_name, ...)                                                                      \
-	do {                                                                                                                            \
-		struct neighbour objects[] = { __VA_ARGS__ };                                                                           \
-		struct placement place = placement_decide(&(request), objects, COUNT(objects));                                         \
-		char name[64];                                                                                                          \
-		snprintf(name, sizeof name, "%.*s/%.*s", (int)place.label.size, (const char *)place.label.data, (int)place.id.size,     \
-		         (const char *)place.id.data);                                                                                  \
-		CHECK_EQUAL(place.verdict, PLACEMENT_##expected_verdict);                                                               \
-		CU_ASSERT_STRING_EQUAL(name, expected_name);                                                                            \
+#define OBJECT(class, label, id, likeness) \
+	{ CKO_##class, TEXT(label), TEXT(id), LIKENESS_##likeness, .handle = 0 }
+#define CHECK_PLACE(request, expected_verdict, expected_name, ...) \
+	do { \
+		struct neighbour objects[] = { __VA_ARGS__ }; \
+		struct placement place = placement_decide(&(request), objects, COUNT(objects)); \
+		char name[64]; \
+		snprintf(name, sizeof name, "%.*s/%.*s", (int)place.label.size, \
+		         (const char *)place.label.data, (int)place.id.size, \
+		         (const char *)place.id.data); \
+		CHECK_EQUAL(place.verdict, PLACEMENT_##expected_verdict); \
+		CU_ASSERT_STRING_EQUAL(name, expected_name); \
 	} while (0)
 
 static void new_key_takes_no_name_that_is_in_use(void)
 {
-	struct placement_request key = { TEXT("web"), TEXT("1"), .is_label_given = true, .has_key = true };
+	struct placement_request key = { TEXT("web"), TEXT("1"), .is_label_given = true,
+		                         .has_key = true };
 	CHECK_PLACE(key, NEW, "web/1", OBJECT(PRIVATE_KEY, "old", "2", SAME));
 	CHECK_PLACE(key, LABEL_TAKEN, "web/1", OBJECT(SECRET_KEY, "web", "2", OTHER));
 	CHECK_PLACE(key, LABEL_TAKEN, "web/1", OBJECT(PRIVATE_KEY, "web", "1", UNKNOWN));
-	CHECK_PLACE(key, LABEL_TAKEN, "web/1", OBJECT(CERTIFICATE, "web", "1", SAME), OBJECT(PRIVATE_KEY, "web", "2", OTHER));
+	CHECK_PLACE(key, LABEL_TAKEN, "web/1", OBJECT(CERTIFICATE, "web", "1", SAME),
+	            OBJECT(PRIVATE_KEY, "web", "2", OTHER));
 	CHECK_PLACE(key, ID_TAKEN, "web/1", OBJECT(PRIVATE_KEY, "old", "1", SAME));
-	CHECK_PLACE(key, NEW, "web/1", OBJECT(CERTIFICATE, "web", "1", OTHER), OBJECT(PUBLIC_KEY, "web", "2", SAME));
+	CHECK_PLACE(key, NEW, "web/1", OBJECT(CERTIFICATE, "web", "1", OTHER),
+	            OBJECT(PUBLIC_KEY, "web", "2", SAME));
 }
 
 static void key_in_the_slot_keeps_its_name(void)
 {
-	struct placement_request key = { TEXT("file"), TEXT("1"), .has_key = true }, certificate = { TEXT("file"), TEXT("1"), .has_key = false };
-	CHECK_PLACE(key, KNOWN, "web/2", OBJECT(PUBLIC_KEY, "file", "1", SAME), OBJECT(PRIVATE_KEY, "web", "2", SAME));
-	CHECK_PLACE(key, NEW, "file/1", OBJECT(PUBLIC_KEY, "web", "2", SAME), OBJECT(PRIVATE_KEY, "web", "2", OTHER));
-	CHECK_PLACE(certificate, KNOWN, "file/2", OBJECT(PRIVATE_KEY, "", "2", SAME), OBJECT(CERTIFICATE, "web", "4", SAME), OBJECT(PRIVATE_KEY, "web", "3", OTHER));
-	CHECK_PLACE(certificate, AMBIGUOUS, "a/2", OBJECT(PRIVATE_KEY, "a", "2", SAME), OBJECT(PRIVATE_KEY, "b", "3", SAME));
+	struct placement_request key = { TEXT("file"), TEXT("1"), .has_key = true },
+				 certificate = { TEXT("file"), TEXT("1"), .has_key = false };
+	CHECK_PLACE(key, KNOWN, "web/2", OBJECT(PUBLIC_KEY, "file", "1", SAME),
+	            OBJECT(PRIVATE_KEY, "web", "2", SAME));
+	CHECK_PLACE(key, NEW, "file/1", OBJECT(PUBLIC_KEY, "web", "2", SAME),
+	            OBJECT(PRIVATE_KEY, "web", "2", OTHER));
+	CHECK_PLACE(certificate, KNOWN, "file/2", OBJECT(PRIVATE_KEY, "", "2", SAME),
+	            OBJECT(CERTIFICATE, "web", "4", SAME), OBJECT(PRIVATE_KEY, "web", "3", OTHER));
+	CHECK_PLACE(certificate, AMBIGUOUS, "a/2", OBJECT(PRIVATE_KEY, "a", "2", SAME),
+	            OBJECT(PRIVATE_KEY, "b", "3", SAME));
 	CHECK_PLACE(certificate, KNOWN, "peer/2", OBJECT(PUBLIC_KEY, "peer", "2", SAME));
-	CHECK_PLACE(certificate, KNOWN, "file/3", OBJECT(PUBLIC_KEY, "file", "2", SAME), OBJECT(PRIVATE_KEY, "", "3", SAME));
+	CHECK_PLACE(certificate, KNOWN, "file/3", OBJECT(PUBLIC_KEY, "file", "2", SAME),
+	            OBJECT(PRIVATE_KEY, "", "3", SAME));
 	CHECK_PLACE(certificate, NO_KEY, "file/1", OBJECT(CERTIFICATE, "web", "2", SAME));
 }
 
-TESTS_WITH("cli key import", set_up, tear_down, SAY(pem_is_read_however_it_was_saved), SAY(damaged_block_is_refused_with_its_line),
-           SAY(pkcs12_opens_with_old_ciphers_and_any_password), SAY(label_chooses_among_the_keys_of_pkcs12),
-           SAY(costly_derivation_is_refused_in_pkcs8), SAY(costly_derivation_is_refused_in_each_part_of_pkcs12),
-           SAY(openssh_key_gives_the_public_line_of_ssh_keygen), SAY(certificate_of_another_key_is_not_selected), SAY(new_key_takes_no_name_that_is_in_use),
-           SAY(key_in_the_slot_keeps_its_name), SAY(each_pkcs8_form_gives_its_secrets), SAY(private_value_of_another_size_is_refused),
-           SAY(ml_dsa_certificate_gives_the_public_key_of_openssl), SAY(each_parameter_set_is_a_type_to_create))
+TESTS_WITH("cli key import", set_up, tear_down, SAY(pem_is_read_however_it_was_saved),
+           SAY(damaged_block_is_refused_with_its_line),
+           SAY(pkcs12_opens_with_old_ciphers_and_any_password),
+           SAY(label_chooses_among_the_keys_of_pkcs12), SAY(costly_derivation_is_refused_in_pkcs8),
+           SAY(costly_derivation_is_refused_in_each_part_of_pkcs12),
+           SAY(openssh_key_gives_the_public_line_of_ssh_keygen),
+           SAY(certificate_of_another_key_is_not_selected),
+           SAY(new_key_takes_no_name_that_is_in_use), SAY(key_in_the_slot_keeps_its_name),
+           SAY(each_pkcs8_form_gives_its_secrets), SAY(private_value_of_another_size_is_refused),
+           SAY(ml_dsa_certificate_gives_the_public_key_of_openssl),
+           SAY(each_parameter_set_is_a_type_to_create))

@@ -4,7 +4,9 @@
 #include "tests/support/kmip_record.h"
 #include "tests/unit/cli/key_case.h"
 
-#define KMIP_ID "ck\0\0\0\7" "0123456789" /* a random id may look like a version's */
+#define KMIP_ID \
+	"ck\0\0\0\7" \
+	"0123456789" /* a random id may look like a version's */
 #define KMIP_ID_TEXT "636b0000000730313233343536373839"
 
 static CK_OBJECT_HANDLE add_kmip_key(const char *label, struct test_record record)
@@ -28,14 +30,19 @@ static void state_is_that_of_the_present_time(void)
 		int64_t activation_s, deactivation_s;
 		const char *word, *fields;
 	} cases[] = {
-		{ KMIP_PRE_ACTIVE, KMIP_NO_DATE, KMIP_NO_DATE, " kmip:pre-active ", "\"version\":0,\"state\":\"active\",\"kmip_state\":\"pre-active\"" },
-		{ KMIP_PRE_ACTIVE, 1, KMIP_NO_DATE, " kmip:active ", "\"state\":\"active\",\"kmip_state\":\"active\"" },
-		{ KMIP_ACTIVE, 1, 2, " kmip:deactivated ", "\"state\":\"retired\",\"kmip_state\":\"deactivated\"" },
-		{ KMIP_COMPROMISED, 1, 2, " kmip:compromised ", "\"state\":\"retired\",\"kmip_state\":\"compromised\"" },
+		{ KMIP_PRE_ACTIVE, KMIP_NO_DATE, KMIP_NO_DATE, " kmip:pre-active ",
+		  "\"version\":0,\"state\":\"active\",\"kmip_state\":\"pre-active\"" },
+		{ KMIP_PRE_ACTIVE, 1, KMIP_NO_DATE, " kmip:active ",
+		  "\"state\":\"active\",\"kmip_state\":\"active\"" },
+		{ KMIP_ACTIVE, 1, 2, " kmip:deactivated ",
+		  "\"state\":\"retired\",\"kmip_state\":\"deactivated\"" },
+		{ KMIP_COMPROMISED, 1, 2, " kmip:compromised ",
+		  "\"state\":\"retired\",\"kmip_state\":\"compromised\"" },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		begin_case();
-		add_kmip_key("db", record_with_dates(cases[i].stored, 1, cases[i].activation_s, cases[i].deactivation_s));
+		add_kmip_key("db", record_with_dates(cases[i].stored, 1, cases[i].activation_s,
+		                                     cases[i].deactivation_s));
 		runner_check("key list", 0, cases[i].word);
 		runner_check("key list --json", 0, cases[i].fields);
 	}
@@ -54,21 +61,28 @@ static void secret_data_is_listed_shown_and_destroyed(void)
 
 static void kmip_key_is_no_master_key(void)
 {
-	static const char *const commands[] = { "key rotate db", "key convert db", "key wrap db <plain", "key retire db", "key create db",
-	                                        "key create db --escrow recipient", "key rewrap db plain" };
+	static const char *const commands[] = {
+		"key rotate db",      "key convert db", "key wrap db <plain",
+		"key retire db",      "key create db",  "key create db --escrow recipient",
+		"key rewrap db plain"
+	};
 	begin_case();
-	struct fake_object before = fake_slot->objects[add_kmip_key("db", record_of(KMIP_ACTIVE, 1))];
+	struct fake_object before =
+		fake_slot->objects[add_kmip_key("db", record_of(KMIP_ACTIVE, 1))];
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
 		runner_check(commands[i], 1, "a KMIP key");
 	CHECK_EQUAL(fake_slot->count, 1);
-	CHECK_EQUAL(memcmp(before.attributes, fake_slot->objects[1].attributes, sizeof before.attributes), 0);
+	CHECK_EQUAL(memcmp(before.attributes, fake_slot->objects[1].attributes,
+	                   sizeof before.attributes),
+	            0);
 }
 
 static void master_key_ignores_its_kmip_namesake(void)
 {
 	begin_case();
 	runner_check("key create master", 0, "");
-	struct fake_object before = fake_slot->objects[add_kmip_key("master", record_of(KMIP_ACTIVE, 1))];
+	struct fake_object before =
+		fake_slot->objects[add_kmip_key("master", record_of(KMIP_ACTIVE, 1))];
 	runner_check("key wrap master <plain >wrapped", 0, "");
 	runner_check("key rotate " KMIP_ID_TEXT, 1, "a KMIP key");
 	runner_check("key rotate master", 0, "version 2");
@@ -78,7 +92,9 @@ static void master_key_ignores_its_kmip_namesake(void)
 	runner_check("key destroy master --version all --yes", 0, "is destroyed");
 	CHECK_EQUAL(fake_slot_count_stored(), 1);
 	CU_ASSERT_FALSE(fake_slot->objects[2].is_destroyed);
-	CHECK_EQUAL(memcmp(before.attributes, fake_slot->objects[2].attributes, sizeof before.attributes), 0);
+	CHECK_EQUAL(memcmp(before.attributes, fake_slot->objects[2].attributes,
+	                   sizeof before.attributes),
+	            0);
 }
 
 static void secret_data_is_not_the_record_of_the_last_version(void)
@@ -90,5 +106,7 @@ static void secret_data_is_not_the_record_of_the_last_version(void)
 	CU_ASSERT_FALSE(fake_slot->objects[data].is_destroyed);
 }
 
-TESTS_WITH("cli: key_kmip", NULL, end_case, SAY(state_is_that_of_the_present_time), SAY(secret_data_is_listed_shown_and_destroyed),
-           SAY(kmip_key_is_no_master_key), SAY(master_key_ignores_its_kmip_namesake), SAY(secret_data_is_not_the_record_of_the_last_version))
+TESTS_WITH("cli: key_kmip", NULL, end_case, SAY(state_is_that_of_the_present_time),
+           SAY(secret_data_is_listed_shown_and_destroyed), SAY(kmip_key_is_no_master_key),
+           SAY(master_key_ignores_its_kmip_namesake),
+           SAY(secret_data_is_not_the_record_of_the_last_version))

@@ -1,4 +1,5 @@
-/* Master keys against the rest, on a slot in memory: backups, a member that is out of date, other programs, and planted keys. */
+/* Master keys against the rest, on a slot in memory: backups, a member that is out of date, other
+ * programs, and planted keys. */
 #include "cli/key/module/session.h"
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
@@ -35,7 +36,8 @@ static void rotate_and_rewrap(int count)
 static unsigned long read_version(const char *path)
 {
 	char digits[9];
-	snprintf(digits, sizeof digits, "%.8s", runner_read(path) + strlen("craton-wrapped-1 636b"));
+	snprintf(digits, sizeof digits, "%.8s",
+	         runner_read(path) + strlen("craton-wrapped-1 636b"));
 	return strtoul(digits, NULL, 16);
 }
 
@@ -98,7 +100,9 @@ static void other_file_under_the_name_of_the_earlier_envelope_is_not_lost(void)
 
 static void only_unwrapping_works_without_a_current_view(void)
 {
-	static const char *const refused[] = { "key create master", "key rotate master", "key convert master", "key wrap master <plain", "key rewrap master wrapped" };
+	static const char *const refused[] = { "key create master", "key rotate master",
+		                               "key convert master", "key wrap master <plain",
+		                               "key rewrap master wrapped" };
 	begin_with_backup();
 	fake_slot->is_stale = true;
 	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
@@ -179,27 +183,35 @@ static void pair_gets_the_hash_of_its_public_value_as_its_id(void)
 		fake_slot->changes_until_failure = 0;
 		runner_check("key create signer --type rsa-2048", 1, "already has a key");
 		const struct fake_attribute *modulus = fake_slot_get(1, CKA_MODULUS);
-		CU_ASSERT_TRUE(EVP_Q_digest(NULL, "SHA1", NULL, modulus->value, modulus->size, hash, NULL));
+		CU_ASSERT_TRUE(EVP_Q_digest(NULL, "SHA1", NULL, modulus->value, modulus->size, hash,
+		                            NULL));
 		for (CK_OBJECT_HANDLE key = 1; key <= 2; key++)
-			CU_ASSERT_TRUE(fake_slot_get(key, CKA_ID)->size == sizeof hash && memcmp(fake_slot_get(key, CKA_ID)->value, hash, sizeof hash) == 0);
+			CU_ASSERT_TRUE(
+				fake_slot_get(key, CKA_ID)->size == sizeof hash &&
+				memcmp(fake_slot_get(key, CKA_ID)->value, hash, sizeof hash) == 0);
 		CHECK_FLAGS(2, CK_TRUE, CKA_SIGN);
 	}
 }
 
 /* ---- planted keys */
 
-/* Each of these attributes, with its other value, takes away the proof of a pending version's origin. */
+/* Each of these attributes, with its other value, takes away the proof of a pending version's
+ * origin. */
 static void rotation_adopts_only_a_pending_version_of_proven_origin(void)
 {
-	static const CK_ATTRIBUTE_TYPE doubts[] = { CKA_LOCAL, CKA_NEVER_EXTRACTABLE, CKA_ALWAYS_SENSITIVE, CKA_DERIVE, CKA_CLASS /* none */ };
-	for (const CK_ATTRIBUTE_TYPE *doubt = doubts; doubt < doubts + sizeof doubts / sizeof *doubts; doubt++) {
+	static const CK_ATTRIBUTE_TYPE doubts[] = { CKA_LOCAL, CKA_NEVER_EXTRACTABLE,
+		                                    CKA_ALWAYS_SENSITIVE, CKA_DERIVE,
+		                                    CKA_CLASS /* none */ };
+	for (const CK_ATTRIBUTE_TYPE *doubt = doubts;
+	     doubt < doubts + sizeof doubts / sizeof *doubts; doubt++) {
 		begin_with_backup();
 		fake_slot->changes_until_failure = 2;
 		runner_check("key rotate master", 1, "unfinished");
 		fake_slot->changes_until_failure = 0;
 		if (*doubt != CKA_CLASS)
 			set_flag(2, *doubt, !fake_slot_flag(2, *doubt));
-		runner_check("key rotate master", 0, *doubt == CKA_CLASS ? "version 2" : "cannot be proven");
+		runner_check("key rotate master", 0,
+		             *doubt == CKA_CLASS ? "version 2" : "cannot be proven");
 		runner_check("key wrap master <plain >wrapped", 0, "");
 		CHECK_EQUAL(read_version("wrapped"), *doubt == CKA_CLASS ? 2 : 3);
 		CHECK_FLAGS(2, *doubt == CKA_CLASS, CKA_ENCRYPT, CKA_DECRYPT);
@@ -209,7 +221,10 @@ static void rotation_adopts_only_a_pending_version_of_proven_origin(void)
 static void imported_key_with_a_higher_id_never_wraps(void)
 {
 	begin_with_backup();
-	set_flag(add_key(FAKE_SLOT, "master", "ck\xff\xff\xff\xff" "0123456789"), CKA_MODIFIABLE, CK_FALSE);
+	set_flag(add_key(FAKE_SLOT, "master",
+	                 "ck\xff\xff\xff\xff"
+	                 "0123456789"),
+	         CKA_MODIFIABLE, CK_FALSE);
 	add_key(FAKE_SLOT, "master", (const char *)fake_slot_get(1, CKA_ID)->value);
 	runner_check("key rewrap master wrapped", 0, "current");
 	runner_check("key rotate master", 0, "version 2");
@@ -228,8 +243,10 @@ static void later_versions_inherit_the_mechanisms(void)
 	runner_check("key rotate master --mechanisms aes-gcm", 0, "version 2");
 	runner_check("key rotate master --mechanisms aes-ecb", 1, "limited to fewer");
 	runner_check("key rotate master --escrow recipient", 0, "version 3");
-	const struct fake_attribute *allowed = fake_slot_get(fake_slot->count, CKA_ALLOWED_MECHANISMS);
-	CU_ASSERT_TRUE(allowed->size == sizeof(CK_ULONG) && memcmp(allowed->value, &(CK_ULONG){ CKM_AES_GCM }, allowed->size) == 0);
+	const struct fake_attribute *allowed = fake_slot_get(fake_slot->count,
+	                                                     CKA_ALLOWED_MECHANISMS);
+	CU_ASSERT_TRUE(allowed->size == sizeof(CK_ULONG) &&
+	               memcmp(allowed->value, &(CK_ULONG){ CKM_AES_GCM }, allowed->size) == 0);
 }
 
 static void version_that_is_renamed_while_it_is_read_is_still_found(void)
@@ -240,10 +257,17 @@ static void version_that_is_renamed_while_it_is_read_is_still_found(void)
 	CU_ASSERT_PTR_NULL(fake_slot->next_label);
 }
 
-TESTS_WITH("cli key versions", NULL, end_case, SAY(last_backup_opens_the_earlier_envelope_after_several_rotations), SAY(earlier_envelope_follows_the_backups),
-      SAY(other_file_under_the_name_of_the_earlier_envelope_is_not_lost), SAY(only_unwrapping_works_without_a_current_view),
-      SAY(older_library_gives_a_warning_and_keeps_the_earlier_envelope), SAY(new_key_leaves_its_label_to_the_newest_version),
-      SAY(existing_key_keeps_its_labels_until_it_is_converted), SAY(conversion_tells_versions_of_one_number_apart),
-      SAY(pair_gets_the_hash_of_its_public_value_as_its_id), SAY(rotation_adopts_only_a_pending_version_of_proven_origin),
-      SAY(imported_key_with_a_higher_id_never_wraps), SAY(later_versions_inherit_the_mechanisms),
-      SAY(version_that_is_renamed_while_it_is_read_is_still_found))
+TESTS_WITH("cli key versions", NULL, end_case,
+           SAY(last_backup_opens_the_earlier_envelope_after_several_rotations),
+           SAY(earlier_envelope_follows_the_backups),
+           SAY(other_file_under_the_name_of_the_earlier_envelope_is_not_lost),
+           SAY(only_unwrapping_works_without_a_current_view),
+           SAY(older_library_gives_a_warning_and_keeps_the_earlier_envelope),
+           SAY(new_key_leaves_its_label_to_the_newest_version),
+           SAY(existing_key_keeps_its_labels_until_it_is_converted),
+           SAY(conversion_tells_versions_of_one_number_apart),
+           SAY(pair_gets_the_hash_of_its_public_value_as_its_id),
+           SAY(rotation_adopts_only_a_pending_version_of_proven_origin),
+           SAY(imported_key_with_a_higher_id_never_wraps),
+           SAY(later_versions_inherit_the_mechanisms),
+           SAY(version_that_is_renamed_while_it_is_read_is_still_found))

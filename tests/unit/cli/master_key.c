@@ -4,12 +4,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* RSAPublicKey (RFC 8017, A.1.1) with a modulus of `bits` ones; `bits` is 2040 or more, and a multiple of 8. */
+/* RSAPublicKey (RFC 8017, A.1.1) with a modulus of `bits` ones; `bits` is 2040 or more, and a
+ * multiple of 8. */
 static enum err parse_rsa(size_t bits, uint8_t exponent_low, struct escrow_recipient *out)
 {
 	static uint8_t der[4096];
 	size_t size = bits / 8 + 1, all = size + 9;
-	memcpy(der, (uint8_t[]){ 0x30, 0x82, (uint8_t)(all >> 8), (uint8_t)all, 0x02, 0x82, (uint8_t)(size >> 8), (uint8_t)size, 0 }, 9);
+	memcpy(der,
+	       (uint8_t[]){ 0x30, 0x82, (uint8_t)(all >> 8), (uint8_t)all, 0x02, 0x82,
+	                    (uint8_t)(size >> 8), (uint8_t)size, 0 },
+	       9);
 	memset(der + 9, 0xff, size - 1);
 	memcpy(der + 8 + size, (uint8_t[]){ 0x02, 3, 1, 0, exponent_low }, 5);
 	return escrow_parse_recipient((struct bytes){ der, all + 4 }, "key", out, NULL);
@@ -26,7 +30,8 @@ static void weak_escrow_key_is_refused(void)
 	CHECK_EQUAL(parse_rsa(ESCROW_BITS_MAX + 8, 1, &recipient), ERR_CONFIG);
 }
 
-static CK_RV accept_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV accept_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count,
+                           CK_OBJECT_HANDLE *out)
 {
 	(void)template;
 	*out = session + count;
@@ -40,7 +45,8 @@ static CK_RV accept_destruction(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE obje
 	return CKR_OK;
 }
 
-static CK_RV wrap_only_with_sha256(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE recipient, CK_OBJECT_HANDLE key, CK_BYTE *out,
+static CK_RV wrap_only_with_sha256(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                                   CK_OBJECT_HANDLE recipient, CK_OBJECT_HANDLE key, CK_BYTE *out,
                                    CK_ULONG *size)
 {
 	const CK_RSA_PKCS_OAEP_PARAMS *oaep = mechanism->pParameter;
@@ -48,12 +54,16 @@ static CK_RV wrap_only_with_sha256(CK_SESSION_HANDLE session, CK_MECHANISM *mech
 	(void)recipient;
 	(void)key;
 	memset(out, 1, *size = 256);
-	return oaep->hashAlg == CKM_SHA256 && oaep->mgf == CKG_MGF1_SHA256 ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
+	return oaep->hashAlg == CKM_SHA256 && oaep->mgf == CKG_MGF1_SHA256
+	               ? CKR_OK
+	               : CKR_MECHANISM_PARAM_INVALID;
 }
 
 static void escrow_file_names_sha256_if_the_token_refuses_sha1(void)
 {
-	static CK_FUNCTION_LIST token = { .C_CreateObject = accept_object, .C_DestroyObject = accept_destruction, .C_WrapKey = wrap_only_with_sha256 };
+	static CK_FUNCTION_LIST token = { .C_CreateObject = accept_object,
+		                          .C_DestroyObject = accept_destruction,
+		                          .C_WrapKey = wrap_only_with_sha256 };
 	static struct escrow escrow = { .folder = "/tmp/craton-escrow-XXXXXX" };
 	static const struct key_session session = { .p11 = &token };
 	struct escrow_file file = { .hash = "" };
@@ -69,4 +79,5 @@ static void escrow_file_names_sha256_if_the_token_refuses_sha1(void)
 	CHECK_EQUAL(rmdir(escrow.folder), 0);
 }
 
-TESTS("cli master key", SAY(weak_escrow_key_is_refused), SAY(escrow_file_names_sha256_if_the_token_refuses_sha1))
+TESTS("cli master key", SAY(weak_escrow_key_is_refused),
+      SAY(escrow_file_names_sha256_if_the_token_refuses_sha1))

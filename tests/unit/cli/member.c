@@ -21,8 +21,8 @@ static struct {
 	bool exists, is_configured, waits;
 	Craton__MemberStage stage;
 	char address[64];
-	unsigned away_for;   /* meetings in vain until the new host waits */
-	unsigned busy_for;   /* requests of any kind without a majority */
+	unsigned away_for; /* meetings in vain until the new host waits */
+	unsigned busy_for; /* requests of any kind without a majority */
 	unsigned admissions, removals;
 	bool is_enrolled;
 	bool is_classical, is_weaker;
@@ -81,7 +81,8 @@ static void meet(struct fake_call *call, const char *node, Craton__Reply *reply)
 		return;
 	}
 	if (cluster.loses_admission && cluster.admissions) {
-		fail(call, reply, CRATON__FAULT__FAULT_REFUSED, "d runs, and a running node takes no keys");
+		fail(call, reply, CRATON__FAULT__FAULT_REFUSED,
+		     "d runs, and a running node takes no keys");
 		return;
 	}
 	reply->body_case = CRATON__REPLY__BODY_MEMBER_MEET;
@@ -100,19 +101,22 @@ static void admit(struct fake_call *call, const Craton__MemberAdmit *request, Cr
 {
 	cluster.admissions++;
 	if (request->so_pin.len != 8 || memcmp(request->so_pin.data, "87654321", 8) != 0) {
-		fail(call, reply, CRATON__FAULT__FAULT_REFUSED, "token \"hsm-a\": the SO PIN is wrong");
+		fail(call, reply, CRATON__FAULT__FAULT_REFUSED,
+		     "token \"hsm-a\": the SO PIN is wrong");
 		return;
 	}
 	CU_ASSERT_EQUAL(request->transport_key.len, sizeof transport_key);
 	cluster.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	cluster.is_configured = cluster.waits = true;
 	if (cluster.loses_admission)
-		fail(call, reply, CRATON__FAULT__FAULT_NOT_SERVING, "d ended the call while it took the keys");
+		fail(call, reply, CRATON__FAULT__FAULT_NOT_SERVING,
+		     "d ended the call while it took the keys");
 	else
 		reply_member(call, reply);
 }
 
-static void meet_spare(struct fake_call *call, const Craton__SpareAdmit *request, Craton__Reply *reply)
+static void meet_spare(struct fake_call *call, const Craton__SpareAdmit *request,
+                       Craton__Reply *reply)
 {
 	if (request->so_pin.len) {
 		cluster.admissions++;
@@ -120,12 +124,15 @@ static void meet_spare(struct fake_call *call, const Craton__SpareAdmit *request
 		return;
 	}
 	reply->body_case = CRATON__REPLY__BODY_SPARE_ADMIT;
-	craton__spare_admit_reply__init(reply->spare_admit = fake_alloc(call, sizeof *reply->spare_admit));
-	craton__spare_token__init(reply->spare_admit->token = fake_alloc(call, sizeof *reply->spare_admit->token));
+	craton__spare_admit_reply__init(
+		reply->spare_admit = fake_alloc(call, sizeof *reply->spare_admit));
+	craton__spare_token__init(
+		reply->spare_admit->token = fake_alloc(call, sizeof *reply->spare_admit->token));
 	reply->spare_admit->transport_key = fake_bytes(call, transport_key, sizeof transport_key);
 }
 
-static void answer(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer(void *context, struct fake_call *call, const Craton__Request *request,
+                   Craton__Reply *reply)
 {
 	static _Atomic uint64_t applied;
 	reply->index = ++applied;
@@ -152,9 +159,11 @@ static void answer(void *context, struct fake_call *call, const Craton__Request 
 	} else {
 		cluster.exists = true;
 		if (request->body_case == CRATON__REQUEST__BODY_MEMBER_ADD)
-			snprintf(cluster.address, sizeof cluster.address, "%s", request->member_add->address);
+			snprintf(cluster.address, sizeof cluster.address, "%s",
+			         request->member_add->address);
 		if (request->body_case == CRATON__REQUEST__BODY_MEMBER_MOVE)
-			snprintf(cluster.address, sizeof cluster.address, "%s", request->member_move->address);
+			snprintf(cluster.address, sizeof cluster.address, "%s",
+			         request->member_move->address);
 		reply_member(call, reply);
 	}
 }
@@ -205,7 +214,8 @@ static void add_returns_when_the_node_is_a_member(void)
 	reset();
 	cluster.away_for = 3;
 	cluster.busy_for = 3;
-	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT), COMMAND_OK);
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT),
+	                COMMAND_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "d has id 4. On its host run: cratond -c FILE join\n"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "\nd: id 4, hsm-d:7410, voter\n"));
 	CU_ASSERT_EQUAL(cluster.admissions, 1);
@@ -217,7 +227,8 @@ static void add_goes_on_when_the_reply_to_the_admission_is_lost(void)
 {
 	reset();
 	cluster.loses_admission = true;
-	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT), COMMAND_OK);
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT),
+	                COMMAND_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "\nd: id 4, hsm-d:7410, voter\n"));
 	CU_ASSERT_EQUAL(cluster.admissions, 1);
 }
@@ -225,7 +236,9 @@ static void add_goes_on_when_the_reply_to_the_admission_is_lost(void)
 static void no_key_is_given_for_another_fingerprint(void)
 {
 	reset();
-	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", "01234567 89abcdee"), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(
+		RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", "01234567 89abcdee"),
+		COMMAND_FAILED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "craton: this is not the fingerprint"));
 	CU_ASSERT_PTR_NULL(strstr(said, "89abcdef"));
 	CU_ASSERT_EQUAL(cluster.admissions, 0);
@@ -235,7 +248,9 @@ static void no_key_is_given_at_a_lower_level_than_was_accepted(void)
 {
 	reset();
 	cluster.is_weaker = true;
-	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT, "--accept-level", "trusted"), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT,
+	                    "--accept-level", "trusted"),
+	                COMMAND_FAILED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "say --accept-level user"));
 	CU_ASSERT_EQUAL(cluster.admissions, 0);
 }
@@ -243,7 +258,8 @@ static void no_key_is_given_at_a_lower_level_than_was_accepted(void)
 static void no_key_is_given_for_a_short_fingerprint(void)
 {
 	reset();
-	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", "01234567"), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", "01234567"),
+	                COMMAND_FAILED);
 	CU_ASSERT_EQUAL(cluster.admissions, 0);
 }
 
@@ -251,7 +267,8 @@ static void admit_spare(const char *fingerprint)
 {
 	char words[256];
 	runner_write(out_path, "-----END REQUEST-----\n");
-	snprintf(words, sizeof words, "-c %s spare admit --fingerprint %s <%s", conf, fingerprint, out_path);
+	snprintf(words, sizeof words, "-c %s spare admit --fingerprint %s <%s", conf, fingerprint,
+	         out_path);
 	CHECK_EQUAL(runner_run(words), COMMAND_FAILED);
 }
 
@@ -269,7 +286,8 @@ static void admission_wipes_the_so_pin(void)
 {
 	char words[160];
 	reset();
-	snprintf(words, sizeof words, "-c %s member add d --address hsm-d:7410 --fingerprint 0123456789abcdef", conf);
+	snprintf(words, sizeof words,
+	         "-c %s member add d --address hsm-d:7410 --fingerprint 0123456789abcdef", conf);
 	CHECK_EQUAL(runner_run(words), COMMAND_OK);
 }
 
@@ -277,9 +295,11 @@ static void a_wrong_so_pin_is_tried_once(void)
 {
 	reset();
 	setenv("CRATON_TOKEN_SO_PIN", "00000000", 1);
-	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT),
+	                COMMAND_FAILED);
 	CU_ASSERT_EQUAL(cluster.admissions, 1);
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "wrong (PIN from environment variable CRATON_TOKEN_SO_PIN)"));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(said, "wrong (PIN from environment variable CRATON_TOKEN_SO_PIN)"));
 }
 
 /* Meson runs each test in a session of its own, without a terminal to ask on. */
@@ -287,7 +307,8 @@ static int add_with_stored_pin(const char *pin, const char *serial)
 {
 	unsetenv("CRATON_TOKEN_SO_PIN");
 	CHECK_EQUAL(file_write(in_folder("token-a.serial"), serial, strlen(serial), 0600), ERR_OK);
-	CU_ASSERT(!pin || file_write(in_folder("token-a.so-pin"), pin, strlen(pin), 0600) == ERR_OK);
+	CU_ASSERT(!pin ||
+	          file_write(in_folder("token-a.so-pin"), pin, strlen(pin), 0600) == ERR_OK);
 	return RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT);
 }
 
@@ -322,10 +343,12 @@ static void a_token_with_the_keys_is_not_admitted(void)
 	CU_ASSERT_EQUAL(RUN("admit", "d"), COMMAND_OK);
 	CU_ASSERT_STRING_EQUAL(said, "d: its token had the domain's keys; start its cratond\n");
 	cluster.is_enrolled = false;
-	CU_ASSERT_EQUAL(RUN("admit", "d", "--through", "b", "--fingerprint", FINGERPRINT), COMMAND_OK);
+	CU_ASSERT_EQUAL(RUN("admit", "d", "--through", "b", "--fingerprint", FINGERPRINT),
+	                COMMAND_OK);
 	CU_ASSERT_STRING_EQUAL(said, "d: its token has the domain's keys; start its cratond\n");
 	CU_ASSERT_EQUAL(cluster.admissions, 1);
-	CU_ASSERT_EQUAL(RUN("admit", "d", "--through", "x", "--fingerprint", FINGERPRINT), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(RUN("admit", "d", "--through", "x", "--fingerprint", FINGERPRINT),
+	                COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("admit", "x", "--fingerprint", FINGERPRINT), COMMAND_FAILED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "craton: x is not a member of the cluster"));
 }
@@ -335,8 +358,10 @@ static void admission_warns_of_a_classical_connection(void)
 	reset();
 	cluster.exists = cluster.is_configured = cluster.is_classical = true;
 	cluster.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
-	CU_ASSERT_EQUAL(RUN("admit", "d", "--through", "b", "--fingerprint", FINGERPRINT), COMMAND_OK);
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "warning: node b sends the domain keys to d over TLS without ML-KEM"));
+	CU_ASSERT_EQUAL(RUN("admit", "d", "--through", "b", "--fingerprint", FINGERPRINT),
+	                COMMAND_OK);
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(said, "warning: node b sends the domain keys to d over TLS without ML-KEM"));
 	CU_ASSERT_EQUAL(cluster.admissions, 1);
 }
 
@@ -354,11 +379,16 @@ static void a_member_is_removed_once(void)
 	cluster.exists = cluster.is_configured = true;
 	cluster.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	CU_ASSERT_EQUAL(RUN("remove", "d", "--yes"), COMMAND_OK);
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "erase it, unless it joins again or becomes a spare\n"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "run `craton certificate revoke node:d`\nd: id 4, hsm-d:7410, removed\n"));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(said, "erase it, unless it joins again or becomes a spare\n"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(
+		said, "run `craton certificate revoke node:d`\nd: id 4, hsm-d:7410, removed\n"));
 	CU_ASSERT_EQUAL(RUN("remove", "d", "--yes", "--json"), COMMAND_OK);
-	CU_ASSERT_STRING_EQUAL(strchr(said, '{'), "{\"id\":4,\"name\":\"d\",\"address\":\"hsm-d:7410\",\"client_address\":\"\",\"role\":\"removed\",\"stays_learner\":false,"
-	                             "\"configured\":false,\"revoked\":false,\"witness\":false,\"waits_for\":\"\"}\n");
+	CU_ASSERT_STRING_EQUAL(
+		strchr(said, '{'),
+		"{\"id\":4,\"name\":\"d\",\"address\":\"hsm-d:7410\",\"client_address\":\"\","
+		"\"role\":\"removed\",\"stays_learner\":false,"
+		"\"configured\":false,\"revoked\":false,\"witness\":false,\"waits_for\":\"\"}\n");
 	CU_ASSERT_EQUAL(cluster.removals, 1);
 	CU_ASSERT_EQUAL(RUN("remove", "x", "--yes"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("promote", "d"), COMMAND_FAILED);
@@ -373,7 +403,8 @@ static void an_address_is_checked_before_any_node_is_asked(void)
 	CU_ASSERT_EQUAL(RUN("move", "d"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("move", "d", "--address", "hsm-d:port"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("move", "d", "--address", "unix:/tmp/d"), COMMAND_FAILED);
-	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", "1234"), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", "1234"),
+	                COMMAND_FAILED);
 	CU_ASSERT_EQUAL(fake_node_requests(nodes[0]) + fake_node_requests(nodes[1]), requests);
 }
 
@@ -395,12 +426,18 @@ static void progress_follows_from_record_and_configuration(void)
 		bool is_configured, waits;
 		enum member_progress joins, moves, leaves;
 	} cases[] = {
-		{ CRATON__MEMBER_STAGE__MEMBER_INVITED, false, true, MEMBER_NEEDS_KEYS, MEMBER_IS_READY, MEMBER_IS_CHANGING },
-		{ CRATON__MEMBER_STAGE__MEMBER_ADMITTED, false, true, MEMBER_IS_CHANGING, MEMBER_IS_CHANGING, MEMBER_IS_CHANGING },
-		{ CRATON__MEMBER_STAGE__MEMBER_ADMITTED, true, true, MEMBER_IS_CHANGING, MEMBER_IS_CHANGING, MEMBER_IS_CHANGING },
-		{ CRATON__MEMBER_STAGE__MEMBER_ADMITTED, true, false, MEMBER_IS_READY, MEMBER_IS_READY, MEMBER_IS_CHANGING },
-		{ CRATON__MEMBER_STAGE__MEMBER_REMOVED, true, true, MEMBER_IS_GONE, MEMBER_IS_GONE, MEMBER_IS_CHANGING },
-		{ CRATON__MEMBER_STAGE__MEMBER_REMOVED, false, false, MEMBER_IS_GONE, MEMBER_IS_GONE, MEMBER_IS_READY },
+		{ CRATON__MEMBER_STAGE__MEMBER_INVITED, false, true, MEMBER_NEEDS_KEYS,
+		  MEMBER_IS_READY, MEMBER_IS_CHANGING },
+		{ CRATON__MEMBER_STAGE__MEMBER_ADMITTED, false, true, MEMBER_IS_CHANGING,
+		  MEMBER_IS_CHANGING, MEMBER_IS_CHANGING },
+		{ CRATON__MEMBER_STAGE__MEMBER_ADMITTED, true, true, MEMBER_IS_CHANGING,
+		  MEMBER_IS_CHANGING, MEMBER_IS_CHANGING },
+		{ CRATON__MEMBER_STAGE__MEMBER_ADMITTED, true, false, MEMBER_IS_READY,
+		  MEMBER_IS_READY, MEMBER_IS_CHANGING },
+		{ CRATON__MEMBER_STAGE__MEMBER_REMOVED, true, true, MEMBER_IS_GONE, MEMBER_IS_GONE,
+		  MEMBER_IS_CHANGING },
+		{ CRATON__MEMBER_STAGE__MEMBER_REMOVED, false, false, MEMBER_IS_GONE,
+		  MEMBER_IS_GONE, MEMBER_IS_READY },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		Craton__Member member = CRATON__MEMBER__INIT;
@@ -444,20 +481,17 @@ static void stop_nodes(void)
 }
 
 TESTS_WITH("cli member", start_nodes, stop_nodes,
-	SAY(progress_follows_from_record_and_configuration),
-	SAY(add_returns_when_the_node_is_a_member),
-	SAY(add_goes_on_when_the_reply_to_the_admission_is_lost),
-	SAY(no_key_is_given_for_another_fingerprint),
-	SAY(a_wrong_so_pin_is_tried_once),
-	SAY(stored_pin_of_another_token_uses_up_no_try),
-	SAY(wrong_stored_pin_is_named_and_never_tried_again),
-	SAY(invited_member_leaves_without_advice_about_its_token),
-	SAY(a_token_with_the_keys_is_not_admitted),
-	SAY(admission_warns_of_a_classical_connection),
-	SAY(a_member_is_removed_once),
-	SAY(an_address_is_checked_before_any_node_is_asked),
-	SAY(commands_go_on_with_the_member_that_is_left),
-	SAY(no_key_is_given_at_a_lower_level_than_was_accepted),
-	SAY(no_key_is_given_for_a_short_fingerprint),
-	SAY(spare_gets_the_pin_only_for_its_whole_fingerprint),
-	SAY(admission_wipes_the_so_pin))
+           SAY(progress_follows_from_record_and_configuration),
+           SAY(add_returns_when_the_node_is_a_member),
+           SAY(add_goes_on_when_the_reply_to_the_admission_is_lost),
+           SAY(no_key_is_given_for_another_fingerprint), SAY(a_wrong_so_pin_is_tried_once),
+           SAY(stored_pin_of_another_token_uses_up_no_try),
+           SAY(wrong_stored_pin_is_named_and_never_tried_again),
+           SAY(invited_member_leaves_without_advice_about_its_token),
+           SAY(a_token_with_the_keys_is_not_admitted),
+           SAY(admission_warns_of_a_classical_connection), SAY(a_member_is_removed_once),
+           SAY(an_address_is_checked_before_any_node_is_asked),
+           SAY(commands_go_on_with_the_member_that_is_left),
+           SAY(no_key_is_given_at_a_lower_level_than_was_accepted),
+           SAY(no_key_is_given_for_a_short_fingerprint),
+           SAY(spare_gets_the_pin_only_for_its_whole_fingerprint), SAY(admission_wipes_the_so_pin))

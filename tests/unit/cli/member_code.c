@@ -14,7 +14,8 @@
 
 static const struct identity node_b = { IDENTITY_NODE, "b" };
 static const uint8_t transport_key[SHA256_SIZE] = { 1 };
-static char folder[] = "/tmp/craton-test-XXXXXX", conf[64], code_file[64], out_file[64], socket_path[64], printed[8192];
+static char folder[] = "/tmp/craton-test-XXXXXX", conf[64], code_file[64], out_file[64],
+	    socket_path[64], printed[8192];
 static struct authority_files authority_files;
 static struct fake_node *node;
 static EVP_PKEY *host_key, *other_key;
@@ -39,7 +40,8 @@ static Craton__Member *describe_member(struct fake_call *call)
 	craton__member__init(member);
 	member->id = 2;
 	member->name = copy_text(call, "b");
-	member->stage = cluster.is_admitted ? CRATON__MEMBER_STAGE__MEMBER_ADMITTED : CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	member->stage = cluster.is_admitted ? CRATON__MEMBER_STAGE__MEMBER_ADMITTED
+	                                    : CRATON__MEMBER_STAGE__MEMBER_INVITED;
 	member->is_configured = cluster.is_admitted;
 	return member;
 }
@@ -63,19 +65,24 @@ static void note_mutation(const Craton__Request *request)
 	pki_certificates *chain = NULL;
 	if (request->body_case == CRATON__REQUEST__BODY_MEMBER_ADD) {
 		cluster.invitations++;
-		snprintf(cluster.address, sizeof cluster.address, "%s", request->member_add->address);
+		snprintf(cluster.address, sizeof cluster.address, "%s",
+		         request->member_add->address);
 		return;
 	}
 	const ProtobufCBinaryData *pem = &request->member_admit->certificate;
 	cluster.is_admitted = true;
-	cluster.certifies_host = pki_certificates_parse(pem->data, pem->len, "", &chain, NULL) == ERR_OK && pki_chain_has_key(chain, host_key);
+	cluster.certifies_host = pki_certificates_parse(pem->data, pem->len, "", &chain, NULL) ==
+	                                 ERR_OK &&
+	                         pki_chain_has_key(chain, host_key);
 	pki_certificates_free(chain);
 }
 
 #define SET_BODY(NAME, field, type) \
-	(reply->body_case = CRATON__REPLY__BODY_##NAME, craton__##type##__init(reply->field = fake_alloc(call, sizeof *reply->field)))
+	(reply->body_case = CRATON__REPLY__BODY_##NAME, \
+	 craton__##type##__init(reply->field = fake_alloc(call, sizeof *reply->field)))
 
-static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
+                           Craton__Reply *reply)
 {
 	(void)context;
 	if (request->body_case == CRATON__REQUEST__BODY_STATUS) {
@@ -83,13 +90,15 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
 		SET_BODY(MEMBER_LIST, member_list, member_list_reply);
 		reply->member_list->members = fake_alloc(call, sizeof(Craton__Member *));
-		reply->member_list->members[reply->member_list->n_members++] = describe_member(call);
+		reply->member_list->members[reply->member_list->n_members++] =
+			describe_member(call);
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_PROBE) {
 		SET_BODY(MEMBER_PROBE, member_probe, member_probe_reply);
 		reply->member_probe->needs_code = true;
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_MEET) {
 		reply_meet(call, reply);
-	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_ADD || request->body_case == CRATON__REQUEST__BODY_MEMBER_ADMIT) {
+	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_ADD ||
+	           request->body_case == CRATON__REQUEST__BODY_MEMBER_ADMIT) {
 		note_mutation(request);
 		SET_BODY(MEMBER, member, member_reply);
 		reply->member->member = describe_member(call);
@@ -103,7 +112,8 @@ static void show_code(void)
 	uint8_t key_hash[SHA256_SIZE];
 	char text[JOIN_CODE_TEXT_SIZE];
 	pki_key_hash(host_key, key_hash);
-	struct secret *code = join_code_create(&(struct join_offer){ "b", "trusted", { key_hash, SHA256_SIZE }, { transport_key, SHA256_SIZE } });
+	struct secret *code = join_code_create(&(struct join_offer){
+		"b", "trusted", { key_hash, SHA256_SIZE }, { transport_key, SHA256_SIZE } });
 	join_code_format(code, text);
 	secret_destroy(code);
 	CHECK_EQUAL(file_write(code_file, text, strlen(text), 0600), ERR_OK);
@@ -113,9 +123,12 @@ static void show_code(void)
 /* Returns the exit status; both streams are in `printed`. */
 static int add_member(char *address)
 {
-	char *argv[] = { "craton", "-c", conf, "member", "add", "b", "--address", address, "--code-file", code_file, "--authority", folder, NULL };
+	char *argv[] = { "craton",      "-c",        conf,    "member",      "add",
+		         "b",           "--address", address, "--code-file", code_file,
+		         "--authority", folder,      NULL };
 	fflush(stdout);
-	int out = dup(STDOUT_FILENO), err = dup(STDERR_FILENO), file = open(out_file, O_RDWR | O_CREAT | O_TRUNC, 0600);
+	int out = dup(STDOUT_FILENO), err = dup(STDERR_FILENO),
+	    file = open(out_file, O_RDWR | O_CREAT | O_TRUNC, 0600);
 	dup2(file, STDOUT_FILENO);
 	dup2(file, STDERR_FILENO);
 	int status = command_main(sizeof argv / sizeof *argv - 1, argv);
@@ -177,7 +190,8 @@ static void set_up(void)
 {
 	char text[128];
 	struct authority authority = { .key = NULL };
-	if (!mkdtemp(folder) || authority_locate(folder, &authority_files, NULL) != ERR_OK || authority_create(&authority_files, NULL, &authority, NULL) != ERR_OK ||
+	if (!mkdtemp(folder) || authority_locate(folder, &authority_files, NULL) != ERR_OK ||
+	    authority_create(&authority_files, NULL, &authority, NULL) != ERR_OK ||
 	    pki_key_create(&host_key, NULL) != ERR_OK || pki_key_create(&other_key, NULL) != ERR_OK)
 		abort();
 	authority_close(&authority);
@@ -185,7 +199,10 @@ static void set_up(void)
 	snprintf(code_file, sizeof code_file, "%s/code", folder);
 	snprintf(out_file, sizeof out_file, "%s/out", folder);
 	snprintf(socket_path, sizeof socket_path, "%s/a", folder);
-	file_write(conf, text, (size_t)snprintf(text, sizeof text, "[member a]\naddress = unix:%s\n", socket_path), 0600);
+	file_write(
+		conf, text,
+		(size_t)snprintf(text, sizeof text, "[member a]\naddress = unix:%s\n", socket_path),
+		0600);
 	setenv("CRATON_TOKEN_SO_PIN", "87654321", 1);
 	stepped_clock_expire_waits(true);
 	node = fake_node_start("a", socket_path, answer_request, NULL);
@@ -193,7 +210,12 @@ static void set_up(void)
 
 static void tear_down(void)
 {
-	const char *const files[] = { conf, code_file, out_file, socket_path, authority_files.certificates, authority_files.key };
+	const char *const files[] = { conf,
+		                      code_file,
+		                      out_file,
+		                      socket_path,
+		                      authority_files.certificates,
+		                      authority_files.key };
 	fake_node_stop(node);
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++)
 		unlink(files[i]);
@@ -202,9 +224,7 @@ static void tear_down(void)
 	EVP_PKEY_free(other_key);
 }
 
-TESTS_WITH("cli: member_code", set_up, tear_down,
-	SAY(host_gets_a_certificate_for_its_key),
-	SAY(node_gets_no_certificate_for_a_key_of_its_own),
-	SAY(node_cannot_report_another_level),
-	SAY(incomplete_code_invites_no_member),
-	SAY(member_whose_host_shows_a_code_must_be_removed_first))
+TESTS_WITH("cli: member_code", set_up, tear_down, SAY(host_gets_a_certificate_for_its_key),
+           SAY(node_gets_no_certificate_for_a_key_of_its_own),
+           SAY(node_cannot_report_another_level), SAY(incomplete_code_invites_no_member),
+           SAY(member_whose_host_shows_a_code_must_be_removed_first))

@@ -1,4 +1,5 @@
-/* The settings that `craton debug` copies, compared with the tables of craton.conf and cratond.conf, and the secrets that it removes. */
+/* The settings that `craton debug` copies, compared with the tables of craton.conf and
+ * cratond.conf, and the secrets that it removes. */
 #include "cli/debug/archive.h"
 #include "node/config/config.h"
 #include "tests/check.h"
@@ -25,7 +26,8 @@ static void check_known(const struct config_key *key)
 	snprintf(word, sizeof word, " %s ", key->key);
 	for (size_t form = 0; redact_list_keys(form); form++)
 		count += strstr(redact_list_keys(form), word) != NULL;
-	CU_ASSERT_STRING_EQUAL(count == 1 ? key->key : "not listed once in cli/debug/redact.c", key->key);
+	CU_ASSERT_STRING_EQUAL(count == 1 ? key->key : "not listed once in cli/debug/redact.c",
+	                       key->key);
 }
 
 static void every_setting_has_one_form(void)
@@ -47,7 +49,8 @@ static void every_listed_key_is_a_setting(void)
 	char name[TEXT_SIZE];
 	int size;
 	for (size_t form = 0; redact_list_keys(form); form++)
-		for (const char *at = redact_list_keys(form); sscanf(at, "%255s%n", name, &size) == 1; at += size)
+		for (const char *at = redact_list_keys(form);
+		     sscanf(at, "%255s%n", name, &size) == 1; at += size)
 			CU_ASSERT_STRING_EQUAL(find_setting(name), name);
 }
 
@@ -55,7 +58,8 @@ static void check_copied(const struct config_key *key, const char *value)
 {
 	char text[TEXT_SIZE], copy[TEXT_SIZE] = "";
 	int kind_size = (int)strcspn(key->section, "*");
-	snprintf(text, sizeof text, "[%.*s%s]\n%s = %s\n", kind_size, key->section, key->section[kind_size] ? "a" : "", key->key, value);
+	snprintf(text, sizeof text, "[%.*s%s]\n%s = %s\n", kind_size, key->section,
+	         key->section[kind_size] ? "a" : "", key->key, value);
 	struct redactor *redactor = redactor_create();
 	FILE *out = fmemopen(copy, sizeof copy, "w");
 	CU_ASSERT_FATAL(redactor && out);
@@ -112,8 +116,19 @@ static void check_message(const struct redactor *redactor, const char *message)
 static void secret_that_was_pasted_into_settings_is_not_copied(void)
 {
 	static const char *const texts[] = {
-		"pin = Hidden", "pin_file = Hidden", "id = Hidden", "level = Hidden", "address = Hidden", "name = Hidden!", "init_arguments = Hidden",
-		"uri = pkcs11:token=a?pin-value=Hidden", "uri = pkcs11:token=a;pin-value=Hidden", "Hidden = 1", "[Hidden]", "Hidden", "# Hidden",
+		"pin = Hidden",
+		"pin_file = Hidden",
+		"id = Hidden",
+		"level = Hidden",
+		"address = Hidden",
+		"name = Hidden!",
+		"init_arguments = Hidden",
+		"uri = pkcs11:token=a?pin-value=Hidden",
+		"uri = pkcs11:token=a;pin-value=Hidden",
+		"Hidden = 1",
+		"[Hidden]",
+		"Hidden",
+		"# Hidden",
 		"state = /var/lib/craton # Hidden",
 	};
 	struct redactor *redactor = redactor_create();
@@ -129,11 +144,13 @@ static void removed_values_and_the_contents_of_secret_files_leave_every_text(voi
 	runner_enter_folder();
 	runner_write("token.pin", "Hidden-pin\r\n");
 	runner_write("cluster.secret", "Hidden-secret, which is longer than forty bytes");
-	check_settings(redactor, "pin_file = token.pin\nsecret_file = cluster.secret\npin = Hidden-value\n");
+	check_settings(redactor,
+	               "pin_file = token.pin\nsecret_file = cluster.secret\npin = Hidden-value\n");
 	redact_path(redactor, "Hidden-path");
 	redactor_add(redactor, "Hidden\"quote", strlen("Hidden\"quote"));
 	redactor_add(redactor, "Hidden\x01", strlen("Hidden\x01"));
-	check_message(redactor, "a Hidden-pin b Hidden-value c Hidden-path d Hidden-secret, which is longer than forty by");
+	check_message(redactor, "a Hidden-pin b Hidden-value c Hidden-path d Hidden-secret, which "
+	                        "is longer than forty by");
 	check_message(redactor, "Hidden\\\"quote Hidden\\x01 Hidden\\u0001");
 	redactor_destroy(redactor);
 	runner_leave_folder();
@@ -179,9 +196,10 @@ static void no_archive_is_written_if_a_secret_could_not_be_noted(void)
 	runner_leave_folder();
 }
 
-TESTS("cli: redact", SAY(every_setting_has_one_form), SAY(every_listed_key_is_a_setting), SAY(defaults_choices_numbers_and_paths_are_copied),
-	SAY(secret_that_was_pasted_into_settings_is_not_copied),
-	SAY(removed_values_and_the_contents_of_secret_files_leave_every_text),
-	SAY(message_loses_what_it_quotes),
-	SAY(archive_is_private_and_lacks_secrets_that_were_noted_later),
-	SAY(no_archive_is_written_if_a_secret_could_not_be_noted))
+TESTS("cli: redact", SAY(every_setting_has_one_form), SAY(every_listed_key_is_a_setting),
+      SAY(defaults_choices_numbers_and_paths_are_copied),
+      SAY(secret_that_was_pasted_into_settings_is_not_copied),
+      SAY(removed_values_and_the_contents_of_secret_files_leave_every_text),
+      SAY(message_loses_what_it_quotes),
+      SAY(archive_is_private_and_lacks_secrets_that_were_noted_later),
+      SAY(no_archive_is_written_if_a_secret_could_not_be_noted))

@@ -1,4 +1,5 @@
-/* Automatic renewal through a node that lies: what the authority signs, and what the holder installs. */
+/* Automatic renewal through a node that lies: what the authority signs, and what the holder
+ * installs. */
 #include "base/path.h"
 #include "cli/certificate/changeover.h"
 #include "tests/check.h"
@@ -70,19 +71,24 @@ static struct pki_description describe_file(const char *path)
 
 /* ---- the authority */
 
-/* A request in which `signer` stands for the key of `chain`, which is freed, and keys[1] is the next key. */
+/* A request in which `signer` stands for the key of `chain`, which is freed, and keys[1] is the
+ * next key. */
 static void plant_request(pki_certificates *chain, EVP_PKEY *signer, const char *asked)
 {
 	struct identity identity;
 	CU_ASSERT_TRUE(identity_parse_short(&identity, asked));
 	craton__renewal_request__free_unpacked(fake_renewal.request, NULL);
-	CHECK_EQUAL(renewal_request_create(&(struct tls_credentials){ chain, NULL, signer }, &identity, keys[1], &fake_renewal.request, NULL), ERR_OK);
+	CHECK_EQUAL(renewal_request_create(&(struct tls_credentials){ chain, NULL, signer },
+	                                   &identity, keys[1], &fake_renewal.request, NULL),
+	            ERR_OK);
 	pki_certificates_free(chain);
 }
 
-static void plant_request_of(const struct authority *issuer, const char *identity, long age_days, long left_days)
+static void plant_request_of(const struct authority *issuer, const char *identity, long age_days,
+                             long left_days)
 {
-	plant_request(fake_renewal_issue(issuer, identity, keys[0], age_days, left_days), keys[0], identity);
+	plant_request(fake_renewal_issue(issuer, identity, keys[0], age_days, left_days), keys[0],
+	              identity);
 }
 
 static void check_unanswered(int status, const char *expected)
@@ -94,20 +100,25 @@ static void check_unanswered(int status, const char *expected)
 static void request_needs_the_signatures_of_both_keys(void)
 {
 	begin_case();
-	plant_request(fake_renewal_issue(&fake_renewal.authority, "client:web", keys[0], 80, 20), keys[2], "client:web");
+	plant_request(fake_renewal_issue(&fake_renewal.authority, "client:web", keys[0], 80, 20),
+	              keys[2], "client:web");
 	check_unanswered(1, "not signed with the key of its certificate");
 	plant_request_of(&fake_renewal.authority, "client:web", 80, 20);
 	free(fake_renewal.request->next_signature.data);
-	CU_ASSERT_TRUE(wire_set_bytes(&fake_renewal.request->next_signature, fake_renewal.request->signature.data, fake_renewal.request->signature.len));
+	CU_ASSERT_TRUE(wire_set_bytes(&fake_renewal.request->next_signature,
+	                              fake_renewal.request->signature.data,
+	                              fake_renewal.request->signature.len));
 	check_unanswered(1, "not signed with a new key");
-	plant_request(fake_renewal_issue(&fake_renewal.authority, "client:web", keys[1], 80, 20), keys[1], "client:web");
+	plant_request(fake_renewal_issue(&fake_renewal.authority, "client:web", keys[1], 80, 20),
+	              keys[1], "client:web");
 	check_unanswered(1, "not signed with a new key");
 }
 
 static void request_gains_no_other_name_or_role(void)
 {
 	begin_case();
-	plant_request(fake_renewal_issue(&fake_renewal.authority, "client:web", keys[0], 80, 20), keys[0], "admin:web");
+	plant_request(fake_renewal_issue(&fake_renewal.authority, "client:web", keys[0], 80, 20),
+	              keys[0], "admin:web");
 	check_unanswered(1, "asks for more than its own name");
 	plant_request_of(&fake_renewal.authority, "node:a", 80, 20);
 	check_unanswered(1, "not from a client, an auditor or a backup");
@@ -149,11 +160,15 @@ static void one_member_of_several_is_not_believed(void)
 {
 	begin_case();
 	plant_request_of(&fake_renewal.authority, "client:web", 80, 20);
-	runner_write("admin.conf", path_format("%s[member b]\naddress = unix:%s\n", runner_read("admin.conf"), path_absolute("missing").text).text);
+	runner_write("admin.conf",
+	             path_format("%s[member b]\naddress = unix:%s\n", runner_read("admin.conf"),
+	                         path_absolute("missing").text)
+	                     .text);
 	check_unanswered(1, "no member but a confirms");
 }
 
-static void answer_nothing(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_nothing(void *context, struct fake_call *call, const Craton__Request *request,
+                           Craton__Reply *reply)
 {
 	(void)context;
 	(void)call;
@@ -169,8 +184,11 @@ static void member_that_is_hidden_but_in_contact_stops_the_command(void)
 	removed.stage = CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 	fake_renewal.listed = &removed;
 	plant_request_of(&fake_renewal.authority, "client:web", 80, 20);
-	runner_write("admin.conf", path_format("%s[member b]\naddress = unix:%s\n", runner_read("admin.conf"), path_absolute("b").text).text);
-	struct fake_node *hidden = fake_node_start("b", path_absolute("b").text, answer_nothing, NULL);
+	runner_write("admin.conf", path_format("%s[member b]\naddress = unix:%s\n",
+	                                       runner_read("admin.conf"), path_absolute("b").text)
+	                                   .text);
+	struct fake_node *hidden = fake_node_start("b", path_absolute("b").text, answer_nothing,
+	                                           NULL);
 	check_unanswered(1, "one of them is captured");
 	fake_node_stop(hidden);
 	check_command(AUTHORITY, 0, "client:web renewed");
@@ -179,9 +197,12 @@ static void member_that_is_hidden_but_in_contact_stops_the_command(void)
 static void certificate_that_ends_with_its_authority_asks_for_a_new_one(void)
 {
 	begin_case();
-	pki_certificates *chain = fake_renewal_issue(&fake_renewal.authority, "client:web", keys[0], 3L * AUTHORITY_DAYS, 1);
-	X509_set1_notAfter(sk_X509_value(chain, 0), X509_get0_notAfter(fake_renewal.authority.issuer));
-	CU_ASSERT_TRUE(X509_sign(sk_X509_value(chain, 0), fake_renewal.authority.key, EVP_sha256()) > 0);
+	pki_certificates *chain = fake_renewal_issue(&fake_renewal.authority, "client:web", keys[0],
+	                                             3L * AUTHORITY_DAYS, 1);
+	X509_set1_notAfter(sk_X509_value(chain, 0),
+	                   X509_get0_notAfter(fake_renewal.authority.issuer));
+	CU_ASSERT_TRUE(
+		X509_sign(sk_X509_value(chain, 0), fake_renewal.authority.key, EVP_sha256()) > 0);
 	struct pki_description description;
 	CHECK_EQUAL(pki_chain_describe(chain, "", &description, NULL), ERR_OK);
 	CHECK_EQUAL(authority_find_lifetime_s(fake_renewal.authority.trusted, &description), 0);
@@ -196,7 +217,10 @@ static void successor_has_the_span_of_its_predecessor(void)
 	for (size_t i = 0; i < sizeof lifetimes_s / sizeof *lifetimes_s; i++) {
 		pki_certificates *chain = NULL;
 		struct pki_description description;
-		CU_ASSERT_EQUAL_FATAL(authority_issue(&other, &(struct identity){ IDENTITY_CLIENT, "web" }, keys[0], lifetimes_s[i], &chain, NULL), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(authority_issue(&other,
+		                                      &(struct identity){ IDENTITY_CLIENT, "web" },
+		                                      keys[0], lifetimes_s[i], &chain, NULL),
+		                      ERR_OK);
 		CU_ASSERT_EQUAL_FATAL(pki_chain_describe(chain, "", &description, NULL), ERR_OK);
 		CHECK_EQUAL(authority_find_lifetime_s(other.trusted, &description), lifetimes_s[i]);
 		pki_certificates_free(chain);
@@ -248,7 +272,8 @@ static void forge_chain(const struct authority *issuer, const char *identity, EV
 {
 	struct renewal_claim claim;
 	CHECK_EQUAL(renewal_request_verify(fake_renewal.request, &claim, NULL), ERR_OK);
-	pki_certificates *chain = fake_renewal_issue(issuer, identity, key ? key : claim.next_key, 1, 100);
+	pki_certificates *chain = fake_renewal_issue(issuer, identity, key ? key : claim.next_key,
+	                                             1, 100);
 	replace_text(&fake_renewal.answer->chain, pki_certificates_format(chain));
 	pki_certificates_free(chain);
 	renewal_claim_finish(&claim);
@@ -258,13 +283,15 @@ static void forge_chain(const struct authority *issuer, const char *identity, EV
 static void forge_list(const struct authority *signer)
 {
 	struct buf signature;
-	pki_certificates *both = authority_list_combine(fake_renewal.authority.trusted, other.trusted, NULL);
+	pki_certificates *both = authority_list_combine(fake_renewal.authority.trusted,
+	                                                other.trusted, NULL);
 	replace_text(&fake_renewal.answer->authorities, pki_certificates_format(both));
 	buf_init(&signature, AUTHORITY_SIGNATURE_SIZE_MAX);
 	struct authority_change change = renewal_describe_answer("client:web", fake_renewal.answer);
 	CHECK_EQUAL(authority_change_sign(&change, signer, &signature, NULL), ERR_OK);
 	free(fake_renewal.answer->signature.data);
-	CU_ASSERT_TRUE(wire_set_bytes(&fake_renewal.answer->signature, signature.data, signature.size));
+	CU_ASSERT_TRUE(
+		wire_set_bytes(&fake_renewal.answer->signature, signature.data, signature.size));
 	buf_finish(&signature);
 	pki_certificates_free(both);
 }
@@ -277,7 +304,8 @@ static void check_list(const struct authority *signer, bool is_for_other_chain, 
 	if (is_for_other_chain)
 		forge_chain(&fake_renewal.authority, "client:web", NULL);
 	check_command(HOLDER, 0, "client:web renewed");
-	CHECK_EQUAL(strcmp(runner_read("web/authority.pem"), runner_read("ca/authority.pem")) != 0, is_taken);
+	CHECK_EQUAL(strcmp(runner_read("web/authority.pem"), runner_read("ca/authority.pem")) != 0,
+	            is_taken);
 }
 
 static void list_of_authorities_needs_the_issuers_signature_for_this_chain(void)
@@ -294,10 +322,13 @@ static void trusted_authority_that_is_not_the_issuer_changes_no_list(void)
 	begin_case();
 	create_authority("stolen", &stolen);
 	request_and_answer();
-	runner_write("web/authority.pem", path_format("%s%s", runner_read("stolen/authority.pem"), runner_read("ca/authority.pem")).text);
+	runner_write("web/authority.pem", path_format("%s%s", runner_read("stolen/authority.pem"),
+	                                              runner_read("ca/authority.pem"))
+	                                          .text);
 	forge_list(&stolen);
 	check_command(HOLDER, 0, "client:web renewed");
-	CU_ASSERT_PTR_NULL(strstr(runner_read("web/authority.pem"), runner_read("other/authority.pem")));
+	CU_ASSERT_PTR_NULL(
+		strstr(runner_read("web/authority.pem"), runner_read("other/authority.pem")));
 	authority_close(&stolen);
 }
 
@@ -314,7 +345,9 @@ static void check_kept(const char *expected)
 static void trusted_authority_that_is_not_the_issuer_does_not_become_it(void)
 {
 	begin_case();
-	runner_write("ca/authority.pem", path_format("%s%s", runner_read("other/authority.pem"), runner_read("ca/authority.pem")).text);
+	runner_write("ca/authority.pem", path_format("%s%s", runner_read("other/authority.pem"),
+	                                             runner_read("ca/authority.pem"))
+	                                         .text);
 	runner_write("web/authority.pem", runner_read("ca/authority.pem"));
 	request_and_answer();
 	forge_chain(&other, "client:web", NULL);
@@ -351,12 +384,14 @@ static void renewal_keeps_links_modes_and_the_span(void)
 	struct stat link;
 	begin_case();
 	struct pki_description before = describe_file("web/web.pem");
-	CU_ASSERT_TRUE(rename("web/web.key", "real.key") == 0 && symlink("../real.key", "web/web.key") == 0 && chmod("real.key", 0400) == 0 &&
+	CU_ASSERT_TRUE(rename("web/web.key", "real.key") == 0 &&
+	               symlink("../real.key", "web/web.key") == 0 && chmod("real.key", 0400) == 0 &&
 	               chmod("web/web.pem", 0640) == 0);
 	request_and_answer();
 	check_command(HOLDER, 0, "client:web renewed");
 	struct pki_description after = describe_file("web/web.pem");
-	CHECK_EQUAL(after.not_after_s - after.not_before_s, before.not_after_s - before.not_before_s);
+	CHECK_EQUAL(after.not_after_s - after.not_before_s,
+	            before.not_after_s - before.not_before_s);
 	CU_ASSERT_TRUE(lstat("web/web.key", &link) == 0 && S_ISLNK(link.st_mode));
 	CHECK_EQUAL(runner_read_mode("real.key"), 0400);
 	CHECK_EQUAL(runner_read_mode("web/web.pem"), 0640);
@@ -366,30 +401,35 @@ static void renewal_keeps_links_modes_and_the_span(void)
 static void one_file_with_certificate_and_key_is_renewed(void)
 {
 	begin_case();
-	runner_write("web/both", path_format("%s%s", runner_read("web/web.key"), runner_read("web/web.pem")).text);
-	runner_write("web/craton.conf",
-	             path_format("%s[tls]\nauthority = authority.pem\ncertificate = both\nkey = both\n", runner_read("admin.conf")).text);
+	runner_write(
+		"web/both",
+		path_format("%s%s", runner_read("web/web.key"), runner_read("web/web.pem")).text);
+	runner_write(
+		"web/craton.conf",
+		path_format("%s[tls]\nauthority = authority.pem\ncertificate = both\nkey = both\n",
+	                    runner_read("admin.conf"))
+			.text);
 	request_and_answer();
 	check_command(HOLDER, 0, "client:web renewed");
-	CU_ASSERT_TRUE(describe_file("web/both").not_after_s > describe_file("web/web.pem").not_after_s);
+	CU_ASSERT_TRUE(describe_file("web/both").not_after_s >
+	               describe_file("web/web.pem").not_after_s);
 	CHECK_EQUAL(runner_read_mode("web/both"), 0600);
 	CU_ASSERT_PTR_NOT_NULL(strstr(runner_read("web/both"), "PRIVATE KEY"));
 }
 
-TESTS_WITH("cli: renewal", NULL, tear_down,
-	SAY(request_needs_the_signatures_of_both_keys),
-	SAY(request_gains_no_other_name_or_role),
-	SAY(certificate_that_is_foreign_expired_or_young_is_not_renewed),
-	SAY(revoked_name_key_or_successor_is_not_renewed),
-	SAY(one_member_of_several_is_not_believed),
-	SAY(member_that_is_hidden_but_in_contact_stops_the_command),
-	SAY(certificate_that_ends_with_its_authority_asks_for_a_new_one),
-	SAY(successor_has_the_span_of_its_predecessor),
-	SAY(only_a_plan_for_this_change_lets_a_request_cross_it),
-	SAY(list_of_authorities_needs_the_issuers_signature_for_this_chain),
-	SAY(trusted_authority_that_is_not_the_issuer_changes_no_list),
-	SAY(trusted_authority_that_is_not_the_issuer_does_not_become_it),
-	SAY(certificate_that_does_not_work_replaces_no_file),
-	SAY(key_that_is_given_by_hand_gets_a_successor_of_its_own),
-	SAY(renewal_keeps_links_modes_and_the_span),
-	SAY(one_file_with_certificate_and_key_is_renewed))
+TESTS_WITH("cli: renewal", NULL, tear_down, SAY(request_needs_the_signatures_of_both_keys),
+           SAY(request_gains_no_other_name_or_role),
+           SAY(certificate_that_is_foreign_expired_or_young_is_not_renewed),
+           SAY(revoked_name_key_or_successor_is_not_renewed),
+           SAY(one_member_of_several_is_not_believed),
+           SAY(member_that_is_hidden_but_in_contact_stops_the_command),
+           SAY(certificate_that_ends_with_its_authority_asks_for_a_new_one),
+           SAY(successor_has_the_span_of_its_predecessor),
+           SAY(only_a_plan_for_this_change_lets_a_request_cross_it),
+           SAY(list_of_authorities_needs_the_issuers_signature_for_this_chain),
+           SAY(trusted_authority_that_is_not_the_issuer_changes_no_list),
+           SAY(trusted_authority_that_is_not_the_issuer_does_not_become_it),
+           SAY(certificate_that_does_not_work_replaces_no_file),
+           SAY(key_that_is_given_by_hand_gets_a_successor_of_its_own),
+           SAY(renewal_keeps_links_modes_and_the_span),
+           SAY(one_file_with_certificate_and_key_is_renewed))

@@ -9,7 +9,8 @@
 #define CERTIFICATES_MAX 8
 
 static struct certificate_summary summaries[CERTIFICATES_MAX];
-static Craton__CertificateInfo messages[CERTIFICATES_MAX], *entries[CERTIFICATES_MAX], *nodes[CERTIFICATES_MAX];
+static Craton__CertificateInfo messages[CERTIFICATES_MAX], *entries[CERTIFICATES_MAX],
+	*nodes[CERTIFICATES_MAX];
 static Craton__CertificateListReply list;
 static Craton__Reply reply;
 static struct inventory inventory;
@@ -25,7 +26,9 @@ static void clear_cluster(void)
 /* The key hash is the byte `key` throughout, and the serial 0x0A and `serial`. */
 static struct certificate_summary make_summary(const char *identity, uint8_t key, uint8_t serial)
 {
-	struct certificate_summary summary = { .serial = { 0x0a, serial }, .serial_size = 2, .expires_ms = NOW_MS + 1 };
+	struct certificate_summary summary = { .serial = { 0x0a, serial },
+		                               .serial_size = 2,
+		                               .expires_ms = NOW_MS + 1 };
 	snprintf(summary.identity, sizeof summary.identity, "%s", identity);
 	memset(summary.key, key, sizeof summary.key);
 	key_forms_add(&summary.forms, summary.key);
@@ -62,7 +65,8 @@ static void merge_inventory(void)
 static void check_target(const char *text, const char *identity, uint8_t key)
 {
 	struct revocation_target target;
-	CU_ASSERT_EQUAL_FATAL(revocation_find_target(&inventory, text, NULL, &target, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(revocation_find_target(&inventory, text, NULL, &target, NULL),
+	                      ERR_OK);
 	CU_ASSERT_STRING_EQUAL(target.certificate.identity, identity);
 	CU_ASSERT_EQUAL(target.has_key ? target.certificate.key[SHA256_SIZE - 1] : 0, key);
 }
@@ -84,12 +88,15 @@ static void operand_is_an_identity_a_serial_or_a_key_hash(void)
 	check_target("0AF1", "client:web", 0xab);
 	check_target("a:f1", "client:web", 0xab);
 	check_target("CDCDCDCD", "node:a", 0xcd);
-	check_target("client:new/1111111111111111111111111111111111111111111111111111111111111111", "client:new", 0x11);
+	check_target("client:new/1111111111111111111111111111111111111111111111111111111111111111",
+	             "client:new", 0x11);
 }
 
 static void unknown_short_or_ambiguous_operand_is_refused(void)
 {
-	static const char *const unknown[] = { "", ":", "0", "web", "user:root", "client:", "ababab", "client:web/abab", "client:web/" };
+	static const char *const unknown[] = { "",           ":",       "0",      "web",
+		                               "user:root",  "client:", "ababab", "client:web/abab",
+		                               "client:web/" };
 	clear_cluster();
 	add_entry("client:web", 0xab, 1);
 	add_entry("client:shop", 0xcd, 1);
@@ -115,10 +122,13 @@ static void shown_certificate_takes_the_row_of_its_record_and_the_state_of_its_n
 	CU_ASSERT_EQUAL(inventory_find_shown(&inventory, "node:b")->revoked_ms, 7);
 }
 
-static enum revocation_risk assess_target(const char *identity, uint8_t key, const struct certificate_summary *own, bool is_member)
+static enum revocation_risk assess_target(const char *identity, uint8_t key,
+                                          const struct certificate_summary *own, bool is_member)
 {
 	merge_inventory();
-	return revocation_assess(&inventory, &(struct revocation_target){ make_summary(identity, key, 0), key != 0 }, own, is_member, NOW_MS);
+	return revocation_assess(
+		&inventory, &(struct revocation_target){ make_summary(identity, key, 0), key != 0 },
+		own, is_member, NOW_MS);
 }
 
 static void own_and_last_administrators_certificate_need_confirmation(void)
@@ -150,8 +160,10 @@ static void members_current_key_stands_for_the_member_and_an_earlier_one_does_no
 
 static bool is_untrusted(const char *issuers, int64_t recorded_ms)
 {
-	Craton__CertificateInfo certificate = { .issuers = { 8, (uint8_t[]){ "present!" } }, .expires_ms = INT64_MAX };
-	Craton__AuthorityInfo authority = { .certificate = &certificate, .begins_ms = 500 }, *authorities[] = { &authority };
+	Craton__CertificateInfo certificate = { .issuers = { 8, (uint8_t[]){ "present!" } },
+		                                .expires_ms = INT64_MAX };
+	Craton__AuthorityInfo authority = { .certificate = &certificate, .begins_ms = 500 },
+			      *authorities[] = { &authority };
 	clear_cluster();
 	Craton__CertificateInfo *entry = add_entry("client:web", 1, 1);
 	entry->issuers = (ProtobufCBinaryData){ strlen(issuers), (uint8_t *)(uintptr_t)issuers };
@@ -173,9 +185,9 @@ static void certificate_is_untrusted_without_a_present_authority_above_it(void)
 }
 
 TESTS_WITH("cli: revocation", NULL, clear_cluster,
-	SAY(operand_is_an_identity_a_serial_or_a_key_hash),
-	SAY(unknown_short_or_ambiguous_operand_is_refused),
-	SAY(shown_certificate_takes_the_row_of_its_record_and_the_state_of_its_name),
-	SAY(certificate_is_untrusted_without_a_present_authority_above_it),
-	SAY(own_and_last_administrators_certificate_need_confirmation),
-	SAY(members_current_key_stands_for_the_member_and_an_earlier_one_does_not))
+           SAY(operand_is_an_identity_a_serial_or_a_key_hash),
+           SAY(unknown_short_or_ambiguous_operand_is_refused),
+           SAY(shown_certificate_takes_the_row_of_its_record_and_the_state_of_its_name),
+           SAY(certificate_is_untrusted_without_a_present_authority_above_it),
+           SAY(own_and_last_administrators_certificate_need_confirmation),
+           SAY(members_current_key_stands_for_the_member_and_an_earlier_one_does_not))

@@ -37,7 +37,8 @@ static int run_redirected(char *words)
 		if (*word == '<')
 			is_ready &= redirect_stream(STDIN_FILENO, word + 1, O_RDONLY);
 		else if (*word == '>')
-			is_ready &= redirect_stream(STDOUT_FILENO, word + 1, O_WRONLY | O_CREAT | O_TRUNC);
+			is_ready &= redirect_stream(STDOUT_FILENO, word + 1,
+			                            O_WRONLY | O_CREAT | O_TRUNC);
 		else
 			argv[argc++] = word;
 	}
@@ -48,7 +49,8 @@ int runner_run(const char *words)
 {
 	char copy[512];
 	long locked_kib = measure_locked_kib();
-	int saved[] = { dup(STDIN_FILENO), dup(STDOUT_FILENO), dup(STDERR_FILENO) }, printed = memfd_create("printed", MFD_CLOEXEC);
+	int saved[] = { dup(STDIN_FILENO), dup(STDOUT_FILENO), dup(STDERR_FILENO) },
+	    printed = memfd_create("printed", MFD_CLOEXEC);
 	snprintf(copy, sizeof copy, "%s", words);
 	fflush(NULL);
 	dup2(printed, STDOUT_FILENO);
@@ -72,7 +74,8 @@ void runner_check(const char *words, int status, const char *expected)
 	int actual = runner_run(words);
 	bool is_expected = actual == status && strstr(runner_printed, expected);
 	if (!is_expected)
-		fprintf(stderr, "craton %s\nexpected status %d and: %s\ngot status %d and: %s\n", words, status, expected, actual, runner_printed);
+		fprintf(stderr, "craton %s\nexpected status %d and: %s\ngot status %d and: %s\n",
+		        words, status, expected, actual, runner_printed);
 	CU_ASSERT_TRUE(is_expected);
 }
 
@@ -87,7 +90,8 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
 void runner_leave_folder(void)
 {
 	if (*folder)
-		CU_ASSERT_TRUE(chdir("/") == 0 && nftw(folder, remove_entry, 16, FTW_DEPTH | FTW_PHYS) == 0);
+		CU_ASSERT_TRUE(chdir("/") == 0 &&
+		               nftw(folder, remove_entry, 16, FTW_DEPTH | FTW_PHYS) == 0);
 	*folder = '\0';
 }
 
@@ -142,7 +146,8 @@ const char *runner_list(const char *pattern)
 	glob_t names = { .gl_pathc = 0 };
 	glob(pattern, 0, NULL, &names);
 	for (size_t i = 0; i < names.gl_pathc; i++)
-		snprintf(text + strlen(text), RUNNER_TEXT_SIZE - strlen(text), "%s%s", i ? " " : "", names.gl_pathv[i]);
+		snprintf(text + strlen(text), RUNNER_TEXT_SIZE - strlen(text), "%s%s", i ? " " : "",
+		         names.gl_pathv[i]);
 	globfree(&names);
 	return text;
 }
@@ -150,7 +155,9 @@ const char *runner_list(const char *pattern)
 /* RSAPublicKey (RFC 8017, A.1.1) */
 void runner_write_recipient(const char *path, unsigned char variant)
 {
-	unsigned char der[9 + 256 + 5] = { 0x30, 0x82, 0x01, 0x0a, 0x02, 0x82, 0x01, 0x01, 0, [9 + 256] = 0x02, 3, 1, 0, 1 };
+	unsigned char der[9 + 256 + 5] = { 0x30, 0x82, 0x01, 0x0a, 0x02,
+		                           0x82, 0x01, 0x01, 0,    [9 + 256] = 0x02,
+		                           3,    1,    0,    1 };
 	memset(der + 9, 0xff, 256);
 	der[9 + 254] = variant;
 	write_bytes(path, der, sizeof der);

@@ -8,13 +8,15 @@
 /* The last command's stderr, and its stdout unless that was redirected. */
 extern char runner_printed[RUNNER_TEXT_SIZE];
 
-/* Returns the exit status, or -1 if a file cannot be opened. The words are separated by blanks; <FILE and >FILE redirect as in a shell.
- * The case fails if the command leaves locked memory behind: that is a secret which it has not wiped. */
+/* Returns the exit status, or -1 if a file cannot be opened. The words are separated by blanks;
+ * <FILE and >FILE redirect as in a shell. The case fails if the command leaves locked memory
+ * behind: that is a secret which it has not wiped. */
 int runner_run(const char *words);
 /* The case also fails unless the command has this status and prints this text. */
 void runner_check(const char *words, int status, const char *expected);
 
-/* Moves to a new, empty folder that is also $HOME, and removes the one before. The umask becomes 0, so that it hides no mode. */
+/* Moves to a new, empty folder that is also $HOME, and removes the one before. The umask becomes 0,
+ * so that it hides no mode. */
 void runner_enter_folder(void);
 void runner_leave_folder(void);
 
@@ -26,5 +28,6 @@ const char *runner_read(const char *path);
 int runner_read_mode(const char *path);
 /* The names that match, sorted and separated by blanks. */
 const char *runner_list(const char *pattern);
-/* A public key for --escrow, in DER: RSA with a modulus of 2048 ones. `variant` changes its last but one byte. */
+/* A public key for --escrow, in DER: RSA with a modulus of 2048 ones. `variant` changes its last
+ * but one byte. */
 void runner_write_recipient(const char *path, unsigned char variant);

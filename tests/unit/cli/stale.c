@@ -1,4 +1,5 @@
-/* The commands of `craton` against one node that is out of contact. It replies to every read with an empty list, and has no majority for a mutation. */
+/* The commands of `craton` against one node that is out of contact. It replies to every read with
+ * an empty list, and has no majority for a mutation. */
 #include "cli/command.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
@@ -7,37 +8,50 @@
 #include <unistd.h>
 
 #define SET_BODY(NAME, field, type) \
-	(reply->body_case = CRATON__REPLY__BODY_##NAME, craton__##type##__init(reply->field = fake_alloc(call, sizeof *reply->field)))
+	(reply->body_case = CRATON__REPLY__BODY_##NAME, \
+	 craton__##type##__init(reply->field = fake_alloc(call, sizeof *reply->field)))
 #define WORDS_MAX 16
 
 static char folder[32], conf[64], socket_path[64], out[2048], errors[2048];
 static struct fake_node *node;
 static _Atomic unsigned moves;
 
-static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
+                           Craton__Reply *reply)
 {
 	(void)context;
 	moves += request->body_case == CRATON__REQUEST__BODY_MEMBER_MOVE;
 	switch (request->body_case) {
-	case CRATON__REQUEST__BODY_SLOT_LIST: SET_BODY(SLOT_LIST, slot_list, slot_list_reply); break;
-	case CRATON__REQUEST__BODY_MEMBER_LIST: SET_BODY(MEMBER_LIST, member_list, member_list_reply); break;
-	case CRATON__REQUEST__BODY_CLIENT_LIST: SET_BODY(CLIENT_LIST, client_list, client_list_reply); break;
-	case CRATON__REQUEST__BODY_CERTIFICATE_LIST: SET_BODY(CERTIFICATE_LIST, certificate_list, certificate_list_reply); break;
+	case CRATON__REQUEST__BODY_SLOT_LIST:
+		SET_BODY(SLOT_LIST, slot_list, slot_list_reply);
+		break;
+	case CRATON__REQUEST__BODY_MEMBER_LIST:
+		SET_BODY(MEMBER_LIST, member_list, member_list_reply);
+		break;
+	case CRATON__REQUEST__BODY_CLIENT_LIST:
+		SET_BODY(CLIENT_LIST, client_list, client_list_reply);
+		break;
+	case CRATON__REQUEST__BODY_CERTIFICATE_LIST:
+		SET_BODY(CERTIFICATE_LIST, certificate_list, certificate_list_reply);
+		break;
 	case CRATON__REQUEST__BODY_STATUS:
 		SET_BODY(STATUS, status, status);
 		reply->status->level = 3;
 		break;
 	case CRATON__REQUEST__BODY_INVENTORY:
 		SET_BODY(INVENTORY, inventory, inventory_page);
-		craton__slot_list_reply__init(reply->inventory->slots = fake_alloc(call, sizeof *reply->inventory->slots));
+		craton__slot_list_reply__init(reply->inventory->slots = fake_alloc(
+						      call, sizeof *reply->inventory->slots));
 		break;
-	default: reply->fault = CRATON__FAULT__FAULT_NO_MAJORITY;
+	default:
+		reply->fault = CRATON__FAULT__FAULT_NO_MAJORITY;
 	}
 }
 
 static void set_contact(bool is_in_contact)
 {
-	fake_node_set_health(node, (struct fake_health){ .lacks_lease = !is_in_contact, .is_disconnected = !is_in_contact });
+	fake_node_set_health(node, (struct fake_health){ .lacks_lease = !is_in_contact,
+	                                                 .is_disconnected = !is_in_contact });
 }
 
 static void set_up(void)
@@ -87,7 +101,8 @@ static int run_command(const char *line)
 	while (rest)
 		argv[argc++] = strsep(&rest, " ");
 	fflush(stdout);
-	int saved_out = redirect_stream(STDOUT_FILENO), saved_errors = redirect_stream(STDERR_FILENO);
+	int saved_out = redirect_stream(STDOUT_FILENO),
+	    saved_errors = redirect_stream(STDERR_FILENO);
 	int status = command_main(argc, argv);
 	fflush(stdout);
 	restore_stream(STDOUT_FILENO, saved_out, out);
@@ -105,7 +120,9 @@ static void check_errors(const char *line, const char *part, bool is_expected)
 static void reading_command_warns_and_prints_the_same(void)
 {
 	static const char *const lines[] = {
-		"slot list", "slot list --json", "client list", "member list", "member list --json", "certificate list", "cluster show", "spare list", "key list",
+		"slot list",    "slot list --json",   "client list",
+		"member list",  "member list --json", "certificate list",
+		"cluster show", "spare list",         "key list",
 	};
 	char current[sizeof out];
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
@@ -122,7 +139,8 @@ static void reading_command_warns_and_prints_the_same(void)
 
 static void missing_name_in_a_stale_list_comes_with_a_warning(void)
 {
-	static const char *const lines[] = { "key show db", "member admit d", "certificate renew d --output /nonexistent" };
+	static const char *const lines[] = { "key show db", "member admit d",
+		                             "certificate renew d --output /nonexistent" };
 	set_contact(false);
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
 		CHECK_EQUAL(run_command(lines[i]), COMMAND_FAILED);
@@ -133,10 +151,23 @@ static void missing_name_in_a_stale_list_comes_with_a_warning(void)
 static void changing_command_decides_nothing_from_a_stale_list(void)
 {
 	static const char *const lines[] = {
-		"slot access x --allow none", "slot set x --max-objects 1", "slot pin x", "slot unlock x", "slot logout x", "slot remove x --yes",
-		"slot undelete x", "slot purge x --yes", "cluster purge --yes", "key undelete db", "key purge db --yes", "client remove web --yes",
-		"client add web --output /tmp/craton-test-never-written.tar", "certificate revoke client:web --yes", "certificate record x",
-		"member remove d --yes", "spare passed s --serial 1",
+		"slot access x --allow none",
+		"slot set x --max-objects 1",
+		"slot pin x",
+		"slot unlock x",
+		"slot logout x",
+		"slot remove x --yes",
+		"slot undelete x",
+		"slot purge x --yes",
+		"cluster purge --yes",
+		"key undelete db",
+		"key purge db --yes",
+		"client remove web --yes",
+		"client add web --output /tmp/craton-test-never-written.tar",
+		"certificate revoke client:web --yes",
+		"certificate record x",
+		"member remove d --yes",
+		"spare passed s --serial 1",
 	};
 	set_contact(false);
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
@@ -153,8 +184,7 @@ static void member_move_reaches_a_node_without_majority(void)
 	CU_ASSERT_NOT_EQUAL(moves, 0);
 }
 
-TESTS_WITH("cli stale", set_up, tear_down,
-	SAY(reading_command_warns_and_prints_the_same),
-	SAY(missing_name_in_a_stale_list_comes_with_a_warning),
-	SAY(changing_command_decides_nothing_from_a_stale_list),
-	SAY(member_move_reaches_a_node_without_majority))
+TESTS_WITH("cli stale", set_up, tear_down, SAY(reading_command_warns_and_prints_the_same),
+           SAY(missing_name_in_a_stale_list_comes_with_a_warning),
+           SAY(changing_command_decides_nothing_from_a_stale_list),
+           SAY(member_move_reaches_a_node_without_majority))

@@ -17,11 +17,15 @@ static const char *read_in_zone(const char *zone, int64_t now_ms, const char *te
 	int64_t ms = 0;
 	setenv("TZ", zone, 1);
 	enum err err = time_parse_option(text, now_ms, &ms);
-	snprintf(verdict, sizeof verdict, "%s: %s", text, err == ERR_OK ? time_format_exact(ms, time) : err == ERR_NOT_FOUND ? "no offset" : "refused");
+	snprintf(verdict, sizeof verdict, "%s: %s", text,
+	         err == ERR_OK          ? time_format_exact(ms, time)
+	         : err == ERR_NOT_FOUND ? "no offset"
+	                                : "refused");
 	return verdict;
 }
 
-#define CHECK_AT(zone, now_ms, text, verdict) CU_ASSERT_STRING_EQUAL(read_in_zone(zone, now_ms, text), text ": " verdict)
+#define CHECK_AT(zone, now_ms, text, verdict) \
+	CU_ASSERT_STRING_EQUAL(read_in_zone(zone, now_ms, text), text ": " verdict)
 #define CHECK_TIME(text, verdict) CHECK_AT(BERLIN, NOW_MS, text, verdict)
 
 static void earlier_forms_keep_their_meaning_in_any_zone(void)
@@ -108,11 +112,43 @@ static void abbreviation_counts_only_if_the_host_has_it_at_that_time(void)
 static void impossible_or_incomplete_times_are_refused(void)
 {
 	static const char *const texts[] = {
-		"", "7", "7dd", "99999999999d", "999999999 years", "+1h ago", "1h 30", "@", "@1772445600000", "@1x", "2026-02-29", "2026-13-01", "2026-04-31 10:00",
-		"2026-01-01T24:00", "2026-01-01T10:60", "2026-01-01T10:00:61", "2026-01-01T", "2026-01-01T+01", "2026-01-01-10", "2026-01-01 10", "2026-01-01 10:00+1", "2026-01-01 10:00+05:",
-		"2026-01-01 10:00+24", "2026-01-01 10:00 UTC+1", "2026-01-01 10:00 +01 CET", "2026-01-01 10:00 2025", "Feb 30 10:00:00", "Feb 29 10:00:00",
-		"Tue Mar  2 10:00:00 UTC 2026", "Mon Mar  2 13:00:00 PM UTC 2026", "Mon Mar  2 10:00:00 UTC 26", "02 Mar 26 10:00", "Mon", "Mon 10:00",
-		"Mar 02 yesterday", "20260230T100000Z", "03/02/2026",
+		"",
+		"7",
+		"7dd",
+		"99999999999d",
+		"999999999 years",
+		"+1h ago",
+		"1h 30",
+		"@",
+		"@1772445600000",
+		"@1x",
+		"2026-02-29",
+		"2026-13-01",
+		"2026-04-31 10:00",
+		"2026-01-01T24:00",
+		"2026-01-01T10:60",
+		"2026-01-01T10:00:61",
+		"2026-01-01T",
+		"2026-01-01T+01",
+		"2026-01-01-10",
+		"2026-01-01 10",
+		"2026-01-01 10:00+1",
+		"2026-01-01 10:00+05:",
+		"2026-01-01 10:00+24",
+		"2026-01-01 10:00 UTC+1",
+		"2026-01-01 10:00 +01 CET",
+		"2026-01-01 10:00 2025",
+		"Feb 30 10:00:00",
+		"Feb 29 10:00:00",
+		"Tue Mar  2 10:00:00 UTC 2026",
+		"Mon Mar  2 13:00:00 PM UTC 2026",
+		"Mon Mar  2 10:00:00 UTC 26",
+		"02 Mar 26 10:00",
+		"Mon",
+		"Mon 10:00",
+		"Mar 02 yesterday",
+		"20260230T100000Z",
+		"03/02/2026",
 	};
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
 		char expected[160];
@@ -121,7 +157,10 @@ static void impossible_or_incomplete_times_are_refused(void)
 	}
 }
 
-TESTS_WITH("cli times", NULL, NULL, SAY(earlier_forms_keep_their_meaning_in_any_zone), SAY(times_are_read_as_date_prints_them),
-           SAY(times_are_read_as_journalctl_prints_and_takes_them), SAY(times_are_read_as_postgresql_and_craton_print_them),
-           SAY(missing_year_is_the_latest_that_is_not_beyond_tomorrow), SAY(abbreviation_counts_only_if_the_host_has_it_at_that_time),
+TESTS_WITH("cli times", NULL, NULL, SAY(earlier_forms_keep_their_meaning_in_any_zone),
+           SAY(times_are_read_as_date_prints_them),
+           SAY(times_are_read_as_journalctl_prints_and_takes_them),
+           SAY(times_are_read_as_postgresql_and_craton_print_them),
+           SAY(missing_year_is_the_latest_that_is_not_beyond_tomorrow),
+           SAY(abbreviation_counts_only_if_the_host_has_it_at_that_time),
            SAY(impossible_or_incomplete_times_are_refused))

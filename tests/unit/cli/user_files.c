@@ -1,4 +1,5 @@
-/* The certificates, requests and keys that users give to commands, as the openssl command makes them. It starts in the top of the source tree. */
+/* The certificates, requests and keys that users give to commands, as the openssl command makes
+ * them. It starts in the top of the source tree. */
 #include "base/array.h"
 #include "cli/key/escrow.h"
 #include "pki/certificate.h"
@@ -12,7 +13,9 @@
 #define ATTEMPTS 256
 #define NEW_EC "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc "
 #define LEAF "-CA root.pem -CAkey root.key -addext basicConstraints=CA:FALSE "
-#define EXPORT "openssl pkcs12 -export -inkey leaf.key -in leaf.pem -certfile root.pem -passout file:pass "
+#define EXPORT \
+	"openssl pkcs12 -export -inkey leaf.key -in leaf.pem -certfile root.pem -passout " \
+	"file:pass "
 #define PKCS7 "openssl crl2pkcs7 -nocrl -certfile root.pem -certfile leaf.pem "
 #define ENCRYPT "openssl pkcs8 -topk8 -in leaf.key -passout file:pass "
 #define REQUEST "openssl req -new -key leaf.key -subj /CN=x "
@@ -26,7 +29,8 @@ static const char *make_file(const char *command)
 {
 	char line[2048];
 	snprintf(line, sizeof line, "umask 077; rm -f f; { %s; } >f 2>log", command);
-	CU_ASSERT_STRING_EQUAL_FATAL(system(line) == 0 ? "" : command, ""); /* NOLINT(cert-env33-c): the commands are constants of this file */
+	/* NOLINTNEXTLINE(cert-env33-c): the commands are constants of this file */
+	CU_ASSERT_STRING_EQUAL_FATAL(system(line) == 0 ? "" : command, "");
 	return "f";
 }
 
@@ -36,8 +40,10 @@ static void set_up(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(realpath("tests/fuzz/corpus/key_file", corpus));
 	setenv("CORPUS", corpus, 1);
 	runner_enter_folder();
-	make_file("echo secret >pass && " NEW_EC "-subj /CN=Root -addext keyUsage=keyCertSign -keyout root.key -out root.pem && "
-	          "openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=Leaf " LEAF "-addext subjectAltName=URI:craton:client:web -keyout leaf.key -out leaf.pem");
+	make_file("echo secret >pass && " NEW_EC
+	          "-subj /CN=Root -addext keyUsage=keyCertSign -keyout root.key -out root.pem && "
+	          "openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=Leaf " LEAF
+	          "-addext subjectAltName=URI:craton:client:web -keyout leaf.key -out leaf.pem");
 	CU_ASSERT_EQUAL_FATAL(pki_key_load("leaf.key", NULL, &leaf_key, &complaint), ERR_OK);
 }
 
@@ -87,7 +93,9 @@ static const char *read_recipient(const char *path)
 	uint8_t hash[SHA256_SIZE];
 	if (escrow_open(path, NULL, &escrow, &complaint) != ERR_OK)
 		return complaint.text;
-	return pki_key_hash(leaf_key, hash) && memcmp(hash, escrow.recipient.hash, sizeof hash) == 0 ? "" : "another key";
+	return pki_key_hash(leaf_key, hash) && memcmp(hash, escrow.recipient.hash, sizeof hash) == 0
+	               ? ""
+	               : "another key";
 }
 
 struct file_case {
@@ -110,13 +118,15 @@ static void each_option_takes_the_usual_forms(void)
 		{ read_chain, PKCS7 "-outform der", NULL },
 		{ read_chain, PKCS7 "| sed s/PKCS7/CERTIFICATE/", NULL },
 		{ read_chain, EXPORT "-legacy", NULL },
-		{ read_chain, "openssl x509 -in leaf.pem -addtrust clientAuth | iconv -t utf-16", NULL },
+		{ read_chain, "openssl x509 -in leaf.pem -addtrust clientAuth | iconv -t utf-16",
+		  NULL },
 		{ read_chain, "cat root.key leaf.key root.pem leaf.pem; head -3 root.pem", NULL },
 		{ read_key, EXPORT, NULL },
 		{ read_key, ENCRYPT "-outform der", NULL },
 		{ read_key, "head -3 root.pem; cat leaf.key root.key", NULL },
 		{ read_request, REQUEST "| sed 's/CERTIFICATE/NEW &/' | tr '\\n' ' '", NULL },
-		{ read_request, "openssl pkey -in leaf.key -aes128 -passout pass:unknown; " REQUEST, NULL },
+		{ read_request, "openssl pkey -in leaf.key -aes128 -passout pass:unknown; " REQUEST,
+		  NULL },
 		{ read_recipient, "openssl rsa -in leaf.key -RSAPublicKey_out | grep -v ^-", NULL },
 	};
 	check_cases(cases, COUNT(cases));
@@ -126,19 +136,30 @@ static void unreadable_file_is_refused_with_its_cause(void)
 {
 	static const struct file_case cases[] = {
 		{ read_chain, "cat leaf.key", "holds no certificate, only a private key" },
-		{ read_chain, "openssl x509 -in root.pem -addreject serverAuth", "marked as rejected" },
+		{ read_chain, "openssl x509 -in root.pem -addreject serverAuth",
+		  "marked as rejected" },
 		{ read_chain, "echo; head -3 leaf.pem", "f:2: the block has no END line" },
-		{ read_key, "sed 1s/-// leaf.key; cat leaf.pem", "the block that ends here has no BEGIN line" },
-		{ read_recipient, "sed 1d leaf.pem; cat root.pem", "the block that ends here has no BEGIN line" },
-		{ read_key, "openssl rsa -in leaf.key -traditional -aes128 -passout file:pass | sed 9d", "f:1: the RSA PRIVATE KEY is damaged" },
+		{ read_key, "sed 1s/-// leaf.key; cat leaf.pem",
+		  "the block that ends here has no BEGIN line" },
+		{ read_recipient, "sed 1d leaf.pem; cat root.pem",
+		  "the block that ends here has no BEGIN line" },
+		{ read_key,
+		  "openssl rsa -in leaf.key -traditional -aes128 -passout file:pass | sed 9d",
+		  "f:1: the RSA PRIVATE KEY is damaged" },
 		{ read_chain, EXPORT "| head -c 900", "is cut off or damaged" },
-		{ read_chain, EXPORT "-certpbe NONE | LC_ALL=C sed s/Leaf/Loaf/", "the integrity check fails" },
-		{ read_key, EXPORT "-certpbe NONE | LC_ALL=C sed s/Leaf/Loaf/", "the integrity check fails" },
+		{ read_chain, EXPORT "-certpbe NONE | LC_ALL=C sed s/Leaf/Loaf/",
+		  "the integrity check fails" },
+		{ read_key, EXPORT "-certpbe NONE | LC_ALL=C sed s/Leaf/Loaf/",
+		  "the integrity check fails" },
 		{ read_key, EXPORT "-nomac " SPOIL_AES, "OpenSSL lacks an algorithm" },
 		{ read_key, ENCRYPT "-outform der " SPOIL_AES, "OpenSSL lacks an algorithm" },
-		{ read_key, "openssl rsa -in leaf.key -traditional -aes128 -passout file:pass | sed s/AES-128/NEW/", "OpenSSL lacks an algorithm" },
+		{ read_key,
+		  "openssl rsa -in leaf.key -traditional -aes128 -passout file:pass | sed "
+		  "s/AES-128/NEW/",
+		  "OpenSSL lacks an algorithm" },
 		{ read_key, "cat leaf.key; chmod 604 f", "others may read it" },
-		{ read_request, "cat leaf.pem", "holds no certificate request, only a certificate" },
+		{ read_request, "cat leaf.pem",
+		  "holds no certificate request, only a certificate" },
 	};
 	check_cases(cases, COUNT(cases));
 }
@@ -146,27 +167,38 @@ static void unreadable_file_is_refused_with_its_cause(void)
 static void escrow_is_for_the_end_of_one_chain(void)
 {
 	static const struct file_case cases[] = {
-		{ read_recipient, NEW_EC "-subj /CN=Other " LEAF "-keyout other.key; cat root.pem leaf.pem", "not one chain" },
-		{ read_recipient, "cat leaf.pem; " NEW_EC "-subj /CN=Other -keyout other.key", "not one chain" },
-		{ read_recipient, "openssl pkey -pubout -in leaf.key; openssl pkey -pubout -in root.key", "several public keys" },
-		{ read_recipient, "openssl req -x509 -key leaf.key -subj /CN=Authority; head -3 leaf.pem", "no END line" },
+		{ read_recipient,
+		  NEW_EC "-subj /CN=Other " LEAF "-keyout other.key; cat root.pem leaf.pem",
+		  "not one chain" },
+		{ read_recipient, "cat leaf.pem; " NEW_EC "-subj /CN=Other -keyout other.key",
+		  "not one chain" },
+		{ read_recipient,
+		  "openssl pkey -pubout -in leaf.key; openssl pkey -pubout -in root.key",
+		  "several public keys" },
+		{ read_recipient,
+		  "openssl req -x509 -key leaf.key -subj /CN=Authority; head -3 leaf.pem",
+		  "no END line" },
 		{ read_recipient, "cat leaf.pem leaf.key | iconv -t utf-16", "belongs offline" },
 		{ read_recipient, EXPORT, "belongs offline" },
-		{ read_recipient, "openssl pkcs12 -export -nokeys -in leaf.pem -passout file:pass", "openssl pkcs12 -legacy -nokeys" },
+		{ read_recipient, "openssl pkcs12 -export -nokeys -in leaf.pem -passout file:pass",
+		  "openssl pkcs12 -legacy -nokeys" },
 		{ read_recipient, "echo ssh-rsa AAAA", "ssh-keygen -e -m PKCS8" },
 		{ read_recipient, "cat root.pem leaf.pem root.pem", NULL },
 	};
 	check_cases(cases, COUNT(cases));
 	CHECK_TEXT(escrow.recipient.description, "CN=Leaf (RSA, 2048 bits, SHA-256 ");
 	CU_ASSERT_STRING_EQUAL(escrow.recipient.warning.text, "");
-	CU_ASSERT_STRING_EQUAL(read_recipient(make_file("openssl req -x509 -key leaf.key -subj /CN=Authority")), "");
+	CU_ASSERT_STRING_EQUAL(
+		read_recipient(make_file("openssl req -x509 -key leaf.key -subj /CN=Authority")),
+		"");
 	CHECK_TEXT(escrow.recipient.warning.text, "marked as an authority's");
 }
 
 static void key_comes_through_a_pipe(void)
 {
 	char path[32];
-	FILE *source = popen("cat leaf.key", "re"); /* NOLINT(cert-env33-c): a constant */
+	/* NOLINTNEXTLINE(cert-env33-c): a constant */
+	FILE *source = popen("cat leaf.key", "re");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(source);
 	snprintf(path, sizeof path, "/dev/fd/%d", fileno(source));
 	CU_ASSERT_STRING_EQUAL(read_key(path), "");
@@ -175,13 +207,17 @@ static void key_comes_through_a_pipe(void)
 
 static void pbmac1_is_verified_or_named(void)
 {
-	CHECK_TEXT(read_key(make_file("cat \"$CORPUS/pkcs12-pbmac1\"")), OpenSSL_version_num() >= 0x30400000L ? "another key" : "PBMAC1");
+	CHECK_TEXT(read_key(make_file("cat \"$CORPUS/pkcs12-pbmac1\"")),
+	           OpenSSL_version_num() >= 0x30400000L ? "another key" : "PBMAC1");
 }
 
 /* A wrong passphrase gives a right padding once in 256 times, and then other errors. */
 static void wrong_passphrase_is_never_taken_for_a_lacking_algorithm(void)
 {
-	static const char *const makers[] = { ENCRYPT "-iter 1", "openssl rsa -in leaf.key -traditional -aes128 -passout file:pass" };
+	static const char *const makers[] = {
+		ENCRYPT "-iter 1",
+		"openssl rsa -in leaf.key -traditional -aes128 -passout file:pass"
+	};
 	for (size_t i = 0; i < COUNT(makers); i++) {
 		make_file(makers[i]);
 		for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
@@ -201,7 +237,8 @@ static void check_others(const char *command, const char *expected)
 	char others[512] = "";
 	CHECK_EQUAL(key_file_read(&file, &complaint), ERR_OK);
 	for (size_t i = 0; i < file.other_count; i++)
-		snprintf(others + strlen(others), sizeof others - strlen(others), "%s;", file.others[i]);
+		snprintf(others + strlen(others), sizeof others - strlen(others), "%s;",
+		         file.others[i]);
 	CU_ASSERT_STRING_EQUAL(others, expected);
 	key_file_finish(&file);
 }
@@ -210,28 +247,36 @@ static void check_others(const char *command, const char *expected)
 static void parts_that_an_import_leaves_out_are_named(void)
 {
 	check_others("cat \"$CORPUS/pkcs12-secret-key\"", "the secret key \"records\";");
-	check_others("sed 's/CERTIFICATE/NEW THING/' root.pem; openssl ecparam -name P-256; cat leaf.key; " REQUEST,
+	check_others("sed 's/CERTIFICATE/NEW THING/' root.pem; openssl ecparam -name P-256; cat "
+	             "leaf.key; " REQUEST,
 	             "the block NEW THING in line 1;a certificate request;");
 }
 
 static void settings_with_pkcs7_get_a_command_that_converts_it(void)
 {
-	static const char *const makers[] = { PKCS7, PKCS7 "-outform der", PKCS7 "| sed s/PKCS7/CERTIFICATE/" };
+	static const char *const makers[] = { PKCS7, PKCS7 "-outform der",
+		                              PKCS7 "| sed s/PKCS7/CERTIFICATE/" };
 	for (size_t i = 0; i < COUNT(makers); i++) {
 		char command[256];
 		struct secret *content = NULL;
 		pki_certificates *chain = NULL;
-		CU_ASSERT_EQUAL_FATAL(key_file_load(make_file(makers[i]), &content, &complaint), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(key_file_load(make_file(makers[i]), &content, &complaint),
+		                      ERR_OK);
 		CHECK_EQUAL(rename("f", "given"), 0);
-		CHECK_EQUAL(pem_read_certificates((struct bytes){ content->data, content->size }, "given", digest_context(), &chain, &complaint), ERR_CONFIG);
+		CHECK_EQUAL(pem_read_certificates((struct bytes){ content->data, content->size },
+		                                  "given", digest_context(), &chain, &complaint),
+		            ERR_CONFIG);
 		secret_destroy(content);
 		CU_ASSERT_PTR_NOT_NULL_FATAL(strstr(complaint.text, "openssl"));
-		snprintf(command, sizeof command, "%.200s && grep -q 'subject=CN *= *Leaf' FILE", strstr(complaint.text, "openssl"));
+		snprintf(command, sizeof command, "%.200s && grep -q 'subject=CN *= *Leaf' FILE",
+		         strstr(complaint.text, "openssl"));
 		make_file(command);
 	}
 }
 
-TESTS_WITH("cli: user_files", set_up, tear_down, SAY(each_option_takes_the_usual_forms), SAY(unreadable_file_is_refused_with_its_cause),
-           SAY(escrow_is_for_the_end_of_one_chain), SAY(key_comes_through_a_pipe), SAY(pbmac1_is_verified_or_named),
-           SAY(wrong_passphrase_is_never_taken_for_a_lacking_algorithm), SAY(parts_that_an_import_leaves_out_are_named),
+TESTS_WITH("cli: user_files", set_up, tear_down, SAY(each_option_takes_the_usual_forms),
+           SAY(unreadable_file_is_refused_with_its_cause), SAY(escrow_is_for_the_end_of_one_chain),
+           SAY(key_comes_through_a_pipe), SAY(pbmac1_is_verified_or_named),
+           SAY(wrong_passphrase_is_never_taken_for_a_lacking_algorithm),
+           SAY(parts_that_an_import_leaves_out_are_named),
            SAY(settings_with_pkcs7_get_a_command_that_converts_it))

@@ -15,7 +15,8 @@ static struct fake_node *nodes[2];
 static struct admin admin;
 static struct complaint complaint;
 
-static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
+                           Craton__Reply *reply)
 {
 	const struct refusal *refusal = context;
 	(void)request;
@@ -77,8 +78,12 @@ static void unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade(void)
 
 static void other_refusal_is_final(void)
 {
-	CHECK_EQUAL(send_unlock((struct refusal){ .text = "no such setting" }, (struct refusal){ .text = NULL }), ERR_REFUSED);
+	CHECK_EQUAL(send_unlock((struct refusal){ .text = "no such setting" },
+	                        (struct refusal){ .text = NULL }),
+	            ERR_REFUSED);
 	CU_ASSERT_STRING_EQUAL(complaint.text, "a: no such setting");
 }
 
-TESTS_WITH("client call", set_up, tear_down, SAY(unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade), SAY(other_refusal_is_final))
+TESTS_WITH("client call", set_up, tear_down,
+           SAY(unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade),
+           SAY(other_refusal_is_final))

@@ -1,4 +1,5 @@
-/* The choice of a member, and whether its reply is current, against three nodes. Time passes only while all threads wait. */
+/* The choice of a member, and whether its reply is current, against three nodes. Time passes only
+ * while all threads wait. */
 #include "client/admin.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
@@ -15,12 +16,12 @@ static struct node {
 	char name[2], path[64];
 	struct fake_node *fake;
 	struct fake_health health;
-	bool flags_stale;       /* it sets may_be_stale although it greets as in contact */
-	bool loses_lease;       /* during its next read, which takes a second */
-	bool does_nothing;      /* for a mutation, and replies that it is done */
-	bool refuses;           /* mutations, as if it had no such slot */
+	bool flags_stale;  /* it sets may_be_stale although it greets as in contact */
+	bool loses_lease;  /* during its next read, which takes a second */
+	bool does_nothing; /* for a mutation, and replies that it is done */
+	bool refuses;      /* mutations, as if it had no such slot */
 	unsigned reads, mutations;
-	uint64_t index_min;     /* of the last read */
+	uint64_t index_min; /* of the last read */
 } nodes[NODES], *const a = &nodes[0], *const b = &nodes[1], *const c = &nodes[2];
 
 static char folder[32], conf[64];
@@ -35,10 +36,12 @@ static void set_health(struct node *node, struct fake_health health)
 
 static void cut_off(struct node *node, uint64_t index)
 {
-	set_health(node, (struct fake_health){ .index = index, .lacks_lease = true, .is_disconnected = true });
+	set_health(node, (struct fake_health){
+				 .index = index, .lacks_lease = true, .is_disconnected = true });
 }
 
-static void answer_read(struct node *node, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_read(struct node *node, struct fake_call *call, const Craton__Request *request,
+                        Craton__Reply *reply)
 {
 	node->reads++;
 	node->index_min = request->index_min;
@@ -52,10 +55,12 @@ static void answer_read(struct node *node, struct fake_call *call, const Craton_
 	}
 	reply->may_be_stale = node->flags_stale;
 	reply->body_case = CRATON__REPLY__BODY_SLOT_LIST;
-	craton__slot_list_reply__init(reply->slot_list = fake_alloc(call, sizeof *reply->slot_list));
+	craton__slot_list_reply__init(
+		reply->slot_list = fake_alloc(call, sizeof *reply->slot_list));
 }
 
-static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
+                           Craton__Reply *reply)
 {
 	struct node *node = context;
 	reply->index = node->health.index;
@@ -80,7 +85,8 @@ static void set_up(void)
 	FILE *file = fopen(conf, "we");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
 	for (struct node *node = nodes; node < nodes + NODES; node++)
-		fprintf(file, "[member %c]\naddress = unix:%s/%c\n", (int)('a' + (node - nodes)), folder, (int)('a' + (node - nodes)));
+		fprintf(file, "[member %c]\naddress = unix:%s/%c\n", (int)('a' + (node - nodes)),
+		        folder, (int)('a' + (node - nodes)));
 	fclose(file);
 	stepped_clock_expire_waits(true);
 }
@@ -130,7 +136,8 @@ static const char *read_slots(void)
 	enum err err = admin_read(&admin, REQUEST_FOR(slot_list, NULL), &reply, &complaint);
 	CHECK_EQUAL(reply != NULL, err == ERR_OK);
 	reply_free(reply);
-	snprintf(result, sizeof result, "%s%s", nodes[admin.member].name, admin.is_stale ? "?" : "");
+	snprintf(result, sizeof result, "%s%s", nodes[admin.member].name,
+	         admin.is_stale ? "?" : "");
 	return err == ERR_OK ? result : err_name(err);
 }
 
@@ -273,7 +280,10 @@ static void listing_leaves_a_member_whose_pages_turn_stale(void)
 	for (int page = 0; page < 4; page++) {
 		Craton__Reply *reply = NULL;
 		a->flags_stale = page >= 2;
-		CU_ASSERT_EQUAL_FATAL(admin_read_page(&admin, &connection, page > 0, REQUEST_FOR(slot_list, NULL), &reply, &complaint), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(admin_read_page(&admin, &connection, page > 0,
+		                                      REQUEST_FOR(slot_list, NULL), &reply,
+		                                      &complaint),
+		                      ERR_OK);
 		CU_ASSERT_FALSE(reply->may_be_stale);
 		reply_free(reply);
 	}
@@ -310,7 +320,8 @@ static void refusal_without_majority_says_so(void)
 	stop_node(b);
 	stop_node(c);
 	CHECK_EQUAL(log_out(), ERR_REFUSED);
-	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "(this member is out of contact with the majority"));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(complaint.text, "(this member is out of contact with the majority"));
 }
 
 static void nothing_to_do_on_a_cut_off_member_is_no_success(void)
@@ -328,24 +339,26 @@ static void nothing_to_do_on_a_cut_off_member_is_no_success(void)
 static void reply_to_another_request_is_malformed(void)
 {
 	start_cluster(false);
-	CHECK_EQUAL(admin_read(&admin, REQUEST_FOR(member_list, NULL), NULL, &complaint), ERR_MALFORMED);
-	CHECK_EQUAL(admin_read(&admin, REQUEST_FOR(tls_show, NULL), NULL, &complaint), ERR_MALFORMED);
+	CHECK_EQUAL(admin_read(&admin, REQUEST_FOR(member_list, NULL), NULL, &complaint),
+	            ERR_MALFORMED);
+	CHECK_EQUAL(admin_read(&admin, REQUEST_FOR(tls_show, NULL), NULL, &complaint),
+	            ERR_MALFORMED);
 }
 
 TESTS_WITH("client current", set_up, tear_down,
-	SAY(first_member_in_contact_replies_and_keeps_later_calls),
-	SAY(member_out_of_contact_gets_no_read),
-	SAY(member_in_contact_must_reach_the_index_of_the_others),
-	SAY(status_of_a_member_that_is_behind_is_not_taken),
-	SAY(member_that_loses_contact_after_hello_is_left),
-	SAY(member_that_loses_contact_between_calls_is_left),
-	SAY(member_of_an_earlier_era_is_never_used),
-	SAY(read_without_majority_takes_the_longest_log_and_is_stale),
-	SAY(read_that_needs_a_current_reply_fails_without_one),
-	SAY(silent_first_member_costs_no_connect_timeout), SAY(hasty_command_waits_for_a_silent_member_once),
-	SAY(listing_leaves_a_member_whose_pages_turn_stale),
-	SAY(read_after_a_mutation_sees_it),
-	SAY(refusal_of_a_member_that_is_behind_is_not_final),
-	SAY(refusal_without_majority_says_so),
-	SAY(nothing_to_do_on_a_cut_off_member_is_no_success),
-	SAY(reply_to_another_request_is_malformed))
+           SAY(first_member_in_contact_replies_and_keeps_later_calls),
+           SAY(member_out_of_contact_gets_no_read),
+           SAY(member_in_contact_must_reach_the_index_of_the_others),
+           SAY(status_of_a_member_that_is_behind_is_not_taken),
+           SAY(member_that_loses_contact_after_hello_is_left),
+           SAY(member_that_loses_contact_between_calls_is_left),
+           SAY(member_of_an_earlier_era_is_never_used),
+           SAY(read_without_majority_takes_the_longest_log_and_is_stale),
+           SAY(read_that_needs_a_current_reply_fails_without_one),
+           SAY(silent_first_member_costs_no_connect_timeout),
+           SAY(hasty_command_waits_for_a_silent_member_once),
+           SAY(listing_leaves_a_member_whose_pages_turn_stale), SAY(read_after_a_mutation_sees_it),
+           SAY(refusal_of_a_member_that_is_behind_is_not_final),
+           SAY(refusal_without_majority_says_so),
+           SAY(nothing_to_do_on_a_cut_off_member_is_no_success),
+           SAY(reply_to_another_request_is_malformed))

@@ -11,9 +11,13 @@ static struct test_authority *folder;
 static void write_settings(const char *member)
 {
 	char text[256];
-	int size = snprintf(text, sizeof text, "[member %s]\naddress = unix:%s/socket\n[tls]\nauthority = authority.crt\ncertificate = own.crt\nkey = own.key\n",
+	int size = snprintf(text, sizeof text,
+	                    "[member %s]\naddress = unix:%s/socket\n[tls]\nauthority = "
+	                    "authority.crt\ncertificate = own.crt\nkey = own.key\n",
 	                    member, test_authority_folder(folder));
-	CHECK_EQUAL(file_write(test_authority_file(folder, "admin", "conf"), text, (size_t)size, 0600), ERR_OK);
+	CHECK_EQUAL(
+		file_write(test_authority_file(folder, "admin", "conf"), text, (size_t)size, 0600),
+		ERR_OK);
 }
 
 /* The settings list a, and the saved list has d. */
@@ -28,7 +32,9 @@ static const char *save_list(void)
 	list.members = members;
 	list.n_members = list.version = 1;
 	write_settings("a");
-	CU_ASSERT_EQUAL_FATAL(admin_open(test_authority_file(folder, "admin", "conf"), IDENTITY_ADMIN, &admin, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(admin_open(test_authority_file(folder, "admin", "conf"),
+	                                 IDENTITY_ADMIN, &admin, NULL),
+	                      ERR_OK);
 	learned_members_save(&admin, &(struct id){ "cluster" }, &list);
 	admin_close(&admin);
 	return test_authority_file(folder, "admin.conf", "members");
@@ -37,7 +43,9 @@ static const char *save_list(void)
 static size_t count_members(void)
 {
 	struct admin admin;
-	CU_ASSERT_EQUAL_FATAL(admin_open(test_authority_file(folder, "admin", "conf"), IDENTITY_ADMIN, &admin, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(admin_open(test_authority_file(folder, "admin", "conf"),
+	                                 IDENTITY_ADMIN, &admin, NULL),
+	                      ERR_OK);
 	size_t count = admin.config.member_count;
 	admin_close(&admin);
 	return count;
@@ -72,5 +80,5 @@ static void tear_down(void)
 }
 
 TESTS_WITH("client: learned members", set_up, tear_down,
-	SAY(list_counts_only_for_the_settings_that_it_was_saved_with),
-	SAY(list_of_another_user_is_ignored))
+           SAY(list_counts_only_for_the_settings_that_it_was_saved_with),
+           SAY(list_of_another_user_is_ignored))

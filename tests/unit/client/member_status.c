@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* As many members as letters: each letter a cluster, '-' one that has none yet. The excluded ones as '!'. */
+/* As many members as letters: each letter a cluster, '-' one that has none yet. The excluded ones
+ * as '!'. */
 static const char *mark_excluded(const char *clusters)
 {
 	static char marks[16];
@@ -66,7 +67,8 @@ static void members_of_an_earlier_era_do_not_speak_for_the_cluster(void)
 	bodies[2].era = 1797926400000000;
 	bodies[0].role = (char *)(uintptr_t)"leader";
 	member_status_mark_excluded(statuses, 3);
-	CU_ASSERT_TRUE(statuses[0].is_left_behind && statuses[1].is_left_behind && !statuses[2].is_left_behind);
+	CU_ASSERT_TRUE(statuses[0].is_left_behind && statuses[1].is_left_behind &&
+	               !statuses[2].is_left_behind);
 	CU_ASSERT_FALSE(member_is_serving(&statuses[0]));
 	CU_ASSERT_TRUE(member_is_serving(&statuses[2]));
 }
@@ -111,8 +113,7 @@ static void who_will_not_serve_by_waiting_is_not_waited_for(void)
 	CU_ASSERT_FALSE(member_is_stuck(&silent));
 }
 
-TESTS("cli status",
-      SAY(who_belongs_to_another_cluster_than_most_is_excluded),
+TESTS("cli status", SAY(who_belongs_to_another_cluster_than_most_is_excluded),
       SAY(a_strange_member_serves_nobody),
       SAY(members_of_an_earlier_era_do_not_speak_for_the_cluster),
       SAY(a_member_without_leader_or_contact_is_isolated),

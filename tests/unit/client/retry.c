@@ -2,7 +2,8 @@
 #include "client/retry.h"
 #include "tests/check.h"
 
-static const struct retry_result lost = { .err = ERR_CLOSED }, busy = { .err = ERR_BUSY }, too_old = { .err = ERR_REFUSED };
+static const struct retry_result lost = { .err = ERR_CLOSED }, busy = { .err = ERR_BUSY },
+				 too_old = { .err = ERR_REFUSED };
 
 static void expect_attempt(const struct retry *retry, int64_t now_ms, size_t member)
 {
@@ -23,7 +24,8 @@ static void round_tries_each_member_once_from_the_first(void)
 
 static void success_and_final_refusal_end_the_round(void)
 {
-	const struct retry_result results[] = { { .err = ERR_OK }, { .err = ERR_REFUSED, .is_final = true } };
+	const struct retry_result results[] = { { .err = ERR_OK },
+		                                { .err = ERR_REFUSED, .is_final = true } };
 	for (size_t i = 0; i < 2; i++) {
 		struct retry retry = { .count = 3, .deadline = 9000 };
 		retry_note_result(&retry, busy, 1000);
@@ -64,5 +66,7 @@ static void lasting_error_is_not_retried(void)
 	CHECK_EQUAL(retry_next(&retry, 1000).action, RETRY_END);
 }
 
-TESTS("retry", SAY(round_tries_each_member_once_from_the_first), SAY(success_and_final_refusal_end_the_round), SAY(reply_is_reported_before_silence),
-      SAY(transient_error_is_retried_after_a_pause_until_the_deadline), SAY(lasting_error_is_not_retried))
+TESTS("retry", SAY(round_tries_each_member_once_from_the_first),
+      SAY(success_and_final_refusal_end_the_round), SAY(reply_is_reported_before_silence),
+      SAY(transient_error_is_retried_after_a_pause_until_the_deadline),
+      SAY(lasting_error_is_not_retried))

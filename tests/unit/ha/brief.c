@@ -14,7 +14,8 @@ static struct attribute_list key_attributes(uint64_t type)
 static struct brief *share(struct briefs *briefs, uint64_t hash, uint64_t type)
 {
 	struct attribute_list list = key_attributes(type);
-	struct brief *brief = briefs_share(briefs, hash ? hash : brief_hash(list.items, list.count), list.items, list.count);
+	struct brief *brief = briefs_share(briefs, hash ? hash : brief_hash(list.items, list.count),
+	                                   list.items, list.count);
 	attribute_list_finish(&list);
 	return brief;
 }
@@ -22,13 +23,15 @@ static struct brief *share(struct briefs *briefs, uint64_t hash, uint64_t type)
 static void equal_attributes_are_kept_once(void)
 {
 	struct briefs briefs = { 0 };
-	struct brief *one = share(&briefs, 0, CKK_EC), *same = share(&briefs, 0, CKK_EC), *other = share(&briefs, 0, CKK_RSA);
+	struct brief *one = share(&briefs, 0, CKK_EC), *same = share(&briefs, 0, CKK_EC),
+		     *other = share(&briefs, 0, CKK_RSA);
 	CU_ASSERT_PTR_EQUAL(one, same);
 	CU_ASSERT_PTR_NOT_EQUAL(one, other);
 	CU_ASSERT_EQUAL(attribute_list_ulong(&one->attributes, CKA_KEY_TYPE, 0), CKK_EC);
 	CU_ASSERT_EQUAL(attribute_list_ulong(&other->attributes, CKA_KEY_TYPE, 0), CKK_RSA);
 	briefs_finish(&briefs);
-	CU_ASSERT_EQUAL(attribute_list_get(&one->attributes, CKA_EC_PARAMS)->value.len, 10); /* still held */
+	/* still held */
+	CU_ASSERT_EQUAL(attribute_list_get(&one->attributes, CKA_EC_PARAMS)->value.len, 10);
 	brief_release(one);
 	brief_release(same);
 	brief_release(other);
@@ -76,5 +79,7 @@ static void attributes_of_a_wrong_form_make_no_brief(void)
 	briefs_finish(&briefs);
 }
 
-TESTS("ha brief", SAY(equal_attributes_are_kept_once), SAY(different_attributes_with_one_hash_are_told_apart),
-	SAY(each_attribute_counts_for_the_hash), SAY(many_different_briefs_are_not_all_kept), SAY(attributes_of_a_wrong_form_make_no_brief))
+TESTS("ha brief", SAY(equal_attributes_are_kept_once),
+      SAY(different_attributes_with_one_hash_are_told_apart),
+      SAY(each_attribute_counts_for_the_hash), SAY(many_different_briefs_are_not_all_kept),
+      SAY(attributes_of_a_wrong_form_make_no_brief))

@@ -20,13 +20,21 @@ static void start(size_t count)
 	memset(&group, 0, sizeof group);
 	memset(members, 0, sizeof members);
 	now_ms = 1000000;
-	group.settings = (struct group_settings){ .command_ms = COMMAND_MS, .may_hedge = true, .hedge_least_ms = 20, .hedge_most_ms = 200,
-	                                          .recovery_retries = -1, .recovery_interval_ms = 1000 };
+	group.settings = (struct group_settings){ .command_ms = COMMAND_MS,
+		                                  .may_hedge = true,
+		                                  .hedge_least_ms = 20,
+		                                  .hedge_most_ms = 200,
+		                                  .recovery_retries = -1,
+		                                  .recovery_interval_ms = 1000 };
 	group.count = count;
 	group.hedge_credit = HEDGE_CREDIT_MAX;
 	group.chance = 1;
 	for (unsigned i = 0; i < count; i++) {
-		members[i] = (struct member){ .name = "m", .bit = 1u << i, .latency_us = 1000 + i, .usual_us = 1000, .latency_at_ms = now_ms };
+		members[i] = (struct member){ .name = "m",
+			                      .bit = 1u << i,
+			                      .latency_us = 1000 + i,
+			                      .usual_us = 1000,
+			                      .latency_at_ms = now_ms };
 		group.members[i] = &members[i];
 	}
 }
@@ -48,7 +56,10 @@ static struct attempt *sends_to(struct member *member, enum connection_state sta
 	CU_ASSERT_EQUAL_FATAL(step.action, CALL_SEND);
 	CU_ASSERT_PTR_EQUAL_FATAL(step.member, member);
 	struct attempt *attempt = call_take(&one, &step, now_ms * 1000);
-	call_sent(&one, attempt, step.reuse == REUSE_ANY || state == CONNECTION_CONNECTING ? state : CONNECTION_FRESH, now_ms * 1000);
+	call_sent(&one, attempt,
+	          step.reuse == REUSE_ANY || state == CONNECTION_CONNECTING ? state
+	                                                                    : CONNECTION_FRESH,
+	          now_ms * 1000);
 	return attempt;
 }
 
@@ -110,7 +121,8 @@ static void each_kind_of_request_has_its_time(void)
 		sends_to(&members[0], CONNECTION_FRESH);
 		int64_t waited_ms = waits();
 		CU_ASSERT(waited_ms >= kinds[i].least_ms && waited_ms <= kinds[i].most_ms);
-		CU_ASSERT_EQUAL(next().action, kinds[i].make == a_stateful_signature ? CALL_END : CALL_SEND);
+		CU_ASSERT_EQUAL(next().action,
+		                kinds[i].make == a_stateful_signature ? CALL_END : CALL_SEND);
 		finish();
 	}
 }
@@ -171,13 +183,15 @@ static void heartbeat_is_a_sign_of_life_for_two_and_a_half_seconds(void)
 
 static void silent_idle_connection_is_replaced_for_every_kind_of_request(void)
 {
-	static struct request (*const kinds[])(void) = { a_read, a_short_mutation, a_long_mutation };
+	static struct request (*const kinds[])(void) = { a_read, a_short_mutation,
+		                                         a_long_mutation };
 	for (size_t i = 0; i < 3; i++) {
 		start(1);
 		begin(kinds[i]());
 		sends_to(&members[0], CONNECTION_IDLE);
 		CU_ASSERT(waits() <= HEARTBEAT_DUE_MS + 1);
-		struct attempt *second = sends_to(&members[0], CONNECTION_IDLE); /* on a new connection */
+		/* on a new connection */
+		struct attempt *second = sends_to(&members[0], CONNECTION_IDLE);
 		CU_ASSERT_FALSE(second->is_idle);
 		CU_ASSERT(waits() > SILENCE_MS); /* and no third one at once */
 		finish();
@@ -194,7 +208,8 @@ static void once_only_request_does_not_go_out_on_an_idle_connection(void)
 
 static void first_call_after_all_connections_were_forgotten_takes_less_than_a_second(void)
 {
-	static struct request (*const kinds[])(void) = { a_read, a_short_mutation, a_long_mutation };
+	static struct request (*const kinds[])(void) = { a_read, a_short_mutation,
+		                                         a_long_mutation };
 	for (size_t i = 0; i < 3; i++) {
 		start(3);
 		int64_t began_ms = now_ms;
@@ -212,7 +227,8 @@ static void first_call_after_all_connections_were_forgotten_takes_less_than_a_se
 /* A firewall that fails over forgets connections that were just in use. */
 static void call_gets_a_new_connection_when_all_fresh_ones_are_silent(void)
 {
-	static struct request (*const kinds[])(void) = { a_read, a_short_mutation, a_long_mutation };
+	static struct request (*const kinds[])(void) = { a_read, a_short_mutation,
+		                                         a_long_mutation };
 	for (size_t i = 0; i < 3; i++) {
 		start(3);
 		int64_t began_ms = now_ms;
@@ -272,14 +288,16 @@ static void worker_that_dies_or_falls_silent_leaves_the_whole_time(void)
 		if (is_silent)
 			now_ms += HEARTBEAT_MISSED_MS;
 		else
-			call_lost(&one, attempt, ERR_CLOSED, &(struct connection_poll){ 0 }, now_ms);
+			call_lost(&one, attempt, ERR_CLOSED, &(struct connection_poll){ 0 },
+			          now_ms);
 		sends_to(&members[1], CONNECTION_FRESH);
 		CU_ASSERT_EQUAL(one.deadline_ms, now_ms + COMMAND_MS);
 		finish();
 	}
 }
 
-/* A member that is cut off sends heartbeats while it waits, but for that it was given its share of the time. */
+/* A member that is cut off sends heartbeats while it waits, but for that it was given its share of
+ * the time. */
 static void waiting_for_a_majority_wins_no_time(void)
 {
 	start(1);
@@ -561,7 +579,8 @@ static void code_of_unable_members_is_the_result_once_all_have_replied(void)
 
 static void most_telling_refusal_is_the_result_in_any_order(void)
 {
-	static const CK_RV codes[] = { CKR_GENERAL_ERROR, CKR_MECHANISM_PARAM_INVALID, CKR_KEY_SIZE_RANGE };
+	static const CK_RV codes[] = { CKR_GENERAL_ERROR, CKR_MECHANISM_PARAM_INVALID,
+		                       CKR_KEY_SIZE_RANGE };
 	for (size_t first = 0; first < 3; first++) {
 		start(3);
 		begin(a_long_mutation());
@@ -697,7 +716,8 @@ static enum err welcome_member(struct id cluster, uint64_t era)
 	hello.cluster = (ProtobufCBinaryData){ ID_SIZE, cluster.bytes };
 	hello.era = era;
 	reply.hello = &hello;
-	return member_welcome(&group, &members[0], &(struct connection_poll){ .reply = &reply }, now_ms, &change);
+	return member_welcome(&group, &members[0], &(struct connection_poll){ .reply = &reply },
+	                      now_ms, &change);
 }
 
 static void member_of_an_earlier_era_or_with_another_cluster_id_is_refused(void)
@@ -715,22 +735,38 @@ static void member_of_an_earlier_era_or_with_another_cluster_id_is_refused(void)
 }
 
 TESTS("ha call", SAY(loss_of_all_members_extends_the_deadline_once),
-	SAY(stale_reply_to_a_hedge_does_not_end_a_search),
-      SAY(search_without_a_member_in_contact_takes_the_newest_reply), SAY(search_takes_a_stale_reply_when_other_members_fail),
-      SAY(barrier_waits_for_a_member_in_contact), SAY(barrier_that_does_not_wait_tries_each_member_once),
-      SAY(use_of_a_key_takes_a_stale_reply_at_once), SAY(read_of_a_kmip_record_prefers_a_member_in_contact), SAY(member_whose_token_is_unable_is_asked_once), SAY(call_ends_at_once_when_no_member_is_able), SAY(each_kind_of_request_has_its_time), SAY(recent_slow_replies_delay_a_hedge), SAY(distance_is_no_silence),
-	SAY(code_of_unable_members_is_the_result_once_all_have_replied),
-	SAY(call_that_one_token_refuses_goes_to_another), SAY(most_telling_refusal_is_the_result_in_any_order), SAY(lack_of_room_waits_for_the_other_attempt), SAY(refusal_waits_for_no_member_that_cannot_serve),
-	SAY(lack_of_room_waits_for_a_silent_member), SAY(lack_of_room_waits_for_no_member_without_the_request),
-	SAY(member_without_room_is_asked_again_while_another_is_silent), SAY(outcome_is_unknown_if_a_member_stays_silent_beside_one_without_room),
-	SAY(lack_of_room_is_no_result_after_the_other_attempt_has_failed),
-	SAY(refusal_is_no_result_of_a_mutation_that_may_have_been_committed_since),
-	SAY(connecting_is_no_silence), SAY(heartbeat_is_a_sign_of_life_for_two_and_a_half_seconds),
-	SAY(silent_idle_connection_is_replaced_for_every_kind_of_request), SAY(once_only_request_does_not_go_out_on_an_idle_connection),
-	SAY(first_call_after_all_connections_were_forgotten_takes_less_than_a_second), SAY(call_gets_a_new_connection_when_all_fresh_ones_are_silent), SAY(member_heard_on_another_connection_is_not_lost_by_a_timeout),
-	SAY(long_work_that_fails_leaves_the_whole_time_once),
-	SAY(worker_that_dies_or_falls_silent_leaves_the_whole_time), SAY(waiting_for_a_majority_wins_no_time),
-	SAY(call_ends_after_thirty_times_its_time), SAY(one_call_at_a_time_probes_a_lost_member_where_there_is_no_thread),
-	SAY(member_is_given_up_after_connecting_only_for_what_is_new),
-	SAY(lost_member_that_is_due_replaces_one_that_failed_where_there_is_no_thread), SAY(stale_connection_is_no_probe_of_a_lost_member),
-	SAY(member_of_an_earlier_era_or_with_another_cluster_id_is_refused))
+      SAY(stale_reply_to_a_hedge_does_not_end_a_search),
+      SAY(search_without_a_member_in_contact_takes_the_newest_reply),
+      SAY(search_takes_a_stale_reply_when_other_members_fail),
+      SAY(barrier_waits_for_a_member_in_contact),
+      SAY(barrier_that_does_not_wait_tries_each_member_once),
+      SAY(use_of_a_key_takes_a_stale_reply_at_once),
+      SAY(read_of_a_kmip_record_prefers_a_member_in_contact),
+      SAY(member_whose_token_is_unable_is_asked_once),
+      SAY(call_ends_at_once_when_no_member_is_able), SAY(each_kind_of_request_has_its_time),
+      SAY(recent_slow_replies_delay_a_hedge), SAY(distance_is_no_silence),
+      SAY(code_of_unable_members_is_the_result_once_all_have_replied),
+      SAY(call_that_one_token_refuses_goes_to_another),
+      SAY(most_telling_refusal_is_the_result_in_any_order),
+      SAY(lack_of_room_waits_for_the_other_attempt),
+      SAY(refusal_waits_for_no_member_that_cannot_serve),
+      SAY(lack_of_room_waits_for_a_silent_member),
+      SAY(lack_of_room_waits_for_no_member_without_the_request),
+      SAY(member_without_room_is_asked_again_while_another_is_silent),
+      SAY(outcome_is_unknown_if_a_member_stays_silent_beside_one_without_room),
+      SAY(lack_of_room_is_no_result_after_the_other_attempt_has_failed),
+      SAY(refusal_is_no_result_of_a_mutation_that_may_have_been_committed_since),
+      SAY(connecting_is_no_silence), SAY(heartbeat_is_a_sign_of_life_for_two_and_a_half_seconds),
+      SAY(silent_idle_connection_is_replaced_for_every_kind_of_request),
+      SAY(once_only_request_does_not_go_out_on_an_idle_connection),
+      SAY(first_call_after_all_connections_were_forgotten_takes_less_than_a_second),
+      SAY(call_gets_a_new_connection_when_all_fresh_ones_are_silent),
+      SAY(member_heard_on_another_connection_is_not_lost_by_a_timeout),
+      SAY(long_work_that_fails_leaves_the_whole_time_once),
+      SAY(worker_that_dies_or_falls_silent_leaves_the_whole_time),
+      SAY(waiting_for_a_majority_wins_no_time), SAY(call_ends_after_thirty_times_its_time),
+      SAY(one_call_at_a_time_probes_a_lost_member_where_there_is_no_thread),
+      SAY(member_is_given_up_after_connecting_only_for_what_is_new),
+      SAY(lost_member_that_is_due_replaces_one_that_failed_where_there_is_no_thread),
+      SAY(stale_connection_is_no_probe_of_a_lost_member),
+      SAY(member_of_an_earlier_era_or_with_another_cluster_id_is_refused))

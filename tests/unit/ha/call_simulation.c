@@ -1,6 +1,7 @@
 /* call_simulation [--seeds COUNT] [--seed FIRST [--trace]] [--mistake NAME | --finds-mistakes]
  *
- * Runs COUNT seeds from FIRST on. Ends 0 if no violation was found; with --finds-mistakes, if one was found for each mistake. */
+ * Runs COUNT seeds from FIRST on. Ends 0 if no violation was found; with --finds-mistakes, if one
+ * was found for each mistake. */
 #include "tests/unit/ha/call_simulation.h"
 #include "tests/unit/ha/requests.h"
 #include <getopt.h>
@@ -27,7 +28,8 @@ void violation(const char *format, ...)
 	va_start(arguments, format);
 	printf("violation: ");
 	vprintf(format, arguments);
-	printf(" (t=%lld ms)\nto see it again: --seed %llu --trace", (long long)simulation.now_us / 1000, (unsigned long long)seed);
+	printf(" (t=%lld ms)\nto see it again: --seed %llu --trace",
+	       (long long)simulation.now_us / 1000, (unsigned long long)seed);
 	printf(mistake < 0 ? "\n" : " --mistake %s\n", mistake < 0 ? "" : mistake_names[mistake]);
 	va_end(arguments);
 	fflush(stdout);
@@ -72,9 +74,11 @@ static void check_answer(enum err err, const Craton__Reply *reply)
 {
 	if ((err == ERR_OK) != (reply != NULL))
 		violation("NO ANSWER, OR TWO: err=%s", err_name(err));
-	bool is_ambiguous = reply && current.kind == REQUEST_ONCE && current.may_be_done && reply->rv == CKR_DEVICE_ERROR;
+	bool is_ambiguous = reply && current.kind == REQUEST_ONCE && current.may_be_done &&
+	                    reply->rv == CKR_DEVICE_ERROR;
 	if (reply && reply->rv != current.number && !is_ambiguous)
-		violation("NOT ITS ANSWER: call %u got that of %llu", current.number, (unsigned long long)reply->rv);
+		violation("NOT ITS ANSWER: call %u got that of %llu", current.number,
+		          (unsigned long long)reply->rv);
 }
 
 static void check_attempts(void)
@@ -82,31 +86,42 @@ static void check_attempts(void)
 	if (cluster_lent())
 		violation("LEFT BEHIND: %u connections", cluster_lent());
 	for (unsigned i = 0; i < simulation.count; i++)
-		if (simulation.nodes[i].member.outstanding || simulation.nodes[i].member.outstanding_since_us)
-			violation("LEFT BEHIND: %u requests at %s", simulation.nodes[i].member.outstanding, simulation.nodes[i].member.name);
+		if (simulation.nodes[i].member.outstanding ||
+		    simulation.nodes[i].member.outstanding_since_us)
+			violation("LEFT BEHIND: %u requests at %s",
+			          simulation.nodes[i].member.outstanding,
+			          simulation.nodes[i].member.name);
 }
 
-/* Only a member at work is waited for beyond the time for the command; when it fails, that time begins again, once for each member. */
+/* Only a member at work is waited for beyond the time for the command; when it fails, that time
+ * begins again, once for each member. */
 static void check_time(int64_t took_us)
 {
 	int64_t command_us = simulation.group->settings.command_ms * 1000, most_us = command_us;
 	if (current.work_us >= HEARTBEAT_FIRST_MS * 1000)
-		most_us += current.work_us + simulation.count * (command_us + HEARTBEAT_MISSED_MS * 1000);
+		most_us += current.work_us +
+		           simulation.count * (command_us + HEARTBEAT_MISSED_MS * 1000);
 	most_us = earlier(most_us, command_us * COMMANDS_MAX) + 2000;
 	if (took_us > most_us)
-		violation("TOO LONG: %lld ms, not %lld", (long long)took_us / 1000, (long long)most_us / 1000);
+		violation("TOO LONG: %lld ms, not %lld", (long long)took_us / 1000,
+		          (long long)most_us / 1000);
 }
 
-/* All the time, and for long enough to be known as such: what is done only once trusts a connection for a second; when all were lost, calls fail until a probe has found
- * one, and without a thread the calls are the probes, once in a while; members that were given up ([recovery] retries) aren't probed for each call. */
+/* All the time, and for long enough to be known as such: what is done only once trusts a connection
+ * for a second; when all were lost, calls fail until a probe has found one, and without a thread
+ * the calls are the probes, once in a while; members that were given up ([recovery] retries) aren't
+ * probed for each call. */
 static bool was_good(const struct simulated_node *node)
 {
 	bool was_lost = current.lost & node->member.bit;
-	int64_t since_us = current.began_us - (current.was_all_lost ? PROBED_US : current.kind == REQUEST_ONCE ? TRUSTED_US : 0);
+	int64_t since_us = current.began_us - (current.was_all_lost           ? PROBED_US
+	                                       : current.kind == REQUEST_ONCE ? TRUSTED_US
+	                                                                      : 0);
 	if (node->belonging != MEMBER || node->joined_us > since_us)
 		return false;
 	bool is_judged_late = current.was_all_lost || current.kind == REQUEST_ONCE;
-	if ((was_lost && simulation.group->settings.recovery_retries >= 0) || (is_judged_late && simulation.disturbed_at_us > since_us) ||
+	if ((was_lost && simulation.group->settings.recovery_retries >= 0) ||
+	    (is_judged_late && simulation.disturbed_at_us > since_us) ||
 	    (current.was_all_lost && current.last_ended_us > since_us))
 		return false;
 	if (current.met_hung && node->duty != CRATON__DUTY__DUTY_ACTIVE)
@@ -133,33 +148,42 @@ static void check_use_of_good_member(int64_t took_us, const Craton__Reply *reply
 	if (!reply || reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != current.number)
 		violation("FAILED although a member was good all the time");
 	if (took_us > most_us)
-		violation("SLOW although a member was good all the time: %lld ms", (long long)took_us / 1000);
+		violation("SLOW although a member was good all the time: %lld ms",
+		          (long long)took_us / 1000);
 }
 
 /* ---- the calls */
 
 static struct request choose_request(void)
 {
-	static struct request (*const kinds[])(void) = { a_read, a_short_mutation, a_long_mutation, a_stateful_signature };
+	static struct request (*const kinds[])(void) = { a_read, a_short_mutation, a_long_mutation,
+		                                         a_stateful_signature };
 	return kinds[roll(4)]();
 }
 
 static void call_once(void)
 {
-	static const char *const names[] = { "read", "short mutation", "long mutation", "once-only request" };
+	static const char *const names[] = { "read", "short mutation", "long mutation",
+		                             "once-only request" };
 	Craton__Reply *reply = NULL;
 	unsigned number = current.number + 1;
-	current = (struct simulated_call){ .request = choose_request(), .number = number, .began_us = simulation.now_us, .clock_began_us = client_us(),
-	                                   .disturbed_us = simulation.disturbed_us, .was_all_lost = simulation.group->is_all_lost,
-	                                   .last_ended_us = current.ended_us };
+	current = (struct simulated_call){ .request = choose_request(),
+		                           .number = number,
+		                           .began_us = simulation.now_us,
+		                           .clock_began_us = client_us(),
+		                           .disturbed_us = simulation.disturbed_us,
+		                           .was_all_lost = simulation.group->is_all_lost,
+		                           .last_ended_us = current.ended_us };
 	current.kind = request_kind(&current.request.message);
 	for (unsigned i = 0; i < simulation.count; i++)
-		current.lost |= simulation.nodes[i].member.is_lost ? simulation.nodes[i].member.bit : 0;
+		current.lost |= simulation.nodes[i].member.is_lost ? simulation.nodes[i].member.bit
+		                                                   : 0;
 	trace("call %u begins: %s", number, names[current.kind]);
 	enum err err = group_call(simulation.group, &current.request, &reply);
 	int64_t took_us = client_us() - current.clock_began_us;
 	current.ended_us = simulation.now_us;
-	trace("call %u ends after %.3f ms: %s", number, (double)took_us / 1000, reply ? fault_rule(reply->fault)->name : err_name(err));
+	trace("call %u ends after %.3f ms: %s", number, (double)took_us / 1000,
+	      reply ? fault_rule(reply->fault)->name : err_name(err));
 	check_answer(err, reply);
 	check_attempts();
 	check_time(took_us - (simulation.disturbed_us - current.disturbed_us));
@@ -183,8 +207,14 @@ static struct group *create_group(void)
 {
 	struct member *members[NODES_MAX_SIMULATED];
 	struct group_settings settings = {
-		.slot = 1, .command_ms = 20000, .may_hedge = chance(800), .hedge_least_ms = 20, .hedge_most_ms = 200,
-		.recovery_retries = chance(800) ? -1 : (int64_t)roll(4), .recovery_interval_ms = 1000, .recovery_wait_ms = chance(500) ? 20000 : roll(3000),
+		.slot = 1,
+		.command_ms = 20000,
+		.may_hedge = chance(800),
+		.hedge_least_ms = 20,
+		.hedge_most_ms = 200,
+		.recovery_retries = chance(800) ? -1 : (int64_t)roll(4),
+		.recovery_interval_ms = 1000,
+		.recovery_wait_ms = chance(500) ? 20000 : roll(3000),
 	};
 	size_t count = 0;
 	for (unsigned i = 0; i < simulation.count; i++)
@@ -199,8 +229,11 @@ static struct group *create_group(void)
 static void run_seed(bool is_traced)
 {
 	dice_seed(seed);
-	simulation = (struct simulation){ .is_traced = is_traced, .count = 1 + roll(NODES_MAX_SIMULATED), .now_us = FIRST_US, .is_calm = chance(100),
-	                                  .firewall_us = chance(500) ? NEVER_US : 3 * SECOND_US };
+	simulation = (struct simulation){ .is_traced = is_traced,
+		                          .count = 1 + roll(NODES_MAX_SIMULATED),
+		                          .now_us = FIRST_US,
+		                          .is_calm = chance(100),
+		                          .firewall_us = chance(500) ? NEVER_US : 3 * SECOND_US };
 	current = (struct simulated_call){ .number = CALL_NUMBER_FIRST };
 	cluster_create();
 	members_create();
@@ -231,7 +264,8 @@ static bool finds_mistake(int planted)
 		run_seeds(1, MISTAKE_SEEDS, false);
 		_exit(0);
 	}
-	return child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status) && WEXITSTATUS(status) == 1;
+	return child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status) &&
+	       WEXITSTATUS(status) == 1;
 }
 
 static int find_mistakes(void)
@@ -256,19 +290,34 @@ static int mistake_of_name(const char *name)
 int main(int argc, char **argv)
 {
 	static const struct option names[] = {
-		{ "seeds", required_argument, NULL, 'c' }, { "seed", required_argument, NULL, 's' }, { "trace", no_argument, NULL, 't' },
-		{ "mistake", required_argument, NULL, 'm' }, { "finds-mistakes", no_argument, NULL, 'f' }, { 0 },
+		{ "seeds", required_argument, NULL, 'c' },
+		{ "seed", required_argument, NULL, 's' },
+		{ "trace", no_argument, NULL, 't' },
+		{ "mistake", required_argument, NULL, 'm' },
+		{ "finds-mistakes", no_argument, NULL, 'f' },
+		{ 0 },
 	};
 	uint64_t first = 1, count = 1;
 	bool is_traced = false, finds_mistakes = false;
 	for (int option; (option = getopt_long(argc, argv, "", names, NULL)) != -1;) {
 		switch (option) {
-		case 'c': count = strtoull(optarg, NULL, 10); break;
-		case 's': first = strtoull(optarg, NULL, 10); break;
-		case 't': is_traced = true; break;
-		case 'm': mistake = mistake_of_name(optarg); break;
-		case 'f': finds_mistakes = true; break;
-		default: return 2;
+		case 'c':
+			count = strtoull(optarg, NULL, 10);
+			break;
+		case 's':
+			first = strtoull(optarg, NULL, 10);
+			break;
+		case 't':
+			is_traced = true;
+			break;
+		case 'm':
+			mistake = mistake_of_name(optarg);
+			break;
+		case 'f':
+			finds_mistakes = true;
+			break;
+		default:
+			return 2;
 		}
 	}
 	if (finds_mistakes)

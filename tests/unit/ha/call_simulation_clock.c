@@ -1,9 +1,10 @@
-/* The clock, and the functions of the system and of ha/group.c that wait for it: the linker puts these in their place (--wrap). */
+/* The clock, and the functions of the system and of ha/group.c that wait for it: the linker puts
+ * these in their place (--wrap). */
 #include "tests/unit/ha/call_simulation.h"
 #include <poll.h>
 #include <time.h>
 
-#define WAITS_MAX 200000       /* in one run: more is a loop that waits for nothing */
+#define WAITS_MAX 200000 /* in one run: more is a loop that waits for nothing */
 #define WAIT_MAX_US (3600LL * SECOND_US)
 
 int __wrap_clock_gettime(clockid_t clock, struct timespec *out);
@@ -39,7 +40,8 @@ static void disturb_client(void)
 {
 	int64_t by_us = (int64_t)roll(chance(300) ? 60000 : 3000) * 1000;
 	bool is_stopped = chance(600);
-	trace("client %s for %lld ms", is_stopped ? "stopped" : "has its clock put forward", (long long)by_us / 1000);
+	trace("client %s for %lld ms", is_stopped ? "stopped" : "has its clock put forward",
+	      (long long)by_us / 1000);
 	simulation.disturbed_us += by_us;
 	if (is_stopped)
 		pass_until(simulation.now_us + by_us);
@@ -60,7 +62,8 @@ void client_wait(int64_t until_us, bool (*is_ready)(const void *argument), const
 		disturb_client();
 	int64_t began_us = simulation.now_us;
 	while (!is_ready(argument) && client_us() < until_us) {
-		int64_t next_us = earlier(earlier(cluster_next_us(), cluster_next_arrival_us()), until_us - simulation.skew_us);
+		int64_t next_us = earlier(earlier(cluster_next_us(), cluster_next_arrival_us()),
+		                          until_us - simulation.skew_us);
 		if (next_us - began_us > WAIT_MAX_US)
 			violation("WAITS FOREVER");
 		pass_until(next_us);
@@ -78,7 +81,8 @@ static bool has_event(const void *argument)
 {
 	const struct watched *watched = argument;
 	for (nfds_t i = 0; i < watched->count; i++)
-		if (watched->wanted[i].fd >= 0 && connection_has_packet(connection_of_descriptor(watched->wanted[i].fd)))
+		if (watched->wanted[i].fd >= 0 &&
+		    connection_has_packet(connection_of_descriptor(watched->wanted[i].fd)))
 			return true;
 	return false;
 }
@@ -87,9 +91,11 @@ int __wrap_poll(struct pollfd *wanted, nfds_t count, int timeout_ms)
 {
 	struct watched watched = { wanted, count };
 	int ready = 0;
-	client_wait(timeout_ms < 0 ? NEVER_US : client_us() + (int64_t)timeout_ms * 1000, has_event, &watched);
+	client_wait(timeout_ms < 0 ? NEVER_US : client_us() + (int64_t)timeout_ms * 1000, has_event,
+	            &watched);
 	for (nfds_t i = 0; i < count; i++) {
-		bool is_ready = wanted[i].fd >= 0 && connection_has_packet(connection_of_descriptor(wanted[i].fd));
+		bool is_ready = wanted[i].fd >= 0 &&
+		                connection_has_packet(connection_of_descriptor(wanted[i].fd));
 		wanted[i].revents = is_ready ? POLLIN : 0;
 		ready += is_ready;
 	}
@@ -113,7 +119,8 @@ struct seen {
 static bool has_changed(const void *argument)
 {
 	const struct seen *seen = argument;
-	return seen->group->losses != seen->losses || seen->group->lost_count != seen->lost_count || seen->group->count != seen->count;
+	return seen->group->losses != seen->losses || seen->group->lost_count != seen->lost_count ||
+	       seen->group->count != seen->count;
 }
 
 void __wrap_group_wait(struct group *group, deadline_ms until)

@@ -12,9 +12,9 @@
 enum stage { STAGE_CONNECTING, STAGE_READY, STAGE_SENT };
 
 struct packet {
-	int64_t at_us;             /* when it arrives */
+	int64_t at_us; /* when it arrives */
 	enum connection_event event;
-	enum err err;              /* ERR_OK, or the connection's end */
+	enum err err; /* ERR_OK, or the connection's end */
 	Craton__Fault fault;
 };
 
@@ -27,9 +27,9 @@ struct member_connection {
 	int64_t heard_us, sent_us; /* by the client */
 	deadline_ms deadline;      /* until it must be made */
 	/* at the node */
-	int64_t next_us;           /* it does something; NEVER_US: nothing */
-	int64_t end_us;            /* of the work; 0: the request has not arrived */
-	Craton__Fault fault;       /* in which it ends */
+	int64_t next_us;     /* it does something; NEVER_US: nothing */
+	int64_t end_us;      /* of the work; 0: the request has not arrived */
+	Craton__Fault fault; /* in which it ends */
 	enum request_kind kind;
 	uint32_t timeout_ms;
 	unsigned call;
@@ -41,7 +41,8 @@ struct member_connection {
 static struct member_connection connections[CONNECTIONS_MAX];
 
 static const char *const condition_names[CONDITIONS] = {
-	"good", "slow", "hung", "not serving", "busy", "behind", "full", "cut off", "stopped", "killed", "unpowered",
+	"good", "slow",    "hung",    "not serving", "busy",      "behind",
+	"full", "cut off", "stopped", "killed",      "unpowered",
 };
 
 static struct simulated_node *node_of(struct member *member)
@@ -56,9 +57,12 @@ static void packet_send(struct member_connection *connection, struct packet pack
 	const struct simulated_node *node = connection->node;
 	size_t count = connection->packet_count;
 	struct packet *last = count ? &connection->packets[count - 1] : NULL;
-	if (connection->is_forgotten || (last && (last->err != ERR_OK || (packet.event == CONNECTION_HEARTBEAT && last->event == packet.event))))
+	if (connection->is_forgotten ||
+	    (last && (last->err != ERR_OK ||
+	              (packet.event == CONNECTION_HEARTBEAT && last->event == packet.event))))
 		return;
-	packet.at_us = (node->condition == CUT_OFF ? node->until_us : simulation.now_us) + node->delay_us;
+	packet.at_us = (node->condition == CUT_OFF ? node->until_us : simulation.now_us) +
+	               node->delay_us;
 	if (last && packet.at_us < last->at_us)
 		packet.at_us = last->at_us;
 	connection->packets[connection->packet_count++] = packet;
@@ -72,7 +76,8 @@ bool connection_has_packet(const struct member_connection *connection)
 static struct packet packet_take(struct member_connection *connection)
 {
 	struct packet packet = connection->packets[0];
-	memmove(connection->packets, connection->packets + 1, --connection->packet_count * sizeof packet);
+	memmove(connection->packets, connection->packets + 1,
+	        --connection->packet_count * sizeof packet);
 	return packet;
 }
 
@@ -80,7 +85,8 @@ int64_t cluster_next_arrival_us(void)
 {
 	int64_t next_us = NEVER_US;
 	for (size_t i = 0; i < CONNECTIONS_MAX; i++)
-		if (connections[i].node && connections[i].packet_count && connections[i].packets[0].at_us > simulation.now_us)
+		if (connections[i].node && connections[i].packet_count &&
+		    connections[i].packets[0].at_us > simulation.now_us)
 			next_us = earlier(next_us, connections[i].packets[0].at_us);
 	return next_us;
 }
@@ -114,7 +120,9 @@ static Craton__Fault choose_fault(const struct simulated_node *node, enum reques
 	case BEHIND:
 		return CRATON__FAULT__FAULT_BEHIND;
 	default:
-		return request_is_mutation(kind) && simulation.majority_since_us == NEVER_US ? CRATON__FAULT__FAULT_NO_MAJORITY : CRATON__FAULT__FAULT_NONE;
+		return request_is_mutation(kind) && simulation.majority_since_us == NEVER_US
+		               ? CRATON__FAULT__FAULT_NO_MAJORITY
+		               : CRATON__FAULT__FAULT_NONE;
 	}
 }
 
@@ -130,7 +138,8 @@ static void begin_work(struct member_connection *connection)
 	else if (node->condition == HUNG)
 		work_us = (int64_t)(5 + roll(25)) * SECOND_US;
 	connection->end_us = simulation.now_us + work_us;
-	connection->next_us = earlier(connection->end_us, simulation.now_us + HEARTBEAT_FIRST_MS * 1000);
+	connection->next_us = earlier(connection->end_us,
+	                              simulation.now_us + HEARTBEAT_FIRST_MS * 1000);
 	if (connection->call != current.number)
 		return;
 	current.work_us += work_us;
@@ -140,8 +149,12 @@ static void begin_work(struct member_connection *connection)
 static void continue_work(struct member_connection *connection)
 {
 	bool is_done = simulation.now_us >= connection->end_us;
-	packet_send(connection, (struct packet){ .event = is_done ? CONNECTION_REPLY : CONNECTION_HEARTBEAT, .fault = connection->fault });
-	connection->next_us = is_done ? NEVER_US : earlier(connection->end_us, simulation.now_us + HEARTBEAT_NEXT_US);
+	packet_send(connection,
+	            (struct packet){ .event = is_done ? CONNECTION_REPLY : CONNECTION_HEARTBEAT,
+	                             .fault = connection->fault });
+	connection->next_us = is_done ? NEVER_US
+	                              : earlier(connection->end_us,
+	                                        simulation.now_us + HEARTBEAT_NEXT_US);
 }
 
 static void greet(struct member_connection *connection)
@@ -151,7 +164,8 @@ static void greet(struct member_connection *connection)
 	if (node->condition == KILLED)
 		packet_send(connection, (struct packet){ .err = ERR_CLOSED });
 	else if (node->condition == FULL)
-		packet_send(connection, (struct packet){ .event = CONNECTION_REFUSED, .fault = CRATON__FAULT__FAULT_BUSY });
+		packet_send(connection, (struct packet){ .event = CONNECTION_REFUSED,
+		                                         .fault = CRATON__FAULT__FAULT_BUSY });
 	else
 		packet_send(connection, (struct packet){ .event = CONNECTION_WELCOME });
 }
@@ -159,7 +173,8 @@ static void greet(struct member_connection *connection)
 static void node_act(struct member_connection *connection)
 {
 	const struct simulated_node *node = connection->node;
-	if (node->condition == CUT_OFF || node->condition == STOPPED || node->condition == UNPOWERED)
+	if (node->condition == CUT_OFF || node->condition == STOPPED ||
+	    node->condition == UNPOWERED)
 		connection->next_us = node->until_us + node->delay_us;
 	else if (connection->stage == STAGE_CONNECTING)
 		greet(connection);
@@ -175,7 +190,8 @@ static void end_connections(const struct simulated_node *node)
 {
 	for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
 		struct member_connection *connection = &connections[i];
-		if (connection->node != node || (connection->stage == STAGE_CONNECTING && node->condition == UNPOWERED))
+		if (connection->node != node ||
+		    (connection->stage == STAGE_CONNECTING && node->condition == UNPOWERED))
 			continue;
 		connection->next_us = NEVER_US;
 		if (node->condition == KILLED)
@@ -199,7 +215,8 @@ static void note_majority(void)
 static int64_t choose_duration_us(enum condition condition)
 {
 	static const unsigned most_ms[] = { 300, 3000, 30000, 200000 };
-	return simulation.is_calm ? NEVER_US - simulation.now_us : (roll(most_ms[roll(4)]) + (condition == GOOD)) * 1000LL;
+	return simulation.is_calm ? NEVER_US - simulation.now_us
+	                          : (roll(most_ms[roll(4)]) + (condition == GOOD)) * 1000LL;
 }
 
 static void node_change(struct simulated_node *node, enum condition condition)
@@ -207,7 +224,8 @@ static void node_change(struct simulated_node *node, enum condition condition)
 	node->condition = condition;
 	node->since_us = simulation.now_us;
 	node->until_us = simulation.now_us + choose_duration_us(condition);
-	trace("%s is %s for %lld ms", node->member.name, condition_names[condition], (long long)(node->until_us - simulation.now_us) / 1000);
+	trace("%s is %s for %lld ms", node->member.name, condition_names[condition],
+	      (long long)(node->until_us - simulation.now_us) / 1000);
 	if (condition == KILLED || condition == UNPOWERED)
 		end_connections(node);
 	note_majority();
@@ -218,14 +236,18 @@ static void node_change(struct simulated_node *node, enum condition condition)
 static void probe_begin(struct simulated_node *node)
 {
 	struct member *member = &node->member;
-	bool is_due = (member->is_lost || member->is_suspect) && !member->is_probed && member->probe_at_ms <= client_us() / 1000;
+	bool is_due = (member->is_lost || member->is_suspect) && !member->is_probed &&
+	              member->probe_at_ms <= client_us() / 1000;
 	if (!simulation.group->has_thread || !is_due)
 		return;
 	member->is_probed = true;
 	node->probe_losses = simulation.group->losses;
 	node->probe_ends_us = simulation.now_us + 2 * node->delay_us;
-	if (node->condition == CUT_OFF || node->condition == STOPPED || node->condition == UNPOWERED)
-		node->probe_ends_us = earlier(node->until_us, simulation.now_us + CONNECT_MS * 1000) + 2 * node->delay_us;
+	if (node->condition == CUT_OFF || node->condition == STOPPED ||
+	    node->condition == UNPOWERED)
+		node->probe_ends_us = earlier(node->until_us,
+		                              simulation.now_us + CONNECT_MS * 1000) +
+		                      2 * node->delay_us;
 }
 
 static void probe_end(struct simulated_node *node)
@@ -234,7 +256,8 @@ static void probe_end(struct simulated_node *node)
 	struct member *member = &node->member;
 	node->probe_ends_us = NEVER_US;
 	member->is_probed = false;
-	trace("probe of %s: %s", member->name, is_down(node->condition) || node->condition == CUT_OFF ? "failed" : "it answers");
+	trace("probe of %s: %s", member->name,
+	      is_down(node->condition) || node->condition == CUT_OFF ? "failed" : "it answers");
 	if (!is_down(node->condition) && node->condition != CUT_OFF)
 		member_recover(group, member);
 	else if (member->is_lost)
@@ -246,7 +269,8 @@ static void probe_end(struct simulated_node *node)
 static int64_t probe_next_us(const struct simulated_node *node)
 {
 	const struct member *member = &node->member;
-	if (!simulation.group || !simulation.group->has_thread || member->is_probed || !(member->is_lost || member->is_suspect) || member->probe_at_ms > NEVER_US / 1000)
+	if (!simulation.group || !simulation.group->has_thread || member->is_probed ||
+	    !(member->is_lost || member->is_suspect) || member->probe_at_ms > NEVER_US / 1000)
 		return node->probe_ends_us;
 	return earlier(node->probe_ends_us, member->probe_at_ms * 1000 - simulation.skew_us);
 }
@@ -257,7 +281,8 @@ int64_t cluster_next_us(void)
 {
 	int64_t next_us = simulation.members_us;
 	for (unsigned i = 0; i < simulation.count; i++)
-		next_us = earlier(next_us, earlier(simulation.nodes[i].until_us, probe_next_us(&simulation.nodes[i])));
+		next_us = earlier(next_us, earlier(simulation.nodes[i].until_us,
+		                                   probe_next_us(&simulation.nodes[i])));
 	for (size_t i = 0; i < CONNECTIONS_MAX; i++)
 		if (connections[i].node)
 			next_us = earlier(next_us, connections[i].next_us);
@@ -270,7 +295,9 @@ void cluster_happen(void)
 	for (unsigned i = 0; i < simulation.count; i++) {
 		struct simulated_node *node = &simulation.nodes[i];
 		if (node->until_us <= simulation.now_us)
-			node_change(node, node->condition == GOOD || chance(200) ? (enum condition)roll(CONDITIONS) : GOOD);
+			node_change(node, node->condition == GOOD || chance(200)
+			                          ? (enum condition)roll(CONDITIONS)
+			                          : GOOD);
 		if (node->probe_ends_us <= simulation.now_us)
 			probe_end(node);
 		probe_begin(node);
@@ -295,8 +322,12 @@ static struct member_connection *connection_open(struct simulated_node *node)
 			connection = &connections[i];
 	if (!connection)
 		violation("MORE CONNECTIONS than a call can use");
-	*connection = (struct member_connection){ .node = node, .is_lent = true, .call = current.number, .deadline = deadline_in(CONNECT_MS),
-	                                          .next_us = simulation.now_us + 3 * node->delay_us };
+	*connection =
+		(struct member_connection){ .node = node,
+		                            .is_lent = true,
+		                            .call = current.number,
+		                            .deadline = deadline_in(CONNECT_MS),
+		                            .next_us = simulation.now_us + 3 * node->delay_us };
 	trace("connecting to %s", node->member.name);
 	return connection;
 }
@@ -309,7 +340,8 @@ static void drain(struct member_connection *connection)
 			connection->stage = STAGE_READY;
 }
 
-static struct member_connection *connection_take(const struct simulated_node *node, enum connection_reuse reuse)
+static struct member_connection *connection_take(const struct simulated_node *node,
+                                                 enum connection_reuse reuse)
 {
 	struct member_connection *best = NULL;
 	for (size_t i = 0; i < CONNECTIONS_MAX && reuse != REUSE_NONE; i++) {
@@ -317,8 +349,10 @@ static struct member_connection *connection_take(const struct simulated_node *no
 		if (connection->node != node || connection->is_lent)
 			continue;
 		drain(connection);
-		bool is_trusted = client_us() - connection->heard_us < TRUSTED_US && !connection_has_packet(connection);
-		if (connection->stage == STAGE_READY && (reuse == REUSE_ANY || is_trusted) && (!best || best->heard_us < connection->heard_us))
+		bool is_trusted = client_us() - connection->heard_us < TRUSTED_US &&
+		                  !connection_has_packet(connection);
+		if (connection->stage == STAGE_READY && (reuse == REUSE_ANY || is_trusted) &&
+		    (!best || best->heard_us < connection->heard_us))
 			best = connection;
 	}
 	if (best) {
@@ -332,7 +366,8 @@ static void request_send(struct member_connection *connection, const Craton__Req
 {
 	struct simulated_node *node = connection->node;
 	call_note_sent(request);
-	trace("request to %s%s", node->member.name, connection->is_forgotten ? " on a connection that a firewall has forgotten" : "");
+	trace("request to %s%s", node->member.name,
+	      connection->is_forgotten ? " on a connection that a firewall has forgotten" : "");
 	connection->is_lent = true;
 	connection->stage = STAGE_SENT;
 	connection->sent_us = client_us();
@@ -344,15 +379,17 @@ static void request_send(struct member_connection *connection, const Craton__Req
 	connection->next_us = has_ended ? NEVER_US : simulation.now_us + node->delay_us;
 }
 
-static enum err simulated_send(struct member *member, struct member_connection **at, const Craton__Request *request,
-                               enum connection_reuse reuse, enum connection_state *state)
+static enum err simulated_send(struct member *member, struct member_connection **at,
+                               const Craton__Request *request, enum connection_reuse reuse,
+                               enum connection_state *state)
 {
 	struct simulated_node *node = node_of(member);
 	member_check_use(node, !*at);
 	struct member_connection *connection = request && !*at ? connection_take(node, reuse) : *at;
 	*state = CONNECTION_CONNECTING;
 	if (connection) {
-		*state = client_us() - connection->heard_us < TRUSTED_US ? CONNECTION_FRESH : CONNECTION_IDLE;
+		*state = client_us() - connection->heard_us < TRUSTED_US ? CONNECTION_FRESH
+		                                                         : CONNECTION_IDLE;
 		request_send(connection, request);
 	} else if (node->condition == KILLED && chance(500)) {
 		return ERR_CLOSED;
@@ -363,7 +400,8 @@ static enum err simulated_send(struct member *member, struct member_connection *
 	return ERR_OK;
 }
 
-static Craton__Reply *reply_create(const struct member_connection *connection, const struct packet *packet)
+static Craton__Reply *reply_create(const struct member_connection *connection,
+                                   const struct packet *packet)
 {
 	Craton__Reply *reply = malloc(sizeof *reply);
 	craton__reply__init(reply);
@@ -382,8 +420,12 @@ static enum err receive(struct member_connection **at, struct connection_poll *o
 {
 	struct member_connection *connection = *at;
 	struct packet packet = packet_take(connection);
-	trace("%s: %s", connection->node->member.name, packet.err != ERR_OK ? err_name(packet.err) : packet.event == CONNECTION_HEARTBEAT ? "heartbeat" :
-	      packet.event == CONNECTION_WELCOME ? "welcome" : packet.event == CONNECTION_REFUSED ? "refused" : fault_rule(packet.fault)->name);
+	trace("%s: %s", connection->node->member.name,
+	      packet.err != ERR_OK                   ? err_name(packet.err)
+	      : packet.event == CONNECTION_HEARTBEAT ? "heartbeat"
+	      : packet.event == CONNECTION_WELCOME   ? "welcome"
+	      : packet.event == CONNECTION_REFUSED   ? "refused"
+	                                             : fault_rule(packet.fault)->name);
 	out->event = packet.event;
 	out->is_stale = packet.err != ERR_OK && connection->was_free;
 	out->is_unsent = packet.err != ERR_OK && connection->stage != STAGE_SENT;
@@ -409,15 +451,20 @@ static bool has_packet(const void *argument)
 	return connection_has_packet(argument);
 }
 
-static enum err simulated_poll(struct member *member, struct member_connection **at, int64_t wait_ms, struct connection_poll *out)
+static enum err simulated_poll(struct member *member, struct member_connection **at,
+                               int64_t wait_ms, struct connection_poll *out)
 {
 	struct member_connection *connection = *at;
 	bool is_connecting = connection->stage == STAGE_CONNECTING;
 	member_check_use(node_of(member), false);
-	*out = (struct connection_poll){ .event = CONNECTION_SILENT, .fd = (int)(connection - connections) + DESCRIPTOR_FIRST, .events = POLLIN,
-	                                 .until = is_connecting ? connection->deadline : DEADLINE_NEVER };
+	*out = (struct connection_poll){ .event = CONNECTION_SILENT,
+		                         .fd = (int)(connection - connections) + DESCRIPTOR_FIRST,
+		                         .events = POLLIN,
+		                         .until = is_connecting ? connection->deadline
+		                                                : DEADLINE_NEVER };
 	if (wait_ms && !is_connecting)
-		client_wait(wait_ms < 0 ? NEVER_US : client_us() + wait_ms * 1000, has_packet, connection);
+		client_wait(wait_ms < 0 ? NEVER_US : client_us() + wait_ms * 1000, has_packet,
+		            connection);
 	if (connection_has_packet(connection))
 		return receive(at, out);
 	if (!is_connecting || !deadline_passed(connection->deadline))
@@ -432,11 +479,13 @@ static enum err simulated_poll(struct member *member, struct member_connection *
 static void close_free(const struct simulated_node *node, int64_t heard_until_us)
 {
 	for (size_t i = 0; i < CONNECTIONS_MAX; i++)
-		if (connections[i].node == node && !connections[i].is_lent && connections[i].heard_us <= heard_until_us)
+		if (connections[i].node == node && !connections[i].is_lent &&
+		    connections[i].heard_us <= heard_until_us)
 			connection_close(&connections[i]);
 }
 
-static void simulated_release(struct member *member, struct member_connection *connection, enum connection_release how)
+static void simulated_release(struct member *member, struct member_connection *connection,
+                              enum connection_release how)
 {
 	if (!connection->is_lent)
 		violation("RELEASED TWICE: a connection to %s", member->name);
@@ -451,7 +500,8 @@ static void simulated_release(struct member *member, struct member_connection *c
 static void simulated_close_free(struct member *member, int64_t heard_before_ms)
 {
 	member_check_use(node_of(member), false);
-	close_free(node_of(member), heard_before_ms == INT64_MAX ? NEVER_US : heard_before_ms * 1000);
+	close_free(node_of(member),
+	           heard_before_ms == INT64_MAX ? NEVER_US : heard_before_ms * 1000);
 }
 
 static void simulated_retire(struct member *member)
@@ -465,8 +515,13 @@ static void simulated_interrupt(struct member *member)
 }
 
 static const struct member_ops simulated_ops = {
-	.send = simulated_send, .poll = simulated_poll, .release = simulated_release, .close_free = simulated_close_free,
-	.retire = simulated_retire, .interrupt = simulated_interrupt, .destroy = member_free,
+	.send = simulated_send,
+	.poll = simulated_poll,
+	.release = simulated_release,
+	.close_free = simulated_close_free,
+	.retire = simulated_retire,
+	.interrupt = simulated_interrupt,
+	.destroy = member_free,
 };
 
 struct member_connection *connection_of_descriptor(int fd)
@@ -493,7 +548,10 @@ void cluster_create(void)
 	simulation.majority_since_us = 0;
 	for (unsigned i = 0; i < simulation.count; i++) {
 		struct simulated_node *node = &simulation.nodes[i];
-		*node = (struct simulated_node){ .member = { .ops = &simulated_ops, .name = names[i] }, .probe_ends_us = NEVER_US, .delay_us = 10 + roll(delay_us) };
+		*node = (struct simulated_node){ .member = { .ops = &simulated_ops,
+			                                     .name = names[i] },
+			                         .probe_ends_us = NEVER_US,
+			                         .delay_us = 10 + roll(delay_us) };
 		node->duty = chance(800) ? CRATON__DUTY__DUTY_ACTIVE : CRATON__DUTY__DUTY_STANDBY;
 	}
 	for (unsigned i = 0; i < simulation.count; i++)

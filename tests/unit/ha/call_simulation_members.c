@@ -1,5 +1,5 @@
-/* The client learns that nodes have joined the cluster and left it. A node that was dropped goes on serving what it has, and may join again once the
- * client has freed it. */
+/* The client learns that nodes have joined the cluster and left it. A node that was dropped goes on
+ * serving what it has, and may join again once the client has freed it. */
 #include "tests/unit/ha/call_simulation.h"
 
 static void plan_change(void)

@@ -1,11 +1,28 @@
 /* Wrong decisions. The linker puts these functions before those of ha/call.c (--wrap). */
 #include "tests/unit/ha/call_simulation.h"
 
-enum { SENDS_ONCE_AGAIN, TRUSTS_IDLE, DRAWS_NEW_ID, WAITS_FOR_SILENT, NEVER_ENDS, IGNORES_HEARTBEATS, FORGETS_ATTEMPT, FREES_TOO_SOON, ASKS_DROPPED };
+enum {
+	SENDS_ONCE_AGAIN,
+	TRUSTS_IDLE,
+	DRAWS_NEW_ID,
+	WAITS_FOR_SILENT,
+	NEVER_ENDS,
+	IGNORES_HEARTBEATS,
+	FORGETS_ATTEMPT,
+	FREES_TOO_SOON,
+	ASKS_DROPPED
+};
 const char *const mistake_names[] = {
-	[SENDS_ONCE_AGAIN] = "sends-once-again", [TRUSTS_IDLE] = "trusts-idle-connection", [DRAWS_NEW_ID] = "draws-new-id",
-	[WAITS_FOR_SILENT] = "waits-for-silent-member", [NEVER_ENDS] = "never-ends", [IGNORES_HEARTBEATS] = "ignores-heartbeats",
-	[FORGETS_ATTEMPT] = "forgets-attempt", [FREES_TOO_SOON] = "frees-member-too-soon", [ASKS_DROPPED] = "asks-dropped-member", NULL,
+	[SENDS_ONCE_AGAIN] = "sends-once-again",
+	[TRUSTS_IDLE] = "trusts-idle-connection",
+	[DRAWS_NEW_ID] = "draws-new-id",
+	[WAITS_FOR_SILENT] = "waits-for-silent-member",
+	[NEVER_ENDS] = "never-ends",
+	[IGNORES_HEARTBEATS] = "ignores-heartbeats",
+	[FORGETS_ATTEMPT] = "forgets-attempt",
+	[FREES_TOO_SOON] = "frees-member-too-soon",
+	[ASKS_DROPPED] = "asks-dropped-member",
+	NULL,
 };
 int mistake = -1;
 
@@ -15,10 +32,14 @@ struct attempt *__real_call_take(struct call *call, const struct call_step *step
 struct attempt *__wrap_call_take(struct call *call, const struct call_step *step, int64_t now_us);
 void __real_call_heartbeat(struct attempt *attempt, int64_t now_ms);
 void __wrap_call_heartbeat(struct attempt *attempt, int64_t now_ms);
-struct member_change __real_call_lost(struct call *call, struct attempt *attempt, enum err err, const struct connection_poll *poll, int64_t now_ms);
-struct member_change __wrap_call_lost(struct call *call, struct attempt *attempt, enum err err, const struct connection_poll *poll, int64_t now_ms);
-struct member_change __real_call_abandon(struct call *call, struct attempt *attempt, int64_t now_us);
-struct member_change __wrap_call_abandon(struct call *call, struct attempt *attempt, int64_t now_us);
+struct member_change __real_call_lost(struct call *call, struct attempt *attempt, enum err err,
+                                      const struct connection_poll *poll, int64_t now_ms);
+struct member_change __wrap_call_lost(struct call *call, struct attempt *attempt, enum err err,
+                                      const struct connection_poll *poll, int64_t now_ms);
+struct member_change __real_call_abandon(struct call *call, struct attempt *attempt,
+                                         int64_t now_us);
+struct member_change __wrap_call_abandon(struct call *call, struct attempt *attempt,
+                                         int64_t now_us);
 
 struct call_step __wrap_call_next(struct call *call, int64_t now_us)
 {
@@ -49,7 +70,8 @@ void __wrap_call_heartbeat(struct attempt *attempt, int64_t now_ms)
 		__real_call_heartbeat(attempt, now_ms);
 }
 
-struct member_change __wrap_call_lost(struct call *call, struct attempt *attempt, enum err err, const struct connection_poll *poll, int64_t now_ms)
+struct member_change __wrap_call_lost(struct call *call, struct attempt *attempt, enum err err,
+                                      const struct connection_poll *poll, int64_t now_ms)
 {
 	struct member_change change = __real_call_lost(call, attempt, err, poll, now_ms);
 	if (mistake == SENDS_ONCE_AGAIN)

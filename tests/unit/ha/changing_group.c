@@ -163,7 +163,11 @@ static void group_has_a_limit_of_members(void)
 	group_destroy(group);
 }
 
-TESTS_WITH("ha changing group", expire_waits, NULL, SAY(added_member_serves_where_the_others_cannot), SAY(added_member_serves_calls_that_wait_for_one),
-	SAY(member_that_was_never_reached_is_asked_last), SAY(dropped_member_finishes_its_request_and_gets_no_other),
-	SAY(dropped_member_keeps_its_operation_in_parts), SAY(lost_member_is_dropped_without_a_trace), SAY(last_member_stays),
-	SAY(group_has_a_limit_of_members))
+TESTS_WITH("ha changing group", expire_waits, NULL,
+           SAY(added_member_serves_where_the_others_cannot),
+           SAY(added_member_serves_calls_that_wait_for_one),
+           SAY(member_that_was_never_reached_is_asked_last),
+           SAY(dropped_member_finishes_its_request_and_gets_no_other),
+           SAY(dropped_member_keeps_its_operation_in_parts),
+           SAY(lost_member_is_dropped_without_a_trace), SAY(last_member_stays),
+           SAY(group_has_a_limit_of_members))

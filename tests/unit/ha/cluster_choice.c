@@ -90,6 +90,9 @@ static void first_request_names_the_highest_index_of_the_census(void)
 	group_destroy(group);
 }
 
-TESTS("ha: cluster_choice", SAY(third_member_is_used_only_after_the_first_requests), SAY(third_member_is_used_at_once_if_the_others_are_busy),
-      SAY(third_member_is_used_at_once_if_the_others_are_slow), SAY(third_member_is_used_at_once_if_the_others_stand_by),
-      SAY(third_member_generates_keys_at_once), SAY(first_request_names_the_highest_index_of_the_census))
+TESTS("ha: cluster_choice", SAY(third_member_is_used_only_after_the_first_requests),
+      SAY(third_member_is_used_at_once_if_the_others_are_busy),
+      SAY(third_member_is_used_at_once_if_the_others_are_slow),
+      SAY(third_member_is_used_at_once_if_the_others_stand_by),
+      SAY(third_member_generates_keys_at_once),
+      SAY(first_request_names_the_highest_index_of_the_census))

@@ -15,7 +15,8 @@ static char path[64];
 static atomic_uint hanging; /* requests */
 static atomic_bool hangs;
 
-static void answer(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer(void *context, struct fake_call *call, const Craton__Request *request,
+                   Craton__Reply *reply)
 {
 	(void)context;
 	(void)call;
@@ -39,21 +40,26 @@ static void hang_no_more(void)
 
 static struct member *member_named(const char *name)
 {
-	struct client_member config = { .name = (char *)(uintptr_t)name, .address = { .is_unix = true } };
+	struct client_member config = { .name = (char *)(uintptr_t)name,
+		                        .address = { .is_unix = true } };
 	snprintf(config.address.host, sizeof config.address.host, "%s", path);
 	return node_member_create(&config, NULL, PATIENCE_MS, true);
 }
 
 /* Until there is an event. */
-static enum err wait_for(struct member *member, struct member_connection **connection, struct connection_poll *poll)
+static enum err wait_for(struct member *member, struct member_connection **connection,
+                         struct connection_poll *poll)
 {
 	enum err err;
-	AWAIT("an event on the connection", (err = member->ops->poll(member, connection, 0, poll)) != ERR_OK || poll->event != CONNECTION_SILENT);
+	AWAIT("an event on the connection",
+	      (err = member->ops->poll(member, connection, 0, poll)) != ERR_OK ||
+	              poll->event != CONNECTION_SILENT);
 	return err;
 }
 
 /* A request of NULL is a probe. */
-static enum err call_member(struct member *member, const Craton__Request *request, Craton__Reply **reply)
+static enum err call_member(struct member *member, const Craton__Request *request,
+                            Craton__Reply **reply)
 {
 	struct member_connection *connection = NULL;
 	struct connection_poll poll = { 0 };
@@ -65,7 +71,8 @@ static enum err call_member(struct member *member, const Craton__Request *reques
 			err = wait_for(member, &connection, &poll);
 		if (err == ERR_OK && request && poll.event == CONNECTION_WELCOME)
 			reply_free(poll.reply);
-	} while ((err == ERR_OK && request && poll.event == CONNECTION_WELCOME) || (err != ERR_OK && poll.is_stale));
+	} while ((err == ERR_OK && request && poll.event == CONNECTION_WELCOME) ||
+	         (err != ERR_OK && poll.is_stale));
 	if (connection)
 		member->ops->release(member, connection, RELEASE_FREE);
 	*reply = err == ERR_OK ? poll.reply : NULL;
@@ -170,9 +177,11 @@ static void leave_outstanding_reply(struct member *member)
 	request.random = &body;
 	CU_ASSERT_EQUAL(ask(member), ERR_OK);
 	hang();
-	CU_ASSERT_EQUAL(member->ops->send(member, &connection, &request, REUSE_ANY, &state), ERR_OK);
+	CU_ASSERT_EQUAL(member->ops->send(member, &connection, &request, REUSE_ANY, &state),
+	                ERR_OK);
 	CU_ASSERT_EQUAL(state, CONNECTION_FRESH);
-	CU_ASSERT(member->ops->poll(member, &connection, 0, &poll) == ERR_OK && poll.event == CONNECTION_SILENT);
+	CU_ASSERT(member->ops->poll(member, &connection, 0, &poll) == ERR_OK &&
+	          poll.event == CONNECTION_SILENT);
 	AWAIT("the request to hang", hanging >= 1);
 	member->ops->release(member, connection, RELEASE_OWING);
 	hang_no_more();
@@ -190,14 +199,16 @@ static void connection_is_used_again_once_its_outstanding_reply_has_come(void)
 	fake_node_stop(node);
 }
 
-static struct member_connection *send_one(struct member *member, enum connection_reuse reuse, enum connection_state *state)
+static struct member_connection *send_one(struct member *member, enum connection_reuse reuse,
+                                          enum connection_state *state)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Random body = CRATON__RANDOM__INIT;
 	struct member_connection *connection = NULL;
 	request.body_case = CRATON__REQUEST__BODY_RANDOM;
 	request.random = &body;
-	CU_ASSERT_EQUAL_FATAL(member->ops->send(member, &connection, &request, reuse, state), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(member->ops->send(member, &connection, &request, reuse, state),
+	                      ERR_OK);
 	return connection;
 }
 
@@ -281,7 +292,8 @@ static void *turn_one_away(void *listening)
 	int fd = accept4(*(int *)listening, NULL, NULL, SOCK_CLOEXEC);
 	if (fd < 0 || channel_accept(fd, NULL, DEADLINE_NEVER, &channel) != ERR_OK)
 		return NULL;
-	if (call_receive(channel, FRAME_SIZE_MAX_EARLY, DEADLINE_NEVER, PATIENCE_MS, &request) == ERR_OK) {
+	if (call_receive(channel, FRAME_SIZE_MAX_EARLY, DEADLINE_NEVER, PATIENCE_MS, &request) ==
+	    ERR_OK) {
 		call_answer(channel, &reply, DEADLINE_NEVER);
 		request_free(request);
 	}
@@ -301,7 +313,8 @@ static void node_without_room_refuses_the_connection(void)
 	snprintf(address.host, sizeof address.host, "%s", path);
 	CU_ASSERT_EQUAL_FATAL(address_listen(&address, 0600, &listening, NULL), ERR_OK);
 	pthread_create(&thread, NULL, turn_one_away, &listening);
-	CU_ASSERT_EQUAL_FATAL(member->ops->send(member, &connection, NULL, REUSE_NONE, &state), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(member->ops->send(member, &connection, NULL, REUSE_NONE, &state),
+	                      ERR_OK);
 	CU_ASSERT_EQUAL(wait_for(member, &connection, &poll), ERR_OK);
 	CU_ASSERT_EQUAL(poll.event, CONNECTION_REFUSED);
 	CU_ASSERT_PTR_NULL(connection);
@@ -363,11 +376,12 @@ static void remove_folder(void)
 	CU_ASSERT_EQUAL(rmdir(folder), 0);
 }
 
-TESTS_WITH("ha connection", make_folder, remove_folder, SAY(one_connection_serves_many_calls), SAY(restart_of_the_node_costs_the_caller_nothing),
-	SAY(missing_node_is_an_error_at_once), SAY(connection_is_used_again_once_its_outstanding_reply_has_come),
-	SAY(probes_leave_only_a_few_connections), SAY(idle_connection_is_only_used_where_that_is_allowed),
-	SAY(outstanding_reply_makes_no_connection_fresh),
-	SAY(connections_that_were_silent_since_a_time_are_closed),
-	SAY(retired_member_keeps_no_connection),
-	SAY(node_of_another_name_is_refused), SAY(node_without_room_refuses_the_connection),
-	SAY(interrupt_ends_the_wait_for_a_reply))
+TESTS_WITH("ha connection", make_folder, remove_folder, SAY(one_connection_serves_many_calls),
+           SAY(restart_of_the_node_costs_the_caller_nothing), SAY(missing_node_is_an_error_at_once),
+           SAY(connection_is_used_again_once_its_outstanding_reply_has_come),
+           SAY(probes_leave_only_a_few_connections),
+           SAY(idle_connection_is_only_used_where_that_is_allowed),
+           SAY(outstanding_reply_makes_no_connection_fresh),
+           SAY(connections_that_were_silent_since_a_time_are_closed),
+           SAY(retired_member_keeps_no_connection), SAY(node_of_another_name_is_refused),
+           SAY(node_without_room_refuses_the_connection), SAY(interrupt_ends_the_wait_for_a_reply))

@@ -18,12 +18,22 @@ static unsigned served[MEMBERS];
 /* The far members come first. */
 static void start_group(size_t count)
 {
-	group = (struct group){ .count = count, .has_thread = true, .hedge_credit = HEDGE_CREDIT_MAX, .measure_at_ms = DEADLINE_NEVER };
-	group.settings = (struct group_settings){ .command_ms = 20000, .may_hedge = true, .hedge_least_ms = 20, .hedge_most_ms = 200, .recovery_retries = -1,
-	                                          .recovery_interval_ms = 1000, .may_start_threads = true };
+	group = (struct group){ .count = count,
+		                .has_thread = true,
+		                .hedge_credit = HEDGE_CREDIT_MAX,
+		                .measure_at_ms = DEADLINE_NEVER };
+	group.settings = (struct group_settings){ .command_ms = 20000,
+		                                  .may_hedge = true,
+		                                  .hedge_least_ms = 20,
+		                                  .hedge_most_ms = 200,
+		                                  .recovery_retries = -1,
+		                                  .recovery_interval_ms = 1000,
+		                                  .may_start_threads = true };
 	now_us = 1000LL * SECOND_US;
 	for (unsigned i = 0; i < MEMBERS; i++) {
-		members[i] = (struct member){ .name = "m", .bit = 1U << i, .distance.least_us = i < NEAR ? FAR_US : NEAR_US };
+		members[i] = (struct member){ .name = "m",
+			                      .bit = 1U << i,
+			                      .distance.least_us = i < NEAR ? FAR_US : NEAR_US };
 		group.members[i] = &members[i];
 		served[i] = 0;
 	}
@@ -76,7 +86,9 @@ static void run_threads(size_t threads, int64_t token_us, bool is_serial)
 			if (ends_us[i])
 				end_call(&calls[i]);
 			long member = begin_call(&calls[i], a_read(), CONNECTION_FRESH);
-			free_us[member] = (is_serial && free_us[member] > now_us ? free_us[member] : now_us) + token_us;
+			free_us[member] = (is_serial && free_us[member] > now_us ? free_us[member]
+			                                                         : now_us) +
+			                  token_us;
 			ends_us[i] = free_us[member] + (member < NEAR ? FAR_US : NEAR_US);
 		}
 }
@@ -131,7 +143,8 @@ static void parallel_token_keeps_many_threads(void)
 {
 	start_group(NEAR + 1);
 	run_threads(THREADS_MAX, 5000, false);
-	CU_ASSERT(count_far() < THREADS_MAX); /* only in the first burst, before its replies show that the token is parallel */
+	/* only in the first burst, before its replies show that the token is parallel */
+	CU_ASSERT(count_far() < THREADS_MAX);
 }
 
 static void long_operation_moves_calls_far_away_only_after_a_while(void)
@@ -233,8 +246,13 @@ static void search_with_stale_reply_skips_only_absent_members(void)
 	CU_ASSERT_PTR_EQUAL(call.reply, &stale);
 }
 
-TESTS("ha: distance", SAY(near_members_share_all_calls_at_any_rate), SAY(few_late_replies_send_no_call_far_away),
-      SAY(slow_near_member_spills_over_and_is_tried_again), SAY(slow_tokens_at_both_sites_do_not_take_turns), SAY(full_near_member_spills_over),
-      SAY(parallel_token_keeps_many_threads), SAY(long_operation_moves_calls_far_away_only_after_a_while), SAY(duty_and_fitness_come_before_distance),
-      SAY(far_leader_gets_no_creation), SAY(silent_near_member_is_hedged_far_away), SAY(unmeasured_member_is_left_to_a_probe),
-      SAY(member_that_proves_far_gets_no_request), SAY(far_members_are_measured_again), SAY(search_with_stale_reply_skips_only_absent_members))
+TESTS("ha: distance", SAY(near_members_share_all_calls_at_any_rate),
+      SAY(few_late_replies_send_no_call_far_away),
+      SAY(slow_near_member_spills_over_and_is_tried_again),
+      SAY(slow_tokens_at_both_sites_do_not_take_turns), SAY(full_near_member_spills_over),
+      SAY(parallel_token_keeps_many_threads),
+      SAY(long_operation_moves_calls_far_away_only_after_a_while),
+      SAY(duty_and_fitness_come_before_distance), SAY(far_leader_gets_no_creation),
+      SAY(silent_near_member_is_hedged_far_away), SAY(unmeasured_member_is_left_to_a_probe),
+      SAY(member_that_proves_far_gets_no_request), SAY(far_members_are_measured_again),
+      SAY(search_with_stale_reply_skips_only_absent_members))

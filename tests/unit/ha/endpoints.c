@@ -99,6 +99,8 @@ static void node_that_moves_again_is_found(void)
 	endpoints_finish(&endpoints);
 }
 
-TESTS("ha endpoints", SAY(configured_address_is_used_while_it_works), SAY(address_of_the_list_is_used_once_the_configured_one_fails),
-	SAY(changed_address_is_tried_after_the_next_failure),
-	SAY(other_address_gets_a_share_of_the_tries_while_none_works), SAY(address_that_is_in_use_is_no_news), SAY(node_that_moves_again_is_found))
+TESTS("ha endpoints", SAY(configured_address_is_used_while_it_works),
+      SAY(address_of_the_list_is_used_once_the_configured_one_fails),
+      SAY(changed_address_is_tried_after_the_next_failure),
+      SAY(other_address_gets_a_share_of_the_tries_while_none_works),
+      SAY(address_that_is_in_use_is_no_news), SAY(node_that_moves_again_is_found))

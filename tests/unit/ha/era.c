@@ -11,7 +11,12 @@
 #define LATER 1797926400
 
 static const struct group_settings settings = {
-	.slot = 1, .command_ms = PATIENCE_MS, .recovery_retries = -1, .recovery_interval_ms = 10, .recovery_wait_ms = PATIENCE_MS, .may_start_threads = true,
+	.slot = 1,
+	.command_ms = PATIENCE_MS,
+	.recovery_retries = -1,
+	.recovery_interval_ms = 10,
+	.recovery_wait_ms = PATIENCE_MS,
+	.may_start_threads = true,
 };
 
 struct host {
@@ -22,7 +27,8 @@ struct host {
 static char folder[] = "/tmp/craton-test-XXXXXX";
 static struct host a = { .name = "a" }, b = { .name = "b" };
 
-static void answer(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer(void *context, struct fake_call *call, const Craton__Request *request,
+                   Craton__Reply *reply)
 {
 	(void)context;
 	(void)call;
@@ -39,7 +45,8 @@ static void host_start(struct host *host, uint64_t era)
 
 static struct member *host_member(const struct host *host)
 {
-	struct client_member config = { .name = (char *)(uintptr_t)host->name, .address = { .is_unix = true } };
+	struct client_member config = { .name = (char *)(uintptr_t)host->name,
+		                        .address = { .is_unix = true } };
 	snprintf(config.address.host, sizeof config.address.host, "%s", host->path);
 	return node_member_create(&config, NULL, PATIENCE_MS, true);
 }
@@ -69,7 +76,8 @@ static void end(struct group *group)
 static void read_until_served_by(struct group *group, const struct host *host)
 {
 	unsigned before = fake_node_requests(host->node);
-	AWAIT_STEPPING("a read at the node", 10, read_once(group) != ERR_OK || fake_node_requests(host->node) != before);
+	AWAIT_STEPPING("a read at the node", 10,
+	               read_once(group) != ERR_OK || fake_node_requests(host->node) != before);
 	CU_ASSERT_NOT_EQUAL(fake_node_requests(host->node), before);
 }
 
@@ -95,7 +103,8 @@ static void an_application_tells_the_latest_era_that_it_knows(void)
 	read_until_served_by(group, &b);
 	fake_node_stop(b.node);
 	host_start(&b, 0);
-	AWAIT_STEPPING("a probe at b", 10, read_once(group) != ERR_OK || fake_node_era_heard(b.node));
+	AWAIT_STEPPING("a probe at b", 10,
+	               read_once(group) != ERR_OK || fake_node_era_heard(b.node));
 	CU_ASSERT_EQUAL(fake_node_era_heard(b.node), LATER);
 	CU_ASSERT_EQUAL(fake_node_requests(b.node), 0);
 	end(group);
@@ -110,11 +119,14 @@ static void a_reply_of_an_earlier_era_is_refused(void)
 	struct connection_poll poll = { 0 };
 	enum connection_state state;
 	struct request request = a_read();
-	CU_ASSERT_EQUAL(member->ops->send(member, &connection, &request.message, REUSE_ANY, &state), ERR_OK);
-	AWAIT("the welcome", member->ops->poll(member, &connection, 0, &poll) != ERR_OK || poll.event != CONNECTION_SILENT);
+	CU_ASSERT_EQUAL(member->ops->send(member, &connection, &request.message, REUSE_ANY, &state),
+	                ERR_OK);
+	AWAIT("the welcome", member->ops->poll(member, &connection, 0, &poll) != ERR_OK ||
+	                             poll.event != CONNECTION_SILENT);
 	CU_ASSERT_EQUAL_FATAL(poll.event, CONNECTION_WELCOME);
 	reply_free(poll.reply);
-	CU_ASSERT_EQUAL(member->ops->send(member, &connection, &request.message, REUSE_ANY, &state), ERR_OK);
+	CU_ASSERT_EQUAL(member->ops->send(member, &connection, &request.message, REUSE_ANY, &state),
+	                ERR_OK);
 	atomic_store(&member->era, LATER);
 	CU_ASSERT_EQUAL(member->ops->poll(member, &connection, PATIENCE_MS, &poll), ERR_REFUSED);
 	CU_ASSERT_PTR_NULL(connection);
@@ -122,5 +134,6 @@ static void a_reply_of_an_earlier_era_is_refused(void)
 	end(group);
 }
 
-TESTS("ha: era", SAY(nodes_that_were_left_behind_serve_no_more), SAY(an_application_tells_the_latest_era_that_it_knows),
+TESTS("ha: era", SAY(nodes_that_were_left_behind_serve_no_more),
+      SAY(an_application_tells_the_latest_era_that_it_knows),
       SAY(a_reply_of_an_earlier_era_is_refused))

@@ -1,4 +1,5 @@
-/* Settings and credentials in forked children, and renewed certificates. A removed file stands for one that a worker may not read. */
+/* Settings and credentials in forked children, and renewed certificates. A removed file stands for
+ * one that a worker may not read. */
 #include "ha/settings/inheritance.h"
 #include "base/file.h"
 #include "ha/settings/renewal.h"
@@ -24,13 +25,19 @@ static const char *name_file(const char *name, const char *suffix)
 
 static void issue_certificate(const char *name, long until_s)
 {
-	test_authority_issue(authority, name, &(struct test_certificate){ .uris = { "craton:client:app" }, .from_s = -HOUR_S, .until_s = until_s });
+	test_authority_issue(authority, name,
+	                     &(struct test_certificate){ .uris = { "craton:client:app" },
+	                                                 .from_s = -HOUR_S,
+	                                                 .until_s = until_s });
 }
 
 static void write_settings(const char *file, const char *name, int slot)
 {
 	char text[256];
-	snprintf(text, sizeof text, "[tls]\nauthority=authority.crt\ncertificate=%s.crt\nkey=%s.key\n[slot]\nid=%d\n[member a]\naddress=127.0.0.1:1\n", name, name, slot);
+	snprintf(text, sizeof text,
+	         "[tls]\nauthority=authority.crt\ncertificate=%s.crt\nkey=%s.key\n[slot]\nid=%d\n["
+	         "member a]\naddress=127.0.0.1:1\n",
+	         name, name, slot);
 	CU_ASSERT_EQUAL(file_write(name_file(file, "conf"), text, strlen(text), 0644), ERR_OK);
 }
 
@@ -70,7 +77,8 @@ static void check_child_loads(int slot, bool is_renewed)
 	pid_t child = fork();
 	if (child == 0) {
 		bool is_first_loaded = load_slot(slot);
-		_exit(!is_first_loaded || !load_slot(slot) || (tls_seconds_left(tls) > HOUR_S) != is_renewed);
+		_exit(!is_first_loaded || !load_slot(slot) ||
+		      (tls_seconds_left(tls) > HOUR_S) != is_renewed);
 	}
 	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
 	CU_ASSERT_EQUAL(status, 0);
@@ -166,7 +174,10 @@ static void other_file_names_are_followed_on_the_last_day(void)
 	renewal_destroy(renewal);
 }
 
-TESTS_WITH("ha: inheritance", create_authority, remove_all, SAY(child_goes_on_without_any_file), SAY(child_without_environment_ignores_the_systems_file),
-	SAY(child_that_names_another_file_uses_it), SAY(child_uses_renewed_certificate_only_with_its_key),
-	SAY(next_connection_uses_renewed_certificate_once_it_is_complete), SAY(calls_on_open_connections_notice_a_renewed_certificate_once),
-	SAY(other_file_names_are_followed_on_the_last_day))
+TESTS_WITH("ha: inheritance", create_authority, remove_all, SAY(child_goes_on_without_any_file),
+           SAY(child_without_environment_ignores_the_systems_file),
+           SAY(child_that_names_another_file_uses_it),
+           SAY(child_uses_renewed_certificate_only_with_its_key),
+           SAY(next_connection_uses_renewed_certificate_once_it_is_complete),
+           SAY(calls_on_open_connections_notice_a_renewed_certificate_once),
+           SAY(other_file_names_are_followed_on_the_last_day))

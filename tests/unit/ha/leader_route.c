@@ -15,11 +15,17 @@ static void start_group(void)
 {
 	memset(&group, 0, sizeof group);
 	now_ms = 1000000;
-	group.settings = (struct group_settings){ .command_ms = 20000, .recovery_retries = -1, .recovery_interval_ms = 1000 };
+	group.settings = (struct group_settings){ .command_ms = 20000,
+		                                  .recovery_retries = -1,
+		                                  .recovery_interval_ms = 1000 };
 	group.count = 3;
 	group.has_thread = true; /* so no call is a probe */
 	for (unsigned i = 0; i < 3; i++) {
-		members[i] = (struct member){ .name = "m", .bit = 1U << i, .latency_us = 1000 + i, .usual_us = 1000, .latency_at_ms = now_ms };
+		members[i] = (struct member){ .name = "m",
+			                      .bit = 1U << i,
+			                      .latency_us = 1000 + i,
+			                      .usual_us = 1000,
+			                      .latency_at_ms = now_ms };
 		group.members[i] = &members[i];
 	}
 }
@@ -65,7 +71,8 @@ static void generate_on(size_t member, bool is_quick_leader)
 	reply->created = created;
 	reply->index = group.index_seen + 1;
 	step.member = &members[member];
-	call_replied(&current, call_take(&current, &step, now_ms * 1000), reply, false, now_ms * 1000);
+	call_replied(&current, call_take(&current, &step, now_ms * 1000), reply, false,
+	             now_ms * 1000);
 	reply_free(current.reply);
 }
 
@@ -128,6 +135,8 @@ static void slow_creations_are_spread_although_one_member_has_told_the_latest_in
 		CHECK_EQUAL(members[i].outstanding, 2);
 }
 
-TESTS("leader route", SAY(quick_leader_gets_only_the_same_kind_of_creation), SAY(preference_ends_with_a_slow_reply_or_with_time),
-      SAY(leader_with_a_backlog_is_not_preferred), SAY(standby_draining_suspect_or_lost_leader_is_not_preferred),
+TESTS("leader route", SAY(quick_leader_gets_only_the_same_kind_of_creation),
+      SAY(preference_ends_with_a_slow_reply_or_with_time),
+      SAY(leader_with_a_backlog_is_not_preferred),
+      SAY(standby_draining_suspect_or_lost_leader_is_not_preferred),
       SAY(slow_creations_are_spread_although_one_member_has_told_the_latest_index))

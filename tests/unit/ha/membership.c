@@ -10,7 +10,8 @@ static atomic_ulong made_count;
 static Craton__Member listed[LISTED_MAX];
 static Craton__MemberListReply list;
 
-static struct member *make_fake(const struct member_source *source, const struct client_member *node)
+static struct member *make_fake(const struct member_source *source,
+                                const struct client_member *node)
 {
 	(void)source;
 	struct fake *fake = &made[atomic_load(&made_count)];
@@ -213,7 +214,8 @@ static void list_is_followed_in_the_background(void)
 	group_destroy(group);
 }
 
-/* Neither a nor b can serve, and only the list has d. The process has just begun, so the list is not due yet. */
+/* Neither a nor b can serve, and only the list has d. The process has just begun, so the list is
+ * not due yet. */
 static void check_first_call_finds_listed_member(Craton__Fault fault, bool may_start_threads)
 {
 	struct group *group = group_that_follows();
@@ -255,8 +257,11 @@ static void process_that_ends_soon_asks_for_no_list(void)
 static bool follows_list(const char *address, bool learns_members)
 {
 	struct client_member node = { .name = "a" };
-	struct client_config config = { .members = &node, .member_count = 1, .connect_ms = 1000, .command_ms = 1000,
-	                                .learns_members = learns_members };
+	struct client_config config = { .members = &node,
+		                        .member_count = 1,
+		                        .connect_ms = 1000,
+		                        .command_ms = 1000,
+		                        .learns_members = learns_members };
 	struct complaint why;
 	CU_ASSERT_EQUAL(address_parse(&node.address, address, &why), ERR_OK);
 	struct group *group = group_create_configured(&config, NULL, false);
@@ -276,9 +281,14 @@ static void craton_conf_can_forbid_other_members(void)
 	CU_ASSERT_FALSE(follows_list("hsm-a:7400", false));
 }
 
-TESTS_WITH("ha membership", expire_waits, NULL, SAY(listed_member_is_added_and_serves), SAY(list_is_asked_for_once_per_version), SAY(removed_member_is_dropped),
-	SAY(all_members_can_be_replaced), SAY(name_of_a_removed_member_may_be_given_again), SAY(member_that_is_not_listed_stays),
-	SAY(changed_address_is_learned), SAY(node_that_applications_cannot_reach_is_not_added), SAY(older_list_is_not_followed),
-	SAY(node_without_a_list_is_not_asked_for_one), SAY(list_is_followed_in_the_background), SAY(process_that_ends_soon_asks_for_no_list),
-	SAY(call_that_no_member_can_serve_goes_to_a_listed_one), SAY(call_without_threads_asks_for_the_list_itself),
-	SAY(application_with_unix_sockets_only_learns_no_others), SAY(craton_conf_can_forbid_other_members))
+TESTS_WITH("ha membership", expire_waits, NULL, SAY(listed_member_is_added_and_serves),
+           SAY(list_is_asked_for_once_per_version), SAY(removed_member_is_dropped),
+           SAY(all_members_can_be_replaced), SAY(name_of_a_removed_member_may_be_given_again),
+           SAY(member_that_is_not_listed_stays), SAY(changed_address_is_learned),
+           SAY(node_that_applications_cannot_reach_is_not_added), SAY(older_list_is_not_followed),
+           SAY(node_without_a_list_is_not_asked_for_one), SAY(list_is_followed_in_the_background),
+           SAY(process_that_ends_soon_asks_for_no_list),
+           SAY(call_that_no_member_can_serve_goes_to_a_listed_one),
+           SAY(call_without_threads_asks_for_the_list_itself),
+           SAY(application_with_unix_sockets_only_learns_no_others),
+           SAY(craton_conf_can_forbid_other_members))

@@ -1,5 +1,5 @@
-/* A revoked node that keeps running: the library and `craton` learn of it from another member, and send it no request. The clock stands still, so the
- * census waits for both members. */
+/* A revoked node that keeps running: the library and `craton` learn of it from another member, and
+ * send it no request. The clock stands still, so the census waits for both members. */
 #include "client/admin.h"
 #include "ha/membership.h"
 #include "tests/check.h"
@@ -36,7 +36,8 @@ static struct certificate_summary revoked_certificate;
 
 /* ---- the nodes */
 
-static enum err answer_request(struct tls_node *node, struct channel *channel, const Craton__Request *request)
+static enum err answer_request(struct tls_node *node, struct channel *channel,
+                               const Craton__Request *request)
 {
 	uint8_t cluster[ID_SIZE] = { 1 };
 	Craton__HelloReply hello = CRATON__HELLO_REPLY__INIT;
@@ -63,7 +64,8 @@ static void *serve_connection(void *context)
 {
 	const struct node_connection *connection = context;
 	struct channel *channel = NULL;
-	enum err err = channel_accept(connection->fd, connection->node->tls, DEADLINE_NEVER, &channel);
+	enum err err = channel_accept(connection->fd, connection->node->tls, DEADLINE_NEVER,
+	                              &channel);
 	while (err == ERR_OK) {
 		Craton__Request *request = NULL;
 		err = call_receive(channel, FRAME_SIZE_MAX, DEADLINE_NEVER, PATIENCE_MS, &request);
@@ -78,10 +80,13 @@ static void *serve_connection(void *context)
 static void *accept_connections(void *context)
 {
 	struct tls_node *node = context;
-	while (node->count < CONNECTIONS_MAX && socket_wait(node->listening, POLLIN, DEADLINE_NEVER) == ERR_OK) {
+	while (node->count < CONNECTIONS_MAX &&
+	       socket_wait(node->listening, POLLIN, DEADLINE_NEVER) == ERR_OK) {
 		struct node_connection *connection = &node->connections[node->count];
-		*connection = (struct node_connection){ node, accept4(node->listening, NULL, NULL, SOCK_CLOEXEC) };
-		if (connection->fd < 0 || pthread_create(&node->threads[node->count], NULL, serve_connection, connection) != 0)
+		*connection = (struct node_connection){ node, accept4(node->listening, NULL, NULL,
+			                                              SOCK_CLOEXEC) };
+		if (connection->fd < 0 || pthread_create(&node->threads[node->count], NULL,
+		                                         serve_connection, connection) != 0)
 			break;
 		node->count++;
 	}
@@ -92,7 +97,10 @@ static void start_node(struct tls_node *node, char name)
 {
 	*node = (struct tls_node){ .name = { name }, .port = reserve_port() };
 	node->tls = test_authority_tls(authority, IDENTITY_NODE, node->name);
-	CU_ASSERT_EQUAL_FATAL(address_listen(&(struct address){ .host = "127.0.0.1", .port = node->port }, 0, &node->listening, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		address_listen(&(struct address){ .host = "127.0.0.1", .port = node->port }, 0,
+	                       &node->listening, NULL),
+		ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&node->accepter, NULL, accept_connections, node), 0);
 }
 
@@ -113,15 +121,23 @@ static void open_cluster(struct admin *admin)
 	authority = test_authority_create();
 	start_node(&revoked, 'a');
 	start_node(&other, 'b');
-	CU_ASSERT_TRUE_FATAL(tls_get_credentials(revoked.tls, &credentials) && certificate_summarise(sk_X509_value(credentials.chain, 0), &revoked_certificate));
+	CU_ASSERT_TRUE_FATAL(
+		tls_get_credentials(revoked.tls, &credentials) &&
+		certificate_summarise(sk_X509_value(credentials.chain, 0), &revoked_certificate));
 	tls_release_credentials(&credentials);
-	test_authority_issue_identity(authority, "own", &(struct identity){ IDENTITY_ADMIN, "own" });
+	test_authority_issue_identity(authority, "own",
+	                              &(struct identity){ IDENTITY_ADMIN, "own" });
 	FILE *file = fopen(test_authority_file(authority, "craton", "conf"), "w");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
-	fprintf(file, "[tls]\nauthority = authority.crt\ncertificate = own.crt\nkey = own.key\n[members]\nlearn = no\n"
-	        "[member a]\naddress = 127.0.0.1:%u\n[member b]\naddress = 127.0.0.1:%u\n", revoked.port, other.port);
+	fprintf(file,
+	        "[tls]\nauthority = authority.crt\ncertificate = own.crt\nkey = "
+	        "own.key\n[members]\nlearn = no\n"
+	        "[member a]\naddress = 127.0.0.1:%u\n[member b]\naddress = 127.0.0.1:%u\n",
+	        revoked.port, other.port);
 	fclose(file);
-	CU_ASSERT_EQUAL_FATAL(admin_open(test_authority_file(authority, "craton", "conf"), IDENTITY_ADMIN, admin, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(admin_open(test_authority_file(authority, "craton", "conf"),
+	                                 IDENTITY_ADMIN, admin, NULL),
+	                      ERR_OK);
 }
 
 static void close_cluster(struct admin *admin)
@@ -185,12 +201,12 @@ static void craton_sends_no_request_to_a_revoked_node(void)
 	struct admin admin;
 	open_cluster(&admin);
 	other.tells_revocation = true;
-	CU_ASSERT_EQUAL(admin_mutate(&admin, REQUEST_FOR(slot_logout, NULL), NULL, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(admin_mutate(&admin, REQUEST_FOR(slot_logout, NULL), NULL, &complaint),
+	                ERR_OK);
 	CU_ASSERT_EQUAL(revoked.requests, 0);
 	close_cluster(&admin);
 }
 
-TESTS("ha: revoked node",
-	SAY(new_library_sends_no_request_to_a_revoked_node),
-	SAY(running_library_leaves_its_connections_to_a_revoked_node),
-	SAY(craton_sends_no_request_to_a_revoked_node))
+TESTS("ha: revoked node", SAY(new_library_sends_no_request_to_a_revoked_node),
+      SAY(running_library_leaves_its_connections_to_a_revoked_node),
+      SAY(craton_sends_no_request_to_a_revoked_node))

@@ -107,5 +107,7 @@ static void thread_that_polls_wakes_up_when_the_application_closes_both(void)
 	wake_close(&wake);
 }
 
-TESTS("ha wake", SAY(it_is_readable_from_a_signal_until_it_is_drained), SAY(nothing_happens_while_it_is_closed),
-	SAY(it_is_not_open_without_a_descriptor), SAY(applications_sockets_are_left_alone), SAY(thread_that_polls_wakes_up_when_the_application_closes_both))
+TESTS("ha wake", SAY(it_is_readable_from_a_signal_until_it_is_drained),
+      SAY(nothing_happens_while_it_is_closed), SAY(it_is_not_open_without_a_descriptor),
+      SAY(applications_sockets_are_left_alone),
+      SAY(thread_that_polls_wakes_up_when_the_application_closes_both))

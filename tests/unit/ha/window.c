@@ -1,4 +1,5 @@
-/* The limit on calls in flight. Each thread makes a series of quick calls, and then one that lasts until the member replies. */
+/* The limit on calls in flight. Each thread makes a series of quick calls, and then one that lasts
+ * until the member replies. */
 #include "tests/unit/ha/two.h"
 
 #define SEATS WINDOW_SEATS_EACH /* for one processor */
@@ -13,7 +14,8 @@ static pthread_barrier_t series_done;
 static atomic_uint processors, series_calls, failures;
 static atomic_bool has_slept;
 
-static enum err poll_with_pace(struct member *member, struct member_connection **at, int64_t wait_ms, struct connection_poll *out)
+static enum err poll_with_pace(struct member *member, struct member_connection **at,
+                               int64_t wait_ms, struct connection_poll *out)
 {
 	enum err err = fake_poll(member, at, wait_ms, out);
 	if (err == ERR_OK && out->event == CONNECTION_REPLY) {
@@ -189,14 +191,10 @@ static void member_with_very_many_processors_gets_no_limit(void)
 	expect_no_limit(0);
 }
 
-TESTS("ha: window",
-      SAY(threads_beyond_a_crowd_wait_and_go_on_when_calls_end),
-      SAY(silent_calls_lose_their_seats),
-      SAY(waiting_calls_end_when_the_group_stops),
-      SAY(oldest_waiter_gets_a_seat_after_a_turn_of_calls),
-      SAY(thread_does_not_wait_after_a_pause),
+TESTS("ha: window", SAY(threads_beyond_a_crowd_wait_and_go_on_when_calls_end),
+      SAY(silent_calls_lose_their_seats), SAY(waiting_calls_end_when_the_group_stops),
+      SAY(oldest_waiter_gets_a_seat_after_a_turn_of_calls), SAY(thread_does_not_wait_after_a_pause),
       SAY(thread_does_not_wait_in_a_short_series),
       SAY(member_whose_requests_begin_to_sleep_gets_no_limit),
-      SAY(member_that_has_stopped_reporting_gets_no_limit),
-      SAY(one_remote_member_lifts_the_limit),
+      SAY(member_that_has_stopped_reporting_gets_no_limit), SAY(one_remote_member_lifts_the_limit),
       SAY(member_with_very_many_processors_gets_no_limit))

@@ -24,15 +24,25 @@ static void wrapped_file_survives_an_editor(void)
 {
 	CU_ASSERT_STRING_EQUAL(reformat_text(LINE), LINE "\n");
 	CU_ASSERT_STRING_EQUAL(reformat_text("\xef\xbb\xbf\r\n " LINE " \r\n\r\n\t\n"), LINE "\n");
-	CU_ASSERT_STRING_EQUAL(reformat_text("\xef\xbb\xbf" SLOT_SECRET_LINE "\r\na remark\n"), "slot-secret");
+	CU_ASSERT_STRING_EQUAL(reformat_text("\xef\xbb\xbf" SLOT_SECRET_LINE "\r\na remark\n"),
+	                       "slot-secret");
 }
 
 static void damaged_file_is_refused_with_its_reason(void)
 {
 	static const char *const cases[][2] = {
-		{ " \n", "empty" }, { "\xff\xfe" "c", "UTF-16" }, { "a password\n", "not written by" }, { "craton-wrapped-2 01", "upgrade" },
-		{ LINE "\n" LINE, "second line" }, { LINE " x", "damaged" }, { HEAD, "damaged" }, { HEAD "AAECAwQFBgcICQoLDA0O", "damaged" },
-		{ HEAD "AAECAwQFBgcICQoLDA0ODxB=", "damaged" }, { HEAD "AAE=AwQFBgcICQoLDA0ODxAR", "damaged" },
+		{ " \n", "empty" },
+		{ "\xff\xfe"
+		  "c",
+		  "UTF-16" },
+		{ "a password\n", "not written by" },
+		{ "craton-wrapped-2 01", "upgrade" },
+		{ LINE "\n" LINE, "second line" },
+		{ LINE " x", "damaged" },
+		{ HEAD, "damaged" },
+		{ HEAD "AAECAwQFBgcICQoLDA0O", "damaged" },
+		{ HEAD "AAECAwQFBgcICQoLDA0ODxB=", "damaged" },
+		{ HEAD "AAE=AwQFBgcICQoLDA0ODxAR", "damaged" },
 		{ "01 000102030405060708090a0b0c0d0e0f AAECAwQFBgcICQoLDA0ODxA=", "damaged" },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
@@ -42,16 +52,23 @@ static void damaged_file_is_refused_with_its_reason(void)
 
 static void earlier_envelope_is_kept_until_a_backup_has_the_newest_version(void)
 {
-	enum { UNKNOWN = CK_CRATON_BACKUP_UNKNOWN, LACKS = CK_CRATON_BACKUP_LACKS, OLDER = CK_CRATON_BACKUP_OLDER, HAS = CK_CRATON_BACKUP_HAS };
+	enum {
+		UNKNOWN = CK_CRATON_BACKUP_UNKNOWN,
+		LACKS = CK_CRATON_BACKUP_LACKS,
+		OLDER = CK_CRATON_BACKUP_OLDER,
+		HAS = CK_CRATON_BACKUP_HAS
+	};
 	static const struct {
 		struct earlier_facts facts;
 		enum earlier_action action;
 	} cases[] = {
 		{ { LACKS, OLDER, .is_replaced = true }, EARLIER_SAVE },
 		{ { UNKNOWN, UNKNOWN, .is_replaced = true }, EARLIER_SAVE },
-		{ { OLDER, OLDER, .is_replaced = true }, EARLIER_SAVE }, /* the backup may have the newest version while it was pending */
+		/* the backup may have the newest version while it was pending */
+		{ { OLDER, OLDER, .is_replaced = true }, EARLIER_SAVE },
 		{ { LACKS, LACKS, .is_replaced = true, .exists = true }, EARLIER_KEEP },
-		{ { LACKS, OLDER, .is_replaced = true, .exists = true, .opens = true }, EARLIER_KEEP },
+		{ { LACKS, OLDER, .is_replaced = true, .exists = true, .opens = true },
+		  EARLIER_KEEP },
 		{ { LACKS, OLDER, .is_replaced = true, .exists = true }, EARLIER_SAVE },
 		{ { LACKS, LACKS, .exists = true }, EARLIER_KEEP },
 		{ { UNKNOWN, UNKNOWN, .exists = true }, EARLIER_KEEP },
@@ -59,7 +76,8 @@ static void earlier_envelope_is_kept_until_a_backup_has_the_newest_version(void)
 		{ { HAS, HAS, .is_replaced = true }, EARLIER_KEEP },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-		CHECK_EQUAL(10 * i + master_plan_earlier(&cases[i].facts), 10 * i + cases[i].action);
+		CHECK_EQUAL(10 * i + master_plan_earlier(&cases[i].facts),
+		            10 * i + cases[i].action);
 }
 
 static size_t measure_name(const char *label, const struct key_id *id)
@@ -69,8 +87,10 @@ static size_t measure_name(const char *label, const struct key_id *id)
 
 static void label_loses_only_the_ending_of_its_own_version(void)
 {
-	struct key_id id = version_id_create(12), other = version_id_create(12), foreign = { { 1 }, 1 };
-	CU_ASSERT_STRING_EQUAL(version_label_format("master", 12, NULL).text, "master (version 12)");
+	struct key_id id = version_id_create(12), other = version_id_create(12),
+		      foreign = { { 1 }, 1 };
+	CU_ASSERT_STRING_EQUAL(version_label_format("master", 12, NULL).text,
+	                       "master (version 12)");
 	CHECK_EQUAL(measure_name("master (version 12)", &id), 6);
 	CHECK_EQUAL(measure_name("master (version 0)", &foreign), 6);
 	CHECK_EQUAL(measure_name(version_label_format("master", 12, &id).text, &id), 6);
@@ -79,5 +99,7 @@ static void label_loses_only_the_ending_of_its_own_version(void)
 	CHECK_EQUAL(measure_name(" (version 12)", &id), 13);
 }
 
-TESTS("keys formats", SAY(wrapped_file_survives_an_editor), SAY(damaged_file_is_refused_with_its_reason),
-      SAY(earlier_envelope_is_kept_until_a_backup_has_the_newest_version), SAY(label_loses_only_the_ending_of_its_own_version))
+TESTS("keys formats", SAY(wrapped_file_survives_an_editor),
+      SAY(damaged_file_is_refused_with_its_reason),
+      SAY(earlier_envelope_is_kept_until_a_backup_has_the_newest_version),
+      SAY(label_loses_only_the_ending_of_its_own_version))

@@ -1,4 +1,5 @@
-/* Encrypt and Decrypt around the fake slot's cipher. Real ciphers are tested on a cluster, in tests/kmip. */
+/* Encrypt and Decrypt around the fake slot's cipher. Real ciphers are tested on a cluster, in
+ * tests/kmip. */
 #include "tests/unit/kmip/client.h"
 
 #define ECB " PARAMETERS{BLOCK_CIPHER_MODE=2} DATA="
@@ -10,8 +11,10 @@ static void padding_is_added_and_checked(void)
 {
 	client_start();
 	CREATE_KEY(ACTIVE, 1);
-	CHECK_REPLY(ENCRYPT, ID(1) CBC "aaaaaaaaaaaaaa IV=" VALUE_A, ID(1) " DATA=bbbbbbbbbbbbbb%03%03");
-	CHECK_REPLY(DECRYPT, ID(1) CBC "bbbbbbbbbbbbbb%03%03 IV=" VALUE_A, ID(1) " DATA=aaaaaaaaaaaaaa");
+	CHECK_REPLY(ENCRYPT, ID(1) CBC "aaaaaaaaaaaaaa IV=" VALUE_A,
+	            ID(1) " DATA=bbbbbbbbbbbbbb%03%03");
+	CHECK_REPLY(DECRYPT, ID(1) CBC "bbbbbbbbbbbbbb%03%03 IV=" VALUE_A,
+	            ID(1) " DATA=aaaaaaaaaaaaaa");
 	CHECK_FAILURE(DECRYPT, ID(1) CBC "bbbbbbbbbbbbbbb%03 IV=" VALUE_A, CRYPTOGRAPHIC_FAILURE);
 	CHECK_FAILURE(DECRYPT, ID(1) CBC VALUE_B " IV=" VALUE_A, CRYPTOGRAPHIC_FAILURE);
 	CHECK_FAILURE(DECRYPT, ID(1) CBC " IV=" VALUE_A, CRYPTOGRAPHIC_FAILURE);
@@ -28,15 +31,20 @@ static void encrypt_makes_a_new_iv_each_time(void)
 	CU_ASSERT_STRING_NOT_EQUAL(client_send(OPERATION_ENCRYPT, ID(1) " DATA=" VALUE_A), first);
 	CHECK_FAILURE(DECRYPT, ID(1) " DATA=" VALUE_B, INVALID_MESSAGE);
 	CHECK_FAILURE(ENCRYPT, ID(1) " IV=short DATA=" VALUE_A, INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=9 IV_LENGTH=32} DATA=a", INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=9 IV_LENGTH=-8} DATA=a", INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=9 IV_LENGTH=32} DATA=a",
+	              INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=9 IV_LENGTH=-8} DATA=a",
+	              INVALID_FIELD);
 }
 
 static void default_parameters_are_those_with_the_lowest_index(void)
 {
 	client_start();
-	CREATE_KEY(ACTIVE " [Cryptographic Parameters]{BLOCK_CIPHER_MODE=9} [Cryptographic Parameters]{BLOCK_CIPHER_MODE=2}", 1);
-	client_send(OPERATION_MODIFY_ATTRIBUTE, ID(1) " [Cryptographic Parameters]{BLOCK_CIPHER_MODE=9 TAG_LENGTH=12}");
+	CREATE_KEY(ACTIVE " [Cryptographic Parameters]{BLOCK_CIPHER_MODE=9} [Cryptographic "
+	                  "Parameters]{BLOCK_CIPHER_MODE=2}",
+	           1);
+	client_send(OPERATION_MODIFY_ATTRIBUTE,
+	            ID(1) " [Cryptographic Parameters]{BLOCK_CIPHER_MODE=9 TAG_LENGTH=12}");
 	CHECK_REPLY(ENCRYPT, ID(1) " IV=123456789012 DATA=a", ID(1) " DATA=b" TAG);
 }
 
@@ -49,8 +57,12 @@ static void gcm_tag_has_its_own_field_from_1_4_on(void)
 	client.minor = 4;
 	CHECK_REPLY(ENCRYPT, ID(1) GCM "a", ID(1) " DATA=b AUTHENTICATION_TAG=" TAG);
 	CHECK_REPLY(DECRYPT, ID(1) GCM "b AUTHENTICATION_TAG=" TAG, ID(1) " DATA=a");
-	CHECK_FAILURE(DECRYPT, ID(1) GCM "b AUTHENTICATION_TAG=TTTTTTTTTTTx", CRYPTOGRAPHIC_FAILURE);
-	CHECK_FAILURE(DECRYPT, ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=9} IV=123456789012 DATA=b AUTHENTICATION_TAG=T", GENERAL_FAILURE);
+	CHECK_FAILURE(DECRYPT, ID(1) GCM "b AUTHENTICATION_TAG=TTTTTTTTTTTx",
+	              CRYPTOGRAPHIC_FAILURE);
+	CHECK_FAILURE(DECRYPT,
+	              ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=9} IV=123456789012 DATA=b "
+	                    "AUTHENTICATION_TAG=T",
+	              GENERAL_FAILURE);
 	CHECK_FAILURE(ENCRYPT, ID(1) CBC "a ADDITIONAL_DATA=b", INVALID_FIELD);
 	CHECK_FAILURE(ENCRYPT, ID(1) GCM "a INIT_INDICATOR=1", FEATURE_NOT_SUPPORTED);
 }
@@ -85,5 +97,7 @@ static void usage_is_charged_once_for_each_request(void)
 	CHECK_REPLY(DECRYPT, ID(1) ECB VALUE_B, ID(1) " DATA=" VALUE_A);
 }
 
-TESTS_WITH("cipher", NULL, client_stop, SAY(padding_is_added_and_checked), SAY(encrypt_makes_a_new_iv_each_time), SAY(gcm_tag_has_its_own_field_from_1_4_on),
-           SAY(default_parameters_are_those_with_the_lowest_index), SAY(state_mask_and_dates_limit_the_use), SAY(usage_is_charged_once_for_each_request))
+TESTS_WITH("cipher", NULL, client_stop, SAY(padding_is_added_and_checked),
+           SAY(encrypt_makes_a_new_iv_each_time), SAY(gcm_tag_has_its_own_field_from_1_4_on),
+           SAY(default_parameters_are_those_with_the_lowest_index),
+           SAY(state_mask_and_dates_limit_the_use), SAY(usage_is_charged_once_for_each_request))

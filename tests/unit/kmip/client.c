@@ -36,7 +36,8 @@ void client_start(void)
 	for (size_t i = 0; i < 2; i++) {
 		setenv("CRATON_PIN", FAKE_PIN, 1);
 		CU_ASSERT_EQUAL_FATAL(service_create(&fake_settings, &services[i], NULL), ERR_OK);
-		sessions[i] = service_session_create(services[i], (struct service_peer){ wait_for_cluster, NULL });
+		sessions[i] = service_session_create(
+			services[i], (struct service_peer){ wait_for_cluster, NULL });
 	}
 }
 
@@ -44,11 +45,13 @@ static void print_item(struct ttlv message)
 {
 	struct ttlv item = ttlv_find(message, TAG_BATCH_ITEM);
 	if (ttlv_find_number(item, TAG_RESULT_STATUS, -1) != 0)
-		buf_add_format(&text, "failed %d", (int)ttlv_find_number(item, TAG_RESULT_REASON, -1));
+		buf_add_format(&text, "failed %d",
+		               (int)ttlv_find_number(item, TAG_RESULT_REASON, -1));
 	notation_print(ttlv_find(item, TAG_RESPONSE_PAYLOAD), &text);
 }
 
-static const char *exchange_messages(struct service_session *session, struct bytes request, bool is_whole)
+static const char *exchange_messages(struct service_session *session, struct bytes request,
+                                     bool is_whole)
 {
 	struct buf reply;
 	struct ttlv message = { .type = TTLV_NONE };
@@ -74,7 +77,8 @@ static const char *send_text(struct service_session *session, struct buf *source
 	struct buf request;
 	buf_init(&request, SIZE_MAX);
 	notation_encode((const char *)source->data, &request);
-	const char *result = exchange_messages(session, (struct bytes){ request.data, request.size }, is_whole);
+	const char *result =
+		exchange_messages(session, (struct bytes){ request.data, request.size }, is_whole);
 	buf_finish(&request);
 	buf_finish(source);
 	return result;
@@ -93,11 +97,14 @@ const char *client_send_message(const char *fields)
 	return send_text(sessions[0], &source, true);
 }
 
-static const char *send_item(struct service_session *session, enum operation_number operation, const char *payload)
+static const char *send_item(struct service_session *session, enum operation_number operation,
+                             const char *payload)
 {
 	struct buf source;
 	buf_init(&source, SIZE_MAX);
-	buf_add_format(&source, "REQUEST_MESSAGE{REQUEST_HEADER{VERSION{VERSION_MAJOR=1 VERSION_MINOR=%d} BATCH_COUNT=1} BATCH_ITEM{OPERATION=%d REQUEST_PAYLOAD{%s}}}",
+	buf_add_format(&source,
+	               "REQUEST_MESSAGE{REQUEST_HEADER{VERSION{VERSION_MAJOR=1 VERSION_MINOR=%d} "
+	               "BATCH_COUNT=1} BATCH_ITEM{OPERATION=%d REQUEST_PAYLOAD{%s}}}",
 	               client.minor, operation, payload);
 	return send_text(session, &source, false);
 }

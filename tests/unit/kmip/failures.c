@@ -64,7 +64,8 @@ static void ended_login_does_not_empty_a_list(void)
 	fake.before_search = end_login;
 	CHECK_REPLY(LOCATE, "", ID(1));
 	fake.before_search = end_login;
-	CU_ASSERT_STRING_EQUAL(client_send_to_other(OPERATION_GET_ATTRIBUTES, ID(1) STATE), ID(1) " [State]=1");
+	CU_ASSERT_STRING_EQUAL(client_send_to_other(OPERATION_GET_ATTRIBUTES, ID(1) STATE),
+	                       ID(1) " [State]=1");
 }
 
 static void wrong_pin_is_tried_once_until_something_changes(void)
@@ -110,7 +111,8 @@ static void concurrent_change_does_not_undo_a_revocation(void)
 	CREATE_KEY(ACTIVE, 1);
 	fake.before_change = revoke_by_other_instance;
 	CHECK_REPLY(ADD_ATTRIBUTE, ID(1) " [x-a]=one", ID(1) " [x-a]=one");
-	CHECK_REPLY(GET_ATTRIBUTES, ID(1) STATE " ATTRIBUTE_NAME=x-a", ID(1) " [State]=4 [x-a]=one");
+	CHECK_REPLY(GET_ATTRIBUTES, ID(1) STATE " ATTRIBUTE_NAME=x-a",
+	            ID(1) " [State]=4 [x-a]=one");
 	client_start();
 	CREATE_KEY("", 1);
 	fake.before_change = revoke_by_other_instance;
@@ -141,7 +143,11 @@ static void refusal_of_the_slot_is_final(void)
 	CHECK_EQUAL(client.waits, 0);
 }
 
-TESTS_WITH("failures", NULL, client_stop, SAY(known_key_is_served_without_a_majority), SAY(absence_is_never_reported_without_a_majority),
-           SAY(failed_read_does_not_shorten_a_list), SAY(ended_login_does_not_empty_a_list), SAY(wrong_pin_is_tried_once_until_something_changes),
-           SAY(mutation_with_a_lost_reply_happens_once), SAY(concurrent_change_does_not_undo_a_revocation),
-           SAY(key_that_has_just_been_activated_is_not_destroyed), SAY(refusal_of_the_slot_is_final))
+TESTS_WITH("failures", NULL, client_stop, SAY(known_key_is_served_without_a_majority),
+           SAY(absence_is_never_reported_without_a_majority),
+           SAY(failed_read_does_not_shorten_a_list), SAY(ended_login_does_not_empty_a_list),
+           SAY(wrong_pin_is_tried_once_until_something_changes),
+           SAY(mutation_with_a_lost_reply_happens_once),
+           SAY(concurrent_change_does_not_undo_a_revocation),
+           SAY(key_that_has_just_been_activated_is_not_destroyed),
+           SAY(refusal_of_the_slot_is_final))

@@ -31,7 +31,8 @@ static CK_RV get_slot_list(CK_BBOOL is_present, CK_SLOT_ID *slots, CK_ULONG *cou
 	return CKR_OK;
 }
 
-static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *context, CK_NOTIFY notify, CK_SESSION_HANDLE *session)
+static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *context, CK_NOTIFY notify,
+                          CK_SESSION_HANDLE *session)
 {
 	(void)flags, (void)context, (void)notify;
 	*session = slot;
@@ -54,7 +55,8 @@ static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR *p
 {
 	(void)session, (void)user;
 	fake.logins++;
-	fake.is_logged_in = bytes_equal((struct bytes){ pin, size }, (struct bytes){ FAKE_PIN, strlen(FAKE_PIN) });
+	fake.is_logged_in = bytes_equal((struct bytes){ pin, size },
+	                                (struct bytes){ FAKE_PIN, strlen(FAKE_PIN) });
 	return fake.is_logged_in ? CKR_OK : CKR_PIN_INCORRECT;
 }
 
@@ -75,8 +77,10 @@ static CK_RV get_pin_generation(CK_SESSION_HANDLE session, CK_ULONG *generation)
 
 static bool is_visible(CK_OBJECT_HANDLE handle)
 {
-	return handle + (fake.lacks_majority ? fake.missed_count : 0) <= fake.count && fake.objects[handle].count &&
-	       (fake.is_logged_in || !attribute_list_bool(&fake.objects[handle], CKA_PRIVATE, false));
+	return handle + (fake.lacks_majority ? fake.missed_count : 0) <= fake.count &&
+	       fake.objects[handle].count &&
+	       (fake.is_logged_in ||
+	        !attribute_list_bool(&fake.objects[handle], CKA_PRIVATE, false));
 }
 
 static CK_RV begin_search(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count)
@@ -88,7 +92,8 @@ static CK_RV begin_search(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_
 	for (CK_OBJECT_HANDLE handle = 1; handle <= fake.count; handle++) {
 		bool matches = is_visible(handle);
 		for (size_t i = 0; i < wanted.count; i++)
-			matches = matches && attribute_matches(&fake.objects[handle], wanted.items[i]);
+			matches = matches &&
+			          attribute_matches(&fake.objects[handle], wanted.items[i]);
 		if (matches)
 			found[found_count++] = handle;
 	}
@@ -96,7 +101,8 @@ static CK_RV begin_search(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_
 	return rv == CKR_OK ? accept_session(session) : rv;
 }
 
-static CK_RV continue_search(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *out, CK_ULONG count_max, CK_ULONG *count)
+static CK_RV continue_search(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *out, CK_ULONG count_max,
+                             CK_ULONG *count)
 {
 	(void)count_max;
 	memcpy(out, found, found_count * sizeof *out);
@@ -105,7 +111,8 @@ static CK_RV continue_search(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *out, C
 	return accept_session(session);
 }
 
-static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, CK_ATTRIBUTE *template, CK_ULONG count)
+static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
+                            CK_ATTRIBUTE *template, CK_ULONG count)
 {
 	CK_RV rv = accept_session(session);
 	if (fake.failed_reads) {
@@ -115,10 +122,13 @@ static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, 
 	if (!is_visible(handle))
 		return CKR_OBJECT_HANDLE_INVALID;
 	for (CK_ATTRIBUTE *each = template; each < template + count; each++) {
-		const Craton__Attribute *attribute = attribute_list_get(&fake.objects[handle], each->type);
-		bool is_hidden = each->type == CKA_VALUE && attribute_list_bool(&fake.objects[handle], CKA_SENSITIVE, false);
+		const Craton__Attribute *attribute = attribute_list_get(&fake.objects[handle],
+		                                                        each->type);
+		bool is_hidden = each->type == CKA_VALUE &&
+		                 attribute_list_bool(&fake.objects[handle], CKA_SENSITIVE, false);
 		fake.value_reads += each->type == CKA_VALUE;
-		if (!attribute || is_hidden || attribute_to_application(attribute, each) != CKR_OK) {
+		if (!attribute || is_hidden ||
+		    attribute_to_application(attribute, each) != CKR_OK) {
 			each->ulValueLen = CK_UNAVAILABLE_INFORMATION;
 			rv = is_hidden ? CKR_ATTRIBUTE_SENSITIVE : CKR_ATTRIBUTE_TYPE_INVALID;
 		}
@@ -147,7 +157,8 @@ static CK_RV end_mutation(CK_RV rv)
 static uint64_t read_revision(const struct attribute_list *object)
 {
 	struct kmip_head head;
-	return kmip_head_parse(attribute_list_bytes(object, CKA_CRATON_KMIP), &head) ? head.revision : 0;
+	return kmip_head_parse(attribute_list_bytes(object, CKA_CRATON_KMIP), &head) ? head.revision
+	                                                                             : 0;
 }
 
 static CK_RV apply_template(CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE *template, CK_ULONG count)
@@ -158,7 +169,8 @@ static CK_RV apply_template(CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE *templat
 	if (rv == CKR_OK && read_revision(&changes) != read_revision(&fake.objects[handle]) + 1)
 		rv = CKR_ATTRIBUTE_VALUE_INVALID;
 	for (CK_OBJECT_HANDLE other = 1; rv == CKR_OK && label.size && other <= fake.count; other++)
-		if (other != handle && read_revision(&fake.objects[other]) && bytes_equal(label, attribute_list_bytes(&fake.objects[other], CKA_LABEL)))
+		if (other != handle && read_revision(&fake.objects[other]) &&
+		    bytes_equal(label, attribute_list_bytes(&fake.objects[other], CKA_LABEL)))
 			rv = CKR_CRATON_NAME_TAKEN;
 	if (rv == CKR_OK)
 		rv = attribute_list_rv(attribute_list_set_all(&fake.objects[handle], &changes));
@@ -166,14 +178,16 @@ static CK_RV apply_template(CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE *templat
 	return rv;
 }
 
-static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *handle)
+static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count,
+                           CK_OBJECT_HANDLE *handle)
 {
 	static const char generated[] = "gggggggggggggggggggggggggggggggg";
 	char id[ID_TEXT_SIZE];
 	CK_RV rv = begin_mutation();
 	(void)session;
 	if (rv == CKR_OK)
-		rv = fake.count < FAKE_OBJECTS_MAX ? apply_template(fake.count + 1, template, count) : CKR_DEVICE_MEMORY;
+		rv = fake.count < FAKE_OBJECTS_MAX ? apply_template(fake.count + 1, template, count)
+		                                   : CKR_DEVICE_MEMORY;
 	if (rv != CKR_OK)
 		return rv;
 	*handle = ++fake.count;
@@ -181,22 +195,26 @@ static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK
 	snprintf(id, sizeof id, "%032lu", *handle);
 	attribute_list_set(object, CKA_UNIQUE_ID, id, strlen(id));
 	if (!attribute_list_get(object, CKA_VALUE))
-		attribute_list_set(object, CKA_VALUE, generated, attribute_list_ulong(object, CKA_VALUE_LEN, 0) == 16 ? 16 : 32);
+		attribute_list_set(object, CKA_VALUE, generated,
+		                   attribute_list_ulong(object, CKA_VALUE_LEN, 0) == 16 ? 16 : 32);
 	return end_mutation(CKR_OK);
 }
 
-static CK_RV generate_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *handle)
+static CK_RV generate_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                          CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *handle)
 {
 	(void)mechanism;
 	return create_object(session, template, count, handle);
 }
 
-static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, CK_ATTRIBUTE *template, CK_ULONG count)
+static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
+                            CK_ATTRIBUTE *template, CK_ULONG count)
 {
 	CK_RV rv = begin_mutation();
 	(void)session;
 	if (rv == CKR_OK)
-		rv = is_visible(handle) ? apply_template(handle, template, count) : CKR_OBJECT_HANDLE_INVALID;
+		rv = is_visible(handle) ? apply_template(handle, template, count)
+		                        : CKR_OBJECT_HANDLE_INVALID;
 	return end_mutation(rv);
 }
 
@@ -218,12 +236,15 @@ static CK_RV destroy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, 
 static CK_RV begin_cipher(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
 	(void)key;
-	tag_size = mechanism->mechanism == CKM_AES_GCM ? ((const CK_GCM_PARAMS *)mechanism->pParameter)->ulTagBits / 8 : 0;
+	tag_size = mechanism->mechanism == CKM_AES_GCM
+	                   ? ((const CK_GCM_PARAMS *)mechanism->pParameter)->ulTagBits / 8
+	                   : 0;
 	return accept_session(session);
 }
 
 /* NOLINTBEGIN(readability-non-const-parameter): the types of PKCS#11 */
-static CK_RV encrypt_data(CK_SESSION_HANDLE session, CK_BYTE *input, CK_ULONG size, CK_BYTE *output, CK_ULONG *output_size)
+static CK_RV encrypt_data(CK_SESSION_HANDLE session, CK_BYTE *input, CK_ULONG size, CK_BYTE *output,
+                          CK_ULONG *output_size)
 {
 	*output_size = size + tag_size;
 	for (size_t i = 0; i < *output_size; i++)
@@ -231,7 +252,8 @@ static CK_RV encrypt_data(CK_SESSION_HANDLE session, CK_BYTE *input, CK_ULONG si
 	return accept_session(session);
 }
 
-static CK_RV decrypt_data(CK_SESSION_HANDLE session, CK_BYTE *input, CK_ULONG size, CK_BYTE *output, CK_ULONG *output_size)
+static CK_RV decrypt_data(CK_SESSION_HANDLE session, CK_BYTE *input, CK_ULONG size, CK_BYTE *output,
+                          CK_ULONG *output_size)
 {
 	if (size < tag_size)
 		return CKR_ENCRYPTED_DATA_LEN_RANGE;
@@ -249,12 +271,26 @@ static CK_RV decrypt_data(CK_SESSION_HANDLE session, CK_BYTE *input, CK_ULONG si
 void fake_slot_reset(void)
 {
 	static CK_FUNCTION_LIST functions = {
-		.C_GetSlotList = get_slot_list, .C_OpenSession = open_session, .C_CloseSession = accept_session, .C_GetSessionInfo = get_session_info,
-		.C_Login = log_in, .C_FindObjectsInit = begin_search, .C_FindObjects = continue_search, .C_FindObjectsFinal = accept_session,
-		.C_GetAttributeValue = get_attributes, .C_CreateObject = create_object, .C_GenerateKey = generate_key, .C_SetAttributeValue = set_attributes,
-		.C_EncryptInit = begin_cipher, .C_DecryptInit = begin_cipher, .C_Encrypt = encrypt_data, .C_Decrypt = decrypt_data,
+		.C_GetSlotList = get_slot_list,
+		.C_OpenSession = open_session,
+		.C_CloseSession = accept_session,
+		.C_GetSessionInfo = get_session_info,
+		.C_Login = log_in,
+		.C_FindObjectsInit = begin_search,
+		.C_FindObjects = continue_search,
+		.C_FindObjectsFinal = accept_session,
+		.C_GetAttributeValue = get_attributes,
+		.C_CreateObject = create_object,
+		.C_GenerateKey = generate_key,
+		.C_SetAttributeValue = set_attributes,
+		.C_EncryptInit = begin_cipher,
+		.C_DecryptInit = begin_cipher,
+		.C_Encrypt = encrypt_data,
+		.C_Decrypt = decrypt_data,
 	};
-	static const struct craton_functions vendor = { .synchronize = synchronize_view, .get_pin_generation = get_pin_generation, .destroy_kmip_object = destroy_object };
+	static const struct craton_functions vendor = { .synchronize = synchronize_view,
+		                                        .get_pin_generation = get_pin_generation,
+		                                        .destroy_kmip_object = destroy_object };
 	for (size_t i = 0; i <= fake.count; i++)
 		attribute_list_finish(&fake.objects[i]);
 	fake = (struct fake_slot){ .count = 0 };

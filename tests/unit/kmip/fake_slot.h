@@ -1,4 +1,5 @@
-/* A slot in memory, with the nodes' rules for KMIP records, and with faults. Its cipher only adds 1 to each byte, and a GCM tag repeats the letter T. */
+/* A slot in memory, with the nodes' rules for KMIP records, and with faults. Its cipher only adds 1
+ * to each byte, and a GCM tag repeats the letter T. */
 #pragma once
 #include "kmip/service/service.h"
 #include "wire/encoding/attributes.h"
@@ -7,17 +8,19 @@
 #define FAKE_PIN "right-pin"
 
 struct fake_slot {
-	struct attribute_list objects[FAKE_OBJECTS_MAX + 1]; /* by handle, which is also the number in CKA_UNIQUE_ID; a destroyed one is empty */
+	/* by handle, which is also the number in CKA_UNIQUE_ID; a destroyed one is empty */
+	struct attribute_list objects[FAKE_OBJECTS_MAX + 1];
 	size_t count;
 	bool is_logged_in;
 	unsigned logins, barriers, value_reads;
 	CK_ULONG pin_generation;
 
 	bool lacks_majority;
-	size_t missed_count;         /* without a majority, the member lacks this many of the newest objects */
-	unsigned lost_replies;       /* this many mutations take effect, and return CKR_DEVICE_ERROR */
-	unsigned failed_reads;       /* this many reads of attributes return CKR_DEVICE_ERROR */
-	CK_RV refusal;               /* the result of each mutation, unless it is CKR_OK */
+	/* without a majority, the member lacks this many of the newest objects */
+	size_t missed_count;
+	unsigned lost_replies; /* this many mutations take effect, and return CKR_DEVICE_ERROR */
+	unsigned failed_reads; /* this many reads of attributes return CKR_DEVICE_ERROR */
+	CK_RV refusal;         /* the result of each mutation, unless it is CKR_OK */
 	void (*before_search)(void); /* these two run once */
 	void (*before_change)(void);
 };

@@ -4,8 +4,12 @@
 static void create_objects(void)
 {
 	client_start();
-	CREATE_KEY(NAME("a") " [Object Group]=one [x-n]:2=1 [Cryptographic Usage Mask]=4 [Activation Date]=10", 1);
-	CREATE_KEY(NAME("b") " [Object Group]=one [Object Group]=two [x-n]=1 [Activation Date]=20 [Usage Limits]{USAGE_LIMITS_TOTAL=77 USAGE_LIMITS_UNIT=1}", 2);
+	CREATE_KEY(NAME("a") " [Object Group]=one [x-n]:2=1 [Cryptographic Usage Mask]=4 "
+	                     "[Activation Date]=10",
+	           1);
+	CREATE_KEY(NAME("b") " [Object Group]=one [Object Group]=two [x-n]=1 [Activation Date]=20 "
+	                     "[Usage Limits]{USAGE_LIMITS_TOTAL=77 USAGE_LIMITS_UNIT=1}",
+	           2);
 	CHECK_REPLY(REGISTER, GIVEN_SECRET(NAME("c") " [Object Group]=two", "pw"), ID(3));
 }
 
@@ -67,5 +71,6 @@ static void pages_come_from_one_search_and_end(void)
 	CHECK_REPLY(LOCATE, "MAXIMUM_ITEMS=1 OFFSET_ITEMS=1 [Object Type]=7", "LOCATED_ITEMS=1");
 }
 
-TESTS_WITH("locate", NULL, client_stop, SAY(every_filter_must_match), SAY(unknown_filter_is_refused), SAY(filters_and_their_fields_are_limited),
+TESTS_WITH("locate", NULL, client_stop, SAY(every_filter_must_match),
+           SAY(unknown_filter_is_refused), SAY(filters_and_their_fields_are_limited),
            SAY(pages_come_from_one_search_and_end))

@@ -16,7 +16,8 @@ static const struct field {
 static const struct field *find_field(const char *name, size_t size, uint32_t tag)
 {
 	for (size_t i = 0; i < COUNT(fields); i++)
-		if (fields[i].tag == tag || (strlen(fields[i].name) == size && memcmp(fields[i].name, name, size) == 0))
+		if (fields[i].tag == tag ||
+		    (strlen(fields[i].name) == size && memcmp(fields[i].name, name, size) == 0))
 			return &fields[i];
 	abort();
 }
@@ -41,7 +42,8 @@ static void encode_string(const char *text, size_t size, struct buf *out)
 		}
 		uint8_t byte = text[i] == '_' ? ' ' : (uint8_t)text[i];
 		if (text[i] == '%') {
-			byte = (uint8_t)strtol((char[]){ text[i + 1], text[i + 2], '\0' }, NULL, 16);
+			byte = (uint8_t)strtol((char[]){ text[i + 1], text[i + 2], '\0' }, NULL,
+			                       16);
 			i += 2;
 		}
 		buf_add_u8(out, byte);
@@ -50,7 +52,8 @@ static void encode_string(const char *text, size_t size, struct buf *out)
 
 static const char *encode_items(const char *text, struct buf *out);
 
-static const char *encode_value(const char *text, uint32_t tag, enum ttlv_type type, struct buf *out)
+static const char *encode_value(const char *text, uint32_t tag, enum ttlv_type type,
+                                struct buf *out)
 {
 	char *end = NULL;
 	if (*text == ':') {
@@ -70,7 +73,10 @@ static const char *encode_value(const char *text, uint32_t tag, enum ttlv_type t
 	if (is_string(type))
 		ttlv_add_bytes(out, tag, type, (struct bytes){ string.data, string.size });
 	else
-		ttlv_add_number(out, tag, type, strtoll(text, NULL, 0) + (type == TTLV_DATE && strchr("+-", *text) ? time(NULL) : 0));
+		ttlv_add_number(out, tag, type,
+		                strtoll(text, NULL, 0) + (type == TTLV_DATE && strchr("+-", *text)
+		                                                  ? time(NULL)
+		                                                  : 0));
 	buf_finish(&string);
 	return text + size;
 }
@@ -81,8 +87,10 @@ static const char *encode_attribute(const char *text, struct buf *out)
 	size_t start = ttlv_begin(out, TAG_ATTRIBUTE);
 	ttlv_add_item(out, name);
 	if (text[name.value.size] == '/')
-		ttlv_add_number(out, TAG_ATTRIBUTE_INDEX, TTLV_INTEGER, strtol(text + name.value.size + 1, NULL, 10));
-	text = encode_value(strchr(text, ']') + 1, TAG_ATTRIBUTE_VALUE, find_attribute_type(name), out);
+		ttlv_add_number(out, TAG_ATTRIBUTE_INDEX, TTLV_INTEGER,
+		                strtol(text + name.value.size + 1, NULL, 10));
+	text = encode_value(strchr(text, ']') + 1, TAG_ATTRIBUTE_VALUE, find_attribute_type(name),
+	                    out);
 	ttlv_end(out, start);
 	return text;
 }
@@ -92,7 +100,9 @@ static const char *encode_items(const char *text, struct buf *out)
 	for (text += strspn(text, " "); *text && *text != '}'; text += strspn(text, " ")) {
 		size_t size = strcspn(text, ":={");
 		const struct field *field = *text == '[' ? NULL : find_field(text, size, 0);
-		text = field ? encode_value(text + size, field->tag, field->type ? field->type : TTLV_BYTES, out) : encode_attribute(text + 1, out);
+		text = field ? encode_value(text + size, field->tag,
+		                            field->type ? field->type : TTLV_BYTES, out)
+		             : encode_attribute(text + 1, out);
 	}
 	return text;
 }
@@ -110,7 +120,8 @@ static void print_string(struct bytes string, struct buf *out)
 		return;
 	}
 	for (size_t i = 0; i < string.size; i++)
-		buf_add_format(out, bytes[i] < ' ' || bytes[i] > '~' ? "%%%02x" : "%c", bytes[i] == ' ' ? '_' : bytes[i]);
+		buf_add_format(out, bytes[i] < ' ' || bytes[i] > '~' ? "%%%02x" : "%c",
+		               bytes[i] == ' ' ? '_' : bytes[i]);
 }
 
 static void print_value(struct ttlv item, enum ttlv_type usual, struct buf *out)
@@ -134,9 +145,10 @@ static void print_value(struct ttlv item, enum ttlv_type usual, struct buf *out)
 void notation_print(struct ttlv parent, struct buf *out)
 {
 	const char *blank = "";
-	TTLV_FOR_EACH(item, parent) {
+	TTLV_FOR_EACH (item, parent) {
 		const struct field *field = find_field("", 0, item.tag);
-		struct ttlv name = ttlv_find(item, TAG_ATTRIBUTE_NAME), index = ttlv_find(item, TAG_ATTRIBUTE_INDEX);
+		struct ttlv name = ttlv_find(item, TAG_ATTRIBUTE_NAME),
+			    index = ttlv_find(item, TAG_ATTRIBUTE_INDEX);
 		buf_add_format(out, "%s%s", blank, item.tag == TAG_ATTRIBUTE ? "[" : field->name);
 		blank = " ";
 		if (item.tag != TAG_ATTRIBUTE) {

@@ -2,10 +2,12 @@
 #include "tests/unit/kmip/client.h"
 #include "wire/encoding/kmip_head.h"
 
-#define CHECK_USES(number, encrypts, decrypts)                                                         \
-	do {                                                                                           \
-		CHECK_EQUAL(attribute_list_bool(&fake.objects[number], CKA_ENCRYPT, true), encrypts); \
-		CHECK_EQUAL(attribute_list_bool(&fake.objects[number], CKA_DECRYPT, true), decrypts); \
+#define CHECK_USES(number, encrypts, decrypts) \
+	do { \
+		CHECK_EQUAL(attribute_list_bool(&fake.objects[number], CKA_ENCRYPT, true), \
+		            encrypts); \
+		CHECK_EQUAL(attribute_list_bool(&fake.objects[number], CKA_DECRYPT, true), \
+		            decrypts); \
 	} while (0)
 
 static void registered_values_come_back_before_activation(void)
@@ -16,7 +18,9 @@ static void registered_values_come_back_before_activation(void)
 	CHECK_REPLY(GET, ID(1), "OBJECT_TYPE=2 " ID(1) " " KEY_BLOCK(VALUE_A));
 	CHECK_REPLY(GET, ID(2), "OBJECT_TYPE=7 " ID(2) " " SECRET_BLOCK("%00pw"));
 	CHECK_REPLY(GET, ID(1) " KEY_FORMAT=7",
-	            "OBJECT_TYPE=2 " ID(1) " SYMMETRIC_KEY{KEY_BLOCK{KEY_FORMAT=7 KEY_VALUE{KEY_MATERIAL{KEY=" VALUE_A "}} ALGORITHM=3 LENGTH=128}}");
+	            "OBJECT_TYPE=2 " ID(1) " SYMMETRIC_KEY{KEY_BLOCK{KEY_FORMAT=7 "
+	                                   "KEY_VALUE{KEY_MATERIAL{KEY=" VALUE_A
+	                                   "}} ALGORITHM=3 LENGTH=128}}");
 	CHECK_FAILURE(GET, ID(1) " KEY_FORMAT=3", KEY_FORMAT_NOT_SUPPORTED);
 	CHECK_FAILURE(GET, ID(1) " KEY_WRAPPING_SPECIFICATION{}", FEATURE_NOT_SUPPORTED);
 }
@@ -28,9 +32,15 @@ static void wrong_objects_are_refused(void)
 	CHECK_FAILURE(REGISTER, GIVEN_KEY("[Cryptographic Length]=256", VALUE_A), INVALID_FIELD);
 	CHECK_FAILURE(REGISTER, GIVEN_SECRET("", ""), INVALID_FIELD);
 	CHECK_FAILURE(REGISTER, "OBJECT_TYPE=4", FEATURE_NOT_SUPPORTED);
-	CHECK_FAILURE(REGISTER, "OBJECT_TYPE=2 SYMMETRIC_KEY{KEY_BLOCK{KEY_FORMAT=1 KEY_VALUE{KEY_MATERIAL=" VALUE_A "} ALGORITHM=3 LENGTH=128 KEY_WRAPPING_DATA{}}}",
-	              FEATURE_NOT_SUPPORTED);
-	CHECK_FAILURE(CREATE, "OBJECT_TYPE=2 TEMPLATE_ATTRIBUTE{[Cryptographic Algorithm]=3 [Cryptographic Length]=-128}", INVALID_FIELD);
+	CHECK_FAILURE(
+		REGISTER,
+		"OBJECT_TYPE=2 SYMMETRIC_KEY{KEY_BLOCK{KEY_FORMAT=1 KEY_VALUE{KEY_MATERIAL=" VALUE_A
+		"} ALGORITHM=3 LENGTH=128 KEY_WRAPPING_DATA{}}}",
+		FEATURE_NOT_SUPPORTED);
+	CHECK_FAILURE(CREATE,
+	              "OBJECT_TYPE=2 TEMPLATE_ATTRIBUTE{[Cryptographic Algorithm]=3 [Cryptographic "
+	              "Length]=-128}",
+	              INVALID_FIELD);
 	CHECK_FAILURE(CREATE, NEW_KEY("[State]=2"), INVALID_FIELD);
 	CHECK_FAILURE(CREATE, NEW_KEY("[Colour]=red"), INVALID_FIELD);
 	CHECK_FAILURE(CREATE, NEW_KEY("[Object Group]:2=1"), INVALID_FIELD);
@@ -104,7 +114,9 @@ static void digest_of_a_secret_is_computed_and_not_stored(void)
 	CHECK_EQUAL(fake.value_reads, 0);
 	client.minor = 0;
 	CHECK_REPLY(GET_ATTRIBUTES, ID(1) " ATTRIBUTE_NAME=Digest",
-	            ID(1) " [Digest]{HASHING_ALGORITHM=6 DIGEST_VALUE=%bax%16%bf%8f%01%cf%eaAA@%de]%ae\"#%b0%03a%a3%96%17z%9c%b4%10%ffa%f2%00%15%ad}");
+	            ID(1) " [Digest]{HASHING_ALGORITHM=6 "
+	                  "DIGEST_VALUE=%bax%16%bf%8f%01%cf%eaAA@%de]%ae\"#%b0%03a%a3%96%17z%9c%b4%"
+	                  "10%ffa%f2%00%15%ad}");
 }
 
 static void states_follow_the_standard_and_set_the_uses(void)
@@ -123,8 +135,11 @@ static void states_follow_the_standard_and_set_the_uses(void)
 	CHECK_REPLY(REVOKE, ID(1) COMPROMISE " COMPROMISE_OCCURRENCE_DATE=6", ID(1));
 	CHECK_REPLY(REVOKE, ID(1) COMPROMISE " COMPROMISE_OCCURRENCE_DATE=7", ID(1));
 	CHECK_FAILURE(REVOKE, ID(1) DEACTIVATE, PERMISSION_DENIED);
-	CHECK_REPLY(GET_ATTRIBUTES, ID(1) STATE " ATTRIBUTE_NAME=Deactivation_Date ATTRIBUTE_NAME=Compromise_Date ATTRIBUTE_NAME=Compromise_Occurrence_Date",
-	            ID(1) " [State]=4 [Deactivation Date]=+0 [Compromise Date]=+0 [Compromise Occurrence Date]=6");
+	CHECK_REPLY(GET_ATTRIBUTES,
+	            ID(1) STATE " ATTRIBUTE_NAME=Deactivation_Date ATTRIBUTE_NAME=Compromise_Date "
+	                        "ATTRIBUTE_NAME=Compromise_Occurrence_Date",
+	            ID(1) " [State]=4 [Deactivation Date]=+0 [Compromise Date]=+0 [Compromise "
+	                  "Occurrence Date]=6");
 	CHECK_REPLY(DESTROY, ID(1), ID(1));
 	CHECK_FAILURE(GET, ID(1), ITEM_NOT_FOUND);
 }
@@ -140,7 +155,8 @@ static void dates_decide_the_state_and_cannot_undo_it(void)
 	CHECK_REPLY(ADD_ATTRIBUTE, ID(1) " [Deactivation Date]=6", ID(1) " [Deactivation Date]=6");
 	CHECK_REPLY(GET_ATTRIBUTES, ID(1) STATE, ID(1) " [State]=3");
 	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(1) " [Deactivation Date]=+9999", PERMISSION_DENIED);
-	CHECK_FAILURE(DELETE_ATTRIBUTE, ID(1) " ATTRIBUTE_NAME=Deactivation_Date", PERMISSION_DENIED);
+	CHECK_FAILURE(DELETE_ATTRIBUTE, ID(1) " ATTRIBUTE_NAME=Deactivation_Date",
+	              PERMISSION_DENIED);
 	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(1) " [State]=2", PERMISSION_DENIED);
 	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(1) " [Cryptographic Usage Mask]=255", PERMISSION_DENIED);
 }
@@ -149,10 +165,12 @@ static void instances_of_an_attribute_keep_their_indexes(void)
 {
 	client_start();
 	CREATE_KEY("[x-a]=one [x-a/0]:2=2 [Contact Information]=Joe", 1);
-	CHECK_REPLY(ADD_ATTRIBUTE, ID(1) " [x-a]{NAME_VALUE:6=1}", ID(1) " [x-a/2]{NAME_VALUE:6=1}");
+	CHECK_REPLY(ADD_ATTRIBUTE, ID(1) " [x-a]{NAME_VALUE:6=1}",
+	            ID(1) " [x-a/2]{NAME_VALUE:6=1}");
 	CHECK_REPLY(DELETE_ATTRIBUTE, ID(1) " ATTRIBUTE_NAME=x-a", ID(1) " [x-a]=one");
 	CHECK_REPLY(MODIFY_ATTRIBUTE, ID(1) " [x-a/2]:8=three", ID(1) " [x-a/2]:8=three");
-	CHECK_REPLY(GET_ATTRIBUTES, ID(1) " ATTRIBUTE_NAME=x-a ATTRIBUTE_NAME=x-b", ID(1) " [x-a/1]:2=2 [x-a/2]:8=three");
+	CHECK_REPLY(GET_ATTRIBUTES, ID(1) " ATTRIBUTE_NAME=x-a ATTRIBUTE_NAME=x-b",
+	            ID(1) " [x-a/1]:2=2 [x-a/2]:8=three");
 	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(1) " [x-a]=none", ITEM_NOT_FOUND);
 	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(1) " [x-b]=none", INVALID_FIELD);
 	CHECK_FAILURE(DELETE_ATTRIBUTE, ID(1) " ATTRIBUTE_NAME=x-b", ITEM_NOT_FOUND);
@@ -164,7 +182,8 @@ static void older_version_sees_no_newer_attribute(void)
 	client_start();
 	CREATE_KEY("[Description]=text", 1);
 	client.minor = 4;
-	CU_ASSERT_PTR_NOT_NULL(strstr(client_send(OPERATION_GET_ATTRIBUTE_LIST, ID(1)), "=Description "));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(client_send(OPERATION_GET_ATTRIBUTE_LIST, ID(1)), "=Description "));
 	client.minor = 3;
 	CU_ASSERT_PTR_NULL(strstr(client_send(OPERATION_GET_ATTRIBUTE_LIST, ID(1)), "Description"));
 	CU_ASSERT_PTR_NULL(strstr(client_send(OPERATION_GET_ATTRIBUTES, ID(1)), "Sensitive"));
@@ -185,7 +204,8 @@ static void full_record_can_still_be_revoked(void)
 	CHECK_FAILURE(ADD_ATTRIBUTE, payload, INVALID_FIELD);
 	CHECK_REPLY(ACTIVATE, ID(1), ID(1));
 	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE, ID(1));
-	snprintf(payload, sizeof payload, ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=2 RESULT_MESSAGE=%01000d}", 0);
+	snprintf(payload, sizeof payload,
+	         ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=2 RESULT_MESSAGE=%01000d}", 0);
 	CHECK_REPLY(REVOKE, payload, ID(1));
 }
 
@@ -196,7 +216,10 @@ static void changes_of_state_need_no_further_quota(void)
 	size_t size = attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP).size;
 	CHECK_REPLY(ACTIVATE, ID(1), ID(1));
 	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE, ID(1));
-	CHECK_REPLY(REVOKE, ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=2 RESULT_MESSAGE=The_host_of_the_database_was_stolen}", ID(1));
+	CHECK_REPLY(REVOKE,
+	            ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=2 "
+	                  "RESULT_MESSAGE=The_host_of_the_database_was_stolen}",
+	            ID(1));
 	CHECK_EQUAL(attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP).size, size);
 }
 
@@ -206,7 +229,8 @@ static void other_clients_objects_are_invisible(void)
 	for (int i = 0; i < 5; i++)
 		client_send(OPERATION_CREATE, NEW_KEY(""));
 	uint8_t damaged[KMIP_HEAD_SIZE + 8];
-	memcpy(damaged, attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP).data, sizeof damaged);
+	memcpy(damaged, attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP).data,
+	       sizeof damaged);
 	attribute_list_set(&fake.objects[1], CKA_CRATON_KMIP, damaged, sizeof damaged);
 	attribute_list_remove(&fake.objects[2], CKA_CRATON_KMIP);
 	attribute_list_set_bool(&fake.objects[3], CKA_PRIVATE, false);
@@ -216,8 +240,12 @@ static void other_clients_objects_are_invisible(void)
 	CHECK_FAILURE(DESTROY, ID(2), ITEM_NOT_FOUND);
 }
 
-TESTS_WITH("objects", NULL, client_stop, SAY(registered_values_come_back_before_activation), SAY(wrong_objects_are_refused),
-           SAY(name_is_unique_unless_pykmip_gave_it), SAY(repeated_register_returns_the_first_key_only_for_the_same_value), SAY(closed_key_is_never_returned),
-           SAY(digest_of_a_secret_is_computed_and_not_stored), SAY(states_follow_the_standard_and_set_the_uses), SAY(dates_decide_the_state_and_cannot_undo_it),
-           SAY(instances_of_an_attribute_keep_their_indexes), SAY(older_version_sees_no_newer_attribute), SAY(full_record_can_still_be_revoked),
+TESTS_WITH("objects", NULL, client_stop, SAY(registered_values_come_back_before_activation),
+           SAY(wrong_objects_are_refused), SAY(name_is_unique_unless_pykmip_gave_it),
+           SAY(repeated_register_returns_the_first_key_only_for_the_same_value),
+           SAY(closed_key_is_never_returned), SAY(digest_of_a_secret_is_computed_and_not_stored),
+           SAY(states_follow_the_standard_and_set_the_uses),
+           SAY(dates_decide_the_state_and_cannot_undo_it),
+           SAY(instances_of_an_attribute_keep_their_indexes),
+           SAY(older_version_sees_no_newer_attribute), SAY(full_record_can_still_be_revoked),
            SAY(changes_of_state_need_no_further_quota), SAY(other_clients_objects_are_invisible))

@@ -6,15 +6,21 @@
 
 #define NONE (-1)
 
-/* One letter for each connection's owner, the longest idle first. A capital is busy, and a dot is in its handshake. Returns the evicted one's position. */
+/* One letter for each connection's owner, the longest idle first. A capital is busy, and a dot is
+ * in its handshake. Returns the evicted one's position. */
 static int choose_among(const char *owners, char newcomer)
 {
 	struct roster_entry entries[16];
 	int count = 0;
 	for (; owners[count]; count++)
-		entries[count] = (struct roster_entry){ owners[count] == '.' ? ROSTER_HANDSHAKE : ROSTER_ADMITTED, (uint64_t)tolower(owners[count]),
-		                                        isupper(owners[count]) ? DEADLINE_NEVER : count, -1 };
-	const struct roster_entry *chosen = roster_choose(entries, (size_t)count, &(struct roster_entry){ ROSTER_ADMITTED, (uint64_t)newcomer, 100, -1 }, 100);
+		entries[count] = (struct roster_entry){
+			owners[count] == '.' ? ROSTER_HANDSHAKE : ROSTER_ADMITTED,
+			(uint64_t)tolower(owners[count]),
+			isupper(owners[count]) ? DEADLINE_NEVER : count, -1
+		};
+	const struct roster_entry *chosen = roster_choose(
+		entries, (size_t)count,
+		&(struct roster_entry){ ROSTER_ADMITTED, (uint64_t)newcomer, 100, -1 }, 100);
 	return chosen ? (int)(chosen - entries) : NONE;
 }
 
@@ -90,11 +96,10 @@ static void drain_ends_the_input_and_lets_a_reply_pass(void)
 	close(pair[1]);
 }
 
-TESTS("kmip: roster",
-	SAY(longest_idle_connection_of_the_owner_with_most_gives_way),
-	SAY(owner_never_evicts_one_that_has_fewer),
-	SAY(busy_connection_gives_way_only_to_an_owner_with_fewer),
-	SAY(handshakes_neither_count_nor_give_way_for_connections),
-	SAY(handshake_gives_way_to_its_own_host_only_after_its_grace),
-	SAY(evicted_connections_that_stay_are_bounded),
-	SAY(drain_ends_the_input_and_lets_a_reply_pass))
+TESTS("kmip: roster", SAY(longest_idle_connection_of_the_owner_with_most_gives_way),
+      SAY(owner_never_evicts_one_that_has_fewer),
+      SAY(busy_connection_gives_way_only_to_an_owner_with_fewer),
+      SAY(handshakes_neither_count_nor_give_way_for_connections),
+      SAY(handshake_gives_way_to_its_own_host_only_after_its_grace),
+      SAY(evicted_connections_that_stay_are_bounded),
+      SAY(drain_ends_the_input_and_lets_a_reply_pass))

@@ -8,8 +8,8 @@
 #define EXAMPLE_TAG 0x420020
 
 static const char structure[] = "\x42\x00\x20\x01\0\0\0\x20"
-                                "\x42\x00\x04\x05\0\0\0\x04\0\0\0\xfe\0\0\0\0"
-                                "\x42\x00\x05\x02\0\0\0\x04\0\0\0\xff\0\0\0\0";
+				"\x42\x00\x04\x05\0\0\0\x04\0\0\0\xfe\0\0\0\0"
+				"\x42\x00\x05\x02\0\0\0\x04\0\0\0\xff\0\0\0\0";
 
 static void check_written(struct buf *out, struct bytes expected)
 {
@@ -40,7 +40,8 @@ static void structure_gives_its_children(void)
 	CHECK_EQUAL(ttlv_find_number(item, 0x420004, -1), 254);
 	CHECK_EQUAL(ttlv_find_number(item, 0x420005, -1), 255);
 	CHECK_EQUAL(ttlv_find_number(item, 0x420006, -1), -1);
-	CU_ASSERT_FATAL(ttlv_parse(BYTES("\x42\x00\x20\x02\0\0\0\x04\xff\xff\xff\xfe\0\0\0\0"), &item));
+	CU_ASSERT_FATAL(
+		ttlv_parse(BYTES("\x42\x00\x20\x02\0\0\0\x04\xff\xff\xff\xfe\0\0\0\0"), &item));
 	CHECK_EQUAL(ttlv_get_number(item, 0), -2);
 }
 
@@ -49,9 +50,13 @@ static bool parse_before_guard_page(struct bytes input)
 {
 	struct ttlv item;
 	size_t page = (size_t)sysconf(_SC_PAGESIZE);
-	uint8_t *pages = mmap(NULL, 2 * page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	uint8_t *pages = mmap(NULL, 2 * page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
+	                      -1, 0);
 	CU_ASSERT_EQUAL_FATAL(mprotect(pages + page, page, PROT_NONE), 0);
-	bool is_valid = ttlv_parse((struct bytes){ memcpy(pages + page - input.size, input.data, input.size), input.size }, &item);
+	bool is_valid = ttlv_parse(
+		(struct bytes){ memcpy(pages + page - input.size, input.data, input.size),
+	                        input.size },
+		&item);
 	munmap(pages, 2 * page);
 	return is_valid;
 }
@@ -65,13 +70,17 @@ static void every_truncation_is_refused(void)
 static void wrong_lengths_and_types_are_refused(void)
 {
 	const struct bytes inputs[] = {
-		BYTES("\x42\x00\x20\x02\0\0\0\x08\0\0\0\0\0\0\0\0"),                           /* an integer of 8 bytes */
-		BYTES("\x42\x00\x20\x09\0\0\0\x04\0\0\0\0\0\0\0\0"),                           /* a date of 4 */
-		BYTES("\x42\x00\x20\x07\0\0\0\x01x"),                                          /* no padding */
-		BYTES("\x42\x00\x20\x08\xff\xff\xff\xff\0\0\0\0\0\0\0\0"),                     /* a length that overflows with its padding */
-		BYTES("\x42\x00\x20\x00\0\0\0\0"), BYTES("\x42\x00\x20\x0b\0\0\0\0"),          /* unknown types */
-		BYTES("\x42\x00\x20\x07\0\0\0\0\x42\x00\x20\x07\0\0\0\0"),                     /* two items */
-		BYTES("\x42\x00\x20\x01\0\0\0\x08\x42\x00\x20\x07\0\0\0\x08........"),         /* a child that is longer than its parent */
+		BYTES("\x42\x00\x20\x02\0\0\0\x08\0\0\0\0\0\0\0\0"), /* an integer of 8 bytes */
+		BYTES("\x42\x00\x20\x09\0\0\0\x04\0\0\0\0\0\0\0\0"), /* a date of 4 */
+		BYTES("\x42\x00\x20\x07\0\0\0\x01x"),                /* no padding */
+		/* a length that overflows with its padding */
+		BYTES("\x42\x00\x20\x08\xff\xff\xff\xff\0\0\0\0\0\0\0\0"),
+		/* unknown types */
+		BYTES("\x42\x00\x20\x00\0\0\0\0"),
+		BYTES("\x42\x00\x20\x0b\0\0\0\0"),
+		BYTES("\x42\x00\x20\x07\0\0\0\0\x42\x00\x20\x07\0\0\0\0"), /* two items */
+		/* a child that is longer than its parent */
+		BYTES("\x42\x00\x20\x01\0\0\0\x08\x42\x00\x20\x07\0\0\0\x08........"),
 	};
 	for (size_t i = 0; i < sizeof inputs / sizeof *inputs; i++)
 		CHECK_EQUAL(parse_before_guard_page(inputs[i]) ? i : SIZE_MAX, SIZE_MAX);
@@ -108,5 +117,6 @@ static void truncating_wipes(void)
 	buf_finish(&out);
 }
 
-TESTS("ttlv", SAY(items_are_written_as_the_standard_shows), SAY(structure_gives_its_children), SAY(every_truncation_is_refused),
-      SAY(wrong_lengths_and_types_are_refused), SAY(depth_is_limited), SAY(truncating_wipes))
+TESTS("ttlv", SAY(items_are_written_as_the_standard_shows), SAY(structure_gives_its_children),
+      SAY(every_truncation_is_refused), SAY(wrong_lengths_and_types_are_refused),
+      SAY(depth_is_limited), SAY(truncating_wipes))

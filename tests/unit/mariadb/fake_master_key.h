@@ -1,11 +1,13 @@
-/* A fake of the MariaDB plugin's master key, with versions, backups and restores. Wrapping leaves the text as it is and appends a hash. */
+/* A fake of the MariaDB plugin's master key, with versions, backups and restores. Wrapping leaves
+ * the text as it is and appends a hash. */
 #pragma once
 #include "integrations/mariadb/master_key.h"
 
 struct fake_token {
-	uint8_t oldest, newest; /* the versions that exist */
+	uint8_t oldest, newest;          /* the versions that exist */
 	uint8_t first_saved, last_saved; /* the versions in the latest backup */
-	uint8_t restores[256];  /* for each number, how many versions with it were lost in a restore */
+	/* for each number, how many versions with it were lost in a restore */
+	uint8_t restores[256];
 	uint32_t number_offset; /* added to the number of the newest version */
 	bool is_outdated, hides_backups, is_foreign;
 	bool garbles;

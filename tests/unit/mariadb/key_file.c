@@ -99,14 +99,16 @@ static void copy_file(const char *from, const char *to)
 static void store_text(const char *text, uint8_t master_version)
 {
 	struct wrapped_file envelope = { .size = 0 };
-	master_key_wrap(&(struct key_version){ .id = make_master_id(master_version) }, text, strlen(text), &envelope, &failure);
+	master_key_wrap(&(struct key_version){ .id = make_master_id(master_version) }, text,
+	                strlen(text), &envelope, &failure);
 	char *line = wrapped_file_format(&envelope);
 	CHECK_EQUAL(line ? disk_replace(file.path, line, strlen(line)) : -1, 0);
 	free(line);
 	wrapped_file_finish(&envelope);
 }
 
-static void start_with_settings(const char *text, enum choice wait_for_backup, enum choice shared_keys)
+static void start_with_settings(const char *text, enum choice wait_for_backup,
+                                enum choice shared_keys)
 {
 	memset(&token, 0, sizeof token);
 	token.oldest = token.newest = 1;
@@ -160,8 +162,10 @@ static void check_refused(bool has_succeeded, const char *reason)
 static void keys_are_derived_as_the_manual_says(void)
 {
 	start_with(FIRST_KEYS);
-	CU_ASSERT_STRING_EQUAL(get_key(1, 1).hex, "c53974cadbcadef23da643ba12d54491faa516b679f164b1584e738966af69e8");
-	CU_ASSERT_STRING_EQUAL(get_key(4294967294, 1).hex, "3a63d8a761ba84973e6fe74c55cd6dcf6936638299f6b16483f032f425c8573b");
+	CU_ASSERT_STRING_EQUAL(get_key(1, 1).hex,
+	                       "c53974cadbcadef23da643ba12d54491faa516b679f164b1584e738966af69e8");
+	CU_ASSERT_STRING_EQUAL(get_key(4294967294, 1).hex,
+	                       "3a63d8a761ba84973e6fe74c55cd6dcf6936638299f6b16483f032f425c8573b");
 	CU_ASSERT_STRING_EQUAL(get_key(0, 1).hex, "");
 	CU_ASSERT_STRING_EQUAL(get_key(1, 0).hex, "");
 	CU_ASSERT_STRING_EQUAL(get_key(1, 3).hex, "");
@@ -169,7 +173,8 @@ static void keys_are_derived_as_the_manual_says(void)
 
 static void imported_key_is_only_version_1_of_its_id(void)
 {
-	start_with("craton-mariadb-keys-1 aes_cbc\nkey 7 " SHORT_KEY "\nversion 1 " SECRET MASTER_1);
+	start_with("craton-mariadb-keys-1 aes_cbc\nkey 7 " SHORT_KEY
+	           "\nversion 1 " SECRET MASTER_1);
 	token.newest = 2;
 	CU_ASSERT_TRUE_FATAL(restart_server());
 	CU_ASSERT_TRUE(published->uses_cbc);
@@ -181,12 +186,20 @@ static void imported_key_is_only_version_1_of_its_id(void)
 static void malformed_keys_are_refused(void)
 {
 	static const char *const texts[] = {
-		"", HEAD, "1;" SECRET "\n", FIRST_KEYS "x", FIRST_KEYS "version 2 " SECRET MASTER_1, FIRST_KEYS "key 1 " SECRET "\n",
-		HEAD "version 1 " SHORT_KEY MASTER_1, HEAD "version 1 " SECRET "00" MASTER_1, HEAD "key 0 " SECRET "\nversion 1 " SECRET MASTER_1,
+		"",
+		HEAD,
+		"1;" SECRET "\n",
+		FIRST_KEYS "x",
+		FIRST_KEYS "version 2 " SECRET MASTER_1,
+		FIRST_KEYS "key 1 " SECRET "\n",
+		HEAD "version 1 " SHORT_KEY MASTER_1,
+		HEAD "version 1 " SECRET "00" MASTER_1,
+		HEAD "key 0 " SECRET "\nversion 1 " SECRET MASTER_1,
 		HEAD "key 1 " SECRET "\nkey 1 " SECRET "\nversion 1 " SECRET MASTER_1,
 	};
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-		check_refused(data_keys_parse(texts[i], strlen(texts[i]), &failure) != NULL, "something other");
+		check_refused(data_keys_parse(texts[i], strlen(texts[i]), &failure) != NULL,
+		              "something other");
 }
 
 static void rotation_adds_one_version_and_frees_the_old_master(void)
@@ -274,7 +287,8 @@ static void running_server_keeps_a_foreign_file(void)
 
 static void version_of_a_server_that_shares_the_file_is_adopted(void)
 {
-	static const char newer[] = FIRST_KEYS "version 3 " OTHER_SECRET " 636b0000000200000000000000000000\n";
+	static const char newer[] = FIRST_KEYS "version 3 " OTHER_SECRET
+					       " 636b0000000200000000000000000000\n";
 	int lock;
 	start_with(FIRST_KEYS);
 	token.newest = 2;
@@ -312,8 +326,10 @@ static void full_key_file_still_moves_to_the_new_master(void)
 {
 	static char text[DATA_KEYS_SIZE_MAX + 1] = HEAD;
 	uint32_t count = 0;
-	for (size_t size = strlen(HEAD); size + sizeof "version 1001 " SECRET MASTER_1 <= sizeof text;)
-		size += (size_t)sprintf(text + size, "version %u " SECRET MASTER_1, 2 * count++ + 1);
+	for (size_t size = strlen(HEAD);
+	     size + sizeof "version 1001 " SECRET MASTER_1 <= sizeof text;)
+		size += (size_t)sprintf(text + size, "version %u " SECRET MASTER_1,
+		                        2 * count++ + 1);
 	start_with(text);
 	token.newest = 2;
 	check_refused(refresh_file(), "full");
@@ -513,7 +529,9 @@ static void shared_secret_is_derived_as_the_manual_says(void)
 {
 	start_with_settings(FIRST_KEYS, CHOICE_OFF, CHOICE_ON);
 	CU_ASSERT_TRUE_FATAL(rotate_master());
-	CU_ASSERT_PTR_NOT_NULL(strstr(published->text, "version 3 8ca94a6eeaa604923f2c751f4e5d466943a3dc9d159982d53e938913a8b443b6 "));
+	CU_ASSERT_PTR_NOT_NULL(strstr(
+		published->text,
+		"version 3 8ca94a6eeaa604923f2c751f4e5d466943a3dc9d159982d53e938913a8b443b6 "));
 }
 
 static void shared_keys_are_equal_after_missed_rotations(void)
@@ -628,18 +646,34 @@ static void remove_folder(void)
 	CHECK_EQUAL(nftw(folder, remove_entry, 4, FTW_DEPTH | FTW_PHYS), 0);
 }
 
-TESTS_WITH("key_file", make_folder, remove_folder, SAY(keys_are_derived_as_the_manual_says), SAY(imported_key_is_only_version_1_of_its_id),
-           SAY(malformed_keys_are_refused), SAY(rotation_adds_one_version_and_frees_the_old_master), SAY(file_rewrapped_by_the_command_still_gets_a_version),
-           SAY(running_server_outlives_a_master_destroyed_too_early), SAY(missing_or_damaged_file_stops_the_start_and_stays),
-           SAY(older_or_foreign_file_stops_the_start), SAY(running_server_repairs_a_removed_or_older_file), SAY(running_server_keeps_a_foreign_file),
-           SAY(version_of_a_server_that_shares_the_file_is_adopted), SAY(version_is_not_used_before_it_is_stored),
-           SAY(full_key_file_still_moves_to_the_new_master), SAY(key_file_at_the_limit_of_the_token_still_moves_to_the_new_master),
-           SAY(backup_program_refuses_the_keys_of_another_server), SAY(backup_program_writes_nothing), SAY(new_keys_wait_for_a_backup_of_their_master),
-           SAY(only_a_new_installation_waits_by_default), SAY(cluster_without_any_backup_is_not_waited_for), SAY(unknown_state_of_backups_is_reported),
-           SAY(server_starts_after_a_restore_that_undoes_several_rotations), SAY(file_rewrapped_by_the_command_waits_and_recovers),
-           SAY(earlier_envelope_without_the_keys_of_the_data_is_refused), SAY(running_server_keeps_its_newest_keys_through_a_restore),
-           SAY(running_server_mends_a_file_that_was_rewrapped_just_before_a_restore), SAY(outdated_view_starts_the_server_and_changes_no_file),
-           SAY(shared_secret_is_derived_as_the_manual_says), SAY(shared_keys_are_equal_after_missed_rotations),
-           SAY(data_that_is_ahead_of_a_shared_key_file_opens), SAY(diverged_shared_file_is_refused), SAY(huge_version_numbers_cost_little),
-           SAY(kill_at_any_step_of_a_rotation_loses_no_key), SAY(kill_at_any_step_of_a_rotation_survives_a_restore),
-           SAY(earlier_envelope_is_renewed_after_a_backup_that_no_check_saw), SAY(shared_keys_survive_a_restore_without_a_wait))
+TESTS_WITH("key_file", make_folder, remove_folder, SAY(keys_are_derived_as_the_manual_says),
+           SAY(imported_key_is_only_version_1_of_its_id), SAY(malformed_keys_are_refused),
+           SAY(rotation_adds_one_version_and_frees_the_old_master),
+           SAY(file_rewrapped_by_the_command_still_gets_a_version),
+           SAY(running_server_outlives_a_master_destroyed_too_early),
+           SAY(missing_or_damaged_file_stops_the_start_and_stays),
+           SAY(older_or_foreign_file_stops_the_start),
+           SAY(running_server_repairs_a_removed_or_older_file),
+           SAY(running_server_keeps_a_foreign_file),
+           SAY(version_of_a_server_that_shares_the_file_is_adopted),
+           SAY(version_is_not_used_before_it_is_stored),
+           SAY(full_key_file_still_moves_to_the_new_master),
+           SAY(key_file_at_the_limit_of_the_token_still_moves_to_the_new_master),
+           SAY(backup_program_refuses_the_keys_of_another_server),
+           SAY(backup_program_writes_nothing), SAY(new_keys_wait_for_a_backup_of_their_master),
+           SAY(only_a_new_installation_waits_by_default),
+           SAY(cluster_without_any_backup_is_not_waited_for),
+           SAY(unknown_state_of_backups_is_reported),
+           SAY(server_starts_after_a_restore_that_undoes_several_rotations),
+           SAY(file_rewrapped_by_the_command_waits_and_recovers),
+           SAY(earlier_envelope_without_the_keys_of_the_data_is_refused),
+           SAY(running_server_keeps_its_newest_keys_through_a_restore),
+           SAY(running_server_mends_a_file_that_was_rewrapped_just_before_a_restore),
+           SAY(outdated_view_starts_the_server_and_changes_no_file),
+           SAY(shared_secret_is_derived_as_the_manual_says),
+           SAY(shared_keys_are_equal_after_missed_rotations),
+           SAY(data_that_is_ahead_of_a_shared_key_file_opens), SAY(diverged_shared_file_is_refused),
+           SAY(huge_version_numbers_cost_little), SAY(kill_at_any_step_of_a_rotation_loses_no_key),
+           SAY(kill_at_any_step_of_a_rotation_survives_a_restore),
+           SAY(earlier_envelope_is_renewed_after_a_backup_that_no_check_saw),
+           SAY(shared_keys_survive_a_restore_without_a_wait))

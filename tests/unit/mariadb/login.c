@@ -1,4 +1,5 @@
-/* The MariaDB plugin's check of its next start, with a fake module that counts wrong PINs as a slot does. */
+/* The MariaDB plugin's check of its next start, with a fake module that counts wrong PINs as a slot
+ * does. */
 #include "integrations/mariadb/login.h"
 #include "tests/check.h"
 #include <fcntl.h>
@@ -26,11 +27,14 @@ static CK_RV get_slots(CK_BBOOL is_present, CK_SLOT_ID *slots, CK_ULONG *count)
 static CK_RV get_token(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 {
 	(void)slot;
-	*info = (CK_TOKEN_INFO){ .flags = token.wrong_tries == TRIES_MAX - 1 ? CKF_USER_PIN_FINAL_TRY : 0 };
+	*info = (CK_TOKEN_INFO){ .flags = token.wrong_tries == TRIES_MAX - 1
+		                                  ? CKF_USER_PIN_FINAL_TRY
+		                                  : 0 };
 	return token.is_down ? CKR_TOKEN_NOT_PRESENT : CKR_OK;
 }
 
-static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify, CK_SESSION_HANDLE *session)
+static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify,
+                          CK_SESSION_HANDLE *session)
 {
 	(void)slot, (void)flags, (void)application, (void)notify;
 	*session = 1;
@@ -80,9 +84,15 @@ static CK_RV check_settings(void)
 	return token.has_bad_settings ? CKR_GENERAL_ERROR : CKR_OK;
 }
 
-static CK_FUNCTION_LIST functions = { .C_GetSlotList = get_slots, .C_GetTokenInfo = get_token, .C_OpenSession = open_session,
-	                              .C_CloseSession = close_session, .C_GetSessionInfo = get_session, .C_Login = log_in };
-static const struct craton_functions vendor = { .get_pin_generation = get_pin_generation, .check_pin = check_pin, .check_settings = check_settings };
+static CK_FUNCTION_LIST functions = { .C_GetSlotList = get_slots,
+	                              .C_GetTokenInfo = get_token,
+	                              .C_OpenSession = open_session,
+	                              .C_CloseSession = close_session,
+	                              .C_GetSessionInfo = get_session,
+	                              .C_Login = log_in };
+static const struct craton_functions vendor = { .get_pin_generation = get_pin_generation,
+	                                        .check_pin = check_pin,
+	                                        .check_settings = check_settings };
 
 /* Each file gets a time of its own. */
 static void write_pin(const char *pin)
@@ -90,7 +100,9 @@ static void write_pin(const char *pin)
 	static time_t count;
 	FILE *file = fopen(pin_file, "w");
 	count++;
-	if (!file || fputs(pin, file) < 0 || fclose(file) != 0 || utimensat(AT_FDCWD, pin_file, (struct timespec[]){ { count, 0 }, { count, 0 } }, 0) != 0)
+	if (!file || fputs(pin, file) < 0 || fclose(file) != 0 ||
+	    utimensat(AT_FDCWD, pin_file, (struct timespec[]){ { count, 0 }, { count, 0 } }, 0) !=
+	            0)
 		abort();
 }
 
@@ -103,7 +115,8 @@ static void change_pin(const char *pin)
 static void start_server(const struct craton_functions *craton, CK_ULONG generation)
 {
 	token = (typeof(token)){ .pin = "first", .generation = generation };
-	login = (struct slot_login){ .settings = { .pin_file = pin_file, .slot = "" }, .slot = { &functions, craton, 0 } };
+	login = (struct slot_login){ .settings = { .pin_file = pin_file, .slot = "" },
+		                     .slot = { &functions, craton, 0 } };
 	write_pin("first\n");
 	CU_ASSERT(login_open(&login, &failure));
 }
@@ -206,6 +219,10 @@ static void remove_file(void)
 	unlink(pin_file);
 }
 
-TESTS_WITH("mariadb login", make_file, remove_file, SAY(unchanged_pin_is_sent_again_only_on_request), SAY(changed_pin_is_reported_and_tried_once),
-           SAY(report_clears_when_the_slot_gets_the_pin_of_the_file), SAY(last_try_is_never_used), SAY(outage_keeps_the_login),
-           SAY(broken_settings_are_reported), SAY(older_node_is_asked_on_request_and_in_the_next_hour), SAY(other_module_gets_no_second_pin))
+TESTS_WITH("mariadb login", make_file, remove_file,
+           SAY(unchanged_pin_is_sent_again_only_on_request),
+           SAY(changed_pin_is_reported_and_tried_once),
+           SAY(report_clears_when_the_slot_gets_the_pin_of_the_file), SAY(last_try_is_never_used),
+           SAY(outage_keeps_the_login), SAY(broken_settings_are_reported),
+           SAY(older_node_is_asked_on_request_and_in_the_next_hour),
+           SAY(other_module_gets_no_second_pin))

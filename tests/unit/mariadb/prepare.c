@@ -1,4 +1,5 @@
-/* The MariaDB plugin's part in `mariadb-backup --prepare`. A child process stands for that program. */
+/* The MariaDB plugin's part in `mariadb-backup --prepare`. A child process stands for that
+ * program. */
 #include "integrations/mariadb/prepare.h"
 #include "integrations/mariadb/server.h"
 #include "tests/check.h"
@@ -124,4 +125,5 @@ static void dropped_table_that_was_just_copied_stays(void)
 }
 
 TESTS("mariadb prepare", SAY(only_the_new_table_returns_to_the_increment),
-      SAY(new_table_returns_after_recovery_has_written_it), SAY(dropped_table_that_was_just_copied_stays))
+      SAY(new_table_returns_after_recovery_has_written_it),
+      SAY(dropped_table_that_was_just_copied_stays))

@@ -118,7 +118,9 @@ static void listed_group_admits_its_members_only(void)
 static void name_that_only_resembles_root_has_no_rights(void)
 {
 	static const struct identity identities[] = {
-		{ IDENTITY_CLIENT, "uid:0" }, { IDENTITY_CLIENT, "root" }, { IDENTITY_LOCAL_USER, "uid:" }, { IDENTITY_LOCAL_USER, "uid:0x" }, { IDENTITY_LOCAL_USER, "gid:0" },
+		{ IDENTITY_CLIENT, "uid:0" },     { IDENTITY_CLIENT, "root" },
+		{ IDENTITY_LOCAL_USER, "uid:" },  { IDENTITY_LOCAL_USER, "uid:0x" },
+		{ IDENTITY_LOCAL_USER, "gid:0" },
 	};
 	for (size_t i = 0; i < sizeof identities / sizeof *identities; i++) {
 		CU_ASSERT_FALSE(may_administer(identities[i]));
@@ -126,12 +128,10 @@ static void name_that_only_resembles_root_has_no_rights(void)
 	}
 }
 
-TESTS("node: access",
-	SAY(client_certificate_uses_open_slots_and_those_that_name_it),
-	SAY(admin_certificate_administers_and_uses_no_slot),
-	SAY(node_certificate_has_no_rights_of_a_client),
-	SAY(root_and_the_daemons_user_have_all_rights),
-	SAY(other_local_user_connects_only_if_listed_and_never_administers),
-	SAY(listed_group_does_not_admit_the_user_with_its_number),
-	SAY(listed_group_admits_its_members_only),
-	SAY(name_that_only_resembles_root_has_no_rights))
+TESTS("node: access", SAY(client_certificate_uses_open_slots_and_those_that_name_it),
+      SAY(admin_certificate_administers_and_uses_no_slot),
+      SAY(node_certificate_has_no_rights_of_a_client),
+      SAY(root_and_the_daemons_user_have_all_rights),
+      SAY(other_local_user_connects_only_if_listed_and_never_administers),
+      SAY(listed_group_does_not_admit_the_user_with_its_number),
+      SAY(listed_group_admits_its_members_only), SAY(name_that_only_resembles_root_has_no_rights))

@@ -1,5 +1,6 @@
-/* A sponsor gives the domain keys only to the host that the operator has confirmed, and the cluster secret only after the certificate and
- * the PIN have passed. The test plays the member's host and the worker that wraps the keys. */
+/* A sponsor gives the domain keys only to the host that the operator has confirmed, and the cluster
+ * secret only after the certificate and the PIN have passed. The test plays the member's host and
+ * the worker that wraps the keys. */
 #include "base/crypto/join_code.h"
 #include "base/text/format.h"
 #include "node/enrol/sponsor.h"
@@ -8,8 +9,10 @@
 #include "store/certificates.h"
 #include "tests/unit/node/asks.h"
 
-static const struct bytes transport_key = { "a transport key", 15 }, other_key = { "another transport key", 21 };
-static const ProtobufCBinaryData so_pin = { 6, (uint8_t *)"123456" }, wrong_pin = { 5, (uint8_t *)"wrong" }, nothing = { 0, NULL };
+static const struct bytes transport_key = { "a transport key", 15 },
+			  other_key = { "another transport key", 21 };
+static const ProtobufCBinaryData so_pin = { 6, (uint8_t *)"123456" },
+				 wrong_pin = { 5, (uint8_t *)"wrong" }, nothing = { 0, NULL };
 
 static struct {
 	struct buf request, chain, reply;
@@ -17,7 +20,8 @@ static struct {
 	unsigned messages;             /* from the sponsor, on this connection */
 	bool is_enrolled, shows_chain, refuses_keys, is_revoked;
 	bool has_secret;
-	char records[1024];            /* "ACTION DETAIL;" for each that the trail had of this member when its last message came */
+	/* "ACTION DETAIL;" for each that the trail had of this member when its last message came */
+	char records[1024];
 	const char *name;
 } host;
 static unsigned wrappings;
@@ -27,10 +31,17 @@ static void read_records(void)
 	Craton__AuditPage *page = NULL;
 	size_t size = 0;
 	*host.records = '\0';
-	CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &(struct audit_query){ .chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES }, &page), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		directory_audit_query(
+			house.node->directory,
+			&(struct audit_query){ .chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES },
+			&page),
+		ERR_OK);
 	for (size_t i = 0; i < page->n_records && size < sizeof host.records; i++)
 		if (strcmp(page->records[i]->label, host.name) == 0)
-			size += (size_t)snprintf(host.records + size, sizeof host.records - size, "%s %s;", page->records[i]->action, page->records[i]->detail);
+			size += (size_t)snprintf(host.records + size, sizeof host.records - size,
+			                         "%s %s;", page->records[i]->action,
+			                         page->records[i]->detail);
 	craton__audit_page__free_unpacked(page, NULL);
 }
 
@@ -49,17 +60,22 @@ static struct {
 	char words[1024];
 } approval;
 
-CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for_each_node, Craton__SpareToken *token)
+CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for_each_node,
+                           Craton__SpareToken *token)
 {
 	CU_ASSERT_FALSE(is_for_each_node);
 	CHECK_EQUAL(token != NULL, context->request->body_case == BODY(SPARE_ADMIT));
 	approval.requests++;
 	snprintf(approval.words, sizeof approval.words, "%s", act);
-	return approval.lacks_votes ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the act waits") : CKR_OK;
+	return approval.lacks_votes
+	               ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the act waits")
+	               : CKR_OK;
 }
 
-enum err __wrap_introduction_open(const struct introducer *introducer, const struct address *address, uint64_t id, const char *name, deadline_ms deadline,
-                                  struct introduction *out, struct complaint *complaint)
+enum err __wrap_introduction_open(const struct introducer *introducer,
+                                  const struct address *address, uint64_t id, const char *name,
+                                  deadline_ms deadline, struct introduction *out,
+                                  struct complaint *complaint)
 {
 	(void)introducer, (void)address, (void)deadline, (void)complaint;
 	host.name = name;
@@ -80,7 +96,8 @@ enum err __wrap_introduction_send(struct introduction *introduction, const void 
 	return ERR_OK;
 }
 
-enum err __wrap_introduction_receive(struct introduction *introduction, deadline_ms deadline, struct bytes *out)
+enum err __wrap_introduction_receive(struct introduction *introduction, deadline_ms deadline,
+                                     struct bytes *out)
 {
 	const struct enrol_reply reply = {
 		.is_enrolled = host.messages > 1 ? !host.refuses_keys : host.is_enrolled,
@@ -99,7 +116,8 @@ void __wrap_introduction_end(struct introduction *introduction)
 	(void)introduction;
 }
 
-enum err __wrap_sponsor_answer_by_worker(struct node *node, const struct enrol_request *request, const struct sponsor_terms *terms, struct buf *out,
+enum err __wrap_sponsor_answer_by_worker(struct node *node, const struct enrol_request *request,
+                                         const struct sponsor_terms *terms, struct buf *out,
                                          struct complaint *complaint)
 {
 	(void)node;
@@ -110,16 +128,20 @@ enum err __wrap_sponsor_answer_by_worker(struct node *node, const struct enrol_r
 	return ERR_OK;
 }
 
-enum err __wrap_certificates_judge(struct directory *directory, const char *identity, const struct key_forms *key, Craton__Revocation *out)
+enum err __wrap_certificates_judge(struct directory *directory, const char *identity,
+                                   const struct key_forms *key, Craton__Revocation *out)
 {
 	(void)directory, (void)identity;
-	*out = host.is_revoked && key_forms_has(key, host.key_hash) ? CRATON__REVOCATION__REVOKED_KEY : CRATON__REVOCATION__NOT_REVOKED;
+	*out = host.is_revoked && key_forms_has(key, host.key_hash)
+	               ? CRATON__REVOCATION__REVOKED_KEY
+	               : CRATON__REVOCATION__NOT_REVOKED;
 	return ERR_OK;
 }
 
 static void write_request(struct tls *signer, struct enrol_request request)
 {
-	host.is_enrolled = host.shows_chain = host.refuses_keys = host.is_revoked = host.has_secret = false;
+	host.is_enrolled = host.shows_chain = host.refuses_keys = host.is_revoked =
+		host.has_secret = false;
 	wrappings = 0;
 	buf_reset(&host.request);
 	enrol_request_set_key(&request, &transport_key);
@@ -127,7 +149,8 @@ static void write_request(struct tls *signer, struct enrol_request request)
 }
 
 /* Gives the host a new key and a certificate for it. */
-static void make_host(struct test_authority *authority, enum identity_kind kind, const char *name, bool signs)
+static void make_host(struct test_authority *authority, enum identity_kind kind, const char *name,
+                      bool signs)
 {
 	struct tls *tls = test_authority_tls(authority, kind, name);
 	struct tls_credentials own;
@@ -163,7 +186,8 @@ static bool is_admitted(const char *name)
 	bool is_found = false;
 	for (size_t i = 0; i < reply->member_list->n_members; i++) {
 		const Craton__Member *member = reply->member_list->members[i];
-		is_found |= strcmp(member->name, name) == 0 && member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+		is_found |= strcmp(member->name, name) == 0 &&
+		            member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	}
 	reply_free(reply);
 	return is_found;
@@ -200,16 +224,21 @@ static struct secret *make_code(const char *name, const char *level, const struc
 {
 	uint8_t digest[SHA256_SIZE];
 	sha256(key, 1, digest);
-	return join_code_create(&(struct join_offer){ name, level, { host.key_hash, SHA256_SIZE }, { digest, *level ? SHA256_SIZE : 0 } });
+	return join_code_create(&(struct join_offer){ name,
+	                                              level,
+	                                              { host.key_hash, SHA256_SIZE },
+	                                              { digest, *level ? SHA256_SIZE : 0 } });
 }
 
 /* Destroys the code. */
-static Craton__Fault admit_by_code(char *name, struct secret *code, ProtobufCBinaryData pin, bool gives_chain)
+static Craton__Fault admit_by_code(char *name, struct secret *code, ProtobufCBinaryData pin,
+                                   bool gives_chain)
 {
 	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
 	body.so_pin = pin;
 	body.code = (ProtobufCBinaryData){ code->size, code->data };
-	body.certificate = gives_chain ? (ProtobufCBinaryData){ host.chain.size, host.chain.data } : nothing;
+	body.certificate = gives_chain ? (ProtobufCBinaryData){ host.chain.size, host.chain.data }
+	                               : nothing;
 	Craton__Fault fault = send_admission(name, body);
 	secret_destroy(code);
 	return fault;
@@ -273,7 +302,8 @@ static void revoked_node_is_not_enrolled(void)
 	make_host(house.authority, IDENTITY_NODE, "e", true);
 	host.is_revoked = true;
 	CHECK_EQUAL(admit_by_fingerprint("e", &transport_key), CRATON__FAULT__FAULT_REFUSED);
-	CHECK_EQUAL(admit_by_code("e", make_code("e", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("e", make_code("e", "trusted", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
 	host.is_enrolled = true;
 	CHECK_EQUAL(admit_by_fingerprint("e", NULL), CRATON__FAULT__FAULT_REFUSED);
 }
@@ -284,11 +314,16 @@ static void host_that_knows_the_code_of_another_is_refused(void)
 	make_host(house.authority, IDENTITY_NODE, "f", false);
 	struct secret *code_of_other_key = make_code("f", "trusted", &transport_key);
 	make_host(house.authority, IDENTITY_NODE, "f", false);
-	CHECK_EQUAL(admit_by_code("f", code_of_other_key, so_pin, true), CRATON__FAULT__FAULT_REFUSED);
-	CHECK_EQUAL(admit_by_code("f", make_code("f", "trusted", &other_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
-	CHECK_EQUAL(admit_by_code("f", make_code("f", "user", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
-	CHECK_EQUAL(admit_by_code("f", make_code("g", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
-	CHECK_EQUAL(admit_by_code("f", make_code("f", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(admit_by_code("f", code_of_other_key, so_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("f", make_code("f", "trusted", &other_key), so_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("f", make_code("f", "user", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("f", make_code("g", "trusted", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("f", make_code("f", "trusted", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_TRUE(host.has_secret);
 }
 
@@ -297,16 +332,21 @@ static void cluster_secret_needs_a_node_certificate_for_the_key_of_the_host(void
 	struct test_authority *foreign = test_authority_create();
 	invite("g");
 	make_host(foreign, IDENTITY_NODE, "g", false);
-	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
 	make_host(house.authority, IDENTITY_CLIENT, "g", false);
-	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
 	make_host(house.authority, IDENTITY_NODE, "g", false);
-	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, false), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, false),
+	            CRATON__FAULT__FAULT_REFUSED);
 	host.shows_chain = true;
 	host.key_hash[0] ^= 1;
-	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, false), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, false),
+	            CRATON__FAULT__FAULT_REFUSED);
 	host.key_hash[0] ^= 1;
-	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, false), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, false),
+	            CRATON__FAULT__FAULT_NONE);
 	test_authority_destroy(foreign);
 }
 
@@ -314,10 +354,13 @@ static void cluster_secret_needs_the_pin_even_if_the_token_holds_the_keys(void)
 {
 	invite("h");
 	make_host(house.authority, IDENTITY_NODE, "h", false);
-	CHECK_EQUAL(admit_by_code("h", make_code("h", "trusted", &transport_key), wrong_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("h", make_code("h", "trusted", &transport_key), wrong_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
 	host.is_enrolled = true;
-	CHECK_EQUAL(admit_by_code("h", make_code("h", "", &transport_key), wrong_pin, true), CRATON__FAULT__FAULT_REFUSED);
-	CHECK_EQUAL(admit_by_code("h", make_code("h", "", &transport_key), so_pin, true), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(admit_by_code("h", make_code("h", "", &transport_key), wrong_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("h", make_code("h", "", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_TRUE(host.has_secret);
 	CHECK_EQUAL(wrappings, 0);
 }
@@ -330,11 +373,14 @@ static void keys_and_cluster_secret_are_in_the_trail_before_they_are_sent(void)
 	invite("i");
 	make_host(house.authority, IDENTITY_NODE, "i", false);
 	host.refuses_keys = true;
-	CHECK_EQUAL(admit_by_code("i", make_code("i", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("i", make_code("i", "trusted", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
 	sha256(&transport_key, 1, digest);
-	snprintf(wanted, sizeof wanted, "token.admit fingerprint=%s;", hex_format(digest, SHA256_SIZE).text);
+	snprintf(wanted, sizeof wanted, "token.admit fingerprint=%s;",
+	         hex_format(digest, SHA256_SIZE).text);
 	CU_ASSERT_PTR_NOT_NULL(strstr(host.records, wanted));
-	snprintf(wanted, sizeof wanted, "member.secret key_hash=%s address=127.0.0.1:", hex_format((uint8_t[SHA256_SIZE]){ 1 }, SHA256_SIZE).text);
+	snprintf(wanted, sizeof wanted, "member.secret key_hash=%s address=127.0.0.1:",
+	         hex_format((uint8_t[SHA256_SIZE]){ 1 }, SHA256_SIZE).text);
 	CU_ASSERT_PTR_NOT_NULL(strstr(host.records, wanted));
 }
 
@@ -358,15 +404,21 @@ static void joining_host_gets_nothing_before_one_approval_that_names_its_keys(vo
 	make_host(house.authority, IDENTITY_NODE, "k", false);
 	approval.lacks_votes = true;
 	approval.requests = 0;
-	CHECK_EQUAL(admit_by_code("k", make_code("k", "trusted", &transport_key), wrong_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("k", make_code("k", "trusted", &transport_key), wrong_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
 	CHECK_EQUAL(approval.requests, 0);
-	CHECK_EQUAL(admit_by_code("k", make_code("k", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("k", make_code("k", "trusted", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_REFUSED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(approval.words, "admit the member \"k\" (id "));
-	CU_ASSERT_PTR_NOT_NULL(strstr(approval.words, ", and give the domain keys at level trusted to the transport key c399"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(approval.words, ", and give the cluster secret to the TLS key 0100"));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(approval.words,
+	               ", and give the domain keys at level trusted to the transport key c399"));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(approval.words, ", and give the cluster secret to the TLS key 0100"));
 	memcpy(words, approval.words, sizeof words);
 	approval.lacks_votes = false;
-	CHECK_EQUAL(admit_by_code("k", make_code("k", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(admit_by_code("k", make_code("k", "trusted", &transport_key), so_pin, true),
+	            CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_STRING_EQUAL(approval.words, words);
 	CHECK_EQUAL(approval.requests, 2);
 }
@@ -397,7 +449,8 @@ static void spare_token_gets_keys_only_with_the_pin(void)
 	write_request(NULL, (struct enrol_request){ .name = "node", .level = DOMAIN_TRUSTED });
 	CHECK_EQUAL(admit_spare(so_pin), CRATON__FAULT__FAULT_REFUSED);
 	CHECK_EQUAL(wrappings, 0);
-	write_request(NULL, (struct enrol_request){ .name = "safe", .is_spare = true, .level = DOMAIN_TRUSTED });
+	write_request(NULL, (struct enrol_request){
+				    .name = "safe", .is_spare = true, .level = DOMAIN_TRUSTED });
 	CHECK_EQUAL(admit_spare(nothing), CRATON__FAULT__FAULT_NONE);
 	CHECK_EQUAL(wrappings, 0);
 	CHECK_EQUAL(admit_spare(so_pin), CRATON__FAULT__FAULT_NONE);
@@ -421,16 +474,15 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: admission", start_node, stop_node,
-	SAY(keys_are_wrapped_only_for_the_confirmed_transport_key),
-	SAY(keys_are_wrapped_only_for_a_request_that_the_member_has_signed),
-	SAY(member_is_not_admitted_before_its_token_holds_the_keys),
-	SAY(sponsor_catches_up_before_it_misses_a_member),
-	SAY(revoked_node_is_not_enrolled),
-	SAY(host_that_knows_the_code_of_another_is_refused),
-	SAY(cluster_secret_needs_a_node_certificate_for_the_key_of_the_host),
-	SAY(cluster_secret_needs_the_pin_even_if_the_token_holds_the_keys),
-	SAY(keys_and_cluster_secret_are_in_the_trail_before_they_are_sent),
-	SAY(member_out_of_contact_calls_no_host_for_a_certificate),
-	SAY(joining_host_gets_nothing_before_one_approval_that_names_its_keys),
-	SAY(host_that_needs_no_keys_is_admitted_only_with_an_approval),
-	SAY(spare_token_gets_keys_only_with_the_pin))
+           SAY(keys_are_wrapped_only_for_the_confirmed_transport_key),
+           SAY(keys_are_wrapped_only_for_a_request_that_the_member_has_signed),
+           SAY(member_is_not_admitted_before_its_token_holds_the_keys),
+           SAY(sponsor_catches_up_before_it_misses_a_member), SAY(revoked_node_is_not_enrolled),
+           SAY(host_that_knows_the_code_of_another_is_refused),
+           SAY(cluster_secret_needs_a_node_certificate_for_the_key_of_the_host),
+           SAY(cluster_secret_needs_the_pin_even_if_the_token_holds_the_keys),
+           SAY(keys_and_cluster_secret_are_in_the_trail_before_they_are_sent),
+           SAY(member_out_of_contact_calls_no_host_for_a_certificate),
+           SAY(joining_host_gets_nothing_before_one_approval_that_names_its_keys),
+           SAY(host_that_needs_no_keys_is_admitted_only_with_an_approval),
+           SAY(spare_token_gets_keys_only_with_the_pin))

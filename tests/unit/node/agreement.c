@@ -1,4 +1,5 @@
-/* A node serves a call only in the cluster's meaning. A real node; the other member is a record in the directory. */
+/* A node serves a call only in the cluster's meaning. A real node; the other member is a record in
+ * the directory. */
 #include "node/agreement/agreement.h"
 #include "node/admin/settings.h"
 #include "tests/unit/node/key_asks.h"
@@ -14,7 +15,8 @@ static struct agreement_view *read_view(void)
 
 static void write_meanings(struct agreement_view *view)
 {
-	CHECK_EQUAL(agreement_write_meanings(house.node, view, 0, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	CHECK_EQUAL(agreement_write_meanings(house.node, view, 0, NULL, deadline_in(PATIENCE_MS)),
+	            ERR_OK);
 	agreement_view_free(view);
 }
 
@@ -30,7 +32,9 @@ static void write_other_answers(struct agreement_view *view)
 	setting_event_init(&event, SETTING_ANSWERS "2", value.data, value.size);
 	uint8_t *packed = malloc(craton__event__get_packed_size(&event.event));
 	size_t size = craton__event__pack(&event.event, packed);
-	CHECK_EQUAL(consensus_propose(house.node->consensus, &request, packed, size, deadline_in(PATIENCE_MS), &index), ERR_OK);
+	CHECK_EQUAL(consensus_propose(house.node->consensus, &request, packed, size,
+	                              deadline_in(PATIENCE_MS), &index),
+	            ERR_OK);
 	free(packed);
 	buf_finish(&value);
 	agreement_view_free(view);
@@ -40,8 +44,11 @@ static void write_other_answers(struct agreement_view *view)
 static void alter_results(struct question_answers *answers, CK_MECHANISM_TYPE mechanism)
 {
 	for (size_t i = 0; i < answers->count; i++)
-		if (question_from_id(answers->list[i].id).mechanism == mechanism && !way_is_wrong_input(answers->list[i].id))
-			answers->list[i] = (struct question_answer){ .id = answers->list[i].id, .outcome = OUTCOME_OTHER, .meaning = 0xd1ff };
+		if (question_from_id(answers->list[i].id).mechanism == mechanism &&
+		    !way_is_wrong_input(answers->list[i].id))
+			answers->list[i] = (struct question_answer){ .id = answers->list[i].id,
+				                                     .outcome = OUTCOME_OTHER,
+				                                     .meaning = 0xd1ff };
 }
 
 static void record_other_meaning(CK_MECHANISM_TYPE mechanism, bool has_member)
@@ -102,7 +109,9 @@ static CK_FLAGS read_listed_uses(CK_MECHANISM_TYPE mechanism)
 	CK_FLAGS uses = 0;
 	CU_ASSERT_EQUAL_FATAL(reply->body_case, CRATON__REPLY__BODY_MECHANISM_LIST);
 	for (size_t i = 0; i < reply->mechanism_list->n_list; i++)
-		uses |= reply->mechanism_list->list[i]->type == mechanism ? reply->mechanism_list->list[i]->flags : 0;
+		uses |= reply->mechanism_list->list[i]->type == mechanism
+		                ? reply->mechanism_list->list[i]->flags
+		                : 0;
 	reply_free(reply);
 	return uses;
 }
@@ -200,10 +209,9 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node: agreement", NULL, tear_down,
-      SAY(calls_of_a_cluster_of_one_maker_need_no_route),
-      SAY(call_with_another_meaning_is_left_to_others_in_every_stage),
-      SAY(call_without_a_meaning_is_retried_until_one_is_recorded),
-      SAY(call_that_no_member_serves_is_refused_until_the_choice),
-      SAY(missing_mechanism_is_served_by_a_translation),
-      SAY(first_of_two_concurrent_records_counts))
+TESTS_WITH("node: agreement", NULL, tear_down, SAY(calls_of_a_cluster_of_one_maker_need_no_route),
+           SAY(call_with_another_meaning_is_left_to_others_in_every_stage),
+           SAY(call_without_a_meaning_is_retried_until_one_is_recorded),
+           SAY(call_that_no_member_serves_is_refused_until_the_choice),
+           SAY(missing_mechanism_is_served_by_a_translation),
+           SAY(first_of_two_concurrent_records_counts))

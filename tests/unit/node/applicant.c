@@ -1,4 +1,5 @@
-/* A host that waits with a join code, on real connections. Its token counts as enrolled, so that no token is needed. */
+/* A host that waits with a join code, on real connections. Its token counts as enrolled, so that no
+ * token is needed. */
 #include "node/enrol/applicant.h"
 #include "base/crypto/join_code.h"
 #include "tests/check.h"
@@ -31,7 +32,8 @@ static void *answer_calls(void *unused)
 {
 	struct complaint complaint;
 	(void)unused;
-	while (applicant_answer_call(&applicant, stop_fd, DEADLINE_NEVER, &complaint) != ERR_NOT_YET)
+	while (applicant_answer_call(&applicant, stop_fd, DEADLINE_NEVER, &complaint) !=
+	       ERR_NOT_YET)
 		;
 	return NULL;
 }
@@ -48,12 +50,16 @@ static void start_host(void)
 	authority = test_authority_create();
 	sponsor_tls = test_authority_tls(authority, IDENTITY_NODE, "a");
 	test_authority_issue_identity(authority, "b", &(struct identity){ IDENTITY_NODE, "b" });
-	config = (struct node_config){ .name = "b", .raft_listen = reserve_address(), .message_age_ms_max = PATIENCE_MS };
+	config = (struct node_config){ .name = "b",
+		                       .raft_listen = reserve_address(),
+		                       .message_age_ms_max = PATIENCE_MS };
 	config.key_file = strdup(test_authority_file(authority, "b", "key"));
-	config.certificate_file = config.authority_file = strdup(test_authority_file(authority, "missing", "crt"));
+	config.certificate_file = config.authority_file =
+		strdup(test_authority_file(authority, "missing", "crt"));
 	applicant = (struct applicant){ .config = &config, .is_enrolled = true };
 	stop_fd = eventfd(0, EFD_CLOEXEC);
-	if (applicant_listen_with_code(&applicant, &complaint) != ERR_OK || applicant_create_code(&applicant, &complaint) != ERR_OK ||
+	if (applicant_listen_with_code(&applicant, &complaint) != ERR_OK ||
+	    applicant_create_code(&applicant, &complaint) != ERR_OK ||
 	    pthread_create(&host_thread, NULL, answer_calls, NULL) != 0) {
 		fprintf(stderr, "the host does not start: %s\n", complaint.text);
 		abort();
@@ -72,11 +78,13 @@ static void stop_host(void)
 	test_authority_destroy(authority);
 }
 
-static enum err greet_host(const struct address *address, const char *name, const struct secret *code)
+static enum err greet_host(const struct address *address, const char *name,
+                           const struct secret *code)
 {
 	const struct introducer introducer = { 1, sponsor_tls, code, PATIENCE_MS, true };
 	struct introduction introduction;
-	enum err err = introduction_open(&introducer, address, 2, name, deadline_in(PATIENCE_MS), &introduction, NULL);
+	enum err err = introduction_open(&introducer, address, 2, name, deadline_in(PATIENCE_MS),
+	                                 &introduction, NULL);
 	if (err != ERR_OK)
 		return err;
 	CU_ASSERT_TRUE(key_forms_has(&introduction.key, applicant.tls_key_hash));
@@ -87,7 +95,9 @@ static enum err greet_host(const struct address *address, const char *name, cons
 static void probe_tells_that_the_host_needs_a_code(void)
 {
 	bool needs_code = false;
-	CHECK_EQUAL(introduction_probe(sponsor_tls, &config.raft_listen, deadline_in(PATIENCE_MS), &needs_code, NULL), ERR_OK);
+	CHECK_EQUAL(introduction_probe(sponsor_tls, &config.raft_listen, deadline_in(PATIENCE_MS),
+	                               &needs_code, NULL),
+	            ERR_OK);
 	CU_ASSERT_TRUE(needs_code);
 }
 
@@ -106,8 +116,11 @@ static void silent_connections_do_not_block_the_sponsor(void)
 {
 	int silent[SILENT_CONNECTIONS];
 	for (size_t i = 0; i < SILENT_CONNECTIONS; i++) {
-		CHECK_EQUAL(address_connect(&config.raft_listen, deadline_in(PATIENCE_MS), &silent[i]), ERR_OK);
-		CHECK_EQUAL(write(silent[i], "\x16\x03", i % 3), (ssize_t)(i % 3)); /* the start of a TLS record */
+		CHECK_EQUAL(
+			address_connect(&config.raft_listen, deadline_in(PATIENCE_MS), &silent[i]),
+			ERR_OK);
+		/* the start of a TLS record */
+		CHECK_EQUAL(write(silent[i], "\x16\x03", i % 3), (ssize_t)(i % 3));
 	}
 	CHECK_EQUAL(greet_host(&config.raft_listen, "b", applicant.code), ERR_OK);
 	for (size_t i = 0; i < SILENT_CONNECTIONS; i++)
@@ -117,7 +130,9 @@ static void silent_connections_do_not_block_the_sponsor(void)
 static int connect_from(uint32_t source)
 {
 	struct sockaddr_in from = { .sin_family = AF_INET, .sin_addr = { htonl(source) } };
-	struct sockaddr_in to = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) }, .sin_port = htons(config.raft_listen.port) };
+	struct sockaddr_in to = { .sin_family = AF_INET,
+		                  .sin_addr = { htonl(INADDR_LOOPBACK) },
+		                  .sin_port = htons(config.raft_listen.port) };
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	CHECK_EQUAL(bind(fd, (struct sockaddr *)&from, sizeof from), 0);
 	CHECK_EQUAL(connect(fd, (struct sockaddr *)&to, sizeof to), 0);
@@ -148,7 +163,8 @@ static SSL *start_relay_side(SSL_CTX *context, int fd, int (*shake)(SSL *))
 static void forward_records(SSL *const sides[2])
 {
 	for (;;) {
-		struct pollfd wanted[] = { { SSL_get_fd(sides[0]), POLLIN, 0 }, { SSL_get_fd(sides[1]), POLLIN, 0 } };
+		struct pollfd wanted[] = { { SSL_get_fd(sides[0]), POLLIN, 0 },
+			                   { SSL_get_fd(sides[1]), POLLIN, 0 } };
 		char data[SSL3_RT_MAX_PLAIN_LENGTH];
 		int from = poll(wanted, 2, PATIENCE_MS) > 0 && !wanted[0].revents;
 		int size = SSL_read(sides[from], data, sizeof data);
@@ -157,7 +173,8 @@ static void forward_records(SSL *const sides[2])
 	}
 }
 
-/* Ends the sponsor's TLS, even with the host's own key, and forwards the plaintext on a second connection. */
+/* Ends the sponsor's TLS, even with the host's own key, and forwards the plaintext on a second
+ * connection. */
 static void *run_relay(void *listening)
 {
 	struct tls_credentials own;
@@ -169,7 +186,8 @@ static void *run_relay(void *listening)
 	socket_wait(*(int *)listening, POLLIN, deadline_in(PATIENCE_MS));
 	int to_sponsor = accept4(*(int *)listening, NULL, NULL, SOCK_CLOEXEC);
 	address_connect(&config.raft_listen, deadline_in(PATIENCE_MS), &to_host);
-	SSL *const sides[] = { start_relay_side(context, to_sponsor, SSL_accept), start_relay_side(context, to_host, SSL_connect) };
+	SSL *const sides[] = { start_relay_side(context, to_sponsor, SSL_accept),
+		               start_relay_side(context, to_host, SSL_connect) };
 	forward_records(sides);
 	SSL_free(sides[0]);
 	SSL_free(sides[1]);
@@ -192,9 +210,8 @@ static void proof_of_the_code_does_not_pass_a_relay(void)
 	close(listening);
 }
 
-TESTS_WITH("node: applicant", start_host, stop_host,
-	SAY(probe_tells_that_the_host_needs_a_code),
-	SAY(only_the_right_code_and_name_are_accepted),
-	SAY(silent_connections_do_not_block_the_sponsor),
-	SAY(silent_connections_evict_only_those_of_their_address),
-	SAY(proof_of_the_code_does_not_pass_a_relay))
+TESTS_WITH("node: applicant", start_host, stop_host, SAY(probe_tells_that_the_host_needs_a_code),
+           SAY(only_the_right_code_and_name_are_accepted),
+           SAY(silent_connections_do_not_block_the_sponsor),
+           SAY(silent_connections_evict_only_those_of_their_address),
+           SAY(proof_of_the_code_does_not_pass_a_relay))

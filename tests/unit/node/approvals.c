@@ -18,7 +18,8 @@ static Craton__Fault send_request(struct talk *sender, Craton__Request *request)
 	Craton__Reply *reply = talk_ask(sender, request);
 	Craton__Fault fault = reply->fault;
 	CHECK_EQUAL(reply->rv, CKR_OK);
-	waiting_act = reply->body_case == CRATON__REPLY__BODY_WAITING_ACT ? reply->waiting_act->id : 0;
+	waiting_act = reply->body_case == CRATON__REPLY__BODY_WAITING_ACT ? reply->waiting_act->id
+	                                                                  : 0;
 	CHECK_EQUAL(strstr(reply->complaint, "craton approve ") != NULL, waiting_act != 0);
 	reply_free(reply);
 	return fault;
@@ -33,8 +34,11 @@ static Craton__Fault add_approver(const char *name, EVP_PKEY *key)
 	Craton__Request request = CRATON__REQUEST__INIT;
 	uint8_t *der = NULL, claimed[SHA256_SIZE] = { (uint8_t)name[0] };
 	int size = i2d_PUBKEY(key, &der);
-	CU_ASSERT_FATAL(size > 0 && key_forms_parse((struct bytes){ der, (size_t)size }, certificate.summary.key, &certificate.summary.forms));
-	snprintf(certificate.summary.identity, sizeof certificate.summary.identity, "admin:%s", name);
+	CU_ASSERT_FATAL(size > 0 &&
+	                key_forms_parse((struct bytes){ der, (size_t)size },
+	                                certificate.summary.key, &certificate.summary.forms));
+	snprintf(certificate.summary.identity, sizeof certificate.summary.identity, "admin:%s",
+	         name);
 	info.identity = certificate.summary.identity;
 	info.key = (ProtobufCBinaryData){ sizeof claimed, claimed };
 	info.key_info = (ProtobufCBinaryData){ (size_t)size, der };
@@ -52,7 +56,7 @@ static Craton__Fault set_approvals(const char *value)
 {
 	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
-	body.name = (char *)(uintptr_t) "approvals";
+	body.name = (char *)(uintptr_t)"approvals";
 	body.value = (char *)(uintptr_t)value;
 	request.body_case = CRATON__REQUEST__BODY_CLUSTER_SET;
 	request.cluster_set = &body;
@@ -115,7 +119,11 @@ static Craton__Fault take_approval(void)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply reply = CRATON__REPLY__INIT;
-	struct context context = { .node = root.node, .client = &root.client, .request = &request, .reply = &reply, .deadline = deadline_in(PATIENCE_MS) };
+	struct context context = { .node = root.node,
+		                   .client = &root.client,
+		                   .request = &request,
+		                   .reply = &reply,
+		                   .deadline = deadline_in(PATIENCE_MS) };
 	CK_RV rv = approval_take(&context, "export", false, NULL);
 	Craton__Fault fault = reply.fault;
 	CHECK_EQUAL(rv == CKR_OK, fault == CRATON__FAULT__FAULT_NONE);
@@ -216,10 +224,10 @@ static void close_house(void)
 }
 
 TESTS_WITH("node: approvals", NULL, close_house,
-	SAY(approved_reset_sets_only_the_pin_that_was_asked_for),
-	SAY(so_of_a_slot_needs_no_approval),
-	SAY(retry_of_a_request_that_waited_does_not_use_the_approval),
-	SAY(one_key_in_two_forms_is_one_approver),
-	SAY(act_outside_the_log_needs_a_majority_only_with_approvals),
-	SAY(node_catches_up_before_it_finds_approvals_off),
-	SAY(status_counts_the_acts_but_has_not_their_words))
+           SAY(approved_reset_sets_only_the_pin_that_was_asked_for),
+           SAY(so_of_a_slot_needs_no_approval),
+           SAY(retry_of_a_request_that_waited_does_not_use_the_approval),
+           SAY(one_key_in_two_forms_is_one_approver),
+           SAY(act_outside_the_log_needs_a_majority_only_with_approvals),
+           SAY(node_catches_up_before_it_finds_approvals_off),
+           SAY(status_counts_the_acts_but_has_not_their_words))

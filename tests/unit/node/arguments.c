@@ -20,17 +20,24 @@ static const char *parse_line(const char *prefix, const char *line)
 	FILE *out = fmemopen(messages, sizeof messages - 1, "w");
 	bool is_valid = arguments_parse(argc, argv, out, &arguments);
 	fclose(out);
-	snprintf(verdict, sizeof verdict, "%s: %s", line, !is_valid ? "refused" : *messages ? "warned" : "accepted");
+	snprintf(verdict, sizeof verdict, "%s: %s", line,
+	         !is_valid   ? "refused"
+	         : *messages ? "warned"
+	                     : "accepted");
 	return verdict;
 }
 
-#define CHECK_LINE(line, verdict) CU_ASSERT_STRING_EQUAL(parse_line("-c FILE", line), line ": " verdict)
-#define CHECK_WHOLE_LINE(line, verdict) CU_ASSERT_STRING_EQUAL(parse_line("", line), line ": " verdict)
+#define CHECK_LINE(line, verdict) \
+	CU_ASSERT_STRING_EQUAL(parse_line("-c FILE", line), line ": " verdict)
+#define CHECK_WHOLE_LINE(line, verdict) \
+	CU_ASSERT_STRING_EQUAL(parse_line("", line), line ": " verdict)
 
 static void option_that_would_change_the_meaning_is_refused(void)
 {
 	CHECK_LINE("recover --copy --yes", "refused");
-	CU_ASSERT_STRING_EQUAL(messages, "cratond: --copy is an option of restore, not of this command; nothing was done\n");
+	CU_ASSERT_STRING_EQUAL(
+		messages,
+		"cratond: --copy is an option of restore, not of this command; nothing was done\n");
 	CHECK_LINE("--copy", "refused");
 	CHECK_LINE("join --copy", "refused");
 	CHECK_LINE("recover --from backup --yes", "refused");
@@ -46,7 +53,8 @@ static void option_that_would_change_the_meaning_is_refused(void)
 static void harmless_option_of_another_command_causes_a_warning(void)
 {
 	CHECK_LINE("domain create --yes", "warned");
-	CU_ASSERT_STRING_EQUAL(messages, "cratond: warning: --yes is an option of found, recover and restore, not of this command; it is ignored\n");
+	CU_ASSERT_STRING_EQUAL(messages, "cratond: warning: --yes is an option of found, recover "
+	                                 "and restore, not of this command; it is ignored\n");
 	CHECK_LINE("restore backup --so-pin-file so --level user", "warned");
 	CHECK_LINE("domain admit --json", "warned");
 	CHECK_LINE("domain admit --level user", "warned");
@@ -63,8 +71,11 @@ static void each_command_takes_its_own_options(void)
 	CHECK_LINE("domain create --so-pin-file so --level user", "accepted");
 	CHECK_LINE("domain renew --so-pin-file so --level user", "accepted");
 	CHECK_LINE("domain enroll --paired --level user --so-pin-file so", "accepted");
-	CHECK_LINE("domain enroll --from other --from-so-pin-file so --accept-level user --level user --so-pin-file so", "accepted");
-	CHECK_LINE("domain admit --so-pin-fd 3 --pin-fd 4 --fingerprint 00 --accept-level user", "accepted");
+	CHECK_LINE("domain enroll --from other --from-so-pin-file so --accept-level user --level "
+	           "user --so-pin-file so",
+	           "accepted");
+	CHECK_LINE("domain admit --so-pin-fd 3 --pin-fd 4 --fingerprint 00 --accept-level user",
+	           "accepted");
 	CHECK_LINE("--background", "accepted");
 	CHECK_LINE("--copy restore --address host:1 backup --yes", "accepted");
 	CU_ASSERT_STRING_EQUAL(arguments.line.command->name, "restore");
@@ -107,7 +118,8 @@ static void released_forms_of_getopt_keep_their_meaning(void)
 
 static void only_init_and_join_run_without_settings(void)
 {
-	CHECK_WHOLE_LINE("init --name a --address hsm-a --environment A=1 --environment=B=2", "accepted");
+	CHECK_WHOLE_LINE("init --name a --address hsm-a --environment A=1 --environment=B=2",
+	                 "accepted");
 	CU_ASSERT_STRING_EQUAL(arguments.setup.address, "hsm-a");
 	CHECK_EQUAL(arguments.setup.environment.count, 2);
 	CU_ASSERT_STRING_EQUAL(arguments.setup.environment.values[1], "B=2");
@@ -117,7 +129,8 @@ static void only_init_and_join_run_without_settings(void)
 	CHECK_WHOLE_LINE("--check", "refused");
 	CHECK_LINE("init", "refused");
 	CHECK_LINE("join --name b", "refused");
-	CU_ASSERT_STRING_EQUAL(messages, "cratond: --name is an option of init and join without -c, not of this command; nothing was done\n");
+	CU_ASSERT_STRING_EQUAL(messages, "cratond: --name is an option of init and join without "
+	                                 "-c, not of this command; nothing was done\n");
 }
 
 static void tables_of_commands_and_options_agree(void)
@@ -141,7 +154,8 @@ static void every_command_takes_json_unless_it_prints_other_data(void)
 	char others[256] = "";
 	for (const struct command *command = cratond_program.commands; command->name; command++)
 		if (!command_takes(command, "json"))
-			snprintf(others + strlen(others), sizeof others - strlen(others), "%s; ", command->name);
+			snprintf(others + strlen(others), sizeof others - strlen(others), "%s; ",
+			         command->name);
 	CU_ASSERT_STRING_EQUAL(others, "domain admit; completion; ");
 	CHECK_LINE("--check --json", "accepted");
 	CHECK_LINE("join --json", "accepted");
@@ -153,14 +167,20 @@ static void every_command_takes_json_unless_it_prints_other_data(void)
 
 static void settings_option_has_three_spellings(void)
 {
-	static const char *const lines[] = { "-c X pin", "pin -cX", "--conf X pin", "pin --conf=X", "--config=X pin", "pin --config X", "pin --co X", "pin --confi X" };
+	static const char *const lines[] = { "-c X pin",     "pin -cX",        "--conf X pin",
+		                             "pin --conf=X", "--config=X pin", "pin --config X",
+		                             "pin --co X",   "pin --confi X" };
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
 		CU_ASSERT_PTR_NOT_NULL(strstr(parse_line("", lines[i]), "accepted"));
-		CU_ASSERT_STRING_EQUAL(arguments.config_file ? arguments.config_file : lines[i], "X");
+		CU_ASSERT_STRING_EQUAL(arguments.config_file ? arguments.config_file : lines[i],
+		                       "X");
 	}
 }
 
-TESTS("node/arguments", SAY(every_command_takes_json_unless_it_prints_other_data), SAY(settings_option_has_three_spellings),
-      SAY(option_that_would_change_the_meaning_is_refused), SAY(harmless_option_of_another_command_causes_a_warning),
-      SAY(each_command_takes_its_own_options), SAY(wrong_words_are_refused), SAY(released_forms_of_getopt_keep_their_meaning),
+TESTS("node/arguments", SAY(every_command_takes_json_unless_it_prints_other_data),
+      SAY(settings_option_has_three_spellings),
+      SAY(option_that_would_change_the_meaning_is_refused),
+      SAY(harmless_option_of_another_command_causes_a_warning),
+      SAY(each_command_takes_its_own_options), SAY(wrong_words_are_refused),
+      SAY(released_forms_of_getopt_keep_their_meaning),
       SAY(only_init_and_join_run_without_settings), SAY(tables_of_commands_and_options_agree))

@@ -1,4 +1,5 @@
-/* Results in the log that tests/log/audit can't bring about with the programs. A real token, consensus of one. */
+/* Results in the log that tests/log/audit can't bring about with the programs. A real token,
+ * consensus of one. */
 #include "base/log/log_history.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
@@ -9,7 +10,8 @@ static size_t count_lines(const char *start, const char *part)
 	static struct log_event events[LOG_HISTORY_MAX];
 	size_t count = log_history_read(events, LOG_HISTORY_MAX), found = 0;
 	for (size_t i = 0; i < count; i++)
-		found += strncmp(events[i].text, start, strlen(start)) == 0 && strstr(events[i].text, part);
+		found += strncmp(events[i].text, start, strlen(start)) == 0 &&
+		         strstr(events[i].text, part);
 	return found;
 }
 
@@ -40,8 +42,10 @@ static void refusals_are_limited_for_each_client(void)
 	for (int i = 0; i < 50; i++)
 		remove_slot_as("noisy");
 	remove_slot_as("quiet");
-	CU_ASSERT_EQUAL(count_lines("remove slot", "result=refused reason=\"noisy may not administer"), 20);
-	CU_ASSERT_EQUAL(count_lines("remove slot", "result=refused reason=\"quiet may not administer"), 1);
+	CU_ASSERT_EQUAL(
+		count_lines("remove slot", "result=refused reason=\"noisy may not administer"), 20);
+	CU_ASSERT_EQUAL(
+		count_lines("remove slot", "result=refused reason=\"quiet may not administer"), 1);
 	stepped_clock_advance(1000);
 	remove_slot_as("noisy");
 	CU_ASSERT_EQUAL(count_lines("remove slot", "suppressed=30"), 1);
@@ -52,4 +56,6 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node/audit", log_history_start, tear_down, SAY(unconfirmed_destruction_is_logged_as_unknown), SAY(refusals_are_limited_for_each_client))
+TESTS_WITH("node/audit", log_history_start, tear_down,
+           SAY(unconfirmed_destruction_is_logged_as_unknown),
+           SAY(refusals_are_limited_for_each_client))

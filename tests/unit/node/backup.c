@@ -55,7 +55,8 @@ static bool has_ended(struct id *id, uint64_t *size, Craton__Fault *fault)
 {
 	Craton__Reply *reply = ask_begin(id);
 	*fault = reply->fault;
-	*size = reply->body_case == CRATON__REPLY__BODY_BACKUP_STATE ? reply->backup_state->size : 0;
+	*size = reply->body_case == CRATON__REPLY__BODY_BACKUP_STATE ? reply->backup_state->size
+	                                                             : 0;
 	reply_free(reply);
 	return *size || *fault != CRATON__FAULT__FAULT_NONE;
 }
@@ -118,7 +119,9 @@ static const char *fetch(struct id *id, uint64_t size)
 		Craton__Reply *reply = ask_read(id, at, 777);
 		CU_ASSERT_EQUAL_FATAL(reply->body_case, CRATON__REPLY__BODY_BACKUP_PIECE);
 		CU_ASSERT_NOT_EQUAL_FATAL(reply->backup_piece->data.len, 0);
-		CU_ASSERT_EQUAL(write(fd, reply->backup_piece->data.data, reply->backup_piece->data.len), (ssize_t)reply->backup_piece->data.len);
+		CU_ASSERT_EQUAL(
+			write(fd, reply->backup_piece->data.data, reply->backup_piece->data.len),
+			(ssize_t)reply->backup_piece->data.len);
 		at += reply->backup_piece->data.len;
 		reply_free(reply);
 	}
@@ -135,7 +138,8 @@ static bool holds(const char *path, const struct id *object, struct backup_reade
 	while (backup_reader_next(*reader, &record, NULL) == ERR_OK && record) {
 		if (record->content_case != CRATON__BACKUP_RECORD__CONTENT_OBJECT)
 			continue;
-		read = craton__object__unpack(NULL, record->object->object.len, record->object->object.data);
+		read = craton__object__unpack(NULL, record->object->object.len,
+		                              record->object->object.data);
 		CU_ASSERT_PTR_NOT_NULL_FATAL(read);
 		found |= memcmp(read->id.data, object->bytes, ID_SIZE) == 0;
 		craton__object__free_unpacked(read, NULL);
@@ -158,10 +162,13 @@ static void a_backup_holds_the_keys_and_is_authenticated_by_the_token(void)
 	CU_ASSERT_STRING_EQUAL(head->node, house.config.name);
 	CU_ASSERT_TRUE(id_from_bytes(&cluster, head->cluster.data, head->cluster.len));
 	CU_ASSERT_EQUAL_FATAL(head->domain.len, DOMAIN_ID_SIZE);
-	CU_ASSERT_EQUAL(memcmp(head->domain.data, domain_id(house.node->domain), DOMAIN_ID_SIZE), 0);
+	CU_ASSERT_EQUAL(memcmp(head->domain.data, domain_id(house.node->domain), DOMAIN_ID_SIZE),
+	                0);
 	CU_ASSERT_NOT_EQUAL(head->taken_ms, 0);
 	backup_reader_seal(reader, hash, mac);
-	CU_ASSERT_EQUAL(domain_mac_check(house.node->domain, BACKUP_PURPOSE, &(struct bytes){ hash, sizeof hash }, 1, mac), CKR_OK);
+	CU_ASSERT_EQUAL(domain_mac_check(house.node->domain, BACKUP_PURPOSE,
+	                                 &(struct bytes){ hash, sizeof hash }, 1, mac),
+	                CKR_OK);
 	backup_reader_close(reader);
 }
 
@@ -177,7 +184,8 @@ static void a_fetched_backup_is_forgotten_and_its_time_noted(void)
 	CU_ASSERT_EQUAL(end(&id, 1766000000000, &fault), CKR_OK);
 	CU_ASSERT_EQUAL(read_fault(&id), CRATON__FAULT__FAULT_UNKNOWN_OBJECT);
 	CU_ASSERT_EQUAL(last_ms(), 1766000000000);
-	CU_ASSERT_EQUAL(end(&id, 1766000001000, &fault), CKR_OK); /* as if another node had given it */
+	/* as if another node had given it */
+	CU_ASSERT_EQUAL(end(&id, 1766000001000, &fault), CKR_OK);
 	CU_ASSERT_EQUAL(last_ms(), 1766000001000);
 	CU_ASSERT_EQUAL(end(&id, 0, &fault), CKR_OK); /* given up */
 	CU_ASSERT_EQUAL(last_ms(), 1766000001000);
@@ -311,7 +319,8 @@ static void a_node_that_is_cut_off_gives_what_it_has(void)
 	Craton__Fault fault;
 	begin_without_backups();
 	fake_majority(false);
-	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NO_MAJORITY); /* it has just lost it, perhaps for a moment */
+	/* it has just lost it, perhaps for a moment */
+	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NO_MAJORITY);
 	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_NOT_EQUAL(end(&id, 1766000002000, &fault), CKR_OK);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NO_MAJORITY);
@@ -390,7 +399,10 @@ static unsigned count_records(const char *client)
 	CHECK_EQUAL(usage_flush(house.node->usage, deadline_in(PATIENCE_MS)), ERR_OK);
 	for (Craton__AuditChain chain = 0; chain < AUDIT_CHAIN_COUNT; chain++) {
 		Craton__AuditPage *page = NULL;
-		CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &(struct audit_query){ .chain = chain }, &page), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory,
+		                                            &(struct audit_query){ .chain = chain },
+		                                            &page),
+		                      ERR_OK);
 		for (size_t i = 0; i < page->n_records; i++)
 			count += strcmp(page->records[i]->client, client) == 0;
 		craton__audit_page__free_unpacked(page, NULL);
@@ -405,7 +417,8 @@ static void move_record_time(int64_t by_ms)
 	struct setting_event event;
 	buf_init(&list, SETTING_SIZE_MAX);
 	buf_init(&moved, SETTING_SIZE_MAX);
-	CU_ASSERT_EQUAL_FATAL(directory_setting(house.node->directory, SETTING_FOLLOWERS, &list), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_setting(house.node->directory, SETTING_FOLLOWERS, &list),
+	                      ERR_OK);
 	buf_add(&moved, list.data, sizeof(uint64_t));
 	buf_add_u64(&moved, (uint64_t)(followers_get_last_ms(house.node) + by_ms));
 	setting_event_init(&event, SETTING_FOLLOWERS, moved.data, moved.size);
@@ -494,21 +507,18 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node backup", NULL, tear_down,
-      SAY(a_fetched_backup_is_forgotten_and_its_time_noted),
-      SAY(a_backup_holds_the_keys_and_is_authenticated_by_the_token),
-      SAY(index_is_recorded_only_for_the_present_era),
-      SAY(node_supplies_the_index_for_an_earlier_client_that_has_its_file),
-      SAY(backup_time_of_the_future_counts_as_none),
-      SAY(too_many_backups_are_refused_until_one_has_gone),
-      SAY(a_backup_leaves_the_node_room_on_its_disk),
-      SAY(a_node_without_its_token_takes_no_backup_but_gives_one),
-      SAY(only_administrators_take_backups),
-      SAY(a_node_that_is_cut_off_gives_what_it_has),
-      SAY(follower_gets_one_record_an_hour_and_save_gets_three),
-      SAY(other_client_or_host_is_recorded_at_any_request),
-      SAY(node_that_is_cut_off_gives_a_follower_nothing),
-      SAY(backup_of_a_killed_follower_expires_soon),
-      SAY(a_node_that_stops_ends_its_backups),
-      SAY(backup_has_the_format_that_its_client_reads),
-      SAY(a_cluster_of_an_older_version_is_backed_up_without_a_note))
+TESTS_WITH("node backup", NULL, tear_down, SAY(a_fetched_backup_is_forgotten_and_its_time_noted),
+           SAY(a_backup_holds_the_keys_and_is_authenticated_by_the_token),
+           SAY(index_is_recorded_only_for_the_present_era),
+           SAY(node_supplies_the_index_for_an_earlier_client_that_has_its_file),
+           SAY(backup_time_of_the_future_counts_as_none),
+           SAY(too_many_backups_are_refused_until_one_has_gone),
+           SAY(a_backup_leaves_the_node_room_on_its_disk),
+           SAY(a_node_without_its_token_takes_no_backup_but_gives_one),
+           SAY(only_administrators_take_backups), SAY(a_node_that_is_cut_off_gives_what_it_has),
+           SAY(follower_gets_one_record_an_hour_and_save_gets_three),
+           SAY(other_client_or_host_is_recorded_at_any_request),
+           SAY(node_that_is_cut_off_gives_a_follower_nothing),
+           SAY(backup_of_a_killed_follower_expires_soon), SAY(a_node_that_stops_ends_its_backups),
+           SAY(backup_has_the_format_that_its_client_reads),
+           SAY(a_cluster_of_an_older_version_is_backed_up_without_a_note))

@@ -1,4 +1,5 @@
-/* The node's own part in records and revocations: the forms of a key, root's room below level 4, and who may forget. */
+/* The node's own part in records and revocations: the forms of a key, root's room below level 4,
+ * and who may forget. */
 #include "node/propose.h"
 #include "node/request/change.h"
 #include "store/certificates.h"
@@ -37,14 +38,18 @@ static struct written_key make_hash(const char *identity, unsigned number)
 	return key;
 }
 
-static struct written_key write_key(const char *identity, const EVP_PKEY *source, const char *point, const char *curve)
+static struct written_key write_key(const char *identity, const EVP_PKEY *source, const char *point,
+                                    const char *curve)
 {
 	struct written_key key = make_hash(identity, 0);
 	EVP_PKEY *copy = EVP_PKEY_dup((EVP_PKEY *)(uintptr_t)source);
-	CU_ASSERT_TRUE_FATAL(EVP_PKEY_set_utf8_string_param(copy, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, point) &&
-	                     EVP_PKEY_set_utf8_string_param(copy, OSSL_PKEY_PARAM_EC_ENCODING, curve));
+	CU_ASSERT_TRUE_FATAL(
+		EVP_PKEY_set_utf8_string_param(copy, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT,
+	                                       point) &&
+		EVP_PKEY_set_utf8_string_param(copy, OSSL_PKEY_PARAM_EC_ENCODING, curve));
 	key.size = (size_t)i2d_PUBKEY(copy, &(unsigned char *){ key.der });
-	CU_ASSERT_TRUE_FATAL(key_forms_parse((struct bytes){ key.der, key.size }, key.summary.key, &key.summary.forms));
+	CU_ASSERT_TRUE_FATAL(key_forms_parse((struct bytes){ key.der, key.size }, key.summary.key,
+	                                     &key.summary.forms));
 	EVP_PKEY_free(copy);
 	return key;
 }
@@ -56,7 +61,9 @@ static Craton__Fault send_request(struct tls *admin, Craton__Request *request)
 	struct id id = id_random();
 	Craton__Reply *reply = NULL;
 	if (admin) {
-		struct channel *channel = connect_to(&(struct address){ .host = "127.0.0.1", .port = (uint16_t)tls_port }, admin);
+		struct channel *channel = connect_to(
+			&(struct address){ .host = "127.0.0.1", .port = (uint16_t)tls_port },
+			admin);
 		request->request_id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
 		CHECK_EQUAL(hello(channel), ERR_OK);
 		CHECK_EQUAL(call(channel, request, PATIENCE_MS, DEADLINE_NEVER, &reply), ERR_OK);
@@ -101,7 +108,9 @@ static bool is_hash_revoked(struct written_key key)
 	struct key_forms written = { .count = 0 };
 	Craton__Revocation revocation;
 	key_forms_add(&written, key.summary.key);
-	CHECK_EQUAL(certificates_judge(house.node->directory, "client:other", &written, &revocation), ERR_OK);
+	CHECK_EQUAL(
+		certificates_judge(house.node->directory, "client:other", &written, &revocation),
+		ERR_OK);
 	return revocation == CRATON__REVOCATION__REVOKED_KEY;
 }
 
@@ -112,11 +121,14 @@ static void revocation_stores_the_usual_form_and_the_recorded_ones(void)
 	doors_open(0, 0);
 	for (enum naming naming = BY_FILE; naming <= BY_IDENTITY; naming++) {
 		EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
-		struct written_key rare = write_key("client:rare", key, "hybrid", "explicit"), compressed = write_key("client:short", key, "compressed", "named_curve");
+		struct written_key rare = write_key("client:rare", key, "hybrid", "explicit"),
+				   compressed = write_key("client:short", key, "compressed",
+		                                          "named_curve");
 		CHECK_EQUAL(record_key(naming == BY_FILE ? compressed : rare), DONE);
 		CHECK_EQUAL(revoke_key(NULL, rare, naming), DONE);
 		CU_ASSERT_TRUE(is_hash_revoked(rare));
-		CU_ASSERT_TRUE(is_hash_revoked(write_key("client:usual", key, "uncompressed", "named_curve")));
+		CU_ASSERT_TRUE(is_hash_revoked(
+			write_key("client:usual", key, "uncompressed", "named_curve")));
 		CHECK_EQUAL(is_hash_revoked(compressed), naming == BY_FILE);
 		EVP_PKEY_free(key);
 	}
@@ -127,9 +139,12 @@ static void key_revoked_in_another_form_is_not_recorded_at_either_level(void)
 {
 	doors_open(0, 0);
 	EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
-	CHECK_EQUAL(revoke_key(NULL, write_key("client:old", key, "hybrid", "named_curve"), BY_HASH), DONE);
+	CHECK_EQUAL(
+		revoke_key(NULL, write_key("client:old", key, "hybrid", "named_curve"), BY_HASH),
+		DONE);
 	for (seen_level = CERTIFICATES_LEVEL; seen_level <= KEY_FORMS_LEVEL; seen_level++)
-		CHECK_EQUAL(record_key(write_key("client:new", key, "compressed", "named_curve")), REFUSED);
+		CHECK_EQUAL(record_key(write_key("client:new", key, "compressed", "named_curve")),
+		            REFUSED);
 	EVP_PKEY_free(key);
 	doors_close();
 }
@@ -138,7 +153,8 @@ static void record_cannot_claim_another_key_as_its_form(void)
 {
 	doors_open(0, 0);
 	EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
-	struct written_key victim = write_key("admin:owner", key, "uncompressed", "named_curve"), thief = victim;
+	struct written_key victim = write_key("admin:owner", key, "uncompressed", "named_curve"),
+			   thief = victim;
 	thief.summary.key[0] ^= 1;
 	CHECK_EQUAL(record_key(thief), CRATON__FAULT__FAULT_MALFORMED);
 	thief.size = 0;
@@ -154,8 +170,11 @@ static void majority_is_kept_for_another_form_and_another_name_of_a_nodes_key(vo
 	struct tls_credentials own;
 	doors_open(0, 0);
 	CU_ASSERT_TRUE_FATAL(tls_get_credentials(house.node->tls, &own));
-	CHECK_EQUAL(revoke_key(NULL, write_key("client:mask", own.key, "compressed", "named_curve"), BY_HASH), REFUSED);
-	CHECK_EQUAL(record_key(write_key("client:mask", own.key, "uncompressed", "named_curve")), DONE);
+	CHECK_EQUAL(revoke_key(NULL, write_key("client:mask", own.key, "compressed", "named_curve"),
+	                       BY_HASH),
+	            REFUSED);
+	CHECK_EQUAL(record_key(write_key("client:mask", own.key, "uncompressed", "named_curve")),
+	            DONE);
 	CHECK_EQUAL(revoke_key(NULL, make_hash("client:mask", 0), BY_IDENTITY), REFUSED);
 	tls_release_credentials(&own);
 	doors_close();
@@ -166,9 +185,13 @@ static void library_excludes_a_node_by_another_form_after_a_flood_of_keys(void)
 	struct tls_credentials own;
 	doors_open(0, 0);
 	struct tls *tls = test_authority_tls(house.authority, IDENTITY_CLIENT, "library");
-	struct channel *channel = connect_to(&(struct address){ .host = "127.0.0.1", .port = (uint16_t)tls_port }, tls);
+	struct channel *channel = connect_to(
+		&(struct address){ .host = "127.0.0.1", .port = (uint16_t)tls_port }, tls);
 	for (unsigned i = 1; i <= TLS_REVOKED_KEYS_MAX + 1; i++)
-		revoked_keys_learn(channel, &(ProtobufCBinaryData){ SHA256_SIZE, (uint8_t[SHA256_SIZE]){ (uint8_t)i, (uint8_t)(i >> 8) } });
+		revoked_keys_learn(
+			channel, &(ProtobufCBinaryData){
+					 SHA256_SIZE,
+					 (uint8_t[SHA256_SIZE]){ (uint8_t)i, (uint8_t)(i >> 8) } });
 	CU_ASSERT_FALSE(revoked_keys_check_peer(channel));
 	CU_ASSERT_TRUE_FATAL(tls_get_credentials(house.node->tls, &own));
 	struct written_key compressed = write_key("node:a", own.key, "compressed", "named_curve");
@@ -213,7 +236,8 @@ static void fill_list(unsigned count)
 	Craton__Event event = EVENT_OF(CERTIFICATES_REVOKED, certificates_revoked, &change);
 	change.targets = targets;
 	while (count) {
-		for (change.n_targets = 0; count && change.n_targets < REVOCATION_TARGETS_MAX; change.n_targets++) {
+		for (change.n_targets = 0; count && change.n_targets < REVOCATION_TARGETS_MAX;
+		     change.n_targets++) {
 			size_t i = change.n_targets;
 			keys[i] = make_hash("client:made-up", count--);
 			messages[i] = certificate_summary_message(&keys[i].summary);
@@ -242,10 +266,9 @@ static void last_entries_are_for_root_below_level_4(void)
 }
 
 TESTS_WITH("node: certificate_entries", NULL, the_end,
-	SAY(revocation_stores_the_usual_form_and_the_recorded_ones),
-	SAY(key_revoked_in_another_form_is_not_recorded_at_either_level),
-	SAY(record_cannot_claim_another_key_as_its_form),
-	SAY(majority_is_kept_for_another_form_and_another_name_of_a_nodes_key),
-	SAY(library_excludes_a_node_by_another_form_after_a_flood_of_keys),
-	SAY(only_root_forgets_a_revocation),
-	SAY(last_entries_are_for_root_below_level_4))
+           SAY(revocation_stores_the_usual_form_and_the_recorded_ones),
+           SAY(key_revoked_in_another_form_is_not_recorded_at_either_level),
+           SAY(record_cannot_claim_another_key_as_its_form),
+           SAY(majority_is_kept_for_another_form_and_another_name_of_a_nodes_key),
+           SAY(library_excludes_a_node_by_another_form_after_a_flood_of_keys),
+           SAY(only_root_forgets_a_revocation), SAY(last_entries_are_for_root_below_level_4))

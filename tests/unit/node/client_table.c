@@ -25,7 +25,8 @@ static void end_table(struct client_table *table)
 	unlink(path);
 }
 
-static struct client_entry *connect_client(struct client_table *table, const char *identity, const char *program, const char *version)
+static struct client_entry *connect_client(struct client_table *table, const char *identity,
+                                           const char *program, const char *version)
 {
 	struct certificate_summary certificate = { .expires_ms = 1234 };
 	Craton__Hello hello = CRATON__HELLO__INIT;
@@ -44,7 +45,8 @@ static Craton__ClientListReply *list_clients(struct client_table *table)
 	return list;
 }
 
-static void check_only_client(struct client_table *table, Craton__Library library, const char *version, uint32_t connections)
+static void check_only_client(struct client_table *table, Craton__Library library,
+                              const char *version, uint32_t connections)
 {
 	Craton__ClientListReply *list = list_clients(table);
 	CU_ASSERT_EQUAL_FATAL(list->n_clients, 1);
@@ -78,7 +80,8 @@ static void version_is_that_of_the_last_library(void)
 
 static void only_the_thread_writes_and_a_restart_reads(void)
 {
-	struct client_table *table = client_table_create(folder), *restarted = client_table_create(folder);
+	struct client_table *table = client_table_create(folder),
+			    *restarted = client_table_create(folder);
 	connect_client(table, "client:web", LIBRARY, "0.3.0");
 	CHECK_EQUAL(access(path, F_OK), -1);
 	CHECK_EQUAL(client_table_start(table), true);
@@ -96,7 +99,8 @@ static void damaged_file_is_replaced_at_the_end(void)
 		struct client_table *table = client_table_create(folder);
 		CHECK_EQUAL(client_table_start(table), true);
 		if (run == 0)
-			client_table_disconnect(table, connect_client(table, "client:web", LIBRARY, "0.3.0"));
+			client_table_disconnect(
+				table, connect_client(table, "client:web", LIBRARY, "0.3.0"));
 		check_only_client(table, CRATON__LIBRARY__LIBRARY_VERSIONED, "0.3.0", 0);
 		client_table_destroy(table);
 	}

@@ -1,5 +1,6 @@
-/* A connection remembers its last valid slot and ticket until the next log entry is applied. So each case first makes it remember them, and then
- * sends the request under test without a mutation in between. */
+/* A connection remembers its last valid slot and ticket until the next log entry is applied. So
+ * each case first makes it remember them, and then sends the request under test without a mutation
+ * in between. */
 #include "tests/unit/node/asks.h"
 
 static void check_signs(const struct id *key)
@@ -116,7 +117,8 @@ static void repeated_change_of_pin_does_not_renew_an_ended_login(void)
 	Craton__Fault fault;
 	Craton__SetPin body = CRATON__SET_PIN__INIT;
 	body.role = CRATON__ROLE__ROLE_USER;
-	body.old_pin = body.new_pin = (ProtobufCBinaryData){ strlen(USER_PIN), (uint8_t *)USER_PIN };
+	body.old_pin = body.new_pin = (ProtobufCBinaryData){ strlen(USER_PIN),
+		                                             (uint8_t *)USER_PIN };
 	REQUEST(SET_PIN, set_pin, body);
 	begin();
 	CU_ASSERT_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
@@ -191,12 +193,12 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: credentials", start_node, stop_node,
-	SAY(remembered_ticket_does_not_sign_in_another_slot),
-	SAY(remembered_ticket_does_not_vouch_for_an_altered_one),
-	SAY(remembered_ticket_gives_no_role_to_a_request_without_it),
-	SAY(remembered_ticket_ends_with_a_logout_on_another_connection),
-	SAY(ticket_is_refused_to_another_client),
-	SAY(repeated_change_of_pin_does_not_renew_an_ended_login),
-	SAY(remembered_slot_does_not_open_a_hidden_one),
-	SAY(remembered_slot_is_hidden_once_its_list_changes),
-	SAY(slot_that_is_created_with_a_list_is_hidden_from_other_clients))
+           SAY(remembered_ticket_does_not_sign_in_another_slot),
+           SAY(remembered_ticket_does_not_vouch_for_an_altered_one),
+           SAY(remembered_ticket_gives_no_role_to_a_request_without_it),
+           SAY(remembered_ticket_ends_with_a_logout_on_another_connection),
+           SAY(ticket_is_refused_to_another_client),
+           SAY(repeated_change_of_pin_does_not_renew_an_ended_login),
+           SAY(remembered_slot_does_not_open_a_hidden_one),
+           SAY(remembered_slot_is_hidden_once_its_list_changes),
+           SAY(slot_that_is_created_with_a_list_is_hidden_from_other_clients))

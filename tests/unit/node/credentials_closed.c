@@ -1,4 +1,5 @@
-/* While the version gate is closed, a change of PIN ends all logins of its slot. Only the retry of that very change may come with its old ticket. */
+/* While the version gate is closed, a change of PIN ends all logins of its slot. Only the retry of
+ * that very change may come with its old ticket. */
 #include "node/request/change.h"
 #include "tests/unit/node/pin_asks.h"
 
@@ -77,7 +78,8 @@ static void rights_are_refused_with_the_advice_to_upgrade(void)
 	reply_free(reply);
 }
 
-/* The fake opens no gate, so nothing else raises the level. The event names no slot, and changes nothing. */
+/* The fake opens no gate, so nothing else raises the level. The event names no slot, and changes
+ * nothing. */
 static void event_gets_the_level_in_the_row_of_its_request(void)
 {
 	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
@@ -91,7 +93,9 @@ static void event_gets_the_level_in_the_row_of_its_request(void)
 	request.body_case = BODY(SLOT_LOGOUT);
 	request.slot_logout = &body;
 	change.slot = UINT32_MAX;
-	struct context context = { .node = house.node, .client = &talk.client, .request = &request, .reply = &reply };
+	struct context context = {
+		.node = house.node, .client = &talk.client, .request = &request, .reply = &reply
+	};
 	change_commit(&context, &key, &event, DEADLINE_NEVER, &record);
 	context_clear_fault(&context);
 	CHECK_EQUAL(fake_level(), LOGINS_LEVEL);
@@ -110,9 +114,8 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: credentials_closed", start_node, stop_node,
-	SAY(retry_does_not_make_the_old_ticket_valid_for_other_requests),
-	SAY(old_ticket_is_refused_for_a_new_change_of_pin),
-	SAY(retry_is_refused_after_a_later_change_of_pin),
-	SAY(logout_of_all_clients_is_refused),
-	SAY(rights_are_refused_with_the_advice_to_upgrade),
-	SAY(event_gets_the_level_in_the_row_of_its_request))
+           SAY(retry_does_not_make_the_old_ticket_valid_for_other_requests),
+           SAY(old_ticket_is_refused_for_a_new_change_of_pin),
+           SAY(retry_is_refused_after_a_later_change_of_pin), SAY(logout_of_all_clients_is_refused),
+           SAY(rights_are_refused_with_the_advice_to_upgrade),
+           SAY(event_gets_the_level_in_the_row_of_its_request))

@@ -10,7 +10,8 @@ static atomic_bool refuses_digests, are_unlike, is_gate_closed;
 
 CK_RV intercept_token_call(const char *function)
 {
-	return refuses_digests && strcmp(function, "C_DigestInit") == 0 ? CKR_MECHANISM_INVALID : CKR_OK;
+	return refuses_digests && strcmp(function, "C_DigestInit") == 0 ? CKR_MECHANISM_INVALID
+	                                                                : CKR_OK;
 }
 
 bool __wrap_proofs_are_tokens_unlike(const struct node *node);
@@ -41,7 +42,8 @@ static void expect_check_value(CK_OBJECT_HANDLE key, const CK_BYTE *expected)
 static CK_OBJECT_HANDLE generate_deferred(CK_BYTE block[BLOCK_SIZE])
 {
 	generate_secret(session, CKM_AES_KEY_GEN, NULL, 0);
-	CK_OBJECT_HANDLE key = generate_secret(session, CKM_AES_KEY_GEN, TEMPLATE(YES(CKA_EXTRACTABLE), YES(CKA_DERIVE)));
+	CK_OBJECT_HANDLE key = generate_secret(session, CKM_AES_KEY_GEN,
+	                                       TEMPLATE(YES(CKA_EXTRACTABLE), YES(CKA_DERIVE)));
 	encrypt_zeros(session, key, block);
 	return key;
 }
@@ -61,13 +63,15 @@ static bool is_found(CK_OBJECT_HANDLE key, CK_ATTRIBUTE *wanted, CK_ULONG count)
 
 static void check_value_is_right_for_every_origin_after_the_token_has_lost_the_key(void)
 {
-	CK_BYTE block[BLOCK_SIZE], derived_block[BLOCK_SIZE], value[32] = "the value of a generic secret", digest[SHA_DIGEST_LENGTH];
+	CK_BYTE block[BLOCK_SIZE], derived_block[BLOCK_SIZE],
+		value[32] = "the value of a generic secret", digest[SHA_DIGEST_LENGTH];
 	CK_OBJECT_HANDLE generated = generate_deferred(block), unwrapped, decrypting, imported;
 	struct wrapped_key wrapped = wrap_secret(CKM_AES_KEY_WRAP, generated, generated);
 	CK_OBJECT_HANDLE derived = derive_secret(session, generated, NULL, 0);
 	for (int i = 0; i < 2; i++) {
 		MUST(unwrap_secret(session, &wrapped, CKK_AES, NULL, 0, &unwrapped));
-		MUST(unwrap_secret(session, &wrapped, CKK_AES, TEMPLATE(NO(CKA_ENCRYPT), NO(CKA_EXTRACTABLE)), &decrypting));
+		MUST(unwrap_secret(session, &wrapped, CKK_AES,
+		                   TEMPLATE(NO(CKA_ENCRYPT), NO(CKA_EXTRACTABLE)), &decrypting));
 		MUST(import_secret(CKK_GENERIC_SECRET, value, sizeof value, NULL, 0, &imported));
 	}
 	encrypt_zeros(session, derived, derived_block);
@@ -94,8 +98,10 @@ static void search_finds_session_key_by_its_check_value(void)
 	CK_BYTE block[BLOCK_SIZE];
 	CK_OBJECT_HANDLE key = generate_deferred(block);
 	CU_ASSERT_TRUE(is_found(key, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE })));
-	CU_ASSERT_TRUE(is_found(key, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }, YES(CKA_DERIVE))));
-	CU_ASSERT_FALSE(is_found(key, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }, NO(CKA_DERIVE))));
+	CU_ASSERT_TRUE(
+		is_found(key, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }, YES(CKA_DERIVE))));
+	CU_ASSERT_FALSE(
+		is_found(key, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }, NO(CKA_DERIVE))));
 	CU_ASSERT_FALSE(is_found(key, TEMPLATE({ CKA_CHECK_VALUE, block, 0 })));
 	block[0] ^= 1;
 	CU_ASSERT_FALSE(is_found(key, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE })));
@@ -106,10 +112,14 @@ static void copies_and_changed_keys_have_the_check_value(void)
 	CK_BYTE block[BLOCK_SIZE];
 	CK_OBJECT_HANDLE key = generate_deferred(block), copy;
 	MUST(p11->C_CopyObject(session, key, TEMPLATE(YES(CKA_TOKEN)), &copy));
-	CU_ASSERT_TRUE(is_found(copy, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }, YES(CKA_TOKEN))));
-	MUST(p11->C_CopyObject(session, key, TEMPLATE(NO(CKA_EXTRACTABLE), YES(CKA_SENSITIVE)), &copy));
+	CU_ASSERT_TRUE(
+		is_found(copy, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }, YES(CKA_TOKEN))));
+	MUST(p11->C_CopyObject(session, key, TEMPLATE(NO(CKA_EXTRACTABLE), YES(CKA_SENSITIVE)),
+	                       &copy));
 	expect_check_value(copy, block);
-	CU_ASSERT_EQUAL(p11->C_CopyObject(session, key, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }), &copy), CKR_OK);
+	CU_ASSERT_EQUAL(p11->C_CopyObject(session, key,
+	                                  TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }), &copy),
+	                CKR_OK);
 	MUST(p11->C_SetAttributeValue(session, key, TEMPLATE(NO(CKA_DERIVE))));
 	expect_check_value(key, block);
 	MUST(p11->C_SetAttributeValue(session, key, TEMPLATE(NO(CKA_ENCRYPT))));
@@ -122,7 +132,9 @@ static void emptied_check_value_stays_empty(void)
 	CK_OBJECT_HANDLE key = generate_deferred(block);
 	MUST(p11->C_SetAttributeValue(session, key, TEMPLATE({ CKA_CHECK_VALUE, block, 0 })));
 	expect_check_value(key, NULL);
-	expect_check_value(generate_secret(session, CKM_AES_KEY_GEN, TEMPLATE({ CKA_CHECK_VALUE, block, 0 })), NULL);
+	expect_check_value(
+		generate_secret(session, CKM_AES_KEY_GEN, TEMPLATE({ CKA_CHECK_VALUE, block, 0 })),
+		NULL);
 }
 
 static void check_value_in_a_template_is_compared(void)
@@ -130,9 +142,13 @@ static void check_value_in_a_template_is_compared(void)
 	CK_BYTE block[BLOCK_SIZE];
 	CK_OBJECT_HANDLE key = generate_deferred(block), unwrapped;
 	struct wrapped_key wrapped = wrap_secret(CKM_AES_KEY_WRAP, key, key);
-	CU_ASSERT_EQUAL(unwrap_secret(session, &wrapped, CKK_AES, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }), &unwrapped), CKR_OK);
+	CU_ASSERT_EQUAL(unwrap_secret(session, &wrapped, CKK_AES,
+	                              TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }), &unwrapped),
+	                CKR_OK);
 	block[0] ^= 1;
-	CU_ASSERT_EQUAL(unwrap_secret(session, &wrapped, CKK_AES, TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }), &unwrapped), CKR_ATTRIBUTE_VALUE_INVALID);
+	CU_ASSERT_EQUAL(unwrap_secret(session, &wrapped, CKK_AES,
+	                              TEMPLATE({ CKA_CHECK_VALUE, block, CHECK_SIZE }), &unwrapped),
+	                CKR_ATTRIBUTE_VALUE_INVALID);
 }
 
 static void wrap_template_sees_the_check_value(void)
@@ -140,9 +156,12 @@ static void wrap_template_sees_the_check_value(void)
 	CK_BYTE block[BLOCK_SIZE], other_block[BLOCK_SIZE];
 	CK_OBJECT_HANDLE key = generate_deferred(block), other = generate_deferred(other_block);
 	CK_ATTRIBUTE inner = { CKA_CHECK_VALUE, block, CHECK_SIZE };
-	CK_OBJECT_HANDLE wrapping_key = generate_secret(session, CKM_AES_KEY_GEN, TEMPLATE({ CKA_WRAP_TEMPLATE, &inner, sizeof inner }));
+	CK_OBJECT_HANDLE wrapping_key = generate_secret(
+		session, CKM_AES_KEY_GEN, TEMPLATE({ CKA_WRAP_TEMPLATE, &inner, sizeof inner }));
 	struct wrapped_key wrapped = wrap_secret(CKM_AES_KEY_WRAP, wrapping_key, key);
-	CU_ASSERT_EQUAL(p11->C_WrapKey(session, &(CK_MECHANISM){ CKM_AES_KEY_WRAP, NULL, 0 }, wrapping_key, other, wrapped.bytes, &wrapped.size), CKR_KEY_HANDLE_INVALID);
+	CU_ASSERT_EQUAL(p11->C_WrapKey(session, &(CK_MECHANISM){ CKM_AES_KEY_WRAP, NULL, 0 },
+	                               wrapping_key, other, wrapped.bytes, &wrapped.size),
+	                CKR_KEY_HANDLE_INVALID);
 }
 
 /* ---- when the node defers */
@@ -202,9 +221,7 @@ TESTS_WITH("deferred check values", library_open, library_close,
            SAY(check_value_is_right_for_every_origin_after_the_token_has_lost_the_key),
            SAY(check_value_of_an_odd_length_is_right),
            SAY(search_finds_session_key_by_its_check_value),
-           SAY(copies_and_changed_keys_have_the_check_value),
-           SAY(emptied_check_value_stays_empty),
-           SAY(check_value_in_a_template_is_compared),
-           SAY(wrap_template_sees_the_check_value),
+           SAY(copies_and_changed_keys_have_the_check_value), SAY(emptied_check_value_stays_empty),
+           SAY(check_value_in_a_template_is_compared), SAY(wrap_template_sees_the_check_value),
            SAY(check_value_is_deferred_only_if_library_and_members_can_compute_it),
            SAY(check_value_is_not_deferred_on_a_token_that_only_tells_it))

@@ -42,7 +42,5 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node: domain_backup", begin, tear_down,
-	SAY(token_opens_a_backup_of_its_domain),
-	SAY(backup_of_another_domain_is_told),
-	SAY(forged_backup_is_told))
+TESTS_WITH("node: domain_backup", begin, tear_down, SAY(token_opens_a_backup_of_its_domain),
+           SAY(backup_of_another_domain_is_told), SAY(forged_backup_is_told))

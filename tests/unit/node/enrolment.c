@@ -1,11 +1,13 @@
-/* The request and the answer of an enrolment are accepted only from a node of the cluster, and only for this enrolment. */
+/* The request and the answer of an enrolment are accepted only from a node of the cluster, and only
+ * for this enrolment. */
 #include "node/enrol/message.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <openssl/pem.h>
 #include <string.h>
 
-static const struct bytes key = { "a transport key", 15 }, other_key = { "another transport key", 21 };
+static const struct bytes key = { "a transport key", 15 },
+			  other_key = { "another transport key", 21 };
 static const struct bytes wrapped = { "wrapped domain keys", 19 };
 
 static struct test_authority *authority;
@@ -44,7 +46,8 @@ static void write_answer(struct tls *signer)
 {
 	enrol_request_set_key(&request, &key);
 	buf_reset(&text);
-	CU_ASSERT_EQUAL_FATAL(enrol_answer_write(signer, &request, &wrapped, &text, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(enrol_answer_write(signer, &request, &wrapped, &text, &complaint),
+	                      ERR_OK);
 }
 
 static enum err read_request(void)
@@ -52,11 +55,13 @@ static enum err read_request(void)
 	return enrol_request_read(a, &(struct bytes){ text.data, text.size }, &parsed, &complaint);
 }
 
-static enum err read_answer(struct tls *verifier, const struct bytes *transport_key, struct identity *signer)
+static enum err read_answer(struct tls *verifier, const struct bytes *transport_key,
+                            struct identity *signer)
 {
 	enrol_request_set_key(&request, transport_key);
 	buf_reset(&out);
-	return enrol_answer_read(verifier, &request, &(struct bytes){ text.data, text.size }, signer, &out, &complaint);
+	return enrol_answer_read(verifier, &request, &(struct bytes){ text.data, text.size },
+	                         signer, &out, &complaint);
 }
 
 static bool is_trusted_request_of_b(void)
@@ -93,7 +98,8 @@ static void change_message(const char *from, const char *to)
 static void signed_request_has_the_name_of_its_certificate(void)
 {
 	write_request(b, (struct enrol_request){ .name = "other", .level = DOMAIN_TRUSTED });
-	CU_ASSERT_PTR_NOT_NULL(memmem(text.data, text.size, "-----BEGIN CRATON ENROLMENT REQUEST-----", 40));
+	CU_ASSERT_PTR_NOT_NULL(
+		memmem(text.data, text.size, "-----BEGIN CRATON ENROLMENT REQUEST-----", 40));
 	CHECK_EQUAL(read_request(), ERR_OK);
 	CU_ASSERT_TRUE(parsed.is_signed && is_trusted_request_of_b());
 }
@@ -125,7 +131,8 @@ static void changed_request_is_refused_or_unsigned_or_the_same(void)
 	for (size_t i = strcspn((const char *)text.data, "\n"); text.data[i] != '-'; i++) {
 		uint8_t before = text.data[i];
 		text.data[i] = before == 'A' ? 'B' : 'A';
-		CU_ASSERT_TRUE(read_request() != ERR_OK || !parsed.is_signed || is_trusted_request_of_b());
+		CU_ASSERT_TRUE(read_request() != ERR_OK || !parsed.is_signed ||
+		               is_trusted_request_of_b());
 		text.data[i] = before;
 	}
 	CHECK_EQUAL(read_request(), ERR_OK);
@@ -146,7 +153,10 @@ static void answer_is_valid_for_its_request_only(void)
 
 static void unsigned_request_names_its_token(void)
 {
-	write_request(NULL, (struct enrol_request){ .name = "safe-1", .label = "a \033label", .serial = "0123456789abcdef", .is_spare = true });
+	write_request(NULL, (struct enrol_request){ .name = "safe-1",
+	                                            .label = "a \033label",
+	                                            .serial = "0123456789abcdef",
+	                                            .is_spare = true });
 	CHECK_EQUAL(read_request(), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(parsed.name, "safe-1");
 	CU_ASSERT_STRING_EQUAL(parsed.label, "a ?label");
@@ -180,11 +190,16 @@ static void node_refuses_an_unsigned_answer(void)
 static void other_text_is_malformed(void)
 {
 	static const char *const texts[] = {
-		"", "hello", "-----BEGIN CRATON ENROLMENT REQUEST-----\n",
-		"-----BEGIN CRATON ENROLMENT REQUEST-----\nAAAA\n-----END CRATON ENROLMENT REQUEST-----\n",
+		"",
+		"hello",
+		"-----BEGIN CRATON ENROLMENT REQUEST-----\n",
+		"-----BEGIN CRATON ENROLMENT REQUEST-----\nAAAA\n-----END CRATON ENROLMENT "
+		"REQUEST-----\n",
 	};
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-		CHECK_EQUAL(enrol_request_read(a, &(struct bytes){ texts[i], strlen(texts[i]) }, &parsed, &complaint), ERR_MALFORMED);
+		CHECK_EQUAL(enrol_request_read(a, &(struct bytes){ texts[i], strlen(texts[i]) },
+		                               &parsed, &complaint),
+		            ERR_MALFORMED);
 }
 
 static void reply_of_release_0_2_0_parses(void)
@@ -206,8 +221,10 @@ static void messages_of_release_0_3_0_tell_of_no_witness(void)
 	enrol_call_write(&call, &text);
 	enrol_reply_write(&reply, &out);
 	for (size_t cut = 0; cut <= 1; cut++) {
-		CHECK_EQUAL(enrol_call_parse(&(struct bytes){ text.data, text.size - cut }, &call), ERR_OK);
-		CHECK_EQUAL(enrol_reply_parse(&(struct bytes){ out.data, out.size - cut }, &reply), ERR_OK);
+		CHECK_EQUAL(enrol_call_parse(&(struct bytes){ text.data, text.size - cut }, &call),
+		            ERR_OK);
+		CHECK_EQUAL(enrol_reply_parse(&(struct bytes){ out.data, out.size - cut }, &reply),
+		            ERR_OK);
 		CHECK_EQUAL(call.knows_witnesses, !cut);
 		CHECK_EQUAL(reply.is_witness, !cut);
 	}
@@ -225,26 +242,26 @@ static void host_that_asks_for_the_domain_keys_is_no_witness(void)
 static void grant_cannot_add_a_line_to_the_settings(void)
 {
 	static const uint8_t secret[ENROL_SECRET_SIZE];
-	struct enrol_grant grant = { .authority = key, .secret = { secret, sizeof secret }, .host = "hsm-b" }, read;
+	struct enrol_grant grant = { .authority = key,
+		                     .secret = { secret, sizeof secret },
+		                     .host = "hsm-b" },
+			   read;
 	buf_reset(&text);
 	enrol_grant_write(&grant, &text);
 	CHECK_EQUAL(enrol_grant_parse(&(struct bytes){ text.data, text.size }, &read), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(read.host, "hsm-b");
 	text.data[text.size - 2] = '\n';
-	CHECK_EQUAL(enrol_grant_parse(&(struct bytes){ text.data, text.size }, &read), ERR_MALFORMED);
+	CHECK_EQUAL(enrol_grant_parse(&(struct bytes){ text.data, text.size }, &read),
+	            ERR_MALFORMED);
 }
 
 TESTS_WITH("node: enrolment", set_up, tear_down,
-	SAY(signed_request_has_the_name_of_its_certificate),
-	SAY(request_of_a_client_is_refused),
-	SAY(request_of_a_foreign_node_is_refused),
-	SAY(changed_request_is_refused_or_unsigned_or_the_same),
-	SAY(answer_is_valid_for_its_request_only),
-	SAY(unsigned_request_names_its_token),
-	SAY(lower_level_of_a_request_is_signed),
-	SAY(node_refuses_an_unsigned_answer),
-	SAY(other_text_is_malformed),
-	SAY(reply_of_release_0_2_0_parses),
-	SAY(messages_of_release_0_3_0_tell_of_no_witness),
-	SAY(host_that_asks_for_the_domain_keys_is_no_witness),
-	SAY(grant_cannot_add_a_line_to_the_settings))
+           SAY(signed_request_has_the_name_of_its_certificate), SAY(request_of_a_client_is_refused),
+           SAY(request_of_a_foreign_node_is_refused),
+           SAY(changed_request_is_refused_or_unsigned_or_the_same),
+           SAY(answer_is_valid_for_its_request_only), SAY(unsigned_request_names_its_token),
+           SAY(lower_level_of_a_request_is_signed), SAY(node_refuses_an_unsigned_answer),
+           SAY(other_text_is_malformed), SAY(reply_of_release_0_2_0_parses),
+           SAY(messages_of_release_0_3_0_tell_of_no_witness),
+           SAY(host_that_asks_for_the_domain_keys_is_no_witness),
+           SAY(grant_cannot_add_a_line_to_the_settings))

@@ -1,5 +1,6 @@
-/* The domain keys, backups and changes of trust are recorded first, and a certificate counts only where the node can know of its revocation.
- * The test plays the worker that wraps the keys, and the approvers. admission.c has the calls to a member's host. */
+/* The domain keys, backups and changes of trust are recorded first, and a certificate counts only
+ * where the node can know of its revocation. The test plays the worker that wraps the keys, and the
+ * approvers. admission.c has the calls to a member's host. */
 #include "base/file.h"
 #include "base/path.h"
 #include "base/text/format.h"
@@ -21,14 +22,22 @@
 #define NO_MAJORITY CRATON__FAULT__FAULT_NO_MAJORITY
 
 static struct talk bob; /* an administrator with a certificate; `talk` is root */
-static struct peer_certificate certificate = { .summary = { .identity = "admin:bob", .key = { 1 }, .forms = { .hashes = { { 1 } }, .count = 1 } } };
-static struct enrol_request spare = { .name = "safe", .label = "a \"label\"", .serial = "11", .is_spare = true, .level = DOMAIN_TRUSTED };
+static struct peer_certificate certificate = { .summary = { .identity = "admin:bob",
+	                                                    .key = { 1 },
+	                                                    .forms = { .hashes = { { 1 } },
+	                                                               .count = 1 } } };
+static struct enrol_request spare = { .name = "safe",
+	                              .label = "a \"label\"",
+	                              .serial = "11",
+	                              .is_spare = true,
+	                              .level = DOMAIN_TRUSTED };
 static char fingerprint[256], refusal[512];
 static unsigned wrappings;
 static void (*while_wrapping)(void *unused);
 
 typeof(sponsor_answer_by_worker) __wrap_sponsor_answer_by_worker;
-enum err __wrap_sponsor_answer_by_worker(struct node *node, const struct enrol_request *request, const struct sponsor_terms *terms, struct buf *out,
+enum err __wrap_sponsor_answer_by_worker(struct node *node, const struct enrol_request *request,
+                                         const struct sponsor_terms *terms, struct buf *out,
                                          struct complaint *complaint)
 {
 	(void)node, (void)request, (void)terms, (void)complaint;
@@ -53,7 +62,8 @@ static CK_RV take_approval(struct context *context, const char *words)
 }
 
 typeof(approval_take) __wrap_approval_take;
-CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for_each_node, Craton__SpareToken *token)
+CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for_each_node,
+                           Craton__SpareToken *token)
 {
 	CHECK_EQUAL(is_for_each_node, token == NULL);
 	if (token)
@@ -75,7 +85,8 @@ static void begin_test(void)
 	bob.client.identity = (struct identity){ IDENTITY_ADMIN, "bob" };
 	bob.client.certificate = &certificate;
 	enrol_request_set_key(&spare, &(struct bytes){ "a transport key", 15 });
-	snprintf(fingerprint, sizeof fingerprint, "fingerprint=%s", hex_format(spare.fingerprint, SHA256_SIZE).text);
+	snprintf(fingerprint, sizeof fingerprint, "fingerprint=%s",
+	         hex_format(spare.fingerprint, SHA256_SIZE).text);
 	wrappings = approval.requests = 0;
 	approval.lacks_votes = false;
 	while_wrapping = NULL;
@@ -87,9 +98,15 @@ static unsigned count_records(const char *action, const char *detail)
 {
 	Craton__AuditPage *page = NULL;
 	unsigned count = 0;
-	CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &(struct audit_query){ .chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES }, &page), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		directory_audit_query(
+			house.node->directory,
+			&(struct audit_query){ .chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES },
+			&page),
+		ERR_OK);
 	for (size_t i = 0; i < page->n_records; i++)
-		count += strcmp(page->records[i]->action, action) == 0 && (!detail || strcmp(page->records[i]->detail, detail) == 0);
+		count += strcmp(page->records[i]->action, action) == 0 &&
+		         (!detail || strcmp(page->records[i]->detail, detail) == 0);
 	craton__audit_page__free_unpacked(page, NULL);
 	return count;
 }
@@ -213,7 +230,10 @@ static void keys_stay_if_the_majority_is_lost_while_the_token_works(void)
 static void keys_stay_if_a_full_disk_keeps_the_record_from_the_trail(void)
 {
 	begin_test();
-	space_set_view(&house.node->space, &(struct space_view){ .peer_count = 1, .peer_voter_count = 1, .disks[0].name = "b", .disk_count = 1 });
+	space_set_view(&house.node->space, &(struct space_view){ .peer_count = 1,
+	                                                         .peer_voter_count = 1,
+	                                                         .disks[0].name = "b",
+	                                                         .disk_count = 1 });
 	CHECK_EQUAL(export_keys(&bob), REFUSED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(refusal, "cannot be committed"));
 }
@@ -227,7 +247,8 @@ static void keys_stay_if_the_record_cannot_be_written(void)
 	fake_majority(false);
 	CHECK_EQUAL(export_keys(&talk), REFUSED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(refusal, locate_spool().text));
-	CHECK_EQUAL(command_audit_record_export(&house.config, 7, &spare, false, &complaint), ERR_IO);
+	CHECK_EQUAL(command_audit_record_export(&house.config, 7, &spare, false, &complaint),
+	            ERR_IO);
 	CHECK_EQUAL(unlink(locate_spool().text), 0);
 }
 
@@ -240,8 +261,11 @@ static void export_needs_its_approval_except_for_root_out_of_contact(void)
 	CHECK_EQUAL(export_keys(&talk), REFUSED);
 	CHECK_EQUAL(count_after_flush("token.admit", NULL), 0);
 	enrol_format_fingerprint(&spare, digits);
-	snprintf(words, sizeof words, "admit the spare token \"safe\" with the label \"a \\\"label\\\"\" and the serial \"11\", "
-	         "and give the domain keys at level trusted to the transport key %s", digits);
+	snprintf(words, sizeof words,
+	         "admit the spare token \"safe\" with the label \"a \\\"label\\\"\" and the serial "
+	         "\"11\", "
+	         "and give the domain keys at level trusted to the transport key %s",
+	         digits);
 	CU_ASSERT_STRING_EQUAL(approval.words, words);
 	fake_majority(false);
 	CHECK_EQUAL(export_keys(&talk), NO_FAULT);
@@ -252,7 +276,9 @@ static void full_spool_stops_certificates_but_not_root(void)
 	begin_test();
 	CHECK_EQUAL(file_make_folder(locate_spool().text, 0700), ERR_OK);
 	for (unsigned i = 0; i < SPOOL_FILES_MAX; i++)
-		CHECK_EQUAL(mknod(path_format("%s/%016x-%016x", locate_spool().text, i, 0U).text, S_IFREG | 0600, 0), 0);
+		CHECK_EQUAL(mknod(path_format("%s/%016x-%016x", locate_spool().text, i, 0U).text,
+		                  S_IFREG | 0600, 0),
+		            0);
 	CHECK_EQUAL(export_keys(&bob), REFUSED);
 	fake_majority(false);
 	CHECK_EQUAL(export_keys(&talk), NO_FAULT);
@@ -342,7 +368,9 @@ static void backup_stays_until_its_download_can_be_recorded(void)
 static bool is_sent_to_root(struct talk *caller, Craton__Request__BodyCase kind)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;
-	const ProtobufCMessageDescriptor *type = protobuf_c_message_descriptor_get_field(&craton__request__descriptor, kind)->descriptor;
+	const ProtobufCMessageDescriptor *type =
+		protobuf_c_message_descriptor_get_field(&craton__request__descriptor, kind)
+			->descriptor;
 	request.body_case = kind;
 	request.status = message_create(type);
 	send_request(caller, &request);
@@ -352,7 +380,8 @@ static bool is_sent_to_root(struct talk *caller, Craton__Request__BodyCase kind)
 
 static void minority_that_refuses_changes_tls_only_for_root(void)
 {
-	static const Craton__Request__BodyCase kinds[] = { BODY(TLS_REQUEST), BODY(TLS_INSTALL), BODY(TLS_TRUST) };
+	static const Craton__Request__BodyCase kinds[] = { BODY(TLS_REQUEST), BODY(TLS_INSTALL),
+		                                           BODY(TLS_TRUST) };
 	begin_test();
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
 		fake_majority(false);
@@ -375,7 +404,9 @@ static struct authority create_authority(const char *name, struct buf *text)
 {
 	struct authority_files files;
 	struct authority authority;
-	CHECK_EQUAL(authority_locate(path_format("%s/%s", house.config.state_folder, name).text, &files, NULL), ERR_OK);
+	CHECK_EQUAL(authority_locate(path_format("%s/%s", house.config.state_folder, name).text,
+	                             &files, NULL),
+	            ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(authority_create(&files, NULL, &authority, NULL), ERR_OK);
 	CHECK_EQUAL(pki_certificates_encode(authority.trusted, text, NULL), ERR_OK);
 	return authority;
@@ -385,7 +416,9 @@ static Craton__Fault add_authorities(char *added, const struct authority *signer
 {
 	Craton__TlsTrust body = CRATON__TLS_TRUST__INIT;
 	struct id challenge = tls_watch_get_challenge(house.node->tls_watch);
-	struct authority_change change = { house.config.name, { challenge.bytes, ID_SIZE }, { added, strlen(added) }, { "", 0 } };
+	struct authority_change change = {
+		house.config.name, { challenge.bytes, ID_SIZE }, { added, strlen(added) }, { "", 0 }
+	};
 	struct buf signature;
 	buf_init(&signature, ENROL_TEXT_SIZE_MAX);
 	CHECK_EQUAL(authority_change_sign(&change, signer, &signature, NULL), ERR_OK);
@@ -400,7 +433,8 @@ static Craton__Fault add_authorities(char *added, const struct authority *signer
 static bool is_named_in_approval(const struct authority *authority)
 {
 	uint8_t hash[SHA256_SIZE];
-	return X509_digest(sk_X509_value(authority->trusted, 0), EVP_sha256(), hash, NULL) && strstr(approval.words, hex_format(hash, sizeof hash).text);
+	return X509_digest(sk_X509_value(authority->trusted, 0), EVP_sha256(), hash, NULL) &&
+	       strstr(approval.words, hex_format(hash, sizeof hash).text);
 }
 
 static void each_authority_is_approved_and_recorded_before_it_is_trusted(void)
@@ -410,8 +444,11 @@ static void each_authority_is_approved_and_recorded_before_it_is_trusted(void)
 	buf_init(&trusted, ENROL_TEXT_SIZE_MAX);
 	buf_init(&added, ENROL_TEXT_SIZE_MAX);
 	CHECK_EQUAL(file_read(house.config.authority_file, &trusted), ERR_OK);
-	struct authority signer = create_authority("signer", &trusted), first = create_authority("first", &added), second = create_authority("second", &added);
-	CHECK_EQUAL(file_write(house.config.authority_file, trusted.data, trusted.size, 0644), ERR_OK);
+	struct authority signer = create_authority("signer", &trusted),
+			 first = create_authority("first", &added),
+			 second = create_authority("second", &added);
+	CHECK_EQUAL(file_write(house.config.authority_file, trusted.data, trusted.size, 0644),
+	            ERR_OK);
 	buf_add_u8(&added, 0);
 	CHECK_EQUAL(add_authorities((char *)added.data, &first), REFUSED);
 	CHECK_EQUAL(approval.requests, 0);
@@ -457,18 +494,18 @@ static void tear_down(void)
 }
 
 TESTS_WITH("node: exports", NULL, tear_down,
-	SAY(export_in_contact_is_in_the_trail_before_the_reply),
-	SAY(out_of_contact_only_root_exports_and_the_record_waits_on_the_disk),
-	SAY(node_with_a_lease_catches_up_before_it_tries_the_pin),
-	SAY(keys_stay_if_the_caller_is_revoked_while_the_token_works),
-	SAY(keys_stay_if_the_majority_is_lost_while_the_token_works),
-	SAY(keys_stay_if_a_full_disk_keeps_the_record_from_the_trail),
-	SAY(keys_stay_if_the_record_cannot_be_written),
-	SAY(export_needs_its_approval_except_for_root_out_of_contact),
-	SAY(full_spool_stops_certificates_but_not_root),
-	SAY(minority_that_refuses_gives_backups_only_to_root),
-	SAY(node_that_regains_contact_checks_the_reader_of_a_backup_again),
-	SAY(backup_stays_until_its_download_can_be_recorded),
-	SAY(minority_that_refuses_changes_tls_only_for_root),
-	SAY(each_authority_is_approved_and_recorded_before_it_is_trusted),
-	SAY(export_behind_a_closed_gate_needs_contact_and_leaves_its_record))
+           SAY(export_in_contact_is_in_the_trail_before_the_reply),
+           SAY(out_of_contact_only_root_exports_and_the_record_waits_on_the_disk),
+           SAY(node_with_a_lease_catches_up_before_it_tries_the_pin),
+           SAY(keys_stay_if_the_caller_is_revoked_while_the_token_works),
+           SAY(keys_stay_if_the_majority_is_lost_while_the_token_works),
+           SAY(keys_stay_if_a_full_disk_keeps_the_record_from_the_trail),
+           SAY(keys_stay_if_the_record_cannot_be_written),
+           SAY(export_needs_its_approval_except_for_root_out_of_contact),
+           SAY(full_spool_stops_certificates_but_not_root),
+           SAY(minority_that_refuses_gives_backups_only_to_root),
+           SAY(node_that_regains_contact_checks_the_reader_of_a_backup_again),
+           SAY(backup_stays_until_its_download_can_be_recorded),
+           SAY(minority_that_refuses_changes_tls_only_for_root),
+           SAY(each_authority_is_approved_and_recorded_before_it_is_trusted),
+           SAY(export_behind_a_closed_gate_needs_contact_and_leaves_its_record))

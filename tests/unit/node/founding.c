@@ -29,5 +29,6 @@ static void only_the_domain_waits_for_the_token(void)
 	CHECK_EQUAL(founding_next(&view), FOUNDING_WAITS_FOR_TOKEN);
 }
 
-TESTS("node/founding", SAY(level_is_agreed_before_the_cluster_id), SAY(cluster_of_the_first_release_gets_no_founding_level),
+TESTS("node/founding", SAY(level_is_agreed_before_the_cluster_id),
+      SAY(cluster_of_the_first_release_gets_no_founding_level),
       SAY(only_the_domain_waits_for_the_token))

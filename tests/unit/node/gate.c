@@ -9,10 +9,15 @@
 /* Three nodes that announced the newest level an hour ago, in a cluster of the first release. */
 static struct gate_view upgraded_cluster(void)
 {
-	struct gate_view view = { .level = LEVEL_FIRST, .founded = LEVEL_FIRST, .now_ms = NOW_MS, .count = 3 };
+	struct gate_view view = {
+		.level = LEVEL_FIRST, .founded = LEVEL_FIRST, .now_ms = NOW_MS, .count = 3
+	};
 	for (size_t i = 0; i < view.count; i++)
-		view.nodes[i] = (struct gate_node){ .id = i + 1, .greeted = LEVEL_KNOWN,
-		                                    .program = { .level = LEVEL_KNOWN, .announced_ms = NOW_MS - HOUR_MS } };
+		view.nodes[i] = (struct gate_node){
+			.id = i + 1,
+			.greeted = LEVEL_KNOWN,
+			.program = { .level = LEVEL_KNOWN, .announced_ms = NOW_MS - HOUR_MS }
+		};
 	return view;
 }
 
@@ -78,7 +83,9 @@ static void open_gate_stays_open(void)
 
 static void announcement_is_parsed_whole_or_not_at_all(void)
 {
-	static const char *const malformed[] = { "", "2", "2 0.2.0", "x 0.2.0 5", "0 0.2.0 5", "2 0.2.0 5 more", "2 0.2.0 5 " };
+	static const char *const malformed[] = { "",          "2",         "2 0.2.0",
+		                                 "x 0.2.0 5", "0 0.2.0 5", "2 0.2.0 5 more",
+		                                 "2 0.2.0 5 " };
 	struct program program;
 	CU_ASSERT_TRUE(program_parse("2 0.2.0 1766000000000", &program));
 	CU_ASSERT_EQUAL(program.level, 2);
@@ -88,11 +95,9 @@ static void announcement_is_parsed_whole_or_not_at_all(void)
 		CU_ASSERT_FALSE(program_parse(malformed[i], &program));
 }
 
-TESTS("node: gate",
-	SAY(gate_waits_for_a_node_that_is_older_or_absent),
-	SAY(gate_opens_a_day_after_the_last_upgrade),
-	SAY(gate_opens_at_once_for_an_administrator_and_in_a_new_cluster),
-	SAY(gate_corrects_a_node_that_went_back),
-	SAY(gate_waits_a_day_at_most_whatever_the_clocks_said),
-	SAY(open_gate_stays_open),
-	SAY(announcement_is_parsed_whole_or_not_at_all))
+TESTS("node: gate", SAY(gate_waits_for_a_node_that_is_older_or_absent),
+      SAY(gate_opens_a_day_after_the_last_upgrade),
+      SAY(gate_opens_at_once_for_an_administrator_and_in_a_new_cluster),
+      SAY(gate_corrects_a_node_that_went_back),
+      SAY(gate_waits_a_day_at_most_whatever_the_clocks_said), SAY(open_gate_stays_open),
+      SAY(announcement_is_parsed_whole_or_not_at_all))

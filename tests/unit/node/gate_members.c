@@ -1,4 +1,5 @@
-/* The version gate counts every node of the configuration: at each position, voter or learner, connected or not. */
+/* The version gate counts every node of the configuration: at each position, voter or learner,
+ * connected or not. */
 #include "node/reconcile/gate.h"
 #include "node/admin/settings.h"
 #include "tests/unit/node/asks.h"
@@ -12,9 +13,14 @@
 /* All nodes were upgraded long ago. */
 static struct gate_view upgraded_cluster(size_t count)
 {
-	struct gate_view view = { .level = LEVEL_FIRST, .founded = LEVEL_FIRST, .now_ms = NOW_MS, .count = count };
+	struct gate_view view = {
+		.level = LEVEL_FIRST, .founded = LEVEL_FIRST, .now_ms = NOW_MS, .count = count
+	};
 	for (size_t i = 0; i < count; i++)
-		view.nodes[i] = (struct gate_node){ .id = i + 1, .greeted = LEVEL_KNOWN, .program = { .level = LEVEL_KNOWN, .announced_ms = HOUR_MS } };
+		view.nodes[i] = (struct gate_node){ .id = i + 1,
+			                            .greeted = LEVEL_KNOWN,
+			                            .program = { .level = LEVEL_KNOWN,
+			                                         .announced_ms = HOUR_MS } };
 	return view;
 }
 
@@ -96,7 +102,9 @@ static void announce(uint64_t id, const char *text)
 	snprintf(name, sizeof name, SETTING_PROGRAM "%" PRIu64, id);
 	setting_event_init(&setting, name, text, strlen(text));
 	size_t size = craton__event__pack(&setting.event, packed);
-	CU_ASSERT_EQUAL_FATAL(consensus_propose(house.node->consensus, &request, packed, size, DEADLINE_NEVER, &index), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(consensus_propose(house.node->consensus, &request, packed, size,
+	                                        DEADLINE_NEVER, &index),
+	                      ERR_OK);
 }
 
 static void announce_upgrade(uint64_t id)
@@ -120,7 +128,8 @@ static void announcement_by_a_clock_that_was_ahead_is_repeated(void)
 	announce(1, "");
 	gate_take_turn(house.node);
 	program_of(house.node, 1, &ours);
-	snprintf(text, sizeof text, "%u %s %lld", ours.level, ours.version, clock_wall_ms() + 5000 * HOUR_MS);
+	snprintf(text, sizeof text, "%u %s %lld", ours.level, ours.version,
+	         clock_wall_ms() + 5000 * HOUR_MS);
 	announce(1, text);
 	gate_take_turn(house.node);
 	CU_ASSERT_EQUAL(look().nodes[0].program.announced_ms, clock_wall_ms());
@@ -141,7 +150,9 @@ static void check_upgrade_is_refused_for(const struct consensus_node *peer)
 	char expected[128];
 	Craton__ClusterUpgrade body = CRATON__CLUSTER_UPGRADE__INIT;
 	REQUEST(CLUSTER_UPGRADE, cluster_upgrade, body);
-	request.timeout_ms = 1; /* a refusal waits for nothing; a proposal to open this gate is repeated until the deadline */
+	/* a refusal waits for nothing; a proposal to open this gate is repeated until the
+	 * deadline */
+	request.timeout_ms = 1;
 	snprintf(expected, sizeof expected, "node %s runs cratond 0.1.0", peer->name);
 	Craton__Reply *reply = talk_ask(&talk, &request);
 	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_MALFORMED);
@@ -171,7 +182,9 @@ static void start_node(void)
 	begin();
 	fake_peer(peers[0].id, peers[0].name);
 	for (size_t i = 1; i < PEER_COUNT; i++)
-		CU_ASSERT_EQUAL_FATAL(consensus_add(house.node->consensus, &peers[i], DEADLINE_NEVER, &complaint), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(
+			consensus_add(house.node->consensus, &peers[i], DEADLINE_NEVER, &complaint),
+			ERR_OK);
 	announce_upgrade(1);
 	for (size_t i = 0; i < PEER_COUNT; i++)
 		announce_upgrade(peers[i].id);
@@ -183,9 +196,9 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: gate_members", start_node, stop_node,
-	SAY(gate_waits_for_an_older_node_at_any_position),
-	SAY(gate_corrects_a_downgraded_node_at_any_position),
-	SAY(gate_waits_a_day_after_the_upgrade_of_a_node_at_any_position),
-	SAY(announcement_by_a_clock_that_was_ahead_is_repeated),
-	SAY(gate_sees_this_node_and_every_peer),
-	SAY(upgrade_is_refused_while_any_peer_is_older_or_has_announced_nothing))
+           SAY(gate_waits_for_an_older_node_at_any_position),
+           SAY(gate_corrects_a_downgraded_node_at_any_position),
+           SAY(gate_waits_a_day_after_the_upgrade_of_a_node_at_any_position),
+           SAY(announcement_by_a_clock_that_was_ahead_is_repeated),
+           SAY(gate_sees_this_node_and_every_peer),
+           SAY(upgrade_is_refused_while_any_peer_is_older_or_has_announced_nothing))

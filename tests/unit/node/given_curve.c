@@ -1,4 +1,5 @@
-/* While the version gate is closed, CKA_EC_PARAMS is stored only in forms that the nodes of the releases can load. */
+/* While the version gate is closed, CKA_EC_PARAMS is stored only in forms that the nodes of the
+ * releases can load. */
 #include "tests/unit/node/key_asks.h"
 #include <openssl/ec.h>
 #include <openssl/objects.h>
@@ -15,11 +16,14 @@ static void check_stored_curve(struct bytes given, struct bytes expected)
 	body.n_public_attributes = public_.count;
 	REQUEST(GENERATE_KEY_PAIR, generate_key_pair, body);
 	Craton__Reply *reply = talk_ask(&talk, &request);
-	CU_ASSERT_FATAL(reply->fault == CRATON__FAULT__FAULT_NONE && reply->rv == CKR_OK && reply->created->n_carried == 2);
+	CU_ASSERT_FATAL(reply->fault == CRATON__FAULT__FAULT_NONE && reply->rv == CKR_OK &&
+	                reply->created->n_carried == 2);
 	for (size_t i = 0; i < 2; i++) {
-		struct attribute_list list = { reply->created->carried[i]->attributes, reply->created->carried[i]->n_attributes };
+		struct attribute_list list = { reply->created->carried[i]->attributes,
+			                       reply->created->carried[i]->n_attributes };
 		const Craton__Attribute *curve = attribute_list_get(&list, CKA_EC_PARAMS);
-		CU_ASSERT(curve && curve->value.len == expected.size && memcmp(curve->value.data, expected.data, expected.size) == 0);
+		CU_ASSERT(curve && curve->value.len == expected.size &&
+		          memcmp(curve->value.data, expected.data, expected.size) == 0);
 	}
 	reply_free(reply);
 }
@@ -38,7 +42,8 @@ static void explicit_parameters_are_kept(void)
 static void name_outside_the_standard_becomes_the_object_identifier(void)
 {
 	begin();
-	check_stored_curve((struct bytes){ "\x13\x05P-256", 7 }, (struct bytes){ "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10 });
+	check_stored_curve((struct bytes){ "\x13\x05P-256", 7 },
+	                   (struct bytes){ "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10 });
 }
 
 static void keep_gate_closed(void)
@@ -52,4 +57,5 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node given curve", keep_gate_closed, tear_down, SAY(explicit_parameters_are_kept), SAY(name_outside_the_standard_becomes_the_object_identifier))
+TESTS_WITH("node given curve", keep_gate_closed, tear_down, SAY(explicit_parameters_are_kept),
+           SAY(name_outside_the_standard_becomes_the_object_identifier))

@@ -15,7 +15,8 @@ static uint32_t slot;
 static struct tls *credentials[64]; /* they outlive their channels */
 static size_t credential_count;
 
-static CK_RV generate_slowly(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *attributes, CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV generate_slowly(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                             CK_ATTRIBUTE *attributes, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	begun += is_slow;
 	AWAIT("the test to let the generation end", !is_slow);
@@ -61,7 +62,9 @@ static struct channel *send_request(struct channel *channel, Craton__Request *re
 	id = id_random();
 	request->slot = slot;
 	request->request_id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
-	CU_ASSERT_EQUAL(channel_send_message(channel, FRAME_REQUEST, &request->base, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL(channel_send_message(channel, FRAME_REQUEST, &request->base,
+	                                     deadline_in(PATIENCE_MS)),
+	                ERR_OK);
 	return channel;
 }
 
@@ -70,7 +73,9 @@ static Craton__Reply *await_reply(struct channel *channel)
 	Craton__Reply *reply = NULL;
 	enum received received;
 	short events;
-	AWAIT("a reply", call_receive_reply(channel, FRAME_SIZE_MAX, 0, &received, &reply, &events) != ERR_OK || reply);
+	AWAIT("a reply", call_receive_reply(channel, FRAME_SIZE_MAX, 0, &received, &reply,
+	                                    &events) != ERR_OK ||
+	                         reply);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(reply);
 	return reply;
 }
@@ -93,7 +98,8 @@ static struct channel *send_random(struct channel *channel, uint32_t size)
 	return send_request(channel, &request);
 }
 
-static struct channel *send_generation(struct channel *channel, CK_MECHANISM_TYPE type, uint64_t bits)
+static struct channel *send_generation(struct channel *channel, CK_MECHANISM_TYPE type,
+                                       uint64_t bits)
 {
 	Craton__GenerateKey body = CRATON__GENERATE_KEY__INIT;
 	Craton__Mechanism mechanism;
@@ -124,7 +130,8 @@ static void sizes_beyond_the_setting_are_refused_and_not_listed(void)
 	open_node(0);
 	struct channel *channel = welcome();
 	is_slow = true;
-	expect_reply(send_generation(channel, CKM_DH_PKCS_PARAMETER_GEN, 4096), CRATON__FAULT__FAULT_NONE, CKR_ATTRIBUTE_VALUE_INVALID);
+	expect_reply(send_generation(channel, CKM_DH_PKCS_PARAMETER_GEN, 4096),
+	             CRATON__FAULT__FAULT_NONE, CKR_ATTRIBUTE_VALUE_INVALID);
 	is_slow = false;
 	request.body_case = CRATON__REQUEST__BODY_MECHANISM_LIST;
 	request.mechanism_list = &body;
@@ -142,13 +149,15 @@ static void overdue_generation_fails_for_good_and_token_stays_in_service(void)
 {
 	struct token_call call;
 	open_node(0);
-	const int64_t limits_ms[] = { house.config.answer_limit_ms, house.config.generate_limit_ms };
+	const int64_t limits_ms[] = { house.config.answer_limit_ms,
+		                      house.config.generate_limit_ms };
 	uint64_t generated = counted(COUNTER_GENERATE);
 	is_slow = true;
 	struct channel *slow = begin_generation("greedy");
 	AWAIT("the generation to begin", begun == 1);
 	stepped_clock_advance(house.config.generate_limit_ms + 1);
-	AWAIT_STEPPING("the generation to be abandoned", 200, counted(COUNTER_GENERATIONS_ABANDONED) == 1);
+	AWAIT_STEPPING("the generation to be abandoned", 200,
+	               counted(COUNTER_GENERATIONS_ABANDONED) == 1);
 	expect_reply(slow, CRATON__FAULT__FAULT_NONE, CKR_FUNCTION_FAILED);
 	CU_ASSERT_FALSE(token_overdue(house.node->token, limits_ms, &call));
 	token_shut(house.node->token); /* it cannot be reopened around the generation */
@@ -208,7 +217,8 @@ static void free_session_goes_to_the_client_with_the_fewest(void)
 	open_node(0);
 	for (size_t i = 0; i < SESSIONS + 2; i++) {
 		all[i].borrower.client = i <= SESSIONS ? 1 : 2;
-		CU_ASSERT_EQUAL_FATAL(pthread_create(&all[i].thread, NULL, borrow_session, &all[i]), 0);
+		CU_ASSERT_EQUAL_FATAL(pthread_create(&all[i].thread, NULL, borrow_session, &all[i]),
+		                      0);
 		stepped_clock_settle();
 		CHECK_EQUAL(all[i].session != 0, i < SESSIONS);
 	}
@@ -232,8 +242,10 @@ static void client_with_all_connections_gives_way_down_to_half(void)
 		channels[i] = begin_generation(i < 4 ? "greedy" : "app");
 		AWAIT("the generation to begin", begun == i + 1);
 	}
-	CHECK_EQUAL(tls_hello(test_authority_tls(house.authority, IDENTITY_CLIENT, "greedy")), ERR_BUSY);
-	CHECK_EQUAL(tls_hello(test_authority_tls(house.authority, IDENTITY_CLIENT, "app")), ERR_BUSY);
+	CHECK_EQUAL(tls_hello(test_authority_tls(house.authority, IDENTITY_CLIENT, "greedy")),
+	            ERR_BUSY);
+	CHECK_EQUAL(tls_hello(test_authority_tls(house.authority, IDENTITY_CLIENT, "app")),
+	            ERR_BUSY);
 	CHECK_EQUAL(counted(COUNTER_CONNECTIONS_GAVE_WAY), 2);
 	is_slow = false;
 	for (int i = 0; i < 6; i++)
@@ -337,7 +349,11 @@ static void tear_down(void)
 	the_end();
 }
 
-TESTS_WITH("node greedy", NULL, tear_down, SAY(sizes_beyond_the_setting_are_refused_and_not_listed), SAY(exponent_that_fits_no_key_is_refused),
-           SAY(overdue_generation_fails_for_good_and_token_stays_in_service), SAY(generations_of_one_client_get_half_of_the_sessions),
-           SAY(free_session_goes_to_the_client_with_the_fewest), SAY(client_with_all_connections_gives_way_down_to_half),
-           SAY(stalled_frames_delay_only_large_messages_of_their_client), SAY(page_of_a_search_is_limited_in_bytes))
+TESTS_WITH("node greedy", NULL, tear_down, SAY(sizes_beyond_the_setting_are_refused_and_not_listed),
+           SAY(exponent_that_fits_no_key_is_refused),
+           SAY(overdue_generation_fails_for_good_and_token_stays_in_service),
+           SAY(generations_of_one_client_get_half_of_the_sessions),
+           SAY(free_session_goes_to_the_client_with_the_fewest),
+           SAY(client_with_all_connections_gives_way_down_to_half),
+           SAY(stalled_frames_delay_only_large_messages_of_their_client),
+           SAY(page_of_a_search_is_limited_in_bytes))

@@ -52,14 +52,18 @@ CK_RV __wrap_creation_keep_given_curve(struct creation *creation)
 
 static void see_peer(bool is_voter)
 {
-	static struct consensus_status status = { .self = { .id = 1, .voter = true }, .peer_count = 1, .peers[0].node = { .id = 2, .name = "b" } };
+	static struct consensus_status status = { .self = { .id = 1, .voter = true },
+		                                  .peer_count = 1,
+		                                  .peers[0].node = { .id = 2, .name = "b" } };
 	status.peers[0].node.voter = is_voter;
 	peer_disks_update(house.node, &status);
 }
 
 static void report_disk(int64_t free_bytes, int64_t directory_max)
 {
-	struct vitals vitals = { .numbers = { [VITAL_DISK_SIZE] = 256 * MIB, [VITAL_DISK_FREE] = free_bytes, [VITAL_DIRECTORY_MAX] = directory_max } };
+	struct vitals vitals = { .numbers = { [VITAL_DISK_SIZE] = 256 * MIB,
+		                              [VITAL_DISK_FREE] = free_bytes,
+		                              [VITAL_DIRECTORY_MAX] = directory_max } };
 	report.size = vitals_pack(&vitals, report.data);
 	report.received_ms = clock_ms();
 	see_peer(true);
@@ -112,7 +116,8 @@ static void check_growth_is_refused(void (*fill)(void))
 	CHECK_EQUAL(store_data(10, NULL), CKR_DEVICE_MEMORY);
 	CHECK_EQUAL(rv_of(generate(&template_)), CKR_DEVICE_MEMORY);
 	CHECK_EQUAL(rv_of(copy(&loose.ref, FLAGS({ CKA_TOKEN, true }))), CKR_DEVICE_MEMORY);
-	CHECK_EQUAL(rv_of(unwrap(&wrapper.ref, &wrapped->crypt->data, FLAGS({ CKA_TOKEN, true }))), CKR_DEVICE_MEMORY);
+	CHECK_EQUAL(rv_of(unwrap(&wrapper.ref, &wrapped->crypt->data, FLAGS({ CKA_TOKEN, true }))),
+	            CKR_DEVICE_MEMORY);
 	CHECK_EQUAL(fake_proposals(), proposals);
 	CHECK_EQUAL(rv_of(copy(&loose.ref, FLAGS({ CKA_TOKEN, false }))), CKR_OK);
 	reply_free(wrapped);
@@ -169,11 +174,13 @@ static void learner_and_silent_voter_limit_nothing(void)
 
 static void voter_of_an_older_release_is_judged_by_its_free_bytes(void)
 {
-	const size_t known_end = 1 + VITAL_COUNT_MIN * sizeof(int64_t), later_size = (VITAL_COUNT - VITAL_COUNT_MIN) * sizeof(int64_t);
+	const size_t known_end = 1 + VITAL_COUNT_MIN * sizeof(int64_t),
+		     later_size = (VITAL_COUNT - VITAL_COUNT_MIN) * sizeof(int64_t);
 	begin_alone();
 	report_disk(80 * MIB, 0);
 	report.size -= later_size;
-	memmove(report.data + known_end, report.data + known_end + later_size, report.size - known_end);
+	memmove(report.data + known_end, report.data + known_end + later_size,
+	        report.size - known_end);
 	report.data[0] = VITAL_COUNT_MIN;
 	see_peer(true);
 	struct space_disk least = space_measure_least(house.node);
@@ -183,8 +190,11 @@ static void voter_of_an_older_release_is_judged_by_its_free_bytes(void)
 
 static void full_voter_counts_only_where_the_others_are_no_majority(void)
 {
-	const struct space_disk roomy = { 100 * MIB, 12 * MIB, "roomy" }, tight = { 8 * MIB, MIB, "tight" }, full = { 0, 0, "full" };
-	struct space_view view = { .peer_count = 2, .peer_voter_count = 2, .disks = { tight, full }, .disk_count = 2 };
+	const struct space_disk roomy = { 100 * MIB, 12 * MIB, "roomy" },
+				tight = { 8 * MIB, MIB, "tight" }, full = { 0, 0, "full" };
+	struct space_view view = {
+		.peer_count = 2, .peer_voter_count = 2, .disks = { tight, full }, .disk_count = 2
+	};
 	CU_ASSERT_STRING_EQUAL(space_find_least(&view, &roomy)->name, "tight");
 	CU_ASSERT_STRING_EQUAL(space_find_least(&view, &full)->name, "full");
 	view.is_learner = true;
@@ -290,7 +300,8 @@ static void retry_is_not_refused_while_its_first_attempt_may_be_committed(void)
 static struct audit_extent get_changes(void)
 {
 	struct audit_extent extents[AUDIT_CHAIN_COUNT];
-	CU_ASSERT_EQUAL_FATAL(directory_audit_extents(house.node->directory, extents, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_audit_extents(house.node->directory, extents, NULL),
+	                      ERR_OK);
 	return extents[CRATON__AUDIT_CHAIN__AUDIT_CHANGES];
 }
 
@@ -299,11 +310,14 @@ static void check_changes(uint64_t after, const char *expected)
 {
 	struct audit_detail text;
 	Craton__AuditPage *page;
-	CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &(struct audit_query){ .after = after }, &page), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory,
+	                                            &(struct audit_query){ .after = after }, &page),
+	                      ERR_OK);
 	audit_detail_begin(&text);
 	for (size_t i = 0; i < page->n_records; i++) {
 		const Craton__AuditRecord *record = page->records[i];
-		audit_detail_add(&text, "%s %s%s\n", record->action, record->outcome, strstr(record->detail, " parent=") ? " parent" : "");
+		audit_detail_add(&text, "%s %s%s\n", record->action, record->outcome,
+		                 strstr(record->detail, " parent=") ? " parent" : "");
 		CU_ASSERT_STRING_EQUAL(record->client, talk.client.name);
 		CU_ASSERT_STRING_EQUAL(record->node, house.config.name);
 	}
@@ -333,7 +347,9 @@ static void store_large_record(void)
 	event.change_case = CRATON__EVENT__CHANGE_OBJECT_CREATED;
 	event.object_created = &change;
 	static uint8_t packed[sizeof value + 1024];
-	CHECK_EQUAL(consensus_propose(house.node->consensus, &request, packed, craton__event__pack(&event, packed), deadline_in(0), &index), ERR_OK);
+	CHECK_EQUAL(consensus_propose(house.node->consensus, &request, packed,
+	                              craton__event__pack(&event, packed), deadline_in(0), &index),
+	            ERR_OK);
 }
 
 static void expired_records_make_room_in_a_full_directory(void)
@@ -355,10 +371,12 @@ static void audit_records_tell_how_an_object_was_made(void)
 	uint64_t before = get_changes().last;
 	struct key wrapper = wrapping_key(), loose = loose_key(true);
 	Craton__Reply *wrapped = wrap(&wrapper.ref, &loose.ref);
-	CHECK_EQUAL(rv_of(unwrap(&wrapper.ref, &wrapped->crypt->data, FLAGS({ CKA_TOKEN, true }))), CKR_OK);
+	CHECK_EQUAL(rv_of(unwrap(&wrapper.ref, &wrapped->crypt->data, FLAGS({ CKA_TOKEN, true }))),
+	            CKR_OK);
 	CHECK_EQUAL(rv_of(copy(&loose.ref, FLAGS({ CKA_TOKEN, true }))), CKR_OK);
 	CHECK_EQUAL(store_data(10, NULL), CKR_OK);
-	check_changes(before, "object.generate ok\nobject.generate ok\nobject.unwrap ok parent\nobject.copy ok parent\nobject.import ok\n");
+	check_changes(before, "object.generate ok\nobject.generate ok\nobject.unwrap ok "
+	                      "parent\nobject.copy ok parent\nobject.import ok\n");
 	reply_free(wrapped);
 	reply_free(loose.reply);
 	reply_free(wrapper.reply);
@@ -374,7 +392,8 @@ static void refusal_is_recorded_only_with_a_login(void)
 		uint64_t before = get_changes().last;
 		fake_before_next(store_through_another_node, NULL);
 		CHECK_EQUAL(store_data(10, NULL), CKR_DEVICE_MEMORY);
-		check_changes(before, is_logged_in ? "object.import ok\nobject.import over-quota\n" : "object.import ok\n");
+		check_changes(before, is_logged_in ? "object.import ok\nobject.import over-quota\n"
+		                                   : "object.import ok\n");
 	}
 }
 
@@ -424,19 +443,18 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: growth", begin_alone, stop_node,
-	SAY(small_disk_of_another_voter_refuses_new_token_objects),
-	SAY(full_quota_refuses_new_token_objects),
-	SAY(full_directory_takes_logins_and_changes_that_do_not_grow),
-	SAY(learner_and_silent_voter_limit_nothing),
-	SAY(voter_of_an_older_release_is_judged_by_its_free_bytes),
-	SAY(full_voter_counts_only_where_the_others_are_no_majority),
-	SAY(reservations_of_one_node_stay_within_its_share),
-	SAY(disk_is_measured_for_each_object_only_near_the_limit),
-	SAY(leader_is_quick_by_the_time_before_the_agreement),
-	SAY(creation_that_loses_the_last_place_of_the_quota_is_refused),
-	SAY(retry_is_not_refused_while_its_first_attempt_may_be_committed),
-	SAY(audit_records_tell_how_an_object_was_made),
-	SAY(refusal_is_recorded_only_with_a_login),
-	SAY(lower_retention_waits_unless_set_on_a_node),
-	SAY(small_disk_bounds_the_audit_trail),
-	SAY(expired_records_make_room_in_a_full_directory))
+           SAY(small_disk_of_another_voter_refuses_new_token_objects),
+           SAY(full_quota_refuses_new_token_objects),
+           SAY(full_directory_takes_logins_and_changes_that_do_not_grow),
+           SAY(learner_and_silent_voter_limit_nothing),
+           SAY(voter_of_an_older_release_is_judged_by_its_free_bytes),
+           SAY(full_voter_counts_only_where_the_others_are_no_majority),
+           SAY(reservations_of_one_node_stay_within_its_share),
+           SAY(disk_is_measured_for_each_object_only_near_the_limit),
+           SAY(leader_is_quick_by_the_time_before_the_agreement),
+           SAY(creation_that_loses_the_last_place_of_the_quota_is_refused),
+           SAY(retry_is_not_refused_while_its_first_attempt_may_be_committed),
+           SAY(audit_records_tell_how_an_object_was_made),
+           SAY(refusal_is_recorded_only_with_a_login),
+           SAY(lower_retention_waits_unless_set_on_a_node), SAY(small_disk_bounds_the_audit_trail),
+           SAY(expired_records_make_room_in_a_full_directory))

@@ -14,7 +14,9 @@ static struct key_call make_call(CK_FLAGS use, CK_MECHANISM_TYPE type, size_t si
 	craton__mechanism__init(&wire);
 	wire.type = type;
 	memset(data, 1, sizeof data);
-	return (struct key_call){ .use = use, .row = mechanism_find(type), .wire = &wire, .data = { data, size } };
+	return (struct key_call){
+		.use = use, .row = mechanism_find(type), .wire = &wire, .data = { data, size }
+	};
 }
 
 static void lengths_that_no_cipher_gives_are_out_of_range(void)
@@ -78,7 +80,9 @@ static CK_RV check_encrypted_data(CK_MECHANISM_TYPE type, size_t size, uint64_t 
 	Craton__EncryptDataParameter chained = CRATON__ENCRYPT_DATA_PARAMETER__INIT;
 	struct key_call call = make_call(CKF_DERIVE, type, 0);
 	chained.data = (ProtobufCBinaryData){ size, data };
-	wire.parameter_case = call.row.form->kind == FORM_STRING ? CRATON__MECHANISM__PARAMETER_RAW : CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA;
+	wire.parameter_case = call.row.form->kind == FORM_STRING
+	                              ? CRATON__MECHANISM__PARAMETER_RAW
+	                              : CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA;
 	if (call.row.form->kind == FORM_STRING)
 		wire.raw = chained.data;
 	else
@@ -96,15 +100,18 @@ static void encrypted_data_has_whole_blocks_and_fills_the_key(void)
 		CK_MECHANISM_TYPE type;
 		size_t block_size;
 	} rows[] = {
-		{ CKM_AES_ECB_ENCRYPT_DATA, 16 }, { CKM_AES_CBC_ENCRYPT_DATA, 16 }, { CKM_DES3_ECB_ENCRYPT_DATA, 8 }, { CKM_DES_CBC_ENCRYPT_DATA, 8 },
+		{ CKM_AES_ECB_ENCRYPT_DATA, 16 },      { CKM_AES_CBC_ENCRYPT_DATA, 16 },
+		{ CKM_DES3_ECB_ENCRYPT_DATA, 8 },      { CKM_DES_CBC_ENCRYPT_DATA, 8 },
 		{ CKM_CAMELLIA_ECB_ENCRYPT_DATA, 16 }, { CKM_SEED_CBC_ENCRYPT_DATA, 16 },
 	};
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		size_t block_size = rows[i].block_size;
 		CHECK_EQUAL(check_encrypted_data(rows[i].type, block_size, block_size), CKR_OK);
-		CHECK_EQUAL(check_encrypted_data(rows[i].type, block_size, block_size + 1), CKR_DATA_LEN_RANGE);
+		CHECK_EQUAL(check_encrypted_data(rows[i].type, block_size, block_size + 1),
+		            CKR_DATA_LEN_RANGE);
 		CHECK_EQUAL(check_encrypted_data(rows[i].type, 0, 1), CKR_DATA_LEN_RANGE);
-		CHECK_EQUAL(check_encrypted_data(rows[i].type, block_size / 2, block_size), CKR_MECHANISM_PARAM_INVALID);
+		CHECK_EQUAL(check_encrypted_data(rows[i].type, block_size / 2, block_size),
+		            CKR_MECHANISM_PARAM_INVALID);
 	}
 }
 
@@ -148,10 +155,14 @@ static void rsa_input_must_fit_the_modulus(void)
 {
 	CHECK_EQUAL(check_rsa(CKF_VERIFY, CKM_RSA_PKCS, MODULUS_SIZE, 0xbf), CKR_OK);
 	CHECK_EQUAL(check_rsa(CKF_VERIFY, CKM_RSA_PKCS, MODULUS_SIZE, 0xc0), CKR_SIGNATURE_INVALID);
-	CHECK_EQUAL(check_rsa(CKF_VERIFY_RECOVER, CKM_RSA_PKCS, MODULUS_SIZE - 1, 1), CKR_SIGNATURE_LEN_RANGE);
-	CHECK_EQUAL(check_rsa(CKF_DECRYPT, CKM_RSA_PKCS, MODULUS_SIZE, 0xff), CKR_ENCRYPTED_DATA_INVALID);
-	CHECK_EQUAL(check_rsa(CKF_DECRYPT, CKM_RSA_PKCS, MODULUS_SIZE + 1, 0), CKR_ENCRYPTED_DATA_LEN_RANGE);
-	CHECK_EQUAL(check_rsa(CKF_UNWRAP, CKM_RSA_PKCS, MODULUS_SIZE - 1, 0), CKR_WRAPPED_KEY_INVALID);
+	CHECK_EQUAL(check_rsa(CKF_VERIFY_RECOVER, CKM_RSA_PKCS, MODULUS_SIZE - 1, 1),
+	            CKR_SIGNATURE_LEN_RANGE);
+	CHECK_EQUAL(check_rsa(CKF_DECRYPT, CKM_RSA_PKCS, MODULUS_SIZE, 0xff),
+	            CKR_ENCRYPTED_DATA_INVALID);
+	CHECK_EQUAL(check_rsa(CKF_DECRYPT, CKM_RSA_PKCS, MODULUS_SIZE + 1, 0),
+	            CKR_ENCRYPTED_DATA_LEN_RANGE);
+	CHECK_EQUAL(check_rsa(CKF_UNWRAP, CKM_RSA_PKCS, MODULUS_SIZE - 1, 0),
+	            CKR_WRAPPED_KEY_INVALID);
 	CHECK_EQUAL(check_rsa(CKF_ENCRYPT, CKM_RSA_PKCS, MODULUS_SIZE - 11, 0xff), CKR_OK);
 	CHECK_EQUAL(check_rsa(CKF_ENCRYPT, CKM_RSA_PKCS, MODULUS_SIZE - 10, 0), CKR_DATA_LEN_RANGE);
 	CHECK_EQUAL(check_rsa(CKF_SIGN, CKM_RSA_X_509, MODULUS_SIZE, 0xff), CKR_DATA_INVALID);
@@ -161,7 +172,9 @@ static void rsa_input_must_fit_the_modulus(void)
 /* Otherwise the code would tell a valid padding around a wrong key from an invalid padding. */
 static void failures_of_unwrapping_have_one_code(void)
 {
-	static const CK_RV codes[] = { CKR_ENCRYPTED_DATA_INVALID, CKR_KEY_SIZE_RANGE, CKR_DATA_LEN_RANGE, CKR_WRAPPED_KEY_LEN_RANGE, CKR_ARGUMENTS_BAD };
+	static const CK_RV codes[] = { CKR_ENCRYPTED_DATA_INVALID, CKR_KEY_SIZE_RANGE,
+		                       CKR_DATA_LEN_RANGE, CKR_WRAPPED_KEY_LEN_RANGE,
+		                       CKR_ARGUMENTS_BAD };
 	struct key_call call = make_call(CKF_UNWRAP, CKM_RSA_PKCS, MODULUS_SIZE);
 	for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
 		CHECK_EQUAL(input_fold_code(&call, codes[i]), CKR_WRAPPED_KEY_INVALID);
@@ -206,7 +219,8 @@ static void parameter_set_fixes_the_lengths(void)
 	CHECK_EQUAL(attribute_list_set_ulong(&call.key, CKA_KEY_TYPE, CKK_ML_DSA), ERR_OK);
 	CHECK_EQUAL(attribute_list_set_ulong(&call.key, CKA_PARAMETER_SET, CKP_ML_DSA_65), ERR_OK);
 	for (call.signature.size = 3308; call.signature.size <= 3310; call.signature.size++)
-		CHECK_EQUAL(input_check(&call), call.signature.size == 3309 ? CKR_OK : CKR_SIGNATURE_LEN_RANGE);
+		CHECK_EQUAL(input_check(&call),
+		            call.signature.size == 3309 ? CKR_OK : CKR_SIGNATURE_LEN_RANGE);
 	call.use = CKF_SIGN;
 	call.row = mechanism_find(wire.type = CKM_HASH_ML_DSA);
 	parameter.hash = CKM_SHA256;
@@ -217,6 +231,9 @@ static void parameter_set_fixes_the_lengths(void)
 	attribute_list_finish(&call.key);
 }
 
-TESTS("node input", SAY(parameter_set_fixes_the_lengths), SAY(encrypted_data_has_whole_blocks_and_fills_the_key),
-      SAY(lengths_that_no_cipher_gives_are_out_of_range), SAY(key_is_no_longer_than_the_shared_secret), SAY(counter_must_not_wrap_around), SAY(rsa_input_must_fit_the_modulus),
-      SAY(failures_of_unwrapping_have_one_code), SAY(cipher_without_redundancy_has_no_verdict), SAY(inputs_that_tokens_cannot_undo_are_named))
+TESTS("node input", SAY(parameter_set_fixes_the_lengths),
+      SAY(encrypted_data_has_whole_blocks_and_fills_the_key),
+      SAY(lengths_that_no_cipher_gives_are_out_of_range),
+      SAY(key_is_no_longer_than_the_shared_secret), SAY(counter_must_not_wrap_around),
+      SAY(rsa_input_must_fit_the_modulus), SAY(failures_of_unwrapping_have_one_code),
+      SAY(cipher_without_redundancy_has_no_verdict), SAY(inputs_that_tokens_cannot_undo_are_named))

@@ -1,4 +1,5 @@
-/* The parts of `cratond join`, without a cluster: the id that a node gets, the process that waits for its child, and the one that a later start ends. */
+/* The parts of `cratond join`, without a cluster: the id that a node gets, the process that waits
+ * for its child, and the one that a later start ends. */
 #include "base/state/state_folder.h"
 #include "node/commands/detach.h"
 #include "node/daemon/node_id.h"
@@ -13,7 +14,12 @@ static struct scratch folder;
 static struct node_config config_make(int64_t id)
 {
 	static struct node_founder founder = { .name = (char *)"c", .id = 3 };
-	return (struct node_config){ .file = (char *)"c.conf", .name = (char *)"c", .state_folder = folder.path, .id = id, .founders = &founder, .founder_count = 1,
+	return (struct node_config){ .file = (char *)"c.conf",
+		                     .name = (char *)"c",
+		                     .state_folder = folder.path,
+		                     .id = id,
+		                     .founders = &founder,
+		                     .founder_count = 1,
 		                     .stop_ms = 1000 };
 }
 
@@ -32,12 +38,14 @@ static void the_id_that_the_cluster_gave_counts_more_than_founders(void)
 {
 	struct complaint why = { "" };
 	scratch_make(&folder);
-	struct node_config config = config_make(0), later = config_make(0), contrary = config_make(3);
+	struct node_config config = config_make(0), later = config_make(0),
+			   contrary = config_make(3);
 	CU_ASSERT_EQUAL(node_id_keep(&config, 5, &why), ERR_OK);
 	CU_ASSERT_EQUAL(node_id_find(&later, &why), ERR_OK);
 	CU_ASSERT_EQUAL(later.id, 5);
 	CU_ASSERT(later.has_joined);
-	CU_ASSERT_EQUAL(node_id_find(&contrary, &why), ERR_OK); /* [node] id was left from the node that this one replaces */
+	/* [node] id was left from the node that this one replaces */
+	CU_ASSERT_EQUAL(node_id_find(&contrary, &why), ERR_OK);
 	CU_ASSERT_EQUAL(contrary.id, 5);
 	scratch_remove(&folder);
 }
@@ -89,7 +97,8 @@ static void parent_exits_with_the_status_of_its_child(void)
 {
 	int failed = 78, early = 0;
 	CU_ASSERT_EQUAL(run_job(end_with, &failed), 78);
-	CU_ASSERT_NOT_EQUAL(run_job(end_with, &early), 0); /* it has not detached, so nothing serves */
+	/* it has not detached, so nothing serves */
+	CU_ASSERT_NOT_EQUAL(run_job(end_with, &early), 0);
 	CU_ASSERT_EQUAL(run_job(be_killed, NULL), 128 + SIGKILL);
 }
 
@@ -107,5 +116,7 @@ static void a_later_start_ends_the_process_in_the_background(void)
 	scratch_remove(&folder);
 }
 
-TESTS("joining", SAY(a_founder_finds_its_id_in_its_section), SAY(the_id_that_the_cluster_gave_counts_more_than_founders),
-      SAY(a_node_without_an_id_is_told_how_to_join), SAY(parent_exits_with_the_status_of_its_child), SAY(a_later_start_ends_the_process_in_the_background))
+TESTS("joining", SAY(a_founder_finds_its_id_in_its_section),
+      SAY(the_id_that_the_cluster_gave_counts_more_than_founders),
+      SAY(a_node_without_an_id_is_told_how_to_join), SAY(parent_exits_with_the_status_of_its_child),
+      SAY(a_later_start_ends_the_process_in_the_background))

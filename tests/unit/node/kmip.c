@@ -145,6 +145,9 @@ static void stop_node(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node: kmip", NULL, stop_node, SAY(change_that_loses_a_race_does_not_undo_the_revocation), SAY(repeated_change_is_no_conflict),
-           SAY(destruction_at_a_revision_spares_a_changed_object), SAY(value_comes_from_the_key_cache_until_it_is_sensitive),
+TESTS_WITH("node: kmip", NULL, stop_node,
+           SAY(change_that_loses_a_race_does_not_undo_the_revocation),
+           SAY(repeated_change_is_no_conflict),
+           SAY(destruction_at_a_revision_spares_a_changed_object),
+           SAY(value_comes_from_the_key_cache_until_it_is_sensitive),
            SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level))

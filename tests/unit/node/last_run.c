@@ -1,4 +1,5 @@
-/* A node knows whether its state folder is the one it last ran with, and a start that is cut short anywhere condemns no node. */
+/* A node knows whether its state folder is the one it last ran with, and a start that is cut short
+ * anywhere condemns no node. */
 #include "node/last_run.h"
 #include "base/file.h"
 #include "tests/check.h"
@@ -14,7 +15,8 @@ static struct secret *secret;
 
 /* ------------------------------------------------------------------ death at a chosen step */
 
-/* Steps are what changes something that lasts: a file's new name, and the token's count. Each has a before and an after. */
+/* Steps are what changes something that lasts: a file's new name, and the token's count. Each has a
+ * before and an after. */
 static int steps_left = -1;
 
 static void step(void)
@@ -74,8 +76,8 @@ static void token_replace(void)
 
 /* ------------------------------------------------------------------ runs of the node */
 
-__attribute__((format(printf, 1, 0)))
-static void shell(const char *format, const char *a, const char *b)
+__attribute__((format(printf, 1, 0))) static void shell(const char *format, const char *a,
+                                                        const char *b)
 {
 	char command[512];
 	snprintf(command, sizeof command, format, a, b);
@@ -121,9 +123,11 @@ static bool run(enum token_is token, enum end end)
 {
 	struct last_run *last_run;
 	struct complaint complaint = { "" };
-	CU_ASSERT_EQUAL_FATAL(last_run_open(folder, secret, !is_lived_in(), &last_run, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(last_run_open(folder, secret, !is_lived_in(), &last_run, &complaint),
+	                      ERR_OK);
 	struct run_count count = token_read();
-	CU_ASSERT_EQUAL(last_run_begin(last_run, token == TOKEN_IN ? &count : NULL, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(last_run_begin(last_run, token == TOKEN_IN ? &count : NULL, &complaint),
+	                ERR_OK);
 	if (token == TOKEN_IN) {
 		count = last_run_count(last_run);
 		token_write(&count);
@@ -265,7 +269,8 @@ static void death_at_any_step_accuses_nobody(void)
 				if (loses)
 					token_write(&before);
 				if (!is_lived_in())
-					continue; /* it starts from the beginning, whatever is there */
+					/* it starts from the beginning, whatever is there */
+					continue;
 				CU_ASSERT(!run(TOKEN_IN, KILLED));
 				CU_ASSERT(!run(TOKEN_OUT, KILLED));
 				CU_ASSERT(!run(TOKEN_IN, KILLED));
@@ -279,8 +284,10 @@ static void tear_down(void)
 	secret_destroy(secret);
 }
 
-TESTS_WITH("node: last run", set_up, tear_down, SAY(its_own_folder_is_known_however_it_ended), SAY(an_older_copy_has_forgotten),
-      SAY(a_device_that_was_set_back_is_noticed_by_the_tokens_count), SAY(a_folder_may_be_moved_after_a_clean_stop),
-      SAY(one_copied_from_a_running_node_has_forgotten), SAY(another_token_accuses_nobody),
-      SAY(a_folder_of_a_program_that_did_not_count_goes_on), SAY(a_file_that_was_altered_is_not_believed),
-      SAY(death_at_any_step_accuses_nobody))
+TESTS_WITH("node: last run", set_up, tear_down, SAY(its_own_folder_is_known_however_it_ended),
+           SAY(an_older_copy_has_forgotten),
+           SAY(a_device_that_was_set_back_is_noticed_by_the_tokens_count),
+           SAY(a_folder_may_be_moved_after_a_clean_stop),
+           SAY(one_copied_from_a_running_node_has_forgotten), SAY(another_token_accuses_nobody),
+           SAY(a_folder_of_a_program_that_did_not_count_goes_on),
+           SAY(a_file_that_was_altered_is_not_believed), SAY(death_at_any_step_accuses_nobody))

@@ -17,14 +17,16 @@ static struct talk as(const char *name)
 static uint32_t failures(Craton__Role role)
 {
 	struct guess_state state;
-	CU_ASSERT_EQUAL_FATAL(guess_state(house.node, &talk.client.identity, talk.slot, role, &state), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		guess_state(house.node, &talk.client.identity, talk.slot, role, &state), ERR_OK);
 	return state.failures;
 }
 
 static void guess_wrong(struct talk *who, Craton__Role role, unsigned times)
 {
 	while (times--)
-		CU_ASSERT_EQUAL(talk_login(who, role, "wrong"), times ? CKR_PIN_INCORRECT : CKR_PIN_LOCKED);
+		CU_ASSERT_EQUAL(talk_login(who, role, "wrong"),
+		                times ? CKR_PIN_INCORRECT : CKR_PIN_LOCKED);
 }
 
 static void a_label_is_printable_and_short(void)
@@ -41,7 +43,8 @@ static void label_of_another_slot_is_refused(void)
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
 	begin();
-	CU_ASSERT_EQUAL(init_token("wrong", "payments"), CKR_PIN_INCORRECT); /* only the SO learns that the label is taken */
+	/* only the SO learns that the label is taken */
+	CU_ASSERT_EQUAL(init_token("wrong", "payments"), CKR_PIN_INCORRECT);
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_ARGUMENTS_BAD);
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments "), CKR_ARGUMENTS_BAD);
 	CU_ASSERT_TRUE(pin_flags() & CKF_USER_PIN_INITIALIZED);
@@ -66,15 +69,20 @@ static void a_lock_expires(void)
 	CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED, 0);
 	for (unsigned i = 1; i < GUESSES_FREE; i++) {
 		CU_ASSERT_EQUAL(talk_login(&talk, USER, "wrong"), CKR_PIN_INCORRECT);
-		CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED, i + 1 < GUESSES_FREE ? CKF_USER_PIN_COUNT_LOW : CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY);
+		CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED,
+		                i + 1 < GUESSES_FREE
+		                        ? CKF_USER_PIN_COUNT_LOW
+		                        : CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY);
 	}
 	guess_wrong(&talk, USER, 1);
 	for (int i = 0; i < 3; i++) /* which makes it no longer */
 		CU_ASSERT_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_PIN_LOCKED);
 	CU_ASSERT_EQUAL(set_pin(USER, USER_PIN, "a new pin"), CKR_PIN_LOCKED);
-	CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED, CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_LOCKED);
+	CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED,
+	                CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_LOCKED);
 	stepped_clock_advance(GUESS_LOCK_MS);
-	CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED, CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY);
+	CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED,
+	                CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY);
 	CU_ASSERT_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_OK);
 	CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED, 0);
 }
@@ -85,7 +93,8 @@ static void a_client_locks_no_other_and_no_other_clears_its_count(void)
 	struct talk busy = as("busy"), guesser = as("guesser");
 	for (unsigned i = 0; i < GUESSES_FREE; i++) {
 		CU_ASSERT_EQUAL(talk_login(&busy, USER, USER_PIN), CKR_OK);
-		CU_ASSERT_EQUAL(talk_login(&guesser, USER, "wrong"), i + 1 < GUESSES_FREE ? CKR_PIN_INCORRECT : CKR_PIN_LOCKED);
+		CU_ASSERT_EQUAL(talk_login(&guesser, USER, "wrong"),
+		                i + 1 < GUESSES_FREE ? CKR_PIN_INCORRECT : CKR_PIN_LOCKED);
 	}
 	guess_wrong(&guesser, SO, GUESSES_FREE);
 	CU_ASSERT_EQUAL(talk_login(&guesser, USER, USER_PIN), CKR_PIN_LOCKED);
@@ -133,7 +142,9 @@ static void whatever_shows_a_pin_counts(void)
 	begin();
 	for (unsigned i = 0; i < GUESSES_FREE; i++) {
 		CK_RV wanted = i + 1 < GUESSES_FREE ? CKR_PIN_INCORRECT : CKR_PIN_LOCKED;
-		CU_ASSERT_EQUAL(i % 2 ? set_pin(SO, "wrong", "a new pin") : init_token("wrong", "again"), wanted);
+		CU_ASSERT_EQUAL(i % 2 ? set_pin(SO, "wrong", "a new pin")
+		                      : init_token("wrong", "again"),
+		                wanted);
 	}
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "again"), CKR_PIN_LOCKED);
 	CU_ASSERT_EQUAL(slot_command(CRATON__REQUEST__BODY_SLOT_UNLOCK), CKR_OK);
@@ -183,7 +194,8 @@ static Craton__Fault login_fault(struct talk *who, const char *pin)
 static void without_a_majority_one_wrong_pin_passes(void)
 {
 	begin();
-	struct talk known = as("known"), other = as("other"), stranger = as("stranger"), second = as("second");
+	struct talk known = as("known"), other = as("other"), stranger = as("stranger"),
+		    second = as("second");
 	CU_ASSERT_EQUAL(talk_login(&known, USER, USER_PIN), CKR_OK);
 	CU_ASSERT_EQUAL(talk_login(&other, USER, USER_PIN), CKR_OK);
 	fake_majority(false);
@@ -192,7 +204,8 @@ static void without_a_majority_one_wrong_pin_passes(void)
 	CU_ASSERT_EQUAL(login_fault(&known, USER_PIN), CRATON__FAULT__FAULT_NO_MAJORITY);
 	CU_ASSERT_EQUAL(talk_login(&other, USER, USER_PIN), CKR_OK);
 	CU_ASSERT_EQUAL(talk_login(&stranger, USER, "wrong"), CKR_PIN_INCORRECT);
-	CU_ASSERT_EQUAL(login_fault(&second, "wrong"), CRATON__FAULT__FAULT_NO_MAJORITY); /* for these it is one for all */
+	/* for these it is one for all */
+	CU_ASSERT_EQUAL(login_fault(&second, "wrong"), CRATON__FAULT__FAULT_NO_MAJORITY);
 	fake_majority(true);
 	talk.client.identity = known.client.identity;
 	CU_ASSERT_EQUAL(talk_login(&known, USER, "wrong"), CKR_PIN_INCORRECT);
@@ -212,12 +225,14 @@ static void one_request_id_is_no_shelter_for_many_guesses(void)
 	for (unsigned i = 1; i <= 3; i++) {
 		snprintf(guess, sizeof guess, "guess %u", i);
 		CU_ASSERT_EQUAL(talk_login(&talk, USER, guess), CKR_PIN_INCORRECT);
-		CU_ASSERT_EQUAL(talk_login(&talk, USER, guess), CKR_PIN_INCORRECT); /* sent twice, guessed once */
+		/* sent twice, guessed once */
+		CU_ASSERT_EQUAL(talk_login(&talk, USER, guess), CKR_PIN_INCORRECT);
 		CU_ASSERT_EQUAL(failures(USER), i);
 	}
 }
 
-/* A slot's PINs are tried one at a time, so one who waits for ever must not make the others wait. */
+/* A slot's PINs are tried one at a time, so one who waits for ever must not make the others
+ * wait. */
 static void a_patient_guesser_holds_nobody_up(void)
 {
 	Craton__Login body = CRATON__LOGIN__INIT;
@@ -274,7 +289,9 @@ static uint64_t read_pin_generation(void)
 	request.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
 	request.slot_info = &body;
 	Craton__Reply *reply = talk_ask(&talk, &request);
-	uint64_t generation = reply->body_case == CRATON__REPLY__BODY_SLOT_INFO ? reply->slot_info->pin_generation : 0;
+	uint64_t generation = reply->body_case == CRATON__REPLY__BODY_SLOT_INFO
+	                              ? reply->slot_info->pin_generation
+	                              : 0;
 	reply_free(reply);
 	return generation;
 }
@@ -322,7 +339,8 @@ static void the_so_ends_the_users_logins_with_a_new_pin(void)
 	CU_ASSERT_EQUAL(ticket_fault(), CRATON__FAULT__FAULT_TICKET);
 }
 
-/* Also for a request that is sent again: a change of PIN gives a new ticket only to who is still logged in. */
+/* Also for a request that is sent again: a change of PIN gives a new ticket only to who is still
+ * logged in. */
 static void an_administrator_ends_all_logins(void)
 {
 	begin();
@@ -476,16 +494,23 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node login", NULL, tear_down, SAY(a_label_is_printable_and_short), SAY(label_of_another_slot_is_refused), SAY(each_role_has_its_pin), SAY(a_lock_expires),
-      SAY(a_client_locks_no_other_and_no_other_clears_its_count), SAY(guessing_under_many_names_stops_strangers_alone),
-      SAY(whatever_shows_a_pin_counts), SAY(a_client_unlocks_nothing_itself), SAY(the_so_unlocks_by_setting_a_new_pin), SAY(without_a_majority_one_wrong_pin_passes),
-      SAY(one_request_id_is_no_shelter_for_many_guesses), SAY(a_patient_guesser_holds_nobody_up), SAY(right_pin_clears_the_count_while_contact_lapses),
-      SAY(only_the_first_login_waits_for_a_lost_majority), SAY(a_right_pin_needs_no_majority),
-      SAY(a_login_outlives_a_change_of_pin), SAY(the_so_ends_the_users_logins_with_a_new_pin), SAY(an_administrator_ends_all_logins),
-      SAY(a_pins_length_has_bounds), SAY(only_the_so_initialises_the_users_pin),
-      SAY(initialising_the_token_needs_the_so_pin_and_forgets_the_user), SAY(an_so_pin_that_is_replaced_meanwhile_initialises_nothing),
-      SAY(the_users_may_be_changed_meanwhile), SAY(a_ticket_of_one_slot_is_no_use_in_another),
-      SAY(a_slot_that_is_not_there_has_no_login),
-	SAY(pin_generation_changes_with_the_pin_and_not_with_logins),
-	SAY(token_without_a_user_pin_is_initialised_only_with_the_so_pin),
-	SAY(ticket_from_a_change_of_pin_has_the_role_of_the_login))
+TESTS_WITH("node login", NULL, tear_down, SAY(a_label_is_printable_and_short),
+           SAY(label_of_another_slot_is_refused), SAY(each_role_has_its_pin), SAY(a_lock_expires),
+           SAY(a_client_locks_no_other_and_no_other_clears_its_count),
+           SAY(guessing_under_many_names_stops_strangers_alone), SAY(whatever_shows_a_pin_counts),
+           SAY(a_client_unlocks_nothing_itself), SAY(the_so_unlocks_by_setting_a_new_pin),
+           SAY(without_a_majority_one_wrong_pin_passes),
+           SAY(one_request_id_is_no_shelter_for_many_guesses),
+           SAY(a_patient_guesser_holds_nobody_up),
+           SAY(right_pin_clears_the_count_while_contact_lapses),
+           SAY(only_the_first_login_waits_for_a_lost_majority), SAY(a_right_pin_needs_no_majority),
+           SAY(a_login_outlives_a_change_of_pin), SAY(the_so_ends_the_users_logins_with_a_new_pin),
+           SAY(an_administrator_ends_all_logins), SAY(a_pins_length_has_bounds),
+           SAY(only_the_so_initialises_the_users_pin),
+           SAY(initialising_the_token_needs_the_so_pin_and_forgets_the_user),
+           SAY(an_so_pin_that_is_replaced_meanwhile_initialises_nothing),
+           SAY(the_users_may_be_changed_meanwhile), SAY(a_ticket_of_one_slot_is_no_use_in_another),
+           SAY(a_slot_that_is_not_there_has_no_login),
+           SAY(pin_generation_changes_with_the_pin_and_not_with_logins),
+           SAY(token_without_a_user_pin_is_initialised_only_with_the_so_pin),
+           SAY(ticket_from_a_change_of_pin_has_the_role_of_the_login))

@@ -1,4 +1,5 @@
-/* PINs and tickets as long as the version gate is closed: nodes count and answer as the first release does. */
+/* PINs and tickets as long as the version gate is closed: nodes count and answer as the first
+ * release does. */
 #include "tests/unit/node/pin_asks.h"
 #include <string.h>
 
@@ -24,7 +25,9 @@ static uint32_t failures(Craton__Role role)
 static void a_wrong_pin_is_counted_and_a_right_one_clears_the_count(void)
 {
 	begin();
-	CU_ASSERT_EQUAL(pin_flags() & (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_LOCKED), 0);
+	CU_ASSERT_EQUAL(pin_flags() & (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY |
+	                               CKF_USER_PIN_LOCKED),
+	                0);
 	CU_ASSERT_EQUAL(talk_login(&talk, USER, "wrong"), CKR_PIN_INCORRECT);
 	CU_ASSERT_EQUAL(failures(USER), 1);
 	CU_ASSERT_EQUAL(failures(SO), 0);
@@ -89,7 +92,8 @@ static void a_new_pin_makes_older_tickets_void_but_not_its_makers(void)
 	CU_ASSERT_EQUAL(talk_login(&talk, USER, "the next pin"), CKR_OK);
 }
 
-/* The answer was lost; the ticket that comes with the retry is the one that the change made void. */
+/* The answer was lost; the ticket that comes with the retry is the one that the change made
+ * void. */
 static void a_retried_change_of_pin_is_the_same_change(void)
 {
 	begin();
@@ -104,7 +108,8 @@ static void a_retried_change_of_pin_is_the_same_change(void)
 	talk.keep_request = false;
 	CU_ASSERT_EQUAL(init_pin("newer user pin"), CKR_OK);
 	talk = before;
-	CU_ASSERT_EQUAL(ticket_fault(), CRATON__FAULT__FAULT_TICKET); /* void for good: something else came between */
+	/* void for good: something else came between */
+	CU_ASSERT_EQUAL(ticket_fault(), CRATON__FAULT__FAULT_TICKET);
 }
 
 static void label_of_another_slot_is_refused(void)
@@ -113,7 +118,8 @@ static void label_of_another_slot_is_refused(void)
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
 	begin();
-	CU_ASSERT_EQUAL(init_token("wrong", "payments"), CKR_PIN_INCORRECT); /* only the SO learns that the label is taken */
+	/* only the SO learns that the label is taken */
+	CU_ASSERT_EQUAL(init_token("wrong", "payments"), CKR_PIN_INCORRECT);
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_ARGUMENTS_BAD);
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments "), CKR_ARGUMENTS_BAD);
 	CU_ASSERT_TRUE(pin_flags() & CKF_USER_PIN_INITIALIZED);
@@ -140,7 +146,10 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node login, gate closed", keep_gate_closed, tear_down, SAY(the_gate_is_closed), SAY(a_wrong_pin_is_counted_and_a_right_one_clears_the_count),
-      SAY(too_many_wrong_pins_lock_it), SAY(without_a_majority_guesses_are_counted_here), SAY(what_was_counted_late_is_counted_once),
-      SAY(a_new_pin_makes_older_tickets_void_but_not_its_makers), SAY(a_retried_change_of_pin_is_the_same_change),
-      SAY(label_of_another_slot_is_refused), SAY(what_needs_the_gate_says_so))
+TESTS_WITH("node login, gate closed", keep_gate_closed, tear_down, SAY(the_gate_is_closed),
+           SAY(a_wrong_pin_is_counted_and_a_right_one_clears_the_count),
+           SAY(too_many_wrong_pins_lock_it), SAY(without_a_majority_guesses_are_counted_here),
+           SAY(what_was_counted_late_is_counted_once),
+           SAY(a_new_pin_makes_older_tickets_void_but_not_its_makers),
+           SAY(a_retried_change_of_pin_is_the_same_change), SAY(label_of_another_slot_is_refused),
+           SAY(what_needs_the_gate_says_so))

@@ -1,4 +1,5 @@
-/* Which meaning a cluster records, and which member then serves a call. Pure: the members' answers are made up. */
+/* Which meaning a cluster records, and which member then serves a call. Pure: the members' answers
+ * are made up. */
 #include "node/agreement/meanings.h"
 #include "node/agreement/judge.h"
 #include "tests/check.h"
@@ -16,7 +17,8 @@ static struct member_ids configured;
 static uint64_t make_id(CK_MECHANISM_TYPE mechanism, CK_FLAGS use, enum question_case kind)
 {
 	bool is_ecdh = mechanism == CKM_ECDH1_DERIVE;
-	return question_id(&(struct question){ (uint32_t)mechanism, use, is_ecdh ? CKK_EC : CKK_AES, is_ecdh ? 7 : 0, is_ecdh, kind });
+	return question_id(&(struct question){ (uint32_t)mechanism, use, is_ecdh ? CKK_EC : CKK_AES,
+	                                       is_ecdh ? 7 : 0, is_ecdh, kind });
 }
 
 #define TRUNCATED make_id(CKM_ECDH1_DERIVE, CKF_DERIVE, CASE_TRUNCATED_AES)
@@ -25,50 +27,66 @@ static uint64_t make_id(CK_MECHANISM_TYPE mechanism, CK_FLAGS use, enum question
 #define UNWRAP make_id(CKM_AES_KEY_WRAP_PAD, CKF_UNWRAP, CASE_PLAIN)
 #define WRAP_TINY make_id(CKM_AES_KEY_WRAP_PAD, CKF_WRAP, CASE_TINY_SECRET)
 #define WRONG_TAG make_id(CKM_AES_GCM, CKF_DECRYPT, CASE_WRONG_TAG)
-#define RSA_PADDING question_id(&(struct question){ CKM_RSA_PKCS, CKF_DECRYPT, CKK_RSA, 0, 0, CASE_WRONG_PADDING })
-#define RSA_DAMAGED question_id(&(struct question){ CKM_RSA_PKCS, CKF_UNWRAP, CKK_RSA, 0, 0, CASE_DAMAGED_KEY })
+#define RSA_PADDING \
+	question_id(&(struct question){ CKM_RSA_PKCS, CKF_DECRYPT, CKK_RSA, 0, 0, \
+	                                CASE_WRONG_PADDING })
+#define RSA_DAMAGED \
+	question_id(&(struct question){ CKM_RSA_PKCS, CKF_UNWRAP, CKK_RSA, 0, 0, CASE_DAMAGED_KEY })
 
 /* ---- tokens */
 
 enum habit {
 	USUAL = 0,
 	KEEPS_LEADING = 1,
-	PADS_PKCS7 = 2,       /* has RFC 5649 as CKM_AES_KEY_WRAP_KWP, and wraps tiny secrets */
-	HAS_OWN_NUMBER = 4,   /* for RFC 5649, and no other */
+	PADS_PKCS7 = 2,     /* has RFC 5649 as CKM_AES_KEY_WRAP_KWP, and wraps tiny secrets */
+	HAS_OWN_NUMBER = 4, /* for RFC 5649, and no other */
 	TAKES_PARTIAL = 8,
 	ACCEPTS_WRONG_TAG = 16,
 	REJECTS_IMPLICITLY = 32, /* a wrong RSA padding decrypts to random bytes */
 };
 
-static void add_answer(struct question_answers *answers, uint64_t id, enum question_outcome outcome, uint32_t meaning)
+static void add_answer(struct question_answers *answers, uint64_t id, enum question_outcome outcome,
+                       uint32_t meaning)
 {
-	CHECK_EQUAL(question_answers_set(answers, &(struct question_answer){ .id = id, .outcome = (uint8_t)outcome, .meaning = meaning }), ERR_OK);
+	CHECK_EQUAL(question_answers_set(answers,
+	                                 &(struct question_answer){ .id = id,
+	                                                            .outcome = (uint8_t)outcome,
+	                                                            .meaning = meaning }),
+	            ERR_OK);
 }
 
-static void add_wrapping(struct question_answers *answers, CK_MECHANISM_TYPE mechanism, uint32_t meaning, bool takes_tiny)
+static void add_wrapping(struct question_answers *answers, CK_MECHANISM_TYPE mechanism,
+                         uint32_t meaning, bool takes_tiny)
 {
 	enum question_outcome outcome = meaning == RFC5649 ? OUTCOME_STANDARD : OUTCOME_OTHER;
 	add_answer(answers, question_with_mechanism(WRAP, mechanism), outcome, meaning);
 	add_answer(answers, question_with_mechanism(UNWRAP, mechanism), outcome, meaning);
-	add_answer(answers, question_with_mechanism(WRAP_TINY, mechanism), takes_tiny ? outcome : OUTCOME_REFUSED, takes_tiny ? meaning + 1 : 0);
+	add_answer(answers, question_with_mechanism(WRAP_TINY, mechanism),
+	           takes_tiny ? outcome : OUTCOME_REFUSED, takes_tiny ? meaning + 1 : 0);
 }
 
 static void publish_answers(uint64_t id, unsigned habits)
 {
 	struct member_answers member = { .id = id, .name = { (char)('a' + id - 1) } };
 	struct question_answers survey = { 0 };
-	CK_MECHANISM_TYPE key_wrap = habits & HAS_OWN_NUMBER ? 0x80000171 : habits & PADS_PKCS7 ? CKM_AES_KEY_WRAP_KWP : CKM_AES_KEY_WRAP_PAD;
+	CK_MECHANISM_TYPE key_wrap = habits & HAS_OWN_NUMBER ? 0x80000171
+	                             : habits & PADS_PKCS7   ? CKM_AES_KEY_WRAP_KWP
+	                                                     : CKM_AES_KEY_WRAP_PAD;
 	add_wrapping(&survey, key_wrap, RFC5649, habits & PADS_PKCS7);
 	if (habits & PADS_PKCS7)
 		add_wrapping(&survey, CKM_AES_KEY_WRAP_PAD, PKCS7, true);
 	add_answer(&survey, way_find_plain(TRUNCATED), OUTCOME_STANDARD, 10);
-	add_answer(&survey, TRUNCATED, habits & KEEPS_LEADING ? OUTCOME_OTHER : OUTCOME_STANDARD, habits & KEEPS_LEADING ? MEANING_LEADING_BYTES : 11);
+	add_answer(&survey, TRUNCATED, habits & KEEPS_LEADING ? OUTCOME_OTHER : OUTCOME_STANDARD,
+	           habits & KEEPS_LEADING ? MEANING_LEADING_BYTES : 11);
 	add_answer(&survey, way_find_plain(PARTIAL), OUTCOME_STANDARD, 12);
-	add_answer(&survey, PARTIAL, habits & TAKES_PARTIAL ? OUTCOME_STANDARD : OUTCOME_REFUSED, 0);
+	add_answer(&survey, PARTIAL, habits & TAKES_PARTIAL ? OUTCOME_STANDARD : OUTCOME_REFUSED,
+	           0);
 	add_answer(&survey, way_find_plain(WRONG_TAG), OUTCOME_STANDARD, 13);
-	add_answer(&survey, WRONG_TAG, habits & ACCEPTS_WRONG_TAG ? OUTCOME_OTHER : OUTCOME_REFUSED, 0);
+	add_answer(&survey, WRONG_TAG, habits & ACCEPTS_WRONG_TAG ? OUTCOME_OTHER : OUTCOME_REFUSED,
+	           0);
 	add_answer(&survey, way_find_plain(RSA_PADDING), OUTCOME_STANDARD, MEANING_STANDARD);
-	add_answer(&survey, RSA_PADDING, habits & REJECTS_IMPLICITLY ? OUTCOME_OTHER : OUTCOME_REFUSED, 0);
+	add_answer(&survey, RSA_PADDING,
+	           habits & REJECTS_IMPLICITLY ? OUTCOME_OTHER : OUTCOME_REFUSED, 0);
 	add_answer(&survey, way_find_plain(RSA_DAMAGED), OUTCOME_STANDARD, MEANING_STANDARD);
 	add_answer(&survey, RSA_DAMAGED, OUTCOME_REFUSED, 0);
 	CHECK_EQUAL(member_answers_init(&member, &survey, key_wrap), ERR_OK);
@@ -106,7 +124,8 @@ static void remove_member(uint64_t id)
 {
 	size_t index = agreement_view_find(view, id);
 	question_answers_finish(&view->members[index].answers);
-	memmove(&view->members[index], &view->members[index + 1], (--view->count - index) * sizeof *view->members);
+	memmove(&view->members[index], &view->members[index + 1],
+	        (--view->count - index) * sizeof *view->members);
 	member_ids_remove(&configured, id);
 	record_meanings(true);
 }
@@ -114,8 +133,10 @@ static void remove_member(uint64_t id)
 static struct route find_route(uint64_t member, uint64_t id)
 {
 	struct rulings rulings;
-	struct route_call call = { .mechanism = question_from_id(id).mechanism, .questions = { { way_find_plain(id), id }, way_is_wrong_input(id) ? 1 : 2 },
-	                           .wrong_inputs = { { id }, way_is_wrong_input(id) } };
+	struct route_call call = { .mechanism = question_from_id(id).mechanism,
+		                   .questions = { { way_find_plain(id), id },
+		                                  way_is_wrong_input(id) ? 1 : 2 },
+		                   .wrong_inputs = { { id }, way_is_wrong_input(id) } };
 	CHECK_EQUAL(rulings_judge(view, &rulings), ERR_OK);
 	struct route route = route_find(&rulings, view, agreement_view_find(view, member), &call);
 	rulings_finish(&rulings);
@@ -129,7 +150,8 @@ static const char *list_routes(uint64_t id)
 	memset(letters, 0, sizeof letters);
 	for (size_t i = 0; i < view->count; i++) {
 		struct route route = find_route(view->members[i].id, id);
-		bool is_translated = route.action == ROUTE_SERVE && route.mechanisms[0] != question_from_id(id).mechanism;
+		bool is_translated = route.action == ROUTE_SERVE &&
+		                     route.mechanisms[0] != question_from_id(id).mechanism;
 		letters[i] = (is_translated ? "TTTT" : "SLWR")[route.action];
 	}
 	return letters;
@@ -137,7 +159,8 @@ static const char *list_routes(uint64_t id)
 
 static size_t choose_member(uint64_t member, CK_MECHANISM_TYPE mechanism, bool is_forced)
 {
-	struct meanings_choice choice = { agreement_view_find(view, member), mechanism, is_forced, 0 };
+	struct meanings_choice choice = { agreement_view_find(view, member), mechanism, is_forced,
+		                          0 };
 	CHECK_EQUAL(meanings_choose(view, &choice), ERR_OK);
 	return choice.changed;
 }
@@ -155,7 +178,9 @@ static const char *describe_cluster(void)
 	text[0] = '\0';
 	for (size_t i = 0; i < status->n_call_notes; i++) {
 		const Craton__CallNote *note = status->call_notes[i];
-		size += (size_t)snprintf(text + size, sizeof text - size, "%s: %s\n", note->n_nodes ? note->nodes[0] : "cluster", call_note_describe(note).text);
+		size += (size_t)snprintf(text + size, sizeof text - size, "%s: %s\n",
+		                         note->n_nodes ? note->nodes[0] : "cluster",
+		                         call_note_describe(note).text);
 	}
 	craton__status__free_unpacked(status, NULL);
 	rulings_finish(&rulings);
@@ -171,7 +196,8 @@ static void members_of_one_maker_serve_every_call_without_a_route(void)
 	add_member(A, PADS_PKCS7 | ACCEPTS_WRONG_TAG);
 	add_member(B, PADS_PKCS7 | ACCEPTS_WRONG_TAG);
 	CHECK_EQUAL(rulings_judge(view, &rulings), ERR_OK);
-	CU_ASSERT_TRUE(rulings_are_direct(&rulings, view, 0) && rulings_are_direct(&rulings, view, 1));
+	CU_ASSERT_TRUE(rulings_are_direct(&rulings, view, 0) &&
+	               rulings_are_direct(&rulings, view, 1));
 	rulings_finish(&rulings);
 	CU_ASSERT_STRING_EQUAL(list_routes(PARTIAL), "SS");
 	CU_ASSERT_STRING_EQUAL(describe_cluster(), "");
@@ -200,11 +226,14 @@ static void later_member_does_not_change_the_meaning(void)
 	add_member(B, USUAL);
 	add_member(C, USUAL);
 	CU_ASSERT_STRING_EQUAL(list_routes(WRAP), "SLL");
-	CU_ASSERT_STRING_EQUAL(list_routes(question_with_mechanism(WRAP, CKM_AES_KEY_WRAP_KWP)), "STT");
+	CU_ASSERT_STRING_EQUAL(list_routes(question_with_mechanism(WRAP, CKM_AES_KEY_WRAP_KWP)),
+	                       "STT");
 	remove_member(A);
 	CU_ASSERT_STRING_EQUAL(list_routes(WRAP), "RR");
 	CHECK_EQUAL(find_route(B, WRAP).rv, CKR_MECHANISM_INVALID);
-	CU_ASSERT_PTR_NOT_NULL(strstr(describe_cluster(), "cluster: refuses 2 kinds of calls (CKM_AES_KEY_WRAP_PAD): the members' tokens give another result"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(describe_cluster(),
+	                              "cluster: refuses 2 kinds of calls (CKM_AES_KEY_WRAP_PAD): "
+	                              "the members' tokens give another result"));
 	CU_ASSERT(choose_member(B, MEANINGS_ALL_MECHANISMS, false) > 0);
 	CU_ASSERT_STRING_EQUAL(list_routes(WRAP), "SS");
 	CU_ASSERT_STRING_EQUAL(list_routes(UNWRAP), "SS");
@@ -229,8 +258,10 @@ static void refused_call_goes_to_the_member_that_answers(void)
 	add_member(B, TAKES_PARTIAL);
 	CU_ASSERT_STRING_EQUAL(list_routes(PARTIAL), "LS");
 	CU_ASSERT_STRING_EQUAL(describe_cluster(),
-	                       "b: is the only member that serves 1 kind of call (CKM_AES_CTR): they fail while it is down; add a member with such a token\n"
-	                       "a: leaves 1 kind of call to other members (CKM_AES_CTR): the token refuses them\n");
+	                       "b: is the only member that serves 1 kind of call (CKM_AES_CTR): "
+	                       "they fail while it is down; add a member with such a token\n"
+	                       "a: leaves 1 kind of call to other members (CKM_AES_CTR): the token "
+	                       "refuses them\n");
 }
 
 static void pkcs7_wrap_is_served_by_its_own_number_only(void)
@@ -238,7 +269,8 @@ static void pkcs7_wrap_is_served_by_its_own_number_only(void)
 	const struct member_answers member = { .key_wrap = 0x80000171 };
 	uint64_t id = make_id(CKM_AES_KEY_WRAP_PKCS7, CKF_DECRYPT, CASE_PLAIN);
 	for (size_t way = 0; way < WAY_COUNT; way++)
-		CHECK_EQUAL(way_find_mechanism(&member, id, way), way == WAY_DIRECT ? CKM_AES_KEY_WRAP_PKCS7 : 0);
+		CHECK_EQUAL(way_find_mechanism(&member, id, way),
+		            way == WAY_DIRECT ? CKM_AES_KEY_WRAP_PKCS7 : 0);
 }
 
 /* Recorded as PKCS #7, which is the only direct answer, such a key could not be unwrapped. */
@@ -313,8 +345,10 @@ static void derivation_with_two_meanings_goes_on_until_the_choice(void)
 	add_member(B, USUAL);
 	add_member(C, KEEPS_LEADING);
 	CU_ASSERT_STRING_EQUAL(list_routes(TRUNCATED), "SSS");
-	CU_ASSERT_STRING_EQUAL(describe_cluster(), "cluster: gives two results for 1 kind of call (CKM_ECDH1_DERIVE): the standard's result (a, b) and another result (c); "
-	                                           "decide with `craton cluster choose MECHANISM NODE`\n");
+	CU_ASSERT_STRING_EQUAL(describe_cluster(),
+	                       "cluster: gives two results for 1 kind of call (CKM_ECDH1_DERIVE): "
+	                       "the standard's result (a, b) and another result (c); "
+	                       "decide with `craton cluster choose MECHANISM NODE`\n");
 	CHECK_EQUAL(choose_member(C, CKM_AES_CTR, false), 0);
 	CHECK_EQUAL(choose_member(C, CKM_ECDH1_DERIVE, false), 1);
 	CU_ASSERT_FALSE(record_meanings(true).has_changed);
@@ -346,7 +380,8 @@ static void answers_beyond_the_size_of_a_setting_are_left_out(void)
 	struct member_answers member = { .id = A };
 	struct buf packed;
 	for (uint32_t i = 0; i < QUESTION_ANSWERS_MAX; i++)
-		add_answer(&survey, question_with_mechanism(WRAP, CKM_VENDOR_DEFINED + i), OUTCOME_NOT_JUDGED, 2 + i);
+		add_answer(&survey, question_with_mechanism(WRAP, CKM_VENDOR_DEFINED + i),
+		           OUTCOME_NOT_JUDGED, 2 + i);
 	buf_init(&packed, AGREEMENT_RECORD_SIZE_MAX);
 	CHECK_EQUAL(member_answers_init(&member, &survey, CKM_AES_KEY_WRAP_PAD), ERR_OK);
 	CHECK_EQUAL(member_answers_pack(&member, &packed), ERR_OK);
@@ -362,17 +397,18 @@ static void free_view(void)
 }
 
 TESTS_WITH("node: meanings", NULL, free_view,
-      SAY(members_of_one_maker_serve_every_call_without_a_route),
-      SAY(no_founder_serves_before_the_meaning_is_recorded),
-      SAY(later_member_does_not_change_the_meaning),
-      SAY(replaced_token_does_not_change_the_meaning),
-      SAY(refused_call_goes_to_the_member_that_answers), SAY(pkcs7_wrap_is_served_by_its_own_number_only),
-      SAY(new_case_is_recorded_in_the_format_of_its_mechanism),
-      SAY(member_that_accepts_a_wrong_input_serves_only_if_it_is_the_last),
-      SAY(implicit_rejection_of_most_members_decides_decryption_and_unwrapping),
-      SAY(new_cluster_refuses_to_keep_the_leading_bytes),
-      SAY(upgraded_cluster_keeps_the_leading_bytes),
-      SAY(new_member_waits_for_the_answers_of_the_upgraded_ones),
-      SAY(derivation_with_two_meanings_goes_on_until_the_choice),
-      SAY(unwrapping_tries_both_formats_and_wrapping_takes_one),
-      SAY(answers_beyond_the_size_of_a_setting_are_left_out))
+           SAY(members_of_one_maker_serve_every_call_without_a_route),
+           SAY(no_founder_serves_before_the_meaning_is_recorded),
+           SAY(later_member_does_not_change_the_meaning),
+           SAY(replaced_token_does_not_change_the_meaning),
+           SAY(refused_call_goes_to_the_member_that_answers),
+           SAY(pkcs7_wrap_is_served_by_its_own_number_only),
+           SAY(new_case_is_recorded_in_the_format_of_its_mechanism),
+           SAY(member_that_accepts_a_wrong_input_serves_only_if_it_is_the_last),
+           SAY(implicit_rejection_of_most_members_decides_decryption_and_unwrapping),
+           SAY(new_cluster_refuses_to_keep_the_leading_bytes),
+           SAY(upgraded_cluster_keeps_the_leading_bytes),
+           SAY(new_member_waits_for_the_answers_of_the_upgraded_ones),
+           SAY(derivation_with_two_meanings_goes_on_until_the_choice),
+           SAY(unwrapping_tries_both_formats_and_wrapping_takes_one),
+           SAY(answers_beyond_the_size_of_a_setting_are_left_out))

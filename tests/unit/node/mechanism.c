@@ -1,4 +1,5 @@
-/* How often a request looks its mechanism up: ld's --wrap counts each look-up in the tables. A real token, consensus of one. */
+/* How often a request looks its mechanism up: ld's --wrap counts each look-up in the tables. A real
+ * token, consensus of one. */
 #include "backend/survey/capabilities.h"
 #include "tests/unit/node/asks.h"
 #include "wire/encoding/mechanism_table.h"
@@ -21,8 +22,10 @@ const struct mechanism_facts *__wrap_mechanism_facts(CK_MECHANISM_TYPE type)
 	return __real_mechanism_facts(type);
 }
 
-bool __real_capabilities_take_bytes(const struct capabilities *capabilities, CK_MECHANISM_TYPE type);
-bool __wrap_capabilities_take_bytes(const struct capabilities *capabilities, CK_MECHANISM_TYPE type);
+bool __real_capabilities_take_bytes(const struct capabilities *capabilities,
+                                    CK_MECHANISM_TYPE type);
+bool __wrap_capabilities_take_bytes(const struct capabilities *capabilities,
+                                    CK_MECHANISM_TYPE type);
 bool __wrap_capabilities_take_bytes(const struct capabilities *capabilities, CK_MECHANISM_TYPE type)
 {
 	look_ups++;

@@ -1,4 +1,5 @@
-/* Requests of administrators that change the cluster's members, and the configuration that follows. A real node; consensus in memory. */
+/* Requests of administrators that change the cluster's members, and the configuration that follows.
+ * A real node; consensus in memory. */
 #include "node/reconcile/member.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
@@ -12,7 +13,8 @@ static char complaint[512];
 static uint64_t ask(Craton__Request *request)
 {
 	Craton__Reply *reply = talk_ask(&talk, request);
-	bool is_done = reply->fault == CRATON__FAULT__FAULT_NONE && reply->rv == CKR_OK && reply->body_case == CRATON__REPLY__BODY_MEMBER;
+	bool is_done = reply->fault == CRATON__FAULT__FAULT_NONE && reply->rv == CKR_OK &&
+	               reply->body_case == CRATON__REPLY__BODY_MEMBER;
 	uint64_t id = is_done ? reply->member->member->id : 0;
 	snprintf(complaint, sizeof complaint, "%s", reply->complaint);
 	reply_free(reply);
@@ -21,28 +23,32 @@ static uint64_t ask(Craton__Request *request)
 
 static uint64_t add(const char *name, const char *address, bool learner)
 {
-	Craton__MemberAdd body = { PROTOBUF_C_MESSAGE_INIT(&craton__member_add__descriptor), TEXT(name), TEXT(address), learner };
+	Craton__MemberAdd body = { PROTOBUF_C_MESSAGE_INIT(&craton__member_add__descriptor),
+		                   TEXT(name), TEXT(address), learner };
 	REQUEST(MEMBER_ADD, member_add, body);
 	return ask(&request);
 }
 
 static uint64_t promote(const char *name)
 {
-	Craton__MemberPromote body = { PROTOBUF_C_MESSAGE_INIT(&craton__member_promote__descriptor), TEXT(name) };
+	Craton__MemberPromote body = { PROTOBUF_C_MESSAGE_INIT(&craton__member_promote__descriptor),
+		                       TEXT(name) };
 	REQUEST(MEMBER_PROMOTE, member_promote, body);
 	return ask(&request);
 }
 
 static uint64_t move(const char *name, const char *address)
 {
-	Craton__MemberMove body = { PROTOBUF_C_MESSAGE_INIT(&craton__member_move__descriptor), TEXT(name), TEXT(address) };
+	Craton__MemberMove body = { PROTOBUF_C_MESSAGE_INIT(&craton__member_move__descriptor),
+		                    TEXT(name), TEXT(address) };
 	REQUEST(MEMBER_MOVE, member_move, body);
 	return ask(&request);
 }
 
 static uint64_t remove_member(const char *name)
 {
-	Craton__MemberRemove body = { PROTOBUF_C_MESSAGE_INIT(&craton__member_remove__descriptor), TEXT(name) };
+	Craton__MemberRemove body = { PROTOBUF_C_MESSAGE_INIT(&craton__member_remove__descriptor),
+		                      TEXT(name) };
 	REQUEST(MEMBER_REMOVE, member_remove, body);
 	return ask(&request);
 }
@@ -64,9 +70,12 @@ static const char *look(uint64_t id)
 	strcpy(text, "none");
 	for (size_t i = 0; i < reply->member_list->n_members; i++) {
 		const Craton__Member *member = reply->member_list->members[i];
-		const char *place = member->is_voter ? "voter" : member->is_configured ? "learner" : "out";
+		const char *place = member->is_voter        ? "voter"
+		                    : member->is_configured ? "learner"
+		                                            : "out";
 		if (member->id == id)
-			snprintf(text, sizeof text, "%s %s %s", member->name, member->address, place);
+			snprintf(text, sizeof text, "%s %s %s", member->name, member->address,
+			         place);
 	}
 	reply_free(reply);
 	return text;
@@ -75,7 +84,8 @@ static const char *look(uint64_t id)
 /* Lets the configuration follow the records. */
 static void check_settled(uint64_t id, const char *text)
 {
-	AWAIT("the last change of the configuration", routines_run_turn(house.node->reconciler) > 0);
+	AWAIT("the last change of the configuration",
+	      routines_run_turn(house.node->reconciler) > 0);
 	CU_ASSERT_STRING_EQUAL(look(id), text);
 }
 
@@ -83,7 +93,8 @@ static uint64_t join(const char *name, const char *address, bool learner)
 {
 	uint64_t id = add(name, address, learner);
 	CU_ASSERT_NOT_EQUAL_FATAL(id, 0);
-	CU_ASSERT_EQUAL(member_admitted(house.node, id, false, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL(member_admitted(house.node, id, false, NULL, deadline_in(PATIENCE_MS)),
+	                ERR_OK);
 	return id;
 }
 
@@ -115,10 +126,13 @@ static void added_member_votes_after_its_token_was_admitted(void)
 	CU_ASSERT_EQUAL(add("b", "hsm-b:7410", false), 2);
 	CU_ASSERT_EQUAL(add("b", "hsm-b:7410", false), 2);
 	CU_ASSERT_STRING_EQUAL(look(2), "b hsm-b:7410 out");
-	CU_ASSERT_EQUAL(member_admitted(house.node, 2, false, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL(member_admitted(house.node, 2, false, NULL, deadline_in(PATIENCE_MS)),
+	                ERR_OK);
 	check_settled(2, "b hsm-b:7410 voter");
-	CU_ASSERT_EQUAL(member_admitted(house.node, 2, false, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
-	CU_ASSERT_EQUAL(member_admitted(house.node, 99, false, NULL, deadline_in(PATIENCE_MS)), ERR_NOT_FOUND);
+	CU_ASSERT_EQUAL(member_admitted(house.node, 2, false, NULL, deadline_in(PATIENCE_MS)),
+	                ERR_OK);
+	CU_ASSERT_EQUAL(member_admitted(house.node, 99, false, NULL, deadline_in(PATIENCE_MS)),
+	                ERR_NOT_FOUND);
 }
 
 static void learner_votes_when_it_is_promoted(void)
@@ -201,7 +215,9 @@ static void late_retry_of_a_removal_spares_the_successor(void)
 static void names_and_addresses_are_checked(void)
 {
 	static const char *const names[] = { "", "a b", "x/y", "n\n" };
-	static const char *const addresses[] = { "", "hsm-e", "hsm-e:", "hsm-e:0", "unix:/run/e", "hsm-e:99999", ":7410" };
+	static const char *const addresses[] = {
+		"", "hsm-e", "hsm-e:", "hsm-e:0", "unix:/run/e", "hsm-e:99999", ":7410"
+	};
 	begin_with_voters(2);
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		CU_ASSERT_EQUAL(add(names[i], "hsm-e:7410", false), 0);
@@ -238,7 +254,9 @@ static void set_client_address(uint64_t id, const char *address)
 	const Craton__MemberRecord *record = members_find_id(&members, id);
 	Craton__Member member = *record->member;
 	member.client_address = TEXT(address);
-	CU_ASSERT_EQUAL(member_write(house.node, &member, record->version, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL(
+		member_write(house.node, &member, record->version, deadline_in(PATIENCE_MS)),
+		ERR_OK);
 	members_release(&members);
 }
 
@@ -246,7 +264,8 @@ static void witness_has_no_address_for_any_library(void)
 {
 	begin_with_voters(2);
 	uint64_t id = add("w", "third:7410", false);
-	CU_ASSERT_EQUAL_FATAL(member_admitted(house.node, id, true, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(member_admitted(house.node, id, true, NULL, deadline_in(PATIENCE_MS)),
+	                      ERR_OK);
 	set_client_address(id, "third:7400");
 	for (unsigned administers = 0; administers <= 1; administers++) {
 		unsigned count = 0;
@@ -272,7 +291,9 @@ static void node_without_majority_says_how_many_it_reaches(void)
 	reply_free(reply);
 	fake_majority(false);
 	reply = talk_ask(&talk, &request);
-	CU_ASSERT_PTR_NOT_NULL(strstr(reply->status->waits_for, "waits for a majority: it is connected to 2 of 2 other nodes"));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(reply->status->waits_for,
+	               "waits for a majority: it is connected to 2 of 2 other nodes"));
 	reply_free(reply);
 	fake_majority(true);
 }
@@ -282,16 +303,12 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node: members", NULL, tear_down,
-	SAY(founder_has_a_record),
-	SAY(added_member_votes_after_its_token_was_admitted),
-	SAY(learner_votes_when_it_is_promoted),
-	SAY(mistyped_invitation_can_be_corrected),
-	SAY(moved_member_has_its_new_address),
-	SAY(removed_member_leaves_and_its_id_stays_taken),
-	SAY(removal_that_costs_the_majority_is_refused),
-	SAY(late_retry_of_a_removal_spares_the_successor),
-	SAY(names_and_addresses_are_checked),
-	SAY(clients_learn_where_applications_are_served_and_which_members_were_removed),
-	SAY(witness_has_no_address_for_any_library),
-	SAY(node_without_majority_says_how_many_it_reaches))
+TESTS_WITH("node: members", NULL, tear_down, SAY(founder_has_a_record),
+           SAY(added_member_votes_after_its_token_was_admitted),
+           SAY(learner_votes_when_it_is_promoted), SAY(mistyped_invitation_can_be_corrected),
+           SAY(moved_member_has_its_new_address), SAY(removed_member_leaves_and_its_id_stays_taken),
+           SAY(removal_that_costs_the_majority_is_refused),
+           SAY(late_retry_of_a_removal_spares_the_successor), SAY(names_and_addresses_are_checked),
+           SAY(clients_learn_where_applications_are_served_and_which_members_were_removed),
+           SAY(witness_has_no_address_for_any_library),
+           SAY(node_without_majority_says_how_many_it_reaches))

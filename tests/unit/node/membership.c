@@ -8,7 +8,8 @@
 #define INVITED CRATON__MEMBER_STAGE__MEMBER_INVITED
 #define REMOVED CRATON__MEMBER_STAGE__MEMBER_REMOVED
 
-/* Nodes 1 to `count`, of which node 1 leads, each with a record that agrees with the configuration. */
+/* Nodes 1 to `count`, of which node 1 leads, each with a record that agrees with the
+ * configuration. */
 struct cluster {
 	struct consensus_status status;
 	Craton__Member members[MEMBERSHIP_NODES_MAX];
@@ -46,11 +47,15 @@ static Craton__Member *add_record(uint64_t id, Craton__MemberStage stage)
 
 static void begin(size_t count)
 {
-	cluster = (struct cluster){ .status = { .role = ROLE_LEADER, .leader = 1, .self = configured_node(1, true) } };
+	cluster = (struct cluster){
+		.status = { .role = ROLE_LEADER, .leader = 1, .self = configured_node(1, true) }
+	};
 	for (uint64_t id = 1; id <= count; id++) {
 		add_record(id, ADMITTED);
 		if (id > 1)
-			cluster.status.peers[cluster.status.peer_count++] = (struct consensus_peer){ .node = configured_node(id, id <= VOTERS_MAX), .connected = true };
+			cluster.status.peers[cluster.status.peer_count++] = (struct consensus_peer){
+				.node = configured_node(id, id <= VOTERS_MAX), .connected = true
+			};
 	}
 }
 
@@ -66,12 +71,13 @@ static struct membership_next next(void)
 	return next_with(cluster.count);
 }
 
-#define CHECK_NEXT(wanted_step, wanted_id) do { \
-	struct membership_next next_ = next(); \
-	CU_ASSERT_EQUAL(next_.step, wanted_step); \
-	CU_ASSERT_PTR_NOT_NULL_FATAL(next_.node); \
-	CU_ASSERT_EQUAL(next_.node->id, (uint64_t)(wanted_id)); \
-} while (0)
+#define CHECK_NEXT(wanted_step, wanted_id) \
+	do { \
+		struct membership_next next_ = next(); \
+		CU_ASSERT_EQUAL(next_.step, wanted_step); \
+		CU_ASSERT_PTR_NOT_NULL_FATAL(next_.node); \
+		CU_ASSERT_EQUAL(next_.node->id, (uint64_t)(wanted_id)); \
+	} while (0)
 
 static void nothing_is_done_while_records_and_configuration_agree(void)
 {
@@ -96,7 +102,8 @@ static void admitted_node_is_added_then_votes(void)
 	CU_ASSERT_EQUAL(next().step, MEMBERSHIP_IS_SETTLED);
 	member->stage = ADMITTED;
 	CHECK_NEXT(MEMBERSHIP_ADDS, 4);
-	cluster.status.peers[cluster.status.peer_count++] = (struct consensus_peer){ .node = configured_node(4, false) };
+	cluster.status.peers[cluster.status.peer_count++] =
+		(struct consensus_peer){ .node = configured_node(4, false) };
 	CHECK_NEXT(MEMBERSHIP_WAITS, 4);
 	cluster.status.peers[2].connected = true;
 	CHECK_NEXT(MEMBERSHIP_PROMOTES, 4);
@@ -149,7 +156,8 @@ static void two_leaders_that_are_removed_do_not_pass_leadership_to_and_fro(void)
 	CHECK_NEXT(MEMBERSHIP_REMOVES, 2);
 	cluster.view.nodes[1].retry_ms = 1000;
 	CU_ASSERT_EQUAL(membership_next(&cluster.view).step, MEMBERSHIP_ADDS);
-	cluster.status.peers[cluster.status.peer_count++] = (struct consensus_peer){ .node = configured_node(3, false) };
+	cluster.status.peers[cluster.status.peer_count++] =
+		(struct consensus_peer){ .node = configured_node(3, false) };
 	next();
 	cluster.view.nodes[1].retry_ms = 1000;
 	CU_ASSERT_EQUAL(membership_next(&cluster.view).step, MEMBERSHIP_WAITS);
@@ -178,13 +186,9 @@ static void refused_step_lets_others_go_first(void)
 	CU_ASSERT_EQUAL(membership_next(&cluster.view).step, MEMBERSHIP_REMOVES);
 }
 
-TESTS("node: membership",
-	SAY(nothing_is_done_while_records_and_configuration_agree),
-	SAY(founders_get_records_first),
-	SAY(admitted_node_is_added_then_votes),
-	SAY(learner_votes_when_one_of_seven_voters_leaves),
-	SAY(moved_node_gets_its_new_address),
-	SAY(leader_that_is_removed_hands_over_first),
-	SAY(two_leaders_that_are_removed_do_not_pass_leadership_to_and_fro),
-	SAY(namesake_is_added_after_the_removed_one_is_out),
-	SAY(refused_step_lets_others_go_first))
+TESTS("node: membership", SAY(nothing_is_done_while_records_and_configuration_agree),
+      SAY(founders_get_records_first), SAY(admitted_node_is_added_then_votes),
+      SAY(learner_votes_when_one_of_seven_voters_leaves), SAY(moved_node_gets_its_new_address),
+      SAY(leader_that_is_removed_hands_over_first),
+      SAY(two_leaders_that_are_removed_do_not_pass_leadership_to_and_fro),
+      SAY(namesake_is_added_after_the_removed_one_is_out), SAY(refused_step_lets_others_go_first))

@@ -1,5 +1,7 @@
-/* membership_simulation [SEEDS [FIRST]]: commands, ends of nodes and changes of leaders in any order. Once all nodes are back, the configuration is as the
- * records say. Records are those of a real directory, the next step is the leader's own decision; the configuration has the rules of raft/driver/member.c. */
+/* membership_simulation [SEEDS [FIRST]]: commands, ends of nodes and changes of leaders in any
+ * order. Once all nodes are back, the configuration is as the records say. Records are those of a
+ * real directory, the next step is the leader's own decision; the configuration has the rules of
+ * raft/driver/member.c. */
 #include "node/reconcile/membership.h"
 #include "tests/unit/store/world.h"
 #include <stdio.h>
@@ -10,7 +12,7 @@
 #define TURNS 150
 #define LAST_TURNS 400 /* within which the configuration has to follow */
 #define IDS_MAX 128
-#define NAMES 9        /* "n0" to "n8" */
+#define NAMES 9 /* "n0" to "n8" */
 #define RETRY_TURNS 3
 
 struct simulation {
@@ -35,7 +37,8 @@ static uint64_t draw(uint64_t below)
 
 __attribute__((noreturn)) static void fail(const char *what, uint64_t id)
 {
-	printf("violation: %s node=%llu turn=%lld seed=%llu\n", what, (unsigned long long)id, (long long)simulation.turn, (unsigned long long)simulation.seed);
+	printf("violation: %s node=%llu turn=%lld seed=%llu\n", what, (unsigned long long)id,
+	       (long long)simulation.turn, (unsigned long long)simulation.seed);
 	exit(1);
 }
 
@@ -73,7 +76,8 @@ static void elect(void)
 {
 	size_t first = draw(simulation.count);
 	for (size_t i = 0; i < simulation.count; i++) {
-		const struct consensus_node *node = &simulation.nodes[(first + i) % simulation.count];
+		const struct consensus_node *node =
+			&simulation.nodes[(first + i) % simulation.count];
 		if (node->voter && !simulation.is_down[node->id])
 			simulation.leader = node->id;
 	}
@@ -85,7 +89,8 @@ static bool add(const Craton__Member *member)
 	for (size_t i = 0; i < simulation.count; i++)
 		if (strcmp(simulation.nodes[i].name, member->name) == 0)
 			return false;
-	if (address_parse(&added.address, member->address, NULL) != ERR_OK || simulation.count == NODES_MAX)
+	if (address_parse(&added.address, member->address, NULL) != ERR_OK ||
+	    simulation.count == NODES_MAX)
 		return false;
 	snprintf(added.name, sizeof added.name, "%s", member->name);
 	simulation.nodes[simulation.count++] = added;
@@ -134,7 +139,9 @@ static void fill_status(struct consensus_status *status)
 		if (node->id == simulation.leader)
 			status->self = *node;
 		else
-			status->peers[status->peer_count++] = (struct consensus_peer){ .node = *node, .connected = !simulation.is_down[node->id] };
+			status->peers[status->peer_count++] = (struct consensus_peer){
+				.node = *node, .connected = !simulation.is_down[node->id]
+			};
 	}
 }
 
@@ -185,7 +192,8 @@ static void write_new(uint64_t id, unsigned name, unsigned port, bool is_learner
 	member.id = id;
 	member.name = name_text;
 	member.address = address;
-	member.stage = id ? CRATON__MEMBER_STAGE__MEMBER_ADMITTED : CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	member.stage = id ? CRATON__MEMBER_STAGE__MEMBER_ADMITTED
+	                  : CRATON__MEMBER_STAGE__MEMBER_INVITED;
 	member.learner = is_learner;
 	if (id || is_free(name_text))
 		write_member(&member, 0);
@@ -273,7 +281,9 @@ static void check_member(const Craton__Member *member, bool has_room)
 	bool belongs = member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	char address[ADDRESS_TEXT_SIZE];
 	if (belongs != (node != NULL))
-		fail(belongs ? "an admitted node is not in the configuration" : "the configuration has a node that does not belong", member->id);
+		fail(belongs ? "an admitted node is not in the configuration"
+		             : "the configuration has a node that does not belong",
+		     member->id);
 	if (!belongs)
 		return;
 	address_text(&node->address, address);
@@ -311,12 +321,14 @@ static size_t run(uint64_t seed)
 
 int main(int argc, char **argv)
 {
-	uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : 100, first = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
+	uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : 100,
+		 first = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
 	size_t largest = 0;
 	for (uint64_t seed = first; seed < first + count; seed++) {
 		size_t nodes = run(seed);
 		largest = nodes > largest ? nodes : largest;
 	}
-	printf("%llu seeds, no violation; the largest cluster had %zu nodes\n", (unsigned long long)count, largest);
+	printf("%llu seeds, no violation; the largest cluster had %zu nodes\n",
+	       (unsigned long long)count, largest);
 	return 0;
 }

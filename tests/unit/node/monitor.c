@@ -1,4 +1,5 @@
-/* The pure parts of monitoring: statistics of requests, and the Host header. tests/monitoring runs the whole. */
+/* The pure parts of monitoring: statistics of requests, and the Host header. tests/monitoring runs
+ * the whole. */
 #include "node/monitor/monitor_private.h"
 #include "tests/check.h"
 
@@ -65,8 +66,6 @@ static void names_of_other_sites_are_not_own_hosts(void)
 	CU_ASSERT_FALSE(http_is_own_host(""));
 }
 
-TESTS("node monitor",
-      SAY(results_tell_client_mistakes_from_failures),
+TESTS("node monitor", SAY(results_tell_client_mistakes_from_failures),
       SAY(error_codes_beyond_the_limit_still_count_as_failed),
-      SAY(percentile_is_of_requests_between_two_sums),
-      SAY(names_of_other_sites_are_not_own_hosts))
+      SAY(percentile_is_of_requests_between_two_sums), SAY(names_of_other_sites_are_not_own_hosts))

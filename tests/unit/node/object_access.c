@@ -1,4 +1,5 @@
-/* Every request that names a private key is refused without the login of its slot's user: whether the key is stored or carried, loaded or not. */
+/* Every request that names a private key is refused without the login of its slot's user: whether
+ * the key is stored or carried, loaded or not. */
 #include "node/crypt/crypt.h"
 #include "tests/unit/node/key_asks.h"
 
@@ -6,12 +7,17 @@ static const ProtobufCBinaryData block = { 16, (uint8_t *)"sixteen bytes of" };
 
 /* New keys are not private, so that only the key under test needs a login. */
 #define PUBLIC { CKA_PRIVATE, false }
-#define ALL_USES { CKA_DERIVE, true }, { CKA_EXTRACTABLE, true }, { CKA_SENSITIVE, false }
+#define ALL_USES \
+	{ CKA_DERIVE, true }, { CKA_EXTRACTABLE, true }, \
+	{ \
+		CKA_SENSITIVE, false \
+	}
 
-static struct key partner;    /* not private, and of the caller's slot */
+static struct key partner;     /* not private, and of the caller's slot */
 static Craton__Reply *wrapped; /* a key that the key under test has wrapped */
 
-static Craton__Reply *send_crypt(Craton__Crypt *body, CK_MECHANISM_TYPE type, Craton__ObjectRef *key)
+static Craton__Reply *send_crypt(Craton__Crypt *body, CK_MECHANISM_TYPE type,
+                                 Craton__ObjectRef *key)
 {
 	Craton__Mechanism mechanism = mechanism_of(type);
 	Craton__Crypt whole = *body;
@@ -114,24 +120,30 @@ static const struct {
 	const char *name;
 	Craton__Reply *(*send)(Craton__ObjectRef *key);
 } uses[] = {
-	USE(change_label), USE(read_value), USE(read_size), USE(copy_key), USE(encrypt_whole), USE(try_encryption), USE(encrypt_first_part),
-	USE(wrap_with_key), USE(wrap_under_partner), USE(unwrap_with_key), USE(derive_from_key),
+	USE(change_label),       USE(read_value),      USE(read_size),          USE(copy_key),
+	USE(encrypt_whole),      USE(try_encryption),  USE(encrypt_first_part), USE(wrap_with_key),
+	USE(wrap_under_partner), USE(unwrap_with_key), USE(derive_from_key),
 };
 
 static bool is_denied(const Craton__Reply *reply)
 {
 	CK_RV rv = reply->rv;
-	return reply->fault == CRATON__FAULT__FAULT_UNKNOWN_OBJECT || rv == CKR_USER_NOT_LOGGED_IN || rv == CKR_OBJECT_HANDLE_INVALID ||
-	       rv == CKR_KEY_HANDLE_INVALID || rv == CKR_WRAPPING_KEY_HANDLE_INVALID || rv == CKR_UNWRAPPING_KEY_HANDLE_INVALID;
+	return reply->fault == CRATON__FAULT__FAULT_UNKNOWN_OBJECT ||
+	       rv == CKR_USER_NOT_LOGGED_IN || rv == CKR_OBJECT_HANDLE_INVALID ||
+	       rv == CKR_KEY_HANDLE_INVALID || rv == CKR_WRAPPING_KEY_HANDLE_INVALID ||
+	       rv == CKR_UNWRAPPING_KEY_HANDLE_INVALID;
 }
 
 static void check_uses(Craton__ObjectRef *key, bool is_allowed)
 {
 	for (size_t i = 0; i < sizeof uses / sizeof *uses; i++) {
 		Craton__Reply *reply = uses[i].send(key);
-		bool is_right = is_allowed ? reply->fault == CRATON__FAULT__FAULT_NONE && reply->rv == CKR_OK : is_denied(reply);
+		bool is_right = is_allowed ? reply->fault == CRATON__FAULT__FAULT_NONE &&
+		                                     reply->rv == CKR_OK
+		                           : is_denied(reply);
 		if (!is_right)
-			fprintf(stderr, "%s: fault %d, rv 0x%llx\n", uses[i].name, (int)reply->fault, (unsigned long long)reply->rv);
+			fprintf(stderr, "%s: fault %d, rv 0x%llx\n", uses[i].name,
+			        (int)reply->fault, (unsigned long long)reply->rv);
 		CU_ASSERT_TRUE(is_right);
 		reply_free(reply);
 	}
@@ -159,7 +171,8 @@ static void check_key_is_denied(Craton__ObjectRef *key)
 static void check_stranger(void (*become_stranger)(void), bool is_token)
 {
 	begin();
-	struct key key = make_key(is_token, FLAGS(ALL_USES)), owners_partner = make_key(true, FLAGS(PUBLIC, ALL_USES));
+	struct key key = make_key(is_token, FLAGS(ALL_USES)),
+		   owners_partner = make_key(true, FLAGS(PUBLIC, ALL_USES));
 	struct id id = id_of(&key.ref);
 	wrapped = wrap(&key.ref, &owners_partner.ref);
 	CU_ASSERT_EQUAL_FATAL(wrapped->body_case, CRATON__REPLY__BODY_CRYPT);
@@ -251,7 +264,9 @@ static void destroyed_key_cannot_be_carried_back(void)
 	struct key key = make_key(true, FLAGS(ALL_USES));
 	struct id id = id_of(&key.ref);
 	uint64_t version;
-	CU_ASSERT_EQUAL_FATAL(directory_object(house.node->directory, talk.slot, &id, &key.ref.carried, &version), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		directory_object(house.node->directory, talk.slot, &id, &key.ref.carried, &version),
+		ERR_OK);
 	CU_ASSERT_EQUAL(destroy(&id, NULL), CKR_OK);
 	check_is_denied(encrypt_whole(&key.ref));
 	check_is_denied(copy_key(&key.ref));
@@ -268,7 +283,8 @@ static void operation_in_parts_does_not_go_on_with_the_login_of_another_slot(voi
 	CU_ASSERT_EQUAL(rv_of(encrypt_at(CRATON__CRYPT_STAGE__FIRST, &key.ref)), CKR_OK);
 	other.client = talk.client;
 	talk = other;
-	CU_ASSERT_EQUAL(rv_of(encrypt_at(CRATON__CRYPT_STAGE__PART, &key.ref)), CKR_KEY_HANDLE_INVALID);
+	CU_ASSERT_EQUAL(rv_of(encrypt_at(CRATON__CRYPT_STAGE__PART, &key.ref)),
+	                CKR_KEY_HANDLE_INVALID);
 	crypt_give_up(house.node, &talk.client);
 	reply_free(key.reply);
 }
@@ -291,7 +307,9 @@ static Craton__Reply *generate_pair_that_always_authenticates(void)
 
 static void key_that_always_authenticates_needs_the_pin_to_sign_or_decrypt(void)
 {
-	static const Craton__CryptKind kinds[] = { CRATON__CRYPT_KIND__SIGN, CRATON__CRYPT_KIND__SIGN_RECOVER, CRATON__CRYPT_KIND__DECRYPT };
+	static const Craton__CryptKind kinds[] = { CRATON__CRYPT_KIND__SIGN,
+		                                   CRATON__CRYPT_KIND__SIGN_RECOVER,
+		                                   CRATON__CRYPT_KIND__DECRYPT };
 	Craton__ObjectRef key = CRATON__OBJECT_REF__INIT;
 	Craton__Crypt body = CRATON__CRYPT__INIT;
 	begin();
@@ -302,7 +320,8 @@ static void key_that_always_authenticates_needs_the_pin_to_sign_or_decrypt(void)
 	for (size_t i = 0; i < 2 * sizeof kinds / sizeof *kinds; i++) {
 		body.kind = kinds[i / 2];
 		body.stage = i % 2 ? CRATON__CRYPT_STAGE__FIRST : CRATON__CRYPT_STAGE__WHOLE;
-		CU_ASSERT_EQUAL(rv_of(send_crypt(&body, CKM_RSA_PKCS, &key)), CKR_USER_NOT_LOGGED_IN);
+		CU_ASSERT_EQUAL(rv_of(send_crypt(&body, CKM_RSA_PKCS, &key)),
+		                CKR_USER_NOT_LOGGED_IN);
 	}
 	reply_free(pair);
 }
@@ -337,12 +356,15 @@ static void unwrapping_needs_its_own_attribute(void)
 	begin();
 	struct key key = wrapping_key(), target = loose_key(false);
 	Craton__Reply *blob = wrap(&key.ref, &target.ref);
-	struct key only_unwraps = { copy(&key.ref, FLAGS({ CKA_WRAP, false })), CRATON__OBJECT_REF__INIT };
-	struct key only_wraps = { copy(&key.ref, FLAGS({ CKA_UNWRAP, false })), CRATON__OBJECT_REF__INIT };
+	struct key only_unwraps = { copy(&key.ref, FLAGS({ CKA_WRAP, false })),
+		                    CRATON__OBJECT_REF__INIT };
+	struct key only_wraps = { copy(&key.ref, FLAGS({ CKA_UNWRAP, false })),
+		                  CRATON__OBJECT_REF__INIT };
 	only_unwraps.ref = made_in(only_unwraps.reply);
 	only_wraps.ref = made_in(only_wraps.reply);
 	CU_ASSERT_EQUAL(rv_of(unwrap(&only_unwraps.ref, &blob->crypt->data, NULL, 0)), CKR_OK);
-	CU_ASSERT_EQUAL(rv_of(unwrap(&only_wraps.ref, &blob->crypt->data, NULL, 0)), CKR_KEY_FUNCTION_NOT_PERMITTED);
+	CU_ASSERT_EQUAL(rv_of(unwrap(&only_wraps.ref, &blob->crypt->data, NULL, 0)),
+	                CKR_KEY_FUNCTION_NOT_PERMITTED);
 	reply_free(only_wraps.reply);
 	reply_free(only_unwraps.reply);
 	reply_free(blob);
@@ -352,10 +374,13 @@ static void unwrapping_needs_its_own_attribute(void)
 
 static bool alters_objects;
 
-enum err __real_directory_object(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out, uint64_t *version);
-enum err __wrap_directory_object(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out, uint64_t *version);
+enum err __real_directory_object(struct directory *directory, uint32_t slot, const struct id *id,
+                                 Craton__Object **out, uint64_t *version);
+enum err __wrap_directory_object(struct directory *directory, uint32_t slot, const struct id *id,
+                                 Craton__Object **out, uint64_t *version);
 
-enum err __wrap_directory_object(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out, uint64_t *version)
+enum err __wrap_directory_object(struct directory *directory, uint32_t slot, const struct id *id,
+                                 Craton__Object **out, uint64_t *version)
 {
 	enum err err = __real_directory_object(directory, slot, id, out, version);
 	for (size_t i = 0; err == ERR_OK && alters_objects && i < (*out)->n_attributes; i++)
@@ -386,15 +411,12 @@ static void stop_node(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node: object_access", start_node, stop_node,
-	SAY(private_key_is_denied_without_a_login),
-	SAY(private_key_is_denied_to_the_so),
-	SAY(key_is_denied_to_the_user_of_another_slot),
-	SAY(session_key_cannot_be_moved_to_another_slot),
-	SAY(session_key_is_refused_under_another_id),
-	SAY(destroyed_key_cannot_be_carried_back),
-	SAY(operation_in_parts_does_not_go_on_with_the_login_of_another_slot),
-	SAY(key_that_always_authenticates_needs_the_pin_to_sign_or_decrypt),
-	SAY(continued_search_finds_a_private_key_for_its_user_only),
-	SAY(stored_key_with_altered_attributes_is_not_loaded),
-	SAY(unwrapping_needs_its_own_attribute))
+TESTS_WITH("node: object_access", start_node, stop_node, SAY(private_key_is_denied_without_a_login),
+           SAY(private_key_is_denied_to_the_so), SAY(key_is_denied_to_the_user_of_another_slot),
+           SAY(session_key_cannot_be_moved_to_another_slot),
+           SAY(session_key_is_refused_under_another_id), SAY(destroyed_key_cannot_be_carried_back),
+           SAY(operation_in_parts_does_not_go_on_with_the_login_of_another_slot),
+           SAY(key_that_always_authenticates_needs_the_pin_to_sign_or_decrypt),
+           SAY(continued_search_finds_a_private_key_for_its_user_only),
+           SAY(stored_key_with_altered_attributes_is_not_loaded),
+           SAY(unwrapping_needs_its_own_attribute))

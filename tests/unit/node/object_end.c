@@ -1,4 +1,5 @@
-/* The end of a key: it stays if it must, and otherwise neither the key cache nor a late proposal keeps it. */
+/* The end of a key: it stays if it must, and otherwise neither the key cache nor a late proposal
+ * keeps it. */
 #include "tests/unit/node/key_asks.h"
 
 /* It needs no login, which C_InitToken would end. */
@@ -58,8 +59,10 @@ static void installed_snapshot_empties_the_key_cache(void)
 	begin();
 	struct id id = generate_public_key_and_load_it();
 	const char *path = house_file(&house, "state/copy");
-	CU_ASSERT_EQUAL_FATAL(directory_machine.snapshot(house.node->directory, path, &index), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(directory_machine.restore(house.node->directory, path, index), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_machine.snapshot(house.node->directory, path, &index),
+	                      ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_machine.restore(house.node->directory, path, index),
+	                      ERR_OK);
 	struct loaded_key *key = key_cache_borrow(house.node->key_cache, &id);
 	CU_ASSERT_PTR_NULL(key);
 	key_cache_return(house.node->key_cache, key);
@@ -87,7 +90,6 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: object_end", start_node, stop_node,
-	SAY(loaded_key_does_not_sign_after_its_token_is_initialised),
-	SAY(key_that_is_made_while_its_token_is_initialised_is_not_stored),
-	SAY(installed_snapshot_empties_the_key_cache),
-	SAY(key_that_is_not_destroyable_stays))
+           SAY(loaded_key_does_not_sign_after_its_token_is_initialised),
+           SAY(key_that_is_made_while_its_token_is_initialised_is_not_stored),
+           SAY(installed_snapshot_empties_the_key_cache), SAY(key_that_is_not_destroyable_stays))

@@ -6,14 +6,17 @@
 #include <stdatomic.h>
 #include <string.h>
 
-static atomic_bool is_upgraded;      /* the cluster was founded by 0.1.0, which wrote no setting `founded` */
-static _Atomic uint32_t peer_level;  /* of another node; 0: there is none */
+/* the cluster was founded by 0.1.0, which wrote no setting `founded` */
+static atomic_bool is_upgraded;
+static _Atomic uint32_t peer_level; /* of another node; 0: there is none */
 
 enum err __real_directory_setting(struct directory *directory, const char *name, struct buf *out);
 enum err __wrap_directory_setting(struct directory *directory, const char *name, struct buf *out);
 enum err __wrap_directory_setting(struct directory *directory, const char *name, struct buf *out)
 {
-	return is_upgraded && strcmp(name, SETTING_FOUNDED) == 0 ? ERR_NOT_FOUND : __real_directory_setting(directory, name, out);
+	return is_upgraded && strcmp(name, SETTING_FOUNDED) == 0
+	               ? ERR_NOT_FOUND
+	               : __real_directory_setting(directory, name, out);
 }
 
 void __real_consensus_status(struct consensus *consensus, struct consensus_status *out);
@@ -22,14 +25,16 @@ void __wrap_consensus_status(struct consensus *consensus, struct consensus_statu
 {
 	__real_consensus_status(consensus, out);
 	if (peer_level)
-		out->peers[out->peer_count++] = (struct consensus_peer){ .node.id = 2, .level = peer_level };
+		out->peers[out->peer_count++] = (struct consensus_peer){ .node.id = 2,
+			                                                 .level = peer_level };
 }
 
 static void use_old_ticket(void)
 {
 	struct slot_record slot;
 	CU_ASSERT_EQUAL_FATAL(directory_slot(house.node->directory, talk.slot, &slot), ERR_OK);
-	ticket_make(house.node->ticket_key, &talk.client.identity, &(struct ticket){ USER, talk.slot, slot.user_logins }, talk.ticket);
+	ticket_make(house.node->ticket_key, &talk.client.identity,
+	            &(struct ticket){ USER, talk.slot, slot.user_logins }, talk.ticket);
 	talk.ticket_size = TICKET_SIZE;
 }
 
@@ -38,7 +43,8 @@ static bool login_gives_old_ticket(void)
 	struct ticket ticket;
 	CU_ASSERT_EQUAL_FATAL(talk_login(&talk, USER, USER_PIN), CKR_OK);
 	CU_ASSERT_EQUAL(ticket_fault(), CRATON__FAULT__FAULT_NONE);
-	return ticket_check(house.node->ticket_key, &talk.client.identity, talk.ticket, TICKET_SIZE, &ticket) == ERR_OK;
+	return ticket_check(house.node->ticket_key, &talk.client.identity, talk.ticket, TICKET_SIZE,
+	                    &ticket) == ERR_OK;
 }
 
 static Craton__Fault set_old_tickets(const char *value)
@@ -144,9 +150,8 @@ static void new_cluster_uses_old_tickets_only_beside_an_older_founder(void)
 	CU_ASSERT_TRUE(login_gives_old_ticket());
 }
 
-TESTS_WITH("node: old_tickets", NULL, tear_down,
-	SAY(cluster_founded_later_refuses_old_tickets),
-	SAY(cluster_refuses_a_witness_until_old_tickets_are_ended),
-	SAY(upgraded_cluster_accepts_old_tickets_until_they_are_ended),
-	SAY(upgraded_cluster_issues_old_tickets_until_the_gate_opens),
-	SAY(new_cluster_uses_old_tickets_only_beside_an_older_founder))
+TESTS_WITH("node: old_tickets", NULL, tear_down, SAY(cluster_founded_later_refuses_old_tickets),
+           SAY(cluster_refuses_a_witness_until_old_tickets_are_ended),
+           SAY(upgraded_cluster_accepts_old_tickets_until_they_are_ended),
+           SAY(upgraded_cluster_issues_old_tickets_until_the_gate_opens),
+           SAY(new_cluster_uses_old_tickets_only_beside_an_older_founder))

@@ -54,7 +54,9 @@ static void some_replies_on_the_unix_socket_have_a_report(void)
 	stepped_clock_settle(); /* the connection's thread has slept */
 	for (int i = 0; i < 3 * PACE_PERIOD; i++) {
 		Craton__Reply *reply = NULL;
-		CU_ASSERT_EQUAL_FATAL(call(channel, &request, PATIENCE_MS, deadline_in(PATIENCE_MS), &reply), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(
+			call(channel, &request, PATIENCE_MS, deadline_in(PATIENCE_MS), &reply),
+			ERR_OK);
 		reports += reply->processors != 0;
 		reply_free(reply);
 	}
@@ -63,8 +65,6 @@ static void some_replies_on_the_unix_socket_have_a_report(void)
 	doors_close();
 }
 
-TESTS_WITH("node: pace", NULL, the_end,
-           SAY(request_that_only_computes_is_reported_so),
-           SAY(request_that_sleeps_is_reported_so),
-           SAY(remote_client_gets_no_report),
+TESTS_WITH("node: pace", NULL, the_end, SAY(request_that_only_computes_is_reported_so),
+           SAY(request_that_sleeps_is_reported_so), SAY(remote_client_gets_no_report),
            SAY(some_replies_on_the_unix_socket_have_a_report))

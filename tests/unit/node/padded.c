@@ -1,4 +1,5 @@
-/* A closed secret that SoftHSM has sealed with padding, and can't cut. A real token, consensus of one. */
+/* A closed secret that SoftHSM has sealed with padding, and can't cut. A real token, consensus of
+ * one. */
 #include "backend/survey/capabilities.h"
 #include "tests/unit/node/key_asks.h"
 
@@ -62,7 +63,8 @@ static void padded_key_serves_only_hmac_on_this_member(void)
 	offer_mechanism(CKM_SHA256_KEY_DERIVATION, CKF_DERIVE);
 	offer_mechanism(VENDOR_MAC, CKF_SIGN);
 	for (uint64_t size = 32; size <= 33; size++) {
-		Craton__Fault expected = size % 8 ? CRATON__FAULT__FAULT_UNABLE : CRATON__FAULT__FAULT_NONE;
+		Craton__Fault expected = size % 8 ? CRATON__FAULT__FAULT_UNABLE
+		                                  : CRATON__FAULT__FAULT_NONE;
 		Craton__Reply *made = generate_closed(size);
 		Craton__ObjectRef original = made_in(made);
 		Craton__Reply *copied = copy(&original, FLAGS({ CKA_DERIVE, true }));

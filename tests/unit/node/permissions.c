@@ -1,20 +1,21 @@
-/* The preconditions of every request of the protocol. The table here is written independently of the one in wire/requests.h, and the
- * requests come from the protocol's descriptor: a new request fails until it has a row. Each case breaks one precondition and sends all requests.
- * No handler runs. */
+/* The preconditions of every request of the protocol. The table here is written independently of
+ * the one in wire/requests.h, and the requests come from the protocol's descriptor: a new request
+ * fails until it has a row. Each case breaks one precondition and sends all requests. No handler
+ * runs. */
 #include "node/server/dispatch.h"
 #include "tests/unit/node/asks.h"
 
 enum {
-	ADMIN = 1,    /* refused to clients */
-	SLOT = 2,     /* only for a slot that the client has access to */
-	TICKET = 4,   /* a ticket must be valid, and gives its role to the handler */
-	TOKEN = 8,    /* refused while the token is out */
-	ID = 16,      /* needs a request id */
-	CURRENT = 32, /* answered only from state that is new enough */
-	AUDIT = 64,   /* the table names an auditor */
-	LOGIN = 128,  /* refused without a login where the slot requires one */
-	BACKUP = 256, /* not refused to the role `backup` */
-	AUDITOR = 512, /* not refused to the role `auditor` */
+	ADMIN = 1,      /* refused to clients */
+	SLOT = 2,       /* only for a slot that the client has access to */
+	TICKET = 4,     /* a ticket must be valid, and gives its role to the handler */
+	TOKEN = 8,      /* refused while the token is out */
+	ID = 16,        /* needs a request id */
+	CURRENT = 32,   /* answered only from state that is new enough */
+	AUDIT = 64,     /* the table names an auditor */
+	LOGIN = 128,    /* refused without a login where the slot requires one */
+	BACKUP = 256,   /* not refused to the role `backup` */
+	AUDITOR = 512,  /* not refused to the role `auditor` */
 	WITNESS = 1024, /* a witness answers it on its Unix socket */
 	READS_OBJECTS = SLOT | TICKET | TOKEN | CURRENT,
 	WRITES_OBJECTS = READS_OBJECTS | ID | LOGIN,
@@ -122,7 +123,9 @@ void __wrap_audit_answer(struct context *context, request_handler *handler, audi
 void __wrap_audit_answer(struct context *context, request_handler *handler, auditor *log_request)
 {
 	if (awaited_result)
-		*awaited_result = (struct result){ .reached_handler = true, .is_audited = log_request != NOT_AUDITED, .role = context->asker.role };
+		*awaited_result = (struct result){ .reached_handler = true,
+			                           .is_audited = log_request != NOT_AUDITED,
+			                           .role = context->asker.role };
 	else
 		__real_audit_answer(context, handler, log_request);
 }
@@ -130,7 +133,8 @@ void __wrap_audit_answer(struct context *context, request_handler *handler, audi
 /* Sends a request whose body has only default values. */
 static struct result send_empty(struct caller *caller, const char *name)
 {
-	const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field_by_name(&craton__request__descriptor, name);
+	const ProtobufCFieldDescriptor *field =
+		protobuf_c_message_descriptor_get_field_by_name(&craton__request__descriptor, name);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(field);
 	const ProtobufCMessageDescriptor *descriptor = field->descriptor;
 	void *body = malloc(descriptor->sizeof_message);
@@ -170,7 +174,9 @@ static void check_refusals(struct caller *caller, unsigned need, Craton__Fault f
 		const char *name = permissions[i].request;
 		struct result result = send_empty(caller, name);
 		if (permissions[i].needs & need)
-			check_request(name, "refused before its handler", !result.reached_handler && result.fault == fault && result.rv == rv);
+			check_request(name, "refused before its handler",
+			              !result.reached_handler && result.fault == fault &&
+			                      result.rv == rv);
 		else
 			check_request(name, "reaches its handler", result.reached_handler);
 	}
@@ -185,7 +191,8 @@ static struct caller privileged_caller(void)
 
 static void become(struct caller *caller, struct identity identity)
 {
-	caller->talk.client = (struct client){ .identity = identity, .may_administer = access_administers(&identity) };
+	caller->talk.client = (struct client){ .identity = identity,
+		                               .may_administer = access_administers(&identity) };
 }
 
 static unsigned count_rows(const char *request)
@@ -200,8 +207,10 @@ static void every_request_of_the_protocol_has_one_row(void)
 {
 	for (unsigned i = 0; i < craton__request__descriptor.n_fields; i++) {
 		const ProtobufCFieldDescriptor *field = &craton__request__descriptor.fields[i];
-		if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) && strcmp(field->name, "hello") != 0)
-			check_request(field->name, "one row in tests/unit/node/permissions.c", count_rows(field->name) == 1);
+		if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) &&
+		    strcmp(field->name, "hello") != 0)
+			check_request(field->name, "one row in tests/unit/node/permissions.c",
+			              count_rows(field->name) == 1);
 	}
 }
 
@@ -235,8 +244,11 @@ static void check_limited_role(struct identity identity, unsigned allowed)
 	for (size_t i = 0; i < PERMISSION_COUNT; i++) {
 		struct result result = send_empty(&caller, permissions[i].request);
 		bool is_allowed = permissions[i].needs & allowed;
-		check_request(permissions[i].request, is_allowed ? "reaches its handler" : "refused",
-		              is_allowed ? result.reached_handler : !result.reached_handler && result.fault == CRATON__FAULT__FAULT_REFUSED);
+		check_request(permissions[i].request,
+		              is_allowed ? "reaches its handler" : "refused",
+		              is_allowed ? result.reached_handler
+		                         : !result.reached_handler &&
+		                                   result.fault == CRATON__FAULT__FAULT_REFUSED);
 	}
 }
 
@@ -262,7 +274,9 @@ static void witness_serves_no_slot_and_takes_no_change_from_root(void)
 		struct result result = send_empty(&caller, permissions[i].request);
 		bool is_served = permissions[i].needs & WITNESS;
 		check_request(permissions[i].request, is_served ? "reaches its handler" : "refused",
-		              is_served ? result.reached_handler : !result.reached_handler && result.fault == CRATON__FAULT__FAULT_NOT_SERVING);
+		              is_served ? result.reached_handler
+		                        : !result.reached_handler &&
+		                                  result.fault == CRATON__FAULT__FAULT_NOT_SERVING);
 	}
 	house.node->config = own;
 }
@@ -299,8 +313,10 @@ static void check_roles(struct caller *caller, Craton__Role role)
 {
 	for (size_t i = 0; i < PERMISSION_COUNT; i++) {
 		struct result result = send_empty(caller, permissions[i].request);
-		Craton__Role expected = permissions[i].needs & TICKET ? role : CRATON__ROLE__ROLE_NONE;
-		check_request(permissions[i].request, "the role of its ticket, or none", result.reached_handler && result.role == expected);
+		Craton__Role expected = permissions[i].needs & TICKET ? role
+		                                                      : CRATON__ROLE__ROLE_NONE;
+		check_request(permissions[i].request, "the role of its ticket, or none",
+		              result.reached_handler && result.role == expected);
 	}
 }
 
@@ -375,7 +391,9 @@ static void administration_and_changes_of_pins_and_objects_are_audited(void)
 	struct caller caller = privileged_caller();
 	for (size_t i = 0; i < PERMISSION_COUNT; i++) {
 		bool is_expected = permissions[i].needs & AUDIT;
-		check_request(permissions[i].request, is_expected ? "an auditor" : "no auditor", send_empty(&caller, permissions[i].request).is_audited == is_expected);
+		check_request(permissions[i].request, is_expected ? "an auditor" : "no auditor",
+		              send_empty(&caller, permissions[i].request).is_audited ==
+		                      is_expected);
 	}
 }
 
@@ -390,20 +408,19 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: permissions", start_node, stop_node,
-	SAY(every_request_of_the_protocol_has_one_row),
-	SAY(hello_is_not_dispatched),
-	SAY(every_administrators_request_is_refused_to_a_client),
-	SAY(every_administrators_request_is_refused_to_another_local_user),
-	SAY(backup_role_may_only_send_the_requests_of_a_backup),
-	SAY(auditor_role_may_only_read_the_trail_and_the_inventory),
-	SAY(witness_serves_no_slot_and_takes_no_change_from_root),
-	SAY(every_request_for_a_slot_is_refused_to_an_admin_certificate),
-	SAY(every_request_for_a_slot_is_refused_to_a_client_that_is_not_on_its_list),
-	SAY(every_request_that_takes_a_ticket_refuses_an_altered_one),
-	SAY(handlers_see_the_role_of_the_ticket_and_none_without_one),
-	SAY(every_change_of_objects_needs_a_login_where_the_slot_requires_one),
-	SAY(every_request_that_needs_the_token_is_refused_while_it_is_out),
-	SAY(every_mutation_needs_a_whole_request_id),
-	SAY(no_read_is_answered_from_before_the_index_that_the_client_has_seen),
-	SAY(no_read_is_answered_by_a_minority_that_refuses),
-	SAY(administration_and_changes_of_pins_and_objects_are_audited))
+           SAY(every_request_of_the_protocol_has_one_row), SAY(hello_is_not_dispatched),
+           SAY(every_administrators_request_is_refused_to_a_client),
+           SAY(every_administrators_request_is_refused_to_another_local_user),
+           SAY(backup_role_may_only_send_the_requests_of_a_backup),
+           SAY(auditor_role_may_only_read_the_trail_and_the_inventory),
+           SAY(witness_serves_no_slot_and_takes_no_change_from_root),
+           SAY(every_request_for_a_slot_is_refused_to_an_admin_certificate),
+           SAY(every_request_for_a_slot_is_refused_to_a_client_that_is_not_on_its_list),
+           SAY(every_request_that_takes_a_ticket_refuses_an_altered_one),
+           SAY(handlers_see_the_role_of_the_ticket_and_none_without_one),
+           SAY(every_change_of_objects_needs_a_login_where_the_slot_requires_one),
+           SAY(every_request_that_needs_the_token_is_refused_while_it_is_out),
+           SAY(every_mutation_needs_a_whole_request_id),
+           SAY(no_read_is_answered_from_before_the_index_that_the_client_has_seen),
+           SAY(no_read_is_answered_by_a_minority_that_refuses),
+           SAY(administration_and_changes_of_pins_and_objects_are_audited))

@@ -8,7 +8,8 @@ static struct pin_record make_record(const void *pin, size_t size)
 {
 	Craton__PinVerifier verifier;
 	struct pin_record record = { .is_set = true };
-	CU_ASSERT_EQUAL_FATAL(pin_verifier_make(house.node->domain, &about, pin, size, &verifier), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(pin_verifier_make(house.node->domain, &about, pin, size, &verifier),
+	                      CKR_OK);
 	memcpy(record.salt, verifier.salt.data, sizeof record.salt);
 	memcpy(record.mac, verifier.mac.data, sizeof record.mac);
 	pin_verifier_finish(&verifier);
@@ -16,11 +17,13 @@ static struct pin_record make_record(const void *pin, size_t size)
 }
 
 /* Flips a bit of each of these bytes in turn. They belong to the record or the PIN. */
-static void check_each_byte_counts(uint8_t *bytes, size_t size, const struct pin_record *record, const uint8_t pin[PIN_SIZE_MAX])
+static void check_each_byte_counts(uint8_t *bytes, size_t size, const struct pin_record *record,
+                                   const uint8_t pin[PIN_SIZE_MAX])
 {
 	for (size_t i = 0; i < size; i++) {
 		bytes[i] ^= 1;
-		CU_ASSERT_EQUAL(pin_check(house.node->domain, &about, record, pin, PIN_SIZE_MAX), CKR_PIN_INCORRECT);
+		CU_ASSERT_EQUAL(pin_check(house.node->domain, &about, record, pin, PIN_SIZE_MAX),
+		                CKR_PIN_INCORRECT);
 		bytes[i] ^= 1;
 	}
 }
@@ -32,7 +35,8 @@ static void every_byte_of_pin_salt_and_mac_counts(void)
 	check_each_byte_counts(pin, sizeof pin, &record, pin);
 	check_each_byte_counts(record.salt, sizeof record.salt, &record, pin);
 	check_each_byte_counts(record.mac, sizeof record.mac, &record, pin);
-	CU_ASSERT_EQUAL(pin_check(house.node->domain, &about, &record, pin, sizeof pin - 1), CKR_PIN_INCORRECT);
+	CU_ASSERT_EQUAL(pin_check(house.node->domain, &about, &record, pin, sizeof pin - 1),
+	                CKR_PIN_INCORRECT);
 	CU_ASSERT_EQUAL(pin_check(house.node->domain, &about, &record, pin, 0), CKR_PIN_INCORRECT);
 	CU_ASSERT_EQUAL(pin_check(house.node->domain, &about, &record, pin, sizeof pin), CKR_OK);
 }
@@ -40,8 +44,14 @@ static void every_byte_of_pin_salt_and_mac_counts(void)
 static void verifier_is_bound_to_its_slot_and_role(void)
 {
 	struct pin_record record = make_record("1234", 4);
-	CU_ASSERT_EQUAL(pin_check(house.node->domain, &(struct pin_about){ .serial = "0123456789abcdee", .role = USER }, &record, "1234", 4), CKR_PIN_INCORRECT);
-	CU_ASSERT_EQUAL(pin_check(house.node->domain, &(struct pin_about){ .serial = about.serial, .role = SO }, &record, "1234", 4), CKR_PIN_INCORRECT);
+	CU_ASSERT_EQUAL(pin_check(house.node->domain,
+	                          &(struct pin_about){ .serial = "0123456789abcdee", .role = USER },
+	                          &record, "1234", 4),
+	                CKR_PIN_INCORRECT);
+	CU_ASSERT_EQUAL(pin_check(house.node->domain,
+	                          &(struct pin_about){ .serial = about.serial, .role = SO },
+	                          &record, "1234", 4),
+	                CKR_PIN_INCORRECT);
 }
 
 static void equal_pins_have_different_verifiers(void)
@@ -82,8 +92,6 @@ static void stop_node(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node: pin", start_node, stop_node,
-	SAY(every_byte_of_pin_salt_and_mac_counts),
-	SAY(verifier_is_bound_to_its_slot_and_role),
-	SAY(equal_pins_have_different_verifiers),
-	SAY(short_pin_is_refused_for_a_new_slot_and_from_the_so))
+TESTS_WITH("node: pin", start_node, stop_node, SAY(every_byte_of_pin_salt_and_mac_counts),
+           SAY(verifier_is_bound_to_its_slot_and_role), SAY(equal_pins_have_different_verifiers),
+           SAY(short_pin_is_refused_for_a_new_slot_and_from_the_so))

@@ -1,4 +1,5 @@
-/* What the tests of PINs and tickets ask of a node, each through `talk`: a slot of `house`, without a login. */
+/* What the tests of PINs and tickets ask of a node, each through `talk`: a slot of `house`, without
+ * a login. */
 #pragma once
 #include "tests/unit/node/fake_consensus.h"
 #include "tests/unit/node/house.h"

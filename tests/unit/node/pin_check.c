@@ -1,4 +1,5 @@
-/* Checks of a token's PIN. Linked with --wrap=p11_kit_module_load: the workers' token has its PIN, flags and counters in shared memory. */
+/* Checks of a token's PIN. Linked with --wrap=p11_kit_module_load: the workers' token has its PIN,
+ * flags and counters in shared memory. */
 #include "node/pin/pin_check.h"
 #include "node/pin/pin_watch.h"
 #include "tests/check.h"
@@ -31,14 +32,16 @@ static CK_RV get_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 
 static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR *pin, CK_ULONG size)
 {
-	bool is_right = session && user == CKU_USER && secret_equal(pin, size, token->pin, strlen(token->pin));
+	bool is_right = session && user == CKU_USER &&
+	                secret_equal(pin, size, token->pin, strlen(token->pin));
 	token->logins++;
 	token->wrong_logins += !is_right;
 	token->flags = is_right ? 0 : token->flags_after_wrong_pin;
 	return is_right ? CKR_OK : token->refusal;
 }
 
-static CK_RV set_pin(CK_SESSION_HANDLE session, CK_UTF8CHAR *old_pin, CK_ULONG old_size, CK_UTF8CHAR *pin, CK_ULONG size)
+static CK_RV set_pin(CK_SESSION_HANDLE session, CK_UTF8CHAR *old_pin, CK_ULONG old_size,
+                     CK_UTF8CHAR *pin, CK_ULONG size)
 {
 	CK_RV rv = size < 4 ? CKR_PIN_LEN_RANGE : log_in(session, CKU_USER, old_pin, old_size);
 	if (rv == CKR_OK)
@@ -64,7 +67,8 @@ CK_FUNCTION_LIST *__wrap_p11_kit_module_load(const char *path, int flags)
 static void set_up(void)
 {
 	softhsm_start(&softhsm, (const char *[]){ "a" }, 1);
-	token = mmap(NULL, sizeof *token, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	token = mmap(NULL, sizeof *token, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1,
+	             0);
 }
 
 static void tear_down(void)
@@ -77,18 +81,29 @@ static void reset_token(CK_FLAGS flags_after_wrong_pin)
 	char path[PATH_MAX];
 	snprintf(path, sizeof path, "%s/" PIN_HISTORY_FILE, softhsm.folder);
 	unlink(path);
-	*token = (struct shared_token){ .pin = "right", .flags_after_wrong_pin = flags_after_wrong_pin, .refusal = CKR_PIN_INCORRECT };
-	config = (struct node_config){ .module = (char *)(uintptr_t)softhsm_module(), .uri = softhsm.uris[0], .state_folder = softhsm.folder };
+	*token = (struct shared_token){ .pin = "right",
+		                        .flags_after_wrong_pin = flags_after_wrong_pin,
+		                        .refusal = CKR_PIN_INCORRECT };
+	config = (struct node_config){ .module = (char *)(uintptr_t)softhsm_module(),
+		                       .uri = softhsm.uris[0],
+		                       .state_folder = softhsm.folder };
 }
 
 static enum pin_verdict check_pin(const char *pin)
 {
-	return pin_check_run(&(struct pin_check){ .config = &config, .cluster_secret = TEXT("cluster"), .pin = TEXT(pin) }, &why);
+	return pin_check_run(&(struct pin_check){ .config = &config,
+	                                          .cluster_secret = TEXT("cluster"),
+	                                          .pin = TEXT(pin) },
+	                     &why);
 }
 
 static enum pin_verdict change_pin(const char *pin, const char *new_pin)
 {
-	return pin_check_run(&(struct pin_check){ .config = &config, .cluster_secret = TEXT("cluster"), .pin = TEXT(pin), .new_pin = TEXT(new_pin) }, &why);
+	return pin_check_run(&(struct pin_check){ .config = &config,
+	                                          .cluster_secret = TEXT("cluster"),
+	                                          .pin = TEXT(pin),
+	                                          .new_pin = TEXT(new_pin) },
+	                     &why);
 }
 
 static void wrong_pin_is_tried_once(void)
@@ -218,8 +233,11 @@ static void unused_checks_are_saved_up_to_six(void)
 	CHECK_EQUAL(pin_watch_plan_check(9000, 0, 20), 10020);
 }
 
-TESTS_WITH("node pin check", set_up, tear_down, SAY(unused_checks_are_saved_up_to_six), SAY(wrong_pin_is_tried_once),
-           SAY(refusal_with_a_vendors_code_is_remembered),
-           SAY(refused_pin_is_tried_again_after_another_programs_login), SAY(final_try_is_never_used), SAY(pin_is_not_tried_without_history_or_token),
-           SAY(editors_bytes_are_tried_as_they_are_and_named), SAY(change_can_be_repeated_without_a_wrong_try),
-           SAY(change_confirms_a_pin_that_the_token_got_later), SAY(state_tells_whether_the_next_start_logs_in))
+TESTS_WITH("node pin check", set_up, tear_down, SAY(unused_checks_are_saved_up_to_six),
+           SAY(wrong_pin_is_tried_once), SAY(refusal_with_a_vendors_code_is_remembered),
+           SAY(refused_pin_is_tried_again_after_another_programs_login),
+           SAY(final_try_is_never_used), SAY(pin_is_not_tried_without_history_or_token),
+           SAY(editors_bytes_are_tried_as_they_are_and_named),
+           SAY(change_can_be_repeated_without_a_wrong_try),
+           SAY(change_confirms_a_pin_that_the_token_got_later),
+           SAY(state_tells_whether_the_next_start_logs_in))

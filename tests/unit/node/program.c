@@ -1,5 +1,5 @@
-/* cratond as a process: one line and a status where it doesn't start, a good end where it did, and the domain's
- * ceremony between two nodes. $CRATOND is the program. */
+/* cratond as a process: one line and a status where it doesn't start, a good end where it did, and
+ * the domain's ceremony between two nodes. $CRATOND is the program. */
 #include "base/file.h"
 #include "node/enrol/message.h"
 #include "tests/support/hello.h"
@@ -32,12 +32,15 @@ static void start(struct child *child, const char *const *arguments)
 	posix_spawn_file_actions_t actions;
 	for (size_t i = 0; arguments[i]; i++)
 		argv[i + 1] = arguments[i];
-	CU_ASSERT_FATAL(pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 && pipe2(err, O_CLOEXEC) == 0);
+	CU_ASSERT_FATAL(pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 &&
+	                pipe2(err, O_CLOEXEC) == 0);
 	posix_spawn_file_actions_init(&actions);
 	posix_spawn_file_actions_adddup2(&actions, in[0], 0);
 	posix_spawn_file_actions_adddup2(&actions, out[1], 1);
 	posix_spawn_file_actions_adddup2(&actions, err[1], 2);
-	CU_ASSERT_EQUAL_FATAL(posix_spawn(&child->pid, program, &actions, NULL, (char *const *)(uintptr_t)argv, environ), 0);
+	CU_ASSERT_EQUAL_FATAL(posix_spawn(&child->pid, program, &actions, NULL,
+	                                  (char *const *)(uintptr_t)argv, environ),
+	                      0);
 	posix_spawn_file_actions_destroy(&actions);
 	close(in[0]);
 	close(out[1]);
@@ -89,7 +92,11 @@ static void begin(void)
 	house_forget_cluster(&house);
 }
 
-#define ARGUMENTS(...) (const char *const[]){ __VA_ARGS__, NULL }
+#define ARGUMENTS(...) \
+	(const char *const[]) \
+	{ \
+		__VA_ARGS__, NULL \
+	}
 
 static void says(const char *said, const char *words)
 {
@@ -98,7 +105,8 @@ static void says(const char *said, const char *words)
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, words));
 }
 
-static void refuses_at(const char *const *arguments, int status, const char *where, const char *because)
+static void refuses_at(const char *const *arguments, int status, const char *where,
+                       const char *because)
 {
 	struct child child;
 	start(&child, arguments);
@@ -128,10 +136,14 @@ static void what_it_refuses_is_one_line_and_a_status(void)
 	refuses(ARGUMENTS("-c", conf), EX_CONFIG, "chmod");
 	house_write(&house, "pin", SOFTHSM_PIN "\n", 0600);
 	refuses(ARGUMENTS("-c", conf, "domain", "create"), EX_CONFIG, "SO PIN");
-	refuses(ARGUMENTS("-c", conf, "domain", "dance"), EX_USAGE, "enroll, admit, renew and show");
-	refuses(ARGUMENTS("-c", conf, "recover", "--copy", "--yes"), EX_USAGE, "--copy is an option of restore");
+	refuses(ARGUMENTS("-c", conf, "domain", "dance"), EX_USAGE,
+	        "enroll, admit, renew and show");
+	refuses(ARGUMENTS("-c", conf, "recover", "--copy", "--yes"), EX_USAGE,
+	        "--copy is an option of restore");
 	house_write(&house, "so-pin", SOFTHSM_SO_PIN "\n", 0600);
-	refuses(ARGUMENTS("-c", conf, "domain", "create", "--so-pin-file", house_file(&house, "so-pin")), EX_TEMPFAIL, "in a domain already");
+	refuses(ARGUMENTS("-c", conf, "domain", "create", "--so-pin-file",
+	                  house_file(&house, "so-pin")),
+	        EX_TEMPFAIL, "in a domain already");
 }
 
 static void settings_are_judged_without_starting_anything(void)
@@ -164,7 +176,8 @@ static void wait_until_it_says(struct child *child, const char *words)
 	char line[1024];
 	size_t size = 0;
 	bool is_said = false;
-	while (!is_said && read_patiently(child->err, &line[size], 1) == 1) { /* byte by byte: the next call reads the rest */
+	/* byte by byte: the next call reads the rest */
+	while (!is_said && read_patiently(child->err, &line[size], 1) == 1) {
 		if (line[size] != '\n' && ++size < sizeof line - 1)
 			continue;
 		line[size] = '\0';
@@ -189,12 +202,15 @@ static void it_starts_says_so_and_ends_well_when_told(void)
 	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf")));
 	wait_until_ready(&child);
 	snprintf(address.host, sizeof address.host, "%s", house_file(&house, "socket"));
-	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
 	CU_ASSERT_EQUAL(call_hello(channel, "test", deadline_in(PATIENCE_MS), &hello), ERR_OK);
 	if (hello)
 		craton__hello_reply__free_unpacked(hello, NULL);
-	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf")), EX_TEMPFAIL, "another process");
-	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "show"), EX_TEMPFAIL, "another process");
+	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf")), EX_TEMPFAIL,
+	        "another process");
+	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "show"), EX_TEMPFAIL,
+	        "another process");
 	kill(child.pid, SIGTERM);
 	CU_ASSERT_EQUAL(ended(&child), EX_OK);
 	CU_ASSERT_NOT_EQUAL(access(house_file(&house, "socket"), F_OK), 0);
@@ -223,10 +239,13 @@ static void told_to_stop_before_its_token_has_ever_answered_it_ends_well(void)
 	begin();
 	settings_with_a_hanging_token();
 	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf")));
-	AWAIT("the lock of the state folder", access(house_file(&house, "state/node.lock"), F_OK) == 0); /* signals are held by then */
+	/* signals are held by then */
+	AWAIT("the lock of the state folder",
+	      access(house_file(&house, "state/node.lock"), F_OK) == 0);
 	kill(child.pid, SIGTERM);
 	CU_ASSERT_EQUAL(ended(&child), EX_OK);
-	CU_ASSERT_NOT_EQUAL(access(house_file(&house, "state/node"), F_OK), 0); /* no member yet, and nothing begun */
+	/* no member yet, and nothing begun */
+	CU_ASSERT_NOT_EQUAL(access(house_file(&house, "state/node"), F_OK), 0);
 }
 
 static void a_hangup_makes_it_read_its_certificates_anew(void)
@@ -258,7 +277,8 @@ static void hand(int from, int to)
 		if (size <= 0)
 			break;
 		buf_add(&text, bytes, (size_t)size);
-		is_whole = memmem(text.data, text.size, "-----END ", 9) && text.data[text.size - 1] == '\n';
+		is_whole = memmem(text.data, text.size, "-----END ", 9) &&
+		           text.data[text.size - 1] == '\n';
 	}
 	CU_ASSERT_TRUE(is_whole);
 	CU_ASSERT_EQUAL(write(to, text.data, text.size), (ssize_t)text.size);
@@ -271,10 +291,13 @@ static void settings_of_b(void)
 	char text[2048];
 	test_authority_issue_identity(house.authority, "b", &b);
 	snprintf(text, sizeof text,
-	         "[node]\nid = 2\nname = b\nstate = state-b\n[raft]\nlisten = 127.0.0.1:%u\nsecret_file = secret\n[http]\nlisten = off\n"
+	         "[node]\nid = 2\nname = b\nstate = state-b\n[raft]\nlisten = "
+	         "127.0.0.1:%u\nsecret_file = secret\n[http]\nlisten = off\n"
 	         "[tls]\nauthority = %s\ncertificate = %s\nkey = %s\n"
-	         "[token]\nmodule = %s\nuri = pkcs11:token=b\npin_file = pin\n[listen]\nunix = socket-b\n", reserve_port(),
-	         test_authority_file(house.authority, "authority", "crt"), test_authority_file(house.authority, "b", "crt"),
+	         "[token]\nmodule = %s\nuri = pkcs11:token=b\npin_file = pin\n[listen]\nunix = "
+	         "socket-b\n",
+	         reserve_port(), test_authority_file(house.authority, "authority", "crt"),
+	         test_authority_file(house.authority, "b", "crt"),
 	         test_authority_file(house.authority, "b", "key"), softhsm_module());
 	house_write(&house, "b.conf", text, 0600);
 }
@@ -304,15 +327,18 @@ static char *domain_of(const char *conf)
 static void an_answer_to_another_request_is_refused(void)
 {
 	struct child b;
-	static const char nonsense[] = "-----BEGIN CRATON ENROLMENT ANSWER-----\nCgA=\n-----END CRATON ENROLMENT ANSWER-----\n";
+	static const char nonsense[] = "-----BEGIN CRATON ENROLMENT ANSWER-----\nCgA=\n-----END "
+				       "CRATON ENROLMENT ANSWER-----\n";
 	begin_with_b();
-	start(&b, ARGUMENTS("-c", house_file(&house, "b.conf"), "domain", "enroll", "--so-pin-file", house_file(&house, "so-pin")));
+	start(&b, ARGUMENTS("-c", house_file(&house, "b.conf"), "domain", "enroll", "--so-pin-file",
+	                    house_file(&house, "so-pin")));
 	CU_ASSERT_EQUAL(write(b.in, nonsense, sizeof nonsense - 1), (ssize_t)sizeof nonsense - 1);
 	char *said = all_of(b.err);
 	CU_ASSERT_EQUAL(ended(&b), EX_CONFIG);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "another request"));
 	free(said);
-	refuses(ARGUMENTS("-c", house_file(&house, "b.conf")), EX_CONFIG, "domain enroll"); /* nothing half done */
+	/* nothing half done */
+	refuses(ARGUMENTS("-c", house_file(&house, "b.conf")), EX_CONFIG, "domain enroll");
 }
 
 static void a_second_token_is_enrolled_by_word_of_the_first(void)
@@ -320,8 +346,10 @@ static void a_second_token_is_enrolled_by_word_of_the_first(void)
 	struct child b, a;
 	begin_with_b();
 	refuses(ARGUMENTS("-c", house_file(&house, "b.conf")), EX_CONFIG, "domain enroll");
-	start(&b, ARGUMENTS("-c", house_file(&house, "b.conf"), "domain", "enroll", "--so-pin-file", house_file(&house, "so-pin")));
-	start(&a, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit", "--so-pin-file", house_file(&house, "so-pin")));
+	start(&b, ARGUMENTS("-c", house_file(&house, "b.conf"), "domain", "enroll", "--so-pin-file",
+	                    house_file(&house, "so-pin")));
+	start(&a, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit",
+	                    "--so-pin-file", house_file(&house, "so-pin")));
 	hand(b.out, a.in);
 	hand(a.out, b.in);
 	char *a_said = all_of(a.err), *b_said = all_of(b.err);
@@ -334,7 +362,8 @@ static void a_second_token_is_enrolled_by_word_of_the_first(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(seen);
 	char *line = strndup(seen, strcspn(seen, "\n"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(b_said, line));
-	char *domain_a = domain_of(house_file(&house, "cratond.conf")), *domain_b = domain_of(house_file(&house, "b.conf"));
+	char *domain_a = domain_of(house_file(&house, "cratond.conf")),
+	     *domain_b = domain_of(house_file(&house, "b.conf"));
 	CU_ASSERT_STRING_EQUAL(domain_a, domain_b);
 	free(domain_a);
 	free(domain_b);
@@ -348,7 +377,8 @@ static void a_second_token_is_enrolled_by_word_of_the_first(void)
 #define FINGERPRINT_32 "ba7816bf8f01cfea414140de5dae2223"
 
 /* The request is signed by no certificate. */
-static void check_admit_refuses(enum domain_level level, const char *fingerprint, const char *because)
+static void check_admit_refuses(enum domain_level level, const char *fingerprint,
+                                const char *because)
 {
 	struct enrol_request unsigned_request = { .name = "b", .level = level };
 	struct complaint complaint = { "" };
@@ -358,9 +388,11 @@ static void check_admit_refuses(enum domain_level level, const char *fingerprint
 	house_write(&house, "so-pin", SOFTHSM_SO_PIN "\n", 0600);
 	buf_init(&request, ENROL_TEXT_SIZE_MAX);
 	enrol_request_set_key(&unsigned_request, &(struct bytes){ "abc", 3 });
-	CU_ASSERT_EQUAL_FATAL(enrol_request_write(NULL, &unsigned_request, &request, &complaint), ERR_OK);
-	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit", "--so-pin-file", house_file(&house, "so-pin"),
-	                        "--fingerprint", fingerprint, "--accept-level", "adopted"));
+	CU_ASSERT_EQUAL_FATAL(enrol_request_write(NULL, &unsigned_request, &request, &complaint),
+	                      ERR_OK);
+	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit",
+	                        "--so-pin-file", house_file(&house, "so-pin"), "--fingerprint",
+	                        fingerprint, "--accept-level", "adopted"));
 	CU_ASSERT_EQUAL(write(child.in, request.data, request.size), (ssize_t)request.size);
 	char *said = all_of(child.err), *answer = all_of(child.out);
 	CU_ASSERT_NOT_EQUAL(ended(&child), EX_OK);
@@ -386,9 +418,11 @@ static void admit_refuses_a_signed_request_with_another_fingerprint(void)
 {
 	struct child b, a;
 	begin_with_b();
-	start(&b, ARGUMENTS("-c", house_file(&house, "b.conf"), "domain", "enroll", "--so-pin-file", house_file(&house, "so-pin")));
-	start(&a, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit", "--so-pin-file", house_file(&house, "so-pin"),
-	                    "--fingerprint", FINGERPRINT_32));
+	start(&b, ARGUMENTS("-c", house_file(&house, "b.conf"), "domain", "enroll", "--so-pin-file",
+	                    house_file(&house, "so-pin")));
+	start(&a, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit",
+	                    "--so-pin-file", house_file(&house, "so-pin"), "--fingerprint",
+	                    FINGERPRINT_32));
 	hand(b.out, a.in);
 	char *said = all_of(a.err);
 	CU_ASSERT_NOT_EQUAL(ended(&a), EX_OK);
@@ -403,7 +437,9 @@ static void admit_refuses_a_signed_request_with_another_fingerprint(void)
 
 static void check_restore_refuses(int status, const char *because)
 {
-	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf"), "restore", house_file(&house, "backup"), "--yes"), status, because);
+	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf"), "restore",
+	                  house_file(&house, "backup"), "--yes"),
+	        status, because);
 }
 
 static void restore_refuses_a_used_state_folder_and_a_forged_backup(void)
@@ -458,7 +494,8 @@ static void a_member_waits_for_its_files(void)
 	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf")));
 	wait_until_it_says(&child, "cannot start yet");
 	stop(&child);
-	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf"), "--check"), EX_CONFIG, "secret: No such file");
+	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf"), "--check"), EX_CONFIG,
+	        "secret: No such file");
 }
 
 /* As it is when the clock says 1970. */
@@ -467,7 +504,10 @@ static void a_member_waits_until_its_certificate_is_valid(void)
 	struct child child;
 	struct identity who = { IDENTITY_NODE, "a" };
 	begin_as_member();
-	test_authority_issue(house.authority, "a", &(struct test_certificate){ .uris = { "craton:node:a" }, .from_s = 3600, .until_s = 7200 });
+	test_authority_issue(house.authority, "a",
+	                     &(struct test_certificate){ .uris = { "craton:node:a" },
+	                                                 .from_s = 3600,
+	                                                 .until_s = 7200 });
 	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf")));
 	wait_until_it_says(&child, "is this machine's clock right?");
 	test_authority_issue_identity(house.authority, "a", &who);
@@ -504,7 +544,8 @@ static void mend_module(void)
 
 static void whatever_keeps_a_members_token_from_starting_is_waited_for(void)
 {
-	static const char *const answers[] = { "0x5", "0x80000001" }; /* CKR_GENERAL_ERROR, a vendor's */
+	/* CKR_GENERAL_ERROR, a vendor's */
+	static const char *const answers[] = { "0x5", "0x80000001" };
 	char control[160], module[160], order[64];
 	snprintf(control, sizeof control, "%s", house_file(&house, "shim.conf"));
 	snprintf(module, sizeof module, "%s", house_file(&house, "module.so"));
@@ -516,7 +557,8 @@ static void whatever_keeps_a_members_token_from_starting_is_waited_for(void)
 	house_settings(&house, "");
 	unsetenv("SOFTHSM_MODULE");
 	for (size_t i = 0; i < sizeof answers / sizeof *answers; i++) {
-		snprintf(order, sizeof order, "error = %s\nerror_function = C_Initialize\n", answers[i]);
+		snprintf(order, sizeof order, "error = %s\nerror_function = C_Initialize\n",
+		         answers[i]);
 		house_write(&house, "shim.conf", order, 0600);
 		a_member_starts_without_its_token("does not start", mend_driver);
 	}
@@ -537,7 +579,8 @@ static int write_changed(const char *name, const char *from, const char *to)
 	int fd = open(house_file(&house, "cratond.conf"), O_RDONLY | O_CLOEXEC), line = 1;
 	char *text = all_of(fd), *at = strstr(text, from), *changed = NULL;
 	close(fd);
-	CU_ASSERT_FATAL(at && asprintf(&changed, "%.*s%s%s", (int)(at - text), text, to, at + strlen(from)) > 0);
+	CU_ASSERT_FATAL(at && asprintf(&changed, "%.*s%s%s", (int)(at - text), text, to,
+	                               at + strlen(from)) > 0);
 	for (const char *c = text; c < at; c++)
 		line += *c == '\n';
 	house_write(&house, name, changed, 0600);
@@ -558,7 +601,8 @@ static void a_member_opens_its_socket_once_its_folder_is_there(void)
 	CU_ASSERT_EQUAL(mkdir(house_file(&house, "run"), 0700), 0);
 	wait_until_it_says(&child, "listening setting=\"[listen] unix\"");
 	snprintf(address.host, sizeof address.host, "%s", house_file(&house, "run/socket"));
-	CU_ASSERT_EQUAL(channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
+	CU_ASSERT_EQUAL(channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel),
+	                ERR_OK);
 	channel_close(channel);
 	stop(&child);
 }
@@ -579,7 +623,8 @@ static void is_found(const char *from, const char *to, const char *because)
 {
 	char where[200];
 	snprintf(where, sizeof where, "wrong.conf:%d: [", write_changed("wrong.conf", from, to));
-	refuses_at(ARGUMENTS("-c", house_file(&house, "wrong.conf"), "--check"), EX_CONFIG, where, because);
+	refuses_at(ARGUMENTS("-c", house_file(&house, "wrong.conf"), "--check"), EX_CONFIG, where,
+	           because);
 }
 
 static void settings_that_cannot_start_are_found(void)
@@ -614,7 +659,9 @@ static void settings_that_cannot_start_are_found(void)
 	is_found("unix = socket", "unix = nowhere/socket", "no socket can be made");
 	is_found("unix = socket", "unix = secret", "not a socket");
 	is_found(tls, "users = nobody-of-that-name", "there is no user");
-	test_authority_issue(house.authority, "a", &(struct test_certificate){ .uris = { "craton:node:a" }, .usage = "serverAuth" });
+	test_authority_issue(
+		house.authority, "a",
+		&(struct test_certificate){ .uris = { "craton:node:a" }, .usage = "serverAuth" });
 	is_found("certificate = ", "certificate = ", "extendedKeyUsage");
 }
 
@@ -633,10 +680,12 @@ static void expect_warning(const char *from, const char *to, const char *because
 static void settings_that_can_run_well_pass_with_a_warning(void)
 {
 	begin();
-	expect_warning("address = 127.0.0.1:", "address = 192.0.2.1:", "is not where this node listens");
+	expect_warning(
+		"address = 127.0.0.1:", "address = 192.0.2.1:", "is not where this node listens");
 	expect_warning("address = 127.0.0.1:", "address = 0.0.0.0:", "wildcard");
 	expect_warning("pin_file = pin", "", "pin_file");
-	expect_warning("[token]", "[environment CONFIG_CACHE]\nvalue = /nowhere/cache\n[token]", "CONFIG_CACHE");
+	expect_warning("[token]", "[environment CONFIG_CACHE]\nvalue = /nowhere/cache\n[token]",
+	               "CONFIG_CACHE");
 }
 
 static void set_up(void)
@@ -654,23 +703,21 @@ static void tear_down(void)
 	house_clear(&house);
 }
 
-TESTS_WITH("node program", set_up, tear_down,
-	SAY(what_it_refuses_is_one_line_and_a_status),
-	SAY(settings_are_judged_without_starting_anything),
-	SAY(a_cluster_secret_may_end_in_any_byte),
-	SAY(it_starts_says_so_and_ends_well_when_told),
-	SAY(told_to_stop_before_its_token_has_ever_answered_it_ends_well),
-	SAY(a_hangup_makes_it_read_its_certificates_anew),
-	SAY(a_member_waits_until_its_certificate_is_valid),
-	SAY(a_member_opens_its_socket_once_its_folder_is_there),
-	SAY(a_member_serves_before_the_user_database_does),
-	SAY(a_member_waits_for_its_files),
-	SAY(whatever_keeps_a_members_token_from_starting_is_waited_for),
-	SAY(settings_that_cannot_start_are_found),
-	SAY(settings_that_can_run_well_pass_with_a_warning),
-	SAY(admit_refuses_a_signed_request_with_another_fingerprint),
-	SAY(an_answer_to_another_request_is_refused),
-	SAY(a_second_token_is_enrolled_by_word_of_the_first),
-	SAY(admit_refuses_a_wrong_or_short_fingerprint),
-	SAY(admit_refuses_a_lower_level_than_was_accepted),
-	SAY(restore_refuses_a_used_state_folder_and_a_forged_backup))
+TESTS_WITH("node program", set_up, tear_down, SAY(what_it_refuses_is_one_line_and_a_status),
+           SAY(settings_are_judged_without_starting_anything),
+           SAY(a_cluster_secret_may_end_in_any_byte),
+           SAY(it_starts_says_so_and_ends_well_when_told),
+           SAY(told_to_stop_before_its_token_has_ever_answered_it_ends_well),
+           SAY(a_hangup_makes_it_read_its_certificates_anew),
+           SAY(a_member_waits_until_its_certificate_is_valid),
+           SAY(a_member_opens_its_socket_once_its_folder_is_there),
+           SAY(a_member_serves_before_the_user_database_does), SAY(a_member_waits_for_its_files),
+           SAY(whatever_keeps_a_members_token_from_starting_is_waited_for),
+           SAY(settings_that_cannot_start_are_found),
+           SAY(settings_that_can_run_well_pass_with_a_warning),
+           SAY(admit_refuses_a_signed_request_with_another_fingerprint),
+           SAY(an_answer_to_another_request_is_refused),
+           SAY(a_second_token_is_enrolled_by_word_of_the_first),
+           SAY(admit_refuses_a_wrong_or_short_fingerprint),
+           SAY(admit_refuses_a_lower_level_than_was_accepted),
+           SAY(restore_refuses_a_used_state_folder_and_a_forged_backup))

@@ -128,7 +128,8 @@ static void tokens_that_differ_in_a_domain_key_make_no_keys_together(void)
 	for (size_t i = 0; i < 3; i++) {
 		makes(i, SAMPLE_CLOSED);
 		makes(i, SAMPLE_OPEN);
-		view.members[i].samples[KIND + 1][SAMPLE_CLOSED] = view.members[i].samples[KIND][SAMPLE_CLOSED];
+		view.members[i].samples[KIND + 1][SAMPLE_CLOSED] =
+			view.members[i].samples[KIND][SAMPLE_CLOSED];
 		view.members[i].open_kind = KIND;
 	}
 	refuses(0, 2, SAMPLE_OPEN);
@@ -148,7 +149,8 @@ static void forbids(size_t member, size_t maker)
 	refusals[member][records[member].n_refusals - 1].rv = CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
-/* The first words of the member's reason to make no such keys, if they are Ed448 keys. A reason that fails `craton status` begins with "!". */
+/* The first words of the member's reason to make no such keys, if they are Ed448 keys. A reason
+ * that fails `craton status` begins with "!". */
 static const char *explain_ed448(size_t member)
 {
 	static char text[30];
@@ -163,8 +165,11 @@ static const char *explain_ed448(size_t member)
 	}
 	Craton__Status *status = message_create(&craton__status__descriptor);
 	CU_ASSERT_FATAL(status && tokens_describe_view(&moved, status));
-	const Craton__KeyTrouble *trouble = status->tokens[member]->n_troubles ? status->tokens[member]->troubles[0] : NULL;
-	snprintf(text, sizeof text, "%s%.26s", trouble && trouble->needs_attention ? "!" : "", trouble ? trouble->why : "");
+	const Craton__KeyTrouble *trouble = status->tokens[member]->n_troubles
+	                                            ? status->tokens[member]->troubles[0]
+	                                            : NULL;
+	snprintf(text, sizeof text, "%s%.26s", trouble && trouble->needs_attention ? "!" : "",
+	         trouble ? trouble->why : "");
 	craton__status__free_unpacked(status, NULL);
 	return text;
 }
@@ -213,10 +218,8 @@ static void token_that_cannot_use_a_kind_does_not_disagree(void)
 	CU_ASSERT_STRING_EQUAL(explain_ed448(1), "no other member could open");
 }
 
-TESTS("node: proof",
-      SAY(node_generated_is_advised_only_while_a_node_lacks_it),
-      SAY(token_that_cannot_use_a_kind_does_not_disagree),
-      SAY(all_make_what_all_open),
+TESTS("node: proof", SAY(node_generated_is_advised_only_while_a_node_lacks_it),
+      SAY(token_that_cannot_use_a_kind_does_not_disagree), SAY(all_make_what_all_open),
       SAY(the_larger_group_goes_on_where_tokens_disagree),
       SAY(a_key_that_one_member_alone_could_open_is_not_made),
       SAY(a_member_alone_or_with_silent_ones_makes_its_keys),

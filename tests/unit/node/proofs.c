@@ -1,4 +1,5 @@
-/* A node makes only keys that another member can open, too. A real node; the other member is a record in the directory. */
+/* A node makes only keys that another member can open, too. A real node; the other member is a
+ * record in the directory. */
 #include "node/reconcile/member.h"
 #include "node/admin/settings.h"
 #include "node/health/health.h"
@@ -17,7 +18,10 @@ static Craton__TokenRecord *read_record(const char *name)
 	struct buf value;
 	buf_init(&value, 64u << 10);
 	enum err err = directory_setting(house.node->directory, name, &value);
-	Craton__TokenRecord *record = err == ERR_OK && value.size ? craton__token_record__unpack(NULL, value.size, value.data) : NULL;
+	Craton__TokenRecord *record = err == ERR_OK && value.size
+	                                      ? craton__token_record__unpack(NULL, value.size,
+	                                                                     value.data)
+	                                      : NULL;
 	buf_finish(&value);
 	return record;
 }
@@ -33,7 +37,9 @@ static void write_record(const char *name, const Craton__TokenRecord *record)
 	setting_event_init(&event, name, value, size);
 	uint8_t *packed = malloc(craton__event__get_packed_size(&event.event));
 	size = craton__event__pack(&event.event, packed);
-	CU_ASSERT_EQUAL(consensus_propose(house.node->consensus, &request, packed, size, deadline_in(PATIENCE_MS), &index), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_propose(house.node->consensus, &request, packed, size,
+	                                  deadline_in(PATIENCE_MS), &index),
+	                ERR_OK);
 	free(packed);
 	free(value);
 }
@@ -46,14 +52,16 @@ static void set_member(Craton__MemberStage stage, uint64_t version)
 	member.address = TEXT("127.0.0.1:1");
 	member.learner = true;
 	member.stage = stage;
-	CU_ASSERT_EQUAL(member_write(house.node, &member, version, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL(member_write(house.node, &member, version, deadline_in(PATIENCE_MS)),
+	                ERR_OK);
 }
 
 static CK_RV generate_rv(void)
 {
 	struct template template_ = token_key("proven");
 	Craton__Reply *reply = generate(&template_);
-	CK_RV rv = reply->fault == CRATON__FAULT__FAULT_NONE ? (CK_RV)reply->rv : CKR_FUNCTION_FAILED;
+	CK_RV rv = reply->fault == CRATON__FAULT__FAULT_NONE ? (CK_RV)reply->rv
+	                                                     : CKR_FUNCTION_FAILED;
 	reply_free(reply);
 	return rv;
 }
@@ -191,10 +199,13 @@ static void the_record_of_a_removed_member_does_not_count_and_goes(void)
 	CU_ASSERT_PTR_NULL(read_record(SETTING_TOKEN "2"));
 }
 
-static CK_RV refuse_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *public_template, CK_ULONG public_count,
-                         CK_ATTRIBUTE *private_template, CK_ULONG private_count, CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
+static CK_RV refuse_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                         CK_ATTRIBUTE *public_template, CK_ULONG public_count,
+                         CK_ATTRIBUTE *private_template, CK_ULONG private_count,
+                         CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
 {
-	(void)session, (void)mechanism, (void)public_template, (void)public_count, (void)private_template, (void)private_count;
+	(void)session, (void)mechanism, (void)public_template, (void)public_count,
+		(void)private_template, (void)private_count;
 	*public_key = *private_key = CK_INVALID_HANDLE;
 	return CKR_FUNCTION_NOT_SUPPORTED;
 }
@@ -233,7 +244,9 @@ static void later_survey_adds_missing_samples_and_keeps_the_others(void)
 	Craton__TokenRecord *after = read_own_record();
 	CU_ASSERT_EQUAL(after->n_samples, before->n_samples + 1);
 	CU_ASSERT_PTR_NOT_NULL(find_sample(after, "EC P-384"));
-	CU_ASSERT_EQUAL(memcmp(find_sample(after, "RSA")->object->sealed->mac.data, find_sample(before, "RSA")->object->sealed->mac.data, SHA256_SIZE), 0);
+	CU_ASSERT_EQUAL(memcmp(find_sample(after, "RSA")->object->sealed->mac.data,
+	                       find_sample(before, "RSA")->object->sealed->mac.data, SHA256_SIZE),
+	                0);
 	craton__token_record__free_unpacked(before, NULL);
 	craton__token_record__free_unpacked(after, NULL);
 }
@@ -266,12 +279,11 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node: proofs", NULL, tear_down,
-      SAY(keys_that_no_other_member_could_open_are_refused),
-      SAY(a_later_record_ends_refusals_before_its_samples_are_tested),
-      SAY(node_publishes_samples_without_generating_keys),
-      SAY(later_survey_adds_missing_samples_and_keeps_the_others),
-      SAY(slot_is_hardware_only_if_all_records_say_so),
-      SAY(key_creation_is_retried_until_samples_are_tested),
-      SAY(samples_that_arrive_after_the_start_delay_key_creation),
-      SAY(the_record_of_a_removed_member_does_not_count_and_goes))
+TESTS_WITH("node: proofs", NULL, tear_down, SAY(keys_that_no_other_member_could_open_are_refused),
+           SAY(a_later_record_ends_refusals_before_its_samples_are_tested),
+           SAY(node_publishes_samples_without_generating_keys),
+           SAY(later_survey_adds_missing_samples_and_keeps_the_others),
+           SAY(slot_is_hardware_only_if_all_records_say_so),
+           SAY(key_creation_is_retried_until_samples_are_tested),
+           SAY(samples_that_arrive_after_the_start_delay_key_creation),
+           SAY(the_record_of_a_removed_member_does_not_count_and_goes))

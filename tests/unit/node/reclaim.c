@@ -1,4 +1,5 @@
-/* A node reinitialises SoftHSM, which leaks memory. The test's thread does the work of the health thread. */
+/* A node reinitialises SoftHSM, which leaks memory. The test's thread does the work of the health
+ * thread. */
 #include "node/health/health_private.h"
 #include "store/members.h"
 #include "tests/support/stepped_clock.h"
@@ -38,9 +39,11 @@ CK_RV __wrap_token_failure_run(struct context *context, request_handler *handler
 }
 
 Craton__TokenPinState __wrap_pin_watch_get_state(const struct pin_watch *watch);
-Craton__TokenPinState __wrap_pin_watch_get_state(const struct pin_watch *watch __attribute__((unused)))
+Craton__TokenPinState __wrap_pin_watch_get_state(const struct pin_watch *watch
+                                                 __attribute__((unused)))
 {
-	return is_pin_changed ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
+	return is_pin_changed ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED
+	                      : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
 }
 
 CK_TOKEN_INFO __real_token_info(struct token *token);
@@ -281,8 +284,13 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node reclaim", set_up, tear_down, SAY(leaking_module_is_reinitialised_without_a_failure), SAY(reinitialisation_waits_for_the_limit),
-           SAY(other_token_is_left_alone), SAY(changed_pin_postpones_reinitialisation),
-           SAY(multipart_operation_postpones_reinitialisation), SAY(running_request_postpones_reinitialisation),
-           SAY(login_of_a_worker_postpones_reinitialisation), SAY(request_waits_for_the_end_of_a_pause),
-           SAY(announced_pause_holds_back_only_long_uses_for_a_while), SAY(members_take_different_seconds))
+TESTS_WITH("node reclaim", set_up, tear_down,
+           SAY(leaking_module_is_reinitialised_without_a_failure),
+           SAY(reinitialisation_waits_for_the_limit), SAY(other_token_is_left_alone),
+           SAY(changed_pin_postpones_reinitialisation),
+           SAY(multipart_operation_postpones_reinitialisation),
+           SAY(running_request_postpones_reinitialisation),
+           SAY(login_of_a_worker_postpones_reinitialisation),
+           SAY(request_waits_for_the_end_of_a_pause),
+           SAY(announced_pause_holds_back_only_long_uses_for_a_while),
+           SAY(members_take_different_seconds))

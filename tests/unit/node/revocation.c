@@ -1,4 +1,5 @@
-/* Open connections follow revocations, the authority's file and the clock. The clock stands still, so the watchdog runs only where a test moves it. */
+/* Open connections follow revocations, the authority's file and the clock. The clock stands still,
+ * so the watchdog runs only where a test moves it. */
 #include "node/propose.h"
 #include "store/certificates.h"
 #include "store/members.h"
@@ -14,7 +15,8 @@
 
 static struct channel *connect_with(struct tls *tls)
 {
-	struct channel *channel = connect_to(&(struct address){ .host = "127.0.0.1", .port = (uint16_t)tls_port }, tls);
+	struct channel *channel = connect_to(
+		&(struct address){ .host = "127.0.0.1", .port = (uint16_t)tls_port }, tls);
 	CU_ASSERT_EQUAL_FATAL(hello(channel), ERR_OK);
 	stepped_clock_settle();
 	return channel;
@@ -61,14 +63,16 @@ static bool get_slot_list(struct channel *channel)
 }
 
 /* Over `channel`, or as root if that is NULL. */
-static Craton__Fault send_certificate(struct channel *channel, Craton__Request__BodyCase kind, Craton__CertificateInfo *certificate)
+static Craton__Fault send_certificate(struct channel *channel, Craton__Request__BodyCase kind,
+                                      Craton__CertificateInfo *certificate)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;
 	struct talk talk;
 	request.body_case = kind;
 	request.certificate_revoke = certificate; /* a union with certificate_record */
 	talk_begin(&talk, &house, 0);
-	Craton__Reply *reply = channel ? send_request(channel, &request) : talk_ask(&talk, &request);
+	Craton__Reply *reply = channel ? send_request(channel, &request)
+	                               : talk_ask(&talk, &request);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(reply);
 	Craton__Fault fault = reply->fault;
 	reply_free(reply);
@@ -91,7 +95,8 @@ static Craton__Fault record_tls(struct tls *tls)
 {
 	struct tls_credentials credentials;
 	struct certificate_summary summary;
-	CU_ASSERT_TRUE_FATAL(tls_get_credentials(tls, &credentials) && certificate_summarise(sk_X509_value(credentials.chain, 0), &summary));
+	CU_ASSERT_TRUE_FATAL(tls_get_credentials(tls, &credentials) &&
+	                     certificate_summarise(sk_X509_value(credentials.chain, 0), &summary));
 	tls_release_credentials(&credentials);
 	Craton__CertificateInfo entry = certificate_summary_message(&summary);
 	return send_certificate(NULL, CRATON__REQUEST__BODY_CERTIFICATE_RECORD, &entry);
@@ -99,9 +104,11 @@ static Craton__Fault record_tls(struct tls *tls)
 
 static Craton__Reply *exchange_hello(struct tls *tls)
 {
-	struct channel *channel = connect_to(&(struct address){ .host = "127.0.0.1", .port = (uint16_t)tls_port }, tls);
+	struct channel *channel = connect_to(
+		&(struct address){ .host = "127.0.0.1", .port = (uint16_t)tls_port }, tls);
 	Craton__Reply *reply = NULL;
-	CU_ASSERT_EQUAL_FATAL(call_hello_for_reply(channel, "test", DEADLINE_NEVER, &reply), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(call_hello_for_reply(channel, "test", DEADLINE_NEVER, &reply),
+	                      ERR_OK);
 	channel_close(channel);
 	return reply;
 }
@@ -110,7 +117,8 @@ static void check_hello(struct tls *tls, Craton__Revocation expected)
 {
 	Craton__Reply *reply = exchange_hello(tls);
 	CU_ASSERT_EQUAL(reply->revocation, expected);
-	CU_ASSERT_EQUAL(call_judge_hello(reply), expected == CRATON__REVOCATION__NOT_REVOKED ? ERR_OK : ERR_REFUSED);
+	CU_ASSERT_EQUAL(call_judge_hello(reply),
+	                expected == CRATON__REVOCATION__NOT_REVOKED ? ERR_OK : ERR_REFUSED);
 	reply_free(reply);
 }
 
@@ -119,7 +127,8 @@ static void check_hello(struct tls *tls, Craton__Revocation expected)
 static void revocation_ends_the_connections_of_that_client_only(void)
 {
 	doors_open(0, 0);
-	struct test_client web = connect_as(IDENTITY_CLIENT, "web"), shop = connect_as(IDENTITY_CLIENT, "shop");
+	struct test_client web = connect_as(IDENTITY_CLIENT, "web"),
+			   shop = connect_as(IDENTITY_CLIENT, "shop");
 	revoke_identity("client:web");
 	CU_ASSERT_EQUAL(fake_settled(), consensus_applied(house.node->consensus));
 	CU_ASSERT_FALSE(get_slot_list(web.channel));
@@ -145,7 +154,8 @@ static void revoked_name_returns_with_a_new_recorded_key_only(void)
 	struct test_client old = connect_as(IDENTITY_CLIENT, "back");
 	struct tls *later = test_authority_tls(house.authority, IDENTITY_CLIENT, "back");
 	revoke_identity("client:back");
-	check_hello(old.tls, CRATON__REVOCATION__REVOKED_KEY); /* it was never recorded, but connected */
+	/* it was never recorded, but connected */
+	check_hello(old.tls, CRATON__REVOCATION__REVOKED_KEY);
 	check_hello(later, CRATON__REVOCATION__REVOKED_IDENTITY);
 	CU_ASSERT_EQUAL(record_tls(old.tls), CRATON__FAULT__FAULT_REFUSED);
 	CU_ASSERT_EQUAL(record_tls(later), CRATON__FAULT__FAULT_NONE);
@@ -163,7 +173,9 @@ static void request_is_refused_if_the_node_learns_of_the_revocation_while_it_cat
 	target.identity = "client:bystander";
 	unsigned proposals = fake_proposals();
 	fake_with_barrier(revoke_identity, "admin:late");
-	CU_ASSERT_EQUAL(send_certificate(late.channel, CRATON__REQUEST__BODY_CERTIFICATE_REVOKE, &target), CRATON__FAULT__FAULT_REFUSED);
+	CU_ASSERT_EQUAL(
+		send_certificate(late.channel, CRATON__REQUEST__BODY_CERTIFICATE_REVOKE, &target),
+		CRATON__FAULT__FAULT_REFUSED);
 	CU_ASSERT_EQUAL(fake_proposals(), proposals + 1);
 	close_client(late);
 	doors_close();
@@ -206,7 +218,9 @@ static void administrator_who_revokes_their_own_certificate_gets_the_reply(void)
 static void reload_authority(const char *file)
 {
 	struct complaint complaint = { "" };
-	CU_ASSERT_EQUAL(tls_reload(house.node->tls, file, house.config.certificate_file, house.config.key_file, NULL, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(tls_reload(house.node->tls, file, house.config.certificate_file,
+	                           house.config.key_file, NULL, &complaint),
+	                ERR_OK);
 }
 
 static void append_file(FILE *out, const char *path)
@@ -229,9 +243,15 @@ static struct test_client connect_under(struct test_authority *second, long unti
 	append_file(both, test_authority_file(second, "authority", "crt"));
 	fclose(both);
 	reload_authority(house_file(&house, "both.pem"));
-	test_authority_issue(second, "client", &(struct test_certificate){ .uris = { "craton:client:second" }, .from_s = -HOUR_S, .until_s = until_s });
-	CU_ASSERT_EQUAL_FATAL(tls_create(house_file(&house, "both.pem"), test_authority_file(second, "client", "crt"), test_authority_file(second, "client", "key"), NULL,
-	                                 &client.tls, &complaint), ERR_OK);
+	test_authority_issue(second, "client",
+	                     &(struct test_certificate){ .uris = { "craton:client:second" },
+	                                                 .from_s = -HOUR_S,
+	                                                 .until_s = until_s });
+	CU_ASSERT_EQUAL_FATAL(tls_create(house_file(&house, "both.pem"),
+	                                 test_authority_file(second, "client", "crt"),
+	                                 test_authority_file(second, "client", "key"), NULL,
+	                                 &client.tls, &complaint),
+	                      ERR_OK);
 	client.channel = connect_with(client.tls);
 	return client;
 }
@@ -246,7 +266,8 @@ static void client_of_a_withdrawn_authority_is_out_after_the_reload(void)
 {
 	struct test_authority *second = test_authority_create();
 	doors_open(0, 0);
-	struct test_client gone = connect_under(second, count_seconds_until(HOUR_S)), kept = connect_as(IDENTITY_CLIENT, "kept");
+	struct test_client gone = connect_under(second, count_seconds_until(HOUR_S)),
+			   kept = connect_as(IDENTITY_CLIENT, "kept");
 	CU_ASSERT_TRUE(get_slot_list(gone.channel));
 	reload_authority(house.config.authority_file);
 	CU_ASSERT_FALSE(get_slot_list(gone.channel));
@@ -292,10 +313,12 @@ static void revocation_that_would_lose_the_majority_is_refused(void)
 	CU_ASSERT_TRUE_FATAL(certificate_summarise_own(house.node->tls, &own));
 	Craton__CertificateInfo key = certificate_summary_message(&own);
 	CU_ASSERT_EQUAL(revoke_over(NULL, "node:a"), CRATON__FAULT__FAULT_REFUSED);
-	CU_ASSERT_EQUAL(send_certificate(NULL, CRATON__REQUEST__BODY_CERTIFICATE_REVOKE, &key), CRATON__FAULT__FAULT_REFUSED);
+	CU_ASSERT_EQUAL(send_certificate(NULL, CRATON__REQUEST__BODY_CERTIFICATE_REVOKE, &key),
+	                CRATON__FAULT__FAULT_REFUSED);
 	own.key[0] ^= 1;
 	key.forms.len = 0;
-	CU_ASSERT_EQUAL(send_certificate(NULL, CRATON__REQUEST__BODY_CERTIFICATE_REVOKE, &key), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_EQUAL(send_certificate(NULL, CRATON__REQUEST__BODY_CERTIFICATE_REVOKE, &key),
+	                CRATON__FAULT__FAULT_NONE);
 	fake_peer(2, "b");
 	CU_ASSERT_EQUAL(revoke_over(NULL, "node:b"), CRATON__FAULT__FAULT_REFUSED);
 	fake_peer(0, "");
@@ -305,8 +328,12 @@ static void revocation_that_would_lose_the_majority_is_refused(void)
 static void peer_under_a_revoked_name_is_heard_only_as_a_successor_out_of_contact(void)
 {
 	Craton__Member member = CRATON__MEMBER__INIT;
-	struct certificate_summary unknown = { .identity = "node:p", .key = { 1 }, .forms = { 1, { { 1 } } } };
-	struct certificate_summary known = { .identity = "node:p", .key = { 2 }, .forms = { 1, { { 2 } } } };
+	struct certificate_summary unknown = { .identity = "node:p",
+		                               .key = { 1 },
+		                               .forms = { 1, { { 1 } } } };
+	struct certificate_summary known = { .identity = "node:p",
+		                             .key = { 2 },
+		                             .forms = { 1, { { 2 } } } };
 	Craton__CertificateInfo entry = certificate_summary_message(&known);
 	struct member_event event;
 	member.id = 7;
@@ -334,7 +361,8 @@ static void client_learns_revoked_keys_of_nodes_and_excludes_open_channels(void)
 	struct test_client client = connect_as(IDENTITY_CLIENT, "learner");
 	struct channel *second = connect_with(client.tls);
 	Craton__Reply *reply = exchange_hello(client.tls);
-	CU_ASSERT_PTR_NOT_NULL(memmem(reply->revoked_keys.data, reply->revoked_keys.len, other.key, SHA256_SIZE));
+	CU_ASSERT_PTR_NOT_NULL(
+		memmem(reply->revoked_keys.data, reply->revoked_keys.len, other.key, SHA256_SIZE));
 	CU_ASSERT_FALSE(revoked_keys_check_peer(client.channel));
 	CU_ASSERT_TRUE(certificate_summarise_own(house.node->tls, &own));
 	revoked_keys_learn(second, &(ProtobufCBinaryData){ SHA256_SIZE, own.key });
@@ -366,16 +394,16 @@ static void backup_role_gets_a_status_without_details(void)
 }
 
 TESTS_WITH("node: revocation", NULL, the_end,
-	SAY(revocation_ends_the_connections_of_that_client_only),
-	SAY(watchdog_closes_an_idle_connection_after_its_revocation),
-	SAY(revoked_name_returns_with_a_new_recorded_key_only),
-	SAY(request_is_refused_if_the_node_learns_of_the_revocation_while_it_catches_up),
-	SAY(mutation_that_commits_after_the_revocation_has_no_effect_and_no_reply),
-	SAY(administrator_who_revokes_their_own_certificate_gets_the_reply),
-	SAY(client_of_a_withdrawn_authority_is_out_after_the_reload),
-	SAY(connection_ends_when_its_certificate_expires),
-	SAY(connection_ends_when_its_authority_expires),
-	SAY(revocation_that_would_lose_the_majority_is_refused),
-	SAY(peer_under_a_revoked_name_is_heard_only_as_a_successor_out_of_contact),
-	SAY(client_learns_revoked_keys_of_nodes_and_excludes_open_channels),
-	SAY(backup_role_gets_a_status_without_details))
+           SAY(revocation_ends_the_connections_of_that_client_only),
+           SAY(watchdog_closes_an_idle_connection_after_its_revocation),
+           SAY(revoked_name_returns_with_a_new_recorded_key_only),
+           SAY(request_is_refused_if_the_node_learns_of_the_revocation_while_it_catches_up),
+           SAY(mutation_that_commits_after_the_revocation_has_no_effect_and_no_reply),
+           SAY(administrator_who_revokes_their_own_certificate_gets_the_reply),
+           SAY(client_of_a_withdrawn_authority_is_out_after_the_reload),
+           SAY(connection_ends_when_its_certificate_expires),
+           SAY(connection_ends_when_its_authority_expires),
+           SAY(revocation_that_would_lose_the_majority_is_refused),
+           SAY(peer_under_a_revoked_name_is_heard_only_as_a_successor_out_of_contact),
+           SAY(client_learns_revoked_keys_of_nodes_and_excludes_open_channels),
+           SAY(backup_role_gets_a_status_without_details))

@@ -1,5 +1,6 @@
-/* The rights of a client: every request with every right, sequences of calls, and the table in docs/security.md. The client has connected and logged in
- * while it had all rights. A stand-in token with ML-KEM, consensus of one. The mechanisms are in rules_rights.c. */
+/* The rights of a client: every request with every right, sequences of calls, and the table in
+ * docs/security.md. The client has connected and logged in while it had all rights. A stand-in
+ * token with ML-KEM, consensus of one. The mechanisms are in rules_rights.c. */
 #include "backend/token/answer.h"
 #include "base/array.h"
 #include "node/crypt/crypt.h"
@@ -13,15 +14,32 @@
 #define AES_BLOCK 16
 #define TEXT(text) ((ProtobufCBinaryData){ sizeof(text) - 1, (uint8_t *)(uintptr_t)(text) })
 
-/* All are token objects, except the copy and the session keys. The secret keys can be read and wrapped. */
-enum object { NO_OBJECT, AES, AES_COPY, AES_SESSION, AES_MAC_ONLY, HMAC_KEY, RSA_PUBLIC, RSA_PRIVATE, KEM_PUBLIC, KEM_PRIVATE, KEM_SESSION, PRIVATE_DATA, OBJECT_COUNT };
+/* All are token objects, except the copy and the session keys. The secret keys can be read and
+ * wrapped. */
+enum object {
+	NO_OBJECT,
+	AES,
+	AES_COPY,
+	AES_SESSION,
+	AES_MAC_ONLY,
+	HMAC_KEY,
+	RSA_PUBLIC,
+	RSA_PRIVATE,
+	KEM_PUBLIC,
+	KEM_PRIVATE,
+	KEM_SESSION,
+	PRIVATE_DATA,
+	OBJECT_COUNT
+};
 
 static struct talk root;
 static struct key objects[OBJECT_COUNT];
 static uint8_t zeros[KEM_CIPHERTEXT_SIZE];
 
-CK_RV __real_mechanism_offered(struct context *context, const Craton__Mechanism *wire, CK_FLAGS use);
-CK_RV __wrap_mechanism_offered(struct context *context, const Craton__Mechanism *wire, CK_FLAGS use);
+CK_RV __real_mechanism_offered(struct context *context, const Craton__Mechanism *wire,
+                               CK_FLAGS use);
+CK_RV __wrap_mechanism_offered(struct context *context, const Craton__Mechanism *wire,
+                               CK_FLAGS use);
 
 /* SoftHSM 2.6 has no mechanism that names a second key. */
 CK_RV __wrap_mechanism_offered(struct context *context, const Craton__Mechanism *wire, CK_FLAGS use)
@@ -59,11 +77,16 @@ static uint64_t count_recorded(CK_RV rv)
 	CU_ASSERT_EQUAL_FATAL(talk_rv(&root, &request, NULL), CKR_OK);
 	for (bool more = true; more;) {
 		Craton__AuditPage *page;
-		struct audit_query query = { .chain = CRATON__AUDIT_CHAIN__AUDIT_USES, .after = last };
-		CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &query, &page), ERR_OK);
+		struct audit_query query = { .chain = CRATON__AUDIT_CHAIN__AUDIT_USES,
+			                     .after = last };
+		CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &query, &page),
+		                      ERR_OK);
 		for (size_t i = 0; i < page->n_records; i++) {
 			const Craton__AuditRecord *record = page->records[i];
-			calls += strcmp(record->client, "client:web") == 0 && strcmp(record->outcome, answer_name(rv).text) == 0 ? record->count : 0;
+			calls += strcmp(record->client, "client:web") == 0 &&
+			                         strcmp(record->outcome, answer_name(rv).text) == 0
+			                 ? record->count
+			                 : 0;
 			last = record->number;
 		}
 		more = page->more;
@@ -76,13 +99,15 @@ static void begin_as_client(void)
 {
 	begin();
 	root = talk;
-	talk.client = (struct client){ .identity = { IDENTITY_CLIENT, "web" }, .name = "client:web" };
+	talk.client = (struct client){ .identity = { IDENTITY_CLIENT, "web" },
+		                       .name = "client:web" };
 	count_recorded(CKR_OK);
 	set_list("client:web");
 	CU_ASSERT_EQUAL_FATAL(talk_login(&talk, CRATON__ROLE__ROLE_USER, USER_PIN), CKR_OK);
 }
 
-static Craton__Reply *generate_pair(CK_MECHANISM_TYPE type, bool is_public_stored, bool is_private_stored)
+static Craton__Reply *generate_pair(CK_MECHANISM_TYPE type, bool is_public_stored,
+                                    bool is_private_stored)
 {
 	Craton__GenerateKeyPair body = CRATON__GENERATE_KEY_PAIR__INIT;
 	Craton__Mechanism mechanism = mechanism_of(type);
@@ -109,7 +134,8 @@ static void add_pair(enum object public_key, CK_MECHANISM_TYPE type)
 	CU_ASSERT_EQUAL_FATAL(reply->body_case, CRATON__REPLY__BODY_CREATED);
 	CU_ASSERT_EQUAL_FATAL(reply->created->n_list, 2);
 	for (size_t i = 0; i < 2; i++) {
-		objects[public_key + i] = (struct key){ i ? NULL : reply, CRATON__OBJECT_REF__INIT };
+		objects[public_key + i] = (struct key){ i ? NULL : reply,
+			                                CRATON__OBJECT_REF__INIT };
 		objects[public_key + i].ref.id = reply->created->list[i]->id;
 	}
 }
@@ -136,14 +162,17 @@ static void begin_with_objects(void)
 	begin_as_client();
 	objects[AES] = loose_key(true);
 	objects[AES_SESSION] = loose_key(false);
-	objects[AES_MAC_ONLY] = make_key(true, FLAGS({ CKA_ENCRYPT, false }, { CKA_DECRYPT, false }, { CKA_WRAP, false }, { CKA_UNWRAP, false }));
+	objects[AES_MAC_ONLY] = make_key(true, FLAGS({ CKA_ENCRYPT, false }, { CKA_DECRYPT, false },
+	                                             { CKA_WRAP, false }, { CKA_UNWRAP, false }));
 	add_object(AES_COPY, copy(&objects[AES].ref, FLAGS({ CKA_TOKEN, false })));
 	add_object(HMAC_KEY, generate_ok(&hmac));
 	add_object(PRIVATE_DATA, create_data(true));
 	add_pair(RSA_PUBLIC, CKM_RSA_PKCS_KEY_PAIR_GEN);
 	add_pair(KEM_PUBLIC, CKM_ML_KEM_KEY_PAIR_GEN);
 	Craton__Reply *pair = generate_pair(CKM_ML_KEM_KEY_PAIR_GEN, false, false);
-	objects[KEM_SESSION] = (struct key){ pair, { .id = pair->created->carried[1]->id, .carried = pair->created->carried[1] } };
+	objects[KEM_SESSION] = (struct key){
+		pair, { .id = pair->created->carried[1]->id, .carried = pair->created->carried[1] }
+	};
 }
 
 static void free_objects(void)
@@ -159,7 +188,7 @@ struct request_case {
 	Craton__Request__BodyCase request;
 	CK_RV use, sign; /* with all rights it succeeds */
 	CK_MECHANISM_TYPE mechanism;
-	size_t size;     /* of the data */
+	size_t size; /* of the data */
 	enum object object, other;
 	unsigned number; /* the kind of operation, the attribute, or the role */
 	bool is_stored;  /* the new object */
@@ -169,7 +198,9 @@ struct request_case {
 #define READ_ONLY CKR_SESSION_READ_ONLY
 #define FORBIDDEN CKR_KEY_FUNCTION_NOT_PERMITTED
 #define BOTH(rv) (rv), (rv)
-#define CRYPT(kind, key, type, data_size) .object = (key), .mechanism = (type), .number = CRATON__CRYPT_KIND__##kind, .size = (data_size)
+#define CRYPT(kind, key, type, data_size) \
+	.object = (key), .mechanism = (type), .number = CRATON__CRYPT_KIND__##kind, \
+	.size = (data_size)
 
 /* Those that destroy something come last. Requests of administrators need no case. */
 static const struct request_case request_cases[] = {
@@ -184,8 +215,10 @@ static const struct request_case request_cases[] = {
 	{ BODY(LOGIN), BOTH(CKR_SESSION_READ_ONLY_EXISTS), .number = CRATON__ROLE__ROLE_SO },
 
 	{ BODY(GET_ATTRIBUTES), BOTH(CKR_ATTRIBUTE_SENSITIVE), .object = AES, .number = CKA_VALUE },
-	{ BODY(GET_ATTRIBUTES), BOTH(CKR_ATTRIBUTE_SENSITIVE), .object = AES_COPY, .number = CKA_VALUE },
-	{ BODY(GET_ATTRIBUTES), BOTH(CKR_ATTRIBUTE_SENSITIVE), .object = RSA_PRIVATE, .number = CKA_PRIME_1 },
+	{ BODY(GET_ATTRIBUTES), BOTH(CKR_ATTRIBUTE_SENSITIVE), .object = AES_COPY,
+	  .number = CKA_VALUE },
+	{ BODY(GET_ATTRIBUTES), BOTH(CKR_ATTRIBUTE_SENSITIVE), .object = RSA_PRIVATE,
+	  .number = CKA_PRIME_1 },
 	{ BODY(GET_ATTRIBUTES), BOTH(OK), .object = RSA_PRIVATE, .number = CKA_MODULUS },
 	{ BODY(GET_ATTRIBUTES), BOTH(OK), .object = AES_SESSION, .number = CKA_VALUE },
 	{ BODY(GET_ATTRIBUTES), BOTH(OK), .object = PRIVATE_DATA, .number = CKA_VALUE },
@@ -204,10 +237,14 @@ static const struct request_case request_cases[] = {
 	{ BODY(CRYPT), OK, FORBIDDEN, CRYPT(DECRYPT, RSA_PRIVATE, CKM_RSA_X_509, RSA_SIZE) },
 	{ BODY(CRYPT), BOTH(OK), CRYPT(ENCRYPT, RSA_PUBLIC, CKM_RSA_PKCS, 20) },
 
-	{ BODY(WRAP_KEY), BOTH(CKR_KEY_NOT_WRAPPABLE), .object = AES_SESSION, .other = AES, .mechanism = CKM_AES_KEY_WRAP },
-	{ BODY(WRAP_KEY), BOTH(CKR_KEY_NOT_WRAPPABLE), .object = RSA_PUBLIC, .other = AES_COPY, .mechanism = CKM_RSA_PKCS },
-	{ BODY(WRAP_KEY), OK, FORBIDDEN, .object = AES, .other = AES_SESSION, .mechanism = CKM_AES_KEY_WRAP },
-	{ BODY(WRAP_KEY), BOTH(OK), .object = RSA_PUBLIC, .other = AES_SESSION, .mechanism = CKM_RSA_PKCS },
+	{ BODY(WRAP_KEY), BOTH(CKR_KEY_NOT_WRAPPABLE), .object = AES_SESSION, .other = AES,
+	  .mechanism = CKM_AES_KEY_WRAP },
+	{ BODY(WRAP_KEY), BOTH(CKR_KEY_NOT_WRAPPABLE), .object = RSA_PUBLIC, .other = AES_COPY,
+	  .mechanism = CKM_RSA_PKCS },
+	{ BODY(WRAP_KEY), OK, FORBIDDEN, .object = AES, .other = AES_SESSION,
+	  .mechanism = CKM_AES_KEY_WRAP },
+	{ BODY(WRAP_KEY), BOTH(OK), .object = RSA_PUBLIC, .other = AES_SESSION,
+	  .mechanism = CKM_RSA_PKCS },
 
 	{ BODY(CREATE_OBJECT), BOTH(OK), .is_stored = false },
 	{ BODY(CREATE_OBJECT), BOTH(READ_ONLY), .is_stored = true },
@@ -225,8 +262,10 @@ static const struct request_case request_cases[] = {
 	{ BODY(UNWRAP_KEY), BOTH(OK), .object = AES_SESSION },
 	{ BODY(UNWRAP_KEY), BOTH(READ_ONLY), .object = AES_SESSION, .is_stored = true },
 	{ BODY(DERIVE_KEY), OK, FORBIDDEN, .object = AES, .mechanism = CKM_AES_ECB_ENCRYPT_DATA },
-	{ BODY(DERIVE_KEY), BOTH(OK), .object = AES_SESSION, .mechanism = CKM_AES_ECB_ENCRYPT_DATA },
-	{ BODY(DERIVE_KEY), BOTH(READ_ONLY), .object = AES_SESSION, .mechanism = CKM_AES_ECB_ENCRYPT_DATA, .is_stored = true },
+	{ BODY(DERIVE_KEY), BOTH(OK), .object = AES_SESSION,
+	  .mechanism = CKM_AES_ECB_ENCRYPT_DATA },
+	{ BODY(DERIVE_KEY), BOTH(READ_ONLY), .object = AES_SESSION,
+	  .mechanism = CKM_AES_ECB_ENCRYPT_DATA, .is_stored = true },
 	{ BODY(ENCAPSULATE_KEY), BOTH(OK), .object = KEM_PUBLIC },
 	{ BODY(ENCAPSULATE_KEY), BOTH(READ_ONLY), .object = KEM_PUBLIC, .is_stored = true },
 	{ BODY(DECAPSULATE_KEY), OK, FORBIDDEN, .object = KEM_PRIVATE },
@@ -244,7 +283,7 @@ static const struct request_case request_cases[] = {
 	{ BODY(INIT_TOKEN), BOTH(CKR_TOKEN_WRITE_PROTECTED), .object = NO_OBJECT },
 };
 
-static struct talk officer;                   /* the same client, logged in as the SO */
+static struct talk officer;                  /* the same client, logged in as the SO */
 static Craton__Reply *wrapped[OBJECT_COUNT]; /* the session key under a key */
 
 static const ProtobufCFieldDescriptor *find_field(Craton__Request__BodyCase request)
@@ -259,14 +298,18 @@ static Craton__Reply *send_body(struct talk *sender, Craton__Request__BodyCase n
 	void *empty = message_create(field->descriptor);
 	Craton__Request request = CRATON__REQUEST__INIT;
 	request.body_case = name;
-	memcpy((char *)&request + field->offset, body ? (void *)&body : (void *)&empty, sizeof body);
+	memcpy((char *)&request + field->offset, body ? (void *)&body : (void *)&empty,
+	       sizeof body);
 	Craton__Reply *reply = talk_ask(sender, &request);
 	free(empty);
 	return reply;
 }
 
 #define SEND(sender, type, name, ...) \
-	send_body(sender, test->request, &(Craton__##type){ .base = PROTOBUF_C_MESSAGE_INIT(&craton__##name##__descriptor), __VA_ARGS__ })
+	send_body( \
+		sender, test->request, \
+		&(Craton__##type){ .base = PROTOBUF_C_MESSAGE_INIT(&craton__##name##__descriptor), \
+	                           __VA_ARGS__ })
 
 static Craton__Reply *send_derivation(const struct request_case *test, struct template *wanted)
 {
@@ -279,7 +322,8 @@ static Craton__Reply *send_derivation(const struct request_case *test, struct te
 		mechanism.raw = (ProtobufCBinaryData){ AES_BLOCK, zeros };
 	}
 	template_number(wanted, CKA_VALUE_LEN, AES_BLOCK);
-	return SEND(&talk, DeriveKey, derive_key, .base_key = &objects[test->object].ref, .mechanism = &mechanism, .attributes = wanted->list,
+	return SEND(&talk, DeriveKey, derive_key, .base_key = &objects[test->object].ref,
+	            .mechanism = &mechanism, .attributes = wanted->list,
 	            .n_attributes = wanted->count);
 }
 
@@ -300,11 +344,15 @@ static Craton__Reply *send_creation(const struct request_case *test)
 	case BODY(COPY_OBJECT):
 		return copy(key, FLAGS({ CKA_TOKEN, test->is_stored }));
 	case BODY(UNWRAP_KEY):
-		return unwrap(key, &wrapped[test->object]->crypt->data, FLAGS({ CKA_TOKEN, test->is_stored }));
+		return unwrap(key, &wrapped[test->object]->crypt->data,
+		              FLAGS({ CKA_TOKEN, test->is_stored }));
 	case BODY(ENCAPSULATE_KEY):
-		return SEND(&talk, EncapsulateKey, encapsulate_key, .public_key = key, .mechanism = &kem, .attributes = wanted.list, .n_attributes = wanted.count);
+		return SEND(&talk, EncapsulateKey, encapsulate_key, .public_key = key,
+		            .mechanism = &kem, .attributes = wanted.list,
+		            .n_attributes = wanted.count);
 	case BODY(DECAPSULATE_KEY):
-		return SEND(&talk, DecapsulateKey, decapsulate_key, .private_key = key, .mechanism = &kem, .ciphertext = { KEM_CIPHERTEXT_SIZE, zeros },
+		return SEND(&talk, DecapsulateKey, decapsulate_key, .private_key = key,
+		            .mechanism = &kem, .ciphertext = { KEM_CIPHERTEXT_SIZE, zeros },
 		            .attributes = wanted.list, .n_attributes = wanted.count);
 	default:
 		return send_derivation(test, &wanted);
@@ -319,9 +367,12 @@ static Craton__Reply *send_case(const struct request_case *test)
 	template_bytes(&label, CKA_LABEL, "new", 3);
 	switch (test->request) {
 	case BODY(LOGIN):
-		return SEND(&talk, Login, login, .role = (Craton__Role)test->number, .pin = test->number == CRATON__ROLE__ROLE_SO ? TEXT(SO_PIN) : TEXT(USER_PIN));
+		return SEND(&talk, Login, login, .role = (Craton__Role)test->number,
+		            .pin = test->number == CRATON__ROLE__ROLE_SO ? TEXT(SO_PIN)
+		                                                         : TEXT(USER_PIN));
 	case BODY(SET_PIN):
-		return SEND(&talk, SetPin, set_pin, .role = CRATON__ROLE__ROLE_USER, .old_pin = TEXT(USER_PIN), .new_pin = TEXT("another-pin"));
+		return SEND(&talk, SetPin, set_pin, .role = CRATON__ROLE__ROLE_USER,
+		            .old_pin = TEXT(USER_PIN), .new_pin = TEXT("another-pin"));
 	case BODY(INIT_PIN):
 		return SEND(&officer, InitPin, init_pin, .pin = TEXT("another-pin"));
 	case BODY(INIT_TOKEN):
@@ -331,15 +382,19 @@ static Craton__Reply *send_case(const struct request_case *test)
 	case BODY(GET_ATTRIBUTES):
 		return read_one(object, test->number);
 	case BODY(SET_ATTRIBUTES):
-		return SEND(&talk, SetAttributes, set_attributes, .object = object, .attributes = label.list, .n_attributes = label.count);
+		return SEND(&talk, SetAttributes, set_attributes, .object = object,
+		            .attributes = label.list, .n_attributes = label.count);
 	case BODY(DESTROY_OBJECT):
 		return SEND(&talk, DestroyObject, destroy_object, .id = object->id);
 	case BODY(CRYPT):
-		return SEND(&talk, Crypt, crypt, .kind = (Craton__CryptKind)test->number, .key = object, .mechanism = &mechanism, .data = { test->size, zeros });
+		return SEND(&talk, Crypt, crypt, .kind = (Craton__CryptKind)test->number,
+		            .key = object, .mechanism = &mechanism, .data = { test->size, zeros });
 	case BODY(WRAP_KEY):
 		return wrap_by(test->mechanism, object, &objects[test->other].ref);
 	default:
-		return request_types[test->request].creation ? send_creation(test) : send_body(&talk, test->request, NULL);
+		return request_types[test->request].creation
+		               ? send_creation(test)
+		               : send_body(&talk, test->request, NULL);
 	}
 }
 
@@ -347,7 +402,9 @@ static Craton__Reply *send_case(const struct request_case *test)
 static CK_RV run_case(const struct request_case *test)
 {
 	Craton__Reply *reply = send_case(test);
-	CK_RV rv = reply->body_case == CRATON__REPLY__BODY_ATTRIBUTES ? reply->attributes->list[0]->rv : reply->rv;
+	CK_RV rv = reply->body_case == CRATON__REPLY__BODY_ATTRIBUTES
+	                   ? reply->attributes->list[0]->rv
+	                   : reply->rv;
 	CHECK_EQUAL(reply->fault, CRATON__FAULT__FAULT_NONE);
 	CHECK_EQUAL(reply->may_differ, false);
 	reply_free(reply);
@@ -367,7 +424,8 @@ static void check_case(const struct request_case *test, enum rights rights)
 		CHECK_EQUAL(fake_proposals(), proposals);
 	bool is_recorded = expected == CKR_OK || count_recorded(expected) > 0;
 	if (rv != expected || !is_recorded)
-		fprintf(stderr, "case %td, %s, with the rights %s\n", test - request_cases, find_field(test->request)->name, rights_name(rights));
+		fprintf(stderr, "case %td, %s, with the rights %s\n", test - request_cases,
+		        find_field(test->request)->name, rights_name(rights));
 	CHECK_EQUAL(rv, expected);
 	CU_ASSERT_TRUE(is_recorded);
 }
@@ -411,29 +469,43 @@ static void each_request_has_the_result_of_its_case_with_each_right(void)
 
 static const char *describe_right(unsigned request, enum rights rights)
 {
-	bool is_permitted = false, is_refused = request == BODY(CRYPT) && rights == RIGHTS_USE; /* Poly1305, which SoftHSM lacks */
+	/* Poly1305, which SoftHSM lacks */
+	bool is_permitted = false, is_refused = request == BODY(CRYPT) && rights == RIGHTS_USE;
 	for (size_t i = 0; i < COUNT(request_cases); i++) {
-		is_permitted |= request_cases[i].request == request && get_expected(&request_cases[i], rights) == CKR_OK;
-		is_refused |= request_cases[i].request == request && get_expected(&request_cases[i], rights) != CKR_OK;
+		is_permitted |= request_cases[i].request == request &&
+		                get_expected(&request_cases[i], rights) == CKR_OK;
+		is_refused |= request_cases[i].request == request &&
+		              get_expected(&request_cases[i], rights) != CKR_OK;
 	}
 	if (!is_permitted && !is_refused)
-		return request_types[request].needs & NEEDS_ADMIN ? "no" : "without a case in tests/unit/node/rights.c";
+		return request_types[request].needs & NEEDS_ADMIN
+		               ? "no"
+		               : "without a case in tests/unit/node/rights.c";
 	return !is_refused ? "yes" : is_permitted ? "limited" : "no";
 }
 
-/* permissions.c checks that the node enforces these needs. Purge and certificate_forget check for root themselves. */
+/* permissions.c checks that the node enforces these needs. Purge and certificate_forget check for
+ * root themselves. */
 static void describe_row(unsigned request, char *out, size_t size)
 {
 	unsigned needs = request_types[request].needs;
-	if (request == BODY(RENEWAL_REQUEST)) { /* it goes by the certificate's role alone, and root has none */
+	/* it goes by the certificate's role alone, and root has none */
+	if (request == BODY(RENEWAL_REQUEST)) {
 		const char *client = renewal_has_role(IDENTITY_CLIENT) ? "yes" : "no";
-		snprintf(out, size, "| %s | %s | %s | %s | %s | %s | no |", client, client, client, renewal_has_role(IDENTITY_ADMIN) ? "yes" : "no",
-		         renewal_has_role(IDENTITY_AUDITOR) ? "yes" : "no", renewal_has_role(IDENTITY_BACKUP) ? "yes" : "no");
+		snprintf(out, size, "| %s | %s | %s | %s | %s | %s | no |", client, client, client,
+		         renewal_has_role(IDENTITY_ADMIN) ? "yes" : "no",
+		         renewal_has_role(IDENTITY_AUDITOR) ? "yes" : "no",
+		         renewal_has_role(IDENTITY_BACKUP) ? "yes" : "no");
 		return;
 	}
-	snprintf(out, size, "| %s | %s | %s | %s | %s | %s | yes |", describe_right(request, RIGHTS_ALL), describe_right(request, RIGHTS_USE),
-	         describe_right(request, RIGHTS_SIGN), (needs & NEEDS_SLOT) || request == BODY(PURGE) || request == BODY(CERTIFICATE_FORGET) ? "no" : "yes", needs & SERVES_AUDITOR ? "yes" : "no",
-	         needs & SERVES_BACKUP ? "yes" : "no");
+	snprintf(out, size, "| %s | %s | %s | %s | %s | %s | yes |",
+	         describe_right(request, RIGHTS_ALL), describe_right(request, RIGHTS_USE),
+	         describe_right(request, RIGHTS_SIGN),
+	         (needs & NEEDS_SLOT) || request == BODY(PURGE) ||
+	                         request == BODY(CERTIFICATE_FORGET)
+	                 ? "no"
+	                 : "yes",
+	         needs & SERVES_AUDITOR ? "yes" : "no", needs & SERVES_BACKUP ? "yes" : "no");
 }
 
 static void check_row(const char *table, const ProtobufCFieldDescriptor *field)
@@ -441,7 +513,8 @@ static void check_row(const char *table, const ProtobufCFieldDescriptor *field)
 	char name[64], cells[256], expected[320], actual[320];
 	snprintf(name, sizeof name, "`%s`", field->name);
 	const char *at = strstr(table, name);
-	const char *row = at && !strstr(at + 1, name) ? at + strcspn(at, "|") : "not in exactly one row";
+	const char *row = at && !strstr(at + 1, name) ? at + strcspn(at, "|")
+	                                              : "not in exactly one row";
 	describe_row(field->id, cells, sizeof cells);
 	snprintf(expected, sizeof expected, "%s %s", name, cells);
 	snprintf(actual, sizeof actual, "%s %.*s", name, (int)strcspn(row, "\n"), row);
@@ -450,7 +523,8 @@ static void check_row(const char *table, const ProtobufCFieldDescriptor *field)
 
 static void manual_has_each_request_with_the_roles_and_rights_that_may_send_it(void)
 {
-	const char *head = "| | requests | `all` | `use` | `sign` | `admin` | `auditor` | `backup` | root |";
+	const char *head =
+		"| | requests | `all` | `use` | `sign` | `admin` | `auditor` | `backup` | root |";
 	size_t requests = 0, quotes = 0;
 	char *page = manual_load("docs/security.md"), *table = strstr(page, head);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
@@ -471,7 +545,10 @@ static void manual_has_each_request_with_the_roles_and_rights_that_may_send_it(v
 
 static void stored_key_in_a_parameter_is_not_joined_to_a_session_key(void)
 {
-	struct request_case test = { .request = BODY(DERIVE_KEY), .object = AES_SESSION, .other = AES, .mechanism = CKM_CONCATENATE_BASE_AND_KEY };
+	struct request_case test = { .request = BODY(DERIVE_KEY),
+		                     .object = AES_SESSION,
+		                     .other = AES,
+		                     .mechanism = CKM_CONCATENATE_BASE_AND_KEY };
 	begin_with_objects();
 	set_rights(RIGHTS_USE);
 	CHECK_EQUAL(run_case(&test), FORBIDDEN);
@@ -484,8 +561,11 @@ static void stored_key_in_a_parameter_is_not_joined_to_a_session_key(void)
 
 static void derive_template_of_a_session_key_stores_nothing(void)
 {
-	static const uint8_t stores[] = { 0x0a, 0x05, 0x08, CKA_TOKEN, 0x12, 0x01, 0x01 }; /* a packed list of attributes */
-	struct request_case test = { .request = BODY(DERIVE_KEY), .object = AES_SESSION, .mechanism = CKM_AES_ECB_ENCRYPT_DATA };
+	/* a packed list of attributes */
+	static const uint8_t stores[] = { 0x0a, 0x05, 0x08, CKA_TOKEN, 0x12, 0x01, 0x01 };
+	struct request_case test = { .request = BODY(DERIVE_KEY),
+		                     .object = AES_SESSION,
+		                     .mechanism = CKM_AES_ECB_ENCRYPT_DATA };
 	struct template base;
 	begin_as_client();
 	set_rights(RIGHTS_USE);
@@ -501,8 +581,9 @@ static Craton__Reply *decrypt_part(Craton__CryptStage stage, size_t size)
 	const struct request_case *test = &(struct request_case){ .request = BODY(CRYPT) };
 	Craton__Mechanism mechanism = mechanism_of(CKM_AES_ECB);
 	uint8_t *data = calloc(1, size + 1);
-	Craton__Reply *reply = SEND(&talk, Crypt, crypt, .kind = CRATON__CRYPT_KIND__DECRYPT, .stage = stage, .key = &objects[AES].ref, .mechanism = &mechanism,
-	                            .data = { size, data });
+	Craton__Reply *reply = SEND(&talk, Crypt, crypt, .kind = CRATON__CRYPT_KIND__DECRYPT,
+	                            .stage = stage, .key = &objects[AES].ref,
+	                            .mechanism = &mechanism, .data = { size, data });
 	free(data);
 	return reply;
 }
@@ -515,9 +596,13 @@ static void lowered_rights_end_a_running_decryption(void)
 		set_rights(RIGHTS_USE);
 		CHECK_EQUAL(rv_of(decrypt_part(CRATON__CRYPT_STAGE__FIRST, AES_BLOCK)), CKR_OK);
 		if (has_ended) /* with more output than one reply holds */
-			CHECK_EQUAL(rv_of(decrypt_part(CRATON__CRYPT_STAGE__LAST, (1U << 20) + AES_BLOCK)), CKR_OK);
+			CHECK_EQUAL(rv_of(decrypt_part(CRATON__CRYPT_STAGE__LAST,
+			                               (1U << 20) + AES_BLOCK)),
+			            CKR_OK);
 		set_rights(RIGHTS_SIGN);
-		CHECK_EQUAL(rv_of(decrypt_part(CRATON__CRYPT_STAGE__LAST, has_ended ? 0 : AES_BLOCK)), FORBIDDEN);
+		CHECK_EQUAL(
+			rv_of(decrypt_part(CRATON__CRYPT_STAGE__LAST, has_ended ? 0 : AES_BLOCK)),
+			FORBIDDEN);
 		crypt_give_up(house.node, &talk.client);
 		CHECK_EQUAL(count_recorded(FORBIDDEN), 1);
 	}
@@ -528,7 +613,8 @@ static void lowered_rights_end_a_running_decryption(void)
 
 static void preinitialised_session_does_not_outlast_the_rights(void)
 {
-	const struct request_case test = { BODY(CRYPT), OK, FORBIDDEN, CRYPT(SIGN, AES, CKM_AES_CMAC, AES_BLOCK) };
+	const struct request_case test = { BODY(CRYPT), OK, FORBIDDEN,
+		                           CRYPT(SIGN, AES, CKM_AES_CMAC, AES_BLOCK) };
 	begin_as_client();
 	objects[AES] = loose_key(true);
 	for (int i = 0; i < 8; i++)
@@ -595,11 +681,11 @@ static void stop_node(void)
 }
 
 TESTS_WITH("node: rights", start_node, stop_node,
-	SAY(each_request_has_the_result_of_its_case_with_each_right),
-	SAY(manual_has_each_request_with_the_roles_and_rights_that_may_send_it),
-	SAY(stored_key_in_a_parameter_is_not_joined_to_a_session_key),
-	SAY(derive_template_of_a_session_key_stores_nothing),
-	SAY(lowered_rights_end_a_running_decryption),
-	SAY(preinitialised_session_does_not_outlast_the_rights),
-	SAY(change_through_a_member_that_is_behind_is_not_applied),
-	SAY(list_of_slots_has_bare_names_and_root_has_all_rights_unless_it_is_named))
+           SAY(each_request_has_the_result_of_its_case_with_each_right),
+           SAY(manual_has_each_request_with_the_roles_and_rights_that_may_send_it),
+           SAY(stored_key_in_a_parameter_is_not_joined_to_a_session_key),
+           SAY(derive_template_of_a_session_key_stores_nothing),
+           SAY(lowered_rights_end_a_running_decryption),
+           SAY(preinitialised_session_does_not_outlast_the_rights),
+           SAY(change_through_a_member_that_is_behind_is_not_applied),
+           SAY(list_of_slots_has_bare_names_and_root_has_all_rights_unless_it_is_named))

@@ -1,7 +1,9 @@
-/* The routines (base/routine.h) of a node in a test. None gets a thread when the node starts: it would propose, wait for barriers and call the token at
- * any time, and use up the faults that the test has planned.
+/* The routines (base/routine.h) of a node in a test. None gets a thread when the node starts: it
+ * would propose, wait for barriers and call the token at any time, and use up the faults that the
+ * test has planned.
  *
- * `part` is one of these fields of struct node: reconciler, backups, proofs, agreement, housekeeping, usage. */
+ * `part` is one of these fields of struct node: reconciler, backups, proofs, agreement,
+ * housekeeping, usage. */
 #pragma once
 #include <stdint.h>
 

@@ -27,9 +27,11 @@ static void only_private_stored_secrets_and_data_have_a_record(void)
 	CHECK_EQUAL(creating(&anyone, add_record(aes_to_create())), CKR_USER_NOT_LOGGED_IN);
 	CHECK_EQUAL(create_key_with(CKA_PRIVATE, "\0", 1), CKR_TEMPLATE_INCONSISTENT);
 	CHECK_EQUAL(create_key_with(CKA_TOKEN, "\0", 1), CKR_TEMPLATE_INCONSISTENT);
-	CHECK_EQUAL(creating(&user, add_record(certificate_to_create())), CKR_TEMPLATE_INCONSISTENT);
+	CHECK_EQUAL(creating(&user, add_record(certificate_to_create())),
+	            CKR_TEMPLATE_INCONSISTENT);
 	CHECK_EQUAL(creating(&user, add_record(ec_private_to_create())), CKR_TEMPLATE_INCONSISTENT);
-	CHECK_EQUAL(creating(&user, add_record(of_class(CKO_SECRET_KEY, CKA_KEY_TYPE, CKK_RC4))), CKR_TEMPLATE_INCONSISTENT);
+	CHECK_EQUAL(creating(&user, add_record(of_class(CKO_SECRET_KEY, CKA_KEY_TYPE, CKK_RC4))),
+	            CKR_TEMPLATE_INCONSISTENT);
 }
 
 static void first_record_has_a_valid_head_and_revision_1(void)
@@ -38,21 +40,29 @@ static void first_record_has_a_valid_head_and_revision_1(void)
 	memcpy(large, RECORD(KMIP_ACTIVE, 1));
 	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, large, KMIP_HEAD_SIZE), CKR_OK);
 	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, large, KMIP_RECORD_SIZE_MAX), CKR_OK);
-	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, large, sizeof large), CKR_TEMPLATE_INCONSISTENT);
-	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, large, KMIP_HEAD_SIZE - 1), CKR_TEMPLATE_INCONSISTENT);
+	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, large, sizeof large),
+	            CKR_TEMPLATE_INCONSISTENT);
+	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, large, KMIP_HEAD_SIZE - 1),
+	            CKR_TEMPLATE_INCONSISTENT);
 	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, "", 0), CKR_TEMPLATE_INCONSISTENT);
-	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, RECORD(KMIP_ACTIVE, 2)), CKR_TEMPLATE_INCONSISTENT);
-	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, RECORD(KMIP_COMPROMISED + 1, 1)), CKR_TEMPLATE_INCONSISTENT);
+	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, RECORD(KMIP_ACTIVE, 2)),
+	            CKR_TEMPLATE_INCONSISTENT);
+	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, RECORD(KMIP_COMPROMISED + 1, 1)),
+	            CKR_TEMPLATE_INCONSISTENT);
 	large[3] = 2;
-	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, large, KMIP_HEAD_SIZE), CKR_TEMPLATE_INCONSISTENT);
+	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, large, KMIP_HEAD_SIZE),
+	            CKR_TEMPLATE_INCONSISTENT);
 }
 
 static void unwrapping_deriving_and_copying_give_no_record(void)
 {
 	struct attribute_list key = object_of(add_record(aes_to_create())), none = { 0 }, out;
 	struct attribute_list wanted = add_record(of_class(CKO_SECRET_KEY, CKA_KEY_TYPE, CKK_AES));
-	CHECK_EQUAL(rules_unwrap(&user, &key, &wanted, &other_id, &out), CKR_ATTRIBUTE_TYPE_INVALID);
-	CHECK_EQUAL(rules_derive(&user, CKM_AES_ECB_ENCRYPT_DATA, &key, 1, &wanted, &other_id, &out), CKR_ATTRIBUTE_TYPE_INVALID);
+	CHECK_EQUAL(rules_unwrap(&user, &key, &wanted, &other_id, &out),
+	            CKR_ATTRIBUTE_TYPE_INVALID);
+	CHECK_EQUAL(
+		rules_derive(&user, CKM_AES_ECB_ENCRYPT_DATA, &key, 1, &wanted, &other_id, &out),
+		CKR_ATTRIBUTE_TYPE_INVALID);
 	CHECK_EQUAL(rules_copy(&user, &key, &wanted, &other_id, &out), CKR_ATTRIBUTE_TYPE_INVALID);
 	CHECK_EQUAL(rules_copy(&user, &key, &none, &other_id, &out), CKR_OK);
 	CU_ASSERT_FALSE(has(&out, CKA_CRATON_KMIP));
@@ -67,7 +77,8 @@ static void record_is_neither_added_nor_removed(void)
 	const Craton__Attribute *read = NULL;
 	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP, "", 0), CKR_TEMPLATE_INCONSISTENT);
 	attribute_list_remove(&key, CKA_CRATON_KMIP);
-	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP, RECORD(KMIP_ACTIVE, 1)), CKR_ATTRIBUTE_TYPE_INVALID);
+	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP, RECORD(KMIP_ACTIVE, 1)),
+	            CKR_ATTRIBUTE_TYPE_INVALID);
 	CHECK_EQUAL(rules_read(&key, CKA_CRATON_KMIP, &read), CKR_ATTRIBUTE_TYPE_INVALID);
 	attribute_list_finish(&key);
 }
@@ -76,16 +87,21 @@ static void change_needs_the_next_revision(void)
 {
 	struct attribute_list key = object_of(add_record(aes_to_create()));
 	for (uint64_t revision = 0; revision < 4; revision++)
-		CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP, RECORD(KMIP_PRE_ACTIVE, revision)), revision == 2 ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID);
+		CHECK_EQUAL(
+			changing(&user, &key, CKA_CRATON_KMIP, RECORD(KMIP_PRE_ACTIVE, revision)),
+			revision == 2 ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID);
 	attribute_list_finish(&key);
 }
 
 static void label_uses_and_value_change_only_with_the_record(void)
 {
-	static const CK_ATTRIBUTE_TYPE uses[] = { CKA_ENCRYPT, CKA_DECRYPT, CKA_SIGN, CKA_VERIFY, CKA_WRAP, CKA_UNWRAP, CKA_DERIVE };
-	struct attribute_list key = object_of(add_record(aes_to_create())), data = object_of(add_record(data_to_create())), changes = { 0 }, out;
+	static const CK_ATTRIBUTE_TYPE uses[] = { CKA_ENCRYPT, CKA_DECRYPT, CKA_SIGN,  CKA_VERIFY,
+		                                  CKA_WRAP,    CKA_UNWRAP,  CKA_DERIVE };
+	struct attribute_list key = object_of(add_record(aes_to_create())),
+			      data = object_of(add_record(data_to_create())), changes = { 0 }, out;
 	for (size_t i = 0; i < COUNT(uses); i++) {
-		CHECK_EQUAL(changing_bool(&user, &key, uses[i], !is_true(&key, uses[i])), CKR_ACTION_PROHIBITED);
+		CHECK_EQUAL(changing_bool(&user, &key, uses[i], !is_true(&key, uses[i])),
+		            CKR_ACTION_PROHIBITED);
 		CHECK_EQUAL(changing_bool(&user, &key, uses[i], is_true(&key, uses[i])), CKR_OK);
 	}
 	CHECK_EQUAL(changing(&user, &key, CKA_LABEL, "other", 5), CKR_ACTION_PROHIBITED);
@@ -104,15 +120,19 @@ static void label_uses_and_value_change_only_with_the_record(void)
 
 static void opaque_key_of_an_earlier_release_is_no_kmip_object(void)
 {
-	struct attribute_list key = add_record(object_of(of_class(CKO_SECRET_KEY, CKA_KEY_TYPE, CKK_RC4)));
+	struct attribute_list key =
+		add_record(object_of(of_class(CKO_SECRET_KEY, CKA_KEY_TYPE, CKK_RC4)));
 	const Craton__Attribute *read = NULL;
 	CU_ASSERT_FALSE(kmip_head_of_object(&key, NULL));
 	CHECK_EQUAL(rules_read(&key, CKA_CRATON_KMIP, &read), CKR_OK);
 	CHECK_EQUAL(changing(&user, &key, CKA_LABEL, "other", 5), CKR_OK);
-	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP, RECORD(KMIP_ACTIVE, 2)), CKR_ATTRIBUTE_READ_ONLY);
+	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP, RECORD(KMIP_ACTIVE, 2)),
+	            CKR_ATTRIBUTE_READ_ONLY);
 	attribute_list_finish(&key);
 }
 
-TESTS("node: rules_kmip", SAY(only_private_stored_secrets_and_data_have_a_record), SAY(first_record_has_a_valid_head_and_revision_1),
-      SAY(unwrapping_deriving_and_copying_give_no_record), SAY(record_is_neither_added_nor_removed), SAY(change_needs_the_next_revision),
-      SAY(label_uses_and_value_change_only_with_the_record), SAY(opaque_key_of_an_earlier_release_is_no_kmip_object))
+TESTS("node: rules_kmip", SAY(only_private_stored_secrets_and_data_have_a_record),
+      SAY(first_record_has_a_valid_head_and_revision_1),
+      SAY(unwrapping_deriving_and_copying_give_no_record), SAY(record_is_neither_added_nor_removed),
+      SAY(change_needs_the_next_revision), SAY(label_uses_and_value_change_only_with_the_record),
+      SAY(opaque_key_of_an_earlier_release_is_no_kmip_object))

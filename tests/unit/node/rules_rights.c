@@ -1,4 +1,5 @@
-/* Every use of every known mechanism with every right. The classes are written by the mechanisms' names, independently of the facts that the rules read. */
+/* Every use of every known mechanism with every right. The classes are written by the mechanisms'
+ * names, independently of the facts that the rules read. */
 #include "base/array.h"
 #include "node/rules/rights.h"
 #include "tests/check.h"
@@ -9,7 +10,8 @@
 #define CIPHERING (CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP)
 #define WITHOUT_KEY (CKF_DIGEST | CKF_GENERATE | CKF_GENERATE_KEY_PAIR)
 
-/* The least rights for a use with a stored key that has every use flag. The first row that matches counts. */
+/* The least rights for a use with a stored key that has every use flag. The first row that matches
+ * counts. */
 static const struct mechanism_class {
 	const char *names;
 	CK_FLAGS uses;
@@ -26,25 +28,34 @@ static const struct mechanism_class {
 	{ "CKM_ML_KEM", CKF_ENCAPSULATE | CKF_DECAPSULATE, RIGHTS_USE },
 	{ "CKM_@(ECDH1|DH_PKCS|X9_42_DH)_*DERIVE", CKF_DERIVE, RIGHTS_USE },
 	{ "CKM_@(*_ENCRYPT_DATA|HKDF_*|SP800_108_*)", CKF_DERIVE, RIGHTS_USE },
-	{ "CKM_@(CONCATENATE_*|XOR_BASE_AND_DATA|EXTRACT_KEY_FROM_KEY|*_KEY_DERIVATION)", CKF_DERIVE, RIGHTS_ALL },
+	{ "CKM_@(CONCATENATE_*|XOR_BASE_AND_DATA|EXTRACT_KEY_FROM_KEY|*_KEY_DERIVATION)",
+	  CKF_DERIVE, RIGHTS_ALL },
 };
 
 enum place { STORED, COPY, SESSION };
 
 static struct attribute_list make_key(CK_KEY_TYPE type, enum place place, CK_FLAGS uses)
 {
-	static const CK_KEY_TYPE pairs[] = { CKK_RSA, CKK_EC, CKK_EC_EDWARDS, CKK_DSA, CKK_DH, CKK_X9_42_DH, CKK_ML_KEM, CKK_ML_DSA, CKK_SLH_DSA };
+	static const CK_KEY_TYPE pairs[] = { CKK_RSA,    CKK_EC,     CKK_EC_EDWARDS,
+		                             CKK_DSA,    CKK_DH,     CKK_X9_42_DH,
+		                             CKK_ML_KEM, CKK_ML_DSA, CKK_SLH_DSA };
 	struct attribute_list key = { NULL, 0 };
 	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
 	for (size_t i = 0; i < COUNT(pairs); i++)
 		class = pairs[i] == type ? CKO_PRIVATE_KEY : class;
 	CHECK_EQUAL(attribute_list_set_ulong(&key, CKA_CLASS, class), ERR_OK);
-	CHECK_EQUAL(attribute_list_set_ulong(&key, CKA_KEY_TYPE, type == KEY_TYPE_NONE ? CKK_GENERIC_SECRET : type), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&key, CKA_KEY_TYPE,
+	                                     type == KEY_TYPE_NONE ? CKK_GENERIC_SECRET : type),
+	            ERR_OK);
 	CHECK_EQUAL(attribute_list_set_bool(&key, CKA_TOKEN, place == STORED), ERR_OK);
 	if (place == COPY)
-		CHECK_EQUAL(attribute_list_set(&key, CKA_CRATON_COPY_SOURCE, "0123456789abcdef", 16), ERR_OK);
+		CHECK_EQUAL(
+			attribute_list_set(&key, CKA_CRATON_COPY_SOURCE, "0123456789abcdef", 16),
+			ERR_OK);
 	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++)
-		CHECK_EQUAL(attribute_list_set_bool(&key, key_use_flags[i].type, uses & key_use_flags[i].use), ERR_OK);
+		CHECK_EQUAL(attribute_list_set_bool(&key, key_use_flags[i].type,
+		                                    uses & key_use_flags[i].use),
+		            ERR_OK);
 	return key;
 }
 
@@ -52,7 +63,9 @@ static struct attribute_list make_key(CK_KEY_TYPE type, enum place place, CK_FLA
 static enum rights find_least(CK_MECHANISM_TYPE type, struct key_call call)
 {
 	Craton__HkdfParameter hkdf = { .expand = true };
-	Craton__Mechanism wire = { .type = type, .parameter_case = CRATON__MECHANISM__PARAMETER_HKDF, .hkdf = &hkdf };
+	Craton__Mechanism wire = { .type = type,
+		                   .parameter_case = CRATON__MECHANISM__PARAMETER_HKDF,
+		                   .hkdf = &hkdf };
 	enum rights least = RIGHTS_NONE;
 	call.row = mechanism_find(type);
 	call.wire = call.wire ? call.wire : &wire;
@@ -82,9 +95,12 @@ static void check_use(const struct mechanism_facts *facts, CK_FLAGS use)
 {
 	for (enum place place = STORED; place <= SESSION; place++) {
 		char actual[128], expected[128];
-		enum rights least = find_least_with(facts->type, use, make_key(facts->key_type, place, ~0UL));
-		snprintf(actual, sizeof actual, "%s, use 0x%lx, needs %s", facts->name, use, rights_name(least));
-		snprintf(expected, sizeof expected, "%s, use 0x%lx, needs %s", facts->name, use, place == SESSION ? "sign" : find_class(facts->name, use));
+		enum rights least = find_least_with(facts->type, use,
+		                                    make_key(facts->key_type, place, ~0UL));
+		snprintf(actual, sizeof actual, "%s, use 0x%lx, needs %s", facts->name, use,
+		         rights_name(least));
+		snprintf(expected, sizeof expected, "%s, use 0x%lx, needs %s", facts->name, use,
+		         place == SESSION ? "sign" : find_class(facts->name, use));
 		CU_ASSERT_STRING_EQUAL(actual, expected);
 	}
 }
@@ -101,12 +117,16 @@ static void each_use_of_each_mechanism_needs_the_rights_of_its_class(void)
 
 static enum rights find_least_for_data(const uint8_t *data, size_t size)
 {
-	return find_least(CKM_RSA_PKCS, (struct key_call){ .use = CKF_SIGN, .key = make_key(CKK_RSA, STORED, CKF_SIGN), .data = { data, size } });
+	return find_least(CKM_RSA_PKCS,
+	                  (struct key_call){ .use = CKF_SIGN,
+	                                     .key = make_key(CKK_RSA, STORED, CKF_SIGN),
+	                                     .data = { data, size } });
 }
 
 static void sign_takes_only_a_digest_info_or_36_bytes_for_pkcs1(void)
 {
-	static const CK_MECHANISM_TYPE hashes[] = { CKM_SHA224, CKM_SHA256, CKM_SHA384, CKM_SHA512, CKM_SHA512_256, CKM_SHA3_512 };
+	static const CK_MECHANISM_TYPE hashes[] = { CKM_SHA224, CKM_SHA256,     CKM_SHA384,
+		                                    CKM_SHA512, CKM_SHA512_256, CKM_SHA3_512 };
 	uint8_t data[128] = { 0 };
 	CHECK_EQUAL(find_least_for_data(data, 36), RIGHTS_SIGN);
 	CHECK_EQUAL(find_least_for_data(data, 37), RIGHTS_USE);
@@ -125,29 +145,47 @@ static void sign_takes_only_a_digest_info_or_36_bytes_for_pkcs1(void)
 
 static void sign_takes_a_block_ciphers_mac_only_with_a_key_that_has_no_other_use(void)
 {
-	static const CK_FLAGS others[] = { CKF_ENCRYPT, CKF_DECRYPT, CKF_WRAP, CKF_UNWRAP, CKF_DERIVE };
-	CHECK_EQUAL(find_least_with(CKM_AES_CMAC, CKF_SIGN, make_key(CKK_AES, STORED, SIGNING)), RIGHTS_SIGN);
-	CHECK_EQUAL(find_least_with(CKM_AES_CMAC, CKF_SIGN, make_key(CKK_AES, COPY, SIGNING)), RIGHTS_USE);
+	static const CK_FLAGS others[] = { CKF_ENCRYPT, CKF_DECRYPT, CKF_WRAP, CKF_UNWRAP,
+		                           CKF_DERIVE };
+	CHECK_EQUAL(find_least_with(CKM_AES_CMAC, CKF_SIGN, make_key(CKK_AES, STORED, SIGNING)),
+	            RIGHTS_SIGN);
+	CHECK_EQUAL(find_least_with(CKM_AES_CMAC, CKF_SIGN, make_key(CKK_AES, COPY, SIGNING)),
+	            RIGHTS_USE);
 	for (size_t i = 0; i < COUNT(others); i++)
-		CHECK_EQUAL(find_least_with(CKM_AES_CMAC, CKF_SIGN, make_key(CKK_AES, STORED, SIGNING | others[i])), RIGHTS_USE);
+		CHECK_EQUAL(find_least_with(CKM_AES_CMAC, CKF_SIGN,
+		                            make_key(CKK_AES, STORED, SIGNING | others[i])),
+		            RIGHTS_USE);
 }
 
 static void unknown_mechanism_is_taken_for_the_worst_of_its_use(void)
 {
 	const CK_MECHANISM_TYPE vendors = CKM_VENDOR_DEFINED + 1;
-	CHECK_EQUAL(find_least_with(vendors, CKF_DERIVE, make_key(CKK_AES, STORED, CKF_DERIVE)), RIGHTS_ALL);
-	CHECK_EQUAL(find_least_with(vendors, CKF_DECRYPT, make_key(CKK_AES, STORED, CKF_DECRYPT)), RIGHTS_USE);
-	CHECK_EQUAL(find_least_with(vendors, CKF_SIGN, make_key(CKK_RSA, STORED, CKF_SIGN)), RIGHTS_USE);
-	CHECK_EQUAL(find_least_with(vendors, CKF_SIGN, make_key(CKK_EC, STORED, CKF_SIGN | CKF_DERIVE)), RIGHTS_USE);
-	CHECK_EQUAL(find_least_with(vendors, CKF_SIGN, make_key(CKK_EC, STORED, CKF_SIGN)), RIGHTS_SIGN);
-	CHECK_EQUAL(find_least_with(CKM_CAMELLIA_MAC, CKF_SIGN, make_key(CKK_CAMELLIA, STORED, CKF_SIGN | CKF_ENCRYPT)), RIGHTS_USE);
+	CHECK_EQUAL(find_least_with(vendors, CKF_DERIVE, make_key(CKK_AES, STORED, CKF_DERIVE)),
+	            RIGHTS_ALL);
+	CHECK_EQUAL(find_least_with(vendors, CKF_DECRYPT, make_key(CKK_AES, STORED, CKF_DECRYPT)),
+	            RIGHTS_USE);
+	CHECK_EQUAL(find_least_with(vendors, CKF_SIGN, make_key(CKK_RSA, STORED, CKF_SIGN)),
+	            RIGHTS_USE);
+	CHECK_EQUAL(
+		find_least_with(vendors, CKF_SIGN, make_key(CKK_EC, STORED, CKF_SIGN | CKF_DERIVE)),
+		RIGHTS_USE);
+	CHECK_EQUAL(find_least_with(vendors, CKF_SIGN, make_key(CKK_EC, STORED, CKF_SIGN)),
+	            RIGHTS_SIGN);
+	CHECK_EQUAL(find_least_with(CKM_CAMELLIA_MAC, CKF_SIGN,
+	                            make_key(CKK_CAMELLIA, STORED, CKF_SIGN | CKF_ENCRYPT)),
+	            RIGHTS_USE);
 }
 
 static void hkdf_that_neither_extracts_nor_expands_needs_all_rights(void)
 {
 	Craton__HkdfParameter hkdf = { .extract = false };
-	Craton__Mechanism wire = { .parameter_case = CRATON__MECHANISM__PARAMETER_HKDF, .hkdf = &hkdf };
-	CHECK_EQUAL(find_least(CKM_HKDF_DERIVE, (struct key_call){ .use = CKF_DERIVE, .wire = &wire, .key = make_key(CKK_HKDF, STORED, CKF_DERIVE) }), RIGHTS_ALL);
+	Craton__Mechanism wire = { .parameter_case = CRATON__MECHANISM__PARAMETER_HKDF,
+		                   .hkdf = &hkdf };
+	CHECK_EQUAL(find_least(CKM_HKDF_DERIVE,
+	                       (struct key_call){ .use = CKF_DERIVE,
+	                                          .wire = &wire,
+	                                          .key = make_key(CKK_HKDF, STORED, CKF_DERIVE) }),
+	            RIGHTS_ALL);
 }
 
 static void only_copyable_reads_differently_with_fewer_rights(void)
@@ -159,15 +197,17 @@ static void only_copyable_reads_differently_with_fewer_rights(void)
 			struct attribute_list key = make_key(CKK_EC, place, CKF_SIGN);
 			CHECK_EQUAL(attribute_list_set_bool(&key, flags[i], true), ERR_OK);
 			for (enum rights rights = RIGHTS_SIGN; rights <= RIGHTS_ALL; rights++) {
-				CU_ASSERT_EQUAL_FATAL(rights_read(rights, &key, flags[i], &value), CKR_OK);
-				CHECK_EQUAL(value->value.data[0], rights == RIGHTS_ALL || place == SESSION || flags[i] != CKA_COPYABLE);
+				CU_ASSERT_EQUAL_FATAL(rights_read(rights, &key, flags[i], &value),
+				                      CKR_OK);
+				CHECK_EQUAL(value->value.data[0], rights == RIGHTS_ALL ||
+				                                          place == SESSION ||
+				                                          flags[i] != CKA_COPYABLE);
 			}
 			attribute_list_finish(&key);
 		}
 }
 
-TESTS("node: rules_rights",
-      SAY(each_use_of_each_mechanism_needs_the_rights_of_its_class),
+TESTS("node: rules_rights", SAY(each_use_of_each_mechanism_needs_the_rights_of_its_class),
       SAY(sign_takes_only_a_digest_info_or_36_bytes_for_pkcs1),
       SAY(sign_takes_a_block_ciphers_mac_only_with_a_key_that_has_no_other_use),
       SAY(unknown_mechanism_is_taken_for_the_worst_of_its_use),

@@ -1,4 +1,5 @@
-/* The parts of cratond init and join that need no token. tests/system/setup* run the whole commands. */
+/* The parts of cratond init and join that need no token. tests/system/setup* run the whole
+ * commands. */
 #include "base/file.h"
 #include "node/setup/setup_private.h"
 #include "tests/check.h"
@@ -42,14 +43,26 @@ static void tear_down(void)
 static void begin_setup(const char *address)
 {
 	release_setup();
-	options = (struct setup_options){ .name = "a", .dir = folder, .address = address, .listen = "127.0.0.1", .port = raft_port, .client_port = client_port };
-	setup = (struct setup){ .options = &options, .is_init = true, .command = "init", .lock = -1, .module = { "/module.so" }, .uri = "pkcs11:token=a" };
+	options = (struct setup_options){ .name = "a",
+		                          .dir = folder,
+		                          .address = address,
+		                          .listen = "127.0.0.1",
+		                          .port = raft_port,
+		                          .client_port = client_port };
+	setup = (struct setup){ .options = &options,
+		                .is_init = true,
+		                .command = "init",
+		                .lock = -1,
+		                .module = { "/module.so" },
+		                .uri = "pkcs11:token=a" };
 	CU_ASSERT_EQUAL_FATAL(setup_find_host(&setup), ERR_OK);
 }
 
 static void write_file(const char *name, const char *text)
 {
-	CU_ASSERT_EQUAL_FATAL(file_write(path_format("%s/%s", folder, name).text, text, strlen(text), 0600), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		file_write(path_format("%s/%s", folder, name).text, text, strlen(text), 0600),
+		ERR_OK);
 }
 
 /* "HOST PORT", where "own" is the port that the node listens on; or "refused". */
@@ -60,7 +73,9 @@ static const char *choose_address(const char *address)
 	if (setup_choose_addresses(&setup) != ERR_OK)
 		return "refused";
 	const struct address *peer = &setup.addresses.peer;
-	result = peer->port == setup.addresses.raft_listen.port ? path_format("%s own", peer->host) : path_format("%s %u", peer->host, peer->port);
+	result = peer->port == setup.addresses.raft_listen.port
+	                 ? path_format("%s own", peer->host)
+	                 : path_format("%s %u", peer->host, peer->port);
 	return result.text;
 }
 
@@ -75,7 +90,10 @@ static void address_takes_each_form_of_host_and_port(void)
 
 static void address_that_no_host_can_reach_is_refused(void)
 {
-	static const char *const addresses[] = { "", "0.0.0.0", "::", "localhost:0", "localhost:65536", "localhost:", "unix:/socket", "a b", "a\n[log]" };
+	static const char *const addresses[] = {
+		"",           "0.0.0.0",      "::",  "localhost:0", "localhost:65536",
+		"localhost:", "unix:/socket", "a b", "a\n[log]"
+	};
 	for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++)
 		CU_ASSERT_STRING_EQUAL(choose_address(addresses[i]), "refused");
 }
@@ -127,14 +145,20 @@ static const char *take_setting(const char *pair)
 	return setup_take_token_settings(&setup) == ERR_OK ? "taken" : setup.complaint.text;
 }
 
-#define CHECK_SETTING(pair, words) CU_ASSERT_STRING_EQUAL(strstr(take_setting(pair), words) ? (words) : setup.complaint.text, words)
+#define CHECK_SETTING(pair, words) \
+	CU_ASSERT_STRING_EQUAL(strstr(take_setting(pair), words) ? (words) : setup.complaint.text, \
+	                       words)
 
 static void each_key_of_the_token_is_an_option(void)
 {
 	for (const struct config_key *key = node_config_keys; key->section; key++) {
 		const char *example = strstr(key->hint, "for example ");
-		if (strcmp(key->section, "token") == 0 && !command_lists("module uri pin_file", key->key))
-			CHECK_SETTING(path_format("%s=%.*s", key->key, (int)strcspn(example + 12, ";"), example + 12).text, "taken");
+		if (strcmp(key->section, "token") == 0 &&
+		    !command_lists("module uri pin_file", key->key))
+			CHECK_SETTING(path_format("%s=%.*s", key->key,
+			                          (int)strcspn(example + 12, ";"), example + 12)
+			                      .text,
+			              "taken");
 	}
 	CHECK_SETTING("wrap_mechanism=0x80000171", "taken");
 	CHECK_EQUAL(setup.given.wrap_mechanism, 0x80000171);
@@ -175,7 +199,8 @@ static void option_that_contradicts_the_settings_is_named(void)
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--softhsm");
 }
 
-/* "PEER RAFT TLS" after the options, with "moved" if the other nodes need another address; or "same". The settings are those of a founder behind NAT. */
+/* "PEER RAFT TLS" after the options, with "moved" if the other nodes need another address; or
+ * "same". The settings are those of a founder behind NAT. */
 static const char *change_addresses(struct setup_options given)
 {
 	static struct path result;
@@ -183,8 +208,11 @@ static const char *change_addresses(struct setup_options given)
 	struct node_founder founder = { .address = { .host = "old", .port = 17 } };
 	struct setup changed = {
 		.options = &given,
-		.config = { .raft_listen = { .host = "::", .port = 1 }, .tls_listen = { .host = "::", .port = 2 }, .client_address = "old:2",
-		            .founders = &founder, .founder_count = 1 },
+		.config = { .raft_listen = { .host = "::", .port = 1 },
+		            .tls_listen = { .host = "::", .port = 2 },
+		            .client_address = "old:2",
+		            .founders = &founder,
+		            .founder_count = 1 },
 	};
 	if (setup_compare_addresses(&changed) != ERR_OK)
 		return "refused";
@@ -195,12 +223,14 @@ static const char *change_addresses(struct setup_options given)
 	return changed.has_other_addresses ? result.text : "same";
 }
 
-#define CHECK_CHANGE(expected, ...) CU_ASSERT_STRING_EQUAL(change_addresses((struct setup_options){ __VA_ARGS__ }), expected)
+#define CHECK_CHANGE(expected, ...) \
+	CU_ASSERT_STRING_EQUAL(change_addresses((struct setup_options){ __VA_ARGS__ }), expected)
 
 static void repeated_command_changes_only_the_addresses_that_it_names(void)
 {
 	CHECK_CHANGE("same", .address = "OLD");
-	CHECK_CHANGE("same", .address = "old:17", .port = "1", .listen = "[::]", .client_port = "2");
+	CHECK_CHANGE("same", .address = "old:17", .port = "1", .listen = "[::]",
+	             .client_port = "2");
 	CHECK_CHANGE("new:17 [::]:1 [::]:2 moved", .address = "new");
 	CHECK_CHANGE("new:17 [::]:1 [::]:2 moved", .address = "new:17");
 	CHECK_CHANGE("old:1 [::]:1 [::]:2 moved", .address = "old:1");
@@ -233,9 +263,13 @@ static void modules_of_p11_kit_are_listed_once_without_cratons_own(void)
 	struct path vendor = path_format("%s/a vendor.so", folder);
 	write_file("a vendor.so", "");
 	write_file("libcraton-pkcs11.so", "");
-	write_file("a.module", path_format("# module: none\r\n  module :  %s \r\n", vendor.text).text);
+	write_file("a.module",
+	           path_format("# module: none\r\n  module :  %s \r\n", vendor.text).text);
 	write_file("b.module", path_format("module: %s/./a vendor.so\n", folder).text);
-	write_file("c.module", path_format("module: %s/libcraton-pkcs11.so\nmodule:\nmodule: %s/missing.so", folder, folder).text);
+	write_file("c.module",
+	           path_format("module: %s/libcraton-pkcs11.so\nmodule:\nmodule: %s/missing.so",
+	                       folder, folder)
+	                   .text);
 	module_list_add_configured(&list, folder);
 	CHECK_EQUAL(list.count, 1);
 	CU_ASSERT_STRING_EQUAL(list.paths[0].text, vendor.text);
@@ -249,7 +283,10 @@ static void drop_in_quotes_each_path_once(void)
 	sandbox_add_path(&text, "/dev/hsm0", true);
 	sandbox_add_path(&text, "/dev/hsm0", true);
 	buf_add_u8(&text, 0);
-	CU_ASSERT_STRING_EQUAL((char *)text.data, "[Service]\nReadWritePaths=\"-/a \\\"b\\\"\\\\%%i\"\nPrivateDevices=no\nDeviceAllow=\"/dev/hsm0\" rw\n");
+	CU_ASSERT_STRING_EQUAL(
+		(char *)text.data,
+		"[Service]\nReadWritePaths=\"-/a "
+		"\\\"b\\\"\\\\%%i\"\nPrivateDevices=no\nDeviceAllow=\"/dev/hsm0\" rw\n");
 	buf_finish(&text);
 }
 
@@ -266,7 +303,9 @@ static void drop_in_opens_kmdata_only_for_nshield(void)
 	setup.module = path_format("/opt/nfast/toolkits/pkcs11/libcknfast.so");
 	sandbox_allow_paths(&setup, &text);
 	buf_add_u8(&text, 0);
-	CU_ASSERT_STRING_EQUAL((char *)text.data, path_format("[Service]\nReadWritePaths=\"-%s/kmdata\"\n", folder).text);
+	CU_ASSERT_STRING_EQUAL(
+		(char *)text.data,
+		path_format("[Service]\nReadWritePaths=\"-%s/kmdata\"\n", folder).text);
 	buf_finish(&text);
 }
 
@@ -274,8 +313,12 @@ static void softhsm_conf_that_the_service_cannot_see_is_refused(void)
 {
 	begin_setup(NULL);
 	setup.module = path_format("/libsofthsm2.so");
-	write_file("softhsm2.conf", "# directories.tokendir = /old\ndirectories.tokendir=/a b/tokens/ # comment\r\n");
-	CHECK_EQUAL(setup_add_variable(&setup, "SOFTHSM2_CONF", 13, path_format("%s/softhsm2.conf", folder).text), ERR_OK);
+	write_file(
+		"softhsm2.conf",
+		"# directories.tokendir = /old\ndirectories.tokendir=/a b/tokens/ # comment\r\n");
+	CHECK_EQUAL(setup_add_variable(&setup, "SOFTHSM2_CONF", 13,
+	                               path_format("%s/softhsm2.conf", folder).text),
+	            ERR_OK);
 	CU_ASSERT_STRING_EQUAL(setup_find_softhsm_tokens(&setup).text, "/a b/tokens");
 	CHECK_EQUAL(setup_check_sandbox(&setup), ERR_OK);
 	setup.has_systemd = true;
@@ -295,24 +338,38 @@ static const char *judge_record(const char *action, const char *label, uint64_t 
 
 static void only_a_whole_trail_of_harmless_records_shows_no_use(void)
 {
-	static const char *const harmless[] = { "cluster.set", "certificate.record", "slot.create", "pin.set", "member.move", "node.command" };
+	static const char *const harmless[] = {
+		"cluster.set", "certificate.record", "slot.create",
+		"pin.set",     "member.move",        "node.command"
+	};
 	static const char *const uses[][2] = {
-		{ "object.generate", "has had a key" }, { "backup.read", "has had a backup" }, { "spare.set", "has had a spare token" },
-		{ "token.admit", "has exported its domain keys" }, { "cluster.restore", "was restored or recovered" },
-		{ "cluster.recover", "was restored or recovered" }, { "later.action", "has been used" },
+		{ "object.generate", "has had a key" },
+		{ "backup.read", "has had a backup" },
+		{ "spare.set", "has had a spare token" },
+		{ "token.admit", "has exported its domain keys" },
+		{ "cluster.restore", "was restored or recovered" },
+		{ "cluster.recover", "was restored or recovered" },
+		{ "later.action", "has been used" },
 	};
 	for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
 		CU_ASSERT_STRING_EQUAL(judge_record(harmless[i], "a", 1), "unused");
 	for (size_t i = 0; i < sizeof uses / sizeof *uses; i++)
 		CU_ASSERT_STRING_EQUAL(judge_record(uses[i][0], "a", 1), uses[i][1]);
 	CU_ASSERT_STRING_EQUAL(judge_record("member.add", "b", 1), "has had another member");
-	CU_ASSERT_STRING_EQUAL(judge_record("slot.create", "a", 2), "has lost a part of its audit trail");
+	CU_ASSERT_STRING_EQUAL(judge_record("slot.create", "a", 2),
+	                       "has lost a part of its audit trail");
 }
 
-TESTS_WITH("node/setup", set_up, tear_down, SAY(only_a_whole_trail_of_harmless_records_shows_no_use),
-           SAY(address_takes_each_form_of_host_and_port), SAY(address_that_no_host_can_reach_is_refused),
-           SAY(each_key_of_the_token_is_an_option), SAY(option_for_the_token_is_checked_like_the_file),
-           SAY(repeated_command_changes_only_the_addresses_that_it_names), SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri), SAY(settings_keep_each_value_or_are_refused),
-           SAY(option_that_contradicts_the_settings_is_named), SAY(removing_the_founder_keeps_the_operators_edits),
-           SAY(modules_of_p11_kit_are_listed_once_without_cratons_own), SAY(drop_in_quotes_each_path_once), SAY(drop_in_opens_kmdata_only_for_nshield),
+TESTS_WITH("node/setup", set_up, tear_down,
+           SAY(only_a_whole_trail_of_harmless_records_shows_no_use),
+           SAY(address_takes_each_form_of_host_and_port),
+           SAY(address_that_no_host_can_reach_is_refused), SAY(each_key_of_the_token_is_an_option),
+           SAY(option_for_the_token_is_checked_like_the_file),
+           SAY(repeated_command_changes_only_the_addresses_that_it_names),
+           SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri),
+           SAY(settings_keep_each_value_or_are_refused),
+           SAY(option_that_contradicts_the_settings_is_named),
+           SAY(removing_the_founder_keeps_the_operators_edits),
+           SAY(modules_of_p11_kit_are_listed_once_without_cratons_own),
+           SAY(drop_in_quotes_each_path_once), SAY(drop_in_opens_kmdata_only_for_nshield),
            SAY(softhsm_conf_that_the_service_cannot_see_is_refused))

@@ -14,7 +14,8 @@ static void begin_as_admin(void)
 	admin.client.may_administer = true;
 }
 
-static CK_RV send_change(Craton__Role role, Craton__Role shown_role, const char *pin, const char *new_pin)
+static CK_RV send_change(Craton__Role role, Craton__Role shown_role, const char *pin,
+                         const char *new_pin)
 {
 	Craton__SlotPin body = CRATON__SLOT_PIN__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -26,7 +27,8 @@ static CK_RV send_change(Craton__Role role, Craton__Role shown_role, const char 
 	request.slot_pin = &body;
 	Craton__Reply *reply = talk_ask(&admin, &request);
 	CK_RV rv = reply->fault ? CKR_FUNCTION_FAILED : reply->rv;
-	CHECK_EQUAL(reply->body_case, rv == CKR_OK ? CRATON__REPLY__BODY_SLOT_PIN : CRATON__REPLY__BODY__NOT_SET);
+	CHECK_EQUAL(reply->body_case,
+	            rv == CKR_OK ? CRATON__REPLY__BODY_SLOT_PIN : CRATON__REPLY__BODY__NOT_SET);
 	if (rv == CKR_OK)
 		CHECK_EQUAL(reply->slot_pin->has_ended_logins, role != shown_role && *new_pin);
 	reply_free(reply);
@@ -36,7 +38,8 @@ static CK_RV send_change(Craton__Role role, Craton__Role shown_role, const char 
 static uint32_t count_failures(Craton__Role role)
 {
 	struct guess_state state;
-	CU_ASSERT_EQUAL_FATAL(guess_state(house.node, &admin.client.identity, admin.slot, role, &state), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		guess_state(house.node, &admin.client.identity, admin.slot, role, &state), ERR_OK);
 	return state.failures;
 }
 
@@ -65,7 +68,9 @@ static void user_pin_does_not_change_the_so_pin(void)
 {
 	begin_as_admin();
 	CHECK_EQUAL(send_change(SO, USER, USER_PIN, NEW_PIN), CKR_USER_TYPE_INVALID);
-	CHECK_EQUAL(send_change(CRATON__ROLE__ROLE_NONE, CRATON__ROLE__ROLE_NONE, USER_PIN, NEW_PIN), CKR_USER_TYPE_INVALID);
+	CHECK_EQUAL(
+		send_change(CRATON__ROLE__ROLE_NONE, CRATON__ROLE__ROLE_NONE, USER_PIN, NEW_PIN),
+		CKR_USER_TYPE_INVALID);
 	CHECK_EQUAL(talk_login(&talk, SO, SO_PIN), CKR_OK);
 }
 
@@ -109,6 +114,9 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node slot pin", NULL, tear_down, SAY(old_pin_changes_its_own_role_and_ends_no_login), SAY(so_pin_resets_the_user_pin_and_ends_its_logins),
-           SAY(user_pin_does_not_change_the_so_pin), SAY(wrong_pins_change_nothing_and_lock_the_administrator),
-           SAY(verification_changes_nothing_and_opens_no_slot), SAY(retried_change_succeeds_once_and_is_no_wrong_pin))
+TESTS_WITH("node slot pin", NULL, tear_down, SAY(old_pin_changes_its_own_role_and_ends_no_login),
+           SAY(so_pin_resets_the_user_pin_and_ends_its_logins),
+           SAY(user_pin_does_not_change_the_so_pin),
+           SAY(wrong_pins_change_nothing_and_lock_the_administrator),
+           SAY(verification_changes_nothing_and_opens_no_slot),
+           SAY(retried_change_succeeds_once_and_is_no_wrong_pin))

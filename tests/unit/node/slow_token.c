@@ -1,11 +1,13 @@
-/* Token calls beside requests (backend/token/background.h). Each call steps the clock by a millisecond, so every job is slow. */
+/* Token calls beside requests (backend/token/background.h). Each call steps the clock by a
+ * millisecond, so every job is slow. */
 #include "tests/unit/node/through_library.h"
 #include "tests/support/stepped_clock.h"
 
 #define ROUNDS 12
 #define THREAD_COUNT 6
 
-static atomic_bool holds_destructions, holds_generations, refuses_generation, fails_in_background, ends_macs;
+static atomic_bool holds_destructions, holds_generations, refuses_generation, fails_in_background,
+	ends_macs;
 static atomic_int held, background_calls, background_reads;
 
 static void hold_call(const atomic_bool *holds)
@@ -27,9 +29,11 @@ CK_RV intercept_token_call(const char *function)
 		return CKR_OPERATION_NOT_INITIALIZED;
 	if (strcmp(function, "C_GenerateKey") == 0) {
 		hold_call(&holds_generations);
-		return atomic_exchange(&refuses_generation, false) ? CKR_ATTRIBUTE_READ_ONLY : CKR_OK;
+		return atomic_exchange(&refuses_generation, false) ? CKR_ATTRIBUTE_READ_ONLY
+		                                                   : CKR_OK;
 	}
-	if (!background_is_current() || strcmp(function, "C_OpenSession") == 0 || strcmp(function, "C_CloseSession") == 0)
+	if (!background_is_current() || strcmp(function, "C_OpenSession") == 0 ||
+	    strcmp(function, "C_CloseSession") == 0)
 		return CKR_OK;
 	background_calls++;
 	background_reads += strcmp(function, "C_GetAttributeValue") == 0;
@@ -47,8 +51,11 @@ static void expect_block(CK_SESSION_HANDLE own, CK_OBJECT_HANDLE key, const CK_B
 	CK_BYTE block[BLOCK_SIZE];
 	CK_ULONG length = 0;
 	encrypt_zeros(own, key, block);
-	MUST(p11->C_GetAttributeValue(own, key, &(CK_ATTRIBUTE){ CKA_VALUE_LEN, &length, sizeof length }, 1));
-	MUST(length == 32 && (!expected || memcmp(block, expected, sizeof block) == 0) ? CKR_OK : CKR_GENERAL_ERROR);
+	MUST(p11->C_GetAttributeValue(own, key,
+	                              &(CK_ATTRIBUTE){ CKA_VALUE_LEN, &length, sizeof length }, 1));
+	MUST(length == 32 && (!expected || memcmp(block, expected, sizeof block) == 0)
+	             ? CKR_OK
+	             : CKR_GENERAL_ERROR);
 	MUST(p11->C_DestroyObject(own, key));
 }
 
@@ -58,7 +65,8 @@ static void *use_new_keys(void *unused)
 	CK_OBJECT_HANDLE key;
 	for (int i = 0; i < ROUNDS; i++) {
 		expect_block(own, generate_secret(own, CKM_AES_KEY_GEN, NULL, 0), NULL);
-		MUST(unwrap_secret(own, &wrapped, CKK_AES, TEMPLATE({ CKA_EXTRACTABLE, i % 2 ? &yes : &no, 1 }), &key));
+		MUST(unwrap_secret(own, &wrapped, CKK_AES,
+		                   TEMPLATE({ CKA_EXTRACTABLE, i % 2 ? &yes : &no, 1 }), &key));
 		expect_block(own, key, wrapped_block);
 		expect_block(own, derive_secret(own, master, NULL, 0), derived_block);
 	}
@@ -96,7 +104,8 @@ static void expect_only_cached_keys(void)
 static void start_node(void)
 {
 	library_open();
-	master = generate_secret(session, CKM_AES_KEY_GEN, TEMPLATE(YES(CKA_EXTRACTABLE), YES(CKA_DERIVE)));
+	master = generate_secret(session, CKM_AES_KEY_GEN,
+	                         TEMPLATE(YES(CKA_EXTRACTABLE), YES(CKA_DERIVE)));
 	wrapped = wrap_secret(CKM_AES_KEY_WRAP_PAD, master, master);
 	encrypt_zeros(session, master, wrapped_block);
 	encrypt_zeros(session, derive_secret(session, master, NULL, 0), derived_block);
@@ -163,7 +172,8 @@ static void ended_session_keys_leave_the_token_with_the_next_request(void)
 	CK_SESSION_HANDLE own = library_open_session();
 	library_await_idle();
 	key_cache_remove_all(house.node->key_cache);
-	CK_OBJECT_HANDLE destroyed = generate_secret(session, CKM_AES_KEY_GEN, NULL, 0), kept = generate_secret(session, CKM_AES_KEY_GEN, NULL, 0);
+	CK_OBJECT_HANDLE destroyed = generate_secret(session, CKM_AES_KEY_GEN, NULL, 0),
+			 kept = generate_secret(session, CKM_AES_KEY_GEN, NULL, 0);
 	generate_secret(own, CKM_AES_KEY_GEN, NULL, 0);
 	MUST(p11->C_DestroyObject(session, destroyed));
 	MUST(p11->C_CloseSession(own));
@@ -200,7 +210,9 @@ static void calls_for_a_key_pair_overlap(void)
 	CK_OBJECT_HANDLE public_key, private_key;
 	int before = background_reads;
 	for (int i = 0; i < ROUNDS; i++)
-		MUST(p11->C_GenerateKeyPair(session, &(CK_MECHANISM){ CKM_EC_KEY_PAIR_GEN, NULL, 0 }, TEMPLATE({ CKA_EC_PARAMS, p256, sizeof p256 }), NULL, 0,
+		MUST(p11->C_GenerateKeyPair(session,
+		                            &(CK_MECHANISM){ CKM_EC_KEY_PAIR_GEN, NULL, 0 },
+		                            TEMPLATE({ CKA_EC_PARAMS, p256, sizeof p256 }), NULL, 0,
 		                            &public_key, &private_key));
 	CU_ASSERT(background_reads > before);
 	expect_only_cached_keys();

@@ -38,7 +38,8 @@ static const char *spares(void)
 		const Craton__SpareToken *spare = reply->status->spares[i];
 		CU_ASSERT_STRING_EQUAL(spare->label, "a label");
 		CU_ASSERT_TRUE(spare->enrolled_ms > 0);
-		snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s %s", i ? ", " : "", spare->name, spare->serial);
+		snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s %s", i ? ", " : "",
+		         spare->name, spare->serial);
 	}
 	reply_free(reply);
 	return text;
@@ -92,7 +93,8 @@ static const char *meet(const struct buf *text)
 	Craton__Reply *reply = talk_ask(&talk, &request);
 	const Craton__SpareAdmitReply *admit = reply->spare_admit;
 	if (reply->fault == CRATON__FAULT__FAULT_NONE)
-		snprintf(met, sizeof met, "%s %s %s, %02x%02x of %zu, %zu", admit->token->name, admit->token->label, admit->token->serial, admit->transport_key.data[0],
+		snprintf(met, sizeof met, "%s %s %s, %02x%02x of %zu, %zu", admit->token->name,
+		         admit->token->label, admit->token->serial, admit->transport_key.data[0],
 		         admit->transport_key.data[1], admit->transport_key.len, admit->answer.len);
 	else
 		snprintf(met, sizeof met, "%s", reply->complaint);
@@ -102,7 +104,9 @@ static const char *meet(const struct buf *text)
 
 static void administrator_sees_who_asks_before_keys_are_given(void)
 {
-	struct enrol_request spare = { .name = "safe-1", .label = "a label", .serial = "11", .is_spare = true };
+	struct enrol_request spare = {
+		.name = "safe-1", .label = "a label", .serial = "11", .is_spare = true
+	};
 	const struct bytes key = { "a transport key", 15 };
 	struct complaint complaint = { "" };
 	struct buf text;
@@ -135,8 +139,7 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node: spare", NULL, tear_down,
-	SAY(spare_tokens_are_kept_by_name),
-	SAY(removed_spare_token_is_forgotten),
-	SAY(administrator_sees_who_asks_before_keys_are_given),
-	SAY(malformed_spare_tokens_are_refused))
+TESTS_WITH("node: spare", NULL, tear_down, SAY(spare_tokens_are_kept_by_name),
+           SAY(removed_spare_token_is_forgotten),
+           SAY(administrator_sees_who_asks_before_keys_are_given),
+           SAY(malformed_spare_tokens_are_refused))

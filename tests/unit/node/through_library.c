@@ -20,10 +20,10 @@ void require_ok(CK_RV rv, const char *call)
 
 static CK_FUNCTION_LIST real;
 
-#define FUNCTION(name, kind, parameters, arguments)        \
-	static CK_RV intercept_##name parameters           \
-	{                                                  \
-		CK_RV rv = intercept_token_call(#name);    \
+#define FUNCTION(name, kind, parameters, arguments) \
+	static CK_RV intercept_##name parameters \
+	{ \
+		CK_RV rv = intercept_token_call(#name); \
 		return rv == CKR_OK ? real.name arguments : rv; \
 	}
 #include "tests/fault/token/functions.h"
@@ -41,7 +41,8 @@ CK_FUNCTION_LIST *__wrap_p11_kit_module_load(const char *path, int flags)
 #define FUNCTION(name, kind, parameters, arguments) module->name = intercept_##name;
 #include "tests/fault/token/functions.h"
 #undef FUNCTION
-	module->C_GetFunctionStatus = real.C_GetFunctionStatus; /* p11-kit knows its own lists by these two */
+	/* p11-kit knows its own lists by these two */
+	module->C_GetFunctionStatus = real.C_GetFunctionStatus;
 	module->C_CancelFunction = real.C_CancelFunction;
 	return module;
 }
@@ -62,12 +63,15 @@ void restart_token(void)
 static _Thread_local bool is_dispatching;
 static atomic_int unfinished; /* requests of connections */
 
-Craton__Reply *__real_dispatch_request(struct node *node, struct client *client, const Craton__Request *request);
-Craton__Reply *__wrap_dispatch_request(struct node *node, struct client *client, const Craton__Request *request);
+Craton__Reply *__real_dispatch_request(struct node *node, struct client *client,
+                                       const Craton__Request *request);
+Craton__Reply *__wrap_dispatch_request(struct node *node, struct client *client,
+                                       const Craton__Request *request);
 void __real_key_cache_tidy(struct key_cache *cache);
 void __wrap_key_cache_tidy(struct key_cache *cache);
 
-Craton__Reply *__wrap_dispatch_request(struct node *node, struct client *client, const Craton__Request *request)
+Craton__Reply *__wrap_dispatch_request(struct node *node, struct client *client,
+                                       const Craton__Request *request)
 {
 	unfinished += client != &talk.client;
 	is_dispatching = true;
@@ -100,8 +104,11 @@ static void *library;
 static void write_settings(void)
 {
 	char text[512];
-	snprintf(text, sizeof text, "[member a]\naddress = unix:%s\n[members]\nlearn = no\n[slot]\nid = %u\n[timeouts]\ncommand = %dms\n[hedge]\nleast = %dms\nmost = %dms\n",
-	         house_file(&house, "socket"), talk.slot, 2 * PATIENCE_MS, PATIENCE_MS, PATIENCE_MS);
+	snprintf(text, sizeof text,
+	         "[member a]\naddress = unix:%s\n[members]\nlearn = no\n[slot]\nid = "
+	         "%u\n[timeouts]\ncommand = %dms\n[hedge]\nleast = %dms\nmost = %dms\n",
+	         house_file(&house, "socket"), talk.slot, 2 * PATIENCE_MS, PATIENCE_MS,
+	         PATIENCE_MS);
 	house_write(&house, "craton.conf", text, 0600);
 	setenv("CRATON_CONF", house_file(&house, "craton.conf"), 1);
 }
@@ -109,7 +116,8 @@ static void write_settings(void)
 CK_SESSION_HANDLE library_open_session(void)
 {
 	CK_SESSION_HANDLE opened;
-	MUST(p11->C_OpenSession(talk.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &opened));
+	MUST(p11->C_OpenSession(talk.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL,
+	                        &opened));
 	return opened;
 }
 
@@ -141,53 +149,69 @@ void library_close(void)
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY;
 static CK_ULONG key_size = 32;
 
-static CK_ULONG add_attributes(CK_ATTRIBUTE list[TEMPLATE_MAX], size_t used, const CK_ATTRIBUTE *more, size_t count)
+static CK_ULONG add_attributes(CK_ATTRIBUTE list[TEMPLATE_MAX], size_t used,
+                               const CK_ATTRIBUTE *more, size_t count)
 {
 	for (size_t i = 0; i < count && used < TEMPLATE_MAX; i++)
 		list[used++] = more[i];
 	return used;
 }
 
-CK_OBJECT_HANDLE generate_secret(CK_SESSION_HANDLE own, CK_MECHANISM_TYPE mechanism, const CK_ATTRIBUTE *more, size_t count)
+CK_OBJECT_HANDLE generate_secret(CK_SESSION_HANDLE own, CK_MECHANISM_TYPE mechanism,
+                                 const CK_ATTRIBUTE *more, size_t count)
 {
 	CK_ATTRIBUTE list[TEMPLATE_MAX] = { { CKA_VALUE_LEN, &key_size, sizeof key_size } };
 	CK_OBJECT_HANDLE key;
-	MUST(p11->C_GenerateKey(own, &(CK_MECHANISM){ mechanism, NULL, 0 }, list, add_attributes(list, 1, more, count), &key));
+	MUST(p11->C_GenerateKey(own, &(CK_MECHANISM){ mechanism, NULL, 0 }, list,
+	                        add_attributes(list, 1, more, count), &key));
 	return key;
 }
 
-struct wrapped_key wrap_secret(CK_MECHANISM_TYPE mechanism, CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key)
+struct wrapped_key wrap_secret(CK_MECHANISM_TYPE mechanism, CK_OBJECT_HANDLE wrapping_key,
+                               CK_OBJECT_HANDLE key)
 {
 	struct wrapped_key wrapped = { mechanism, wrapping_key, .size = sizeof wrapped.bytes };
-	MUST(p11->C_WrapKey(session, &(CK_MECHANISM){ mechanism, NULL, 0 }, wrapping_key, key, wrapped.bytes, &wrapped.size));
+	MUST(p11->C_WrapKey(session, &(CK_MECHANISM){ mechanism, NULL, 0 }, wrapping_key, key,
+	                    wrapped.bytes, &wrapped.size));
 	return wrapped;
 }
 
-CK_RV unwrap_secret(CK_SESSION_HANDLE own, struct wrapped_key *wrapped, CK_KEY_TYPE type, const CK_ATTRIBUTE *more, size_t count, CK_OBJECT_HANDLE *out)
+CK_RV unwrap_secret(CK_SESSION_HANDLE own, struct wrapped_key *wrapped, CK_KEY_TYPE type,
+                    const CK_ATTRIBUTE *more, size_t count, CK_OBJECT_HANDLE *out)
 {
-	CK_ATTRIBUTE list[TEMPLATE_MAX] = { { CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &type, sizeof type } };
-	return p11->C_UnwrapKey(own, &(CK_MECHANISM){ wrapped->mechanism, NULL, 0 }, wrapped->wrapping_key, wrapped->bytes, wrapped->size, list,
+	CK_ATTRIBUTE list[TEMPLATE_MAX] = { { CKA_CLASS, &secret_class, sizeof secret_class },
+		                            { CKA_KEY_TYPE, &type, sizeof type } };
+	return p11->C_UnwrapKey(own, &(CK_MECHANISM){ wrapped->mechanism, NULL, 0 },
+	                        wrapped->wrapping_key, wrapped->bytes, wrapped->size, list,
 	                        add_attributes(list, 2, more, count), out);
 }
 
-CK_RV import_secret(CK_KEY_TYPE type, const void *value, size_t size, const CK_ATTRIBUTE *more, size_t count, CK_OBJECT_HANDLE *out)
+CK_RV import_secret(CK_KEY_TYPE type, const void *value, size_t size, const CK_ATTRIBUTE *more,
+                    size_t count, CK_OBJECT_HANDLE *out)
 {
 	CK_ATTRIBUTE list[TEMPLATE_MAX] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &type, sizeof type }, { CKA_VALUE, (void *)(uintptr_t)value, size },
+		{ CKA_CLASS, &secret_class, sizeof secret_class },
+		{ CKA_KEY_TYPE, &type, sizeof type },
+		{ CKA_VALUE, (void *)(uintptr_t)value, size },
 	};
 	return p11->C_CreateObject(session, list, add_attributes(list, 3, more, count), out);
 }
 
-CK_OBJECT_HANDLE derive_secret(CK_SESSION_HANDLE own, CK_OBJECT_HANDLE base, const CK_ATTRIBUTE *more, size_t count)
+CK_OBJECT_HANDLE derive_secret(CK_SESSION_HANDLE own, CK_OBJECT_HANDLE base,
+                               const CK_ATTRIBUTE *more, size_t count)
 {
 	CK_KEY_TYPE type = CKK_AES;
 	CK_BYTE data[32] = "input of a derivation";
 	CK_KEY_DERIVATION_STRING_DATA parameter = { data, sizeof data };
 	CK_ATTRIBUTE list[TEMPLATE_MAX] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &type, sizeof type }, { CKA_VALUE_LEN, &key_size, sizeof key_size },
+		{ CKA_CLASS, &secret_class, sizeof secret_class },
+		{ CKA_KEY_TYPE, &type, sizeof type },
+		{ CKA_VALUE_LEN, &key_size, sizeof key_size },
 	};
 	CK_OBJECT_HANDLE key;
-	MUST(p11->C_DeriveKey(own, &(CK_MECHANISM){ CKM_AES_ECB_ENCRYPT_DATA, &parameter, sizeof parameter }, base, list, add_attributes(list, 3, more, count), &key));
+	MUST(p11->C_DeriveKey(
+		own, &(CK_MECHANISM){ CKM_AES_ECB_ENCRYPT_DATA, &parameter, sizeof parameter },
+		base, list, add_attributes(list, 3, more, count), &key));
 	return key;
 }
 

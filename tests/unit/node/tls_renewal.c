@@ -1,4 +1,5 @@
-/* A node's TLS files: which are in force, renewing them, changing its authorities, and noticing changed files. No node runs. */
+/* A node's TLS files: which are in force, renewing them, changing its authorities, and noticing
+ * changed files. No node runs. */
 #include "base/file.h"
 #include "node/tls/tls_watch.h"
 #include "pki/authority.h"
@@ -40,7 +41,9 @@ static void create_authority(const char *name, struct authority *out)
 static void issue_files(const char *certificate_file, const char *key_file, unsigned days)
 {
 	unlink(key_file);
-	CU_ASSERT_EQUAL(authority_issue_files(&old, &node_a, days, certificate_file, key_file, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(
+		authority_issue_files(&old, &node_a, days, certificate_file, key_file, &complaint),
+		ERR_OK);
 }
 
 static void close_watch(void)
@@ -62,13 +65,17 @@ static void set_up(void)
 	folder = test_authority_create();
 	create_authority("old", &old);
 	create_authority("other", &other);
-	config = (struct node_config){ .name = strdup("a"), .state_folder = make_path("state"), .authority_file = make_path("trusted.pem"),
-		                       .certificate_file = make_path("a.pem"), .key_file = make_path("a.key") };
+	config = (struct node_config){ .name = strdup("a"),
+		                       .state_folder = make_path("state"),
+		                       .authority_file = make_path("trusted.pem"),
+		                       .certificate_file = make_path("a.pem"),
+		                       .key_file = make_path("a.key") };
 }
 
 static void tear_down(void)
 {
-	char *texts[] = { config.name, config.state_folder, config.authority_file, config.certificate_file, config.key_file };
+	char *texts[] = { config.name, config.state_folder, config.authority_file,
+		          config.certificate_file, config.key_file };
 	close_watch();
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		free(texts[i]);
@@ -81,7 +88,8 @@ static void start_node(void)
 {
 	for (enum tls_file file = TLS_FILE_CERTIFICATE; file <= TLS_FILE_NEXT_KEY; file++)
 		tls_files_remove(&config, file);
-	CU_ASSERT_EQUAL(pki_certificates_save(old.trusted, config.authority_file, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(pki_certificates_save(old.trusted, config.authority_file, &complaint),
+	                ERR_OK);
 	issue_files(config.certificate_file, config.key_file, CONFIGURED_DAYS);
 	restart_node();
 	now_ms = clock_ms();
@@ -106,7 +114,8 @@ static EVP_PKEY *request_key(void)
 	EVP_PKEY *key = NULL;
 	buf_init(&request, PKI_CSR_SIZE_MAX);
 	CU_ASSERT_EQUAL(tls_watch_make_request(watch, &request, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(pki_csr_parse(request.data, request.size, "request", &key, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(pki_csr_parse(request.data, request.size, "request", &key, &complaint),
+	                ERR_OK);
 	buf_finish(&request);
 	return key;
 }
@@ -120,10 +129,13 @@ static struct buf encode_certificates(const pki_certificates *certificates)
 }
 
 /* Frees `key`. */
-static enum err install_for_key(const struct authority *issuer, const struct identity *identity, EVP_PKEY *key)
+static enum err install_for_key(const struct authority *issuer, const struct identity *identity,
+                                EVP_PKEY *key)
 {
 	pki_certificates *chain = NULL;
-	CU_ASSERT_EQUAL_FATAL(authority_issue(issuer, identity, key, (int64_t)RENEWED_DAYS * DAY_S, &chain, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(authority_issue(issuer, identity, key, (int64_t)RENEWED_DAYS * DAY_S,
+	                                      &chain, &complaint),
+	                      ERR_OK);
 	struct buf text = encode_certificates(chain);
 	enum err err = tls_watch_install(watch, (struct bytes){ text.data, text.size }, &complaint);
 	buf_finish(&text);
@@ -159,9 +171,14 @@ static bool is_request_for_node_a(const char *alternative_names)
 	X509_EXTENSIONS *extensions = sk_X509_EXTENSION_new_null();
 	X509_NAME *subject = X509_NAME_new();
 	unsigned char *der = NULL;
-	sk_X509_EXTENSION_push(extensions, X509V3_EXT_conf_nid(NULL, NULL, NID_subject_alt_name, alternative_names));
-	CU_ASSERT(X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)"craton:node:a", -1, -1, 0) && X509_REQ_set_subject_name(request, subject) &&
-	          X509_REQ_set_pubkey(request, old.key) && X509_REQ_add_extensions(request, extensions) && X509_REQ_sign(request, old.key, EVP_sha256()));
+	sk_X509_EXTENSION_push(extensions, X509V3_EXT_conf_nid(NULL, NULL, NID_subject_alt_name,
+	                                                       alternative_names));
+	CU_ASSERT(X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC,
+	                                     (const unsigned char *)"craton:node:a", -1, -1, 0) &&
+	          X509_REQ_set_subject_name(request, subject) &&
+	          X509_REQ_set_pubkey(request, old.key) &&
+	          X509_REQ_add_extensions(request, extensions) &&
+	          X509_REQ_sign(request, old.key, EVP_sha256()));
 	size_t size = (size_t)i2d_X509_REQ(request, &der);
 	bool is_for = pki_csr_is_for(der, size, &node_a);
 	OPENSSL_free(der);
@@ -180,7 +197,8 @@ static void request_that_asks_for_another_name_is_recognised(void)
 
 static void next_key_is_of_the_kind_of_the_present_one(void)
 {
-	EVP_PKEY *kinds[] = { EVP_EC_gen("P-384"), EVP_PKEY_Q_keygen(NULL, NULL, "ED448"), EVP_RSA_gen(2048) };
+	EVP_PKEY *kinds[] = { EVP_EC_gen("P-384"), EVP_PKEY_Q_keygen(NULL, NULL, "ED448"),
+		              EVP_RSA_gen(2048) };
 	for (size_t i = 0; i < sizeof kinds / sizeof(EVP_PKEY *); i++) {
 		start_node();
 		CU_ASSERT_EQUAL(pki_key_save(kinds[i], config.key_file, &complaint), ERR_OK);
@@ -195,7 +213,9 @@ static void next_key_is_of_the_kind_of_the_present_one(void)
 static void certificate_of_another_name_key_or_authority_is_not_adopted(void)
 {
 	start_node();
-	CU_ASSERT_EQUAL(install_for_key(&old, &(struct identity){ IDENTITY_NODE, "b" }, request_key()), ERR_CONFIG);
+	CU_ASSERT_EQUAL(
+		install_for_key(&old, &(struct identity){ IDENTITY_NODE, "b" }, request_key()),
+		ERR_CONFIG);
 	CU_ASSERT_EQUAL(install_for_key(&old, &node_a, EVP_EC_gen("P-256")), ERR_CONFIG);
 	CU_ASSERT_EQUAL(install_for_key(&other, &node_a, request_key()), ERR_CONFIG);
 	restart_node();
@@ -205,8 +225,12 @@ static void certificate_of_another_name_key_or_authority_is_not_adopted(void)
 static void expired_configured_certificate_does_not_matter_after_renewal(void)
 {
 	start_node();
-	test_authority_issue(folder, "ended", &(struct test_certificate){ .uris = { "craton:node:a" }, .from_s = -2 * DAY_S, .until_s = -DAY_S });
-	CU_ASSERT_EQUAL(rename(test_authority_file(folder, "ended", "crt"), config.certificate_file), 0);
+	test_authority_issue(folder, "ended",
+	                     &(struct test_certificate){ .uris = { "craton:node:a" },
+	                                                 .from_s = -2 * DAY_S,
+	                                                 .until_s = -DAY_S });
+	CU_ASSERT_EQUAL(
+		rename(test_authority_file(folder, "ended", "crt"), config.certificate_file), 0);
 	CU_ASSERT_EQUAL(install_for_key(&old, &node_a, request_key()), ERR_OK);
 	restart_node();
 	CU_ASSERT_EQUAL(count_days_left(), RENEWED_DAYS);
@@ -233,9 +257,11 @@ static void later_certificate_of_the_operator_wins_but_a_saved_copy_does_not(voi
 static void certificate_and_key_may_change_a_moment_apart(void)
 {
 	start_node();
-	issue_files(test_authority_file(folder, "new", "pem"), test_authority_file(folder, "new", "key"), LATER_DAYS);
+	issue_files(test_authority_file(folder, "new", "pem"),
+	            test_authority_file(folder, "new", "key"), LATER_DAYS);
 	log_listen();
-	CU_ASSERT_EQUAL(rename(test_authority_file(folder, "new", "pem"), config.certificate_file), 0);
+	CU_ASSERT_EQUAL(rename(test_authority_file(folder, "new", "pem"), config.certificate_file),
+	                0);
 	pass_time(TLS_WATCH_RETRY_MS);
 	CU_ASSERT_EQUAL(count_days_left(), CONFIGURED_DAYS);
 	CU_ASSERT_EQUAL(rename(test_authority_file(folder, "new", "key"), config.key_file), 0);
@@ -257,7 +283,8 @@ static void swapped_link_of_a_folder_is_followed(void)
 	replace_link("data.link/a.pem", config.certificate_file);
 	replace_link("data.link/a.key", config.key_file);
 	for (unsigned i = 0; i < 2; i++) {
-		char *version = make_path(versions[i]), *certificate = file_path(version, "a.pem"), *key = file_path(version, "a.key");
+		char *version = make_path(versions[i]), *certificate = file_path(version, "a.pem"),
+		     *key = file_path(version, "a.key");
 		CU_ASSERT_EQUAL(mkdir(version, S_IRWXU), 0);
 		issue_files(certificate, key, LATER_DAYS + i);
 		replace_link(versions[i], test_authority_file(folder, "data", "link"));
@@ -271,7 +298,8 @@ static void unusable_file_is_reported_once_and_the_old_one_stays_in_use(void)
 {
 	start_node();
 	log_listen();
-	CU_ASSERT_EQUAL(file_write(config.certificate_file, "text\n", 5, S_IRUSR | S_IWUSR), ERR_OK);
+	CU_ASSERT_EQUAL(file_write(config.certificate_file, "text\n", 5, S_IRUSR | S_IWUSR),
+	                ERR_OK);
 	pass_time(5L * TLS_WATCH_RETRY_MS);
 	CU_ASSERT_EQUAL(log_heard("certificates not reloaded"), 1);
 	CU_ASSERT_EQUAL(count_days_left(), CONFIGURED_DAYS);
@@ -295,14 +323,21 @@ static struct signing sign_by(const struct authority *signer)
 	return (struct signing){ signer, "a", tls_watch_get_challenge(watch) };
 }
 
-static enum err change_authorities(const pki_certificates *added, const pki_certificates *removed, struct signing signing)
+static enum err change_authorities(const pki_certificates *added, const pki_certificates *removed,
+                                   struct signing signing)
 {
-	struct buf added_text = encode_certificates(added), removed_text = encode_certificates(removed), signature;
-	struct authority_change change = { signing.node, { signing.challenge.bytes, ID_SIZE }, { added_text.data, added_text.size },
+	struct buf added_text = encode_certificates(added),
+		   removed_text = encode_certificates(removed), signature;
+	struct authority_change change = { signing.node,
+		                           { signing.challenge.bytes, ID_SIZE },
+		                           { added_text.data, added_text.size },
 		                           { removed_text.data, removed_text.size } };
 	buf_init(&signature, PKI_CSR_SIZE_MAX);
-	CU_ASSERT(!signing.signer || authority_change_sign(&change, signing.signer, &signature, &complaint) == ERR_OK);
-	enum err err = tls_watch_change_authorities(watch, change.added, change.removed, (struct bytes){ signature.data, signature.size }, NULL, &complaint);
+	CU_ASSERT(!signing.signer ||
+	          authority_change_sign(&change, signing.signer, &signature, &complaint) == ERR_OK);
+	enum err err = tls_watch_change_authorities(
+		watch, change.added, change.removed,
+		(struct bytes){ signature.data, signature.size }, NULL, &complaint);
 	buf_finish(&signature);
 	buf_finish(&removed_text);
 	buf_finish(&added_text);
@@ -312,7 +347,8 @@ static enum err change_authorities(const pki_certificates *added, const pki_cert
 static bool is_trusted(const struct authority *authority)
 {
 	struct tls_credentials credentials;
-	bool is_in_list = tls_get_credentials(tls, &credentials) && authority_list_has_all(credentials.authorities, authority->trusted);
+	bool is_in_list = tls_get_credentials(tls, &credentials) &&
+	                  authority_list_has_all(credentials.authorities, authority->trusted);
 	tls_release_credentials(&credentials);
 	return is_in_list;
 }
@@ -350,10 +386,17 @@ static void signed_change_cannot_be_replayed(void)
 	CU_ASSERT_EQUAL(change_authorities(other.trusted, NULL, first), ERR_REFUSED);
 }
 
-TESTS_WITH("node: tls_renewal", set_up, tear_down, SAY(renewed_certificate_is_used_at_once_and_after_a_restart),
-           SAY(request_keeps_its_key_until_the_certificate_comes), SAY(next_key_is_of_the_kind_of_the_present_one),
-           SAY(certificate_of_another_name_key_or_authority_is_not_adopted), SAY(expired_configured_certificate_does_not_matter_after_renewal),
-           SAY(later_certificate_of_the_operator_wins_but_a_saved_copy_does_not), SAY(certificate_and_key_may_change_a_moment_apart),
-           SAY(swapped_link_of_a_folder_is_followed), SAY(unusable_file_is_reported_once_and_the_old_one_stays_in_use),
-           SAY(authority_is_withdrawn_only_after_the_renewal_and_stays_so), SAY(authority_is_not_added_without_the_signature_of_a_trusted_one),
-           SAY(signed_change_cannot_be_replayed), SAY(request_that_asks_for_another_name_is_recognised))
+TESTS_WITH("node: tls_renewal", set_up, tear_down,
+           SAY(renewed_certificate_is_used_at_once_and_after_a_restart),
+           SAY(request_keeps_its_key_until_the_certificate_comes),
+           SAY(next_key_is_of_the_kind_of_the_present_one),
+           SAY(certificate_of_another_name_key_or_authority_is_not_adopted),
+           SAY(expired_configured_certificate_does_not_matter_after_renewal),
+           SAY(later_certificate_of_the_operator_wins_but_a_saved_copy_does_not),
+           SAY(certificate_and_key_may_change_a_moment_apart),
+           SAY(swapped_link_of_a_folder_is_followed),
+           SAY(unusable_file_is_reported_once_and_the_old_one_stays_in_use),
+           SAY(authority_is_withdrawn_only_after_the_renewal_and_stays_so),
+           SAY(authority_is_not_added_without_the_signature_of_a_trusted_one),
+           SAY(signed_change_cannot_be_replayed),
+           SAY(request_that_asks_for_another_name_is_recognised))

@@ -1,8 +1,11 @@
-/* The table "Token calls" of docs/results/performance.md, which PERFORMANCE_PAGE names. The clock stands still, so no job counts as slow: every call is made on the
- * connection's thread in a fixed order, and is put into the column of the function from which a slow token's job would be handed over. */
+/* The table "Token calls" of docs/results/performance.md, which PERFORMANCE_PAGE names. The clock
+ * stands still, so no job counts as slow: every call is made on the connection's thread in a fixed
+ * order, and is put into the column of the function from which a slow token's job would be handed
+ * over. */
 #include "tests/unit/node/through_library.h"
 
-#define REPEATS 36 /* more than the keys that wait for their first use, so that the last time is like all later ones */
+/* more than the keys that wait for their first use, so that the last time is like all later ones */
+#define REPEATS 36
 #define PAGE_SIZE_MAX (1 << 17)
 
 enum column { IN_TURN, OVERLAPPED, NOT_AWAITED, COLUMN_COUNT };
@@ -16,14 +19,16 @@ CK_RV intercept_token_call(const char *function)
 	pthread_mutex_lock(&lock);
 	char *text = columns[is_before_reply() ? column : NOT_AWAITED];
 	size_t used = strlen(text);
-	snprintf(text + used, sizeof columns[0] - used, "%s%s", used ? ", " : "", function + strlen("C_"));
+	snprintf(text + used, sizeof columns[0] - used, "%s%s", used ? ", " : "",
+	         function + strlen("C_"));
 	pthread_mutex_unlock(&lock);
 	return CKR_OK;
 }
 
 /* ---- where jobs are handed over */
 
-static _Thread_local CK_RV (*run_really)(void *context, CK_SESSION_HANDLE own, CK_OBJECT_HANDLE *temporary);
+static _Thread_local CK_RV (*run_really)(void *context, CK_SESSION_HANDLE own,
+                                         CK_OBJECT_HANDLE *temporary);
 
 /* Afterwards overlap_end destroys the temporary object. */
 static CK_RV run_overlapped(void *context, CK_SESSION_HANDLE own, CK_OBJECT_HANDLE *temporary)
@@ -36,10 +41,14 @@ static CK_RV run_overlapped(void *context, CK_SESSION_HANDLE own, CK_OBJECT_HAND
 
 CK_RV __real_overlap_end(struct overlap *overlap, CK_SESSION_HANDLE own);
 CK_RV __wrap_overlap_end(struct overlap *overlap, CK_SESSION_HANDLE own);
-void __real_background_run(struct background *background, struct job_timer *timer, void (*run)(void *), const void *argument, size_t size);
-void __wrap_background_run(struct background *background, struct job_timer *timer, void (*run)(void *), const void *argument, size_t size);
-void __real_background_return_session(struct background *background, CK_SESSION_HANDLE own, CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count);
-void __wrap_background_return_session(struct background *background, CK_SESSION_HANDLE own, CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count);
+void __real_background_run(struct background *background, struct job_timer *timer,
+                           void (*run)(void *), const void *argument, size_t size);
+void __wrap_background_run(struct background *background, struct job_timer *timer,
+                           void (*run)(void *), const void *argument, size_t size);
+void __real_background_return_session(struct background *background, CK_SESSION_HANDLE own,
+                                      CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count);
+void __wrap_background_return_session(struct background *background, CK_SESSION_HANDLE own,
+                                      CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count);
 
 CK_RV __wrap_overlap_end(struct overlap *overlap, CK_SESSION_HANDLE own)
 {
@@ -50,14 +59,16 @@ CK_RV __wrap_overlap_end(struct overlap *overlap, CK_SESSION_HANDLE own)
 	return rv;
 }
 
-void __wrap_background_run(struct background *background, struct job_timer *timer, void (*run)(void *), const void *argument, size_t size)
+void __wrap_background_run(struct background *background, struct job_timer *timer,
+                           void (*run)(void *), const void *argument, size_t size)
 {
 	column = NOT_AWAITED;
 	__real_background_run(background, timer, run, argument, size);
 	column = IN_TURN;
 }
 
-void __wrap_background_return_session(struct background *background, CK_SESSION_HANDLE own, CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count)
+void __wrap_background_return_session(struct background *background, CK_SESSION_HANDLE own,
+                                      CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count)
 {
 	column = NOT_AWAITED;
 	__real_background_return_session(background, own, rv, made, count);
@@ -77,11 +88,14 @@ static void start_counting(void)
 	pthread_mutex_unlock(&lock);
 }
 
-static void generate_pair(CK_BBOOL is_persistent, CK_OBJECT_HANDLE *public_half, CK_OBJECT_HANDLE *private_half)
+static void generate_pair(CK_BBOOL is_persistent, CK_OBJECT_HANDLE *public_half,
+                          CK_OBJECT_HANDLE *private_half)
 {
 	static CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
-	CK_ATTRIBUTE list[] = { { CKA_TOKEN, &is_persistent, 1 }, { CKA_EC_PARAMS, p256, sizeof p256 } };
-	MUST(p11->C_GenerateKeyPair(session, &(CK_MECHANISM){ CKM_EC_KEY_PAIR_GEN, NULL, 0 }, list, 2, list, 1, public_half, private_half));
+	CK_ATTRIBUTE list[] = { { CKA_TOKEN, &is_persistent, 1 },
+		                { CKA_EC_PARAMS, p256, sizeof p256 } };
+	MUST(p11->C_GenerateKeyPair(session, &(CK_MECHANISM){ CKM_EC_KEY_PAIR_GEN, NULL, 0 }, list,
+	                            2, list, 1, public_half, private_half));
 }
 
 static CK_ULONG sign_data(CK_MECHANISM_TYPE mechanism, CK_OBJECT_HANDLE key)
@@ -205,7 +219,8 @@ static void wrap_open_key(void)
 	wrap_secret(CKM_AES_KEY_WRAP, aes_key, open_key);
 }
 
-static CK_OBJECT_HANDLE unwrap_as(CK_MECHANISM_TYPE mechanism, const CK_ATTRIBUTE *more, size_t count)
+static CK_OBJECT_HANDLE unwrap_as(CK_MECHANISM_TYPE mechanism, const CK_ATTRIBUTE *more,
+                                  size_t count)
 {
 	struct wrapped_key wrapped = wrap_secret(mechanism, aes_key, open_key);
 	CK_OBJECT_HANDLE key;
@@ -277,7 +292,8 @@ static void find_objects(void)
 static void read_attribute_of(CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type)
 {
 	start_counting();
-	MUST(p11->C_GetAttributeValue(session, key, &(CK_ATTRIBUTE){ type, output, sizeof output }, 1));
+	MUST(p11->C_GetAttributeValue(session, key, &(CK_ATTRIBUTE){ type, output, sizeof output },
+	                              1));
 }
 
 static void read_persistent_attribute(void)
@@ -341,8 +357,10 @@ static const struct {
 
 static void make_keys(void)
 {
-	aes_key = generate_secret(session, CKM_AES_KEY_GEN, TEMPLATE(YES(CKA_TOKEN), YES(CKA_DERIVE)));
-	open_key = generate_secret(session, CKM_AES_KEY_GEN, TEMPLATE(YES(CKA_TOKEN), YES(CKA_EXTRACTABLE)));
+	aes_key = generate_secret(session, CKM_AES_KEY_GEN,
+	                          TEMPLATE(YES(CKA_TOKEN), YES(CKA_DERIVE)));
+	open_key = generate_secret(session, CKM_AES_KEY_GEN,
+	                           TEMPLATE(YES(CKA_TOKEN), YES(CKA_EXTRACTABLE)));
 	hmac_key = generate_secret(session, CKM_GENERIC_SECRET_KEY_GEN, TEMPLATE(YES(CKA_TOKEN)));
 	generate_pair(CK_TRUE, &public_key, &private_key);
 }
@@ -360,7 +378,8 @@ static const char *read_table(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
 	CU_ASSERT_TRUE(fread(page, 1, sizeof page - 1, file) > 0);
 	fclose(file);
-	char *section = strstr(page, "# Token calls\n"), *rule = section ? strstr(section, "--- |\n") : NULL;
+	char *section = strstr(page, "# Token calls\n"),
+	     *rule = section ? strstr(section, "--- |\n") : NULL;
 	CU_ASSERT_PTR_NOT_NULL_FATAL(rule);
 	char *end = strstr(rule, "\n\n");
 	if (end)
@@ -377,7 +396,9 @@ static void token_calls_are_those_of_the_manual(void)
 		for (int repeat = 0; repeat < REPEATS; repeat++)
 			operations[i].run();
 		library_await_idle();
-		used += (size_t)snprintf(table + used, sizeof table - used, "| %s | %s | %s | %s |\n", operations[i].name, show_column(IN_TURN), show_column(OVERLAPPED),
+		used += (size_t)snprintf(table + used, sizeof table - used,
+		                         "| %s | %s | %s | %s |\n", operations[i].name,
+		                         show_column(IN_TURN), show_column(OVERLAPPED),
 		                         show_column(NOT_AWAITED));
 		CU_ASSERT_FATAL(used < sizeof table);
 	}

@@ -7,7 +7,16 @@
 #define ALWAYS 1000000
 #define TAG_SIZE 16
 
-enum function { AT_NONE, AT_ENCRYPT, AT_DECRYPT, AT_ENCRYPT_UPDATE, AT_ENCRYPT_FINAL, AT_DECRYPT_FINAL, AT_UNWRAP, AT_GENERATE };
+enum function {
+	AT_NONE,
+	AT_ENCRYPT,
+	AT_DECRYPT,
+	AT_ENCRYPT_UPDATE,
+	AT_ENCRYPT_FINAL,
+	AT_DECRYPT_FINAL,
+	AT_UNWRAP,
+	AT_GENERATE
+};
 
 static CK_FUNCTION_LIST real;
 static struct key key;
@@ -36,17 +45,20 @@ static bool take_failure(enum function function)
 
 #define FAILING(function, call) (take_failure(function) ? failure.rv : real.call)
 
-static CK_RV patch_encrypt(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *out, CK_ULONG *out_size)
+static CK_RV patch_encrypt(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *out,
+                           CK_ULONG *out_size)
 {
 	return FAILING(AT_ENCRYPT, C_Encrypt(session, data, size, out, out_size));
 }
 
-static CK_RV patch_decrypt(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *out, CK_ULONG *out_size)
+static CK_RV patch_decrypt(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *out,
+                           CK_ULONG *out_size)
 {
 	return FAILING(AT_DECRYPT, C_Decrypt(session, data, size, out, out_size));
 }
 
-static CK_RV patch_encrypt_update(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *out, CK_ULONG *out_size)
+static CK_RV patch_encrypt_update(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size,
+                                  CK_BYTE *out, CK_ULONG *out_size)
 {
 	return FAILING(AT_ENCRYPT_UPDATE, C_EncryptUpdate(session, data, size, out, out_size));
 }
@@ -61,13 +73,16 @@ static CK_RV patch_decrypt_final(CK_SESSION_HANDLE session, CK_BYTE *out, CK_ULO
 	return FAILING(AT_DECRYPT_FINAL, C_DecryptFinal(session, out, out_size));
 }
 
-static CK_RV patch_unwrap(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE with, CK_BYTE *wrapped, CK_ULONG size, CK_ATTRIBUTE *list,
-                          CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV patch_unwrap(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE with,
+                          CK_BYTE *wrapped, CK_ULONG size, CK_ATTRIBUTE *list, CK_ULONG count,
+                          CK_OBJECT_HANDLE *out)
 {
-	return FAILING(AT_UNWRAP, C_UnwrapKey(session, mechanism, with, wrapped, size, list, count, out));
+	return FAILING(AT_UNWRAP,
+	               C_UnwrapKey(session, mechanism, with, wrapped, size, list, count, out));
 }
 
-static CK_RV patch_generate(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
+static CK_RV patch_generate(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *list,
+                            CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	return FAILING(AT_GENERATE, C_GenerateKey(session, mechanism, list, count, out));
 }
@@ -140,13 +155,15 @@ static void send_request(Craton__Request *request, struct result *result)
 	result->may_differ = reply->may_differ;
 	if (reply->body_case == CRATON__REPLY__BODY_CRYPT && reply->crypt->data.len) {
 		CU_ASSERT_FATAL(reply->crypt->data.len <= sizeof result->data - result->size);
-		memcpy(result->data + result->size, reply->crypt->data.data, reply->crypt->data.len);
+		memcpy(result->data + result->size, reply->crypt->data.data,
+		       reply->crypt->data.len);
 		result->size += reply->crypt->data.len;
 	}
 	reply_free(reply);
 }
 
-static void send_stage(Craton__CryptKind kind, Craton__CryptStage stage, ProtobufCBinaryData data, struct result *result)
+static void send_stage(Craton__CryptKind kind, Craton__CryptStage stage, ProtobufCBinaryData data,
+                       struct result *result)
 {
 	static uint8_t iv[16] = { 7 };
 	Craton__GcmParameter gcm = CRATON__GCM_PARAMETER__INIT;
@@ -155,7 +172,8 @@ static void send_stage(Craton__CryptKind kind, Craton__CryptStage stage, Protobu
 	gcm.iv = (ProtobufCBinaryData){ iv_size, iv };
 	gcm.iv_bits = 8 * iv_size;
 	gcm.tag_bits = 8 * (uint64_t)TAG_SIZE;
-	mechanism.parameter_case = cipher == CKM_AES_GCM ? CRATON__MECHANISM__PARAMETER_GCM : CRATON__MECHANISM__PARAMETER_RAW;
+	mechanism.parameter_case = cipher == CKM_AES_GCM ? CRATON__MECHANISM__PARAMETER_GCM
+	                                                 : CRATON__MECHANISM__PARAMETER_RAW;
 	if (cipher == CKM_AES_GCM)
 		mechanism.gcm = &gcm;
 	else
@@ -182,9 +200,14 @@ static struct result run_whole(Craton__CryptKind kind, uint8_t *data, size_t siz
 static struct result run_in_parts(Craton__CryptKind kind, uint8_t *data, size_t size)
 {
 	struct result result = { .size = 0 };
-	for (size_t at = 0; at <= size && result.rv == CKR_OK && result.fault == CRATON__FAULT__FAULT_NONE; at += 16) {
-		Craton__CryptStage stage = !at ? CRATON__CRYPT_STAGE__FIRST : at < size ? CRATON__CRYPT_STAGE__PART : CRATON__CRYPT_STAGE__LAST;
-		send_stage(kind, stage, (ProtobufCBinaryData){ at < size ? 16 : 0, data + at }, &result);
+	for (size_t at = 0;
+	     at <= size && result.rv == CKR_OK && result.fault == CRATON__FAULT__FAULT_NONE;
+	     at += 16) {
+		Craton__CryptStage stage = !at         ? CRATON__CRYPT_STAGE__FIRST
+		                           : at < size ? CRATON__CRYPT_STAGE__PART
+		                                       : CRATON__CRYPT_STAGE__LAST;
+		send_stage(kind, stage, (ProtobufCBinaryData){ at < size ? 16 : 0, data + at },
+		           &result);
 	}
 	return result;
 }
@@ -215,12 +238,12 @@ static struct result generate_stored_key(void)
 	return result;
 }
 
-#define CHECK_RESULT(expression, wanted_rv, wanted_may_differ)              \
-	do {                                                                \
-		struct result checked = (expression);                       \
-		CHECK_EQUAL(checked.fault, CRATON__FAULT__FAULT_NONE);      \
-		CHECK_EQUAL(checked.rv, wanted_rv);                         \
-		CHECK_EQUAL(checked.may_differ, wanted_may_differ);         \
+#define CHECK_RESULT(expression, wanted_rv, wanted_may_differ) \
+	do { \
+		struct result checked = (expression); \
+		CHECK_EQUAL(checked.fault, CRATON__FAULT__FAULT_NONE); \
+		CHECK_EQUAL(checked.rv, wanted_rv); \
+		CHECK_EQUAL(checked.may_differ, wanted_may_differ); \
 	} while (0)
 
 static void check_same_output(struct result got, struct result wanted)
@@ -242,15 +265,22 @@ static void begin_with_key(void)
 	cipher = CKM_AES_GCM;
 	reply_free(key.reply);
 	begin();
-	key = make_key(true, FLAGS({ CKA_ENCRYPT, true }, { CKA_DECRYPT, true }, { CKA_WRAP, true }, { CKA_UNWRAP, true }));
+	key = make_key(true, FLAGS({ CKA_ENCRYPT, true }, { CKA_DECRYPT, true }, { CKA_WRAP, true },
+	                           { CKA_UNWRAP, true }));
 	CHECK_RESULT(encrypt_plain(), CKR_OK, false); /* loads the key */
 }
 
 /* ---- a passing fault, and the operation's own error */
 
 static const CK_RV doubtful_codes[] = {
-	CKR_DEVICE_ERROR, CKR_DEVICE_REMOVED, CKR_SESSION_HANDLE_INVALID, CKR_USER_NOT_LOGGED_IN, CKR_OPERATION_NOT_INITIALIZED, CKR_KEY_HANDLE_INVALID,
-	CKR_GENERAL_ERROR, CKR_VENDOR_DEFINED + 7,
+	CKR_DEVICE_ERROR,
+	CKR_DEVICE_REMOVED,
+	CKR_SESSION_HANDLE_INVALID,
+	CKR_USER_NOT_LOGGED_IN,
+	CKR_OPERATION_NOT_INITIALIZED,
+	CKR_KEY_HANDLE_INVALID,
+	CKR_GENERAL_ERROR,
+	CKR_VENDOR_DEFINED + 7,
 };
 
 static void passing_fault_is_no_error(void)
@@ -273,7 +303,10 @@ static void lasting_error_of_a_healthy_token_is_the_result(void)
 	begin_with_key();
 	uint64_t errors = count_token_errors(), generation = token_generation(house.node->token);
 	for (size_t i = 0; i < sizeof doubtful_codes / sizeof *doubtful_codes; i++) {
-		CK_RV rv = doubtful_codes[i], wanted = rv == CKR_GENERAL_ERROR || rv > CKR_VENDOR_DEFINED ? rv : CKR_DEVICE_ERROR;
+		CK_RV rv = doubtful_codes[i],
+		      wanted = rv == CKR_GENERAL_ERROR || rv > CKR_VENDOR_DEFINED
+		                       ? rv
+		                       : CKR_DEVICE_ERROR;
 		fail_at(AT_ENCRYPT, rv, ALWAYS);
 		CHECK_RESULT(encrypt_plain(), wanted, true);
 		CHECK_EQUAL(failure.calls, 2);
@@ -340,7 +373,8 @@ static void older_library_gets_the_code_when_it_has_tried_the_others(void)
 	is_library_old = true;
 	fail_at(AT_GENERATE, CKR_DEVICE_ERROR, ALWAYS);
 	CHECK_EQUAL(generate_stored_key().fault, CRATON__FAULT__FAULT_NOT_SERVING);
-	CHECK_EQUAL(generate_stored_key().fault, CRATON__FAULT__FAULT_NOT_SERVING); /* another request id */
+	/* another request id */
+	CHECK_EQUAL(generate_stored_key().fault, CRATON__FAULT__FAULT_NOT_SERVING);
 	talk.keep_request = true;
 	stepped_clock_advance(1000);
 	CHECK_RESULT(generate_stored_key(), CKR_DEVICE_ERROR, false);
@@ -393,7 +427,8 @@ static void odd_code_for_a_wrong_tag_becomes_the_standards(void)
 	struct result encrypted = encrypt_plain();
 	encrypted.data[encrypted.size - 1] ^= 1;
 	CHECK_RESULT(decrypt_result(encrypted), CKR_ENCRYPTED_DATA_INVALID, false);
-	CHECK_RESULT(run_in_parts(CRATON__CRYPT_KIND__DECRYPT, encrypted.data, encrypted.size), CKR_ENCRYPTED_DATA_INVALID, false);
+	CHECK_RESULT(run_in_parts(CRATON__CRYPT_KIND__DECRYPT, encrypted.data, encrypted.size),
+	             CKR_ENCRYPTED_DATA_INVALID, false);
 	CHECK_EQUAL(count_token_errors(), errors);
 }
 
@@ -412,10 +447,12 @@ static void fault_of_the_device_is_no_wrong_tag(void)
 static void input_shorter_than_its_tag_has_the_wrong_length(void)
 {
 	begin_with_key();
-	CHECK_RESULT(run_whole(CRATON__CRYPT_KIND__DECRYPT, plain, TAG_SIZE - 1), CKR_ENCRYPTED_DATA_LEN_RANGE, false);
+	CHECK_RESULT(run_whole(CRATON__CRYPT_KIND__DECRYPT, plain, TAG_SIZE - 1),
+	             CKR_ENCRYPTED_DATA_LEN_RANGE, false);
 	are_tokens_unlike = true;
 	fail_at(AT_DECRYPT, CKR_OK, ALWAYS); /* a token that accepts anything */
-	CHECK_RESULT(run_whole(CRATON__CRYPT_KIND__DECRYPT, plain, TAG_SIZE - 1), CKR_ENCRYPTED_DATA_LEN_RANGE, false);
+	CHECK_RESULT(run_whole(CRATON__CRYPT_KIND__DECRYPT, plain, TAG_SIZE - 1),
+	             CKR_ENCRYPTED_DATA_LEN_RANGE, false);
 }
 
 /* The token leaves the length of the output as it was given. */
@@ -423,18 +460,21 @@ static void plaintext_longer_than_its_ciphertext_is_not_passed_on(void)
 {
 	begin_with_key();
 	fail_at(AT_DECRYPT, CKR_OK, ALWAYS);
-	CHECK_RESULT(run_whole(CRATON__CRYPT_KIND__DECRYPT, plain, sizeof plain), CKR_ENCRYPTED_DATA_INVALID, false);
+	CHECK_RESULT(run_whole(CRATON__CRYPT_KIND__DECRYPT, plain, sizeof plain),
+	             CKR_ENCRYPTED_DATA_INVALID, false);
 }
 
 static void every_wrong_padding_has_one_code(void)
 {
-	static const uint8_t endings[][3] = { { 1, 1, 0 }, { 1, 1, 2 }, { 2, 3, 3 }, { 17, 17, 17 }, { 16, 16, 16 }, { 255, 255, 255 } };
+	static const uint8_t endings[][3] = { { 1, 1, 0 },    { 1, 1, 2 },    { 2, 3, 3 },
+		                              { 17, 17, 17 }, { 16, 16, 16 }, { 255, 255, 255 } };
 	uint8_t block[16] = { 0 };
 	begin_with_key();
 	for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
 		memcpy(block + 13, endings[i], 3);
 		cipher = CKM_AES_CBC;
-		struct result encrypted = run_whole(CRATON__CRYPT_KIND__ENCRYPT, block, sizeof block);
+		struct result encrypted = run_whole(CRATON__CRYPT_KIND__ENCRYPT, block,
+		                                    sizeof block);
 		cipher = CKM_AES_CBC_PAD;
 		fail_at(AT_DECRYPT, CKR_OK, 0);
 		CHECK_RESULT(decrypt_result(encrypted), CKR_ENCRYPTED_DATA_INVALID, false);
@@ -443,7 +483,9 @@ static void every_wrong_padding_has_one_code(void)
 	for (size_t size = 0; size <= 17; size++) {
 		struct result wanted = { .size = size };
 		memcpy(wanted.data, plain, size);
-		check_same_output(decrypt_result(run_whole(CRATON__CRYPT_KIND__ENCRYPT, plain, size)), wanted);
+		check_same_output(
+			decrypt_result(run_whole(CRATON__CRYPT_KIND__ENCRYPT, plain, size)),
+			wanted);
 	}
 }
 
@@ -479,7 +521,8 @@ static void key_that_the_token_cannot_load_again_is_not_created(void)
 
 /* ---- in parts */
 
-static void check_parts_give(struct result wanted, enum function function, CK_RV rv, unsigned skipped, unsigned count)
+static void check_parts_give(struct result wanted, enum function function, CK_RV rv,
+                             unsigned skipped, unsigned count)
 {
 	fail_at(function, rv, count);
 	failure.skipped = skipped;
@@ -527,10 +570,13 @@ static void buffered_gcm_gives_output_with_each_part(void)
 	struct result wanted = encrypt_plain();
 	fail_at(AT_ENCRYPT_UPDATE, CKR_FUNCTION_NOT_SUPPORTED, ALWAYS);
 	for (size_t i = 0, at = 0; i < sizeof ends / sizeof *ends; at = ends[i++]) {
-		send_stage(CRATON__CRYPT_KIND__ENCRYPT, i ? CRATON__CRYPT_STAGE__PART : CRATON__CRYPT_STAGE__FIRST, (ProtobufCBinaryData){ ends[i] - at, plain + at }, &got);
+		send_stage(CRATON__CRYPT_KIND__ENCRYPT,
+		           i ? CRATON__CRYPT_STAGE__PART : CRATON__CRYPT_STAGE__FIRST,
+		           (ProtobufCBinaryData){ ends[i] - at, plain + at }, &got);
 		CHECK_EQUAL(got.size, ends[i]);
 	}
-	send_stage(CRATON__CRYPT_KIND__ENCRYPT, CRATON__CRYPT_STAGE__LAST, (ProtobufCBinaryData){ 0, NULL }, &got);
+	send_stage(CRATON__CRYPT_KIND__ENCRYPT, CRATON__CRYPT_STAGE__LAST,
+	           (ProtobufCBinaryData){ 0, NULL }, &got);
 	check_same_output(got, wanted);
 }
 
@@ -542,7 +588,8 @@ static void operation_in_parts_survives_a_passing_fault(void)
 		check_parts_give(wanted, AT_ENCRYPT_UPDATE, CKR_SESSION_HANDLE_INVALID, skipped, 1);
 	check_parts_give(wanted, AT_ENCRYPT_FINAL, CKR_DEVICE_ERROR, 0, 1);
 	fail_at(AT_DECRYPT_FINAL, CKR_GENERAL_ERROR, 1);
-	CHECK_RESULT(run_in_parts(CRATON__CRYPT_KIND__DECRYPT, wanted.data, wanted.size), CKR_OK, false);
+	CHECK_RESULT(run_in_parts(CRATON__CRYPT_KIND__DECRYPT, wanted.data, wanted.size), CKR_OK,
+	             false);
 }
 
 static void tear_down(void)
@@ -552,12 +599,22 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node token_failure", NULL, tear_down, SAY(passing_fault_is_no_error), SAY(lasting_error_of_a_healthy_token_is_the_result),
-           SAY(loss_of_all_idle_sessions_is_no_error), SAY(refusal_has_the_standards_code_and_may_differ), SAY(older_library_gets_the_code_when_it_has_tried_the_others),
-           SAY(fault_of_the_device_is_no_invalid_wrapped_key), SAY(input_shorter_than_its_tag_has_the_wrong_length), SAY(every_wrong_padding_has_one_code),
-           SAY(secret_of_an_impossible_size_is_not_unwrapped_as_a_cipher_key), SAY(key_that_the_token_cannot_load_again_is_not_created),
-           SAY(older_library_gets_a_refusal_at_once_only_among_like_tokens), SAY(plaintext_longer_than_its_ciphertext_is_not_passed_on),
-           SAY(odd_code_for_a_wrong_tag_becomes_the_standards), SAY(fault_of_the_device_is_no_wrong_tag), SAY(parts_are_buffered_where_the_survey_got_another_result),
+TESTS_WITH("node token_failure", NULL, tear_down, SAY(passing_fault_is_no_error),
+           SAY(lasting_error_of_a_healthy_token_is_the_result),
+           SAY(loss_of_all_idle_sessions_is_no_error),
+           SAY(refusal_has_the_standards_code_and_may_differ),
+           SAY(older_library_gets_the_code_when_it_has_tried_the_others),
+           SAY(fault_of_the_device_is_no_invalid_wrapped_key),
+           SAY(input_shorter_than_its_tag_has_the_wrong_length),
+           SAY(every_wrong_padding_has_one_code),
+           SAY(secret_of_an_impossible_size_is_not_unwrapped_as_a_cipher_key),
+           SAY(key_that_the_token_cannot_load_again_is_not_created),
+           SAY(older_library_gets_a_refusal_at_once_only_among_like_tokens),
+           SAY(plaintext_longer_than_its_ciphertext_is_not_passed_on),
+           SAY(odd_code_for_a_wrong_tag_becomes_the_standards),
+           SAY(fault_of_the_device_is_no_wrong_tag),
+           SAY(parts_are_buffered_where_the_survey_got_another_result),
            SAY(odd_code_for_a_refused_parameter_becomes_the_standards),
-           SAY(parts_are_buffered_where_only_a_single_part_works), SAY(buffered_gcm_gives_output_with_each_part),
+           SAY(parts_are_buffered_where_only_a_single_part_works),
+           SAY(buffered_gcm_gives_output_with_each_part),
            SAY(operation_in_parts_survives_a_passing_fault))

@@ -1,4 +1,5 @@
-/* Counts of uses, and changes outside the log, from the request to the record. A real token, consensus of one. */
+/* Counts of uses, and changes outside the log, from the request to the record. A real token,
+ * consensus of one. */
 #include "node/usage/usage.h"
 #include "base/file.h"
 #include "node/commands/command_audit.h"
@@ -37,23 +38,30 @@ static bool is_text(const char *text, const char *wanted)
 
 static bool is_wanted(const Craton__AuditRecord *record, const struct wanted *wanted)
 {
-	return is_text(record->action, wanted->action) && is_text(record->outcome, wanted->outcome) && is_text(record->client, wanted->client) &&
-	       is_text(record->label, wanted->label) && is_text(record->detail, wanted->detail) && is_text(record->origin, wanted->origin) &&
-	       (!wanted->time_ms || record->time_ms == wanted->time_ms) && (!wanted->slot || record->slot == wanted->slot) &&
-	       (!wanted->object || (record->object.len == ID_SIZE && memcmp(record->object.data, wanted->object, ID_SIZE) == 0));
+	return is_text(record->action, wanted->action) &&
+	       is_text(record->outcome, wanted->outcome) &&
+	       is_text(record->client, wanted->client) && is_text(record->label, wanted->label) &&
+	       is_text(record->detail, wanted->detail) && is_text(record->origin, wanted->origin) &&
+	       (!wanted->time_ms || record->time_ms == wanted->time_ms) &&
+	       (!wanted->slot || record->slot == wanted->slot) &&
+	       (!wanted->object || (record->object.len == ID_SIZE &&
+	                            memcmp(record->object.data, wanted->object, ID_SIZE) == 0));
 }
 
 static struct tally read_trail(const struct wanted *wanted)
 {
-	Craton__AuditChain chain = wanted->is_change ? CRATON__AUDIT_CHAIN__AUDIT_CHANGES : CRATON__AUDIT_CHAIN__AUDIT_USES;
+	Craton__AuditChain chain = wanted->is_change ? CRATON__AUDIT_CHAIN__AUDIT_CHANGES
+	                                             : CRATON__AUDIT_CHAIN__AUDIT_USES;
 	struct audit_query query = { .chain = chain, .after = earlier[chain] };
 	struct tally tally = { 0, 0 };
 	for (bool more = true; more;) {
 		Craton__AuditPage *page;
-		CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &query, &page), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &query, &page),
+		                      ERR_OK);
 		for (size_t i = 0; i < page->n_records; i++) {
 			tally.records += is_wanted(page->records[i], wanted);
-			tally.calls += is_wanted(page->records[i], wanted) ? page->records[i]->count : 0;
+			tally.calls += is_wanted(page->records[i], wanted) ? page->records[i]->count
+			                                                   : 0;
 		}
 		more = page->more;
 		query.after = page->after;
@@ -80,7 +88,8 @@ static int64_t begin_test(void)
 	struct audit_extent extents[AUDIT_CHAIN_COUNT];
 	begin();
 	CHECK_EQUAL(flush_sums(), CRATON__FAULT__FAULT_NONE);
-	CU_ASSERT_EQUAL_FATAL(directory_audit_extents(house.node->directory, extents, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_audit_extents(house.node->directory, extents, NULL),
+	                      ERR_OK);
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
 		earlier[i] = extents[i].last;
 	strcpy(talk.client.name, "uid:0");
@@ -99,7 +108,8 @@ static int64_t read_last_use(const struct id *id)
 {
 	struct packed_history packed;
 	CU_ASSERT_EQUAL_FATAL(history_read(house.node->directory, talk.slot, id, &packed), ERR_OK);
-	Craton__ObjectHistory *history = craton__object_history__unpack(NULL, packed.size, packed.data);
+	Craton__ObjectHistory *history = craton__object_history__unpack(NULL, packed.size,
+	                                                                packed.data);
 	int64_t time_ms = history && history->used ? history->used->time_ms : 0;
 	craton__object_history__free_unpacked(history, NULL);
 	return time_ms;
@@ -114,7 +124,8 @@ static void uses_of_session_copies_count_under_their_source(void)
 	source.id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
 	Craton__Reply *first = copy(&source, FLAGS({ CKA_TOKEN, false }));
 	Craton__ObjectRef first_ref = made_in(first);
-	Craton__Reply *second = copy(&first_ref, FLAGS({ CKA_TOKEN, false })), *stored = copy(&first_ref, FLAGS({ CKA_TOKEN, true }));
+	Craton__Reply *second = copy(&first_ref, FLAGS({ CKA_TOKEN, false })),
+		      *stored = copy(&first_ref, FLAGS({ CKA_TOKEN, true }));
 	id_from_bytes(&first_id, first_ref.id.data, ID_SIZE);
 	id_from_bytes(&second_id, made_in(second).id.data, ID_SIZE);
 	id_from_bytes(&stored_id, made_in(stored).id.data, ID_SIZE);
@@ -124,7 +135,9 @@ static void uses_of_session_copies_count_under_their_source(void)
 	sign_times(&second_id, made_in(second).carried, 1);
 	sign_times(&stored_id, NULL, 1);
 	flush_sums();
-	CHECK_EQUAL(CALLS(.action = "sign", "ok", .object = id.bytes, .label = "tls", .detail = "session copy"), 3);
+	CHECK_EQUAL(CALLS(.action = "sign", "ok", .object = id.bytes, .label = "tls",
+	                  .detail = "session copy"),
+	            3);
 	CHECK_EQUAL(CALLS(.action = "sign", "ok", .object = stored_id.bytes, .detail = ""), 1);
 	CHECK_EQUAL(CALLS(.action = "sign"), 4);
 	CHECK_EQUAL(CALLS(.action = "copy", "ok", .object = id.bytes), 3);
@@ -140,9 +153,11 @@ static void source_of_a_copy_cannot_be_changed_or_removed(void)
 	struct key key = loose_key(true);
 	Craton__Reply *reply = copy(&key.ref, FLAGS({ CKA_TOKEN, false }));
 	Craton__ObjectRef ref = made_in(reply);
-	Craton__Attribute *source = ref.carried->attributes[ref.carried->n_attributes - 3]; /* before its label and CKA_ID */
+	/* before its label and CKA_ID */
+	Craton__Attribute *source = ref.carried->attributes[ref.carried->n_attributes - 3];
 	CU_ASSERT_EQUAL_FATAL(source->type, CKA_CRATON_COPY_SOURCE);
-	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_CRATON_COPY_SOURCE, false }))), CKR_ATTRIBUTE_TYPE_INVALID);
+	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_CRATON_COPY_SOURCE, false }))),
+	            CKR_ATTRIBUTE_TYPE_INVALID);
 	ref.carried->n_attributes -= 3;
 	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_TOKEN, false }))), CKR_OBJECT_HANDLE_INVALID);
 	ref.carried->n_attributes += 3;
@@ -173,7 +188,9 @@ static void sum_is_proposed_when_its_minute_has_ended(void)
 	stepped_clock_advance(MINUTE_MS);
 	routines_run_turn(house.node->usage);
 	CHECK_EQUAL(RECORDS(.action = NULL), 1);
-	CHECK_EQUAL(CALLS(.action = "sign", "ok", "uid:0", "tls\\x0a", .object = id.bytes, .time_ms = minute_ms), 3);
+	CHECK_EQUAL(CALLS(.action = "sign", "ok", "uid:0", "tls\\x0a", .object = id.bytes,
+	                  .time_ms = minute_ms),
+	            3);
 	proposals = fake_proposals();
 	stepped_clock_advance(MINUTE_MS);
 	routines_run_turn(house.node->usage);
@@ -242,10 +259,13 @@ static void wraps_copies_and_reads_of_secrets_name_their_keys(void)
 	uint8_t value[64];
 	size_t size;
 	begin_test();
-	struct key wrapper = make_key(true, FLAGS({ CKA_WRAP, true }, { CKA_UNWRAP, true }, { CKA_SENSITIVE, true })), key = loose_key(true);
+	struct key wrapper = make_key(true, FLAGS({ CKA_WRAP, true }, { CKA_UNWRAP, true },
+	                                          { CKA_SENSITIVE, true })),
+		   key = loose_key(true);
 	Craton__Reply *wrapped = wrap(&wrapper.ref, &key.ref);
 	CU_ASSERT_EQUAL_FATAL(wrapped->body_case, CRATON__REPLY__BODY_CRYPT);
-	Craton__Reply *unwrapped = unwrap(&wrapper.ref, &wrapped->crypt->data, FLAGS({ CKA_TOKEN, true }));
+	Craton__Reply *unwrapped = unwrap(&wrapper.ref, &wrapped->crypt->data,
+	                                  FLAGS({ CKA_TOKEN, true }));
 	CHECK_EQUAL(rv_of(copy(&key.ref, FLAGS({ CKA_TOKEN, false }))), CKR_OK);
 	CHECK_EQUAL(value_of(&key.ref, CKA_VALUE, value, &size), CKR_OK);
 	CHECK_EQUAL(value_of(&key.ref, CKA_KEY_TYPE, value, &size), CKR_OK);
@@ -257,7 +277,9 @@ static void wraps_copies_and_reads_of_secrets_name_their_keys(void)
 	CHECK_EQUAL(CALLS(.action = "unwrapped", "ok", .object = made_in(unwrapped).id.data), 1);
 	CHECK_EQUAL(CALLS(.action = "copy", "ok", .object = key.ref.id.data), 1);
 	CHECK_EQUAL(CALLS(.action = "read", "ok", .object = key.ref.id.data), 1);
-	CHECK_EQUAL(CALLS(.action = "read", "CKR_ATTRIBUTE_SENSITIVE", .object = wrapper.ref.id.data), 1);
+	CHECK_EQUAL(
+		CALLS(.action = "read", "CKR_ATTRIBUTE_SENSITIVE", .object = wrapper.ref.id.data),
+		1);
 	CHECK_EQUAL(CALLS(.action = NULL), 7);
 	reply_free(wrapped);
 	reply_free(unwrapped);
@@ -281,7 +303,8 @@ static void logins_and_refused_changes_are_counted_among_the_uses(void)
 	flush_sums();
 	CHECK_EQUAL(CALLS(.action = "login", "CKR_PIN_INCORRECT", .detail = "user"), 1);
 	CHECK_EQUAL(CALLS(.action = "login", "ok", .detail = "so"), 1);
-	CHECK_EQUAL(CALLS(.action = "object.destroy", "CKR_OBJECT_HANDLE_INVALID", .label = "kept"), 1);
+	CHECK_EQUAL(CALLS(.action = "object.destroy", "CKR_OBJECT_HANDLE_INVALID", .label = "kept"),
+	            1);
 	CHECK_EQUAL(CALLS(.action = "slot.remove", "refused"), 1);
 	CHECK_EQUAL(RECORDS(.is_change = true), 1);
 }
@@ -374,7 +397,9 @@ static void changes_outside_the_log_need_no_majority_and_pass_a_damaged_file(voi
 	CHECK_EQUAL(flush_sums(), CRATON__FAULT__FAULT_NONE);
 	fake_commit_what_was_lost();
 	CHECK_EQUAL(RECORDS(.action = "node.snapshot", "ok", "uid:0", .is_change = true), 1);
-	CHECK_EQUAL(RECORDS(.action = "node.command", "ok", "uid:7", .detail = "domain admit", .is_change = true), 1);
+	CHECK_EQUAL(RECORDS(.action = "node.command", "ok", "uid:7", .detail = "domain admit",
+	                    .is_change = true),
+	            1);
 	CHECK_EQUAL(RECORDS(.is_change = true), 2);
 }
 
@@ -398,7 +423,10 @@ static void sums_wait_while_a_needed_disk_is_full(void)
 {
 	begin_test();
 	struct id id = generate_token_key("tls");
-	space_set_view(&house.node->space, &(struct space_view){ .peer_count = 1, .peer_voter_count = 1, .disks[0].name = "b", .disk_count = 1 });
+	space_set_view(&house.node->space, &(struct space_view){ .peer_count = 1,
+	                                                         .peer_voter_count = 1,
+	                                                         .disks[0].name = "b",
+	                                                         .disk_count = 1 });
 	unsigned proposals = fake_proposals();
 	sign_times(&id, NULL, 2);
 	CHECK_EQUAL(flush_sums(), CRATON__FAULT__FAULT_BUSY);
@@ -437,7 +465,10 @@ static void add_call(struct sums *sums, const char *client, uint32_t key, int64_
 {
 	struct usage_object object = { .is_token = true };
 	memcpy(object.id.bytes, &key, sizeof key);
-	sums_add(sums, &(struct usage_call){ .client = client, .action = "sign", .object = &object, .is_use = true }, now_ms);
+	sums_add(sums,
+	         &(struct usage_call){
+			 .client = client, .action = "sign", .object = &object, .is_use = true },
+	         now_ms);
 }
 
 struct client_tally {
@@ -464,7 +495,12 @@ static void greedy_client_loses_its_own_detail_but_no_count_or_last_use(void)
 	struct client_tally tallies[2] = { { 0 } };
 	struct sums *sums = sums_create();
 	for (uint32_t i = 0; i < SUMS_MAX; i++)
-		sums_add(sums, &(struct usage_call){ .client = "1", .action = "login", .failure = "CKR_SLOT_ID_INVALID", .slot = i }, MINUTE_MS);
+		sums_add(sums,
+		         &(struct usage_call){ .client = "1",
+		                               .action = "login",
+		                               .failure = "CKR_SLOT_ID_INVALID",
+		                               .slot = i },
+		         MINUTE_MS);
 	for (uint32_t key = 0; key < SUMS_MAX; key++)
 		add_call(sums, "0", key, MINUTE_MS);
 	for (uint32_t key = 0; key < 1000; key++)
@@ -497,7 +533,8 @@ static void any_number_of_clients_fits_into_bounded_memory(void)
 	char client[16];
 	for (unsigned i = 0; i < 2 * SUMS_MAX; i++) {
 		snprintf(client, sizeof client, "%u", i);
-		sums_add(sums, &(struct usage_call){ .client = client, .action = "login" }, MINUTE_MS);
+		sums_add(sums, &(struct usage_call){ .client = client, .action = "login" },
+		         MINUTE_MS);
 	}
 	CHECK_EQUAL(sums_get_totals(sums).waiting, SUMS_MAX + 1);
 	tally_clients(sums, tallies);
@@ -508,11 +545,16 @@ static void any_number_of_clients_fits_into_bounded_memory(void)
 
 static void sums_fill_several_events_and_keep_what_their_origins_share(void)
 {
-	static const char *const origins[][2] = { { "[::1]:1", "[::1]:2" }, { "192.0.2.1:1", "192.0.2.10:1" }, { "pid:1", "pid:2" } };
+	static const char *const origins[][2] = { { "[::1]:1", "[::1]:2" },
+		                                  { "192.0.2.1:1", "192.0.2.10:1" },
+		                                  { "pid:1", "pid:2" } };
 	begin_test();
 	for (uint32_t slot = 0; slot < 300; slot++)
 		for (size_t i = 0; i < 2; i++)
-			usage_count(house.node->usage, &(struct usage_call){ .action = "login", .origin = origins[slot % 3][i], .slot = slot });
+			usage_count(house.node->usage,
+			            &(struct usage_call){ .action = "login",
+			                                  .origin = origins[slot % 3][i],
+			                                  .slot = slot });
 	unsigned proposals = fake_proposals();
 	flush_sums();
 	CHECK_EQUAL(fake_proposals(), proposals + 2);
@@ -525,23 +567,21 @@ static void close_house(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node/usage", begin, close_house,
-	SAY(sum_is_proposed_when_its_minute_has_ended),
-	SAY(session_keys_count_together_and_refusals_are_no_last_use),
-	SAY(multi_part_operation_counts_once_even_if_it_is_abandoned),
-	SAY(wraps_copies_and_reads_of_secrets_name_their_keys),
-	SAY(logins_and_refused_changes_are_counted_among_the_uses),
-	SAY(refused_undelete_is_recorded_for_the_slot_that_it_names),
-	SAY(refused_purge_is_recorded_for_the_slot_that_it_names),
-	SAY(uses_of_session_copies_count_under_their_source),
-	SAY(source_of_a_copy_cannot_be_changed_or_removed),
-	SAY(sums_outlast_a_lost_majority_and_a_restart_exactly_once),
-	SAY(event_under_another_request_id_is_applied_once_and_revokes_nothing),
-	SAY(changes_outside_the_log_need_no_majority_and_pass_a_damaged_file),
-	SAY(sums_pass_a_spool_that_cannot_be_listed),
-	SAY(sums_wait_while_a_needed_disk_is_full),
-	SAY(greedy_client_loses_its_own_detail_but_no_count_or_last_use),
-	SAY(long_outage_merges_minutes_and_keeps_the_key),
-	SAY(any_number_of_clients_fits_into_bounded_memory),
-	SAY(sums_fill_several_events_and_keep_what_their_origins_share),
-	SAY(nothing_is_counted_or_proposed_behind_a_closed_gate))
+TESTS_WITH("node/usage", begin, close_house, SAY(sum_is_proposed_when_its_minute_has_ended),
+           SAY(session_keys_count_together_and_refusals_are_no_last_use),
+           SAY(multi_part_operation_counts_once_even_if_it_is_abandoned),
+           SAY(wraps_copies_and_reads_of_secrets_name_their_keys),
+           SAY(logins_and_refused_changes_are_counted_among_the_uses),
+           SAY(refused_undelete_is_recorded_for_the_slot_that_it_names),
+           SAY(refused_purge_is_recorded_for_the_slot_that_it_names),
+           SAY(uses_of_session_copies_count_under_their_source),
+           SAY(source_of_a_copy_cannot_be_changed_or_removed),
+           SAY(sums_outlast_a_lost_majority_and_a_restart_exactly_once),
+           SAY(event_under_another_request_id_is_applied_once_and_revokes_nothing),
+           SAY(changes_outside_the_log_need_no_majority_and_pass_a_damaged_file),
+           SAY(sums_pass_a_spool_that_cannot_be_listed), SAY(sums_wait_while_a_needed_disk_is_full),
+           SAY(greedy_client_loses_its_own_detail_but_no_count_or_last_use),
+           SAY(long_outage_merges_minutes_and_keeps_the_key),
+           SAY(any_number_of_clients_fits_into_bounded_memory),
+           SAY(sums_fill_several_events_and_keep_what_their_origins_share),
+           SAY(nothing_is_counted_or_proposed_behind_a_closed_gate))

@@ -2,7 +2,11 @@
 #include "tests/unit/pkcs11/parts.h"
 #include "tests/support/syslog.h"
 
-#define CHECK_CONTAINS(line, part) do { const char *text_ = line; CU_ASSERT_STRING_EQUAL(strstr(text_, part) ? (part) : text_, part); } while (0)
+#define CHECK_CONTAINS(line, part) \
+	do { \
+		const char *text_ = line; \
+		CU_ASSERT_STRING_EQUAL(strstr(text_, part) ? (part) : text_, part); \
+	} while (0)
 
 static CK_SESSION_HANDLE start_with_syslog(size_t nodes, const char *recovery)
 {
@@ -41,7 +45,8 @@ static void loss_of_all_members_and_recovery_are_reported_once(void)
 	for (size_t i = 0, used = 0; i < 2; i++) /* two threads write them, in any order */
 		used += (size_t)snprintf(lines + used, sizeof lines - used, "%s", await_line());
 	CHECK_CONTAINS(lines, "no member reachable reason=\"a: no connection, b: no connection\"");
-	CHECK_CONTAINS(lines, "request failed request=random slot=1 rv=CKR_DEVICE_REMOVED member=none");
+	CHECK_CONTAINS(lines,
+	               "request failed request=random slot=1 rv=CKR_DEVICE_REMOVED member=none");
 	node_start(1);
 	CHECK_CONTAINS(await_line(), "cluster reachable again name=b");
 	stop_without_further_lines();
@@ -54,7 +59,9 @@ static void fault_is_reported_once_with_member_and_reason(void)
 	atomic_store(&module.toy.fault, CRATON__FAULT__FAULT_MALFORMED);
 	for (int i = 0; i < 3; i++)
 		EXPECT(C_GenerateRandom(session, random, sizeof random), CKR_DEVICE_ERROR);
-	CHECK_CONTAINS(syslog_line(), "rv=CKR_DEVICE_ERROR member=a reason=\"the member does not understand the request");
+	CHECK_CONTAINS(
+		syslog_line(),
+		"rv=CKR_DEVICE_ERROR member=a reason=\"the member does not understand the request");
 	stop_without_further_lines();
 }
 
@@ -75,9 +82,11 @@ static void lost_operation_names_the_replay_limit(void)
 	EXPECT(C_SignUpdate(session, data, sizeof data), CKR_OK);
 	atomic_store(&module.toy.cut_at, 1);
 	EXPECT(C_SignFinal(session, data, &size), CKR_DEVICE_ERROR);
-	CHECK_CONTAINS(syslog_line(), "multi-part operation lost its member rv=CKR_DEVICE_ERROR reason=\"its input exceeds [recovery] replay\"");
+	CHECK_CONTAINS(syslog_line(), "multi-part operation lost its member rv=CKR_DEVICE_ERROR "
+	                              "reason=\"its input exceeds [recovery] replay\"");
 	stop_without_further_lines();
 }
 
-TESTS("pkcs11 failure", SAY(loss_of_all_members_and_recovery_are_reported_once), SAY(fault_is_reported_once_with_member_and_reason),
-	SAY(mistake_of_the_application_is_not_reported), SAY(lost_operation_names_the_replay_limit))
+TESTS("pkcs11 failure", SAY(loss_of_all_members_and_recovery_are_reported_once),
+      SAY(fault_is_reported_once_with_member_and_reason),
+      SAY(mistake_of_the_application_is_not_reported), SAY(lost_operation_names_the_replay_limit))

@@ -61,10 +61,11 @@ static void settings_check_reads_the_files_again(void)
 	snprintf(path, sizeof path, "%s/craton.conf", module.folder);
 	EXPECT(get_vendor()->check_settings(), CKR_OK);
 	expect_refused_settings(path, "[member a\n");
-	expect_refused_settings(path, "[member a]\naddress = localhost:1\n[tls]\nauthority = none.pem\ncertificate = none.pem\nkey = none.key\n");
+	expect_refused_settings(path, "[member a]\naddress = localhost:1\n[tls]\nauthority = "
+	                              "none.pem\ncertificate = none.pem\nkey = none.key\n");
 	EXPECT(check_pin(session, TOY_PIN), CKR_OK);
 	module_stop();
 }
 
-TESTS("pkcs11 next_start", SAY(pin_check_neither_begins_nor_ends_a_login), SAY(pin_generation_of_an_older_node_is_zero),
-      SAY(settings_check_reads_the_files_again))
+TESTS("pkcs11 next_start", SAY(pin_check_neither_begins_nor_ends_a_login),
+      SAY(pin_generation_of_an_older_node_is_zero), SAY(settings_check_reads_the_files_again))

@@ -1,4 +1,5 @@
-/* All nodes are replaced while the application runs: the cluster was restored at other addresses, or recovered from one node. */
+/* All nodes are replaced while the application runs: the cluster was restored at other addresses,
+ * or recovered from one node. */
 #include "tests/unit/pkcs11/parts.h"
 #include <stdio.h>
 #include <sys/wait.h>
@@ -45,7 +46,8 @@ static void replace_all(const char *name)
 	node_stop(0);
 	node_stop(1);
 	node_start_as(2, name);
-	snprintf(lines, sizeof lines, "[member %s]\naddress = unix:%s/c.sock\n", name, module.folder);
+	snprintf(lines, sizeof lines, "[member %s]\naddress = unix:%s/c.sock\n", name,
+	         module.folder);
 	write_settings(lines);
 }
 
@@ -97,7 +99,8 @@ static void mistake_in_craton_conf_changes_nothing_and_can_be_mended(void)
 	module_stop();
 }
 
-/* ------------------------------------------------------------------ recovered: the same node, of a later era, with less than the application has seen */
+/* ------------------------------------------------------------------ recovered: the same node, of a
+ * later era, with less than the application has seen */
 
 /* The survivor had not heard of the last pair. */
 static void recover(void)
@@ -137,11 +140,14 @@ static void leave_behind_a(CK_SESSION_HANDLE session)
 	module.toy.index = LATER << 16;
 	node_start(1);
 	fake_node_enter_era(module.nodes[1], LATER);
-	AWAIT_STEPPING("a request at b", 10, C_GenerateRandom(session, &byte, 1) != CKR_OK || fake_node_requests(module.nodes[1]));
+	AWAIT_STEPPING("a request at b", 10,
+	               C_GenerateRandom(session, &byte, 1) != CKR_OK ||
+	                       fake_node_requests(module.nodes[1]));
 	CU_ASSERT_NOT_EQUAL(fake_node_requests(module.nodes[1]), 0);
 }
 
-/* What is kept of the data goes to another node; a longer operation is lost with the node that has it. */
+/* What is kept of the data goes to another node; a longer operation is lost with the node that has
+ * it. */
 static void operation_in_parts_gets_no_result_of_a_node_that_was_left_behind(void)
 {
 	CK_SESSION_HANDLE session = start_with_members(2), other = open_session(RO);
@@ -165,11 +171,14 @@ static void operation_in_parts_gets_no_result_of_a_node_that_was_left_behind(voi
 
 static int sign_in_child(void)
 {
-	CK_C_INITIALIZE_ARGS arguments = { .flags = CKF_OS_LOCKING_OK | CKF_LIBRARY_CANT_CREATE_OS_THREADS }; /* which ThreadSanitizer can't follow */
+	/* which ThreadSanitizer can't follow */
+	CK_C_INITIALIZE_ARGS arguments = { .flags = CKF_OS_LOCKING_OK |
+		                                    CKF_LIBRARY_CANT_CREATE_OS_THREADS };
 	if (C_Initialize(&arguments) != CKR_OK)
 		return 1;
 	CK_SESSION_HANDLE session = open_session(RW);
-	if (login(session, CKU_USER, TOY_PIN) != CKR_OK || make_aes(session, true, "the child's") == CK_INVALID_HANDLE)
+	if (login(session, CKU_USER, TOY_PIN) != CKR_OK ||
+	    make_aes(session, true, "the child's") == CK_INVALID_HANDLE)
 		return 2;
 	return C_Finalize(NULL) == CKR_OK ? 0 : 3;
 }
@@ -192,7 +201,10 @@ static void forked_child_finds_the_nodes_of_the_later_era_and_the_parent_goes_on
 	module_stop();
 }
 
-TESTS("pkcs11: replaced", SAY(idle_application_finds_the_nodes_that_craton_conf_names_now), SAY(application_without_threads_finds_them_too),
-      SAY(node_of_a_known_name_is_found_at_its_new_address), SAY(mistake_in_craton_conf_changes_nothing_and_can_be_mended),
-      SAY(application_that_has_seen_more_goes_on), SAY(operation_in_parts_gets_no_result_of_a_node_that_was_left_behind),
+TESTS("pkcs11: replaced", SAY(idle_application_finds_the_nodes_that_craton_conf_names_now),
+      SAY(application_without_threads_finds_them_too),
+      SAY(node_of_a_known_name_is_found_at_its_new_address),
+      SAY(mistake_in_craton_conf_changes_nothing_and_can_be_mended),
+      SAY(application_that_has_seen_more_goes_on),
+      SAY(operation_in_parts_gets_no_result_of_a_node_that_was_left_behind),
       SAY(forked_child_finds_the_nodes_of_the_later_era_and_the_parent_goes_on))

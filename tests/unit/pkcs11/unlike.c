@@ -1,4 +1,5 @@
-/* Members whose tokens give different output: an operation returns the output of one of them, or fails. */
+/* Members whose tokens give different output: an operation returns the output of one of them, or
+ * fails. */
 #include "tests/unit/pkcs11/parts.h"
 #include <stdio.h>
 
@@ -10,11 +11,11 @@
 /* A member's token, and its state. */
 struct token {
 	struct toy_habits habits;
-	bool counts_first;        /* the counter of CKM_AES_CTR is in the first four bytes of the block */
+	bool counts_first; /* the counter of CKM_AES_CTR is in the first four bytes of the block */
 	bool makes_iv;
-	bool ends_empty;          /* its results are empty */
-	atomic_uint busy;         /* so many requests get FAULT_BUSY */
-	atomic_uint busy_after;   /* after so many have been served */
+	bool ends_empty;        /* its results are empty */
+	atomic_uint busy;       /* so many requests get FAULT_BUSY */
+	atomic_uint busy_after; /* after so many have been served */
 };
 static struct token tokens[NODES_MAX];
 static atomic_uint serving; /* a bit for each member; the others reply FAULT_UNABLE */
@@ -26,11 +27,15 @@ static CK_OBJECT_HANDLE key;
 static CK_BYTE iv[16] = { 3, 1, 4 };
 static CK_AES_CTR_PARAMS counter = { 32, { 1, 2, 3, 4, [15] = 5 } };
 static CK_GCM_PARAMS gcm_parameter = { .pIv = iv, .ulIvLen = 12, .ulIvBits = 96, .ulTagBits = 128 };
-static CK_MECHANISM ctr = { CKM_AES_CTR, &counter, sizeof counter }, cbc_pad = { CKM_AES_CBC_PAD, iv, 16 },
-	gcm = { CKM_AES_GCM, &gcm_parameter, sizeof gcm_parameter }, cts = { CKM_AES_CTS, iv, 16 }, ecb = { CKM_AES_ECB, NULL, 0 },
-	cbc = { CKM_AES_CBC, iv, 16 }, ofb = { CKM_AES_OFB, iv, 16 }, cfb = { CKM_AES_CFB128, iv, 16 };
+static CK_MECHANISM ctr = { CKM_AES_CTR, &counter, sizeof counter },
+		    cbc_pad = { CKM_AES_CBC_PAD, iv, 16 },
+		    gcm = { CKM_AES_GCM, &gcm_parameter, sizeof gcm_parameter },
+		    cts = { CKM_AES_CTS, iv, 16 }, ecb = { CKM_AES_ECB, NULL, 0 },
+		    cbc = { CKM_AES_CBC, iv, 16 }, ofb = { CKM_AES_OFB, iv, 16 },
+		    cfb = { CKM_AES_CFB128, iv, 16 };
 /* The last two are replayed, the others cut into pieces. */
-static CK_MECHANISM *const mechanisms[MECHANISMS] = { &ctr, &ecb, &cbc, &cbc_pad, &ofb, &cfb, &cts, &gcm };
+static CK_MECHANISM *const mechanisms[MECHANISMS] = { &ctr, &ecb, &cbc, &cbc_pad,
+	                                              &ofb, &cfb, &cts, &gcm };
 
 static void move_counter_first(Craton__Mechanism *mechanism)
 {
@@ -49,11 +54,14 @@ static bool is_busy(struct token *token)
 	return token->busy && token->busy--;
 }
 
-static void answer_as_token(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_as_token(void *context, struct fake_call *call, const Craton__Request *request,
+                            Craton__Reply *reply)
 {
 	struct token *token = context;
 	size_t n = (size_t)(token - tokens);
-	const Craton__Crypt *crypt = request->body_case == CRATON__REQUEST__BODY_CRYPT ? request->crypt : NULL;
+	const Craton__Crypt *crypt = request->body_case == CRATON__REQUEST__BODY_CRYPT
+	                                     ? request->crypt
+	                                     : NULL;
 	bool is_use = crypt && crypt->stage != CRATON__CRYPT_STAGE__TRY;
 	if (is_use && (!(serving >> n & 1) || (takes_turns && crypts % NODES_MAX != n)))
 		reply->fault = CRATON__FAULT__FAULT_UNABLE;
@@ -62,7 +70,8 @@ static void answer_as_token(void *context, struct fake_call *call, const Craton_
 	if (reply->fault != CRATON__FAULT__FAULT_NONE)
 		return;
 	crypts += is_use;
-	if (is_use && token->counts_first && crypt->mechanism && crypt->mechanism->type == CKM_AES_CTR)
+	if (is_use && token->counts_first && crypt->mechanism &&
+	    crypt->mechanism->type == CKM_AES_CTR)
 		move_counter_first(crypt->mechanism);
 	toy_habits = token->habits;
 	toy_answer(&module.toy, call, request, reply);
@@ -110,7 +119,8 @@ struct run {
 static CK_RV add_part(struct run *run, CK_ULONG size)
 {
 	CK_ULONG made = sizeof run->out - run->made;
-	CK_RV rv = (run->decrypts ? C_DecryptUpdate : C_EncryptUpdate)(session, run->in + run->taken, size, run->out + run->made, &made);
+	CK_RV rv = (run->decrypts ? C_DecryptUpdate : C_EncryptUpdate)(
+		session, run->in + run->taken, size, run->out + run->made, &made);
 	run->taken += size;
 	run->made += rv == CKR_OK ? made : 0;
 	return rv;
@@ -121,7 +131,8 @@ static void begin_on_a(struct run *run, CK_MECHANISM *mechanism, bool decrypts, 
 	*run = (struct run){ .decrypts = decrypts, .in_size = SIZE, .expected_size = SIZE };
 	serving = 1;
 	memcpy(decrypts ? run->expected : run->in, text, SIZE);
-	*(decrypts ? &run->in_size : &run->expected_size) = encrypt_whole(session, mechanism, key, SIZE, decrypts ? run->in : run->expected);
+	*(decrypts ? &run->in_size : &run->expected_size) =
+		encrypt_whole(session, mechanism, key, SIZE, decrypts ? run->in : run->expected);
 	EXPECT((decrypts ? C_DecryptInit : C_EncryptInit)(session, mechanism, key), CKR_OK);
 	EXPECT(add_part(run, first_size), CKR_OK);
 	serving = ALL;
@@ -130,7 +141,8 @@ static void begin_on_a(struct run *run, CK_MECHANISM *mechanism, bool decrypts, 
 static CK_RV add_final(struct run *run)
 {
 	CK_ULONG made = sizeof run->out - run->made;
-	CK_RV rv = (run->decrypts ? C_DecryptFinal : C_EncryptFinal)(session, run->out + run->made, &made);
+	CK_RV rv = (run->decrypts ? C_DecryptFinal : C_EncryptFinal)(session, run->out + run->made,
+	                                                             &made);
 	run->made += rv == CKR_OK ? made : 0;
 	return rv;
 }
@@ -147,7 +159,8 @@ static CK_RV finish_run(struct run *run)
 	return rv;
 }
 
-/* Member a loses the operation, and is busy for so many requests. Authenticated decryption has no output before its end, so it is left out. */
+/* Member a loses the operation, and is busy for so many requests. Authenticated decryption has no
+ * output before its end, so it is left out. */
 static void run_all_modes(unsigned busy_count)
 {
 	struct run run;
@@ -219,7 +232,8 @@ static void padding_is_added_and_removed_by_a_like_member(void)
 	serving = 6;
 	EXPECT(finish_run(&run), CKR_DEVICE_ERROR);
 	tokens[2].habits.variant = 0;
-	for (int i = 0; i < NODES_MAX; i++) { /* b finds a wrong padding, whenever its turn comes first */
+	/* b finds a wrong padding, whenever its turn comes first */
+	for (int i = 0; i < NODES_MAX; i++) {
 		begin_on_a(&run, &cbc_pad, true, SIZE + 16);
 		serving = 6;
 		EXPECT(finish_run(&run), CKR_OK);
@@ -283,7 +297,8 @@ static void dual_function_is_bound_to_its_output(void)
 	module_stop();
 }
 
-static CK_RV crypt_long(CK_MECHANISM *mechanism, bool decrypts, CK_BYTE *in, CK_ULONG size, CK_BYTE *out, CK_ULONG *made)
+static CK_RV crypt_long(CK_MECHANISM *mechanism, bool decrypts, CK_BYTE *in, CK_ULONG size,
+                        CK_BYTE *out, CK_ULONG *made)
 {
 	*made = LONG_SIZE + 16;
 	EXPECT((decrypts ? C_DecryptInit : C_EncryptInit)(session, mechanism, key), CKR_OK);
@@ -292,7 +307,8 @@ static CK_RV crypt_long(CK_MECHANISM *mechanism, bool decrypts, CK_BYTE *in, CK_
 
 static void long_call_has_the_output_of_one_token(void)
 {
-	CK_BYTE *plain = long_data(LONG_SIZE), *cipher = malloc(LONG_SIZE + 16), *out = malloc(LONG_SIZE + 16);
+	CK_BYTE *plain = long_data(LONG_SIZE), *cipher = malloc(LONG_SIZE + 16),
+		*out = malloc(LONG_SIZE + 16);
 	CK_ULONG size, made;
 	start_members(0, 0, 0);
 	takes_turns = true;
@@ -327,7 +343,9 @@ static void token_that_counts_otherwise_does_the_operation_itself(void)
 	CHECK_EQUAL(size, LONG_SIZE);
 	tokens[0].counts_first = false;
 	CK_AES_CTR_PARAMS moved = { 128, { [11] = 5, 1, 2, 3, 4 } };
-	EXPECT(crypt_long(&(CK_MECHANISM){ CKM_AES_CTR, &moved, sizeof moved }, true, cipher, size, cipher, &size), CKR_OK);
+	EXPECT(crypt_long(&(CK_MECHANISM){ CKM_AES_CTR, &moved, sizeof moved }, true, cipher, size,
+	                  cipher, &size),
+	       CKR_OK);
 	CU_ASSERT(memcmp(cipher, plain, LONG_SIZE) == 0);
 	free(plain);
 	free(cipher);
@@ -351,9 +369,14 @@ static void iv_of_a_lost_token_is_taken_back(void)
 	module_stop();
 }
 
-TESTS("pkcs11: unlike members", SAY(operation_continues_on_a_like_member), SAY(operation_returns_to_its_member_among_unlike_ones),
-	SAY(operation_fails_if_only_unlike_members_serve), SAY(member_that_returns_with_another_token_does_not_continue),
-	SAY(output_of_less_than_a_block_binds_the_operation), SAY(padding_is_added_and_removed_by_a_like_member),
-	SAY(replay_is_compared_when_its_output_comes_late), SAY(replay_with_a_shorter_result_fails), SAY(restored_state_is_bound_to_its_output),
-	SAY(dual_function_is_bound_to_its_output), SAY(long_call_has_the_output_of_one_token),
-	SAY(token_that_counts_otherwise_does_the_operation_itself), SAY(iv_of_a_lost_token_is_taken_back))
+TESTS("pkcs11: unlike members", SAY(operation_continues_on_a_like_member),
+      SAY(operation_returns_to_its_member_among_unlike_ones),
+      SAY(operation_fails_if_only_unlike_members_serve),
+      SAY(member_that_returns_with_another_token_does_not_continue),
+      SAY(output_of_less_than_a_block_binds_the_operation),
+      SAY(padding_is_added_and_removed_by_a_like_member),
+      SAY(replay_is_compared_when_its_output_comes_late), SAY(replay_with_a_shorter_result_fails),
+      SAY(restored_state_is_bound_to_its_output), SAY(dual_function_is_bound_to_its_output),
+      SAY(long_call_has_the_output_of_one_token),
+      SAY(token_that_counts_otherwise_does_the_operation_itself),
+      SAY(iv_of_a_lost_token_is_taken_back))

@@ -1,4 +1,5 @@
-/* The functions of PKCS#11 3.2, and its requests in a cluster where not every member can serve them. */
+/* The functions of PKCS#11 3.2, and its requests in a cluster where not every member can serve
+ * them. */
 #include "ha/demand.h"
 #include "tests/unit/pkcs11/module.h"
 #include <stdio.h>
@@ -7,7 +8,8 @@
 #define CIPHERTEXT_SIZE 1088 /* ML-KEM-768 */
 #define SIGNATURE_SIZE 3309  /* ML-DSA-65 */
 
-static CK_MECHANISM hmac = { CKM_SHA256_HMAC, NULL, 0 }, ml_kem = { CKM_ML_KEM, NULL, 0 }, ml_dsa = { CKM_ML_DSA, NULL, 0 };
+static CK_MECHANISM hmac = { CKM_SHA256_HMAC, NULL, 0 }, ml_kem = { CKM_ML_KEM, NULL, 0 },
+		    ml_dsa = { CKM_ML_DSA, NULL, 0 };
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
 static CK_BYTE data[] = "two parts", out[4096];
 
@@ -18,18 +20,27 @@ static struct node {
 	atomic_uint requests; /* only those that need a token with these mechanisms */
 } nodes[NODES_MAX];
 static atomic_bool omits_parameter_set; /* in the briefs of new keys */
-static struct { size_t size; uint8_t last; uint8_t aad; } unwrapped; /* from the last UnwrapKey */
+static struct {
+	size_t size;
+	uint8_t last;
+	uint8_t aad;
+} unwrapped; /* from the last UnwrapKey */
 
 static void add_mechanisms(struct fake_call *call, Craton__MechanismListReply *body)
 {
 	static const CK_ULONG added[][2] = {
-		{ CKM_ML_KEM_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR }, { CKM_ML_KEM, CKF_ENCAPSULATE | CKF_DECAPSULATE },
-		{ CKM_ML_DSA_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR }, { CKM_ML_DSA, CKF_SIGN | CKF_VERIFY },
+		{ CKM_ML_KEM_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR },
+		{ CKM_ML_KEM, CKF_ENCAPSULATE | CKF_DECAPSULATE },
+		{ CKM_ML_DSA_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR },
+		{ CKM_ML_DSA, CKF_SIGN | CKF_VERIFY },
 	};
-	Craton__MechanismInfo **list = fake_alloc(call, (body->n_list + COUNT(added)) * sizeof(Craton__MechanismInfo *));
+	Craton__MechanismInfo **list =
+		fake_alloc(call, (body->n_list + COUNT(added)) * sizeof(Craton__MechanismInfo *));
 	for (size_t i = 0; i < body->n_list; i++) {
 		list[i] = body->list[i];
-		list[i]->flags |= list[i]->type == CKM_AES_GCM ? CKF_UNWRAP : list[i]->type == CKM_RSA_PKCS ? CKF_ENCAPSULATE : 0;
+		list[i]->flags |= list[i]->type == CKM_AES_GCM    ? CKF_UNWRAP
+		                  : list[i]->type == CKM_RSA_PKCS ? CKF_ENCAPSULATE
+		                                                  : 0;
 	}
 	for (size_t i = 0; i < COUNT(added); i++) {
 		Craton__MechanismInfo *info = list[body->n_list++] = fake_alloc(call, sizeof *info);
@@ -45,37 +56,50 @@ static void answer_kem(struct fake_call *call, const Craton__Request *request, C
 	bool encapsulates = request->body_case == BODY(ENCAPSULATE_KEY);
 	Craton__Request derivation = *request;
 	Craton__DeriveKey body = CRATON__DERIVE_KEY__INIT;
-	body.base_key = encapsulates ? request->encapsulate_key->public_key : request->decapsulate_key->private_key;
-	body.mechanism = encapsulates ? request->encapsulate_key->mechanism : request->decapsulate_key->mechanism;
-	body.attributes = encapsulates ? request->encapsulate_key->attributes : request->decapsulate_key->attributes;
-	body.n_attributes = encapsulates ? request->encapsulate_key->n_attributes : request->decapsulate_key->n_attributes;
+	body.base_key = encapsulates ? request->encapsulate_key->public_key
+	                             : request->decapsulate_key->private_key;
+	body.mechanism = encapsulates ? request->encapsulate_key->mechanism
+	                              : request->decapsulate_key->mechanism;
+	body.attributes = encapsulates ? request->encapsulate_key->attributes
+	                               : request->decapsulate_key->attributes;
+	body.n_attributes = encapsulates ? request->encapsulate_key->n_attributes
+	                                 : request->decapsulate_key->n_attributes;
 	derivation.body_case = BODY(DERIVE_KEY);
 	derivation.derive_key = &body;
 	toy_answer(&module.toy, call, &derivation, reply);
 	if (encapsulates && reply->body_case == CRATON__REPLY__BODY_CREATED)
-		reply->created->ciphertext = (ProtobufCBinaryData){ CIPHERTEXT_SIZE, memset(fake_alloc(call, CIPHERTEXT_SIZE), 'c', CIPHERTEXT_SIZE) };
+		reply->created->ciphertext = (ProtobufCBinaryData){
+			CIPHERTEXT_SIZE,
+			memset(fake_alloc(call, CIPHERTEXT_SIZE), 'c', CIPHERTEXT_SIZE)
+		};
 }
 
 static bool needs_new_token(const Craton__Request *request)
 {
 	if (request->body_case == BODY(CRYPT))
 		return request->crypt->mechanism && request->crypt->mechanism->type == CKM_ML_DSA;
-	return request->body_case == BODY(ENCAPSULATE_KEY) || request->body_case == BODY(DECAPSULATE_KEY) || request->body_case == BODY(GENERATE_KEY_PAIR);
+	return request->body_case == BODY(ENCAPSULATE_KEY) ||
+	       request->body_case == BODY(DECAPSULATE_KEY) ||
+	       request->body_case == BODY(GENERATE_KEY_PAIR);
 }
 
-static void answer_node(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+static void answer_node(void *context, struct fake_call *call, const Craton__Request *request,
+                        Craton__Reply *reply)
 {
 	struct node *node = context;
 	node->requests += needs_new_token(request);
 	if (needs_new_token(request) && (node->is_outdated || node->is_unable))
-		reply->fault = node->is_outdated ? CRATON__FAULT__FAULT_MALFORMED : CRATON__FAULT__FAULT_UNABLE;
-	else if (request->body_case == BODY(ENCAPSULATE_KEY) || request->body_case == BODY(DECAPSULATE_KEY))
+		reply->fault = node->is_outdated ? CRATON__FAULT__FAULT_MALFORMED
+		                                 : CRATON__FAULT__FAULT_UNABLE;
+	else if (request->body_case == BODY(ENCAPSULATE_KEY) ||
+	         request->body_case == BODY(DECAPSULATE_KEY))
 		answer_kem(call, request, reply);
 	else
 		toy_answer(&module.toy, call, request, reply);
 	if (reply->body_case == CRATON__REPLY__BODY_MECHANISM_LIST && !node->is_outdated)
 		add_mechanisms(call, reply->mechanism_list);
-	if (reply->body_case == CRATON__REPLY__BODY_CREATED && reply->created->n_list && omits_parameter_set)
+	if (reply->body_case == CRATON__REPLY__BODY_CREATED && reply->created->n_list &&
+	    omits_parameter_set)
 		reply->created->list[0]->n_attributes--; /* the list is sorted by type */
 	if (request->body_case == BODY(UNWRAP_KEY)) {
 		unwrapped.size = request->unwrap_key->wrapped.len;
@@ -121,14 +145,17 @@ static struct pair make_pair(CK_SESSION_HANDLE s, CK_MECHANISM_TYPE generation)
 	struct pair pair = { 0, 0 };
 	CK_ULONG set = CKP_ML_KEM_768; /* CKP_ML_DSA_65 has the same value */
 	CK_ATTRIBUTE wanted[] = { { CKA_PARAMETER_SET, &set, sizeof set }, { CKA_TOKEN, &yes, 1 } };
-	EXPECT(C_GenerateKeyPair(s, &(CK_MECHANISM){ generation, NULL, 0 }, wanted, 2, wanted, 2, &pair.public_key, &pair.private_key), CKR_OK);
+	EXPECT(C_GenerateKeyPair(s, &(CK_MECHANISM){ generation, NULL, 0 }, wanted, 2, wanted, 2,
+	                         &pair.public_key, &pair.private_key),
+	       CKR_OK);
 	return pair;
 }
 
 static CK_RV encapsulate_with(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE public_key)
 {
 	CK_OBJECT_HANDLE key;
-	return C_EncapsulateKey(s, &ml_kem, public_key, NULL, 0, out, &(CK_ULONG){ sizeof out }, &key);
+	return C_EncapsulateKey(s, &ml_kem, public_key, NULL, 0, out, &(CK_ULONG){ sizeof out },
+	                        &key);
 }
 
 static CK_RV sign_with(CK_SESSION_HANDLE s, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
@@ -141,7 +168,9 @@ static CK_RV sign_with(CK_SESSION_HANDLE s, CK_MECHANISM *mechanism, CK_OBJECT_H
 static CK_OBJECT_HANDLE make_mac(CK_SESSION_HANDLE s)
 {
 	CK_OBJECT_HANDLE key = CK_INVALID_HANDLE;
-	EXPECT(C_GenerateKey(s, &(CK_MECHANISM){ CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 }, NULL, 0, &key), CKR_OK);
+	EXPECT(C_GenerateKey(s, &(CK_MECHANISM){ CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 }, NULL, 0,
+	                     &key),
+	       CKR_OK);
 	EXPECT(sign_with(s, &hmac, key), CKR_OK);
 	return key;
 }
@@ -161,14 +190,16 @@ static void list_of_3_2_is_complete_and_has_no_asynchronous_calls(void)
 		CU_ASSERT_PTR_NOT_NULL(functions[i]);
 	EXPECT(list->C_GetInfo(&info), CKR_OK);
 	CHECK_EQUAL(100 * info.cryptokiVersion.major + info.cryptokiVersion.minor, 302);
-	EXPECT(list->C_OpenSession(SLOT, RO | CKF_ASYNC_SESSION, NULL, NULL, &other), CKR_SESSION_ASYNC_NOT_SUPPORTED);
+	EXPECT(list->C_OpenSession(SLOT, RO | CKF_ASYNC_SESSION, NULL, NULL, &other),
+	       CKR_SESSION_ASYNC_NOT_SUPPORTED);
 	EXPECT(list->C_OpenSession(SLOT, RO, NULL, NULL, &other), CKR_OK);
 	EXPECT(C_OpenSession(SLOT, RO | CKF_ASYNC_SESSION, NULL, NULL, &other), CKR_OK);
 	EXPECT(list->C_AsyncComplete(s, BYTES("C_Sign"), NULL), CKR_FUNCTION_NOT_SUPPORTED);
 	EXPECT(list->C_AsyncGetID(s, BYTES("C_Sign"), &other), CKR_FUNCTION_NOT_SUPPORTED);
 	EXPECT(list->C_AsyncJoin(77777, BYTES("C_Sign"), 1, NULL, 0), CKR_SESSION_HANDLE_INVALID);
 	EXPECT(list->C_GetSessionValidationFlags(s, 2, &flags), CKR_ARGUMENTS_BAD);
-	EXPECT(list->C_GetSessionValidationFlags(s, CKS_LAST_VALIDATION_OK, NULL), CKR_ARGUMENTS_BAD);
+	EXPECT(list->C_GetSessionValidationFlags(s, CKS_LAST_VALIDATION_OK, NULL),
+	       CKR_ARGUMENTS_BAD);
 	EXPECT(list->C_GetSessionValidationFlags(s, CKS_LAST_VALIDATION_OK, &flags), CKR_OK);
 	CHECK_EQUAL(flags, 0);
 	module_stop();
@@ -238,8 +269,14 @@ static void authenticated_wrapping_keeps_the_tag_apart(void)
 	CK_SESSION_HANDLE s = start_cluster("n");
 	CK_OBJECT_HANDLE with = make_aes(s, true, "with"), key = make_aes(s, true, "key"), back;
 	CK_BYTE iv[12] = { 7 }, tag[16] = { 0 }, before[12] = { 7 };
-	CK_GCM_MESSAGE_PARAMS gcm = { .pIv = iv, .ulIvLen = 12, .ulIvFixedBits = 8, .ivGenerator = CKG_GENERATE, .pTag = tag, .ulTagBits = 128 };
-	CK_MECHANISM mechanism = { CKM_AES_GCM, &gcm, sizeof gcm }, plain = { CKM_AES_KEY_WRAP, NULL, 0 };
+	CK_GCM_MESSAGE_PARAMS gcm = { .pIv = iv,
+		                      .ulIvLen = 12,
+		                      .ulIvFixedBits = 8,
+		                      .ivGenerator = CKG_GENERATE,
+		                      .pTag = tag,
+		                      .ulTagBits = 128 };
+	CK_MECHANISM mechanism = { CKM_AES_GCM, &gcm, sizeof gcm },
+		     plain = { CKM_AES_KEY_WRAP, NULL, 0 };
 	CK_ULONG size = 0;
 	EXPECT(C_WrapKeyAuthenticated(s, &mechanism, with, key, data, 3, NULL, &size), CKR_OK);
 	CHECK_EQUAL(size, TOY_WRAPPED_SIZE - sizeof tag);
@@ -247,16 +284,21 @@ static void authenticated_wrapping_keeps_the_tag_apart(void)
 	CU_ASSERT(iv[0] == 7 && memcmp(iv, before, sizeof iv) != 0);
 	CHECK_EQUAL(tag[0], 2); /* the toy ends a wrapped key with the key's id */
 	tag[15] = 99;
-	EXPECT(C_UnwrapKeyAuthenticated(s, &mechanism, with, out, size, NULL, 0, data, 3, &back), CKR_OK);
+	EXPECT(C_UnwrapKeyAuthenticated(s, &mechanism, with, out, size, NULL, 0, data, 3, &back),
+	       CKR_OK);
 	CHECK_EQUAL(unwrapped.size, TOY_WRAPPED_SIZE);
 	CHECK_EQUAL(unwrapped.last, 99);
 	CHECK_EQUAL(unwrapped.aad, data[0]);
-	EXPECT(C_WrapKeyAuthenticated(s, &plain, with, key, NULL, 0, out, &size), CKR_MECHANISM_INVALID);
-	EXPECT(C_WrapKeyAuthenticated(s, &mechanism, with, key, NULL, 3, out, &size), CKR_ARGUMENTS_BAD);
+	EXPECT(C_WrapKeyAuthenticated(s, &plain, with, key, NULL, 0, out, &size),
+	       CKR_MECHANISM_INVALID);
+	EXPECT(C_WrapKeyAuthenticated(s, &mechanism, with, key, NULL, 3, out, &size),
+	       CKR_ARGUMENTS_BAD);
 	gcm.ivGenerator = CKG_GENERATE_COUNTER;
-	EXPECT(C_WrapKeyAuthenticated(s, &mechanism, with, key, NULL, 0, out, &size), CKR_MECHANISM_PARAM_INVALID);
+	EXPECT(C_WrapKeyAuthenticated(s, &mechanism, with, key, NULL, 0, out, &size),
+	       CKR_MECHANISM_PARAM_INVALID);
 	gcm.ulTagBits = 0;
-	EXPECT(C_UnwrapKeyAuthenticated(s, &mechanism, with, out, size, NULL, 0, data, 3, &back), CKR_MECHANISM_PARAM_INVALID);
+	EXPECT(C_UnwrapKeyAuthenticated(s, &mechanism, with, out, size, NULL, 0, data, 3, &back),
+	       CKR_MECHANISM_PARAM_INVALID);
 	module_stop();
 }
 
@@ -272,7 +314,8 @@ static void length_of_a_ciphertext_costs_no_request_and_no_key(void)
 	EXPECT(C_EncapsulateKey(s, &ml_kem, pair.public_key, NULL, 0, NULL, &size, &key), CKR_OK);
 	CHECK_EQUAL(size, CIPHERTEXT_SIZE);
 	size--;
-	EXPECT(C_EncapsulateKey(s, &ml_kem, pair.public_key, NULL, 0, out, &size, &key), CKR_BUFFER_TOO_SMALL);
+	EXPECT(C_EncapsulateKey(s, &ml_kem, pair.public_key, NULL, 0, out, &size, &key),
+	       CKR_BUFFER_TOO_SMALL);
 	CHECK_EQUAL(module_requests(), before);
 	CHECK_EQUAL(key, CK_INVALID_HANDLE);
 	EXPECT(C_EncapsulateKey(s, &ml_kem, pair.public_key, NULL, 0, out, &size, &key), CKR_OK);
@@ -294,12 +337,20 @@ static void encapsulation_checks_key_mechanism_and_session(void)
 	CK_ULONG size = sizeof out;
 	EXPECT(encapsulate_with(s, make_aes(s, false, "aes")), CKR_KEY_TYPE_INCONSISTENT);
 	EXPECT(encapsulate_with(s, 77777), CKR_KEY_HANDLE_INVALID);
-	EXPECT(C_EncapsulateKey(s, &(CK_MECHANISM){ CKM_RSA_PKCS, NULL, 0 }, pair.public_key, NULL, 0, out, &size, &key), CKR_MECHANISM_INVALID);
-	EXPECT(C_EncapsulateKey(s, &ml_kem, pair.public_key, NULL, 0, out, NULL, &key), CKR_ARGUMENTS_BAD);
-	EXPECT(C_EncapsulateKey(s, &ml_kem, pair.public_key, NULL, 0, out, &size, NULL), CKR_ARGUMENTS_BAD);
-	EXPECT(C_EncapsulateKey(open_session(RO), &ml_kem, pair.public_key, &stored, 1, out, &size, &key), CKR_SESSION_READ_ONLY);
-	EXPECT(C_DecapsulateKey(s, &ml_kem, 77777, NULL, 0, out, CIPHERTEXT_SIZE, &key), CKR_UNWRAPPING_KEY_HANDLE_INVALID);
-	EXPECT(C_DecapsulateKey(s, &ml_kem, pair.private_key, NULL, 0, out, sizeof out, &key), CKR_WRAPPED_KEY_LEN_RANGE);
+	EXPECT(C_EncapsulateKey(s, &(CK_MECHANISM){ CKM_RSA_PKCS, NULL, 0 }, pair.public_key, NULL,
+	                        0, out, &size, &key),
+	       CKR_MECHANISM_INVALID);
+	EXPECT(C_EncapsulateKey(s, &ml_kem, pair.public_key, NULL, 0, out, NULL, &key),
+	       CKR_ARGUMENTS_BAD);
+	EXPECT(C_EncapsulateKey(s, &ml_kem, pair.public_key, NULL, 0, out, &size, NULL),
+	       CKR_ARGUMENTS_BAD);
+	EXPECT(C_EncapsulateKey(open_session(RO), &ml_kem, pair.public_key, &stored, 1, out, &size,
+	                        &key),
+	       CKR_SESSION_READ_ONLY);
+	EXPECT(C_DecapsulateKey(s, &ml_kem, 77777, NULL, 0, out, CIPHERTEXT_SIZE, &key),
+	       CKR_UNWRAPPING_KEY_HANDLE_INVALID);
+	EXPECT(C_DecapsulateKey(s, &ml_kem, pair.private_key, NULL, 0, out, sizeof out, &key),
+	       CKR_WRAPPED_KEY_LEN_RANGE);
 	EXPECT(C_SetAttributeValue(s, pair.public_key, &forbidden, 1), CKR_OK);
 	EXPECT(encapsulate_with(s, pair.public_key), CKR_KEY_FUNCTION_NOT_PERMITTED);
 	module_stop();
@@ -326,11 +377,15 @@ static void search_compares_a_seed_with_its_leading_zeros(void)
 	CK_SESSION_HANDLE s = module_start();
 	CK_ULONG class = CKO_PRIVATE_KEY, type = CKK_ML_DSA, count = 1;
 	CK_BYTE seed[32] = { 0, 1 };
-	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class }, { CKA_KEY_TYPE, &type, sizeof type }, { CKA_SEED, seed, sizeof seed },
-		{ CKA_EXTRACTABLE, &yes, 1 }, { CKA_SENSITIVE, &no, 1 } };
+	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class },
+		                  { CKA_KEY_TYPE, &type, sizeof type },
+		                  { CKA_SEED, seed, sizeof seed },
+		                  { CKA_EXTRACTABLE, &yes, 1 },
+		                  { CKA_SENSITIVE, &no, 1 } };
 	CK_OBJECT_HANDLE key;
 	EXPECT(C_CreateObject(s, wanted, COUNT(wanted), &key), CKR_OK);
-	EXPECT(C_FindObjectsInit(s, &(CK_ATTRIBUTE){ CKA_SEED, seed + 1, sizeof seed - 1 }, 1), CKR_OK);
+	EXPECT(C_FindObjectsInit(s, &(CK_ATTRIBUTE){ CKA_SEED, seed + 1, sizeof seed - 1 }, 1),
+	       CKR_OK);
 	EXPECT(C_FindObjects(s, &key, 1, &count), CKR_OK);
 	CHECK_EQUAL(module.toy.reads, 1);
 	CHECK_EQUAL(count, 0);
@@ -342,7 +397,8 @@ static void search_compares_a_seed_with_its_leading_zeros(void)
 static void outdated_members_get_no_post_quantum_request(void)
 {
 	CK_SESSION_HANDLE s = start_cluster("ono");
-	struct pair kem = make_pair(s, CKM_ML_KEM_KEY_PAIR_GEN), dsa = make_pair(s, CKM_ML_DSA_KEY_PAIR_GEN);
+	struct pair kem = make_pair(s, CKM_ML_KEM_KEY_PAIR_GEN),
+		    dsa = make_pair(s, CKM_ML_DSA_KEY_PAIR_GEN);
 	for (int i = 0; i < 6; i++) {
 		EXPECT(encapsulate_with(s, kem.public_key), CKR_OK);
 		EXPECT(sign_with(s, &ml_dsa, dsa.private_key), CKR_OK);
@@ -357,7 +413,8 @@ static void outdated_member_serves_reads_at_once_and_keys_after_its_upgrade(void
 	CK_SESSION_HANDLE s = start_cluster("on");
 	struct pair pair = make_pair(s, CKM_ML_DSA_KEY_PAIR_GEN);
 	node_stop(1);
-	EXPECT(C_GetAttributeValue(s, pair.private_key, &(CK_ATTRIBUTE){ CKA_TOKEN, out, 1 }, 1), CKR_OK);
+	EXPECT(C_GetAttributeValue(s, pair.private_key, &(CK_ATTRIBUTE){ CKA_TOKEN, out, 1 }, 1),
+	       CKR_OK);
 	EXPECT(sign_with(s, &ml_dsa, pair.private_key), CKR_DEVICE_ERROR);
 	CHECK_EQUAL(nodes[0].requests, 0);
 	restart_node(0, 'n');
@@ -368,7 +425,8 @@ static void outdated_member_serves_reads_at_once_and_keys_after_its_upgrade(void
 static void idle_application_finds_the_mechanisms_of_upgraded_members(void)
 {
 	start_cluster("ooo");
-	EXPECT(C_GetMechanismInfo(SLOT, CKM_ML_DSA, &(CK_MECHANISM_INFO){ 0 }), CKR_MECHANISM_INVALID);
+	EXPECT(C_GetMechanismInfo(SLOT, CKM_ML_DSA, &(CK_MECHANISM_INFO){ 0 }),
+	       CKR_MECHANISM_INVALID);
 	restart_node(0, 'n');
 	restart_node(1, 'n');
 	stepped_clock_advance(10000); /* the library's mechanism list expires */
@@ -381,7 +439,9 @@ static void outdated_cluster_refuses_at_once_and_gets_no_seed(void)
 	CK_SESSION_HANDLE s = start_cluster("ooo");
 	CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
 	CK_KEY_TYPE type = CKK_ML_DSA;
-	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class }, { CKA_KEY_TYPE, &type, sizeof type }, { CKA_SEED, out, 32 } };
+	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class },
+		                  { CKA_KEY_TYPE, &type, sizeof type },
+		                  { CKA_SEED, out, 32 } };
 	CK_OBJECT_HANDLE key;
 	node_stop(2);
 	EXPECT(encapsulate_with(s, make_aes(s, false, "aes")), CKR_MECHANISM_INVALID);
@@ -413,10 +473,16 @@ static void unable_member_is_tried_last_for_a_while(void)
 	module_stop();
 }
 
-TESTS("pkcs11 version_3_2", SAY(list_of_3_2_is_complete_and_has_no_asynchronous_calls), SAY(verification_keeps_a_copy_of_its_signature),
-	SAY(both_kinds_of_verification_share_one_operation), SAY(wrong_arguments_end_a_verification), SAY(authenticated_wrapping_keeps_the_tag_apart),
-	SAY(length_of_a_ciphertext_costs_no_request_and_no_key), SAY(encapsulation_checks_key_mechanism_and_session),
-	SAY(ml_dsa_tells_its_length_at_once_and_takes_long_messages), SAY(search_compares_a_seed_with_its_leading_zeros),
-	SAY(outdated_members_get_no_post_quantum_request),
-	SAY(outdated_member_serves_reads_at_once_and_keys_after_its_upgrade), SAY(outdated_cluster_refuses_at_once_and_gets_no_seed),
-	SAY(idle_application_finds_the_mechanisms_of_upgraded_members), SAY(unable_member_is_tried_last_for_a_while))
+TESTS("pkcs11 version_3_2", SAY(list_of_3_2_is_complete_and_has_no_asynchronous_calls),
+      SAY(verification_keeps_a_copy_of_its_signature),
+      SAY(both_kinds_of_verification_share_one_operation), SAY(wrong_arguments_end_a_verification),
+      SAY(authenticated_wrapping_keeps_the_tag_apart),
+      SAY(length_of_a_ciphertext_costs_no_request_and_no_key),
+      SAY(encapsulation_checks_key_mechanism_and_session),
+      SAY(ml_dsa_tells_its_length_at_once_and_takes_long_messages),
+      SAY(search_compares_a_seed_with_its_leading_zeros),
+      SAY(outdated_members_get_no_post_quantum_request),
+      SAY(outdated_member_serves_reads_at_once_and_keys_after_its_upgrade),
+      SAY(outdated_cluster_refuses_at_once_and_gets_no_seed),
+      SAY(idle_application_finds_the_mechanisms_of_upgraded_members),
+      SAY(unable_member_is_tried_last_for_a_while))

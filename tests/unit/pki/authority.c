@@ -1,4 +1,5 @@
-/* pki/ with its own authority and with a company's, which the openssl command makes. Each case runs in an empty folder. */
+/* pki/ with its own authority and with a company's, which the openssl command makes. Each case runs
+ * in an empty folder. */
 #include "pki/authority.h"
 #include "base/array.h"
 #include "pki/csr.h"
@@ -17,7 +18,8 @@ static const struct identity node_a = { IDENTITY_NODE, "a" };
 
 static void run_shell(const char *command)
 {
-	CU_ASSERT_EQUAL_FATAL(system(command), 0); /* NOLINT(cert-env33-c): the commands are constants of this file */
+	/* NOLINTNEXTLINE(cert-env33-c): the commands are constants of this file */
+	CU_ASSERT_EQUAL_FATAL(system(command), 0);
 }
 
 static void make_top(void)
@@ -57,22 +59,30 @@ static unsigned read_mode(const char *path)
 	return stat(path, &status) == 0 ? status.st_mode & 0777 : 0;
 }
 
-/* root.pem for 30 days, and an intermediate for 90 days in ca/, whose authority.pem also has an unrelated root. */
+/* root.pem for 30 days, and an intermediate for 90 days in ca/, whose authority.pem also has an
+ * unrelated root. */
 static void make_company(const char *key_options)
 {
 	setenv("KEY", key_options, 1);
-	run_shell("exec 2>log && mkdir ca && openssl req -x509 " P256 " -noenc -subj /CN=other -keyout other.key -out other.pem &&"
-	          "openssl req -x509 " P256 " -noenc -days 30 -subj /CN=root -keyout root.key -out root.pem &&"
-	          "openssl req -x509 $KEY -noenc -days 90 -subj /CN=issuing -CA root.pem -CAkey root.key -keyout ca/authority.key -out issuing.pem &&"
+	run_shell("exec 2>log && mkdir ca && openssl req -x509 " P256
+	          " -noenc -subj /CN=other -keyout other.key -out other.pem &&"
+	          "openssl req -x509 " P256
+	          " -noenc -days 30 -subj /CN=root -keyout root.key -out root.pem &&"
+	          "openssl req -x509 $KEY -noenc -days 90 -subj /CN=issuing -CA root.pem -CAkey "
+	          "root.key -keyout ca/authority.key -out issuing.pem &&"
 	          "cat other.pem issuing.pem root.pem >ca/authority.pem");
 }
 
-static struct pki_description issue_and_load(const struct authority *authority, const struct identity *identity, const char *trusted_file)
+static struct pki_description issue_and_load(const struct authority *authority,
+                                             const struct identity *identity,
+                                             const char *trusted_file)
 {
 	struct pki_description description = { .not_after_s = 0 };
 	pki_certificates *chain = NULL;
 	struct tls *tls = NULL;
-	CU_ASSERT_EQUAL_FATAL(authority_issue_files(authority, identity, 0, "a.pem", "a.key", &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		authority_issue_files(authority, identity, 0, "a.pem", "a.key", &complaint),
+		ERR_OK);
 	CHECK_EQUAL(tls_create(trusted_file, "a.pem", "a.key", identity, &tls, &complaint), ERR_OK);
 	tls_destroy(tls);
 	CU_ASSERT_EQUAL_FATAL(pki_certificates_read("a.pem", &chain, &complaint), ERR_OK);
@@ -93,7 +103,8 @@ static void new_authority_issues_for_the_longest_name(void)
 	struct identity identity = { .kind = IDENTITY_CLIENT };
 	memset(identity.name, 'n', IDENTITY_NAME_MAX);
 	CU_ASSERT_EQUAL_FATAL(authority_create(&files, NULL, &authority, &complaint), ERR_OK);
-	struct pki_description description = issue_and_load(&authority, &identity, files.certificates);
+	struct pki_description description = issue_and_load(&authority, &identity,
+	                                                    files.certificates);
 	authority_close(&authority);
 	CU_ASSERT_STRING_EQUAL(description.identity.name, identity.name);
 	CHECK_EQUAL(count_days_left(&description), AUTHORITY_ISSUE_DAYS);
@@ -106,14 +117,17 @@ static void new_authority_issues_for_the_longest_name(void)
 		snprintf(hash + 2 * i, 3, "%02x", description.key.hashes[0][i]);
 	setenv("HASH", hash, 1);
 	setenv("SERIAL", description.serial, 1);
-	run_shell("openssl pkey -in a.key -pubout -outform der | sha256sum | grep -q $HASH && openssl x509 -in a.pem -noout -serial | grep -qx serial=$SERIAL");
+	run_shell("openssl pkey -in a.key -pubout -outform der | sha256sum | grep -q $HASH && "
+	          "openssl x509 -in a.pem -noout -serial | grep -qx serial=$SERIAL");
 }
 
 static void repeated_creation_keeps_key_and_certificate(void)
 {
 	struct authority_files files = enter_new_folder();
-	static const char *const steps[] = { "cp ca/authority.key first.key && rm ca/authority.pem", "cp ca/authority.pem second.pem",
-		                             "cmp first.key ca/authority.key && cmp second.pem ca/authority.pem && rm ca/authority.key" };
+	static const char *const steps[] = { "cp ca/authority.key first.key && rm ca/authority.pem",
+		                             "cp ca/authority.pem second.pem",
+		                             "cmp first.key ca/authority.key && cmp second.pem "
+		                             "ca/authority.pem && rm ca/authority.key" };
 	struct authority authority;
 	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
 		CHECK_EQUAL(authority_create(&files, NULL, &authority, &complaint), ERR_OK);
@@ -132,9 +146,11 @@ static void intermediate_of_any_key_type_issues_chain_that_ends_with_its_root(vo
 		struct authority authority;
 		make_company(keys[i]);
 		CU_ASSERT_EQUAL_FATAL(authority_open(&files, NULL, &authority, &complaint), ERR_OK);
-		struct pki_description description = issue_and_load(&authority, &node_a, "root.pem");
+		struct pki_description description = issue_and_load(&authority, &node_a,
+		                                                    "root.pem");
 		authority_close(&authority);
-		run_shell("openssl x509 -in a.pem -noout -issuer -nameopt RFC2253 | grep -qx issuer=CN=issuing");
+		run_shell("openssl x509 -in a.pem -noout -issuer -nameopt RFC2253 | grep -qx "
+		          "issuer=CN=issuing");
 		CHECK_EQUAL(count_days_left(&description), 30);
 	}
 }
@@ -145,8 +161,10 @@ static void unusable_authority_is_refused_with_its_cause(void)
 	struct authority authority;
 	make_company(P256);
 	run_shell("cp root.pem ca/authority.pem");
-	check_complaint(authority_open(&files, NULL, &authority, &complaint), "belongs to no certificate");
-	run_shell("openssl req -x509 -key ca/authority.key -subj /CN=leaf -addext basicConstraints=CA:FALSE -config /dev/null >>ca/authority.pem");
+	check_complaint(authority_open(&files, NULL, &authority, &complaint),
+	                "belongs to no certificate");
+	run_shell("openssl req -x509 -key ca/authority.key -subj /CN=leaf -addext "
+	          "basicConstraints=CA:FALSE -config /dev/null >>ca/authority.pem");
 	check_complaint(authority_open(&files, NULL, &authority, &complaint), "cannot issue");
 }
 
@@ -167,8 +185,10 @@ static void encrypted_key_opens_with_its_passphrase_only(void)
 	struct authority_files files = enter_new_folder();
 	struct authority authority;
 	make_company(P256);
-	run_shell("echo right >right && echo wrong >wrong && openssl pkey -in ca/authority.key -aes256 -passout file:right -out k && mv k ca/authority.key");
-	check_complaint(authority_open(&files, "wrong", &authority, &complaint), "passphrase is wrong");
+	run_shell("echo right >right && echo wrong >wrong && openssl pkey -in ca/authority.key "
+	          "-aes256 -passout file:right -out k && mv k ca/authority.key");
+	check_complaint(authority_open(&files, "wrong", &authority, &complaint),
+	                "passphrase is wrong");
 	CHECK_EQUAL(authority_open(&files, "right", &authority, &complaint), ERR_OK);
 	authority_close(&authority);
 	run_shell("printf '\\357\\273\\277right\\r\\n\\r\\n' >windows");
@@ -176,7 +196,8 @@ static void encrypted_key_opens_with_its_passphrase_only(void)
 	authority_close(&authority);
 }
 
-static enum err verify_file(const char *path, const char *trusted_file, const struct identity *expected)
+static enum err verify_file(const char *path, const char *trusted_file,
+                            const struct identity *expected)
 {
 	pki_certificates *chain = NULL, *trusted = NULL;
 	CU_ASSERT_EQUAL_FATAL(pki_certificates_read(path, &chain, &complaint), ERR_OK);
@@ -191,15 +212,22 @@ static void chain_is_verified_for_authority_identity_and_purpose(void)
 {
 	enter_new_folder();
 	make_company(P256);
-	run_shell("exec 2>log && for usage in serverAuth,clientAuth clientAuth; do openssl req -x509 " P256 " -noenc -subj /CN=a -CA issuing.pem "
-	          "-CAkey ca/authority.key -addext subjectAltName=URI:craton:node:a -addext extendedKeyUsage=$usage -keyout a.key -out $usage.pem; done &&"
-	          "mv serverAuth,clientAuth.pem a.pem && openssl x509 -in a.pem -outform der -out a.der &&"
-	          "(printf '\\357\\273\\277'; cat issuing.pem a.pem a.key | sed 's/$/\\r/') >windows.pem");
+	run_shell("exec 2>log && for usage in serverAuth,clientAuth clientAuth; do openssl req "
+	          "-x509 " P256 " -noenc -subj /CN=a -CA issuing.pem "
+	          "-CAkey ca/authority.key -addext subjectAltName=URI:craton:node:a -addext "
+	          "extendedKeyUsage=$usage -keyout a.key -out $usage.pem; done &&"
+	          "mv serverAuth,clientAuth.pem a.pem && openssl x509 -in a.pem -outform der -out "
+	          "a.der &&"
+	          "(printf '\\357\\273\\277'; cat issuing.pem a.pem a.key | sed 's/$/\\r/') "
+	          ">windows.pem");
 	CHECK_EQUAL(verify_file("a.der", "ca/authority.pem", &node_a), ERR_OK);
 	CHECK_EQUAL(verify_file("windows.pem", "root.pem", &node_a), ERR_OK);
 	check_complaint(verify_file("a.pem", "root.pem", &node_a), "intermediate");
-	check_complaint(verify_file("windows.pem", "other.pem", &node_a), "one of the cluster's authorities");
-	check_complaint(verify_file("a.pem", "ca/authority.pem", &(struct identity){ IDENTITY_NODE, "b" }), "not for craton:node:b");
+	check_complaint(verify_file("windows.pem", "other.pem", &node_a),
+	                "one of the cluster's authorities");
+	check_complaint(
+		verify_file("a.pem", "ca/authority.pem", &(struct identity){ IDENTITY_NODE, "b" }),
+		"not for craton:node:b");
 	check_complaint(verify_file("clientAuth.pem", "ca/authority.pem", &node_a), "serverAuth");
 	check_complaint(verify_file("root.pem", "root.pem", NULL), "exactly one Craton identity");
 }
@@ -212,13 +240,16 @@ static void request_gives_its_key_unless_weak_or_altered(void)
 	buf_init(&text, PKI_CSR_SIZE_MAX);
 	CU_ASSERT_EQUAL_FATAL(pki_key_create(&key, &complaint), ERR_OK);
 	CHECK_EQUAL(pki_csr_create(key, &node_a, &text, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(pki_csr_parse(text.data, text.size, "own", &public_key, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(pki_csr_parse(text.data, text.size, "own", &public_key, &complaint),
+	                      ERR_OK);
 	CHECK_EQUAL(EVP_PKEY_eq(key, public_key), 1);
 	EVP_PKEY_free(key);
 	EVP_PKEY_free(public_key);
 	buf_finish(&text);
-	run_shell("exec 2>log && openssl req -new -newkey ed25519 -noenc -subj /CN=original -keyout k -outform der -out good &&"
-	          "LC_ALL=C sed s/original/modified/ good >altered && openssl req -new -newkey rsa:1024 -noenc -subj /CN=x -keyout k -out weak");
+	run_shell("exec 2>log && openssl req -new -newkey ed25519 -noenc -subj /CN=original "
+	          "-keyout k -outform der -out good &&"
+	          "LC_ALL=C sed s/original/modified/ good >altered && openssl req -new -newkey "
+	          "rsa:1024 -noenc -subj /CN=x -keyout k -out weak");
 	CHECK_EQUAL(pki_csr_read("good", &public_key, &complaint), ERR_OK);
 	EVP_PKEY_free(public_key);
 	check_complaint(pki_csr_read("altered", &public_key, &complaint), "signature");
@@ -237,8 +268,10 @@ static void search_prefers_option_then_variable_then_settings_then_home(void)
 {
 	struct authority_files files = enter_new_folder();
 	CHECK_EQUAL(authority_find(NULL, NULL, &files, &complaint), ERR_NOT_FOUND);
-	run_shell("mkdir -p craton-authority given named application dev/authority && touch dev/authority/certificate.pem dev/authority/key.pem &&"
-	          "touch craton-authority/authority.pem given/authority.pem named/authority.pem application/authority.pem");
+	run_shell("mkdir -p craton-authority given named application dev/authority && touch "
+	          "dev/authority/certificate.pem dev/authority/key.pem &&"
+	          "touch craton-authority/authority.pem given/authority.pem named/authority.pem "
+	          "application/authority.pem");
 	check_found(NULL, "application/craton.conf", "/craton-authority/authority.key");
 	check_found(NULL, "dev/admin.conf", "dev/authority/key.pem");
 	check_found("dev/authority/", NULL, "dev/authority/key.pem");
@@ -257,22 +290,27 @@ static bool set_date(ASN1_TIME *date, const char *text)
 
 static void certificate_is_valid_only_between_two_readable_dates(void)
 {
-	static const char past[] = "20000101000000Z", future[] = "99991231235959Z", unreadable[] = "never";
+	static const char past[] = "20000101000000Z", future[] = "99991231235959Z",
+			  unreadable[] = "never";
 	static const struct {
 		const char *start, *end;
 		bool is_valid;
-	} periods[] = { { past, future, true }, { past, past, false }, { future, future, false }, { unreadable, future, false }, { past, unreadable, false } };
+	} periods[] = { { past, future, true },
+		        { past, past, false },
+		        { future, future, false },
+		        { unreadable, future, false },
+		        { past, unreadable, false } };
 	for (size_t i = 0; i < COUNT(periods); i++) {
 		X509 *certificate = X509_new();
-		CU_ASSERT_TRUE_FATAL(certificate && set_date(X509_getm_notBefore(certificate), periods[i].start) &&
+		CU_ASSERT_TRUE_FATAL(certificate &&
+		                     set_date(X509_getm_notBefore(certificate), periods[i].start) &&
 		                     set_date(X509_getm_notAfter(certificate), periods[i].end));
 		CHECK_EQUAL(pki_is_valid_now(certificate), periods[i].is_valid);
 		X509_free(certificate);
 	}
 }
 
-TESTS_WITH("pki authority", make_top, remove_top,
-           SAY(new_authority_issues_for_the_longest_name),
+TESTS_WITH("pki authority", make_top, remove_top, SAY(new_authority_issues_for_the_longest_name),
            SAY(repeated_creation_keeps_key_and_certificate),
            SAY(intermediate_of_any_key_type_issues_chain_that_ends_with_its_root),
            SAY(unusable_authority_is_refused_with_its_cause),

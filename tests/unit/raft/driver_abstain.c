@@ -1,4 +1,5 @@
-/* A node that has forgotten what it promised does not vote before that is safe: driver/abstain.c. */
+/* A node that has forgotten what it promised does not vote before that is safe:
+ * driver/abstain.c. */
 #include "tests/check.h"
 #include "tests/unit/raft/fake_world.h"
 #include <stdlib.h>
@@ -106,7 +107,8 @@ static void a_slow_clock_does_not_hide_later_terms(void)
 	fake_destroy(world);
 }
 
-/* Its first entry was written, its first term not: it looks as if nothing had been promised from it yet. */
+/* Its first entry was written, its first term not: it looks as if nothing had been promised from it
+ * yet. */
 static void a_copy_made_while_the_cluster_was_founded_does_not_vote(void)
 {
 	struct fake_world *world = calloc(1, sizeof *world);
@@ -135,7 +137,8 @@ static bool gets_its_vote(struct fake_world *world, uint64_t from, uint64_t term
 	return answer && answer->vote_result.granted;
 }
 
-/* A whole cluster was put back from copies: no node remembers more. The log of node 3 goes furthest, to `last`. */
+/* A whole cluster was put back from copies: no node remembers more. The log of node 3 goes
+ * furthest, to `last`. */
 static void all_forget(struct fake_world *world, uint64_t last)
 {
 	for (unsigned i = 0; i < 30; i++) {
@@ -206,8 +209,10 @@ static void a_cluster_of_one_goes_on(void)
 	fake_destroy(world);
 }
 
-TESTS("raft: abstaining", SAY(it_neither_votes_nor_stands_for_election), SAY(it_tells_a_leader_nothing_but_a_later_term), SAY(a_slow_clock_does_not_hide_later_terms),
+TESTS("raft: abstaining", SAY(it_neither_votes_nor_stands_for_election),
+      SAY(it_tells_a_leader_nothing_but_a_later_term), SAY(a_slow_clock_does_not_hide_later_terms),
       SAY(it_votes_again_once_an_entry_of_a_later_term_is_on_its_disk),
-      SAY(a_copy_made_while_the_cluster_was_founded_does_not_vote), SAY(when_all_have_forgotten_the_longest_log_is_elected),
-      SAY(when_a_majority_has_forgotten_one_that_remembers_is_elected), SAY(while_a_majority_may_remember_it_waits),
-      SAY(a_cluster_of_one_goes_on))
+      SAY(a_copy_made_while_the_cluster_was_founded_does_not_vote),
+      SAY(when_all_have_forgotten_the_longest_log_is_elected),
+      SAY(when_a_majority_has_forgotten_one_that_remembers_is_elected),
+      SAY(while_a_majority_may_remember_it_waits), SAY(a_cluster_of_one_goes_on))

@@ -1,4 +1,5 @@
-/* Early elections: raft/driver/election.c. The driver is node 1, and its leader is node 2 unless a case says otherwise. */
+/* Early elections: raft/driver/election.c. The driver is node 1, and its leader is node 2 unless a
+ * case says otherwise. */
 #include "tests/check.h"
 #include "tests/unit/raft/fake_contact.h"
 
@@ -104,7 +105,8 @@ static void voter_that_declines_stands_after_the_others(void)
 	struct fake_world *world = fake_following(1);
 	driver_decline(world->driver, true);
 	lose(world, 2);
-	run_for(world, SOON_MS + TURN_MS); /* node 3 leaves the first turn to this node, and takes the second */
+	/* node 3 leaves the first turn to this node, and takes the second */
+	run_for(world, SOON_MS + TURN_MS);
 	CHECK_EQUAL(count_rounds(world), 0);
 	run_for(world, TURN_MS);
 	CHECK_EQUAL(count_rounds(world), 1);
@@ -142,7 +144,9 @@ static void split_vote_is_repeated_from_the_pre_vote(void)
 static void refused_vote_of_a_transfer_is_repeated_from_the_pre_vote(void)
 {
 	struct fake_world *world = fake_following(1);
-	struct message m = { .kind = MESSAGE_TIMEOUT_NOW, .term = 1, .timeout_now = { .last_index = 1, .last_term = 1 } };
+	struct message m = { .kind = MESSAGE_TIMEOUT_NOW,
+		             .term = 1,
+		             .timeout_now = { .last_index = 1, .last_term = 1 } };
 	fake_receive(world, 2, &m);
 	CHECK_EQUAL(count_rounds(world), 1);
 	reply(world, 3, false);
@@ -267,11 +271,14 @@ static void pass_with_node_3(struct fake_world *world, int64_t ms)
 	contact_say(world, 3, 2, true);
 }
 
-/* The old leader may be alive behind broken links, with a lease that it has granted to itself until the loss. */
+/* The old leader may be alive behind broken links, with a lease that it has granted to itself until
+ * the loss. */
 static void early_leader_creates_at_once_but_waits_for_the_old_leaders_lease(void)
 {
 	struct fake_world *world = contact_follower(1);
-	struct message parted = { .kind = MESSAGE_PARTED, .term = 2, .parted.since_ms = CONTACT_MS };
+	struct message parted = { .kind = MESSAGE_PARTED,
+		                  .term = 2,
+		                  .parted.since_ms = CONTACT_MS };
 	world->now.ms += CONTACT_MS / 2;
 	contact_answer(world, 1, 0, 1, true);
 	int64_t over_ms = world->now.ms + CONTACT_MS + MARGIN_MS;
@@ -295,11 +302,18 @@ static void early_leader_creates_at_once_but_waits_for_the_old_leaders_lease(voi
 	fake_destroy(world);
 }
 
-TESTS("early elections", SAY(lost_leader_starts_a_pre_vote), SAY(closed_connection_or_lost_follower_starts_no_election),
-      SAY(voter_is_loyal_unless_it_has_lost_the_leader_itself), SAY(restarted_leader_stays_lost), SAY(voter_that_declines_stands_after_the_others),
-      SAY(refused_pre_vote_is_repeated_for_one_election_timeout), SAY(split_vote_is_repeated_from_the_pre_vote), SAY(slow_vote_is_not_interrupted),
+TESTS("early elections", SAY(lost_leader_starts_a_pre_vote),
+      SAY(closed_connection_or_lost_follower_starts_no_election),
+      SAY(voter_is_loyal_unless_it_has_lost_the_leader_itself), SAY(restarted_leader_stays_lost),
+      SAY(voter_that_declines_stands_after_the_others),
+      SAY(refused_pre_vote_is_repeated_for_one_election_timeout),
+      SAY(split_vote_is_repeated_from_the_pre_vote), SAY(slow_vote_is_not_interrupted),
       SAY(refused_vote_of_a_transfer_is_repeated_from_the_pre_vote),
-      SAY(election_begins_when_the_write_ends), SAY(voter_waits_for_its_candidate_until_that_is_lost_too), SAY(abstaining_node_does_not_stand_early),
+      SAY(election_begins_when_the_write_ends),
+      SAY(voter_waits_for_its_candidate_until_that_is_lost_too),
+      SAY(abstaining_node_does_not_stand_early),
       SAY(voter_with_a_longer_log_lets_a_running_vote_end), SAY(learner_does_not_stand),
-      SAY(forwarded_proposal_goes_to_the_new_leader_at_once), SAY(lost_leader_does_not_end_the_followers_lease),
-      SAY(creation_waits_for_a_restarted_node_that_is_connected), SAY(early_leader_creates_at_once_but_waits_for_the_old_leaders_lease))
+      SAY(forwarded_proposal_goes_to_the_new_leader_at_once),
+      SAY(lost_leader_does_not_end_the_followers_lease),
+      SAY(creation_waits_for_a_restarted_node_that_is_connected),
+      SAY(early_leader_creates_at_once_but_waits_for_the_old_leaders_lease))

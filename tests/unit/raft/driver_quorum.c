@@ -1,4 +1,5 @@
-/* The boundaries of the driver's majorities and votes: half of the voters, learners, and logs that differ by one entry or one term. */
+/* The boundaries of the driver's majorities and votes: half of the voters, learners, and logs that
+ * differ by one entry or one term. */
 #include "tests/check.h"
 #include "tests/unit/raft/fake_contact.h"
 
@@ -21,7 +22,12 @@ static void give_votes(struct fake_world *world, uint64_t first, uint64_t last)
 {
 	for (unsigned round = 0; round < 2; round++)
 		for (uint64_t from = first; from <= last; from++)
-			fake_receive(world, from, &(struct message){ .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = { .granted = true, .pre_vote = round == 0 } });
+			fake_receive(
+				world, from,
+				&(struct message){ .kind = MESSAGE_VOTE_RESULT,
+			                           .term = 2,
+			                           .vote_result = { .granted = true,
+			                                            .pre_vote = round == 0 } });
 }
 
 /* All nodes have its log. */
@@ -34,8 +40,10 @@ static struct fake_world *start_leader(unsigned voters)
 	return world;
 }
 
-/* With the leader's own, `answer` gives the answers of the learner and of half of the voters, and then that of one more voter. */
-static void check_majority(void (*begin)(struct fake_world *world), void (*answer)(struct fake_world *world, uint64_t from),
+/* With the leader's own, `answer` gives the answers of the learner and of half of the voters, and
+ * then that of one more voter. */
+static void check_majority(void (*begin)(struct fake_world *world),
+                           void (*answer)(struct fake_world *world, uint64_t from),
                            bool (*is_done)(const struct fake_world *world))
 {
 	for (unsigned voters = 2; voters <= 7; voters++) {
@@ -80,7 +88,9 @@ static void begin_read(struct fake_world *world)
 
 static void confirm_round(struct fake_world *world, uint64_t from)
 {
-	struct message m = { .kind = MESSAGE_ROUND_RESULT, .term = 2, .round.number = world->driver->round };
+	struct message m = { .kind = MESSAGE_ROUND_RESULT,
+		             .term = 2,
+		             .round.number = world->driver->round };
 	fake_receive(world, from, &m);
 }
 
@@ -140,7 +150,8 @@ static void follower_applies_only_entries_that_are_committed_and_on_its_disk(voi
 	fake_destroy(world);
 }
 
-/* Node 1 is a learner by its newest configuration, so the driver decides on its vote instead of the engine. Its log ends at index 2, in term 2. */
+/* Node 1 is a learner by its newest configuration, so the driver decides on its vote instead of the
+ * engine. Its log ends at index 2, in term 2. */
 static struct fake_world *start_demoted_node(void)
 {
 	struct fake_world *world = fake_follower(3, 1, 0, 1);
@@ -151,7 +162,8 @@ static struct fake_world *start_demoted_node(void)
 	return world;
 }
 
-static bool grants_vote(struct fake_world *world, uint64_t term, uint64_t last_index, uint64_t last_term)
+static bool grants_vote(struct fake_world *world, uint64_t term, uint64_t last_index,
+                        uint64_t last_term)
 {
 	fake_forget(world);
 	fake_vote(world, 3, term, last_index, last_term, false);
@@ -191,7 +203,11 @@ static void vote_within_a_known_term_is_saved(void)
 static void node_cannot_request_a_vote_for_another(void)
 {
 	struct fake_world *world = fake_follower(3, 1, 0, 1);
-	struct message m = { .kind = MESSAGE_VOTE, .term = 2, .vote = { .candidate = 2, .last_index = 9, .last_term = 1, .disrupt_leader = true } };
+	struct message m = {
+		.kind = MESSAGE_VOTE,
+		.term = 2,
+		.vote = { .candidate = 2, .last_index = 9, .last_term = 1, .disrupt_leader = true }
+	};
 	fake_receive(world, 3, &m);
 	CU_ASSERT_EQUAL(world->vote, 0);
 	fake_destroy(world);
@@ -237,7 +253,9 @@ static void age_configuration(struct fake_world *world)
 
 static void report_parting(struct fake_world *world, uint64_t from)
 {
-	fake_receive(world, from, &(struct message){ .kind = MESSAGE_PARTED, .term = 2, .parted.since_ms = 2000 });
+	fake_receive(
+		world, from,
+		&(struct message){ .kind = MESSAGE_PARTED, .term = 2, .parted.since_ms = 2000 });
 }
 
 static bool is_wait_shortened(const struct fake_world *world)
@@ -263,7 +281,10 @@ static void acknowledgement_of_an_earlier_term_commits_nothing(void)
 {
 	struct fake_world *world = start_leader(3);
 	begin_proposal(world);
-	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_APPEND_RESULT, .term = 1, .append_result = { .last_index = 3, .features = 1 } });
+	fake_receive(world, 2,
+	             &(struct message){ .kind = MESSAGE_APPEND_RESULT,
+	                                .term = 1,
+	                                .append_result = { .last_index = 3, .features = 1 } });
 	CU_ASSERT_FALSE(is_applied(world));
 	acknowledge_log(world, 2);
 	CU_ASSERT_TRUE(is_applied(world));
@@ -273,29 +294,34 @@ static void acknowledgement_of_an_earlier_term_commits_nothing(void)
 static void vote_of_an_earlier_term_does_not_count(void)
 {
 	struct fake_world *world = start_candidate(3);
-	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = { .granted = true, .pre_vote = true } });
-	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_VOTE_RESULT, .term = 1, .vote_result.granted = true });
+	fake_receive(world, 2,
+	             &(struct message){ .kind = MESSAGE_VOTE_RESULT,
+	                                .term = 2,
+	                                .vote_result = { .granted = true, .pre_vote = true } });
+	fake_receive(world, 2,
+	             &(struct message){
+			     .kind = MESSAGE_VOTE_RESULT, .term = 1, .vote_result.granted = true });
 	CU_ASSERT_FALSE(driver_leads(world->driver));
-	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result.granted = true });
+	fake_receive(world, 2,
+	             &(struct message){
+			     .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result.granted = true });
 	CU_ASSERT_TRUE(driver_leads(world->driver));
 	fake_destroy(world);
 }
 
-TESTS("raft: driver_quorum",
-	SAY(entry_is_applied_only_with_more_than_half_of_the_voters),
-	SAY(read_is_confirmed_only_by_more_than_half_of_the_voters),
-	SAY(lease_is_granted_only_with_more_than_half_of_the_voters),
-	SAY(status_lists_voters_and_learners),
-	SAY(leader_applies_no_entry_before_it_is_on_its_own_disk),
-	SAY(follower_applies_only_entries_that_are_committed_and_on_its_disk),
-	SAY(demoted_node_votes_only_for_a_log_that_is_as_new_as_its_own),
-	SAY(demoted_node_does_not_vote_in_an_earlier_term),
-	SAY(vote_within_a_known_term_is_saved),
-	SAY(node_cannot_request_a_vote_for_another),
-	SAY(leader_starts_no_round_for_a_node_outside_its_configuration),
-	SAY(vote_of_a_learner_does_not_count),
-	SAY(removal_is_refused_if_only_a_learner_would_make_up_the_majority),
-	SAY(wait_for_earlier_leases_is_shortened_only_by_more_than_half_of_the_voters),
-	SAY(wait_for_earlier_leases_begins_no_earlier_than_the_last_change_of_members),
-	SAY(acknowledgement_of_an_earlier_term_commits_nothing),
-	SAY(vote_of_an_earlier_term_does_not_count))
+TESTS("raft: driver_quorum", SAY(entry_is_applied_only_with_more_than_half_of_the_voters),
+      SAY(read_is_confirmed_only_by_more_than_half_of_the_voters),
+      SAY(lease_is_granted_only_with_more_than_half_of_the_voters),
+      SAY(status_lists_voters_and_learners),
+      SAY(leader_applies_no_entry_before_it_is_on_its_own_disk),
+      SAY(follower_applies_only_entries_that_are_committed_and_on_its_disk),
+      SAY(demoted_node_votes_only_for_a_log_that_is_as_new_as_its_own),
+      SAY(demoted_node_does_not_vote_in_an_earlier_term), SAY(vote_within_a_known_term_is_saved),
+      SAY(node_cannot_request_a_vote_for_another),
+      SAY(leader_starts_no_round_for_a_node_outside_its_configuration),
+      SAY(vote_of_a_learner_does_not_count),
+      SAY(removal_is_refused_if_only_a_learner_would_make_up_the_majority),
+      SAY(wait_for_earlier_leases_is_shortened_only_by_more_than_half_of_the_voters),
+      SAY(wait_for_earlier_leases_begins_no_earlier_than_the_last_change_of_members),
+      SAY(acknowledgement_of_an_earlier_term_commits_nothing),
+      SAY(vote_of_an_earlier_term_does_not_count))

@@ -30,4 +30,5 @@ static void shortest_lease_is_renewed_by_every_report(void)
 	fake_destroy(world);
 }
 
-TESTS("raft reports", SAY(report_right_after_a_grant_gets_no_reply), SAY(shortest_lease_is_renewed_by_every_report))
+TESTS("raft reports", SAY(report_right_after_a_grant_gets_no_reply),
+      SAY(shortest_lease_is_renewed_by_every_report))

@@ -23,7 +23,8 @@ static void goes_on(const struct node *node)
 	CU_ASSERT_EQUAL(node->fatals, 0);
 }
 
-/* ------------------------------------------------------------------ a node that says of itself what the test wants */
+/* ------------------------------------------------------------------ a node that says of itself
+ * what the test wants */
 
 struct caller {
 	struct greeter greeter;
@@ -67,16 +68,28 @@ static bool any_incarnation(void *context, uint64_t id, const struct id *incarna
 }
 
 /* With the certificate of `as`, and as node `id`; it takes node `at` for node `to`. */
-static enum err call(struct caller *caller, struct node *as, uint64_t id, struct node *at, uint64_t to)
+static enum err call(struct caller *caller, struct node *as, uint64_t id, struct node *at,
+                     uint64_t to)
 {
 	struct address address = { .host = "127.0.0.1", .port = at->port };
 	int fd;
 	caller->greeter = (struct greeter){
-		.self = id, .tls = as->tls, .secret = as->secret, .age_ms_max = 30000, .payload_max = 1 << 20, .level = 2, .era = caller_era,
-		.copy = caller_copy, .address = no_address, .access = anybody, .is_remembered = any_incarnation, .context = caller,
+		.self = id,
+		.tls = as->tls,
+		.secret = as->secret,
+		.age_ms_max = 30000,
+		.payload_max = 1 << 20,
+		.level = 2,
+		.era = caller_era,
+		.copy = caller_copy,
+		.address = no_address,
+		.access = anybody,
+		.is_remembered = any_incarnation,
+		.context = caller,
 	};
 	CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(PATIENCE_MS), &fd), ERR_OK);
-	return greeting_open(&caller->greeter, fd, to, at->name, deadline_in(PATIENCE_MS), &caller->with);
+	return greeting_open(&caller->greeter, fd, to, at->name, deadline_in(PATIENCE_MS),
+	                     &caller->with);
 }
 
 /* ------------------------------------------------------------------ stories */
@@ -123,7 +136,8 @@ static void a_node_that_means_another_of_the_same_era_is_told_nothing(void)
 	cluster_finish(&cluster);
 }
 
-/* One of the two that are left of three hears of the later era; the other reaches no node that is in it. */
+/* One of the two that are left of three hears of the later era; the other reaches no node that is
+ * in it. */
 static void a_node_that_was_left_behind_tells_the_others(void)
 {
 	struct caller caller = { .era = LATER };
@@ -137,7 +151,8 @@ static void a_node_that_was_left_behind_tells_the_others(void)
 	cluster_finish(&cluster);
 }
 
-/* A copy for a rehearsal is of a later era, and may have the real cluster's secret, certificates and addresses. Whoever calls, both go on. */
+/* A copy for a rehearsal is of a later era, and may have the real cluster's secret, certificates
+ * and addresses. Whoever calls, both go on. */
 static void a_copy_ends_no_node_of_the_real_cluster(void)
 {
 	struct caller caller = { .era = LATER, .copy = { { 1 } } };
@@ -167,6 +182,8 @@ static void a_node_that_joins_is_let_in(void)
 	cluster_finish(&cluster);
 }
 
-TESTS("eras", SAY(a_majority_that_returns_stops), SAY(a_node_of_an_earlier_era_is_told_whatever_it_takes_the_other_for),
-      SAY(a_node_that_means_another_of_the_same_era_is_told_nothing), SAY(a_node_that_was_left_behind_tells_the_others),
+TESTS("eras", SAY(a_majority_that_returns_stops),
+      SAY(a_node_of_an_earlier_era_is_told_whatever_it_takes_the_other_for),
+      SAY(a_node_that_means_another_of_the_same_era_is_told_nothing),
+      SAY(a_node_that_was_left_behind_tells_the_others),
       SAY(a_copy_ends_no_node_of_the_real_cluster), SAY(a_node_that_joins_is_let_in))

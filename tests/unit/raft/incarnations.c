@@ -61,4 +61,5 @@ static void any_flipped_byte_of_the_file_is_refused(void)
 	end();
 }
 
-TESTS("incarnations", SAY(incarnations_are_kept_over_a_restart), SAY(any_flipped_byte_of_the_file_is_refused))
+TESTS("incarnations", SAY(incarnations_are_kept_over_a_restart),
+      SAY(any_flipped_byte_of_the_file_is_refused))

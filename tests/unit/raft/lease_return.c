@@ -1,4 +1,5 @@
-/* Leases that are returned, and leases that a leader knows to have ended: raft/driver/lease_return.c. The driver is node 1. */
+/* Leases that are returned, and leases that a leader knows to have ended:
+ * raft/driver/lease_return.c. The driver is node 1. */
 #include "tests/check.h"
 #include "tests/unit/raft/fake_contact.h"
 
@@ -15,18 +16,23 @@ static uint64_t make_stamp(uint64_t life)
 	return life << 32 | 1234;
 }
 
-/* ------------------------------------------------------------------ the leader; node 3 is the one that stops */
+/* ------------------------------------------------------------------ the leader; node 3 is the one
+ * that stops */
 
 static void grant(struct fake_world *world, uint64_t life)
 {
-	struct message m = { .kind = MESSAGE_CONTACT, .term = get_term(world), .contact = { .stamp = make_stamp(life), .applied = 1 } };
+	struct message m = { .kind = MESSAGE_CONTACT,
+		             .term = get_term(world),
+		             .contact = { .stamp = make_stamp(life), .applied = 1 } };
 	fake_receive(world, 3, &m);
 	CU_ASSERT_TRUE(said_to(world, 3)->contact_result.granted);
 }
 
 static void receive_return(struct fake_world *world, uint64_t term, uint64_t life)
 {
-	struct message m = { .kind = MESSAGE_LEASE_RETURN, .term = term, .lease_return.stamp = make_stamp(life) + 1 };
+	struct message m = { .kind = MESSAGE_LEASE_RETURN,
+		             .term = term,
+		             .lease_return.stamp = make_stamp(life) + 1 };
 	fake_receive(world, 3, &m);
 }
 
@@ -36,7 +42,8 @@ static void receive_ended(struct fake_world *world, uint64_t term, uint64_t id)
 	fake_receive(world, 2, &m);
 }
 
-/* Leases of earlier terms may still run. Node 2 has applied index 2, and a barrier waits for node 3. */
+/* Leases of earlier terms may still run. Node 2 has applied index 2, and a barrier waits for node
+ * 3. */
 static struct fake_world *make_waiting_leader(void)
 {
 	struct fake_world *world = fake_settled_leader();
@@ -112,12 +119,14 @@ static void previous_leader_speaks_only_for_removals_of_earlier_terms(void)
 	}
 }
 
-/* ------------------------------------------------------------------ node 2 takes over from the leader */
+/* ------------------------------------------------------------------ node 2 takes over from the
+ * leader */
 
 static bool has_told_ended(const struct fake_world *world, uint64_t id)
 {
 	for (size_t i = 0; i < world->sent_count; i++)
-		if (world->sent[i].to == 2 && world->sent[i].message.kind == MESSAGE_LEASE_ENDED && world->sent[i].message.lease_ended.id == id)
+		if (world->sent[i].to == 2 && world->sent[i].message.kind == MESSAGE_LEASE_ENDED &&
+		    world->sent[i].message.lease_ended.id == id)
 			return true;
 	return false;
 }
@@ -173,7 +182,9 @@ static void confirm_return(struct fake_world *world, uint64_t leader)
 {
 	const struct message *sent = fake_last(world, MESSAGE_LEASE_RETURN, leader);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(sent);
-	struct message m = { .kind = MESSAGE_LEASE_RETURN_RESULT, .term = sent->term, .lease_return = sent->lease_return };
+	struct message m = { .kind = MESSAGE_LEASE_RETURN_RESULT,
+		             .term = sent->term,
+		             .lease_return = sent->lease_return };
 	fake_receive(world, leader, &m);
 }
 
@@ -210,7 +221,9 @@ static void lease_is_returned_again_when_leadership_moves(void)
 static void stopping_node_does_not_take_leadership(void)
 {
 	struct fake_world *world = contact_follower(1);
-	struct message m = { .kind = MESSAGE_TIMEOUT_NOW, .term = 1, .timeout_now = { .last_index = 1, .last_term = 1 } };
+	struct message m = { .kind = MESSAGE_TIMEOUT_NOW,
+		             .term = 1,
+		             .timeout_now = { .last_index = 1, .last_term = 1 } };
 	begin_return(world);
 	fake_receive(world, 2, &m);
 	CHECK_EQUAL(fake_count(world, MESSAGE_VOTE, 3), 0);
@@ -254,8 +267,10 @@ static void leader_that_returns_its_lease_grants_itself_none(void)
 static void leader_names_no_ended_lease_before_it_has_committed_in_its_term(void)
 {
 	for (int has_committed = 0; has_committed <= 1; has_committed++) {
-		struct fake_world *world = has_committed ? fake_settled_leader() : fake_leader(3, 1, 0, 1);
-		world->driver->led_since_ms -= 2 * CONTACT_MS; /* so the grants of earlier leaders have ended */
+		struct fake_world *world = has_committed ? fake_settled_leader()
+		                                         : fake_leader(3, 1, 0, 1);
+		/* so the grants of earlier leaders have ended */
+		world->driver->led_since_ms -= 2 * CONTACT_MS;
 		fake_append(world, 2, get_term(world) + 1, 1, 1, 1, NULL, 0);
 		CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_CONTACT, 2));
 		CHECK_EQUAL(has_told_ended(world, 3), has_committed);
@@ -298,7 +313,8 @@ static void only_the_leader_confirms_a_return_and_only_to_a_member(void)
 	CHECK_EQUAL(fake_count(world, MESSAGE_LEASE_RETURN_RESULT, 3), 0);
 	fake_destroy(world);
 	world = make_waiting_leader();
-	fake_receive(world, 9, &(struct message){ .kind = MESSAGE_LEASE_RETURN, .term = get_term(world) });
+	fake_receive(world, 9,
+	             &(struct message){ .kind = MESSAGE_LEASE_RETURN, .term = get_term(world) });
 	CHECK_EQUAL(fake_count(world, MESSAGE_LEASE_RETURN_RESULT, 9), 0);
 	fake_destroy(world);
 }
@@ -307,7 +323,9 @@ static void confirmation_for_another_life_does_not_end_a_return(void)
 {
 	struct fake_world *world = contact_follower(1);
 	begin_return(world);
-	struct message m = { .kind = MESSAGE_LEASE_RETURN_RESULT, .term = 1, .lease_return.stamp = world->driver->lease.salt + make_stamp(1) };
+	struct message m = { .kind = MESSAGE_LEASE_RETURN_RESULT,
+		             .term = 1,
+		             .lease_return.stamp = world->driver->lease.salt + make_stamp(1) };
 	fake_receive(world, 2, &m);
 	CHECK_EQUAL(world->ticket, 0);
 	fake_destroy(world);
@@ -325,12 +343,18 @@ static void node_reads_through_no_leader_after_it_has_returned_its_lease(void)
 	fake_destroy(world);
 }
 
-TESTS("returned leases", SAY(returned_lease_is_not_waited_for), SAY(lost_node_keeps_its_lease), SAY(stale_return_does_not_end_the_lease_of_a_later_life),
+TESTS("returned leases", SAY(returned_lease_is_not_waited_for), SAY(lost_node_keeps_its_lease),
+      SAY(stale_return_does_not_end_the_lease_of_a_later_life),
       SAY(return_of_an_earlier_term_is_ignored), SAY(new_leader_does_not_wait_for_an_ended_lease),
-      SAY(previous_leader_speaks_only_for_removals_of_earlier_terms), SAY(leader_names_ended_leases_only_to_the_next_terms_leader),
-      SAY(leader_does_not_name_a_lease_that_it_has_granted), SAY(leader_does_not_name_leases_that_earlier_leaders_may_have_granted),
-      SAY(node_takes_no_lease_after_it_has_returned_one), SAY(lease_is_returned_again_when_leadership_moves), SAY(stopping_node_does_not_take_leadership),
-      SAY(return_to_a_silent_leader_times_out), SAY(return_ends_at_once_without_a_majority), SAY(leader_that_returns_its_lease_grants_itself_none),
+      SAY(previous_leader_speaks_only_for_removals_of_earlier_terms),
+      SAY(leader_names_ended_leases_only_to_the_next_terms_leader),
+      SAY(leader_does_not_name_a_lease_that_it_has_granted),
+      SAY(leader_does_not_name_leases_that_earlier_leaders_may_have_granted),
+      SAY(node_takes_no_lease_after_it_has_returned_one),
+      SAY(lease_is_returned_again_when_leadership_moves),
+      SAY(stopping_node_does_not_take_leadership), SAY(return_to_a_silent_leader_times_out),
+      SAY(return_ends_at_once_without_a_majority),
+      SAY(leader_that_returns_its_lease_grants_itself_none),
       SAY(leader_names_no_ended_lease_before_it_has_committed_in_its_term),
       SAY(leader_names_its_own_grant_only_after_the_margin_for_slow_clocks),
       SAY(ended_lease_of_one_node_says_nothing_of_others),

@@ -1,4 +1,5 @@
-/* A log that is a valid database but has lost or gained a whole row, or holds parts of another history, is refused. */
+/* A log that is a valid database but has lost or gained a whole row, or holds parts of another
+ * history, is refused. */
 #include "raft/log/watermark.h"
 #include "tests/check.h"
 #include "tests/unit/raft/log_fixture.h"
@@ -37,7 +38,10 @@ static void log_without_its_first_a_middle_or_its_last_row_is_refused(void)
 
 static void log_with_a_row_after_its_last_is_refused(void)
 {
-	CU_ASSERT_EQUAL(open_after("INSERT INTO log SELECT 6, term, type, hash, data FROM log WHERE idx = 5"), ERR_DAMAGED);
+	CU_ASSERT_EQUAL(
+		open_after(
+			"INSERT INTO log SELECT 6, term, type, hash, data FROM log WHERE idx = 5"),
+		ERR_DAMAGED);
 }
 
 /* Runs the statement on the closed log, with its earlier copy attached as `earlier`. */
@@ -78,7 +82,8 @@ static void log_with_an_earlier_snapshot_record_is_refused(void)
 	write_snapshot(LOG_SNAPSHOT, 15, 1, 12);
 	wait_written(3);
 	shut();
-	mix_with_copy("REPLACE INTO main.record SELECT * FROM earlier.record WHERE name = 'snapshot'");
+	mix_with_copy(
+		"REPLACE INTO main.record SELECT * FROM earlier.record WHERE name = 'snapshot'");
 	CU_ASSERT_EQUAL(open_at(&live), ERR_DAMAGED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "not the newest"));
 	finish();
@@ -107,10 +112,9 @@ static void log_that_differs_from_the_watermark_of_the_same_commit_is_refused(vo
 	finish();
 }
 
-TESTS("raft: log_rows",
-	SAY(log_whose_rows_were_rewritten_unchanged_opens),
-	SAY(log_without_its_first_a_middle_or_its_last_row_is_refused),
-	SAY(log_with_a_row_after_its_last_is_refused),
-	SAY(log_with_the_rows_of_a_replaced_history_is_refused),
-	SAY(log_with_an_earlier_snapshot_record_is_refused),
-	SAY(log_that_differs_from_the_watermark_of_the_same_commit_is_refused))
+TESTS("raft: log_rows", SAY(log_whose_rows_were_rewritten_unchanged_opens),
+      SAY(log_without_its_first_a_middle_or_its_last_row_is_refused),
+      SAY(log_with_a_row_after_its_last_is_refused),
+      SAY(log_with_the_rows_of_a_replaced_history_is_refused),
+      SAY(log_with_an_earlier_snapshot_record_is_refused),
+      SAY(log_that_differs_from_the_watermark_of_the_same_commit_is_refused))

@@ -1,4 +1,5 @@
-/* How real nodes find that the leader's process has ended (raft/peer/connect.c), and which leaders are sent a returned lease. */
+/* How real nodes find that the leader's process has ended (raft/peer/connect.c), and which leaders
+ * are sent a returned lease. */
 #include "raft/consensus_private.h"
 #include "raft/peer/peers_private.h"
 #include "tests/check.h"
@@ -8,7 +9,8 @@
 #define BEFORE_TIMEOUT_MS 800 /* of the stepped clock */
 
 static struct cluster cluster;
-static pthread_mutex_t reconnect_lock = PTHREAD_MUTEX_INITIALIZER, resolve_lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_mutex_t reconnect_lock = PTHREAD_MUTEX_INITIALIZER,
+		       resolve_lock = PTHREAD_MUTEX_INITIALIZER;
 static atomic_uint ended_connections, sent_returns;
 
 static void pass_lock(pthread_mutex_t *lock)
@@ -35,16 +37,20 @@ enum err __wrap_address_connect(const struct address *address, deadline_ms deadl
 }
 
 /* A message's second byte is its kind. */
-enum err __real_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts, size_t count, int64_t now_ms, struct buf *out);
-enum err __wrap_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts, size_t count, int64_t now_ms, struct buf *out);
-enum err __wrap_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts, size_t count, int64_t now_ms, struct buf *out)
+enum err __real_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts,
+                          size_t count, int64_t now_ms, struct buf *out);
+enum err __wrap_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts,
+                          size_t count, int64_t now_ms, struct buf *out);
+enum err __wrap_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts,
+                          size_t count, int64_t now_ms, struct buf *out)
 {
 	if (kind == LINK_MESSAGE && ((const uint8_t *)parts[0].data)[1] == MESSAGE_LEASE_RETURN)
 		sent_returns++;
 	return __real_link_seal(link, kind, parts, count, now_ms, out);
 }
 
-/* Returns the leader. Every node has applied an entry, and has reported that over its own connection. */
+/* Returns the leader. Every node has applied an entry, and has reported that over its own
+ * connection. */
 static struct node *start_cluster(uint32_t level)
 {
 	cluster_init(&cluster, 3, 0);
@@ -52,7 +58,9 @@ static struct node *start_cluster(uint32_t level)
 	cluster_start(&cluster);
 	struct node *leader = cluster_leader(&cluster);
 	node_propose(leader, 1);
-	CHECK_EQUAL(consensus_settle(leader->consensus, consensus_applied(leader->consensus), deadline_in(PATIENCE_MS)), ERR_OK);
+	CHECK_EQUAL(consensus_settle(leader->consensus, consensus_applied(leader->consensus),
+	                             deadline_in(PATIENCE_MS)),
+	            ERR_OK);
 	return leader;
 }
 
@@ -72,7 +80,8 @@ static void check_early_election(struct node *survivor, uint64_t term, int64_t k
 
 static void reconnect_waits_for_no_name_server_and_no_other_address(void)
 {
-	struct node *leader = start_cluster(LEASE_RETURN_LEVEL), *survivor = cluster_follower(&cluster);
+	struct node *leader = start_cluster(LEASE_RETURN_LEVEL),
+		    *survivor = cluster_follower(&cluster);
 	uint64_t term = node_status(leader).term;
 	int64_t killed_ms = clock_ms();
 	pthread_mutex_lock(&resolve_lock);
@@ -84,7 +93,8 @@ static void reconnect_waits_for_no_name_server_and_no_other_address(void)
 
 static void leader_is_lost_when_a_new_process_accepts_the_reconnect(void)
 {
-	struct node *leader = start_cluster(LEASE_RETURN_LEVEL), *survivor = cluster_follower(&cluster);
+	struct node *leader = start_cluster(LEASE_RETURN_LEVEL),
+		    *survivor = cluster_follower(&cluster);
 	uint64_t term = node_status(leader).term;
 	int64_t killed_ms = clock_ms();
 	pthread_mutex_lock(&reconnect_lock);
@@ -101,7 +111,8 @@ static void lease_is_returned_only_to_a_leader_that_knows_the_message(void)
 		struct complaint complaint;
 		start_cluster(level);
 		struct consensus *follower = cluster_follower(&cluster)->consensus;
-		CHECK_EQUAL(consensus_return_lease(follower, deadline_in(PATIENCE_MS), &complaint), level < LEASE_RETURN_LEVEL ? ERR_TIMEOUT : ERR_OK);
+		CHECK_EQUAL(consensus_return_lease(follower, deadline_in(PATIENCE_MS), &complaint),
+		            level < LEASE_RETURN_LEVEL ? ERR_TIMEOUT : ERR_OK);
 		CU_ASSERT_FALSE(consensus_has_majority(follower));
 		cluster_finish(&cluster);
 	}
@@ -115,7 +126,8 @@ static bool is_queue_empty(struct peer *peer)
 	return is_empty;
 }
 
-/* The message is queued while the leader is down. The leader then starts again, with the same program or an older one. */
+/* The message is queued while the leader is down. The leader then starts again, with the same
+ * program or an older one. */
 static void queued_message_is_not_sent_to_a_node_that_went_back(void)
 {
 	for (uint32_t level = LEASE_RETURN_LEVEL - 1; level <= LEASE_RETURN_LEVEL; level++) {
@@ -127,7 +139,8 @@ static void queued_message_is_not_sent_to_a_node_that_went_back(void)
 		pthread_mutex_lock(&reconnect_lock);
 		kill_node(leader);
 		AWAIT("both connections to the leader to end", ended_connections >= 2);
-		CHECK_EQUAL(consensus_return_lease(follower, deadline_in(PATIENCE_MS), &complaint), ERR_TIMEOUT);
+		CHECK_EQUAL(consensus_return_lease(follower, deadline_in(PATIENCE_MS), &complaint),
+		            ERR_TIMEOUT);
 		cluster.level = level;
 		node_must_start(leader);
 		pthread_mutex_unlock(&reconnect_lock);
@@ -137,5 +150,7 @@ static void queued_message_is_not_sent_to_a_node_that_went_back(void)
 	}
 }
 
-TESTS("lost peers", SAY(reconnect_waits_for_no_name_server_and_no_other_address), SAY(leader_is_lost_when_a_new_process_accepts_the_reconnect),
-      SAY(lease_is_returned_only_to_a_leader_that_knows_the_message), SAY(queued_message_is_not_sent_to_a_node_that_went_back))
+TESTS("lost peers", SAY(reconnect_waits_for_no_name_server_and_no_other_address),
+      SAY(leader_is_lost_when_a_new_process_accepts_the_reconnect),
+      SAY(lease_is_returned_only_to_a_leader_that_knows_the_message),
+      SAY(queued_message_is_not_sent_to_a_node_that_went_back))

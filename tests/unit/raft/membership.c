@@ -21,20 +21,29 @@ static void a_node_joins_as_learner_votes_and_leaves(void)
 	for (uint64_t value = 0; value < 20; value++)
 		node_propose(leader, value);
 	struct consensus_node described = node_describe(joiner);
-	enum err err = consensus_add(leader->consensus, &described, deadline_in(PATIENCE_MS), &complaint);
+	enum err err = consensus_add(leader->consensus, &described, deadline_in(PATIENCE_MS),
+	                             &complaint);
 	CU_ASSERT_EQUAL(err, ERR_OK);
 	node_catches_up(joiner, consensus_applied(leader->consensus));
 	CU_ASSERT_EQUAL(node_status(joiner).role, ROLE_LEARNER);
 	node_propose(joiner, 20);
-	CU_ASSERT_EQUAL(consensus_promote(leader->consensus, 4, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(
+		consensus_promote(leader->consensus, 4, deadline_in(PATIENCE_MS), &complaint),
+		ERR_OK);
 	CU_ASSERT(cluster_is_equal(&cluster));
 	CU_ASSERT_EQUAL(machine_count(&joiner->machine), 21);
-	CU_ASSERT_EQUAL(consensus_transfer(leader->consensus, 4, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(
+		consensus_transfer(leader->consensus, 4, deadline_in(PATIENCE_MS), &complaint),
+		ERR_OK);
 	CU_ASSERT_PTR_EQUAL(cluster_leader(&cluster), joiner);
-	CU_ASSERT_EQUAL(consensus_transfer(joiner->consensus, 0, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(
+		consensus_transfer(joiner->consensus, 0, deadline_in(PATIENCE_MS), &complaint),
+		ERR_OK);
 	leader = cluster_leader(&cluster);
 	CU_ASSERT_PTR_NOT_EQUAL(leader, joiner);
-	CU_ASSERT_EQUAL(consensus_remove(leader->consensus, 4, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(
+		consensus_remove(leader->consensus, 4, deadline_in(PATIENCE_MS), &complaint),
+		ERR_OK);
 	node_stop(joiner);
 	node_becomes(leader, leads_three, "a configuration of three");
 	node_propose(leader, 21);
@@ -49,9 +58,13 @@ static void membership_is_the_leaders_business(void)
 	cluster_start(&cluster);
 	struct node *follower = cluster_follower(&cluster);
 	struct consensus_node described = node_describe(&cluster.nodes[3]);
-	CU_ASSERT_EQUAL(consensus_add(follower->consensus, &described, deadline_in(PATIENCE_MS), &complaint), ERR_NOT_LEADER);
+	CU_ASSERT_EQUAL(consensus_add(follower->consensus, &described, deadline_in(PATIENCE_MS),
+	                              &complaint),
+	                ERR_NOT_LEADER);
 	CU_ASSERT(complaint.text[0] != '\0');
-	CU_ASSERT_EQUAL(consensus_remove(follower->consensus, 1, deadline_in(PATIENCE_MS), &complaint), ERR_NOT_LEADER);
+	CU_ASSERT_EQUAL(
+		consensus_remove(follower->consensus, 1, deadline_in(PATIENCE_MS), &complaint),
+		ERR_NOT_LEADER);
 	cluster_finish(&cluster);
 }
 
@@ -61,7 +74,9 @@ static void move(struct node *node, uint16_t port)
 	struct address address = { .host = "127.0.0.1", .port = port };
 	enum err err;
 	AWAIT_EXPIRING("a leader that stays for the move",
-	               (err = consensus_move(cluster_leader(&cluster)->consensus, node->id, &address, deadline_in(PATIENCE_MS), &complaint)) != ERR_NOT_LEADER);
+	               (err = consensus_move(cluster_leader(&cluster)->consensus, node->id,
+	                                     &address, deadline_in(PATIENCE_MS), &complaint)) !=
+	                       ERR_NOT_LEADER);
 	CU_ASSERT_EQUAL(err, ERR_OK);
 	CU_ASSERT_STRING_EQUAL(complaint.text, "");
 }
@@ -119,7 +134,9 @@ static void remove_member(struct node *node)
 {
 	struct complaint complaint = { "" };
 	cluster.removed = node->id;
-	CU_ASSERT_EQUAL(consensus_remove(cluster_leader(&cluster)->consensus, node->id, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_remove(cluster_leader(&cluster)->consensus, node->id,
+	                                 deadline_in(PATIENCE_MS), &complaint),
+	                ERR_OK);
 	CU_ASSERT_STRING_EQUAL(complaint.text, "");
 }
 
@@ -160,7 +177,8 @@ static void a_node_that_was_removed_while_it_was_away_is_told_when_it_comes_back
 	cluster_finish(&cluster);
 }
 
-TESTS("membership", SAY(a_node_joins_as_learner_votes_and_leaves), SAY(membership_is_the_leaders_business),
-      SAY(a_node_comes_back_at_another_address), SAY(a_node_that_was_away_finds_the_others_at_their_new_addresses),
+TESTS("membership", SAY(a_node_joins_as_learner_votes_and_leaves),
+      SAY(membership_is_the_leaders_business), SAY(a_node_comes_back_at_another_address),
+      SAY(a_node_that_was_away_finds_the_others_at_their_new_addresses),
       SAY(a_removed_node_is_cut_off_at_once_and_told_why),
       SAY(a_node_that_was_removed_while_it_was_away_is_told_when_it_comes_back))

@@ -1,4 +1,5 @@
-/* Admission of other nodes: the rule (access.c), and both ends of a greeting (greeting.c) over a socket pair. */
+/* Admission of other nodes: the rule (access.c), and both ends of a greeting (greeting.c) over a
+ * socket pair. */
 #include "base/secret.h"
 #include "raft/peer/peers_private.h"
 #include "tests/check.h"
@@ -25,9 +26,16 @@ static bool read_flag(void *flag)
 
 static enum access decide(uint64_t id, const char *name, bool is_in_contact)
 {
-	static struct peer member = { .id = 5, .name = "b", .belongs = true }, former = { .id = 3, .name = "c" };
-	static struct peers peers = { .lock = PTHREAD_MUTEX_INITIALIZER, .all = { &member, &former }, .count = 2 };
-	peers.config = (struct peers_config){ .self = 1, .tls = tls_a, .is_removed = is_node_3, .is_in_contact = read_flag, .context = &is_in_contact };
+	static struct peer member = { .id = 5, .name = "b", .belongs = true },
+			   former = { .id = 3, .name = "c" };
+	static struct peers peers = { .lock = PTHREAD_MUTEX_INITIALIZER,
+		                      .all = { &member, &former },
+		                      .count = 2 };
+	peers.config = (struct peers_config){ .self = 1,
+		                              .tls = tls_a,
+		                              .is_removed = is_node_3,
+		                              .is_in_contact = read_flag,
+		                              .context = &is_in_contact };
 	enum access access = peers_access(&peers, id, name);
 	peers.config.context = NULL;
 	return access;
@@ -70,10 +78,10 @@ struct side {
 	struct greeter greeter;
 	uint64_t era;
 	struct id copy;
-	enum access access; /* of the other side */
+	enum access access;          /* of the other side */
 	enum peer_standing standing; /* the verdict on its certificate */
 	uint64_t revocations;
-	bool remembers;     /* the other side's incarnation */
+	bool remembers; /* the other side's incarnation */
 	int fd;
 	enum err err;
 	struct greeted greeted;
@@ -109,7 +117,8 @@ static bool is_remembered(void *side, uint64_t id, const struct id *incarnation)
 	return ((struct side *)side)->remembers;
 }
 
-static enum peer_standing get_standing(void *side, uint64_t id, const struct certificate_summary *certificate)
+static enum peer_standing get_standing(void *side, uint64_t id,
+                                       const struct certificate_summary *certificate)
 {
 	(void)id, (void)certificate;
 	return ((struct side *)side)->standing;
@@ -124,9 +133,21 @@ static void reset_side(struct side *side, uint64_t id, struct tls *tls)
 {
 	*side = (struct side){ .era = 1, .access = ACCESS_GRANTED, .remembers = true };
 	side->greeter = (struct greeter){
-		.self = id, .incarnation = id_random(), .tls = tls, .secret = secret, .age_ms_max = PATIENCE_MS, .payload_max = 4096, .level = 1,
-		.era = get_era, .copy = get_copy, .address = get_address, .access = get_access, .is_remembered = is_remembered, .context = side,
-		.judge_certificate = get_standing, .revocations = get_revocations,
+		.self = id,
+		.incarnation = id_random(),
+		.tls = tls,
+		.secret = secret,
+		.age_ms_max = PATIENCE_MS,
+		.payload_max = 4096,
+		.level = 1,
+		.era = get_era,
+		.copy = get_copy,
+		.address = get_address,
+		.access = get_access,
+		.is_remembered = is_remembered,
+		.context = side,
+		.judge_certificate = get_standing,
+		.revocations = get_revocations,
 	};
 }
 
@@ -138,7 +159,8 @@ static void reset_sides(void)
 
 static void *accept_greeting(void *unused)
 {
-	callee.err = greeting_accept(&callee.greeter, callee.fd, deadline_in(PATIENCE_MS), &callee.greeted);
+	callee.err = greeting_accept(&callee.greeter, callee.fd, deadline_in(PATIENCE_MS),
+	                             &callee.greeted);
 	return unused;
 }
 
@@ -146,10 +168,12 @@ static void open_connection(const char *expected_name)
 {
 	int fds[2];
 	pthread_t thread;
-	CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds), 0);
+	CU_ASSERT_EQUAL_FATAL(
+		socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds), 0);
 	callee.fd = fds[1];
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, accept_greeting, NULL), 0);
-	caller.err = greeting_open(&caller.greeter, fds[0], 2, expected_name, deadline_in(PATIENCE_MS), &caller.greeted);
+	caller.err = greeting_open(&caller.greeter, fds[0], 2, expected_name,
+	                           deadline_in(PATIENCE_MS), &caller.greeted);
 	pthread_join(thread, NULL);
 }
 
@@ -287,7 +311,8 @@ static void open_connection_outlasts_its_certificate(void)
 	reset_sides();
 	struct tls *tls = callee.greeter.tls = test_authority_tls(authority, IDENTITY_NODE, "b");
 	open_connection("b");
-	X509_gmtime_adj(X509_getm_notAfter(callee.greeted.certificate.certificate), -1); /* the signature is checked over the bytes as they came */
+	/* the signature is checked over the bytes as they came */
+	X509_gmtime_adj(X509_getm_notAfter(callee.greeted.certificate.certificate), -1);
 	reload_tls(tls, authority);
 	CU_ASSERT_PTR_NULL(standing_review(&callee.greeter, &callee.greeted));
 	close_connection();
@@ -344,21 +369,18 @@ static void destroy_credentials(void)
 }
 
 TESTS_WITH("raft: peer_access", create_credentials, destroy_credentials,
-	SAY(node_in_contact_admits_members_only),
-	SAY(removed_node_is_never_admitted),
-	SAY(id_of_a_member_is_bound_to_its_name),
-	SAY(name_of_a_member_returns_only_under_a_higher_id),
-	SAY(own_id_and_own_name_are_refused),
-	SAY(members_greet_each_other),
-	SAY(client_certificate_is_refused_on_both_ends),
-	SAY(node_other_than_the_one_that_was_called_is_refused),
-	SAY(node_with_another_secret_is_refused),
-	SAY(node_without_access_is_refused_on_both_ends),
-	SAY(revoked_node_is_refused_on_both_ends_and_told_if_that_is_certain),
-	SAY(later_era_of_a_revoked_node_is_not_believed),
-	SAY(open_connection_is_judged_again_after_a_revocation_or_while_provisional),
-	SAY(open_connection_ends_with_its_authority),
-	SAY(open_connection_outlasts_its_certificate),
-	SAY(node_with_another_state_folder_is_refused_on_both_ends),
-	SAY(node_of_another_era_or_of_a_copy_is_refused),
-	SAY(each_hello_has_a_new_nonce))
+           SAY(node_in_contact_admits_members_only), SAY(removed_node_is_never_admitted),
+           SAY(id_of_a_member_is_bound_to_its_name),
+           SAY(name_of_a_member_returns_only_under_a_higher_id),
+           SAY(own_id_and_own_name_are_refused), SAY(members_greet_each_other),
+           SAY(client_certificate_is_refused_on_both_ends),
+           SAY(node_other_than_the_one_that_was_called_is_refused),
+           SAY(node_with_another_secret_is_refused),
+           SAY(node_without_access_is_refused_on_both_ends),
+           SAY(revoked_node_is_refused_on_both_ends_and_told_if_that_is_certain),
+           SAY(later_era_of_a_revoked_node_is_not_believed),
+           SAY(open_connection_is_judged_again_after_a_revocation_or_while_provisional),
+           SAY(open_connection_ends_with_its_authority),
+           SAY(open_connection_outlasts_its_certificate),
+           SAY(node_with_another_state_folder_is_refused_on_both_ends),
+           SAY(node_of_another_era_or_of_a_copy_is_refused), SAY(each_hello_has_a_new_nonce))

@@ -1,4 +1,5 @@
-/* One node of three is left. The cluster goes on from its folder, at an index far above, and takes in new nodes. */
+/* One node of three is left. The cluster goes on from its folder, at an index far above, and takes
+ * in new nodes. */
 #include "raft/refounding.h"
 #include "base/state/state_next.h"
 #include "tests/check.h"
@@ -37,7 +38,8 @@ static struct node *lose_two_of_three(uint64_t count)
 
 static enum err replay(struct node *node, struct consensus_past *past)
 {
-	return consensus_replay(node->folder.path, node->id, node->secret, &cluster_machine_ops, &node->machine, past, &complaint);
+	return consensus_replay(node->folder.path, node->id, node->secret, &cluster_machine_ops,
+	                        &node->machine, past, &complaint);
 }
 
 static void refound(struct node *node, const struct consensus_past *past, uint64_t index)
@@ -47,7 +49,9 @@ static void refound(struct node *node, const struct consensus_past *past, uint64
 	struct state_owner owner = { node->id, node->name, node->secret };
 	CU_ASSERT_EQUAL(cluster_machine_ops.flush(&node->machine, index), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(state_next_begin(node->folder.path, &next, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(consensus_refound(next, node->secret, &self, &cluster_machine_ops, &node->machine, index, past->term, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_refound(next, node->secret, &self, &cluster_machine_ops,
+	                                  &node->machine, index, past->term, &complaint),
+	                ERR_OK);
 	CU_ASSERT_EQUAL(state_folder_own(next, &owner, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(state_next_adopt(node->folder.path, &complaint), ERR_OK);
 	free(next);
@@ -57,8 +61,12 @@ static void join(struct node *leader, struct node *joiner)
 {
 	struct consensus_node described = node_describe(joiner);
 	node_must_start(joiner);
-	CU_ASSERT_EQUAL(consensus_add(leader->consensus, &described, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(consensus_promote(leader->consensus, joiner->id, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(
+		consensus_add(leader->consensus, &described, deadline_in(PATIENCE_MS), &complaint),
+		ERR_OK);
+	CU_ASSERT_EQUAL(consensus_promote(leader->consensus, joiner->id, deadline_in(PATIENCE_MS),
+	                                  &complaint),
+	                ERR_OK);
 }
 
 static void the_survivor_has_all_that_its_log_holds_and_new_nodes_get_it(void)
@@ -133,5 +141,5 @@ static void a_damaged_log_is_told_and_changes_nothing(void)
 	cluster_finish(&cluster);
 }
 
-TESTS("refounding", SAY(the_survivor_has_all_that_its_log_holds_and_new_nodes_get_it), SAY(a_cluster_can_begin_again_twice),
-      SAY(a_damaged_log_is_told_and_changes_nothing))
+TESTS("refounding", SAY(the_survivor_has_all_that_its_log_holds_and_new_nodes_get_it),
+      SAY(a_cluster_can_begin_again_twice), SAY(a_damaged_log_is_told_and_changes_nothing))

@@ -12,13 +12,17 @@
 
 static struct cluster cluster;
 
-/* The linker puts this before each chunk that a node sends, so a test can act at a fixed place of a transfer. */
+/* The linker puts this before each chunk that a node sends, so a test can act at a fixed place of a
+ * transfer. */
 static void (*_Atomic before_chunk)(void);
 static atomic_uint chunks;
 
-enum err __real_snapshot_source_next(struct snapshot_source *source, struct buf *piece, bool *is_last);
-enum err __wrap_snapshot_source_next(struct snapshot_source *source, struct buf *piece, bool *is_last);
-enum err __wrap_snapshot_source_next(struct snapshot_source *source, struct buf *piece, bool *is_last)
+enum err __real_snapshot_source_next(struct snapshot_source *source, struct buf *piece,
+                                     bool *is_last);
+enum err __wrap_snapshot_source_next(struct snapshot_source *source, struct buf *piece,
+                                     bool *is_last);
+enum err __wrap_snapshot_source_next(struct snapshot_source *source, struct buf *piece,
+                                     bool *is_last)
 {
 	void (*act)(void) = before_chunk;
 	chunks++;
@@ -40,7 +44,9 @@ static uint64_t leave_behind(struct node *away, uint64_t count)
 		struct node *node = &cluster.nodes[i];
 		if (node == away)
 			continue;
-		CU_ASSERT_EQUAL(consensus_snapshot(node->consensus, deadline_in(PATIENCE_MS), &index), ERR_OK);
+		CU_ASSERT_EQUAL(
+			consensus_snapshot(node->consensus, deadline_in(PATIENCE_MS), &index),
+			ERR_OK);
 		CU_ASSERT_EQUAL(node_status(node).snapshot_index, index);
 		node_stop(node); /* with it goes what it had queued for the one that is away */
 	}
@@ -163,5 +169,6 @@ static void snapshots_are_taken_by_log_length(void)
 }
 
 TESTS("snapshots", SAY(a_node_that_was_away_too_long_gets_a_snapshot),
-      SAY(work_goes_on_while_a_large_snapshot_is_on_its_way), SAY(snapshots_are_taken_by_log_length),
+      SAY(work_goes_on_while_a_large_snapshot_is_on_its_way),
+      SAY(snapshots_are_taken_by_log_length),
       SAY(a_snapshot_arrives_though_no_connection_lasts_for_all_of_it))

@@ -1,4 +1,5 @@
-/* A failed write suspends consensus, which resumes when the disk works again. Whole nodes on a disk that fails on command. */
+/* A failed write suspends consensus, which resumes when the disk works again. Whole nodes on a disk
+ * that fails on command. */
 #include "tests/check.h"
 #include "tests/support/failing_disk.h"
 #include "tests/unit/raft/cluster.h"
@@ -144,7 +145,9 @@ static void failed_checkpoint_of_the_log_suspends(void)
 	uint64_t index;
 	start_cluster(1);
 	disk_set(node->folder.path, "log.db", DISK_SYNC_FAILS);
-	CHECK_EQUAL(consensus_propose(node->consensus, &request, large, sizeof large, deadline_in(PATIENCE_MS), &index), ERR_TIMEOUT);
+	CHECK_EQUAL(consensus_propose(node->consensus, &request, large, sizeof large,
+	                              deadline_in(PATIENCE_MS), &index),
+	            ERR_TIMEOUT);
 	CU_ASSERT(is_suspended(node));
 	finish_cluster();
 }
@@ -255,13 +258,11 @@ static void all_nodes_serve_while_all_disks_are_full(void)
 	finish_cluster();
 }
 
-TESTS("suspension",
-      SAY(single_node_suspends_on_a_full_disk_and_resumes),
+TESTS("suspension", SAY(single_node_suspends_on_a_full_disk_and_resumes),
       SAY(single_node_starts_suspended_on_a_full_disk),
       SAY(node_does_not_resume_from_a_copy_of_its_log),
       SAY(broken_log_is_tried_seldom_and_rewritten_before_each_sync),
-      SAY(failed_checkpoint_of_the_log_suspends),
-      SAY(failed_snapshot_suspends_and_is_postponed),
+      SAY(failed_checkpoint_of_the_log_suspends), SAY(failed_snapshot_suspends_and_is_postponed),
       SAY(machine_error_suspends_only_if_it_is_of_the_disk),
       SAY(suspended_node_defers_until_it_is_in_contact_again),
       SAY(suspended_node_defers_to_a_leader_of_an_older_version),

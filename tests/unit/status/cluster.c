@@ -7,7 +7,9 @@ static void reset_node(struct test_node *node, size_t index)
 {
 	static const char *const names[] = { "a", "b", "c", "d", "e" };
 	char *name = TEXT(names[index]);
-	node->answer = (struct view_answer){ .name = name, .address = "host:7400", .is_listed = true, .status = &node->status };
+	node->answer = (struct view_answer){
+		.name = name, .address = "host:7400", .is_listed = true, .status = &node->status
+	};
 	node->peer = (Craton__PeerStatus)CRATON__PEER_STATUS__INIT;
 	node->record = (Craton__Member)CRATON__MEMBER__INIT;
 	node->status = (Craton__Status)CRATON__STATUS__INIT;
@@ -38,7 +40,9 @@ static void reset_node(struct test_node *node, size_t index)
 void cluster_reset(size_t count)
 {
 	view_finish(&cluster.view);
-	cluster = (struct test_cluster){ .count = count, .spare = CRATON__SPARE_TOKEN__INIT, .spares = { &cluster.spare } };
+	cluster = (struct test_cluster){ .count = count,
+		                         .spare = CRATON__SPARE_TOKEN__INIT,
+		                         .spares = { &cluster.spare } };
 	cluster.spare.name = TEXT("safe-1");
 	cluster.spare.label = TEXT("spare");
 	cluster.spare.serial = TEXT("11");
@@ -66,15 +70,19 @@ void cluster_isolate(size_t index)
 
 static void complete_node(struct test_node *node)
 {
-	node->peer.vitals = (ProtobufCBinaryData){ vitals_pack(&node->vitals, node->packed), node->packed };
+	node->peer.vitals = (ProtobufCBinaryData){ vitals_pack(&node->vitals, node->packed),
+		                                   node->packed };
 	node->peer.is_suspended = node->status.is_suspended;
 	node->peer.duty = node->status.duty;
-	node->status.vitals = node->is_released ? (ProtobufCBinaryData){ 0, NULL } : node->peer.vitals;
+	node->status.vitals = node->is_released ? (ProtobufCBinaryData){ 0, NULL }
+	                                        : node->peer.vitals;
 	if (!node->is_released || !*node->status.state)
-		node->status.state = TEXT(node_state_name((enum node_state)node->vitals.numbers[VITAL_STATE]));
+		node->status.state =
+			TEXT(node_state_name((enum node_state)node->vitals.numbers[VITAL_STATE]));
 	node->status.peers = node->peers;
 	node->status.n_peers = 0;
-	for (struct test_node *other = cluster.nodes; other < cluster.nodes + cluster.count; other++)
+	for (struct test_node *other = cluster.nodes; other < cluster.nodes + cluster.count;
+	     other++)
 		if (other != node)
 			node->peers[node->status.n_peers++] = &other->peer;
 }

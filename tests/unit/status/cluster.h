@@ -1,10 +1,11 @@
-/* The answers of a healthy cluster of the voters a (the leader), b and c. A test changes them, and then takes a view. */
+/* The answers of a healthy cluster of the voters a (the leader), b and c. A test changes them, and
+ * then takes a view. */
 #pragma once
 #include "status/render.h"
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
-#define NOW_MS        INT64_C(1798243200000) /* 2026-12-26 */
-#define DAY_MS        (STATUS_DAY_S * 1000)
+#define NOW_MS INT64_C(1798243200000) /* 2026-12-26 */
+#define DAY_MS (STATUS_DAY_S * 1000)
 
 struct test_node {
 	struct view_answer answer;
@@ -12,7 +13,7 @@ struct test_node {
 	Craton__PeerStatus peer; /* as the others see it */
 	Craton__Member record;
 	struct vitals vitals;
-	bool is_released;        /* it runs 0.2.0: no vitals in its Status */
+	bool is_released; /* it runs 0.2.0: no vitals in its Status */
 	uint8_t packed[VITALS_SIZE_MAX];
 	Craton__PeerStatus *peers[4];
 };
@@ -30,6 +31,7 @@ void cluster_reset(size_t count);
 /* The node gives no answer, and its peers do not hear it. */
 void cluster_stop(size_t index);
 void cluster_isolate(size_t index);
-/* The view of a craton.conf that lists the first `listed` nodes, and of the page of node a. Valid until the next of these calls. */
+/* The view of a craton.conf that lists the first `listed` nodes, and of the page of node a. Valid
+ * until the next of these calls. */
 const struct cluster_view *cluster_view_listed(size_t listed);
 const struct cluster_view *cluster_view_page(void);

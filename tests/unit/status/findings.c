@@ -5,11 +5,13 @@
 #include "tests/check.h"
 #include "tests/unit/status/cluster.h"
 
-static struct test_node *const a = &cluster.nodes[0], *const b = &cluster.nodes[1], *const c = &cluster.nodes[2];
+static struct test_node *const a = &cluster.nodes[0], *const b = &cluster.nodes[1],
+			       *const c = &cluster.nodes[2];
 
 static void print_code(void *out, const struct cluster_finding *finding)
 {
-	fprintf(out, "%s%s%s%s%s", ftell(out) ? " " : "", finding->subject, *finding->subject ? ":" : "", finding->rule->code,
+	fprintf(out, "%s%s%s%s%s", ftell(out) ? " " : "", finding->subject,
+	        *finding->subject ? ":" : "", finding->rule->code,
 	        finding->rule->traits & TRAIT_FAILS ? "!" : "");
 }
 
@@ -25,12 +27,13 @@ static const char *list_codes(const struct cluster_view *view)
 	return codes;
 }
 
-#define CHECK_STATUS(expected) CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(cluster.count)), expected)
-#define CHECK_PAGE(expected)   CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_page()), expected)
-#define CHECK_BOTH(expected)                 \
-	do {                                 \
-		CHECK_STATUS(expected);      \
-		CHECK_PAGE(expected);        \
+#define CHECK_STATUS(expected) \
+	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(cluster.count)), expected)
+#define CHECK_PAGE(expected) CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_page()), expected)
+#define CHECK_BOTH(expected) \
+	do { \
+		CHECK_STATUS(expected); \
+		CHECK_PAGE(expected); \
 	} while (0)
 
 static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
@@ -63,11 +66,16 @@ static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
 		{ VITAL_AUTHORITY_S, -1, "c:certificate_expired!" },
 		{ VITAL_DISK_FREE, 512 << 20, "" },
 		{ VITAL_DISK_FREE, 511 << 20, "c:disk_low" },
-		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED, "c:token_pin_unusable!" },
-		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_BLOCKED, "c:token_pin_unusable!" },
-		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_UNREADABLE, "c:token_pin_unusable!" },
-		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FILE_CHANGED, "c:token_pin_changed" },
-		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART, "c:token_pin_changed" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED,
+		  "c:token_pin_unusable!" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_BLOCKED,
+		  "c:token_pin_unusable!" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_UNREADABLE,
+		  "c:token_pin_unusable!" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FILE_CHANGED,
+		  "c:token_pin_changed" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART,
+		  "c:token_pin_changed" },
 		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART + 1, "" },
 		{ VITAL_PAIR_EXPOSES, 1, "c:token_exposes_keys" },
 		{ VITAL_PAIR_EXPOSES, -1, "" },
@@ -108,13 +116,16 @@ static void failed_reload_fails(void)
 	CHECK_BOTH("c:reload_failed!");
 }
 
-static void add_record(Craton__CertificateListReply *list, const char *identity, int64_t age_days, int64_t left_days, bool is_revoked)
+static void add_record(Craton__CertificateListReply *list, const char *identity, int64_t age_days,
+                       int64_t left_days, bool is_revoked)
 {
 	Craton__CertificateInfo *entry = malloc(sizeof *entry);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(entry);
 	craton__certificate_info__init(entry);
 	entry->identity = strdup(identity);
-	entry->key = (ProtobufCBinaryData){ SHA256_SIZE, memset(malloc(SHA256_SIZE), (int)list->n_entries, SHA256_SIZE) };
+	entry->key = (ProtobufCBinaryData){
+		SHA256_SIZE, memset(malloc(SHA256_SIZE), (int)list->n_entries, SHA256_SIZE)
+	};
 	entry->recorded_ms = NOW_MS - age_days * DAY_MS;
 	entry->expires_ms = NOW_MS + left_days * DAY_MS;
 	entry->revoked_ms = is_revoked;
@@ -149,8 +160,11 @@ static void only_the_last_usable_certificate_of_an_identity_is_due(void)
 static void certificate_is_overdue_until_its_holder_has_fetched_the_successor(void)
 {
 	Craton__CertificateInfo *entries[8];
-	Craton__Renewal renewal = { .stage = CRATON__RENEWAL_STAGE__RENEWAL_ISSUED }, *renewals[] = { &renewal };
-	Craton__CertificateListReply list = { .entries = entries, .renewals = renewals, .n_renewals = 1 };
+	Craton__Renewal renewal = { .stage = CRATON__RENEWAL_STAGE__RENEWAL_ISSUED },
+			*renewals[] = { &renewal };
+	Craton__CertificateListReply list = { .entries = entries,
+		                              .renewals = renewals,
+		                              .n_renewals = 1 };
 	add_record(&list, "client:overdue", 620, 205, false);
 	add_record(&list, "client:overdue", 1, 824, false);
 	add_record(&list, "client:due", 618, 207, false);
@@ -201,9 +215,11 @@ static void unlisted_member_is_judged_by_its_peers(void)
 	cluster_reset(3);
 	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)), "c:member_unlisted");
 	c->vitals.numbers[VITAL_STATE] = NODE_TOKEN_OUT;
-	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)), "c:member_unlisted c:token_out!");
+	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)),
+	                       "c:member_unlisted c:token_out!");
 	cluster_stop(2);
-	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)), "c:member_unreachable! no_redundancy");
+	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)),
+	                       "c:member_unreachable! no_redundancy");
 }
 
 static void member_that_only_this_host_cannot_reach_fails_only_if_listed(void)
@@ -224,7 +240,12 @@ static void keep_first(void *first, const struct cluster_finding *finding)
 
 static void member_that_cannot_reach_the_leader_is_told_from_one_that_is_down(void)
 {
-	static const struct { int64_t unheard_id; enum finding_id id; } cases[] = { { 3, FINDING_UNHEARD }, { 2, FINDING_UNANSWERED }, { -1, FINDING_UNANSWERED } };
+	static const struct {
+		int64_t unheard_id;
+		enum finding_id id;
+	} cases[] = { { 3, FINDING_UNHEARD },
+		      { 2, FINDING_UNANSWERED },
+		      { -1, FINDING_UNANSWERED } };
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct cluster_finding first = { .rule = NULL };
 		cluster_reset(3);
@@ -356,7 +377,11 @@ static void released_nodes_are_judged_without_vitals(void)
 
 static void client_sees_redundancy_from_numbers(void)
 {
-	Craton__NodeHealth health = { .version = TEXT("0.2.0"), .state = TEXT("serving"), .in_contact = true, .voters = 3, .voters_connected = 3 };
+	Craton__NodeHealth health = { .version = TEXT("0.2.0"),
+		                      .state = TEXT("serving"),
+		                      .in_contact = true,
+		                      .voters = 3,
+		                      .voters_connected = 3 };
 	struct view_answer answer = { .name = "a", .is_listed = true, .health = &health };
 	const char *const expected[] = { "", "no_redundancy", "no_redundancy" };
 	for (size_t i = 0; i < 3; i++) {
@@ -392,15 +417,18 @@ static void clone_and_draining_member_do_not_fail(void)
 
 static void only_disagreeing_tokens_and_disputed_calls_fail(void)
 {
-	static const char *const codes[] = { "calls_disputed!", "calls_unserved", "calls_undecided", "calls_on_one_member", "" };
+	static const char *const codes[] = { "calls_disputed!", "calls_unserved", "calls_undecided",
+		                             "calls_on_one_member", "" };
 	Craton__CallNote note = CRATON__CALL_NOTE__INIT, *notes[] = { &note };
 	Craton__KeyTrouble trouble = CRATON__KEY_TROUBLE__INIT, *troubles[] = { &trouble };
-	Craton__MemberToken token = { .node = TEXT("b"), .troubles = troubles, .n_troubles = 1 }, *tokens[] = { &token };
+	Craton__MemberToken token = { .node = TEXT("b"), .troubles = troubles, .n_troubles = 1 },
+			    *tokens[] = { &token };
 	cluster_reset(3);
 	a->status.tokens = tokens;
 	a->status.call_notes = notes;
 	a->status.n_tokens = a->status.n_call_notes = 1;
-	for (note.kind = CRATON__CALL_NOTE_KIND__CALLS_DISPUTED; note.kind <= CRATON__CALL_NOTE_KIND__CALLS_LEFT; note.kind++)
+	for (note.kind = CRATON__CALL_NOTE_KIND__CALLS_DISPUTED;
+	     note.kind <= CRATON__CALL_NOTE_KIND__CALLS_LEFT; note.kind++)
 		CHECK_BOTH(codes[note.kind - CRATON__CALL_NOTE_KIND__CALLS_DISPUTED]);
 	CHECK_EQUAL(status_count_odd_tokens(&a->status), 0);
 	trouble.needs_attention = true;
@@ -440,10 +468,14 @@ static void unfinished_upgrade_is_noted_without_reminders(void)
 static void waiting_acts_and_roots_wait_are_announced(void)
 {
 	static uint8_t key[32];
-	Craton__CertificateInfo certificate = { .identity = TEXT("admin:alice"), .key = { sizeof key, key } };
-	Craton__Approver approver = { .name = TEXT("alice"), .certificate = &certificate }, *approvers[] = { &approver };
+	Craton__CertificateInfo certificate = { .identity = TEXT("admin:alice"),
+		                                .key = { sizeof key, key } };
+	Craton__Approver approver = { .name = TEXT("alice"), .certificate = &certificate },
+			 *approvers[] = { &approver };
 	Craton__Act act = { .id = 7, .words = TEXT(""), .asker = &certificate }, *acts[] = { &act };
-	Craton__Approvals approvals = { .required = 1, .approvers = approvers, .n_approvers = 1, .acts = acts };
+	Craton__Approvals approvals = {
+		.required = 1, .approvers = approvers, .n_approvers = 1, .acts = acts
+	};
 	cluster_reset(3);
 	a->status.approvals = &approvals;
 	CHECK_BOTH("");
@@ -452,9 +484,13 @@ static void waiting_acts_and_roots_wait_are_announced(void)
 	act.due_ms = NOW_MS + DAY_MS;
 	CHECK_BOTH("approvals_ending");
 	json_t *document = status_to_json(cluster_view_listed(3));
-	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(json_array_get(json_object_get(document, "findings"), 0), "text")),
-	                       "Root on a node has asked to switch approvals off, and needs no votes for it from 2026-12-27 00:00 UTC");
-	const json_t *listed = json_array_get(json_object_get(json_object_get(document, "approvals"), "acts"), 0);
+	CU_ASSERT_STRING_EQUAL(
+		json_string_value(json_object_get(
+			json_array_get(json_object_get(document, "findings"), 0), "text")),
+		"Root on a node has asked to switch approvals off, and needs no votes for it from "
+		"2026-12-27 00:00 UTC");
+	const json_t *listed =
+		json_array_get(json_object_get(json_object_get(document, "approvals"), "acts"), 0);
 	CHECK_EQUAL(json_integer_value(json_object_get(listed, "due_ms")), act.due_ms);
 	json_decref(document);
 	act.due_ms = 0;
@@ -513,10 +549,13 @@ static void details_stay_text_and_are_cut_to_fit(void)
 {
 	static char long_text[4000];
 	struct cluster_finding finding;
-	finding_init(&finding, FINDING_SPARE_IN_USE, "", 0, NULL, (const char *[]){ "$2%s", "$N", NULL });
-	CU_ASSERT_STRING_EQUAL(finding_state_text(&finding).text, "Token $2%s is spare no longer, node $N uses it");
+	finding_init(&finding, FINDING_SPARE_IN_USE, "", 0, NULL,
+	             (const char *[]){ "$2%s", "$N", NULL });
+	CU_ASSERT_STRING_EQUAL(finding_state_text(&finding).text,
+	                       "Token $2%s is spare no longer, node $N uses it");
 	memset(long_text, 'x', sizeof long_text - 1);
-	finding_init(&finding, FINDING_SPARE_IN_USE, long_text, 0, NULL, (const char *[]){ long_text, NULL });
+	finding_init(&finding, FINDING_SPARE_IN_USE, long_text, 0, NULL,
+	             (const char *[]){ long_text, NULL });
 	CHECK_EQUAL(strlen(finding.text), sizeof finding.text - 1);
 	CHECK_EQUAL(strlen(finding.remedy), sizeof finding.remedy - 1);
 }
@@ -532,7 +571,9 @@ static void manual_lists_each_code_with_its_severity(void)
 		struct cluster_finding finding;
 		char row[128];
 		finding_init(&finding, id, "a", 0, NULL, (const char *[]){ "1", "2", "3", NULL });
-		snprintf(row, sizeof row, "\n| `%s` | %s%s |", finding.rule->code, severity_name(finding.rule->severity), finding.rule->traits & TRAIT_FAILS ? ", fails" : "");
+		snprintf(row, sizeof row, "\n| `%s` | %s%s |", finding.rule->code,
+		         severity_name(finding.rule->severity),
+		         finding.rule->traits & TRAIT_FAILS ? ", fails" : "");
 		CU_ASSERT_STRING_EQUAL(strstr(manual, row) ? row : "missing", row);
 		CU_ASSERT(*finding.text && *finding.remedy);
 	}
@@ -560,7 +601,8 @@ static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
 {
 	struct vitals sent = { .numbers[VITAL_CERTIFICATE_S] = -7 }, received;
 	uint8_t packed[VITALS_SIZE_MAX];
-	const size_t numbers_end = 1 + VITAL_COUNT * sizeof(int64_t), released_end = 1 + VITAL_COUNT_MIN * sizeof(int64_t);
+	const size_t numbers_end = 1 + VITAL_COUNT * sizeof(int64_t),
+		     released_end = 1 + VITAL_COUNT_MIN * sizeof(int64_t);
 	vitals_set_text(&sent, VITAL_TOKEN_TROUBLE, "a\n\xff", 3);
 	size_t size = vitals_pack(&sent, packed);
 	memmove(packed + numbers_end + sizeof(int64_t), packed + numbers_end, size - numbers_end);
@@ -571,7 +613,8 @@ static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
 	memmove(packed + released_end, packed + numbers_end + sizeof(int64_t), size - numbers_end);
 	packed[0] = VITAL_COUNT_MIN;
 	packed[released_end] = VITAL_TEXT_COUNT_MIN;
-	size -= numbers_end - released_end + sizeof(uint32_t) * (VITAL_TEXT_COUNT - VITAL_TEXT_COUNT_MIN);
+	size -= numbers_end - released_end +
+	        sizeof(uint32_t) * (VITAL_TEXT_COUNT - VITAL_TEXT_COUNT_MIN);
 	CU_ASSERT_FATAL(vitals_unpack(packed, size, &received));
 	CHECK_EQUAL(received.numbers[VITAL_MISADDRESSED], -1);
 	CU_ASSERT_STRING_EQUAL(received.texts[VITAL_WRITE_FAILURE], "");
@@ -579,28 +622,21 @@ static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
 		CU_ASSERT_FALSE(vitals_unpack(packed, size, &received));
 }
 
-TESTS("status findings",
-      SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
+TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
       SAY(trusted_token_of_an_older_release_is_noted_as_untested), SAY(failed_reload_fails),
       SAY(only_the_last_usable_certificate_of_an_identity_is_due),
       SAY(certificate_is_overdue_until_its_holder_has_fetched_the_successor),
-      SAY(member_that_is_down_leaves_no_redundancy),
-      SAY(small_healthy_cluster_does_not_fail),
+      SAY(member_that_is_down_leaves_no_redundancy), SAY(small_healthy_cluster_does_not_fail),
       SAY(unlisted_member_is_judged_by_its_peers),
       SAY(member_that_only_this_host_cannot_reach_fails_only_if_listed),
       SAY(member_that_cannot_reach_the_leader_is_told_from_one_that_is_down),
       SAY(frozen_member_with_open_connections_is_unreachable),
       SAY(voters_that_do_not_hear_each_other_are_reported),
-      SAY(node_under_another_name_is_recognised),
-      SAY(lost_contact_is_isolation_or_a_lost_majority),
-      SAY(distant_learner_is_not_isolated),
-      SAY(failed_write_is_reported_in_place_of_isolation),
-      SAY(last_failing_token_is_critical),
-      SAY(outsiders_do_not_speak_for_the_cluster),
-      SAY(records_show_invited_and_removed_members),
-      SAY(released_nodes_are_judged_without_vitals),
-      SAY(client_sees_redundancy_from_numbers),
-      SAY(different_digests_at_one_index_fail),
+      SAY(node_under_another_name_is_recognised), SAY(lost_contact_is_isolation_or_a_lost_majority),
+      SAY(distant_learner_is_not_isolated), SAY(failed_write_is_reported_in_place_of_isolation),
+      SAY(last_failing_token_is_critical), SAY(outsiders_do_not_speak_for_the_cluster),
+      SAY(records_show_invited_and_removed_members), SAY(released_nodes_are_judged_without_vitals),
+      SAY(client_sees_redundancy_from_numbers), SAY(different_digests_at_one_index_fail),
       SAY(clone_and_draining_member_do_not_fail),
       SAY(only_disagreeing_tokens_and_disputed_calls_fail),
       SAY(directory_is_nearly_full_at_four_fifths),
@@ -608,8 +644,6 @@ TESTS("status findings",
       SAY(waiting_acts_and_roots_wait_are_announced),
       SAY(backup_is_due_after_eight_days_if_there_are_objects),
       SAY(change_in_no_backup_is_reported_sooner_with_a_follower),
-      SAY(spare_token_is_missing_in_use_or_unchecked),
-      SAY(details_stay_text_and_are_cut_to_fit),
-      SAY(manual_lists_each_code_with_its_severity),
-      SAY(onset_lasts_until_the_finding_ends),
+      SAY(spare_token_is_missing_in_use_or_unchecked), SAY(details_stay_text_and_are_cut_to_fit),
+      SAY(manual_lists_each_code_with_its_severity), SAY(onset_lasts_until_the_finding_ends),
       SAY(vitals_of_other_releases_are_read_and_short_ones_refused))

@@ -3,7 +3,8 @@
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 
-static enum outcome edit_access(struct world *world, uint32_t slot, const char *name, bool is_removed)
+static enum outcome edit_access(struct world *world, uint32_t slot, const char *name,
+                                bool is_removed)
 {
 	Craton__SlotAccessEdit change = CRATON__SLOT_ACCESS_EDIT__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
@@ -21,7 +22,8 @@ static void check_list(struct world *world, const char *expected)
 	char text[128] = "";
 	CU_ASSERT_EQUAL_FATAL(directory_slot_access(world->directory, 1, &access), ERR_OK);
 	for (size_t i = 0; i < access.count; i++)
-		snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s", i ? "," : "", access.allowed[i]);
+		snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s", i ? "," : "",
+		         access.allowed[i]);
 	slot_access_finish(&access);
 	CU_ASSERT_STRING_EQUAL(text, expected);
 }
@@ -59,7 +61,9 @@ static void list_without_its_last_name_admits_no_client(void)
 	begin_world(&world, "3", "client:a");
 	CHECK_EQUAL(edit_access(&world, 1, "client:a", true), OUTCOME_DONE);
 	check_list(&world, ACCESS_LIST_NONE);
-	CHECK_EQUAL(identity_parse(&identity, "craton:" ACCESS_LIST_NONE, strlen("craton:" ACCESS_LIST_NONE)), false);
+	CHECK_EQUAL(identity_parse(&identity, "craton:" ACCESS_LIST_NONE,
+	                           strlen("craton:" ACCESS_LIST_NONE)),
+	            false);
 	CHECK_EQUAL(edit_access(&world, 1, ACCESS_LIST_NONE, true), OUTCOME_DONE);
 	check_list(&world, ACCESS_LIST_NONE);
 	CHECK_EQUAL(edit_access(&world, 1, "client:b", false), OUTCOME_DONE);
@@ -85,7 +89,8 @@ static void full_list_takes_no_further_name(void)
 	begin_world(&world, "3", "client:0");
 	for (int i = 1; i <= SLOT_ACCESS_MAX; i++) {
 		snprintf(name, sizeof name, "client:%d", i);
-		CHECK_EQUAL(edit_access(&world, 1, name, false), i < SLOT_ACCESS_MAX ? OUTCOME_DONE : OUTCOME_OVER_QUOTA);
+		CHECK_EQUAL(edit_access(&world, 1, name, false),
+		            i < SLOT_ACCESS_MAX ? OUTCOME_DONE : OUTCOME_OVER_QUOTA);
 	}
 	CHECK_EQUAL(edit_access(&world, 1, "client:0", false), OUTCOME_DONE);
 	world_end(&world);
@@ -103,7 +108,8 @@ static void edit_needs_open_gate_valid_name_and_slot(void)
 	world_end(&world);
 }
 
-#define ENTRIES(...) (const char *[]){ __VA_ARGS__ }, sizeof((const char *[]){ __VA_ARGS__ }) / sizeof(char *)
+#define ENTRIES(...) \
+	(const char *[]){ __VA_ARGS__ }, sizeof((const char *[]){ __VA_ARGS__ }) / sizeof(char *)
 
 static void name_without_rights_keeps_its_present_ones(void)
 {
@@ -112,9 +118,11 @@ static void name_without_rights_keeps_its_present_ones(void)
 	struct slot_record before = world_slot_record(&world, 1);
 	CHECK_EQUAL(edit_access(&world, 1, "client:a", false), OUTCOME_DONE);
 	CHECK_EQUAL(edit_access(&world, 1, "client:a-1=use", false), OUTCOME_DONE);
-	CHECK_EQUAL(world_access(&world, 1, ENTRIES("client:b", "client:a-1", "client:a")), OUTCOME_DONE);
+	CHECK_EQUAL(world_access(&world, 1, ENTRIES("client:b", "client:a-1", "client:a")),
+	            OUTCOME_DONE);
 	check_list(&world, "client:a=sign,client:a-1=use,client:b");
-	CHECK_EQUAL(world_access(&world, 1, ENTRIES("client:b=use", "client:a-1=all", "client:a")), OUTCOME_DONE);
+	CHECK_EQUAL(world_access(&world, 1, ENTRIES("client:b=use", "client:a-1=all", "client:a")),
+	            OUTCOME_DONE);
 	CHECK_EQUAL(world_slot_record(&world, 1).user_logins, before.user_logins);
 	CHECK_EQUAL(world_init_token(&world, 1), OUTCOME_DONE);
 	world_reopen(&world);
@@ -138,7 +146,8 @@ static void open_slot_cannot_limit_one_client(void)
 
 static void rights_need_open_gate_and_one_known_word(void)
 {
-	static const char *const wrong[] = { "client:a=", "client:a=none", "client:a=Use", "client:a=use=all", "client:=use" };
+	static const char *const wrong[] = { "client:a=", "client:a=none", "client:a=Use",
+		                             "client:a=use=all", "client:=use" };
 	struct world world;
 	begin_world(&world, "3", "client:a");
 	CHECK_EQUAL(edit_access(&world, 1, "client:a=use", false), OUTCOME_MALFORMED);
@@ -147,7 +156,8 @@ static void rights_need_open_gate_and_one_known_word(void)
 	CHECK_EQUAL(world_setting(&world, SETTING_LEVEL, "4"), OUTCOME_DONE);
 	for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
 		CHECK_EQUAL(world_access(&world, 1, &wrong[i], 1), OUTCOME_MALFORMED);
-	CHECK_EQUAL(world_access(&world, 1, ENTRIES("client:a=use", "client:b", "client:a=sign")), OUTCOME_MALFORMED);
+	CHECK_EQUAL(world_access(&world, 1, ENTRIES("client:a=use", "client:b", "client:a=sign")),
+	            OUTCOME_MALFORMED);
 	check_list(&world, "client:a");
 	world_end(&world);
 }
@@ -169,7 +179,8 @@ static void longest_list_with_rights_is_stored(void)
 /* Each list has one entry, or none. */
 static bool is_raised(char *before, char *after)
 {
-	return slot_access_is_raised(&(struct slot_access){ &before, before != NULL }, &(struct slot_access){ &after, after != NULL });
+	return slot_access_is_raised(&(struct slot_access){ &before, before != NULL },
+	                             &(struct slot_access){ &after, after != NULL });
 }
 
 static void new_name_more_rights_and_an_emptied_list_raise_access(void)
@@ -185,14 +196,9 @@ static void new_name_more_rights_and_an_emptied_list_raise_access(void)
 	CU_ASSERT_FALSE(is_raised(NULL, NULL));
 }
 
-TESTS("store: access_edit",
-      SAY(edits_keep_other_names_and_all_logins),
-      SAY(list_without_its_last_name_admits_no_client),
-      SAY(open_slot_stays_open),
-      SAY(full_list_takes_no_further_name),
-      SAY(edit_needs_open_gate_valid_name_and_slot),
-      SAY(name_without_rights_keeps_its_present_ones),
-      SAY(open_slot_cannot_limit_one_client),
-      SAY(rights_need_open_gate_and_one_known_word),
-      SAY(longest_list_with_rights_is_stored),
+TESTS("store: access_edit", SAY(edits_keep_other_names_and_all_logins),
+      SAY(list_without_its_last_name_admits_no_client), SAY(open_slot_stays_open),
+      SAY(full_list_takes_no_further_name), SAY(edit_needs_open_gate_valid_name_and_slot),
+      SAY(name_without_rights_keeps_its_present_ones), SAY(open_slot_cannot_limit_one_client),
+      SAY(rights_need_open_gate_and_one_known_word), SAY(longest_list_with_rights_is_stored),
       SAY(new_name_more_rights_and_an_emptied_list_raise_access))

@@ -8,12 +8,12 @@
 #define STALE_MARK 9
 
 /* The change waits with these words, and is done after one more vote. */
-#define CHECK_ACT(change, words)                                                \
-	do {                                                                    \
-		CHECK_EQUAL(change, OUTCOME_WAITS);                             \
+#define CHECK_ACT(change, words) \
+	do { \
+		CHECK_EQUAL(change, OUTCOME_WAITS); \
 		CU_ASSERT_STRING_EQUAL(cluster_get_words(cluster_waiting), words); \
 		CHECK_EQUAL(cluster_vote(CAROL, cluster_waiting), OUTCOME_DONE); \
-		CHECK_EQUAL(change, OUTCOME_DONE);                              \
+		CHECK_EQUAL(change, OUTCOME_DONE); \
 	} while (0)
 
 static char *as_field(const char *text)
@@ -45,7 +45,8 @@ static void label_cannot_pass_for_the_words_around_it(void)
 {
 	cluster_renew();
 	world_slot(&cluster, "a\" b\\ \x1b[2K");
-	CHECK_ACT(cluster_remove_slot(ALICE, 2), "remove, with all its keys, slot 2 \"a\\\" b\\\\ \\\\x1b[2K\"");
+	CHECK_ACT(cluster_remove_slot(ALICE, 2),
+	          "remove, with all its keys, slot 2 \"a\\\" b\\\\ \\\\x1b[2K\"");
 	CHECK_EQUAL(cluster_remove_slot(ALICE, 2), OUTCOME_NOT_FOUND);
 }
 
@@ -57,13 +58,17 @@ static void more_access_is_an_act_and_less_is_not(void)
 	CHECK_EQUAL(set_access("client:db", "client:web"), OUTCOME_DONE);
 	CHECK_EQUAL(edit_access("client:web", false), OUTCOME_DONE);
 	CHECK_EQUAL(edit_access("client:db=use", false), OUTCOME_DONE);
-	CHECK_ACT(edit_access("client:web=use", false), "give more access to slot 2 \"pay\": admit \"client:web\" with the rights use");
-	CHECK_ACT(edit_access("client:new", false), "give more access to slot 2 \"pay\": admit \"client:new\" with the rights all");
+	CHECK_ACT(edit_access("client:web=use", false),
+	          "give more access to slot 2 \"pay\": admit \"client:web\" with the rights use");
+	CHECK_ACT(edit_access("client:new", false),
+	          "give more access to slot 2 \"pay\": admit \"client:new\" with the rights all");
 	CHECK_ACT(set_access("client:web", "client:x=sign"),
-	          "give more access to slot 2 \"pay\": admit only \"client:web\" with the rights use, \"client:x\" with the rights sign");
+	          "give more access to slot 2 \"pay\": admit only \"client:web\" with the rights "
+	          "use, \"client:x\" with the rights sign");
 	CHECK_EQUAL(edit_access("client:web", true), OUTCOME_DONE);
 	CHECK_EQUAL(edit_access("client:x", true), OUTCOME_DONE);
-	CHECK_ACT(set_access(NULL, NULL), "give more access to slot 2 \"pay\": admit every client with the rights all");
+	CHECK_ACT(set_access(NULL, NULL),
+	          "give more access to slot 2 \"pay\": admit every client with the rights all");
 }
 
 static enum outcome require_login(bool is_required)
@@ -82,7 +87,9 @@ static void ending_a_required_login_is_an_act(void)
 	world_slot(&cluster, "pay");
 	CHECK_EQUAL(require_login(false), OUTCOME_DONE);
 	CHECK_EQUAL(require_login(true), OUTCOME_DONE);
-	CHECK_ACT(require_login(false), "let clients without a login change objects of slot 2 \"pay\", with max-objects 5");
+	CHECK_ACT(
+		require_login(false),
+		"let clients without a login change objects of slot 2 \"pay\", with max-objects 5");
 }
 
 static enum outcome set_pin(struct holder sender, bool by_so, bool by_administrator, uint8_t mark)
@@ -109,8 +116,10 @@ static void administrators_reset_of_a_pin_is_an_act(void)
 	CHECK_EQUAL(set_pin(ALICE, false, false, 2), OUTCOME_DONE);
 	CHECK_EQUAL(set_pin(ALICE, true, true, STALE_MARK), OUTCOME_STALE);
 	CHECK_EQUAL(set_pin(ROOT, true, true, 3), OUTCOME_WAITS);
-	CHECK_EQUAL(set_pin(DAVE, true, false, 3), OUTCOME_WAITS); /* through a node that has not seen the gate open */
-	CHECK_ACT(set_pin(ALICE, true, true, 4), "reset the user PIN of slot 2 \"pay\" to the PIN with the mark 0400000000000000");
+	/* through a node that has not seen the gate open */
+	CHECK_EQUAL(set_pin(DAVE, true, false, 3), OUTCOME_WAITS);
+	CHECK_ACT(set_pin(ALICE, true, true, 4),
+	          "reset the user PIN of slot 2 \"pay\" to the PIN with the mark 0400000000000000");
 }
 
 static enum outcome undelete_slot(uint64_t number)
@@ -133,7 +142,8 @@ static void undeleting_a_slot_is_an_act(void)
 	cluster.index = 99;
 	CHECK_EQUAL(cluster_remove_slot(ALICE, 2), OUTCOME_DONE);
 	CHECK_EQUAL(undelete_slot(99), OUTCOME_NOT_FOUND);
-	CHECK_ACT(undelete_slot(100), "undelete slot 2 (number 100) as \"pay\", with its keys and PINs, and admit only \"client:web\" with the rights all");
+	CHECK_ACT(undelete_slot(100), "undelete slot 2 (number 100) as \"pay\", with its keys and "
+	                              "PINs, and admit only \"client:web\" with the rights all");
 }
 
 static void lowering_a_protection_is_an_act_and_raising_it_is_not(void)
@@ -142,18 +152,25 @@ static void lowering_a_protection_is_an_act_and_raising_it_is_not(void)
 	CHECK_EQUAL(cluster_set(ALICE, "keep-destroyed", "7d"), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_set(ALICE, "audit-retention", "500d"), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_set(ALICE, "minority", "refuse"), OUTCOME_DONE);
-	CHECK_ACT(cluster_set(ALICE, "keep-destroyed", "1d"), "change the setting keep-destroyed from 7d to 1d");
-	CHECK_ACT(cluster_set(ALICE, "keep-destroyed", "off"), "change the setting keep-destroyed from 1d to off");
-	CHECK_ACT(cluster_set(ALICE, "audit-retention", "400d"), "change the setting audit-retention from 500d to 400d");
-	CHECK_ACT(cluster_set(ALICE, "audit-size", "1MiB"), "change the setting audit-size from 256MiB to 1MiB");
-	CHECK_ACT(cluster_set(ALICE, "approvals-wait", "1h"), "change the setting approvals-wait from 1d to 1h");
-	CHECK_ACT(cluster_set(ALICE, "approvals-wait", "2h"), "change the setting approvals-wait from 1h to 2h");
+	CHECK_ACT(cluster_set(ALICE, "keep-destroyed", "1d"),
+	          "change the setting keep-destroyed from 7d to 1d");
+	CHECK_ACT(cluster_set(ALICE, "keep-destroyed", "off"),
+	          "change the setting keep-destroyed from 1d to off");
+	CHECK_ACT(cluster_set(ALICE, "audit-retention", "400d"),
+	          "change the setting audit-retention from 500d to 400d");
+	CHECK_ACT(cluster_set(ALICE, "audit-size", "1MiB"),
+	          "change the setting audit-size from 256MiB to 1MiB");
+	CHECK_ACT(cluster_set(ALICE, "approvals-wait", "1h"),
+	          "change the setting approvals-wait from 1d to 1h");
+	CHECK_ACT(cluster_set(ALICE, "approvals-wait", "2h"),
+	          "change the setting approvals-wait from 1h to 2h");
 	CHECK_ACT(cluster_set(ALICE, "approvals", "1"), "change the setting approvals from 2 to 1");
 	CHECK_EQUAL(cluster_remove_slot(DAVE, 1), OUTCOME_WAITS);
 	CHECK_EQUAL(cluster_remove_slot(ALICE, 1), OUTCOME_DONE);
 }
 
-static enum outcome change_member(uint64_t id, const char *address, Craton__MemberStage stage, bool is_learner)
+static enum outcome change_member(uint64_t id, const char *address, Craton__MemberStage stage,
+                                  bool is_learner)
 {
 	Craton__Member member = CRATON__MEMBER__INIT;
 	struct member_event event;
@@ -162,7 +179,8 @@ static enum outcome change_member(uint64_t id, const char *address, Craton__Memb
 	member.address = as_field(address);
 	member.stage = stage;
 	member.learner = is_learner;
-	member_event_init(&event, &member, id ? directory_members_version(cluster.directory) : 0, 0);
+	member_event_init(&event, &member, id ? directory_members_version(cluster.directory) : 0,
+	                  0);
 	return cluster_send(ALICE, &event.event);
 }
 
@@ -173,8 +191,10 @@ static void adding_moving_and_removing_a_member_are_acts(void)
 	CHECK_ACT(change_member(0, "host:1", invited, true), "add the learner \"d\" at \"host:1\"");
 	CHECK_EQUAL(change_member(0, "host:1", invited, true), OUTCOME_DONE);
 	CHECK_EQUAL(change_member(1, "host:1", invited, false), OUTCOME_DONE);
-	CHECK_ACT(change_member(1, "other:1", invited, false), "move the member \"d\" (id 1) to \"other:1\"");
-	CHECK_ACT(change_member(1, "other:1", CRATON__MEMBER_STAGE__MEMBER_REMOVED, false), "remove the member \"d\" (id 1) at \"other:1\"");
+	CHECK_ACT(change_member(1, "other:1", invited, false),
+	          "move the member \"d\" (id 1) to \"other:1\"");
+	CHECK_ACT(change_member(1, "other:1", CRATON__MEMBER_STAGE__MEMBER_REMOVED, false),
+	          "remove the member \"d\" (id 1) at \"other:1\"");
 }
 
 static Craton__SpareToken make_spare(const char *serial, int64_t passed_ms)
@@ -199,7 +219,8 @@ static enum outcome record_spare(const char *serial, int64_t passed_ms)
 static void recording_a_new_spare_token_is_an_act(void)
 {
 	cluster_renew();
-	CHECK_ACT(record_spare("1", 0), "record the spare token \"safe\" with the label \"safe\" and the serial \"1\"");
+	CHECK_ACT(record_spare("1", 0),
+	          "record the spare token \"safe\" with the label \"safe\" and the serial \"1\"");
 	CHECK_EQUAL(record_spare("1", 1000), OUTCOME_DONE);
 	CHECK_EQUAL(record_spare("2", 0), OUTCOME_WAITS);
 	CHECK_EQUAL(cluster_set(ALICE, SETTING_SPARE "safe", ""), OUTCOME_DONE);
@@ -223,7 +244,8 @@ static void revoking_a_client_is_no_act_but_accepting_its_name_again_is(void)
 	cluster_renew();
 	CHECK_EQUAL(cluster_record(ALICE, (struct holder){ "client:web", 7 }), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_revoke(DAVE, (struct holder){ "client:web", 0 }), OUTCOME_DONE);
-	CHECK_ACT(cluster_record(ALICE, (struct holder){ "client:web", 8 }), "accept again the revoked name \"client:web\" with the key 08" ZEROS);
+	CHECK_ACT(cluster_record(ALICE, (struct holder){ "client:web", 8 }),
+	          "accept again the revoked name \"client:web\" with the key 08" ZEROS);
 	CHECK_EQUAL(cluster_record(ALICE, (struct holder){ "client:web", 8 }), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_revoke(ALICE, DAVE), OUTCOME_DONE);
 }
@@ -235,47 +257,53 @@ static void each_way_of_revoking_an_approver_is_an_act(void)
 	CHECK_EQUAL(cluster_revoke(DAVE, (struct holder){ "client:x", BOB.key }), OUTCOME_WAITS);
 	CHECK_EQUAL(cluster_revoke(DAVE, (struct holder){ "admin:bob", 9 }), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_record(DAVE, BOB), OUTCOME_DONE);
-	CHECK_ACT(cluster_record(ALICE, (struct holder){ "client:x", BOB.key }), "record an approver's key under the name \"client:x\" with the key 02" ZEROS);
-	CHECK_ACT(cluster_revoke(ALICE, (struct holder){ "client:x", 0 }), "revoke \"client:x\", and so the approver bob");
+	CHECK_ACT(cluster_record(ALICE, (struct holder){ "client:x", BOB.key }),
+	          "record an approver's key under the name \"client:x\" with the key 02" ZEROS);
+	CHECK_ACT(cluster_revoke(ALICE, (struct holder){ "client:x", 0 }),
+	          "revoke \"client:x\", and so the approver bob");
 }
 
 static void each_way_of_revoking_a_node_is_an_act(void)
 {
 	Craton__CertificatesRevoked change = CRATON__CERTIFICATES_REVOKED__INIT;
 	struct held_certificate unrecorded;
-	Craton__CertificateInfo *targets[] = { holder_describe((struct holder){ "client:x", 8 }, &unrecorded) };
+	Craton__CertificateInfo *targets[] = { holder_describe((struct holder){ "client:x", 8 },
+		                                               &unrecorded) };
 	cluster_renew();
 	change.targets = targets;
 	change.n_targets = 1;
 	change.is_conditional = true;
-	CHECK_EQUAL(cluster_send(DAVE, EVENT_WITH(CERTIFICATES_REVOKED, certificates_revoked, &change)), OUTCOME_WAITS);
+	CHECK_EQUAL(
+		cluster_send(DAVE, EVENT_WITH(CERTIFICATES_REVOKED, certificates_revoked, &change)),
+		OUTCOME_WAITS);
 	CHECK_EQUAL(cluster_record(DAVE, (struct holder){ "node:b", 7 }), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_revoke(DAVE, (struct holder){ "client:x", 7 }), OUTCOME_WAITS);
 	CHECK_EQUAL(cluster_record(DAVE, (struct holder){ "client:x", 7 }), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_revoke(DAVE, (struct holder){ "client:x", 0 }), OUTCOME_WAITS);
-	CHECK_ACT(cluster_revoke(ALICE, (struct holder){ "node:c", 0 }), "revoke \"node:c\", and so a node's certificate");
+	CHECK_ACT(cluster_revoke(ALICE, (struct holder){ "node:c", 0 }),
+	          "revoke \"node:c\", and so a node's certificate");
 }
 
 static void adding_and_removing_an_approver_are_acts(void)
 {
 	cluster_renew();
-	CHECK_ACT(cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_ADD, "dave", DAVE),
-	          "add the approver dave, who is \"admin:dave\" with the key 04" ZEROS);
-	CHECK_ACT(cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_REMOVE, "bob", ROOT),
+	CHECK_ACT(
+		cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_ADD, "dave", DAVE),
+		"add the approver dave, who is \"admin:dave\" with the key 04" ZEROS);
+	CHECK_ACT(cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_REMOVE, "bob",
+	                                  ROOT),
 	          "remove the approver bob, who is \"admin:bob\" with the key 02" ZEROS);
 }
 
 TESTS_WITH("store: approval acts", NULL, cluster_end,
-	SAY(label_cannot_pass_for_the_words_around_it),
-	SAY(more_access_is_an_act_and_less_is_not),
-	SAY(ending_a_required_login_is_an_act),
-	SAY(administrators_reset_of_a_pin_is_an_act),
-	SAY(undeleting_a_slot_is_an_act),
-	SAY(lowering_a_protection_is_an_act_and_raising_it_is_not),
-	SAY(adding_moving_and_removing_a_member_are_acts),
-	SAY(recording_a_new_spare_token_is_an_act),
-	SAY(approved_export_covers_the_record_of_its_spare_token_but_no_second_export),
-	SAY(revoking_a_client_is_no_act_but_accepting_its_name_again_is),
-	SAY(each_way_of_revoking_an_approver_is_an_act),
-	SAY(each_way_of_revoking_a_node_is_an_act),
-	SAY(adding_and_removing_an_approver_are_acts))
+           SAY(label_cannot_pass_for_the_words_around_it),
+           SAY(more_access_is_an_act_and_less_is_not), SAY(ending_a_required_login_is_an_act),
+           SAY(administrators_reset_of_a_pin_is_an_act), SAY(undeleting_a_slot_is_an_act),
+           SAY(lowering_a_protection_is_an_act_and_raising_it_is_not),
+           SAY(adding_moving_and_removing_a_member_are_acts),
+           SAY(recording_a_new_spare_token_is_an_act),
+           SAY(approved_export_covers_the_record_of_its_spare_token_but_no_second_export),
+           SAY(revoking_a_client_is_no_act_but_accepting_its_name_again_is),
+           SAY(each_way_of_revoking_an_approver_is_an_act),
+           SAY(each_way_of_revoking_a_node_is_an_act),
+           SAY(adding_and_removing_an_approver_are_acts))

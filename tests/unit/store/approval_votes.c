@@ -80,7 +80,8 @@ static void vote_for_other_words_is_refused(void)
 	CHECK_EQUAL(unlock(ALICE), OUTCOME_WAITS);
 	vote.id = cluster_waiting;
 	vote.words = words;
-	CHECK_EQUAL(cluster_send(BOB, EVENT_WITH(APPROVAL_VOTED, approval_voted, &vote)), OUTCOME_NOT_FOUND);
+	CHECK_EQUAL(cluster_send(BOB, EVENT_WITH(APPROVAL_VOTED, approval_voted, &vote)),
+	            OUTCOME_NOT_FOUND);
 	CHECK_EQUAL(unlock(ALICE), OUTCOME_WAITS);
 }
 
@@ -159,7 +160,8 @@ static void new_era_ends_all_approvals_and_keeps_the_approvers(void)
 	struct directory_place last = directory_last_place(cluster.directory);
 	refounding_begin(&refounding, &last, (cluster.time_ms + 1) * 1000);
 	refounding.self = &self;
-	CU_ASSERT_EQUAL_FATAL(directory_refound(cluster.directory, &refounding, &id, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_refound(cluster.directory, &refounding, &id, &complaint),
+	                      ERR_OK);
 	cluster.index = refounding.era;
 	CHECK_EQUAL(unlock(ALICE), OUTCOME_WAITS);
 	CHECK_EQUAL(cluster_waiting, 1);
@@ -237,17 +239,24 @@ static void change_that_leaves_too_few_approvers_is_refused(void)
 	CHECK_EQUAL(cluster_set(ALICE, "approvals", "3"), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_change_approver(ALICE, REMOVE, "bob", ROOT), OUTCOME_TOO_FEW_APPROVERS);
 	CHECK_EQUAL(cluster_revoke(ALICE, BOB), OUTCOME_TOO_FEW_APPROVERS);
-	CHECK_EQUAL(cluster_revoke(ROOT, (struct holder){ "admin:bob", 0 }), OUTCOME_TOO_FEW_APPROVERS);
+	CHECK_EQUAL(cluster_revoke(ROOT, (struct holder){ "admin:bob", 0 }),
+	            OUTCOME_TOO_FEW_APPROVERS);
 }
 
 static void one_key_or_identity_is_one_approver(void)
 {
 	cluster_renew();
-	CHECK_EQUAL(cluster_change_approver(ALICE, ADD, "dave", (struct holder){ "admin:dave", ALICE.key }), OUTCOME_CONFLICT);
-	CHECK_EQUAL(cluster_change_approver(ALICE, ADD, "dave", (struct holder){ "admin:alice", DAVE.key }), OUTCOME_CONFLICT);
+	CHECK_EQUAL(cluster_change_approver(ALICE, ADD, "dave",
+	                                    (struct holder){ "admin:dave", ALICE.key }),
+	            OUTCOME_CONFLICT);
+	CHECK_EQUAL(cluster_change_approver(ALICE, ADD, "dave",
+	                                    (struct holder){ "admin:alice", DAVE.key }),
+	            OUTCOME_CONFLICT);
 	CHECK_EQUAL(cluster_change_approver(ALICE, ADD, "bob", DAVE), OUTCOME_CONFLICT);
 	CHECK_EQUAL(cluster_change_approver(ALICE, RENEW, "", BOB), OUTCOME_CONFLICT);
-	CHECK_EQUAL(cluster_change_approver(ALICE, ADD, "dave", (struct holder){ "client:dave", DAVE.key }), OUTCOME_MALFORMED);
+	CHECK_EQUAL(cluster_change_approver(ALICE, ADD, "dave",
+	                                    (struct holder){ "client:dave", DAVE.key }),
+	            OUTCOME_MALFORMED);
 	CHECK_EQUAL(cluster_change_approver(ALICE, ADD, "da ve", DAVE), OUTCOME_MALFORMED);
 }
 
@@ -291,7 +300,8 @@ static void flood_of_acts_leaves_approvers_and_root_their_places(void)
 	const unsigned first = 100, last = first + ACTS_OF_OTHERS_MAX / ACTS_OF_ASKER_MAX;
 	cluster_renew();
 	for (unsigned key = first; key < last; key++)
-		CHECK_EQUAL(ask_many((struct holder){ "admin:thief", key }, ACTS_OF_ASKER_MAX), OUTCOME_WAITS);
+		CHECK_EQUAL(ask_many((struct holder){ "admin:thief", key }, ACTS_OF_ASKER_MAX),
+		            OUTCOME_WAITS);
 	CHECK_EQUAL(unlock(DAVE), OUTCOME_TOO_MANY_ACTS);
 	CHECK_EQUAL(ask_many(BOB, ACTS_OF_ASKER_MAX), OUTCOME_WAITS);
 	CHECK_EQUAL(unlock(BOB), OUTCOME_TOO_MANY_ACTS);
@@ -305,7 +315,8 @@ static void renewal_ends_the_acts_of_the_old_key(void)
 {
 	cluster_renew();
 	CHECK_EQUAL(unlock(BOB), OUTCOME_WAITS);
-	CHECK_EQUAL(cluster_change_approver(BOB, RENEW, "", (struct holder){ "admin:bob", 9 }), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_change_approver(BOB, RENEW, "", (struct holder){ "admin:bob", 9 }),
+	            OUTCOME_DONE);
 	CU_ASSERT_STRING_EQUAL(cluster_get_words(cluster_waiting), "");
 }
 
@@ -348,40 +359,44 @@ static void requests_votes_and_uses_are_in_the_audit_trail(void)
 	unlock(ALICE);
 	unlock(DAVE);
 	cluster_withdraw(DAVE, cluster_waiting);
-	CU_ASSERT_EQUAL_FATAL(directory_audit_query(cluster.directory, &(struct audit_query){ .after = extents[0].last }, &page), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		directory_audit_query(cluster.directory,
+	                              &(struct audit_query){ .after = extents[0].last }, &page),
+		ERR_OK);
 	for (size_t i = 0; i < page->n_records; i++) {
 		const Craton__AuditRecord *record = page->records[i];
-		snprintf(text + strlen(text), sizeof text - strlen(text), "%s %s %.*s\n", record->client, record->action, (int)strcspn(record->detail, " "),
+		snprintf(text + strlen(text), sizeof text - strlen(text), "%s %s %.*s\n",
+		         record->client, record->action, (int)strcspn(record->detail, " "),
 		         record->detail);
 	}
-	CU_ASSERT_STRING_EQUAL(text, "admin:alice approval.request votes=alice\nadmin:bob approval.vote votes=alice,bob\nadmin:bob approval.unvote votes=alice\n"
-	                             "admin:carol approval.vote votes=alice,carol\nadmin:alice slot.unlock \nadmin:alice approval.use votes=alice,carol\n"
-	                             "admin:dave approval.request votes=\nadmin:dave approval.withdraw votes=\n");
+	CU_ASSERT_STRING_EQUAL(
+		text, "admin:alice approval.request votes=alice\nadmin:bob approval.vote "
+		      "votes=alice,bob\nadmin:bob approval.unvote votes=alice\n"
+		      "admin:carol approval.vote votes=alice,carol\nadmin:alice slot.unlock "
+		      "\nadmin:alice approval.use votes=alice,carol\n"
+		      "admin:dave approval.request votes=\nadmin:dave approval.withdraw votes=\n");
 	craton__audit_page__free_unpacked(page, NULL);
 }
 
 TESTS_WITH("store: approval votes", NULL, cluster_end,
-	SAY(act_changes_nothing_until_it_has_its_votes),
-	SAY(approval_is_used_once),
-	SAY(approval_serves_only_its_asker_and_its_parameters),
-	SAY(vote_for_other_words_is_refused),
-	SAY(only_the_keys_of_approvers_count),
-	SAY(vote_of_a_revoked_approver_counts_no_more),
-	SAY(approval_expires_after_a_day),
-	SAY(approval_from_a_clock_that_was_ahead_ends_when_it_is_corrected),
-	SAY(voter_withdraws_a_vote_and_only_the_asker_or_root_the_act),
-	SAY(new_era_ends_all_approvals_and_keeps_the_approvers),
-	SAY(switching_off_and_on_ends_all_approvals),
-	SAY(only_root_switches_approvals_off_after_the_wait),
-	SAY(quorum_cannot_restart_the_wait_of_root),
-	SAY(root_revokes_approvers_alone_only_during_its_wait),
-	SAY(act_from_a_node_that_names_no_client_changes_nothing),
-	SAY(change_that_leaves_too_few_approvers_is_refused),
-	SAY(one_key_or_identity_is_one_approver),
-	SAY(only_the_old_key_names_the_new_one_and_gains_no_vote),
-	SAY(revoked_key_does_not_become_an_approver),
-	SAY(flood_of_acts_leaves_approvers_and_root_their_places),
-	SAY(renewal_ends_the_acts_of_the_old_key),
-	SAY(act_for_each_node_serves_each_once_until_the_next_such_act),
-	SAY(other_act_outside_the_log_serves_one_node),
-	SAY(requests_votes_and_uses_are_in_the_audit_trail))
+           SAY(act_changes_nothing_until_it_has_its_votes), SAY(approval_is_used_once),
+           SAY(approval_serves_only_its_asker_and_its_parameters),
+           SAY(vote_for_other_words_is_refused), SAY(only_the_keys_of_approvers_count),
+           SAY(vote_of_a_revoked_approver_counts_no_more), SAY(approval_expires_after_a_day),
+           SAY(approval_from_a_clock_that_was_ahead_ends_when_it_is_corrected),
+           SAY(voter_withdraws_a_vote_and_only_the_asker_or_root_the_act),
+           SAY(new_era_ends_all_approvals_and_keeps_the_approvers),
+           SAY(switching_off_and_on_ends_all_approvals),
+           SAY(only_root_switches_approvals_off_after_the_wait),
+           SAY(quorum_cannot_restart_the_wait_of_root),
+           SAY(root_revokes_approvers_alone_only_during_its_wait),
+           SAY(act_from_a_node_that_names_no_client_changes_nothing),
+           SAY(change_that_leaves_too_few_approvers_is_refused),
+           SAY(one_key_or_identity_is_one_approver),
+           SAY(only_the_old_key_names_the_new_one_and_gains_no_vote),
+           SAY(revoked_key_does_not_become_an_approver),
+           SAY(flood_of_acts_leaves_approvers_and_root_their_places),
+           SAY(renewal_ends_the_acts_of_the_old_key),
+           SAY(act_for_each_node_serves_each_once_until_the_next_such_act),
+           SAY(other_act_outside_the_log_serves_one_node),
+           SAY(requests_votes_and_uses_are_in_the_audit_trail))

@@ -29,9 +29,12 @@ void cluster_renew(void)
 	world_begin_with_slot(&cluster);
 	cluster_node = "a";
 	bool is_done = world_setting(&cluster, SETTING_LEVEL, "4") == OUTCOME_DONE &&
-	               cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_ADD, "alice", ALICE) == OUTCOME_DONE &&
-	               cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_ADD, "bob", BOB) == OUTCOME_DONE &&
-	               cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_ADD, "carol", CAROL) == OUTCOME_DONE &&
+	               cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_ADD,
+	                                       "alice", ALICE) == OUTCOME_DONE &&
+	               cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_ADD, "bob",
+	                                       BOB) == OUTCOME_DONE &&
+	               cluster_change_approver(ALICE, CRATON__APPROVER_CHANGE__APPROVER_ADD,
+	                                       "carol", CAROL) == OUTCOME_DONE &&
 	               cluster_set(ALICE, "approvals", "2") == OUTCOME_DONE;
 	assert(is_done);
 }
@@ -69,7 +72,8 @@ enum outcome cluster_set(struct holder sender, const char *name, const char *val
 	return cluster_send(sender, EVENT_WITH(SETTING_CHANGED, setting_changed, &change));
 }
 
-enum outcome cluster_change_approver(struct holder sender, Craton__ApproverChange change, const char *name, struct holder approver)
+enum outcome cluster_change_approver(struct holder sender, Craton__ApproverChange change,
+                                     const char *name, struct holder approver)
 {
 	Craton__ApproverSet set = CRATON__APPROVER_SET__INIT;
 	Craton__Approver message = CRATON__APPROVER__INIT;
@@ -95,13 +99,15 @@ enum outcome cluster_revoke(struct holder sender, struct holder target)
 	Craton__CertificateInfo *targets[] = { holder_describe(target, &certificate) };
 	change.targets = targets;
 	change.n_targets = 1;
-	return cluster_send(sender, EVENT_WITH(CERTIFICATES_REVOKED, certificates_revoked, &change));
+	return cluster_send(sender,
+	                    EVENT_WITH(CERTIFICATES_REVOKED, certificates_revoked, &change));
 }
 
 enum outcome cluster_record(struct holder sender, struct holder holder)
 {
 	struct held_certificate certificate;
-	return cluster_send(sender, EVENT_WITH(CERTIFICATE_RECORDED, certificate_recorded, holder_describe(holder, &certificate)));
+	return cluster_send(sender, EVENT_WITH(CERTIFICATE_RECORDED, certificate_recorded,
+	                                       holder_describe(holder, &certificate)));
 }
 
 const char *cluster_get_words(uint32_t id)

@@ -4,9 +4,12 @@
 #include "tests/unit/store/world.h"
 
 #define EVENT_WITH(NAME, field, change) \
-	(&(Craton__Event){ .base = PROTOBUF_C_MESSAGE_INIT(&craton__event__descriptor), .change_case = CRATON__EVENT__CHANGE_##NAME, .field = (change) })
+	(&(Craton__Event){ .base = PROTOBUF_C_MESSAGE_INIT(&craton__event__descriptor), \
+	                   .change_case = CRATON__EVENT__CHANGE_##NAME, \
+	                   .field = (change) })
 
-/* The holder of a certificate. Its key hash is this number, followed by zeros. Root on a Unix socket has key 0. */
+/* The holder of a certificate. Its key hash is this number, followed by zeros. Root on a Unix
+ * socket has key 0. */
 struct holder {
 	const char *identity;
 	unsigned key;
@@ -28,13 +31,15 @@ extern struct world cluster;
 extern const char *cluster_node; /* the node that proposes */
 extern uint32_t cluster_waiting; /* the act of the last OUTCOME_WAITS */
 
-/* A new directory in place of the last one. Slot 1 is open to all. Alice, Bob and Carol are approvers, and an act needs two votes. */
+/* A new directory in place of the last one. Slot 1 is open to all. Alice, Bob and Carol are
+ * approvers, and an act needs two votes. */
 void cluster_renew(void);
 void cluster_end(void);
 
 enum outcome cluster_send(struct holder sender, const Craton__Event *event);
 enum outcome cluster_set(struct holder sender, const char *name, const char *value);
-enum outcome cluster_change_approver(struct holder sender, Craton__ApproverChange change, const char *name, struct holder approver);
+enum outcome cluster_change_approver(struct holder sender, Craton__ApproverChange change,
+                                     const char *name, struct holder approver);
 enum outcome cluster_remove_slot(struct holder sender, uint32_t slot);
 /* A target with key 0 is an identity. */
 enum outcome cluster_revoke(struct holder sender, struct holder target);

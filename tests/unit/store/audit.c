@@ -1,4 +1,5 @@
-/* The audit trail in the directory: records, queries, bounds, and its way through snapshots and backups. */
+/* The audit trail in the directory: records, queries, bounds, and its way through snapshots and
+ * backups. */
 #include "store/audit.h"
 #include "base/array.h"
 #include "store/members.h"
@@ -55,13 +56,15 @@ static struct listing list_records(struct audit_query query)
 	struct listing listing = { .count = 0 };
 	for (bool more = true; more;) {
 		Craton__AuditPage *page;
-		CU_ASSERT_EQUAL_FATAL(directory_audit_query(world.directory, &query, &page), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(directory_audit_query(world.directory, &query, &page),
+		                      ERR_OK);
 		for (size_t i = 0; i < page->n_records; i++, listing.count++) {
 			const Craton__AuditRecord *record = page->records[i];
 			size_t size = strlen(listing.text);
 			check_hash(record);
-			snprintf(listing.text + size, sizeof listing.text - size, "%s|%s|%u|%s|%s|%s\n", record->client, record->action, record->slot,
-			         record->label, record->detail, record->outcome);
+			snprintf(listing.text + size, sizeof listing.text - size,
+			         "%s|%s|%u|%s|%s|%s\n", record->client, record->action,
+			         record->slot, record->label, record->detail, record->outcome);
 		}
 		query.after = page->after;
 		more = page->more;
@@ -77,7 +80,8 @@ static struct listing list_changes(uint64_t after)
 
 static size_t count_uses(const Craton__AuditFilter *filter)
 {
-	return list_records((struct audit_query){ .chain = USES, .count_max = 7, .filter = filter }).count;
+	return list_records((struct audit_query){ .chain = USES, .count_max = 7, .filter = filter })
+	        .count;
 }
 
 static Craton__EventSource make_source(bool is_authenticated)
@@ -89,7 +93,8 @@ static Craton__EventSource make_source(bool is_authenticated)
 	return source;
 }
 
-static void apply_setting(char *name, char *value, Craton__EventSource *source, Craton__DiskSpace *disk)
+static void apply_setting(char *name, char *value, Craton__EventSource *source,
+                          Craton__DiskSpace *disk)
 {
 	Craton__SettingChanged change = CRATON__SETTING_CHANGED__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
@@ -102,7 +107,8 @@ static void apply_setting(char *name, char *value, Craton__EventSource *source, 
 	CHECK_EQUAL(world_do(&world, &event, NULL), OUTCOME_DONE);
 }
 
-static enum outcome destroy_as(Craton__EventSource *source, unsigned number, const struct id *request)
+static enum outcome destroy_as(Craton__EventSource *source, unsigned number,
+                               const struct id *request)
 {
 	struct id id = id_of(number);
 	Craton__ObjectDestroyed change = CRATON__OBJECT_DESTROYED__INIT;
@@ -155,14 +161,29 @@ static void hash_of_a_record_never_changes(void)
 {
 	uint8_t previous[SHA256_SIZE] = { 1 }, hash[SHA256_SIZE];
 	struct audit_detail hex;
-	Craton__AuditRecord record = { PROTOBUF_C_MESSAGE_INIT(&craton__audit_record__descriptor), .chain = USES, .number = 2, .index = 3, .time_ms = 4,
-	                               .slot = 5, .count = 6, .client = TEXT("a"), .origin = TEXT("b"), .program = TEXT("c"), .node = TEXT("d"),
-	                               .action = TEXT("e"), .object = { 1, (uint8_t[]){ 'f' } }, .label = TEXT("g"), .key_id = { 1, (uint8_t[]){ 'h' } },
-	                               .detail = TEXT("i"), .outcome = TEXT("j"), .previous = { SHA256_SIZE, previous } };
+	Craton__AuditRecord record = { PROTOBUF_C_MESSAGE_INIT(&craton__audit_record__descriptor),
+		                       .chain = USES,
+		                       .number = 2,
+		                       .index = 3,
+		                       .time_ms = 4,
+		                       .slot = 5,
+		                       .count = 6,
+		                       .client = TEXT("a"),
+		                       .origin = TEXT("b"),
+		                       .program = TEXT("c"),
+		                       .node = TEXT("d"),
+		                       .action = TEXT("e"),
+		                       .object = { 1, (uint8_t[]){ 'f' } },
+		                       .label = TEXT("g"),
+		                       .key_id = { 1, (uint8_t[]){ 'h' } },
+		                       .detail = TEXT("i"),
+		                       .outcome = TEXT("j"),
+		                       .previous = { SHA256_SIZE, previous } };
 	CU_ASSERT_FATAL(audit_hash_record(&record, hash));
 	audit_detail_begin(&hex);
 	audit_detail_add_hex(&hex, "", hash, sizeof hash);
-	CU_ASSERT_STRING_EQUAL(hex.text, "5ae494954bc20919f94ae347a2a299979d9cb6e0562c3dd202c96c16000484e0");
+	CU_ASSERT_STRING_EQUAL(hex.text,
+	                       "5ae494954bc20919f94ae347a2a299979d9cb6e0562c3dd202c96c16000484e0");
 }
 
 static void texts_are_printable_bounded_and_distinct(void)
@@ -181,7 +202,10 @@ static void texts_are_printable_bounded_and_distinct(void)
 static void an_ipv4_origin_is_recorded_without_its_ipv6_form(void)
 {
 	static const char *const cases[][2] = {
-		{ "[::ffff:192.0.2.7]:39674", "192.0.2.7:39674" }, { "[::ffff:192.0.2.7]", "192.0.2.7" }, { "[::ffff:0:1]:5", "[::ffff:0:1]:5" }, { "[::1]:5", "[::1]:5" },
+		{ "[::ffff:192.0.2.7]:39674", "192.0.2.7:39674" },
+		{ "[::ffff:192.0.2.7]", "192.0.2.7" },
+		{ "[::ffff:0:1]:5", "[::ffff:0:1]:5" },
+		{ "[::1]:5", "[::1]:5" },
 	};
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
 	struct audit_fields fields;
@@ -194,7 +218,8 @@ static void an_ipv4_origin_is_recorded_without_its_ipv6_form(void)
 static void nothing_is_recorded_before_the_gate_opens(void)
 {
 	world_begin_with_slot(&world);
-	CHECK_EQUAL(world_create(&world, object_make(1, 1, "key", CKO_SECRET_KEY, true)), OUTCOME_DONE);
+	CHECK_EQUAL(world_create(&world, object_make(1, 1, "key", CKO_SECRET_KEY, true)),
+	            OUTCOME_DONE);
 	CU_ASSERT_STRING_EQUAL(list_changes(0).text, "");
 	world_setting(&world, SETTING_LEVEL, "3");
 	world_setting(&world, SETTING_LEVEL, "3");
@@ -212,12 +237,15 @@ static void each_change_of_an_object_has_one_record(void)
 	Craton__Object *changed = object_make(1, 1, "new", CKO_SECRET_KEY, true);
 	object_set(changed, CKA_SUBJECT, "a value", 7);
 	CHECK_EQUAL(world_update(&world, changed, version), OUTCOME_DONE);
-	CHECK_EQUAL(world_update(&world, object_make(1, 1, "late", CKO_SECRET_KEY, true), version), OUTCOME_CONFLICT);
+	CHECK_EQUAL(world_update(&world, object_make(1, 1, "late", CKO_SECRET_KEY, true), version),
+	            OUTCOME_CONFLICT);
 	CHECK_EQUAL(destroy_as(&source, 1, &request), OUTCOME_DONE);
 	CHECK_EQUAL(destroy_as(&source, 1, &request), OUTCOME_DONE);
-	CU_ASSERT_STRING_EQUAL(list_changes(2).text, "|object.create|1|old\\x0a|class=secret-key|ok\n"
-	                                             "|object.change|1|new|attributes=CKA_LABEL,CKA_SUBJECT old-label=old\\x0a|ok\n"
-	                                             "craton:client:web|object.destroy|1|new||ok\n");
+	CU_ASSERT_STRING_EQUAL(
+		list_changes(2).text,
+		"|object.create|1|old\\x0a|class=secret-key|ok\n"
+		"|object.change|1|new|attributes=CKA_LABEL,CKA_SUBJECT old-label=old\\x0a|ok\n"
+		"craton:client:web|object.destroy|1|new||ok\n");
 	end_world();
 }
 
@@ -226,10 +254,13 @@ static void objects_are_recorded_when_they_go_with_their_slot(void)
 	begin_world();
 	world_create(&world, object_make(1, 1, "first", CKO_SECRET_KEY, true));
 	CHECK_EQUAL(world_init_token(&world, 1), OUTCOME_DONE);
-	CU_ASSERT_PTR_NOT_NULL(strstr(list_changes(3).text, "|object.destroy|1|first|with=slot.init|ok\n|slot.init|1|"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(list_changes(3).text,
+	                              "|object.destroy|1|first|with=slot.init|ok\n|slot.init|1|"));
 	world_create(&world, object_make(1, 2, "second", CKO_DATA, false));
 	CHECK_EQUAL(world_remove(&world, 1), OUTCOME_DONE);
-	CU_ASSERT_PTR_NOT_NULL(strstr(list_changes(6).text, "|object.destroy|1|second|with=slot.remove|ok\n|slot.remove|1|"));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(list_changes(6).text,
+	               "|object.destroy|1|second|with=slot.remove|ok\n|slot.remove|1|"));
 	CHECK_EQUAL(get_extent(&world, CHANGES).last, 8);
 	end_world();
 }
@@ -241,7 +272,8 @@ static void a_client_without_a_login_adds_no_record_by_failing(void)
 	world_login(&world, 1, CRATON__ROLE__ROLE_USER, 0, false);
 	CHECK_EQUAL(destroy_as(&anonymous, 1, &(struct id){ { 1 } }), OUTCOME_NOT_FOUND);
 	CHECK_EQUAL(destroy_as(&logged_in, 1, &(struct id){ { 2 } }), OUTCOME_NOT_FOUND);
-	CU_ASSERT_STRING_EQUAL(list_changes(2).text, "craton:client:web|object.destroy|1|||not-found\n");
+	CU_ASSERT_STRING_EQUAL(list_changes(2).text,
+	                       "craton:client:web|object.destroy|1|||not-found\n");
 	end_world();
 }
 
@@ -277,14 +309,15 @@ static void administration_is_recorded_and_bookkeeping_is_not(void)
 	apply_setting(TEXT("minority"), TEXT("refuse"), &source, NULL);
 	world_pin(&world, 1, CRATON__ROLE__ROLE_USER, true, 0);
 	world_access(&world, 1, (const char *[]){ "client:a", "user:b" }, 2);
-	CU_ASSERT_STRING_EQUAL(list_changes(1).text, "|slot.create|1|craton|allowed=all|ok\n"
-	                                             "|member.add|0|d|address=d:1 learner=no|ok\n"
-	                                             "|member.admit|0|d|address=d:1 learner=no|ok\n"
-	                                             "A|member.set|0|d|duty=standby|ok\n"
-	                                             "A|spare.remove|0|safe||ok\n"
-	                                             "A|cluster.set|0|minority|value=refuse|ok\n"
-	                                             "|pin.init|1|craton|role=user|ok\n"
-	                                             "|slot.access|1|craton|allowed=client:a,user:b|ok\n");
+	CU_ASSERT_STRING_EQUAL(list_changes(1).text,
+	                       "|slot.create|1|craton|allowed=all|ok\n"
+	                       "|member.add|0|d|address=d:1 learner=no|ok\n"
+	                       "|member.admit|0|d|address=d:1 learner=no|ok\n"
+	                       "A|member.set|0|d|duty=standby|ok\n"
+	                       "A|spare.remove|0|safe||ok\n"
+	                       "A|cluster.set|0|minority|value=refuse|ok\n"
+	                       "|pin.init|1|craton|role=user|ok\n"
+	                       "|slot.access|1|craton|allowed=client:a,user:b|ok\n");
 	end_world();
 }
 
@@ -347,7 +380,8 @@ static void uses_never_push_out_changes(void)
 		pass_time(0);
 	world_flush(&world);
 	struct audit_extent uses = get_extent(&world, USES);
-	CU_ASSERT(uses.size <= 512 * KIB && uses.size > 500 * KIB && uses.first > AUDIT_BLOCK_SIZE + 1);
+	CU_ASSERT(uses.size <= 512 * KIB && uses.size > 500 * KIB &&
+	          uses.first > AUDIT_BLOCK_SIZE + 1);
 	CHECK_EQUAL(count_uses(NULL), uses.last - uses.first + 1);
 	CHECK_EQUAL(get_extent(&world, CHANGES).first, 1);
 	end_world();
@@ -463,10 +497,13 @@ static void check_damage(const char *sql, const char *expected)
 
 static void an_altered_trail_is_found_at_start(void)
 {
-	check_damage("UPDATE audit_changes SET number = 3 WHERE number = 2", "audit record that was altered");
+	check_damage("UPDATE audit_changes SET number = 3 WHERE number = 2",
+	             "audit record that was altered");
 	check_damage("DELETE FROM audit_changes WHERE number = 2", "missing or extra rows");
-	check_damage("INSERT INTO audit_uses SELECT * FROM audit_changes", "audit record that was altered");
-	check_damage("INSERT INTO audit_blocks SELECT * FROM audit_changes", "audit record that was altered");
+	check_damage("INSERT INTO audit_uses SELECT * FROM audit_changes",
+	             "audit record that was altered");
+	check_damage("INSERT INTO audit_blocks SELECT * FROM audit_changes",
+	             "audit record that was altered");
 }
 
 static void a_snapshot_continues_the_same_chain(void)
@@ -475,12 +512,16 @@ static void a_snapshot_continues_the_same_chain(void)
 	char path[128];
 	begin_world();
 	world_begin(&other);
-	CHECK_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path), &other.index), ERR_OK);
+	CHECK_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path),
+	                                       &other.index),
+	            ERR_OK);
 	CHECK_EQUAL(directory_machine.restore(other.directory, path, other.index), ERR_OK);
 	other.time_ms = world.time_ms;
 	world_remove(&world, 1);
 	world_remove(&other, 1);
-	CHECK_EQUAL(memcmp(get_extent(&world, CHANGES).hash, get_extent(&other, CHANGES).hash, SHA256_SIZE), 0);
+	CHECK_EQUAL(memcmp(get_extent(&world, CHANGES).hash, get_extent(&other, CHANGES).hash,
+	                   SHA256_SIZE),
+	            0);
 	world_end(&other);
 	end_world();
 }
@@ -496,7 +537,10 @@ static void import_backup(void)
 	world_begin(&restored);
 	world_close(&restored);
 	CU_ASSERT_EQUAL_FATAL(directory_export_begin(world.directory, &export, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(directory_import_begin(restored.folder, restored.key, directory_export_head(export), &import, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_import_begin(restored.folder, restored.key,
+	                                             directory_export_head(export), &import,
+	                                             &complaint),
+	                      ERR_OK);
 	while (directory_export_next(export, &record, &complaint) == ERR_OK && record)
 		CHECK_EQUAL(directory_import_add(import, record, &complaint), ERR_OK);
 	CHECK_EQUAL(directory_import_finish(import, &complaint), ERR_OK);
@@ -510,17 +554,24 @@ static void import_backup(void)
 static void a_restored_chain_goes_on_from_the_backups_head(void)
 {
 	Craton__Member self = make_member(0, CRATON__MEMBER_STAGE__MEMBER_ADMITTED);
-	struct refounding refounding = { .era = 1000, .now_ms = 1700000001000, .backup_ms = 1, .self = &self };
+	struct refounding refounding = {
+		.era = 1000, .now_ms = 1700000001000, .backup_ms = 1, .self = &self
+	};
 	Craton__AuditPage *page;
 	uint64_t id;
 	begin_world();
 	world_setting(&world, SETTING_CLUSTER, "sixteen bytes....");
 	world_setting(&world, SETTING_DOMAIN, "thirty-two bytes of a domain's id");
-	fill_chain(CHANGES, AUDIT_BLOCK_SIZE - 3, 0); /* the record of the restore completes a block */
+	/* the record of the restore completes a block */
+	fill_chain(CHANGES, AUDIT_BLOCK_SIZE - 3, 0);
 	struct audit_extent saved = get_extent(&world, CHANGES);
 	import_backup();
-	CHECK_EQUAL(directory_refound(world.directory, &refounding, &id, &(struct complaint){ "" }), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(directory_audit_query(world.directory, &(struct audit_query){ .chain = CHANGES }, &page), ERR_OK);
+	CHECK_EQUAL(directory_refound(world.directory, &refounding, &id, &(struct complaint){ "" }),
+	            ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_audit_query(world.directory,
+	                                            &(struct audit_query){ .chain = CHANGES },
+	                                            &page),
+	                      ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(page->n_records, 1);
 	CHECK_EQUAL(page->first, saved.last + 1);
 	CHECK_EQUAL(memcmp(page->records[0]->previous.data, saved.hash, SHA256_SIZE), 0);
@@ -535,7 +586,9 @@ static void a_restored_chain_goes_on_from_the_backups_head(void)
 
 static void record_of_a_setting_follows_from_its_whole_name_or_prefix(void)
 {
-	static const char *const names[] = { "backup", "backups", "spare.safe", "spare.", "spare", "duty.7", "duty", "token.1", "of-a-later-release" };
+	static const char *const names[] = { "backup", "backups", "spare.safe",
+		                             "spare.", "spare",   "duty.7",
+		                             "duty",   "token.1", "of-a-later-release" };
 	Craton__EventSource source = make_source(true);
 	source.client = TEXT("A");
 	begin_world();
@@ -544,16 +597,17 @@ static void record_of_a_setting_follows_from_its_whole_name_or_prefix(void)
 	source.action = TEXT("cluster.choose");
 	source.detail = TEXT("why");
 	apply_setting(TEXT("meanings"), TEXT("5"), &source, NULL);
-	CU_ASSERT_STRING_EQUAL(list_changes(2).text, "A|backup.save|0||taken-ms=5|ok\n"
-	                                             "A|cluster.set|0|backups|value=5|ok\n"
-	                                             "A|spare.set|0|safe||ok\n"
-	                                             "A|spare.set|0|||ok\n"
-	                                             "A|cluster.set|0|spare|value=5|ok\n"
-	                                             "A|member.set|0|duty.7|duty=5|ok\n"
-	                                             "A|cluster.set|0|duty|value=5|ok\n"
-	                                             "A|cluster.set|0|token.1|value=5|ok\n"
-	                                             "A|cluster.set|0|of-a-later-release|value=5|ok\n"
-	                                             "A|cluster.choose|0||why|ok\n");
+	CU_ASSERT_STRING_EQUAL(list_changes(2).text,
+	                       "A|backup.save|0||taken-ms=5|ok\n"
+	                       "A|cluster.set|0|backups|value=5|ok\n"
+	                       "A|spare.set|0|safe||ok\n"
+	                       "A|spare.set|0|||ok\n"
+	                       "A|cluster.set|0|spare|value=5|ok\n"
+	                       "A|member.set|0|duty.7|duty=5|ok\n"
+	                       "A|cluster.set|0|duty|value=5|ok\n"
+	                       "A|cluster.set|0|token.1|value=5|ok\n"
+	                       "A|cluster.set|0|of-a-later-release|value=5|ok\n"
+	                       "A|cluster.choose|0||why|ok\n");
 	end_world();
 }
 
@@ -572,7 +626,8 @@ static void changes_of_slots_and_certificates_are_recorded(void)
 	Craton__SlotLoggedOut logout = CRATON__SLOT_LOGGED_OUT__INIT;
 	Craton__SlotAccessEdit edit = CRATON__SLOT_ACCESS_EDIT__INIT;
 	Craton__SlotSet limits = CRATON__SLOT_SET__INIT;
-	Craton__CertificateInfo web = CRATON__CERTIFICATE_INFO__INIT, shop = CRATON__CERTIFICATE_INFO__INIT;
+	Craton__CertificateInfo web = CRATON__CERTIFICATE_INFO__INIT,
+				shop = CRATON__CERTIFICATE_INFO__INIT;
 	Craton__CertificatesRevoked revocation = CRATON__CERTIFICATES_REVOKED__INIT;
 	unlock.slot = logout.slot = edit.slot = limits.slot = 1;
 	edit.name = web.identity = TEXT("client:web");
@@ -588,14 +643,16 @@ static void changes_of_slots_and_certificates_are_recorded(void)
 	apply_change(CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED, &revocation);
 	web.key = (ProtobufCBinaryData){ SHA256_SIZE, (uint8_t[SHA256_SIZE]){ 0xab } };
 	apply_change(CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED, &web);
-	CU_ASSERT_STRING_EQUAL(list_changes(2).text,
-	                       "|slot.unlock|1|craton||ok\n"
-	                       "|slot.logout|1|craton||ok\n"
-	                       "|slot.access|1|craton|removed=client:web|ok\n"
-	                       "|slot.set|1|craton|requires-login=no|ok\n"
-	                       "|certificate.revoke|0|client:web||ok\n"
-	                       "|certificate.revoke|0|client:shop||ok\n"
-	                       "|certificate.record|0|client:web|key=ab00000000000000000000000000000000000000000000000000000000000000|ok\n");
+	CU_ASSERT_STRING_EQUAL(
+		list_changes(2).text,
+		"|slot.unlock|1|craton||ok\n"
+		"|slot.logout|1|craton||ok\n"
+		"|slot.access|1|craton|removed=client:web|ok\n"
+		"|slot.set|1|craton|requires-login=no|ok\n"
+		"|certificate.revoke|0|client:web||ok\n"
+		"|certificate.revoke|0|client:shop||ok\n"
+		"|certificate.record|0|client:web|key="
+		"ab00000000000000000000000000000000000000000000000000000000000000|ok\n");
 	end_world();
 }
 
@@ -678,7 +735,9 @@ static void refusals_of_a_client_with_a_login_are_recorded_but_no_retries(void)
 {
 	Craton__EventSource source = make_source(true);
 	for (enum outcome outcome = OUTCOME_DONE; outcome <= OUTCOME_OVER_QUOTA; outcome++)
-		CHECK_EQUAL(audit_is_recorded(&source, outcome), outcome != OUTCOME_CONFLICT && outcome != OUTCOME_STALE && outcome != OUTCOME_MALFORMED);
+		CHECK_EQUAL(audit_is_recorded(&source, outcome),
+		            outcome != OUTCOME_CONFLICT && outcome != OUTCOME_STALE &&
+		                    outcome != OUTCOME_MALFORMED);
 }
 
 static void use_from_a_clock_that_is_ahead_gets_the_entrys_time(void)
@@ -698,14 +757,19 @@ static void use_from_a_clock_that_is_ahead_gets_the_entrys_time(void)
 	end_world();
 }
 
-TESTS("audit", SAY(hash_of_a_record_never_changes), SAY(texts_are_printable_bounded_and_distinct), SAY(an_ipv4_origin_is_recorded_without_its_ipv6_form),
-	SAY(nothing_is_recorded_before_the_gate_opens),
-      SAY(each_change_of_an_object_has_one_record), SAY(objects_are_recorded_when_they_go_with_their_slot),
-      SAY(a_client_without_a_login_adds_no_record_by_failing), SAY(administration_is_recorded_and_bookkeeping_is_not),
-      SAY(queries_find_a_key_in_complete_and_open_blocks), SAY(queries_select_by_client_action_and_slot), SAY(uses_never_push_out_changes),
-      SAY(expired_records_go_and_the_chain_goes_on), SAY(a_remote_administrator_cannot_prune_at_once), SAY(a_local_administrator_prunes_at_once),
+TESTS("audit", SAY(hash_of_a_record_never_changes), SAY(texts_are_printable_bounded_and_distinct),
+      SAY(an_ipv4_origin_is_recorded_without_its_ipv6_form),
+      SAY(nothing_is_recorded_before_the_gate_opens), SAY(each_change_of_an_object_has_one_record),
+      SAY(objects_are_recorded_when_they_go_with_their_slot),
+      SAY(a_client_without_a_login_adds_no_record_by_failing),
+      SAY(administration_is_recorded_and_bookkeeping_is_not),
+      SAY(queries_find_a_key_in_complete_and_open_blocks),
+      SAY(queries_select_by_client_action_and_slot), SAY(uses_never_push_out_changes),
+      SAY(expired_records_go_and_the_chain_goes_on),
+      SAY(a_remote_administrator_cannot_prune_at_once), SAY(a_local_administrator_prunes_at_once),
       SAY(a_remote_administrator_cannot_prune_in_small_steps),
-      SAY(a_small_disk_prunes_in_proportion_to_new_records), SAY(an_altered_trail_is_found_at_start), SAY(a_snapshot_continues_the_same_chain),
+      SAY(a_small_disk_prunes_in_proportion_to_new_records),
+      SAY(an_altered_trail_is_found_at_start), SAY(a_snapshot_continues_the_same_chain),
       SAY(a_restored_chain_goes_on_from_the_backups_head),
       SAY(record_of_a_setting_follows_from_its_whole_name_or_prefix),
       SAY(changes_of_slots_and_certificates_are_recorded),

@@ -26,7 +26,8 @@ static void begin_at_level(const char *level)
 
 static void create_key(unsigned number)
 {
-	CHECK_EQUAL(world_create(&world, object_make(1, number, "key", CKO_SECRET_KEY, true)), OUTCOME_DONE);
+	CHECK_EQUAL(world_create(&world, object_make(1, number, "key", CKO_SECRET_KEY, true)),
+	            OUTCOME_DONE);
 }
 
 static void change_key(unsigned number)
@@ -59,7 +60,9 @@ static void record_backup(uint64_t index)
 	Craton__SettingChanged change = CRATON__SETTING_CHANGED__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
 	change.name = name;
-	change.value = (ProtobufCBinaryData){ (size_t)snprintf(text, sizeof text, "%" PRId64, world.time_ms), (uint8_t *)text };
+	change.value = (ProtobufCBinaryData){
+		(size_t)snprintf(text, sizeof text, "%" PRId64, world.time_ms), (uint8_t *)text
+	};
 	change.backup_index = index;
 	event.change_case = CRATON__EVENT__CHANGE_SETTING_CHANGED;
 	event.setting_changed = &change;
@@ -101,7 +104,8 @@ static uint64_t refound_cluster(bool is_restore)
 	refounding_begin(&refounding, &last, clock_wall_ms() * 1000);
 	refounding.self = &self;
 	refounding.backup_ms = is_restore ? world.time_ms : 0;
-	CU_ASSERT_EQUAL_FATAL(directory_refound(world.directory, &refounding, &id, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_refound(world.directory, &refounding, &id, &complaint),
+	                      ERR_OK);
 	return world.index = refounding.era;
 }
 
@@ -253,7 +257,11 @@ static void backup_without_an_index_leaves_earlier_objects_unknown(void)
 	world_end(&world);
 }
 
-TESTS("store backup mark", SAY(object_is_compared_by_its_creation_and_last_change), SAY(index_stays_within_the_gate_and_the_log_and_never_goes_back),
-      SAY(undelete_counts_as_a_change_of_what_the_backup_has), SAY(only_objects_slots_and_pins_count_as_changes),
-      SAY(backup_that_raced_leaves_the_time_of_the_first_change_after_it), SAY(pruned_requests_do_not_understate_the_age),
-      SAY(recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup), SAY(backup_without_an_index_leaves_earlier_objects_unknown))
+TESTS("store backup mark", SAY(object_is_compared_by_its_creation_and_last_change),
+      SAY(index_stays_within_the_gate_and_the_log_and_never_goes_back),
+      SAY(undelete_counts_as_a_change_of_what_the_backup_has),
+      SAY(only_objects_slots_and_pins_count_as_changes),
+      SAY(backup_that_raced_leaves_the_time_of_the_first_change_after_it),
+      SAY(pruned_requests_do_not_understate_the_age),
+      SAY(recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup),
+      SAY(backup_without_an_index_leaves_earlier_objects_unknown))

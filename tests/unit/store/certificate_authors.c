@@ -1,4 +1,5 @@
-/* The list of certificates after a stolen certificate has filled it. A key's number is the start of its hash. */
+/* The list of certificates after a stolen certificate has filled it. A key's number is the start of
+ * its hash. */
 #include "store/certificates.h"
 #include "store/members.h"
 #include "tests/check.h"
@@ -33,7 +34,8 @@ static enum outcome apply_as(const struct certificate_summary *actor, Craton__Ev
 	return world_do(&world, &event, NULL);
 }
 
-static enum outcome record_key(const struct certificate_summary *actor, const char *identity, unsigned key)
+static enum outcome record_key(const struct certificate_summary *actor, const char *identity,
+                               unsigned key)
 {
 	struct certificate_summary summary = make_summary(identity, key);
 	Craton__CertificateInfo entry = certificate_summary_message(&summary);
@@ -43,10 +45,12 @@ static enum outcome record_key(const struct certificate_summary *actor, const ch
 	return apply_as(actor, event);
 }
 
-static enum outcome revoke_key(const struct certificate_summary *actor, const char *identity, unsigned key)
+static enum outcome revoke_key(const struct certificate_summary *actor, const char *identity,
+                               unsigned key)
 {
 	struct certificate_summary summary = make_summary(identity, key);
-	Craton__CertificateInfo target = certificate_summary_message(&summary), *targets[] = { &target };
+	Craton__CertificateInfo target = certificate_summary_message(&summary),
+				*targets[] = { &target };
 	Craton__CertificatesRevoked change = CRATON__CERTIFICATES_REVOKED__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
 	target.key.len = key == ALL_KEYS ? 0 : target.key.len;
@@ -58,7 +62,9 @@ static enum outcome revoke_key(const struct certificate_summary *actor, const ch
 }
 
 /* `author` NULL: the entries of all. */
-static enum outcome forget_entries(const struct certificate_summary *actor, const struct certificate_summary *author, int64_t since_ms, int64_t until_ms)
+static enum outcome forget_entries(const struct certificate_summary *actor,
+                                   const struct certificate_summary *author, int64_t since_ms,
+                                   int64_t until_ms)
 {
 	Craton__CertificateInfo message = certificate_summary_message(author ? author : &owner);
 	Craton__CertificateForget forget = CRATON__CERTIFICATE_FORGET__INIT;
@@ -75,7 +81,8 @@ static Craton__Revocation judge_key(const char *identity, unsigned key)
 {
 	struct certificate_summary summary = make_summary(identity, key);
 	Craton__Revocation revocation;
-	CHECK_EQUAL(certificates_judge(world.directory, identity, &summary.forms, &revocation), ERR_OK);
+	CHECK_EQUAL(certificates_judge(world.directory, identity, &summary.forms, &revocation),
+	            ERR_OK);
 	return revocation;
 }
 
@@ -134,7 +141,9 @@ static void thief_uses_up_only_its_own_share_of_a_full_list(void)
 	begin_at("4");
 	set_entry_count(CERTIFICATES_MAX);
 	for (unsigned key = 1; key <= CERTIFICATES_SHARE; key++)
-		CHECK_EQUAL(key % 2 ? revoke_key(&thief, "client:x", key) : record_key(&thief, "client:x", key), OUTCOME_DONE);
+		CHECK_EQUAL(key % 2 ? revoke_key(&thief, "client:x", key)
+		                    : record_key(&thief, "client:x", key),
+		            OUTCOME_DONE);
 	world_reopen(&world);
 	CHECK_EQUAL(revoke_key(&thief, "client:y", ALL_KEYS), OUTCOME_OVER_QUOTA);
 	CHECK_EQUAL(record_key(&thief, "client:y", 500), OUTCOME_OVER_QUOTA);
@@ -263,11 +272,10 @@ static void member_is_not_marked_once_its_revocation_is_forgotten(void)
 	world_end(&world);
 }
 
-TESTS("store: certificate_authors",
-	SAY(thief_uses_up_only_its_own_share_of_a_full_list),
-	SAY(root_has_room_after_all_administrators_and_the_list_stays_bounded),
-	SAY(level_3_has_no_reserve_no_authors_no_forms_and_forgets_nothing),
-	SAY(forgetting_removes_the_thiefs_entries_and_keeps_real_revocations),
-	SAY(entries_from_before_the_theft_and_an_authors_own_revocation_stay),
-	SAY(flood_of_level_3_is_forgotten_by_its_time_and_clients_learn_real_keys_again),
-	SAY(member_is_not_marked_once_its_revocation_is_forgotten))
+TESTS("store: certificate_authors", SAY(thief_uses_up_only_its_own_share_of_a_full_list),
+      SAY(root_has_room_after_all_administrators_and_the_list_stays_bounded),
+      SAY(level_3_has_no_reserve_no_authors_no_forms_and_forgets_nothing),
+      SAY(forgetting_removes_the_thiefs_entries_and_keeps_real_revocations),
+      SAY(entries_from_before_the_theft_and_an_authors_own_revocation_stay),
+      SAY(flood_of_level_3_is_forgotten_by_its_time_and_clients_learn_real_keys_again),
+      SAY(member_is_not_marked_once_its_revocation_is_forgotten))

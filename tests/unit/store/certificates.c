@@ -17,7 +17,9 @@ static struct world world;
 
 static struct certificate_summary make_summary(const char *identity, unsigned key)
 {
-	struct certificate_summary summary = { .serial = { 1 }, .serial_size = 1, .expires_ms = world.time_ms + 1000 };
+	struct certificate_summary summary = { .serial = { 1 },
+		                               .serial_size = 1,
+		                               .expires_ms = world.time_ms + 1000 };
 	snprintf(summary.identity, sizeof summary.identity, "%s", identity);
 	memcpy(summary.key, &key, sizeof key);
 	key_forms_add(&summary.forms, summary.key);
@@ -40,10 +42,12 @@ static enum outcome record_key(const char *identity, unsigned key)
 	return world_do(&world, &event, NULL);
 }
 
-static enum outcome revoke_with(Craton__CertificatesRevoked change, const char *identity, unsigned key)
+static enum outcome revoke_with(Craton__CertificatesRevoked change, const char *identity,
+                                unsigned key)
 {
 	struct certificate_summary summary = make_summary(identity, key);
-	Craton__CertificateInfo target = certificate_summary_message(&summary), *targets[] = { &target };
+	Craton__CertificateInfo target = certificate_summary_message(&summary),
+				*targets[] = { &target };
 	Craton__Event event = CRATON__EVENT__INIT;
 	target.key.len = key == ALL_KEYS ? 0 : target.key.len;
 	change.targets = targets;
@@ -55,14 +59,16 @@ static enum outcome revoke_with(Craton__CertificatesRevoked change, const char *
 
 static enum outcome revoke_key(const char *identity, unsigned key)
 {
-	return revoke_with((Craton__CertificatesRevoked)CRATON__CERTIFICATES_REVOKED__INIT, identity, key);
+	return revoke_with((Craton__CertificatesRevoked)CRATON__CERTIFICATES_REVOKED__INIT,
+	                   identity, key);
 }
 
 static Craton__Revocation judge_key(const char *identity, unsigned key)
 {
 	struct certificate_summary summary = make_summary(identity, key);
 	Craton__Revocation revocation;
-	CU_ASSERT_EQUAL(certificates_judge(world.directory, identity, &summary.forms, &revocation), ERR_OK);
+	CU_ASSERT_EQUAL(certificates_judge(world.directory, identity, &summary.forms, &revocation),
+	                ERR_OK);
 	return revocation;
 }
 
@@ -93,7 +99,8 @@ static void nothing_is_stored_before_the_gate_is_open(void)
 
 static void entry_needs_an_identity(void)
 {
-	static const char *const texts[] = { "", "web", "user:root", "client:", "client:a b", "craton:client:web" };
+	static const char *const texts[] = { "",        "web",        "user:root",
+		                             "client:", "client:a b", "craton:client:web" };
 	begin_open();
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
 		CU_ASSERT_EQUAL(record_key(texts[i], 1), OUTCOME_MALFORMED);
@@ -217,7 +224,8 @@ static void only_the_latest_keys_of_nodes_are_kept_for_clients(void)
 		revoke_key("node:b", key);
 	revoke_key("client:web", 1000);
 	buf_init(&keys, 1 << 16);
-	CU_ASSERT_EQUAL_FATAL(directory_setting(world.directory, SETTING_REVOKED_NODE_KEYS, &keys), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_setting(world.directory, SETTING_REVOKED_NODE_KEYS, &keys),
+	                      ERR_OK);
 	CU_ASSERT_EQUAL(keys.size, REVOKED_KEYS_MAX * SHA256_SIZE);
 	struct certificate_summary first = make_summary("node:b", 2);
 	CU_ASSERT_EQUAL(memcmp(keys.data, first.key, SHA256_SIZE), 0);
@@ -234,7 +242,9 @@ static void revocations_outlast_a_restart_and_travel_in_snapshots(void)
 	world_reopen(&world);
 	CU_ASSERT_EQUAL(judge_key("client:web", 1), REVOKED_IDENTITY);
 	struct world from = world;
-	CU_ASSERT_EQUAL(directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index), ERR_OK);
+	CU_ASSERT_EQUAL(
+		directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index),
+		ERR_OK);
 	world_begin(&world);
 	CU_ASSERT_EQUAL(directory_machine.restore(world.directory, path, index), ERR_OK);
 	CU_ASSERT_EQUAL(judge_key("client:web", 1), REVOKED_IDENTITY);
@@ -324,8 +334,10 @@ static enum outcome revoke_all(Craton__CertificateInfo **targets, size_t count)
 
 static void revocation_of_several_targets_takes_all_or_none(void)
 {
-	struct certificate_summary web = make_summary("client:web", 1), shop = make_summary("client:shop", 2);
-	Craton__CertificateInfo first = certificate_summary_message(&web), second = certificate_summary_message(&shop);
+	struct certificate_summary web = make_summary("client:web", 1),
+				   shop = make_summary("client:shop", 2);
+	Craton__CertificateInfo first = certificate_summary_message(&web),
+				second = certificate_summary_message(&shop);
 	Craton__CertificateInfo *targets[] = { &first, &second };
 	begin_open();
 	second.key.len--;
@@ -401,22 +413,20 @@ static void each_revocation_is_counted(void)
 	world_end(&world);
 }
 
-TESTS("store: certificates",
-	SAY(nothing_is_stored_before_the_gate_is_open),
-	SAY(entry_needs_an_identity),
-	SAY(revoked_key_is_refused_under_every_identity),
-	SAY(revoked_identity_accepts_only_new_keys_that_are_recorded_later),
-	SAY(conditional_revocation_fails_after_another_one),
-	SAY(event_of_a_revoked_actor_changes_nothing),
-	SAY(member_is_marked_until_a_new_key_is_recorded),
-	SAY(only_the_latest_keys_of_nodes_are_kept_for_clients),
-	SAY(revocations_outlast_a_restart_and_travel_in_snapshots),
-	SAY(state_folder_is_read_only_for_its_own_cluster),
-	SAY(full_list_drops_expired_records_but_no_revocation),
-	SAY(revocations_have_room_beyond_the_records),
-	SAY(revocation_of_several_targets_takes_all_or_none),
-	SAY(record_without_a_key_does_not_undo_the_revocation_of_an_identity),
-	SAY(revocation_holds_although_the_leaders_clock_shows_zero),
-	SAY(event_of_an_actor_whose_key_alone_is_revoked_changes_nothing),
-	SAY(revoked_member_stays_marked_when_a_key_is_revoked_or_it_is_invited_again),
-	SAY(each_revocation_is_counted))
+TESTS("store: certificates", SAY(nothing_is_stored_before_the_gate_is_open),
+      SAY(entry_needs_an_identity), SAY(revoked_key_is_refused_under_every_identity),
+      SAY(revoked_identity_accepts_only_new_keys_that_are_recorded_later),
+      SAY(conditional_revocation_fails_after_another_one),
+      SAY(event_of_a_revoked_actor_changes_nothing),
+      SAY(member_is_marked_until_a_new_key_is_recorded),
+      SAY(only_the_latest_keys_of_nodes_are_kept_for_clients),
+      SAY(revocations_outlast_a_restart_and_travel_in_snapshots),
+      SAY(state_folder_is_read_only_for_its_own_cluster),
+      SAY(full_list_drops_expired_records_but_no_revocation),
+      SAY(revocations_have_room_beyond_the_records),
+      SAY(revocation_of_several_targets_takes_all_or_none),
+      SAY(record_without_a_key_does_not_undo_the_revocation_of_an_identity),
+      SAY(revocation_holds_although_the_leaders_clock_shows_zero),
+      SAY(event_of_an_actor_whose_key_alone_is_revoked_changes_nothing),
+      SAY(revoked_member_stays_marked_when_a_key_is_revoked_or_it_is_invited_again),
+      SAY(each_revocation_is_counted))

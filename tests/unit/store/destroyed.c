@@ -1,4 +1,5 @@
-/* The grace period as events are applied. Reopening a directory checks its digest and its search rows. */
+/* The grace period as events are applied. Reopening a directory checks its digest and its search
+ * rows. */
 #include "base/array.h"
 #include "store/audit.h"
 #include "store/destroyed_private.h"
@@ -37,7 +38,8 @@ static void end_checked(void)
 static void create_objects(unsigned first, unsigned count, const char *label)
 {
 	for (unsigned i = first; i < first + count; i++)
-		CHECK_EQUAL(world_create(&world, object_make(1, i, label, CKO_SECRET_KEY, true)), OUTCOME_DONE);
+		CHECK_EQUAL(world_create(&world, object_make(1, i, label, CKO_SECRET_KEY, true)),
+		            OUTCOME_DONE);
 }
 
 /* These three return the number under which it is kept. */
@@ -59,7 +61,8 @@ static uint64_t initialise_slot(void)
 	return world.index;
 }
 
-static enum outcome send_undelete_for(uint32_t slot, uint64_t *numbers, size_t count, bool is_slot, const char *label)
+static enum outcome send_undelete_for(uint32_t slot, uint64_t *numbers, size_t count, bool is_slot,
+                                      const char *label)
 {
 	Craton__Undelete change = CRATON__UNDELETE__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
@@ -146,7 +149,8 @@ static enum err count_visit(void *context, const Craton__Destroyed *destroyed)
 static unsigned count_listed_objects(uint64_t after)
 {
 	unsigned count = 0;
-	CHECK_EQUAL(directory_destroyed_objects(world.directory, 1, after, count_visit, &count), ERR_OK);
+	CHECK_EQUAL(directory_destroyed_objects(world.directory, 1, after, count_visit, &count),
+	            ERR_OK);
 	return count;
 }
 
@@ -213,7 +217,8 @@ static void kept_objects_count_towards_the_quota_until_they_are_purged_or_expire
 	set_quota(3);
 	destroy_object(2);
 	initialise_slot();
-	CHECK_EQUAL(world_create(&world, object_make(1, 4, "key", CKO_DATA, false)), OUTCOME_OVER_QUOTA);
+	CHECK_EQUAL(world_create(&world, object_make(1, 4, "key", CKO_DATA, false)),
+	            OUTCOME_OVER_QUOTA);
 	send_purge(2, 0, UINT64_MAX, false);
 	send_purge(1, first, first, false);
 	CHECK_EQUAL(world_slot_record(&world, 1).usage.objects, 2);
@@ -289,14 +294,17 @@ static void removed_slot_is_closed_to_events_and_comes_back_with_its_logins_ende
 	CHECK_EQUAL(world_count(&world), 0);
 	CHECK_EQUAL(read_object(1), ERR_NOT_FOUND);
 	CHECK_EQUAL(world_destroy(&world, 1, 1), OUTCOME_NOT_FOUND);
-	CHECK_EQUAL(world_update(&world, object_make(1, 1, "changed", CKO_SECRET_KEY, true), version), OUTCOME_NOT_FOUND);
+	CHECK_EQUAL(
+		world_update(&world, object_make(1, 1, "changed", CKO_SECRET_KEY, true), version),
+		OUTCOME_NOT_FOUND);
 	CHECK_EQUAL(world_slot(&world, "craton"), 2);
 	CHECK_EQUAL(undelete_slot(number), OUTCOME_CONFLICT);
 	CHECK_EQUAL(send_undelete(&number, 1, true, "again"), OUTCOME_DONE);
 	struct slot_record after = world_slot_record(&world, 1);
 	CU_ASSERT_STRING_EQUAL(after.label, "again");
 	CU_ASSERT_STRING_EQUAL(after.serial, before.serial);
-	CU_ASSERT_TRUE(after.user.is_set && after.user_logins > before.user_logins && after.so_logins > before.so_logins);
+	CU_ASSERT_TRUE(after.user.is_set && after.user_logins > before.user_logins &&
+	               after.so_logins > before.so_logins);
 	CHECK_EQUAL(directory_slot_access(world.directory, 1, &access), ERR_OK);
 	CHECK_EQUAL(slot_access_get_rights(&access, "client:app"), RIGHTS_SIGN);
 	slot_access_finish(&access);
@@ -357,7 +365,8 @@ static void large_slot_is_purged_in_bounded_steps_that_ticks_complete(void)
 
 typedef void destroyed_edit(Craton__Destroyed *destroyed);
 
-static enum err import_record(struct directory_import *import, const Craton__BackupRecord *record, destroyed_edit *edit)
+static enum err import_record(struct directory_import *import, const Craton__BackupRecord *record,
+                              destroyed_edit *edit)
 {
 	Craton__BackupRecord edited = *record;
 	Craton__Destroyed *destroyed;
@@ -365,7 +374,8 @@ static enum err import_record(struct directory_import *import, const Craton__Bac
 	if (edit && record->content_case == CRATON__BACKUP_RECORD__CONTENT_DESTROYED) {
 		CU_ASSERT_EQUAL_FATAL(backup_unpack_destroyed(record, &destroyed), ERR_OK);
 		edit(destroyed);
-		edited.destroyed = (ProtobufCBinaryData){ craton__destroyed__pack(destroyed, packed), packed };
+		edited.destroyed =
+			(ProtobufCBinaryData){ craton__destroyed__pack(destroyed, packed), packed };
 		craton__destroyed__free_unpacked(destroyed, NULL);
 	}
 	return directory_import_add(import, &edited, &(struct complaint){ "" });
@@ -378,8 +388,10 @@ static enum err copy_directory(const char *folder, destroyed_edit *edit)
 	struct directory_import *import;
 	const Craton__BackupRecord *record;
 	CU_ASSERT_EQUAL_FATAL(directory_export_begin(world.directory, &export, &complaint), ERR_OK);
-	enum err err = directory_import_begin(folder, world.key, directory_export_head(export), &import, &complaint);
-	while (err == ERR_OK && (err = directory_export_next(export, &record, &complaint)) == ERR_OK && record)
+	enum err err = directory_import_begin(folder, world.key, directory_export_head(export),
+	                                      &import, &complaint);
+	while (err == ERR_OK &&
+	       (err = directory_export_next(export, &record, &complaint)) == ERR_OK && record)
 		err = import_record(import, record, edit);
 	if (err == ERR_OK)
 		err = directory_import_finish(import, &complaint);
@@ -408,7 +420,8 @@ static void begin_new_era(void)
 	self.address = "a:1";
 	refounding_begin(&refounding, &last, world.time_ms * 1000);
 	refounding.self = &self;
-	CHECK_EQUAL(directory_refound(world.directory, &refounding, &id, &(struct complaint){ "" }), ERR_OK);
+	CHECK_EQUAL(directory_refound(world.directory, &refounding, &id, &(struct complaint){ "" }),
+	            ERR_OK);
 	world.index = refounding.era;
 }
 
@@ -444,7 +457,9 @@ static void altered_expiry_is_found_at_start(void)
 	begin_with_period("1h");
 	create_objects(1, 1, "key");
 	destroy_object(1);
-	CHECK_EQUAL(sqlite3_exec(world.directory->writer.db, "UPDATE destroyed SET expires = 1", NULL, NULL, NULL), SQLITE_OK);
+	CHECK_EQUAL(sqlite3_exec(world.directory->writer.db, "UPDATE destroyed SET expires = 1",
+	                         NULL, NULL, NULL),
+	            SQLITE_OK);
 	world_close(&world);
 	CHECK_EQUAL(world_open(&world, false, &(struct complaint){ "" }), ERR_DAMAGED);
 	world_end(&world);
@@ -452,16 +467,22 @@ static void altered_expiry_is_found_at_start(void)
 
 static void period_is_a_whole_number_with_a_unit_within_its_limits(void)
 {
-	static const char *const invalid[] = { "", "7", "0d", "-1d", "1.5d", "7 d", "7days", "3651d", "18446744073709551617s", "1MiB" };
+	static const char *const invalid[] = { "",      "7",     "0d",
+		                               "-1d",   "1.5d",  "7 d",
+		                               "7days", "3651d", "18446744073709551617s",
+		                               "1MiB" };
 	const struct quantity_setting *setting = &quantity_settings[SETTING_KEEP_DESTROYED];
 	char text[QUANTITY_TEXT_SIZE];
 	uint64_t value;
 	for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++)
-		CU_ASSERT_STRING_EQUAL(quantity_setting_parse(setting, invalid[i], &value) ? "valid" : invalid[i], invalid[i]);
+		CU_ASSERT_STRING_EQUAL(
+			quantity_setting_parse(setting, invalid[i], &value) ? "valid" : invalid[i],
+			invalid[i]);
 	CU_ASSERT_TRUE(quantity_setting_parse(setting, "2w", &value));
 	CU_ASSERT_STRING_EQUAL(quantity_setting_format(setting, value, text), "14d");
 	CU_ASSERT_STRING_EQUAL(quantity_setting_format(setting, 90 * MINUTE_MS, text), "90m");
-	CU_ASSERT_FALSE(quantity_setting_parse(&quantity_settings[SETTING_AUDIT_RETENTION], "off", &value));
+	CU_ASSERT_FALSE(
+		quantity_setting_parse(&quantity_settings[SETTING_AUDIT_RETENTION], "off", &value));
 }
 
 /* ---- what must not come back, or go early */
@@ -532,11 +553,13 @@ static void undeleted_slot_takes_no_earlier_pin_change_and_is_counted_again(void
 	begin_with_period("1h");
 	set_quota(5);
 	create_objects(1, 2, "key");
-	uint64_t key = destroy_object(1), generation = world_slot_record(&world, 1).generation, number = remove_slot();
+	uint64_t key = destroy_object(1), generation = world_slot_record(&world, 1).generation,
+		 number = remove_slot();
 	send_purge(1, key, key, false);
 	CHECK_EQUAL(undelete_slot(number), OUTCOME_DONE);
 	CHECK_EQUAL(world_slot_record(&world, 1).usage.objects, 1);
-	CHECK_EQUAL(world_pin(&world, 1, CRATON__ROLE__ROLE_USER, false, generation), OUTCOME_STALE);
+	CHECK_EQUAL(world_pin(&world, 1, CRATON__ROLE__ROLE_USER, false, generation),
+	            OUTCOME_STALE);
 	end_checked();
 }
 
@@ -602,7 +625,9 @@ static void shelve_in_slot_3(Craton__Destroyed *destroyed)
 
 static void backup_with_an_impossible_destroyed_row_is_refused(void)
 {
-	destroyed_edit *const edits[] = { number_beyond_the_log, number_alike, expire_before_the_clock, expire_never, take_object_from_slot_2, shelve_in_slot_3 };
+	destroyed_edit *const edits[] = { number_beyond_the_log,   number_alike,
+		                          expire_before_the_clock, expire_never,
+		                          take_object_from_slot_2, shelve_in_slot_3 };
 	struct world target;
 	begin_with_period("1h");
 	world_slot(&world, "other");
@@ -623,9 +648,12 @@ static void check_records_after(uint64_t after, const char *expected)
 {
 	char text[1024] = "";
 	Craton__AuditPage *page;
-	CU_ASSERT_EQUAL_FATAL(directory_audit_query(world.directory, &(struct audit_query){ .after = after }, &page), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_audit_query(world.directory,
+	                                            &(struct audit_query){ .after = after }, &page),
+	                      ERR_OK);
 	for (size_t i = 0; i < page->n_records; i++)
-		snprintf(text + strlen(text), sizeof text - strlen(text), "%s %s\n", page->records[i]->action, page->records[i]->outcome);
+		snprintf(text + strlen(text), sizeof text - strlen(text), "%s %s\n",
+		         page->records[i]->action, page->records[i]->outcome);
 	craton__audit_page__free_unpacked(page, NULL);
 	CU_ASSERT_STRING_EQUAL(text, expected);
 }
@@ -650,8 +678,11 @@ static void undelete_purge_and_expiry_are_recorded(void)
 	undelete_object(second);
 	pass_minutes(15);
 	undelete_slot(remove_slot());
-	check_records_after(after, "object.undelete ok\ncluster.purge ok\nobject.purge ok\nobject.undelete not-found\nobject.expire ok\n"
-	                           "object.destroy ok\nobject.destroy ok\nslot.remove ok\nobject.undelete ok\nobject.undelete ok\nslot.undelete ok\n");
+	check_records_after(after,
+	                    "object.undelete ok\ncluster.purge ok\nobject.purge "
+	                    "ok\nobject.undelete not-found\nobject.expire ok\n"
+	                    "object.destroy ok\nobject.destroy ok\nslot.remove ok\nobject.undelete "
+	                    "ok\nobject.undelete ok\nslot.undelete ok\n");
 	end_checked();
 }
 
@@ -666,7 +697,9 @@ static void backup_that_gives_a_slot_the_shelf_of_another_is_refused(void)
 	begin_with_period("1h");
 	world_slot(&world, "other");
 	for (uint32_t slot = 1; slot <= 2; slot++) {
-		CHECK_EQUAL(world_create(&world, object_make(slot, slot, "key", CKO_SECRET_KEY, true)), OUTCOME_DONE);
+		CHECK_EQUAL(
+			world_create(&world, object_make(slot, slot, "key", CKO_SECRET_KEY, true)),
+			OUTCOME_DONE);
 		CHECK_EQUAL(world_init_token(&world, slot), OUTCOME_DONE);
 		CHECK_EQUAL(world_remove(&world, slot), OUTCOME_DONE); /* frees the label */
 	}
@@ -680,12 +713,18 @@ static void backup_that_gives_a_slot_the_shelf_of_another_is_refused(void)
 }
 
 TESTS("store destroyed", SAY(destroyed_objects_vanish_and_come_back_together_with_their_history),
-      SAY(repeated_destroy_request_does_not_destroy_an_undeleted_object), SAY(kept_objects_count_towards_the_quota_until_they_are_purged_or_expire),
-      SAY(wrong_clocks_advance_the_period_by_one_step_for_each_leap), SAY(shorter_period_takes_effect_after_the_earlier_one),
-      SAY(purge_of_the_cluster_lets_a_shorter_period_take_effect), SAY(removed_slot_is_closed_to_events_and_comes_back_with_its_logins_ended),
-      SAY(new_owner_of_a_slot_gets_no_key_of_the_old_one), SAY(empty_slot_is_not_kept_when_it_is_initialised),
-      SAY(large_slot_is_purged_in_bounded_steps_that_ticks_complete), SAY(restore_of_an_old_backup_gives_all_that_is_kept_a_whole_period),
-      SAY(altered_expiry_is_found_at_start), SAY(period_is_a_whole_number_with_a_unit_within_its_limits),
+      SAY(repeated_destroy_request_does_not_destroy_an_undeleted_object),
+      SAY(kept_objects_count_towards_the_quota_until_they_are_purged_or_expire),
+      SAY(wrong_clocks_advance_the_period_by_one_step_for_each_leap),
+      SAY(shorter_period_takes_effect_after_the_earlier_one),
+      SAY(purge_of_the_cluster_lets_a_shorter_period_take_effect),
+      SAY(removed_slot_is_closed_to_events_and_comes_back_with_its_logins_ended),
+      SAY(new_owner_of_a_slot_gets_no_key_of_the_old_one),
+      SAY(empty_slot_is_not_kept_when_it_is_initialised),
+      SAY(large_slot_is_purged_in_bounded_steps_that_ticks_complete),
+      SAY(restore_of_an_old_backup_gives_all_that_is_kept_a_whole_period),
+      SAY(altered_expiry_is_found_at_start),
+      SAY(period_is_a_whole_number_with_a_unit_within_its_limits),
       SAY(partly_purged_slot_stays_purged_after_a_restore),
       SAY(purge_removes_only_the_numbers_that_it_names),
       SAY(object_comes_back_only_by_its_slot_as_an_object_and_to_a_free_id),

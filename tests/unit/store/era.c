@@ -20,7 +20,9 @@ static void the_era_is_there_after_a_start_and_in_snapshots(void)
 	CU_ASSERT_EQUAL(world_setting(&from, SETTING_ERA, "1797926400"), OUTCOME_DONE);
 	world_reopen(&from);
 	CU_ASSERT_EQUAL(directory_era(from.directory), 1797926400);
-	CU_ASSERT_EQUAL(directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index), ERR_OK);
+	CU_ASSERT_EQUAL(
+		directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index),
+		ERR_OK);
 	world_begin(&to);
 	CU_ASSERT_EQUAL(directory_machine.restore(to.directory, path, index), ERR_OK);
 	CU_ASSERT_EQUAL(directory_era(to.directory), 1797926400);
@@ -42,7 +44,5 @@ static void an_era_that_is_no_number_is_damage(void)
 	}
 }
 
-TESTS("store: era",
-	SAY(a_new_directory_has_no_era),
-	SAY(the_era_is_there_after_a_start_and_in_snapshots),
-	SAY(an_era_that_is_no_number_is_damage))
+TESTS("store: era", SAY(a_new_directory_has_no_era),
+      SAY(the_era_is_there_after_a_start_and_in_snapshots), SAY(an_era_that_is_no_number_is_damage))

@@ -1,4 +1,5 @@
-/* A search finds a key by each form of its numbers, curve and point, in whichever form a release has stored them. */
+/* A search finds a key by each form of its numbers, curve and point, in whichever form a release
+ * has stored them. */
 #include "store/parts.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
@@ -13,15 +14,18 @@ struct form {
 	size_t size;
 };
 
-static void check_found(struct world *world, CK_ATTRIBUTE_TYPE type, const struct form *form, size_t expected)
+static void check_found(struct world *world, CK_ATTRIBUTE_TYPE type, const struct form *form,
+                        size_t expected)
 {
 	struct attribute_list wanted = { 0 };
 	Craton__FindReply reply;
 	attribute_list_set(&wanted, type, form->bytes, form->size);
-	CU_ASSERT_EQUAL_FATAL(directory_find(world->directory, 1, &wanted, true, NULL, 0, &reply), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_find(world->directory, 1, &wanted, true, NULL, 0, &reply),
+	                      ERR_OK);
 	CHECK_EQUAL(reply.n_list, expected);
 	directory_find_release(&reply);
-	CU_ASSERT_EQUAL_FATAL(directory_find_in_order(world->directory, 1, &wanted, true, 0, 0, &reply), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		directory_find_in_order(world->directory, 1, &wanted, true, 0, 0, &reply), ERR_OK);
 	CHECK_EQUAL(reply.n_list, expected);
 	directory_find_release(&reply);
 	attribute_list_finish(&wanted);
@@ -38,10 +42,13 @@ static struct form encode_curve(int nid, int flag)
 	return form;
 }
 
-/* The generator times `factor`, in one of POINT_FORMS forms: raw, as OCTET STRING or BIT STRING; compressed, uncompressed or hybrid. */
+/* The generator times `factor`, in one of POINT_FORMS forms: raw, as OCTET STRING or BIT STRING;
+ * compressed, uncompressed or hybrid. */
 static struct form encode_point(int nid, int factor, size_t which)
 {
-	static const point_conversion_form_t conversions[] = { POINT_CONVERSION_COMPRESSED, POINT_CONVERSION_UNCOMPRESSED, POINT_CONVERSION_HYBRID };
+	static const point_conversion_form_t conversions[] = { POINT_CONVERSION_COMPRESSED,
+		                                               POINT_CONVERSION_UNCOMPRESSED,
+		                                               POINT_CONVERSION_HYBRID };
 	struct form form = { .size = 0 };
 	uint8_t raw[200];
 	EC_GROUP *group = EC_GROUP_new_by_curve_name(nid);
@@ -51,7 +58,9 @@ static struct form encode_point(int nid, int factor, size_t which)
 	EC_POINT_mul(group, point, number, NULL, NULL, NULL);
 	if (factor < 0)
 		EC_POINT_invert(group, point, NULL);
-	size_t size = EC_POINT_point2oct(group, point, conversions[which % 3], raw, sizeof raw, NULL), unused_bits = which / 3 == 2 ? 1 : 0;
+	size_t size = EC_POINT_point2oct(group, point, conversions[which % 3], raw, sizeof raw,
+	                                 NULL),
+	       unused_bits = which / 3 == 2 ? 1 : 0;
 	if (which / 3) {
 		form.bytes[form.size++] = unused_bits ? 3 : 4;
 		if (size >= 0x80)
@@ -66,7 +75,8 @@ static struct form encode_point(int nid, int factor, size_t which)
 	return form;
 }
 
-static void store_key(struct world *world, unsigned number, const struct form *curve, CK_ATTRIBUTE_TYPE type, const struct form *value)
+static void store_key(struct world *world, unsigned number, const struct form *curve,
+                      CK_ATTRIBUTE_TYPE type, const struct form *value)
 {
 	Craton__Object *object = object_make(1, number, "key", CKO_PUBLIC_KEY, false);
 	if (curve)
@@ -82,7 +92,8 @@ static void point_is_found_in_each_form_and_its_negative_is_not(void)
 	world_begin_with_slot(&world);
 	for (unsigned i = 0; i < 2 * POINT_FORMS; i++) {
 		int nid = curves[i / POINT_FORMS], factor = (int)i + 2;
-		struct form curve = encode_curve(nid, OPENSSL_EC_NAMED_CURVE), stored = encode_point(nid, factor, i % POINT_FORMS);
+		struct form curve = encode_curve(nid, OPENSSL_EC_NAMED_CURVE),
+			    stored = encode_point(nid, factor, i % POINT_FORMS);
 		store_key(&world, i, &curve, CKA_EC_POINT, &stored);
 		for (size_t which = 0; which < POINT_FORMS; which++) {
 			struct form point = encode_point(nid, factor, which);
@@ -96,7 +107,8 @@ static void point_is_found_in_each_form_and_its_negative_is_not(void)
 
 static void modulus_that_is_stored_in_two_forms_is_found_twice(void)
 {
-	static const struct form bare = { { 0xc5, 1 }, 2 }, padded = { { 0, 0xc5, 1 }, 3 }, long_ = { { [9] = 0xc5, 1 }, 11 };
+	static const struct form bare = { { 0xc5, 1 }, 2 }, padded = { { 0, 0xc5, 1 }, 3 },
+				 long_ = { { [9] = 0xc5, 1 }, 11 };
 	struct world world;
 	world_begin_with_slot(&world);
 	store_key(&world, 1, NULL, CKA_MODULUS, &padded);
@@ -111,8 +123,10 @@ static void modulus_that_is_stored_in_two_forms_is_found_twice(void)
 
 static void curve_is_found_by_name_identifier_and_parameters(void)
 {
-	const struct form forms[] = { { "\x13\x05P-256", 7 }, encode_curve(NID_X9_62_prime256v1, OPENSSL_EC_NAMED_CURVE),
-	                              encode_curve(NID_X9_62_prime256v1, OPENSSL_EC_EXPLICIT_CURVE), encode_curve(NID_secp256k1, OPENSSL_EC_EXPLICIT_CURVE) };
+	const struct form forms[] = { { "\x13\x05P-256", 7 },
+		                      encode_curve(NID_X9_62_prime256v1, OPENSSL_EC_NAMED_CURVE),
+		                      encode_curve(NID_X9_62_prime256v1, OPENSSL_EC_EXPLICIT_CURVE),
+		                      encode_curve(NID_secp256k1, OPENSSL_EC_EXPLICIT_CURVE) };
 	struct world world;
 	world_begin_with_slot(&world);
 	for (unsigned i = 0; i < 4; i++)
@@ -122,5 +136,6 @@ static void curve_is_found_by_name_identifier_and_parameters(void)
 	world_end(&world);
 }
 
-TESTS("store: find forms", SAY(point_is_found_in_each_form_and_its_negative_is_not), SAY(modulus_that_is_stored_in_two_forms_is_found_twice),
+TESTS("store: find forms", SAY(point_is_found_in_each_form_and_its_negative_is_not),
+      SAY(modulus_that_is_stored_in_two_forms_is_found_twice),
       SAY(curve_is_found_by_name_identifier_and_parameters))

@@ -82,7 +82,8 @@ static void a_login_clears_the_clients_own_count_only(void)
 	CU_ASSERT(guesses_of(&guesses, alice, NOW + 2 * GUESSES_LOGIN_AGE_MS).needs_login);
 }
 
-/* Nodes that were cut off, or asked at the same moment, have let them pass: the client waits for each of them. */
+/* Nodes that were cut off, or asked at the same moment, have let them pass: the client waits for
+ * each of them. */
 static void wrong_pins_of_one_moment_cost_as_much_as_one_after_the_other(void)
 {
 	struct guesses at_once = { .count = 0 };
@@ -100,10 +101,12 @@ static void guessing_under_many_names_is_slow_too(void)
 	guesses_login(&guesses, alice, NOW);
 	for (unsigned hour = 0; hour < day; hour++)
 		for (unsigned i = 0; i < 1000; i++)
-			count += guess_for(&guesses, client(hour * 1000 + i), NOW + hour * HOUR, SECOND);
+			count += guess_for(&guesses, client(hour * 1000 + i), NOW + hour * HOUR,
+			                   SECOND);
 	CU_ASSERT(count <= STRANGERS_FREE + day * HOUR / STRANGERS_MS);
 	CU_ASSERT(guesses_of(&guesses, bob, NOW + (day - 1) * HOUR).is_locked);
-	CU_ASSERT(!guesses_of(&guesses, alice, NOW + (day - 1) * HOUR).is_locked); /* it has logged in before */
+	/* it has logged in before */
+	CU_ASSERT(!guesses_of(&guesses, alice, NOW + (day - 1) * HOUR).is_locked);
 	CU_ASSERT(!guesses_of(&guesses, bob, NOW + day * HOUR + STRANGERS_MS).is_locked);
 }
 
@@ -168,11 +171,14 @@ static void bytes_give_the_same_again(void)
 	}
 	buf_init(&packed, 64u << 10); /* what a setting may have */
 	CU_ASSERT_EQUAL(guesses_pack(&before, &packed), ERR_OK);
-	CU_ASSERT_EQUAL(guesses_unpack(&(struct bytes){ packed.data, packed.size }, &after), ERR_OK);
+	CU_ASSERT_EQUAL(guesses_unpack(&(struct bytes){ packed.data, packed.size }, &after),
+	                ERR_OK);
 	buf_init(&again, 64u << 10);
 	CU_ASSERT_EQUAL(guesses_pack(&after, &again), ERR_OK);
-	CU_ASSERT(after.count == before.count && again.size == packed.size && memcmp(again.data, packed.data, packed.size) == 0);
-	CU_ASSERT_EQUAL(guesses_unpack(&(struct bytes){ packed.data, packed.size - 1 }, &after), ERR_DAMAGED);
+	CU_ASSERT(after.count == before.count && again.size == packed.size &&
+	          memcmp(again.data, packed.data, packed.size) == 0);
+	CU_ASSERT_EQUAL(guesses_unpack(&(struct bytes){ packed.data, packed.size - 1 }, &after),
+	                ERR_DAMAGED);
 	CU_ASSERT_EQUAL(guesses_unpack(&(struct bytes){ NULL, 0 }, &after), ERR_OK);
 	CU_ASSERT_EQUAL(after.count, 0);
 	buf_finish(&again);
@@ -192,15 +198,12 @@ static void clients_that_differ_in_one_byte_have_separate_counts(void)
 	CU_ASSERT_EQUAL(guesses_of(&guesses, alice, NOW).failures, 1);
 }
 
-TESTS("store: guesses",
-	SAY(a_client_has_some_wrong_pins_and_is_warned_before_the_last),
-	SAY(a_lock_expires_and_the_next_is_twice_as_long),
-	SAY(a_login_clears_the_clients_own_count_only),
-	SAY(wrong_pins_of_one_moment_cost_as_much_as_one_after_the_other),
-	SAY(guessing_under_many_names_is_slow_too),
-	SAY(one_name_alone_shuts_out_no_new_client),
-	SAY(a_locked_client_is_not_forgotten_for_others),
-	SAY(unlocking_frees_every_client_and_keeps_who_is_known),
-	SAY(a_lock_set_by_a_wrong_clock_is_ignored_after_correction),
-	SAY(bytes_give_the_same_again),
-	SAY(clients_that_differ_in_one_byte_have_separate_counts))
+TESTS("store: guesses", SAY(a_client_has_some_wrong_pins_and_is_warned_before_the_last),
+      SAY(a_lock_expires_and_the_next_is_twice_as_long),
+      SAY(a_login_clears_the_clients_own_count_only),
+      SAY(wrong_pins_of_one_moment_cost_as_much_as_one_after_the_other),
+      SAY(guessing_under_many_names_is_slow_too), SAY(one_name_alone_shuts_out_no_new_client),
+      SAY(a_locked_client_is_not_forgotten_for_others),
+      SAY(unlocking_frees_every_client_and_keeps_who_is_known),
+      SAY(a_lock_set_by_a_wrong_clock_is_ignored_after_correction), SAY(bytes_give_the_same_again),
+      SAY(clients_that_differ_in_one_byte_have_separate_counts))

@@ -1,4 +1,5 @@
-/* The history of objects: its contents, and that it is part of the digest, of snapshots and of backups. */
+/* The history of objects: its contents, and that it is part of the digest, of snapshots and of
+ * backups. */
 #include "store/history.h"
 #include "store/parts.h"
 #include "store/transfer/transfer.h"
@@ -63,7 +64,8 @@ static void change_key(unsigned number, bool signs)
 static void append_step(const char *name, const Craton__HistoryStep *step)
 {
 	if (step)
-		snprintf(text + strlen(text), sizeof text - strlen(text), "%s=%" PRId64 ",%s,%s ", name, step->time_ms, step->client, step->action);
+		snprintf(text + strlen(text), sizeof text - strlen(text), "%s=%" PRId64 ",%s,%s ",
+		         name, step->time_ms, step->client, step->action);
 }
 
 /* Each object's history, ended by ";". */
@@ -71,7 +73,11 @@ static const char *describe_histories(const struct world *from)
 {
 	Craton__InventoryPage *page = NULL;
 	text[0] = '\0';
-	CU_ASSERT_EQUAL_FATAL(directory_inventory(from->directory, &(Craton__InventoryRequest)CRATON__INVENTORY_REQUEST__INIT, &page), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		directory_inventory(from->directory,
+	                            &(Craton__InventoryRequest)CRATON__INVENTORY_REQUEST__INIT,
+	                            &page),
+		ERR_OK);
 	for (size_t i = 0; i < page->n_entries; i++) {
 		append_step("created", page->entries[i]->history->created);
 		append_step("used", page->entries[i]->history->used);
@@ -92,7 +98,8 @@ static void history_begins_when_the_gate_opens(void)
 	create_as("client:new", 2);
 	use_key(1, 300, "client:web");
 	world_reopen(&world);
-	CU_ASSERT_STRING_EQUAL(describe_histories(&world), "used=300,client:web,sign ;created=100,client:new,generate ;");
+	CU_ASSERT_STRING_EQUAL(describe_histories(&world),
+	                       "used=300,client:web,sign ;created=100,client:new,generate ;");
 	world_end(&world);
 }
 
@@ -115,7 +122,8 @@ static void retirement_is_noted_until_the_key_signs_again(void)
 	begin_at_level_3();
 	create_as("a", 1);
 	change_key(1, false);
-	CU_ASSERT_STRING_EQUAL(describe_histories(&world), "created=100,a,generate retired=2000,, ;");
+	CU_ASSERT_STRING_EQUAL(describe_histories(&world),
+	                       "created=100,a,generate retired=2000,, ;");
 	change_key(1, true);
 	CU_ASSERT_STRING_EQUAL(describe_histories(&world), "created=100,a,generate ;");
 	world_end(&world);
@@ -149,7 +157,10 @@ static void copy_by_backup(struct world *to)
 	world_close(to);
 	unlink(world_path(to, DIRECTORY_FILE, path));
 	CU_ASSERT_EQUAL_FATAL(directory_export_begin(world.directory, &export, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(directory_import_begin(to->folder, to->key, directory_export_head(export), &import, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_import_begin(to->folder, to->key,
+	                                             directory_export_head(export), &import,
+	                                             &complaint),
+	                      ERR_OK);
 	while (directory_export_next(export, &record, &complaint) == ERR_OK && record)
 		CHECK_EQUAL(directory_import_add(import, record, &complaint), ERR_OK);
 	CHECK_EQUAL(directory_import_finish(import, &complaint), ERR_OK);
@@ -173,7 +184,9 @@ static void history_is_in_snapshots_and_backups(void)
 	CU_ASSERT_STRING_EQUAL(describe_histories(&copy), expected);
 	world_end(&copy);
 	world_begin(&copy);
-	CHECK_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path), &index), ERR_OK);
+	CHECK_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path),
+	                                       &index),
+	            ERR_OK);
 	CHECK_EQUAL(directory_machine.restore(copy.directory, path, index), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(describe_histories(&copy), expected);
 	world_end(&copy);
@@ -182,7 +195,9 @@ static void history_is_in_snapshots_and_backups(void)
 
 static void altered_history_is_detected(void)
 {
-	static const char *const changes[] = { "UPDATE history SET body = x'0a00'", "DELETE FROM history", "UPDATE objects SET rowid = 5" };
+	static const char *const changes[] = { "UPDATE history SET body = x'0a00'",
+		                               "DELETE FROM history",
+		                               "UPDATE objects SET rowid = 5" };
 	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
 		char path[128];
 		struct complaint complaint;
@@ -209,7 +224,8 @@ static void backup_may_not_bring_a_history_that_can_outgrow_its_row(void)
 
 static void inventory_neither_shows_nor_searches_values(void)
 {
-	static const CK_ATTRIBUTE_TYPE hidden[] = { CKA_VALUE, CKA_CHECK_VALUE, CKA_APPLICATION, CKA_VENDOR_DEFINED + 1 };
+	static const CK_ATTRIBUTE_TYPE hidden[] = { CKA_VALUE, CKA_CHECK_VALUE, CKA_APPLICATION,
+		                                    CKA_VENDOR_DEFINED + 1 };
 	Craton__InventoryRequest request = CRATON__INVENTORY_REQUEST__INIT;
 	Craton__InventoryPage *page = NULL;
 	Craton__Object *object = object_make(1, 1, "data", CKO_DATA, false);
@@ -232,6 +248,10 @@ static void inventory_neither_shows_nor_searches_values(void)
 	world_end(&world);
 }
 
-TESTS("history", SAY(history_begins_when_the_gate_opens), SAY(latest_use_is_kept_unless_it_is_in_the_future), SAY(retirement_is_noted_until_the_key_signs_again),
-      SAY(history_is_removed_with_its_object_and_slot), SAY(history_is_in_snapshots_and_backups), SAY(altered_history_is_detected),
-      SAY(backup_may_not_bring_a_history_that_can_outgrow_its_row), SAY(inventory_neither_shows_nor_searches_values))
+TESTS("history", SAY(history_begins_when_the_gate_opens),
+      SAY(latest_use_is_kept_unless_it_is_in_the_future),
+      SAY(retirement_is_noted_until_the_key_signs_again),
+      SAY(history_is_removed_with_its_object_and_slot), SAY(history_is_in_snapshots_and_backups),
+      SAY(altered_history_is_detected),
+      SAY(backup_may_not_bring_a_history_that_can_outgrow_its_row),
+      SAY(inventory_neither_shows_nor_searches_values))

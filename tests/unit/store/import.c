@@ -29,9 +29,11 @@ static Craton__BackupHead head_of(uint64_t index)
 
 static enum err begin_with(struct import *import, const Craton__BackupHead *head)
 {
-	*import = (struct import){ .folder = "/tmp/craton-import-XXXXXX", .key = secret_create("the cluster's secret, 32 bytes..", 32) };
+	*import = (struct import){ .folder = "/tmp/craton-import-XXXXXX",
+		                   .key = secret_create("the cluster's secret, 32 bytes..", 32) };
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(import->folder));
-	return directory_import_begin(import->folder, import->key, head, &import->import, &import->complaint);
+	return directory_import_begin(import->folder, import->key, head, &import->import,
+	                              &import->complaint);
 }
 
 static void begin(struct import *import)
@@ -87,7 +89,8 @@ static enum err add_slot_row(struct import *import, uint32_t slot, const Craton_
 	Craton__BackupRecord record = CRATON__BACKUP_RECORD__INIT;
 	row.slot = slot;
 	if (state)
-		row.state = (ProtobufCBinaryData){ craton__slot_state__pack(state, packed), packed };
+		row.state = (ProtobufCBinaryData){ craton__slot_state__pack(state, packed),
+			                           packed };
 	record.content_case = CRATON__BACKUP_RECORD__CONTENT_SLOT;
 	record.slot = &row;
 	return directory_import_add(import->import, &record, &import->complaint);
@@ -105,7 +108,8 @@ struct place {
 	uint64_t version, place;
 };
 
-static enum err add_object_row(struct import *import, const struct place *place, const Craton__Object *object)
+static enum err add_object_row(struct import *import, const struct place *place,
+                               const Craton__Object *object)
 {
 	uint8_t packed[2000];
 	Craton__BackupObject row = CRATON__BACKUP_OBJECT__INIT;
@@ -119,7 +123,8 @@ static enum err add_object_row(struct import *import, const struct place *place,
 	return directory_import_add(import->import, &record, &import->complaint);
 }
 
-static enum err add_object(struct import *import, unsigned number, uint32_t slot, uint64_t version, uint64_t place)
+static enum err add_object(struct import *import, unsigned number, uint32_t slot, uint64_t version,
+                           uint64_t place)
 {
 	Craton__Object *object = object_make(slot, number, "label", CKO_SECRET_KEY, true);
 	enum err err = add_object_row(import, &(struct place){ slot, version, place }, object);
@@ -131,7 +136,9 @@ static enum err add_object(struct import *import, unsigned number, uint32_t slot
 
 static void invalid_settings_are_refused(void)
 {
-	static const struct { const char *name, *value; } settings[] = {
+	static const struct {
+		const char *name, *value;
+	} settings[] = {
 		{ "", "x" },
 		{ "a name of more than sixty-four bytes, which no setting ever had, so far", "x" },
 		{ "level", "two" },
@@ -146,7 +153,8 @@ static void invalid_settings_are_refused(void)
 	struct import import;
 	begin(&import);
 	for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
-		CU_ASSERT_EQUAL(add_setting(&import, settings[i].name, settings[i].value), ERR_MALFORMED);
+		CU_ASSERT_EQUAL(add_setting(&import, settings[i].name, settings[i].value),
+		                ERR_MALFORMED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(import.complaint.text, "Use another backup"));
 	CU_ASSERT_EQUAL(add_setting(&import, "b", "x"), ERR_OK);
 	CU_ASSERT_EQUAL(add_setting(&import, "b", "x"), ERR_MALFORMED);
@@ -286,7 +294,8 @@ static bool try_finish(unsigned call)
 	char path[128];
 	begin(&import);
 	syncs_until_failure = call;
-	bool has_failed = check_sync_result(directory_import_finish(import.import, &import.complaint));
+	bool has_failed =
+		check_sync_result(directory_import_finish(import.import, &import.complaint));
 	snprintf(path, sizeof path, "%s/directory.db", import.folder);
 	unlink(path);
 	end(&import);
@@ -298,13 +307,8 @@ static void import_fails_if_a_sync_fails(void)
 	fail_each_sync(try_finish);
 }
 
-TESTS("store: import",
-      SAY(invalid_settings_are_refused),
-      SAY(invalid_slots_are_refused),
-      SAY(objects_in_an_invalid_place_are_refused),
-      SAY(two_objects_of_one_id_are_refused),
-      SAY(invalid_objects_are_refused),
-      SAY(backup_of_a_later_level_is_refused),
-      SAY(backup_without_a_place_in_the_log_is_refused),
-      SAY(failed_writing_leaves_nothing),
+TESTS("store: import", SAY(invalid_settings_are_refused), SAY(invalid_slots_are_refused),
+      SAY(objects_in_an_invalid_place_are_refused), SAY(two_objects_of_one_id_are_refused),
+      SAY(invalid_objects_are_refused), SAY(backup_of_a_later_level_is_refused),
+      SAY(backup_without_a_place_in_the_log_is_refused), SAY(failed_writing_leaves_nothing),
       SAY(import_fails_if_a_sync_fails))

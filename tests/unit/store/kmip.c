@@ -36,7 +36,8 @@ static void end_checked(void)
 	world_end(&world);
 }
 
-static Craton__Object *make_named(uint32_t slot, unsigned number, const char *name, enum kmip_state state)
+static Craton__Object *make_named(uint32_t slot, unsigned number, const char *name,
+                                  enum kmip_state state)
 {
 	Craton__Object *object = object_make(slot, number, name, CKO_DATA, true);
 	object_set(object, CKA_TOKEN, "\1", 1);
@@ -72,7 +73,12 @@ static enum outcome undelete_objects(uint64_t *numbers, size_t count)
 static void check_last_change(const char *detail, const char *outcome)
 {
 	Craton__AuditPage *page;
-	CU_ASSERT_EQUAL_FATAL(directory_audit_query(world.directory, &(struct audit_query){ .chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES }, &page), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		directory_audit_query(
+			world.directory,
+			&(struct audit_query){ .chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES },
+			&page),
+		ERR_OK);
 	CU_ASSERT_STRING_EQUAL(page->records[page->n_records - 1]->detail, detail);
 	CU_ASSERT_STRING_EQUAL(page->records[page->n_records - 1]->outcome, outcome);
 	craton__audit_page__free_unpacked(page, NULL);
@@ -87,7 +93,9 @@ static void name_is_unique_among_the_kmip_objects_of_a_slot(void)
 	CHECK_EQUAL(create_named(3, "name"), OUTCOME_NAME_TAKEN);
 	CHECK_EQUAL(world_slot_record(&world, 1).usage.bytes, before.usage.bytes);
 	CHECK_EQUAL(world_create(&world, object_make(1, 4, "name", CKO_DATA, true)), OUTCOME_DONE);
-	CHECK_EQUAL(world_create(&world, make_named(world_slot(&world, "other"), 5, "name", KMIP_ACTIVE)), OUTCOME_DONE);
+	CHECK_EQUAL(world_create(&world,
+	                         make_named(world_slot(&world, "other"), 5, "name", KMIP_ACTIVE)),
+	            OUTCOME_DONE);
 	CHECK_EQUAL(create_named(6, ""), OUTCOME_DONE);
 	CHECK_EQUAL(create_named(7, ""), OUTCOME_DONE);
 	CHECK_EQUAL(world_find(&world, 1, "name", true), 3);
@@ -100,8 +108,10 @@ static void renaming_takes_only_a_free_name(void)
 	create_named(1, "first");
 	create_named(2, "second");
 	uint64_t version = world.index;
-	CHECK_EQUAL(world_update(&world, make_named(1, 2, "first", KMIP_ACTIVE), version), OUTCOME_NAME_TAKEN);
-	CHECK_EQUAL(world_update(&world, make_named(1, 2, "third", KMIP_ACTIVE), version), OUTCOME_DONE);
+	CHECK_EQUAL(world_update(&world, make_named(1, 2, "first", KMIP_ACTIVE), version),
+	            OUTCOME_NAME_TAKEN);
+	CHECK_EQUAL(world_update(&world, make_named(1, 2, "third", KMIP_ACTIVE), version),
+	            OUTCOME_DONE);
 	CHECK_EQUAL(create_named(3, "second"), OUTCOME_DONE);
 	end_checked();
 }
@@ -134,7 +144,8 @@ static void audit_trail_names_the_new_state(void)
 {
 	begin_at_level("4");
 	create_named(1, "name");
-	CHECK_EQUAL(world_update(&world, make_named(1, 1, "name", KMIP_COMPROMISED), world.index), OUTCOME_DONE);
+	CHECK_EQUAL(world_update(&world, make_named(1, 1, "name", KMIP_COMPROMISED), world.index),
+	            OUTCOME_DONE);
 	check_last_change("attributes=CKA_CRATON_KMIP kmip-state=compromised", "ok");
 	end_checked();
 }
@@ -146,12 +157,16 @@ static void inventory_has_only_the_head(void)
 	begin_at_level("4");
 	create_named(1, "name");
 	CU_ASSERT_EQUAL_FATAL(directory_inventory(world.directory, &request, &page), ERR_OK);
-	struct attribute_list shown = { page->entries[0]->attributes, page->entries[0]->n_attributes };
+	struct attribute_list shown = { page->entries[0]->attributes,
+		                        page->entries[0]->n_attributes };
 	CU_ASSERT(kmip_head_of_object(&shown, NULL));
 	CHECK_EQUAL(attribute_list_bytes(&shown, CKA_CRATON_KMIP).size, KMIP_HEAD_SIZE);
-	request.match = &(Craton__Attribute *){ (Craton__Attribute *)(uintptr_t)attribute_list_get(&shown, CKA_CRATON_KMIP) };
+	request.match = &(Craton__Attribute *){ (Craton__Attribute *)(uintptr_t)attribute_list_get(
+		&shown, CKA_CRATON_KMIP) };
 	request.n_match = 1;
-	CHECK_EQUAL(directory_inventory(world.directory, &request, &(Craton__InventoryPage *){ NULL }), ERR_MALFORMED);
+	CHECK_EQUAL(
+		directory_inventory(world.directory, &request, &(Craton__InventoryPage *){ NULL }),
+		ERR_MALFORMED);
 	craton__inventory_page__free_unpacked(page, NULL);
 	world_end(&world);
 }
@@ -163,10 +178,13 @@ static void name_stays_taken_on_a_node_that_gets_a_snapshot(void)
 	begin_at_level("4");
 	create_named(1, "name");
 	world_begin(&other);
-	CHECK_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path), &other.index), ERR_OK);
+	CHECK_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path),
+	                                       &other.index),
+	            ERR_OK);
 	CHECK_EQUAL(directory_machine.restore(other.directory, path, other.index), ERR_OK);
 	other.time_ms = world.time_ms;
-	CHECK_EQUAL(world_create(&other, make_named(1, 2, "name", KMIP_ACTIVE)), OUTCOME_NAME_TAKEN);
+	CHECK_EQUAL(world_create(&other, make_named(1, 2, "name", KMIP_ACTIVE)),
+	            OUTCOME_NAME_TAKEN);
 	world_end(&other);
 	end_checked();
 }
@@ -183,6 +201,8 @@ static void quota_counts_the_record(void)
 	end_checked();
 }
 
-TESTS("store: kmip", SAY(name_is_unique_among_the_kmip_objects_of_a_slot), SAY(renaming_takes_only_a_free_name), SAY(undelete_takes_only_a_free_name),
-      SAY(names_are_not_compared_below_the_level), SAY(audit_trail_names_the_new_state), SAY(inventory_has_only_the_head),
-      SAY(name_stays_taken_on_a_node_that_gets_a_snapshot), SAY(quota_counts_the_record))
+TESTS("store: kmip", SAY(name_is_unique_among_the_kmip_objects_of_a_slot),
+      SAY(renaming_takes_only_a_free_name), SAY(undelete_takes_only_a_free_name),
+      SAY(names_are_not_compared_below_the_level), SAY(audit_trail_names_the_new_state),
+      SAY(inventory_has_only_the_head), SAY(name_stays_taken_on_a_node_that_gets_a_snapshot),
+      SAY(quota_counts_the_record))

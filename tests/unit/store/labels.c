@@ -46,7 +46,8 @@ static void label_of_another_slot_is_refused_and_nothing_is_destroyed(void)
 {
 	begin();
 	open_gate("3");
-	CU_ASSERT_EQUAL(world_create(&world, object_make(2, 1, "key", CKO_DATA, false)), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(world_create(&world, object_make(2, 1, "key", CKO_DATA, false)),
+	                OUTCOME_DONE);
 	CU_ASSERT_EQUAL(init_token(2, "craton"), OUTCOME_CONFLICT);
 	CU_ASSERT_EQUAL(init_token(2, "craton  "), OUTCOME_CONFLICT);
 	check_label(2, "second");
@@ -79,7 +80,6 @@ static void duplicate_from_before_the_gate_keeps_its_label(void)
 	end();
 }
 
-TESTS("store: labels",
-	SAY(label_of_another_slot_is_refused_and_nothing_is_destroyed),
-	SAY(label_of_a_removed_slot_and_the_blank_label_are_free),
-	SAY(duplicate_from_before_the_gate_keeps_its_label))
+TESTS("store: labels", SAY(label_of_another_slot_is_refused_and_nothing_is_destroyed),
+      SAY(label_of_a_removed_slot_and_the_blank_label_are_free),
+      SAY(duplicate_from_before_the_gate_keeps_its_label))

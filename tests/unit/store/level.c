@@ -47,7 +47,8 @@ static void the_level_becomes_visible_with_its_batch(void)
 
 static void a_level_that_is_no_number_changes_nothing(void)
 {
-	static const char *const texts[] = { "", "0", "two", "2 ", " 2", "-2", "99999999999", "4294967296", "99" };
+	static const char *const texts[] = { "",   "0",           "two",        "2 ", " 2",
+		                             "-2", "99999999999", "4294967296", "99" };
 	struct world world;
 	world_begin(&world);
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
@@ -56,7 +57,8 @@ static void a_level_that_is_no_number_changes_nothing(void)
 	world_end(&world);
 }
 
-/* An older program must not take a snapshot with tables that it does not know, and a newer one's is no damage. */
+/* An older program must not take a snapshot with tables that it does not know, and a newer one's is
+ * no damage. */
 static void a_snapshot_carries_the_level(void)
 {
 	struct world from, to;
@@ -64,7 +66,9 @@ static void a_snapshot_carries_the_level(void)
 	uint64_t index;
 	world_begin(&from);
 	CU_ASSERT_EQUAL(world_setting(&from, SETTING_LEVEL, "2"), OUTCOME_DONE);
-	CU_ASSERT_EQUAL(directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index), ERR_OK);
+	CU_ASSERT_EQUAL(
+		directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index),
+		ERR_OK);
 	world_begin(&to);
 	CU_ASSERT_EQUAL(directory_machine.restore(to.directory, path, index), ERR_OK);
 	CU_ASSERT_EQUAL(directory_level(to.directory), 2);
@@ -87,7 +91,9 @@ static void a_newer_programs_directory_is_refused_but_not_damaged(void)
 	struct complaint complaint = { "" };
 	world_begin(&world);
 	world_close(&world);
-	change_file(&world, "PRAGMA user_version = 99; INSERT INTO settings VALUES ('level', x'3939', x'00')");
+	change_file(
+		&world,
+		"PRAGMA user_version = 99; INSERT INTO settings VALUES ('level', x'3939', x'00')");
 	CU_ASSERT_EQUAL(world_open(&world, false, &complaint), ERR_REFUSED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "newer"));
 	change_file(&world, "PRAGMA user_version = 1; DELETE FROM settings WHERE name = 'level'");
@@ -95,10 +101,6 @@ static void a_newer_programs_directory_is_refused_but_not_damaged(void)
 	world_end(&world);
 }
 
-TESTS("store: level",
-	SAY(a_new_directory_is_of_the_first_level),
-	SAY(an_opened_gate_stays_open),
-	SAY(the_level_becomes_visible_with_its_batch),
-	SAY(a_level_that_is_no_number_changes_nothing),
-	SAY(a_snapshot_carries_the_level),
-	SAY(a_newer_programs_directory_is_refused_but_not_damaged))
+TESTS("store: level", SAY(a_new_directory_is_of_the_first_level), SAY(an_opened_gate_stays_open),
+      SAY(the_level_becomes_visible_with_its_batch), SAY(a_level_that_is_no_number_changes_nothing),
+      SAY(a_snapshot_carries_the_level), SAY(a_newer_programs_directory_is_refused_but_not_damaged))

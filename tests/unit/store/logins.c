@@ -1,4 +1,5 @@
-/* Logins and wrong PINs since the version gate is open: what ends a login, and whose count an event is. */
+/* Logins and wrong PINs since the version gate is open: what ends a login, and whose count an event
+ * is. */
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 #include <string.h>
@@ -19,7 +20,8 @@ static enum outcome fail(struct world *world, Craton__Role role, const uint8_t *
 	Craton__Event event = CRATON__EVENT__INIT;
 	change.slot = 1;
 	change.role = role;
-	change.client = (ProtobufCBinaryData){ client ? GUESSER_SIZE : 0, (uint8_t *)(uintptr_t)client };
+	change.client = (ProtobufCBinaryData){ client ? GUESSER_SIZE : 0,
+		                               (uint8_t *)(uintptr_t)client };
 	event.change_case = CRATON__EVENT__CHANGE_LOGIN_FAILED;
 	event.login_failed = &change;
 	return world_do(world, &event, NULL);
@@ -31,7 +33,8 @@ static enum outcome succeed(struct world *world, Craton__Role role, const uint8_
 	Craton__Event event = CRATON__EVENT__INIT;
 	change.slot = 1;
 	change.role = role;
-	change.client = (ProtobufCBinaryData){ client ? GUESSER_SIZE : 0, (uint8_t *)(uintptr_t)client };
+	change.client = (ProtobufCBinaryData){ client ? GUESSER_SIZE : 0,
+		                               (uint8_t *)(uintptr_t)client };
 	event.change_case = CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED;
 	event.login_succeeded = &change;
 	return world_do(world, &event, NULL);
@@ -76,7 +79,8 @@ static void wrong_pins_are_counted_by_client_and_role(void)
 	CU_ASSERT(state(&world, USER, bob).is_locked);
 	CU_ASSERT(!state(&world, SO, bob).is_locked);
 	CU_ASSERT(!state(&world, USER, alice).is_locked && state(&world, USER, alice).is_known);
-	CU_ASSERT_EQUAL(world_slot_record(&world, 1).user.failures, 0); /* the old count is no longer used */
+	/* the old count is no longer used */
+	CU_ASSERT_EQUAL(world_slot_record(&world, 1).user.failures, 0);
 	world.time_ms += GUESS_LOCK_MS;
 	CU_ASSERT(!state(&world, USER, bob).is_locked);
 	world_end(&world);
@@ -122,7 +126,8 @@ static void a_login_outlives_a_change_of_its_pin_but_not_one_by_the_so(void)
 	world_begin_with_slot(&world);
 	world_pin(&world, 1, USER, false, 0);
 	struct slot_record before = world_slot_record(&world, 1);
-	CU_ASSERT_EQUAL(before.user_logins, before.generation); /* tickets from before the gate opened stay good */
+	/* tickets from before the gate opened stay good */
+	CU_ASSERT_EQUAL(before.user_logins, before.generation);
 	open_gate(&world);
 	CU_ASSERT_EQUAL(world_pin(&world, 1, USER, false, before.generation), OUTCOME_DONE);
 	CU_ASSERT_EQUAL(world_pin(&world, 1, SO, false, 0), OUTCOME_DONE);
@@ -152,7 +157,8 @@ static void the_number_of_logins_only_grows(void)
 		so = slot.so_logins;
 		world_pin(&world, 1, USER, true, 0);
 		world_pin(&world, 1, SO, false, 0);
-		CU_ASSERT_EQUAL(i % 3 ? end_logins(&world, 1) : world_init_token(&world, 1), OUTCOME_DONE);
+		CU_ASSERT_EQUAL(i % 3 ? end_logins(&world, 1) : world_init_token(&world, 1),
+		                OUTCOME_DONE);
 		world_reopen(&world);
 	}
 	CU_ASSERT_EQUAL(end_logins(&world, 9), OUTCOME_NOT_FOUND);
@@ -190,12 +196,15 @@ static void a_snapshot_carries_counts_and_logins(void)
 	world_pin(&from, 1, USER, false, 0);
 	end_logins(&from, 1);
 	fail(&from, USER, bob);
-	CU_ASSERT_EQUAL(directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index), ERR_OK);
+	CU_ASSERT_EQUAL(
+		directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index),
+		ERR_OK);
 	world_begin(&to);
 	CU_ASSERT_EQUAL(directory_machine.restore(to.directory, path, index), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(world_digest(&to).text, world_digest(&from).text);
 	CU_ASSERT_EQUAL(state(&to, USER, bob).failures, 1);
-	CU_ASSERT_EQUAL(world_slot_record(&to, 1).user_logins, world_slot_record(&from, 1).user_logins);
+	CU_ASSERT_EQUAL(world_slot_record(&to, 1).user_logins,
+	                world_slot_record(&from, 1).user_logins);
 	world_end(&to);
 	world_end(&from);
 }
@@ -240,13 +249,11 @@ static void init_token_that_was_checked_against_an_earlier_pin_is_refused(void)
 	world_end(&world);
 }
 
-TESTS("store: logins",
-	SAY(wrong_pins_are_counted_by_client_and_role),
-	SAY(a_slot_that_was_locked_before_the_gate_opened_can_be_used),
-	SAY(an_event_without_a_client_counts_as_a_strangers),
-	SAY(a_login_outlives_a_change_of_its_pin_but_not_one_by_the_so),
-	SAY(the_number_of_logins_only_grows),
-	SAY(taking_access_away_ends_logins_and_giving_it_does_not),
-	SAY(a_snapshot_carries_counts_and_logins),
-	SAY(unlock_frees_the_so_too),
-	SAY(init_token_that_was_checked_against_an_earlier_pin_is_refused))
+TESTS("store: logins", SAY(wrong_pins_are_counted_by_client_and_role),
+      SAY(a_slot_that_was_locked_before_the_gate_opened_can_be_used),
+      SAY(an_event_without_a_client_counts_as_a_strangers),
+      SAY(a_login_outlives_a_change_of_its_pin_but_not_one_by_the_so),
+      SAY(the_number_of_logins_only_grows),
+      SAY(taking_access_away_ends_logins_and_giving_it_does_not),
+      SAY(a_snapshot_carries_counts_and_logins), SAY(unlock_frees_the_so_too),
+      SAY(init_token_that_was_checked_against_an_earlier_pin_is_refused))

@@ -1,4 +1,5 @@
-/* A restore turns the directory back, but applications keep what the lost history gave them: slot ids, tickets, indexes. */
+/* A restore turns the directory back, but applications keep what the lost history gave them: slot
+ * ids, tickets, indexes. */
 #include "store/old_tickets.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
@@ -40,7 +41,8 @@ static void refound_with(struct world *world, int64_t now_us, bool ends_logins, 
 	refounding.self = &self;
 	refounding.ends_logins = ends_logins;
 	refounding.backup_ms = backup_ms;
-	CU_ASSERT_EQUAL_FATAL(directory_refound(world->directory, &refounding, &id, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_refound(world->directory, &refounding, &id, &complaint),
+	                      ERR_OK);
 	world->index = refounding.era;
 }
 
@@ -59,7 +61,8 @@ static void check_new_slots_differ(void)
 		CU_ASSERT_FATAL(id > 1 && id <= INT32_MAX);
 		for (size_t i = 0; i < 20; i++)
 			CU_ASSERT_NOT_EQUAL(id, ids[i]);
-		CU_ASSERT_NOT_EQUAL(world_slot_record(&restored, id).user_logins, world_slot_record(&lost, ids[made]).user_logins);
+		CU_ASSERT_NOT_EQUAL(world_slot_record(&restored, id).user_logins,
+		                    world_slot_record(&lost, ids[made]).user_logins);
 	}
 }
 
@@ -148,7 +151,10 @@ static void import_all(struct directory_export *export, const struct world *to)
 	struct complaint complaint = { "" };
 	struct directory_import *import = NULL;
 	const Craton__BackupRecord *record = NULL;
-	CU_ASSERT_EQUAL_FATAL(directory_import_begin(to->folder, to->key, directory_export_head(export), &import, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_import_begin(to->folder, to->key,
+	                                             directory_export_head(export), &import,
+	                                             &complaint),
+	                      ERR_OK);
 	while (directory_export_next(export, &record, &complaint) == ERR_OK && record)
 		CU_ASSERT_EQUAL(directory_import_add(import, record, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(directory_import_finish(import, &complaint), ERR_OK);
@@ -162,7 +168,8 @@ static void backup_of_a_later_era_has_its_slots_and_its_ended_tickets(void)
 	struct directory_export *export = NULL;
 	refound_with(&lost, NOW_US, true, 0);
 	uint32_t id = world_slot(&lost, "later");
-	CU_ASSERT_EQUAL(world_create(&lost, object_make(id, 1, "key", CKO_DATA, false)), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(world_create(&lost, object_make(id, 1, "key", CKO_DATA, false)),
+	                OUTCOME_DONE);
 	world_close(&restored);
 	CU_ASSERT_EQUAL_FATAL(directory_export_begin(lost.directory, &export, &complaint), ERR_OK);
 	import_all(export, &restored);
@@ -203,19 +210,19 @@ static void era_of_the_future_is_followed_by_higher_ones(void)
 	uint64_t first = choose_era(ahead, ahead + 500, NOW_US);
 	CU_ASSERT(first > ahead + 500 + lost_entries);
 	CU_ASSERT(choose_era(ahead, ahead + 500, NOW_US + 60 * SECOND_US) > first + 50000);
-	CU_ASSERT(choose_era(first, 500, NOW_US) > first + lost_entries); /* an older backup, and the era that the token has */
+	/* an older backup, and the era that the token has */
+	CU_ASSERT(choose_era(first, 500, NOW_US) > first + lost_entries);
 	CU_ASSERT(choose_era(ahead, ahead + 500, 0) > ahead + 500 + lost_entries);
 	CU_ASSERT(choose_era(0, 500, -7) > 500 + lost_entries);
 }
 
-TESTS("store: lost_history",
-	SAY(new_slot_has_no_id_of_a_lost_one),
-	SAY(two_restores_of_one_backup_give_different_ids),
-	SAY(removed_slot_of_this_era_keeps_its_id),
-	SAY(restored_cluster_counts_as_before_until_the_gate_opens),
-	SAY(ticket_of_a_lost_init_token_fits_no_later_one),
-	SAY(ticket_of_a_lost_user_pin_fits_no_later_one),
-	SAY(logins_outlive_a_restore_unless_it_ends_them),
-	SAY(backup_of_a_later_era_has_its_slots_and_its_ended_tickets),
-	SAY(time_of_a_clock_that_was_ahead_does_not_outlive_a_restore),
-	SAY(era_of_the_future_is_followed_by_higher_ones))
+TESTS("store: lost_history", SAY(new_slot_has_no_id_of_a_lost_one),
+      SAY(two_restores_of_one_backup_give_different_ids),
+      SAY(removed_slot_of_this_era_keeps_its_id),
+      SAY(restored_cluster_counts_as_before_until_the_gate_opens),
+      SAY(ticket_of_a_lost_init_token_fits_no_later_one),
+      SAY(ticket_of_a_lost_user_pin_fits_no_later_one),
+      SAY(logins_outlive_a_restore_unless_it_ends_them),
+      SAY(backup_of_a_later_era_has_its_slots_and_its_ended_tickets),
+      SAY(time_of_a_clock_that_was_ahead_does_not_outlive_a_restore),
+      SAY(era_of_the_future_is_followed_by_higher_ones))

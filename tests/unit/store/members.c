@@ -9,7 +9,8 @@
 #define INVITED CRATON__MEMBER_STAGE__MEMBER_INVITED
 #define REMOVED CRATON__MEMBER_STAGE__MEMBER_REMOVED
 
-static Craton__Member member_of(uint64_t id, const char *name, const char *address, Craton__MemberStage stage)
+static Craton__Member member_of(uint64_t id, const char *name, const char *address,
+                                Craton__MemberStage stage)
 {
 	Craton__Member member = CRATON__MEMBER__INIT;
 	member.id = id;
@@ -19,7 +20,8 @@ static Craton__Member member_of(uint64_t id, const char *name, const char *addre
 	return member;
 }
 
-static enum outcome write_member(struct world *world, const Craton__Member *member, uint64_t version, uint64_t above)
+static enum outcome write_member(struct world *world, const Craton__Member *member,
+                                 uint64_t version, uint64_t above)
 {
 	struct member_event event;
 	member_event_init(&event, member, version, above);
@@ -123,7 +125,8 @@ static uint64_t admit_witness(struct world *world, const char *name, const char 
 	CU_ASSERT_EQUAL(add(world, name, address, 3), OUTCOME_DONE);
 	Craton__Member witness = member_of(id_named(world, name), name, address, ADMITTED);
 	witness.is_witness = true;
-	CU_ASSERT_EQUAL(write_member(world, &witness, get_version(world, witness.id), 0), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(write_member(world, &witness, get_version(world, witness.id), 0),
+	                OUTCOME_DONE);
 	return witness.id;
 }
 
@@ -132,10 +135,13 @@ static void member_keeps_the_role_of_its_admission(void)
 	struct world world;
 	begin_with_three(&world);
 	CU_ASSERT_EQUAL(world_setting(&world, SETTING_LEVEL, "4"), OUTCOME_DONE);
-	Craton__Member witness = member_of(admit_witness(&world, "w", "w:1"), "w", "w:2", ADMITTED), other = member_of(1, "a", "a:2", ADMITTED);
+	Craton__Member witness = member_of(admit_witness(&world, "w", "w:1"), "w", "w:2", ADMITTED),
+		       other = member_of(1, "a", "a:2", ADMITTED);
 	other.is_witness = true;
-	CU_ASSERT_EQUAL(write_member(&world, &witness, get_version(&world, witness.id), 0), OUTCOME_DONE);
-	CU_ASSERT_EQUAL(write_member(&world, &other, get_version(&world, other.id), 0), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(write_member(&world, &witness, get_version(&world, witness.id), 0),
+	                OUTCOME_DONE);
+	CU_ASSERT_EQUAL(write_member(&world, &other, get_version(&world, other.id), 0),
+	                OUTCOME_DONE);
 	CU_ASSERT_TRUE(directory_has_witness(world.directory, witness.id));
 	CU_ASSERT_FALSE(directory_has_witness(world.directory, other.id));
 	world_end(&world);
@@ -227,7 +233,9 @@ static void change_of_an_older_record_is_refused(void)
 	member.address = (char *)(uintptr_t)"newer:1";
 	CU_ASSERT_EQUAL(write_member(&world, &member, version, 0), OUTCOME_CONFLICT);
 	CU_ASSERT_EQUAL(write_member(&world, &member, 0, 0), OUTCOME_CONFLICT);
-	CU_ASSERT_EQUAL(write_member(&world, &member, directory_members_version(world.directory), 0), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(
+		write_member(&world, &member, directory_members_version(world.directory), 0),
+		OUTCOME_DONE);
 	world_end(&world);
 }
 
@@ -264,25 +272,23 @@ static void snapshot_carries_the_records(void)
 	char path[128];
 	uint64_t index;
 	begin_with_three(&from);
-	CU_ASSERT_EQUAL(directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index), ERR_OK);
+	CU_ASSERT_EQUAL(
+		directory_machine.snapshot(from.directory, world_path(&from, "copy", path), &index),
+		ERR_OK);
 	world_begin(&to);
 	CU_ASSERT_EQUAL(directory_machine.restore(to.directory, path, index), ERR_OK);
-	CU_ASSERT_EQUAL(directory_members_version(to.directory), directory_members_version(from.directory));
+	CU_ASSERT_EQUAL(directory_members_version(to.directory),
+	                directory_members_version(from.directory));
 	CU_ASSERT_EQUAL(id_named(&to, "b"), 2);
 	world_end(&to);
 	world_end(&from);
 }
 
-TESTS("store: members",
-	SAY(nothing_is_recorded_before_the_gate_is_open),
-	SAY(consensus_learns_which_members_are_witnesses),
-	SAY(member_keeps_the_role_of_its_admission),
-	SAY(last_token_stays_however_many_witnesses_vote),
-	SAY(id_is_never_given_twice),
-	SAY(repeated_add_gives_the_same_id),
-	SAY(name_and_address_belong_to_one_present_member),
-	SAY(removed_record_never_changes),
-	SAY(change_of_an_older_record_is_refused),
-	SAY(two_voters_stay_however_many_are_removed_at_once),
-	SAY(member_without_name_or_address_is_malformed),
-	SAY(snapshot_carries_the_records))
+TESTS("store: members", SAY(nothing_is_recorded_before_the_gate_is_open),
+      SAY(consensus_learns_which_members_are_witnesses),
+      SAY(member_keeps_the_role_of_its_admission),
+      SAY(last_token_stays_however_many_witnesses_vote), SAY(id_is_never_given_twice),
+      SAY(repeated_add_gives_the_same_id), SAY(name_and_address_belong_to_one_present_member),
+      SAY(removed_record_never_changes), SAY(change_of_an_older_record_is_refused),
+      SAY(two_voters_stay_however_many_are_removed_at_once),
+      SAY(member_without_name_or_address_is_malformed), SAY(snapshot_carries_the_records))

@@ -1,4 +1,5 @@
-/* Objects are found in the order in which they were created: on every node, however they are looked for, and page by page. */
+/* Objects are found in the order in which they were created: on every node, however they are looked
+ * for, and page by page. */
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 #include <string.h>
@@ -23,21 +24,26 @@ static unsigned number_of(const ProtobufCBinaryData *id, unsigned from)
 	return NUMBERS_MAX;
 }
 
-static void find(struct world *world, const char *label, uint64_t place, uint32_t count_max, struct found *out)
+static void find(struct world *world, const char *label, uint64_t place, uint32_t count_max,
+                 struct found *out)
 {
 	struct attribute_list wanted = { 0 };
 	Craton__FindReply reply;
 	if (label)
 		attribute_list_set(&wanted, CKA_LABEL, label, strlen(label));
-	CU_ASSERT_EQUAL_FATAL(directory_find_in_order(world->directory, 1, &wanted, true, place, count_max, &reply), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_find_in_order(world->directory, 1, &wanted, true, place,
+	                                              count_max, &reply),
+	                      ERR_OK);
 	*out = (struct found){ .count = reply.n_list, .place = reply.place, .more = reply.more };
 	for (size_t i = 0; i < reply.n_list; i++)
-		out->numbers[i] = number_of(&reply.list[i]->id, i ? out->numbers[i - 1] + 1 : 0); /* none if they don't ascend */
+		/* none if they don't ascend */
+		out->numbers[i] = number_of(&reply.list[i]->id, i ? out->numbers[i - 1] + 1 : 0);
 	directory_find_release(&reply);
 	attribute_list_finish(&wanted);
 }
 
-static void expect_all(struct world *world, const char *label, unsigned from, unsigned to, unsigned step)
+static void expect_all(struct world *world, const char *label, unsigned from, unsigned to,
+                       unsigned step)
 {
 	static struct found found;
 	find(world, label, 0, 0, &found);
@@ -49,7 +55,8 @@ static void expect_all(struct world *world, const char *label, unsigned from, un
 static void fill(struct world *world, unsigned from, unsigned to)
 {
 	for (unsigned i = from; i < to; i++)
-		world_create(world, object_make(1, i, i % 2 ? "odd" : "even", CKO_SECRET_KEY, true));
+		world_create(world,
+		             object_make(1, i, i % 2 ? "odd" : "even", CKO_SECRET_KEY, true));
 }
 
 static void objects_are_found_in_the_order_of_their_creation(void)
@@ -76,7 +83,9 @@ static void a_changed_object_keeps_its_place(void)
 	fill(&world, 0, 20);
 	CU_ASSERT_EQUAL_FATAL(directory_object(world.directory, 1, &id, &object, &version), ERR_OK);
 	craton__object__free_unpacked(object, NULL);
-	CU_ASSERT_EQUAL(world_update(&world, object_make(1, 1, "odd", CKO_SECRET_KEY, false), version), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(
+		world_update(&world, object_make(1, 1, "odd", CKO_SECRET_KEY, false), version),
+		OUTCOME_DONE);
 	expect_all(&world, NULL, 0, 20, 1);
 	expect_all(&world, "odd", 1, 20, 2);
 	world_end(&world);
@@ -92,8 +101,11 @@ static void the_order_is_the_same_after_a_snapshot(void)
 	world_begin_with_slot(&here);
 	fill(&here, 0, 60);
 	for (unsigned i = 0; i < 60; i += 3)
-		world_destroy(&here, 1, i == 57 ? 59 : i); /* the last one, too, whose place is given again */
-	CU_ASSERT_EQUAL(directory_machine.snapshot(here.directory, world_path(&here, "copy", path), &index), ERR_OK);
+		/* the last one, too, whose place is given again */
+		world_destroy(&here, 1, i == 57 ? 59 : i);
+	CU_ASSERT_EQUAL(
+		directory_machine.snapshot(here.directory, world_path(&here, "copy", path), &index),
+		ERR_OK);
 	world_begin_with_slot(&there);
 	fill(&there, 500, 520);
 	CU_ASSERT_EQUAL(directory_machine.restore(there.directory, path, index), ERR_OK);
@@ -106,7 +118,9 @@ static void the_order_is_the_same_after_a_snapshot(void)
 		find(&there, NULL, place, 7, &also);
 		CU_ASSERT_EQUAL(found.place, also.place);
 		CU_ASSERT_EQUAL_FATAL(found.count, also.count);
-		CU_ASSERT_EQUAL(memcmp(found.numbers, also.numbers, found.count * sizeof found.numbers[0]), 0);
+		CU_ASSERT_EQUAL(
+			memcmp(found.numbers, also.numbers, found.count * sizeof found.numbers[0]),
+			0);
 		CU_ASSERT(found.numbers[found.count - 1] < NUMBERS_MAX);
 	}
 	world_end(&there);
@@ -150,9 +164,7 @@ static void very_many_objects_are_found_in_order_too(void)
 	world_end(&world);
 }
 
-TESTS("store: order",
-	SAY(objects_are_found_in_the_order_of_their_creation),
-	SAY(a_changed_object_keeps_its_place),
-	SAY(the_order_is_the_same_after_a_snapshot),
-	SAY(a_search_goes_on_after_all_that_it_gave_was_destroyed),
-	SAY(very_many_objects_are_found_in_order_too))
+TESTS("store: order", SAY(objects_are_found_in_the_order_of_their_creation),
+      SAY(a_changed_object_keeps_its_place), SAY(the_order_is_the_same_after_a_snapshot),
+      SAY(a_search_goes_on_after_all_that_it_gave_was_destroyed),
+      SAY(very_many_objects_are_found_in_order_too))

@@ -56,7 +56,8 @@ static void quota_counts_existing_objects_and_refuses_the_next(void)
 	CHECK_EQUAL(set_quota(2, 0), OUTCOME_DONE);
 	CHECK_EQUAL(world_create(&world, make_data(2, 10)), OUTCOME_DONE);
 	CHECK_EQUAL(world_create(&world, make_data(3, 10)), OUTCOME_OVER_QUOTA);
-	CHECK_EQUAL(world_create(&world, object_make(other, 4, "other", CKO_DATA, false)), OUTCOME_DONE);
+	CHECK_EQUAL(world_create(&world, object_make(other, 4, "other", CKO_DATA, false)),
+	            OUTCOME_DONE);
 	CHECK_EQUAL(world_destroy(&world, 1, 3), OUTCOME_NOT_FOUND);
 	world_reopen(&world);
 	check_usage(2, 2 * measure_data(10));
@@ -107,7 +108,9 @@ static void snapshot_keeps_the_quota_and_its_count(void)
 	begin_at_level("3");
 	set_quota(1, 0);
 	world_create(&world, make_data(1, 10));
-	CHECK_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path), &index), ERR_OK);
+	CHECK_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path),
+	                                       &index),
+	            ERR_OK);
 	set_quota(0, 0);
 	CHECK_EQUAL(directory_machine.restore(world.directory, path, index), ERR_OK);
 	CHECK_EQUAL(world_create(&world, make_data(2, 10)), OUTCOME_OVER_QUOTA);
@@ -141,16 +144,20 @@ static void requests_expire_only_where_applying_would_prune_them(void)
 	event.change_case = CRATON__EVENT__CHANGE_OBJECT_DESTROYED;
 	event.object_destroyed = &change;
 	begin_at_level("3");
-	CU_ASSERT_FALSE(directory_has_expired_records(world.directory, world.time_ms + 2 * REQUEST_AGE_MS));
+	CU_ASSERT_FALSE(
+		directory_has_expired_records(world.directory, world.time_ms + 2 * REQUEST_AGE_MS));
 	for (unsigned i = 0; i < REQUESTS_MIN; i++)
 		world_apply(&world, &event, NULL);
 	world_flush(&world);
 	CU_ASSERT_FALSE(directory_has_expired_records(world.directory, world.time_ms));
-	CU_ASSERT_TRUE(directory_has_expired_records(world.directory, world.time_ms + REQUEST_AGE_MS));
+	CU_ASSERT_TRUE(
+		directory_has_expired_records(world.directory, world.time_ms + REQUEST_AGE_MS));
 	world_end(&world);
 }
 
-TESTS("store: quota", SAY(quota_counts_existing_objects_and_refuses_the_next), SAY(change_may_grow_an_object_to_the_last_byte_of_the_quota),
-      SAY(slot_above_its_quota_can_shrink), SAY(initialised_token_keeps_its_quota_and_is_empty), SAY(snapshot_keeps_the_quota_and_its_count),
-      SAY(no_quota_is_set_before_the_gate_opens), SAY(destroying_lowers_the_size_that_a_snapshot_needs),
+TESTS("store: quota", SAY(quota_counts_existing_objects_and_refuses_the_next),
+      SAY(change_may_grow_an_object_to_the_last_byte_of_the_quota),
+      SAY(slot_above_its_quota_can_shrink), SAY(initialised_token_keeps_its_quota_and_is_empty),
+      SAY(snapshot_keeps_the_quota_and_its_count), SAY(no_quota_is_set_before_the_gate_opens),
+      SAY(destroying_lowers_the_size_that_a_snapshot_needs),
       SAY(requests_expire_only_where_applying_would_prune_them))

@@ -25,7 +25,8 @@ static Craton__Member member_of(uint64_t id, const char *name, const char *addre
 static void begin(struct world *world)
 {
 	world_begin_with_slot(world);
-	CU_ASSERT_EQUAL(world_create(world, object_make(1, 5, "key", CKO_DATA, false)), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(world_create(world, object_make(1, 5, "key", CKO_DATA, false)),
+	                OUTCOME_DONE);
 }
 
 static enum err refound(struct world *world, struct refounding *refounding, uint64_t *id)
@@ -61,7 +62,8 @@ static void one_member_stays_and_the_others_are_removed_for_good(void)
 {
 	struct world world;
 	uint64_t id = 0;
-	Craton__Member a = member_of(1, "a", "h:1"), b = member_of(2, "b", "h:2"), c = member_of(3, "c", "h:3");
+	Craton__Member a = member_of(1, "a", "h:1"), b = member_of(2, "b", "h:2"),
+		       c = member_of(3, "c", "h:3");
 	Craton__Member *founders[] = { &a, &b, &c };
 	struct refounding refounding = { .self = &b, .others = founders, .other_count = 3 };
 	begin(&world);
@@ -81,7 +83,8 @@ static void a_new_member_gets_an_id_that_none_had_and_may_have_a_removed_ones_na
 {
 	struct world world;
 	uint64_t id = 0;
-	Craton__Member a = member_of(1, "a", "h:1"), d = member_of(4, "d", "h:4"), self = member_of(0, "a", "h:1");
+	Craton__Member a = member_of(1, "a", "h:1"), d = member_of(4, "d", "h:4"),
+		       self = member_of(0, "a", "h:1");
 	Craton__Member *founders[] = { &a, &d };
 	struct refounding refounding = { .self = &self, .others = founders, .other_count = 2 };
 	begin(&world);
@@ -126,7 +129,8 @@ static void entries_go_on_after_the_new_place(void)
 	begin(&world);
 	CU_ASSERT_EQUAL(refound(&world, &refounding, &id), ERR_OK);
 	world.index = refounding.era;
-	CU_ASSERT_EQUAL(world_create(&world, object_make(1, 6, "later", CKO_DATA, false)), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(world_create(&world, object_make(1, 6, "later", CKO_DATA, false)),
+	                OUTCOME_DONE);
 	world_reopen(&world);
 	CU_ASSERT_EQUAL(directory_applied(world.directory), refounding.era + 1);
 	CU_ASSERT_EQUAL(world_find(&world, 1, NULL, true), 2);
@@ -166,10 +170,8 @@ static void a_copy_of_the_directory_opens_and_has_the_same_rows(void)
 	world_end(&world);
 }
 
-TESTS("store: refounding",
-	SAY(one_member_stays_and_the_others_are_removed_for_good),
-	SAY(a_new_member_gets_an_id_that_none_had_and_may_have_a_removed_ones_name),
-	SAY(a_copy_gets_an_id_of_its_own),
-	SAY(entries_go_on_after_the_new_place),
-	SAY(a_member_without_a_name_is_refused),
-	SAY(a_copy_of_the_directory_opens_and_has_the_same_rows))
+TESTS("store: refounding", SAY(one_member_stays_and_the_others_are_removed_for_good),
+      SAY(a_new_member_gets_an_id_that_none_had_and_may_have_a_removed_ones_name),
+      SAY(a_copy_gets_an_id_of_its_own), SAY(entries_go_on_after_the_new_place),
+      SAY(a_member_without_a_name_is_refused),
+      SAY(a_copy_of_the_directory_opens_and_has_the_same_rows))

@@ -36,7 +36,8 @@ static struct certificate_summary make_summary(unsigned key)
 static enum outcome change_renewal(Craton__RenewalStage stage, unsigned key, unsigned next_key)
 {
 	struct certificate_summary summaries[] = { make_summary(key), make_summary(next_key) };
-	Craton__CertificateInfo holder = certificate_summary_message(&summaries[0]), successor = certificate_summary_message(&summaries[1]);
+	Craton__CertificateInfo holder = certificate_summary_message(&summaries[0]),
+				successor = certificate_summary_message(&summaries[1]);
 	Craton__Renewal change = CRATON__RENEWAL__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
 	change.holder = &holder;
@@ -58,7 +59,8 @@ static void renew_key(unsigned key, unsigned next_key)
 static void revoke_key(unsigned key)
 {
 	struct certificate_summary summary = make_summary(key);
-	Craton__CertificateInfo target = certificate_summary_message(&summary), *targets[] = { &target };
+	Craton__CertificateInfo target = certificate_summary_message(&summary),
+				*targets[] = { &target };
 	Craton__CertificatesRevoked change = CRATON__CERTIFICATES_REVOKED__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
 	target.key.len = key == ALL_KEYS ? 0 : target.key.len;
@@ -73,7 +75,8 @@ static bool is_revoked(unsigned key)
 {
 	struct certificate_summary summary = make_summary(key);
 	Craton__Revocation revocation;
-	CHECK_EQUAL(certificates_judge(world.directory, identity, &summary.forms, &revocation), ERR_OK);
+	CHECK_EQUAL(certificates_judge(world.directory, identity, &summary.forms, &revocation),
+	            ERR_OK);
 	return revocation != CRATON__REVOCATION__NOT_REVOKED;
 }
 
@@ -163,7 +166,8 @@ static void revoked_holder_or_successor_gets_no_answer(void)
 	revoke_key(2);
 	CHECK_EQUAL(change_renewal(ISSUED, 1, 2), OUTCOME_CONFLICT);
 	revoke_key(ALL_KEYS);
-	CHECK_EQUAL(change_renewal(REQUESTED, 3, 4), OUTCOME_DONE); /* from a node that does not name the actor */
+	/* from a node that does not name the actor */
+	CHECK_EQUAL(change_renewal(REQUESTED, 3, 4), OUTCOME_DONE);
 	CHECK_EQUAL(change_renewal(ISSUED, 3, 4), OUTCOME_CONFLICT);
 	CU_ASSERT_TRUE(is_revoked(4));
 	world_end(&world);
@@ -197,12 +201,8 @@ static void only_an_expired_renewal_makes_room(void)
 	world_end(&world);
 }
 
-TESTS("store: renewals",
-	SAY(nothing_is_stored_before_the_gate_is_open),
-	SAY(each_stage_follows_its_predecessor_once),
-	SAY(key_has_one_successor_and_a_contest_stays),
-	SAY(revocation_ends_all_successors_and_no_other_key),
-	SAY(circle_of_successors_is_revoked_once),
-	SAY(revoked_holder_or_successor_gets_no_answer),
-	SAY(waiting_requests_are_bounded_for_each_identity),
-	SAY(only_an_expired_renewal_makes_room))
+TESTS("store: renewals", SAY(nothing_is_stored_before_the_gate_is_open),
+      SAY(each_stage_follows_its_predecessor_once), SAY(key_has_one_successor_and_a_contest_stays),
+      SAY(revocation_ends_all_successors_and_no_other_key),
+      SAY(circle_of_successors_is_revoked_once), SAY(revoked_holder_or_successor_gets_no_answer),
+      SAY(waiting_requests_are_bounded_for_each_identity), SAY(only_an_expired_renewal_makes_room))

@@ -46,7 +46,8 @@ static void restrict_slot(void)
 static void slot_stays_cached_while_objects_are_created(void)
 {
 	begin_with_cached_slot();
-	CHECK_EQUAL(world_create(&world, object_make(1, 1, "key", CKO_SECRET_KEY, false)), OUTCOME_DONE);
+	CHECK_EQUAL(world_create(&world, object_make(1, 1, "key", CKO_SECRET_KEY, false)),
+	            OUTCOME_DONE);
 	CU_ASSERT_TRUE(is_cached(1));
 	world_end(&world);
 }
@@ -73,7 +74,8 @@ static void row_that_was_read_before_a_change_is_not_cached(void)
 	CU_ASSERT_TRUE(slot_cache_get(&world.directory->slot_cache, 1, &old, NULL, &generation));
 	restrict_slot();
 	world_flush(&world);
-	slot_cache_put(&world.directory->slot_cache, generation, &old, &(struct slot_access){ NULL, 0 });
+	slot_cache_put(&world.directory->slot_cache, generation, &old,
+	               &(struct slot_access){ NULL, 0 });
 	CHECK_EQUAL(count_allowed(1), 1);
 	world_end(&world);
 }
@@ -102,7 +104,9 @@ static void snapshot_replaces_cached_slots(void)
 	begin_with_cached_slot();
 	world_begin_with_slot(&other);
 	CHECK_EQUAL(world_access(&other, 1, (const char *[]){ "client:web" }, 1), OUTCOME_DONE);
-	CHECK_EQUAL(directory_machine.snapshot(other.directory, world_path(&other, "copy", path), &index), ERR_OK);
+	CHECK_EQUAL(directory_machine.snapshot(other.directory, world_path(&other, "copy", path),
+	                                       &index),
+	            ERR_OK);
 	CHECK_EQUAL(directory_machine.restore(world.directory, path, index), ERR_OK);
 	CHECK_EQUAL(count_allowed(1), 1);
 	world_end(&other);
@@ -112,11 +116,15 @@ static void snapshot_replaces_cached_slots(void)
 static void slots_that_share_a_place_in_the_cache_stay_apart(void)
 {
 	begin_with_cached_slot();
-	CHECK_EQUAL(directory_slot(world.directory, 1 + SLOT_CACHE_SIZE, &(struct slot_record){ 0 }), ERR_NOT_FOUND);
+	CHECK_EQUAL(
+		directory_slot(world.directory, 1 + SLOT_CACHE_SIZE, &(struct slot_record){ 0 }),
+		ERR_NOT_FOUND);
 	CHECK_EQUAL(directory_slot(world.directory, 0, &(struct slot_record){ 0 }), ERR_NOT_FOUND);
 	world_end(&world);
 }
 
-TESTS("slot cache", SAY(slot_stays_cached_while_objects_are_created), SAY(change_of_a_slot_is_read_from_its_commit_on),
-      SAY(row_that_was_read_before_a_change_is_not_cached), SAY(change_whose_commit_fails_is_not_cached), SAY(snapshot_replaces_cached_slots),
+TESTS("slot cache", SAY(slot_stays_cached_while_objects_are_created),
+      SAY(change_of_a_slot_is_read_from_its_commit_on),
+      SAY(row_that_was_read_before_a_change_is_not_cached),
+      SAY(change_whose_commit_fails_is_not_cached), SAY(snapshot_replaces_cached_slots),
       SAY(slots_that_share_a_place_in_the_cache_stay_apart))

@@ -1,4 +1,5 @@
-/* After a failed write the directory is read as of its last commit, and is written to again once the disk works. */
+/* After a failed write the directory is read as of its last commit, and is written to again once
+ * the disk works. */
 #include "store/parts.h"
 #include "tests/check.h"
 #include "tests/support/failing_disk.h"
@@ -9,7 +10,8 @@ static struct complaint complaint;
 
 static void create_key(unsigned number)
 {
-	CHECK_EQUAL(world_create(&world, object_make(1, number, "key", CKO_SECRET_KEY, false)), OUTCOME_DONE);
+	CHECK_EQUAL(world_create(&world, object_make(1, number, "key", CKO_SECRET_KEY, false)),
+	            OUTCOME_DONE);
 }
 
 static void begin_with_key(void)
@@ -72,7 +74,8 @@ static void batch_that_is_committed_before_a_failed_checkpoint_is_published(void
 {
 	int told = 0;
 	begin_with_key();
-	directory_set_watch(world.directory, &(struct directory_watch){ .everything = count_call, .context = &told });
+	directory_set_watch(world.directory, &(struct directory_watch){ .everything = count_call,
+	                                                                .context = &told });
 	fail_sync_of_wal();
 	CHECK_EQUAL(checkpoint_sync(world.directory->checkpoint), ERR_IO);
 	CHECK_EQUAL(try_destroying_key(), ERR_IO);
@@ -87,7 +90,8 @@ static void failed_checkpoint_is_an_error(void)
 {
 	begin_with_key();
 	disk_set(world.folder, "directory.db", DISK_SYNC_FAILS);
-	CHECK_EQUAL(checkpoint_move_all(world.directory->checkpoint, &world.directory->writer), ERR_IO);
+	CHECK_EQUAL(checkpoint_move_all(world.directory->checkpoint, &world.directory->writer),
+	            ERR_IO);
 	CHECK_EQUAL(directory_machine.suspend(world.directory, &complaint), ERR_OK);
 	CHECK_EQUAL(directory_machine.resume(world.directory, &complaint), ERR_IO);
 	resume_and_finish(1);
@@ -104,7 +108,10 @@ static void closing_does_not_retry_a_failed_sync(void)
 static void error_that_is_not_of_the_disk_is_damage(void)
 {
 	begin_with_key();
-	CHECK_EQUAL(sqlite3_exec(world.directory->writer.db, "CREATE TEMP TABLE t(a UNIQUE); INSERT INTO t VALUES(1), (1)", NULL, NULL, NULL), SQLITE_CONSTRAINT);
+	CHECK_EQUAL(sqlite3_exec(world.directory->writer.db,
+	                         "CREATE TEMP TABLE t(a UNIQUE); INSERT INTO t VALUES(1), (1)",
+	                         NULL, NULL, NULL),
+	            SQLITE_CONSTRAINT);
 	database_failure(&world.directory->writer, "test");
 	CHECK_EQUAL(directory_machine.suspend(world.directory, &complaint), ERR_DAMAGED);
 	world_end(&world);
@@ -121,10 +128,8 @@ static void destruction_is_a_revocation_and_creation_is_not(void)
 	world_end(&world);
 }
 
-TESTS("store: suspend",
-      SAY(failed_batch_is_forgotten),
+TESTS("store: suspend", SAY(failed_batch_is_forgotten),
       SAY(batch_that_is_committed_before_a_failed_checkpoint_is_published),
-      SAY(failed_checkpoint_is_an_error),
-      SAY(closing_does_not_retry_a_failed_sync),
+      SAY(failed_checkpoint_is_an_error), SAY(closing_does_not_retry_a_failed_sync),
       SAY(error_that_is_not_of_the_disk_is_damage),
       SAY(destruction_is_a_revocation_and_creation_is_not))

@@ -11,7 +11,8 @@
 
 static const uint8_t mac[SHA256_SIZE] = { 'm' };
 
-static void add_member(struct world *world, uint64_t id, const char *name, const char *address, Craton__MemberStage stage)
+static void add_member(struct world *world, uint64_t id, const char *name, const char *address,
+                       Craton__MemberStage stage)
 {
 	struct member_event event;
 	Craton__Member member = CRATON__MEMBER__INIT;
@@ -52,7 +53,8 @@ static void begin_full(struct world *world)
 	for (unsigned i = 0; i < 4; i++)
 		world_slot_for(world, "slot", allowed, i % 3);
 	for (unsigned i = 0; i < 200; i++)
-		world_create(world, object_make(1 + i % 4, i, i % 2 ? "odd" : "even", i % 5 ? CKO_SECRET_KEY : CKO_DATA, i % 3));
+		world_create(world, object_make(1 + i % 4, i, i % 2 ? "odd" : "even",
+		                                i % 5 ? CKO_SECRET_KEY : CKO_DATA, i % 3));
 	for (unsigned i = 0; i < 200; i += 7)
 		world_destroy(world, 1 + i % 4, i);
 	world_update(world, object_make(2, 1, "changed", CKO_SECRET_KEY, true), 0);
@@ -70,7 +72,9 @@ static void save_export(struct directory_export *export, const char *path)
 	const Craton__BackupRecord *record;
 	uint8_t hash[SHA256_SIZE];
 	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	CU_ASSERT_EQUAL_FATAL(backup_writer_begin(fd, path, directory_export_head(export), &writer, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		backup_writer_begin(fd, path, directory_export_head(export), &writer, &complaint),
+		ERR_OK);
 	enum err err;
 	while ((err = directory_export_next(export, &record, &complaint)) == ERR_OK && record)
 		CU_ASSERT_EQUAL_FATAL(backup_writer_add(writer, record, &complaint), ERR_OK);
@@ -87,7 +91,8 @@ static struct directory_export *begin_export(struct world *world)
 {
 	struct complaint complaint = { "" };
 	struct directory_export *export;
-	CU_ASSERT_EQUAL_FATAL(directory_export_begin(world->directory, &export, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_export_begin(world->directory, &export, &complaint),
+	                      ERR_OK);
 	return export;
 }
 
@@ -104,7 +109,10 @@ static void load(struct world *world, const char *path)
 	struct directory_import *import;
 	const Craton__BackupRecord *record;
 	CU_ASSERT_EQUAL_FATAL(backup_reader_open(path, &reader, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(directory_import_begin(world->folder, world->key, backup_reader_head(reader), &import, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_import_begin(world->folder, world->key,
+	                                             backup_reader_head(reader), &import,
+	                                             &complaint),
+	                      ERR_OK);
 	enum err err;
 	while ((err = backup_reader_next(reader, &record, &complaint)) == ERR_OK && record)
 		CU_ASSERT_EQUAL_FATAL(directory_import_add(import, record, &complaint), ERR_OK);
@@ -143,7 +151,8 @@ static bool is_equal_file(const char *a, const char *b)
 }
 
 /* All that a search gives, with briefs and places, page by page. */
-static void expect_equal_searches(struct world *a, struct world *b, uint32_t slot, const char *label)
+static void expect_equal_searches(struct world *a, struct world *b, uint32_t slot,
+                                  const char *label)
 {
 	struct attribute_list wanted = { 0 };
 	Craton__FindReply replies[2] = { { .more = true } };
@@ -151,10 +160,15 @@ static void expect_equal_searches(struct world *a, struct world *b, uint32_t slo
 	if (label)
 		attribute_list_set(&wanted, CKA_LABEL, label, strlen(label));
 	for (uint64_t place = 0, pages = 0; replies[0].more; place = replies[0].place, pages++) {
-		CU_ASSERT_EQUAL_FATAL(directory_find_in_order(a->directory, slot, &wanted, true, place, 7, &replies[0]), ERR_OK);
-		CU_ASSERT_EQUAL_FATAL(directory_find_in_order(b->directory, slot, &wanted, true, place, 7, &replies[1]), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(directory_find_in_order(a->directory, slot, &wanted, true,
+		                                              place, 7, &replies[0]),
+		                      ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(directory_find_in_order(b->directory, slot, &wanted, true,
+		                                              place, 7, &replies[1]),
+		                      ERR_OK);
 		size_t size = craton__find_reply__get_packed_size(&replies[0]);
-		CU_ASSERT_FATAL(size <= sizeof packed[0] && size == craton__find_reply__get_packed_size(&replies[1]));
+		CU_ASSERT_FATAL(size <= sizeof packed[0] &&
+		                size == craton__find_reply__get_packed_size(&replies[1]));
 		craton__find_reply__pack(&replies[0], packed[0]);
 		craton__find_reply__pack(&replies[1], packed[1]);
 		CU_ASSERT_EQUAL(memcmp(packed[0], packed[1], size), 0);
@@ -240,11 +254,12 @@ static void limits_of_a_slot_come_back_with_their_count(void)
 	save(&world, world_path(&world, "backup", path));
 	begin_from(&other, path);
 	CU_ASSERT_TRUE(world_slot_record(&other, 1).limits.requires_login);
-	CU_ASSERT_EQUAL(world_create(&other, object_make(1, 2, "second", CKO_DATA, false)), OUTCOME_OVER_QUOTA);
+	CU_ASSERT_EQUAL(world_create(&other, object_make(1, 2, "second", CKO_DATA, false)),
+	                OUTCOME_OVER_QUOTA);
 	world_end(&other);
 	world_end(&world);
 }
 
 TESTS("store: transfer", SAY(limits_of_a_slot_come_back_with_their_count),
-      SAY(directory_comes_back_whole_under_another_key), SAY(changes_during_an_export_are_not_in_it),
-      SAY(searches_go_on_in_the_new_directory))
+      SAY(directory_comes_back_whole_under_another_key),
+      SAY(changes_during_an_export_are_not_in_it), SAY(searches_go_on_in_the_new_directory))

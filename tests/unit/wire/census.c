@@ -1,7 +1,8 @@
 #include "wire/transport/census.h"
 #include "tests/check.h"
 
-static void note_vote(struct census *census, size_t member, uint8_t cluster, uint64_t index, int64_t now_ms)
+static void note_vote(struct census *census, size_t member, uint8_t cluster, uint64_t index,
+                      int64_t now_ms)
 {
 	uint8_t id[ID_SIZE] = { cluster };
 	Craton__HelloReply hello = CRATON__HELLO_REPLY__INIT;
@@ -16,7 +17,8 @@ static void note_vote(struct census *census, size_t member, uint8_t cluster, uin
 static size_t ask_members(struct census *census, int64_t now_ms)
 {
 	size_t asked = 0;
-	for (struct census_step step; (step = census_next(census, now_ms)).action == CENSUS_ASK; asked++)
+	for (struct census_step step; (step = census_next(census, now_ms)).action == CENSUS_ASK;
+	     asked++)
 		census_note_asked(census, step.member, now_ms);
 	return asked;
 }
@@ -67,5 +69,5 @@ static void longer_log_wins_a_tie(void)
 	CHECK_EQUAL(find_winner(&census), 7);
 }
 
-TESTS("wire: census", SAY(agreeing_majority_ends_the_census), SAY(third_member_decides_a_dispute), SAY(one_member_suffices_after_the_grace),
-      SAY(longer_log_wins_a_tie))
+TESTS("wire: census", SAY(agreeing_majority_ends_the_census), SAY(third_member_decides_a_dispute),
+      SAY(one_member_suffices_after_the_grace), SAY(longer_log_wins_a_tie))

@@ -21,7 +21,8 @@ static const char *read_identity(const char *names)
 
 static void names_for_other_purposes_are_ignored(void)
 {
-	CU_ASSERT_STRING_EQUAL(read_identity("DNS:localhost,URI:urn:other,URI:craton:client:web"), "craton:client:web");
+	CU_ASSERT_STRING_EQUAL(read_identity("DNS:localhost,URI:urn:other,URI:craton:client:web"),
+	                       "craton:client:web");
 }
 
 static void only_a_uri_gives_an_identity(void)
@@ -43,8 +44,7 @@ static void expected_name_must_match_in_full(void)
 	CU_ASSERT_FALSE(identity_is(&longer, &shorter));
 }
 
-TESTS("wire: certificate_names",
-	SAY(names_for_other_purposes_are_ignored),
-	SAY(only_a_uri_gives_an_identity),
-	SAY(malformed_uri_gives_no_identity_alone_or_beside_a_valid_one),
-	SAY(expected_name_must_match_in_full))
+TESTS("wire: certificate_names", SAY(names_for_other_purposes_are_ignored),
+      SAY(only_a_uri_gives_an_identity),
+      SAY(malformed_uri_gives_no_identity_alone_or_beside_a_valid_one),
+      SAY(expected_name_must_match_in_full))

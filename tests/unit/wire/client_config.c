@@ -24,7 +24,8 @@ static const char *in_folder(const char *name)
 static enum err load(const char *text)
 {
 	complaint.text[0] = '\0';
-	CU_ASSERT_EQUAL_FATAL(file_write(in_folder("craton.conf"), text, strlen(text), 0600), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(file_write(in_folder("craton.conf"), text, strlen(text), 0600),
+	                      ERR_OK);
 	return client_config_load(in_folder("craton.conf"), &config, &complaint);
 }
 
@@ -53,9 +54,11 @@ static void one_member_is_enough(void)
 	CU_ASSERT_STRING_EQUAL(config.members[0].name, "a");
 	CU_ASSERT(config.members[0].address.is_unix);
 	CU_ASSERT(config.slot == 1 && config.connect_ms == 2000 && config.command_ms == 20000);
-	CU_ASSERT(config.recovery_retries == -1 && config.recovery_interval_ms == 1000 && config.recovery_mode == RECOVERY_ENHANCED);
+	CU_ASSERT(config.recovery_retries == -1 && config.recovery_interval_ms == 1000 &&
+	          config.recovery_mode == RECOVERY_ENHANCED);
 	CU_ASSERT_EQUAL(config.recovery_wait_ms, 0);
-	CU_ASSERT(config.hedge_mode == HEDGE_AUTO && config.hedge_least_ms == 20 && config.hedge_most_ms == 200);
+	CU_ASSERT(config.hedge_mode == HEDGE_AUTO && config.hedge_least_ms == 20 &&
+	          config.hedge_most_ms == 200);
 	CU_ASSERT_EQUAL(config.replay_size, 1 << 20);
 	CU_ASSERT(config.learns_members);
 	CU_ASSERT_EQUAL(client_config_tls(&config, &tls, &complaint), ERR_OK);
@@ -65,23 +68,31 @@ static void one_member_is_enough(void)
 
 static void everything_can_be_said(void)
 {
-	CU_ASSERT_EQUAL_FATAL(load("[tls]\nauthority = ca.crt\ncertificate = /x/c.crt\nkey = c.key\n[slot]\nid = 3\n[timeouts]\nconnect=1s\n"
-	                           "command=5s\n[recovery]\nretries=5\ninterval=250ms\nmode=basic\nwait=3s\nreplay=5000\n[hedge]\nmode=off\nleast=5ms\nmost=1s\n"
-	                           "[members]\nlearn=no\n[member a]\naddress = unix:/a\n[member b]\naddress = b.example:7000\n"), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		load("[tls]\nauthority = ca.crt\ncertificate = /x/c.crt\nkey = c.key\n[slot]\nid = "
+	             "3\n[timeouts]\nconnect=1s\n"
+	             "command=5s\n[recovery]\nretries=5\ninterval=250ms\nmode=basic\nwait="
+	             "3s\nreplay=5000\n[hedge]\nmode=off\nleast=5ms\nmost=1s\n"
+	             "[members]\nlearn=no\n[member a]\naddress = unix:/a\n[member b]\naddress = "
+	             "b.example:7000\n"),
+		ERR_OK);
 	CU_ASSERT_STRING_EQUAL(config.authority_file, in_folder("ca.crt"));
 	CU_ASSERT_STRING_EQUAL(config.certificate_file, "/x/c.crt");
 	CU_ASSERT(config.slot == 3 && config.connect_ms == 1000 && config.command_ms == 5000);
-	CU_ASSERT(config.recovery_retries == 5 && config.recovery_interval_ms == 250 && config.recovery_mode == RECOVERY_BASIC);
+	CU_ASSERT(config.recovery_retries == 5 && config.recovery_interval_ms == 250 &&
+	          config.recovery_mode == RECOVERY_BASIC);
 	CU_ASSERT_EQUAL(config.replay_size, 5000);
 	CU_ASSERT_FALSE(config.learns_members);
-	CU_ASSERT(config.recovery_wait_ms == 3000 && config.hedge_mode == HEDGE_OFF && config.hedge_least_ms == 5 && config.hedge_most_ms == 1000);
+	CU_ASSERT(config.recovery_wait_ms == 3000 && config.hedge_mode == HEDGE_OFF &&
+	          config.hedge_least_ms == 5 && config.hedge_most_ms == 1000);
 	CU_ASSERT(config.member_count == 2 && config.members[1].address.port == 7000);
 	client_config_release(&config);
 }
 
 static void a_slot_has_a_number_or_a_label(void)
 {
-	CU_ASSERT_EQUAL_FATAL(load("[member a]\naddress = unix:/a\n[slot]\nlabel = card payments\n"), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		load("[member a]\naddress = unix:/a\n[slot]\nlabel = card payments\n"), ERR_OK);
 	CU_ASSERT_EQUAL(config.slot, 0);
 	CU_ASSERT_STRING_EQUAL(config.slot_label, "card payments");
 	client_config_release(&config);
@@ -93,15 +104,23 @@ static void a_slot_has_a_number_or_a_label(void)
 static void a_mistake_is_told(void)
 {
 	refuses("", "needs at least 1 section [member NAME]");
-	refuses("[member a]\n", "[member a] address: missing; write address = unix:/run/craton/a.sock or host:port");
-	refuses("[member a]\naddress = tls://a\n", "craton.conf:2: [member a] address = \"tls://a\": a URL is not an address");
-	refuses("[member a]\naddress = h\n", "[tls] authority: missing; [member a] is not a unix: address");
-	refuses("[member a]\naddress = h:1\n", "[tls] authority: missing; [member a] is not a unix: address");
-	refuses("[member a]\naddress = unix:/a\n[tls]\nauthority = x\nkey = y\n", "[tls] certificate: missing");
-	refuses("[member a]\naddress = unix:/a\n[slot]\nid = 2\nlabel = payments\n", "[slot] id and label: write one of them");
+	refuses("[member a]\n", "[member a] address: missing; write address = "
+	                        "unix:/run/craton/a.sock or host:port");
+	refuses("[member a]\naddress = tls://a\n",
+	        "craton.conf:2: [member a] address = \"tls://a\": a URL is not an address");
+	refuses("[member a]\naddress = h\n",
+	        "[tls] authority: missing; [member a] is not a unix: address");
+	refuses("[member a]\naddress = h:1\n",
+	        "[tls] authority: missing; [member a] is not a unix: address");
+	refuses("[member a]\naddress = unix:/a\n[tls]\nauthority = x\nkey = y\n",
+	        "[tls] certificate: missing");
+	refuses("[member a]\naddress = unix:/a\n[slot]\nid = 2\nlabel = payments\n",
+	        "[slot] id and label: write one of them");
 	refuses("[member a]\naddress = unix:/a\n[slot]\nid = 0\n", "[slot] id");
-	refuses("[member a]\naddress = unix:/a\n[recovery]\nmode = magic\n", "write enhanced or basic");
-	refuses("[member a]\naddress = unix:/a\n[hedge]\nmost = 10ms\n", "craton.conf:4: [hedge] least is more than most");
+	refuses("[member a]\naddress = unix:/a\n[recovery]\nmode = magic\n",
+	        "write enhanced or basic");
+	refuses("[member a]\naddress = unix:/a\n[hedge]\nmost = 10ms\n",
+	        "craton.conf:4: [hedge] least is more than most");
 }
 
 /* ---- where it is found */
@@ -152,7 +171,8 @@ static void the_first_of_four_places_counts(void)
 	remove(in_folder(AT_HOME));
 	setenv("XDG_CONFIG_HOME", in_folder("xdg"), 1);
 	CU_ASSERT_EQUAL(file_make_folder(in_folder("xdg/craton"), 0700), ERR_OK);
-	finds_none("no craton.conf: write ~/.config/craton/craton.conf or /etc/craton/craton.conf, or set CRATON_CONF");
+	finds_none("no craton.conf: write ~/.config/craton/craton.conf or /etc/craton/craton.conf, "
+	           "or set CRATON_CONF");
 	write_file("system.conf", "system");
 	finds("system");
 	write_file(AT_HOME, "home");
@@ -173,7 +193,9 @@ static void the_first_of_four_places_counts(void)
 
 static void a_home_that_is_none_is_passed(void)
 {
-	static const char *const homes[] = { "", "/nonexistent", "/dev/null", ".", "relative", "/" };
+	static const char *const homes[] = {
+		"", "/nonexistent", "/dev/null", ".", "relative", "/"
+	};
 	reset_places(); /* "." is the home folder */
 	for (size_t i = 0; i < sizeof homes / sizeof *homes; i++) {
 		setenv("HOME", homes[i], 1);
@@ -194,7 +216,8 @@ static void what_cannot_be_read_is_passed(void)
 	CU_ASSERT_EQUAL(symlink("nowhere", in_folder(AT_HOME)), 0);
 	finds("system");
 	remove(in_folder("system.conf"));
-	finds_none(AT_HOME ": cannot be read: a link to a file that is not there; and there is no other craton.conf");
+	finds_none(AT_HOME ": cannot be read: a link to a file that is not there; and there is no "
+	                   "other craton.conf");
 	write_file("system.conf", "system");
 	remove(in_folder(AT_HOME));
 	CU_ASSERT_EQUAL(mkdir(in_folder(AT_HOME), 0700), 0);
@@ -205,7 +228,8 @@ static void what_cannot_be_read_is_passed(void)
 	remove(in_folder(AT_HOME));
 }
 
-/* A process that can open nothing at the moment would else take the system's file for its user's. */
+/* A process that can open nothing at the moment would else take the system's file for its
+ * user's. */
 static void without_descriptors_no_other_file_is_taken(void)
 {
 	struct rlimit before, none;
@@ -252,9 +276,14 @@ static void another_users_home_is_passed_where_it_is_of_no_use(void)
 	CU_ASSERT_EQUAL(chmod(in_folder(".config"), 0755), 0);
 	CU_ASSERT_EQUAL(chmod(in_folder(AT_HOME), 0644), 0);
 	is_another_user = true;
-	CU_ASSERT_EQUAL(chown(in_folder(AT_HOME), is_root ? 65534 : (uid_t)-1, (gid_t)-1), 0); /* root's files are never foreign */
+	/* root's files are never foreign */
+	CU_ASSERT_EQUAL(chown(in_folder(AT_HOME), is_root ? 65534 : (uid_t)-1, (gid_t)-1), 0);
 	finds("home");
-	CU_ASSERT_EQUAL(file_write(in_folder(AT_HOME), "[tls]\nauthority=a\ncertificate=b\nkey=c\n[slot]\nid=7\n[member h]\naddress=h:1\n", 73, 0644), ERR_OK);
+	CU_ASSERT_EQUAL(file_write(in_folder(AT_HOME),
+	                           "[tls]\nauthority=a\ncertificate=b\nkey=c\n[slot]\nid=7\n["
+	                           "member h]\naddress=h:1\n",
+	                           73, 0644),
+	                ERR_OK);
 	CU_ASSERT_EQUAL(chown(in_folder(AT_HOME), is_root ? 65534 : (uid_t)-1, (gid_t)-1), 0);
 	finds("system");
 	CU_ASSERT_EQUAL(config.slot, 1); /* nothing of the other file is left */
@@ -262,7 +291,8 @@ static void another_users_home_is_passed_where_it_is_of_no_use(void)
 	remove(in_folder(AT_HOME));
 }
 
-/* A program that is setuid or has file capabilities (the linker puts these in place of the C library's). */
+/* A program that is setuid or has file capabilities (the linker puts these in place of the C
+ * library's). */
 static bool is_privileged;
 
 char *__wrap_secure_getenv(const char *name);
@@ -292,8 +322,11 @@ static void a_privileged_program_reads_the_systems_file_only(void)
 
 static void a_time_without_a_unit_is_taken_as_it_always_was(void)
 {
-	CU_ASSERT_EQUAL_FATAL(load("[member a]\naddress = unix:/a\n[timeouts]\nconnect = 2\ncommand = 20\n[recovery]\nwait = 30\n"), ERR_OK);
-	CU_ASSERT(config.connect_ms == 2 && config.command_ms == 20 && config.recovery_wait_ms == 30);
+	CU_ASSERT_EQUAL_FATAL(load("[member a]\naddress = unix:/a\n[timeouts]\nconnect = "
+	                           "2\ncommand = 20\n[recovery]\nwait = 30\n"),
+	                      ERR_OK);
+	CU_ASSERT(config.connect_ms == 2 && config.command_ms == 20 &&
+	          config.recovery_wait_ms == 30);
 	client_config_release(&config);
 }
 
@@ -308,7 +341,9 @@ static void only_a_written_command_limits_the_wait(void)
 {
 	expect_outage_time("[member a]\naddress = unix:/a\n[recovery]\nwait = 1m\n", 60000);
 	expect_outage_time("[member a]\naddress = unix:/a\n[recovery]\nwait = 5s\n", 0);
-	expect_outage_time("[member a]\naddress = unix:/a\n[recovery]\nwait = 1m\n[timeouts]\ncommand = 20s\n", 0);
+	expect_outage_time(
+		"[member a]\naddress = unix:/a\n[recovery]\nwait = 1m\n[timeouts]\ncommand = 20s\n",
+		0);
 }
 
 static void its_tls_is_that_of_its_files(void)
@@ -318,8 +353,10 @@ static void its_tls_is_that_of_its_files(void)
 	struct tls *tls = NULL;
 	char text[2048];
 	test_authority_issue_identity(authority, "web", &who);
-	snprintf(text, sizeof text, "[tls]\nauthority=%s\ncertificate=%s\nkey=%s\n[member a]\naddress=localhost:1\n",
-	         test_authority_file(authority, "authority", "crt"), test_authority_file(authority, "web", "crt"),
+	snprintf(text, sizeof text,
+	         "[tls]\nauthority=%s\ncertificate=%s\nkey=%s\n[member a]\naddress=localhost:1\n",
+	         test_authority_file(authority, "authority", "crt"),
+	         test_authority_file(authority, "web", "crt"),
 	         test_authority_file(authority, "web", "key"));
 	CU_ASSERT_EQUAL_FATAL(load(text), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(client_config_tls(&config, &tls, &complaint), ERR_OK);
@@ -331,14 +368,19 @@ static void its_tls_is_that_of_its_files(void)
 
 static void remove_folder(void)
 {
-	static const char *const left[] = { AT_HOME, ".config/craton", ".config", "xdg/craton", "xdg", "craton.conf", "system.conf" };
+	static const char *const left[] = { AT_HOME, ".config/craton", ".config",    "xdg/craton",
+		                            "xdg",   "craton.conf",    "system.conf" };
 	for (size_t i = 0; i < sizeof left / sizeof *left; i++)
 		remove(in_folder(left[i]));
 	CU_ASSERT_EQUAL(rmdir(folder), 0);
 }
 
-TESTS_WITH("wire/client_config", make_folder, remove_folder, SAY(one_member_is_enough), SAY(everything_can_be_said), SAY(a_slot_has_a_number_or_a_label), SAY(a_mistake_is_told),
-      SAY(the_first_of_four_places_counts), SAY(a_home_that_is_none_is_passed),
-      SAY(what_cannot_be_read_is_passed), SAY(without_descriptors_no_other_file_is_taken), SAY(a_mistake_in_the_users_own_file_is_not_passed),
-      SAY(another_users_home_is_passed_where_it_is_of_no_use), SAY(a_privileged_program_reads_the_systems_file_only),
-      SAY(a_time_without_a_unit_is_taken_as_it_always_was), SAY(only_a_written_command_limits_the_wait), SAY(its_tls_is_that_of_its_files))
+TESTS_WITH("wire/client_config", make_folder, remove_folder, SAY(one_member_is_enough),
+           SAY(everything_can_be_said), SAY(a_slot_has_a_number_or_a_label), SAY(a_mistake_is_told),
+           SAY(the_first_of_four_places_counts), SAY(a_home_that_is_none_is_passed),
+           SAY(what_cannot_be_read_is_passed), SAY(without_descriptors_no_other_file_is_taken),
+           SAY(a_mistake_in_the_users_own_file_is_not_passed),
+           SAY(another_users_home_is_passed_where_it_is_of_no_use),
+           SAY(a_privileged_program_reads_the_systems_file_only),
+           SAY(a_time_without_a_unit_is_taken_as_it_always_was),
+           SAY(only_a_written_command_limits_the_wait), SAY(its_tls_is_that_of_its_files))

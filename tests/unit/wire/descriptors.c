@@ -123,6 +123,9 @@ static void socket_does_not_take_the_number_of_stdin(void)
 	close(before);
 }
 
-TESTS("wire descriptors", SAY(socket_does_not_take_the_number_of_stdin), SAY(socket_is_ours_until_it_is_closed), SAY(applications_file_under_the_same_number_is_not_ours),
-	SAY(applications_socket_under_the_same_number_is_not_ours), SAY(newer_socket_of_the_library_is_not_the_older_owners),
-	SAY(only_the_parents_sockets_are_closed), SAY(numbers_that_are_no_sockets_are_ignored))
+TESTS("wire descriptors", SAY(socket_does_not_take_the_number_of_stdin),
+      SAY(socket_is_ours_until_it_is_closed),
+      SAY(applications_file_under_the_same_number_is_not_ours),
+      SAY(applications_socket_under_the_same_number_is_not_ours),
+      SAY(newer_socket_of_the_library_is_not_the_older_owners),
+      SAY(only_the_parents_sockets_are_closed), SAY(numbers_that_are_no_sockets_are_ignored))

@@ -25,14 +25,17 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 	return result;
 }
 
-int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo *hints, struct addrinfo **out);
-int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo *hints, struct addrinfo **out)
+int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo *hints,
+                       struct addrinfo **out);
+int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo *hints,
+                       struct addrinfo **out)
 {
 	static struct addrinfo list[PLACES_MAX];
 	(void)name, (void)port, (void)hints;
 	skipped_seconds += lookup_seconds;
 	for (size_t i = 0; i < host.count; i++)
-		list[i] = (struct addrinfo){ .ai_addr = (struct sockaddr *)&host.places[i].name, .ai_addrlen = host.places[i].size,
+		list[i] = (struct addrinfo){ .ai_addr = (struct sockaddr *)&host.places[i].name,
+			                     .ai_addrlen = host.places[i].size,
 			                     .ai_next = i + 1 < host.count ? &list[i + 1] : NULL };
 	*out = list;
 	return 0;
@@ -46,7 +49,9 @@ void __wrap_freeaddrinfo(struct addrinfo *list)
 
 static void add_place(uint16_t port)
 {
-	struct sockaddr_in name = { .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	struct sockaddr_in name = { .sin_family = AF_INET,
+		                    .sin_port = htons(port),
+		                    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	struct place *place = &host.places[host.count++];
 	place->size = sizeof name;
 	memcpy(&place->name, &name, sizeof name);
@@ -87,7 +92,8 @@ static void connection_passes_silent_and_refusing_addresses(void)
 	close(fd);
 }
 
-/* If the first server of resolv.conf is down, every lookup takes longer than a node allows for a connection. */
+/* If the first server of resolv.conf is down, every lookup takes longer than a node allows for a
+ * connection. */
 static void slow_lookup_does_not_use_up_the_deadline(void)
 {
 	struct address address = { .host = "slow.test" };
@@ -146,8 +152,12 @@ static void preferred_address_moves_to_the_front(void)
 	resolved_prefer(&where, &(struct place){ .size = 0 });
 	resolved_prefer(&where, &host.places[2]);
 	for (size_t i = 0; i < 3; i++)
-		CHECK_EQUAL(memcmp(&where.places[i].name, &host.places[(i + 2) % 3].name, host.places[0].size), 0);
+		CHECK_EQUAL(memcmp(&where.places[i].name, &host.places[(i + 2) % 3].name,
+		                   host.places[0].size),
+		            0);
 }
 
-TESTS_WITH("wire/dial", set_up, tear_down, SAY(connection_passes_silent_and_refusing_addresses), SAY(slow_first_address_wins_over_a_silent_second),
-           SAY(silent_addresses_time_out_and_refusing_ones_fail), SAY(preferred_address_moves_to_the_front), SAY(slow_lookup_does_not_use_up_the_deadline))
+TESTS_WITH("wire/dial", set_up, tear_down, SAY(connection_passes_silent_and_refusing_addresses),
+           SAY(slow_first_address_wins_over_a_silent_second),
+           SAY(silent_addresses_time_out_and_refusing_ones_fail),
+           SAY(preferred_address_moves_to_the_front), SAY(slow_lookup_does_not_use_up_the_deadline))

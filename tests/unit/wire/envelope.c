@@ -46,9 +46,14 @@ static void check_round_trip(const ProtobufCMessage *message)
 /* Each field gets the number 1, or bytes that are also a message with an unknown field. */
 static size_t write_field(uint8_t *out, const ProtobufCFieldDescriptor *field)
 {
-	bool is_number = field->type != PROTOBUF_C_TYPE_MESSAGE && field->type != PROTOBUF_C_TYPE_BYTES && field->type != PROTOBUF_C_TYPE_STRING;
-	uint32_t tag = field->id << 3 | (is_number ? PROTOBUF_C_WIRE_TYPE_VARINT : PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED);
-	const uint8_t bytes[] = { (uint8_t)(tag | 0x80), (uint8_t)(tag >> 7), is_number ? 1 : 3, 0xf8, 0x7f, 1 };
+	bool is_number = field->type != PROTOBUF_C_TYPE_MESSAGE &&
+	                 field->type != PROTOBUF_C_TYPE_BYTES &&
+	                 field->type != PROTOBUF_C_TYPE_STRING;
+	uint32_t tag = field->id << 3 | (is_number ? PROTOBUF_C_WIRE_TYPE_VARINT
+	                                           : PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED);
+	const uint8_t bytes[] = {
+		(uint8_t)(tag | 0x80), (uint8_t)(tag >> 7), is_number ? 1 : 3, 0xf8, 0x7f, 1
+	};
 	size_t size = is_number ? 3 : sizeof bytes;
 	memcpy(out, bytes, size);
 	return size;
@@ -62,7 +67,9 @@ static void check_each_body(const ProtobufCMessageDescriptor *type)
 		if (!(type->fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF))
 			head_size += write_field(bytes + head_size, &type->fields[i]);
 	for (unsigned i = 0; i < type->n_fields; i++) {
-		ProtobufCMessage *message = protobuf_c_message_unpack(type, NULL, head_size + write_field(bytes + head_size, &type->fields[i]), bytes);
+		ProtobufCMessage *message = protobuf_c_message_unpack(
+			type, NULL, head_size + write_field(bytes + head_size, &type->fields[i]),
+			bytes);
 		CU_ASSERT_PTR_NOT_NULL_FATAL(message);
 		check_round_trip(message);
 		protobuf_c_message_free_unpacked(message, NULL);
@@ -99,8 +106,10 @@ static void check_same_verdict(const uint8_t *bytes, size_t size)
 {
 	uint8_t expected[100];
 	uint8_t packed[sizeof expected];
-	ProtobufCMessage *reference = protobuf_c_message_unpack(&craton__request__descriptor, NULL, size, bytes);
-	ProtobufCMessage *message = envelope_unpack(&craton__request__descriptor, &counting, size, bytes);
+	ProtobufCMessage *reference = protobuf_c_message_unpack(&craton__request__descriptor, NULL,
+	                                                        size, bytes);
+	ProtobufCMessage *message = envelope_unpack(&craton__request__descriptor, &counting, size,
+	                                            bytes);
 	CHECK_EQUAL(message != NULL, reference != NULL);
 	if (message && reference) {
 		size_t packed_size = protobuf_c_message_pack(reference, expected);
@@ -115,7 +124,8 @@ static void check_same_verdict(const uint8_t *bytes, size_t size)
 static void changed_or_cut_request_is_read_as_by_protobuf_c(void)
 {
 	/* A slot, a ticket, a Random, and then a Hello as a second body. */
-	static const uint8_t request[] = { 0x18, 0x81, 0x01, 0x22, 0x02, 't', 't', 0xca, 0x02, 0x02, 0x08, 0x20, 0x52, 0x02, 0x08, 0x01 };
+	static const uint8_t request[] = { 0x18, 0x81, 0x01, 0x22, 0x02, 't',  't',  0xca,
+		                           0x02, 0x02, 0x08, 0x20, 0x52, 0x02, 0x08, 0x01 };
 	uint8_t bytes[sizeof request];
 	for (size_t size = 1; size <= sizeof bytes; size++)
 		for (size_t change = 0; change < 256 * size; change++) {
@@ -125,5 +135,6 @@ static void changed_or_cut_request_is_read_as_by_protobuf_c(void)
 		}
 }
 
-TESTS("wire: envelope", SAY(every_field_of_a_request_survives), SAY(every_field_of_a_reply_survives), SAY(body_survives_at_each_width_of_its_length),
+TESTS("wire: envelope", SAY(every_field_of_a_request_survives),
+      SAY(every_field_of_a_reply_survives), SAY(body_survives_at_each_width_of_its_length),
       SAY(changed_or_cut_request_is_read_as_by_protobuf_c))

@@ -4,14 +4,17 @@
 #include <string.h>
 #include <unistd.h>
 
-/* One letter for each connection's source, the newest first. Returns the position of the evicted one. */
+/* One letter for each connection's source, the newest first. Returns the position of the evicted
+ * one. */
 static size_t choose_among(const char *sources, char newcomer)
 {
 	struct eviction_candidate candidates[16];
 	size_t count = strlen(sources);
 	for (size_t i = 0; i < count; i++)
 		candidates[i] = (struct eviction_candidate){ (uint64_t)sources[i], &candidates[i] };
-	return (size_t)((struct eviction_candidate *)eviction_choose(candidates, count, (uint64_t)newcomer) - candidates);
+	return (size_t)((struct eviction_candidate *)eviction_choose(candidates, count,
+	                                                             (uint64_t)newcomer) -
+	                candidates);
 }
 
 static void oldest_connection_of_the_source_with_most_is_evicted(void)
@@ -34,7 +37,9 @@ static void newcomer_counts_and_a_tie_evicts_the_oldest(void)
 static uint64_t find_source(const char *text)
 {
 	struct sockaddr_storage address = { .ss_family = strchr(text, ':') ? AF_INET6 : AF_INET };
-	void *ip = address.ss_family == AF_INET ? (void *)&((struct sockaddr_in *)&address)->sin_addr : (void *)&((struct sockaddr_in6 *)&address)->sin6_addr;
+	void *ip = address.ss_family == AF_INET
+	                   ? (void *)&((struct sockaddr_in *)&address)->sin_addr
+	                   : (void *)&((struct sockaddr_in6 *)&address)->sin6_addr;
 	CHECK_EQUAL(inet_pton(address.ss_family, text, ip), 1);
 	return eviction_source_of_address(&address);
 }
@@ -58,8 +63,6 @@ static void source_on_a_unix_socket_is_the_user(void)
 	close(pair[1]);
 }
 
-TESTS("wire: eviction",
-	SAY(oldest_connection_of_the_source_with_most_is_evicted),
-	SAY(newcomer_counts_and_a_tie_evicts_the_oldest),
-	SAY(source_is_an_ipv4_address_or_an_ipv6_network),
-	SAY(source_on_a_unix_socket_is_the_user))
+TESTS("wire: eviction", SAY(oldest_connection_of_the_source_with_most_is_evicted),
+      SAY(newcomer_counts_and_a_tie_evicts_the_oldest),
+      SAY(source_is_an_ipv4_address_or_an_ipv6_network), SAY(source_on_a_unix_socket_is_the_user))

@@ -1,4 +1,5 @@
-/* Every way of writing a public key gives the hash of its usual form. OpenSSL writes the forms, or they are put together here by hand. */
+/* Every way of writing a public key gives the hash of its usual form. OpenSSL writes the forms, or
+ * they are put together here by hand. */
 #include "wire/encoding/key_forms.h"
 #include "base/array.h"
 #include "tests/check.h"
@@ -29,7 +30,8 @@ static struct key_forms parse_forms(const struct encoding *encoding)
 	struct key_forms forms;
 	uint8_t written[SHA256_SIZE], expected[SHA256_SIZE];
 	sha256(&(struct bytes){ encoding->der, encoding->size }, 1, expected);
-	CU_ASSERT_TRUE_FATAL(key_forms_parse((struct bytes){ encoding->der, encoding->size }, written, &forms));
+	CU_ASSERT_TRUE_FATAL(
+		key_forms_parse((struct bytes){ encoding->der, encoding->size }, written, &forms));
 	CHECK_EQUAL(memcmp(written, expected, SHA256_SIZE), 0);
 	CU_ASSERT_TRUE(key_forms_has(&forms, written));
 	return forms;
@@ -60,9 +62,16 @@ static void ec_points_and_explicit_curves_are_one_key(void)
 	for (size_t i = 0; i < 8 * COUNT(curves); i++) { /* y is even or odd */
 		EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", curves[i % COUNT(curves)]);
 		struct encoding usual = encode_key(key);
-		check_same_key(&usual, encode_with(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "compressed"), true);
-		check_same_key(&usual, encode_with(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "hybrid"), true);
-		check_same_key(&usual, encode_with(key, OSSL_PKEY_PARAM_EC_ENCODING, "explicit"), false);
+		check_same_key(
+			&usual,
+			encode_with(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "compressed"),
+			true);
+		check_same_key(
+			&usual,
+			encode_with(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "hybrid"),
+			true);
+		check_same_key(&usual, encode_with(key, OSSL_PKEY_PARAM_EC_ENCODING, "explicit"),
+		               false);
 		EVP_PKEY_free(key);
 	}
 }
@@ -73,8 +82,10 @@ static void curve_with_the_point_as_its_generator_is_another_key(void)
 	static const uint8_t generator_start[] = { 0x04, 0x6b, 0x17, 0xd1, 0xf2 };
 	const size_t point_size = 65;
 	EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
-	struct encoding usual = encode_key(key), forged = encode_with(key, OSSL_PKEY_PARAM_EC_ENCODING, "explicit");
-	uint8_t *generator = memmem(forged.der, forged.size, generator_start, sizeof generator_start);
+	struct encoding usual = encode_key(key),
+			forged = encode_with(key, OSSL_PKEY_PARAM_EC_ENCODING, "explicit");
+	uint8_t *generator = memmem(forged.der, forged.size, generator_start,
+	                            sizeof generator_start);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(generator);
 	memcpy(generator, usual.der + usual.size - point_size, point_size);
 	struct key_forms of_usual = parse_forms(&usual), of_forged = parse_forms(&forged);
@@ -86,8 +97,10 @@ static void curve_with_the_point_as_its_generator_is_another_key(void)
 static struct encoding encode_as_pss(const EVP_PKEY *key, const char *digest, int salt_size)
 {
 	OSSL_PARAM *numbers = NULL, limits[] = {
-		OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_RSA_DIGEST, (char *)(uintptr_t)digest, 0),
-		OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_RSA_MGF1_DIGEST, (char *)(uintptr_t)digest, 0),
+		OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_RSA_DIGEST,
+		                                 (char *)(uintptr_t)digest, 0),
+		OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_RSA_MGF1_DIGEST,
+		                                 (char *)(uintptr_t)digest, 0),
 		OSSL_PARAM_construct_int(OSSL_PKEY_PARAM_RSA_PSS_SALTLEN, &salt_size),
 		OSSL_PARAM_END,
 	};
@@ -95,7 +108,8 @@ static struct encoding encode_as_pss(const EVP_PKEY *key, const char *digest, in
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "RSA-PSS", NULL);
 	CU_ASSERT_TRUE_FATAL(EVP_PKEY_todata(key, EVP_PKEY_PUBLIC_KEY, &numbers));
 	OSSL_PARAM *all = OSSL_PARAM_merge(numbers, digest ? limits : NULL);
-	CU_ASSERT_TRUE_FATAL(EVP_PKEY_fromdata_init(context) == 1 && EVP_PKEY_fromdata(context, &pss, EVP_PKEY_PUBLIC_KEY, all) == 1);
+	CU_ASSERT_TRUE_FATAL(EVP_PKEY_fromdata_init(context) == 1 &&
+	                     EVP_PKEY_fromdata(context, &pss, EVP_PKEY_PUBLIC_KEY, all) == 1);
 	struct encoding encoding = encode_key(pss);
 	OSSL_PARAM_free(all);
 	OSSL_PARAM_free(numbers);
@@ -104,16 +118,21 @@ static struct encoding encode_as_pss(const EVP_PKEY *key, const char *digest, in
 	return encoding;
 }
 
-/* The usual form of a 2048-bit key ends with its modulus, 257 bytes with the sign, and 5 bytes for the exponent 65537. */
-static struct encoding encode_by_hand(const struct encoding *usual, struct bytes parameters, size_t modulus_size, struct bytes exponent)
+/* The usual form of a 2048-bit key ends with its modulus, 257 bytes with the sign, and 5 bytes for
+ * the exponent 65537. */
+static struct encoding encode_by_hand(const struct encoding *usual, struct bytes parameters,
+                                      size_t modulus_size, struct bytes exponent)
 {
 	uint8_t space[DER_KEY_INFO_SIZE_MAX];
 	struct encoding encoding;
 	struct der_writer writer = { space, sizeof space, false };
 	der_prepend_bytes(&writer, exponent);
-	der_prepend_value(&writer, DER_INTEGER, (struct bytes){ usual->der + usual->size - 5 - modulus_size, modulus_size });
+	der_prepend_value(
+		&writer, DER_INTEGER,
+		(struct bytes){ usual->der + usual->size - 5 - modulus_size, modulus_size });
 	der_prepend_header(&writer, DER_SEQUENCE, sizeof space);
-	struct bytes info = der_write_key_info(encoding.der, (struct bytes){ RSA_ALGORITHM, 11 }, parameters, der_get_written(&writer, sizeof space));
+	struct bytes info = der_write_key_info(encoding.der, (struct bytes){ RSA_ALGORITHM, 11 },
+	                                       parameters, der_get_written(&writer, sizeof space));
 	memmove(encoding.der, info.data, info.size);
 	encoding.size = info.size;
 	return encoding;
@@ -129,13 +148,24 @@ static void rsa_identifiers_parameters_and_loose_der_are_one_key(void)
 	check_same_key(&usual, encode_as_pss(key, "SHA384", 48), true);
 	check_same_key(&usual, encode_as_pss(key, "SHA512", 64), true);
 	check_same_key(&usual, encode_as_pss(key, "SHA256", 21), false);
-	check_same_key(&usual, encode_by_hand(&usual, (struct bytes){ NULL, 0 }, 257, exponent), true);
-	check_same_key(&usual, encode_by_hand(&usual, (struct bytes){ "\x04\x01x", 3 }, 257, exponent), false);
+	check_same_key(&usual, encode_by_hand(&usual, (struct bytes){ NULL, 0 }, 257, exponent),
+	               true);
+	check_same_key(&usual,
+	               encode_by_hand(&usual, (struct bytes){ "\x04\x01x", 3 }, 257, exponent),
+	               false);
 	check_same_key(&usual, encode_by_hand(&usual, null, 256, exponent), false);
-	check_same_key(&usual, encode_by_hand(&usual, null, 257, (struct bytes){ "\x02\x04\x00\x01\x00\x01", 6 }), false);
-	check_same_key(&usual, encode_by_hand(&usual, null, 257, (struct bytes){ "\x02\x81\x03\x01\x00\x01", 6 }), false);
+	check_same_key(
+		&usual,
+		encode_by_hand(&usual, null, 257, (struct bytes){ "\x02\x04\x00\x01\x00\x01", 6 }),
+		false);
+	check_same_key(
+		&usual,
+		encode_by_hand(&usual, null, 257, (struct bytes){ "\x02\x81\x03\x01\x00\x01", 6 }),
+		false);
 
-	struct encoding forged = encode_by_hand(&usual, null, 257, (struct bytes){ "\x02\x01\x01", 3 }); /* with the exponent 1, signing takes no secret */
+	/* with the exponent 1, signing takes no secret */
+	struct encoding forged = encode_by_hand(&usual, null, 257,
+	                                        (struct bytes){ "\x02\x01\x01", 3 });
 	struct key_forms of_usual = parse_forms(&usual), of_forged = parse_forms(&forged);
 	CU_ASSERT_FALSE(key_forms_match(&of_usual, &of_forged));
 	EVP_PKEY_free(key);
@@ -160,12 +190,12 @@ static void key_of_an_unknown_type_has_only_its_written_form(void)
 	uint8_t written[SHA256_SIZE];
 	struct encoding unknown = { "\x30\x0b\x30\x05\x06\x03\x2a\x03\x04\x03\x02\x00\x01", 13 };
 	CHECK_EQUAL(parse_forms(&unknown).count, 1);
-	CU_ASSERT_FALSE(key_forms_parse((struct bytes){ unknown.der, unknown.size - 1 }, written, &forms));
+	CU_ASSERT_FALSE(
+		key_forms_parse((struct bytes){ unknown.der, unknown.size - 1 }, written, &forms));
 }
 
-TESTS("wire: key_forms",
-	SAY(ec_points_and_explicit_curves_are_one_key),
-	SAY(curve_with_the_point_as_its_generator_is_another_key),
-	SAY(rsa_identifiers_parameters_and_loose_der_are_one_key),
-	SAY(ed25519_with_an_unused_bit_is_the_same_key),
-	SAY(key_of_an_unknown_type_has_only_its_written_form))
+TESTS("wire: key_forms", SAY(ec_points_and_explicit_curves_are_one_key),
+      SAY(curve_with_the_point_as_its_generator_is_another_key),
+      SAY(rsa_identifiers_parameters_and_loose_der_are_one_key),
+      SAY(ed25519_with_an_unused_bit_is_the_same_key),
+      SAY(key_of_an_unknown_type_has_only_its_written_form))

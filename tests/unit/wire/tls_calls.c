@@ -12,13 +12,23 @@ static _Thread_local struct call_counts {
 #define WRAP(type, name, parameters, arguments, counting) \
 	type __real_##name parameters; \
 	type __wrap_##name parameters; \
-	type __wrap_##name parameters { counting; return __real_##name arguments; }
+	type __wrap_##name parameters \
+	{ \
+		counting; \
+		return __real_##name arguments; \
+	}
 
-WRAP(ssize_t, send, (int fd, const void *data, size_t size, int flags), (fd, data, size, flags), counts.sends++; counts.bytes_sent += size)
-WRAP(ssize_t, recv, (int fd, void *data, size_t size, int flags), (fd, data, size, flags), counts.receives++)
-WRAP(int, poll, (struct pollfd *fds, nfds_t count, int wait_ms), (fds, count, wait_ms), counts.others++)
-WRAP(int, setsockopt, (int fd, int level, int name, const void *value, socklen_t size), (fd, level, name, value, size), counts.others++)
-WRAP(int, getsockopt, (int fd, int level, int name, void *value, socklen_t *size), (fd, level, name, value, size), counts.others++)
+WRAP(ssize_t, send, (int fd, const void *data, size_t size, int flags), (fd, data, size, flags),
+     counts.sends++;
+     counts.bytes_sent += size)
+WRAP(ssize_t, recv, (int fd, void *data, size_t size, int flags), (fd, data, size, flags),
+     counts.receives++)
+WRAP(int, poll, (struct pollfd * fds, nfds_t count, int wait_ms), (fds, count, wait_ms),
+     counts.others++)
+WRAP(int, setsockopt, (int fd, int level, int name, const void *value, socklen_t size),
+     (fd, level, name, value, size), counts.others++)
+WRAP(int, getsockopt, (int fd, int level, int name, void *value, socklen_t *size),
+     (fd, level, name, value, size), counts.others++)
 
 /* The frame is in the socket before it is received, so no wait ends early. */
 static void pass_frame(struct channel *from, struct channel *to, size_t size, int64_t wait_ms)
@@ -26,9 +36,14 @@ static void pass_frame(struct channel *from, struct channel *to, size_t size, in
 	static const uint8_t data[16000];
 	struct frame frame;
 	short events;
-	CU_ASSERT_EQUAL_FATAL(channel_send(from, FRAME_REQUEST, data, size, deadline_in(PATIENCE_MS)), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(__real_poll(&(struct pollfd){ .fd = channel_fd(to), .events = POLLIN }, 1, PATIENCE_MS), 1);
-	CU_ASSERT_EQUAL_FATAL(channel_receive_frame(to, FRAME_SIZE_MAX, wait_ms, &frame, &events), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		channel_send(from, FRAME_REQUEST, data, size, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		__real_poll(&(struct pollfd){ .fd = channel_fd(to), .events = POLLIN }, 1,
+	                    PATIENCE_MS),
+		1);
+	CU_ASSERT_EQUAL_FATAL(channel_receive_frame(to, FRAME_SIZE_MAX, wait_ms, &frame, &events),
+	                      ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(events, 0);
 	CHECK_EQUAL(frame.size, size);
 	channel_release_frame(to);
@@ -50,7 +65,8 @@ static void frame_is_one_record_one_send_and_one_receive(void)
 		counts = (struct call_counts){ 0 };
 		exchange_frames(&pair, sizes[i], PATIENCE_MS);
 		CHECK_EQUAL(counts.sends, 2);
-		CHECK_EQUAL(counts.bytes_sent, 2 * (FRAME_HEADER_SIZE + sizes[i] + RECORD_OVERHEAD));
+		CHECK_EQUAL(counts.bytes_sent,
+		            2 * (FRAME_HEADER_SIZE + sizes[i] + RECORD_OVERHEAD));
 		CHECK_EQUAL(counts.receives, 2);
 		CHECK_EQUAL(counts.others, 0);
 	}
@@ -95,5 +111,6 @@ static void timeout_shrinks_at_once_and_grows_after_it_has_ended_a_wait(void)
 	pair_close(&pair);
 }
 
-TESTS("wire: tls_calls", SAY(frame_is_one_record_one_send_and_one_receive), SAY(alternating_timeouts_cost_no_system_call),
+TESTS("wire: tls_calls", SAY(frame_is_one_record_one_send_and_one_receive),
+      SAY(alternating_timeouts_cost_no_system_call),
       SAY(timeout_shrinks_at_once_and_grows_after_it_has_ended_a_wait))

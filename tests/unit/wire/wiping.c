@@ -1,5 +1,6 @@
-/* No copy of a secret stays behind in the memory of a channel, of OpenSSL, or of a message, a buffer or a list that was freed (docs/security.md).
- * The test sees each block that the product's code or OpenSSL frees. */
+/* No copy of a secret stays behind in the memory of a channel, of OpenSSL, or of a message, a
+ * buffer or a list that was freed (docs/security.md). The test sees each block that the product's
+ * code or OpenSSL frees. */
 #include "base/secret.h"
 #include "tests/unit/wire/pair.h"
 #include "wire/encoding/attributes.h"
@@ -148,18 +149,21 @@ static void check_pair_is_wiped(const struct pair *pair)
 	check_nothing_was_freed_with_the_pin();
 }
 
-/* One thread sends and receives in turns, so that the frame may be larger than the socket's buffer. */
+/* One thread sends and receives in turns, so that the frame may be larger than the socket's
+ * buffer. */
 static bool pass_bytes(struct pair *pair, struct frame *frame)
 {
 	short events;
 	CU_ASSERT_EQUAL_FATAL(channel_send_on(pair->a, &events), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(channel_receive_frame(pair->b, FRAME_SIZE_MAX, 0, frame, &events), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_receive_frame(pair->b, FRAME_SIZE_MAX, 0, frame, &events),
+	                      ERR_OK);
 	return !events;
 }
 
 static void check_frames_are_wiped(struct pair *pair)
 {
-	static const size_t sizes[] = { PIN_SIZE, INBOX_SIZE - 16, INBOX_SIZE + 1, 100u << 10, MESSAGE_SIZE_MAX };
+	static const size_t sizes[] = { PIN_SIZE, INBOX_SIZE - 16, INBOX_SIZE + 1, 100u << 10,
+		                        MESSAGE_SIZE_MAX };
 	for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
 		struct frame frame;
 		Craton__Login login = CRATON__LOGIN__INIT;
@@ -190,7 +194,8 @@ static void frames_over_tls_are_wiped_on_both_ends_and_in_openssl(void)
 
 static void send_pins(struct channel *channel, size_t size)
 {
-	CU_ASSERT_EQUAL_FATAL(channel_send(channel, FRAME_REQUEST, pins, size, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(
+		channel_send(channel, FRAME_REQUEST, pins, size, deadline_in(PATIENCE_MS)), ERR_OK);
 }
 
 /* The second frame begins at the end of the inbox and is moved to its start. */
@@ -202,7 +207,10 @@ static void frame_that_was_moved_within_the_inbox_is_wiped(void)
 	send_pins(pair.a, 1000);
 	for (int i = 0; i < 2; i++) {
 		struct frame frame;
-		CU_ASSERT_EQUAL_FATAL(channel_await_frame(pair.b, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS), PATIENCE_MS, &frame), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(channel_await_frame(pair.b, FRAME_SIZE_MAX,
+		                                          deadline_in(PATIENCE_MS), PATIENCE_MS,
+		                                          &frame),
+		                      ERR_OK);
 		channel_release_frame(pair.b);
 	}
 	check_pair_is_wiped(&pair);
@@ -231,7 +239,9 @@ static void frame_that_could_not_be_sent_is_wiped(void)
 	struct pair pair;
 	pair_open_unix(&pair);
 	channel_interrupt(pair.a);
-	CU_ASSERT_EQUAL(channel_send(pair.a, FRAME_REQUEST, pins, PIN_SIZE, deadline_in(PATIENCE_MS)), ERR_CLOSED);
+	CU_ASSERT_EQUAL(
+		channel_send(pair.a, FRAME_REQUEST, pins, PIN_SIZE, deadline_in(PATIENCE_MS)),
+		ERR_CLOSED);
 	check_pair_is_wiped(&pair);
 	pair_close(&pair);
 }
@@ -248,7 +258,9 @@ static void request_is_wiped_in_the_channel_and_when_it_is_freed(void)
 	sent.login = &login;
 	pair_open_unix(&pair);
 	CU_ASSERT_EQUAL(call_send_request(pair.a, &sent), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(call_receive(pair.b, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS), PATIENCE_MS, &received), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(call_receive(pair.b, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS),
+	                                   PATIENCE_MS, &received),
+	                      ERR_OK);
 	watched = received->login->pin.data;
 	request_free(received);
 	CU_ASSERT_PTR_NULL(watched);
@@ -267,7 +279,8 @@ static void reply_is_wiped_in_the_channel_and_when_it_is_freed(void)
 	sent.crypt = &crypt;
 	pair_open_unix(&pair);
 	CU_ASSERT_EQUAL(call_answer(pair.b, &sent, deadline_in(PATIENCE_MS)), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(call(pair.a, &request, PATIENCE_MS, DEADLINE_NEVER, &received), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(call(pair.a, &request, PATIENCE_MS, DEADLINE_NEVER, &received),
+	                      ERR_OK);
 	watched = received->crypt->data.data;
 	reply_free(received);
 	CU_ASSERT_PTR_NULL(watched);
@@ -282,8 +295,12 @@ static void malformed_request_is_wiped(void)
 	struct pair pair;
 	Craton__Request *received = NULL;
 	pair_open_unix(&pair);
-	CU_ASSERT_EQUAL(channel_send(pair.a, FRAME_REQUEST, packed, sizeof packed - 1, deadline_in(PATIENCE_MS)), ERR_OK);
-	CU_ASSERT_EQUAL(call_receive(pair.b, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS), PATIENCE_MS, &received), ERR_MALFORMED);
+	CU_ASSERT_EQUAL(channel_send(pair.a, FRAME_REQUEST, packed, sizeof packed - 1,
+	                             deadline_in(PATIENCE_MS)),
+	                ERR_OK);
+	CU_ASSERT_EQUAL(call_receive(pair.b, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS), PATIENCE_MS,
+	                             &received),
+	                ERR_MALFORMED);
 	check_pair_is_wiped(&pair);
 	pair_close(&pair);
 }
@@ -336,14 +353,13 @@ static void observe_openssl(void)
 }
 
 TESTS_WITH("wire: wiping", observe_openssl, NULL,
-	SAY(frames_over_a_unix_socket_are_wiped_on_both_ends),
-	SAY(frames_over_tls_are_wiped_on_both_ends_and_in_openssl),
-	SAY(frame_that_was_moved_within_the_inbox_is_wiped),
-	SAY(closing_wipes_frames_that_were_not_released_or_sent),
-	SAY(frame_that_could_not_be_sent_is_wiped),
-	SAY(request_is_wiped_in_the_channel_and_when_it_is_freed),
-	SAY(reply_is_wiped_in_the_channel_and_when_it_is_freed),
-	SAY(malformed_request_is_wiped),
-	SAY(buffer_is_wiped_when_it_grows_shrinks_and_ends),
-	SAY(attribute_is_wiped_when_it_is_replaced_removed_or_freed),
-	SAY(secret_is_locked_kept_from_core_dumps_and_wiped))
+           SAY(frames_over_a_unix_socket_are_wiped_on_both_ends),
+           SAY(frames_over_tls_are_wiped_on_both_ends_and_in_openssl),
+           SAY(frame_that_was_moved_within_the_inbox_is_wiped),
+           SAY(closing_wipes_frames_that_were_not_released_or_sent),
+           SAY(frame_that_could_not_be_sent_is_wiped),
+           SAY(request_is_wiped_in_the_channel_and_when_it_is_freed),
+           SAY(reply_is_wiped_in_the_channel_and_when_it_is_freed), SAY(malformed_request_is_wiped),
+           SAY(buffer_is_wiped_when_it_grows_shrinks_and_ends),
+           SAY(attribute_is_wiped_when_it_is_replaced_removed_or_freed),
+           SAY(secret_is_locked_kept_from_core_dumps_and_wiped))
