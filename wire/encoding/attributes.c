@@ -2,7 +2,7 @@
 #include "base/array.h"
 #include "base/secret.h"
 #include "wire/encoding/bytes.h"
-#include "wire/transport/call.h"
+#include "wire/transport/unpacking.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* A request and its reply over one channel. */
 #pragma once
 #include "wire/transport/channel.h"
-#include "wire/craton.pb-c.h"
+#include "wire/transport/unpacking.h"
 
 /* Sends Hello. The reply, which may be a refusal (call_judge_hello), is the caller's:
  * reply_free. */
@@ -45,15 +45,3 @@ enum err call_judge_hello(const Craton__Reply *reply);
 enum err call_receive(struct channel *channel, size_t size_max, deadline_ms idle, int64_t rest_ms,
                       Craton__Request **out);
 enum err call_answer(struct channel *channel, const Craton__Reply *reply, deadline_ms deadline);
-/* Wipe the message before freeing it, because it may contain PINs and plaintext. Accept NULL. */
-void request_free(Craton__Request *request);
-void reply_free(Craton__Reply *reply);
-/* Unpacks a message from another process. NULL if it is malformed, or would need far more memory
- * than its size justifies. The caller frees it with protobuf-c's free_unpacked and unpack_wiping,
- * or NULL instead of unpack_wiping if nothing in the message is secret. */
-ProtobufCMessage *unpack(const ProtobufCMessageDescriptor *descriptor, const void *data,
-                         size_t size);
-extern ProtobufCAllocator unpack_wiping;
-/* Unpack the message of a frame, for fuzzers and tests. NULL if it is malformed. */
-Craton__Request *request_unpack(const void *data, size_t size);
-Craton__Reply *reply_unpack(const void *data, size_t size);

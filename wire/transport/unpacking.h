@@ -2,7 +2,7 @@
  * hundred bytes of memory. */
 #pragma once
 #include "base/err.h"
-#include <protobuf-c/protobuf-c.h>
+#include "wire/craton.pb-c.h"
 #include <stdbool.h>
 
 struct unpacking {
@@ -15,3 +15,16 @@ struct unpacking {
 void unpacking_begin(struct unpacking *unpacking, size_t limit); /* bytes */
 /* Why *__unpack gave NULL: ERR_NO_MEMORY or ERR_MALFORMED. */
 enum err unpacking_failure(const struct unpacking *unpacking);
+
+/* Wipe the message before freeing it, because it may contain PINs and plaintext. Accept NULL. */
+void request_free(Craton__Request *request);
+void reply_free(Craton__Reply *reply);
+/* Unpacks a message from another process. NULL if it is malformed, or would need far more memory
+ * than its size justifies. The caller frees it with protobuf-c's free_unpacked and unpack_wiping,
+ * or NULL instead of unpack_wiping if nothing in the message is secret. */
+ProtobufCMessage *unpack(const ProtobufCMessageDescriptor *descriptor, const void *data,
+                         size_t size);
+extern ProtobufCAllocator unpack_wiping;
+/* Unpack the message of a frame, for fuzzers and tests. NULL if it is malformed. */
+Craton__Request *request_unpack(const void *data, size_t size);
+Craton__Reply *reply_unpack(const void *data, size_t size);
