@@ -5,15 +5,7 @@
 #include "client/member_status.h"
 #include <limits.h>
 
-extern const struct option command_options[];
-extern const struct option_text command_option_texts[];
-extern const struct command commands[];
-extern const struct command_group command_groups[];
-extern const struct command_choice command_choices[];
-
 enum { COMMAND_OK = 0, COMMAND_FAILED = 1, COMMAND_USAGE = 2 }; /* exit statuses */
-
-int command_main(int argc, char **argv);
 
 /* For a command that has failed: one line on stderr; COMMAND_FAILED. */
 int command_failed(const struct complaint *complaint);

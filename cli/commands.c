@@ -1,5 +1,5 @@
 /* What `craton` can do. Completion shows a summary up to its first semicolon. */
-#include "cli/command.h"
+#include "cli/program.h"
 
 #define DESCRIBE_FLAG(field, name, summary) \
 	{ name, NULL, offsetof(struct options, field), summary, false },

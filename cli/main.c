@@ -1,5 +1,5 @@
 #include "base/log/log.h"
-#include "cli/command.h"
+#include "cli/program.h"
 
 int main(int argc, char **argv)
 {

@@ -1,5 +1,5 @@
 cli_sources = files(
-  'cluster.c', 'command.c', 'commands.c', 'print.c', 'status.c',
+  'cluster.c', 'command.c', 'commands.c', 'print.c', 'program.c', 'status.c',
   'approval/approve.c', 'approval/approver.c',
   'audit/check.c', 'audit/export.c', 'audit/flush.c', 'audit/head.c', 'audit/line.c', 'audit/line_parse.c', 'audit/list.c', 'audit/reader.c',
   'audit/selection.c', 'audit/session.c', 'audit/target.c', 'audit/text.c', 'audit/times.c', 'audit/verify.c',

@@ -2,7 +2,7 @@
 #include "backup/file.h"
 #include "cli/backup/backup_file.h"
 #include "cli/backup/backup_folder.h"
-#include "cli/command.h"
+#include "cli/program.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"

@@ -1,5 +1,5 @@
 /* The client's settings and the commands, as their manual has them. It runs in the top of the source tree. */
-#include "cli/command.h"
+#include "cli/program.h"
 #include "tests/check.h"
 #include "tests/support/manual.h"
 #include "wire/client_config.h"

@@ -1,6 +1,6 @@
 #include "tests/unit/cli/runner.h"
 #include "base/file.h"
-#include "cli/command.h"
+#include "cli/program.h"
 #include "tests/check.h"
 #include <fcntl.h>
 #include <ftw.h>
