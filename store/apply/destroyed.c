@@ -329,10 +329,3 @@ static enum err apply_undelete(struct directory *directory, const Craton__Event 
 }
 
 const struct event_kind event_undelete = { apply_undelete, NULL, NULL, EVENT_MAY_REVOKE };
-
-bool undelete_is_well_formed(const Craton__Undelete *undelete)
-{
-	return undelete->n_numbers > 0 &&
-	       undelete->n_numbers <= (undelete->is_slot ? 1 : UNDELETE_NUMBERS_MAX) &&
-	       slot_label_ok(undelete->label);
-}

@@ -172,3 +172,10 @@ enum err destroyed_count_shelved(struct database *database, uint64_t *count)
 	*count = slots.results[1];
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
+
+bool undelete_is_well_formed(const Craton__Undelete *undelete)
+{
+	return undelete->n_numbers > 0 &&
+	       undelete->n_numbers <= (undelete->is_slot ? 1 : UNDELETE_NUMBERS_MAX) &&
+	       slot_label_ok(undelete->label);
+}
