@@ -7,20 +7,6 @@
 #include <string.h>
 
 /* ISO 6429's: below a space, DEL, and the second row, which UTF-8 writes 0xc2 0x80 to 0xc2 0x9f. */
-static bool is_control(const unsigned char *at)
-{
-	return *at < ' ' || *at == 0x7f || (*at == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0);
-}
-
-/* Events are judged by the length alone, as they always were. */
-bool slot_label_ok(const char *label)
-{
-	for (const unsigned char *at = (const unsigned char *)label; *at; at++)
-		if (is_control(at))
-			return false;
-	return strlen(label) <= SLOT_LABEL_SIZE_MAX;
-}
-
 static bool pin_makes_sense(const Craton__PinVerifier *pin)
 {
 	struct pin_record shape;

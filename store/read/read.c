@@ -183,3 +183,17 @@ enum err directory_digest(struct directory *directory, uint8_t digest[DIRECTORY_
 	readers_return(directory->readers, reader);
 	return err;
 }
+
+static bool is_control(const unsigned char *at)
+{
+	return *at < ' ' || *at == 0x7f || (*at == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0);
+}
+
+/* Events are judged by the length alone, as they always were. */
+bool slot_label_ok(const char *label)
+{
+	for (const unsigned char *at = (const unsigned char *)label; *at; at++)
+		if (is_control(at))
+			return false;
+	return strlen(label) <= SLOT_LABEL_SIZE_MAX;
+}

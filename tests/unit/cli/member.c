@@ -1,6 +1,7 @@
 /* `craton member` against a cluster of two nodes that share a record of one member, d. */
 #include "base/file.h"
 #include "cli/member/member.h"
+#include "cli/program.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"

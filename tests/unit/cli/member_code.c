@@ -2,6 +2,7 @@
 #include "base/file.h"
 #include "base/crypto/join_code.h"
 #include "cli/member/member.h"
+#include "cli/program.h"
 #include "pki/authority.h"
 #include "pki/csr.h"
 #include "tests/check.h"
