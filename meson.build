@@ -45,20 +45,25 @@ softhsm = run_command('sh', '-c',
   'for f in /usr/lib/softhsm/libsofthsm2.so /usr/lib/*/softhsm/libsofthsm2.so; do test -e "$f" && echo "$f" && exit 0; done; echo /usr/lib/softhsm/libsofthsm2.so',
   check: true).stdout().strip()
 
-# Each room is a static library of its own and names the rooms it may call, so that a call
-# upward does not link. docs/architecture.md has the picture.
-foreach room : ['base', 'keys', 'loader', 'wire', 'audit', 'pki', 'status', 'client', 'backup', 'raft', 'store', 'backend', 'node', 'ha', 'pkcs11', 'cli', 'kmip']
-  if fs.exists(room / 'meson.build')
-    subdir(room)
-  endif
+# Each module is a static library that names the modules it may call, so that a call upward does not
+# link. A module comes after all that it calls. docs/architecture.md has the picture.
+foreach module : [
+  'common/base', 'common/messages', 'common/cryptoki', 'common/wire',
+  'common/audit', 'common/pki', 'common/status', 'common/backup',
+  'raft', 'store', 'backend', 'node',
+  'ha', 'pkcs11',
+  'tools/keys', 'tools/loader', 'tools/admin',
+  'tools/setup', 'tools/commands', 'tools/cli', 'tools/kmip',
+]
+  subdir(module)
 endforeach
 
 # The programs, declared here so that they land at the top of the build folder.
 # (each: cratond, craton, craton-kmip, libcraton-pkcs11.so)
-cratond = executable('cratond', cratond_main, dependencies: node_dep, include_directories: top,
+cratond = executable('cratond', 'tools/commands/main.c', dependencies: node_dep, include_directories: top,
   c_args: escaped_output, install: true, install_dir: get_option('sbindir'))
-craton = executable('craton', 'cli/main.c', dependencies: cli_dep, include_directories: top, install: true)
-craton_kmip = executable('craton-kmip', 'kmip/main.c', dependencies: kmip_dep, include_directories: top,
+craton = executable('craton', 'tools/cli/main.c', dependencies: cli_dep, include_directories: top, install: true)
+craton_kmip = executable('craton-kmip', 'tools/kmip/main.c', dependencies: kmip_dep, include_directories: top,
   c_args: escaped_output, install: true, install_dir: get_option('sbindir'))
 # What an application loads. It stays mapped once loaded (nodelete): an application may call dlclose without
 # C_Finalize while another of its threads, or the one that probes lost members, is inside. Its function lists hold its own
@@ -73,9 +78,9 @@ craton_pkcs11 = shared_library('craton-pkcs11', link_whole: pkcs11_lib, dependen
   link_args: pkcs11_link_args, link_depends: pkcs11_map, install: not get_option('portable'), install_dir: get_option('libdir') / 'pkcs11')
 
 # Everything below uses the programs.
-subdir('integrations/mariadb')
+subdir('tools/mariadb')
 subdir('packaging')
-subdir('bench')
+subdir('scripts/benchmarks')
 if get_option('tests')
   subdir('tests')
 endif

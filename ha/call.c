@@ -1,6 +1,6 @@
 #include "ha/call.h"
-#include "wire/cryptoki.h"
-#include "wire/transport/call.h"
+#include "common/cryptoki/cryptoki.h"
+#include "common/wire/transport/call.h"
 #include <assert.h>
 #include <stddef.h>
 #include <string.h>

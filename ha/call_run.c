@@ -1,10 +1,10 @@
 /* One call as it runs: sends, waits and receives as call_next decides. */
 #include "ha/call.h"
-#include "base/log/report.h"
-#include "base/secret.h"
+#include "common/base/log/report.h"
+#include "common/base/secret.h"
 #include "ha/settings/settings_file.h"
-#include "wire/transport/call.h"
-#include "wire/cryptoki.h"
+#include "common/wire/transport/call.h"
+#include "common/cryptoki/cryptoki.h"
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 /* The choice of the cluster, before a process sends its first request: a census of the members
- * (wire/transport/census.h). The choice lasts as long as the group.
+ * (common/wire/transport/census.h). The choice lasts as long as the group.
  *
  * The connections are made in parallel and go into the pools, where the first calls find them.
  * Those calls would have made them one after the other. */
 #include "ha/group_private.h"
-#include "wire/transport/call.h"
-#include "wire/transport/census.h"
+#include "common/wire/transport/call.h"
+#include "common/wire/transport/census.h"
 #include <poll.h>
 
 #define EARLY_REQUESTS 32 /* most programs that run for one operation send fewer */

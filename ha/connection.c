@@ -1,6 +1,6 @@
 #include "ha/connection_private.h"
-#include "base/log/report.h"
-#include "wire/transport/revoked_keys.h"
+#include "common/base/log/report.h"
+#include "common/wire/transport/revoked_keys.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>

@@ -2,7 +2,7 @@
  * between calls. */
 #pragma once
 #include "ha/member.h"
-#include "wire/client_config.h"
+#include "common/wire/client_config.h"
 
 /* Copies what it needs; `tls` (NULL for a Unix socket) must outlive the member. Opens no connection
  * yet. Threads: to look up the host's name. NULL without memory. */

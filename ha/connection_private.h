@@ -2,7 +2,7 @@
 #pragma once
 #include "ha/connection.h"
 #include "ha/endpoints.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <pthread.h>
 #include <stdatomic.h>
 

@@ -1,6 +1,6 @@
 #include "ha/group_private.h"
 #include "ha/settings/settings_file.h"
-#include "base/wait.h"
+#include "common/base/wait.h"
 #include <assert.h>
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #pragma once
 #include "ha/member.h"
 #include "ha/request.h"
-#include "wire/client_config.h"
+#include "common/wire/client_config.h"
 #include <stddef.h>
 
 struct group;

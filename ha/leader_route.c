@@ -1,5 +1,5 @@
 #include "ha/call.h"
-#include "wire/requests.h"
+#include "common/wire/requests.h"
 
 uint64_t leader_route_classify(const Craton__Request *request)
 {

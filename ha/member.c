@@ -1,6 +1,6 @@
 #include "ha/group_private.h"
 #include "ha/demand.h"
-#include "base/log/report.h"
+#include "common/base/log/report.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -2,12 +2,12 @@
  * real one, reached over sockets, is made by ha/connection.h; tests have others behind the same
  * functions. */
 #pragma once
-#include "base/clock.h"
-#include "base/err.h"
+#include "common/base/clock.h"
+#include "common/base/err.h"
 #include "ha/distance.h"
 #include "ha/window.h"
-#include "wire/transport/address.h"
-#include "wire/craton.pb-c.h"
+#include "common/wire/transport/address.h"
+#include "common/messages/craton.pb-c.h"
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>

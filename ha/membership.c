@@ -1,11 +1,11 @@
 #include "ha/membership.h"
-#include "base/routine.h"
-#include "base/thread_name.h"
+#include "common/base/routine.h"
+#include "common/base/thread_name.h"
 #include "ha/connection.h"
 #include "ha/group_private.h"
 #include "ha/settings/settings_file.h"
-#include "base/log/log.h"
-#include "wire/transport/call.h"
+#include "common/base/log/log.h"
+#include "common/wire/transport/call.h"
 #include <string.h>
 
 #define ASK_PAUSE_MS 1000  /* between two changes; and a process that ends sooner asks nothing */

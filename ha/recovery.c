@@ -1,8 +1,8 @@
 /* Probes of lost and suspect members, all that are due side by side: one that swallows what is sent to it delays no other. */
-#include "base/routine.h"
-#include "base/thread_name.h"
+#include "common/base/routine.h"
+#include "common/base/thread_name.h"
 #include "ha/group_private.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <limits.h>
 #include <poll.h>
 

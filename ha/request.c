@@ -1,7 +1,7 @@
 #include "ha/request.h"
-#include "wire/encoding/kmip_head.h"
-#include "base/array.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/kmip_head.h"
+#include "common/base/array.h"
+#include "common/cryptoki/cryptoki.h"
 #include <assert.h>
 #include <stddef.h>
 

@@ -1,10 +1,10 @@
 /* What is sent to the cluster, and the two tables that failover rests on: what kind of request it
  * is, and what a node's refusal means. */
 #pragma once
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "ha/cache/objects.h"
-#include "wire/requests.h"
-#include "wire/transport/tls.h"
+#include "common/wire/requests.h"
+#include "common/wire/transport/tls.h"
 #include <stdbool.h>
 
 struct member;

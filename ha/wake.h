@@ -1,6 +1,6 @@
 /* Wakes the threads of the library in the application's process. */
 #pragma once
-#include "wire/transport/descriptors.h"
+#include "common/wire/transport/descriptors.h"
 
 /* Wakes a thread that waits in poll. The application may close the descriptors at any time:
  * wake_open then opens new ones, and a thread that is polling the old ones wakes up. Callers hold

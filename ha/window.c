@@ -1,5 +1,5 @@
 #include "ha/group_private.h"
-#include "base/wait.h"
+#include "common/base/wait.h"
 #include <semaphore.h>
 
 #define SCORE_MAX 16

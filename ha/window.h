@@ -12,7 +12,7 @@
  *
  * The group's lock is held in every function but window_wake. */
 #pragma once
-#include "wire/craton.pb-c.h"
+#include "common/messages/craton.pb-c.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

@@ -2,7 +2,7 @@
 #pragma once
 #include "node/config/config.h"
 #include "store/slot_access.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 
 /* Client and admin certificates, and on the Unix socket root, the daemon's own user and those in [listen] users. Other nodes'
  * certificates are for consensus alone. */

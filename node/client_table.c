@@ -1,8 +1,8 @@
 #include "node/client_table.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/log/reminder.h"
-#include "base/routine.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
+#include "common/base/routine.h"
 #include "node/message.h"
 #include <errno.h>
 #include <pthread.h>

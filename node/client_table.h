@@ -6,8 +6,8 @@
  * or damaged file costs only the history. All functions are for any thread, and accept NULL for the
  * table. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "wire/transport/peer_certificate.h"
+#include "common/base/crypto/digest.h"
+#include "common/wire/transport/peer_certificate.h"
 
 /* clients; a further one replaces the client that has been disconnected longest */
 #define CLIENT_TABLE_MAX 4096

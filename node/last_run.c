@@ -1,9 +1,9 @@
 #include "node/last_run.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/path.h"
-#include "base/state/state_record.h"
-#include "base/text/format.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
+#include "common/base/state/state_record.h"
+#include "common/base/text/format.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

@@ -32,8 +32,8 @@
  *   seal <the first 16 bytes of an HMAC-SHA256 under the cluster secret, in hex> */
 #pragma once
 #include "backend/token/records.h"
-#include "base/err.h"
-#include "base/secret.h"
+#include "common/base/err.h"
+#include "common/base/secret.h"
 #include <stdbool.h>
 
 struct last_run;

@@ -1,8 +1,8 @@
 #include "node/left_behind.h"
-#include "base/terminal/advice.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/path.h"
+#include "common/base/terminal/advice.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
 #include "store/transfer/refounding.h"
 #include <inttypes.h>
 #include <stdio.h>

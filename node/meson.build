@@ -1,10 +1,10 @@
 # Parts, each a library that names the parts it may call; tests/unit/node links each whole with those alone, so another call does not link.
 #
-#	commands → daemon → server → crypt → object, login → request → health → agreement → state
-#	                           → admin                           → rules
-#	                  → monitor → admin → backup → reconcile → health
-#	                              admin → enrol → health, config
-#	                  → config → state
+#	daemon → server → crypt → object, login → request → health → agreement → state
+#	                → admin                           → rules
+#	       → monitor → admin → backup → reconcile → health
+#	                   admin → enrol → health, config
+#	       → config → state
 #	health → pin → state
 #	request → usage → state
 
@@ -55,9 +55,3 @@ subdir('server')
 
 # Start and stop.
 subdir('daemon')
-subdir('setup')
-# The commands of cratond.
-subdir('commands')
-
-# The program itself is declared at the top, so that it lands at the top of the build folder.
-cratond_main = files('commands/main.c')

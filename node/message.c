@@ -1,5 +1,5 @@
 #include "node/message.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* Parts of the messages that the node builds. A new part belongs to its parent at once, so a
  * message that is left unfinished is freed like any other. */
 #pragma once
-#include "wire/craton.pb-c.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/craton.pb-c.h"
+#include "common/messages/bytes.h"
 
 /* Each returns the new, empty message. NULL without memory: nothing has changed. */
 

@@ -3,14 +3,14 @@
 #pragma once
 #include "backend/key/use/preinit.h"
 #include "backend/survey/cache.h"
-#include "base/log/reminder.h"
-#include "base/state/state_folder.h"
+#include "common/base/log/reminder.h"
+#include "common/base/state/state_folder.h"
 #include "node/config/config.h"
 #include "node/counters.h"
 #include "node/request_stats.h"
 #include "node/space.h"
 #include "raft/consensus.h"
-#include "status/vitals.h"
+#include "common/status/vitals.h"
 #include "store/directory.h"
 
 /* What a member that is out of contact with the majority does with keys that exist. */

@@ -1,7 +1,7 @@
 /* A node's secrets: the cluster's secret and the token's PIN. */
 #include "node/node_secrets.h"
-#include "base/secret_text.h"
-#include "base/text/format.h"
+#include "common/base/secret_text.h"
+#include "common/base/text/format.h"
 #include <fnmatch.h>
 #include <libgen.h>
 #include <stdio.h>

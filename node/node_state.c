@@ -1,5 +1,5 @@
 /* What the node is to others: its life, and what its token is, as one. */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/node.h"
 #include <signal.h>
 #include <unistd.h>

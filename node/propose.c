@@ -1,7 +1,7 @@
 #include "node/propose.h"
 #include "store/audit.h"
 #include "store/size.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "node/request_stats.h"
-#include "keys/interface.h"
+#include "tools/keys/interface.h"
 #include "backend/token/answer.h"
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include <stdio.h>
 
 /* An error's key: the CK_RV in the low 32 bits, then the fault, then the kind. */

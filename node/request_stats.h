@@ -2,8 +2,8 @@
  * and how long they took. All zeros is a valid beginning. Any thread records and reads, without a
  * lock. */
 #pragma once
-#include "wire/requests.h"
-#include "wire/transport/call.h"
+#include "common/wire/requests.h"
+#include "common/wire/transport/call.h"
 #include <stdatomic.h>
 
 enum stats_result {

@@ -1,5 +1,5 @@
 #include "node/restart.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/signals.h"
 #include <errno.h>
 #include <linux/close_range.h>

@@ -1,6 +1,6 @@
 #include "node/space.h"
-#include "base/state/disk_budget.h"
-#include "base/wait.h"
+#include "common/base/state/disk_budget.h"
+#include "common/base/wait.h"
 #include "node/node.h"
 #include "store/size.h"
 #include <stdio.h>

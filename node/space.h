@@ -1,9 +1,9 @@
 /* The limit of the directory's size: the lowest of the voters' disk budgets
- * (base/state/disk_budget.h). Every change that stores an object reserves its bytes here before it
- * is proposed. All functions are for any thread. */
+ * (common/base/state/disk_budget.h). Every change that stores an object reserves its bytes here
+ * before it is proposed. All functions are for any thread. */
 #pragma once
-#include "base/clock.h"
-#include "base/err.h"
+#include "common/base/clock.h"
+#include "common/base/err.h"
 #include "raft/types/node.h"
 #include <pthread.h>
 

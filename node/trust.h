@@ -2,7 +2,7 @@
  * its connection is open, another node's, and its own. */
 #pragma once
 #include "node/node.h"
-#include "wire/transport/peer_certificate.h"
+#include "common/wire/transport/peer_certificate.h"
 
 /* The state under which a client's certificate was last accepted. Each thread that checks has its
  * own. */

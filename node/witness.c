@@ -1,5 +1,5 @@
 #include "node/witness.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "store/level.h"
 #include "store/members.h"
 #include "store/old_tickets.h"

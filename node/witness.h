@@ -10,6 +10,6 @@ enum err witness_check_cluster(struct node *node, struct complaint *complaint);
 /* ERR_CONFIG if [node] witness disagrees with this node's record in the directory. */
 enum err witness_check_settings(struct node *node, struct complaint *complaint);
 
-/* A routine (base/routine.h) of the node. A witness may be elected, since its log may be the only
- * complete one. It then hands leadership to a voter that would take it. */
+/* A routine (common/base/routine.h) of the node. A witness may be elected, since its log may be the
+ * only complete one. It then hands leadership to a voter that would take it. */
 int64_t witness_take_turn(void *context);

@@ -48,16 +48,16 @@ if is_system_prefix
 endif
 
 foreach manual : ['craton.1', 'craton.conf.5', 'craton-kmip.8', 'cratond.8', 'cratond.conf.5']
-  install_man('../man' / manual)
+  install_man('man' / manual)
 endforeach
-# The same layout as in the sources, so that the links between the pages work.
+# The same layout as in the sources, so that the links between the pages work. adapt-links corrects the others.
 doc_folder = get_option('datadir') / 'doc/craton'
 install_data('../README.md', '../CHANGELOG.md', '../SECURITY.md', install_dir: doc_folder)
 install_subdir('../docs', install_dir: doc_folder)
-install_subdir('../examples', install_dir: doc_folder)
+install_subdir('../deploy/examples', install_dir: doc_folder)
 # Minimal systems leave out share/doc, and docs/install.md needs this script.
-install_data('../examples/make-certificates', install_dir: get_option('datadir') / 'craton')
-install_subdir('../monitoring', install_dir: get_option('datadir') / 'craton')
+install_data('../deploy/examples/make-certificates', install_dir: get_option('datadir') / 'craton')
+install_subdir('../deploy/monitoring', install_dir: get_option('datadir') / 'craton')
 meson.add_install_script('sh', '-c', 'exec "$0" "$DESTDIR$1"', meson.current_source_dir() / 'adapt-links', get_option('prefix') / doc_folder)
 
 # Debian's zsh reads site-functions only below /usr/local.

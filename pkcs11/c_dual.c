@@ -4,7 +4,7 @@
  * too, because it has already processed the part. */
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/request.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* General-purpose functions (PKCS#11 2.40, 5.4; 3.0, 5.4), function lists and interfaces. The lists of all versions point to
  * the same functions. */
 #include "pkcs11/operation/operations.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "pkcs11/c_vendor.h"
 #include "pkcs11/session/gate.h"
 #include "pkcs11/session/request.h"

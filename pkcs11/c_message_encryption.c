@@ -5,7 +5,7 @@
 #include "pkcs11/operation/message.h"
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include <stdlib.h>
 #include <string.h>
 

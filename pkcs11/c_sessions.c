@@ -1,7 +1,7 @@
 /* Session management (PKCS#11 2.40 and 3.0, 5.6): functions that take a session, except C_Login and
  * C_Logout (c_login.c). */
 #include "pkcs11/operation/operations.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "pkcs11/session/gate.h"
 
 CK_RV C_CloseSession(CK_SESSION_HANDLE session)

@@ -1,6 +1,6 @@
 #include "pkcs11/c_vendor.h"
 #include "pkcs11/session/request.h"
-#include "wire/transport/tls.h"
+#include "common/wire/transport/tls.h"
 
 static void raise_barrier_index(struct library *library, uint64_t index)
 {

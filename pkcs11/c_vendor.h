@@ -1,7 +1,7 @@
-/* The functions of the vendor interface (keys/interface.h). */
+/* The functions of the vendor interface (tools/keys/interface.h). */
 #pragma once
-#include "keys/interface.h"
-#include "wire/cryptoki.h"
+#include "tools/keys/interface.h"
+#include "common/cryptoki/cryptoki.h"
 
 /* In c_login.c. */
 __attribute__((visibility("hidden"))) CK_RV vendor_check_pin(CK_SESSION_HANDLE handle,

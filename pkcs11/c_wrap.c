@@ -2,10 +2,10 @@
  * a token can tell how long the wrapped key is. So a length query wraps the key, and the session
  * keeps the reply for the next call. */
 #include "pkcs11/operation/message.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,8 +1,8 @@
-#include "base/thread_name.h"
+#include "common/base/thread_name.h"
 #include "raft/consensus_private.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/wait.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/wait.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,14 +6,14 @@
  * An entry's data is wrapped here with request id, leader's wall clock and SHA-256
  * (driver/envelope.h). At most ENTRY_SIZE_MAX bytes, checked before memory is taken. */
 #pragma once
-#include "base/clock.h"
-#include "base/err.h"
-#include "base/id.h"
-#include "base/secret.h"
-#include "base/state/state_folder.h"
+#include "common/base/clock.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
+#include "common/base/secret.h"
+#include "common/base/state/state_folder.h"
 #include "raft/types/machine.h"
 #include "raft/types/node.h"
-#include "wire/transport/tls.h"
+#include "common/wire/transport/tls.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

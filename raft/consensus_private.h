@@ -2,7 +2,7 @@
  * the world), consensus_calls.c (what others ask of consensus), consensus_waiter.c (how they wait), consensus_status.c,
  * consensus_snapshot.c (the snapshot thread), consensus_suspend.c and consensus_defer.c (after a failed write). */
 #pragma once
-#include "base/log/reminder.h"
+#include "common/base/log/reminder.h"
 #include "raft/peer/incarnations.h"
 #include "raft/log/chain.h"
 #include "raft/consensus.h"

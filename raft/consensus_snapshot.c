@@ -1,7 +1,7 @@
 /* The snapshot thread: whatever takes long and reads or writes a whole copy of the state machine. */
-#include "base/thread_name.h"
+#include "common/base/thread_name.h"
 #include "raft/consensus_private.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

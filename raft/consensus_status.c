@@ -1,6 +1,6 @@
 /* How things stand, as the raft thread sees them. */
 #include "raft/consensus_private.h"
-#include "base/wait.h"
+#include "common/base/wait.h"
 #include <stdlib.h>
 
 #define STATUS_MS 250 /* patience with a raft thread that is busy */

@@ -5,8 +5,8 @@
  * To resume, it opens the log and starts a new driver as a new process does: to the other nodes, a
  * suspension is a crash and a restart. All of this runs on the raft thread, except where noted. */
 #include "raft/consensus_private.h"
-#include "base/log/log.h"
-#include "base/path.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
 #include <fcntl.h>
 #include <sys/stat.h>
 

@@ -1,6 +1,6 @@
 /* Whoever waits for consensus: on their own stack, in a list, until the raft thread tells them. */
 #include "raft/consensus_private.h"
-#include "base/wait.h"
+#include "common/base/wait.h"
 #include <string.h>
 
 #define STOPPING "this node is stopping"

@@ -1,6 +1,6 @@
 /* The real world under the driver: the log on disk, the peers, the state machine. */
 #include "raft/consensus_private.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "raft/refounding.h"
-#include "base/file.h"
-#include "base/state/state_folder.h"
+#include "common/base/file.h"
+#include "common/base/state/state_folder.h"
 #include "raft/driver/envelope.h"
 #include "raft/log/load.h"
 #include "raft/log/store.h"

@@ -10,7 +10,7 @@
  * its key is that of an approver who is not revoked. An act expires after a day and at the end of
  * its era, so a restore cannot revive one. */
 #pragma once
-#include "base/text/quantity.h"
+#include "common/base/text/quantity.h"
 #include "store/directory.h"
 
 #define APPROVERS_MAX 16

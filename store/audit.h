@@ -1,9 +1,9 @@
-/* The audit trail in the directory: two chains of records (audit/record.h), each numbered from 1,
- * hashed, and pruned from its oldest end. Below AUDIT_LEVEL nothing is recorded, and both chains
- * read as empty. */
+/* The audit trail in the directory: two chains of records (common/audit/record.h), each numbered
+ * from 1, hashed, and pruned from its oldest end. Below AUDIT_LEVEL nothing is recorded, and both
+ * chains read as empty. */
 #pragma once
-#include "audit/filter.h"
-#include "base/text/quantity.h"
+#include "common/audit/filter.h"
+#include "common/base/text/quantity.h"
 #include "store/directory.h"
 
 /* A lower audit-size or audit-retention waits this long on the clock of retention, unless its

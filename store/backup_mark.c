@@ -1,5 +1,5 @@
 #include "store/backup_mark.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/parts.h"
 #include <string.h>
 

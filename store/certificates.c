@@ -1,11 +1,11 @@
 #include "store/certificates.h"
-#include "base/array.h"
-#include "base/file.h"
-#include "base/text/format.h"
-#include "store/apply/event.h"
+#include "common/base/array.h"
+#include "common/base/file.h"
+#include "common/base/text/format.h"
+#include "store/event.h"
 #include "store/parts.h"
-#include "wire/transport/identity.h"
-#include "wire/transport/revoked_keys.h"
+#include "common/wire/transport/identity.h"
+#include "common/wire/transport/revoked_keys.h"
 #include <stdlib.h>
 #include <string.h>
 

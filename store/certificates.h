@@ -10,7 +10,7 @@
  * CertificateForget. */
 #pragma once
 #include "store/directory.h"
-#include "wire/transport/peer_certificate.h"
+#include "common/wire/transport/peer_certificate.h"
 
 /* entries beyond which none is recorded; expired records are dropped first */
 #define CERTIFICATES_RECORDED_MAX 10000

@@ -1,6 +1,6 @@
 /* The grace period. While the setting keep-destroyed is on, the directory keeps destroyed objects
  * and removed slots until their period ends on the clock of retention (retention.h). Each is a
- * Destroyed message (wire/craton.proto), numbered by the log index of its destruction.
+ * Destroyed message (common/messages/craton.proto), numbered by the log index of its destruction.
  *
  * The objects of a Destroyed slot stay in the table `objects`, under the slot number that is its
  * `shelf`. After a removal that is the slot's own id, so nothing moves. After C_InitToken it is a

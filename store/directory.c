@@ -1,10 +1,10 @@
 /* Opening and closing. */
 #include "store/directory.h"
-#include "base/array.h"
-#include "base/terminal/advice.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/state/state_folder.h"
+#include "common/base/array.h"
+#include "common/base/terminal/advice.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/state/state_folder.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include <assert.h>

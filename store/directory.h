@@ -4,18 +4,18 @@
  * Every row carries a keyed hash, and their sum is the directory's digest, the same on every node
  * at the same index: it shows a row changed on disk at start, and two nodes that differ at any time. */
 #pragma once
-#include "base/buf.h"
-#include "base/clock.h"
-#include "base/err.h"
-#include "base/id.h"
-#include "base/secret.h"
+#include "common/base/buf.h"
+#include "common/base/clock.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
+#include "common/base/secret.h"
 #include "raft/consensus.h"
 #include "store/events.pb-c.h"
 #include "store/guesses.h"
 #include "store/level.h"
 #include "store/quota.h"
 #include "store/setting_types.h"
-#include "wire/encoding/attributes.h"
+#include "common/cryptoki/attributes.h"
 #include <stdbool.h>
 #include <stdint.h>
 

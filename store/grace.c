@@ -1,6 +1,6 @@
 /* The length of the grace period. A shorter setting waits for one earlier period, so an
  * administrator cannot switch the period off and then destroy. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/destroyed_private.h"
 #include "store/quantity_setting.h"
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "store/guesses.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/events.pb-c.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

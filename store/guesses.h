@@ -11,11 +11,11 @@
  * may try. That limits guessing under many names. Clients that have logged in before are not
  * affected by it. */
 #pragma once
-#include "base/buf.h"
-#include "base/crypto/digest.h"
-#include "base/err.h"
+#include "common/base/buf.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/err.h"
 #include "store/setting_types.h"
-#include "wire/craton.pb-c.h"
+#include "common/messages/craton.pb-c.h"
 #include <stdbool.h>
 #include <stdint.h>
 

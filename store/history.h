@@ -1,6 +1,6 @@
 /* The history of an object: its creation, its last use and its retirement (ObjectHistory in
- * wire/craton.proto). It has a table of its own, so it outlives the audit trail's retention. A row
- * has the object's place as its key, and is removed with the object.
+ * common/messages/craton.proto). It has a table of its own, so it outlives the audit trail's
+ * retention. A row has the object's place as its key, and is removed with the object.
  *
  * An object from before HISTORY_LEVEL has no row until it is used or retired. Below that level
  * every function does nothing, or reads an empty history. The functions that take a directory are
@@ -49,11 +49,12 @@ enum err history_remove(struct directory *directory, uint32_t slot, const struct
 enum err history_remove_all(struct directory *directory, uint32_t slot);
 
 /* The inventory: token objects with their histories, and with KEY_INVENTORY_ATTRIBUTES
- * (wire/encoding/key_state.h) and the head of a KMIP record only. Any thread may read it. */
+ * (common/cryptoki/key_state.h) and the head of a KMIP record only. Any thread may read it. */
 #define INVENTORY_ENTRIES_MAX 1000 /* on one page */
 
-/* The next page (InventoryRequest in wire/craton.proto). A page is one short read transaction with
- * bounded work, so it may be empty although `more` is set. Its cursor is valid on every node. *out
- * is the caller's. ERR_MALFORMED: an invalid request, such as a search by another attribute. */
+/* The next page (InventoryRequest in common/messages/craton.proto). A page is one short read
+ * transaction with bounded work, so it may be empty although `more` is set. Its cursor is valid on
+ * every node. *out is the caller's. ERR_MALFORMED: an invalid request, such as a search by another
+ * attribute. */
 enum err directory_inventory(struct directory *directory, const Craton__InventoryRequest *request,
                              Craton__InventoryPage **out);

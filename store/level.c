@@ -1,5 +1,5 @@
 #include "store/level.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "store/backup_mark.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"

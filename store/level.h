@@ -7,17 +7,17 @@
  * after the last node's upgrade (node/reconcile/gate.h). It never closes again.
  *
  * How to change what nodes write for each other:
- *   - give the feature a constant in wire/levels.h;
+ *   - give the feature a constant in common/wire/levels.h;
  *   - propose the new event, or an old one with a new field, only if directory_level() is high
  *     enough, and set its Event.level, so that a node that went back to an older program stops
  *     there instead of misreading it;
  *   - in apply functions `directory->level` is the cluster's level as of the entry being applied:
  *     the same on every node. */
 #pragma once
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "store/setting_types.h"
 #include "store/sql/database.h"
-#include "wire/levels.h"
+#include "common/wire/levels.h"
 #include <inttypes.h>
 
 #define LEVEL_FIRST 1 /* the first release; its events have Event.level 0 */

@@ -1,6 +1,6 @@
 #include "store/members.h"
-#include "base/array.h"
-#include "store/apply/event.h"
+#include "common/base/array.h"
+#include "store/event.h"
 #include "store/parts.h"
 #include <stdlib.h>
 #include <string.h>

@@ -6,14 +6,14 @@ events_pb_lib = static_library('events-pb', events_pb, craton_pb[1], include_dir
 events_pb_dep = declare_dependency(link_with: events_pb_lib, sources: events_pb[1],
   include_directories: top, dependencies: craton_pb_dep)
 
-# A line EVENT_KIND(NAME, name) for each field of Event.change (store/apply/event.h).
+# A line EVENT_KIND(NAME, name) for each field of Event.change (store/event.h).
 event_kinds = custom_target('event_kinds.h', input: 'events.proto', output: 'event_kinds.h', capture: true,
   command: [find_program('awk'), '/oneof change/, /}/ { if ($3 == "=") print "EVENT_KIND(" toupper($2) ", " $2 ")" }', '@INPUT@'])
 
 store_lib = static_library('store', event_kinds,
   'backup_mark.c', 'certificates.c', 'directory.c', 'era.c', 'guesses.c', 'level.c', 'members.c', 'renewals.c', 'setting_types.c', 'size.c', 'slot_access.c', 'suspend.c',
   'grace.c', 'quantity_setting.c', 'retention.c', 'apply/destroyed.c', 'apply/destroyed_prune.c', 'read/destroyed.c', 'sql/destroyed.c', 'sql/shelf.c',
-  'apply/audit_event.c', 'apply/audit_objects.c', 'apply/audit_trail.c', 'read/audit_query.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'transfer/audit_heads.c',
+  'audit/audit_event.c', 'audit/audit_objects.c', 'audit/audit_trail.c', 'read/audit_query.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'transfer/audit_heads.c',
   'apply/apply.c', 'apply/kmip_names.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/settings.c', 'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c',
   'approval/approvers.c', 'approval/state.c', 'approval/votes.c', 'approval/words.c',
   'read/brief.c', 'read/find.c', 'read/find_keys.c', 'read/inventory.c', 'read/read.c', 'read/settings.c',

@@ -1,8 +1,8 @@
 /* Cluster settings whose value is a duration, a size or a count. The directory stores them as text
- * (base/text/quantity.h). */
+ * (common/base/text/quantity.h). */
 #pragma once
-#include "base/err.h"
-#include "base/text/quantity.h"
+#include "common/base/err.h"
+#include "common/base/text/quantity.h"
 #include <stddef.h>
 
 #define QUANTITY_OFF "off" /* the value 0 */

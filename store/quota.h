@@ -1,7 +1,7 @@
 /* Limits that an administrator gives a slot. They are part of the slot's row, and are enforced as
  * events are applied, so they are exact however many nodes propose at once. */
 #pragma once
-#include "wire/craton.pb-c.h"
+#include "common/messages/craton.pb-c.h"
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 #include "store/renewals.h"
-#include "base/array.h"
-#include "store/apply/event.h"
+#include "common/base/array.h"
+#include "store/event.h"
 #include "store/certificates.h"
 #include "store/parts.h"
 #include <string.h>

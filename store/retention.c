@@ -1,5 +1,5 @@
 #include "store/retention.h"
-#include "store/apply/audit_trail.h"
+#include "store/audit/audit_trail.h"
 #include "store/destroyed_private.h"
 
 #define CLOCK_MS_MAX (INT64_MAX / 4) /* leaves room for sums */

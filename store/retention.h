@@ -6,7 +6,7 @@
  * It is stored as its difference from the log's time, which only an entry with a longer step, or a
  * step back, has to write. */
 #pragma once
-#include "base/err.h"
+#include "common/base/err.h"
 #include <stdint.h>
 
 #define RETENTION_STEP_MS INT64_C(600000)

@@ -1,5 +1,5 @@
 #include "store/setting_types.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/directory.h"
 #include <stdio.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 /* The records in the directory's table `settings`: their names and values. A name that ends in a
  * dot is a prefix, which a key follows: a member's id in decimal, unless the comment names another.
- * Integers are big endian. The messages are in wire/craton.proto and store/events.proto. The
- * settings of `craton cluster set` are text, named in node/admin/settings.c and
+ * Integers are big endian. The messages are in common/messages/craton.proto and store/events.proto.
+ * The settings of `craton cluster set` are text, named in node/admin/settings.c and
  * store/quantity_setting.c.
  *
  * A new record gets a name here. It also gets a row in setting_types.c if it is a message, or has
  * an audit record of its own. */
 #pragma once
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 #include <stdint.h>

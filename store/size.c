@@ -1,8 +1,8 @@
 #include "store/size.h"
-#include "base/state/disk_budget.h"
-#include "base/log/log.h"
-#include "base/path.h"
-#include "base/sqlite_wal.h"
+#include "common/base/state/disk_budget.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
+#include "common/base/sqlite_wal.h"
 #include "store/parts.h"
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* How large the directory is, and may grow. A copy of it has to fit a snapshot, or the log would
  * never be shortened again. */
 #pragma once
-#include "base/err.h"
+#include "common/base/err.h"
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -20,8 +20,8 @@ uint64_t directory_size(struct directory *directory);
 /* Bytes of the pages in use. Those that destroyed objects have left behind are used again, and a
  * copy is without them. Cheap: an atomic. */
 uint64_t directory_used(struct directory *directory);
-/* The disk's unit (base/state/disk_budget.h), at most a second older than the last commit. Cheap:
- * an atomic. */
+/* The disk's unit (common/base/state/disk_budget.h), at most a second older than the last commit.
+ * Cheap: an atomic. */
 uint64_t directory_disk_unit(struct directory *directory);
 /* Whether a log entry of this wall clock time would make room by pruning the record of a
  * request. */

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Those of certificates' names (wire/transport/identity.c), and what names of users have
+/* Those of certificates' names (common/wire/transport/identity.c), and what names of users have
  * besides. */
 static const char letters[] =
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@+$\\";

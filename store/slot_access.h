@@ -2,7 +2,7 @@
  * functions. */
 #pragma once
 #include "store/directory.h"
-#include "wire/access_list.h"
+#include "common/wire/access_list.h"
 
 /* The rights of `name`, which may be a whole entry: all in an empty list, RIGHTS_NONE if the list
  * does not admit it. */

@@ -1,4 +1,4 @@
-#include "base/terminal/advice.h"
+#include "common/base/terminal/advice.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 

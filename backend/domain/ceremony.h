@@ -2,7 +2,7 @@
  * moved. At level user there is no SO. Inside backend/ only. */
 #pragma once
 #include "backend/domain/domain_keys.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 
 /* ceremony_try_storage gives it to its token objects */
 #define CEREMONY_TRIAL_LABEL "craton-check"

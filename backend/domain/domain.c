@@ -4,7 +4,7 @@
 #include "backend/domain/ceremony.h"
 #include "backend/domain/mac_sessions.h"
 #include "backend/token/token_private.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>

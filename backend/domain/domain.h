@@ -4,8 +4,8 @@
 #include "backend/domain/exposure.h"
 #include "backend/domain/level.h"
 #include "backend/token/token.h"
-#include "base/buf.h"
-#include "base/crypto/digest.h"
+#include "common/base/buf.h"
+#include "common/base/crypto/digest.h"
 
 #define DOMAIN_ID_SIZE 32
 

@@ -3,7 +3,7 @@
 #include "backend/domain/key_trials.h"
 #include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 
 #define ROOM 256
 

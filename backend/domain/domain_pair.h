@@ -14,7 +14,7 @@
  * template. */
 #pragma once
 #include "backend/domain/ceremony.h"
-#include "base/buf.h"
+#include "common/base/buf.h"
 
 #define DOMAIN_PAIR_SECRET_MAX 470 /* bytes that OAEP with SHA-1 and 4096 bits takes */
 

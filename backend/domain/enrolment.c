@@ -17,9 +17,9 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/domain/template.h"
 #include "backend/token/answer.h"
-#include "base/log/log.h"
-#include "base/secret.h"
-#include "wire/encoding/openssl_key.h"
+#include "common/base/log/log.h"
+#include "common/base/secret.h"
+#include "common/cryptoki/openssl_key.h"
 #include <openssl/evp.h>
 #include <openssl/core_names.h>
 #include <stdlib.h>

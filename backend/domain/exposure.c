@@ -3,7 +3,7 @@
 #include "backend/domain/key_trials.h"
 #include "backend/domain/template.h"
 #include "backend/token/answer.h"
-#include "base/escape.h"
+#include "common/base/escape.h"
 #include <stdlib.h>
 
 #define LABEL_SIZE_MAX 256

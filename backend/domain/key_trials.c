@@ -1,8 +1,8 @@
 #include "backend/domain/key_trials.h"
 #include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
-#include "base/secret.h"
-#include "wire/cryptoki3.h"
+#include "common/base/secret.h"
+#include "common/cryptoki/cryptoki3.h"
 #include <openssl/bn.h>
 
 #define WRAPPED_SIZE_MAX 8192

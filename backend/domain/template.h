@@ -2,7 +2,7 @@
  * only. */
 #pragma once
 #include "backend/token/adapt.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <string.h>
 
 extern CK_BBOOL template_true, template_false;

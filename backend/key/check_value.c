@@ -2,8 +2,8 @@
 #include "backend/domain/domain_private.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
-#include "wire/encoding/key_types.h"
-#include "wire/encoding/mechanism_table.h"
+#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/mechanism_table.h"
 #include <string.h>
 
 #define RESULT_SIZE_MAX 20 /* a block, or a digest by SHA-1 */

@@ -4,10 +4,10 @@
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
-#include "base/array.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/curve.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/base/array.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/curve.h"
+#include "common/cryptoki/parameter_set.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>

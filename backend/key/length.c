@@ -1,8 +1,8 @@
 #include "backend/key/length.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
-#include "base/array.h"
-#include "wire/cryptoki3.h"
+#include "common/base/array.h"
+#include "common/cryptoki/cryptoki3.h"
 
 /* HMAC pads a short key with zeros itself (RFC 2104), and is the only function of SP 800-108 that
  * takes keys of any length. */

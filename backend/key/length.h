@@ -4,7 +4,7 @@
 #pragma once
 #include "backend/key/physical.h"
 #include "backend/token/unwrap.h"
-#include "wire/encoding/mechanism_table.h"
+#include "common/cryptoki/mechanism_table.h"
 
 /* Whether the mechanism may give another result with a short secret that is padded. */
 bool length_matters_to(const struct mechanism_row *mechanism);

@@ -1,5 +1,5 @@
 #include "backend/key/physical.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <assert.h>
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;

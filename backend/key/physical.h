@@ -2,7 +2,7 @@
  * stands in a template is decided in plan.h. Inside backend/ only. */
 #pragma once
 #include "backend/key/seal.h"
-#include "wire/encoding/attributes.h"
+#include "common/cryptoki/attributes.h"
 
 #define PHYSICAL_MAX 40
 

@@ -1,9 +1,9 @@
 #include "backend/key/make/plan.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/adapt.h"
-#include "wire/encoding/attribute_form.h"
-#include "wire/encoding/curve.h"
-#include "wire/encoding/key_types.h"
+#include "common/cryptoki/attribute_form.h"
+#include "common/cryptoki/curve.h"
+#include "common/cryptoki/key_types.h"
 
 /* Older nodes stored the parts as they were given. */
 static CK_RV take_public_parts(const Craton__Object *object, struct attribute_list *parts)

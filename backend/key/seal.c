@@ -7,9 +7,9 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/trial.h"
 #include "backend/token/unwrap.h"
-#include "base/id.h"
-#include "base/log/log.h"
-#include "wire/encoding/bytes.h"
+#include "common/base/id.h"
+#include "common/base/log/log.h"
+#include "common/messages/bytes.h"
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  * is sealed is safe anywhere; what was altered is refused with CKR_ENCRYPTED_DATA_INVALID. */
 #pragma once
 #include "backend/domain/domain.h"
-#include "wire/encoding/attributes.h"
-#include "wire/craton.pb-c.h"
+#include "common/cryptoki/attributes.h"
+#include "common/messages/craton.pb-c.h"
 
 enum seal_kind {
 	SEAL_CLOSED = 1, /* a key under the closed key */

@@ -4,7 +4,7 @@
 #include "backend/key/use/key_cache.h"
 #include "backend/key/make/plan.h"
 #include "backend/token/module.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 
 /* More than any RSA key wrapped by any mechanism; a private data object's value may be as long as
  * any attribute. */

@@ -6,8 +6,8 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 #include "backend/token/unwrap.h"
-#include "base/array.h"
-#include "wire/encoding/openssl_key.h"
+#include "common/base/array.h"
+#include "common/cryptoki/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/rsa.h>

@@ -5,7 +5,7 @@
  * session. */
 #pragma once
 #include "backend/token/module.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 
 /* C_CreateObject of a secret or private key, with the same template. Besides the token's codes,
  * CKR_FUNCTION_NOT_SUPPORTED: the token takes this key in neither way. */

@@ -1,10 +1,10 @@
 #include "backend/key/trial.h"
 #include "backend/key/physical.h"
-#include "base/id.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/key_state.h"
-#include "wire/encoding/key_types.h"
-#include "wire/encoding/openssl_key.h"
+#include "common/base/id.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/openssl_key.h"
 #include <assert.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>

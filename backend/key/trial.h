@@ -2,7 +2,7 @@
  * backend/ only. */
 #pragma once
 #include "backend/key/seal.h"
-#include "wire/encoding/mechanism_table.h"
+#include "common/cryptoki/mechanism_table.h"
 
 /* A kind of key, by example. */
 struct trial_key {
@@ -16,7 +16,7 @@ struct trial_key {
 	CK_ULONG parameter_set; /* CKA_PARAMETER_SET; 0: the type has none */
 };
 #define TRIAL_KEYS_MAX 64
-/* The examples of all key types (wire/encoding/key_types.h). */
+/* The examples of all key types (common/cryptoki/key_types.h). */
 const struct trial_key *trial_keys(size_t *count);
 
 /* The objects of such a key as an application would ask for it: not extractable, with these uses

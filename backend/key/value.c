@@ -8,8 +8,8 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include "backend/token/answer.h"
-#include "wire/encoding/curve.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/cryptoki/curve.h"
+#include "common/cryptoki/parameter_set.h"
 #include <openssl/rand.h>
 #include <string.h>
 

@@ -4,9 +4,9 @@
 #include "backend/token/identity.h"
 #include "backend/token/module.h"
 #include "backend/worker/worker.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/path.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

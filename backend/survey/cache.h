@@ -10,7 +10,7 @@
  * is ignored. One thread at a time uses a cache. */
 #pragma once
 #include "backend/survey/survey.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 
 struct survey_cache;
 

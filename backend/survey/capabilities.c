@@ -1,7 +1,7 @@
 #include "backend/survey/capabilities.h"
 #include "backend/key/trial.h"
-#include "base/array.h"
-#include "wire/encoding/bytes.h"
+#include "common/base/array.h"
+#include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 

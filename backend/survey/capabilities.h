@@ -3,10 +3,10 @@
  * begun. */
 #pragma once
 #include "backend/survey/question/question_answers.h"
-#include "base/buf.h"
-#include "base/err.h"
-#include "wire/craton.pb-c.h"
-#include "wire/cryptoki.h"
+#include "common/base/buf.h"
+#include "common/base/err.h"
+#include "common/messages/craton.pb-c.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

@@ -6,11 +6,11 @@
 #include "backend/survey/question/question_private.h"
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
-#include "base/array.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/curve.h"
-#include "wire/encoding/key_state.h"
-#include "wire/encoding/key_types.h"
+#include "common/base/array.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/curve.h"
+#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key_types.h"
 #include <string.h>
 
 #define RESULT_SIZE_MAX 2048

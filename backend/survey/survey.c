@@ -4,8 +4,8 @@
 #include "backend/survey/survey_private.h"
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
-#include "base/log/log.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/base/log/log.h"
+#include "common/cryptoki/parameter_set.h"
 #include <stdlib.h>
 
 /* The token's flags that also hold for the slot. */

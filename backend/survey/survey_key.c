@@ -7,8 +7,8 @@
 #include "backend/survey/survey_private.h"
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
-#include "base/log/log.h"
-#include "wire/encoding/key_types.h"
+#include "common/base/log/log.h"
+#include "common/cryptoki/key_types.h"
 
 #define RSA_BITS_MIN 2048
 #define RSA_BITS_MAX 16384

@@ -2,8 +2,8 @@
 #include "backend/survey/sample.h"
 #include "backend/survey/survey_private.h"
 #include "backend/worker/worker.h"
-#include "base/crypto/digest.h"
-#include "base/log/log.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/log/log.h"
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>

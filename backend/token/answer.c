@@ -1,5 +1,5 @@
 #include "backend/token/answer.h"
-#include "keys/interface.h"
+#include "tools/keys/interface.h"
 #include <stddef.h>
 #include <stdio.h>
 

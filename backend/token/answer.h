@@ -2,7 +2,7 @@
  * keys and begins operations, so a lost session, login or key is never an application's mistake.
  * PKCS#11 3.1, 5.1. */
 #pragma once
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 
 enum answer_class {

@@ -1,6 +1,6 @@
 #include "backend/token/background.h"
 #include "backend/token/module.h"
-#include "base/thread_name.h"
+#include "common/base/thread_name.h"
 #include <assert.h>
 #include <stddef.h>
 #include <stdlib.h>

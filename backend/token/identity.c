@@ -1,7 +1,7 @@
 #include "backend/token/identity.h"
 #include "backend/token/offered.h"
 #include "backend/token/token_private.h"
-#include "base/buf.h"
+#include "common/base/buf.h"
 #include <link.h>
 #include <stdlib.h>
 #include <string.h>

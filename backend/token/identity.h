@@ -1,7 +1,7 @@
 /* What decides what a token can do, as a digest: where it differs from the one of before, the token may do otherwise. */
 #pragma once
 #include "backend/token/token.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 
 /* Of a token that is shut and was reopened: the files of its code as they were loaded (module.files), what its library says
  * of itself, what the token and its slot say of themselves but for what comes and goes (sessions, memory, tries left of a PIN),

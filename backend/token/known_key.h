@@ -1,7 +1,7 @@
 /* Keys that are no secret, and what software makes of them: a token's traits are judged against
  * these (traits.c). They never protect anything. Inside backend/token/ only. */
 #pragma once
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
 #include "backend/token/marker.h"
 #include "backend/token/adapt.h"
-#include "base/buf.h"
+#include "common/base/buf.h"
 #include <string.h>
 
 #define VALUE_SIZE (ID_SIZE + 8)

@@ -2,8 +2,8 @@
  * its own. Older programs leave it alone. */
 #pragma once
 #include "backend/token/module.h"
-#include "base/id.h"
-#include "wire/cryptoki.h"
+#include "common/base/id.h"
+#include "common/cryptoki/cryptoki.h"
 
 struct marker {
 	struct id id;

@@ -1,8 +1,8 @@
 #include "backend/token/module.h"
 #include "backend/token/answer.h"
 #include "backend/token/identity.h"
-#include "base/id.h"
-#include "base/secret_text.h"
+#include "common/base/id.h"
+#include "common/base/secret_text.h"
 #include <assert.h>
 #include <dlfcn.h>
 #include <p11-kit/p11-kit.h>

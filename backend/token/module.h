@@ -3,7 +3,7 @@
 #pragma once
 #include "backend/token/token.h"
 #include "backend/token/traits.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 
 struct module {
 	/* As it was loaded, from then on. */

@@ -1,6 +1,6 @@
 #include "backend/token/new_keys.h"
 #include "backend/token/module.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

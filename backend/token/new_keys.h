@@ -5,8 +5,8 @@
  * objects. Inside backend/ only. */
 #pragma once
 #include "backend/token/background.h"
-#include "base/id.h"
-#include "wire/craton.pb-c.h"
+#include "common/base/id.h"
+#include "common/messages/craton.pb-c.h"
 
 /* A session object of the keeper's session. */
 struct token_key {

@@ -1,5 +1,5 @@
 #include "backend/token/token_private.h"
-#include "base/wait.h"
+#include "common/base/wait.h"
 
 void token_begin_use(struct token *token, enum token_use use, int64_t patience_ms)
 {

@@ -2,7 +2,7 @@
  * function returns ERR_TOKEN with a complaint if the token fails or cannot store the record. */
 #pragma once
 #include "backend/token/token.h"
-#include "base/id.h"
+#include "common/base/id.h"
 
 /* ---- How often the node has started. For the thread that opens the token, while it is shut and
  * was reopened. */

@@ -1,6 +1,6 @@
 #include "backend/token/token_private.h"
-#include "base/log/log.h"
-#include "base/wait.h"
+#include "common/base/log/log.h"
+#include "common/base/wait.h"
 #include <assert.h>
 #include <p11-kit/p11-kit.h>
 #include <stdlib.h>

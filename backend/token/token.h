@@ -6,10 +6,10 @@
  * sessions that were laid aside are void from then on, and a loaded key names its generation
  * wherever it is used. */
 #pragma once
-#include "base/clock.h"
-#include "base/err.h"
-#include "base/secret.h"
-#include "wire/cryptoki.h"
+#include "common/base/clock.h"
+#include "common/base/err.h"
+#include "common/base/secret.h"
+#include "common/cryptoki/cryptoki.h"
 #include <pthread.h>
 
 #define TOKEN_SESSIONS_DEFAULT 16

@@ -2,7 +2,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/known_key.h"
 #include "backend/token/unwrap.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <string.h>
 
 #define KEY_SIZE KNOWN_KEY_SIZE

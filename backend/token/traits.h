@@ -1,8 +1,8 @@
 /* What a token does where tokens differ: found out by trying, each time it is opened. All decisions
  * about a token are made from this: no code asks who made it. */
 #pragma once
-#include "base/err.h"
-#include "wire/cryptoki.h"
+#include "common/base/err.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 
 struct module;
@@ -14,7 +14,7 @@ struct module;
 /* The values of CKA_PRIVATE that a public key may have. */
 enum public_keys { PUBLIC_KEYS_EITHER, PUBLIC_KEYS_PRIVATE, PUBLIC_KEYS_PUBLIC };
 
-/* A new trait also needs its line in node/commands/domain/domain_report.c, and a habit in
+/* A new trait also needs its line in tools/commands/domain/domain_report.c, and a habit in
  * tests/standin/replay_report.c. */
 struct traits {
 	/* its number for AES key wrap with padding (RFC 5649), by which all members seal keys */

@@ -1,5 +1,5 @@
 #include "backend/worker/worker.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/close_range.h>

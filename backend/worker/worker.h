@@ -6,7 +6,7 @@
  * of the same program. */
 #pragma once
 #include "backend/token/token.h"
-#include "base/buf.h"
+#include "common/base/buf.h"
 
 /* one packet on a Unix socket with the default buffer */
 #define WORKER_MESSAGE_SIZE_MAX (192u << 10)

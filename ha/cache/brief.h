@@ -3,7 +3,7 @@
  * once made; references are counted and safe from many threads. */
 #pragma once
 #include "ha/table.h"
-#include "wire/encoding/attributes.h"
+#include "common/cryptoki/attributes.h"
 #include <stdatomic.h>
 
 struct brief {

@@ -1,7 +1,7 @@
 #include "ha/cache/objects.h"
 #include "ha/table.h"
-#include "wire/encoding/attribute_match.h"
-#include "wire/transport/call.h"
+#include "common/cryptoki/attribute_match.h"
+#include "common/wire/transport/call.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

@@ -12,11 +12,11 @@
  * A search may find hundreds of thousands: a token object takes up to 180 bytes, with its places in
  * the tables. */
 #pragma once
-#include "base/err.h"
-#include "base/id.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
 #include "ha/cache/brief.h"
-#include "wire/craton.pb-c.h"
-#include "wire/cryptoki.h"
+#include "common/messages/craton.pb-c.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>

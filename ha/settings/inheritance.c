@@ -1,7 +1,7 @@
 #include "ha/settings/inheritance.h"
-#include "base/log/report.h"
-#include "wire/client_config_search.h"
-#include "wire/transport/tls_texts.h"
+#include "common/base/log/report.h"
+#include "common/wire/client_config_search.h"
+#include "common/wire/transport/tls_texts.h"
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,7 @@
  *
  * One thread at a time. Another thread may fork at any moment. */
 #pragma once
-#include "wire/client_config.h"
+#include "common/wire/client_config.h"
 
 /* For C_Initialize. *config is borrowed: it is valid until the next call, and must not be released.
  * *tls is the caller's; NULL without a [tls] section. */

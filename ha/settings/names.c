@@ -1,6 +1,6 @@
 #include "ha/settings/names.h"
-#include "base/routine.h"
-#include "base/thread_name.h"
+#include "common/base/routine.h"
+#include "common/base/thread_name.h"
 #include "ha/wake.h"
 #include <stdlib.h>
 

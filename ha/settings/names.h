@@ -2,7 +2,7 @@
  * server's answer, so that a slow name server delays no call that another member can serve. The
  * last result is used while a new one is looked up. Safe from many threads. */
 #pragma once
-#include "wire/transport/socket.h"
+#include "common/wire/transport/socket.h"
 
 struct names;
 

@@ -1,5 +1,5 @@
 #include "ha/settings/renewal.h"
-#include "base/log/report.h"
+#include "common/base/log/report.h"
 #include "ha/settings/inheritance.h"
 #include <limits.h>
 #include <pthread.h>

@@ -5,8 +5,8 @@
  *
  * Safe from many threads. */
 #pragma once
-#include "base/file_stamp.h"
-#include "wire/client_config.h"
+#include "common/base/file_stamp.h"
+#include "common/wire/client_config.h"
 
 #define RENEWAL_POLL_MS 1000
 #define STAMPED_FILES 4

@@ -1,7 +1,7 @@
 #include "ha/settings/settings_file.h"
 #include "ha/group_private.h"
 #include "ha/settings/renewal.h"
-#include "base/log/report.h"
+#include "common/base/log/report.h"
 #include <stdlib.h>
 
 struct settings_file {

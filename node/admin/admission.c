@@ -1,9 +1,9 @@
 /* Handlers for craton member add | admit and craton spare admit. The node that gets the request is
  * the sponsor (node/enrol/sponsor.h). */
-#include "base/crypto/join_code.h"
-#include "base/log/log_text.h"
-#include "base/path.h"
-#include "base/text/format.h"
+#include "common/base/crypto/join_code.h"
+#include "common/base/log/log_text.h"
+#include "common/base/path.h"
+#include "common/base/text/format.h"
 #include "node/enrol/sponsor.h"
 #include "node/reconcile/member.h"
 #include "node/request/approval.h"
@@ -13,7 +13,7 @@
 #include "node/usage/usage.h"
 #include "node/witness.h"
 #include "store/approvals.h"
-#include "wire/transport/tls_group.h"
+#include "common/wire/transport/tls_group.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

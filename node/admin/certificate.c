@@ -1,5 +1,5 @@
 #include "node/admin/certificate.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/node.h"
 #include "node/tls/tls_files.h"
 

@@ -2,7 +2,7 @@
 #include "node/access.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include "pki/issuers.h"
+#include "common/pki/issuers.h"
 #include "store/certificates.h"
 #include "store/renewals.h"
 #include <openssl/x509.h>

@@ -3,7 +3,7 @@
 #include "node/client_table.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include "wire/access_list.h"
+#include "common/wire/access_list.h"
 
 CK_RV answer_client_list(struct context *context)
 {

@@ -1,7 +1,7 @@
 #include "node/admin/status.h"
-#include "base/log/log_history.h"
+#include "common/base/log/log_history.h"
 #include "node/admin/admin_private.h"
-#include "status/view.h"
+#include "common/status/view.h"
 #include "store/members.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,12 +1,12 @@
 #include "node/admin/followers.h"
-#include "base/crypto/digest.h"
-#include "base/log/log.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/log/log.h"
 #include "node/admin/admin_private.h"
 #include "node/request/change.h"
 #include "node/request/source.h"
 #include "store/setting_types.h"
 #include "store/transfer/refounding.h"
-#include "wire/levels.h"
+#include "common/wire/levels.h"
 #include <string.h>
 
 #define ENTRY_SIZE ((size_t)16) /* of SETTING_FOLLOWERS */

@@ -2,8 +2,8 @@
  * (store/renewals.h). */
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include "pki/issuers.h"
-#include "pki/renewal_request.h"
+#include "common/pki/issuers.h"
+#include "common/pki/renewal_request.h"
 #include "store/certificates.h"
 #include "store/renewals.h"
 #include <string.h>

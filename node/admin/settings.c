@@ -1,6 +1,6 @@
 #include "node/admin/settings.h"
-#include "base/array.h"
-#include "base/log/log.h"
+#include "common/base/array.h"
+#include "common/base/log/log.h"
 #include "node/admin/admin_private.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"

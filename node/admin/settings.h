@@ -2,7 +2,7 @@
  * call must know of them kept in struct settings, so that no call asks the directory for it. */
 #pragma once
 #include "node/propose.h"
-#include "wire/duty.h"
+#include "common/wire/duty.h"
 
 /* Reads them anew. A name or value that this version does not know is as if it had never been set.
  * Any thread. */

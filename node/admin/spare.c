@@ -1,7 +1,7 @@
 /* Spare tokens: they hold the domain's keys and are no node's, for the day on which all others are
  * lost. The cluster only keeps a note of each, in a setting of its own, so that `craton status` can
  * remind of a domain without one. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/admin/admin_private.h"
 #include "node/admin/settings.h"
 #include "node/request/audit.h"

@@ -4,7 +4,7 @@
 #pragma once
 #include "node/node.h"
 #include "node/request/context.h"
-#include "wire/craton.pb-c.h"
+#include "common/messages/craton.pb-c.h"
 
 /* NULL without memory, or if the directory can't be read. craton__status__free_unpacked. */
 Craton__Status *node_describe(struct node *node, const struct consensus_status *consensus);

@@ -1,5 +1,5 @@
-#include "base/state/disk_budget.h"
-#include "base/terminal/advice.h"
+#include "common/base/state/disk_budget.h"
+#include "common/base/terminal/advice.h"
 #include "node/admin/certificate.h"
 #include "node/admin/status.h"
 #include "node/pin/pin_watch.h"

@@ -1,15 +1,15 @@
 /* Handlers for this node's own certificate and authorities: `craton certificate renew` and `craton
  * authority`. They need no token, and under `minority = serve` no majority. */
-#include "base/crypto/digest.h"
-#include "base/log/log_text.h"
-#include "base/text/format.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/log/log_text.h"
+#include "common/base/text/format.h"
 #include "node/request/approval.h"
 #include "node/request/audit.h"
 #include "node/request/contact.h"
 #include "node/tls/client_chains.h"
 #include "node/tls/tls_watch.h"
 #include "store/approvals.h"
-#include "wire/transport/pem.h"
+#include "common/wire/transport/pem.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* What the members' tokens do together, in an operator's words. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/admin/admin_private.h"
 #include "node/agreement/agreement.h"
 #include "node/proof/proof_view.h"

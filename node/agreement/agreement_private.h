@@ -1,5 +1,5 @@
 #pragma once
-#include "base/routine.h"
+#include "common/base/routine.h"
 #include "node/agreement/agreement.h"
 
 /* The view and its rulings at one moment. Not changed once it is shared. */

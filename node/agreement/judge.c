@@ -1,5 +1,5 @@
 #include "node/agreement/judge.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/agreement/meanings.h"
 #include <stdlib.h>
 

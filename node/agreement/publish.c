@@ -1,6 +1,6 @@
 /* The thread that publishes this node's answers and records the meanings that are due. Every node
  * runs it. */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/agreement/agreement_private.h"
 #include "node/agreement/meanings.h"
 #include "node/propose.h"

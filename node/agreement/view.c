@@ -1,8 +1,8 @@
 #include "node/agreement/view.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/agreement/ways.h"
 #include "store/members.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 #include "node/agreement/ways.h"
-#include "base/array.h"
+#include "common/base/array.h"
 
 static const CK_MECHANISM_TYPE padded_wraps[] = { CKM_AES_KEY_WRAP_KWP, CKM_AES_KEY_WRAP_PAD,
 	                                          CKM_AES_KEY_WRAP_PKCS7 };

@@ -2,9 +2,9 @@
  * moment, into a file of the state folder that has no name: it is gone with the process at the
  * latest. Clients then fetch it piece by piece, also after an interruption. */
 #pragma once
-#include "base/clock.h"
-#include "base/err.h"
-#include "base/id.h"
+#include "common/base/clock.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -1,7 +1,7 @@
 #include "node/config/config.h"
-#include "base/array.h"
-#include "base/crypto/crypto_policy.h"
-#include "base/log/log.h"
+#include "common/base/array.h"
+#include "common/base/crypto/crypto_policy.h"
+#include "common/base/log/log.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,12 +1,12 @@
 /* cratond's settings: one table for the parser, its messages and the manual
- * (man/cratond.conf.5). */
+ * (packaging/man/cratond.conf.5). */
 #pragma once
 #include "backend/survey/survey.h"
 #include "backend/token/token.h"
-#include "base/config/config.h"
-#include "base/secret.h"
-#include "wire/transport/address.h"
-#include "wire/transport/tls.h"
+#include "common/base/config/config.h"
+#include "common/base/secret.h"
+#include "common/wire/transport/address.h"
+#include "common/wire/transport/tls.h"
 #include <sys/types.h>
 
 #define FOUNDERS_MAX 32

@@ -1,7 +1,7 @@
 /* Whether ports and addresses make sense together, without looking at the network. */
-#include "base/state/state_folder.h"
+#include "common/base/state/state_folder.h"
 #include "node/config/config_private.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/socket.h"
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

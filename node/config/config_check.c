@@ -2,7 +2,7 @@
  * machine. */
 #include "node/config/config.h"
 #include "backend/key/held.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/socket.h"
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>

@@ -2,9 +2,9 @@
  * its line. */
 #include "backend/token/token.h"
 #include "backend/worker/worker.h"
-#include "base/array.h"
-#include "base/path.h"
-#include "base/state/state_access.h"
+#include "common/base/array.h"
+#include "common/base/path.h"
+#include "common/base/state/state_access.h"
 #include "node/config/config_private.h"
 #include "node/config/service_user.h"
 #include "node/node.h"

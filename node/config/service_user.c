@@ -1,8 +1,8 @@
 #include "node/config/service_user.h"
-#include "base/array.h"
-#include "base/file.h"
-#include "base/path.h"
-#include "base/state/state_access.h"
+#include "common/base/array.h"
+#include "common/base/file.h"
+#include "common/base/path.h"
+#include "common/base/state/state_access.h"
 #include "node/config/config_private.h"
 #include "node/node_secrets.h"
 #include <errno.h>

@@ -1,6 +1,6 @@
 #include "node/config/so_pin.h"
-#include "base/path.h"
-#include "base/terminal/prompt.h"
+#include "common/base/path.h"
+#include "common/base/terminal/prompt.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* The SO PIN of this node's token, which the daemon itself never needs: for the commands that bring
  * a domain's keys in or out. */
 #pragma once
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include "node/config/config.h"
 
 #define SO_PIN_VARIABLE "CRATON_TOKEN_SO_PIN"

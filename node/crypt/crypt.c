@@ -6,8 +6,8 @@
 #include "node/crypt/routing.h"
 #include "node/proof/proof.h"
 #include "node/object/object.h"
-#include "wire/encoding/mechanism.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/cryptoki/mechanism.h"
+#include "common/cryptoki/parameter_set.h"
 #include <stdlib.h>
 #include <string.h>
 

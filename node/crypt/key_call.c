@@ -4,7 +4,7 @@
 #include "backend/survey/question/question_answers.h"
 #include "backend/token/answer.h"
 #include "node/proof/proof.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/cryptoki/parameter_set.h"
 
 struct key_call key_call_make(const struct context *context, CK_FLAGS use,
                               const Craton__Mechanism *wire, const struct loaded_key *key,

@@ -4,8 +4,8 @@
 #include "node/crypt/key_call.h"
 #include "node/crypt/routing.h"
 #include "node/object/object.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/parameter_set.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

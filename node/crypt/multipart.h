@@ -7,7 +7,7 @@
 #pragma once
 #include "backend/key/use/key_cache.h"
 #include "backend/key/use/parts.h"
-#include "base/id.h"
+#include "common/base/id.h"
 
 #define MULTIPART_SILENCE_MS 5000
 

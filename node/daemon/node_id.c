@@ -1,8 +1,8 @@
 #include "node/daemon/node_id.h"
-#include "base/log/log.h"
-#include "base/path.h"
-#include "base/text/shell_word.h"
-#include "base/state/state_folder.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
+#include "common/base/text/shell_word.h"
+#include "common/base/state/state_folder.h"
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 #include "node/daemon/daemon.h"
-#include "base/clock.h"
-#include "base/log/log.h"
-#include "base/path.h"
+#include "common/base/clock.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>

@@ -1,10 +1,10 @@
 #include "node/enrol/applicant.h"
-#include "base/terminal/advice.h"
-#include "base/crypto/join_code.h"
+#include "common/base/terminal/advice.h"
+#include "common/base/crypto/join_code.h"
 #include "node/enrol/enrol_private.h"
 #include "node/node_secrets.h"
-#include "pki/csr.h"
-#include "wire/encoding/bytes.h"
+#include "common/pki/csr.h"
+#include "common/messages/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

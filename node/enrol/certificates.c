@@ -1,8 +1,8 @@
 /* Certificates in an enrolment. Messages are signed and checked with the node's TLS context, so
  * they follow a renewal, and all that TLS accepts is accepted here. */
 #include "node/enrol/enrol_private.h"
-#include "wire/transport/tls_texts.h"
-#include "wire/transport/tls_trust.h"
+#include "common/wire/transport/tls_texts.h"
+#include "common/wire/transport/tls_trust.h"
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>

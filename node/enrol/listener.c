@@ -1,11 +1,11 @@
 /* Each accepted connection is greeted in a thread of its own. When all places are taken, a greeting
- * is ended (wire/eviction.h). */
-#include "base/array.h"
-#include "base/thread_name.h"
+ * is ended (common/wire/eviction.h). */
+#include "common/base/array.h"
+#include "common/base/thread_name.h"
 #include "node/enrol/enrol_private.h"
-#include "wire/eviction.h"
-#include "wire/transport/channel.h"
-#include "wire/transport/socket.h"
+#include "common/wire/eviction.h"
+#include "common/wire/transport/channel.h"
+#include "common/wire/transport/socket.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>

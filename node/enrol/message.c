@@ -1,6 +1,6 @@
 #include "node/enrol/enrol_private.h"
 #include "node/enrol/enrolment.pb-c.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <ctype.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>

@@ -25,7 +25,7 @@
  */
 #pragma once
 #include "backend/domain/domain.h"
-#include "pki/certificate.h"
+#include "common/pki/certificate.h"
 
 /* bytes of a request, an answer or a list of certificates */
 #define ENROL_TEXT_SIZE_MAX (64u << 10)

@@ -7,7 +7,7 @@
 #include "raft/peer/introduction.h"
 
 /* The operator's consent if the applicant protects the keys less than the sponsor does; errors and
- * `accepted` as in base/terminal/prompt.h. */
+ * `accepted` as in common/base/terminal/prompt.h. */
 enum err sponsor_confirm_level(const struct enrol_request *request, enum domain_level own,
                                const char *accepted, struct complaint *complaint);
 /* ERR_REFUSED with the remedy if the certificate of the node `name` is revoked. */

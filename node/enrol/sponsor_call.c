@@ -1,10 +1,10 @@
-#include "base/crypto/join_code.h"
-#include "base/log/log.h"
+#include "common/base/crypto/join_code.h"
+#include "common/base/log/log.h"
 #include "node/enrol/enrol_private.h"
 #include "node/enrol/sponsor.h"
 #include "store/certificates.h"
-#include "wire/encoding/bytes.h"
-#include "wire/transport/tls_group.h"
+#include "common/messages/bytes.h"
+#include "common/wire/transport/tls_group.h"
 #include <stdio.h>
 #include <string.h>
 

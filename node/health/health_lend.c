@@ -1,6 +1,6 @@
 /* The token in the hands of another process of this host: some tokens allow only one, and the SO
  * can't log in while the user is. */
-#include "base/wait.h"
+#include "common/base/wait.h"
 #include "node/health/health_private.h"
 
 /* whether the calls in the token have ended, or it is not asked for any more */

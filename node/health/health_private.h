@@ -1,7 +1,7 @@
 /* What the watch (health.c) and the care (health_care.c) share. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "base/terminal/progress.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/terminal/progress.h"
 #include "node/health/health.h"
 #include <pthread.h>
 

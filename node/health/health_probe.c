@@ -4,8 +4,8 @@
 #include "backend/key/held.h"
 #include "backend/survey/sample.h"
 #include "backend/survey/survey_worker.h"
-#include "base/log/log.h"
-#include "base/text/shell_word.h"
+#include "common/base/log/log.h"
+#include "common/base/text/shell_word.h"
 #include "node/health/health_private.h"
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /* The token's record of its cluster (backend/token/records.h): read at the start, written once the
  * node knows the cluster's id. */
 #include "backend/token/records.h"
-#include "base/terminal/advice.h"
-#include "base/log/log.h"
-#include "base/text/shell_word.h"
+#include "common/base/terminal/advice.h"
+#include "common/base/log/log.h"
+#include "common/base/text/shell_word.h"
 #include "node/health/health_private.h"
 #include <string.h>
 

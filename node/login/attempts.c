@@ -1,6 +1,6 @@
 #include "node/login/attempts.h"
-#include "base/array.h"
-#include "base/wait.h"
+#include "common/base/array.h"
+#include "common/base/wait.h"
 #include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>

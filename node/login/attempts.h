@@ -2,7 +2,7 @@
  * the directory does not see: that one node takes one guess per slot at a time, and guesses that
  * could not be counted because there was no majority. */
 #pragma once
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include "store/directory.h"
 
 struct attempts;

@@ -1,6 +1,6 @@
 #include "node/login/guess.h"
-#include "base/crypto/digest.h"
-#include "base/log/log.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/log/log.h"
 #include "node/login/attempts.h"
 #include "node/propose.h"
 #include "node/request/contact.h"

@@ -1,5 +1,5 @@
 #include "node/login/login.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/login/attempts.h"
 #include "node/login/guess.h"
 #include "node/propose.h"

@@ -1,9 +1,9 @@
 /* Virtual slots come, go, and are opened to some and closed to others: the administrators' part. */
-#include "base/log/log_text.h"
-#include "base/text/format.h"
+#include "common/base/log/log_text.h"
+#include "common/base/text/format.h"
 #include "node/login/login.h"
 #include "node/request/audit.h"
-#include "wire/access_list.h"
+#include "common/wire/access_list.h"
 #include <stdio.h>
 #include <string.h>
 

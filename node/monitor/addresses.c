@@ -1,6 +1,6 @@
 #include "node/monitor/monitor_private.h"
-#include "status/view.h"
-#include "wire/transport/socket.h"
+#include "common/status/view.h"
+#include "common/wire/transport/socket.h"
 #include <string.h>
 
 #define TURN_MS 2000

@@ -1,7 +1,7 @@
 /* The HTTP server: libmicrohttpd parses, this file routes. Read-only, and without a login. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/monitor/monitor_private.h"
-#include "wire/eviction.h"
+#include "common/wire/eviction.h"
 #include <arpa/inet.h>
 #include <errno.h>
 #include <microhttpd.h>

@@ -1,12 +1,12 @@
 /* /metrics. docs/monitoring.md lists them; tests/monitoring compares that list, the rules and the
  * dashboard with what is written here. */
-#include "base/array.h"
-#include "base/escape.h"
+#include "common/base/array.h"
+#include "common/base/escape.h"
 #include "node/backup/backups.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/monitor/monitor_private.h"
 #include "node/usage/usage.h"
-#include "wire/duty.h"
+#include "common/wire/duty.h"
 #include <string.h>
 
 struct exposition {

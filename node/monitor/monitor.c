@@ -1,9 +1,9 @@
 #include "node/monitor/monitor.h"
-#include "base/log/log.h"
-#include "base/routine.h"
-#include "base/thread_name.h"
+#include "common/base/log/log.h"
+#include "common/base/routine.h"
+#include "common/base/thread_name.h"
 #include "node/monitor/monitor_private.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 #include <netdb.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>

@@ -2,7 +2,7 @@
  * thread. */
 #pragma once
 #include "node/node.h"
-#include "status/onsets.h"
+#include "common/status/onsets.h"
 #include <stdio.h>
 
 /* overview.c: the cluster as one node sees it at one moment, and the last minutes of it. The
@@ -96,6 +96,6 @@ struct address_watch {
 	struct address_check checks[NODES_MAX]; /* by the peer's place in the configuration */
 };
 
-/* One turn of a routine (base/routine.h). It connects only to peers that are either heard or
+/* One turn of a routine (common/base/routine.h). It connects only to peers that are either heard or
  * reached at their recorded address, but not both. */
 int64_t address_watch_take_turn(void *context);

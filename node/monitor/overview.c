@@ -1,4 +1,4 @@
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/admin/status.h"
 #include "node/monitor/monitor_private.h"
 #include <stdio.h>

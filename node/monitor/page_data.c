@@ -1,9 +1,9 @@
 /* /status.json: all that the status page shows. It is served without a login, so it leaves out what
  * a login or a slot's access list protects. */
-#include "base/escape.h"
-#include "base/log/log_history.h"
+#include "common/base/escape.h"
+#include "common/base/log/log_history.h"
 #include "node/monitor/monitor_private.h"
-#include "status/render.h"
+#include "common/status/render.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
-#include "base/state/disk_budget.h"
+#include "common/base/state/disk_budget.h"
 #include "node/monitor/monitor_private.h"
-#include "status/vitals.h"
+#include "common/status/vitals.h"
 #include "store/size.h"
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/monitor/monitor_private.h"
-#include "status/vitals.h"
+#include "common/status/vitals.h"
 
 /* 0 if the peer has not reported it. An old report is good enough, because a token keeps its
  * pair. */

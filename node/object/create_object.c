@@ -2,7 +2,7 @@
 #include "backend/token/answer.h"
 #include "node/object/creation.h"
 #include "node/rules/input.h"
-#include "wire/encoding/key_types.h"
+#include "common/cryptoki/key_types.h"
 
 /* The token does not see a public key before its first use. */
 static CK_RV set_key_info(struct attribute_list *attributes)

@@ -1,10 +1,10 @@
 #include "node/object/creation.h"
 #include "backend/key/use/usable.h"
 #include "backend/token/answer.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/proof/proof.h"
-#include "wire/encoding/kmip_head.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/parameter_set.h"
 #include <stdlib.h>
 
 /* for making and sealing, with the waits for the token: about what the agreement takes */

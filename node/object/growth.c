@@ -1,6 +1,6 @@
 /* The quota and the disk space for changes that store an object. */
-#include "base/log/log.h"
-#include "base/log/reminder.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
 #include "node/object/object.h"
 #include "store/destroyed.h"
 #include "store/size.h"

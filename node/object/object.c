@@ -1,6 +1,6 @@
 #include "node/object/object.h"
 #include "backend/key/physical.h"
-#include "wire/encoding/kmip_head.h"
+#include "common/cryptoki/kmip_head.h"
 #include <stdlib.h>
 #include <string.h>
 

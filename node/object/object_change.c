@@ -1,5 +1,5 @@
 /* C_SetAttributeValue: the whole object anew, in place of the version we read. */
-#include "base/log/log_text.h"
+#include "common/base/log/log_text.h"
 #include "node/object/creation.h"
 #include "node/request/audit.h"
 #include <stdio.h>

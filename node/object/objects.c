@@ -4,7 +4,7 @@
 #include "node/object/object.h"
 #include "node/request/audit.h"
 #include "store/history.h"
-#include "wire/encoding/kmip_head.h"
+#include "common/cryptoki/kmip_head.h"
 #include <stdlib.h>
 
 /* With a revision, the event destroys only the version that has it. */

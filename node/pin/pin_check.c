@@ -1,7 +1,7 @@
 #include "node/pin/pin_check.h"
 #include "backend/token/provision.h"
 #include "backend/worker/worker.h"
-#include "base/secret_text.h"
+#include "common/base/secret_text.h"
 #include "node/node_secrets.h"
 #include <errno.h>
 #include <stdatomic.h>

@@ -3,7 +3,7 @@
  * is derived from a PIN while the token accepts it. */
 #pragma once
 #include "backend/token/module.h"
-#include "base/id.h"
+#include "common/base/id.h"
 
 #define PIN_HISTORY_FILE "pin-checks"
 #define PIN_HISTORY_SIZE 16 /* refusals; the oldest is dropped */

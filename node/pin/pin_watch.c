@@ -1,7 +1,7 @@
 #include "node/pin/pin_watch.h"
-#include "base/log/log.h"
-#include "base/routine.h"
-#include "base/wait.h"
+#include "common/base/log/log.h"
+#include "common/base/routine.h"
+#include "common/base/wait.h"
 #include "node/node_secrets.h"
 #include "node/pin/pin_check.h"
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "backend/token/answer.h"
-#include "base/log/log.h"
-#include "base/routine.h"
+#include "common/base/log/log.h"
+#include "common/base/routine.h"
 #include "node/health/health.h"
 #include "node/proof/proof_private.h"
 #include "node/propose.h"

@@ -5,7 +5,7 @@
  * part in the use of keys: those open wherever they can. */
 #pragma once
 #include "node/node.h"
-#include "wire/craton.pb-c.h"
+#include "common/messages/craton.pb-c.h"
 
 struct proofs;
 

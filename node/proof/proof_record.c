@@ -1,8 +1,8 @@
 /* This node's TokenRecord, which tells the other members about its token. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/health/health.h"
 #include "node/proof/proof_private.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

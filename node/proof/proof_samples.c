@@ -2,7 +2,7 @@
  * admit one process at a time, and others share sessions and logins between processes, so a worker
  * could interrupt the service. */
 #include "backend/key/physical.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/proof/proof_private.h"
 #include <string.h>
 

@@ -1,5 +1,5 @@
 #include "node/reconcile/founding.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include <string.h>
 #include <strings.h>
 

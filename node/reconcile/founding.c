@@ -1,6 +1,6 @@
 #include "node/reconcile/founding.h"
-#include "base/crypto/digest.h"
-#include "base/log/log.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/log/log.h"
 #include "node/health/health.h"
 #include "node/propose.h"
 #include "store/level.h"

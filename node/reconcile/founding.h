@@ -1,7 +1,7 @@
 /* A cluster's first agreement: its id, and the domain of its keys. Every node proposes both, under
  * the same request ids, so that exactly one proposal counts. */
 #pragma once
-#include "base/id.h"
+#include "common/base/id.h"
 #include "node/config/config.h"
 #include "raft/consensus.h"
 #include "store/transfer/refounding.h"

@@ -1,5 +1,5 @@
 #include "node/reconcile/gate.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/propose.h"
 #include <stdio.h>
 #include <stdlib.h>

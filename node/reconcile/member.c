@@ -1,6 +1,6 @@
 #include "node/reconcile/member.h"
-#include "base/array.h"
-#include "base/terminal/advice.h"
+#include "common/base/array.h"
+#include "common/base/terminal/advice.h"
 #include "node/propose.h"
 #include <stdio.h>
 #include <stdlib.h>

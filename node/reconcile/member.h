@@ -1,6 +1,6 @@
 /* Members' records as administrators and nodes change them, and as they are shown. */
 #pragma once
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include "node/reconcile/membership.h"
 
 /* Commits a record that no request asks for. `version`: of the record it is based on, 0 for a new

@@ -1,6 +1,6 @@
 #include "node/reconcile/membership.h"
-#include "base/log/log.h"
-#include "base/log/reminder.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
 #include "node/reconcile/member.h"
 #include "node/node.h"
 #include <inttypes.h>

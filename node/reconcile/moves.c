@@ -1,8 +1,8 @@
 #include "node/reconcile/membership.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/reconcile/member.h"
 #include "node/node.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/socket.h"
 #include <string.h>
 #include <strings.h>
 

@@ -4,9 +4,9 @@
 #pragma once
 #include "store/retention.h"
 
-/* The work of node->reconciler (base/routine.h), whose context is the node. It runs from when
- * consensus has started until before it stops, and is woken when a setting of the directory has
- * changed. */
+/* The work of node->reconciler (common/base/routine.h), whose context is the node. It runs from
+ * when consensus has started until before it stops, and is woken when a setting of the directory
+ * has changed. */
 int64_t reconciler_take_turn(void *context);
 
 /* Keeps the clock of retention (store/retention.h) running in an idle cluster, and has expired rows

@@ -1,6 +1,6 @@
 #include "node/request/audit.h"
-#include "base/array.h"
-#include "base/text/format.h"
+#include "common/base/array.h"
+#include "common/base/text/format.h"
 #include "node/usage/spool.h"
 #include "node/usage/usage.h"
 #include <stdio.h>

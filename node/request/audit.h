@@ -3,7 +3,7 @@
  * no PIN and no key material. For a change that does not go through the Raft log they also write
  * the audit trail's record. */
 #pragma once
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "node/request/context.h"
 
 /* The slot and the object that a request is about, in the terms by which an operator knows them.

@@ -1,5 +1,5 @@
 #include "node/request/budget.h"
-#include "base/wait.h"
+#include "common/base/wait.h"
 
 #define MEDIUM_SIZE_MAX (2u << 20) /* a part of a stream, or a page of a search */
 

@@ -8,7 +8,7 @@
  *
  * Only an empty claim waits, so there is no deadlock. */
 #pragma once
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #include "node/request/change.h"
-#include "base/crypto/digest.h"
-#include "keys/interface.h"
+#include "common/base/crypto/digest.h"
+#include "tools/keys/interface.h"
 #include "node/propose.h"
 #include "node/request/source.h"
 #include "store/approvals.h"

@@ -2,8 +2,8 @@
 #include "backend/token/answer.h"
 #include "node/request/budget.h"
 #include "store/certificates.h"
-#include "wire/encoding/bytes.h"
-#include "wire/transport/revoked_keys.h"
+#include "common/messages/bytes.h"
+#include "common/wire/transport/revoked_keys.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

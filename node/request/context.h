@@ -11,8 +11,8 @@
 #include "node/rules/rules.h"
 #include "node/trust.h"
 #include "node/usage/notes.h"
-#include "wire/requests.h"
-#include "wire/transport/call.h"
+#include "common/wire/requests.h"
+#include "common/wire/transport/call.h"
 
 /* The client at the other end of one connection. */
 struct client {

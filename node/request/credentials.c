@@ -1,5 +1,5 @@
-#include "base/log/log.h"
-#include "base/log/reminder.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
 #include "node/access.h"
 #include "node/request/change.h"
 #include "node/request/ticket_keys.h"

@@ -1,5 +1,5 @@
 #include "node/request/source.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 
 static void describe_creation(const Craton__Request *request, struct request_source *out)
 {

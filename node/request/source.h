@@ -1,6 +1,6 @@
 /* A request as the source of an event, for the audit trail (store/audit.h). */
 #pragma once
-#include "audit/record.h"
+#include "common/audit/record.h"
 #include "node/request/context.h"
 #include "store/events.pb-c.h"
 

@@ -1,7 +1,7 @@
 #include "node/request/ticket.h"
-#include "base/buf.h"
-#include "base/crypto/digest.h"
-#include "base/id.h"
+#include "common/base/buf.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/id.h"
 #include <assert.h>
 #include <string.h>
 

@@ -7,9 +7,9 @@
  *
  * The identity is the start of the SHA-256 of the certificate's name, or of "uid:N". Raising the slot's count of logins revokes that role's tickets. */
 #pragma once
-#include "base/secret.h"
-#include "wire/craton.pb-c.h"
-#include "wire/transport/tls.h"
+#include "common/base/secret.h"
+#include "common/messages/craton.pb-c.h"
+#include "common/wire/transport/tls.h"
 
 #define TICKET_SIZE 79 /* bytes */
 

@@ -3,7 +3,7 @@
 #include "node/health/health.h"
 #include "node/proof/proof.h"
 #include "node/request/context.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <string.h>
 
 /* the second one only after another code: a passing fault may precede the operation's own error */

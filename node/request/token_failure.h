@@ -12,8 +12,8 @@
  * time, another request within 200 ms. A code other than CKR_DEVICE_ERROR is held back at most six
  * times in a row. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "wire/cryptoki.h"
+#include "common/base/crypto/digest.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 #include <stdint.h>
 

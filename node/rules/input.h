@@ -1,8 +1,8 @@
 /* The standard's return code for a wrong input, whatever a token calls it (PKCS#11 3.1, 5.1.6).
  * Pure. The codes that SoftHSM gives with a reason stay. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "wire/encoding/mechanism_table.h"
+#include "common/base/crypto/digest.h"
+#include "common/cryptoki/mechanism_table.h"
 
 #define USE_IMPORT 0 /* C_CreateObject */
 

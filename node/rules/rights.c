@@ -1,7 +1,7 @@
 #include "node/rules/rights.h"
 #include "node/rules/rules_private.h"
-#include "wire/encoding/key_state.h"
-#include "wire/encoding/key_types.h"
+#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key_types.h"
 
 #define TLS_DIGEST_SIZE 36 /* MD5 and SHA-1, which TLS 1.0 and 1.1 sign without a DigestInfo */
 

@@ -3,7 +3,7 @@
  * asker). */
 #pragma once
 #include "node/rules/input.h"
-#include "wire/access_list.h"
+#include "common/wire/access_list.h"
 
 /* Whether these rights keep the client from the object's value: it is a private or secret token
  * key, or a session copy of one. */

@@ -1,10 +1,10 @@
 /* Seeing, reading, using and destroying; what is secret. */
 #include "node/rules/rules.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/rules/rules_private.h"
-#include "wire/encoding/attribute_match.h"
-#include "wire/encoding/key_state.h"
-#include "wire/encoding/key_types.h"
+#include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key_types.h"
 #include <string.h>
 
 bool rules_is_true(const Craton__Attribute *attribute)

@@ -7,10 +7,10 @@
  *
  * Lists given out are the caller's (attribute_list_finish); on an error they are empty. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "base/id.h"
-#include "wire/encoding/attributes.h"
-#include "wire/encoding/mechanism_table.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/id.h"
+#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/mechanism_table.h"
 
 /* Who asks, and through what kind of session. */
 struct asker {

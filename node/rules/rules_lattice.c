@@ -1,6 +1,6 @@
 /* The checks of an imported ML-KEM or ML-DSA key that need no lattice arithmetic. Tokens take keys
  * that fail them, and then fail at each use as if they were broken themselves. */
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include "node/rules/rules_private.h"
 #include <openssl/evp.h>
 

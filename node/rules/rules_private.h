@@ -1,11 +1,11 @@
 /* What the files of the rules share. */
 #pragma once
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "node/rules/rules.h"
 #include "node/rules/rules_tables.h"
-#include "wire/encoding/attribute_form.h"
-#include "wire/encoding/kmip_head.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/cryptoki/attribute_form.h"
+#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/parameter_set.h"
 
 /* Into a session of that kind, by that role: an object that is a token object, or private. */
 CK_RV rules_may_write(const struct asker *asker, const struct attribute_list *object);

@@ -1,7 +1,7 @@
 #include "node/server/connection.h"
-#include "base/crypto/digest.h"
-#include "base/log/log.h"
-#include "base/log/reminder.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
 #include "node/admin/status.h"
 #include "node/client_table.h"
 #include "node/crypt/crypt.h"
@@ -12,9 +12,9 @@
 #include "node/server/server.h"
 #include "store/members.h"
 #include "store/transfer/refounding.h"
-#include "wire/encoding/bytes.h"
-#include "wire/transport/envelope.h"
-#include "wire/transport/socket.h"
+#include "common/messages/bytes.h"
+#include "common/messages/envelope.h"
+#include "common/wire/transport/socket.h"
 #include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "node/request/budget.h"
 #include "node/request/context.h"
 #include "node/server/pace.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 #include <pthread.h>
 #include <sys/queue.h>
 

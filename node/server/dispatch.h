@@ -1,4 +1,4 @@
-/* Checks the preconditions in a request's row (wire/requests.h), and calls its handler. */
+/* Checks the preconditions in a request's row (common/wire/requests.h), and calls its handler. */
 #pragma once
 #include "node/request/context.h"
 

@@ -2,7 +2,7 @@
  * device, a lock or the other nodes. The library limits its calls in flight by that (ha/window.h).
  * A sample costs two system calls, so only some requests are sampled. */
 #pragma once
-#include "wire/craton.pb-c.h"
+#include "common/messages/craton.pb-c.h"
 #include <stdbool.h>
 
 /* requests for each sample; a prime, so that samples do not follow a short cycle of calls */

@@ -1,11 +1,11 @@
 #include "node/server/server.h"
-#include "base/log/log.h"
-#include "base/log/reminder.h"
-#include "base/thread_name.h"
-#include "base/wait.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
+#include "common/base/thread_name.h"
+#include "common/base/wait.h"
 #include "node/server/connection.h"
 #include "node/server/server_private.h"
-#include "wire/eviction.h"
+#include "common/wire/eviction.h"
 #include <assert.h>
 #include <errno.h>
 #include <poll.h>

@@ -1,7 +1,7 @@
 /* The node's doors: listening sockets, and a thread for each connection that came through one. */
 #pragma once
-#include "base/clock.h"
-#include "base/err.h"
+#include "common/base/clock.h"
+#include "common/base/err.h"
 #include <stdbool.h>
 
 struct connection;

@@ -1,11 +1,11 @@
 /* Places for clients, places for unauthenticated connections, and which connection gives way when
  * they are taken. */
-#include "base/log/log.h"
-#include "base/log/reminder.h"
-#include "base/wait.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
+#include "common/base/wait.h"
 #include "node/server/connection.h"
 #include "node/server/server_private.h"
-#include "wire/eviction.h"
+#include "common/wire/eviction.h"
 
 #define UNKNOWN_MAX 128 /* connections of one listener that have not said yet who they are */
 /* those of them that were told to go, and whose threads have not ended; beyond it newcomers

@@ -1,6 +1,6 @@
 #include "node/tls/client_chains.h"
 #include "node/message.h"
-#include "wire/transport/pem.h"
+#include "common/wire/transport/pem.h"
 #include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdatomic.h>

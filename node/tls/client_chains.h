@@ -4,7 +4,7 @@
  *
  * Safe from many threads. */
 #pragma once
-#include "wire/transport/peer_certificate.h"
+#include "common/wire/transport/peer_certificate.h"
 
 /* entries; beyond it the oldest one without an open connection is replaced */
 #define CLIENT_CHAINS_MAX 1024

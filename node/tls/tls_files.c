@@ -1,8 +1,8 @@
 #include "node/tls/tls_files.h"
-#include "base/file.h"
-#include "base/state/state_folder.h"
-#include "base/text/format.h"
-#include "wire/transport/pem.h"
+#include "common/base/file.h"
+#include "common/base/state/state_folder.h"
+#include "common/base/text/format.h"
+#include "common/wire/transport/pem.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -9,10 +9,10 @@
  * That record is a line "replaces HASH" before the PEM text: the SHA-256 of the configured
  * certificates, encoded as PEM again. */
 #pragma once
-#include "base/path.h"
+#include "common/base/path.h"
 #include "node/config/config.h"
-#include "wire/transport/tls.h"
-#include "wire/transport/tls_texts.h"
+#include "common/wire/transport/tls.h"
+#include "common/wire/transport/tls_texts.h"
 
 #define TLS_FILES_FOLDER "tls"
 

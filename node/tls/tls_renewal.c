@@ -1,6 +1,6 @@
 #include "node/tls/tls_renewal.h"
 #include "node/tls/tls_files.h"
-#include "pki/csr.h"
+#include "common/pki/csr.h"
 #include <openssl/err.h>
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
  * ERR_IO, ERR_NO_MEMORY. */
 #pragma once
 #include "node/config/config.h"
-#include "pki/authority_change.h"
+#include "common/pki/authority_change.h"
 
 /* Appends a signing request in PEM form for the node's next key. That key is of the same kind as
  * the present one, and is kept until its certificate comes, so a request stays good when another is

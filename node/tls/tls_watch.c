@@ -1,6 +1,6 @@
 #include "node/tls/tls_watch.h"
-#include "base/file_stamp.h"
-#include "base/log/log.h"
+#include "common/base/file_stamp.h"
+#include "common/base/log/log.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

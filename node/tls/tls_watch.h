@@ -4,7 +4,7 @@
  *
  * Safe from many threads. */
 #pragma once
-#include "base/id.h"
+#include "common/base/id.h"
 #include "node/tls/tls_files.h"
 #include "node/tls/tls_renewal.h"
 

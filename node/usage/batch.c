@@ -1,7 +1,7 @@
 #include "node/usage/batch.h"
-#include "base/array.h"
-#include "base/text/format.h"
-#include "wire/encoding/bytes.h"
+#include "common/base/array.h"
+#include "common/base/text/format.h"
+#include "common/messages/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
  * packed UsageCounted for one log entry. The blocks have the same random `run` and are numbered
  * from 1, so that a batch may be proposed again from its start. */
 #pragma once
-#include "base/buf.h"
+#include "common/base/buf.h"
 #include "node/usage/sums.h"
 #include "store/events.pb-c.h"
 

@@ -2,9 +2,9 @@
  * server counts the operation when it has ended (node/server/count.c). Owned by the connection's
  * thread. */
 #pragma once
-#include "audit/record.h"
-#include "wire/encoding/attributes.h"
-#include "wire/encoding/mechanism.h"
+#include "common/audit/record.h"
+#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/mechanism.h"
 
 #define USAGE_OBJECTS_MAX (1 + MECHANISM_KEYS_MAX)
 

@@ -1,7 +1,7 @@
 #include "node/usage/spool.h"
-#include "base/clock.h"
-#include "base/file.h"
-#include "base/path.h"
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "common/base/path.h"
 #include "node/usage/batch.h"
 #include <dirent.h>
 #include <errno.h>

@@ -4,9 +4,9 @@
  *
  * A file is a sequence of u32 size ‖ UsageCounted. */
 #pragma once
-#include "base/buf.h"
-#include "base/err.h"
-#include "wire/craton.pb-c.h"
+#include "common/base/buf.h"
+#include "common/base/err.h"
+#include "common/messages/craton.pb-c.h"
 
 #define SPOOL_FOLDER "audit"
 #define SPOOL_FILES_MAX 1024

@@ -2,16 +2,16 @@
  * event (store/apply/usage.c). So an event whose fate is unknown must be the next to be proposed,
  * also after a restart. */
 #include "node/usage/usage.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/routine.h"
-#include "base/wait.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/routine.h"
+#include "common/base/wait.h"
 #include "node/propose.h"
 #include "node/usage/batch.h"
 #include "node/usage/spool.h"
 #include "store/audit.h"
 #include "store/level.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -3,8 +3,8 @@
  * at once. Each is applied once, however often it is proposed. Nothing is counted or proposed below
  * AUDIT_LEVEL. */
 #pragma once
-#include "base/clock.h"
-#include "base/err.h"
+#include "common/base/clock.h"
+#include "common/base/err.h"
 #include "node/usage/sums.h"
 
 struct node;

@@ -1,5 +1,5 @@
 /* Setup of the portable library's private copy of OpenSSL. */
-#include "base/crypto/crypto_policy.h"
+#include "common/base/crypto/crypto_policy.h"
 #include <openssl/crypto.h>
 
 /* The host's openssl.cnf and OPENSSL_CONF are written for the application's OpenSSL. They may name

@@ -3,7 +3,7 @@
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/objects.h"
 #include "pkcs11/session/request.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include <assert.h>
 #include <openssl/evp.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* Digests: the session's digest operation, and the hash that is sent to a member for mechanisms
  * that hash and sign. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "wire/cryptoki.h"
-#include "wire/encoding/mechanism_table.h"
+#include "common/base/crypto/digest.h"
+#include "common/cryptoki/cryptoki.h"
+#include "common/cryptoki/mechanism_table.h"
 #include <openssl/types.h>
 
 struct session;

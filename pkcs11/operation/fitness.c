@@ -1,6 +1,6 @@
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/request.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include <string.h>
 
 #define PKCS1_PADDING 11 /* bytes: RFC 8017, 9.2 */

@@ -7,8 +7,8 @@
  * combination. After a success the library does not check the same combination again. The list is
  * advice; the token decides. */
 #pragma once
-#include "wire/craton.pb-c.h"
-#include "wire/cryptoki.h"
+#include "common/messages/craton.pb-c.h"
+#include "common/cryptoki/cryptoki.h"
 #include <pthread.h>
 #include <stddef.h>
 #include <stdint.h>

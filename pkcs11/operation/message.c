@@ -1,7 +1,7 @@
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/random.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include <stdlib.h>
 #include <string.h>
 

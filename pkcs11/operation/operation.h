@@ -5,10 +5,10 @@
 #include "pkcs11/operation/parts.h"
 #include "pkcs11/operation/stream.h"
 #include "pkcs11/session/offer.h"
-#include "base/buf.h"
-#include "base/secret.h"
+#include "common/base/buf.h"
+#include "common/base/secret.h"
 #include "ha/cache/objects.h"
-#include "wire/encoding/mechanism_table.h"
+#include "common/cryptoki/mechanism_table.h"
 
 struct session;
 

@@ -1,7 +1,7 @@
 #include "pkcs11/operation/operation.h"
 #include "pkcs11/session/failure.h"
-#include "base/log/report.h"
-#include "base/secret.h"
+#include "common/base/log/report.h"
+#include "common/base/secret.h"
 #include "pkcs11/session/request.h"
 #include <stdlib.h>
 #include <string.h>

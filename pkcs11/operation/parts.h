@@ -8,10 +8,10 @@
  * was received before. Beyond that limit, or if no member repeats it, the loss of the member is
  * CKR_DEVICE_ERROR. */
 #pragma once
-#include "base/buf.h"
-#include "base/crypto/digest.h"
+#include "common/base/buf.h"
+#include "common/base/crypto/digest.h"
 #include "ha/group.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 
 #define PIECE_SIZE_MAX (1u << 20) /* bytes of data in one request */
 /* bytes kept for mechanisms that tokens support only in one part */

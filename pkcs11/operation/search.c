@@ -1,11 +1,11 @@
 #include "pkcs11/operation/search.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/objects.h"
-#include "wire/encoding/attribute_form.h"
-#include "wire/encoding/attribute_match.h"
-#include "wire/encoding/key_types.h"
-#include "base/secret.h"
+#include "common/cryptoki/attribute_form.h"
+#include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/key_types.h"
+#include "common/base/secret.h"
 #include <stdlib.h>
 #include <string.h>
 

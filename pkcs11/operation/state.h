@@ -3,7 +3,7 @@
  * other processes, and without content to read or alter. A state can be restored in any session
  * until C_Finalize, any number of times. If the table is full, the oldest states are dropped. */
 #pragma once
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <pthread.h>
 #include <stddef.h>
 

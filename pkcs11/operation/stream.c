@@ -1,5 +1,5 @@
 #include "pkcs11/operation/stream.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <assert.h>
 #include <string.h>
 

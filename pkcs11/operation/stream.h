@@ -8,10 +8,10 @@
  * block of the one before, and must give the same output for it. Pure: the caller sends the
  * requests. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "base/err.h"
-#include "wire/craton.pb-c.h"
-#include "wire/cryptoki.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/err.h"
+#include "common/messages/craton.pb-c.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

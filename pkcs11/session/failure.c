@@ -1,7 +1,7 @@
 #include "pkcs11/session/failure.h"
-#include "base/array.h"
-#include "base/log/report.h"
-#include "keys/interface.h"
+#include "common/base/array.h"
+#include "common/base/log/report.h"
+#include "tools/keys/interface.h"
 #include <stdio.h>
 
 #define RV_TEXT_SIZE 32

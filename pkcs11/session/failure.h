@@ -3,7 +3,7 @@
  * CKR_MECHANISM_INVALID, go to CRATON_DEBUG only. */
 #pragma once
 #include "ha/request.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 
 /* Reports a request that ended with `rv`. `reply` is NULL if no member replied; `err` says why. */
 void failure_report(const struct request *request, enum err err, const Craton__Reply *reply,

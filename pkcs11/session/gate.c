@@ -1,9 +1,9 @@
 #include "pkcs11/session/gate.h"
-#include "base/crypto/digest.h"
-#include "base/process_id.h"
-#include "base/log/report.h"
-#include "base/wait.h"
-#include "wire/transport/descriptors.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/process_id.h"
+#include "common/base/log/report.h"
+#include "common/base/wait.h"
+#include "common/wire/transport/descriptors.h"
 #include <openssl/crypto.h>
 #include <stdatomic.h>
 #include <stdlib.h>

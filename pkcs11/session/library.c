@@ -1,10 +1,10 @@
 #include "pkcs11/session/library.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/session.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include "ha/settings/inheritance.h"
 #include "ha/membership.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <stdlib.h>
 
 enum err library_create(const struct operation_functions *functions, bool may_start_threads,

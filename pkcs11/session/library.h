@@ -6,8 +6,8 @@
 #include "ha/group.h"
 #include "ha/cache/objects.h"
 #include "ha/table.h"
-#include "wire/transport/call.h"
-#include "wire/client_config.h"
+#include "common/wire/transport/call.h"
+#include "common/wire/client_config.h"
 #include <pthread.h>
 #include <stdatomic.h>
 

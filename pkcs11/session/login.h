@@ -1,9 +1,9 @@
 /* The login state, which all sessions of the application share (PKCS#11 5.6: "an application's
  * sessions … all have the same login state"). */
 #pragma once
-#include "base/secret.h"
-#include "wire/craton.pb-c.h"
-#include "wire/cryptoki.h"
+#include "common/base/secret.h"
+#include "common/messages/craton.pb-c.h"
+#include "common/cryptoki/cryptoki.h"
 #include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>

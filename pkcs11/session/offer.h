@@ -2,7 +2,7 @@
  * and hash-then-sign where a member signs only hashes). The list is requested from a member when it
  * is needed, and cached. */
 #pragma once
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 #include "pkcs11/session/random.h"
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include <string.h>
 
 void seed_init(struct seed *seed)

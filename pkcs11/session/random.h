@@ -3,8 +3,8 @@
  * serves. So the library mixes the seed into the random bytes of every member, which cannot make
  * them weaker. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "wire/cryptoki.h"
+#include "common/base/crypto/digest.h"
+#include "common/cryptoki/cryptoki.h"
 #include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>

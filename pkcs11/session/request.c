@@ -1,11 +1,11 @@
 #include "pkcs11/session/request.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/gate.h"
-#include "base/secret.h"
-#include "wire/encoding/bytes.h"
-#include "wire/transport/call.h"
-#include "base/log/report.h"
+#include "common/base/secret.h"
+#include "common/messages/bytes.h"
+#include "common/wire/transport/call.h"
+#include "common/base/log/report.h"
 #include <string.h>
 
 #define SIZE_ABSURD (SIZE_MAX / 2) /* no buffer is this long: the length was negative */

@@ -2,11 +2,11 @@
  * their wire form, sends the request, and maps errors to CK_RV. */
 #pragma once
 #include "pkcs11/session/session.h"
-#include "base/err.h"
-#include "wire/encoding/attributes.h"
-#include "wire/craton.pb-c.h"
-#include "wire/cryptoki.h"
-#include "wire/encoding/mechanism.h"
+#include "common/base/err.h"
+#include "common/cryptoki/attributes.h"
+#include "common/messages/craton.pb-c.h"
+#include "common/cryptoki/cryptoki.h"
+#include "common/cryptoki/mechanism.h"
 #include <stdbool.h>
 
 /* CKR_ARGUMENTS_BAD: a length without data, or an impossible length. */

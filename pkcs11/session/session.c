@@ -1,6 +1,6 @@
 #include "pkcs11/session/session.h"
 #include "pkcs11/session/gate.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <stdlib.h>
 
 #define KEPT_REPLY_MS 1000 /* how long a reply is kept for the next call */

@@ -3,7 +3,7 @@
  * at once end all sessions and the login. */
 #pragma once
 #include "pkcs11/session/library.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include <stdalign.h>
 #include <stdatomic.h>
 

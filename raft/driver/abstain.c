@@ -37,7 +37,7 @@
  * (MESSAGE_ABSTAINS; older nodes get none), those that remember say so when they stand for
  * election. Then they vote, but only for a log that goes as far as any voter's: so whatever is left
  * of what was acknowledged last is kept. */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 
 /* in so many election timeouts a node without a leader stands at least once */

@@ -1,6 +1,6 @@
 /* What is committed and on our own disk is given to the machine, in order, in batches that become visible together. */
 #include "raft/driver/driver_private.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "raft/driver/envelope.h"
 #include <stdlib.h>
 

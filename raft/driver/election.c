@@ -9,7 +9,7 @@
  * Voters stand one after another, so that the vote is seldom split. For one election timeout a
  * failed round is repeated; by then every voter has given up a dead leader by itself, also one of
  * an older release. After that the engine's own timer is left. */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 
 #define FIRST_MS 3    /* for the other voters to lose the leader, too */

@@ -1,6 +1,6 @@
 #include "raft/driver/envelope.h"
-#include "base/buf.h"
-#include "base/crypto/digest.h"
+#include "common/base/buf.h"
+#include "common/base/crypto/digest.h"
 #include "raft/types/machine.h"
 #include "raft/types/integers.h"
 #include <string.h>

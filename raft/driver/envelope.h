@@ -6,8 +6,8 @@
  * The checksum is over everything but itself: it catches what goes wrong between the leader's memory and
  * ours, whichever disk or wire was in between. */
 #pragma once
-#include "base/err.h"
-#include "base/id.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
 #include "raft/types/entry.h"
 #include <stddef.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* From a request's id to whatever is kept about it. Ids are derived from hashes, so their bytes are the hash. */
 #pragma once
-#include "base/err.h"
-#include "base/id.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
 #include <stddef.h>
 
 struct id_map {

@@ -13,7 +13,7 @@
  * A node answers a new leader's first word at once, and is timed by that before there are entries.
  * A program of the first release would not ask, so it gets its lease; newer ones are known by
  * MESSAGE_PARTED, with which they greet each leader. */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 
 /* slower than the slowest voter by more than so much of a heartbeat */

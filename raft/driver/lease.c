@@ -1,5 +1,5 @@
 /* This node's own lease, and the messages to the leader that renew it. The proof is in contact.c. */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 
 #define LATE_HEARTBEATS 2

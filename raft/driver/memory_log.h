@@ -1,7 +1,7 @@
 /* The part of the log that is in memory: all entries behind the last snapshot and a few before it. What the
  * driver sends and applies comes from here, so it also has entries that are not on disk yet. */
 #pragma once
-#include "base/err.h"
+#include "common/base/err.h"
 #include "raft/types/entry.h"
 #include <stddef.h>
 #include <stdint.h>

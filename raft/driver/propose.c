@@ -2,7 +2,7 @@
  * leader changes, the connection to it breaks, or it says nothing for so long that it must have dropped them; put into the log by the leader, once per term of its own. The state machine
  * recognises a request that comes through twice all the same. */
 #include "raft/driver/driver_private.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "raft/driver/envelope.h"
 #include <stdlib.h>
 #include <string.h>

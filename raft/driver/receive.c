@@ -1,5 +1,5 @@
 /* A message from another node, judged by the guards and then stepped, in pieces where the engine needs it. */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Snapshots: of our own machine, when the log has grown; and a leader's, when ours is too far behind. Their bodies are the
  * world's business; here is what place they stand for and who belonged there. */
 #include "raft/driver/driver_private.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <stdlib.h>
 #include <string.h>
 

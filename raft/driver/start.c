@@ -1,6 +1,6 @@
 /* From what was on disk to a running engine, or to a sentence that says why not. */
-#include "base/log/log.h"
-#include "base/state/state_folder.h"
+#include "common/base/log/log.h"
+#include "common/base/state/state_folder.h"
 #include "raft/driver/driver_private.h"
 #include <assert.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* One turn of consensus. The order is the safety argument: a promise is on disk before anyone hears it, and no
  * deed is done before it is promised. */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 #include <stdlib.h>
 #include <string.h>

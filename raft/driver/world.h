@@ -14,8 +14,8 @@
  * An error from any of these is the end: the driver does nothing more, returns it from every call, and the
  * driver is dead (fail-stop; a log that can't be written is not guessed about). */
 #pragma once
-#include "base/err.h"
-#include "base/id.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
 #include "raft/types/configuration.h"
 #include "raft/types/log_job.h"
 #include "raft/types/message.h"

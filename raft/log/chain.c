@@ -1,5 +1,5 @@
 #include "raft/log/chain.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "raft/types/integers.h"
 #include <assert.h>
 #include <stdlib.h>

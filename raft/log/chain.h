@@ -9,8 +9,8 @@
  * (0, 0) for a new log, the snapshot's after one was installed. The key belongs to one node, so
  * another node's log is not taken for ours. One thread at a time. */
 #pragma once
-#include "base/err.h"
-#include "base/secret.h"
+#include "common/base/err.h"
+#include "common/base/secret.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

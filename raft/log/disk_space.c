@@ -1,7 +1,7 @@
 #include "raft/log/disk_space.h"
-#include "base/clock.h"
-#include "base/state/disk_budget.h"
-#include "base/log/log.h"
+#include "common/base/clock.h"
+#include "common/base/state/disk_budget.h"
+#include "common/base/log/log.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/statvfs.h>

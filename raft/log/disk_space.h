@@ -13,5 +13,5 @@ struct disk_space {
 };
 
 /* Looks every few seconds at most; logs one line when space becomes low and one when it no longer
- * is. Fits the write-ahead log of `log` to the disk (base/state/disk_budget.h). */
+ * is. Fits the write-ahead log of `log` to the disk (common/base/state/disk_budget.h). */
 void disk_space_watch(struct disk_space *space, struct log_table *log);

@@ -1,5 +1,5 @@
 #include "raft/log/log_private.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 #include "raft/log/load.h"
-#include "base/state/state_folder.h"
+#include "common/base/state/state_folder.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

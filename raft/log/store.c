@@ -1,9 +1,9 @@
-#include "base/thread_name.h"
+#include "common/base/thread_name.h"
 #include "raft/log/log_private.h"
-#include "base/clock.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/state/state_folder.h"
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/state/state_folder.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

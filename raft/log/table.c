@@ -1,8 +1,8 @@
 #include "raft/log/table.h"
-#include "base/buf.h"
-#include "base/sqlite_file.h"
-#include "base/sqlite_wal.h"
-#include "base/state/state_folder.h"
+#include "common/base/buf.h"
+#include "common/base/sqlite_file.h"
+#include "common/base/sqlite_wal.h"
+#include "common/base/state/state_folder.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

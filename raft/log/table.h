@@ -9,7 +9,7 @@
 #pragma once
 #include "raft/log/chain.h"
 #include "raft/types/configuration.h"
-#include "base/err.h"
+#include "common/base/err.h"
 #include <sqlite3.h>
 
 struct log_record {

@@ -1,5 +1,5 @@
 #include "raft/log/watermark.h"
-#include "base/buf.h"
+#include "common/base/buf.h"
 #include "raft/types/integers.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -11,7 +11,7 @@
  *
  *	"CRNWAMK1" ‖ u64 generation ‖ u64 term ‖ u64 vote ‖ u64 last index ‖ hash at that index (32) ‖ seal of the kind "watermark" */
 #pragma once
-#include "base/err.h"
+#include "common/base/err.h"
 #include "raft/log/chain.h"
 #include <stdint.h>
 

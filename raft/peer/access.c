@@ -6,8 +6,8 @@
  * A removed node is told that it was removed. As long as the configuration still has it, it is a
  * member: it may lead, and hand leadership over. */
 #include "raft/peer/peers_private.h"
-#include "base/terminal/advice.h"
-#include "base/log/log.h"
+#include "common/base/terminal/advice.h"
+#include "common/base/log/log.h"
 #include <inttypes.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -5,8 +5,8 @@
  * Another instance is refused. It may be the node itself after a restart, while connections of the
  * last process linger. It is a clone once the admitted process is heard from well after the other's
  * first attempt. */
-#include "base/terminal/advice.h"
-#include "base/log/log.h"
+#include "common/base/terminal/advice.h"
+#include "common/base/log/log.h"
 #include "raft/peer/peers_private.h"
 #include <inttypes.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /* One thread for each node we have something to say to: makes the connection, again and again. */
-#include "base/thread_name.h"
+#include "common/base/thread_name.h"
 #include "raft/peer/peers_private.h"
-#include "base/log/log.h"
-#include "wire/transport/channel.h"
-#include "wire/transport/dial.h"
-#include "wire/transport/tls_group.h"
+#include "common/base/log/log.h"
+#include "common/wire/transport/channel.h"
+#include "common/wire/transport/dial.h"
+#include "common/wire/transport/tls_group.h"
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>

@@ -9,14 +9,14 @@
  * looks for, and nothing that it says is believed, also not of this node. A cluster and a copy of
  * it refuse each other, and no node ends because of that. */
 #pragma once
-#include "base/clock.h"
-#include "base/id.h"
+#include "common/base/clock.h"
+#include "common/base/id.h"
 #include "raft/peer/link.h"
 #include "raft/peer/stream.h"
 #include "raft/snapshot/chunk.h"
 #include "raft/types/node.h"
-#include "wire/transport/address.h"
-#include "wire/transport/tls.h"
+#include "common/wire/transport/address.h"
+#include "common/wire/transport/tls.h"
 
 /* Of a node that says who it is. */
 enum access {

@@ -1,10 +1,10 @@
 /* Receiving: one thread for each connection that was accepted. */
-#include "base/thread_name.h"
+#include "common/base/thread_name.h"
 #include "raft/peer/peers_private.h"
-#include "base/log/log.h"
-#include "wire/eviction.h"
-#include "wire/transport/channel.h"
-#include "wire/transport/socket.h"
+#include "common/base/log/log.h"
+#include "common/wire/eviction.h"
+#include "common/wire/transport/channel.h"
+#include "common/wire/transport/socket.h"
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 #include "raft/peer/incarnations.h"
-#include "base/buf.h"
-#include "base/crypto/digest.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/state/state_folder.h"
+#include "common/base/buf.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/state/state_folder.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>

@@ -5,9 +5,9 @@
  * The file has u64 node id ‖ incarnation (16) for each node, then an HMAC-SHA256 under the cluster
  * secret. */
 #pragma once
-#include "base/err.h"
-#include "base/id.h"
-#include "base/secret.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
+#include "common/base/secret.h"
 #include <stdbool.h>
 #include <stdint.h>
 

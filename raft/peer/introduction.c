@@ -1,8 +1,8 @@
 #include "raft/peer/introduction.h"
-#include "wire/transport/channel.h"
-#include "wire/transport/identity.h"
-#include "wire/transport/peer_certificate.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/channel.h"
+#include "common/wire/transport/identity.h"
+#include "common/wire/transport/peer_certificate.h"
+#include "common/wire/transport/socket.h"
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <poll.h>

@@ -14,13 +14,13 @@
  * That key is HKDF-SHA256 of the code, salted with the exporter "EXPORTER-craton-join". All frames
  * are of the kind LINK_INTRODUCTION. */
 #pragma once
-#include "base/buf.h"
-#include "base/clock.h"
+#include "common/base/buf.h"
+#include "common/base/clock.h"
 #include "raft/peer/link.h"
 #include "raft/peer/stream.h"
-#include "wire/encoding/key_forms.h"
-#include "wire/transport/address.h"
-#include "wire/transport/tls.h"
+#include "common/cryptoki/key_forms.h"
+#include "common/wire/transport/address.h"
+#include "common/wire/transport/tls.h"
 
 #define INTRODUCTION_SIZE_MAX (128u << 10) /* bytes of a message */
 /* the common name of a host that waits with a code */

@@ -1,5 +1,5 @@
 #include "raft/peer/link.h"
-#include "base/id.h"
+#include "common/base/id.h"
 #include "raft/types/integers.h"
 #include <string.h>
 

@@ -13,10 +13,10 @@
  * A hello is "CRAN" ‖ u32 version (1) ‖ u64 from ‖ u64 to ‖ nonce (32), and the keys come from HKDF-SHA256. Integers are big endian. A message above
  * 128 KiB is sent in parts, and a snapshot in chunks of 64 KiB. Reports (status/vitals.h) are sent every 2 s once the version gate is open. */
 #pragma once
-#include "base/buf.h"
-#include "base/crypto/digest.h"
-#include "base/err.h"
-#include "base/secret.h"
+#include "common/base/buf.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/err.h"
+#include "common/base/secret.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

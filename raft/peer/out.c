@@ -1,6 +1,6 @@
 /* Sending, over a connection that connect.c has made. */
 #include "raft/peer/peers_private.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 #include <poll.h>
 #include <unistd.h>
 

@@ -1,8 +1,8 @@
 #include "raft/peer/peers_private.h"
-#include "base/terminal/advice.h"
-#include "base/log/log.h"
-#include "wire/transport/channel.h"
-#include "wire/transport/socket.h"
+#include "common/base/terminal/advice.h"
+#include "common/base/log/log.h"
+#include "common/wire/transport/channel.h"
+#include "common/wire/transport/socket.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,12 +3,12 @@
  * Threads: one for each node we send to, one for each connection that was accepted, one that
  * accepts. */
 #pragma once
-#include "base/id.h"
-#include "base/secret.h"
+#include "common/base/id.h"
+#include "common/base/secret.h"
 #include "raft/peer/incarnations.h"
 #include "raft/types/configuration.h"
 #include "raft/types/message.h"
-#include "wire/transport/tls.h"
+#include "common/wire/transport/tls.h"
 
 struct arrival {
 	struct arrival *next;

@@ -98,7 +98,7 @@ struct connection {
 	struct connection *next;
 	struct peers *peers;
 	int fd;
-	uint64_t source;   /* wire/eviction.h */
+	uint64_t source;   /* common/wire/eviction.h */
 	struct peer *peer; /* at the other end; NULL until it is greeted */
 	bool is_greeted;   /* a node of the cluster is at the other end */
 	bool is_ending, has_ended;

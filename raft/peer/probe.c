@@ -1,6 +1,6 @@
 /* Finds out which node listens at an address, without becoming its peer. */
 #include "raft/peer/peers_private.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 #include <stdio.h>
 
 #define PROBE_MS 3000

@@ -1,6 +1,6 @@
 /* What waits to be sent to a node: put in by the raft thread, taken out by the peer's own (out.c). */
 #include "raft/peer/peers_private.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include <stdlib.h>
 #include <unistd.h>
 

@@ -1,5 +1,5 @@
 #include "raft/peer/stream.h"
-#include "wire/transport/tls.h"
+#include "common/wire/transport/tls.h"
 #include <errno.h>
 #include <poll.h>
 #include <stdint.h>

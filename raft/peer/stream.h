@@ -1,8 +1,8 @@
 /* Bytes over one TLS connection, with time limits. One thread at a time uses it; another may interrupt it by
  * shutdown(2) on its socket. */
 #pragma once
-#include "base/clock.h"
-#include "base/err.h"
+#include "common/base/clock.h"
+#include "common/base/err.h"
 #include <openssl/types.h>
 #include <stddef.h>
 

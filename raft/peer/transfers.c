@@ -1,7 +1,7 @@
 /* Snapshots on their way to and from a node. A large one takes hours on a slow line: so what has
  * come of it outlives the connection. */
 #include "raft/peer/peers_private.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include <inttypes.h>
 
 /* Until then the sending end keeps a file of which the receiving end may have a part; by then the

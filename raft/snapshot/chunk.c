@@ -1,5 +1,5 @@
 #include "raft/snapshot/chunk.h"
-#include "base/file.h"
+#include "common/base/file.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>

@@ -5,8 +5,8 @@
  * The announcement (an encoded MESSAGE_INSTALL) comes with the first piece on a connection, and is empty after that. A transfer whose connection
  * has ended goes on with the next one, where the receiving end says what it has (greeting.h). Programs of the first release begin again. */
 #pragma once
-#include "base/buf.h"
-#include "base/err.h"
+#include "common/base/buf.h"
+#include "common/base/err.h"
 #include "raft/types/message.h"
 #include "raft/snapshot/file.h"
 

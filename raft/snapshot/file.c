@@ -1,7 +1,7 @@
 #include "raft/snapshot/io.h"
-#include "base/crypto/digest.h"
-#include "base/file.h"
-#include "base/id.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/file.h"
+#include "common/base/id.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

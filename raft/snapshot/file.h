@@ -7,9 +7,9 @@
  *
  * A finished one's name says index and term; a name that ends in .tmp is under way and is removed at start. */
 #pragma once
-#include "base/err.h"
-#include "base/path.h"
-#include "base/secret.h"
+#include "common/base/err.h"
+#include "common/base/path.h"
+#include "common/base/secret.h"
 #include "raft/types/configuration.h"
 #include <stdint.h>
 

@@ -1,5 +1,5 @@
 #include "raft/snapshot/io.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include <errno.h>
 #include <openssl/core_names.h>
 #include <openssl/evp.h>

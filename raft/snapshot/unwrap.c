@@ -1,7 +1,7 @@
 #include "raft/snapshot/io.h"
-#include "base/buf.h"
-#include "base/file.h"
-#include "base/state/state_folder.h"
+#include "common/base/buf.h"
+#include "common/base/file.h"
+#include "common/base/state/state_folder.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/evp.h>

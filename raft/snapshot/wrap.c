@@ -1,6 +1,6 @@
 #include "raft/snapshot/io.h"
-#include "base/buf.h"
-#include "base/file.h"
+#include "common/base/buf.h"
+#include "common/base/file.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 /* Who belongs to the cluster, as of some entry of the log, and what it is as bytes. The bytes are the engine's
  * own encoding (it reads configurations itself), with a node's name and address as one text "name@host:port". */
 #pragma once
-#include "base/buf.h"
-#include "base/err.h"
+#include "common/base/buf.h"
+#include "common/base/err.h"
 #include "raft/types/node.h"
 
 struct configuration {

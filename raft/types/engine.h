@@ -1,7 +1,7 @@
 /* libraft as it is installed here: its types to and from ours, and whether it is the one we know.
  * Only raft/driver/ and types/configuration.c see <raft.h>. */
 #pragma once
-#include "base/err.h"
+#include "common/base/err.h"
 #include "raft/types/configuration.h"
 #include <raft.h>
 

@@ -1,7 +1,7 @@
 /* The state machine that consensus keeps in step on all nodes. */
 #pragma once
-#include "base/err.h"
-#include "base/id.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

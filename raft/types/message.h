@@ -8,9 +8,9 @@
  * A follower resends FORWARD when the leader changes, after a reconnect, and after a timeout: one election timeout plus 1 ms for each 4 KiB, doubled up to
  * four times. The request id makes duplicates harmless. */
 #pragma once
-#include "base/buf.h"
-#include "base/err.h"
-#include "base/id.h"
+#include "common/base/buf.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
 #include "raft/types/configuration.h"
 #include "raft/types/entry.h"
 #include "raft/types/machine.h"

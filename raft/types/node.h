@@ -1,8 +1,8 @@
 /* A node of the cluster, and what is known of all of them. */
 #pragma once
-#include "wire/transport/address.h"
-#include "wire/transport/peer_certificate.h"
-#include "wire/transport/tls.h"
+#include "common/wire/transport/address.h"
+#include "common/wire/transport/peer_certificate.h"
+#include "common/wire/transport/tls.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

@@ -2,14 +2,14 @@
  * same rows: no clock, no randomness, no token; what an entry asks is done whole or not at all, and
  * an entry that makes no sense is recorded as such and changes nothing. An error here is the disk's
  * or memory's, or says that this software is too old, and stops the node. */
-#include "base/log/log.h"
-#include "store/apply/audit_trail.h"
-#include "store/apply/event.h"
+#include "common/base/log/log.h"
+#include "store/audit/audit_trail.h"
+#include "store/event.h"
 #include "store/approval/approval_private.h"
 #include "store/backup_mark.h"
 #include "store/parts.h"
 #include "store/retention.h"
-#include "wire/transport/unpacking.h"
+#include "common/messages/unpacking.h"
 #include <limits.h>
 
 /* NULL: no change, or one of a later release that this node may ignore (EVENT_LEVEL). The switch

@@ -1,7 +1,7 @@
 /* Destroyed objects and slots are kept, and undeleted. Both count towards their slot's quota all
  * the time. */
-#include "store/apply/audit_trail.h"
-#include "store/apply/event.h"
+#include "store/audit/audit_trail.h"
+#include "store/event.h"
 #include "store/apply/kmip_names.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"

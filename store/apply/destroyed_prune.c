@@ -1,6 +1,6 @@
 /* Destroyed objects and slots leave the directory: when their period has ended, or when root purges
  * them. One entry removes a bounded number. */
-#include "store/apply/event.h"
+#include "store/event.h"
 #include "store/destroyed_private.h"
 
 struct pruning {

@@ -1,7 +1,7 @@
 #include "store/apply/kmip_names.h"
 #include "store/sql/search.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/kmip_head.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/kmip_head.h"
 
 struct bytes kmip_name_get(const struct directory *directory, const Craton__Object *object)
 {

@@ -1,6 +1,6 @@
 /* Logins as the log has them: wrong PINs and right ones, locks undone, logins ended. */
-#include "base/array.h"
-#include "store/apply/event.h"
+#include "common/base/array.h"
+#include "store/event.h"
 #include "store/parts.h"
 #include <inttypes.h>
 

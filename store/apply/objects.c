@@ -1,8 +1,8 @@
 /* Objects come, change and go. */
-#include "store/apply/event.h"
+#include "store/event.h"
 #include "store/apply/kmip_names.h"
 #include "store/destroyed_private.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <string.h>
 
 static bool attributes_make_sense(const Craton__Object *object)

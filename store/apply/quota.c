@@ -1,5 +1,5 @@
 /* A slot's limits, and the count of what it holds. */
-#include "store/apply/event.h"
+#include "store/event.h"
 #include "store/destroyed_private.h"
 
 bool quota_is_set(const struct slot_limits *limits)

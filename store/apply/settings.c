@@ -1,6 +1,6 @@
 /* A setting changes. Its audit record follows from its type (store/setting_types.h). */
-#include "store/apply/audit_trail.h"
-#include "store/apply/event.h"
+#include "store/audit/audit_trail.h"
+#include "store/event.h"
 #include "store/destroyed_private.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Slots and their PINs. */
-#include "store/apply/audit_trail.h"
-#include "store/apply/event.h"
+#include "store/audit/audit_trail.h"
+#include "store/event.h"
 #include "store/destroyed_private.h"
 #include "store/slot_access.h"
 #include <stdio.h>

@@ -2,8 +2,8 @@
  *
  * A node that was cut off may propose an event again after the record of its request is gone. So a
  * setting remembers each node's last event. */
-#include "base/array.h"
-#include "store/apply/event.h"
+#include "common/base/array.h"
+#include "store/event.h"
 #include "store/history.h"
 #include "store/parts.h"
 

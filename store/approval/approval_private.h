@@ -1,7 +1,7 @@
 /* Shared by the files of store/approval, and store/apply/apply.c. An error of a function is the
  * disk's or the memory's. */
 #pragma once
-#include "store/apply/event.h"
+#include "store/event.h"
 #include "store/approvals.h"
 
 /* ---- state.c */

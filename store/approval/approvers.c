@@ -1,7 +1,7 @@
 /* Approvers are added, removed and renewed. */
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
-#include "wire/transport/identity.h"
+#include "common/wire/transport/identity.h"
 #include <string.h>
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."

@@ -1,5 +1,5 @@
 /* Approvers and acts as the directory stores them, and which votes count. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
 #include "store/quantity_setting.h"

@@ -4,7 +4,7 @@
  *
  * An event that only takes access away from clients is no act, because it is the answer to a theft.
  * Nor is one that its apply function is sure to refuse. */
-#include "base/text/format.h"
+#include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
 #include "store/certificates.h"
 #include "store/destroyed_private.h"

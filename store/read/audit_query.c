@@ -1,7 +1,7 @@
 /* Reading the audit trail: its extents, and one page of a query. */
 #include "store/parts.h"
 #include "store/sql/audit_block.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* What a library keeps of an object, so that C_*Init and a question for a length need no round trip. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/directory.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/mechanism_table.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/mechanism_table.h"
 #include <stdlib.h>
 
 static const CK_ATTRIBUTE_TYPE brief_types[] = {

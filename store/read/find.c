@@ -1,9 +1,9 @@
 /* Searches, in the order of creation or of ids. Whatever way the candidates are found, each is
  * compared whole. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
-#include "wire/encoding/attribute_match.h"
+#include "common/cryptoki/attribute_match.h"
 #include <stdlib.h>
 #include <string.h>
 

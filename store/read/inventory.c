@@ -1,13 +1,13 @@
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/backup_mark.h"
 #include "store/destroyed.h"
 #include "store/history.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
-#include "wire/encoding/attribute_match.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/key_state.h"
-#include "wire/encoding/kmip_head.h"
+#include "common/cryptoki/attribute_match.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/kmip_head.h"
 #include <stdlib.h>
 #include <string.h>
 

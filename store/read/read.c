@@ -1,5 +1,5 @@
 /* Questions with one answer. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/destroyed_private.h"
 #include <stdlib.h>
 #include <string.h>

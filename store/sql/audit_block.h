@@ -5,7 +5,7 @@
  *   body = u64 earliest time ‖ u64 latest time ‖ for each record and each enum audit_key_kind: u16
  *     fingerprint, 0 for an empty name */
 #pragma once
-#include "audit/filter.h"
+#include "common/audit/filter.h"
 
 #define AUDIT_BLOCK_SIZE 640 /* records; block n begins at number n * AUDIT_BLOCK_SIZE + 1 */
 #define AUDIT_BLOCK_TIMES_SIZE 16

@@ -1,8 +1,8 @@
 #include "store/sql/checkpoint.h"
-#include "base/log/log.h"
-#include "base/path.h"
-#include "base/sqlite_file.h"
-#include "base/thread_name.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
+#include "common/base/sqlite_file.h"
+#include "common/base/thread_name.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>

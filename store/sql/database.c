@@ -1,6 +1,6 @@
 #include "store/sql/database.h"
-#include "base/log/log.h"
-#include "base/sqlite_wal.h"
+#include "common/base/log/log.h"
+#include "common/base/sqlite_wal.h"
 #include "store/sql/statements.h"
 #include <assert.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* One SQLite connection with its prepared statements; one thread at a time. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "base/err.h"
-#include "base/id.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
 #include <protobuf-c/protobuf-c.h>
 #include <sqlite3.h>
 #include <stdbool.h>

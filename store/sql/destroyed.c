@@ -1,7 +1,7 @@
 /* The table of destroyed objects and slots. A row's body is a packed Destroyed; the other columns
  * repeat the fields by which it is found and counted. */
 #include "store/destroyed_private.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <stdlib.h>
 
 #define COLUMN_COUNT 7 /* without body and hash */

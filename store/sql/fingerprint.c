@@ -1,5 +1,5 @@
 #include "store/sql/fingerprint.h"
-#include "base/id.h"
+#include "common/base/id.h"
 #include <assert.h>
 
 #define PRIME ((UINT64_C(1) << 61) - 1)

@@ -1,5 +1,5 @@
 #include "store/sql/rows.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <endian.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* The rows of the directory: what one holds, its keyed hash, and the sum of all of them. */
 #pragma once
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "store/directory.h"
 
 /* The key of the rows' hashes, derived from the cluster secret and ready for use: by one thread at a time. */

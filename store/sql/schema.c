@@ -1,7 +1,7 @@
 #include "store/sql/schema.h"
-#include "base/file.h"
-#include "base/log/log.h"
-#include "base/path.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
 #include "store/parts.h"
 #include "store/level.h"
 #include <errno.h>

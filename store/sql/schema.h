@@ -1,7 +1,7 @@
 /* The directory's file: how it is made, and how one is judged before a word of it is believed.
  *
  * Its application_id is "CRDH", and its user_version the cluster's level. The messages are in
- * wire/craton.proto and store/events.proto.
+ * common/messages/craton.proto and store/events.proto.
  *
  *   state      one row: applied index, leader's time, two row counts, the digest, and an HMAC of
  *              these

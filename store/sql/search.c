@@ -1,7 +1,7 @@
 #include "store/sql/search.h"
-#include "base/array.h"
-#include "base/crypto/digest.h"
-#include "base/path.h"
+#include "common/base/array.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/path.h"
 #include "store/parts.h"
 
 static const CK_ATTRIBUTE_TYPE searchable[] = {

@@ -1,8 +1,8 @@
 /* What objects are found by: for each searchable attribute a row (slot, type, hash of the value,
  * id). */
 #pragma once
-#include "base/crypto/digest.h"
-#include "wire/encoding/attributes.h"
+#include "common/base/crypto/digest.h"
+#include "common/cryptoki/attributes.h"
 
 struct search_key {
 	CK_ATTRIBUTE_TYPE type;

@@ -1,6 +1,6 @@
 /* The rows of the table `settings`. */
 #include "store/parts.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>

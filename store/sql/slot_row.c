@@ -1,6 +1,6 @@
 /* A slot as bytes, both ways. */
 #include "store/parts.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <string.h>
 
 static void pin_to_state(const struct pin_record *pin, Craton__PinState *state)

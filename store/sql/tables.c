@@ -1,7 +1,7 @@
 #include "store/history.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <stdlib.h>
 
 #define SLOT_BODY_MAX (1024 + SLOT_ACCESS_MAX * (SLOT_ACCESS_NAME_MAX + 16))

@@ -1,5 +1,5 @@
 #include "store/transfer/audit_heads.h"
-#include "store/apply/audit_trail.h"
+#include "store/audit/audit_trail.h"
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
 #include <inttypes.h>

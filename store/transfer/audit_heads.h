@@ -1,7 +1,7 @@
 /* The audit trail across a backup and a new era. A backup has the heads of the chains and no
  * records; the restored chains go on from these heads. */
 #pragma once
-#include "backup/file.h"
+#include "common/backup/file.h"
 #include "store/audit.h"
 
 struct refounding;

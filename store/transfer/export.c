@@ -1,7 +1,7 @@
 /* The directory's contents, record by record, in one read transaction. Rows are read in the order
  * in which they are stored, so nothing is sorted or collected, and a record is a view of the
  * row. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/members.h"

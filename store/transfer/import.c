@@ -1,8 +1,8 @@
 /* A new directory out of records. They may come from a file whose MAC was not checked: what no
  * cluster could have written is refused. */
-#include "base/array.h"
-#include "base/file.h"
-#include "base/path.h"
+#include "common/base/array.h"
+#include "common/base/file.h"
+#include "common/base/path.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/members.h"
@@ -11,7 +11,7 @@
 #include "store/transfer/refounding.h"
 #include "store/sql/schema.h"
 #include "store/transfer/transfer.h"
-#include "wire/transport/unpacking.h"
+#include "common/messages/unpacking.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

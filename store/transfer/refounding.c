@@ -1,5 +1,5 @@
 #include "store/transfer/refounding.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "store/backup_mark.h"
 #include "store/destroyed_private.h"
 #include "store/members.h"

@@ -1,7 +1,7 @@
 /* The directory as a file of its own, and back. */
-#include "base/file.h"
-#include "base/log/log.h"
-#include "store/apply/audit_trail.h"
+#include "common/base/file.h"
+#include "common/base/log/log.h"
+#include "store/audit/audit_trail.h"
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
 #include "store/sql/schema.h"

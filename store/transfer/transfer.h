@@ -1,6 +1,6 @@
 /* The directory's contents out of it and into a new one, record by record: for backups. */
 #pragma once
-#include "backup/file.h"
+#include "common/backup/file.h"
 #include "store/directory.h"
 
 struct directory_export;

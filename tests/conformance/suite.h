@@ -4,9 +4,9 @@
  * Where bare SoftHSM does otherwise than the standard, the sentence says so with DEVIATES and its reason; the
  * virtual slot has no such excuse. */
 #pragma once
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/check.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>

@@ -11,7 +11,7 @@ from checks import Untrue  # noqa: E402
 from harness import build_packages, find_packages, make_cached  # noqa: E402
 from isolation import run_apart  # noqa: E402
 
-CONTAINER = SOURCES / "container"
+CONTAINER = SOURCES / "deploy/container"
 WORK = Path("/run/test")    # on the tmpfs of run_apart
 LOCKED_BYTES = 65536        # the smallest limit that container engines set
 NAME_SERVER = "10.78.0.53"  # in the test's own network; Podman would replace 127.0.0.1 with public servers

@@ -1,4 +1,4 @@
-"""A stand-in for Kubernetes: it runs the pods of container/kubernetes.yaml with Podman. Users, commands, variables, mounts and probes come from that file."""
+"""A stand-in for Kubernetes: it runs the pods of deploy/container/kubernetes.yaml with Podman. Users, commands, variables, mounts and probes come from that file."""
 import itertools
 import os
 import re

@@ -1,11 +1,11 @@
 # MariaDB servers with the plugin, in folders of a test; sourced. A server's folder is the current one, with my.cnf and data/.
 . "$(dirname "${BASH_SOURCE[0]}")/../clients/lib.sh"
-plugin_sources=$here/../../integrations/mariadb
-PATH=$CRATON_BUILD:$plugin_sources:$here/../../examples/databases:$PATH:/usr/sbin
+plugin_sources=$here/../../tools/mariadb
+PATH=$CRATON_BUILD:$plugin_sources:$here/../../deploy/examples/databases:$PATH:/usr/sbin
 craton=$CRATON_BUILD/craton cluster=$CRATON_CLUSTER row=4111-1111-1111-1111
 export CRATON_PIN=$PIN
 needs mariadbd mariadb-backup
-[ -e "$CRATON_BUILD/integrations/mariadb/craton.so" ] ||
+[ -e "$CRATON_BUILD/tools/mariadb/craton.so" ] ||
 	fail "the plugin is not built; run scripts/install-dependencies databases, then scripts/build -Dmariadb=enabled"
 
 sql() { mariadb --no-defaults --socket "$PWD/socket" --user root -Ns ${1:+-e "$1"}; }
@@ -33,7 +33,7 @@ write_settings() {
 # The master key has the name of the folder. The plugin finds craton.conf only by its setting.
 add_plugin_settings() {
 	cat "$plugin_sources/mariadb.cnf" - >>my.cnf <<-END
-		plugin_dir = $CRATON_BUILD/integrations/mariadb
+		plugin_dir = $CRATON_BUILD/tools/mariadb
 		craton_module = $MODULE
 		craton_conf = $CRATON_CONF
 		craton_slot = $TOKEN

@@ -5,7 +5,7 @@
  *
  * For each line of standard input it prints the counts, once every process has completed a step
  * that began after that line. */
-#include "bench/module.h"
+#include "scripts/benchmarks/module.h"
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>

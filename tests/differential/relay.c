@@ -1,7 +1,7 @@
 #include "tests/differential/relay.h"
 #include "tests/check.h"
-#include "wire/craton.pb-c.h"
-#include "wire/transport/channel.h"
+#include "common/messages/craton.pb-c.h"
+#include "common/wire/transport/channel.h"
 #include <arpa/inet.h>
 #include <poll.h>
 #include <sys/socket.h>

@@ -1,7 +1,7 @@
 /* The ways to the slot: through each member alone, and last through the whole cluster. Each has its
  * own copy of the library. */
 #pragma once
-#include "bench/module.h"
+#include "scripts/benchmarks/module.h"
 #include "tests/differential/relay.h"
 #include <stdbool.h>
 #include <stddef.h>

@@ -130,7 +130,7 @@ def check_rendered_pages(tree):
         rendered = {f"docs/man/{path.name}": path.read_text(encoding="utf-8") for path in pathlib.Path(folder).iterdir()}
     for page in sorted({*rendered, *(page for page in tree.pages if page.startswith("docs/man/"))}):
         if page not in rendered:
-            yield f"{page}: it has no source in man/"
+            yield f"{page}: it has no source in packaging/man/"
         elif tree.texts.get(page) != rendered[page]:
             yield f"{page}: it differs from its source; run scripts/render-man-pages"
 

@@ -17,7 +17,7 @@ FILES = {
     "docs/README.md": "[a](a.md) [b](results/b.md) [cratond(8)](man/cratond.8.md#exit-status)\n",
     "docs/a.md": "# A node's `states`\n## A node's states\n```sh\n# comment\n```\n",
     "docs/results/b.md": "# Results\n",
-    "man/cratond.8": ".Dd May 1, 2026\n.Dt CRATOND 8\n.Os\n.Sh NAME\n.Nm cratond\n.Nd node\n.Sh EXIT STATUS\nSee\n.Pa a.md#a-nodes-states .\n",
+    "packaging/man/cratond.8": ".Dd May 1, 2026\n.Dt CRATOND 8\n.Os\n.Sh NAME\n.Nm cratond\n.Nd node\n.Sh EXIT STATUS\nSee\n.Pa a.md#a-nodes-states .\n",
     "a.c": '/* docs/a.md, "A node\'s states"; /usr/share/doc/craton/docs/a.md; EXIT STATUS in cratond(8) */\n',
 }
 # The file, the text that is appended to it, and the problem that must be found, without its line number.
@@ -27,7 +27,7 @@ MISTAKES = [
     ("docs/a.md", '<img src="gone.svg">', "docs/a.md: docs/gone.svg is not in the project"),
     ("docs/a.md", "[x]: gone.md", "docs/a.md: docs/gone.md is not in the project"),
     ("docs/a.md", "[`x`](#comment)", "docs/a.md: docs/a.md has no heading for #comment"),
-    ("docs/a.md", "[x](../man/cratond.8)", "docs/a.md: man/cratond.8 is raw mdoc; link to a page in docs/man/"),
+    ("docs/a.md", "[x](../packaging/man/cratond.8)", "docs/a.md: packaging/man/cratond.8 is raw mdoc; link to a page in docs/man/"),
     ("docs/a.md", "STATES in [cratond(8)](man/cratond.8.md)", "docs/a.md: cratond(8) has no section STATES"),
     ("a.c", "/* docs/gone.md */", "a.c: there is no page docs/gone.md"),
     ("a.c", r'"see \"Gone\" in a.md"', 'a.c: docs/a.md has no heading for "Gone"'),
@@ -36,7 +36,7 @@ MISTAKES = [
     ("a.service", "# cratond(8), GONE", "a.service: cratond(8) has no section GONE"),
     ("a.service", "Documentation=man:cratond(1)", "a.service: there is no man page cratond(1)"),
     ("docs/new.md", "# New", "docs/README.md: docs/new.md is not listed"),
-    ("man/cratond.8", "More.", "docs/man/cratond.8.md: it differs from its source; run scripts/render-man-pages"),
+    ("packaging/man/cratond.8", "More.", "docs/man/cratond.8.md: it differs from its source; run scripts/render-man-pages"),
 ]
 
 

@@ -3,7 +3,7 @@
  * Its threads are of kinds (client_loads.c); each has a session and goes on whatever it is answered. Objects are known by an entry of
  * the board and a side: a pair has two. */
 #pragma once
-#include "bench/module.h"
+#include "scripts/benchmarks/module.h"
 #include "tests/fault/client_board.h"
 #include "tests/fault/history.h"
 #include <stdatomic.h>

@@ -12,7 +12,7 @@
  *
  * A refusal other than CKR_DEVICE_MEMORY ends it with status 1; `press` ends so only if one kind of
  * its calls never succeeds. */
-#include "bench/module.h"
+#include "scripts/benchmarks/module.h"
 #include <openssl/rand.h>
 #include <pthread.h>
 #include <stdatomic.h>

@@ -9,7 +9,7 @@
  * object: LABEL/SIDE, several joined by `+` where one call makes several, `-` where it concerns none.
  * outcome: the name of the CK_RV. detail: words `name=value`; `wrong=…` says that the answer was false. */
 #pragma once
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -1,5 +1,5 @@
 #include "tests/fuzz/fuzz.h"
-#include "wire/transport/address.h"
+#include "common/wire/transport/address.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* Curves, points and numbers of a key, as an application gives them. What is accepted has one form
  * from then on, also where it is searched for. */
 #include "tests/fuzz/fuzz.h"
-#include "base/buf.h"
-#include "wire/encoding/attribute_form.h"
-#include "wire/encoding/attribute_match.h"
+#include "common/base/buf.h"
+#include "common/cryptoki/attribute_form.h"
+#include "common/cryptoki/attribute_match.h"
 #include <assert.h>
 #include <string.h>
 

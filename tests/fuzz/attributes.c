@@ -1,7 +1,7 @@
 /* A list of attributes, from the wire to a token and to an application. */
 #include "tests/fuzz/fuzz.h"
-#include "wire/encoding/attributes.h"
-#include "wire/transport/call.h"
+#include "common/cryptoki/attributes.h"
+#include "common/wire/transport/call.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Any bytes as lines of an export, as a head and as a time. A line that parses reads the same after
  * it is written in either format. */
-#include "cli/audit/check.h"
+#include "tools/cli/audit/check.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* A backup's file. The first byte tells what follows: 0, the file as it is; otherwise the size of a
  * head as two bytes, the head, and the records of a block, which get the hashes that they need to
  * be looked at. */
-#include "backup/file.h"
+#include "common/backup/file.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/backup/forge.h"
 #include <stdlib.h>

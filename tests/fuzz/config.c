@@ -1,4 +1,4 @@
-#include "base/config/config.h"
+#include "common/base/config/config.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 #include <string.h>

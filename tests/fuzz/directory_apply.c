@@ -1,9 +1,9 @@
 /* Entries of the log, of any bytes: whatever they say, applying them fails for no reason of content, and leaves a directory
  * whose rows, search rows and digest belong together. Each input is some entries: a byte of flags, the length as two
  * bytes, the event. It all happens in one transaction that is rolled back. */
-#include "base/buf.h"
-#include "base/log/log.h"
-#include "store/apply/audit_trail.h"
+#include "common/base/buf.h"
+#include "common/base/log/log.h"
+#include "store/audit/audit_trail.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include "tests/fuzz/fuzz.h"

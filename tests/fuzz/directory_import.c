@@ -1,8 +1,8 @@
 /* Records of a backup, of any bytes, into a new directory: whatever they say, an import that
  * accepts them all leaves a directory that opens. Each input is some records: the size as two
  * bytes, the record. */
-#include "base/buf.h"
-#include "base/log/log.h"
+#include "common/base/buf.h"
+#include "common/base/log/log.h"
 #include "store/transfer/transfer.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/memory_folder.h"

@@ -1,8 +1,8 @@
 /* Any bytes as a request and as a reply: the envelope accepts, and gives, the same as
  * protobuf-c. */
-#include "wire/transport/envelope.h"
+#include "common/messages/envelope.h"
 #include "tests/fuzz/fuzz.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * addresses or NULL, and structures that hold such pointers. Every pointer has as many bytes behind it as the longest value we
  * accept, for a length within the bounds must be believed; one beyond them, if it were, would run out of the arena. */
 #pragma once
-#include "base/buf.h"
+#include "common/base/buf.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* A subjectAltName's text; and, since it comes in one, a whole certificate, and its key. */
 #include "tests/fuzz/fuzz.h"
-#include "wire/transport/identity.h"
-#include "wire/transport/peer_certificate.h"
+#include "common/wire/transport/identity.h"
+#include "common/wire/transport/peer_certificate.h"
 #include <assert.h>
 #include <openssl/x509.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* A pasted join code. One that is accepted must survive formatting and parsing again. */
-#include "base/crypto/join_code.h"
+#include "common/base/crypto/join_code.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* The bytes of a user's file, for `craton key import` and for one other use. */
-#include "base/array.h"
-#include "cli/key/import/chain.h"
-#include "cli/key/import/key_parts.h"
+#include "common/base/array.h"
+#include "tools/cli/key/import/chain.h"
+#include "tools/cli/key/import/key_parts.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 

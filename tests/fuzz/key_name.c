@@ -1,6 +1,6 @@
 /* A key's name from a command line. The label and id of an accepted name must survive formatting as
  * a URI and parsing again. */
-#include "pki/key_name.h"
+#include "common/pki/key_name.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>

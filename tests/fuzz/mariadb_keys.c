@@ -1,6 +1,6 @@
 /* The text inside the MariaDB plugin's key file, and the receipt. */
-#include "integrations/mariadb/locked.h"
-#include "integrations/mariadb/receipt.h"
+#include "tools/mariadb/locked.h"
+#include "tools/mariadb/receipt.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The files in which cratond init looks for modules and tokens: p11-kit's module files, and
  * softhsm2.conf. */
-#include "node/setup/setup_private.h"
+#include "tools/setup/setup_private.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* Another node's report, and the findings made of it; and an HTTP request's Host header. */
-#include "base/escape.h"
+#include "common/base/escape.h"
 #include "node/monitor/monitor_private.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>

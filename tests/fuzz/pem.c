@@ -1,5 +1,5 @@
 /* Files of certificates and keys. */
-#include "wire/transport/pem.h"
+#include "common/wire/transport/pem.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

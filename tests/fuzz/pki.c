@@ -1,6 +1,6 @@
 /* The bytes of a certificate request, or of a file of certificates. */
-#include "pki/certificate.h"
-#include "pki/csr.h"
+#include "common/pki/certificate.h"
+#include "common/pki/csr.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 #include <string.h>

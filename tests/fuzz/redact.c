@@ -1,5 +1,5 @@
 /* Any bytes as a settings file, as a message and as a text with secrets in it. */
-#include "cli/debug/redact.h"
+#include "tools/cli/debug/redact.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 #include <stdlib.h>

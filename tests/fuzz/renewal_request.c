@@ -1,6 +1,6 @@
 /* A request for renewal, as a client sends it to a node and a node to the authority. */
-#include "pki/renewal_request.h"
-#include "pki/issuers.h"
+#include "common/pki/renewal_request.h"
+#include "common/pki/issuers.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 

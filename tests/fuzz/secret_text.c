@@ -1,4 +1,4 @@
-#include "base/secret_text.h"
+#include "common/base/secret_text.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The bytes of a file for `craton key import --type`. */
-#include "base/array.h"
-#include "cli/key/import/import.h"
+#include "common/base/array.h"
+#include "tools/cli/key/import/import.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 

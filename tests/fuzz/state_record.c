@@ -1,5 +1,5 @@
 /* The file `state` of a state folder: what is accepted is exactly what was written. */
-#include "base/state/state_record.h"
+#include "common/base/state/state_record.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>

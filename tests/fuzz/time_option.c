@@ -1,6 +1,6 @@
 /* The value of --since, --until or --date. A time that is accepted must keep its value when craton
  * prints it and reads it again. */
-#include "cli/audit/times.h"
+#include "tools/cli/audit/times.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* A wrapped file, and the public key of --escrow. An accepted line must survive formatting and
  * parsing again. */
-#include "cli/key/escrow.h"
-#include "keys/wrapped_file.h"
+#include "tools/cli/key/escrow.h"
+#include "tools/keys/wrapped_file.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>

@@ -15,7 +15,10 @@ def read_section(page, title):
 
 
 def list_written_fields(sources):
-    files = [file for part in ("cli", "client", "status", "node/commands", "kmip") for file in glob.glob(f"{sources}/{part}/**/*.c", recursive=True)]
+    parts = ["tools/cli", "tools/admin", "common/status", "tools/commands", "tools/kmip"]
+    if not os.path.isdir(f"{sources}/tools"):  # up to release 0.4.0
+        parts = ["cli", "client", "status", "node/commands", "kmip"]
+    files = [file for part in parts for file in glob.glob(f"{sources}/{part}/**/*.c", recursive=True)]
     return {"JSON field " + name for file in files for name in re.findall(r'json_put\w*\(\w+, "(\w+)"', read_file(file))}
 
 
@@ -30,7 +33,8 @@ class Release:
         return subprocess.run([f"{self.build}/{program}", *words, "--help"], check=True, capture_output=True, text=True).stdout
 
     def read_manual(self, name):
-        return read_file(self.sources, "man" if os.path.isdir(self.sources + "/man") else "docs", name)
+        folder = next(folder for folder in ("packaging/man", "man", "docs") if os.path.isdir(f"{self.sources}/{folder}"))
+        return read_file(self.sources, folder, name)
 
     def has(self, version):
         """Whether this release is that one, or a later one."""

@@ -33,4 +33,4 @@ def run_settings_0_4_0(w):
 
     def create_keys(names):
         return [w.start(f"craton-kmip create key-{next(numbers)} -c {name}").wait() for name in names]
-    compare_table(w, "kmip.conf", w.read("kmip.conf"), create_keys, "kmip/settings.c")
+    compare_table(w, "kmip.conf", w.read("kmip.conf"), create_keys, "tools/kmip/settings.c", "kmip/settings.c")

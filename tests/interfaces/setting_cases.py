@@ -90,4 +90,4 @@ def run_settings(w):
     w.write("initialize.py", INITIALIZE)
     base = w.read("s-admin.conf").replace("member s", "member a")
     base += "[tls]\nauthority = dev/authority/certificate.pem\ncertificate = dev/certificates/client.pem\nkey = dev/certificates/client.key\n"
-    compare_table(w, "craton.conf", base, initialize, "wire/client_config.c")
+    compare_table(w, "craton.conf", base, initialize, "common/wire/client_config.c", "wire/client_config.c")

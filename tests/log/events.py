@@ -7,8 +7,8 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-MODULES = ("base", "wire", "pki", "backup", "raft", "store", "backend", "node", "ha", "pkcs11", "cli", "kmip")
-LOGGER = ("log", "report")  # files of base/log/
+MODULES = ("common", "raft", "store", "backend", "node", "ha", "pkcs11", "tools/cli", "tools/commands", "tools/kmip", "tools/setup")
+LOGGER = ("log", "report")  # files of common/base/log/
 LEVELS = ("error", "warn", "info", "debug")
 FORMAT_POSITION = {"log_line": 2, "log_formatted": 2, "report_line": 3, "log_audit": 1, **{"log_" + level: 1 for level in LEVELS}}
 AUDIT_FACTS = {"client", "origin", "program", "request", "result", "reason", "suppressed"}  # that log_audit adds
@@ -51,7 +51,7 @@ def split_arguments(source, start):
 
 def find_calls():
     """Place, levels and format of each call that logs. Anything in a format that is not a literal counts as a conversion."""
-    yield "base/log/log.h", {"warn"}, re.search(r'LOG_GAP_FORMAT "(.*)"', (ROOT / "base/log/log.h").read_text(encoding="utf-8"))[1]
+    yield "common/base/log/log.h", {"warn"}, re.search(r'LOG_GAP_FORMAT "(.*)"', (ROOT / "common/base/log/log.h").read_text(encoding="utf-8"))[1]
     for path in sorted(path for module in MODULES for path in (ROOT / module).rglob("*.[ch]")):
         source = path.read_text(encoding="utf-8")
         if (path.parent.name == "log" and path.stem in LOGGER) or not any(name in source for name in FORMAT_POSITION):

@@ -20,7 +20,7 @@ from isolation import run_apart  # noqa: E402
 
 # Not the pages: the tests read those in the sources.
 PACKAGED = [BUILD / "craton", BUILD / "cratond", BUILD / "craton-kmip", BUILD / "libcraton-pkcs11.so", SOURCES / "meson.build", SOURCES / "scripts/package",
-            *(path for folder in ("debian", "examples", "integrations", "packaging") for path in sorted((SOURCES / folder).rglob("*")))]
+            *(path for folder in ("debian", "deploy/examples", "tools/mariadb", "packaging") for path in sorted((SOURCES / folder).rglob("*")))]
 PAGE_OF_PACKAGE = {"mariadb-plugin-craton": "databases.md", "craton-kmip": "kmip.md"}    # only the hosts of that page get it
 
 

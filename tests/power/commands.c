@@ -1,9 +1,9 @@
 /* The files that `craton` writes, across a power failure and across a failed sync. Each is the old
  * or the new one, whole; after status 0 it is the new one. */
-#include "base/path.h"
-#include "cli/backup/backup_file.h"
-#include "cli/certificate/changeover.h"
-#include "cli/debug/archive.h"
+#include "common/base/path.h"
+#include "tools/cli/backup/backup_file.h"
+#include "tools/cli/certificate/changeover.h"
+#include "tools/cli/debug/archive.h"
 #include "tests/check.h"
 #include "tests/power/scenario.h"
 #include "tests/unit/cli/fake_renewal.h"

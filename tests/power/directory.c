@@ -1,6 +1,6 @@
 /* directory.db across a power failure. It may lose its last commits, which the log repeats, but it
  * always opens. */
-#include "base/file.h"
+#include "common/base/file.h"
 #include "store/transfer/transfer.h"
 #include "tests/check.h"
 #include "tests/power/scenario.h"

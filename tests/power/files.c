@@ -1,9 +1,9 @@
 /* Small files, folders, the adoption of a new state folder and backup files across a power
  * failure. */
-#include "backup/file.h"
-#include "base/file.h"
-#include "base/state/state_next.h"
-#include "cli/backup/backup_file.h"
+#include "common/backup/file.h"
+#include "common/base/file.h"
+#include "common/base/state/state_next.h"
+#include "tools/cli/backup/backup_file.h"
 #include "tests/check.h"
 #include "tests/power/scenario.h"
 #include <fcntl.h>

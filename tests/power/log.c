@@ -1,5 +1,5 @@
 /* The Raft log with its votes, watermark and snapshots across a power failure. */
-#include "base/file.h"
+#include "common/base/file.h"
 #include "raft/log/store.h"
 #include "tests/check.h"
 #include "tests/power/scenario.h"

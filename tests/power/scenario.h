@@ -1,7 +1,7 @@
 /* Runs product code in a child process, cuts the power (tests/fault/disk/power.h), and checks the
  * files that are left. */
 #pragma once
-#include "base/err.h"
+#include "common/base/err.h"
 #include "tests/fault/disk/power.h"
 #include <limits.h>
 #include <stddef.h>

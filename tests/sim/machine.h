@@ -1,7 +1,7 @@
 /* A directory, much simplified: which requests have been carried out, and at which index first. It recognises a request
  * that comes twice. What is durable of it may lag behind, as a database's does after a power cut. */
 #pragma once
-#include "base/err.h"
+#include "common/base/err.h"
 #include "raft/consensus.h"
 #include <stdbool.h>
 #include <stdint.h>

@@ -9,7 +9,7 @@
  *	--broken-link       one link to the leader at a time is closed and refused, and the leader stays
  *	--rolling-restart   nodes stop in order while leadership moves, and no apply barrier waits for a lease
  *	--witness-ahead     only the witness has the newest entries; it leads, and hands over. For 3, 5 or 7 nodes with --witness */
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "raft/types/engine.h"
 #include "tests/sim/sim.h"
 #include <getopt.h>

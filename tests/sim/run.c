@@ -1,5 +1,5 @@
 /* The clock: from one thing that happens to the next. */
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "tests/sim/sim.h"
 #include <stdarg.h>
 #include <stdio.h>

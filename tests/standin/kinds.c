@@ -5,9 +5,10 @@
  *   kinds use FILE [KIND...]   each, or each of these kinds, still does the same; a private key's
  *                              signature verifies with its public key
  *
- * Both print the kinds. The module, slot and PIN come from the environment (bench/module.h). */
-#include "base/array.h"
-#include "bench/module.h"
+ * Both print the kinds. The module, slot and PIN come from the environment
+ * (scripts/benchmarks/module.h). */
+#include "common/base/array.h"
+#include "scripts/benchmarks/module.h"
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* The stand-in's post-quantum keys and their settings. Where OpenSSL has the algorithms, it also
  * judges the PKCS#8 forms. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/check.h"
 #include "tests/standin/pq_scheme.h"
 #include "tests/support/softhsm.h"

@@ -1,6 +1,6 @@
 /* The replayed token's answers to calls with a key. Each call is sorted into the survey's
  * questions, as a node does it. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/standin/operations.h"
 #include "tests/standin/replay.h"
 #include <openssl/bn.h>

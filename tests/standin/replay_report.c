@@ -1,5 +1,5 @@
 #include "tests/standin/replay_report.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

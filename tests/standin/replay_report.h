@@ -1,5 +1,5 @@
-/* A file of `cratond domain check --report` (node/commands/domain/domain_report.h), as the stand-in
- * needs it. */
+/* A file of `cratond domain check --report` (tools/commands/domain/domain_report.h), as the
+ * stand-in needs it. */
 #pragma once
 #include "backend/survey/question/question_answers.h"
 #include "backend/token/offered.h"

@@ -1,5 +1,5 @@
 /* Each setting of the stand-in does what settings.h says, and without any it is SoftHSM. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/check.h"
 #include "tests/support/softhsm.h"
 #include <dlfcn.h>

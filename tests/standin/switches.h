@@ -2,7 +2,7 @@
  * them. Read from $CRATON_STANDIN, where each may name a profile or a setting:
  * "luna,sessions=2,no-copy=no". */
 #pragma once
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 
 enum setting {

@@ -1,5 +1,5 @@
 #include "tests/support/certificates.h"
-#include "base/err.h"
+#include "common/base/err.h"
 #include <ftw.h>
 #include <limits.h>
 #include <openssl/evp.h>

@@ -1,7 +1,7 @@
 /* A certificate authority for a test, and whatever certificates it is asked for, in a
  * throw-away folder. Aborts where it can't. */
 #pragma once
-#include "wire/transport/tls.h"
+#include "common/wire/transport/tls.h"
 
 struct test_authority;
 

@@ -1,7 +1,7 @@
 /* A node that is not one: it speaks the wire protocol on a Unix socket, in threads of the test's own process, and
  * answers as the test says. */
 #pragma once
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <stddef.h>
 
 struct fake_node;

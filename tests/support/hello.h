@@ -1,6 +1,6 @@
 /* A client's greeting in one call. */
 #pragma once
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 
 /* Sends Hello and checks the reply (call_judge_hello). *out is the caller's:
  * craton__hello_reply__free_unpacked(reply, NULL). */

@@ -1,6 +1,6 @@
 #include "tests/support/manual.h"
-#include "base/buf.h"
-#include "base/file.h"
+#include "common/base/buf.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include <stdbool.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* What a table of settings says, its man page and its example say too. Inside a CUnit test: each asserts. Files are
  * named from the top of the source tree. */
 #pragma once
-#include "base/config/config.h"
+#include "common/base/config/config.h"
 
 /* Where the source tree is; before all others. */
 void manual_begin(const char *source_folder);

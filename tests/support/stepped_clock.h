@@ -1,6 +1,6 @@
 /* A clock that moves only when the test says so. A test program that links stepped_clock_dep sees
- * it in clock_gettime, and so in all of base/clock.h, and in the timeouts of poll and wait_until.
- * No timeout expires because the machine is busy, and none has to be sat out.
+ * it in clock_gettime, and so in all of common/base/clock.h, and in the timeouts of poll and
+ * wait_until. No timeout expires because the machine is busy, and none has to be sat out.
  *
  * The clock stands still from the start of the program. It is not shared with other processes. It
  * uses SIGURG to wake threads in poll.

@@ -1,6 +1,6 @@
 /* A syslog of the test's own, instead of the host's. */
 #pragma once
-#include "base/log/report.h"
+#include "common/base/log/report.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>

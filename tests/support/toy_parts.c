@@ -1,6 +1,6 @@
 #include "tests/support/toy_parts.h"
-#include "base/buf.h"
-#include "wire/cryptoki.h"
+#include "common/base/buf.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdlib.h>
 #include <string.h>
 

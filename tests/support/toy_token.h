@@ -1,11 +1,11 @@
 /* A slot behind a fake node: enough of one to try the library on. Signatures are hashes, ciphers are real (AES under a
  * key made of the object's id), rules are few. One toy may stand behind several nodes: then they are a cluster. */
 #pragma once
-#include "base/buf.h"
-#include "base/id.h"
+#include "common/base/buf.h"
+#include "common/base/id.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/toy_parts.h"
-#include "wire/encoding/attributes.h"
+#include "common/cryptoki/attributes.h"
 #include <pthread.h>
 #include <stdatomic.h>
 

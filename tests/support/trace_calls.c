@@ -4,7 +4,7 @@
  * the functions that send: a dynamic library takes them from the program first. The output has a
  * line for each function of the module: "call ADDRESS" for each that was entered, then "frame
  * ADDRESS" from C_Sign to the function that sends. Addresses are offsets in the module's file. */
-#include "bench/module.h"
+#include "scripts/benchmarks/module.h"
 #include <dlfcn.h>
 #include <stdbool.h>
 #include <stdio.h>

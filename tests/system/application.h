@@ -1,7 +1,7 @@
 /* An application as its module sees it: loaded by name, initialized with whatever arguments. Needs CRATON_MODULE, CRATON_PIN,
  * CRATON_SO_PIN. */
 #pragma once
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>

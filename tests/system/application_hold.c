@@ -1,6 +1,6 @@
-/* Keeps the library's threads out of the gap that wire/transport/descriptors.h describes. They wake
- * on timeouts at any moment. So this program replaces the calls that open a socket or compare its
- * cookie, and a thread that is held waits before such a call. */
+/* Keeps the library's threads out of the gap that common/wire/transport/descriptors.h describes.
+ * They wake on timeouts at any moment. So this program replaces the calls that open a socket or
+ * compare its cookie, and a thread that is held waits before such a call. */
 #include "tests/system/application.h"
 #include "tests/support/await.h"
 #include "tests/support/thread_rest.h"

@@ -4,7 +4,7 @@
  *                with the data.
  *
  * The module, slot and PIN come from the environment (bench/module.h). */
-#include "bench/module.h"
+#include "scripts/benchmarks/module.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/params.h>

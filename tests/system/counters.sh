@@ -10,8 +10,8 @@ signed() { local node; for node in "$@"; do printf '%s %d  ' "$node" "$(more "$n
 start_signer() {
 	local node
 	for node in a b c; do printf 'latency_us = 10000\nlatency_function = C_Sign\n' >"$cluster/$node/shim.conf"; done
-	must_run "$CRATON_BUILD/bench/bench" sign 1 0.01 # makes the key
-	"$CRATON_BUILD/bench/craton-load" bench-sign 4 >"$dir/signer.out" 2>&1 &
+	must_run "$CRATON_BUILD/scripts/benchmarks/bench" sign 1 0.01 # makes the key
+	"$CRATON_BUILD/scripts/benchmarks/craton-load" bench-sign 4 >"$dir/signer.out" 2>&1 &
 	signer=$!
 	started+=("$signer")
 }

@@ -5,7 +5,7 @@
 #include "tests/support/await.h"
 #include "tests/support/hello.h"
 #include "tests/system/hostile.h"
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include <signal.h>
 
 

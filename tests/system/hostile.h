@@ -1,10 +1,10 @@
 /* A client that speaks the wire protocol itself, as whoever its certificate says, and says what it likes. */
 #pragma once
-#include "base/id.h"
+#include "common/base/id.h"
 #include "tests/support/await.h"
-#include "wire/transport/call.h"
-#include "wire/client_config.h"
-#include "wire/cryptoki.h"
+#include "common/wire/transport/call.h"
+#include "common/wire/client_config.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>

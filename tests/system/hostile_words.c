@@ -1,7 +1,7 @@
 /* Any message, any order, any size: refused, and no key is used without a login. The seed makes it the same each time. */
 #include "tests/support/await.h"
 #include "tests/system/hostile_any.h"
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include <errno.h>
 #include <poll.h>
 #include <sys/resource.h>

@@ -7,7 +7,7 @@
  *
  * The module, slot and PIN come from the environment (bench/module.h). `make` prints a line of what it did:
  * created, signed, errors, and the longest stall of each in milliseconds. With LOAD_PAUSE_MS it pauses so long after each signature. */
-#include "bench/module.h"
+#include "scripts/benchmarks/module.h"
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
 #include <openssl/evp.h>

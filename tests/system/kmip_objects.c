@@ -3,9 +3,10 @@
  * kmip_objects check NAME REVISION     reads the value, and compares the record: active at revision
  *                                      1, else compromised
  *
- * It prints the CK_RV. The module, slot and PIN come from the environment (bench/module.h). */
-#include "bench/module.h"
-#include "keys/slot.h"
+ * It prints the CK_RV. The module, slot and PIN come from the environment
+ * (scripts/benchmarks/module.h). */
+#include "scripts/benchmarks/module.h"
+#include "tools/keys/slot.h"
 #include "tests/support/kmip_record.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* post-quantum-program STEP [LABEL]: an application of the 3.2 interface. The module, slot and PIN
- * come from the environment (bench/module.h).
+ * come from the environment (scripts/benchmarks/module.h).
  *
  *   rules                 attribute rules, import and wrapping
  *   make [LABEL]          a token pair of each algorithm; without a label, a session pair
@@ -7,8 +7,8 @@
  *   lose-reply LABEL      encapsulates a token key; the first reply is lost
  *   lose-member LABEL     the same; all replies of the first member are lost */
 #undef _FORTIFY_SOURCE /* it defines recv */
-#include "base/array.h"
-#include "bench/module.h"
+#include "common/base/array.h"
+#include "scripts/benchmarks/module.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 /* The scriptable application: a process with one session that runs commands. The module, slot and
- * PIN come from the environment (bench/module.h).
+ * PIN come from the environment (scripts/benchmarks/module.h).
  *
  * teller [OPTION]              prints "ready", then runs each line of its input and replies with a
  *                              line: RV BEGAN_US ENDED_US RESULT
@@ -11,9 +11,9 @@
  *
  * The table `commands` lists the commands. RESULT is "-" for a command that has none. The times are
  * CLOCK_MONOTONIC's, the same for every process of this host. */
-#include "base/array.h"
-#include "bench/module.h"
-#include "keys/interface.h"
+#include "common/base/array.h"
+#include "scripts/benchmarks/module.h"
+#include "tools/keys/interface.h"
 #include "tests/support/await.h"
 #include <dlfcn.h>
 #include <stdatomic.h>

@@ -2,7 +2,7 @@
  * a node is up, they work. The script beside this one stops and starts the nodes: it is told by lines on
  * stdout and answers with lines on stdin. */
 #include "tests/support/await.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <dlfcn.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -8,9 +8,9 @@
  * CKR_ATTRIBUTE_VALUE_INVALID for bytes that are no key of the set, and CKR_HOST_MEMORY. */
 #pragma once
 #include "backend/key/physical.h"
-#include "base/crypto/digest.h"
-#include "base/secret.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/secret.h"
+#include "common/cryptoki/parameter_set.h"
 
 static inline struct bytes view_secret(const struct secret *secret)
 {

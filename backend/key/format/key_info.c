@@ -1,7 +1,7 @@
 #include "backend/key/format/key_info.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/der.h"
-#include "wire/encoding/openssl_key.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/der.h"
+#include "common/cryptoki/openssl_key.h"
 #include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <openssl/objects.h>

@@ -1,9 +1,9 @@
 /* CKA_PUBLIC_KEY_INFO: a public key as a SubjectPublicKeyInfo (RFC 5280), from the attributes of
  * the key itself. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "wire/encoding/attributes.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/base/crypto/digest.h"
+#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/parameter_set.h"
 
 /* Sets it for a public key, or a private one whose attributes tell the public key too; where they
  * do not, and where the owner gave an empty one, it stays as it is. One that was given has to be of

@@ -1,7 +1,7 @@
 #include "backend/key/format/pkcs8.h"
-#include "base/array.h"
-#include "wire/encoding/curve.h"
-#include "wire/encoding/der.h"
+#include "common/base/array.h"
+#include "common/cryptoki/curve.h"
+#include "common/cryptoki/der.h"
 #include <string.h>
 
 #define OVERHEAD_MAX 256 /* bytes of all headers and identifiers */

@@ -1,8 +1,8 @@
 /* A private key as tokens wrap it: a PrivateKeyInfo (RFC 5208; PKCS#11 3.1, 6.7). */
 #pragma once
-#include "base/crypto/digest.h"
-#include "base/secret.h"
-#include "wire/cryptoki.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/secret.h"
+#include "common/cryptoki/cryptoki.h"
 
 /* Encodes the key of a template for C_CreateObject; an RSA key has all eight numbers. `point` is an
  * EC key's public value, and may be empty. The caller destroys `*out`. CKR_FUNCTION_NOT_SUPPORTED

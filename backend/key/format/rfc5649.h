@@ -1,9 +1,9 @@
 /* AES key wrap with padding (RFC 5649), computed by the node. */
 #pragma once
-#include "base/buf.h"
-#include "base/crypto/digest.h"
-#include "base/secret.h"
-#include "wire/cryptoki.h"
+#include "common/base/buf.h"
+#include "common/base/crypto/digest.h"
+#include "common/base/secret.h"
+#include "common/cryptoki/cryptoki.h"
 
 #define RFC5649_KEY_SIZE 32
 

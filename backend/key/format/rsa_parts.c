@@ -1,5 +1,5 @@
 #include "backend/key/format/expansion.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include <openssl/bn.h>
 
 #define MODULUS_SIZE_MAX 2048 /* bytes; RSA-16384 */

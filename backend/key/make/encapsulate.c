@@ -4,7 +4,7 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/wrap.h"
 #include "backend/token/adapt.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/cryptoki/parameter_set.h"
 
 /* A call of either function. */
 struct kem_call {

@@ -1,10 +1,10 @@
 #include "backend/key/make/learn.h"
 #include "backend/key/format/key_info.h"
-#include "wire/encoding/attribute_form.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/curve.h"
-#include "wire/encoding/key_types.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/cryptoki/attribute_form.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/curve.h"
+#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/parameter_set.h"
 #include <string.h>
 
 #define VALUE_SIZE_MAX (5u << 20)

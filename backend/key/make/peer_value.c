@@ -1,6 +1,6 @@
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
-#include "wire/encoding/curve.h"
+#include "common/cryptoki/curve.h"
 #include <openssl/bn.h>
 
 /* "verify that 2 ≤ y ≤ p − 2" (SP 800-56A, 5.6.2.3.1): with any other value the secret is known in

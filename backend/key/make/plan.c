@@ -2,9 +2,9 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
-#include "wire/encoding/key_state.h"
-#include "wire/encoding/key_types.h"
-#include "wire/levels.h"
+#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key_types.h"
+#include "common/wire/levels.h"
 #include <stddef.h>
 
 /* ---- uses */

@@ -4,9 +4,9 @@
 #include "backend/key/make/plan.h"
 #include "backend/key/transfer.h"
 #include "backend/token/answer.h"
-#include "base/array.h"
-#include "wire/encoding/der.h"
-#include "wire/encoding/key_types.h"
+#include "common/base/array.h"
+#include "common/cryptoki/der.h"
+#include "common/cryptoki/key_types.h"
 #include <string.h>
 
 /* Mechanisms that derive the public key from a private key. Each is tried only on a token that

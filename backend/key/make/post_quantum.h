@@ -6,7 +6,7 @@
 #pragma once
 #include "backend/key/physical.h"
 #include "backend/token/module.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 
 bool post_quantum_is_private_key(const Craton__Object *object);
 

@@ -2,8 +2,8 @@
  * a token that rejects one input from a token whose function fails for all. */
 #pragma once
 #include "backend/token/token.h"
-#include "base/crypto/digest.h"
-#include "wire/encoding/attributes.h"
+#include "common/base/crypto/digest.h"
+#include "common/cryptoki/attributes.h"
 
 struct control_result {
 	CK_RV rv; /* CKR_OK also if the token refuses to prepare the control */

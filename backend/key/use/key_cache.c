@@ -3,7 +3,7 @@
 #include "backend/key/use/key_table.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #pragma once
 #include "backend/key/seal.h"
 #include "backend/token/background.h"
-#include "base/id.h"
+#include "common/base/id.h"
 
 struct key_cache;
 struct loaded_key {

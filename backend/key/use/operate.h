@@ -1,8 +1,8 @@
 /* One cryptographic call on a loaded key, or none. */
 #pragma once
 #include "backend/key/use/key_cache.h"
-#include "base/buf.h"
-#include "wire/cryptoki.h"
+#include "common/base/buf.h"
+#include "common/cryptoki/cryptoki.h"
 
 /* Init and the single-part call on a borrowed session. Output is added to `out` (wiped by its
  * owner). The output's size is found without a second private-key operation. Empty data is empty

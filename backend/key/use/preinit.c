@@ -1,6 +1,6 @@
 #include "backend/key/use/preinit.h"
 #include "backend/key/use/operate_private.h"
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>

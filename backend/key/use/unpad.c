@@ -1,5 +1,5 @@
 #include "backend/key/use/operate.h"
-#include "base/secret.h"
+#include "common/base/secret.h"
 
 CK_MECHANISM_TYPE unpad_find_mechanism(CK_MECHANISM_TYPE type)
 {

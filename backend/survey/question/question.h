@@ -5,12 +5,12 @@
  * hash or KDF in the parameter) and a case. The plain case is the usual call. Every other case
  * differs from it in one respect, so a call that differs in several depends on several questions.
  * The list follows from the mechanism's row and the form of its parameter
- * (wire/encoding/mechanism_table.h).
+ * (common/cryptoki/mechanism_table.h).
  *
  * Members of different releases compare their answers. So a question's id, name, key and input
  * never change: a changed question is a new case. */
 #pragma once
-#include "wire/encoding/mechanism_table.h"
+#include "common/cryptoki/mechanism_table.h"
 
 enum question_case {
 	CASE_PLAIN = 0,

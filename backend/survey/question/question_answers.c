@@ -1,5 +1,5 @@
 #include "backend/survey/question/question_answers.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <stdlib.h>
 #include <string.h>
 

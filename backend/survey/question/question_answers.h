@@ -6,8 +6,8 @@
  * no answer if the right one is refused. */
 #pragma once
 #include "backend/survey/question/question.h"
-#include "base/buf.h"
-#include "base/err.h"
+#include "common/base/buf.h"
+#include "common/base/err.h"
 
 enum question_outcome {
 	OUTCOME_REFUSED = 0, /* with `rv` */

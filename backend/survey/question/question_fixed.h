@@ -2,7 +2,7 @@
  * protect nothing. No token is involved. */
 #pragma once
 #include "backend/survey/question/question_private.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/cryptoki/parameter_set.h"
 #include <openssl/types.h>
 
 /* a vendor's mechanism may fill the 4 KiB that an operation is given for its result */

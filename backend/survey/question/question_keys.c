@@ -4,7 +4,7 @@
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
 #include "backend/token/answer.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include <stdlib.h>
 
 #define LOADED_KEYS_MAX 6               /* some tokens have room for few objects */

@@ -1,8 +1,8 @@
 /* The parts of a question, for the files that list, name, classify and ask questions. */
 #pragma once
 #include "backend/survey/question/question.h"
-#include "wire/encoding/key_types.h"
-#include "wire/encoding/mechanism_form.h"
+#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/mechanism_form.h"
 
 /* ---- variants (question.c) */
 

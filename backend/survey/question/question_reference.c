@@ -1,6 +1,6 @@
 /* The standard's results with secret keys, and its derived keys. */
 #include "backend/survey/question/question_reference.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>

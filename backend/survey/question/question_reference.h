@@ -1,9 +1,9 @@
 /* The standard's results for the survey's questions, computed by OpenSSL in the library context of
- * base/crypto/digest.h. A function returns false, or VERDICT_NONE, if OpenSSL lacks the algorithm,
- * its policy forbids it, or the standard leaves the result open. */
+ * common/base/crypto/digest.h. A function returns false, or VERDICT_NONE, if OpenSSL lacks the
+ * algorithm, its policy forbids it, or the standard leaves the result open. */
 #pragma once
 #include "backend/survey/question/question_input.h"
-#include "base/buf.h"
+#include "common/base/buf.h"
 
 enum verdict { VERDICT_NONE, VERDICT_RIGHT, VERDICT_WRONG };
 

@@ -3,7 +3,7 @@
 #include "backend/survey/survey_private.h"
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include <openssl/err.h>
 #include <stdlib.h>
 

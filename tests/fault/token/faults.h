@@ -18,7 +18,7 @@
  *
  * Without …_function they concern all calls but C_Initialize, C_Finalize and C_GetInfo, and latency_us operations only. */
 #pragma once
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 #include <stdint.h>
 

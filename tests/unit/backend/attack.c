@@ -1,7 +1,7 @@
 /* Somebody has the user PIN of a node's token and the module, and tries to get a closed key's value out. What they have in hand is
  * everything a logged-in session can see or ask. */
 #include "backend/domain/domain_private.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/unit/backend/house.h"
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "tests/unit/backend/house.h"
 #include "backend/key/seal_private.h"
-#include "base/id.h"
+#include "common/base/id.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* A key's SubjectPublicKeyInfo is what OpenSSL says it is. */
 #include "backend/key/format/key_info.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "tests/check.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>

@@ -1,7 +1,7 @@
 /* The session pool of a token that takes a millisecond for each call, however many it gets at
  * once. */
 #include "backend/token/token_private.h"
-#include "base/wait.h"
+#include "common/base/wait.h"
 #include "tests/check.h"
 #include "tests/support/softhsm.h"
 #include "tests/support/stepped_clock.h"

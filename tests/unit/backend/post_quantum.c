@@ -7,7 +7,7 @@
 #include "backend/key/use/usable.h"
 #include "backend/key/wrap.h"
 #include "backend/token/module.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/unit/backend/workshop.h"
 #include <stdlib.h>
 #include <string.h>

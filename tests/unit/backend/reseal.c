@@ -1,5 +1,5 @@
 #include "tests/unit/backend/workshop.h"
-#include "base/id.h"
+#include "common/base/id.h"
 #include <string.h>
 
 static const struct bytes message = { "two blocks of AES, which are 32.", 32 };

@@ -3,7 +3,7 @@
 #include "backend/domain/ceremony.h"
 #include "backend/token/records.h"
 #include "backend/token/unwrap.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/unit/backend/house.h"
 #include <stdlib.h>
 #include <string.h>

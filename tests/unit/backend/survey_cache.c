@@ -3,7 +3,7 @@
 #include "backend/domain/domain_private.h"
 #include "backend/key/held.h"
 #include "backend/token/identity.h"
-#include "base/file.h"
+#include "common/base/file.h"
 #include "tests/unit/backend/house.h"
 #include <dlfcn.h>
 #include <fcntl.h>

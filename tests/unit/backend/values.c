@@ -6,7 +6,7 @@
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/transfer.h"
 #include "backend/key/wrap.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/unit/backend/workshop.h"
 #include <openssl/core_names.h>
 #include <openssl/ec.h>

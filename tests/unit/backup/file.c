@@ -1,5 +1,5 @@
 /* A backup's file, written and read: whole, damaged in every way, and forged. */
-#include "backup/file.h"
+#include "common/backup/file.h"
 #include "tests/check.h"
 #include "tests/unit/backup/forge.h"
 #include "tests/unit/base/failing_sync.h"

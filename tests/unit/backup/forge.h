@@ -1,7 +1,7 @@
 /* The bytes of a backup with any content and right hashes, for what no writer writes. */
 #pragma once
-#include "backup/backup_private.h"
-#include "base/buf.h"
+#include "common/backup/backup_private.h"
+#include "common/base/buf.h"
 
 void forge_head(struct buf *out, const void *head, size_t size);
 void forge_packed_head(struct buf *out, const Craton__BackupHead *head);

@@ -1,5 +1,5 @@
 /* Messages on stdin. */
-#include "base/text/armour.h"
+#include "common/base/text/armour.h"
 #include "tests/check.h"
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/check.h"
 #include <malloc.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "base/buf.h"
+#include "common/base/buf.h"
 #include "tests/check.h"
 #include <string.h>
 

@@ -1,5 +1,5 @@
-#include "base/config/config.h"
-#include "base/file.h"
+#include "common/base/config/config.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-#include "base/config/config_edit.h"
-#include "base/file.h"
+#include "common/base/config/config_edit.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

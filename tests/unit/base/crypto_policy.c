@@ -1,5 +1,5 @@
 /* [crypto] policy = host, with a provider that stands in for the FIPS module. */
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "tests/check.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -1,4 +1,4 @@
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "tests/check.h"
 #include "tests/support/sanitizer.h"
 #include <openssl/err.h>

@@ -1,5 +1,5 @@
 /* The division of a state folder's space. */
-#include "base/state/disk_budget.h"
+#include "common/base/state/disk_budget.h"
 #include "tests/check.h"
 
 #define MIB (UINT64_C(1) << 20)

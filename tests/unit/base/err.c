@@ -1,4 +1,4 @@
-#include "base/err.h"
+#include "common/base/err.h"
 #include "tests/check.h"
 #include <string.h>
 

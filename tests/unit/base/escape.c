@@ -1,4 +1,4 @@
-#include "base/escape.h"
+#include "common/base/escape.h"
 #include "tests/check.h"
 #include <string.h>
 

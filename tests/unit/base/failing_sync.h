@@ -1,7 +1,7 @@
 /* An fsync that fails when the test says so. For one file of a program that is linked with
  * --wrap=fsync. */
 #pragma once
-#include "base/err.h"
+#include "common/base/err.h"
 #include "tests/check.h"
 #include <errno.h>
 

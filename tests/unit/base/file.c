@@ -1,6 +1,6 @@
-#include "base/array.h"
-#include "base/file.h"
-#include "base/path.h"
+#include "common/base/array.h"
+#include "common/base/file.h"
+#include "common/base/path.h"
 #include "tests/check.h"
 #include "tests/unit/base/failing_sync.h"
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* Fingerprints that an operator types. */
-#include "base/crypto/fingerprint.h"
+#include "common/base/crypto/fingerprint.h"
 #include "tests/check.h"
 #include <string.h>
 

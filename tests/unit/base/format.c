@@ -1,4 +1,4 @@
-#include "base/text/format.h"
+#include "common/base/text/format.h"
 #include "tests/check.h"
 #include <string.h>
 

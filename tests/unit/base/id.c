@@ -1,4 +1,4 @@
-#include "base/id.h"
+#include "common/base/id.h"
 #include "tests/check.h"
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "base/crypto/join_code.h"
+#include "common/base/crypto/join_code.h"
 #include "tests/check.h"
 #include <ctype.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* JSON that any parser takes, that keeps its numbers, and that drives no terminal. */
-#include "base/text/json_output.h"
+#include "common/base/text/json_output.h"
 #include "tests/check.h"
 #include <stdlib.h>
 

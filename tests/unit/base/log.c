@@ -1,6 +1,6 @@
-#include "base/log/log.h"
-#include "base/buf.h"
-#include "base/file.h"
+#include "common/base/log/log.h"
+#include "common/base/buf.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-#include "base/log/log_history.h"
+#include "common/base/log/log_history.h"
 #include "tests/check.h"
 #include <pthread.h>
 #include <sys/wait.h>

@@ -1,5 +1,5 @@
-#include "base/log/log_text.h"
-#include "base/escape.h"
+#include "common/base/log/log_text.h"
+#include "common/base/escape.h"
 #include "tests/check.h"
 
 __attribute__((format(printf, 1, 2))) static const char *format_text(const char *format, ...)

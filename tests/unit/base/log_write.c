@@ -1,5 +1,5 @@
 /* A log that is not read. Each case would hang if a line were waited for. */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "tests/check.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* stdio as `craton` and `cratond` have it, and the words of advised commands. */
-#include "base/terminal/output.h"
-#include "base/text/shell_word.h"
+#include "common/base/terminal/output.h"
+#include "common/base/text/shell_word.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

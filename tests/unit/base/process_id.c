@@ -1,4 +1,4 @@
-#include "base/process_id.h"
+#include "common/base/process_id.h"
 #include "tests/check.h"
 #include <sys/wait.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "base/log/reminder.h"
+#include "common/base/log/reminder.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"
 

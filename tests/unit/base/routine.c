@@ -1,6 +1,6 @@
 /* A thread that takes turns. */
-#include "base/routine.h"
-#include "base/clock.h"
+#include "common/base/routine.h"
+#include "common/base/clock.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"
 #include <stdatomic.h>

@@ -1,5 +1,5 @@
-#include "base/secret.h"
-#include "base/file.h"
+#include "common/base/secret.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

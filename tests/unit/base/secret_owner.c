@@ -1,6 +1,6 @@
 /* The owner and the mode of a secret's file. The test supplies them, because only root can give a
  * file away. */
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include "tests/check.h"
 #include <string.h>
 #include <sys/stat.h>

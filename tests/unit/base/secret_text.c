@@ -1,5 +1,5 @@
 /* PIN files as editors save them. */
-#include "base/secret_text.h"
+#include "common/base/secret_text.h"
 #include "tests/check.h"
 
 #define BYTES(text) (&(struct secret){ .data = (uint8_t[]){ text }, .size = sizeof(text) - 1 })

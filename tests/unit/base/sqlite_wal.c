@@ -1,6 +1,6 @@
 /* The VFS that joins the writes to a write-ahead log. Readers use SQLite's own VFS, so they see
  * only what is in the file. */
-#include "base/sqlite_wal.h"
+#include "common/base/sqlite_wal.h"
 #include "tests/check.h"
 #include <errno.h>
 #include <unistd.h>

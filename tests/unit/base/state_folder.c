@@ -1,5 +1,5 @@
-#include "base/state/state_folder.h"
-#include "base/file.h"
+#include "common/base/state/state_folder.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include "tests/unit/raft/scratch.h"
 #include <sys/wait.h>

@@ -1,6 +1,6 @@
 /* The clock that other tests rely on. */
 #include "tests/support/stepped_clock.h"
-#include "base/wait.h"
+#include "common/base/wait.h"
 #include "tests/check.h"
 #include <poll.h>
 #include <stdatomic.h>

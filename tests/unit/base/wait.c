@@ -1,4 +1,4 @@
-#include "base/wait.h"
+#include "common/base/wait.h"
 #include "tests/check.h"
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;

@@ -1,6 +1,6 @@
 /* craton approve and craton approver, against a node that has one act and notes the changes that it
  * gets. */
-#include "cli/command.h"
+#include "tools/cli/command.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include "tests/support/fake_node.h"

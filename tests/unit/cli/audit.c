@@ -1,7 +1,7 @@
 /* `craton audit` and its commands, against two nodes that share a trail in memory. */
-#include "cli/audit/head.h"
-#include "cli/audit/times.h"
-#include "cli/program.h"
+#include "tools/cli/audit/head.h"
+#include "tools/cli/audit/times.h"
+#include "tools/cli/program.h"
 #include "tests/check.h"
 #include "tests/unit/cli/fake_trail.h"
 #include <fcntl.h>

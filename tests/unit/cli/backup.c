@@ -1,12 +1,12 @@
 /* `craton backup` against a cluster of two nodes, each of which writes backups of its own. */
-#include "backup/file.h"
-#include "cli/backup/backup_file.h"
-#include "cli/backup/backup_folder.h"
-#include "cli/program.h"
+#include "common/backup/file.h"
+#include "tools/cli/backup/backup_file.h"
+#include "tools/cli/backup/backup_folder.h"
+#include "tools/cli/program.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdlib.h>

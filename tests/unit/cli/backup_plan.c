@@ -1,5 +1,5 @@
 /* When `craton backup follow` saves, and which backups it keeps, on a simulated clock. */
-#include "cli/backup/backup_plan.h"
+#include "tools/cli/backup/backup_plan.h"
 #include "tests/check.h"
 
 #define MINUTE_MS INT64_C(60000)

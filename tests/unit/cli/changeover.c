@@ -1,8 +1,8 @@
 /* The authority's folder during a change of authority, and the checks before a node is renewed. No
  * node runs. */
-#include "cli/certificate/changeover.h"
-#include "cli/certificate/trust_view.h"
-#include "pki/authority_change.h"
+#include "tools/cli/certificate/changeover.h"
+#include "tools/cli/certificate/trust_view.h"
+#include "common/pki/authority_change.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <unistd.h>

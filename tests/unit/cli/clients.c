@@ -1,9 +1,9 @@
 /* The merging of access lists, certificate records and the members' tables into the rows of `craton
  * client list`. */
-#include "base/crypto/digest.h"
-#include "cli/certificate/client.h"
+#include "common/base/crypto/digest.h"
+#include "tools/cli/certificate/client.h"
 #include "tests/check.h"
-#include "wire/access_list.h"
+#include "common/wire/access_list.h"
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
 #define ITEMS_MAX 4

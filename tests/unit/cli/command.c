@@ -1,5 +1,5 @@
 /* A command line is understood, or refused with a reason. */
-#include "cli/program.h"
+#include "tools/cli/program.h"
 #include "tests/check.h"
 #include <fcntl.h>
 #include <string.h>

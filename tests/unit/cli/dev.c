@@ -1,5 +1,5 @@
 /* What was planned for a dev cluster is what is found again. */
-#include "cli/dev/dev.h"
+#include "tools/cli/dev/dev.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

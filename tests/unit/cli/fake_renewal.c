@@ -1,9 +1,9 @@
 #include "tests/unit/cli/fake_renewal.h"
-#include "base/path.h"
+#include "common/base/path.h"
 #include "tests/support/fake_node.h"
 #include "tests/unit/cli/runner.h"
-#include "wire/encoding/bytes.h"
-#include "wire/transport/identity.h"
+#include "common/messages/bytes.h"
+#include "common/wire/transport/identity.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

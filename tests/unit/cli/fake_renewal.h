@@ -2,8 +2,8 @@
  * the current folder: the authority in ca/, the client in web/, and the administrator's settings in
  * admin.conf. The node runs only during a command, so that no thread is alive at a fork. */
 #pragma once
-#include "pki/authority.h"
-#include "pki/renewal_request.h"
+#include "common/pki/authority.h"
+#include "common/pki/renewal_request.h"
 
 #define FAKE_DAY_S 86400L
 

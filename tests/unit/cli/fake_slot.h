@@ -4,8 +4,8 @@
  *
  * A read-only session sees a second token: the source of `craton key import --from-module`. */
 #pragma once
-#include "keys/interface.h"
-#include "wire/cryptoki.h"
+#include "tools/keys/interface.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

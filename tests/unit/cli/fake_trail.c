@@ -1,5 +1,5 @@
 #include "tests/unit/cli/fake_trail.h"
-#include "audit/filter.h"
+#include "common/audit/filter.h"
 #include "tests/check.h"
 
 #define PAGE_SIZE 2

@@ -1,6 +1,6 @@
 /* An audit trail in memory, for up to two fake nodes. */
 #pragma once
-#include "audit/record.h"
+#include "common/audit/record.h"
 #include "tests/support/fake_node.h"
 
 #define CHANGES CRATON__AUDIT_CHAIN__AUDIT_CHANGES

@@ -1,5 +1,5 @@
 /* `craton key import` of pairs and from another token, on a slot in memory. */
-#include "pki/authority.h"
+#include "common/pki/authority.h"
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
 #include <limits.h>

@@ -1,6 +1,6 @@
 /* The chain that `craton key import` leaves in a slot in memory, as Java builds it. */
-#include "base/array.h"
-#include "keys/slot.h"
+#include "common/base/array.h"
+#include "tools/keys/slot.h"
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
 #include <openssl/pem.h>

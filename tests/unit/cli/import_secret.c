@@ -1,7 +1,7 @@
 /* `craton key import --type`: the forms of the file, and the versions of a master key. */
-#include "base/array.h"
-#include "base/text/format.h"
-#include "cli/key/import/import.h"
+#include "common/base/array.h"
+#include "common/base/text/format.h"
+#include "tools/cli/key/import/import.h"
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
 

@@ -1,6 +1,6 @@
 /* The checks of `craton certificate issue`, which `craton client add` shares. The settings name no
  * certificate that exists, so no cluster is asked. */
-#include "pki/authority.h"
+#include "common/pki/authority.h"
 #include "tests/check.h"
 #include "tests/unit/cli/runner.h"
 #include <openssl/x509v3.h>

@@ -1,5 +1,5 @@
 #include "tests/unit/cli/key_case.h"
-#include "keys/slot.h"
+#include "tools/keys/slot.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 

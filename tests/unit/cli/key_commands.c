@@ -1,8 +1,8 @@
 /* The checks of `craton key` that protect keys and wrapped files, on a slot in memory.
  * tests/power/commands.c has the durability of their files. */
-#include "base/array.h"
-#include "base/text/format.h"
-#include "cli/key/module/session.h"
+#include "common/base/array.h"
+#include "common/base/text/format.h"
+#include "tools/cli/key/module/session.h"
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
 #include <fcntl.h>

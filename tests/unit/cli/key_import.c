@@ -1,12 +1,12 @@
 /* The parts of `craton key import` that need no slot, and public keys as text. It runs in the top
  * of the source tree. */
-#include "base/array.h"
-#include "base/file.h"
-#include "cli/key/import/chain.h"
-#include "cli/key/import/key_parts.h"
-#include "cli/key/import/placement.h"
-#include "cli/key/kind.h"
-#include "cli/key/public.h"
+#include "common/base/array.h"
+#include "common/base/file.h"
+#include "tools/cli/key/import/chain.h"
+#include "tools/cli/key/import/key_parts.h"
+#include "tools/cli/key/import/placement.h"
+#include "tools/cli/key/kind.h"
+#include "tools/cli/key/public.h"
 #include "tests/check.h"
 #include <openssl/pkcs12.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 /* `craton key` beside KMIP objects, on a slot in memory. */
-#include "keys/slot.h"
+#include "tools/keys/slot.h"
 #include "tests/check.h"
 #include "tests/support/kmip_record.h"
 #include "tests/unit/cli/key_case.h"

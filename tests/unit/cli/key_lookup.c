@@ -1,6 +1,6 @@
 /* Names of keys, and `craton key list`, against two fake nodes that serve the inventory of one real
  * directory. */
-#include "cli/key/describe.h"
+#include "tools/cli/key/describe.h"
 #include "store/history.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"

@@ -1,6 +1,6 @@
 /* Master keys against the rest, on a slot in memory: backups, a member that is out of date, other
  * programs, and planted keys. */
-#include "cli/key/module/session.h"
+#include "tools/cli/key/module/session.h"
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
 #include <openssl/evp.h>

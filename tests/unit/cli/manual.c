@@ -1,25 +1,25 @@
 /* The client's settings and the commands, as their manual has them. It runs in the top of the source tree. */
-#include "cli/program.h"
+#include "tools/cli/program.h"
 #include "tests/check.h"
 #include "tests/support/manual.h"
-#include "wire/client_config.h"
+#include "common/wire/client_config.h"
 #include <stdlib.h>
 #include <string.h>
 
 static void every_setting_is_in_the_page(void)
 {
-	manual_check_page("man/craton.conf.5", client_config_keys);
-	manual_check_page_presets("man/craton.conf.5", client_config_keys);
+	manual_check_page("packaging/man/craton.conf.5", client_config_keys);
+	manual_check_page_presets("packaging/man/craton.conf.5", client_config_keys);
 }
 
 static void every_setting_and_preset_is_in_the_example(void)
 {
-	manual_check_example("examples/craton.conf", client_config_keys);
+	manual_check_example("deploy/examples/craton.conf", client_config_keys);
 }
 
 static void every_command_and_option_is_in_the_page(void)
 {
-	char *page = manual_load("man/craton.1"), line[128], bare_line[128];
+	char *page = manual_load("packaging/man/craton.1"), line[128], bare_line[128];
 	for (const struct command *command = commands; command->name; command++) {
 		snprintf(line, sizeof line, "\n.It Cm %s ", command->name);
 		snprintf(bare_line, sizeof bare_line, "\n.It Cm %s\n", command->name);

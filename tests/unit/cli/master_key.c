@@ -1,5 +1,5 @@
 /* Escrow keys and escrow files, without a cluster. */
-#include "cli/key/escrow.h"
+#include "tools/cli/key/escrow.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,12 +1,12 @@
 /* `craton member` against a cluster of two nodes that share a record of one member, d. */
-#include "base/file.h"
-#include "cli/member/member.h"
-#include "cli/program.h"
+#include "common/base/file.h"
+#include "tools/cli/member/member.h"
+#include "tools/cli/program.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/cli/runner.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <fcntl.h>
 #include <glob.h>
 #include <stdatomic.h>

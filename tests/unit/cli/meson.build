@@ -13,7 +13,7 @@ unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, certificates
 test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename',
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 foreach page : ['craton.1', 'craton.conf.5', 'cratond.8', 'cratond.conf.5']
-  test('man page: ' + page, find_program('lint-page'), args: meson.project_source_root() / 'man' / page, suite: ['unit', 'cli'], timeout: 300)
+  test('man page: ' + page, find_program('lint-page'), args: meson.project_source_root() / 'packaging/man' / page, suite: ['unit', 'cli'], timeout: 300)
 endforeach
 test('cli: make-certificates', find_program('make-certificates'),
-  args: [meson.project_source_root() / 'examples/make-certificates'], suite: ['unit', 'cli'], timeout: 300)
+  args: [meson.project_source_root() / 'deploy/examples/make-certificates'], suite: ['unit', 'cli'], timeout: 300)

@@ -1,5 +1,5 @@
 /* Tables whose columns stand below one another. */
-#include "cli/print.h"
+#include "tools/cli/print.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /* The settings that `craton debug` copies, compared with the tables of craton.conf and
  * cratond.conf, and the secrets that it removes. */
-#include "cli/debug/archive.h"
+#include "tools/cli/debug/archive.h"
 #include "node/config/config.h"
 #include "tests/check.h"
 #include "tests/unit/cli/runner.h"
-#include "wire/client_config.h"
+#include "common/wire/client_config.h"
 #include <inttypes.h>
 #include <string.h>
 

@@ -1,13 +1,13 @@
 /* Automatic renewal through a node that lies: what the authority signs, and what the holder
  * installs. */
-#include "base/path.h"
-#include "cli/certificate/changeover.h"
+#include "common/base/path.h"
+#include "tools/cli/certificate/changeover.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/unit/cli/fake_renewal.h"
 #include "tests/unit/cli/runner.h"
-#include "wire/encoding/bytes.h"
-#include "wire/transport/identity.h"
+#include "common/messages/bytes.h"
+#include "common/wire/transport/identity.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

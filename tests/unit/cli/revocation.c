@@ -1,5 +1,5 @@
 /* The operand of `craton certificate revoke`, and when the command asks first. */
-#include "cli/certificate/revocation.h"
+#include "tools/cli/certificate/revocation.h"
 #include "tests/check.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "tests/unit/cli/runner.h"
-#include "base/file.h"
-#include "cli/program.h"
+#include "common/base/file.h"
+#include "tools/cli/program.h"
 #include "tests/check.h"
 #include <fcntl.h>
 #include <ftw.h>

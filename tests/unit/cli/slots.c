@@ -1,5 +1,5 @@
 /* Words of a command line about slots: who may see one, and which one is meant. */
-#include "cli/slot/slots.h"
+#include "tools/cli/slot/slots.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

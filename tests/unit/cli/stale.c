@@ -1,6 +1,6 @@
 /* The commands of `craton` against one node that is out of contact. It replies to every read with
  * an empty list, and has no majority for a mutation. */
-#include "cli/program.h"
+#include "tools/cli/program.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"

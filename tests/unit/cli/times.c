@@ -1,5 +1,5 @@
 /* The reader of --since, --until and --date. */
-#include "cli/audit/times.h"
+#include "tools/cli/audit/times.h"
 #include "tests/check.h"
 #include <stdio.h>
 #include <stdlib.h>

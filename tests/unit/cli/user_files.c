@@ -1,13 +1,13 @@
 /* The certificates, requests and keys that users give to commands, as the openssl command makes
  * them. It starts in the top of the source tree. */
-#include "base/array.h"
-#include "cli/key/escrow.h"
-#include "pki/certificate.h"
-#include "pki/csr.h"
-#include "pki/reader/key_file.h"
+#include "common/base/array.h"
+#include "tools/cli/key/escrow.h"
+#include "common/pki/certificate.h"
+#include "common/pki/csr.h"
+#include "common/pki/reader/key_file.h"
 #include "tests/check.h"
 #include "tests/unit/cli/runner.h"
-#include "wire/transport/pem.h"
+#include "common/wire/transport/pem.h"
 
 #define CHECK_TEXT(text, part) CU_ASSERT_STRING_EQUAL(strstr(text, part) ? (part) : (text), part)
 #define ATTEMPTS 256

@@ -1,5 +1,5 @@
 /* Requests to nodes of other releases. */
-#include "client/admin.h"
+#include "tools/admin/admin.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include <unistd.h>

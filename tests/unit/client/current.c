@@ -1,11 +1,11 @@
 /* The choice of a member, and whether its reply is current, against three nodes. Time passes only
  * while all threads wait. */
-#include "client/admin.h"
+#include "tools/admin/admin.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
-#include "wire/cryptoki.h"
-#include "wire/transport/census.h"
+#include "common/cryptoki/cryptoki.h"
+#include "common/wire/transport/census.h"
 #include <unistd.h>
 
 #define NODES 3

@@ -1,6 +1,6 @@
 /* The saved list of members, which decides where a command connects. No member is asked. */
-#include "client/learned_members.h"
-#include "base/file.h"
+#include "tools/admin/learned_members.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <sys/stat.h>

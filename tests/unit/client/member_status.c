@@ -1,5 +1,5 @@
 /* What the members say of themselves, put together. */
-#include "client/member_status.h"
+#include "tools/admin/member_status.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

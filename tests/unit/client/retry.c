@@ -1,5 +1,5 @@
 /* The decisions of the retry loop. */
-#include "client/retry.h"
+#include "tools/admin/retry.h"
 #include "tests/check.h"
 
 static const struct retry_result lost = { .err = ERR_CLOSED }, busy = { .err = ERR_BUSY },

@@ -4,8 +4,8 @@
 #include "tests/support/await.h"
 #include "tests/support/certificates.h"
 #include "tests/support/silent_port.h"
-#include "wire/transport/channel.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/channel.h"
+#include "common/wire/transport/socket.h"
 #include <pthread.h>
 
 static struct resolved host;

@@ -2,8 +2,8 @@
 #include "ha/call.h"
 #include "tests/check.h"
 #include "tests/unit/ha/requests.h"
-#include "wire/cryptoki.h"
-#include "wire/encoding/kmip_head.h"
+#include "common/cryptoki/cryptoki.h"
+#include "common/cryptoki/kmip_head.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 #include "tests/unit/ha/call_simulation.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>

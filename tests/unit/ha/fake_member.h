@@ -2,7 +2,7 @@
 #pragma once
 #include "ha/call.h"
 #include "tests/support/stepped_clock.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>

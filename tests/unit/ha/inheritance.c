@@ -1,11 +1,11 @@
 /* Settings and credentials in forked children, and renewed certificates. A removed file stands for
  * one that a worker may not read. */
 #include "ha/settings/inheritance.h"
-#include "base/file.h"
+#include "common/base/file.h"
 #include "ha/settings/renewal.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
-#include "wire/client_config_search.h"
+#include "common/wire/client_config_search.h"
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>

@@ -10,7 +10,7 @@ test('ha: addresses', executable('test-ha-addresses', 'addresses.c', include_dir
   dependencies: [ha_dep, certificates_support_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
 
 test('ha: revoked_node', executable('test-ha-revoked_node', 'revoked_node.c', include_directories: top,
-  dependencies: [ha_dep, client_dep, certificates_support_dep, stepped_clock_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
+  dependencies: [ha_dep, admin_dep, certificates_support_dep, stepped_clock_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
 
 
 # What was looked up is old at once.

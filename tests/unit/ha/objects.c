@@ -1,6 +1,6 @@
 #include "ha/cache/objects.h"
 #include "tests/check.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <malloc.h>
 #include <pthread.h>
 #include <stdlib.h>

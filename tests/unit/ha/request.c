@@ -1,6 +1,6 @@
 #include "ha/request.h"
 #include "tests/check.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 
 static enum request_kind kind_of(Craton__Request__BodyCase body, Craton__CryptKind crypt_kind,
                                  uint64_t mechanism_type)

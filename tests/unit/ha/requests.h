@@ -1,8 +1,8 @@
 /* The simplest request of each kind. */
 #pragma once
 #include "ha/group.h"
-#include "wire/transport/call.h"
-#include "wire/cryptoki.h"
+#include "common/wire/transport/call.h"
+#include "common/cryptoki/cryptoki.h"
 
 static inline struct request a_read(void)
 {

@@ -1,12 +1,12 @@
 /* A revoked node that keeps running: the library and `craton` learn of it from another member, and
  * send it no request. The clock stands still, so the census waits for both members. */
-#include "client/admin.h"
+#include "tools/admin/admin.h"
 #include "ha/membership.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include "tests/support/reserved_port.h"
-#include "wire/transport/peer_certificate.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/peer_certificate.h"
+#include "common/wire/transport/socket.h"
 #include <openssl/x509.h>
 #include <poll.h>
 #include <pthread.h>

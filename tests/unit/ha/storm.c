@@ -1,7 +1,7 @@
 /* Real sockets that are no good: nobody behind them, nobody reading, or half a word and no more. */
 #include "ha/group_private.h"
 #include "ha/connection.h"
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/unit/ha/fake_member.h"

@@ -1,5 +1,5 @@
 /* The text of wrapped files, the labels of versions, and the rule for FILE.earlier. */
-#include "keys/master.h"
+#include "tools/keys/master.h"
 #include "tests/check.h"
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* The protocol of versions in every interleaving, and its single decisions. */
-#include "keys/version.h"
+#include "tools/keys/version.h"
 #include "tests/check.h"
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 #include "tests/unit/kmip/fake_slot.h"
-#include "wire/cryptoki3.h"
-#include "wire/encoding/attribute_match.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/kmip_head.h"
+#include "common/cryptoki/cryptoki3.h"
+#include "common/cryptoki/attribute_match.h"
+#include "common/messages/bytes.h"
+#include "common/cryptoki/kmip_head.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

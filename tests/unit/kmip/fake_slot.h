@@ -1,8 +1,8 @@
 /* A slot in memory, with the nodes' rules for KMIP records, and with faults. Its cipher only adds 1
  * to each byte, and a GCM tag repeats the letter T. */
 #pragma once
-#include "kmip/service/service.h"
-#include "wire/encoding/attributes.h"
+#include "tools/kmip/service/service.h"
+#include "common/cryptoki/attributes.h"
 
 #define FAKE_OBJECTS_MAX 64
 #define FAKE_PIN "right-pin"

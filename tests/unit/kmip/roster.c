@@ -1,4 +1,4 @@
-#include "kmip/roster.h"
+#include "tools/kmip/roster.h"
 #include "tests/check.h"
 #include <ctype.h>
 #include <sys/socket.h>

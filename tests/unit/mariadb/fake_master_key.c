@@ -1,5 +1,5 @@
 #include "tests/unit/mariadb/fake_master_key.h"
-#include "integrations/mariadb/server.h"
+#include "tools/mariadb/server.h"
 #include <stdlib.h>
 #include <string.h>
 

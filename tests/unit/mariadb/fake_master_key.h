@@ -1,7 +1,7 @@
 /* A fake of the MariaDB plugin's master key, with versions, backups and restores. Wrapping leaves
  * the text as it is and appends a hash. */
 #pragma once
-#include "integrations/mariadb/master_key.h"
+#include "tools/mariadb/master_key.h"
 
 struct fake_token {
 	uint8_t oldest, newest;          /* the versions that exist */

@@ -1,8 +1,8 @@
 /* The MariaDB plugin's key file, under a fake master key. */
-#include "integrations/mariadb/key_file.h"
-#include "integrations/mariadb/disk.h"
-#include "integrations/mariadb/locked.h"
-#include "keys/scan.h"
+#include "tools/mariadb/key_file.h"
+#include "tools/mariadb/disk.h"
+#include "tools/mariadb/locked.h"
+#include "tools/keys/scan.h"
 #include "tests/check.h"
 #include "tests/support/kill_at.h"
 #include "tests/unit/mariadb/fake_master_key.h"

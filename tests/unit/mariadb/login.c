@@ -1,6 +1,6 @@
 /* The MariaDB plugin's check of its next start, with a fake module that counts wrong PINs as a slot
  * does. */
-#include "integrations/mariadb/login.h"
+#include "tools/mariadb/login.h"
 #include "tests/check.h"
 #include <fcntl.h>
 #include <unistd.h>

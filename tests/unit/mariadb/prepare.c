@@ -1,7 +1,7 @@
 /* The MariaDB plugin's part in `mariadb-backup --prepare`. A child process stands for that
  * program. */
-#include "integrations/mariadb/prepare.h"
-#include "integrations/mariadb/server.h"
+#include "tools/mariadb/prepare.h"
+#include "tools/mariadb/server.h"
 #include "tests/check.h"
 #include <fcntl.h>
 #include <ftw.h>

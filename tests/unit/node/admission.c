@@ -1,8 +1,8 @@
 /* A sponsor gives the domain keys only to the host that the operator has confirmed, and the cluster
  * secret only after the certificate and the PIN have passed. The test plays the member's host and
  * the worker that wraps the keys. */
-#include "base/crypto/join_code.h"
-#include "base/text/format.h"
+#include "common/base/crypto/join_code.h"
+#include "common/base/text/format.h"
 #include "node/enrol/sponsor.h"
 #include "node/request/approval.h"
 #include "store/audit.h"

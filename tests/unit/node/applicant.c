@@ -1,13 +1,13 @@
 /* A host that waits with a join code, on real connections. Its token counts as enrolled, so that no
  * token is needed. */
 #include "node/enrol/applicant.h"
-#include "base/crypto/join_code.h"
+#include "common/base/crypto/join_code.h"
 #include "tests/check.h"
 #include "tests/support/await.h"
 #include "tests/support/certificates.h"
 #include "tests/support/reserved_port.h"
-#include "wire/transport/channel.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/channel.h"
+#include "common/wire/transport/socket.h"
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <openssl/ssl.h>

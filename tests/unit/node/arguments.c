@@ -1,4 +1,4 @@
-#include "node/commands/arguments.h"
+#include "tools/commands/arguments.h"
 #include "tests/check.h"
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #pragma once
 #include "tests/unit/node/fake_consensus.h"
 #include "tests/unit/node/house.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 
 extern struct node_house house;
 extern struct talk talk;

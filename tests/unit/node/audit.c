@@ -1,6 +1,6 @@
 /* Results in the log that tests/log/audit can't bring about with the programs. A real token,
  * consensus of one. */
-#include "base/log/log_history.h"
+#include "common/base/log/log_history.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Backups as an administrator asks for them. A real token, consensus of one. */
 #include "node/backup/backups.h"
-#include "backup/file.h"
+#include "common/backup/file.h"
 #include "node/admin/followers.h"
 #include "node/request/ticket.h"
 #include "node/usage/usage.h"

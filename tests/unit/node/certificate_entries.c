@@ -4,8 +4,8 @@
 #include "node/request/change.h"
 #include "store/certificates.h"
 #include "tests/unit/node/doors.h"
-#include "wire/transport/revoked_keys.h"
-#include "wire/transport/tls_private.h"
+#include "common/wire/transport/revoked_keys.h"
+#include "common/wire/transport/tls_private.h"
 #include <openssl/core_names.h>
 #include <openssl/x509.h>
 #include <stdio.h>

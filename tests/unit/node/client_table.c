@@ -1,6 +1,6 @@
 /* The node's table of the clients that have connected. */
 #include "node/client_table.h"
-#include "base/file.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-#include "node/commands/command_audit.h"
+#include "tools/commands/command_audit.h"
 #include "tests/check.h"
 #include "tests/support/syslog.h"
 

@@ -1,7 +1,7 @@
 /* CKA_CHECK_VALUE of session keys, which the node computes only when it is needed. */
 #include "tests/unit/node/through_library.h"
 #include "backend/key/physical.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <openssl/sha.h>
 
 #define CHECK_SIZE 3

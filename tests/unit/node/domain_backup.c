@@ -1,5 +1,5 @@
 /* Whether a token opens the keys in a backup. A real token; the backup has no objects. */
-#include "node/commands/domain/domain_private.h"
+#include "tools/commands/domain/domain_private.h"
 #include "tests/unit/node/asks.h"
 #include <fcntl.h>
 #include <string.h>

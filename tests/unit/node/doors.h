@@ -3,7 +3,7 @@
 #pragma once
 #include "tests/unit/node/fake_consensus.h"
 #include "tests/unit/node/house.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 
 extern struct node_house house;
 extern unsigned tls_port;

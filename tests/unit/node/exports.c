@@ -1,17 +1,17 @@
 /* The domain keys, backups and changes of trust are recorded first, and a certificate counts only
  * where the node can know of its revocation. The test plays the worker that wraps the keys, and the
  * approvers. admission.c has the calls to a member's host. */
-#include "base/file.h"
-#include "base/path.h"
-#include "base/text/format.h"
+#include "common/base/file.h"
+#include "common/base/path.h"
+#include "common/base/text/format.h"
 #include "node/backup/backups.h"
-#include "node/commands/command_audit.h"
+#include "tools/commands/command_audit.h"
 #include "node/enrol/sponsor.h"
 #include "node/request/approval.h"
 #include "node/tls/tls_watch.h"
 #include "node/usage/spool.h"
 #include "node/usage/usage.h"
-#include "pki/authority.h"
+#include "common/pki/authority.h"
 #include "store/audit.h"
 #include "tests/unit/node/asks.h"
 #include <sys/stat.h>

@@ -1,7 +1,7 @@
 /* Objects are stored only where the voters' disks and the slot's quota have room. */
-#include "base/state/disk_budget.h"
+#include "common/base/state/disk_budget.h"
 #include "node/monitor/monitor_private.h"
-#include "status/vitals.h"
+#include "common/status/vitals.h"
 #include "node/object/creation.h"
 #include "store/audit.h"
 #include "store/size.h"

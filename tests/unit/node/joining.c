@@ -1,7 +1,7 @@
 /* The parts of `cratond join`, without a cluster: the id that a node gets, the process that waits
  * for its child, and the one that a later start ends. */
-#include "base/state/state_folder.h"
-#include "node/commands/detach.h"
+#include "common/base/state/state_folder.h"
+#include "tools/commands/detach.h"
 #include "node/daemon/node_id.h"
 #include "node/daemon/daemon.h"
 #include "tests/check.h"

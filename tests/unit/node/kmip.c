@@ -1,5 +1,5 @@
 /* Requests about KMIP objects, with a real token. */
-#include "keys/interface.h"
+#include "tools/keys/interface.h"
 #include "tests/support/kmip_record.h"
 #include "tests/unit/node/key_asks.h"
 

@@ -1,7 +1,7 @@
 /* A node knows whether its state folder is the one it last ran with, and a start that is cut short
  * anywhere condemns no node. */
 #include "node/last_run.h"
-#include "base/file.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* PINs and tickets of a virtual slot: what a wrong one costs, and how long a right one is good. */
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include "node/login/guess.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/pin_asks.h"

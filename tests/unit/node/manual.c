@@ -1,5 +1,5 @@
 /* The node's settings, as their manual has them. argv: the top of the source tree. */
-#include "node/commands/arguments.h"
+#include "tools/commands/arguments.h"
 #include "node/config/config.h"
 #include "tests/check.h"
 #include "tests/support/manual.h"
@@ -8,22 +8,22 @@
 
 static void every_setting_is_in_the_page(void)
 {
-	manual_check_page("man/cratond.conf.5", node_config_keys);
+	manual_check_page("packaging/man/cratond.conf.5", node_config_keys);
 }
 
 static void every_preset_is_said_in_the_page(void)
 {
-	manual_check_page_presets("man/cratond.conf.5", node_config_keys);
+	manual_check_page_presets("packaging/man/cratond.conf.5", node_config_keys);
 }
 
 static void every_setting_and_preset_is_in_the_example(void)
 {
-	manual_check_example("examples/cratond.conf", node_config_keys);
+	manual_check_example("deploy/examples/cratond.conf", node_config_keys);
 }
 
 static void every_option_is_in_the_page(void)
 {
-	char *page = manual_load("man/cratond.8"), name[64];
+	char *page = manual_load("packaging/man/cratond.8"), name[64];
 	for (const struct option *option = cratond_program.options; option->name; option++) {
 		snprintf(name, sizeof name, "Fl -%s", option->name);
 		if (option->summary)
@@ -35,7 +35,7 @@ static void every_option_is_in_the_page(void)
 /* But for what a reader has to replace anyway. */
 static void the_example_is_in_order(void)
 {
-	char *example = manual_load("examples/cratond.conf");
+	char *example = manual_load("deploy/examples/cratond.conf");
 	struct complaint complaint = { "" };
 	struct node_config config;
 	enum err err = node_config_parse("example", example, strlen(example), &config, &complaint);

@@ -3,7 +3,7 @@
 #include "node/agreement/meanings.h"
 #include "node/agreement/judge.h"
 #include "tests/check.h"
-#include "status/call_note.h"
+#include "common/status/call_note.h"
 
 #define A 1
 #define B 2

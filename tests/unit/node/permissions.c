@@ -1,7 +1,7 @@
 /* The preconditions of every request of the protocol. The table here is written independently of
- * the one in wire/requests.h, and the requests come from the protocol's descriptor: a new request
- * fails until it has a row. Each case breaks one precondition and sends all requests. No handler
- * runs. */
+ * the one in common/wire/requests.h, and the requests come from the protocol's descriptor: a new
+ * request fails until it has a row. Each case breaks one precondition and sends all requests. No
+ * handler runs. */
 #include "node/server/dispatch.h"
 #include "tests/unit/node/asks.h"
 

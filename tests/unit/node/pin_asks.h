@@ -3,7 +3,7 @@
 #pragma once
 #include "tests/unit/node/fake_consensus.h"
 #include "tests/unit/node/house.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 
 #define USER CRATON__ROLE__ROLE_USER
 #define SO CRATON__ROLE__ROLE_SO

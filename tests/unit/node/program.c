@@ -1,11 +1,11 @@
 /* cratond as a process: one line and a status where it doesn't start, a good end where it did, and
  * the domain's ceremony between two nodes. $CRATOND is the program. */
-#include "base/file.h"
+#include "common/base/file.h"
 #include "node/enrol/message.h"
 #include "tests/support/hello.h"
 #include "tests/support/reserved_port.h"
 #include "tests/unit/node/house.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>

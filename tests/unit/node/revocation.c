@@ -5,7 +5,7 @@
 #include "store/members.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/doors.h"
-#include "wire/transport/revoked_keys.h"
+#include "common/wire/transport/revoked_keys.h"
 #include <openssl/x509.h>
 #include <stdio.h>
 #include <time.h>

@@ -2,10 +2,10 @@
  * docs/security.md. The client has connected and logged in while it had all rights. A stand-in
  * token with ML-KEM, consensus of one. The mechanisms are in rules_rights.c. */
 #include "backend/token/answer.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/crypt/crypt.h"
 #include "store/audit.h"
-#include "pki/renewal_request.h"
+#include "common/pki/renewal_request.h"
 #include "tests/support/manual.h"
 #include "tests/unit/node/key_asks.h"
 

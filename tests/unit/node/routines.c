@@ -1,6 +1,6 @@
 /* Linked with --wrap=routine_create, --wrap=routine_start and --wrap=routine_destroy. */
 #include "tests/unit/node/routines.h"
-#include "base/routine.h"
+#include "common/base/routine.h"
 #include <stdlib.h>
 
 #define ROUTINES_MAX 32

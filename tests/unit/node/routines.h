@@ -1,6 +1,6 @@
-/* The routines (base/routine.h) of a node in a test. None gets a thread when the node starts: it
- * would propose, wait for barriers and call the token at any time, and use up the faults that the
- * test has planned.
+/* The routines (common/base/routine.h) of a node in a test. None gets a thread when the node
+ * starts: it would propose, wait for barriers and call the token at any time, and use up the faults
+ * that the test has planned.
  *
  * `part` is one of these fields of struct node: reconciler, backups, proofs, agreement,
  * housekeeping, usage. */

@@ -1,5 +1,5 @@
 /* The rules for creating and changing a KMIP record. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/support/kmip_record.h"
 #include "tests/unit/node/rules_asks.h"
 

@@ -1,6 +1,6 @@
 /* The rules that protect a key, for every type of private and secret key. The lists here are
  * written from PKCS#11, independently of node/rules/rules_tables.c. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/unit/node/rules_asks.h"
 
 #define VENDOR_KEY (CKK_VENDOR_DEFINED | 1)

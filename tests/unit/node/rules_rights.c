@@ -1,9 +1,9 @@
 /* Every use of every known mechanism with every right. The classes are written by the mechanisms'
  * names, independently of the facts that the rules read. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "node/rules/rights.h"
 #include "tests/check.h"
-#include "wire/encoding/key_state.h"
+#include "common/cryptoki/key_state.h"
 #include <fnmatch.h>
 
 #define SIGNING (CKF_SIGN | CKF_VERIFY)

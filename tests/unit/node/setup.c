@@ -1,7 +1,7 @@
 /* The parts of cratond init and join that need no token. tests/system/setup* run the whole
  * commands. */
-#include "base/file.h"
-#include "node/setup/setup_private.h"
+#include "common/base/file.h"
+#include "tools/setup/setup_private.h"
 #include "tests/check.h"
 #include "tests/support/reserved_port.h"
 #include <ftw.h>

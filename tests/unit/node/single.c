@@ -1,11 +1,11 @@
 /* One node as it really runs, consensus and all, in one process: found, stopped, started again, with what it had. */
-#include "base/file.h"
+#include "common/base/file.h"
 #include "node/reconcile/founding.h"
 #include "node/daemon/lifecycle.h"
 #include "node/login/guess.h"
 #include "tests/support/hello.h"
 #include "tests/unit/node/house.h"
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* A node that can't be sound doesn't start, and says in one line what to do. */
 #include "backend/domain/domain.h"
-#include "base/file.h"
+#include "common/base/file.h"
 #include "node/daemon/lifecycle.h"
 #include "node/health/health.h"
 #include "tests/support/reserved_port.h"

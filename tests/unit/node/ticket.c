@@ -1,6 +1,6 @@
 /* A ticket is good on every node of the cluster, for whom it was made out and nobody else. */
 #include "node/request/ticket.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "tests/check.h"
 #include <string.h>
 

@@ -1,11 +1,11 @@
 /* A node's TLS files: which are in force, renewing them, changing its authorities, and noticing
  * changed files. No node runs. */
-#include "base/file.h"
+#include "common/base/file.h"
 #include "node/tls/tls_watch.h"
-#include "pki/authority.h"
-#include "pki/csr.h"
+#include "common/pki/authority.h"
+#include "common/pki/csr.h"
 #include "tests/unit/node/house.h"
-#include "wire/transport/pem.h"
+#include "common/wire/transport/pem.h"
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <unistd.h>

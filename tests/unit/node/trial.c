@@ -1,5 +1,5 @@
 /* A node tries its token at its first start, and then remembers. Whether it tried shows in what it offers: the token makes no pairs any more. */
-#include "base/file.h"
+#include "common/base/file.h"
 #include "node/daemon/lifecycle.h"
 #include "tests/unit/node/fake_consensus.h"
 #include "tests/unit/node/house.h"

@@ -1,8 +1,8 @@
 /* Counts of uses, and changes outside the log, from the request to the record. A real token,
  * consensus of one. */
 #include "node/usage/usage.h"
-#include "base/file.h"
-#include "node/commands/command_audit.h"
+#include "common/base/file.h"
+#include "tools/commands/command_audit.h"
 #include "node/crypt/crypt.h"
 #include "node/propose.h"
 #include "node/server/dispatch.h"
@@ -12,7 +12,7 @@
 #include "store/history.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
-#include "wire/encoding/key_state.h"
+#include "common/cryptoki/key_state.h"
 #include <string.h>
 #include <unistd.h>
 

@@ -1,5 +1,5 @@
 #include "tests/unit/pkcs11/module.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include <openssl/evp.h>
 
 static const struct { CK_MECHANISM_TYPE type; const char *name; CK_ULONG size; } digests[] = {

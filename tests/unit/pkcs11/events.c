@@ -1,6 +1,6 @@
 /* The slot's members come and go. */
 #include "tests/unit/pkcs11/module.h"
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include <pthread.h>
 
 static void prepare(size_t count)

@@ -1,5 +1,5 @@
 /* Versions of the standard, and what 3.0 adds besides messages. */
-#include "keys/interface.h"
+#include "tools/keys/interface.h"
 #include "tests/unit/pkcs11/module.h"
 
 static CK_VERSION old = { 2, 40 }, new = { 3, 0 }, newest = { 3, 2 }, unknown = { 3, 1 };

@@ -1,5 +1,5 @@
 #include "tests/unit/pkcs11/module.h"
-#include "base/log/report.h"
+#include "common/base/log/report.h"
 #include <stdio.h>
 #include <unistd.h>
 

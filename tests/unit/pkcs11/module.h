@@ -1,10 +1,10 @@
 /* The library with a toy slot behind it, on the stepped clock. Time passes while a call on the test's thread has nothing but a timeout to wait for. */
 #pragma once
-#include "base/array.h"
+#include "common/base/array.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/support/toy_token.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* The vendor functions that tell a process whether its successor could log in. */
-#include "keys/interface.h"
+#include "tools/keys/interface.h"
 #include "tests/unit/pkcs11/module.h"
 
 static const struct craton_functions *get_vendor(void)

@@ -1,7 +1,7 @@
 /* The library as applications meet it: loaded, closed, loaded again. CRATON_MODULE names it. */
 #include "tests/check.h"
 #include "tests/support/inventory.h"
-#include "wire/cryptoki.h"
+#include "common/cryptoki/cryptoki.h"
 #include <dlfcn.h>
 #include <stdint.h>
 #include <stdlib.h>

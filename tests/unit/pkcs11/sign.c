@@ -1,5 +1,5 @@
 #include "tests/unit/pkcs11/module.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 
 static CK_BYTE text[] = "what is signed";
 #define TEXT_SIZE (sizeof text - 1)

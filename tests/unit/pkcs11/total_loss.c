@@ -1,6 +1,6 @@
 /* Every member is lost at once: what goes on ([recovery] mode = enhanced) and what ends (basic). */
 #include "tests/unit/pkcs11/module.h"
-#include "base/clock.h"
+#include "common/base/clock.h"
 #include <pthread.h>
 
 static CK_BYTE bytes[4];

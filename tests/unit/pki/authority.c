@@ -1,8 +1,8 @@
-/* pki/ with its own authority and with a company's, which the openssl command makes. Each case runs
- * in an empty folder. */
-#include "pki/authority.h"
-#include "base/array.h"
-#include "pki/csr.h"
+/* common/pki/ with its own authority and with a company's, which the openssl command makes. Each
+ * case runs in an empty folder. */
+#include "common/pki/authority.h"
+#include "common/base/array.h"
+#include "common/pki/csr.h"
 #include "tests/check.h"
 #include <sys/stat.h>
 #include <time.h>

@@ -1,9 +1,9 @@
 /* The authority's key under a passphrase, and in a SoftHSM token. Each case runs in an empty folder
  * with the tokens "ca" and "spare". */
 #include "backend/domain/domain_keys.h"
-#include "base/file.h"
-#include "base/path.h"
-#include "pki/authority_change.h"
+#include "common/base/file.h"
+#include "common/base/path.h"
+#include "common/pki/authority_change.h"
 #include "tests/check.h"
 #include "tests/support/softhsm.h"
 #include <sys/stat.h>

@@ -4,7 +4,7 @@
  *	bench-raft [seconds for each line]
  *	bench-raft away ENTRIES SIZE    how long a follower takes that missed so many
  *	bench-raft restart              a thousand in a row, again and again, at first and after all have been started anew */
-#include "base/log/log.h"
+#include "common/base/log/log.h"
 #include "tests/unit/raft/cluster.h"
 #include <stdlib.h>
 #include <string.h>

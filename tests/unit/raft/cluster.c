@@ -1,6 +1,6 @@
 #include "tests/unit/raft/cluster.h"
 #include "raft/consensus_private.h"
-#include "base/buf.h"
+#include "common/base/buf.h"
 #include "tests/support/reserved_port.h"
 #include <stdlib.h>
 #include <string.h>

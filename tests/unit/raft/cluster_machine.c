@@ -1,6 +1,6 @@
 #include "tests/unit/raft/cluster_machine.h"
-#include "base/buf.h"
-#include "base/file.h"
+#include "common/base/buf.h"
+#include "common/base/file.h"
 #include "tests/unit/raft/scratch.h"
 #include <signal.h>
 #include <stdatomic.h>

@@ -2,7 +2,7 @@
 #include "raft/consensus_private.h"
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 #include <unistd.h>
 
 static struct cluster cluster;

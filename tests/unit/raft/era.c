@@ -2,7 +2,7 @@
 #include "raft/peer/greeting.h"
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 
 #define LATER 1797926400
 

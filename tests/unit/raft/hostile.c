@@ -4,7 +4,7 @@
 #include "raft/snapshot/chunk.h"
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 
 static struct cluster cluster;
 

@@ -3,7 +3,7 @@
 #include "raft/peer/introduction.h"
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 #include <poll.h>
 #include <pthread.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "raft/peer/peers_private.h"
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/socket.h"
 
 #define BEFORE_TIMEOUT_MS 800 /* of the stepped clock */
 

@@ -1,6 +1,6 @@
 /* Admission of other nodes: the rule (access.c), and both ends of a greeting (greeting.c) over a
  * socket pair. */
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include "raft/peer/peers_private.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"

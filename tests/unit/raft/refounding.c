@@ -1,7 +1,7 @@
 /* One node of three is left. The cluster goes on from its folder, at an index far above, and takes
  * in new nodes. */
 #include "raft/refounding.h"
-#include "base/state/state_next.h"
+#include "common/base/state/state_next.h"
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
 

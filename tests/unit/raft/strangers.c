@@ -1,7 +1,7 @@
 /* Nodes that are not let in: refused, counted, and nobody else is the worse for it. */
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 #include <poll.h>
 #include <unistd.h>
 

@@ -1,7 +1,7 @@
 /* The answers of a healthy cluster of the voters a (the leader), b and c. A test changes them, and
  * then takes a view. */
 #pragma once
-#include "status/render.h"
+#include "common/status/render.h"
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
 #define NOW_MS INT64_C(1798243200000) /* 2026-12-26 */

@@ -1,7 +1,7 @@
 /* Each finding, from a view of the cluster. */
-#include "base/crypto/digest.h"
-#include "status/findings.h"
-#include "status/onsets.h"
+#include "common/base/crypto/digest.h"
+#include "common/status/findings.h"
+#include "common/status/onsets.h"
 #include "tests/check.h"
 #include "tests/unit/status/cluster.h"
 

@@ -1,5 +1,5 @@
 /* The text and the JSON of a view. */
-#include "base/terminal/advice.h"
+#include "common/base/terminal/advice.h"
 #include "tests/check.h"
 #include "tests/unit/status/cluster.h"
 

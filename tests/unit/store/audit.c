@@ -1,7 +1,7 @@
 /* The audit trail in the directory: records, queries, bounds, and its way through snapshots and
  * backups. */
 #include "store/audit.h"
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/members.h"
 #include "store/parts.h"
 #include "store/retention.h"
@@ -156,7 +156,7 @@ static void fill_chain(Craton__AuditChain chain, unsigned count, size_t detail_s
 
 /* ---- records */
 
-/* The value is that of sha256sum over the bytes that audit/record.h describes. */
+/* The value is that of sha256sum over the bytes that common/audit/record.h describes. */
 static void hash_of_a_record_never_changes(void)
 {
 	uint8_t previous[SHA256_SIZE] = { 1 }, hash[SHA256_SIZE];

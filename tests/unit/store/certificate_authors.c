@@ -4,7 +4,7 @@
 #include "store/members.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
-#include "wire/transport/revoked_keys.h"
+#include "common/wire/transport/revoked_keys.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* The grace period as events are applied. Reopening a directory checks its digest and its search
  * rows. */
-#include "base/array.h"
+#include "common/base/array.h"
 #include "store/audit.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"

@@ -1,5 +1,5 @@
 #include "tests/unit/store/world.h"
-#include "base/crypto/digest.h"
+#include "common/base/crypto/digest.h"
 #include "tests/support/memory_folder.h"
 #include <assert.h>
 #include <dirent.h>

@@ -1,5 +1,5 @@
-#include "wire/transport/address.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/address.h"
+#include "common/wire/transport/socket.h"
 #include "tests/check.h"
 #include <string.h>
 

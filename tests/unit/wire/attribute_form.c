@@ -1,6 +1,6 @@
 /* Keys in every form that applications and tokens give them, against OpenSSL's own encodings. */
-#include "wire/encoding/attribute_form.h"
-#include "base/crypto/digest.h"
+#include "common/cryptoki/attribute_form.h"
+#include "common/base/crypto/digest.h"
 #include "tests/check.h"
 #include <openssl/ec.h>
 #include <openssl/evp.h>

@@ -1,4 +1,4 @@
-#include "wire/encoding/attributes.h"
+#include "common/cryptoki/attributes.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

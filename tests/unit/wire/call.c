@@ -1,4 +1,4 @@
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include "tests/support/hello.h"
 #include "tests/unit/wire/pair.h"
 #include <signal.h>

@@ -1,4 +1,4 @@
-#include "wire/transport/census.h"
+#include "common/wire/transport/census.h"
 #include "tests/check.h"
 
 static void note_vote(struct census *census, size_t member, uint8_t cluster, uint64_t index,

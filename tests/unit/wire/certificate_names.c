@@ -1,6 +1,6 @@
 /* The identity that a certificate's subjectAltName gives. */
 #include "tests/check.h"
-#include "wire/transport/identity.h"
+#include "common/wire/transport/identity.h"
 #include <openssl/x509v3.h>
 
 /* The identity as text, or "none". `names` is in the syntax of openssl.cnf. */

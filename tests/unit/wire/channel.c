@@ -1,5 +1,5 @@
 #include "tests/unit/wire/pair.h"
-#include "wire/transport/channel_private.h"
+#include "common/wire/transport/channel_private.h"
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>

@@ -1,6 +1,6 @@
-#include "wire/client_config.h"
-#include "wire/client_config_search.h"
-#include "base/file.h"
+#include "common/wire/client_config.h"
+#include "common/wire/client_config_search.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "wire/transport/descriptors.h"
+#include "common/wire/transport/descriptors.h"
 #include "tests/check.h"
 #include <fcntl.h>
 #include <sys/socket.h>

@@ -1,9 +1,9 @@
-#include "wire/transport/dial.h"
+#include "common/wire/transport/dial.h"
 #include "tests/check.h"
 #include "tests/support/await.h"
 #include "tests/support/reserved_port.h"
 #include "tests/support/silent_port.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>

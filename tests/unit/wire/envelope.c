@@ -1,5 +1,5 @@
 /* protobuf-c's own packing and unpacking are the reference. */
-#include "wire/transport/envelope.h"
+#include "common/messages/envelope.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

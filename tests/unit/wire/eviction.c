@@ -1,4 +1,4 @@
-#include "wire/eviction.h"
+#include "common/wire/eviction.h"
 #include "tests/check.h"
 #include <arpa/inet.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "wire/transport/identity.h"
+#include "common/wire/transport/identity.h"
 #include "tests/check.h"
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /* Every way of writing a public key gives the hash of its usual form. OpenSSL writes the forms, or
  * they are put together here by hand. */
-#include "wire/encoding/key_forms.h"
-#include "base/array.h"
+#include "common/cryptoki/key_forms.h"
+#include "common/base/array.h"
 #include "tests/check.h"
-#include "wire/encoding/der.h"
+#include "common/cryptoki/der.h"
 #include <openssl/core_names.h>
 #include <openssl/param_build.h>
 #include <openssl/x509.h>

@@ -1,10 +1,10 @@
 /* The table of key types, by itself and beside the table of mechanisms; the DER of keys. */
-#include "wire/encoding/der.h"
-#include "wire/encoding/key_types.h"
+#include "common/cryptoki/der.h"
+#include "common/cryptoki/key_types.h"
 #include "tests/check.h"
-#include "wire/encoding/curve.h"
-#include "wire/encoding/mechanism_table.h"
-#include "wire/encoding/parameter_set.h"
+#include "common/cryptoki/curve.h"
+#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/parameter_set.h"
 
 #define CKK_UNASSIGNED 0x7777UL
 

@@ -22,5 +22,5 @@ foreach file : wire_wraps.keys() + ['tls', 'tls_files']
 endforeach
 
 # TLS keys change after millions of frames; here they do so all the time.
-test('wire: channel whose keys change', executable('test-wire-rekey', 'channel.c', '../../../wire/transport/channel.c', include_directories: top,
+test('wire: channel whose keys change', executable('test-wire-rekey', 'channel.c', '../../../common/wire/transport/channel.c', include_directories: top,
   c_args: '-DFRAMES_PER_KEY=3', link_args: wire_wraps['channel'], dependencies: [wire_dep, certificates_support_dep, cunit, threads]), suite: ['unit', 'wire'], timeout: 300)

@@ -2,8 +2,8 @@
 #pragma once
 #include "tests/check.h"
 #include "tests/support/certificates.h"
-#include "wire/transport/channel.h"
-#include "wire/transport/socket.h"
+#include "common/wire/transport/channel.h"
+#include "common/wire/transport/socket.h"
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>

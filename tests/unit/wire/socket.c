@@ -1,6 +1,6 @@
-#include "wire/transport/socket.h"
+#include "common/wire/transport/socket.h"
 #include "tests/support/reserved_port.h"
-#include "wire/transport/channel.h"
+#include "common/wire/transport/channel.h"
 #include "tests/check.h"
 #include <fcntl.h>
 #include <netdb.h>

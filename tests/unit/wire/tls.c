@@ -1,7 +1,7 @@
 /* Two sides that talk: who each is, and who is not let in. */
-#include "wire/transport/socket.h"
-#include "wire/transport/tls.h"
-#include "wire/transport/tls_group.h"
+#include "common/wire/transport/socket.h"
+#include "common/wire/transport/tls.h"
+#include "common/wire/transport/tls_group.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* Certificates as a company issues them: chains, kinds of keys, forms of key files. */
 #include "tests/check.h"
 #include "tests/support/certificates.h"
-#include "wire/transport/pem.h"
+#include "common/wire/transport/pem.h"
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 #include <openssl/ssl.h>

@@ -1,5 +1,5 @@
 /* Certificates and keys as files: what is good, and how what is not is told. */
-#include "wire/transport/tls.h"
+#include "common/wire/transport/tls.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <openssl/err.h>

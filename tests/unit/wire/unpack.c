@@ -1,6 +1,6 @@
-#include "wire/transport/call.h"
+#include "common/wire/transport/call.h"
 #include "tests/check.h"
-#include "wire/encoding/bytes.h"
+#include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 

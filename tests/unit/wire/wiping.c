@@ -1,11 +1,11 @@
 /* No copy of a secret stays behind in the memory of a channel, of OpenSSL, or of a message, a
  * buffer or a list that was freed (docs/security.md). The test sees each block that the product's
  * code or OpenSSL frees. */
-#include "base/secret.h"
+#include "common/base/secret.h"
 #include "tests/unit/wire/pair.h"
-#include "wire/encoding/attributes.h"
-#include "wire/transport/call.h"
-#include "wire/transport/channel_private.h"
+#include "common/cryptoki/attributes.h"
+#include "common/wire/transport/call.h"
+#include "common/wire/transport/channel_private.h"
 #include <malloc.h>
 #include <openssl/crypto.h>
 #include <stdatomic.h>

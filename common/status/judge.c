@@ -1,0 +1,314 @@
+/* The conditions of the findings about the whole cluster, and summaries of all findings. */
+#include "common/base/crypto/digest.h"
+#include "common/base/text/format.h"
+#include "common/status/call_note.h"
+#include "common/status/render.h"
+#include "common/status/status_private.h"
+#include <string.h>
+
+#define CLUSTER "" /* as a subject */
+
+void judge_report(const struct judging *judging, enum finding_id id, const char *subject,
+                  const char *const *details)
+{
+	struct cluster_finding finding;
+	int64_t runner = 0;
+	for (size_t i = 0; i < judging->view->count; i++)
+		if (strcmp(judging->view->members[i].answer.name, subject) == 0)
+			runner = judging->view->members[i].vitals.numbers[VITAL_RUNNER];
+	finding_init(&finding, id, subject, runner, judging->view->file, details);
+	judging->visit(judging->context, &finding);
+}
+
+/* ---- the cluster */
+
+/* Beside a witness, the number of voters says nothing about the tokens. */
+static void judge_token_count(const struct judging *judging)
+{
+	const struct cluster_view *view = judging->view;
+	if (view->witnesses && view->tokens_working == 1)
+		judge_report(judging, view->tokens > 1 ? FINDING_LAST_TOKEN : FINDING_ONE_TOKEN,
+		             CLUSTER, DETAILS(NUMBER(view->tokens)));
+}
+
+static void judge_service(const struct judging *judging)
+{
+	const struct cluster_view *view = judging->view;
+	size_t serving = 0, needed = view->voters / 2 + 1;
+	for (size_t i = 0; i < view->count; i++)
+		serving += view_may_serve(&view->members[i]);
+	if (!serving)
+		judge_report(judging, FINDING_NONE_SERVES, CLUSTER,
+		             DETAILS(view->witnesses ? " that have a token" : ""));
+	else
+		judge_token_count(judging);
+	if (!view->has_majority || !view->voters || view->voters_working > needed)
+		return;
+	if (view->voters_working < view->voters)
+		judge_report(judging, FINDING_NO_REDUNDANCY, CLUSTER,
+		             DETAILS(NUMBER(view->voters_working), NUMBER(view->voters),
+		                     NUMBER(needed)));
+	else
+		judge_report(judging, FINDING_FEW_VOTERS, CLUSTER,
+		             DETAILS(view->voters == 1 ? "one voter" : "two voters"));
+}
+
+static void judge_invitations(const struct judging *judging)
+{
+	const struct cluster_view *view = judging->view;
+	for (size_t i = 0; i < view->record_count; i++)
+		if (view->records[i]->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
+			judge_report(judging, FINDING_INVITED, view->records[i]->name,
+			             DETAILS(view->records[i]->address));
+}
+
+/* Certificates that have the same finding, since hundreds may have been issued on one day. */
+struct due_run {
+	enum finding_id id;
+	const char *others;
+	const Craton__CertificateInfo *first;
+	size_t count;
+};
+enum { RUN_EXPIRED, RUN_EXPIRING, RUN_AGEING, RUN_OVERDUE, RUN_COUNT };
+
+static void add_to_run(struct due_run *run, const Craton__CertificateInfo *certificate)
+{
+	if (!run->count++)
+		run->first = certificate;
+}
+
+static void judge_due_certificates(const struct judging *judging, const Craton__Status *facts)
+{
+	struct due_run runs[RUN_COUNT] = {
+		{ FINDING_CLIENTS_EXPIRED, " since", NULL, 0 },
+		{ FINDING_CLIENTS_EXPIRING, " within 14 days", NULL, 0 },
+		{ FINDING_CLIENTS_AGEING, " within 90 days", NULL, 0 },
+		{ FINDING_CLIENTS_OVERDUE, "", NULL, 0 },
+	};
+	int64_t wall_ms = judging->view->wall_ms;
+	for (size_t i = 0; i < facts->n_due_certificates + facts->n_later_certificates; i++) {
+		bool is_soon = i < facts->n_due_certificates;
+		const Craton__CertificateInfo *entry =
+			is_soon ? facts->due_certificates[i]
+				: facts->later_certificates[i - facts->n_due_certificates];
+		if (is_soon || entry->expires_ms < wall_ms + STATUS_NOTICE_S * 1000)
+			add_to_run(&runs[entry->expires_ms <= wall_ms ? RUN_EXPIRED
+			                 : is_soon                    ? RUN_EXPIRING
+			                                              : RUN_AGEING],
+			           entry);
+		if (expiry_is_entry_overdue(entry, wall_ms))
+			add_to_run(&runs[RUN_OVERDUE], entry);
+	}
+	for (const struct due_run *run = runs; run < runs + RUN_COUNT; run++) {
+		char more[96] = "";
+		if (run->count > 1)
+			snprintf(more, sizeof more, ", and %zu more%s (`craton certificate list`)",
+			         run->count - 1, run->others);
+		if (run->count)
+			judge_report(judging, run->id, CLUSTER,
+			             DETAILS(run->first->identity,
+			                     status_format_date(run->first->expires_ms).text,
+			                     more));
+	}
+}
+
+static void judge_contested_keys(const struct judging *judging, const Craton__Status *facts)
+{
+	for (size_t i = 0; i < facts->n_contested_certificates; i++) {
+		const Craton__CertificateInfo *holder = facts->contested_certificates[i];
+		if (holder->key.len == SHA256_SIZE)
+			judge_report(judging, FINDING_RENEWAL_CONTESTED, CLUSTER,
+			             DETAILS(holder->identity,
+			                     hex_format(holder->key.data, SHA256_SIZE).text));
+	}
+}
+
+static void judge_token(const struct judging *judging, const Craton__MemberToken *token)
+{
+	for (size_t i = 0; i < token->n_troubles; i++) {
+		const Craton__KeyTrouble *trouble = token->troubles[i];
+		if (trouble->needs_attention)
+			judge_report(
+				judging, FINDING_TOKENS_DISAGREE, token->node,
+				DETAILS(status_join_texts(trouble->kinds, trouble->n_kinds, ", ")
+			                        .text,
+			                trouble->why));
+	}
+}
+
+static void judge_tokens(const struct judging *judging, const Craton__Status *facts)
+{
+	enum finding_id id;
+	for (size_t i = 0; i < facts->n_tokens; i++)
+		judge_token(judging, facts->tokens[i]);
+	for (size_t i = 0; i < facts->n_call_notes; i++) {
+		const Craton__CallNote *note = facts->call_notes[i];
+		if (status_find_call_finding(note, &id))
+			judge_report(judging, id,
+			             status_join_texts(note->nodes, note->n_nodes, ",").text,
+			             DETAILS(call_note_describe(note).text));
+	}
+}
+
+/* The first member that knows more formats than the cluster uses; NULL: there is none. */
+static const Craton__Status *find_upgraded(const struct cluster_view *view)
+{
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__Status *status = view->members[i].answer.status;
+		if (status && view_belongs(&view->members[i]) &&
+		    status->level_known > status->level)
+			return status;
+	}
+	return NULL;
+}
+
+static void judge_upgrade(const struct judging *judging, const Craton__Status *facts)
+{
+	const Craton__Status *upgraded = find_upgraded(judging->view);
+	if (facts->level < VITALS_LEVEL)
+		judge_report(judging, FINDING_UPGRADE_UNFINISHED, CLUSTER, NO_DETAILS);
+	if (upgraded && upgraded->gate_seconds)
+		judge_report(judging, FINDING_UPGRADE_READY, CLUSTER,
+		             DETAILS(upgraded->version, NUMBER(upgraded->gate_seconds / 3600 + 1)));
+	for (size_t i = 0; upgraded && i < upgraded->n_peers; i++) {
+		const char *version = view_name_version(upgraded->peers[i]->version);
+		if (strcmp(version, upgraded->version) != 0)
+			judge_report(judging, FINDING_OUTDATED, upgraded->peers[i]->name,
+			             DETAILS(version, upgraded->version));
+	}
+	if (facts->accepts_old_tickets)
+		judge_report(
+			judging, FINDING_OLD_TICKETS, CLUSTER,
+			DETAILS(facts->level < OLD_TICKETS_LEVEL ? "after the upgrade, " : ""));
+	if (facts->audit_hold_seconds)
+		judge_report(judging, FINDING_AUDIT_LOWERED, CLUSTER,
+		             DETAILS(NUMBER((facts->audit_hold_seconds + 3599) / 3600)));
+}
+
+static void judge_spares(const struct judging *judging, const Craton__Status *facts)
+{
+	size_t spare_count = 0;
+	for (size_t i = 0; i < facts->n_spares; i++) {
+		const Craton__SpareToken *spare = facts->spares[i];
+		const struct view_member *user = status_find_spare_user(judging->view, spare);
+		spare_count += !user;
+		if (user)
+			judge_report(judging, FINDING_SPARE_IN_USE, CLUSTER,
+			             DETAILS(spare->name, user->answer.name));
+		else if (facts->level >= SPARE_PASSED_LEVEL &&
+		         status_is_check_due(spare, judging->view->wall_ms))
+			judge_report(
+				judging,
+				spare->passed_ms ? FINDING_SPARE_CHECK_OLD
+						 : FINDING_SPARE_NEVER_CHECKED,
+				CLUSTER,
+				DETAILS(spare->name, status_format_date(spare->passed_ms).text));
+	}
+	if (!spare_count)
+		judge_report(judging, FINDING_SPARE_MISSING, CLUSTER, NO_DETAILS);
+}
+
+static void judge_act(const struct judging *judging, const Craton__Act *act, uint32_t required)
+{
+	char votes[64];
+	snprintf(votes, sizeof votes, "with %zu of %u votes", act->n_voters, required);
+	if (act->due_ms)
+		judge_report(judging, FINDING_APPROVALS_ENDING, CLUSTER,
+		             DETAILS(NUMBER(act->id), status_format_time(act->due_ms).text));
+	/* a change of authority stays for the nodes that have not made it */
+	else if (!act->n_done_by)
+		judge_report(judging, FINDING_ACT_WAITS, CLUSTER,
+		             DETAILS(NUMBER(act->id), act->asker->identity,
+		                     act->is_approved ? "to be repeated" : votes));
+}
+
+static void judge_facts(const struct judging *judging, const Craton__Status *facts)
+{
+	judge_invitations(judging);
+	judge_due_certificates(judging, facts);
+	judge_contested_keys(judging, facts);
+	judge_tokens(judging, facts);
+	if (status_is_nearly_full(facts))
+		judge_report(judging, FINDING_NEARLY_FULL, CLUSTER,
+		             DETAILS(NUMBER(facts->directory_bytes >> 10), facts->least_space,
+		                     NUMBER(facts->directory_bytes_max >> 10)));
+	judge_upgrade(judging, facts);
+	size_t act_count = status_are_approvals_well_formed(facts->approvals)
+	                           ? facts->approvals->n_acts
+	                           : 0;
+	for (size_t i = 0; i < act_count; i++)
+		judge_act(judging, facts->approvals->acts[i], facts->approvals->required);
+	if (facts->level >= BACKUP_LEVEL && status_is_backup_due(judging->view))
+		judge_report(judging,
+		             facts->backup_ms ? FINDING_BACKUP_OLD : FINDING_BACKUP_MISSING,
+		             CLUSTER,
+		             DETAILS(status_format_age(status_measure_backup_age_ms(judging->view))
+		                             .text));
+	if (status_is_backup_behind(judging->view))
+		judge_report(judging, FINDING_BACKUP_BEHIND, CLUSTER,
+		             DETAILS(status_format_age(status_measure_backup_lag_ms(
+							       facts, judging->view->wall_ms))
+		                             .text));
+	if (facts->level >= SPARE_LEVEL)
+		judge_spares(judging, facts);
+}
+
+void status_judge(const struct cluster_view *view, finding_visitor *visit, void *context)
+{
+	const struct judging judging = { view, visit, context };
+	for (size_t i = 0; i < view->count; i++)
+		status_judge_member(view, &view->members[i], visit, context);
+	judge_service(&judging);
+	if (view->facts)
+		judge_facts(&judging, view->facts);
+}
+
+/* ---- summaries */
+
+static void keep_first_trouble(void *context, const struct cluster_finding *finding)
+{
+	struct cluster_finding *first = context;
+	if (!first->rule && finding->rule->traits & TRAIT_OUT)
+		*first = *finding;
+}
+
+bool status_find_trouble(const struct cluster_view *view, const struct view_member *member,
+                         struct cluster_finding *out)
+{
+	out->rule = NULL;
+	status_judge_member(view, member, keep_first_trouble, out);
+	return out->rule != NULL;
+}
+
+static void count_finding(void *counts, const struct cluster_finding *finding)
+{
+	((size_t *)counts)[finding->id]++;
+}
+
+void status_count_findings(const struct cluster_view *view, size_t counts[FINDING_ID_COUNT])
+{
+	memset(counts, 0, FINDING_ID_COUNT * sizeof *counts);
+	status_judge(view, count_finding, counts);
+}
+
+bool status_has_failure(const struct cluster_view *view)
+{
+	size_t counts[FINDING_ID_COUNT];
+	status_count_findings(view, counts);
+	for (enum finding_id id = 0; id < FINDING_ID_COUNT; id++)
+		if (counts[id] && finding_get_rule(id)->traits & TRAIT_FAILS)
+			return true;
+	return false;
+}
+
+size_t status_count_odd_tokens(const Craton__Status *facts)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < facts->n_tokens; i++) {
+		bool is_odd = false;
+		for (size_t j = 0; j < facts->tokens[i]->n_troubles; j++)
+			is_odd |= facts->tokens[i]->troubles[j]->needs_attention != 0;
+		count += is_odd;
+	}
+	return count;
+}

@@ -1,0 +1,10 @@
+/* RSA pairs in the slot: the originals of which craton-objects makes copies, and a trial of some of
+ * the copies. */
+#pragma once
+#include "scripts/benchmarks/module.h"
+
+/* Both end the process if a call fails. */
+void keys_make(struct module *module, long pairs);
+/* `count` of that many pairs, far from each other: each private key signs and decrypts what its
+ * public key verifies and has encrypted. */
+void keys_try(struct module *module, long count, long pairs);

@@ -1,0 +1,191 @@
+/* The audit records of token objects. They name attributes, and hold no value but the label and
+ * CKA_ID. */
+#include "common/base/array.h"
+#include "store/audit/audit_trail.h"
+#include "store/event.h"
+#include "store/parts.h"
+#include "common/cryptoki/kmip_head.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define NAMED(type) { type, #type }
+
+/* The attributes that C_SetAttributeValue can change. Others are given by number. */
+static const struct {
+	CK_ATTRIBUTE_TYPE type;
+	const char *name;
+} attribute_names[] = {
+	NAMED(CKA_LABEL),
+	NAMED(CKA_ID),
+	NAMED(CKA_APPLICATION),
+	NAMED(CKA_OBJECT_ID),
+	NAMED(CKA_VALUE),
+	NAMED(CKA_SUBJECT),
+	NAMED(CKA_ISSUER),
+	NAMED(CKA_SERIAL_NUMBER),
+	NAMED(CKA_START_DATE),
+	NAMED(CKA_END_DATE),
+	NAMED(CKA_TRUSTED),
+	NAMED(CKA_SENSITIVE),
+	NAMED(CKA_EXTRACTABLE),
+	NAMED(CKA_ENCRYPT),
+	NAMED(CKA_DECRYPT),
+	NAMED(CKA_SIGN),
+	NAMED(CKA_SIGN_RECOVER),
+	NAMED(CKA_VERIFY),
+	NAMED(CKA_VERIFY_RECOVER),
+	NAMED(CKA_WRAP),
+	NAMED(CKA_UNWRAP),
+	NAMED(CKA_DERIVE),
+	NAMED(CKA_WRAP_WITH_TRUSTED),
+	NAMED(CKA_MODIFIABLE),
+	NAMED(CKA_COPYABLE),
+	NAMED(CKA_DESTROYABLE),
+	NAMED(CKA_PUBLIC_KEY_INFO),
+	NAMED(CKA_CHECK_VALUE),
+	NAMED(CKA_ALWAYS_AUTHENTICATE),
+	NAMED(CKA_ALLOWED_MECHANISMS),
+	NAMED(CKA_ENCAPSULATE),
+	NAMED(CKA_DECAPSULATE),
+	NAMED(CKA_CRATON_KMIP),
+};
+
+static uint64_t get_class(const Craton__Object *object)
+{
+	struct attribute_list attributes = object_list(object);
+	return attribute_list_ulong(&attributes, CKA_CLASS, CKO_VENDOR_DEFINED);
+}
+
+enum err audit_record_creation(struct event_record *record, const Craton__Event *event)
+{
+	const Craton__EventSource *source = record->directory->source;
+	struct audit_change change = { .action = source && source->action[0] ? source->action
+		                                                             : "object.create",
+		                       .outcome = record->outcome };
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < event->object_created->n_objects; i++) {
+		struct audit_detail detail;
+		change.object = event->object_created->objects[i];
+		change.detail = audit_describe_class(get_class(change.object));
+		if (source && source->detail[0]) {
+			audit_detail_begin(&detail);
+			audit_detail_add(&detail, "%s %s", change.detail, source->detail);
+			change.detail = detail.text;
+		}
+		err = audit_append_change(record->directory, &change);
+	}
+	return err;
+}
+
+/* ------------------------------------------------------------------ changes */
+
+static bool is_same_bytes(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b)
+{
+	return a->len == b->len && (!a->len || memcmp(a->data, b->data, a->len) == 0);
+}
+
+static void add_attribute_name(struct audit_detail *detail, uint64_t type)
+{
+	audit_detail_add(detail, "%s", detail->size ? "," : "attributes=");
+	for (size_t i = 0; i < COUNT(attribute_names); i++) {
+		if (attribute_names[i].type == type) {
+			audit_detail_add(detail, "%s", attribute_names[i].name);
+			return;
+		}
+	}
+	audit_detail_add(detail, "0x%" PRIx64, type);
+}
+
+static bool has_changed(const struct attribute_list *before, const struct attribute_list *after,
+                        CK_ATTRIBUTE_TYPE type)
+{
+	const Craton__Attribute *old = attribute_list_get(before, type),
+				*now = attribute_list_get(after, type);
+	return old && now ? !is_same_bytes(&old->value, &now->value) : old != now;
+}
+
+static void add_changed_names(struct audit_detail *detail, const Craton__Object *before,
+                              const Craton__Object *after)
+{
+	struct attribute_list old = object_list(before), now = object_list(after);
+	for (size_t i = 0; i < now.count; i++)
+		if (has_changed(&old, &now, now.items[i]->type))
+			add_attribute_name(detail, now.items[i]->type);
+	for (size_t i = 0; i < old.count; i++)
+		if (!attribute_list_get(&now, old.items[i]->type))
+			add_attribute_name(detail, old.items[i]->type);
+	if (get_class(after) == CKO_DATA && before->sealed && after->sealed &&
+	    !is_same_bytes(&before->sealed->wrapped, &after->sealed->wrapped))
+		add_attribute_name(detail, CKA_VALUE);
+}
+
+/* The states are those stored: a date that passes is no change. */
+static void add_kmip_state(struct event_record *record, const Craton__Object *before,
+                           const Craton__Object *after)
+{
+	struct attribute_list old = object_list(before), now = object_list(after);
+	struct kmip_head old_head, head;
+	if (record->directory->level >= KMIP_LEVEL && kmip_head_of_object(&old, &old_head) &&
+	    kmip_head_of_object(&now, &head) && head.state != old_head.state)
+		audit_detail_add(&record->detail, " kmip-state=%s", kmip_state_name(head.state));
+}
+
+/* The label is last, because it may hold blanks. */
+static void add_old_names(struct audit_detail *detail, const Craton__Object *before,
+                          const Craton__Object *after)
+{
+	struct attribute_list old = object_list(before), now = object_list(after);
+	const Craton__Attribute *id = attribute_list_get(&old, CKA_ID),
+				*label = attribute_list_get(&old, CKA_LABEL);
+	uint8_t bounded[AUDIT_KEY_ID_SIZE_MAX];
+	char text[AUDIT_NAME_SIZE];
+	if (id && has_changed(&old, &now, CKA_ID))
+		audit_detail_add_hex(detail, " old-id=", bounded,
+		                     audit_bound_key_id(bounded, id->value.data, id->value.len));
+	if (label && has_changed(&old, &now, CKA_LABEL)) {
+		audit_escape_text(text, sizeof text, label->value.data, label->value.len);
+		audit_detail_add(detail, " old-label=%s", text);
+	}
+}
+
+enum err audit_record_update(struct event_record *record, const Craton__Event *event)
+{
+	const Craton__Object *before = record->before.object,
+			     *after = event->object_updated->object;
+	if (before) {
+		add_changed_names(&record->detail, before, after);
+		if (!record->outcome) {
+			add_kmip_state(record, before, after);
+			add_old_names(&record->detail, before, after);
+		}
+	}
+	struct audit_change change = { .action = "object.change",
+		                       .object = record->outcome && before ? before : after,
+		                       .detail = record->detail.text,
+		                       .outcome = record->outcome };
+	return audit_append_change(record->directory, &change);
+}
+
+/* ------------------------------------------------------------------ all objects of a slot */
+
+enum err audit_record_slot_objects(struct directory *directory, uint32_t slot, const char *action,
+                                   const char *detail)
+{
+	if (directory->level < AUDIT_LEVEL)
+		return ERR_OK;
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, OBJECTS_FROM, SQL_INT(slot),
+	                                        SQL_BLOB(NULL, 0));
+	enum err err = ERR_OK;
+	while (err == ERR_OK && (err = database_step(&directory->writer, statement)) == ERR_OK) {
+		Craton__Object *object = column_unpack(statement, 1, &craton__object__descriptor);
+		err = object ? audit_append_change(directory,
+		                                   &(struct audit_change){ .action = action,
+		                                                           .object = object,
+		                                                           .detail = detail })
+		             : ERR_NO_MEMORY;
+		craton__object__free_unpacked(object, NULL);
+	}
+	sqlite3_reset(statement);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}

@@ -1,0 +1,301 @@
+/* A call to any member: the order of the attempts, and whether a reply is current. */
+#include "tools/admin/client_private.h"
+#include "tools/admin/learned_members.h"
+#include "common/wire/transport/tls_group.h"
+#include <string.h>
+
+/* a read waits so long for members that are connected to a majority to get their leases */
+#define ELECTION_MS 1000
+/* a reply that took longer may have waited for a leader that it cannot reach ([limits] catch_up) */
+#define SLOW_MS 500
+#define STALE_TEXT "is out of contact with the majority, or behind it"
+
+struct admin_call {
+	struct admin *admin;
+	Craton__Request request;
+	bool is_mutation;
+	int64_t begun_ms;
+	struct retry retry;
+	bool has_begun;
+	bool has_census;            /* of this round */
+	bool is_tried[MEMBERS_MAX]; /* in this round */
+	bool has_seen_election;
+	Craton__Reply *reply; /* a stale one is kept while the call looks for a current one */
+};
+
+/* ---- the choice of a member */
+
+/* Members in contact keep the order of the settings, from admin->member on. Among the others the
+ * longest log wins. */
+static size_t choose_member(const struct admin_call *call)
+{
+	const struct admin *admin = call->admin;
+	size_t count = admin->config.member_count, best = count;
+	for (size_t step = 0; step < count; step++) {
+		size_t i = (admin->member + step) % count;
+		const struct member_standing *member = &admin->standings[i],
+					     *rival = &admin->standings[best % count];
+		bool is_longer = member->standing == rival->standing &&
+		                 member->standing != STANDING_IN_CONTACT &&
+		                 member->index > rival->index;
+		if (!call->is_tried[i] &&
+		    (best == count || member->standing > rival->standing || is_longer))
+			best = i;
+	}
+	return best;
+}
+
+static enum err connect_member(struct admin *admin, const struct client_member *member,
+                               struct admin_connection *out, struct complaint *complaint)
+{
+	enum err err = admin_connect(admin, member, out, complaint);
+	if (err == ERR_OK)
+		err = census_check_era(admin, out, complaint);
+	if (err == ERR_OK)
+		err = admin_check_contact(admin, out, complaint);
+	if (err != ERR_OK)
+		admin_disconnect(out);
+	return err;
+}
+
+static bool connect_if_in_contact(struct admin *admin, const struct client_member *member,
+                                  struct admin_connection *out)
+{
+	if (connect_member(admin, member, out, NULL) == ERR_OK &&
+	    out->standing != STANDING_IN_CONTACT)
+		admin_disconnect(out);
+	return out->channel != NULL;
+}
+
+/* A later call of the command needs no new census while its member stays in contact. */
+static enum err connect_next(struct admin_call *call, struct admin_connection *out,
+                             struct complaint *complaint)
+{
+	struct admin *admin = call->admin;
+	size_t i = admin->member;
+	bool may_reuse = !call->has_begun && admin->standings[i].standing == STANDING_IN_CONTACT;
+	call->has_begun = true;
+	if (admin->only)
+		return connect_member(admin, admin->only, out, complaint);
+	if (may_reuse && connect_if_in_contact(admin, &admin->config.members[i], out)) {
+		call->is_tried[i] = true;
+		return ERR_OK;
+	}
+	if (!call->has_census) {
+		admin_take_census(admin);
+		call->has_census = true;
+		call->retry.attempts %= call->retry.count;
+		call->retry.count = admin->config.member_count;
+	}
+	i = choose_member(call);
+	call->is_tried[i] = true;
+	const struct member_standing *member = &admin->standings[i];
+	if (member->standing == STANDING_LOST ||
+	    (member->standing == STANDING_SUSPECT && call->reply))
+		return complain(complaint, member->err, "%s", member->complaint.text);
+	return connect_member(admin, &admin->config.members[i], out, complaint);
+}
+
+/* ---- one attempt */
+
+/* A member that was cut off a moment ago still holds its lease. It waits for the leader before a
+ * read, and then replies from its own state. */
+static bool has_lost_contact(struct admin *admin, const struct client_member *member)
+{
+	struct admin_connection connection;
+	bool is_in_contact = connect_if_in_contact(admin, member, &connection);
+	admin_disconnect(&connection);
+	return !is_in_contact;
+}
+
+static bool check_if_stale(struct admin_call *call, const struct admin_connection *connection,
+                           enum err err, int64_t sent_ms)
+{
+	const struct reply_codes *codes = &connection->codes;
+	bool is_out_of_contact = connection->standing != STANDING_IN_CONTACT || codes->may_be_stale;
+	if (codes->index < call->admin->index)
+		return true;
+	/* it was committed, unless the member found nothing to do */
+	if (call->is_mutation && err == ERR_OK)
+		return call->admin->needs_current && is_out_of_contact &&
+		       codes->index == connection->hello->index;
+	return is_out_of_contact || (!call->is_mutation && clock_ms() - sent_ms >= SLOW_MS &&
+	                             has_lost_contact(call->admin, connection->member));
+}
+
+static struct retry_result note_stale(struct admin_call *call,
+                                      const struct admin_connection *connection,
+                                      struct complaint *complaint)
+{
+	const struct admin *admin = call->admin;
+	call->has_seen_election |= connection->standing == STANDING_ELECTING && !admin->is_stale &&
+	                           !admin->is_hasty && !admin->only;
+	call->retry.deadline = call->begun_ms + (admin->needs_current ? admin->config.command_ms
+	                                         : call->has_seen_election ? ELECTION_MS
+	                                                                   : 0);
+	complain(complaint, ERR_BUSY,
+	         "%s " STALE_TEXT
+	         ", and this command needs the cluster's current state; see `craton status`",
+	         connection->member->name);
+	return (struct retry_result){ .err = ERR_BUSY };
+}
+
+static void save_members_if_changed(struct admin *admin, struct admin_connection *connection,
+                                    uint64_t version)
+{
+	Craton__Reply *list = NULL;
+	if (learned_members_are_stale(admin, &connection->cluster, version) &&
+	    admin_exchange(connection, REQUEST_FOR_MEMBERS, QUICK_PATIENCE_MS, &list, NULL) ==
+	            ERR_OK)
+		learned_members_save(admin, &connection->cluster, list->member_list);
+	reply_free(list);
+}
+
+static void keep_reply(struct admin_call *call, struct admin_connection *connection,
+                       Craton__Reply *reply, bool is_stale)
+{
+	struct admin *admin = call->admin;
+	reply_free(call->reply);
+	call->reply = reply;
+	admin->member = (size_t)(connection->member - admin->config.members);
+	admin->is_classical = channel_is_classical(connection->channel);
+	if (reply->index > admin->index)
+		admin->index = reply->index;
+	if (!is_stale || reply->members > admin->saved_version)
+		save_members_if_changed(admin, connection, reply->members);
+}
+
+/* Another member may know a request that this one does not, during an upgrade, or a slot or member
+ * whose absence made this one refuse. */
+static struct retry_result send_request(struct admin_call *call,
+                                        struct admin_connection *connection,
+                                        struct complaint *complaint)
+{
+	struct admin *admin = call->admin;
+	Craton__Reply *reply = NULL;
+	int64_t sent_ms = clock_ms();
+	if (!call->is_mutation && connection->standing != STANDING_IN_CONTACT &&
+	    (admin->needs_current || call->reply))
+		return note_stale(call, connection, complaint);
+	/* Without an index the node catches up with the leader, which says more than an index that
+	 * it has. */
+	call->request.index_min = call->is_mutation || (connection->hello->index >= admin->index &&
+	                                                !admin->is_hasty)
+	                                  ? 0
+	                                  : admin->index;
+	enum err err = admin_exchange(connection, &call->request, call->request.timeout_ms, &reply,
+	                              complaint);
+	if (err != ERR_OK && err != ERR_REFUSED)
+		return (struct retry_result){ .err = err };
+	admin->codes = connection->codes;
+	if (connection->codes.is_unknown_request)
+		return (struct retry_result){ .err = err };
+	bool is_stale = check_if_stale(call, connection, err, sent_ms);
+	if (err == ERR_REFUSED && is_stale)
+		complain(complaint, err, "%s (this member " STALE_TEXT ")", complaint->text);
+	if (err == ERR_REFUSED)
+		return (struct retry_result){ err, !is_stale };
+	keep_reply(call, connection, reply, is_stale);
+	return is_stale ? note_stale(call, connection, complaint)
+	                : (struct retry_result){ .err = ERR_OK };
+}
+
+static struct retry_result attempt_request(void *data, size_t position, struct complaint *complaint)
+{
+	struct admin_call *call = data;
+	struct admin_connection connection = { .channel = NULL };
+	if (position == 0) {
+		memset(call->is_tried, 0, sizeof call->is_tried);
+		call->has_census = false;
+	}
+	enum err err = connect_next(call, &connection, complaint);
+	struct retry_result result = connection.channel
+	                                     ? send_request(call, &connection, complaint)
+	                                     : (struct retry_result){ err, err == ERR_REFUSED };
+	admin_disconnect(&connection);
+	return result;
+}
+
+/* ---- the call */
+
+static enum err run_call(struct admin *admin, const Craton__Request *request, bool is_mutation,
+                         bool retries, Craton__Reply **out, struct complaint *complaint)
+{
+	struct admin_call call = { .admin = admin,
+		                   .request = *request,
+		                   .is_mutation = is_mutation,
+		                   .begun_ms = clock_ms() };
+	struct id request_id = id_random();
+	call.retry = (struct retry){ .count = admin->only ? 1 : admin->config.member_count,
+		                     .deadline = retries ? deadline_in(admin->config.command_ms)
+		                                         : 0 };
+	admin->codes = (struct reply_codes){ .rv = 0 };
+	if (is_mutation && !request->request_id.len)
+		call.request.request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
+	if (!request->timeout_ms)
+		call.request.timeout_ms = (uint32_t)admin->config.command_ms;
+	enum err err = call.retry.count
+	                       ? retry_run(&call.retry, attempt_request, &call, complaint)
+	                       : complain(complaint, ERR_CONFIG,
+	                                  "%s has no [member NAME] section; add one for each node",
+	                                  admin->config.file);
+	if (err != ERR_OK && call.reply && !admin->needs_current && !call.retry.result.is_final) {
+		admin->is_stale = true;
+		admin->codes = (struct reply_codes){ .rv = 0 };
+		err = ERR_OK;
+	}
+	if (out)
+		*out = err == ERR_OK ? call.reply : NULL;
+	if (!out || err != ERR_OK)
+		reply_free(call.reply);
+	return err;
+}
+
+enum err admin_read(struct admin *admin, const Craton__Request *request, Craton__Reply **out,
+                    struct complaint *complaint)
+{
+	return run_call(admin, request, false, false, out, complaint);
+}
+
+enum err admin_read_retrying(struct admin *admin, const Craton__Request *request,
+                             Craton__Reply **out, struct complaint *complaint)
+{
+	return run_call(admin, request, false, true, out, complaint);
+}
+
+enum err admin_mutate(struct admin *admin, const Craton__Request *request, Craton__Reply **out,
+                      struct complaint *complaint)
+{
+	return run_call(admin, request, true, false, out, complaint);
+}
+
+enum err admin_mutate_retrying(struct admin *admin, const Craton__Request *request,
+                               Craton__Reply **out, struct complaint *complaint)
+{
+	return run_call(admin, request, true, true, out, complaint);
+}
+
+enum err admin_read_page(struct admin *admin, struct admin_connection *connection, bool has_replied,
+                         Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
+{
+	request->timeout_ms = QUICK_PATIENCE_MS;
+	if (!has_replied)
+		return admin_read(admin, request, out, complaint);
+	request->index_min = admin->index;
+	*out = NULL;
+	enum err err = connection->channel
+	                       ? ERR_OK
+	                       : admin_connect(admin, &admin->config.members[admin->member],
+	                                       connection, NULL);
+	if (err == ERR_OK)
+		err = admin_exchange(connection, request, QUICK_PATIENCE_MS, out, NULL);
+	if (err == ERR_OK && (admin->is_stale || !connection->codes.may_be_stale)) {
+		if (connection->codes.index > admin->index)
+			admin->index = connection->codes.index;
+		return ERR_OK;
+	}
+	reply_free(*out);
+	admin_disconnect(connection);
+	admin->member = (admin->member + 1) % admin->config.member_count;
+	return admin_read_retrying(admin, request, out, complaint);
+}

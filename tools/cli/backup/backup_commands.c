@@ -1,0 +1,203 @@
+/* craton backup save | follow | verify. */
+#include "common/base/text/quantity.h"
+#include "tools/cli/backup/backup_fetch.h"
+#include "tools/cli/backup/backup_folder.h"
+#include "tools/cli/command.h"
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define KEEP_MAX 100000
+#define NIGHTLY_USER "craton"
+/* from `craton certificate issue backup:NAME` */
+#define NIGHTLY_SETTINGS "/etc/craton/backup.conf"
+
+struct save {
+	const struct options *options;
+	uint64_t keep; /* 0: all */
+	struct admin admin;
+	struct backup_members members;
+	struct backup_file file;
+	struct progress progress;
+};
+
+static enum err parse_keep(const char *text, uint64_t *keep, struct complaint *complaint)
+{
+	if (*text == '0' || !quantity_parse(QUANTITY_COUNT, text, keep) || *keep > KEEP_MAX)
+		return complain(complaint, ERR_CONFIG,
+		                "--keep %s: must be the number of backups to keep, 1 to %d", text,
+		                KEEP_MAX);
+	return ERR_OK;
+}
+
+static enum err check_options(struct save *save, struct complaint *complaint)
+{
+	const struct options *options = save->options;
+	if (!options->operand == !options->folder)
+		return complain(complaint, ERR_CONFIG,
+		                "backup save: give either FILE or --folder DIR");
+	if (!options->folder && options->keep)
+		return complain(complaint, ERR_CONFIG, "backup save: --keep needs --folder");
+	return options->keep ? parse_keep(options->keep, &save->keep, complaint) : ERR_OK;
+}
+
+static enum err open_file(struct save *save, struct complaint *complaint)
+{
+	const struct options *options = save->options;
+	char path[PATH_MAX];
+	if (!options->folder)
+		return backup_file_open(options->operand, options->force, &save->file, complaint);
+	enum err err = backup_folder_next(options->folder, &save->members.cluster, clock_wall_ms(),
+	                                  path, complaint);
+	return err == ERR_OK ? backup_file_open(path, options->force, &save->file, complaint) : err;
+}
+
+static enum err fetch(struct save *save, struct backup_fetch *fetch,
+                      struct backup_contents *contents, struct complaint *complaint)
+{
+	bool is_resumed = save->file.size > 0;
+	enum err err = backup_fetch_read(fetch, contents, complaint);
+	/* the part was never synced, so a power failure may have left holes in it */
+	if (err == ERR_DAMAGED && is_resumed) {
+		backup_contents_release(contents);
+		err = backup_file_restart(&save->file, &fetch->id, complaint);
+		if (err == ERR_OK)
+			err = backup_fetch_read(fetch, contents, complaint);
+	}
+	return err == ERR_OK ? backup_file_complete(&save->file, complaint) : err;
+}
+
+/* The backup is good whether the cluster notes its time or not. */
+static void note_time(struct save *save, struct backup_fetch *fetch,
+                      const struct backup_contents *contents)
+{
+	struct complaint why = { "" };
+	if (backup_fetch_end(fetch, save->members.is_cut_off ? NULL : contents->head, &why) !=
+	    ERR_OK)
+		fprintf(stderr,
+		        "craton: the backup is complete, but its time could not be recorded for "
+		        "`craton status`: %s\n",
+		        why.text);
+}
+
+/* What repeating the command completes stays; anything else would only take room, here and on the
+ * node. */
+static void give_up(struct save *save, struct backup_fetch *fetch, enum err err)
+{
+	struct complaint unheeded;
+	if (retry_is_transient(err)) {
+		if (save->file.size)
+			fprintf(stderr,
+			        "craton: %llu KiB of the backup were fetched; repeat the command "
+			        "to resume\n",
+			        (unsigned long long)(save->file.size >> 10));
+		backup_file_close(&save->file);
+		return;
+	}
+	backup_file_discard(&save->file);
+	if (fetch->connection.member)
+		backup_fetch_end(fetch, NULL, &unheeded);
+}
+
+static void show(const struct save *save, const struct backup_contents *contents)
+{
+	if (save->options->json)
+		json_print(backup_contents_to_json(save->file.path, contents));
+	else
+		backup_contents_print_line(stdout, save->file.path, contents);
+}
+
+static enum err rotate(struct save *save, struct complaint *complaint)
+{
+	unsigned removed;
+	if (!save->keep)
+		return ERR_OK;
+	enum err err = backup_folder_rotate(save->options->folder, &save->members.cluster,
+	                                    save->file.path, save->keep, &removed, complaint);
+	if (err == ERR_OK && removed && !save->options->json)
+		printf("%s: removed %u older backup%s\n", save->options->folder, removed,
+		       removed == 1 ? "" : "s");
+	return err;
+}
+
+static enum err save_backup(struct save *save, struct complaint *complaint)
+{
+	struct backup_fetch state = { .admin = &save->admin,
+		                      .members = &save->members,
+		                      .file = &save->file,
+		                      .progress = &save->progress };
+	struct backup_contents contents = { .reader = NULL };
+	if (save->members.is_cut_off)
+		fprintf(stderr, "craton: no member is in contact with a majority: the backup may "
+		                "lack the latest changes\n");
+	enum err err = open_file(save, complaint);
+	if (err != ERR_OK)
+		return err;
+	progress_begin(&save->progress);
+	err = fetch(save, &state, &contents, complaint);
+	progress_end(&save->progress);
+	if (err == ERR_OK) {
+		note_time(save, &state, &contents);
+		show(save, &contents);
+		err = rotate(save, complaint);
+	} else {
+		give_up(save, &state, err);
+	}
+	backup_contents_release(&contents);
+	return err;
+}
+
+/* NULL: the settings are found as for any command. */
+static const char *choose_settings(const struct options *options)
+{
+	const char *admin = getenv("CRATON_ADMIN_CONF"), *plain = getenv("CRATON_CONF");
+	if (options->conf || (admin && *admin) || (plain && *plain) ||
+	    access(NIGHTLY_SETTINGS, F_OK) != 0)
+		return options->conf;
+	const struct passwd *user = getpwuid(geteuid());
+	return user && strcmp(user->pw_name, NIGHTLY_USER) == 0 ? NIGHTLY_SETTINGS : NULL;
+}
+
+COMMAND(backup_save_run)(const struct options *options, struct complaint *complaint)
+{
+	struct save save = { .options = options };
+	signal(SIGXFSZ, SIG_IGN); /* a limit for the size of files is reported as a full disk is */
+	if (check_options(&save, complaint) != ERR_OK)
+		return ERR_USAGE;
+	enum err err = admin_conf_open(choose_settings(options), IDENTITY_BACKUP, &save.admin,
+	                               complaint);
+	if (err != ERR_OK)
+		return err;
+	err = backup_members_find(&save.admin, &save.members, complaint);
+	if (err == ERR_OK)
+		err = save_backup(&save, complaint);
+	admin_close(&save.admin);
+	return err;
+}
+
+COMMAND(backup_follow_run)(const struct options *options, struct complaint *complaint)
+{
+	uint64_t days = 0;
+	signal(SIGXFSZ, SIG_IGN);
+	if (options->keep && parse_keep(options->keep, &days, complaint) != ERR_OK)
+		return ERR_USAGE;
+	return backup_follow(choose_settings(options), options->operand, days, complaint);
+}
+
+COMMAND(backup_verify_run)(const struct options *options, struct complaint *complaint)
+{
+	struct backup_contents contents;
+	struct progress progress;
+	progress_begin(&progress);
+	enum err err = backup_contents_read(options->operand, &progress, &contents, complaint);
+	progress_end(&progress);
+	if (err == ERR_OK && options->json)
+		json_print(backup_contents_to_json(options->operand, &contents));
+	else if (err == ERR_OK)
+		backup_contents_print(stdout, options->operand, &contents);
+	backup_contents_release(&contents);
+	return err;
+}

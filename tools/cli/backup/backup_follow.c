@@ -1,0 +1,171 @@
+#include "common/base/log/reminder.h"
+#include "tools/cli/backup/backup_fetch.h"
+#include "tools/cli/backup/backup_folder.h"
+#include "common/wire/levels.h"
+#include <poll.h>
+#include <unistd.h>
+
+#define UNFINISHED_NAME "craton-follow"
+#define POLL_MS 500
+#define RECONNECT_MS 1000
+/* then the settings, the certificate and the list of members are read again */
+#define SESSION_MS 60000
+#define PATIENCE_MS 3000 /* for a silent member, in place of [timeouts] command */
+/* of an attempt, beside its transfer; any more time was spent waiting for a failover */
+#define OVERHEAD_MS 250
+
+struct follower {
+	const char *folder;
+	uint64_t days;
+	struct admin admin;
+	struct backup_members members;
+	size_t first; /* in members.list: the member for the next backup */
+	struct backup_plan plan;
+	struct backup_file file; /* the last backup */
+	struct reminder reminder;
+	/* a log gets only the first backup after the start or an error; a terminal gets all */
+	bool is_quiet;
+};
+
+static void report_error(struct follower *follower, const struct complaint *complaint)
+{
+	if (!reminder_is_due(&follower->reminder, complaint->text))
+		return;
+	fprintf(stderr, "craton: %s; still following\n", complaint->text);
+	follower->is_quiet = false;
+}
+
+/* The unfinished file has one name, so that of a killed process is used again. */
+static enum err save_file(struct follower *follower, struct backup_fetch *fetch,
+                          struct backup_contents *contents, struct complaint *complaint)
+{
+	struct backup_file *file = &follower->file;
+	char path[PATH_MAX];
+	snprintf(path, sizeof path, "%s/" UNFINISHED_NAME, follower->folder);
+	enum err err = backup_file_open(path, false, file, complaint);
+	if (err != ERR_OK)
+		return err;
+	file->is_begun = false; /* its contents are outdated */
+	err = backup_fetch_read(fetch, contents, complaint);
+	if (err == ERR_OK)
+		err = backup_folder_name_followed(follower->folder, &follower->members.cluster,
+		                                  contents->head->taken_ms, file->path, complaint);
+	if (err == ERR_OK)
+		err = backup_file_complete(file, complaint);
+	if (err != ERR_OK) {
+		backup_file_discard(file);
+		return err;
+	}
+	if (json_result_is_wanted())
+		json_print(backup_contents_to_json(file->path, contents));
+	else if (!follower->is_quiet)
+		backup_contents_print_line(stdout, file->path, contents);
+	fflush(stdout);
+	follower->is_quiet = !isatty(STDOUT_FILENO);
+	return ERR_OK;
+}
+
+/* A backup counts once the cluster has recorded it: applications may wait for that. Thinning
+ * follows a failure too, because it may free space. */
+static enum err attempt_backup(struct follower *follower, struct complaint *complaint)
+{
+	struct progress silent = { .is_terminal = false };
+	struct backup_fetch fetch = { .admin = &follower->admin,
+		                      .members = &follower->members,
+		                      .file = &follower->file,
+		                      .progress = &silent,
+		                      .first = follower->first,
+		                      .is_follower = true };
+	struct backup_contents contents = { .reader = NULL };
+	struct complaint why = { "" };
+	int64_t begun_ms = clock_ms();
+	enum err err = save_file(follower, &fetch, &contents, complaint);
+	int64_t work_max_ms = OVERHEAD_MS + (fetch.begun_ms && err != ERR_TIMEOUT
+	                                             ? clock_ms() - fetch.begun_ms
+	                                             : 0);
+	if (err == ERR_OK)
+		err = backup_fetch_end(&fetch, contents.head, complaint);
+	if (backup_folder_thin(follower->folder, &follower->members.cluster, follower->days,
+	                       &why) != ERR_OK)
+		report_error(follower, &why);
+	int64_t now_ms = clock_ms(),
+		work_ms = now_ms - begun_ms < work_max_ms ? now_ms - begun_ms : work_max_ms;
+	follower->plan = backup_plan_next(err == ERR_OK ? contents.head : NULL, work_ms, now_ms);
+	follower->first = fetch.first + (err != ERR_OK);
+	backup_contents_release(&contents);
+	return err;
+}
+
+static enum err act_on_status(struct follower *follower, const Craton__Status *status,
+                              struct complaint *complaint)
+{
+	if (!status->in_contact)
+		return complain(complaint, ERR_BUSY,
+		                "%s has no contact with a majority, so no backup would be current; "
+		                "see `craton status`",
+		                status->node);
+	if (status->level < BACKUP_MARK_LEVEL)
+		return complain(complaint, ERR_NOT_YET,
+		                "the cluster does not report its changes yet: upgrade every node, "
+		                "then run `craton cluster upgrade`. "
+		                "Until then, use `craton backup save`");
+	if (access(follower->file.path, F_OK) != 0)
+		follower->plan.due = 0;
+	return backup_plan_is_due(&follower->plan, status->era, status->change_index, clock_ms())
+	               ? attempt_backup(follower, complaint)
+	               : ERR_OK;
+}
+
+/* The first member that accepts a connection reports the changes. */
+static enum err watch_cluster(struct follower *follower, struct complaint *complaint)
+{
+	struct admin_connection connection = { .channel = NULL };
+	follower->admin.config.command_ms = PATIENCE_MS;
+	admin_learn_members(&follower->admin, NULL, &(struct complaint){ "" });
+	enum err err = backup_members_find(&follower->admin, &follower->members, complaint);
+	for (size_t i = 0; !connection.channel && i < follower->members.count &&
+	                   !id_is_zero(&follower->members.cluster);
+	     i++)
+		err = admin_connect(&follower->admin, follower->members.list[i], &connection,
+		                    complaint);
+	for (deadline_ms end = deadline_in(SESSION_MS); err == ERR_OK && !deadline_passed(end);
+	     poll(NULL, 0, POLL_MS)) {
+		Craton__Reply *reply = NULL;
+		err = admin_exchange(&connection, REQUEST_FOR(status, NULL), PATIENCE_MS, &reply,
+		                     complaint);
+		if (err == ERR_OK)
+			err = act_on_status(follower, reply->status, complaint);
+		reply_free(reply);
+	}
+	admin_disconnect(&connection);
+	return err;
+}
+
+enum err backup_follow(const char *conf, const char *folder, uint64_t days,
+                       struct complaint *complaint)
+{
+	struct follower follower = { .folder = folder,
+		                     .days = days,
+		                     .plan.rest_until = deadline_in(BACKUP_REST_MIN_MS) };
+	int lock = -1;
+	enum err err = backup_folder_lock(folder, &lock, complaint);
+	if (err != ERR_OK)
+		return err;
+	for (bool is_first = true;; is_first = false) {
+		err = admin_conf_open(conf, IDENTITY_BACKUP, &follower.admin, complaint);
+		if (err != ERR_OK && is_first)
+			break;
+		bool is_gate_closed = err == ERR_OK &&
+		                      (err = watch_cluster(&follower, complaint)) == ERR_NOT_YET;
+		admin_close(&follower.admin);
+		if (is_gate_closed)
+			break;
+		if (err == ERR_OK)
+			continue;
+		report_error(&follower, complaint);
+		follower.plan.due = 0; /* another cluster may answer next */
+		poll(NULL, 0, RECONNECT_MS);
+	}
+	close(lock);
+	return err;
+}

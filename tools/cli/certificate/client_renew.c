@@ -1,0 +1,113 @@
+/* craton client renew: finds the settings files of this host, and renews the certificate of
+ * each. */
+#include "tools/cli/credentials/issue_output.h"
+#include "tools/cli/certificate/renew_private.h"
+#include "tools/admin/learned_members.h"
+#include "common/pki/renewal_request.h"
+#include <fcntl.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* A link stays one. It is followed once, before the file is checked. */
+static struct path resolve_path(const char *path)
+{
+	struct path real;
+	return realpath(path, real.text) ? real : path_format("%s", path);
+}
+
+/* Two runs at once would ask for two successors. The key's file is the lock, because no other user
+ * can open it. */
+static enum err renew_config(struct admin *admin, struct complaint *complaint)
+{
+	const struct client_config *config = &admin->config;
+	if (!config->certificate_file)
+		return complain(complaint, ERR_NOT_FOUND,
+		                "%s has no [tls] section, so there is no certificate to renew",
+		                config->file);
+	struct holder_files files = { resolve_path(config->authority_file),
+		                      resolve_path(config->certificate_file),
+		                      resolve_path(config->key_file) };
+	int lock = open(files.key.text, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	/* a key that cannot be opened is reported next; NFS refuses this lock, and goes without */
+	flock(lock, LOCK_EX);
+	enum err err = tls_create(files.authority.text, files.certificate.text, files.key.text,
+	                          NULL, &admin->tls, complaint);
+	if (err == ERR_OK && !renewal_has_role(tls_identity(admin->tls)->kind))
+		err = complain(complaint, ERR_NOT_FOUND,
+		               "%s is an administrator's file; use `craton certificate renew`, or "
+		               "name a client's file with -c",
+		               config->file);
+	if (err == ERR_OK) {
+		admin->needs_current = true;
+		learned_members_load(admin);
+		err = renew_holder(admin, &files, complaint);
+	}
+	close(lock);
+	return err;
+}
+
+/* ERR_NOT_FOUND: the file has no certificate that is renewed this way. */
+static enum err renew_file(const char *file, struct complaint *complaint)
+{
+	struct admin admin = { .tls = NULL };
+	enum err err = client_config_load(file, &admin.config, complaint) == ERR_OK
+	                       ? renew_config(&admin, complaint)
+	                       : ERR_CONFIG;
+	admin_close(&admin);
+	return err;
+}
+
+static bool is_only_roots(const char *path)
+{
+	struct stat status;
+	return lstat(path, &status) == 0 && status.st_uid == 0 &&
+	       (S_ISLNK(status.st_mode) ||
+	        !(status.st_mode & (status.st_gid ? S_IWGRP | S_IWOTH : S_IWOTH)));
+}
+
+/* Settings that another user can write would tell root which files to replace. */
+static enum err renew_found_file(const char *file, struct complaint *complaint)
+{
+	if (is_only_roots(file) && is_only_roots(path_parent(file).text))
+		return renew_file(file, complaint);
+	return complain(complaint, ERR_REFUSED,
+	                "%s is left out, because it or its folder is not root's alone; let only "
+	                "root write both",
+	                file);
+}
+
+static enum err renew_system(struct complaint *complaint)
+{
+	glob_t found = { .gl_pathc = 0 };
+	size_t renewable = 0, failed = 0;
+	glob(SYSTEM_FOLDER "/{,*/}{craton,backup,auditor}.conf", GLOB_BRACE, NULL, &found);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		enum err err = renew_found_file(found.gl_pathv[i], complaint);
+		renewable += err != ERR_NOT_FOUND;
+		if (err != ERR_OK && err != ERR_NOT_FOUND)
+			failed += command_failed(complaint) == COMMAND_FAILED;
+	}
+	globfree(&found);
+	if (!renewable)
+		return complain(complaint, ERR_NOT_FOUND,
+		                SYSTEM_FOLDER " has no certificate of a client, an auditor or a "
+		                              "backup; name its settings with -c FILE");
+	return failed ? complain(complaint, ERR_REFUSED, "%zu of %zu certificates failed", failed,
+	                         renewable)
+	              : ERR_OK;
+}
+
+COMMAND(client_renew_run)(const struct options *options, struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	bool is_named = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
+	enum err err = is_named || geteuid() != 0
+	                       ? renew_file(admin_conf_find(options->conf, path), complaint)
+	                       : renew_system(complaint);
+	if (err != ERR_OK && json_array_size(json_result_list("certificates")))
+		json_result_print();
+	return err;
+}

@@ -1,0 +1,151 @@
+/* Renews the administrator's own certificate. Its next key waits in KEY.next, so a signing request
+ * stays good until its certificate comes. */
+#include "tools/cli/approval/approval.h"
+#include "tools/cli/credentials/records.h"
+#include "tools/cli/certificate/renew_private.h"
+#include "common/pki/csr.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+struct admin_job {
+	struct renew_job *job;
+	const struct client_config *config;
+	const struct identity *identity;
+	char next_file[PATH_MAX];
+	EVP_PKEY *key;
+	pki_certificates *chain;
+};
+
+static bool is_in_folder(const char *path, const char *folder)
+{
+	char real_path[PATH_MAX], real_folder[PATH_MAX];
+	return realpath(path, real_path) && realpath(folder, real_folder) &&
+	       strncmp(real_path, real_folder, strlen(real_folder)) == 0 &&
+	       real_path[strlen(real_folder)] == '/';
+}
+
+/* A command that was killed may have left the key that is now in use. */
+static enum err prepare_next_key(struct admin_job *task, struct complaint *complaint)
+{
+	EVP_PKEY *present = task->job->view.own.key;
+	enum err err = pki_key_load(task->next_file, NULL, &task->key, complaint);
+	if (err != ERR_NOT_FOUND && (err != ERR_OK || EVP_PKEY_eq(task->key, present) != 1))
+		return err;
+	EVP_PKEY_free(task->key);
+	task->key = NULL;
+	err = pki_key_create_like(present, &task->key, complaint);
+	return err == ERR_OK ? pki_key_save(task->key, task->next_file, complaint) : err;
+}
+
+/* Saves the request with --output, and else has it signed. A timer leaves an approver's key as it
+ * is, and task->key NULL: the vote would move to a key that no copy of the folder has. */
+static enum err make_request(struct admin_job *task, struct complaint *complaint)
+{
+	struct buf request;
+	buf_init(&request, PKI_CSR_SIZE_MAX);
+	bool keeps_key = false;
+	enum err err = task->job->options->due
+	                       ? approver_check_key(task->job->view.admin, task->job->view.own.key,
+	                                            &keeps_key, complaint)
+	                       : ERR_OK;
+	if (err == ERR_OK && !keeps_key)
+		err = prepare_next_key(task, complaint);
+	EVP_PKEY *key = keeps_key ? task->job->view.own.key : task->key;
+	if (err == ERR_OK)
+		err = pki_csr_create(key, task->identity, &request, complaint);
+	struct renew_order order = {
+		task->identity, task->job->view.own.chain, key, { request.data, request.size }
+	};
+	if (err == ERR_OK && task->job->options->output)
+		err = renew_save_request(task->job, task->identity, order.request, complaint);
+	else if (err == ERR_OK)
+		err = renew_sign(task->job, &order, &task->chain, complaint);
+	buf_finish(&request);
+	return err;
+}
+
+/* task->key stays NULL if the certificate is for the present key. */
+static enum err read_chain(struct admin_job *task, struct complaint *complaint)
+{
+	const struct tls_credentials *own = &task->job->view.own;
+	enum err err = renew_read_chain(task->job, task->identity, own->authorities, &task->chain,
+	                                complaint);
+	if (err != ERR_OK || pki_chain_has_key(task->chain, own->key))
+		return err;
+	if (pki_key_load(task->next_file, NULL, &task->key, NULL) == ERR_OK &&
+	    pki_chain_has_key(task->chain, task->key))
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG,
+	                "the certificate of admin:%s is not for the key of its signing request; "
+	                "have a new request signed",
+	                task->identity->name);
+}
+
+static enum err install_chain(struct admin_job *task, struct complaint *complaint)
+{
+	enum err err = trust_view_check_chain(&task->job->view, task->chain,
+	                                      task->config->certificate_file, complaint);
+	if (err == ERR_OK)
+		err = records_add(task->job->view.admin, task->chain, complaint);
+	if (err == ERR_OK && task->key)
+		err = approver_hand_over(task->job->view.admin, task->job->view.own.key,
+		                         sk_X509_value(task->chain, 0), complaint);
+	if (err == ERR_OK)
+		err = renew_replace_files(task->config->certificate_file, task->config->key_file,
+		                          task->job->view.own.chain, task->chain, task->key,
+		                          complaint);
+	if (err == ERR_OK && task->key)
+		unlink(task->next_file);
+	if (err == ERR_OK)
+		renew_print_result(task->chain);
+	return err;
+}
+
+static enum err run_job(struct admin_job *task, struct complaint *complaint)
+{
+	const struct options *options = task->job->options;
+	if (options->output)
+		return make_request(task, complaint);
+	enum err err = options->install ? read_chain(task, complaint)
+	                                : make_request(task, complaint);
+	if (err != ERR_NOT_FOUND)
+		return err == ERR_OK ? install_chain(task, complaint) : err;
+	printf("admin:%s not renewed: %s\n", task->identity->name, complaint->text);
+	return ERR_OK;
+}
+
+static bool has_files_in_folder(const struct trust_view *view)
+{
+	const struct client_config *config = &view->admin->config;
+	return view->has_folder && is_in_folder(config->certificate_file, view->folder.folder) &&
+	       is_in_folder(config->key_file, view->folder.folder) &&
+	       strcmp(config->certificate_file, config->key_file) != 0;
+}
+
+enum err renew_admin(struct renew_job *job, struct complaint *complaint)
+{
+	struct admin *admin = job->view.admin;
+	if (!admin->tls)
+		return ERR_OK;
+	struct admin_job task = { .job = job,
+		                  .config = &admin->config,
+		                  .identity = tls_identity(admin->tls) };
+	enum err err = job->options->due
+	                       ? renew_check_due(job, job->view.own.chain, task.identity, complaint)
+	                       : ERR_OK;
+	if (err != ERR_OK)
+		return err == ERR_NOT_YET ? ERR_OK : err;
+	if (!has_files_in_folder(&job->view)) {
+		printf("admin:%s not renewed: its certificate and key are not two files in the "
+		       "authority's folder; use `craton certificate issue`\n",
+		       task.identity->name);
+		return ERR_OK;
+	}
+	snprintf(task.next_file, sizeof task.next_file, "%s.next", task.config->key_file);
+	err = run_job(&task, complaint);
+	pki_certificates_free(task.chain);
+	EVP_PKEY_free(task.key);
+	return err;
+}

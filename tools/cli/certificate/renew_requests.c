@@ -1,0 +1,130 @@
+/* Answers the requests that `craton client renew` has left in the cluster. A node may have made one
+ * up, so nothing counts but its signed parts. */
+#include "tools/cli/certificate/renew_private.h"
+#include "common/pki/renewal_request.h"
+#include "common/wire/transport/identity.h"
+#include "common/wire/transport/tls_trust.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* bytes; a longer list does not fit into an answer, and the holder keeps its own */
+#define AUTHORITIES_SIZE_MAX 24576
+
+/* `signer` is the authority of the present certificate; its key is NULL for a company's PKI. */
+static enum err send_answer(const struct renew_job *job, struct renewal_claim *claim,
+                            const pki_certificates *chain, const struct authority *signer,
+                            struct complaint *complaint)
+{
+	Craton__RenewalAnswer answer = CRATON__RENEWAL_ANSWER__INIT;
+	char *list = pki_certificates_format(job->changeover.trusted),
+	     *text = pki_certificates_format(chain), name[IDENTITY_TEXT_SIZE];
+	struct buf signature;
+	buf_init(&signature, AUTHORITY_SIGNATURE_SIZE_MAX);
+	identity_format_short(&claim->holder.identity, name);
+	answer.holder_key = (ProtobufCBinaryData){ SHA256_SIZE, claim->holder.key.hashes[0] };
+	answer.chain = text;
+	if (list && signer->key && strlen(list) <= AUTHORITIES_SIZE_MAX)
+		answer.authorities = list;
+	enum err err = list && text ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK && signer->key) {
+		struct authority_change change = renewal_describe_answer(name, &answer);
+		err = authority_change_sign(&change, signer, &signature, complaint);
+	}
+	answer.signature = (ProtobufCBinaryData){ signature.size, signature.data };
+	if (err == ERR_OK)
+		err = admin_mutate_retrying(job->view.admin, REQUEST_FOR(renewal_answer, &answer),
+		                            NULL, complaint);
+	buf_finish(&signature);
+	free(text);
+	free(list);
+	return err;
+}
+
+static enum err issue_successor(struct renew_job *job, struct renewal_claim *claim,
+                                const char *request, struct complaint *complaint)
+{
+	struct renew_order order = {
+		&claim->holder.identity, claim->chain, claim->next_key, { request, strlen(request) }
+	};
+	pki_certificates *chain = NULL;
+	bool is_previous = changeover_judge(&job->changeover, claim->chain) == CHANGEOVER_PLANNED;
+	enum err err = is_previous ? renew_open_key(job, true, complaint) : ERR_OK;
+	if (err == ERR_OK)
+		err = renew_sign(job, &order, &chain, complaint);
+	if (err == ERR_OK)
+		err = trust_view_check_chain(&job->view, chain, claim->holder.identity.name,
+		                             complaint);
+	if (err == ERR_OK)
+		err = send_answer(job, claim, chain,
+		                  is_previous ? &job->changeover.signer : &job->authority,
+		                  complaint);
+	if (err == ERR_OK)
+		renew_print_result(chain);
+	pki_certificates_free(chain);
+	return err;
+}
+
+/* ERR_NOT_YET also for a request that is left over from a withdrawn authority, or one of whose keys
+ * is revoked: neither needs the operator. */
+static enum err check_request(const struct renew_job *job, const struct trust_member *source,
+                              const struct renewal_claim *claim, struct complaint *complaint)
+{
+	struct certificate_summary holder = { .forms = claim->holder.key };
+	identity_format_short(&claim->holder.identity, holder.identity);
+	if (!tls_trust_covers(job->changeover.trusted, claim->chain) ||
+	    trust_view_is_revoked(&job->view, holder.identity, &holder.forms) ||
+	    trust_view_is_revoked(&job->view, "", &claim->next_forms))
+		return ERR_NOT_YET;
+	enum err err = renew_check_due(job, claim->chain, &claim->holder.identity, complaint);
+	if (err == ERR_OK && !trust_view_has_other(&job->view, source))
+		return complain(complaint, ERR_REFUSED,
+		                "%s: no member but %s confirms that it is not revoked; start one",
+		                holder.identity, source->name);
+	return err;
+}
+
+static bool answer_request(struct renew_job *job, const struct trust_member *source,
+                           const Craton__RenewalRequest *request)
+{
+	struct complaint complaint = { "" };
+	struct renewal_claim claim;
+	enum err err = renewal_request_verify(request, &claim, &complaint);
+	if (err != ERR_OK)
+		complain(&complaint, err,
+		         "%s. Nodes refuse such a request, so a node may be captured; %s has "
+		         "passed it on",
+		         complaint.text, source->name);
+	if (err == ERR_OK && (err = check_request(job, source, &claim, &complaint)) == ERR_NOT_YET)
+		err = ERR_OK;
+	else if (err == ERR_OK)
+		err = issue_successor(job, &claim, request->signing_request, &complaint);
+	renewal_claim_finish(&claim);
+	if (err != ERR_OK)
+		command_failed(&complaint);
+	return err == ERR_OK;
+}
+
+enum err renew_requests(struct renew_job *job, struct complaint *complaint)
+{
+	struct admin *admin = job->view.admin;
+	Craton__CertificateListRequest body = CRATON__CERTIFICATE_LIST_REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	size_t failed = 0;
+	body.with_requests = true;
+	enum err err = admin_read_retrying(admin, REQUEST_FOR(certificate_list, &body), &reply,
+	                                   complaint);
+	const struct trust_member *source = job->view.members;
+	while (source + 1 < job->view.members + job->view.count &&
+	       source->member != &admin->config.members[admin->member])
+		source++;
+	for (size_t i = 0; err == ERR_OK && i < reply->certificate_list->n_renewals; i++)
+		if (reply->certificate_list->renewals[i]->request)
+			failed += !answer_request(job, source,
+			                          reply->certificate_list->renewals[i]->request);
+	reply_free(reply);
+	return failed ? complain(complaint, ERR_REFUSED,
+	                         "%zu requests for renewal still wait; correct that, then repeat "
+	                         "the command",
+	                         failed)
+	              : err;
+}

@@ -1,0 +1,129 @@
+/* craton cluster show | set, and craton member set. */
+#include "tools/cli/status.h"
+#include "common/wire/duty.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static void print_settings(const Craton__Status *status)
+{
+	static struct table table;
+	table_init(&table, "NAME VALUE");
+	for (size_t i = 0; i < status->n_settings; i++) {
+		table_add(&table, "%s", status->settings[i]->name);
+		table_add(&table, "%s", status->settings[i]->value);
+	}
+	table_print(&table, stdout);
+}
+
+ADMIN_COMMAND(cluster_show_run)(struct admin *admin, const struct options *options,
+                                struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	struct complaint why = { "" };
+	enum err err = cluster_facts_fetch(admin, &reply, &why);
+	const char *first = admin->standings[0].err != ERR_OK ? admin->standings[0].complaint.text
+	                                                      : why.text;
+	if (err != ERR_OK)
+		return complain(complaint, ERR_CLOSED, "no member answers; first error: %s",
+		                admin->config.member_count ? first : "craton.conf lists no member");
+	if (options->json)
+		json_print(status_settings_to_json(reply->status));
+	else
+		print_settings(reply->status);
+	reply_free(reply);
+	return ERR_OK;
+}
+
+/* A lower value may not be in force yet. */
+static void print_delay(struct admin *admin, const char *name)
+{
+	bool is_grace = strcmp(name, "keep-destroyed") == 0;
+	bool is_audit = strcmp(name, "audit-size") == 0 || strcmp(name, "audit-retention") == 0;
+	Craton__Reply *reply = NULL;
+	admin->needs_current = false;
+	if (!(is_grace || is_audit) || cluster_facts_fetch(admin, &reply, NULL) != ERR_OK)
+		return;
+	const Craton__Status *facts = reply->status;
+	if (is_grace ? facts->grace && facts->grace->next_period_at_ms : facts->audit_hold_seconds)
+		json_put_bool(json_result(), "delayed", true);
+	if (is_grace && facts->grace && facts->grace->next_period_at_ms)
+		printf("The present period runs out first: %s.\n",
+		       status_describe_grace(facts).text);
+	if (is_audit && facts->audit_hold_seconds)
+		printf("The lower value takes effect in %" PRIu64
+		       " h. To apply it now, set it as root on a node.\n",
+		       (facts->audit_hold_seconds + 3599) / 3600);
+	reply_free(reply);
+}
+
+static enum err change_setting(struct admin *admin, const char *name, const char *value,
+                               struct complaint *complaint)
+{
+	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
+	/* protobuf-c's strings are not const; packing only reads them */
+	body.name = (char *)(uintptr_t)name;
+	body.value = (char *)(uintptr_t)value;
+	return admin_mutate(admin, REQUEST_FOR(cluster_set, &body), NULL, complaint);
+}
+
+ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
+{
+	enum err err = change_setting(admin, options->operand, options->value, complaint);
+	json_put_text(json_result(), options->operand, options->value);
+	if (err == ERR_OK)
+		print_delay(admin, options->operand);
+	else if (admin->codes.waiting_act && !admin->tls &&
+	         strcmp(options->operand, "approvals") == 0 && strcmp(options->value, "off") == 0)
+		complain(complaint, err,
+		         "%s. Root needs no votes after a wait, whose end `craton status` shows",
+		         complaint->text);
+	return err;
+}
+
+ADMIN_COMMAND(cluster_end_old_logins_run)(struct admin *admin, const struct options *options,
+                                          struct complaint *complaint)
+{
+	(void)options;
+	json_put_text(json_result(), "old-tickets", "refuse");
+	return change_setting(admin, "old-tickets", "refuse", complaint);
+}
+
+/* The node reads the mechanism's name, because it may know more of them. */
+ADMIN_COMMAND(cluster_choose_run)(struct admin *admin, const struct options *options,
+                                  struct complaint *complaint)
+{
+	char name[128];
+	snprintf(name, sizeof name, "meaning %.80s%s", options->operand,
+	         options->force ? " forced" : "");
+	json_put_text(json_result(), "mechanism", options->operand);
+	json_put_text(json_result(), "node", options->value);
+	return change_setting(admin, name, options->value, complaint);
+}
+
+ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *options,
+                                   struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = admin_mutate(admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, complaint);
+	if (err == ERR_OK && options->json && cluster_facts_fetch(admin, &reply, NULL) == ERR_OK)
+		json_put_unsigned(json_result(), "level", reply->status->level);
+	reply_free(reply);
+	return err;
+}
+
+ADMIN_COMMAND(member_set_run)(struct admin *admin, const struct options *options,
+                              struct complaint *complaint)
+{
+	Craton__MemberSet body = CRATON__MEMBER_SET__INIT;
+	if (!duty_named(options->value, &body.duty))
+		return complain(
+			complaint, ERR_CONFIG,
+			"member set: the duty must be active, standby or draining, not \"%s\"",
+			options->value);
+	body.node = (char *)(uintptr_t)options->operand;
+	json_put_text(json_result(), "name", options->operand);
+	json_put_text(json_result(), "duty", options->value);
+	return admin_mutate(admin, REQUEST_FOR(member_set, &body), NULL, complaint);
+}

@@ -1,0 +1,76 @@
+/* craton key convert: makes a master key one that renames its versions (tools/keys/naming.h), and
+ * leaves its label to the newest. */
+#include "common/base/text/shell_word.h"
+#include "tools/cli/key/master_name.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+static enum err report_result(const char *name, const struct key_versions *versions,
+                              struct complaint *complaint)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < versions->count; i++)
+		count += !versions->list[i].is_renamed;
+	if (count > 1)
+		return complain(complaint, ERR_REFUSED,
+		                "%zu keys still have the label \"%s\", because one is pending or "
+		                "not modifiable; `craton key rotate %s` completes "
+		                "a pending one, and `craton key show` lists them",
+		                count, name, shell_word_quote(name).text);
+	json_put_text(json_result(), "label", name);
+	json_put_unsigned(json_result(), "version", version_find_current(versions)->number);
+	printf("The label \"%s\" now leads to one key, and earlier versions are labelled \"%s "
+	       "(version N)\".\n",
+	       name, name);
+	fflush(stdout);
+	fprintf(stderr, "craton: warning: `craton key unwrap LABEL` and `rewrap` of release 0.3.0 "
+	                "refuse the files of earlier versions; upgrade these hosts, or "
+	                "rewrap their files\n");
+	return ERR_OK;
+}
+
+/* One change, or the result. */
+static enum err convert_step(const struct key_session *session, const char *name,
+                             const struct key_versions *versions, bool *has_ended,
+                             struct complaint *complaint)
+{
+	const struct key_version *bearer = version_find_current(versions),
+				 *superseded = version_find_superseded(versions);
+	if (!versions->count || version_count_rivals(versions, true) > 1)
+		return master_name_explain_missing(session, name, complaint);
+	if (!bearer || !bearer->number || bearer->is_fixed)
+		return complain(complaint, ERR_REFUSED,
+		                "the newest version of \"%s\" is another program's, or cannot be "
+		                "changed; run `craton key rotate %s` first",
+		                name, shell_word_quote(name).text);
+	*has_ended = bearer->marks_renaming && !superseded;
+	if (*has_ended)
+		return report_result(name, versions, complaint);
+	const struct key_version *changed = bearer->marks_renaming ? superseded : bearer;
+	CK_RV rv = bearer->marks_renaming
+	                   ? version_switch_off(KEY_SLOT(session), name, versions, changed)
+	                   : version_mark_renaming(KEY_SLOT(session), changed);
+	return key_explain(
+		rv, complaint,
+		"version %" PRIu32
+		" of \"%s\" cannot be changed, and the same command completes the conversion",
+		changed->number, name);
+}
+
+COMMAND(key_convert_run)(const struct options *options, struct complaint *complaint)
+{
+	struct key_session session;
+	struct name_part name;
+	enum err err = master_name_open(options, options->operand, true, &session, &name,
+	                                complaint);
+	for (bool has_ended = false; err == ERR_OK && !has_ended;) {
+		struct key_versions versions;
+		err = master_name_search(&session, name.data, VERSIONS_OF_MASTER, &versions,
+		                         complaint);
+		if (err == ERR_OK)
+			err = convert_step(&session, name.data, &versions, &has_ended, complaint);
+		free(versions.list);
+	}
+	key_session_close(&session);
+	return err;
+}

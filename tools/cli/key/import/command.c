@@ -1,0 +1,383 @@
+/* craton key import: from a file, or with --from-module from another token. */
+#include "tools/cli/key/import/source_token.h"
+#include "common/pki/key_name.h"
+#include "tools/cli/print.h"
+#include <openssl/x509.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct import_command {
+	const struct options *options;
+	struct import import;
+	struct key_file file, extra; /* FILE and --certificate */
+	struct source_token token;
+	struct key_session session;
+	char label[KEY_LABEL_SIZE_MAX + 1];
+	struct key_id id; /* its size is that of --id */
+};
+
+/* ---- the name */
+
+static enum err parse_name(struct import_command *command, struct complaint *complaint)
+{
+	const struct options *options = command->options;
+	struct placement_request *name = &command->import.name;
+	name->is_label_given = options->label != NULL;
+	name->is_id_given = options->id != NULL;
+	name->label = (struct bytes){ options->label, options->label ? strlen(options->label) : 0 };
+	const char *digits = options->id && strncasecmp(options->id, "0x", 2) == 0 ? options->id + 2
+	                                                                           : options->id;
+	if (digits && (!*digits ||
+	               !OPENSSL_hexstr2buf_ex(command->id.bytes, sizeof command->id.bytes,
+	                                      &command->id.size, digits, ':') ||
+	               !command->id.size))
+		return complain(complaint, ERR_CONFIG,
+		                "--id %s: give 1 to %d bytes as pairs of hex digits, such as 01",
+		                options->id, KEY_ID_SIZE_MAX);
+	name->id = (struct bytes){ command->id.bytes, command->id.size };
+	return options->label ? key_label_check(options->label, complaint) : ERR_OK;
+}
+
+/* The key's name in a PKCS #12 file, or else the file's name without its extension. */
+static enum err choose_label(struct import_command *command, struct complaint *complaint)
+{
+	const struct key_file *file = &command->file;
+	const char *slash = strrchr(file->path, '/'), *base = slash ? slash + 1 : file->path,
+		   *dot = strrchr(base, '.');
+	bool is_pipe = strcmp(file->path, "-") == 0 ||
+	               strncmp(file->path, "/dev/fd/", strlen("/dev/fd/")) == 0 ||
+	               strcmp(file->path, "/dev/stdin") == 0;
+	if (*file->alias)
+		snprintf(command->label, sizeof command->label, "%s", file->alias);
+	else if (is_pipe && command->import.name.has_key)
+		return complain(complaint, ERR_CONFIG,
+		                "a key from a pipe has no name; give one with --label");
+	else
+		snprintf(command->label, sizeof command->label, "%.*s",
+		         (int)(dot && dot > base ? (size_t)(dot - base) : strlen(base)), base);
+	command->import.name.label = (struct bytes){ command->label, strlen(command->label) };
+	if (key_label_check(command->label, NULL) != ERR_OK)
+		return complain(complaint, ERR_CONFIG,
+		                "%s: \"%s\" cannot be a label; give one with --label", file->path,
+		                command->label);
+	return ERR_OK;
+}
+
+static void choose_id(struct import_command *command)
+{
+	struct import *import = &command->import;
+	if (import->name.is_id_given || !import->public_key.count)
+		return;
+	key_parts_choose_id(&import->public_key, command->id.bytes);
+	import->name.id = (struct bytes){ command->id.bytes, KEY_DEFAULT_ID_SIZE };
+}
+
+/* ---- the sources */
+
+static enum err report_misfit(const struct key_file *file, struct complaint *complaint)
+{
+	X509 *leaf = chain_find_leaf(file);
+	return complain(complaint, ERR_CONFIG,
+	                "%s: the certificate of %s is for another key; give the key's own "
+	                "certificate, or none",
+	                file->path,
+	                import_format_subject(leaf ? leaf : file->certificates[0]).text);
+}
+
+static enum err select_chain(struct import_command *command, const struct key_file *file,
+                             struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	chain_select(&import->public_key, file, &command->extra, &import->chain);
+	if (!command->extra.path)
+		return ERR_OK;
+	if (!command->extra.certificate_count)
+		return complain(complaint, ERR_CONFIG,
+		                "%s: holds no certificate; --certificate names the file with the "
+		                "key's certificate",
+		                command->extra.path);
+	return chain_fits_file(&import->chain, &command->extra)
+	               ? ERR_OK
+	               : report_misfit(&command->extra, complaint);
+}
+
+/* The steps that need the public key. */
+static enum err complete_file(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	import->mark = key_parts_mark(&import->public_key);
+	enum err err = select_chain(command, &command->file, complaint);
+	if (err == ERR_OK && command->file.certificate_count && !import->chain.count)
+		err = report_misfit(&command->file, complaint);
+	if (err == ERR_OK && !import->name.is_label_given)
+		err = choose_label(command, complaint);
+	choose_id(command);
+	return err;
+}
+
+static enum err prepare_key(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	struct key_file *file = &command->file;
+	import->name.has_key = true;
+	if (!file->key)
+		return key_parts_describe_value(&file->value, &import->key, &import->secrets,
+		                                complaint);
+	enum err err = key_parts_describe_private(file->key, file->path, &import->key,
+	                                          &import->secrets, complaint);
+	if (err == ERR_OK)
+		err = key_parts_describe_public(file->key, file->path, &import->public_key,
+		                                complaint);
+	return err == ERR_OK ? complete_file(command, complaint) : err;
+}
+
+static enum err prepare_certificate(struct import_command *command, struct complaint *complaint)
+{
+	const struct key_file *file = &command->file;
+	X509 *leaf = chain_find_leaf(file);
+	if (key_file_has_key(&command->extra))
+		return complain(complaint, ERR_CONFIG,
+		                "%s: holds no private key, but %s does; exchange the two files",
+		                file->path, command->extra.path);
+	if (!leaf)
+		return complain(complaint, ERR_CONFIG,
+		                "%s: holds certificates of several keys, and no private key; keep "
+		                "one key's chain in it",
+		                file->path);
+	enum err err = key_parts_describe_certificate(leaf, file->path, &command->import.public_key,
+	                                              complaint);
+	return err == ERR_OK ? complete_file(command, complaint) : err;
+}
+
+/* The slot computes a secret key's check value, and the public key where this host's OpenSSL lacks
+ * the algorithm. */
+static enum err fetch_public_part(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	struct attribute_list trial = { 0 };
+	CK_OBJECT_HANDLE key = 0;
+	enum err err = import_explain_key(import, import_try_key(import, &command->session, &key),
+	                                  complaint);
+	if (err == ERR_OK)
+		err = key_explain(neighbours_read_object(&command->session, key, &trial), complaint,
+		                  "%s: the imported key cannot be read", import->source);
+	import->mark = neighbours_mark_key(&trial);
+	if (err == ERR_OK && command->file.value.set &&
+	    key_parts_describe_object(&trial, import->source, &import->public_key, NULL) != ERR_OK)
+		err = complain(complaint, ERR_REFUSED,
+		               "%s: neither the slot nor this host's OpenSSL can compute the "
+		               "public key of this %s key; run the command on "
+		               "a host with OpenSSL 3.5 or later, such as Debian 13",
+		               import->source, command->file.value.set->name);
+	attribute_list_finish(&trial);
+	return err == ERR_OK && command->file.value.set ? complete_file(command, complaint) : err;
+}
+
+/* Its default id is that of a first version, as with `craton key create`. */
+static enum err prepare_secret(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	import->name.has_key = true;
+	if (!import->name.is_id_given)
+		import->name.id = (struct bytes){
+			memcpy(command->id.bytes, version_id_create(1).bytes, VERSION_ID_SIZE),
+			VERSION_ID_SIZE
+		};
+	enum err err = import->name.is_label_given ? ERR_OK : choose_label(command, complaint);
+	return err == ERR_OK ? import_read_secret(import, command->options, complaint) : err;
+}
+
+/* A moved key keeps its label and id, by which its applications find it. */
+static enum err prepare_move(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	struct source_token *token = &command->token;
+	import->name.has_key = true;
+	enum err err = source_token_open(command->options, token, complaint);
+	if (err == ERR_OK)
+		err = source_token_export(token, import->source, &command->session, import,
+		                          complaint);
+	if (err != ERR_OK)
+		return err;
+	if (!import->name.is_label_given)
+		import->name.label = attribute_list_bytes(&token->key, CKA_LABEL);
+	if (!import->name.label.size)
+		return complain(complaint, ERR_CONFIG, "%s has no label; give one with --label",
+		                import->source);
+	if (!import->name.is_id_given)
+		import->name.id = attribute_list_bytes(&token->key, CKA_ID);
+	if (!import->name.id.size)
+		choose_id(command);
+	import->name.is_label_given = true;
+	import->name.is_id_given = import->name.id.size > 0;
+	return select_chain(command, &token->certificates, complaint);
+}
+
+/* ---- the result */
+
+static void print_sentences(FILE *out, const char *prefix, const json_t *list)
+{
+	fflush(stdout);
+	for (size_t i = 0; i < json_array_size(list); i++)
+		fprintf(out, "%s%s\n", prefix, json_string_value(json_array_get(list, i)));
+}
+
+static void print_json(const struct import_command *command, const char *label)
+{
+	const struct import *import = &command->import;
+	json_t *result = json_object();
+	char *uri = key_name_format_uri(command->session.slot_label, import->label.data,
+	                                import->label.size, import->id.data, import->id.size,
+	                                KEY_CLASS_ANY);
+	json_put_unsigned(result, "slot", command->session.slot);
+	json_put_text(result, "label", label);
+	json_put(result, "id", json_from_bytes(import->id.data, import->id.size));
+	json_put(result, "uri", uri ? json_from_text(uri) : NULL);
+	json_t *objects = json_put(result, "objects", json_array());
+	for (const struct import_step *step = import->steps;
+	     step < import->steps + import->step_count; step++) {
+		json_t *object = json_append(objects, json_object());
+		json_put_text(object, "object", step->object);
+		json_put_text(object, "outcome", step->outcome);
+		if (step->certificate)
+			json_put_text(object, "subject",
+			              import_format_subject(step->certificate).text);
+	}
+	json_put(result, "changes", json_incref(import->changes));
+	json_put(result, "notes", json_incref(import->notes));
+	json_print(result);
+	free(uri);
+}
+
+static void print_text(const struct import_command *command, const char *label)
+{
+	const struct import *import = &command->import;
+	printf("the key \"%s\" is in slot %lu%s", label, command->session.slot,
+	       import->id.size ? ", id " : "");
+	for (size_t i = 0; i < import->id.size; i++)
+		printf("%02x", ((const uint8_t *)import->id.data)[i]);
+	printf("\n");
+	for (const struct import_step *step = import->steps;
+	     step < import->steps + import->step_count; step++) {
+		if (step->certificate)
+			printf("  %-11s  %-8s  %s\n", step->object, step->outcome,
+			       import_format_subject(step->certificate).text);
+		else
+			printf("  %-11s  %s\n", step->object, step->outcome);
+	}
+	print_sentences(stdout, "", import->changes);
+}
+
+static void note_left_out(struct import *import, const struct key_file *file)
+{
+	for (size_t i = 0; i < file->other_count && i < KEY_FILE_OTHERS_MAX; i++)
+		import_say(import->notes, "%s: left out: %s", file->path, file->others[i]);
+	if (file->other_count > KEY_FILE_OTHERS_MAX)
+		import_say(import->notes, "%s: left out: %zu more parts", file->path,
+		           file->other_count - KEY_FILE_OTHERS_MAX);
+}
+
+static void print_result(struct import_command *command)
+{
+	struct import *import = &command->import;
+	char label[KEY_NAME_SIZE_MAX + 1];
+	struct key_id id = { .size = import->id.size == VERSION_ID_SIZE ? VERSION_ID_SIZE : 0 };
+	if (id.size)
+		memcpy(id.bytes, import->id.data, id.size);
+	const char *text = (const char *)import->label.data;
+	snprintf(label, sizeof label, "%.*s",
+	         (int)version_label_measure_name(text, import->label.size, &id), text);
+	if (key_file_has_key(&command->extra) &&
+	    !(command->extra.key && command->file.key &&
+	      EVP_PKEY_eq(command->extra.key, command->file.key) == 1))
+		key_file_note(&command->extra, "a private key");
+	note_left_out(import, &command->file);
+	note_left_out(import, &command->extra);
+	if (import->chain.left_out)
+		import_say(import->notes,
+		           "certificates that are not in the key's chain were left out: %zu",
+		           import->chain.left_out);
+	(command->options->json ? print_json : print_text)(command, label);
+}
+
+/* ---- the command */
+
+static enum err prepare_files(struct import_command *command, struct complaint *complaint)
+{
+	const struct options *options = command->options;
+	enum err err = options->from_module ? ERR_OK : key_file_read(&command->file, complaint);
+	if (err == ERR_OK && options->certificate)
+		err = key_file_read(&command->extra, complaint);
+	if (err == ERR_OK && !options->from_module)
+		err = key_file_has_key(&command->file) ? prepare_key(command, complaint)
+		                                       : prepare_certificate(command, complaint);
+	return err;
+}
+
+/* A file is checked before the PIN is asked for. The view is made current last, since the other
+ * token's PIN may take long. */
+static enum err run_import(struct import_command *command, struct complaint *complaint)
+{
+	const struct options *options = command->options;
+	enum err err = options->type ? prepare_secret(command, complaint)
+	                             : prepare_files(command, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = key_session_open(options, NULL, &command->session, complaint);
+	if (err == ERR_OK && options->from_module)
+		err = prepare_move(command, complaint);
+	if (err == ERR_OK && (command->file.value.set || options->type))
+		err = fetch_public_part(command, complaint);
+	if (err == ERR_OK)
+		err = key_session_require_current(&command->session, complaint);
+	if (err == ERR_OK &&
+	    attribute_list_ulong(&command->import.key, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY)
+		err = import_place_version(&command->import, &command->session, &command->id,
+		                           complaint);
+	if (err == ERR_OK)
+		err = import_store(&command->import, &command->session, complaint);
+	if (err == ERR_OK)
+		print_result(command);
+	else
+		print_sentences(stderr, "craton: ", command->import.changes);
+	print_sentences(stderr, "craton: ", command->import.notes);
+	key_session_close(&command->session);
+	return err;
+}
+
+COMMAND(key_import_run)(const struct options *options, struct complaint *complaint)
+{
+	struct import_command command = {
+		.options = options,
+		.import = { .source = options->operand,
+		            .is_extractable = options->extractable,
+		            .may_go_back = options->force },
+		.file = { .path = options->operand,
+		          .passphrase_file = options->passphrase_file,
+		          .wanted_alias = options->label },
+		.extra = { .path = options->certificate,
+		           .passphrase_file = options->passphrase_file,
+		           .wanted_alias = options->label },
+	};
+	enum err err = parse_name(&command, complaint);
+	if (err == ERR_OK && (options->type ? options->certificate || options->from_module
+	                                    : options->format || options->mechanisms))
+		err = complain(complaint, ERR_CONFIG,
+		               "the file of an AES or HMAC key, and no other source, takes --type, "
+		               "and with it --format and --mechanisms");
+	if (err == ERR_OK && !options->from_module &&
+	    (options->from_token || options->from_pin_file))
+		err = complain(complaint, ERR_CONFIG,
+		               "--from-token and --from-pin-file need --from-module FILE, the "
+		               "other token's PKCS#11 module");
+	if (err != ERR_OK)
+		return ERR_USAGE;
+	command.import.changes = json_array();
+	command.import.notes = json_array();
+	err = run_import(&command, complaint);
+	import_finish(&command.import);
+	key_file_finish(&command.file);
+	key_file_finish(&command.extra);
+	source_token_close(&command.token);
+	return err;
+}

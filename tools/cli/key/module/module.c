@@ -1,0 +1,56 @@
+#include "tools/cli/key/module/module.h"
+#include <stdlib.h>
+#include <string.h>
+
+static enum err initialise_library(CK_FUNCTION_LIST *functions,
+                                   const struct module_settings *settings,
+                                   struct complaint *complaint)
+{
+	CK_C_INITIALIZE_ARGS arguments = { .flags = CKF_OS_LOCKING_OK };
+	const char *variable = getenv("CRATON_CONF");
+	char *before = variable ? strdup(variable) : NULL;
+	enum err err = module_settings_export(settings, complaint);
+	if (err == ERR_OK)
+		err = key_explain(functions->C_Initialize(&arguments), complaint,
+		                  "the library cannot start with %s", settings->client.config.file);
+	if (before)
+		setenv("CRATON_CONF", before, 1);
+	else
+		unsetenv("CRATON_CONF");
+	free(before);
+	return err;
+}
+
+/* Another maker's module would get the slot's PIN, and count it as a wrong one. */
+static bool is_our_library(CK_FUNCTION_LIST *functions)
+{
+	CK_INFO info;
+	return functions->C_GetInfo(&info) == CKR_OK &&
+	       memcmp(info.manufacturerID, "Craton", strlen("Craton")) == 0;
+}
+
+enum err key_module_load(const char *given, const struct module_settings *settings,
+                         CK_FUNCTION_LIST **out, const struct craton_functions **craton,
+                         struct complaint *complaint)
+{
+	char beside[PATH_MAX];
+	const char *path = key_module_find(given, beside);
+	CK_FUNCTION_LIST *functions = NULL;
+	enum err err = key_module_open(path, &functions, craton, complaint);
+	if (err != ERR_OK || !functions)
+		return complain(complaint, ERR_CONFIG,
+		                "%s; install " LIBRARY_NAME ", or name it with --module",
+		                complaint->text);
+	err = initialise_library(functions, settings, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (!is_our_library(functions)) {
+		functions->C_Finalize(NULL);
+		return complain(complaint, ERR_CONFIG,
+		                "%s is another maker's module; --module and $CRATON_MODULE "
+		                "name " LIBRARY_NAME,
+		                path);
+	}
+	*out = functions;
+	return ERR_OK;
+}

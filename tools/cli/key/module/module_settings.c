@@ -1,0 +1,350 @@
+#include "tools/cli/key/module/module_settings.h"
+#include "common/base/terminal/advice.h"
+#include "common/base/text/shell_word.h"
+#include "tools/cli/slot/slots.h"
+#include "tools/admin/learned_members.h"
+#include "common/wire/client_config_search.h"
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+/* where `cratond init` and `cratond join` put it */
+#define NODE_SOCKET "unix:/run/craton/%s/socket"
+
+/* ---- settings */
+
+static bool has_admin_certificate(struct admin *client)
+{
+	return client->tls && tls_identity(client->tls)->kind == IDENTITY_ADMIN;
+}
+
+/* Warnings are left to the library. */
+static enum err open_client(const char *file, struct admin *client, struct complaint *complaint)
+{
+	struct config_warnings warnings = { .count = 0 };
+	*client = (struct admin){ .tls = NULL };
+	enum err err = client_config_read(file, &client->config, &warnings, complaint);
+	if (err == ERR_OK)
+		err = client_config_tls(&client->config, &client->tls, complaint);
+	if (err == ERR_OK && has_admin_certificate(client))
+		learned_members_load(client);
+	return err;
+}
+
+static bool open_application(const char *file, struct admin *client)
+{
+	return open_client(file, client, &(struct complaint){ "" }) == ERR_OK &&
+	       !has_admin_certificate(client);
+}
+
+static bool redirect_to_socket(struct client_member *member)
+{
+	struct address address;
+	char *text = NULL;
+	if (member->address.is_unix)
+		return true;
+	if (asprintf(&text, NODE_SOCKET, member->name) < 0)
+		return false;
+	if (address_parse(&address, text, &(struct complaint){ "" }) != ERR_OK ||
+	    access(address.host, W_OK) != 0) {
+		free(text);
+		return false;
+	}
+	free(member->address_text);
+	member->address_text = text;
+	member->address = address;
+	return true;
+}
+
+/* The administrator's members that have a socket on this host, without the certificate. */
+static bool open_sockets(struct admin *admin, struct admin *client)
+{
+	struct client_config *config = &client->config;
+	size_t kept = 0;
+	if (open_client(admin->config.file, client, &(struct complaint){ "" }) != ERR_OK)
+		return false;
+	tls_destroy(client->tls);
+	client->tls = NULL;
+	for (size_t i = 0; i < config->member_count; i++) {
+		if (redirect_to_socket(&config->members[i])) {
+			config->members[kept++] = config->members[i];
+		} else {
+			free(config->members[i].name);
+			free(config->members[i].address_text);
+		}
+	}
+	config->member_count = kept;
+	client->learned_count = 0;
+	client->can_learn = false;
+	return kept > 0;
+}
+
+/* ---- the slot */
+
+static enum err list_slots(struct admin *client, Craton__Reply **out, struct complaint *complaint)
+{
+	return admin_read_retrying(client, REQUEST_FOR(slot_list, NULL), out, complaint);
+}
+
+/* NULL if the file has no [slot]; `id` is then the preset, slot 1. */
+static const char *find_configured_slot(const struct client_config *config, char id[24])
+{
+	snprintf(id, 24, "%" PRId64, config->slot);
+	return config->slot_label                                 ? config->slot_label
+	       : config_find(config->file, "slot", "id", NULL, 0) ? id
+	                                                          : NULL;
+}
+
+static const Craton__SlotInfo *find_configured_in_list(const struct client_config *config,
+                                                       const Craton__SlotListReply *list,
+                                                       bool takes_preset)
+{
+	char id[24];
+	const char *name = find_configured_slot(config, id);
+	return name || takes_preset ? slot_named(list, name ? name : id, NULL) : NULL;
+}
+
+/* The serial tells the slots of different clusters apart. */
+static bool sees_slot(struct admin *client, const struct admin *admin, const Craton__SlotInfo *slot)
+{
+	Craton__Reply *reply = NULL;
+	admin_inherit_haste(client, admin);
+	const Craton__SlotInfo *seen = slots_fetch(client, &reply, &(struct complaint){ "" }) ==
+	                                               ERR_OK
+	                                       ? slot_with_id(reply->slot_list, slot->slot)
+	                                       : NULL;
+	bool is_seen = seen && strcmp(seen->serial, slot->serial) == 0;
+	reply_free(reply);
+	return is_seen;
+}
+
+static const Craton__SlotInfo *find_application_slot(const struct admin *admin,
+                                                     const Craton__SlotListReply *list,
+                                                     bool takes_preset)
+{
+	struct admin application;
+	const Craton__SlotInfo *slot = open_application(NULL, &application)
+	                                       ? find_configured_in_list(&application.config, list,
+	                                                                 takes_preset)
+	                                       : NULL;
+	if (slot && !sees_slot(&application, admin, slot))
+		slot = NULL;
+	admin_close(&application);
+	return slot;
+}
+
+/* A session takes the preset, as the library does: a second slot must not stop a script that
+ * unwraps a key at boot. */
+static const Craton__SlotInfo *choose_slot(struct admin *client, const Craton__SlotListReply *list,
+                                           const char *name, bool takes_preset,
+                                           struct complaint *complaint)
+{
+	char id[24];
+	const Craton__SlotInfo *slot = NULL;
+	if (name || (name = find_configured_slot(&client->config, id))) {
+		slot = slot_named(list, name, complaint);
+		if (!slot && !has_admin_certificate(client))
+			complain(complaint, ERR_NOT_FOUND,
+			         "%s. A client sees only the slots whose access lists admit it",
+			         complaint->text);
+		return slot;
+	}
+	if (list->n_list == 1)
+		return list->list[0];
+	slot = has_admin_certificate(client)
+	               ? find_application_slot(client, list, takes_preset)
+	               : find_configured_in_list(&client->config, list, takes_preset);
+	if (slot)
+		return slot;
+	if (list->n_list)
+		complain(complaint, ERR_CONFIG,
+		         "there are %zu slots, and %s names none; choose one with --slot (`craton "
+		         "slot list`)",
+		         list->n_list, client->config.file);
+	else
+		complain(complaint, ERR_NOT_FOUND,
+		         "there is no slot that the settings in %s can see; an administrator runs "
+		         "`craton slot create` or `craton slot access`",
+		         client->config.file);
+	return NULL;
+}
+
+enum err module_settings_choose_slot(struct admin *admin, const char *slot_name, uint32_t *slot,
+                                     struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = list_slots(admin, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	const Craton__SlotInfo *chosen = choose_slot(admin, reply->slot_list, slot_name, false,
+	                                             complaint);
+	*slot = chosen ? chosen->slot : 0;
+	reply_free(reply);
+	return *slot ? ERR_OK : ERR_NOT_FOUND;
+}
+
+/* ---- a client in place of the administrator */
+
+/* The user's own files count even if $CRATON_CONF names another file, so that the advice below
+ * holds in any shell. */
+static bool open_application_for(const struct admin *admin, const Craton__SlotInfo *slot,
+                                 struct admin *client)
+{
+	struct config_place place;
+	bool is_found = open_application(NULL, client) && sees_slot(client, admin, slot);
+	for (size_t i = 0; !is_found && getenv("CRATON_CONF") && i < CONFIG_PLACES - 1; i++) {
+		admin_close(client);
+		is_found = config_place_look(i, &place, &(struct complaint){ "" }) == ERR_OK &&
+		           !place.is_foreign && open_application(place.path, client) &&
+		           sees_slot(client, admin, slot);
+	}
+	return is_found;
+}
+
+static enum err replace_administrator(struct module_settings *settings,
+                                      const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	struct admin *admin = &settings->client;
+	struct admin client;
+	bool is_found = open_application_for(admin, slot, &client);
+	if (!is_found) {
+		admin_close(&client);
+		is_found = open_sockets(admin, &client) && sees_slot(&client, admin, slot);
+	}
+	if (!is_found) {
+		admin_close(&client);
+		return complain(complaint, ERR_REFUSED,
+		                "an administrator's certificate (%s) cannot use a slot, and no "
+		                "application's craton.conf here reaches slot %" PRIu32
+		                ". Run this as root on a node, or make this user a client once: "
+		                "`craton client add %s --slot %" PRIu32
+		                " --output ~/.config/craton`",
+		                admin->config.file, slot->slot,
+		                shell_word_quote(tls_identity(admin->tls)->name).text, slot->slot);
+	}
+	settings->administrator = *admin;
+	settings->client = client;
+	return ERR_OK;
+}
+
+static enum err find_slot(const char *slot_name, struct module_settings *out,
+                          struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = list_slots(&out->client, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	const Craton__SlotInfo *slot = choose_slot(&out->client, reply->slot_list, slot_name, true,
+	                                           complaint);
+	if (slot)
+		out->slot = slot->slot;
+	err = !slot                                 ? ERR_NOT_FOUND
+	      : has_admin_certificate(&out->client) ? replace_administrator(out, slot, complaint)
+	                                            : ERR_OK;
+	reply_free(reply);
+	return err;
+}
+
+enum err module_settings_find(const struct options *options, const char *slot_name,
+                              struct module_settings *out, struct complaint *complaint)
+{
+	char path[PATH_MAX], id[24];
+	*out = (struct module_settings){ .slot = 0 };
+	enum err err = open_client(admin_conf_find(options->conf, path), &out->client, complaint);
+	if (err != ERR_OK && !out->client.config.file)
+		return complain(complaint, err, "%s. %s", complaint->text, advice_find_settings());
+	if (err != ERR_OK || (!slot_name && !has_admin_certificate(&out->client) &&
+	                      find_configured_slot(&out->client.config, id)))
+		return err;
+	/* The list of a member that is out of date will do if it has the slot: a key that is
+	 * unwrapped at boot must not wait for a silent site. */
+	out->client.is_hasty = true;
+	err = find_slot(slot_name, out, complaint);
+	out->client.is_hasty = out->administrator.is_hasty = false;
+	if (err != ERR_NOT_FOUND && err != ERR_REFUSED)
+		return err;
+	out->client.is_stale = false;
+	return find_slot(slot_name, out, complaint);
+}
+
+void module_settings_close(struct module_settings *settings)
+{
+	admin_close(&settings->client);
+	admin_close(&settings->administrator);
+}
+
+/* ---- the library's file */
+
+static const char *choose_quote(const char *value)
+{
+	return !strchr(value, '"') ? "\"" : !strchr(value, '\'') ? "'" : "";
+}
+
+/* A relative path would be taken from the folder of the new file. */
+static void print_path(FILE *out, const char *key, const char *path)
+{
+	const char *quote = choose_quote(path);
+	fprintf(out, "%s = %s%s%s%s\n", key, quote, *path == '/' ? "" : "/proc/self/cwd/", path,
+	        quote);
+}
+
+static void print_plain_settings(FILE *out, const char *file)
+{
+	const char *section = "";
+	char value[64];
+	for (const struct config_key *key = client_config_keys; key->section; key++) {
+		if (!key->preset || !config_find(file, key->section, key->key, value, sizeof value))
+			continue;
+		if (strcmp(section, key->section) != 0)
+			fprintf(out, "[%s]\n", section = key->section);
+		fprintf(out, "%s = %s\n", key->key, value);
+	}
+}
+
+static void print_settings(FILE *out, const struct module_settings *settings)
+{
+	const struct client_config *config = &settings->client.config;
+	print_plain_settings(out, config->file);
+	fprintf(out, "[slot]\nid = %" PRIu32 "\n", settings->slot);
+	if (settings->client.tls) {
+		fprintf(out, "[tls]\n");
+		print_path(out, "authority", config->authority_file);
+		print_path(out, "certificate", config->certificate_file);
+		print_path(out, "key", config->key_file);
+	}
+	for (const struct client_member *member = config->members;
+	     member < config->members + config->member_count; member++) {
+		const char *quote = choose_quote(member->address_text);
+		fprintf(out, "[member %s]\naddress = %s%s%s\n", member->name, quote,
+		        member->address_text, quote);
+	}
+}
+
+static enum err write_memory_file(const struct module_settings *settings, char path[32],
+                                  struct complaint *complaint)
+{
+	int fd = memfd_create("craton.conf", MFD_CLOEXEC);
+	snprintf(path, 32, "/proc/self/fd/%d", fd);
+	FILE *out = fd < 0 ? NULL : fopen(path, "we");
+	if (out)
+		print_settings(out, settings);
+	if (!out || fclose(out) != 0)
+		return complain(complaint, ERR_IO,
+		                "the settings for the slot cannot be passed through /proc: %s; "
+		                "name the slot under [slot] in an application's craton.conf",
+		                strerror(errno));
+	return ERR_OK;
+}
+
+enum err module_settings_export(const struct module_settings *settings, struct complaint *complaint)
+{
+	char path[32];
+	enum err err = settings->slot ? write_memory_file(settings, path, complaint) : ERR_OK;
+	if (err == ERR_OK &&
+	    setenv("CRATON_CONF", settings->slot ? path : settings->client.config.file, 1) != 0)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	return err;
+}

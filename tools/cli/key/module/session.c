@@ -1,0 +1,202 @@
+#include "tools/cli/key/module/session.h"
+#include "common/base/path.h"
+#include "common/base/secret_text.h"
+#include "tools/cli/slot/slots.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- opening */
+
+static void copy_unpadded(char *out, const unsigned char *padded, size_t size)
+{
+	while (size && padded[size - 1] == ' ')
+		size--;
+	memcpy(out, padded, size);
+	out[size] = '\0';
+}
+
+static enum err open_slot(struct key_session *session, struct complaint *complaint)
+{
+	CK_ULONG count = 1;
+	CK_TOKEN_INFO info;
+	CK_RV rv = session->p11->C_GetSlotList(CK_TRUE, &session->slot, &count);
+	if (rv == CKR_OK)
+		rv = count ? session->p11->C_GetTokenInfo(session->slot, &info)
+		           : CKR_SLOT_ID_INVALID;
+	if (rv == CKR_OK) {
+		copy_unpadded(session->slot_label, info.label, sizeof info.label);
+		copy_unpadded(session->serial, info.serialNumber, sizeof info.serialNumber);
+		rv = session->p11->C_OpenSession(session->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
+		                                 NULL, NULL, &session->handle);
+	}
+	return key_explain(rv, complaint, "the slot cannot be opened with %s",
+	                   session->settings.client.config.file);
+}
+
+/* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's own bytes are
+ * the second attempt. */
+static enum err log_in(const struct key_session *session, const char *file,
+                       struct complaint *complaint)
+{
+	struct secret *raw = NULL;
+	struct path question = path_format("User PIN of slot %lu", session->slot);
+	enum err err = slot_pin_read(&(struct pin_origin){ file, "CRATON_PIN", question.text },
+	                             &raw, complaint);
+	if (err != ERR_OK)
+		return err;
+	struct secret *pin = secret_text_trim(raw);
+	CK_RV rv = pin ? session->p11->C_Login(session->handle, CKU_USER, pin->data, pin->size)
+	               : CKR_HOST_MEMORY;
+	if (rv == CKR_PIN_INCORRECT && secret_text_find_addition(raw))
+		rv = session->p11->C_Login(session->handle, CKU_USER, raw->data, raw->size);
+	err = key_explain(rv, complaint, "the login to slot %lu \"%s\" failed%s", session->slot,
+	                  session->slot_label, secret_name_origin(raw).text);
+	secret_destroy(pin);
+	secret_destroy(raw);
+	return err;
+}
+
+/* The slot for module_settings_find: options->slot, else that of the URI, else NULL. A number is
+ * written to `text`. */
+static const char *name_slot(const struct options *options, const struct key_name *name,
+                             char text[24])
+{
+	if (options->slot || !name)
+		return options->slot;
+	snprintf(text, 24, "%lu", name->slot_id);
+	return name->has_slot_id ? text : name->token.is_set ? name->token.data : NULL;
+}
+
+enum err key_session_open(const struct options *options, const struct key_name *name,
+                          struct key_session *out, struct complaint *complaint)
+{
+	char number[24];
+	*out = (struct key_session){ .p11 = NULL };
+	enum err err = module_settings_find(options, name_slot(options, name, number),
+	                                    &out->settings, complaint);
+	if (err == ERR_OK)
+		err = key_module_load(options->module, &out->settings, &out->p11, &out->craton,
+		                      complaint);
+	if (err == ERR_OK)
+		err = open_slot(out, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (name && !key_name_fits_slot(name, out->slot, out->slot_label, out->serial))
+		return complain(complaint, ERR_CONFIG,
+		                "the URI names another slot than %lu \"%s\" (serial %s); correct "
+		                "it, or choose its slot with --slot",
+		                out->slot, out->slot_label, out->serial);
+	if (options->pin)
+		return key_explain(out->p11->C_Login(out->handle, CKU_USER, options->pin->data,
+		                                     options->pin->size),
+		                   complaint, "the login failed");
+	return log_in(out,
+	              !options->pin_file && name && name->pin_file.is_set ? name->pin_file.data
+	                                                                  : options->pin_file,
+	              complaint);
+}
+
+void key_session_close(struct key_session *session)
+{
+	if (session->p11)
+		session->p11->C_Finalize(NULL);
+	session->p11 = NULL;
+	module_settings_close(&session->settings);
+}
+
+static CK_RV synchronize_session(const struct key_session *session, bool waits)
+{
+	if (!session->craton)
+		fprintf(stderr, "craton: warning: the library cannot tell whether its member is "
+		                "out of date; upgrade libcraton-pkcs11.so\n");
+	return key_slot_synchronize(KEY_SLOT(session), waits);
+}
+
+enum err key_session_require_current(const struct key_session *session, struct complaint *complaint)
+{
+	return key_explain(synchronize_session(session, true), complaint,
+	                   "the present keys of slot %lu cannot be read", session->slot);
+}
+
+void key_session_warn_if_stale(const struct key_session *session)
+{
+	if (synchronize_session(session, false) == CKR_CRATON_NOT_CURRENT)
+		fprintf(stderr, "craton: warning: no member is in contact with a majority, so this "
+		                "may be out of date\n");
+}
+
+enum err key_session_explain_rights(const struct key_session *session, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	/* a request changes only its view of the members */
+	struct admin *client = (struct admin *)(uintptr_t)&session->settings.client;
+	const Craton__SlotInfo *slot = slots_fetch(client, &reply, &(struct complaint){ "" }) ==
+	                                               ERR_OK
+	                                       ? slot_with_id(reply->slot_list, session->slot)
+	                                       : NULL;
+	bool only_signs = slot && slot->own_rights == RIGHTS_SIGN;
+	reply_free(reply);
+	if (!only_signs)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED,
+	                "this client has only the rights `sign` in slot %lu "
+	                "(CKR_KEY_FUNCTION_NOT_PERMITTED); encrypting and decrypting "
+	                "need `use`, which an administrator gives with `craton slot access`",
+	                session->slot);
+}
+
+enum err key_label_check(const char *label, struct complaint *complaint)
+{
+	if (!*label || strlen(label) > KEY_LABEL_SIZE_MAX)
+		return complain(complaint, ERR_CONFIG,
+		                "a key's label has 1 to %d bytes, and this one has %zu",
+		                KEY_LABEL_SIZE_MAX, strlen(label));
+	for (const char *at = label; *at; at++)
+		if ((unsigned char)*at < ' ' || *at == 0x7f)
+			return complain(complaint, ERR_CONFIG,
+			                "the label \"%s\" has a control character; remove it",
+			                label);
+	if (strncasecmp(label, "pkcs11:", strlen("pkcs11:")) == 0)
+		return complain(complaint, ERR_CONFIG,
+		                "the label is a URI; give the new key a plain label, and choose "
+		                "the slot with --slot");
+	return ERR_OK;
+}
+
+/* ---- objects */
+
+/* Leaves the attributes that have a value, each with memory for it. */
+static CK_RV prepare_template(CK_ATTRIBUTE *template, size_t count, size_t *kept)
+{
+	for (size_t i = 0; i < count; i++) {
+		CK_ULONG size = template[i].ulValueLen;
+		if (size == 0 || size == CK_UNAVAILABLE_INFORMATION)
+			continue;
+		if (size > ATTRIBUTE_SIZE_MAX)
+			return CKR_BUFFER_TOO_SMALL;
+		template[*kept] = (CK_ATTRIBUTE){ template[i].type, malloc(size), size };
+		if (!template[(*kept)++].pValue)
+			return CKR_HOST_MEMORY;
+	}
+	return CKR_OK;
+}
+
+CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object,
+                       const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out)
+{
+	CK_ATTRIBUTE template[ATTRIBUTES_MAX];
+	size_t kept = 0;
+	*out = (struct attribute_list){ 0 };
+	for (size_t i = 0; i < count; i++)
+		template[i] = (CK_ATTRIBUTE){ types[i], NULL, 0 };
+	CK_RV rv = key_slot_read(KEY_SLOT(session), object, template, count);
+	if (rv == CKR_OK)
+		rv = prepare_template(template, count, &kept);
+	if (rv == CKR_OK && kept)
+		rv = session->p11->C_GetAttributeValue(session->handle, object, template, kept);
+	if (rv == CKR_OK)
+		rv = attributes_from_template(template, kept, out);
+	for (size_t i = 0; i < kept; i++)
+		free(template[i].pValue);
+	return rv;
+}

@@ -1,0 +1,111 @@
+#include "tools/cli/key/require.h"
+#include "common/status/vitals.h"
+#include <stdio.h>
+#include <string.h>
+
+static const char earlier_release[] = "runs an earlier release, which cannot tell; upgrade it",
+		  lacks_keys[] = "cannot open such keys";
+
+static enum err list_members(struct admin *client, Craton__Reply **out, struct complaint *complaint)
+{
+	enum err err = admin_read_retrying(client, REQUEST_FOR(member_list, NULL), out, complaint);
+	if (client->codes.is_unknown_request || (err == ERR_OK && !(*out)->member_list->n_members))
+		return complain(complaint, ERR_REFUSED,
+		                "--require all: the cluster has no list of its members yet; "
+		                "upgrade all nodes, and run `craton cluster upgrade`");
+	return err;
+}
+
+static bool find_address(struct admin *client, const Craton__Member *listed,
+                         struct client_member *out)
+{
+	const struct client_member *configured = admin_member(client, listed->name, NULL);
+	if (configured)
+		*out = *configured;
+	return configured || (client->tls && client_member_from_list(listed, out));
+}
+
+static const char *judge_health(const Craton__NodeHealth *health, const char *example)
+{
+	if (!health || !health->tells_key_kinds)
+		return earlier_release;
+	if (node_state_parse(health->state) != NODE_SERVING || health->is_suspended)
+		return "is not serving";
+	if (!health->in_contact)
+		return "is not in contact with the majority";
+	for (size_t i = 0; i < health->n_key_kinds; i++)
+		if (strcmp(health->key_kinds[i], example) == 0)
+			return NULL;
+	return health->n_key_kinds ? lacks_keys : "has not reported its token's keys yet";
+}
+
+/* NULL if the member is ready. */
+static const char *judge_member(struct admin *client, const Craton__Member *listed,
+                                const char *example)
+{
+	struct client_member member;
+	if (listed->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+		return "has not finished joining";
+	if (!find_address(client, listed, &member))
+		return "has no address in these settings; add its [member] section and a "
+		       "certificate";
+	struct admin_connection connection;
+	if (admin_connect_unchecked(client, &member, client->config.connect_ms, &connection,
+	                            NULL) != ERR_OK)
+		return connection.has_refused ? "refuses this client" : "does not answer";
+	const Craton__HelloReply *hello = connection.hello->hello;
+	bool is_itself = strcmp(hello->node, listed->name) == 0 &&
+	                 id_equal(&connection.cluster, &client->cluster);
+	const char *reason = is_itself ? judge_health(hello->health, example)
+	                               : "has another node at its address";
+	admin_disconnect(&connection);
+	return reason;
+}
+
+enum err require_all_members(struct admin *client, const char *example, struct complaint *complaint)
+{
+	char reasons[600] = "";
+	Craton__Reply *reply = NULL;
+	enum err err = list_members(client, &reply, complaint);
+	for (size_t i = 0; err == ERR_OK && i < reply->member_list->n_members; i++) {
+		const Craton__Member *member = reply->member_list->members[i];
+		const char *reason = member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED
+		                             ? NULL
+		                             : judge_member(client, member, example);
+		size_t used = strlen(reasons);
+		if (reason)
+			snprintf(reasons + used, sizeof reasons - used, "Member %s %s. ",
+			         member->name, reason);
+	}
+	reply_free(reply);
+	if (*reasons)
+		return complain(
+			complaint, ERR_REFUSED,
+			"--require all: no %s key was made. %s`craton status` has the details",
+			example, reasons);
+	return err;
+}
+
+void require_warn_of_members(struct admin *client, const char *example)
+{
+	char names[400] = "";
+	Craton__Reply *reply = NULL;
+	struct complaint ignored = { "" };
+	enum err err = list_members(client, &reply, &ignored);
+	for (size_t i = 0; err == ERR_OK && i < reply->member_list->n_members; i++) {
+		const Craton__Member *member = reply->member_list->members[i];
+		const char *reason = judge_member(client, member, example);
+		size_t used = strlen(names);
+		if (reason == earlier_release || reason == lacks_keys)
+			snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "",
+			         member->name);
+	}
+	reply_free(reply);
+	fflush(stdout);
+	if (*names)
+		fprintf(stderr,
+		        "craton: these members cannot use the key: %s. It works only while another "
+		        "member serves; docs/post-quantum.md shows how to "
+		        "replace their tokens\n",
+		        names);
+}

@@ -1,0 +1,276 @@
+/* craton spare list | add | passed | remove | admit. */
+#include "common/base/crypto/fingerprint.h"
+#include "common/base/text/armour.h"
+#include "common/base/text/shell_word.h"
+#include "tools/cli/audit/selection.h"
+#include "tools/cli/member/member.h"
+#include "tools/cli/status.h"
+#include "common/messages/bytes.h"
+#include "common/wire/levels.h"
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#define REQUEST_MAX (64u << 10)
+#define DIGITS_MIN 32 /* of the fingerprint: no certificate speaks for a spare token */
+#define LOOK_EVERY_MS 1000
+#define DAY_MS (INT64_C(24) * 60 * 60 * 1000)
+
+static void print_table(const Craton__Status *body)
+{
+	static struct table table;
+	table_init(&table, "NAME LABEL SERIAL SINCE");
+	for (size_t i = 0; i < body->n_spares; i++) {
+		table_add(&table, "%s", body->spares[i]->name);
+		table_add(&table, "%s", body->spares[i]->label);
+		table_add(&table, "%s", body->spares[i]->serial);
+		table_add(&table, "%s", status_format_date(body->spares[i]->enrolled_ms).text);
+	}
+	table_print(&table, stdout);
+}
+
+ADMIN_COMMAND(spare_list_run)(struct admin *admin, const struct options *options,
+                              struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = ERR_OK;
+	if (cluster_facts_fetch(admin, &reply, NULL) != ERR_OK ||
+	    reply->status->level < SPARE_LEVEL)
+		err = complain(complaint, ERR_CLOSED,
+		               "no reachable member supports spare tokens; see `craton status`, "
+		               "and run `craton cluster upgrade` after an upgrade");
+	else if (options->json)
+		json_print(status_spares_to_json(reply->status, clock_wall_ms()));
+	else
+		print_table(reply->status);
+	reply_free(reply);
+	return err;
+}
+
+/* Tells the cluster of a spare token, or has it forget one. */
+static enum err spare_set(struct admin *admin, Craton__SpareToken *token, bool is_removed,
+                          struct complaint *complaint)
+{
+	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
+	body.token = token;
+	body.is_removed = is_removed;
+	json_put_text(json_result(), "name", token->name);
+	if (!is_removed) {
+		json_put_text(json_result(), "label", token->label);
+		json_put_text(json_result(), "serial", token->serial);
+	}
+	return admin_mutate(admin, REQUEST_FOR(spare_set, &body), NULL, complaint);
+}
+
+static enum err set_named(struct admin *admin, const struct options *options, bool is_removed,
+                          struct complaint *complaint)
+{
+	Craton__SpareToken token = CRATON__SPARE_TOKEN__INIT;
+	token.name = wire_text(options->operand);
+	token.label = wire_text(options->label);
+	token.serial = wire_text(options->serial);
+	return spare_set(admin, &token, is_removed, complaint);
+}
+
+ADMIN_COMMAND(spare_add_run)(struct admin *admin, const struct options *options,
+                             struct complaint *complaint)
+{
+	if (options->label && options->serial)
+		return set_named(admin, options, false, complaint);
+	return complain(complaint, ERR_CONFIG,
+	                "spare add: --label TEXT and --serial TEXT are required; `cratond -c FILE "
+	                "domain show` shows them");
+}
+
+/* NULL: today. */
+static enum err parse_day(const char *text, int64_t *day_ms, struct complaint *complaint)
+{
+	enum err err = selection_parse_time("date", text ? text : "today", day_ms, complaint);
+	*day_ms -= *day_ms % DAY_MS;
+	if (err == ERR_OK && (*day_ms <= 0 || *day_ms > clock_wall_ms() + DAY_MS))
+		return complain(complaint, ERR_CONFIG,
+		                "--date %s: must be the day of the check as YYYY-MM-DD, and not in "
+		                "the future",
+		                text);
+	return err;
+}
+
+static enum err record_check(struct admin *admin, const Craton__Status *body,
+                             const struct options *options, struct complaint *complaint)
+{
+	size_t at = 0;
+	if (!body || body->level < SPARE_PASSED_LEVEL)
+		return complain(complaint, ERR_CLOSED,
+		                "no reachable member can record a check; see `craton status`, and "
+		                "run `craton cluster upgrade` after an upgrade");
+	while (at < body->n_spares && strcmp(body->spares[at]->name, options->operand) != 0)
+		at++;
+	if (at == body->n_spares)
+		return complain(complaint, ERR_NOT_FOUND,
+		                "the cluster knows no spare token %s; see craton spare list",
+		                options->operand);
+	Craton__SpareToken token = *body->spares[at];
+	if (!options->serial || strcmp(options->serial, token.serial) != 0)
+		return complain(complaint, ERR_CONFIG,
+		                "spare token %s has serial %s; give the --serial that `cratond -c "
+		                "FILE domain show BACKUP` printed. "
+		                "If they differ, another token was checked",
+		                token.name, token.serial);
+	enum err err = parse_day(options->date, &token.passed_ms, complaint);
+	json_put_signed(json_result(), "passed_ms", token.passed_ms);
+	return err == ERR_OK ? spare_set(admin, &token, false, complaint) : err;
+}
+
+ADMIN_COMMAND(spare_passed_run)(struct admin *admin, const struct options *options,
+                                struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = cluster_facts_fetch(admin, &reply, complaint);
+	if (err != ERR_BUSY)
+		err = record_check(admin, reply ? reply->status : NULL, options, complaint);
+	reply_free(reply);
+	return err;
+}
+
+ADMIN_COMMAND(spare_remove_run)(struct admin *admin, const struct options *options,
+                                struct complaint *complaint)
+{
+	enum err err = set_named(admin, options, true, complaint);
+	if (err == ERR_OK)
+		printf("Spare token %s is no longer registered. The keys in that token stay valid: "
+		       "with it and its PINs every backup can be opened.\n",
+		       options->operand);
+	return err;
+}
+
+/* ---- admit: carries the request of a spare token to a node, and the domain's keys back, wrapped
+ * for that token */
+
+/* Without a PIN the reply describes the spare token. `accept_level`: the lower level that the
+ * operator accepts, or empty. */
+static enum err send_admission(struct admin *admin, const struct buf *text,
+                               const struct secret *pin, const char *accept_level,
+                               Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__SpareAdmit body = CRATON__SPARE_ADMIT__INIT;
+	body.request = (ProtobufCBinaryData){ text->size, text->data };
+	if (pin)
+		body.so_pin = (ProtobufCBinaryData){ pin->size, pin->data };
+	body.accept_level = wire_text(accept_level);
+	return admin_read(admin, REQUEST_FOR(spare_admit, &body), out, complaint);
+}
+
+/* ERR_NOT_YET while the act lacks votes. */
+static enum err check_act(struct admin *admin, uint32_t id, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = admin_read(admin, REQUEST_FOR(approval_list, NULL), &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = complain(complaint, ERR_REFUSED,
+	               "act %" PRIu32 " was withdrawn or has expired; the spare token got no keys",
+	               id);
+	for (size_t i = 0;
+	     reply->body_case == CRATON__REPLY__BODY_APPROVALS && i < reply->approvals->n_acts; i++)
+		if (reply->approvals->acts[i]->id == id)
+			err = reply->approvals->acts[i]->is_approved ? ERR_OK : ERR_NOT_YET;
+	reply_free(reply);
+	return err;
+}
+
+/* The approval is for the transport key, which ends with the other command. So this one waits, and
+ * cannot be repeated later. */
+static enum err await_approval(struct admin *admin, uint32_t id, struct complaint *complaint)
+{
+	enum err err;
+	fprintf(stderr,
+	        "craton: act %" PRIu32
+	        " waits for approval: have approvers run `craton approve %" PRIu32
+	        "`, and leave this command running\n",
+	        id, id);
+	do
+		poll(NULL, 0, LOOK_EVERY_MS);
+	while ((err = check_act(admin, id, complaint)) == ERR_NOT_YET || retry_is_transient(err));
+	return err;
+}
+
+/* Of the node that has replied before, whose token's PIN it is. */
+static enum err take_keys(struct admin *admin, const struct options *options,
+                          const struct buf *text, const Craton__SpareAdmitReply *met,
+                          struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	struct secret *pin = NULL;
+	admin->only = &admin->config.members[admin->member];
+	const char *classical_peer = admin->is_classical ? "this host" : NULL;
+	struct sponsor_token token = { admin->only->name, met->token_label, met->token_level,
+		                       met->token->name,  met->lower_level, classical_peer,
+		                       met->token_serial, met->node_folder, false };
+	enum err err = sponsor_token_prepare(admin, options, &token, &pin, complaint);
+	for (bool is_due = err == ERR_OK; is_due;
+	     is_due = sponsor_token_replace_pin(admin, &token, &pin, &err, complaint))
+		err = send_admission(admin, text, pin, met->lower_level, &reply, complaint);
+	while (err == ERR_REFUSED && admin->codes.waiting_act) {
+		if ((err = await_approval(admin, admin->codes.waiting_act, complaint)) == ERR_OK)
+			err = send_admission(admin, text, pin, met->lower_level, &reply, complaint);
+	}
+	if (err == ERR_OK &&
+	    (fwrite(reply->spare_admit->answer.data, 1, reply->spare_admit->answer.len, stdout) !=
+	             reply->spare_admit->answer.len ||
+	     fflush(stdout) != 0))
+		err = complain(complaint, ERR_IO, "stdout can't be written");
+	reply_free(reply);
+	secret_destroy(pin);
+	admin->only = NULL;
+	return err;
+}
+
+/* The keys are given by then, so that nothing here is an error of the command. */
+static void note_spare(struct admin *admin, Craton__SpareToken *spare)
+{
+	struct complaint why = { "" };
+	enum err err = armour_await_enrolled()
+	                       ? spare_set(admin, spare, false, &why)
+	                       : complain(&why, ERR_CLOSED, "the enrolment was not confirmed");
+	if (err == ERR_OK)
+		fprintf(stderr, "The cluster knows spare token %s from now on.\n", spare->name);
+	else
+		fprintf(stderr,
+		        "The cluster does not know of spare token %s (%s). If it is enrolled, run: "
+		        "craton spare add %s --label %s --serial %s\n",
+		        spare->name, why.text, spare->name, shell_word_quote(spare->label).text,
+		        shell_word_quote(spare->serial).text);
+}
+
+static enum err admit(struct admin *admin, const struct options *options, const struct buf *text,
+                      struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = send_admission(admin, text, NULL, "", &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	Craton__SpareAdmitReply *met = reply->spare_admit;
+	err = fingerprint_confirm(options->fingerprint, DIGITS_MIN, met->token->name,
+	                          met->transport_key.data, met->transport_key.len, complaint);
+	if (err == ERR_OK)
+		err = take_keys(admin, options, text, met, complaint);
+	if (err == ERR_OK)
+		note_spare(admin, met->token);
+	reply_free(reply);
+	return err;
+}
+
+ADMIN_COMMAND(spare_admit_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
+{
+	struct buf text;
+	if (options->through && !(admin->only = admin_member(admin, options->through, complaint)))
+		return ERR_NOT_FOUND;
+	buf_init(&text, REQUEST_MAX);
+	enum err err = armour_read(&text, complaint);
+	if (err == ERR_OK)
+		err = admit(admin, options, &text, complaint);
+	buf_finish(&text);
+	return err;
+}

@@ -1,0 +1,93 @@
+/* Parses the command line of `craton`, and runs the command that it names. */
+#include "tools/cli/program.h"
+#include <glob.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define NODE_SOCKETS "/run/craton/*/socket" /* where `cratond init` and `cratond join` put them */
+
+static const struct program program = {
+	.name = "craton",
+	.version = CRATON_VERSION,
+	.synopsis = "COMMAND [OPTION]...",
+	.settings_option = "conf",
+	.commands = commands,
+	.options = command_options,
+	.option_texts = command_option_texts,
+	.groups = command_groups,
+	.choices = command_choices,
+};
+
+COMMAND(completion_run)(const struct options *options, struct complaint *complaint)
+{
+	(void)complaint;
+	return command_print_completion(&program, options->operand);
+}
+
+static int run_on_socket(const struct options *options, const char *socket,
+                         const struct command *command)
+{
+	struct complaint complaint = { "out of memory" };
+	struct options local = *options;
+	char conf[32], *path = realpath(socket, NULL);
+	if (!path || strchr(path, '\n')) {
+		free(path);
+		complain(&complaint, ERR_CONFIG,
+		         "%s is not there, or this user may not reach it; name the socket of "
+		         "[listen] unix in cratond.conf",
+		         socket);
+		return command_failed(&complaint);
+	}
+	int fd = memfd_create("craton.conf", MFD_CLOEXEC);
+	bool is_written = fd >= 0 &&
+	                  dprintf(fd,
+	                          "[member local]\naddress = \"unix:%s\"\n[members]\nlearn = no\n",
+	                          path) > 0;
+	snprintf(conf, sizeof conf, "/proc/self/fd/%d", fd);
+	local.conf = conf;
+	int status = is_written ? command->run(&local) : command_failed(&complaint);
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	return status;
+}
+
+/* The settings lead to a node's socket: --socket, the settings that --conf or the environment name,
+ * or the socket of this host's only node. */
+static int run_on_node(const struct options *options, const struct command *command)
+{
+	glob_t found = { 0 };
+	const char *socket = options->socket;
+	bool has_settings = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
+	if (!socket && !has_settings && glob(NODE_SOCKETS, 0, NULL, &found) == 0 &&
+	    found.gl_pathc == 1)
+		socket = found.gl_pathv[0];
+	int status = socket ? run_on_socket(options, socket, command) : command->run(options);
+	globfree(&found);
+	return status;
+}
+
+int command_main(int argc, char **argv)
+{
+	struct options options = { 0 };
+	struct command_line line;
+	signal(SIGPIPE, SIG_IGN);
+	if (!command_parse(&program, argc, argv, stderr, &options, &line))
+		return COMMAND_USAGE;
+	if (command_answer(&program, &line))
+		return COMMAND_OK;
+	options.operand = line.operands[0];
+	options.value = line.operands[1];
+	options.operands = line.operands;
+	options.operand_count = (size_t)(line.words + line.word_count - line.operands);
+	admin_conf_set_authority(options.authority);
+	json_result_begin(options.json);
+	int status = command_takes(line.command, "socket") ? run_on_node(&options, line.command)
+	                                                   : line.command->run(&options);
+	if (status != COMMAND_OK)
+		json_result_drop();
+	return json_result_print() ? status : COMMAND_FAILED;
+}

@@ -1,0 +1,165 @@
+/* craton slot access | set | remove | unlock | logout. */
+#include "common/base/terminal/prompt.h"
+#include "common/base/text/quantity.h"
+#include "tools/cli/slot/slots.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum err slot_run_action(struct admin *admin, const struct options *options, slot_action *act,
+                         struct complaint *complaint)
+{
+	Craton__Reply *list = NULL;
+	enum err err = slots_fetch(admin, &list, complaint);
+	if (err != ERR_OK)
+		return err;
+	const Craton__SlotInfo *slot = slot_named(list->slot_list, options->operand, complaint);
+	if (slot) {
+		json_put_unsigned(json_result(), "slot", slot->slot);
+		json_put_text(json_result(), "label", slot->label);
+	}
+	err = slot ? act(admin, options, slot, complaint) : ERR_NOT_FOUND;
+	reply_free(list);
+	return err;
+}
+
+static enum err set_access(struct admin *admin, const struct options *options,
+                           const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	Craton__SlotAccess body = CRATON__SLOT_ACCESS__INIT;
+	struct who who;
+	enum err err = who_parse(options->allow, &who, complaint);
+	body.slot = slot->slot;
+	body.allowed = who.names;
+	body.n_allowed = who.count;
+	if (err == ERR_OK)
+		err = who_require_level(admin, &who, complaint);
+	if (err == ERR_OK)
+		err = admin_mutate(admin, REQUEST_FOR(slot_access, &body), NULL, complaint);
+	if (err == ERR_OK)
+		slot_put_result(admin, slot->slot);
+	free(who.copy);
+	return err;
+}
+
+ADMIN_COMMAND(slot_access_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
+{
+	if (!options->allow)
+		return complain(complaint, ERR_CONFIG,
+		                "slot access: --allow is missing; use --allow "
+		                "client:NAME,user:NAME or --allow everyone");
+	return slot_run_action(admin, options, set_access, complaint);
+}
+
+/* "none" is 0. */
+static bool parse_limit(const char *text, enum quantity_kind kind, uint64_t *out)
+{
+	*out = 0;
+	return quantity_parse(kind, text, out) ? *out > 0 : strcmp(text, "none") == 0;
+}
+
+enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
+                           struct complaint *complaint)
+{
+	const char *login = options->require_login;
+	if (options->max_objects &&
+	    !parse_limit(options->max_objects, QUANTITY_COUNT, &out->objects_max))
+		return complain(complaint, ERR_CONFIG,
+		                "--max-objects: write a number from 1 to 2^50, or none");
+	if (options->max_bytes && !parse_limit(options->max_bytes, QUANTITY_SIZE, &out->bytes_max))
+		return complain(complaint, ERR_CONFIG,
+		                "--max-bytes: write a size from 1 to 2^50 bytes, such as 50000, "
+		                "64KiB, 10MiB or 1GiB, or none");
+	if (login && strcmp(login, "yes") != 0 && strcmp(login, "no") != 0)
+		return complain(complaint, ERR_CONFIG, "--require-login: write yes or no");
+	out->sets_objects_max = options->max_objects != NULL;
+	out->sets_bytes_max = options->max_bytes != NULL;
+	out->sets_requires_login = login != NULL;
+	out->requires_login = login && strcmp(login, "yes") == 0;
+	return ERR_OK;
+}
+
+bool slot_sets_limits(const Craton__SlotSet *limits)
+{
+	return limits->sets_objects_max || limits->sets_bytes_max || limits->sets_requires_login;
+}
+
+static enum err set_limits(struct admin *admin, const struct options *options,
+                           const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	Craton__SlotSet body = CRATON__SLOT_SET__INIT;
+	enum err err = slot_parse_limits(options, &body, complaint);
+	if (err == ERR_OK && !slot_sets_limits(&body))
+		return complain(complaint, ERR_CONFIG,
+		                "slot set: nothing to set; use --max-objects, --max-bytes or "
+		                "--require-login");
+	body.slot = slot->slot;
+	if (err == ERR_OK &&
+	    (err = admin_mutate(admin, REQUEST_FOR(slot_set, &body), NULL, complaint)) == ERR_OK)
+		slot_put_result(admin, slot->slot);
+	return err;
+}
+
+ADMIN_COMMAND(slot_set_run)(struct admin *admin, const struct options *options,
+                            struct complaint *complaint)
+{
+	return slot_run_action(admin, options, set_limits, complaint);
+}
+
+static enum err remove_slot(struct admin *admin, const struct options *options,
+                            const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	Craton__SlotRemove body = CRATON__SLOT_REMOVE__INIT;
+	char question[256], period[QUANTITY_TEXT_SIZE], outlook[96] = " permanently";
+	if (slot->keep_destroyed_ms)
+		snprintf(outlook, sizeof outlook, "; `craton slot undelete` can undo this for %s",
+		         quantity_format(QUANTITY_DURATION, slot->keep_destroyed_ms, period));
+	snprintf(question, sizeof question,
+	         "Slot %" PRIu32
+	         " \"%s\" and all keys in it will be destroyed%s. Remove it? (yes/no)",
+	         slot->slot, slot->label, outlook);
+	enum err err = options->yes ? ERR_OK : prompt_yes(question, complaint);
+	body.slot = slot->slot;
+	json_put_text(json_result(), "serial", slot->serial);
+	json_put_unsigned(json_result(), "keep_destroyed_ms", slot->keep_destroyed_ms);
+	return err == ERR_OK ? admin_mutate(admin, REQUEST_FOR(slot_remove, &body), NULL, complaint)
+	                     : err;
+}
+
+ADMIN_COMMAND(slot_remove_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
+{
+	return slot_run_action(admin, options, remove_slot, complaint);
+}
+
+static enum err unlock(struct admin *admin, const struct options *options,
+                       const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	Craton__SlotUnlock body = CRATON__SLOT_UNLOCK__INIT;
+	(void)options;
+	body.slot = slot->slot;
+	return admin_mutate(admin, REQUEST_FOR(slot_unlock, &body), NULL, complaint);
+}
+
+ADMIN_COMMAND(slot_unlock_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
+{
+	return slot_run_action(admin, options, unlock, complaint);
+}
+
+static enum err end_logins(struct admin *admin, const struct options *options,
+                           const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
+	(void)options;
+	body.slot = slot->slot;
+	return admin_mutate(admin, REQUEST_FOR(slot_logout, &body), NULL, complaint);
+}
+
+ADMIN_COMMAND(slot_logout_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
+{
+	return slot_run_action(admin, options, end_logins, complaint);
+}

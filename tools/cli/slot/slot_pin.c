@@ -1,0 +1,222 @@
+/* craton slot pin. */
+#include "common/base/terminal/prompt.h"
+#include "common/base/secret_text.h"
+#include "tools/cli/slot/slots.h"
+#include "common/cryptoki/cryptoki.h"
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PIN_SIZE_MIN 4
+#define PIN_SIZE_MAX 255
+#define RAW_SIZE_MAX 4096 /* bytes of a file, with an editor's additions */
+#define USER CRATON__ROLE__ROLE_USER
+#define SO CRATON__ROLE__ROLE_SO
+
+static const char *name_role(Craton__Role role)
+{
+	return role == SO ? "SO" : "user";
+}
+
+/* ---- reading */
+
+bool slot_pin_is_typed(const struct pin_origin *origin)
+{
+	return !origin->file && !getenv(origin->variable);
+}
+
+static void report_addition(const struct pin_origin *origin)
+{
+	struct secret *raw = NULL;
+	const char *addition = secret_load(origin->file, origin->variable, NULL, 1, RAW_SIZE_MAX,
+	                                   &raw, NULL) == ERR_OK
+	                               ? secret_text_find_addition(raw)
+	                               : NULL;
+	if (addition)
+		fprintf(stderr, "craton: note: %s has %s; the PIN is the text alone\n",
+		        origin->file ? origin->file : origin->variable, addition);
+	secret_destroy(raw);
+}
+
+enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out,
+                           struct complaint *complaint)
+{
+	if (slot_pin_is_typed(origin))
+		return prompt_new_secret(origin->question, PIN_SIZE_MIN, PIN_SIZE_MAX, out,
+		                         complaint);
+	enum err err = secret_text_load(origin->file, origin->variable, NULL, PIN_SIZE_MIN,
+	                                PIN_SIZE_MAX, out, complaint);
+	if (err != ERR_OK)
+		return err;
+	report_addition(origin);
+	const char *source = origin->file ? origin->file : origin->variable;
+	if (memchr((*out)->data, '\r', (*out)->size) || memchr((*out)->data, '\n', (*out)->size))
+		fprintf(stderr,
+		        "craton: warning: %s has several lines, and all are part of the PIN\n",
+		        source);
+	else if (isblank((*out)->data[0]) || isblank((*out)->data[(*out)->size - 1]))
+		fprintf(stderr,
+		        "craton: warning: %s begins or ends with a blank, which is part of the "
+		        "PIN\n",
+		        source);
+	return ERR_OK;
+}
+
+enum err slot_pin_read(const struct pin_origin *origin, struct secret **out,
+                       struct complaint *complaint)
+{
+	if (slot_pin_is_typed(origin))
+		return prompt_secret(origin->question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
+	return secret_load(origin->file, origin->variable, NULL, PIN_SIZE_MIN, RAW_SIZE_MAX, out,
+	                   complaint);
+}
+
+/* ---- the request */
+
+struct pin_change {
+	const Craton__SlotInfo *slot;
+	Craton__Role role, shown_role;
+	const struct secret *pin, *new_pin; /* new_pin NULL: nothing is changed */
+	uint64_t rv;                        /* the reply's return value */
+	bool has_ended_logins;
+};
+
+static enum err explain_refusal(const struct pin_change *change, struct complaint *complaint)
+{
+	uint32_t slot = change->slot->slot;
+	const char *role = name_role(change->shown_role);
+	if (change->rv == CKR_PIN_INCORRECT)
+		return complain(complaint, ERR_REFUSED,
+		                "slot %" PRIu32 ": the %s PIN is wrong (CKR_PIN_INCORRECT)%s%s",
+		                slot, role, secret_name_origin(change->pin).text,
+		                change->shown_role == USER && change->new_pin
+		                        ? "; with the SO PIN, --reset sets a new one"
+		                        : "");
+	if (change->rv == CKR_PIN_LOCKED)
+		return complain(complaint, ERR_REFUSED,
+		                "slot %" PRIu32 ": the %s PIN is locked after too many wrong PINs "
+		                "(CKR_PIN_LOCKED); wait, or run `craton slot unlock %" PRIu32 "`",
+		                slot, role, slot);
+	if (change->rv == CKR_USER_PIN_NOT_INITIALIZED)
+		return complain(complaint, ERR_REFUSED,
+		                "slot %" PRIu32 " has no user PIN; `craton slot pin %" PRIu32
+		                " --reset` sets one with the SO PIN",
+		                slot, slot);
+	return ERR_REFUSED;
+}
+
+static enum err send_change(struct admin *admin, struct pin_change *change,
+                            struct complaint *complaint)
+{
+	Craton__SlotPin body = CRATON__SLOT_PIN__INIT;
+	Craton__Request *request = REQUEST_FOR(slot_pin, &body);
+	Craton__Reply *reply = NULL;
+	body.role = change->role;
+	body.shown_role = change->shown_role;
+	body.pin = (ProtobufCBinaryData){ change->pin->size, change->pin->data };
+	if (change->new_pin)
+		body.new_pin = (ProtobufCBinaryData){ change->new_pin->size,
+			                              change->new_pin->data };
+	request->slot = change->slot->slot;
+	enum err err = admin_mutate_retrying(admin, request, &reply, complaint);
+	change->rv = admin->codes.rv;
+	change->has_ended_logins = err == ERR_OK && reply->slot_pin->has_ended_logins;
+	reply_free(reply);
+	return err == ERR_REFUSED ? explain_refusal(change, complaint) : err;
+}
+
+/* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's bytes come
+ * first. */
+static enum err send_both_forms(struct admin *admin, struct pin_change *change,
+                                struct complaint *complaint)
+{
+	const struct secret *raw = change->pin;
+	enum err err = send_change(admin, change, complaint);
+	if (change->rv != CKR_PIN_INCORRECT || !secret_text_find_addition(raw))
+		return err;
+	struct secret *trimmed = secret_text_trim(raw);
+	change->pin = trimmed;
+	if (trimmed)
+		err = send_change(admin, change, complaint);
+	change->pin = raw;
+	secret_destroy(trimmed);
+	return err;
+}
+
+enum err slot_pin_verify(struct admin *admin, const Craton__SlotInfo *slot, Craton__Role role,
+                         const struct secret *pin, struct complaint *complaint)
+{
+	return send_change(
+		admin,
+		&(struct pin_change){ .slot = slot, .role = role, .shown_role = role, .pin = pin },
+		complaint);
+}
+
+/* ---- the command */
+
+static void print_result(const struct pin_change *change)
+{
+	const Craton__SlotInfo *slot = change->slot;
+	json_put_text(json_result(), "role", change->role == SO ? "so" : "user");
+	json_put_bool(json_result(), "logins_ended", change->has_ended_logins);
+	printf("slot %" PRIu32 " \"%s\" has a new %s PIN\n", slot->slot, slot->label,
+	       name_role(change->role));
+	if (change->has_ended_logins)
+		printf("Logins have ended: applications must log in again.\n");
+	else
+		printf("Applications stay logged in, and need the new PIN for their next login. "
+		       "`craton slot logout %" PRIu32 "` ends all logins.\n",
+		       slot->slot);
+}
+
+static enum err change_pin(struct admin *admin, const struct options *options,
+                           const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	const struct pin_origin user = { options->pin_file, "CRATON_PIN",
+		                         "Current PIN of the user" };
+	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN",
+		                       "Current PIN of the security officer" };
+	const struct pin_origin next = { options->new_pin_file, "CRATON_NEW_PIN",
+		                         options->so ? "New PIN of the security officer"
+		                                     : "New PIN of the user" };
+	struct pin_change change = { .slot = slot,
+		                     .role = options->so ? SO : USER,
+		                     .shown_role = options->so || options->reset ? SO : USER };
+	struct secret *pin = NULL, *new_pin = NULL;
+	enum err err = slot_pin_read(change.shown_role == SO ? &so : &user, &pin, complaint);
+	if (err == ERR_OK)
+		err = slot_pin_read_new(&next, &new_pin, complaint);
+	change.pin = pin;
+	change.new_pin = new_pin;
+	if (err == ERR_OK)
+		err = send_both_forms(admin, &change, complaint);
+	if (err == ERR_OK)
+		print_result(&change);
+	secret_destroy(new_pin);
+	secret_destroy(pin);
+	return err;
+}
+
+static const char *find_misuse(const struct options *options)
+{
+	bool shows_so_pin = options->so || options->reset;
+	if (options->so && options->reset)
+		return "--so and --reset exclude each other; --so changes the SO PIN, --reset sets "
+		       "a new user PIN";
+	if (shows_so_pin && options->pin_file)
+		return "--pin-file is not used with --so or --reset; give the SO PIN with "
+		       "--so-pin-file, and the new PIN with --new-pin-file";
+	if (!shows_so_pin && options->so_pin_file)
+		return "--so-pin-file needs --so, to change the SO PIN, or --reset, to set a new "
+		       "user PIN";
+	return NULL;
+}
+
+ADMIN_COMMAND(slot_pin_run)(struct admin *admin, const struct options *options,
+                            struct complaint *complaint)
+{
+	const char *misuse = find_misuse(options);
+	return misuse ? complain(complaint, ERR_CONFIG, "slot pin: %s", misuse)
+	              : slot_run_action(admin, options, change_pin, complaint);
+}

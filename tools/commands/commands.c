@@ -1,0 +1,317 @@
+/* The commands of `cratond`. */
+#include "common/base/log/log.h"
+#include "common/base/path.h"
+#include "tools/commands/command_audit.h"
+#include "tools/commands/commands_private.h"
+#include "node/daemon/node_id.h"
+#include <stdlib.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+static int run_check(const struct node_config *config)
+{
+	struct complaint complaint = { "" };
+	enum err err = token_pin_review(config, &complaint);
+	if (err == ERR_OK)
+		printf("%s: settings are in order\n", config->file);
+	return exit_report(err == ERR_OK ? ERR_OK : ERR_CONFIG, &complaint);
+}
+
+/* A later start may take over from a process in the background, and takes over from one that there
+ * is. */
+static int run_node(const struct options *options)
+{
+	const struct node_config *config = options->config;
+	struct complaint complaint = { "" };
+	if (options->is_check)
+		return run_check(config);
+	enum err err = node_id_require(config, &complaint);
+	if (err == ERR_OK && options->is_background)
+		err = takeover_offer(config, &complaint);
+	if (err != ERR_OK)
+		return exit_report(err, &complaint);
+	log_to_stderr((enum log_level)config->log_level);
+	if (!options->is_background)
+		takeover_take(config);
+	return daemon_run(config, NULL);
+}
+
+static int run_setup(const struct options *options, setup_enrol *enrol)
+{
+	char *file = NULL;
+	int status = setup_run(&options->setup, options->so_pin, options->domain.level, enrol,
+	                       &file);
+	if (file)
+		command_audit_log(options->line.words, options->line.word_count, file, getuid(),
+		                  status);
+	free(file);
+	return status;
+}
+
+static int run_init(const struct options *options)
+{
+	return run_setup(options, NULL);
+}
+
+static int run_join(const struct options *options)
+{
+	struct node_config *config = options->config;
+	if (!config)
+		return run_setup(options, join_run);
+	int status = join_run(config, options->so_pin, options->domain.level);
+	if (status == EX_OK)
+		fprintf(stderr,
+		        "%s %s, as process %ld in the background, which logs to %s/cratond.log. "
+		        "Start its service now: it takes over from that "
+		        "process.\n",
+		        config->name, config->is_witness ? "runs" : "serves",
+		        (long)takeover_find(config), config->state_folder);
+	return status;
+}
+
+static int enrol_spare(const struct options *options, struct node_config *config,
+                       enum domain_level level, const CK_TOKEN_INFO *enrolled)
+{
+	struct domain_options domain = options->domain;
+	domain.level = level;
+	return enrolled ? domain_pair_register(config->name, enrolled, &domain)
+	                : domain_pair_run(config, &domain);
+}
+
+/* It has taken the place of `craton spare create`, and so has that program's exit statuses. */
+static int run_create_spare(const struct options *options)
+{
+	struct setup_options setup = options->setup;
+	struct path folder = path_parent(options->domain.from);
+	setup.authority = folder.text;
+	if (!setup.name || !setup.dir || !setup.spare_domain || !options->domain.from)
+		return EX_USAGE;
+	return setup_run_spare(&setup, options->so_pin, options->domain.level, enrol_spare,
+	                       options) == EX_OK
+	               ? EXIT_SUCCESS
+	               : EXIT_FAILURE;
+}
+
+static int run_domain(const struct options *options)
+{
+	return domain_command(options->config, options->line.words[1], &options->domain);
+}
+
+static int run_completion(const struct options *options)
+{
+	enum err err = command_print_completion(&cratond_program, options->line.operands[0]);
+	return err == ERR_OK ? EX_OK : err == ERR_USAGE ? EX_USAGE : EX_IOERR;
+}
+
+#define ROW(field, name, value, summary) \
+	{ name, value, offsetof(struct options, field), summary, false }
+#define LIST(field, name, value, summary) \
+	{ name, value, offsetof(struct options, field), summary, true }
+
+static const struct option option_rows[] = {
+	ROW(config_file, "config", "FILE", "the node's cratond.conf; also -c or --conf"),
+	ROW(is_check, "check", NULL, "check the settings and exit"),
+	ROW(setup.name, "name", "NAME", "the node's name; default: the host's"),
+	ROW(restore.address, "address", "HOST[:PORT]", "where other hosts reach this node"),
+	ROW(setup.module, "module", "FILE",
+	    "the token's PKCS#11 module; default: choose from a list"),
+	ROW(setup.token, "token", "LABEL",
+	    "the token's label; or a pkcs11: URI; default: choose from a list"),
+	ROW(setup.is_softhsm, "softhsm", NULL,
+	    "create a SoftHSM token with random PINs; for evaluation"),
+	ROW(setup.is_witness, "witness", NULL,
+	    "join without a token; the node only votes and stores the log"),
+	ROW(setup.pin_file, "pin-file", "FILE",
+	    "read the token's user PIN from this file; default: $CRATON_TOKEN_PIN, then ask"),
+	ROW(so_pin_file, "so-pin-file", "FILE",
+	    "read the token's SO PIN from this file; default: $CRATON_TOKEN_SO_PIN, then ask"),
+	ROW(level, "level", "trusted|user",
+	    "the protection level of the domain keys; user needs no SO PIN, but holders of the "
+	    "user PIN can read keys"),
+	LIST(setup.environment, "environment", "NAME=VALUE",
+	     "a variable for the module; may be repeated"),
+	ROW(setup.init_arguments, "init-arguments", "TEXT",
+	    "a text for the module's C_Initialize; NSS needs one"),
+	LIST(setup.settings, "set", "KEY=VALUE",
+	     "a setting of [token] in cratond.conf; may be repeated; wrap_mechanism is found "
+	     "without it"),
+	LIST(setup.allow, "allow", "FILE",
+	     "let the service use this device, or write to this folder; may be repeated"),
+	ROW(setup.listen, "listen", "HOST[:PORT]", "the address to listen on; default: all"),
+	ROW(setup.port, "port", "PORT",
+	    "the port for other nodes; default: that of --address, or 7410"),
+	ROW(setup.client_port, "client-port", "PORT",
+	    "the port for applications and craton; default: 7400"),
+	ROW(setup.http_port, "http-port", "PORT",
+	    "the loopback port of the status page; or off; default: 9740"),
+	ROW(setup.dir, "dir", "DIR",
+	    "keep all of the node in DIR/NAME, and run it as you, without a service"),
+	ROW(setup.authority, "authority", "DIR",
+	    "the authority's folder; default: $CRATON_AUTHORITY, then ~/craton-authority"),
+	ROW(setup.admin, "admin", "NAME",
+	    "the name in the administrator's certificate; default: your user name"),
+	ROW(setup.authority_file, "authority-file", "FILE",
+	    "the authorities of a company's PKI; without --certificate, a signing request is "
+	    "written"),
+	ROW(setup.certificate, "certificate", "FILE", "the node's certificate from that PKI"),
+	ROW(setup.key, "key", "FILE",
+	    "the key of that certificate; default: that of the signing request"),
+	ROW(setup.admin_certificate, "admin-certificate", "FILE",
+	    "an administrator's certificate from that PKI"),
+	ROW(setup.admin_key, "admin-key", "FILE",
+	    "the key of the administrator's certificate; default: that of the signing request"),
+	ROW(setup.passphrase_file, "passphrase-file", "FILE",
+	    "read the passphrase of a key or PKCS#12, or the PIN of the authority's token, from "
+	    "this file; default: ask"),
+	ROW(setup.keep_destroyed, "keep-destroyed", "PERIOD",
+	    "how long destroyed keys can be undeleted; such as 7d, or off; default: ask, and off "
+	    "without a terminal"),
+	ROW(setup.is_settings_only, "settings-only", NULL,
+	    "write the node's files for a restore; create no domain and no cluster"),
+	ROW(setup.is_again, "again", NULL,
+	    "move this host's node aside: it was set up by the wrong command, or stopped before "
+	    "its removal"),
+	ROW(domain.from, "from", "FILE",
+	    "the settings of a token that this host reaches too, and that has the domain keys"),
+	ROW(domain.from_pin_file, "from-pin-file", "FILE",
+	    "with --from, read that token's user PIN from this file"),
+	ROW(domain.from_so_pin_file, "from-so-pin-file", "FILE",
+	    "with --from, read that token's SO PIN from this file"),
+	ROW(domain.fingerprint, "fingerprint", "TEXT",
+	    "the fingerprint of the other token's transport key"),
+	ROW(domain.accept_level, "accept-level", "user|adopted",
+	    "admit a token with this lower protection level"),
+	ROW(domain.is_waiting, "wait", NULL,
+	    "wait for craton member admit without a limit; for a stdin that is /dev/null"),
+	ROW(domain.is_json, "json", NULL, "print JSON; other text goes to stderr"),
+	ROW(domain.report, "report", "FILE",
+	    "write the token's answers to this file, without secrets"),
+	ROW(restore.is_copy, "copy", NULL, "restore as a separate cluster; for a rehearsal"),
+	ROW(restore.ends_logins, "end-logins", NULL, "end the logins of all applications"),
+	ROW(restore.is_yes, "yes", NULL, "do not ask for confirmation"),
+	ROW(line.wants_help, "help", NULL, "show the help for this command"),
+	ROW(new_pin_file, "new-pin-file", "FILE",
+	    "read the token's new user PIN from this file; mode 0600; default: ask twice"),
+	/* For processes that start this one: `domain enroll --from`, the node that admits a token,
+	 * init, join and `craton spare create`. */
+	ROW(setup.spare_domain, "domain", "ID", NULL),
+	ROW(setup.spare_serial, "recorded-serial", "TEXT", NULL),
+	ROW(domain.through, "through", "NODE", NULL),
+	ROW(domain.is_paired, "paired", NULL, NULL),
+	ROW(so_pin_fd, "so-pin-fd", "N", NULL),
+	ROW(pin_fd, "pin-fd", "N", NULL),
+	ROW(is_background, "background", NULL, NULL),
+	{ NULL, NULL, 0, NULL, false },
+};
+
+#define SETUP \
+	"name address module token softhsm pin-file so-pin-file level environment init-arguments " \
+	"set allow listen port client-port http-port dir " \
+	"authority-file certificate key passphrase-file"
+#define REPEATABLE \
+	"Asks on the terminal for what is missing. If the command is interrupted, run it again " \
+	"to continue."
+#define SO_PIN "so-pin-file so-pin-fd"
+
+static const struct command command_rows[] = {
+	{ "", NULL, "config check background", "run the node of -c FILE", NULL, false, run_node },
+	{ "init", NULL,
+	  SETUP " again authority admin admin-certificate admin-key keep-destroyed settings-only",
+	  "set up the first node of a new cluster",
+	  "Writes /etc/craton/NAME and the authority's folder, creates the domain keys in the "
+	  "token, and starts the service.\n" REPEATABLE,
+	  false, run_init },
+	{ "join", NULL, SETUP " config so-pin-fd again witness",
+	  "set up a further node; it waits for `craton member add`",
+	  "Writes /etc/craton/NAME, shows a code for `craton member add`, and starts the service "
+	  "when the node is a member.\n" REPEATABLE "\n"
+	  "With -c FILE it uses those settings, starts no service, and takes only --so-pin-file "
+	  "and --level.",
+	  false, run_join },
+	{ "found", NULL, "config yes",
+	  "let [founder] found a new cluster, although the token has served in an earlier one",
+	  NULL, false, found_run },
+	{ "pin", NULL, "config new-pin-file",
+	  "change the token's user PIN, in the token and in its file",
+	  "Stop the node first. If the token has the new PIN already, only the file changes, and "
+	  "the node may run.",
+	  false, token_pin_run },
+	{ "recover", NULL, "config address end-logins yes",
+	  "continue with this node alone, after the majority of the nodes is lost for good", NULL,
+	  false, recover_run },
+	{ "restore", "BACKUP", "config address copy end-logins yes",
+	  "rebuild a cluster from a backup, on this node alone, after all nodes are lost", NULL,
+	  false, restore_run },
+	{ "domain check", NULL, "config report pin-fd " SO_PIN,
+	  "test whether the token meets the requirements of a member", NULL, false, run_domain },
+	{ "domain create", NULL, "config level pin-fd " SO_PIN,
+	  "create the domain keys in the token of the first node", NULL, false, run_domain },
+	{ "domain adopt", NULL, "config pin-fd",
+	  "check and use domain keys that were made with the vendor's tool", NULL, false,
+	  run_domain },
+	{ "domain enroll", NULL,
+	  "config level from from-pin-file from-so-pin-file accept-level wait paired "
+	  "pin-fd " SO_PIN,
+	  "import the domain keys into this node's token, or into a spare one", NULL, false,
+	  run_domain },
+	{ "domain admit", NULL, "config fingerprint accept-level no-json pin-file pin-fd " SO_PIN,
+	  "export the domain keys to a token that runs domain enroll", NULL, false, run_domain },
+	{ "domain renew", NULL, "config level pin-fd " SO_PIN,
+	  "repair or complete domain keys that an older version made", NULL, false, run_domain },
+	{ "domain show", "[BACKUP]", "config pin-fd",
+	  "show which domain the token is in, and whether it opens a backup", NULL, false,
+	  run_domain },
+	{ "certificate request", NULL, "config", "make a new key, and print its signing request",
+	  "For a node whose certificate has expired or is revoked. Otherwise use `craton "
+	  "certificate renew`.",
+	  false, tls_request_run },
+	{ "certificate install", "FILE", "config passphrase-file",
+	  "adopt the certificate for that request", NULL, false, tls_install_run },
+	{ "reload", "PID", "config",
+	  "make the node with this process id load its TLS files, and report the result", NULL,
+	  false, tls_reload_run },
+	{ "create-spare", NULL,
+	  "name dir domain module token softhsm level pin-file so-pin-file environment set from "
+	  "from-pin-file from-so-pin-file "
+	  "accept-level through recorded-serial",
+	  "for `craton spare create`", NULL, true, run_create_spare },
+	{ "completion", "SHELL", "no-json", "print the completion script for bash, zsh or fish",
+	  NULL, false, run_completion },
+	{ NULL, NULL, NULL, NULL, NULL, false, NULL },
+};
+
+static const struct command_group groups[] = {
+	{ "domain", "check a token, and manage its domain keys" },
+	{ "certificate", "renew the node's certificate on its host" },
+	{ NULL, NULL },
+};
+
+static const struct command_choice choices[] = {
+	{ "-c", "FILE" },
+	{ "--conf", "FILE" },
+	{ "restore", "FILE" },
+	{ "domain show", "FILE" },
+	{ "certificate install", "FILE" },
+	{ "completion", "bash|zsh|fish" },
+	{ NULL, NULL },
+};
+
+static const char *const getopt_releases[] = {
+	"config check so-pin-file version help", /* 0.1.0 */
+	/* added in 0.2.0 */
+	"from from-so-pin-file fingerprint level accept-level paired so-pin-fd pin-fd background "
+	"yes address copy json",
+	NULL,
+};
+
+const struct program cratond_program = {
+	.name = "cratond",
+	.version = CRATON_VERSION,
+	.synopsis = "init|join [OPTION]...  or  cratond -c FILE [COMMAND] [OPTION]...",
+	.settings_option = "config",
+	.commands = command_rows,
+	.options = option_rows,
+	.groups = groups,
+	.choices = choices,
+	.getopt_releases = getopt_releases,
+};

@@ -1,0 +1,241 @@
+#include "tools/commands/domain/domain_command.h"
+#include "common/base/array.h"
+#include "common/base/terminal/prompt.h"
+#include "common/base/text/format.h"
+#include "common/base/text/shell_word.h"
+#include "tools/commands/backup_check.h"
+#include "node/daemon/daemon.h"
+#include "tools/commands/domain/domain_private.h"
+#include "node/daemon/node_id.h"
+#include "node/config/service_user.h"
+#include "node/node_secrets.h"
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+/* The PIN of a token that lies in a safe is hardly in a file. */
+static enum err take_pin(struct domain_task *task)
+{
+	const struct node_config *config = task->config;
+	struct complaint why, unheeded;
+	char question[256];
+	if (task->options->pin_fd >= 0)
+		return pin_read(task->options->pin_fd, &task->pin, &task->complaint);
+	if (task->options->pin_file)
+		return node_read_token_pin(task->options->pin_file, &task->pin, &task->complaint);
+	enum err err = node_load_token_pin(config, &task->pin, &why);
+	snprintf(question, sizeof question, "PIN of token %s (%.180s)", config->name, config->uri);
+	if (err != ERR_OK && config->is_spare && !config->pin_file &&
+	    prompt_secret(question, 1, 256, &task->pin, &unheeded) == ERR_OK)
+		return ERR_OK;
+	if (err != ERR_OK)
+		task->complaint = why;
+	return err;
+}
+
+static enum err begin(struct domain_task *task, bool is_alone)
+{
+	const struct node_config *config = task->config;
+	enum err err = is_alone && !config->is_spare
+	                       ? state_folder_lock(config->state_folder, &task->folder,
+	                                           &task->complaint)
+	                       : ERR_OK;
+	if (err == ERR_OK)
+		err = take_pin(task);
+	task->token = node_config_token(config, task->pin);
+	task->level = task->options->level;
+	return err;
+}
+
+enum err domain_take_so_pin(struct domain_task *task)
+{
+	return task->level == DOMAIN_TRUSTED ? so_pin_load(task->config, task->options->so_pin,
+	                                                   &task->so_pin, &task->complaint)
+	                                     : ERR_OK;
+}
+
+static void finish(struct domain_task *task)
+{
+	tls_destroy(task->tls);
+	secret_destroy(task->so_pin);
+	secret_destroy(task->cluster_secret);
+	secret_destroy(task->pin);
+	state_folder_unlock(task->folder);
+	if (task->backup >= 0)
+		close(task->backup);
+	if (task->report)
+		fclose(task->report);
+}
+
+static void show_fact(const char *title, const char *field, const char *text)
+{
+	printf("%-8s%s\n", title, text);
+	json_put_text(json_result(), field, text);
+}
+
+/* `lack` NULL: there is none. */
+static void show_safety(const char *lack)
+{
+	show_fact("safety:", "safety",
+	          lack ? path_format("less than level trusted: %s", lack).text
+	               : "as level trusted");
+}
+
+static enum err show_exposure(struct domain_task *task, struct domain *domain)
+{
+	enum err err = domain_search_exposure(domain, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct exposure exposure = domain_exposure(domain);
+	show_safety(exposure_describe(&exposure));
+	if (!exposure_describe(&exposure))
+		return ERR_OK;
+
+	show_fact("risk:", "risk", EXPOSURE_RISK);
+	if (*exposure.by_pair.text)
+		show_fact("remedy:", "remedy",
+		          path_format("cratond -c %s domain renew",
+		                      shell_word_quote(task->config->file).text)
+		                  .text);
+	else
+		show_fact("remedy:", "remedy", "see \"Exposed keys\" in security.md");
+	return ERR_OK;
+}
+
+static enum err show(struct domain_task *task)
+{
+	struct token *token = NULL;
+	struct domain *domain = NULL;
+	enum err err = token_open(&task->token, &token, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+	CK_TOKEN_INFO info = token_info(token);
+	err = domain_open(token, &domain, &task->complaint);
+	if (err == ERR_OK) {
+		show_fact("domain:", "domain", hex_format(domain_id(domain), DOMAIN_ID_SIZE).text);
+		show_fact("token:", "label", TOKEN_TEXT(info.label));
+		show_fact("serial:", "serial", TOKEN_TEXT(info.serialNumber));
+		show_fact("level:", "protection_level", domain_level_name(domain_level(domain)));
+		if (domain_level(domain) == DOMAIN_TRUSTED)
+			err = show_exposure(task, domain);
+		if (err == ERR_OK && task->options->backup)
+			err = domain_check_backup(domain, task->backup, task->options->backup,
+			                          &task->complaint);
+		domain_close(domain);
+	}
+	token_close(token);
+	return err == ERR_OK && task->options->backup ? domain_try_backup(task, &info) : err;
+}
+
+static enum err create(struct domain_task *task)
+{
+	struct complaint why = { "" };
+	enum err err = domain_take_so_pin(task);
+	if (err == ERR_OK)
+		err = domain_create(&task->token, task->so_pin, &task->complaint);
+	if (err == ERR_OK && domain_add_pair(&task->token, task->so_pin, &why) != ERR_OK)
+		fprintf(stderr,
+		        "cratond: unextractable secret keys of more than 64 bytes whose length is "
+		        "no multiple of eight may be refused: %s\n",
+		        why.text);
+	return err == ERR_OK ? show(task) : err;
+}
+
+static enum err renew(struct domain_task *task)
+{
+	static const char *const reports[] = {
+		[PAIR_UNCHANGED] = "the token needed no change",
+		[PAIR_ADDED] = ("the token had no RSA pair, and has made a new one. Do not run "
+		                "this command on a second token that lacks the pair, because "
+		                "two pairs do not open each other's keys. Enrol such tokens from "
+		                "this one; see \"From 0.1.0\" in upgrade.md"),
+		[PAIR_REPAIRED] = "the domain's RSA pair in this token is repaired",
+	};
+	enum pair_change change = PAIR_UNCHANGED;
+	enum err err = domain_take_so_pin(task);
+	if (err == ERR_OK)
+		err = domain_renew(&task->token, task->so_pin, &change, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	fprintf(stderr, "cratond: %s\n", reports[change]);
+	return show(task);
+}
+
+/* The keys are there already: nothing is changed. */
+static enum err adopt(struct domain_task *task)
+{
+	struct complaint lack = { "" };
+	enum err err = domain_adopt(&task->token, &lack, &task->complaint);
+	if (err == ERR_OK)
+		err = show(task);
+	if (err != ERR_OK)
+		return err;
+	show_safety(*lack.text ? lack.text : NULL);
+	return ERR_OK;
+}
+
+static const struct {
+	const char *verb;
+	bool is_alone; /* holds the state folder, so that no cratond runs on it */
+	enum err (*act)(struct domain_task *task);
+} verbs[] = {
+	{ "check", false, domain_check_token },
+	{ "create", true, create },
+	{ "adopt", true, adopt },
+	{ "enroll", true, domain_enroll },
+	{ "admit", false, domain_admit_other },
+	{ "renew", true, renew },
+	{ "show", true, show },
+};
+
+/* A node's files belong to its service's user. */
+static enum err take_place(struct node_config *config, const struct domain_options *options,
+                           struct complaint *complaint)
+{
+	enum err err = config->is_spare ? ERR_OK : node_id_find(config, complaint);
+	return err == ERR_OK && !config->is_spare
+	               ? service_user_become(config, options->so_pin, complaint)
+	               : err;
+}
+
+int domain_command(struct node_config *config, const char *verb,
+                   const struct domain_options *options)
+{
+	struct domain_task task = {
+		.config = config, .options = options, .caller = getuid(), .backup = -1
+	};
+	if (options->from && strcmp(verb, "enroll") == 0)
+		return domain_pair_run(config, options);
+	for (size_t i = 0; i < COUNT(verbs); i++) {
+		if (strcmp(verbs[i].verb, verb) != 0)
+			continue;
+		enum err err = options->backup
+		                       ? backup_open(options->backup, &task.backup, &task.complaint)
+		                       : ERR_OK;
+		/* as the caller, before the command becomes the service's user */
+		if (err == ERR_OK && options->report &&
+		    !(task.report = fopen(options->report, "we")))
+			err = complain(&task.complaint, ERR_IO,
+			               "the report %s can't be written: %s", options->report,
+			               strerror(errno));
+		if (err == ERR_OK)
+			err = take_place(config, options, &task.complaint);
+		if (err == ERR_OK)
+			err = begin(&task, verbs[i].is_alone);
+		if (err == ERR_OK)
+			err = verbs[i].act(&task);
+		finish(&task);
+		/* by the other process */
+		bool is_reported = options->is_paired && err == ERR_CLOSED;
+		return is_reported ? exit_status(err) : exit_report(err, &task.complaint);
+	}
+	fprintf(stderr,
+	        "cratond: domain %s: no such command; there are check, create, adopt, enroll, "
+	        "admit, renew and show\n",
+	        verb);
+	return EX_USAGE;
+}

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
+#include "tools/keys/slot.h"
+#include <dlfcn.h>
+#include <stdlib.h>
+
+#define FIND_STEP 256 /* handles */
+
+/* CK_INTERFACE, which older headers of p11-kit lack. */
+struct module_interface {
+	const char *name;
+	const void *functions;
+	CK_FLAGS flags;
+};
+
+const struct craton_functions *key_slot_find_interface(void *library)
+{
+	CK_RV (*get_interface)(const char *name, CK_VERSION *version, struct module_interface **out,
+	                       CK_FLAGS flags) = NULL;
+	struct module_interface *found = NULL;
+	*(void **)&get_interface = dlsym(library, "C_GetInterface");
+	return get_interface && get_interface(CRATON_INTERFACE_NAME, NULL, &found, 0) == CKR_OK &&
+	                       found
+	               ? found->functions
+	               : NULL;
+}
+
+CK_RV key_slot_synchronize(const struct key_slot *slot, bool waits)
+{
+	return slot->craton ? slot->craton->synchronize(slot->session, waits) : CKR_OK;
+}
+
+CK_RV key_slot_get_backup_state(const struct key_slot *slot, CK_OBJECT_HANDLE object,
+                                CK_ULONG *state)
+{
+	*state = CK_CRATON_BACKUP_UNKNOWN;
+	return slot->craton ? slot->craton->get_backup_state(slot->session, object, state) : CKR_OK;
+}
+
+static CK_RV fetch_handles(const struct key_slot *slot, struct key_handles *out)
+{
+	for (size_t capacity = 0;;) {
+		CK_ULONG found = 0;
+		if (out->count + FIND_STEP > capacity) {
+			capacity = 2 * (out->count + FIND_STEP);
+			CK_OBJECT_HANDLE *list = reallocarray(out->list, capacity, sizeof *list);
+			if (!list)
+				return CKR_HOST_MEMORY;
+			out->list = list;
+		}
+		CK_RV rv = slot->p11->C_FindObjects(slot->session, out->list + out->count,
+		                                    FIND_STEP, &found);
+		if (rv != CKR_OK || !found)
+			return rv;
+		out->count += found;
+	}
+}
+
+CK_RV key_slot_find(const struct key_slot *slot, CK_ATTRIBUTE *template, size_t count,
+                    struct key_handles *out)
+{
+	*out = (struct key_handles){ .list = NULL };
+	CK_RV rv = slot->p11->C_FindObjectsInit(slot->session, template, count);
+	if (rv != CKR_OK)
+		return rv;
+	rv = fetch_handles(slot, out);
+	slot->p11->C_FindObjectsFinal(slot->session);
+	if (rv != CKR_OK) {
+		free(out->list);
+		*out = (struct key_handles){ .list = NULL };
+	}
+	return rv;
+}
+
+CK_RV key_slot_read(const struct key_slot *slot, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template,
+                    size_t count)
+{
+	CK_RV rv = slot->p11->C_GetAttributeValue(slot->session, object, template, count);
+	return rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE ||
+	                       rv == CKR_BUFFER_TOO_SMALL
+	               ? CKR_OK
+	               : rv;
+}
+
+CK_RV key_slot_detect_kmip(const struct key_slot *slot, CK_OBJECT_HANDLE object, bool *is_kmip)
+{
+	CK_ATTRIBUTE record = KEY_ATTRIBUTE_KMIP_SIZE;
+	CK_RV rv = key_slot_read(slot, object, &record, 1);
+	*is_kmip = rv == CKR_OK && record.ulValueLen &&
+	           record.ulValueLen != CK_UNAVAILABLE_INFORMATION;
+	return rv;
+}

@@ -1,0 +1,152 @@
+/* The commands of craton-kmip. Each returns an enum err. */
+#include "common/base/log/log.h"
+#include "common/base/text/json_result.h"
+#include "tools/kmip/kmip_private.h"
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sysexits.h>
+
+#define CREATE_WAIT_MS 20000
+
+enum { STATUS_OK, STATUS_FAILED, STATUS_USAGE }; /* as craton's */
+
+static struct kmip_server server;
+static struct service_settings library;
+static struct complaint failure;
+
+static enum err open_library(const struct options *options)
+{
+	enum err err = kmip_settings_load(options->conf, &server.settings, &failure);
+	return err == ERR_OK ? kmip_settings_open_library(&server.settings, &library, &failure)
+	                     : err;
+}
+
+static int run_serve(const struct options *options)
+{
+	signal(SIGHUP, SIG_IGN); /* the clients' file is reloaded without it */
+	log_to_stderr(LOG_INFO_LINE);
+	log_drop_when_stuck();
+	enum err err = open_library(options);
+	return (int)(err == ERR_OK ? kmip_server_run(&server, &library, &failure) : err);
+}
+
+static bool wait_before_deadline(void *deadline, int ms)
+{
+	poll(NULL, 0, ms);
+	return !deadline_passed(*(deadline_ms *)deadline);
+}
+
+static int run_create(const struct options *options)
+{
+	char id[ID_TEXT_SIZE];
+	deadline_ms deadline = deadline_in(CREATE_WAIT_MS);
+	enum err err = open_library(options);
+	if (err != ERR_OK || (err = service_create(&library, &server.service, &failure)) != ERR_OK)
+		return (int)err;
+	struct service_session *session = service_session_create(
+		server.service, (struct service_peer){ wait_before_deadline, &deadline });
+	err = session ? service_create_key(session, options->operand, id, &failure)
+	              : complain(&failure, ERR_NO_MEMORY, "out of memory");
+	service_session_destroy(session);
+	if (err == ERR_CLOSED)
+		complain(&failure, err,
+		         "the cluster did not confirm the key in time; see `craton doctor`, then "
+		         "repeat the command");
+	if (err != ERR_OK)
+		return (int)err;
+	json_put_text(json_result(), "name", options->operand);
+	json_put_text(json_result(), "unique_id", id);
+	printf("%s\n", id);
+	return ERR_OK;
+}
+
+static int run_init(const struct options *options)
+{
+	return (int)kmip_init(options, &server.settings, &failure);
+}
+
+static int run_address(const struct options *options)
+{
+	char text[ADDRESS_TEXT_SIZE];
+	enum err err = kmip_settings_load(options->conf, &server.settings, &failure);
+	address_text(&server.settings.listen, text);
+	if (err == ERR_OK)
+		printf("%s\n", text);
+	return (int)err;
+}
+
+static const struct option option_rows[] = {
+	{ "conf", "FILE", offsetof(struct options, conf),
+	  .summary = "the settings (-c); default " KMIP_FOLDER "/kmip.conf" },
+	{ "user", "USER", offsetof(struct options, user),
+	  .summary = "the database's user, who gets the client's key" },
+	{ "client", "NAME", offsetof(struct options, client),
+	  .summary = "the name of the client's files; default db. Another name adds a client" },
+	{ "listen", "ADDRESS", offsetof(struct options, listen),
+	  .summary = "the IP address and port; default 127.0.0.1:5696" },
+	{ "name", "HOST", offsetof(struct options, names),
+	  .summary = "a further name or address for the server's certificate; may be repeated",
+	  .is_list = true },
+	{ "keys", "readable|closed", offsetof(struct options, keys),
+	  .summary = "whether clients can fetch new keys; default readable" },
+	{ "json", NULL, offsetof(struct options, json), .summary = "print the result as JSON" },
+	{ .name = NULL },
+};
+
+static const struct command command_rows[] = {
+	{ "", NULL, "conf no-json", "the same as serve", .run = run_serve },
+	{ "serve", NULL, "conf no-json", "serve KMIP until SIGTERM", .run = run_serve },
+	{ "init", NULL, "conf user client listen name keys",
+	  "write the settings and TLS files, and print the database's settings",
+	  "It uses the craton.conf beside the settings, or else that of any application. It asks "
+	  "for the slot's PIN unless $CRATON_PIN is set.\n"
+	  "It can be repeated, and overwrites no key.",
+	  .run = run_init },
+	{ "create", "NAME", "conf", "create an active AES-256 key, and print its Unique Identifier",
+	  .run = run_create },
+	{ "address", NULL, "conf no-json", "print the address for the socket unit", .hidden = true,
+	  .run = run_address },
+	{ .name = NULL },
+};
+
+static const struct program program = {
+	.name = "craton-kmip",
+	.version = CRATON_VERSION,
+	.synopsis = "[COMMAND] [OPTION]...",
+	.settings_option = "conf",
+	.commands = command_rows,
+	.options = option_rows,
+	.groups = (const struct command_group[]){ { .name = NULL } },
+};
+
+static int run_command(const struct command *command, const struct options *options)
+{
+	json_result_begin(options->json);
+	int err = command->run(options);
+	service_destroy(server.service);
+	if (library.craton)
+		library.p11->C_Finalize(NULL);
+	if (err == ERR_OK)
+		return json_result_print() ? STATUS_OK : STATUS_FAILED;
+	json_result_drop();
+	fprintf(stderr, "craton-kmip: %s\n", failure.text);
+	return err == ERR_USAGE                                 ? STATUS_USAGE
+	       : err == ERR_CONFIG && command->run == run_serve ? EX_CONFIG
+	                                                        : STATUS_FAILED;
+}
+
+int main(int argc, char **argv)
+{
+	struct options options = { .conf = NULL };
+	struct command_line line;
+	signal(SIGPIPE, SIG_IGN);
+	setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 });
+	prctl(PR_SET_DUMPABLE, 0); /* a core_pattern with a pipe ignores the limit */
+	log_to_stderr(LOG_WARN_LINE);
+	if (!command_parse(&program, argc, argv, stderr, &options, &line))
+		return STATUS_USAGE;
+	options.conf = options.conf ? options.conf : KMIP_FOLDER "/kmip.conf";
+	options.operand = line.operands ? line.operands[0] : NULL;
+	return command_answer(&program, &line) ? STATUS_OK : run_command(line.command, &options);
+}

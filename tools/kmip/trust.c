@@ -1,0 +1,95 @@
+#include "tools/kmip/kmip_private.h"
+#include <openssl/ssl.h>
+
+#define TLS_1_2_SUITES "ECDHE+AESGCM:ECDHE+CHACHA20"
+
+static enum err refresh_clients_locked(struct trust *trust, struct complaint *complaint)
+{
+	struct file_stamp stamp = file_stamp_take(trust->clients_file);
+	if (trust->clients && file_stamp_equal(&stamp, &trust->stamp))
+		return ERR_OK;
+	pki_certificates_free(trust->clients);
+	trust->stamp = stamp;
+	return pki_certificates_read(trust->clients_file, &trust->clients, complaint);
+}
+
+enum err trust_check_client(struct trust *trust, const X509 *certificate,
+                            struct complaint *complaint)
+{
+	char subject[200];
+	pthread_mutex_lock(&trust->lock);
+	enum err err = refresh_clients_locked(trust, complaint);
+	bool is_listed = pki_certificates_contain(trust->clients, certificate);
+	pthread_mutex_unlock(&trust->lock);
+	bool is_valid = pki_is_valid_now(certificate);
+	if (err != ERR_OK || (is_listed && is_valid))
+		return err;
+	X509_NAME_oneline(X509_get_subject_name(certificate), subject, sizeof subject);
+	if (!is_listed)
+		return complain(complaint, ERR_REFUSED, "the certificate of %s is not in %s",
+		                subject, trust->clients_file);
+	return complain(complaint, ERR_REFUSED,
+	                "the certificate of %s has expired, or is not valid yet", subject);
+}
+
+/* In place of OpenSSL's search for a chain. */
+static int verify_client(X509_STORE_CTX *check, void *trust)
+{
+	struct complaint *refusal = SSL_get_app_data(
+		X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx()));
+	const X509 *certificate = X509_STORE_CTX_get0_cert(check);
+	bool is_accepted = trust_check_client(trust, certificate, refusal) == ERR_OK &&
+	                   pki_key_check(X509_get0_pubkey(certificate), "the client's certificate",
+	                                 refusal) == ERR_OK;
+	X509_STORE_CTX_set_error(check, is_accepted ? X509_V_OK : X509_V_ERR_CERT_REJECTED);
+	return is_accepted;
+}
+
+static bool set_policy(SSL_CTX *context)
+{
+	SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION |
+	                                     SSL_OP_NO_RENEGOTIATION | SSL_OP_CLEANSE_PLAINTEXT);
+	SSL_CTX_set_num_tickets(context, 0);
+	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+	SSL_CTX_set_read_ahead(context, 1);
+	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+	SSL_CTX_set_security_level(context, 2);
+	return SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) &&
+	       SSL_CTX_set_cipher_list(context, TLS_1_2_SUITES) && !tls_set_algorithms(context);
+}
+
+static enum err load_identity(SSL_CTX *context, const struct kmip_settings *settings,
+                              struct complaint *complaint)
+{
+	EVP_PKEY *key = NULL;
+	pki_certificates *chain = NULL;
+	enum err err = pki_key_load(settings->key_file, NULL, &key, complaint);
+	if (err == ERR_OK)
+		err = pki_certificates_read(settings->certificate_file, &chain, complaint);
+	X509 *own = sk_X509_shift(chain);
+	if (err == ERR_OK && !SSL_CTX_use_cert_and_key(context, own, key, chain, 1))
+		err = complain(complaint, ERR_CONFIG,
+		               "%s: the first certificate does not belong to the key %s, or is too "
+		               "weak; name a matching pair in [server]",
+		               settings->certificate_file, settings->key_file);
+	X509_free(own);
+	pki_certificates_free(chain);
+	EVP_PKEY_free(key);
+	return err;
+}
+
+enum err trust_init(struct trust *trust, const struct kmip_settings *settings,
+                    struct complaint *complaint)
+{
+	*trust = (struct trust){ SSL_CTX_new_ex(digest_context(), NULL, TLS_server_method()),
+		                 settings->clients_file, .lock = PTHREAD_MUTEX_INITIALIZER };
+	if (!trust->context || !set_policy(trust->context))
+		return complain(complaint, ERR_CONFIG,
+		                "TLS cannot be set up: OpenSSL's providers lack its algorithms; "
+		                "check openssl.cnf");
+	SSL_CTX_set_cert_verify_callback(trust->context, verify_client, trust);
+	return load_identity(trust->context, settings, complaint) == ERR_OK &&
+	                       refresh_clients_locked(trust, complaint) == ERR_OK
+	               ? ERR_OK
+	               : ERR_CONFIG;
+}

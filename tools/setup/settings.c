@@ -1,0 +1,338 @@
+/* The node's cratond.conf. Once it exists it decides, so that an operator may edit it between two
+ * runs. */
+#include "common/base/file.h"
+#include "node/daemon/node_id.h"
+#include "tools/setup/setup_private.h"
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FIRST_LINE "# Written by cratond init or join. You may edit it; see cratond.conf(5).\n"
+#define SPARE_FIRST_LINE \
+	"# A spare token, written by craton spare create. This file has no secret; see " \
+	"cratond.conf(5).\n"
+#define SETTINGS_SIZE_MAX (1 << 20)
+
+/* ---- variables */
+
+enum err setup_add_variable(struct setup *setup, const char *name, size_t name_size,
+                            const char *value)
+{
+	if (setup->variable_count == VARIABLES_MAX)
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "a module gets at most %d variables; leave some out",
+		                VARIABLES_MAX);
+	struct node_variable *variable = &setup->variables[setup->variable_count++];
+	variable->name = strndup(name, name_size);
+	variable->value = strdup(value);
+	return variable->name && variable->value
+	               ? ERR_OK
+	               : complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
+}
+
+const char *setup_find_variable(const struct setup *setup, const char *name)
+{
+	for (size_t i = 0; i < setup->variable_count; i++)
+		if (strcmp(setup->variables[i].name, name) == 0)
+			return setup->variables[i].value;
+	return NULL;
+}
+
+void setup_clear_variables(struct setup *setup)
+{
+	for (size_t i = 0; i < setup->variable_count; i++) {
+		free(setup->variables[i].name);
+		free(setup->variables[i].value);
+	}
+	setup->variable_count = 0;
+}
+
+/* ---- writing */
+
+static void print_address(struct buf *out, const char *key, struct address address, uint16_t port)
+{
+	char text[ADDRESS_TEXT_SIZE];
+	address.port = port;
+	address_text(&address, text);
+	buf_add_format(out, "%s = %s\n", key, text);
+}
+
+struct path setup_quote(const char *value)
+{
+	const char *quote = !strpbrk(value, " \t#;") ? ""
+	                    : !strchr(value, '"')    ? "\""
+	                    : !strchr(value, '\'')   ? "'"
+	                                             : "";
+	return path_format("%s%s%s", quote, value, quote);
+}
+
+static void print_listeners(struct buf *out, const struct setup *setup)
+{
+	buf_add_format(out, "\n[listen]\nunix = %s\n",
+	               setup->is_system ? setup->socket.text : "socket");
+	print_address(out, "tls", setup->addresses.tls_listen, setup->addresses.tls_listen.port);
+	if (*setup->addresses.peer.host)
+		print_address(out, "advertise", setup->addresses.peer,
+		              setup->addresses.tls_listen.port);
+	if (setup->options->http_port)
+		buf_add_format(out, "\n[http]\nlisten = %s\n", setup->options->http_port);
+}
+
+static void print_token(struct buf *out, const struct setup *setup)
+{
+	buf_add_format(out, "\n[token]\nmodule = %s\nuri = %s\n",
+	               setup_quote(setup->module.text).text, setup_quote(setup->uri).text);
+	setup_print_token_settings(out, setup);
+	if (!setup->has_systemd && !setup->is_spare)
+		buf_add_format(out, "pin_file = token.pin\n");
+	for (size_t i = 0; i < setup->variable_count; i++)
+		buf_add_format(out, "\n[environment %s]\nvalue = %s\n", setup->variables[i].name,
+		               setup->variables[i].value);
+}
+
+/* Under systemd the secrets are root's, and the unit hands them over as credentials. */
+static void print_settings(struct buf *out, const struct setup *setup)
+{
+	const char *name = setup->name;
+	buf_add_format(out, FIRST_LINE "[node]\nname = %s\nstate = %s\n", name,
+	               setup->is_system ? setup->state.text : "state");
+	buf_add_format(out, "%s\n[raft]\n", setup->is_witness ? "witness = yes\n" : "");
+	print_address(out, "listen", setup->addresses.raft_listen,
+	              setup->addresses.raft_listen.port);
+	if (!setup->has_systemd)
+		buf_add_format(out, "secret_file = cluster.secret\n");
+	print_listeners(out, setup);
+	buf_add_format(out,
+	               "\n[tls]\nauthority = authority.pem\ncertificate = node-%s.pem\nkey = "
+	               "node-%s.key\n",
+	               name, name);
+	if (!setup->is_witness)
+		print_token(out, setup);
+	if (!setup->is_init || setup->options->is_settings_only)
+		return;
+	buf_add_format(out, "\n[founder %s]\nid = 1\n", name);
+	print_address(out, "address", setup->addresses.peer, setup->addresses.peer.port);
+}
+
+static void print_spare_settings(struct buf *out, const struct setup *setup)
+{
+	buf_add_format(out, SPARE_FIRST_LINE "[node]\nname = %s\n", setup->name);
+	print_token(out, setup);
+}
+
+/* The caller finishes `text`, also after an error. */
+static enum err format_settings(struct setup *setup, struct buf *text)
+{
+	buf_init(text, SETTINGS_SIZE_MAX);
+	(setup->is_spare ? print_spare_settings : print_settings)(text, setup);
+	return text->failed ? complain(&setup->complaint, ERR_NO_MEMORY, "out of memory") : ERR_OK;
+}
+
+static bool is_same_text(const char *a, const char *b)
+{
+	return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+/* The first value that `parsed` does not have as it was meant, or NULL. Without `parsed`, the first
+ * that is not one line. */
+static const char *find_changed_value(const struct setup *setup, const struct node_config *parsed)
+{
+	const char *meant[3 + VARIABLES_MAX] = { setup->module.text, setup->uri,
+		                                 setup->options->init_arguments };
+	const char *read[3 + VARIABLES_MAX] = { parsed ? parsed->module : NULL,
+		                                parsed ? parsed->uri : NULL,
+		                                parsed ? parsed->init_arguments : NULL };
+	for (size_t i = 0; i < setup->variable_count; i++) {
+		meant[3 + i] = setup->variables[i].value;
+		read[3 + i] = parsed && i < parsed->variable_count ? parsed->variables[i].value
+		                                                   : NULL;
+	}
+	for (size_t i = 0; !setup->is_witness && i < 3 + setup->variable_count; i++)
+		if (meant[i] && (parsed ? !is_same_text(meant[i], read[i])
+		                        : !*meant[i] || strpbrk(meant[i], "\r\n")))
+			return meant[i];
+	return NULL;
+}
+
+enum err setup_refuse_value(struct setup *setup, const char *value)
+{
+	return complain(&setup->complaint, ERR_CONFIG,
+	                "\"%.300s\" cannot be written into cratond.conf; a value must be one line "
+	                "that is not empty, without "
+	                "blanks at its ends or before a semicolon",
+	                value);
+}
+
+/* The file does not exist yet, so no message names it. */
+static enum err parse_settings(struct setup *setup, const struct buf *text, struct node_config *out)
+{
+	if (setup->is_spare)
+		return node_config_parse_token((const char *)text->data, text->size, out,
+		                               &setup->complaint);
+	return node_config_parse("the new settings", (const char *)text->data, text->size, out,
+	                         &setup->complaint);
+}
+
+enum err setup_check_settings(struct setup *setup)
+{
+	struct node_config parsed;
+	struct buf text;
+	const char *changed = find_changed_value(setup, NULL);
+	enum err err = format_settings(setup, &text);
+	if (err == ERR_OK && !changed && (err = parse_settings(setup, &text, &parsed)) == ERR_OK) {
+		changed = find_changed_value(setup, &parsed);
+		node_config_release(&parsed);
+	}
+	buf_finish(&text);
+	return changed ? setup_refuse_value(setup, changed) : err;
+}
+
+enum err setup_write_settings(struct setup *setup)
+{
+	struct buf text;
+	enum err err = format_settings(setup, &text);
+	if (err == ERR_OK)
+		err = setup_rename(setup, setup->file, setup_file(setup, "cratond.conf.old"));
+	if (err == ERR_OK)
+		err = setup_write(setup, setup->file, text.data, text.size, 0644, false);
+	buf_finish(&text);
+	if (err == ERR_OK)
+		err = setup_read_settings(setup);
+	return err == ERR_OK ? setup_adopt_settings(setup) : err;
+}
+
+/* ---- reading */
+
+enum err setup_read_settings(struct setup *setup)
+{
+	struct node_config config;
+	enum err err = (setup->is_spare ? node_config_load_token : node_config_load)(
+		setup->file.text, &config, &setup->complaint);
+	if (err != ERR_OK)
+		return err;
+	if (setup->config.file)
+		node_config_release(&setup->config);
+	setup->config = config;
+	if (strcmp(config.name, setup->name) == 0)
+		return setup->is_spare ? ERR_OK : node_id_find(&setup->config, &setup->complaint);
+	return complain(&setup->complaint, ERR_CONFIG,
+	                "%s belongs to the node %s; nothing was changed. Choose another --name",
+	                setup->file.text, config.name);
+}
+
+static bool has_own_softhsm(const struct setup *setup)
+{
+	const struct node_config *config = &setup->config;
+	for (size_t i = 0; i < config->variable_count; i++)
+		if (strcmp(config->variables[i].value, setup_file(setup, "softhsm2.conf").text) ==
+		    0)
+			return true;
+	return false;
+}
+
+enum err setup_adopt_settings(struct setup *setup)
+{
+	const struct node_config *config = &setup->config;
+	enum err err = ERR_OK;
+	setup->is_witness = config->is_witness;
+	if (setup->is_witness)
+		return ERR_OK;
+	setup->module = path_format("%s", config->module);
+	snprintf(setup->uri, sizeof setup->uri, "%s", config->uri);
+	setup->is_adopted = true;
+	setup->is_softhsm = has_own_softhsm(setup);
+	setup_clear_variables(setup);
+	for (size_t i = 0; err == ERR_OK && i < config->variable_count; i++)
+		err = setup_add_variable(setup, config->variables[i].name,
+		                         strlen(config->variables[i].name),
+		                         config->variables[i].value);
+	return err;
+}
+
+static bool has_variable(const struct node_config *config, const char *pair)
+{
+	for (size_t i = 0; i < config->variable_count; i++)
+		if (strcmp(path_format("%s=%s", config->variables[i].name,
+		                       config->variables[i].value)
+		                   .text,
+		           pair) == 0)
+			return true;
+	return false;
+}
+
+/* A token that was chosen from the list may have its serial number behind the label. */
+static bool has_token(const struct node_config *config, const char *token)
+{
+	char uri[SETUP_URI_SIZE];
+	return setup_format_uri(token, uri) && strncmp(config->uri, uri, strlen(uri)) == 0 &&
+	       strchr(";", config->uri[strlen(uri)]);
+}
+
+const char *setup_compare_settings(const struct setup *setup)
+{
+	const struct setup_options *options = setup->options;
+	const struct node_config *config = &setup->config;
+	if (config->is_witness ? options->is_softhsm || options->module || options->token
+	                       : options->is_witness)
+		return "choice of --witness";
+	if (options->is_softhsm && !has_own_softhsm(setup))
+		return "--softhsm";
+	if (options->module &&
+	    strcmp(module_list_resolve(options->module).text, config->module) != 0)
+		return "--module";
+	if (options->token && !has_token(config, options->token))
+		return "--token";
+	if (options->init_arguments &&
+	    !is_same_text(options->init_arguments, config->init_arguments))
+		return "--init-arguments";
+	for (size_t i = 0; i < options->environment.count; i++)
+		if (!has_variable(config, options->environment.values[i]))
+			return "--environment";
+	for (size_t i = 0; i < options->settings.count; i++)
+		if (!setup_has_token_setting(setup, options->settings.values[i]))
+			return "--set";
+	if (options->is_settings_only && config->founder_count)
+		return "--settings-only";
+	uint16_t page = 0;
+	if (options->http_port && (address_parse_port(options->http_port, &page) ? page : 0) !=
+	                                  (config->listens_http ? config->http_listen.port : 0))
+		return "--http-port";
+	return setup->has_other_addresses ? SETUP_ADDRESS_OPTIONS : NULL;
+}
+
+/* The text ends with a NUL. */
+static bool read_text(const struct setup *setup, struct buf *text)
+{
+	buf_init(text, SETTINGS_SIZE_MAX);
+	enum err err = file_read(setup->file.text, text);
+	buf_add_u8(text, 0);
+	return err == ERR_OK && !text->failed;
+}
+
+bool setup_owns_settings(const struct setup *setup)
+{
+	struct buf text;
+	bool is_owned = read_text(setup, &text) &&
+	                memmem(text.data, text.size, FIRST_LINE, strlen(FIRST_LINE) - 1);
+	buf_finish(&text);
+	return is_owned;
+}
+
+enum err setup_remove_founder(struct setup *setup)
+{
+	struct buf text;
+	enum err err = read_text(setup, &text)
+	                       ? ERR_OK
+	                       : complain(&setup->complaint, ERR_IO, "%s: cannot be read: %s",
+	                                  setup->file.text, strerror(errno));
+	char *section = err == ERR_OK ? strstr((char *)text.data, "\n[founder ") : NULL;
+	if (section) {
+		const char *next = strstr(section + 1, "\n[");
+		memmove(section, next ? next : "\n", strlen(next ? next : "\n") + 1);
+		err = setup_write(setup, setup->file, text.data, strlen((char *)text.data), 0644,
+		                  false);
+	}
+	buf_finish(&text);
+	return err;
+}

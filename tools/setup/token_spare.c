@@ -1,0 +1,165 @@
+/* The token's side of `craton spare create`: a folder with the settings of a spare token, made as a
+ * node's is. No PIN is stored in it. */
+#include "common/base/text/json_result.h"
+#include "node/daemon/daemon.h"
+#include "tools/setup/setup_private.h"
+#include <p11-kit/uri.h>
+#include <stdio.h>
+#include <string.h>
+#include <sysexits.h>
+
+#define NAME_SIZE_MAX 56 /* the limit in the cluster's record (node/admin/spare.c) */
+
+static enum err check_name(struct setup *setup)
+{
+	const char *name = setup->options->name;
+	if (setup_is_name(name) && strlen(name) <= NAME_SIZE_MAX)
+		return ERR_OK;
+	return complain(&setup->complaint, ERR_CONFIG,
+	                "\"%.100s\" is not a valid name for a spare token; use 1 to %d letters, "
+	                "digits, '-', '_' or '.', "
+	                "beginning with neither '-' nor '.'",
+	                name, NAME_SIZE_MAX);
+}
+
+/* Other options replace the settings of an unfinished run, but never those of a token that was
+ * enrolled. */
+static enum err examine_folder(struct setup *setup)
+{
+	setup->is_resumed = path_exists(setup_marker(setup, setup->command));
+	enum err err = setup->is_resumed ? setup_begin(setup) : ERR_OK;
+	if (err == ERR_OK && path_exists(setup->file))
+		err = setup_read_settings(setup);
+	if (err != ERR_OK)
+		return err;
+	if (setup->config.state_folder || path_exists(setup_marker(setup, "init")) ||
+	    path_exists(setup_marker(setup, "join")))
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "%s belongs to a node; choose another name or --dir",
+		                setup->folder.text);
+	const char *option = setup->config.file && !setup->is_resumed
+	                             ? setup_compare_settings(setup)
+	                             : NULL;
+	if (option)
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "%s is set up already, with another %s; nothing was changed. Edit "
+		                "%s, or choose another name",
+		                setup->name, option, setup->file.text);
+	return ERR_OK;
+}
+
+/* The authority refuses to sign with a token that has domain keys. */
+static enum err check_authority_token(struct setup *setup)
+{
+	char text[AUTHORITY_URI_SIZE];
+	struct path file = path_format("%s/authority.key", setup->options->authority);
+	P11KitUri *uri = !setup->is_softhsm && authority_read_uri(file.text, text)
+	                         ? p11_kit_uri_new()
+	                         : NULL;
+	bool is_same = uri && p11_kit_uri_parse(text, P11_KIT_URI_FOR_ANY, uri) == P11_KIT_URI_OK &&
+	               p11_kit_uri_match_token_info(uri, &setup->report.token) == 1;
+	p11_kit_uri_free(uri);
+	return is_same ? complain(&setup->complaint, ERR_CONFIG,
+	                          "token %s fits the URI in %s, and the authority's token may not "
+	                          "hold domain keys; name another "
+	                          "with --token",
+	                          setup_describe_token(setup).text, file.text)
+	               : ERR_OK;
+}
+
+static enum err refuse_name(struct setup *setup)
+{
+	return complain(&setup->complaint, ERR_CONFIG,
+	                "spare token %s exists already, and %s has no settings for that token; "
+	                "nothing was changed. For "
+	                "another token choose another name",
+	                setup->name, setup->folder.text);
+}
+
+/* A name that is on record is only for a repeated command, which finds that token with the domain
+ * keys. */
+static enum err check_record(struct setup *setup)
+{
+	const CK_TOKEN_INFO *token = &setup->report.token;
+	struct path serial = path_format(
+		"%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber),
+		token->serialNumber);
+	return setup->has_domain && strcmp(serial.text, setup->options->spare_serial) == 0
+	               ? ERR_OK
+	               : refuse_name(setup);
+}
+
+static enum err prepare_token(struct setup *setup)
+{
+	bool keeps_settings = setup->config.file && !setup_compare_settings(setup),
+	     is_recorded = setup->options->spare_serial != NULL;
+	if (is_recorded && !keeps_settings)
+		return refuse_name(setup);
+	enum err err = keeps_settings ? setup_adopt_settings(setup) : setup_choose_token(setup);
+	if (err == ERR_OK && !keeps_settings)
+		err = setup_check_settings(setup);
+	if (err == ERR_OK && (!keeps_settings || setup->is_resumed))
+		err = setup_create_softhsm(setup);
+	if (err == ERR_OK)
+		err = setup_check_token(setup);
+	if (err == ERR_OK)
+		err = setup->has_domain ? setup_verify_spare(setup) : check_authority_token(setup);
+	if (err == ERR_OK && is_recorded)
+		err = check_record(setup);
+	if (err == ERR_OK)
+		err = setup_begin(setup);
+	if (err == ERR_OK && !keeps_settings)
+		err = setup_write_settings(setup);
+	return err == ERR_OK ? setup_note_empty_token(setup) : err;
+}
+
+static enum err export_token(struct setup *setup)
+{
+	setup->config.token_pin = secret_copy(setup->pin);
+	return setup->config.token_pin &&
+	                       node_config_export(setup->variables, setup->variable_count)
+	               ? ERR_OK
+	               : complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
+}
+
+int setup_run_spare(const struct setup_options *options, struct so_pin_source *so_pin,
+                    enum domain_level level, setup_enrol_spare *enrol,
+                    const struct options *context)
+{
+	static setup_step *const prepare[] = { check_name,
+		                               setup_take_token_settings,
+		                               setup_find_host,
+		                               examine_folder,
+		                               prepare_token,
+		                               export_token,
+		                               NULL };
+	struct setup setup = { .options = options,
+		               .so_pin = so_pin,
+		               .level = level,
+		               .is_spare = true,
+		               .command = "create-spare",
+		               .lock = -1 };
+	enum err err = ERR_OK;
+	for (setup_step *const *step = prepare; err == ERR_OK && *step; step++)
+		err = (*step)(&setup);
+	int status = exit_report(err, &setup.complaint);
+	if (status == EX_OK && !options->spare_serial)
+		status = enrol(context, &setup.config, setup.level,
+		               setup.has_domain ? &setup.report.token : NULL);
+	if (status == EX_OK)
+		status = exit_report(setup_finish(&setup), &setup.complaint);
+	if (status == EX_OK && options->spare_serial)
+		printf("Spare token %s is there already, and holds the domain keys; nothing was "
+		       "changed.\n",
+		       setup.name);
+	else if (status == EX_OK)
+		printf("Spare token %s holds the domain keys. Its settings, for `cratond domain "
+		       "enroll --from`, are in %s.\nIts PINs are stored nowhere: keep "
+		       "them, apart from the token and the backups.\n",
+		       setup.name, setup.file.text);
+	json_put_text(json_result(), "name", setup.name);
+	json_put_text(json_result(), "settings_file", setup.file.text);
+	json_put_bool(json_result(), "changed", !options->spare_serial);
+	setup_release(&setup);
+	return status;
+}
