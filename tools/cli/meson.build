@@ -27,7 +27,7 @@ cli_sources = files(
   'key/retire.c', 'key/show.c', 'key/show_records.c', 'key/show_public.c', 'key/state.c',
   'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c',
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c', 'member/spare_create.c',
-  'key/undelete.c', 'purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_pin.c', 'slot/slots.c',
+  'key/undelete.c', 'slot/purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_pin.c', 'slot/slots.c',
 )
 cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, admin_dep, keys_dep, loader_dep, pki_dep, cc.find_library('dl')],
   c_args: escaped_output + [

@@ -1,7 +1,7 @@
 /* craton key undelete and craton key purge: a key in its grace period, with all its parts. */
 #include "common/base/text/shell_word.h"
 #include "tools/cli/key/describe.h"
-#include "tools/cli/purge.h"
+#include "tools/cli/slot/purge.h"
 #include <inttypes.h>
 
 #define NAMESAKES_MAX 20

@@ -1,5 +1,5 @@
 /* craton cluster purge, craton slot purge, and the parts that craton key purge shares with them. */
-#include "tools/cli/purge.h"
+#include "tools/cli/slot/purge.h"
 #include "common/base/terminal/prompt.h"
 #include "tools/cli/slot/slots.h"
 #include <inttypes.h>
