@@ -60,7 +60,7 @@ endforeach
 
 # The programs, declared here so that they land at the top of the build folder.
 # (each: cratond, craton, craton-kmip, libcraton-pkcs11.so)
-cratond = executable('cratond', 'tools/commands/main.c', dependencies: node_dep, include_directories: top,
+cratond = executable('cratond', 'tools/commands/main.c', dependencies: cratond_dep, include_directories: top,
   c_args: escaped_output, install: true, install_dir: get_option('sbindir'))
 craton = executable('craton', 'tools/cli/main.c', dependencies: cli_dep, include_directories: top, install: true)
 craton_kmip = executable('craton-kmip', 'tools/kmip/main.c', dependencies: kmip_dep, include_directories: top,

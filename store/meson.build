@@ -1,3 +1,8 @@
+# The directory, in three libraries. tests/layers links each with those below it alone, so a call
+# upward does not link.
+#
+#	store (apply/, transfer/) → approval → records (sql/, read/, audit/)
+
 events_pb = custom_target('events.pb-c',
   input: 'events.proto', output: ['events.pb-c.c', 'events.pb-c.h'],
   command: [protoc_c, '--c_out=' + meson.project_build_root(), '-I', meson.project_source_root(), meson.current_source_dir() / 'events.proto'])
@@ -10,15 +15,34 @@ events_pb_dep = declare_dependency(link_with: events_pb_lib, sources: events_pb[
 event_kinds = custom_target('event_kinds.h', input: 'events.proto', output: 'event_kinds.h', capture: true,
   command: [find_program('awk'), '/oneof change/, /}/ { if ($3 == "=") print "EVENT_KIND(" toupper($2) ", " $2 ")" }', '@INPUT@'])
 
-store_lib = static_library('store', event_kinds,
-  'backup_mark.c', 'certificates.c', 'directory.c', 'era.c', 'guesses.c', 'level.c', 'members.c', 'renewals.c', 'setting_types.c', 'size.c', 'slot_access.c', 'suspend.c',
-  'grace.c', 'quantity_setting.c', 'retention.c', 'apply/destroyed.c', 'apply/destroyed_prune.c', 'read/destroyed.c', 'sql/destroyed.c', 'sql/shelf.c',
-  'audit/audit_event.c', 'audit/audit_objects.c', 'audit/audit_trail.c', 'read/audit_query.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'transfer/audit_heads.c',
-  'apply/apply.c', 'apply/kmip_names.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/settings.c', 'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c',
+# The tables, their queries, the audit trail, and the records that are kept as settings.
+store_records_deps = [audit_dep, backup_dep, events_pb_dep, sqlite_wal_dep,
+  declare_dependency(sources: event_kinds)]
+store_records_lib = static_library('store-records',
+  'backup_mark.c', 'certificates.c', 'era.c', 'grace.c', 'guesses.c', 'level.c', 'members.c',
+  'quantity_setting.c', 'renewals.c', 'retention.c', 'setting_types.c', 'size.c', 'slot_access.c',
+  'audit/audit_event.c', 'audit/audit_objects.c', 'audit/audit_trail.c', 'read/audit_query.c',
+  'read/brief.c', 'read/destroyed.c', 'read/find.c', 'read/find_keys.c', 'read/inventory.c',
+  'read/read.c', 'read/settings.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'sql/check.c',
+  'sql/checkpoint.c', 'sql/database.c', 'sql/destroyed.c', 'sql/fingerprint.c', 'sql/history.c',
+  'sql/readers.c', 'sql/requests.c', 'sql/rows.c', 'sql/schema.c', 'sql/search.c', 'sql/settings.c',
+  'sql/shelf.c', 'sql/slot_cache.c', 'sql/slot_row.c', 'sql/tables.c',
+  dependencies: store_records_deps)
+store_records_dep = declare_dependency(link_with: store_records_lib,
+  dependencies: store_records_deps)
+
+# Which events need votes, and the votes themselves.
+store_approval_lib = static_library('store-approval',
   'approval/approvers.c', 'approval/state.c', 'approval/votes.c', 'approval/words.c',
-  'read/brief.c', 'read/find.c', 'read/find_keys.c', 'read/inventory.c', 'read/read.c', 'read/settings.c',
-  'sql/check.c', 'sql/checkpoint.c', 'sql/database.c', 'sql/fingerprint.c', 'sql/history.c', 'sql/readers.c', 'sql/requests.c', 'sql/rows.c', 'sql/schema.c', 'sql/search.c', 'sql/settings.c', 'sql/slot_cache.c', 'sql/slot_row.c', 'sql/tables.c',
+  dependencies: store_records_dep)
+store_approval_dep = declare_dependency(link_with: store_approval_lib,
+  dependencies: store_records_dep)
+
+# The state machine: it applies events, and writes and reads snapshots and backups.
+store_lib = static_library('store',
+  'directory.c', 'suspend.c', 'apply/apply.c', 'apply/destroyed.c', 'apply/destroyed_prune.c',
+  'apply/kmip_names.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/settings.c',
+  'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c', 'transfer/audit_heads.c',
   'transfer/export.c', 'transfer/import.c', 'transfer/refounding.c', 'transfer/snapshot.c',
-  include_directories: top, dependencies: [audit_dep, backup_dep, wire_dep, events_pb_dep, sqlite_wal_dep, threads])
-store_dep = declare_dependency(link_with: store_lib, include_directories: top,
-  dependencies: [audit_dep, backup_dep, wire_dep, events_pb_dep, sqlite_wal_dep, threads])
+  dependencies: store_approval_dep)
+store_dep = declare_dependency(link_with: store_lib, dependencies: store_approval_dep)

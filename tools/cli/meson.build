@@ -1,36 +1,29 @@
-cli_sources = files(
-  'cluster.c', 'command.c', 'commands.c', 'print.c', 'program.c', 'status.c',
-  'approval/approve.c', 'approval/approver.c',
-  'audit/check.c', 'audit/export.c', 'audit/flush.c', 'audit/head.c', 'audit/line.c', 'audit/line_parse.c', 'audit/list.c', 'audit/reader.c',
-  'audit/selection.c', 'audit/session.c', 'audit/target.c', 'audit/text.c', 'audit/times.c', 'audit/verify.c',
-  'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
-  'backup/backup_follow.c', 'backup/backup_plan.c',
-  'certificate/inventory.c', 'certificate/list_command.c', 'credentials/records.c', 'certificate/revocation.c', 'certificate/revoke_command.c',
-  'certificate/authority_commands.c', 'certificate/changeover.c', 'certificate/renew.c', 'certificate/renew_admin.c', 'certificate/trust_view.c',
-  'certificate/client_renew.c', 'certificate/renew_holder.c', 'certificate/renew_requests.c', 'certificate/renew_signer.c',
-  'certificate/client_changes.c', 'certificate/client_facts.c', 'certificate/client_list.c', 'certificate/issue.c', 'certificate/issue_advice.c',
-  'credentials/issue_output.c', 'certificate/issue_settings.c', 'tar.c',
-  'debug/archive.c', 'debug/cluster.c', 'debug/command.c', 'debug/host.c', 'debug/redact.c',
-  'dev/control.c', 'dev/dev.c', 'dev/dev_add.c', 'dev/dev_configuration.c', 'dev/dev_domain.c', 'dev/dev_kmip.c', 'dev/dev_layout.c', 'dev/dev_nss.c', 'dev/dev_plan.c', 'dev/dev_run.c',
-  'dev/dev_status.c', 'dev/dev_tokens.c', 'dev/spawn.c', 'dev/supervisor.c',
-  'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/exam.c', 'doctor/findings.c',
-  'doctor/check_labels.c', 'doctor/reach.c',
-  'key/copies.c',
-  'key/public.c',
-  'key/module/module.c', 'key/module/module_settings.c', 'key/module/session.c',
-  'key/convert.c', 'key/create.c', 'key/escrow.c', 'key/kind.c', 'key/require.c', 'key/master_name.c',
-  'key/wrapped/locked_file.c', 'key/wrapped/rewrap.c', 'key/wrapped/wrap.c', 'key/wrapped/wrap_cipher.c',
-  'key/import/chain.c', 'key/import/command.c', 'key/import/import.c', 'key/import/key_parts.c', 'key/import/neighbours.c',
-  'key/import/objects.c', 'key/import/placement.c', 'key/import/source_token.c',
-  'key/import/certificates.c', 'key/import/secret_key.c', 'key/import/transport.c',
-  'key/catalog.c', 'key/describe.c', 'key/destroy.c', 'key/list.c', 'key/lookup.c', 'key/object.c',
-  'key/retire.c', 'key/show.c', 'key/show_records.c', 'key/show_public.c', 'key/state.c',
-  'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c',
-  'member/member_settings.c', 'member/move_check.c', 'member/spare.c', 'member/spare_create.c',
-  'key/undelete.c', 'slot/purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_pin.c', 'slot/slots.c',
-)
-cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, admin_dep, keys_dep, loader_dep, pki_dep, cc.find_library('dl')],
-  c_args: escaped_output + [
-    '-DCRATON_SOFTHSM="@0@"'.format(softhsm),
-  ])
-cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, admin_dep, keys_dep, loader_dep, pki_dep])
+# The command `craton`. Each part is a library that names the parts it may call. tests/layers links
+# each part with those alone, so any other call does not link.
+#
+#	program → certificate → approval → credentials → shared
+#	                      → member → credentials
+#	                               → audit → slot → shared
+#	        → backup → member
+#	        → debug → doctor → key → audit
+#	                → dev → slot
+#	                → member
+
+# For all commands: an administrator's settings, tables, archives, and the cluster's status.
+cli_shared_deps = [admin_dep, command_dep, pki_dep]
+cli_shared_lib = static_library('cli-shared', 'command.c', 'print.c', 'status.c', 'tar.c',
+  dependencies: cli_shared_deps, c_args: escaped_output)
+cli_shared_dep = declare_dependency(link_with: cli_shared_lib, dependencies: cli_shared_deps)
+
+foreach part : [
+  'slot', 'audit', 'credentials', 'member', 'approval', 'certificate', 'backup', 'key', 'doctor',
+  'dev', 'debug',
+]
+  subdir(part)
+endforeach
+
+# The program: its table of commands, its entry point, and craton cluster.
+cli_deps = [cli_backup_dep, cli_certificate_dep, cli_debug_dep]
+cli_lib = static_library('cli', 'cluster.c', 'commands.c', 'program.c',
+  dependencies: cli_deps, c_args: escaped_output)
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: cli_deps)

@@ -1,10 +1,10 @@
 # cratond init, and the host's side of cratond join.
-node_setup_deps = [node_daemon_dep, admin_dep, pki_dep, command_dep]
-node_setup_lib = static_library('node-setup',
+setup_deps = [node_daemon_dep, admin_dep, pki_dep, command_dep]
+setup_lib = static_library('setup',
   'addresses.c', 'again.c', 'certificates.c', 'host.c', 'modules.c', 'move.c', 'requests.c', 'sandbox.c', 'service.c', 'settings.c', 'setup.c', 'softhsm.c',
   'token_choice.c', 'token_jobs.c', 'token_needs.c', 'token_settings.c', 'token_spare.c', 'unused.c',
-  include_directories: top, dependencies: node_setup_deps, c_args: escaped_output + [
+  include_directories: top, dependencies: setup_deps, c_args: escaped_output + [
     '-DP11_MODULE_PATH="@0@"'.format(p11kit.get_variable('p11_module_path')),
     '-DP11_MODULE_CONFIGS="@0@"'.format(p11kit.get_variable('p11_module_configs')),
   ])
-node_setup_dep = declare_dependency(link_with: node_setup_lib, include_directories: top, dependencies: node_setup_deps)
+setup_dep = declare_dependency(link_with: setup_lib, include_directories: top, dependencies: setup_deps)

@@ -1,58 +1,33 @@
-# Each links one part of node/ whole, with the parts that it may call and no other: any other call does not link.
-node_part_main = static_library('node-part-main', 'part.c')
-foreach name, part : {
-  'state': [node_state_lib, node_state_deps],
-  'agreement': [node_agreement_lib, node_state_dep],
-  'pin': [node_pin_lib, node_state_dep],
-  'health': [node_health_lib, [node_agreement_dep, node_pin_dep]],
-  'rules': [rules_lib, [wire_dep, base_dep]],
-  'usage': [node_usage_lib, node_state_dep],
-  'request': [node_request_lib, [node_health_dep, node_usage_dep, rules_dep]],
-  'object': [node_object_lib, node_request_dep],
-  'login': [node_login_lib, node_request_dep],
-  'crypt': [node_crypt_lib, [node_object_dep, node_login_dep]],
-  'reconcile': [node_reconcile_lib, node_health_dep],
-  'backup': [node_backup_lib, node_reconcile_dep],
-  'enrol': [node_enrol_lib, node_enrol_deps],
-  'admin': [node_admin_lib, node_admin_deps],
-  'monitor': [node_monitor_lib, node_monitor_deps],
-  'server': [node_server_lib, [node_crypt_dep, node_admin_dep]],
-  'config': [node_config_lib, node_state_dep],
-  'daemon': [node_daemon_lib, node_daemon_deps],
-  'setup': [node_setup_lib, node_setup_deps],
-}
-  executable('node-part-' + name, link_whole: [node_part_main, part[0]], dependencies: part[1])
-endforeach
-unit_programs += { 'node': { 'needs': [node_dep, certificates_support_dep], 'files': [
+unit_programs += { 'node': { 'needs': [cratond_dep, certificates_support_dep], 'files': [
   'access', 'applicant', 'arguments', 'client_table', 'command_audit', 'config', 'enrolment', 'founders', 'founding', 'gate', 'joining', 'meanings',
   'membership', 'monitor', 'proof', 'setup', 'ticket',
 ] } }
 foreach file : ['last_run', 'signals']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_dep, cunit]),
+  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [cratond_dep, cunit]),
     suite: ['unit', 'node'], timeout: 300)
 endforeach
 # Pure: links the rules and what is below them.
 unit_programs += { 'node-rules': { 'needs': rules_dep, 'files': [
   'input', 'rules_keys', 'rules_kmip', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_post_quantum', 'rules_rights', 'rules_use',
 ] } }
-test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [node_dep, manual_support_dep, cunit]),
+test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [cratond_dep, manual_support_dep, cunit]),
   args: [meson.project_source_root()], suite: ['unit', 'node'], timeout: 300)
 
 # A whole node on a SoftHSM token.
 node_house_lib = static_library('node-house', 'house.c', 'routines.c', include_directories: top,
-  dependencies: [node_dep, certificates_support_dep, softhsm_support_dep, cunit])
+  dependencies: [cratond_dep, certificates_support_dep, softhsm_support_dep, cunit])
 node_house_dep = declare_dependency(link_whole: node_house_lib, include_directories: top,
   link_args: '-Wl,--wrap=routine_create,--wrap=routine_start,--wrap=routine_destroy',
-  dependencies: [node_dep, certificates_support_dep, softhsm_support_dep, cunit])
+  dependencies: [cratond_dep, certificates_support_dep, softhsm_support_dep, cunit])
 # The same, with consensus of one in memory: what is linked whole comes before the real one is looked for.
-fake_consensus_lib = static_library('fake-consensus', 'fake_consensus.c', include_directories: top, dependencies: [node_dep])
+fake_consensus_lib = static_library('fake-consensus', 'fake_consensus.c', include_directories: top, dependencies: [cratond_dep])
 node_house_fake_dep = declare_dependency(link_whole: fake_consensus_lib, dependencies: node_house_dep)
 # The same, with a clock that the test steps.
 node_house_stepped_dep = declare_dependency(dependencies: [node_house_fake_dep, stepped_clock_dep])
 # Helpers that several tests share, each with such a node.
 node_helpers = {}
 foreach name : ['asks', 'doors', 'key_asks', 'pin_asks', 'through_library']
-  helper = static_library('node-' + name, name + '.c', include_directories: top, dependencies: [node_dep, certificates_support_dep, softhsm_support_dep, cunit])
+  helper = static_library('node-' + name, name + '.c', include_directories: top, dependencies: [cratond_dep, certificates_support_dep, softhsm_support_dep, cunit])
   node_helpers += {name: declare_dependency(link_whole: helper, dependencies: node_house_stepped_dep)}
 endforeach
 # A test replaces functions of the token when the module is loaded: later the node's threads read the function list.
@@ -138,4 +113,4 @@ endforeach
 test('node: program', executable('test-node-program', 'program.c', include_directories: top, dependencies: node_house_dep),
   suite: ['unit', 'node'], timeout: 300, depends: [cratond, fault_token], env: ['CRATOND=' + cratond.full_path(), 'FAULT_TOKEN=' + fault_token.full_path()])
 test('node: membership_simulation', executable('test-node-membership_simulation', 'membership_simulation.c', include_directories: top,
-  link_with: store_world, dependencies: [node_dep, threads]), suite: ['unit', 'node', 'no-tsan'], timeout: 300)
+  link_with: store_world, dependencies: [cratond_dep, threads]), suite: ['unit', 'node', 'no-tsan'], timeout: 300)

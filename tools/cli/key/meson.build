@@ -1,0 +1,13 @@
+# craton key, which uses the slot through the library.
+cli_key_deps = [cli_audit_dep, loader_dep]
+cli_key_lib = static_library('cli-key',
+  'catalog.c', 'convert.c', 'copies.c', 'create.c', 'describe.c', 'destroy.c', 'escrow.c', 'kind.c',
+  'list.c', 'lookup.c', 'master_name.c', 'object.c', 'public.c', 'require.c', 'retire.c', 'show.c',
+  'show_public.c', 'show_records.c', 'state.c', 'undelete.c', 'import/certificates.c',
+  'import/chain.c', 'import/command.c', 'import/import.c', 'import/key_parts.c',
+  'import/neighbours.c', 'import/objects.c', 'import/placement.c', 'import/secret_key.c',
+  'import/source_token.c', 'import/transport.c', 'module/module.c', 'module/module_settings.c',
+  'module/session.c', 'wrapped/locked_file.c', 'wrapped/rewrap.c', 'wrapped/wrap.c',
+  'wrapped/wrap_cipher.c',
+  dependencies: cli_key_deps, c_args: escaped_output)
+cli_key_dep = declare_dependency(link_with: cli_key_lib, dependencies: cli_key_deps)
