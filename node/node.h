@@ -11,12 +11,8 @@
 #include "node/space.h"
 #include "raft/consensus.h"
 #include "common/status/vitals.h"
+#include "store/cluster_setting.h"
 #include "store/directory.h"
-
-/* What a member that is out of contact with the majority does with keys that exist. */
-enum minority { MINORITY_SERVE, MINORITY_REFUSE };
-/* As of when the directory is read: of what the asker has seen, or of now. */
-enum reads { READS_SESSION, READS_LINEARIZABLE };
 
 /* As the directory had it when it last changed. */
 struct settings {

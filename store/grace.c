@@ -2,13 +2,13 @@
  * administrator cannot switch the period off and then destroy. */
 #include "common/base/array.h"
 #include "store/destroyed_private.h"
-#include "store/quantity_setting.h"
+#include "store/cluster_setting.h"
 #include <string.h>
 
 #define HOLD_MS_WITHOUT_PERIOD QUANTITY_DAY_MS
 
-static const struct quantity_setting *const keep_destroyed =
-	&quantity_settings[SETTING_KEEP_DESTROYED];
+static const struct cluster_setting *const keep_destroyed =
+	&cluster_settings[SETTING_KEEP_DESTROYED];
 
 /* The limits matter only for a backup that no cluster wrote. */
 enum err grace_read(struct database *database, int64_t now_ms, struct grace *out)
@@ -20,8 +20,8 @@ enum err grace_read(struct database *database, int64_t now_ms, struct grace *out
 	struct bytes period = err == ERR_OK ? column_bytes(statement, 0)
 	                                    : (struct bytes){ NULL, 0 };
 	*out = (struct grace){ .now_ms = now_ms,
-		               .setting_ms = quantity_setting_decode(keep_destroyed, period.data,
-		                                                     period.size) };
+		               .setting_ms = cluster_setting_decode(keep_destroyed, period.data,
+		                                                    period.size) };
 	sqlite3_reset(statement);
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = setting_read_numbers(database, SETTING_GRACE, state, COUNT(state));
@@ -69,7 +69,7 @@ enum err grace_note_setting(struct directory *directory, const char *name,
 		return ERR_OK;
 	enum err err = grace_get(directory, &grace);
 	if (err != ERR_OK ||
-	    quantity_setting_decode(keep_destroyed, value->data, value->size) >= grace.setting_ms)
+	    cluster_setting_decode(keep_destroyed, value->data, value->size) >= grace.setting_ms)
 		return err;
 	grace.longer_ms = grace_get_period_ms(&grace);
 	grace.longer_end_ms = grace.now_ms + (int64_t)grace.longer_ms;

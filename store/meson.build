@@ -20,7 +20,7 @@ store_records_deps = [audit_dep, backup_dep, events_pb_dep, sqlite_wal_dep,
   declare_dependency(sources: event_kinds)]
 store_records_lib = static_library('store-records',
   'backup_mark.c', 'certificates.c', 'era.c', 'grace.c', 'guesses.c', 'level.c', 'members.c',
-  'quantity_setting.c', 'renewals.c', 'retention.c', 'setting_types.c', 'size.c', 'slot_access.c',
+  'cluster_setting.c', 'renewals.c', 'retention.c', 'setting_types.c', 'size.c', 'slot_access.c',
   'audit/audit_event.c', 'audit/audit_objects.c', 'audit/audit_trail.c', 'read/audit_query.c',
   'read/brief.c', 'read/destroyed.c', 'read/find.c', 'read/find_keys.c', 'read/inventory.c',
   'read/read.c', 'read/settings.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'sql/check.c',

@@ -2,7 +2,7 @@
  * dot is a prefix, which a key follows: a member's id in decimal, unless the comment names another.
  * Integers are big endian. The messages are in common/messages/craton.proto and store/events.proto.
  * The settings of `craton cluster set` are text, named in node/admin/settings.c and
- * store/quantity_setting.c.
+ * store/cluster_setting.c.
  *
  * A new record gets a name here. It also gets a row in setting_types.c if it is a message, or has
  * an audit record of its own. */

@@ -35,7 +35,7 @@
 #define NUMBERS_LEVEL 3
 /* the tickets of release 0.1.0 can be ended: every node then heeds the setting */
 #define OLD_TICKETS_LEVEL 3
-#define QUANTITY_SETTINGS_LEVEL 3      /* the settings of store/quantity_setting.h are stored */
+#define QUANTITY_SETTINGS_LEVEL 3      /* the settings of store/cluster_setting.h are stored */
 #define QUOTA_LEVEL 3                  /* slots have limits (store/quota.h) */
 #define RETENTION_LEVEL 3              /* the clock of retention runs (store/retention.h) */
 #define SEAL_ENCRYPTED_LEVEL 3         /* every node knows the format SEAL_ENCRYPTED */

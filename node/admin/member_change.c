@@ -6,7 +6,7 @@
 #include "node/reconcile/membership.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include "store/quantity_setting.h"
+#include "store/cluster_setting.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
@@ -411,7 +411,7 @@ static CK_RV prepare_move(struct context *context, const Craton__MemberMove *bod
 		return CKR_OK; /* judge_move refuses it */
 	uint64_t approvals;
 	if (context->client->certificate &&
-	    (directory_quantity(node->directory, SETTING_APPROVALS, &approvals) != ERR_OK ||
+	    (directory_cluster_setting(node->directory, SETTING_APPROVALS, &approvals) != ERR_OK ||
 	     approvals))
 		/* the move needs votes, and so a majority; only root can move a member without
 		 * one */

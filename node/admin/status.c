@@ -235,12 +235,12 @@ static bool add_level(struct node *node, Craton__Status *body)
 static bool add_settings(const struct node *node, Craton__Status *body)
 {
 	char text[SETTING_TEXT_SIZE];
-	for (size_t i = 0; settings_name(i); i++) {
+	for (enum cluster_setting_id id = 0; id < CLUSTER_SETTING_COUNT; id++) {
 		Craton__ClusterSetting *setting = MESSAGE_APPEND(body, settings);
 		if (!setting)
 			return false;
-		setting->name = strdup(settings_name(i));
-		setting->value = strdup(settings_value(node, i, text));
+		setting->name = strdup(cluster_settings[id].name);
+		setting->value = strdup(settings_value(node, id, text));
 		if (!setting->name || !setting->value)
 			return false;
 	}

@@ -2,7 +2,7 @@
 #include "node/request/change.h"
 #include "node/request/contact.h"
 #include "store/approvals.h"
-#include "store/quantity_setting.h"
+#include "store/cluster_setting.h"
 #include <string.h>
 
 /* A node that is out of contact goes by the setting that it has. Each attempt has a key of its own,
@@ -17,7 +17,7 @@ CK_RV approval_take(struct context *context, const char *words, bool is_for_each
 	struct request_record record;
 	uint64_t required = 0;
 	bool is_current = contact_confirm(context);
-	enum err err = directory_quantity(node->directory, SETTING_APPROVALS, &required);
+	enum err err = directory_cluster_setting(node->directory, SETTING_APPROVALS, &required);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the setting approvals");
 	if (!required) {

@@ -2,7 +2,7 @@
 #include "common/base/array.h"
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
-#include "store/quantity_setting.h"
+#include "store/cluster_setting.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -132,7 +132,7 @@ static enum err load_state(struct database *database, Craton__Approvals **out)
 	if (!state)
 		return ERR_NO_MEMORY;
 	craton__approvals__init(state);
-	enum err err = quantity_setting_read(database, SETTING_APPROVALS, &required);
+	enum err err = cluster_setting_read(database, SETTING_APPROVALS, &required);
 	state->required = (uint32_t)required;
 	if (err == ERR_OK)
 		err = settings_visit(database, SETTING_APPROVER, add_approver, state);

@@ -1,7 +1,7 @@
 /* The life of an act: it is asked for, voted for, and then used or withdrawn. */
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
-#include "store/quantity_setting.h"
+#include "store/cluster_setting.h"
 #include <string.h>
 
 #define DONE_BY_MAX 64 /* more than a cluster has members */
@@ -146,8 +146,8 @@ static enum err set_times(const struct step *step, const struct act_words *words
 {
 	uint64_t wait_ms = 0;
 	bool is_rescue = event_is_from_root(step->event) && !words->required;
-	enum err err = is_rescue ? quantity_setting_read(&step->directory->writer,
-	                                                 SETTING_APPROVALS_WAIT, &wait_ms)
+	enum err err = is_rescue ? cluster_setting_read(&step->directory->writer,
+	                                                SETTING_APPROVALS_WAIT, &wait_ms)
 	                         : ERR_OK;
 	act->asked_ms = step->directory->now_ms;
 	act->due_ms = is_rescue ? act->asked_ms + (int64_t)wait_ms : 0;

@@ -10,7 +10,7 @@
 #include "store/destroyed_private.h"
 #include "store/members.h"
 #include "store/parts.h"
-#include "store/quantity_setting.h"
+#include "store/cluster_setting.h"
 #include "store/slot_access.h"
 #include <limits.h>
 #include <stdio.h>
@@ -204,33 +204,45 @@ static enum err describe_spare(const struct description *description,
 	return err;
 }
 
-/* Any change of approvals is an act, and any lowering of another quantity. */
-static enum err describe_quantity(const struct description *description,
-                                  enum quantity_setting_id id, const ProtobufCBinaryData *value)
+static bool needs_votes(const struct cluster_setting *setting, uint64_t before, uint64_t after)
 {
-	const struct quantity_setting *setting = &quantity_settings[id];
+	switch (setting->votes) {
+	case VOTES_TO_CHANGE:
+		return after != before;
+	case VOTES_TO_LOWER:
+		return after < before;
+	case VOTES_NEVER:
+		break;
+	}
+	return false;
+}
+
+static enum err describe_cluster_setting(const struct description *description,
+                                         enum cluster_setting_id id,
+                                         const ProtobufCBinaryData *value)
+{
+	const struct cluster_setting *setting = &cluster_settings[id];
 	char text[QUANTITY_TEXT_SIZE], before_text[QUANTITY_TEXT_SIZE];
-	uint64_t before = 0, after = quantity_setting_decode(setting, value->data, value->len);
-	enum err err = quantity_setting_read(&description->directory->writer, id, &before);
+	uint64_t before = 0, after = cluster_setting_decode(setting, value->data, value->len);
+	enum err err = cluster_setting_read(&description->directory->writer, id, &before);
 	if (id == SETTING_APPROVALS)
 		description->out->required = after;
 	/* without the number, whose change would void root's act */
 	if (id == SETTING_APPROVALS && before && !after)
 		buf_add_format(description->text, "switch approvals off");
-	else if (after < before || (after > before && setting->level == APPROVALS_LEVEL))
+	else if (needs_votes(setting, before, after))
 		buf_add_format(description->text, "change the setting %s from %s to %s",
-		               setting->name, quantity_setting_format(setting, before, before_text),
-		               quantity_setting_format(setting, after, text));
+		               setting->name, cluster_setting_format(setting, before, before_text),
+		               cluster_setting_format(setting, after, text));
 	return err;
 }
 
 static enum err describe_setting(const struct description *description)
 {
 	const Craton__SettingChanged *change = description->event->setting_changed;
-	for (size_t i = 0; i < QUANTITY_SETTING_COUNT; i++)
-		if (strcmp(change->name, quantity_settings[i].name) == 0)
-			return describe_quantity(description, (enum quantity_setting_id)i,
-			                         &change->value);
+	enum cluster_setting_id id;
+	if (cluster_setting_find(change->name, &id))
+		return describe_cluster_setting(description, id, &change->value);
 	return setting_is_of_type(change->name, SETTING_SPARE) && change->value.len
 	               ? describe_spare(description, change)
 	               : ERR_OK;

@@ -2,7 +2,7 @@
 #include "store/audit/audit_trail.h"
 #include "common/base/array.h"
 #include "store/parts.h"
-#include "store/quantity_setting.h"
+#include "store/cluster_setting.h"
 #include "store/retention.h"
 #include <string.h>
 
@@ -118,10 +118,10 @@ static enum err read_held(struct database *database, struct audit_trail *out)
 
 static enum err read_bounds(struct database *database, struct audit_trail *out)
 {
-	enum err err = quantity_setting_read(database, SETTING_AUDIT_SIZE, &out->bounds.size);
+	enum err err = cluster_setting_read(database, SETTING_AUDIT_SIZE, &out->bounds.size);
 	if (err == ERR_OK)
-		err = quantity_setting_read(database, SETTING_AUDIT_RETENTION,
-		                            &out->bounds.retention_ms);
+		err = cluster_setting_read(database, SETTING_AUDIT_RETENTION,
+		                           &out->bounds.retention_ms);
 	return err == ERR_OK ? read_held(database, out) : err;
 }
 
@@ -220,10 +220,10 @@ static enum err update_hold(struct directory *directory, bool is_of_size, struct
 enum err audit_take_setting(struct directory *directory, const char *name)
 {
 	struct audit_trail *trail = &directory->audit;
-	bool is_of_size = strcmp(name, quantity_settings[SETTING_AUDIT_SIZE].name) == 0;
+	bool is_of_size = strcmp(name, cluster_settings[SETTING_AUDIT_SIZE].name) == 0;
 	int64_t now_ms;
 	if (directory->level < AUDIT_LEVEL ||
-	    (!is_of_size && strcmp(name, quantity_settings[SETTING_AUDIT_RETENTION].name) != 0))
+	    (!is_of_size && strcmp(name, cluster_settings[SETTING_AUDIT_RETENTION].name) != 0))
 		return ERR_OK;
 	enum err err = read_entry_clock(directory, &now_ms);
 	struct audit_bounds in_force = get_bounds_in_force(trail, now_ms), before = trail->bounds;

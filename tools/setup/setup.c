@@ -6,7 +6,7 @@
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
 #include "tools/setup/setup_private.h"
-#include "store/quantity_setting.h"
+#include "store/cluster_setting.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -178,8 +178,8 @@ static enum err examine_host(struct setup *setup)
 
 static enum err parse_period(struct setup *setup, const char *text)
 {
-	return quantity_setting_check(&quantity_settings[SETTING_KEEP_DESTROYED], text,
-	                              &setup->keep_destroyed_ms, &setup->complaint);
+	return cluster_setting_check(&cluster_settings[SETTING_KEEP_DESTROYED], text,
+	                             &setup->keep_destroyed_ms, &setup->complaint);
 }
 
 static enum err check_grace(struct setup *setup)
@@ -213,12 +213,12 @@ static enum err ask_grace(struct setup *setup)
 
 static enum err set_grace(struct setup *setup)
 {
-	const struct quantity_setting *setting = &quantity_settings[SETTING_KEEP_DESTROYED];
+	const struct cluster_setting *setting = &cluster_settings[SETTING_KEEP_DESTROYED];
 	char text[QUANTITY_TEXT_SIZE];
 	if (!setup->keep_destroyed_ms)
 		return ERR_OK;
 	return setup_set_cluster(setup, setting->name,
-	                         quantity_setting_format(setting, setup->keep_destroyed_ms, text));
+	                         cluster_setting_format(setting, setup->keep_destroyed_ms, text));
 }
 
 /* ---- the node's files */

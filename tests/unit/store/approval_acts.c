@@ -152,6 +152,9 @@ static void lowering_a_protection_is_an_act_and_raising_it_is_not(void)
 	CHECK_EQUAL(cluster_set(ALICE, "keep-destroyed", "7d"), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_set(ALICE, "audit-retention", "500d"), OUTCOME_DONE);
 	CHECK_EQUAL(cluster_set(ALICE, "minority", "refuse"), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_set(ALICE, "minority", "serve"), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_set(ALICE, "reads", "linearizable"), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_set(ALICE, "reads", "session"), OUTCOME_DONE);
 	CHECK_ACT(cluster_set(ALICE, "keep-destroyed", "1d"),
 	          "change the setting keep-destroyed from 7d to 1d");
 	CHECK_ACT(cluster_set(ALICE, "keep-destroyed", "off"),

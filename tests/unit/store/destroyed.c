@@ -5,7 +5,7 @@
 #include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/slot_access.h"
-#include "store/quantity_setting.h"
+#include "store/cluster_setting.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
 #include "tests/check.h"
@@ -471,18 +471,18 @@ static void period_is_a_whole_number_with_a_unit_within_its_limits(void)
 		                               "-1d",   "1.5d",  "7 d",
 		                               "7days", "3651d", "18446744073709551617s",
 		                               "1MiB" };
-	const struct quantity_setting *setting = &quantity_settings[SETTING_KEEP_DESTROYED];
+	const struct cluster_setting *setting = &cluster_settings[SETTING_KEEP_DESTROYED];
 	char text[QUANTITY_TEXT_SIZE];
 	uint64_t value;
 	for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++)
 		CU_ASSERT_STRING_EQUAL(
-			quantity_setting_parse(setting, invalid[i], &value) ? "valid" : invalid[i],
+			cluster_setting_parse(setting, invalid[i], &value) ? "valid" : invalid[i],
 			invalid[i]);
-	CU_ASSERT_TRUE(quantity_setting_parse(setting, "2w", &value));
-	CU_ASSERT_STRING_EQUAL(quantity_setting_format(setting, value, text), "14d");
-	CU_ASSERT_STRING_EQUAL(quantity_setting_format(setting, 90 * MINUTE_MS, text), "90m");
+	CU_ASSERT_TRUE(cluster_setting_parse(setting, "2w", &value));
+	CU_ASSERT_STRING_EQUAL(cluster_setting_format(setting, value, text), "14d");
+	CU_ASSERT_STRING_EQUAL(cluster_setting_format(setting, 90 * MINUTE_MS, text), "90m");
 	CU_ASSERT_FALSE(
-		quantity_setting_parse(&quantity_settings[SETTING_AUDIT_RETENTION], "off", &value));
+		cluster_setting_parse(&cluster_settings[SETTING_AUDIT_RETENTION], "off", &value));
 }
 
 /* ---- what must not come back, or go early */
