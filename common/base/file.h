@@ -1,33 +1,58 @@
-/* Small files, whole. */
+/* Reads and writes small files in one piece. The functions that take a path sync what they write,
+ * rename or unlink, so that the change survives a power failure. After ERR_IO, errno has the
+ * reason. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include <sys/types.h>
 
-/* ERR_NOT_FOUND, ERR_TOO_BIG (beyond buf->size_max), ERR_IO. */
+/* Appends the whole file to `out`. Returns ERR_NOT_FOUND if the file does not exist, ERR_TOO_BIG if
+ * `out` would grow beyond out->size_max, and ERR_IO or ERR_NO_MEMORY for other failures. */
 enum err file_read(const char *path, struct buf *out);
-/* Written beside, fsynced, renamed over: a reader sees the old or the new whole. */
+
+/* Creates or replaces a file atomically, so a reader sees either the old or the new content. The
+ * data is written to a temporary file in the same folder, synced, and renamed to `path`. Returns
+ * ERR_IO or ERR_NO_MEMORY on failure. */
 enum err file_write(const char *path, const void *data, size_t size, unsigned mode);
-/* The same for a file of this user and group; -1 leaves either to this process, as in chown(2). */
+
+/* Works like file_write, and gives the file to `user` and `group`. As in chown(2), -1 leaves the
+ * user or the group as this process would create it. */
 enum err file_write_owned(const char *path, const void *data, size_t size, unsigned mode,
                           uid_t user, gid_t group);
-/* The same for a file that exists, and keeps its readers: owner, group, mode and access control
- * list. */
+
+/* Replaces an existing file as file_write does, so that the same users can read it afterwards. The
+ * mode and the access control list are kept. The owner and the group are kept if this process is
+ * root, or if read access depends on them. */
 enum err file_replace(const char *path, const void *data, size_t size);
-/* Repeats write(2) until all is written. False with errno. */
+
+/* Calls write(2) until all `size` bytes are written. Returns false and sets errno on failure. */
 bool file_write_all(int fd, const uint8_t *data, size_t size);
-/* The steps of file_write_owned before and after its rename, for a caller that names its drafts
- * itself. False with errno. */
+
+/* Sets the owner and the mode of the open file, writes `data` to it, and syncs it. This is the step
+ * of file_write_owned before the rename, for a caller that creates its own temporary file. Returns
+ * false and sets errno on failure. */
 bool file_fill(int fd, const void *data, size_t size, unsigned mode, uid_t user, gid_t group);
+
+/* Syncs the folder that contains `path`, which makes the file's creation, renaming or removal
+ * durable. Returns false and sets errno on failure. */
 bool file_sync_folder_of(const char *path);
-/* Renames within one folder, durably. ERR_IO. */
+
+/* Renames a file within one folder, and syncs that folder. Returns ERR_IO on failure. */
 enum err file_rename(const char *from, const char *to);
-/* Removes a file, durably. A missing one is no error. ERR_IO. */
+
+/* Removes a file, and syncs its folder. A missing file is not an error. Returns ERR_IO on
+ * failure. */
 enum err file_unlink(const char *path);
-/* Removes what a file_write of this path left beside it when its process was killed; nobody writes
- * it at the moment. */
+
+/* Removes the temporary files that file_write leaves beside `path` if its process is killed. The
+ * caller must ensure that no process is writing `path`. Does nothing if `path` contains no
+ * slash. */
 void file_sweep(const char *path);
-/* mkdir -p with `mode` for what is made. The folder survives a power failure. */
+
+/* Creates a folder and its missing parents, like `mkdir -p`. New folders get `mode`, and are synced
+ * so that they survive a power failure. Returns ERR_IO or ERR_NO_MEMORY on failure. */
 enum err file_make_folder(const char *path, unsigned mode);
-/* `folder`/`name`, or `name` if it is absolute; free(). NULL without memory. */
+
+/* Returns the path `folder`/`name`, or a copy of `name` if `name` is absolute. The caller frees the
+ * result. Returns NULL if memory runs out. */
 char *file_path(const char *folder, const char *name);

@@ -1,5 +1,5 @@
-/* A thread that does one piece of work again and again: when it is woken, and when the time has
- * come that the work named itself. */
+/* A routine is a background thread that calls one function repeatedly. The function returns how
+ * long the thread should sleep before the next call. Another thread can wake it earlier. */
 #pragma once
 #include <pthread.h>
 #include <stdbool.h>
@@ -7,17 +7,30 @@
 
 struct routine;
 
-/* One turn, on the routine's thread. It may wait, but routine_stop waits for it. Returns the ms
- * until the next turn. */
+/* The function that a routine's thread calls repeatedly. It returns the number of milliseconds
+ * until its next call. It may block, but routine_stop then waits until it returns. */
 typedef int64_t routine_work(void *context);
 
-/* `name` is a literal, for the thread (common/base/thread_name.h). NULL without memory. */
+/* Creates a routine without starting its thread. `name` becomes the thread's name
+ * (common/base/thread_name.h), and must be a string literal because it is not copied. Returns NULL
+ * if memory runs out. */
 struct routine *routine_create(const char *name, routine_work *work, void *context);
-bool routine_start(struct routine *routine); /* false: there is no thread */
-/* from any thread, also before it has started: a turn that runs is followed by another */
-void routine_wake(struct routine *routine);
-void routine_stop(struct routine *routine);    /* accepts NULL, and one that was not started */
-void routine_destroy(struct routine *routine); /* accepts NULL; stopped by now */
 
-/* Starts a thread to which no signal is delivered. False if it cannot be started. */
+/* Starts the thread, which calls the work function at once. Returns false if the thread cannot be
+ * created. */
+bool routine_start(struct routine *routine);
+
+/* Makes the thread call the work function without further delay. If that function is running, it is
+ * called again after it returns. Any thread may wake a routine, even before routine_start. */
+void routine_wake(struct routine *routine);
+
+/* Stops the thread, and waits until it has ended. Does nothing if `routine` is NULL or was not
+ * started. */
+void routine_stop(struct routine *routine);
+
+/* Frees the routine, which may be NULL. A routine that was started must be stopped first. */
+void routine_destroy(struct routine *routine);
+
+/* Starts a thread with all signals blocked, so that no signal is delivered to it. Returns false if
+ * the thread cannot be created. */
 bool quiet_thread_start(pthread_t *thread, void *(*work)(void *), void *argument);

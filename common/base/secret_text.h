@@ -1,15 +1,20 @@
-/* Secrets that were saved as text. An editor or a shell may add a byte-order mark, CRLF line ends
- * or blank lines, or write UTF-16. */
+/* Reads secrets, such as PINs, that were saved as one line of text. An editor or a shell may have
+ * added a byte-order mark, CRLF line ends or blank lines, or may have written UTF-16. These
+ * functions detect and remove such additions. */
 #pragma once
 #include "common/base/secret.h"
 
-/* The addition that `raw` has, as a phrase for a message: "a byte-order mark". NULL if there is
- * none, or `raw` is not one line of text. */
+/* Describes what an editor has added to the secret, as a constant phrase for a message, such as
+ * "a byte-order mark". Returns NULL if nothing was added, or if `raw` is not one line of text. */
 const char *secret_text_find_addition(const struct secret *raw);
-/* A copy without these additions, in UTF-8. Blanks within the line stay. Anything but one line of
- * text is copied as it is. NULL without memory. */
+
+/* Returns a copy of the secret in UTF-8, without a byte-order mark, line ends and blank lines.
+ * Spaces and tabs in the secret's own line are kept. If `raw` is not one line of text, it is copied
+ * unchanged. The caller frees the copy with secret_destroy. Returns NULL if memory runs out. */
 struct secret *secret_text_trim(const struct secret *raw);
-/* secret_load, then secret_text_trim. The limits apply to the result. */
+
+/* Loads a secret as secret_load does, and cleans it with secret_text_trim. `size_min` and
+ * `size_max` limit the size of the cleaned secret, in bytes. */
 enum err secret_text_load(const char *file, const char *variable, const char *credential,
                           size_t size_min, size_t size_max, struct secret **out,
                           struct complaint *complaint);

@@ -1,14 +1,14 @@
-/* For the modules that keep their data in SQLite. It has no object file, so that `base` does not
- * depend on SQLite. */
+/* A helper for the modules that keep their data in SQLite. The function is inline, so that the
+ * library `base` does not have to link SQLite. */
 #pragma once
 #include <sqlite3.h>
 #include <stdint.h>
 
-/* Writes the file's contents over themselves, and returns SQLite's result. No other thread may
- * write to the file.
+/* Reads the whole file and writes the same bytes back, so that the next fsync writes every page.
+ * Returns SQLite's result code. No other thread may write to the file during the call.
  *
- * After a failed fsync, Linux keeps the unwritten pages readable and marks them clean. A second
- * fsync then succeeds without writing them. It covers them only after this call. */
+ * This is needed after a failed fsync. Linux then keeps the unwritten pages readable but marks them
+ * clean, so a second fsync would succeed without writing them. */
 static inline int sqlite_file_rewrite(sqlite3_file *file)
 {
 	uint8_t piece[32 << 10];

@@ -1,9 +1,9 @@
-/* Names of threads, as `top -H`, gdb and the sanitizers show them. */
+/* Gives threads the names that `top -H`, gdb and the sanitizers show. */
 #pragma once
 #include <sys/prctl.h>
 
-/* Names the calling thread. Linux keeps 15 bytes. The main thread keeps its name, which is that of
- * the process. */
+/* Sets the name of the calling thread. Linux keeps only the first 15 bytes. Do not call this in the
+ * main thread, whose name is also the name of the process. */
 static inline void thread_set_name(const char *name)
 {
 	prctl(PR_SET_NAME, name);

@@ -1,31 +1,38 @@
-/* Comparing attributes by their meaning: a number, a curve or a point is the same in each of its
- * forms (common/cryptoki/attribute_form.h). Both sides may have any form, because CKA_EC_PARAMS is
- * stored as it was given, and release 0.1.0 stored all attributes so. */
+/* Comparison of attributes by their meaning instead of their bytes. A big integer, a curve or a
+ * point has several encodings (common/cryptoki/attribute_form.h), and all encodings of one value
+ * match. Both the template and the stored object may use any encoding, because CKA_EC_PARAMS is
+ * stored as the application gave it, and release 0.1.0 stored all attributes that way. */
 #pragma once
 #include "common/cryptoki/attributes.h"
 #include "common/cryptoki/curve.h"
 
 #define MATCH_CURVES_MAX 4
 
-/* The explicit parameters that one search has met last: identifying a curve costs as much as a
- * signature. All zeros at first. */
+/* A cache for one search that maps explicit curve parameters, by their SHA-256 digest, to the
+ * curve's object identifier. It saves time, because identifying a curve costs as much as a
+ * signature. The caller initialises it with zeros. */
 struct match_cache {
 	struct {
 		uint8_t digest[SHA256_SIZE];
 		struct curve_oid oid;
 	} curves[MATCH_CURVES_MAX];
+
+	/* The number of curves cached so far, which selects the entry to replace next. */
 	size_t next;
 };
 
-/* Whether the object has this attribute with this value. Leaves nothing in OpenSSL's error
- * queue. */
+/* Returns true if `object` has the attribute `wanted` with the same value, in any encoding. The
+ * function leaves nothing in OpenSSL's error queue. */
 bool attribute_matches(const struct attribute_list *object, const Craton__Attribute *wanted);
-/* The same for each attribute of a template. */
+
+/* Returns true if `object` has every attribute of the template `wanted` with the same value, in any
+ * encoding. The caller passes the same `cache` for all objects of one search. */
 bool attributes_match(const struct attribute_list *object, const struct attribute_list *wanted,
                       struct match_cache *cache);
 
-/* For an index of exact values: calls `visit` with each form in which an object may store the
- * template's value of `type`, and perhaps with further bytes. A number has at most four leading
- * zeros, unless the template has more. */
+/* Calls `visit` with each encoding in which an object may store the value that the template
+ * `wanted` has for `type`. This lets a search use an index of exact byte strings. `visit` may also
+ * get byte strings that are no encoding of the value. A big integer is visited as the template has
+ * it, and with zero to four leading zeros. */
 void attribute_visit_forms(const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE type,
                            form_visitor *visit, void *context);

@@ -1,5 +1,6 @@
-/* The additions of PKCS#11 3.2, with the numbers of the OASIS Standard's headers. p11-kit 0.25
- * declares none of them. Include common/cryptoki/cryptoki.h instead of this. */
+/* The constants, types and functions that PKCS#11 3.2 adds, with the values from the headers of the
+ * OASIS Standard. They are declared here because the header of p11-kit 0.25 has none of them. Do
+ * not include this file directly, but include common/cryptoki/cryptoki.h. */
 #pragma once
 
 #define CKR_PENDING (0x204UL)
@@ -9,7 +10,7 @@
 #define CKR_TOKEN_NOT_INITIALIZED (0x208UL)
 #define CKR_PARAMETER_SET_NOT_SUPPORTED (0x209UL)
 
-/* Asynchronous calls */
+/* The flags and the result structure for asynchronous calls. */
 #define CKF_ASYNC_SESSION (0x8UL)
 #define CKF_ASYNC_SESSION_SUPPORTED (0x4000000UL)
 
@@ -21,7 +22,7 @@ typedef struct {
 	CK_OBJECT_HANDLE hAdditionalObject;
 } CK_ASYNC_DATA, *CK_ASYNC_DATA_PTR;
 
-/* Validation, such as FIPS 140 */
+/* The object class and attributes that describe a token's validation, such as FIPS 140. */
 typedef CK_ULONG CK_SESSION_VALIDATION_FLAGS_TYPE;
 #define CKS_LAST_VALIDATION_OK (0x1UL)
 #define CKO_VALIDATION (0xaUL)
@@ -38,7 +39,7 @@ typedef CK_ULONG CK_SESSION_VALIDATION_FLAGS_TYPE;
 #define CKA_VALIDATION_VENDOR_URI (0x628UL)
 #define CKA_VALIDATION_PROFILE (0x629UL)
 
-/* Attributes of keys */
+/* The attributes that PKCS#11 3.2 adds to keys. */
 #define CKA_PARAMETER_SET (0x61dUL)
 #define CKA_ENCAPSULATE_TEMPLATE (0x62aUL)
 #define CKA_DECAPSULATE_TEMPLATE (0x62bUL)
@@ -47,7 +48,7 @@ typedef CK_ULONG CK_SESSION_VALIDATION_FLAGS_TYPE;
 #define CKA_PUBLIC_CRC64_VALUE (0x636UL)
 #define CKA_SEED (0x637UL)
 
-/* ML-KEM (FIPS 203) */
+/* The flags, key type, mechanisms and parameter sets of ML-KEM (FIPS 203). */
 #define CKF_ENCAPSULATE (0x10000000UL)
 #define CKF_DECAPSULATE (0x20000000UL)
 #define CKK_ML_KEM (0x49UL)
@@ -57,7 +58,7 @@ typedef CK_ULONG CK_SESSION_VALIDATION_FLAGS_TYPE;
 #define CKP_ML_KEM_768 (0x2UL)
 #define CKP_ML_KEM_1024 (0x3UL)
 
-/* ML-DSA (FIPS 204) */
+/* The key type, mechanisms and parameter sets of ML-DSA (FIPS 204). */
 #define CKK_ML_DSA (0x4aUL)
 #define CKM_ML_DSA_KEY_PAIR_GEN (0x1cUL)
 #define CKM_ML_DSA (0x1dUL)
@@ -76,7 +77,7 @@ typedef CK_ULONG CK_SESSION_VALIDATION_FLAGS_TYPE;
 #define CKP_ML_DSA_65 (0x2UL)
 #define CKP_ML_DSA_87 (0x3UL)
 
-/* SLH-DSA (FIPS 205) */
+/* The key type, mechanisms and parameter sets of SLH-DSA (FIPS 205). */
 #define CKK_SLH_DSA (0x4bUL)
 #define CKM_SLH_DSA_KEY_PAIR_GEN (0x2dUL)
 #define CKM_SLH_DSA (0x2eUL)
@@ -104,7 +105,8 @@ typedef CK_ULONG CK_SESSION_VALIDATION_FLAGS_TYPE;
 #define CKP_SLH_DSA_SHA2_256F (0xbUL)
 #define CKP_SLH_DSA_SHAKE_256F (0xcUL)
 
-/* Parameters of ML-DSA and SLH-DSA */
+/* The mechanism parameters for signing with ML-DSA and SLH-DSA. The hedge type chooses between
+ * randomised and deterministic signatures. */
 typedef CK_ULONG CK_HEDGE_TYPE;
 #define CKH_HEDGE_PREFERRED (0x0UL)
 #define CKH_HEDGE_REQUIRED (0x1UL)
@@ -123,7 +125,7 @@ typedef struct {
 	CK_MECHANISM_TYPE hash;
 } CK_HASH_SIGN_ADDITIONAL_CONTEXT;
 
-/* Functions */
+/* Declares a function of PKCS#11 3.2 together with its pointer type, CK_<name>. */
 #define CRATON_DECLARE(name, ...) \
 	typedef CK_RV (*CK_##name)(__VA_ARGS__); \
 	CK_RV name(__VA_ARGS__)
@@ -157,7 +159,8 @@ CRATON_DECLARE(C_UnwrapKeyAuthenticated, CK_SESSION_HANDLE session, CK_MECHANISM
 
 #undef CRATON_DECLARE
 
-/* The 3.0 list comes first, member for member. */
+/* The function list of PKCS#11 3.2. It begins with all members of the 3.0 list in the same order,
+ * and the new functions follow. */
 #define CRATON_MEMBER(name) CK_##name name;
 typedef struct {
 	CK_VERSION version;

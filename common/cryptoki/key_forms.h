@@ -1,33 +1,44 @@
-/* The key hashes of one public key. A key hash is the SHA-256 of a SubjectPublicKeyInfo, and a key
- * can be written in many of those. Stored revocations have only a hash, so the key is written again
- * in each form that programs produce:
+/* The hashes by which a public key is recognised, whatever its encoding. A key hash is the SHA-256
+ * of a SubjectPublicKeyInfo, and one key has many such encodings, called its forms. A stored
+ * revocation has only one hash. To compare a key with it, the key is encoded and hashed in each
+ * form that programs produce:
  *
  *   EC (RFC 5480)             the curve's name, and the point uncompressed, compressed or hybrid
  *   RSA (RFC 3279, RFC 4055)  rsaEncryption with or without NULL; id-RSASSA-PSS without parameters,
  *                             or with those of TLS for SHA-256, -384 or -512
  *
- * The first of each is the usual form; for other keys it is OpenSSL's. Every form of a key gives
- * the same usual one, and no other key gives it. */
+ * The first form in each row is called the usual form. For other key types, the usual form is the
+ * one that OpenSSL writes. Every form of a key leads to the same usual form, and no other key
+ * does. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include <openssl/types.h>
 
 #define KEY_FORMS_MAX 7
 
+/* The SHA-256 hashes of the different SubjectPublicKeyInfo encodings of one public key. */
 struct key_forms {
 	size_t count;
-	/* first that of the usual form, which identifies the key */
+
+	/* The `count` hashes. The first is the hash of the key's usual encoding, and identifies the
+	 * key. */
 	uint8_t hashes[KEY_FORMS_MAX][SHA256_SIZE];
 };
 
-/* The forms above, and the one that `info` has, whose hash is also put into `written`. False
- * without memory. */
+/* Fills `out` with the hashes of all common encodings of the public key `info`, and of the encoding
+ * that `info` itself has. The latter hash is also stored in `written`. Returns false if memory runs
+ * out. */
 bool key_forms_hash(const X509_PUBKEY *info, uint8_t written[SHA256_SIZE], struct key_forms *out);
-/* The same from DER. Also false if it is no SubjectPublicKeyInfo. */
+
+/* Parses `der` as a SubjectPublicKeyInfo, and fills `written` and `out` as key_forms_hash does.
+ * Returns false if `der` is malformed or memory runs out. */
 bool key_forms_parse(struct bytes der, uint8_t written[SHA256_SIZE], struct key_forms *out);
 
-/* Does nothing if the hash is there, or the list is full. */
+/* Adds `hash` to `forms`, unless the list already has it or is full. */
 void key_forms_add(struct key_forms *forms, const uint8_t hash[SHA256_SIZE]);
+
 bool key_forms_has(const struct key_forms *forms, const uint8_t hash[SHA256_SIZE]);
-/* Whether both have a hash in common, and so are of one key. */
+
+/* Returns true if `a` and `b` have a hash in common, which means that they describe the same
+ * key. */
 bool key_forms_match(const struct key_forms *a, const struct key_forms *b);

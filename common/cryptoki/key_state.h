@@ -1,28 +1,35 @@
-/* Facts about a key that follow from its attributes, for the directory, the rules and `craton
- * key`. */
+/* Facts about a key that follow from its attributes. The directory, the node's attribute rules and
+ * `craton key` share these definitions. */
 #pragma once
 #include "common/cryptoki/attributes.h"
 
-/* The flag that allows each use. Templates for a token have them in this order. */
 #define KEY_USE_FLAG_COUNT 11
+
+/* A table that pairs each use of a key, such as CKF_SIGN, with the attribute that permits it, such
+ * as CKA_SIGN. Templates for a token list the attributes in this order. */
 extern const struct key_use_flag {
 	CK_FLAGS use;
 	CK_ATTRIBUTE_TYPE type;
 } key_use_flags[KEY_USE_FLAG_COUNT];
 
-/* Of a session copy, from COPY_SOURCE_LEVEL on: the id, label and CKA_ID of the token object that
- * it comes from. Only a node sets them, under the seal. */
+/* The object id of the token object from which a session object was copied. Only a node sets this
+ * attribute and the next two, from COPY_SOURCE_LEVEL on. The HMAC over the sealed (wrapped) key
+ * covers them, so a client cannot change them. */
 #define CKA_CRATON_COPY_SOURCE (CKA_VENDOR_DEFINED | 0x03720001UL)
+
+/* The CKA_LABEL of the token object from which a session object was copied. */
 #define CKA_CRATON_SOURCE_LABEL (CKA_VENDOR_DEFINED | 0x03720002UL)
+
+/* The CKA_ID of the token object from which a session object was copied. */
 #define CKA_CRATON_SOURCE_ID (CKA_VENDOR_DEFINED | 0x03720003UL)
 
-/* The attributes that allow new ciphertexts, wraps and signatures. Retiring a key turns them
- * off. */
+/* The attributes that allow a key to produce new ciphertexts, wrapped keys and signatures. Retiring
+ * a key sets them to false. */
 #define KEY_PRODUCING_USES CKA_ENCRYPT, CKA_WRAP, CKA_SIGN, CKA_SIGN_RECOVER, CKA_ENCAPSULATE
 
-/* The attributes that an inventory shows, and by which it may be searched. None has a secret or the
- * contents of an object, or depends on one in a way that allows guessing, as CKA_CHECK_VALUE
- * does. */
+/* The attributes that the inventory (the list of objects for administrators and auditors) shows and
+ * can be searched by. None of them holds a secret or the contents of an object. None allows a guess
+ * at a secret to be tested, as CKA_CHECK_VALUE would. */
 #define KEY_INVENTORY_ATTRIBUTES \
 	KEY_PRODUCING_USES, CKA_DECRYPT, CKA_UNWRAP, CKA_VERIFY, CKA_VERIFY_RECOVER, CKA_DERIVE, \
 		CKA_CLASS, CKA_UNIQUE_ID, CKA_LABEL, CKA_ID, CKA_KEY_TYPE, CKA_VALUE_LEN, \
@@ -32,18 +39,27 @@ extern const struct key_use_flag {
 		CKA_EXTRACTABLE, CKA_NEVER_EXTRACTABLE, CKA_LOCAL, CKA_TRUSTED, \
 		CKA_WRAP_WITH_TRUSTED, CKA_ALWAYS_AUTHENTICATE, CKA_PARAMETER_SET, CKA_DECAPSULATE
 
+/* Returns true if `key` may still encrypt, wrap, sign or encapsulate, which means that one of
+ * KEY_PRODUCING_USES is true. */
 bool key_is_producing(const struct attribute_list *key);
-/* The attribute that a key shares with the other half of its pair: CKA_ID, or else CKA_LABEL. For a
- * secret key it is CKA_LABEL, which its versions share. NULL if that is empty. */
+
+/* Returns the attribute that links `key` to related keys. For a half of a key pair this is CKA_ID,
+ * or CKA_LABEL if the id is missing or empty. For a secret key it is CKA_LABEL, which all versions
+ * of the key share. Returns NULL if that attribute is missing or empty. */
 const Craton__Attribute *key_find_link(const struct attribute_list *key);
 
-/* Attributes of PKCS#11 3.2 that a key has without storing them, so that the keys of earlier
- * releases have them too: CKA_ENCAPSULATE and CKA_DECAPSULATE are true if the key's type has that
- * use, and CKA_OBJECT_VALIDATION_FLAGS is 0. Keys of opaque types have only the attributes that
- * they store. */
+/* ---- Implied attributes
+ *
+ * A key has some attributes of PKCS#11 3.2 without storing them, so that keys from earlier releases
+ * have them too. CKA_ENCAPSULATE of a public key and CKA_DECAPSULATE of a private key are true if
+ * the key type has that use. CKA_OBJECT_VALIDATION_FLAGS is 0. A key of a type with
+ * KEY_LAYOUT_OPAQUE has only the attributes that it stores. */
 
-/* The stored attribute, or else the implied one, which is static. NULL if there is neither. */
+/* Returns the attribute `type` that `object` stores. If it stores none, the function returns the
+ * value that the key type implies, in static memory. Returns NULL if there is neither. */
 const Craton__Attribute *attribute_get_or_implied(const struct attribute_list *object,
                                                   CK_ATTRIBUTE_TYPE type);
-/* A flag's value, stored or implied. */
+
+/* Returns true if the boolean attribute `type` of `object` is true, whether it is stored or implied
+ * by the key type. A missing attribute counts as false. */
 bool attribute_is_true(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type);

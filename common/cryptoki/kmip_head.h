@@ -1,38 +1,63 @@
-/* The head of a KMIP object's record (docs/disk-format.md). The record is the value of
- * CKA_CRATON_KMIP. Nodes and `craton key` read only its head; the KMIP attributes follow as TTLV,
- * for craton-kmip. */
+/* The fixed-size head of a KMIP record (docs/disk-format.md). An object that craton-kmip manages
+ * keeps its KMIP state in such a record, which is the value of its attribute CKA_CRATON_KMIP. The
+ * nodes and `craton key` read only the head. The object's KMIP attributes follow the head in KMIP's
+ * TTLV encoding, for craton-kmip. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/id.h"
 #include "common/cryptoki/attributes.h"
 
+/* The vendor attribute that holds an object's KMIP record. */
 #define CKA_CRATON_KMIP (CKA_VENDOR_DEFINED | 0x03720010UL)
 
-/* bytes: the u32 format 1, then the fields below in their order, big endian */
+/* The size of an encoded head, in bytes. The head begins with the format number 1 as a u32. The
+ * fields of struct kmip_head follow in their order, big endian. */
 #define KMIP_HEAD_SIZE 48
-#define KMIP_RECORD_SIZE_MAX 32768 /* bytes, with the head */
+
+/* The size of the largest KMIP record, including its head, in bytes. */
+#define KMIP_RECORD_SIZE_MAX 32768
+
+/* The value of an activation or deactivation date that is not set. */
 #define KMIP_NO_DATE INT64_MAX
 
-/* KMIP 1.4, 3.22. A destroyed object has no record. */
+/* The states of a KMIP object (KMIP 1.4, 3.22). The destroyed states are missing, because a
+ * destroyed object has no record. */
 enum kmip_state { KMIP_PRE_ACTIVE = 1, KMIP_ACTIVE, KMIP_DEACTIVATED, KMIP_COMPROMISED };
 
 struct kmip_head {
-	enum kmip_state state;                /* u32; as of the last change */
-	uint64_t revision;                    /* 1 for a new object; each change adds 1 */
-	int64_t activation_s, deactivation_s; /* Unix time, or KMIP_NO_DATE */
-	/* random; after a lost reply it tells the writer whether its change was made */
+	/* The object's state at its last change, encoded as a u32. kmip_head_find_state returns the
+	 * current state. */
+	enum kmip_state state;
+
+	/* The revision is 1 for a new object, and each change adds 1. */
+	uint64_t revision;
+
+	/* The activation date and the deactivation date in Unix time, or KMIP_NO_DATE for a date
+	 * that is not set. */
+	int64_t activation_s, deactivation_s;
+
+	/* A random id of the last change. If the reply to a change is lost, the writer reads this
+	 * id to learn whether its change was made. */
 	struct id change;
 };
 
-/* False unless `record` begins with a valid head. It does not check KMIP_RECORD_SIZE_MAX. */
+/* Decodes the head at the start of `record` into `out`. Returns false if `record` does not begin
+ * with a valid head. The function does not check KMIP_RECORD_SIZE_MAX. */
 bool kmip_head_parse(struct bytes record, struct kmip_head *out);
-/* False unless this is a KMIP object: a private token object with a valid record, which is data or
- * a secret key of a type that is not opaque. Earlier releases stored any attribute with a key of an
- * opaque type. `out` may be NULL. */
+
+/* Returns true if `object` is a KMIP object, and decodes its head into `out` unless that is NULL. A
+ * KMIP object is a private token object with a valid record. It must be a data object, or a secret
+ * key whose type does not have KEY_LAYOUT_OPAQUE. Opaque types are excluded because earlier
+ * releases let their keys store any attribute. */
 bool kmip_head_of_object(const struct attribute_list *object, struct kmip_head *out);
+
+/* Appends the KMIP_HEAD_SIZE bytes of the encoded `head` to `out`. */
 void kmip_head_encode(const struct kmip_head *head, struct buf *out);
-/* The state at a time, by the dates. */
+
+/* Returns the object's state at the Unix time `now_s`. A pre-active object becomes active at its
+ * activation date, and an active object becomes deactivated at its deactivation date. */
 enum kmip_state kmip_head_find_state(const struct kmip_head *head, int64_t now_s);
-/* "pre-active", "active", "deactivated" or "compromised". */
+
+/* Returns "pre-active", "active", "deactivated" or "compromised". */
 const char *kmip_state_name(enum kmip_state state);

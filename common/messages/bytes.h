@@ -1,4 +1,4 @@
-/* Bytes into a message, and out of it. */
+/* Helpers for byte strings, and for moving bytes into and out of protobuf messages. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
@@ -17,35 +17,54 @@ static inline struct bytes bytes_of_field(ProtobufCBinaryData field)
 	return (struct bytes){ field.data, field.len };
 }
 
-/* A text as a message's field, which is not const although packing only reads it. NULL gives an
- * empty one. */
+/* Returns `text` without its const qualifier, for a string field of a protobuf message. Packing
+ * only reads such a field. For NULL, the function returns an empty string. */
 static inline char *wire_text(const char *text)
 {
 	return (char *)(uintptr_t)(text ? text : "");
 }
 
-/* Not for secrets: the time depends on the bytes. */
+/* Returns true if `a` and `b` have the same size and contents. Do not use it for secrets, because
+ * its running time depends on the bytes. */
 bool bytes_equal(struct bytes a, struct bytes b);
-/* A view of a big-endian number without its leading zeros; empty for 0. */
+
+/* Returns the part of the big-endian `number` that follows its leading zeros, without copying. The
+ * result is empty if the number is 0. */
 struct bytes bytes_skip_zeros(struct bytes number);
-/* A copy, the message's own; never NULL. False without memory: nothing has changed. */
+
+/* Sets the message field `to` to a newly allocated copy of `data`, which the message then owns. The
+ * field's pointer is not NULL, even if `size` is 0. Returns false, and changes nothing, if memory
+ * runs out. */
 bool wire_set_bytes(ProtobufCBinaryData *to, const void *data, size_t size);
-/* Packs the message into a block for free(). False without memory. */
+
+/* Serialises `message` into newly allocated memory. The caller frees `out->data` with free().
+ * Returns false if memory runs out. */
 bool wire_pack(const ProtobufCMessage *message, ProtobufCBinaryData *out);
-/* Packs it at the end of the buffer. False if that has failed. */
+
+/* Serialises `message` and appends it to `out`. Returns false if `out` cannot grow. */
 bool wire_pack_into(const ProtobufCMessage *message, struct buf *out);
-/* A copy of the message and all its parts, for its free_unpacked. NULL without memory. */
+
+/* Returns a deep copy of `message`, or NULL if memory runs out. The caller frees the copy with the
+ * free_unpacked function of the message's type. */
 void *wire_copy(const ProtobufCMessage *message);
 
-/* One block of memory for a native structure and all it points to. The same walk lays it out twice:
- * first to count, then to fill, so nothing of it can be forgotten. */
+/* A single allocation for a native PKCS#11 structure and all data that it points to. The same code
+ * lays out the structure twice. The first pass only counts the bytes, and the second pass fills the
+ * allocated memory. The size therefore cannot miss a part. */
 struct block {
-	uint8_t *data; /* NULL while counting */
+	/* The allocated memory, or NULL during the pass that only counts the bytes. */
+	uint8_t *data;
+
+	/* The number of bytes that the current pass has reserved so far. */
 	size_t size;
-	bool failed; /* a walk could not go all the way: the two may not have gone the same */
+
+	/* True if a pass could not lay out everything. The two passes may then have differed, so
+	 * the block must not be used. */
+	bool failed;
 };
 
-/* Room for `size` bytes, aligned for anything; NULL while counting. */
+/* Reserves `size` bytes in `block`, aligned for any type, and returns their address. Returns NULL
+ * during the pass that only counts. */
 static inline void *block_take(struct block *block, size_t size)
 {
 	void *at = block->data ? block->data + block->size : NULL;
@@ -53,5 +72,7 @@ static inline void *block_take(struct block *block, size_t size)
 	block->size += (size + align - 1) / align * align;
 	return at;
 }
-/* A copy in the block; NULL for none, and while counting. */
+
+/* Copies the bytes of `from` into `block` and returns the address of the copy. Returns NULL if
+ * `from` is empty, and during the pass that only counts. */
 void *block_copy(struct block *block, const ProtobufCBinaryData *from);

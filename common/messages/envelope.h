@@ -1,17 +1,30 @@
-/* Packing, unpacking and freeing a Request or a Reply without a walk over all the bodies that it
- * might have.
+/* Fast packing, unpacking and freeing of a Request or a Reply. Each of these messages has a oneof,
+ * the body, with one member for each kind of request. protobuf-c visits every member of a oneof, so
+ * its cost grows with each new kind.
  *
- * protobuf-c visits every member of a oneof, at a cost that grows with each new kind of request.
- * Here it handles the head, which is all other fields, and the one body apart. The body's field
- * comes last, which any parser of protobuf accepts. Other messages are all head. For any thread. */
+ * These functions avoid that cost. They pass two parts to protobuf-c separately: the one body that
+ * is set, and the head, which consists of all other fields. The body is packed last, which any
+ * protobuf parser accepts. A message of another type is treated as a head without a body. Any
+ * thread may call these functions. */
 #pragma once
 #include "common/messages/craton.pb-c.h"
 
+/* A message that envelope_init has split into head and body, and measured for packing. */
 struct envelope {
-	const ProtobufCMessage *head; /* in `copy`, or the message itself */
-	const ProtobufCMessage *body; /* NULL: none */
-	uint32_t body_number;         /* of its field */
-	size_t body_size, size;       /* packed */
+	/* The fields outside the body. This points to `copy`, or to the message itself if that has
+	 * no body. */
+	const ProtobufCMessage *head;
+
+	/* The message's body, or NULL if it has none. */
+	const ProtobufCMessage *body;
+
+	/* The protobuf field number of the body. */
+	uint32_t body_number;
+
+	/* The packed sizes of the body and of the whole message, in bytes. */
+	size_t body_size, size;
+
+	/* A shallow copy of the message, with a descriptor that leaves out the body. */
 	union {
 		ProtobufCMessage base;
 		Craton__Request request;
@@ -19,12 +32,17 @@ struct envelope {
 	} copy;
 };
 
-/* Measures the message, which must not change until the envelope is packed. */
+/* Prepares `envelope` for packing `message`, and computes `envelope->size`. The message must not
+ * change until it has been packed. */
 void envelope_init(struct envelope *envelope, const ProtobufCMessage *message);
+
+/* Writes the packed message to `out`, which must have room for `envelope->size` bytes. */
 void envelope_pack(const struct envelope *envelope, uint8_t *out);
-/* The same as protobuf_c_message_unpack, for any bytes. It is quick if they end with their only
- * body. */
+
+/* Gives the same result as protobuf_c_message_unpack for any input. It is faster if `data` has
+ * exactly one body, as its last field. */
 ProtobufCMessage *envelope_unpack(const ProtobufCMessageDescriptor *descriptor,
                                   ProtobufCAllocator *allocator, size_t size, const uint8_t *data);
-/* The same as protobuf_c_message_free_unpacked. Accepts NULL. */
+
+/* Frees `message` as protobuf_c_message_free_unpacked does, but faster. Accepts NULL. */
 void envelope_free(ProtobufCMessage *message, ProtobufCAllocator *allocator);

@@ -1,30 +1,49 @@
-/* Memory for unpacking a message of unknown origin, up to a limit: two bytes of it can take up a
- * hundred bytes of memory. */
+/* A protobuf-c allocator with a memory limit, for unpacking a message from an untrusted source. The
+ * limit is needed because two bytes of a message can take up a hundred bytes of memory. */
 #pragma once
 #include "common/base/err.h"
 #include "common/messages/craton.pb-c.h"
 #include <stdbool.h>
 
 struct unpacking {
-	/* for one *__unpack; what that gives is freed without it: *__free_unpacked(message,
-	 * NULL) */
+	/* The allocator to pass to one call of a protobuf-c unpack function. The unpacked message
+	 * is freed without it, by passing NULL as the allocator to free_unpacked. */
 	ProtobufCAllocator allocator;
-	size_t left; /* bytes */
+
+	/* The number of bytes that may still be allocated. */
+	size_t left;
+
+	/* True if malloc has failed. It stays false if only the limit was reached. */
 	bool has_no_memory;
 };
-void unpacking_begin(struct unpacking *unpacking, size_t limit); /* bytes */
-/* Why *__unpack gave NULL: ERR_NO_MEMORY or ERR_MALFORMED. */
+
+/* Prepares `unpacking` for one message, which may allocate at most `limit` bytes in total. */
+void unpacking_begin(struct unpacking *unpacking, size_t limit);
+
+/* Returns the reason why the unpack function returned NULL. That is ERR_NO_MEMORY if malloc failed,
+ * and ERR_MALFORMED if the message was invalid or exceeded the limit. */
 enum err unpacking_failure(const struct unpacking *unpacking);
 
-/* Wipe the message before freeing it, because it may contain PINs and plaintext. Accept NULL. */
+/* Wipes and frees `request`, which may contain PINs and plaintext. Accepts NULL. */
 void request_free(Craton__Request *request);
+
+/* Wipes and frees `reply`, which may contain plaintext. Accepts NULL. */
 void reply_free(Craton__Reply *reply);
-/* Unpacks a message from another process. NULL if it is malformed, or would need far more memory
- * than its size justifies. The caller frees it with protobuf-c's free_unpacked and unpack_wiping,
- * or NULL instead of unpack_wiping if nothing in the message is secret. */
+
+/* Unpacks a protobuf message that came from another process. Returns NULL if the message is
+ * malformed, or would need far more memory than its size justifies. The caller frees the result
+ * with protobuf-c's free_unpacked and the allocator `unpack_wiping`. The allocator may be NULL if
+ * nothing in the message is secret. */
 ProtobufCMessage *unpack(const ProtobufCMessageDescriptor *descriptor, const void *data,
                          size_t size);
+
+/* An allocator for protobuf-c that wipes memory before it frees it. */
 extern ProtobufCAllocator unpack_wiping;
-/* Unpack the message of a frame, for fuzzers and tests. NULL if it is malformed. */
+
+/* Unpacks a request from the message bytes of a frame, or returns NULL if they are malformed. The
+ * function is public for fuzzers and tests. */
 Craton__Request *request_unpack(const void *data, size_t size);
+
+/* Unpacks a reply from the message bytes of a frame, or returns NULL if they are malformed. The
+ * function is public for fuzzers and tests. */
 Craton__Reply *reply_unpack(const void *data, size_t size);

@@ -1,90 +1,139 @@
-/* The certificate authority: a folder of the administrator with authority.pem and authority.key.
- * authority.pem lists all trusted authorities, and the key belongs to one of them, a root or an
- * intermediate. Without the key, certificates come from a company's PKI. authority.key is a key
- * file, which may have a passphrase, or one line with the URI of a key in a token
- * (common/pki/outside_key.h). */
+/* The cluster's certificate authority, which issues the TLS certificates of nodes and clients. It
+ * is a folder of the administrator with two files.
+ *
+ * authority.pem lists all trusted authority certificates. authority.key has the private key of one
+ * of them, which may be a root or an intermediate. It is either a key file, which may have a
+ * passphrase, or one line with the URI of a key in a token (common/pki/outside_key.h). If
+ * authority.key is missing, certificates must come from a company's PKI. */
 #pragma once
 #include "common/pki/certificate.h"
 #include <limits.h>
 
+/* The lifetime of a newly created authority's root certificate. */
 #define AUTHORITY_DAYS 3650
-#define AUTHORITY_ISSUE_DAYS 825 /* the default life of an issued certificate */
-#define AUTHORITY_LIFETIME_MAX_S (INT64_C(36500) * 86400)
-#define AUTHORITY_SIGNATURE_SIZE_MAX 4096 /* bytes */
 
-/* The files of an authority, which need not exist. */
+/* The default lifetime of a certificate that the authority issues. */
+#define AUTHORITY_ISSUE_DAYS 825
+
+#define AUTHORITY_LIFETIME_MAX_S (INT64_C(36500) * 86400)
+
+/* The largest signature that the authority's key can make, in bytes. */
+#define AUTHORITY_SIGNATURE_SIZE_MAX 4096
+
+/* The paths of an authority's folder, certificate file and key file. The files need not exist. */
 struct authority_files {
 	char folder[PATH_MAX], certificates[PATH_MAX], key[PATH_MAX];
 };
 
-/* ~/craton-authority. ERR_CONFIG if the user has no home folder. */
+/* Writes the path of ~/craton-authority to `folder`. Returns ERR_CONFIG if the user has no home
+ * folder. */
 enum err authority_default_folder(char folder[PATH_MAX], struct complaint *complaint);
-/* The files in `folder`: authority.pem and authority.key, or in a dev cluster
- * authority/certificate.pem and authority/key.pem. */
+
+/* Fills `out` with the paths of the authority's files in `folder`. These are authority.pem and
+ * authority.key, unless the folder belongs to a dev cluster, which has authority/certificate.pem
+ * and authority/key.pem. Returns ERR_CONFIG if the folder's name is empty or too long. */
 enum err authority_locate(const char *folder, struct authority_files *out,
                           struct complaint *complaint);
-/* The first of: the folder `given` (--authority), $CRATON_AUTHORITY, the folder of `settings_file`
- * if it has an authority's key, ~/craton-authority. Both arguments may be NULL. ERR_CONFIG if a
- * folder that was named has no authority.pem; ERR_NOT_FOUND if none was named and none is found. */
+
+/* Finds the authority that a command should use. It takes the first of these folders: `given` (from
+ * --authority), $CRATON_AUTHORITY, the folder of `settings_file` if that has an authority's key,
+ * and ~/craton-authority. `given` and `settings_file` may be NULL.
+ *
+ * Returns ERR_CONFIG if the option or the variable names a folder without authority.pem. Returns
+ * ERR_NOT_FOUND if neither names a folder, and no authority is found. */
 enum err authority_find(const char *given, const char *settings_file, struct authority_files *out,
                         struct complaint *complaint);
 
+/* An open authority, which can issue certificates. authority_close frees its fields. */
 struct authority {
-	pki_certificates *trusted; /* all of authority.pem */
-	X509 *issuer;              /* the one of them that the key belongs to */
-	EVP_PKEY *key;             /* with `token`, only the public key */
-	struct outside_key *token; /* NULL: the key is in its file */
-	struct secret *passphrase; /* NULL unless the key is encrypted */
-	/* by a passphrase or a token; also known if that has kept it from opening */
+	/* All certificates in authority.pem. */
+	pki_certificates *trusted;
+
+	/* The certificate in `trusted` that belongs to the authority's key. */
+	X509 *issuer;
+
+	/* The authority's private key. If `token` is set, this is only the public key. */
+	EVP_PKEY *key;
+
+	/* The private key in a PKCS#11 token, or NULL if the key is in a file. */
+	struct outside_key *token;
+
+	/* The passphrase of the key file, or NULL if the file is not encrypted. */
+	struct secret *passphrase;
+
+	/* True if the key has a passphrase or is in a token. The flag is also set if opening has
+	 * failed for that reason, for example after a wrong passphrase. */
 	bool is_protected;
 };
 
-/* Opens it for issuing; `passphrase_file` has the key's passphrase or the token's PIN; NULL: the
- * terminal. ERR_NOT_FOUND only if one of the two files is missing. ERR_CONFIG if the key belongs to
- * no valid authority in the file. */
+/* Opens an existing authority for issuing. `passphrase_file` holds the key's passphrase or the
+ * token's PIN. If it is NULL, the operator is asked at the terminal when necessary.
+ *
+ * Returns ERR_NOT_FOUND only if the certificate file or the key file is missing. Returns ERR_CONFIG
+ * if the key belongs to no valid authority certificate in the file. */
 enum err authority_open(const struct authority_files *files, const char *passphrase_file,
                         struct authority *out, struct complaint *complaint);
-/* The same, but first creates the folder (mode 0700), the key and the certificate, unless
- * authority.pem exists. A key file that exists is used. It can be repeated after a kill. */
+
+/* Works like authority_open, but first creates the authority if authority.pem does not exist. It
+ * creates the folder (mode 0700), a key unless a key file exists, and a root certificate. If the
+ * process is killed, the call can safely be repeated. */
 enum err authority_create(const struct authority_files *files, const char *passphrase_file,
                           struct authority *out, struct complaint *complaint);
-/* The same for the successor of `present`, whose passphrase a new key gets. ERR_CONFIG if only the
- * key of `present` would be protected. */
+
+/* Works like authority_create, for the authority that is to replace `present`. A newly created key
+ * gets the passphrase of `present`. Returns ERR_CONFIG if the key of `present` is protected by a
+ * passphrase or a token, but the new key would not be. */
 enum err authority_create_after(const struct authority *present,
                                 const struct authority_files *files, const char *passphrase_file,
                                 struct authority *out, struct complaint *complaint);
-/* Opens only the key. That of a token must belong to one of authority->trusted. The passphrase of
- * `other`, which may be NULL, is tried first. Close the authority after an error, too. */
+
+/* Opens only the authority's key from the file at `path`, without choosing an issuer certificate. A
+ * key in a token must belong to one of the certificates in authority->trusted. If `other` is not
+ * NULL, its passphrase is tried first. The caller calls authority_close, also after an error. */
 enum err authority_open_key(struct authority *authority, const char *path,
                             const char *passphrase_file, const struct authority *other,
                             struct complaint *complaint);
+
 #define AUTHORITY_URI_SIZE 4097
-/* False unless the key file begins with a PKCS#11 URI. */
+
+/* Reads the PKCS#11 URI from an authority's key file into `uri`. Returns false if the file cannot
+ * be read or does not begin with such a URI. */
 bool authority_read_uri(const char *path, char uri[AUTHORITY_URI_SIZE]);
-/* Accepts one that is zeroed or has failed to open. */
+
+/* Frees the authority's fields. The authority may also be zeroed, or have failed to open. */
 void authority_close(struct authority *authority);
 
-/* A verified chain for `identity` and `public_key`. It is valid from up to an hour ago for
- * `lifetime_s` from now (0: AUTHORITY_ISSUE_DAYS), but never beyond the end of an authority above
- * it. */
+/* Issues a certificate for `identity` and `public_key`, and verifies it. *chain receives the
+ * certificate and its intermediates, and the caller frees it with pki_certificates_free.
+ *
+ * The certificate expires `lifetime_s` seconds from now, or after AUTHORITY_ISSUE_DAYS if that is
+ * 0, but never later than an authority above it. Its start is backdated by up to an hour, to allow
+ * for clocks that differ. */
 enum err authority_issue(const struct authority *authority, const struct identity *identity,
                          EVP_PKEY *public_key, int64_t lifetime_s, pki_certificates **chain,
                          struct complaint *complaint);
-/* The lifetime that gives a successor the span of this certificate. 0 if that was cut short by the
- * end of one of the authorities. */
+
+/* Returns the `lifetime_s` for authority_issue that makes a renewed certificate valid for as long
+ * as the one in `description`. Returns 0, which selects the default, if that certificate was cut
+ * short by the expiry of one of `authorities`. */
 int64_t authority_find_lifetime_s(const pki_certificates *authorities,
                                   const struct pki_description *description);
-/* authority_issue into `certificate_file`, for the key in `key_file`, which is created if it does
- * not exist. */
+
+/* Issues a certificate for the key in `key_file`, as authority_issue does, and saves the chain in
+ * `certificate_file`. The key is created if its file does not exist. If `days` is 0, the lifetime
+ * is AUTHORITY_ISSUE_DAYS. */
 enum err authority_issue_files(const struct authority *authority, const struct identity *identity,
                                unsigned days, const char *certificate_file, const char *key_file,
                                struct complaint *complaint);
 
-/* A certificate that no cluster accepts, and that can issue none. The last two are as in
- * openssl.cnf; `alternative_names` may be NULL. */
+/* The contents of a self-signed certificate. No cluster accepts such a certificate, and it cannot
+ * issue others. `usage` is its extendedKeyUsage and `alternative_names` its subjectAltName, both in
+ * the syntax of openssl.cnf. `alternative_names` may be NULL. */
 struct self_signed {
 	const char *common_name, *usage, *alternative_names;
 };
-/* Valid for AUTHORITY_LIFETIME_MAX_S. */
+
+/* Creates a self-signed certificate for `key`, and saves it at `path` in PEM form. It is valid for
+ * AUTHORITY_LIFETIME_MAX_S, about 100 years. */
 enum err pki_save_self_signed(EVP_PKEY *key, const struct self_signed *wanted, const char *path,
                               struct complaint *complaint);

@@ -1,21 +1,28 @@
-/* Certificate signing requests (PKCS #10, RFC 2986). */
+/* Creates and parses certificate signing requests (PKCS #10, RFC 2986). */
 #pragma once
 #include "common/base/buf.h"
 #include "common/pki/key.h"
 #include "common/wire/transport/tls.h"
 
-#define PKI_CSR_SIZE_MAX 65536 /* bytes */
+/* The largest signing request that is parsed, in bytes. */
+#define PKI_CSR_SIZE_MAX 65536
 
-/* Appends a request in PEM form to `out`. It asks for the extensions that `identity` needs, so that
- * a company's authority can copy them. */
+/* Creates a signing request for `key` and `identity`, and appends it to `out` in PEM form. The
+ * request includes the extensions that the identity needs, so that a company's authority can copy
+ * them. */
 enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct buf *out,
                         struct complaint *complaint);
-/* The public key of a message's request in PEM or DER form. Its names and extensions are ignored.
- * ERR_CONFIG if it does not parse, if its signature is wrong, or if the key fails pki_key_check. */
+
+/* Verifies a signing request in PEM or DER form, and extracts its public key, which the caller
+ * frees. The request's names and extensions are ignored. Returns ERR_CONFIG if the request cannot
+ * be parsed, its signature is wrong, or its key fails pki_key_check. */
 enum err pki_csr_parse(const void *data, size_t size, const char *source, EVP_PKEY **public_key,
                        struct complaint *complaint);
-/* Whether a request asks for no other subject and no other extensions than pki_csr_create would. */
+
+/* Returns true if the signing request asks for nothing beyond what pki_csr_create would request for
+ * `identity`. It must have the same subject, and no other extensions. */
 bool pki_csr_is_for(const void *data, size_t size, const struct identity *identity);
-/* pki_csr_parse from a user's file in any form (key_file_read); ERR_NOT_FOUND if it does not
- * exist. */
+
+/* Works like pki_csr_parse, but reads a user's file in any format that key_file_read accepts.
+ * Returns ERR_NOT_FOUND if the file does not exist. */
 enum err pki_csr_read(const char *path, EVP_PKEY **public_key, struct complaint *complaint);

@@ -1,18 +1,26 @@
-/* Short marks of the authorities above a certificate. The cluster's record keeps them, to tell
- * later whether the nodes still trust one of them. A mark is a hash of an issuer's key identifier
- * (RFC 5280, 4.2.1.1), or else of its name. It informs an administrator, and never admits a
- * certificate. */
+/* A "mark" is a short hash that identifies a certificate authority. It is computed from the
+ * authority's key identifier (RFC 5280, 4.2.1.1), or from its name if there is no identifier.
+ *
+ * The cluster's record of a certificate keeps the marks of its issuers. A command can then tell an
+ * administrator whether the nodes still trust one of those issuers. Marks are only informative, and
+ * never decide whether a certificate is accepted. */
 #pragma once
 #include "common/pki/certificate.h"
 #include "common/wire/transport/peer_certificate.h"
 
+/* A list of 8-byte hashes ("marks") that each identify an authority. `size` is in bytes. */
 struct issuer_marks {
 	uint8_t bytes[ISSUER_MARKS_SIZE_MAX];
 	size_t size;
 };
 
+/* Returns a short hash of the issuer of each certificate in `chain`, for as many as fit. */
 struct issuer_marks issuers_mark_chain(const pki_certificates *chain);
-/* The marks that a certificate of this authority may have: with its key identifier, or without. */
+
+/* Returns the two short hashes that issuers_mark_chain may give for a certificate from this
+ * authority. One is computed from the authority's key identifier, and the other from its name. */
 struct issuer_marks issuers_mark_authority(X509 *authority);
-/* Whether both have a mark in common. */
+
+/* Returns true if two lists of issuer hashes (the bytes of a struct issuer_marks) have a hash in
+ * common. */
 bool issuers_match(ProtobufCBinaryData a, ProtobufCBinaryData b);

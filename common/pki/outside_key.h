@@ -1,7 +1,10 @@
-/* A private key in a token outside the cluster, named by a PKCS#11 URI (RFC 7512) with a
- * module-path. It signs by ECDSA, RSA PKCS #1 v1.5 or EdDSA. The module is initialised only during
- * each signature, so no session waits for a person or passes to a child process. Every error is
- * ERR_CONFIG. */
+/* Signs with a certificate authority's private key that is in a token outside the cluster. A
+ * PKCS#11 URI (RFC 7512) with a module-path names the key. The signature is ECDSA, RSA PKCS #1 v1.5
+ * or EdDSA.
+ *
+ * The PKCS#11 module is initialised for each signature, and finalised after it. So no session stays
+ * open between signatures, while the command waits for a person or starts a child process. Every
+ * error is ERR_CONFIG. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
@@ -10,14 +13,23 @@
 
 struct outside_key;
 
-/* Loads the module. `path` is the file that holds `uri`. Destroy *out after an error, too. */
+/* Parses `uri` and loads its PKCS#11 module, without using the token yet. `path` is the file that
+ * the URI was read from. `pin_file` holds the token's PIN, and may be NULL. The caller frees *out
+ * with outside_key_destroy, also after an error. */
 enum err outside_key_open(const char *uri, const char *path, const char *pin_file,
                           struct outside_key **out, struct complaint *complaint);
-void outside_key_destroy(struct outside_key *key); /* accepts NULL */
-/* Appends a signature as pki_key_sign does. `*digest` is SHA256 or SHA384; an EdDSA key sets it to
- * NULL. The first call takes the PIN from the URI's pin-source, else from `pin_file`, else from the
- * terminal. */
+
+/* Wipes the stored PIN and frees `key`, which may be NULL. */
+void outside_key_destroy(struct outside_key *key);
+
+/* Signs `data` in the token, and appends the signature to `out` in the same encoding as
+ * pki_key_sign. *digest must be "SHA256" or "SHA384", and is set to NULL if the key is an EdDSA
+ * key.
+ *
+ * The first call obtains the PIN, and later calls reuse it. The PIN comes from the URI's
+ * pin-source, else from the `pin_file` of outside_key_open, else from the terminal. */
 enum err outside_key_sign(struct outside_key *key, const char **digest, struct bytes data,
                           struct buf *out, struct complaint *complaint);
-/* Of the token that has signed last. */
+
+/* Returns the CK_TOKEN_INFO of the token that outside_key_sign has used last. */
 const CK_TOKEN_INFO *outside_key_get_info(const struct outside_key *key);

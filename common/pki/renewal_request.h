@@ -1,41 +1,68 @@
-/* A request for the automatic renewal of a client's, auditor's or backup's certificate
- * (RenewalRequest in common/messages/craton.proto). It passes through nodes that may be captured,
- * so it proves itself: the present key signs it, and so does the next one, which therefore cannot
- * be claimed for another certificate.
+/* A request for the automatic renewal of the certificate of a client, an auditor or a backup
+ * program (RenewalRequest in common/messages/craton.proto).
  *
- * The signed bytes are "craton renewal request 1\0", then the chain and the signing request, each
- * after its u32 size. */
+ * The request passes through nodes that may be compromised, so it carries its own proof. The key of
+ * the present certificate signs it. The new key signs it too, so that an attacker cannot claim the
+ * new key for another certificate.
+ *
+ * The signed bytes are "craton renewal request 1\0", followed by the present chain and the
+ * certificate signing request. Each of these two is preceded by its size as a u32. */
 #pragma once
 #include "common/pki/authority_change.h"
 #include "common/wire/transport/peer_certificate.h"
 
-#define RENEWAL_REQUEST_SIZE_MAX 16384 /* bytes, packed */
+/* The largest size of a packed RenewalRequest, in bytes. */
+#define RENEWAL_REQUEST_SIZE_MAX 16384
+
+/* The largest size of a packed RenewalAnswer, in bytes. */
 #define RENEWAL_ANSWER_SIZE_MAX 49152
 
-/* Free `*out` with craton__renewal_request__free_unpacked. */
+/* Builds a request to renew the certificate in `present` with the new key `next_key`, and signs it
+ * with both keys. The caller frees *out with craton__renewal_request__free_unpacked, also after an
+ * error. */
 enum err renewal_request_create(const struct tls_credentials *present,
                                 const struct identity *identity, EVP_PKEY *next_key,
                                 Craton__RenewalRequest **out, struct complaint *complaint);
 
+/* The contents of a renewal request, as renewal_request_verify extracts them. */
 struct renewal_claim {
-	pki_certificates *chain; /* the present one; no authority has been consulted */
+	/* The requester's present certificate chain. It has not been verified against any
+	 * authority, so the caller must do that. */
+	pki_certificates *chain;
+
+	/* The description of the requester's present certificate. */
 	struct pki_description holder;
+
+	/* The public key for the new certificate. */
 	EVP_PKEY *next_key;
+
+	/* The hashes that identify `next_key` (common/cryptoki/key_forms.h). */
 	struct key_forms next_forms;
 };
 
-/* ERR_CONFIG unless both keys have signed the request, they differ, the role is renewed this way,
- * and the signing request asks for nothing but that identity. Finish `out` in any case. */
+/* Checks a renewal request, and extracts its contents into `out`. The caller calls
+ * renewal_claim_finish on `out`, also after an error.
+ *
+ * Returns ERR_CONFIG unless all of these hold: the present and the new key have both signed the
+ * request, the two keys differ, renewal_has_role accepts the certificate's role, and the signing
+ * request asks only for the present identity. */
 enum err renewal_request_verify(const Craton__RenewalRequest *request, struct renewal_claim *out,
                                 struct complaint *complaint);
+
 void renewal_claim_finish(struct renewal_claim *claim);
 
-/* The bytes of an answer that the holder's present authority signs: the list and the new chain. The
- * result borrows both arguments. */
+/* Returns the data that the requester's present authority signs in the answer to a renewal:
+ * `identity`, the new chain and the list of authorities to trust. They are arranged as a struct
+ * authority_change, for authority_change_sign and authority_change_is_signed. The result points
+ * into both arguments. */
 struct authority_change renewal_describe_answer(const char *identity,
                                                 const Craton__RenewalAnswer *answer);
 
-/* Nodes and administrators are renewed directly, beside the authority. */
+/* Returns true for the roles whose certificates are renewed by such a request: clients, auditors
+ * and backups. Certificates of nodes and administrators are renewed directly, by a command that has
+ * the authority. */
 bool renewal_has_role(enum identity_kind kind);
-/* The Unix time at which two thirds of the certificate's lifetime have passed. */
+
+/* Returns the time at which the certificate is due for renewal, in Unix seconds. That is when two
+ * thirds of its lifetime have passed. */
 int64_t renewal_find_due_s(const struct pki_description *certificate);

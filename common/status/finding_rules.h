@@ -1,10 +1,17 @@
-/* Every finding, for the ids in findings.h and the table in findings.c, which has the short names.
- * Rows with the same code follow each other, and have the same severity.
+/* The table of all kinds of finding (common/status/findings.h). Each row has the form
  *
- * RULE(id, code, severity, traits, text, remedy), as in struct finding_rule. */
+ *   RULE(id, code, severity, traits, text, remedy)
+ *
+ * `id` becomes a value of enum finding_id. The other arguments are the fields of
+ * struct finding_rule, whose comment explains the $ placeholders.
+ *
+ * The file is included twice, with different definitions of RULE: by common/status/findings.h for
+ * the enum, and by common/status/findings.c for the table. common/status/findings.c also defines
+ * the abbreviations that the rows use, such as WARNING and OUT. Rows with the same code must follow
+ * each other, and must have the same severity. */
 /* clang-format off */
 
-/* A member, and the way to it */
+/* Findings about whether a member belongs to the cluster and can be reached. */
 RULE(FINDING_FOREIGN, "member_foreign", WARNING, OUT,
 	"belongs to another cluster than the others",
 	"correct or remove [member $N] in $F: an application that reaches no other member uses "
@@ -38,7 +45,7 @@ RULE(FINDING_SILENT, "member_silent", WARNING, 0,
 	"is connected, but does not report its state",
 	"it may be starting. If this lasts, check its disk, and " SEE_LOG)
 
-/* Its state */
+/* Findings about a member that runs, but does not serve or cannot write to its disk. */
 RULE(FINDING_STARTING, "member_starting", WARNING, OUT,
 	"is starting$1",
 	"it serves once its token is open and it has caught up. If this lasts, " SEE_LOG)
@@ -68,7 +75,7 @@ RULE(FINDING_WRITE_FAILED, "disk_write_failed", WARNING, OUT,
 	"free space on the file system of `[node] state`, or repair the disk. The node resumes by "
 	"itself")
 
-/* Its part in consensus */
+/* Findings about a member's part in Raft: contact, voting, lag and role. */
 RULE(FINDING_NOT_A_MEMBER, "not_a_member", CRITICAL, OUT,
 	"is not a member of a cluster yet",
 	"run `craton member add $N --address HOST`, and wait for it to finish")
@@ -116,7 +123,7 @@ RULE(FINDING_INVITED, "member_invited", NOTE, 0,
 	"run `cratond join` on its host and repeat `craton member add $N --address $1`, or give it "
 	"up with `craton member remove $N`")
 
-/* Its resources */
+/* Findings about a member's failed requests, disk space and connections. */
 RULE(FINDING_REQUESTS_FAILING, "requests_failing", WARNING, 0,
 	"answered an application with a token or device error in the last five minutes",
 	"its metric `craton_request_errors_total` has the return codes, and the syslog of the "
@@ -128,7 +135,7 @@ RULE(FINDING_CONNECTIONS_HIGH, "connections_high", WARNING, 0,
 	"has $1 of at most $2 connections open",
 	"raise `[limits] connections`, then $R")
 
-/* Certificates and PINs */
+/* Findings about certificates, TLS files, and the PIN of a member's token. */
 RULE(FINDING_CERTIFICATE_EXPIRED, "certificate_expired", CRITICAL, TRAIT_FAILS | TRAIT_CLAUSE,
 	"its certificate has expired: new TLS connections fail",
 	"keep the nodes running, and see \"Expired certificates\" in certificates.md for `craton "
@@ -190,7 +197,7 @@ RULE(FINDING_PIN_OLD, "token_pin_changed", WARNING, 0,
 	"still runs with its token's old PIN",
 	"$R")
 
-/* The protection of its token's keys */
+/* Findings about a token that may allow the domain keys to be exported. */
 RULE(FINDING_PAIR_EXPOSES, "token_exposes_keys", WARNING, TRAIT_CLAUSE,
 	"root on its host can export the domain keys and read every key, because an older release "
 	"set up its token",
@@ -207,7 +214,7 @@ RULE(FINDING_TOKEN_UNTESTED, "token_untested", NOTE, 0,
 	"upgrade it. Root can do that if release 0.2.0 to 0.4.0 set up its token, unless `cratond "
 	"domain renew` of a later release has repaired it")
 
-/* The cluster */
+/* Findings about the whole cluster: redundancy, differences between tokens, size and upgrades. */
 RULE(FINDING_NONE_SERVES, "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"no reachable node serves applications",
 	"bring back any one of the nodes$1")
@@ -250,7 +257,7 @@ RULE(FINDING_AUDIT_LOWERED, "audit_lowered", NOTE, 0,
 	"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that "
 	"command as root on a node to apply it now")
 
-/* Approvals */
+/* Findings about changes that wait for the votes of administrators. */
 RULE(FINDING_APPROVALS_ENDING, "approvals_ending", WARNING, TRAIT_CLAUSE,
 	"root on a node has asked to switch approvals off, and needs no votes for it from $2",
 	"`craton audit` shows on which node. If it is not intended, secure that host, and run "
@@ -259,7 +266,7 @@ RULE(FINDING_ACT_WAITS, "act_waits", NOTE, TRAIT_CLAUSE,
 	"act $1 of $2 waits $3",
 	"`craton approve $1` shows it")
 
-/* Backups and spare tokens */
+/* Findings about backups, and about spare tokens, which hold the domain keys for a recovery. */
 RULE(FINDING_BACKUP_MISSING, "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"no backup was taken yet",
 	SAVE_BACKUP)

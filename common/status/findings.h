@@ -1,31 +1,60 @@
-/* Findings: what is wrong in a view of the cluster, and what the operator can do about it.
- * finding_rules.h has the table, judge.c and judge_member.c the conditions. All of it is pure.
- * docs/monitoring.md lists the codes, and deploy/monitoring/craton.rules.yml has the same
+/* A finding says what is wrong in the cluster, or worth knowing, and what the operator can do about
+ * it. The functions here compute the findings from a view of the cluster (common/status/view.h).
+ * They are pure: they read no clock and send no request.
+ *
+ * common/status/finding_rules.h lists all kinds of finding with their texts. common/status/judge.c
+ * and common/status/judge_member.c have the conditions under which each is reported.
+ * docs/monitoring.md lists the codes, and deploy/monitoring/craton.rules.yml uses the same
  * thresholds. */
 #pragma once
 #include "common/status/view.h"
 #include "common/messages/craton.pb-c.h"
 
 #define STATUS_DAY_S INT64_C(86400)
-#define STATUS_EXPIRY_S (14 * STATUS_DAY_S) /* a certificate with less time left is a warning */
-/* a certificate with less time left is at least a note */
+
+/* A certificate that expires in fewer seconds than this causes a warning. */
+#define STATUS_EXPIRY_S (14 * STATUS_DAY_S)
+
+/* A certificate that expires in fewer seconds than this causes at least a note. */
 #define STATUS_NOTICE_S (90 * STATUS_DAY_S)
 
 enum severity {
-	SEVERITY_NOTE,     /* as the operator wants it, or passing */
-	SEVERITY_WARNING,  /* applications are served, but something needs attention */
-	SEVERITY_CRITICAL, /* applications see errors */
+	/* No action is urgent: the operator chose this state, or it is temporary. */
+	SEVERITY_NOTE,
+
+	/* Applications are served, but something needs the operator's attention. */
+	SEVERITY_WARNING,
+
+	/* Applications get errors. */
+	SEVERITY_CRITICAL,
 };
+
+/* Returns "note", "warning" or "critical". */
 const char *severity_name(enum severity severity);
 
+/* Flags that say what a kind of finding implies and where it is shown (finding_rule.traits). */
 enum finding_trait {
-	TRAIT_FAILS = 1 << 0,     /* `craton status` exits with 1 */
-	TRAIT_OUT = 1 << 1,       /* the member does not serve; always with TRAIT_FAILS */
-	TRAIT_PAGE_ONLY = 1 << 2, /* `craton status` shows it in another way */
-	TRAIT_NOT_DEV = 1 << 3,   /* useless in a cluster of `craton dev` */
-	TRAIT_CLAUSE = 1 << 4,    /* the text has a subject of its own */
+	/* The finding makes `craton status` exit with status 1. */
+	TRAIT_FAILS = 1 << 0,
+
+	/* The finding means that the member counts as out of service: it serves no applications, or
+	 * cannot serve them fully. A rule with this flag always has TRAIT_FAILS too. */
+	TRAIT_OUT = 1 << 1,
+
+	/* The text output of `craton status` prints no line for the finding, because it shows the
+	 * same fact in another way. The status page and the JSON output include the finding. */
+	TRAIT_PAGE_ONLY = 1 << 2,
+
+	/* The finding is not printed for a development cluster (`craton dev`), where it is of no
+	 * use. */
+	TRAIT_NOT_DEV = 1 << 3,
+
+	/* The text has its own grammatical subject ("its certificate has expired"). Without this
+	 * flag the text continues "Node NAME" or "The cluster" ("is starting"). */
+	TRAIT_CLAUSE = 1 << 4,
 };
 
+/* The kinds of finding, one for each row of common/status/finding_rules.h. */
 enum finding_id {
 #define RULE(id, ...) id,
 #include "common/status/finding_rules.h"
@@ -33,68 +62,121 @@ enum finding_id {
 	FINDING_ID_COUNT
 };
 
-/* In text and remedy, $N stands for the subject, $F for the craton.conf, and $1 to $3 for the
- * finding's details. Commands stand in `backticks`. $L, $C, $S, $R and $E are the steps that read
- * the subject's log, check, start, restart and end it, as its runner needs
+/* The fixed description of one kind of finding. `text` and `remedy` are templates, in which
+ * commands stand in `backticks`. finding_init replaces these placeholders:
+ *
+ *   $N        the finding's subject, usually a member's name
+ *   $F        the path of craton.conf
+ *   $1 to $3  the finding's details
+ *   $L        the advice on how to read the log of the subject node
+ *   $C, $S    the advice on how to check that the node runs, and how to start it
+ *   $R, $E    the advice on how to restart the node, and how to stop it for good
+ *
+ * The advice depends on how the node is run, for example by systemd
  * (common/base/terminal/advice.h). */
 struct finding_rule {
-	const char *code; /* for programs, and never changed: "member_unreachable" */
+	/* The name by which programs recognise the finding, such as "member_unreachable". A code is
+	 * never changed. Several rules can share one code. */
+	const char *code;
+
 	enum severity severity;
+
+	/* A combination of the flags of enum finding_trait. */
 	unsigned traits;
-	const char *text, *remedy; /* without a capital or a full stop */
+
+	/* `text` says what is wrong, and `remedy` says what to do. Neither begins with a capital or
+	 * ends with a full stop. */
+	const char *text, *remedy;
 };
+
+/* Returns the rule of the kind `id`. The rule is static. */
 const struct finding_rule *finding_get_rule(enum finding_id id);
 
 #define FINDING_SUBJECT_SIZE 272
 #define FINDING_DETAILS_MAX 3
+
+/* One reported finding, with the placeholders of its rule filled in. */
 struct cluster_finding {
 	enum finding_id id;
 	const struct finding_rule *rule;
-	/* the name of a member, or several with commas; empty: the cluster */
+
+	/* The name of the member that the finding is about, or several names separated by commas.
+	 * The string is empty if the finding is about the whole cluster. */
 	char subject[FINDING_SUBJECT_SIZE];
-	char text[1280], remedy[1024]; /* they may have any bytes of a name, label or path */
+
+	/* The rule's text and remedy with the placeholders replaced. They are not escaped, and can
+	 * contain any bytes that came from a name, a label or a path. */
+	char text[1280], remedy[1024];
 };
-/* `details` ends with NULL. Texts that do not fit are cut. */
+
+/* Fills `finding` from the rule `id`. `runner` is an enum node_runner
+ * (common/base/terminal/advice.h) that tells how the subject node is run. `file` is the path of
+ * craton.conf, or NULL for just that name. `details` has the values of $1 to $3, and ends with
+ * NULL. A text that does not fit is truncated. */
 void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject,
                   int64_t runner, const char *file, const char *const *details);
 
+/* One sentence about a finding, in a struct so that it can be returned by value. */
 struct finding_words {
 	char text[1600];
 };
-/* As sentences: "Node b is starting", "Start it." */
+
+/* Returns the finding's text as a sentence with its subject, such as "Node b is starting". */
 struct finding_words finding_state_text(const struct cluster_finding *finding);
+
+/* Returns the finding's remedy as a sentence with a capital and a full stop, such as "Start it." */
 struct finding_words finding_state_remedy(const struct cluster_finding *finding);
 
-/* ---- judging a view */
+/* ---- Computing the findings of a view */
 
+/* A callback that receives one finding. `finding` is valid only during the call. */
 typedef void finding_visitor(void *context, const struct cluster_finding *finding);
-/* Visits the findings of each member, then those of the cluster. */
+
+/* Calls `visit` for every finding of `view`: first for the findings of each member, then for the
+ * findings of the cluster as a whole. */
 void status_judge(const struct cluster_view *view, finding_visitor *visit, void *context);
-/* The reason why the member does not serve comes first. */
+
+/* Calls `visit` for every finding about `member`. If the member does not serve applications, the
+ * finding that gives the reason comes first. */
 void status_judge_member(const struct cluster_view *view, const struct view_member *member,
                          finding_visitor *visit, void *context);
-/* Why the member does not serve. False if it serves, as far as is known. */
+
+/* Stores in `out` the first finding that explains why `member` is out of service (a finding with
+ * TRAIT_OUT), and returns true. Returns false if the member has no such finding. */
 bool status_find_trouble(const struct cluster_view *view, const struct view_member *member,
                          struct cluster_finding *out);
-/* The number of findings of each id. */
+
+/* Sets counts[id] to the number of findings of the kind `id` in `view`, for every kind. */
 void status_count_findings(const struct cluster_view *view, size_t counts[FINDING_ID_COUNT]);
-/* Whether a finding has TRAIT_FAILS. */
+
+/* Returns true if `view` has a finding with TRAIT_FAILS, so that `craton status` exits with 1. */
 bool status_has_failure(const struct cluster_view *view);
-/* The number of members whose tokens do not open keys that other members make. */
+
+/* Returns the number of members whose tokens disagree with other members' tokens about a type of
+ * key, so that one token cannot open keys that another token makes. */
 size_t status_count_odd_tokens(const Craton__Status *facts);
 
-/* The age of the oldest change that is in no backup; 0: there is none. */
+/* Returns how long before `wall_ms` the oldest change was made that no backup contains yet. Returns
+ * 0 if there is no such change. */
 int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_ms);
 
-/* The recorded certificates of clients, administrators and backups that need renewal. Pure. */
+/* ---- Finding the certificates that need renewal. The cluster records the certificates of clients,
+ * administrators and backup jobs. These functions are pure. */
 
-/* Renewal is due in the last third of a lifetime, and overdue in the last quarter. A lifetime that
- * is not known is 0 or less. */
+/* Returns true if a certificate that is valid for `left_s` more seconds is overdue for renewal.
+ * Renewal is due in the last third of the lifetime, and overdue in the last quarter. Returns false
+ * if the certificate has expired, or if `lifetime_s` is 0 or less, which means unknown. */
 bool expiry_is_overdue(int64_t left_s, int64_t lifetime_s);
-/* The same for an entry, which is recorded when it is issued. */
+
+/* Returns true if the recorded certificate `entry` is in the last quarter of its lifetime at
+ * `wall_ms`. A certificate is recorded when it is issued, so the lifetime counts from then. */
 bool expiry_is_entry_overdue(const Craton__CertificateInfo *entry, int64_t wall_ms);
-/* Keeps for each identity the certificate that was recorded last, is not revoked and does not wait
- * for its holder in list->renewals, if it is overdue or has less than STATUS_NOTICE_S left; frees
- * all other entries. The earliest expiry comes first. Nodes are left out: each reports the
- * certificate that it uses. */
+
+/* Reduces list->entries to the certificates that need renewal, sorted by earliest expiry, and frees
+ * all other entries.
+ *
+ * Only an identity's current certificate counts. That is the one recorded last, apart from revoked
+ * certificates and from successors in list->renewals that their holder does not use yet. It is kept
+ * if it is overdue, or has less than STATUS_NOTICE_S left. Certificates of nodes are dropped,
+ * because each node itself reports the certificate that it uses. */
 void expiry_keep_due(Craton__CertificateListReply *list, int64_t wall_ms);

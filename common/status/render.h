@@ -1,43 +1,69 @@
-/* A view of the cluster as text for people (text.c), and as JSON for programs (json.c). The JSON
- * fields are a released interface: packaging/man/craton.1. */
+/* Formats a view of the cluster (common/status/view.h) as text for people (common/status/text.c)
+ * and as JSON for programs (common/status/json.c). The JSON fields are a released interface, which
+ * packaging/man/craton.1 documents. The caller owns each JSON value that a function returns. */
 #pragma once
 #include "common/base/text/format.h"
 #include "common/base/text/json_output.h"
 #include "common/status/findings.h"
 
-/* "2027-01-31", in UTC. */
+/* Formats a wall clock time as a date in UTC, such as "2027-01-31". */
 struct date_text status_format_date(int64_t wall_ms);
-/* "2027-01-31 14:05 UTC". */
+
+/* Formats a wall clock time as a date and time in UTC, such as "2027-01-31 14:05 UTC". */
 struct date_text status_format_time(int64_t wall_ms);
+
+/* One sentence, in a struct so that it can be returned by value. */
 struct status_sentence {
 	char text[200];
 };
-/* The grace period and what is kept. Empty if the node does not tell, or the period is off and
- * nothing is kept. */
+
+/* Returns a sentence that says how long the cluster keeps destroyed objects (the setting
+ * keep-destroyed), and how many objects and slots can be undeleted. The text is empty if `facts`
+ * does not report this, or if the setting is off and nothing is kept. */
 struct status_sentence status_describe_grace(const Craton__Status *facts);
 
-/* Whether a node has sent them, each approver with a key and each act with its asker. Accepts
- * NULL. */
+/* Checks the list of approvals in a node's reply before it is shown. Returns true if every approver
+ * has a key hash, and every act (a change that waits for votes) names the administrator who asked
+ * for it. Returns false if `approvals` is NULL. */
 bool status_are_approvals_well_formed(const Craton__Approvals *approvals);
 
+/* The column titles of the table of members in `craton status`, in the order of
+ * status_row.cells. */
 #define STATUS_TITLES "ROLE STATE DUTY CONTACT TERM APPLIED COMMITTED LAST OBJECTS VERSION"
+
 #define STATUS_COLUMNS 10
+
+/* One member's row in the table of `craton status`, with a cell for each word of STATUS_TITLES. */
 struct status_row {
 	char cells[STATUS_COLUMNS][80];
 };
+
+/* Returns the table row of `member`. A cell whose value is not known holds "-". */
 struct status_row status_format_row(const struct cluster_view *view,
                                     const struct view_member *member);
-/* The lines below the table: problems, facts, and notes. Each begins with a name and a colon, so
- * that no script takes it for a row. `is_dev` leaves out TRAIT_NOT_DEV, backups and spare
- * tokens. */
+
+/* Prints the lines that `craton status` shows below its table: first the problems, then facts about
+ * the cluster, then notes. Each line begins with a name and a colon, so that a script cannot
+ * mistake it for a table row. `is_dev` is for a development cluster. It omits the findings with
+ * TRAIT_NOT_DEV, and the lines about backups and spare tokens. */
 void status_print_lines(FILE *out, const struct cluster_view *view, bool is_dev);
 
-/* The document of `craton status --json`. */
+/* Returns the whole document that `craton status --json` prints. */
 json_t *status_to_json(const struct cluster_view *view);
-/* Adds the member's fields from "reachable" on. */
+
+/* Adds to `object` the fields that describe `member` in `craton status --json`, beginning with
+ * "reachable". The member's name and address are left to the caller. */
 void status_add_member_json(json_t *object, const struct cluster_view *view,
                             const struct view_member *member);
+
+/* Returns a JSON object that maps the name of each cluster setting in `facts` to its value. */
 json_t *status_settings_to_json(const Craton__Status *facts);
-/* For well-formed ones. The acts of a Status have no words. */
+
+/* Returns a JSON object with the approvers and the acts (changes that wait for votes). `approvals`
+ * must have passed status_are_approvals_well_formed. An act that came in a Status reply lacks its
+ * description, so its field "words" is omitted. */
 json_t *status_approvals_to_json(const Craton__Approvals *approvals);
+
+/* Returns a JSON array of the spare tokens, which hold the domain keys but belong to no node.
+ * `wall_ms` is the current time, which decides whether a token's check is due. */
 json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms);

@@ -1,96 +1,211 @@
-/* The cluster at one moment, put together from what its members have answered. `craton status` asks
- * all members, `craton doctor` asks them with a client's rights, and the status page and the
- * metrics ask their own node. Members of every release end up with the same facts here. Pure. */
+/* A view describes the cluster at one moment. It is built from the replies of the members, and is
+ * the input for the findings (common/status/findings.h) and for all status output
+ * (common/status/render.h).
+ *
+ * `craton status` asks all members as an administrator. `craton doctor` asks them with a client's
+ * rights, and so learns less. The status page and the metrics ask only their own node. The view
+ * hides these differences, and the differences between the replies of older and newer releases.
+ *
+ * The *informed member* is the member whose reply is used for facts about the whole cluster and
+ * about members that did not reply. All functions are pure: they read no clock and send nothing. */
 #pragma once
 #include "common/base/id.h"
 #include "common/status/vitals.h"
 #include "common/messages/craton.pb-c.h"
 
-/* The result of asking one member. The view borrows all that it points at. */
+/* The result of asking one member for its state. The view copies this struct but borrows everything
+ * that it points to, so the strings and replies must outlive the view. */
 struct view_answer {
-	const char *name, *address; /* as it was asked */
-	bool is_listed;             /* in craton.conf; a node lists only itself */
-	/* it belongs to another cluster than most; to an earlier era of this one */
+	/* The name and the address under which the caller asked the member. */
+	const char *name, *address;
+
+	/* True if craton.conf lists the member. In a view that a node builds, only that node itself
+	 * counts as listed. */
+	bool is_listed;
+
+	/* `is_foreign` is true if the member belongs to another cluster than most members do.
+	 * `is_left_behind` is true if it still has the state from before this cluster was restored
+	 * or recovered (an earlier era). */
 	bool is_foreign, is_left_behind;
-	struct id cluster;     /* zero: not said */
-	const char *complaint; /* why it gave no answer; NULL: it gave one, or was not asked */
-	const Craton__Status *status;     /* its answer to an administrator; NULL: none */
-	const Craton__NodeHealth *health; /* its answer to a client; NULL: none */
-	/* time left to the certificate that it showed a client; 0: not known */
+
+	/* The id of the member's cluster, or zero if the member did not report it. */
+	struct id cluster;
+
+	/* The error text that says why the member did not reply. NULL if the member replied, or was
+	 * not asked. */
+	const char *complaint;
+
+	/* The member's reply to an administrator's status request, or NULL if there is none. */
+	const Craton__Status *status;
+
+	/* The member's reply to a client's health request, or NULL if there is none. */
+	const Craton__NodeHealth *health;
+
+	/* The seconds until the certificate expires that the member presented to a client. 0 if
+	 * this is not known. */
 	int64_t certificate_s;
 };
 
+/* All that is known about one member, from its own reply or from another member's report. */
 struct view_member {
-	struct view_answer answer; /* only name and address if it was not asked */
-	/* as the informed member sees it; NULL for that one, and for a node outside the
-	 * configuration */
+	/* The result of asking this member. Only the name and the address are set if the member was
+	 * not asked. */
+	struct view_answer answer;
+
+	/* This member's entry in the list of peers that the informed member (cluster_view.informed)
+	 * reported. NULL for the informed member itself, and for a node that is not in the Raft
+	 * configuration. */
 	const Craton__PeerStatus *peer;
-	const Craton__Member *record; /* NULL: none is known */
+
+	/* This member's entry in the cluster's list of members, or NULL if none is known. */
+	const Craton__Member *record;
+
+	/* True if the member itself replied, with a Status or a NodeHealth. */
 	bool has_answered;
-	bool is_running; /* it has answered, or the informed member hears it */
+
+	/* True if the member replied, or if the informed member (cluster_view.informed) has
+	 * recently received a message from it. */
+	bool is_running;
+
+	/* True if the member votes in Raft. False for a learner. */
 	bool is_voter;
-	bool is_witness;       /* it has no token, and never serves applications */
-	bool is_suspended;     /* it cannot write to its disk */
-	bool is_isolated;      /* it has no contact with a majority, and is no distant learner */
-	bool has_vitals;       /* recent ones */
-	size_t voters_reached; /* by its own answer, itself included */
-	int64_t lag;           /* committed entries that it has not applied; -1: not known */
+
+	/* True if the member is a witness: it has no token, and never serves applications. */
+	bool is_witness;
+
+	/* True if the member has suspended consensus because it cannot write to its disk. */
+	bool is_suspended;
+
+	/* True if the member has no contact with a leader that has a majority. A distant learner
+	 * never holds a lease, but is not isolated while it is connected to the leader. */
+	bool is_isolated;
+
+	/* True if `vitals` holds recent measurements of the member. */
+	bool has_vitals;
+
+	/* The number of voters that the member reaches according to its own reply. It includes the
+	 * member itself if that is a voter. */
+	size_t voters_reached;
+
+	/* The number of committed log entries that the member has not applied yet, or -1 if this is
+	 * not known. */
+	int64_t lag;
+
+	/* How libraries use the member: first (active), in reserve (standby) or last (draining). */
 	Craton__Duty duty;
+
+	/* The release that the member runs, such as "0.4.0". It is "0.1.0" if none was reported. */
 	const char *version;
+
+	/* The member's state, load and resources (common/status/vitals.h). */
 	struct vitals vitals;
 };
 
 struct cluster_view {
-	/* one for each answer, in their order; then the other nodes of the configuration */
+	/* An array of `count` members, which the view owns. It has one member for each answer given
+	 * to view_init, in the same order, and then the other nodes of the Raft configuration. */
 	struct view_member *members;
 	size_t count;
-	/* the member of this cluster that knows most; NULL: none has answered */
+
+	/* The member whose reply is the best source for facts about the whole cluster. Members in
+	 * contact with a majority are preferred, and among them the leader. NULL if no member of
+	 * this cluster replied. */
 	const struct view_member *informed;
-	/* its answer, for all that concerns the whole cluster; NULL for a client */
+
+	/* The Status reply of `informed`, which supplies all facts about the whole cluster. NULL if
+	 * no member replied, or if the members were asked with a client's rights. */
 	const Craton__Status *facts;
-	/* the cluster's list of members, with invited and removed ones */
+
+	/* The cluster's list of members, including invited and removed members. It has
+	 * `record_count` entries. */
 	Craton__Member *const *records;
 	size_t record_count;
-	/* 0: not known. Working voters count towards the majority now. */
+
+	/* `voters` is the number of voters in the cluster. `voters_working` is the number of voters
+	 * that currently count towards the majority. Both are 0 if they are not known. */
 	size_t voters, voters_working;
-	size_t tokens, tokens_working; /* members with a token, voters or not. 0: not known. */
+
+	/* `tokens` is the number of members that have a token, whether they vote or not.
+	 * `tokens_working` is how many of them serve applications. Both are 0 if they are not
+	 * known. */
+	size_t tokens, tokens_working;
+
+	/* The number of witnesses, which are members that vote but have no token. */
 	size_t witnesses;
-	bool has_majority; /* a member is in contact with one */
-	const char *file;  /* the craton.conf of the answers; NULL on a node */
+
+	/* True if at least one member is in contact with a majority of the voters. */
+	bool has_majority;
+
+	/* The path of the craton.conf that named the members to ask. NULL if a node built the
+	 * view. */
+	const char *file;
+
+	/* The wall clock time of the view, against which ages and expiry dates are measured. */
 	int64_t wall_ms;
 };
 
-/* `list` may be NULL: nodes since release 0.2.0 send it within their Status. False without memory.
- * Finish the view in any case. */
+/* Builds `view` from `count` answers. `list` is the cluster's list of members. It may be NULL,
+ * because nodes since release 0.2.0 include the list in their Status. The view borrows `list`,
+ * `file` and all that the answers point to. Returns false if memory runs out. The caller calls
+ * view_finish in either case. */
 bool view_init(struct cluster_view *view, const struct view_answer *answers, size_t count,
                const Craton__MemberListReply *list, const char *file, int64_t wall_ms);
+
+/* Frees the view's array of members. The replies that the view borrowed are not freed. */
 void view_finish(struct cluster_view *view);
-/* The answer to take post_quantum_keys from: a leader of 0.2.0 has none. The view has facts. */
+
+/* Returns the Status reply whose field post_quantum_keys tells which members can open each type of
+ * post-quantum key. This is view->facts, unless its list is empty, as it is from a leader of
+ * release 0.2.0. Another member's reply is then used. view->facts must not be NULL. */
 const Craton__Status *view_find_key_openers(const struct cluster_view *view);
 
-/* Whether a peer counts as running. The connections of a frozen node stay open. */
+/* Returns true if a peer counts as running: it is connected, and its last message came less than
+ * three seconds ago. The connection alone is not enough, because the connections of a frozen node
+ * stay open. */
 bool view_is_heard(bool is_connected, int64_t heard_ms_ago);
-/* A learner that is far from the others is never in contact: it asks the leader before each
- * reply. */
+
+/* Returns true if the node that sent `status` is in contact (holds a lease from the leader), or is
+ * a learner that is connected to the leader. A learner far from the other nodes never holds a
+ * lease. It asks the leader before each reply instead. */
 bool view_hears_leader(const Craton__Status *status);
-/* The first release does not send its version. */
+
+/* Returns `version`, or "0.1.0" if `version` is empty. Release 0.1.0 does not send its version. */
 const char *view_name_version(const char *version);
 
-/* The node's own name. A craton.conf may have another one for a Unix socket. */
+/* Returns the name that the node reports for itself, or else the name under which it was asked. The
+ * two can differ, because craton.conf may give a Unix socket another name. */
 const char *view_get_node(const struct view_member *member);
-/* Neither foreign nor left behind. */
+
+/* Returns true unless `member` belongs to another cluster, or was left behind when this cluster was
+ * restored or recovered. */
 bool view_belongs(const struct view_member *member);
+
+/* Returns true if the cluster's list of members marks `member` as removed. */
 bool view_is_removed(const struct view_member *member);
-/* Whether it serves applications, as far as is known. */
+
+/* Returns true if `member` serves applications, as far as the view knows. A running member with a
+ * token counts as serving if it has reported no state. */
 bool view_may_serve(const struct view_member *member);
-/* As node_state_name, but a witness is "running" where another node is "serving". */
+
+/* Returns the name of `state` as node_state_name does, except that a witness is called "running"
+ * instead of "serving". */
 const char *view_name_own_state(enum node_state state, bool is_witness);
-/* Its own state, or "unreachable", "isolated", "connected" (it reports none), "another cluster",
- * "left behind". */
+
+/* Returns the word for the STATE column of `craton status`. This is the state that the member
+ * reports, or one of "unreachable", "isolated", "another cluster", "left behind" and "connected".
+ * The last means that the member runs but reports no state. */
 const char *view_name_state(const struct view_member *member);
+
+/* Returns the member's Raft role, such as "leader", "follower" or "learner". A voter that does not
+ * run is called "voter". */
 const char *view_name_role(const struct cluster_view *view, const struct view_member *member);
+
+/* Returns "active", "standby" or "draining", or "unknown" for a duty of a later release. */
 const char *view_name_duty(Craton__Duty duty);
-/* The duty, or "witness". */
+
+/* Returns "witness" for a witness, and otherwise the name of the member's duty (view_name_duty). */
 const char *view_name_member_duty(const struct view_member *member);
-/* The protection level of the member's token, such as "trusted". Empty if it is not known. */
+
+/* Returns the protection level of the member's token, such as "trusted". The level tells how well
+ * the token protects the domain keys. Returns an empty string if it is not known. */
 const char *view_find_protection(const struct cluster_view *view, const struct view_member *member);

@@ -1,93 +1,203 @@
-/* A node's vitals: its state, load and resources in a few numbers. Each node measures its own,
- * reports them to the other nodes, and puts them and its peers' into its Status. So one node can
- * show the whole cluster. Every finding about a member is made from them. */
+/* A node's vitals are a few numbers and texts that describe its state, its load and its resources.
+ * Each node measures its own vitals and reports them to the other nodes. A node's Status reply
+ * contains its own vitals and those of its peers, so one node can show the whole cluster. The
+ * findings about a member (common/status/findings.h) are based on its vitals. */
 #pragma once
 #include "common/wire/levels.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* The numbers travel between nodes: add to the end. */
+/* Tells whether a node serves applications, and if not, why. The numeric values are sent between
+ * nodes, so add a new state only at the end, before NODE_STATE_COUNT. */
 enum node_state {
 	NODE_STARTING,
 	NODE_SERVING,
 	NODE_STOPPING,
+
+	/* The token has failed or cannot be opened. The node keeps trying to reopen it. */
 	NODE_TOKEN_OUT,
+
+	/* A call into the token has exceeded its time limit and has not returned. */
 	NODE_TOKEN_HANGS,
+
+	/* The node finds no usable token with the cluster's domain keys, for example because the
+	 * token was wiped or replaced. */
 	NODE_NEEDS_ENROLMENT,
+
 	NODE_STATE_COUNT
 };
+
+/* Returns the name of `state`, such as "token out". Returns "unknown" for NODE_STATE_COUNT. */
 const char *node_state_name(enum node_state state);
-/* NODE_STATE_COUNT for a state of a later release. */
+
+/* Returns the state that is called `name`. Returns NODE_STATE_COUNT for an unknown name, such as a
+ * state of a later release. */
 enum node_state node_state_parse(const char *name);
 
-/* In the order in which they travel. Later versions add to the end. A number that the node's
- * release does not report is -1. */
+/* The indexes into vitals.numbers. The numbers are sent between nodes in this order, so add a new
+ * one only at the end. vitals_unpack sets a number to -1 if the sender's release does not report
+ * it. A yes-or-no value is 1 or 0. */
 enum vital {
-	VITAL_STATE, /* an enum node_state */
+	/* The node's state, as an enum node_state. */
+	VITAL_STATE,
+
+	/* 1 if the node is in contact with a leader that has a majority. */
 	VITAL_HAS_MAJORITY,
+
+	/* 1 if the node does not vote yet, because its state folder is not the one that it last ran
+	 * with and it may have forgotten its earlier votes. */
 	VITAL_ABSTAINS,
-	VITAL_APPLIED, /* log index */
-	VITAL_LAG,     /* entries that the node knows to be committed and has not applied */
+
+	/* The index of the last log entry that the node has applied. */
+	VITAL_APPLIED,
+
+	/* The number of log entries that the node knows to be committed but has not applied yet. */
+	VITAL_LAG,
+
+	/* The seconds since the node started. */
 	VITAL_UPTIME_S,
-	/* thousandths of a request a second; this and the next two are of the monitor's last
-	 * sample */
+
+	/* The node's requests per second, multiplied by 1000, in its last monitoring sample. */
 	VITAL_REQUESTS_MILLI,
-	VITAL_LATENCY_US,     /* 99th percentile; 0: no request */
-	VITAL_TOKEN_PERMILLE, /* how much of the time the token's sessions were in use */
-	/* since the last request with the result STATS_FAILED; -1: there was none */
+
+	/* The 99th percentile of the time that a request took in the last monitoring sample, in
+	 * microseconds. 0 if the sample had no request. */
+	VITAL_LATENCY_US,
+
+	/* The share of time for which the token's sessions were in use in the last monitoring
+	 * sample, in thousandths. */
+	VITAL_TOKEN_PERMILLE,
+
+	/* The seconds since an application's request last ended with a token or device error
+	 * (STATS_FAILED). -1 if no request has ended that way. */
 	VITAL_FAILED_AGO_S,
+
+	/* The number of client connections that are open. */
 	VITAL_CONNECTIONS,
+
+	/* The configured limit on client connections (`[limits] connections`). */
 	VITAL_CONNECTIONS_MAX,
-	VITAL_CERTIFICATE_S, /* until it expires; negative: it has; 0: not known */
+
+	/* The seconds until the node's certificate expires. The value is negative if the
+	 * certificate has expired, and 0 if this is not known. */
+	VITAL_CERTIFICATE_S,
+
+	/* The seconds until the certificate of the node's certificate authority expires, or an
+	 * intermediate certificate if that is earlier. Negative after the expiry, and 0 if not
+	 * known. */
 	VITAL_AUTHORITY_S,
-	VITAL_DISK_FREE, /* bytes, of the state folder's file system */
-	VITAL_DISK_SIZE, /* 0: neither is known */
-	/* bytes that its disk allows the directory (common/base/state/disk_budget.h) */
+
+	/* The free bytes on the file system that holds the node's state folder. */
+	VITAL_DISK_FREE,
+
+	/* The size in bytes of the file system that holds the node's state folder. 0 means that
+	 * neither the size nor VITAL_DISK_FREE is known. */
+	VITAL_DISK_SIZE,
+
+	/* The size in bytes up to which the node's disk lets the directory (the replicated
+	 * database) grow (common/base/state/disk_budget.h). -1 if the disk cannot be measured. */
 	VITAL_DIRECTORY_MAX,
-	VITAL_IS_OUTSIDE,     /* the cluster's configuration does not have the node */
-	VITAL_FOLLOWS_LEADER, /* it is a learner, and connected to the leader */
-	/* id of a running peer that does not answer this node at its recorded address; 0: none */
+
+	/* 1 if the node is not in the cluster's Raft configuration. */
+	VITAL_IS_OUTSIDE,
+
+	/* 1 if the node is a learner and is connected to the leader. */
+	VITAL_FOLLOWS_LEADER,
+
+	/* The id of a peer that runs, but that this node cannot reach at the address which the
+	 * cluster has recorded for the peer. 0 if there is no such peer. */
 	VITAL_MISADDRESSED,
-	VITAL_PIN_STATE,  /* a TokenPinState */
-	VITAL_RUNNER,     /* an enum node_runner (common/base/terminal/advice.h) */
-	VITAL_LIFETIME_S, /* the whole validity of its certificate */
-	/* only from a leader: the id of a peer that answers its probe, but does not connect to it;
-	 * 0: none */
+
+	/* A TokenPinState (common/messages/craton.proto), which tells whether the node could log in
+	 * to its token at its next start. */
+	VITAL_PIN_STATE,
+
+	/* How the node is run, for example by systemd, as an enum node_runner
+	 * (common/base/terminal/advice.h). */
+	VITAL_RUNNER,
+
+	/* The length of the whole validity period of the node's certificate, in seconds. */
+	VITAL_LIFETIME_S,
+
+	/* The id of a peer that answers this node's probe, but does not itself connect to this
+	 * node. Only the leader reports such a peer. 0 if there is none. */
 	VITAL_UNHEARD,
-	/* the domain's RSA pair in its token exposes keys (backend/domain/exposure.h) */
+
+	/* 1 if the domain's RSA key pair in the node's token can be misused to export the domain
+	 * keys (backend/domain/exposure.h). */
 	VITAL_PAIR_EXPOSES,
-	VITAL_TOKEN_EXPOSES, /* something else in its token exposes keys */
-	/* the id of the RSA pair in its token (backend/domain/domain.h); 0: it has none, or its
-	 * token was not open yet */
+
+	/* 1 if something in the node's token other than the domain's RSA key pair may allow the
+	 * domain keys to be exported (backend/domain/exposure.h). */
+	VITAL_TOKEN_EXPOSES,
+
+	/* A number that identifies the domain's RSA key pair in the node's token
+	 * (backend/domain/domain.h). 0 if the token has no such pair, or has not been opened
+	 * yet. */
 	VITAL_PAIR_ID,
+
 	VITAL_COUNT
 };
-#define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX /* release 0.2.0 sends so many */
 
-/* A text that the node's release does not report is empty. */
+/* The count of numbers that release 0.2.0 sends. vitals_unpack rejects a report with fewer. */
+#define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX
+
+/* The indexes into vitals.texts. A text is empty if the sender's release does not report it. */
 enum vital_text {
+	/* The label from the token's CK_TOKEN_INFO, without padding. */
 	VITAL_TOKEN_LABEL,
+
+	/* The model from the token's CK_TOKEN_INFO, without padding. */
 	VITAL_TOKEN_MODEL,
+
+	/* The serial number from the token's CK_TOKEN_INFO, without padding. */
 	VITAL_TOKEN_SERIAL,
+
+	/* The reason why the node cannot use its token, if there is one. */
 	VITAL_TOKEN_TROUBLE,
-	VITAL_WRITE_FAILURE,  /* the reason of a suspension */
-	VITAL_RELOAD_FAILURE, /* the fault in its changed TLS files */
+
+	/* The disk error that made the node suspend consensus. Empty unless the node is
+	 * suspended. */
+	VITAL_WRITE_FAILURE,
+
+	/* The reason why the node could not load its TLS files after they changed. Empty if there
+	 * is no such failure. */
+	VITAL_RELOAD_FAILURE,
+
 	VITAL_TEXT_COUNT
 };
-#define VITAL_TEXT_COUNT_MIN VITAL_WRITE_FAILURE /* release 0.2.0 sends so many */
+
+/* The count of texts that release 0.2.0 sends. vitals_unpack rejects a report with fewer. */
+#define VITAL_TEXT_COUNT_MIN VITAL_WRITE_FAILURE
+
+/* The size in bytes of the buffer for one text, including the terminating NUL. */
 #define VITAL_TEXT_SIZE 768
-#define VITALS_SIZE_MAX 4096 /* bytes, packed */
+
+/* The maximum size in bytes of the output of vitals_pack. */
+#define VITALS_SIZE_MAX 4096
 
 struct vitals {
+	/* The measured numbers, indexed by enum vital. */
 	int64_t numbers[VITAL_COUNT];
-	char texts[VITAL_TEXT_COUNT][VITAL_TEXT_SIZE]; /* UTF-8 without control characters */
+
+	/* The texts, indexed by enum vital_text. Each is UTF-8 without control characters. */
+	char texts[VITAL_TEXT_COUNT][VITAL_TEXT_SIZE];
 };
 
-/* Takes any bytes; cuts them at the first zero, and where they don't fit. */
+/* Sets the text `which` from `size` arbitrary bytes. Control characters are escaped. The text ends
+ * at the first zero byte, and is truncated if it does not fit. */
 void vitals_set_text(struct vitals *vitals, enum vital_text which, const void *text, size_t size);
-/* u8 count ‖ count × i64 ‖ u8 count ‖ count × (u32 size ‖ text), big endian. Release 0.2.0 reads
- * the first 2048 bytes, which hold all that it knows. Returns the size; 0 without memory. */
+
+/* Serialises `vitals` into `out` and returns the size, or 0 if memory runs out. The integers of the
+ * format are big endian:
+ *
+ *   u8 count ‖ count × i64 number ‖ u8 count ‖ count × (u32 size ‖ text)
+ *
+ * Release 0.2.0 reads only the first 2048 bytes, which hold all fields that it knows. */
 size_t vitals_pack(const struct vitals *vitals, uint8_t out[VITALS_SIZE_MAX]);
-/* False if fields are missing or out of range. Further fields are skipped. */
+
+/* Parses the output of another node's vitals_pack into `out`. Fields that a later release has added
+ * are skipped, and numbers are clamped to ±2^60. Returns false if the data is truncated, has fewer
+ * fields than release 0.2.0 sends, or names an unknown state. */
 bool vitals_unpack(const uint8_t *data, size_t size, struct vitals *out);

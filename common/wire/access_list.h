@@ -1,27 +1,40 @@
-/* A slot's access list, as nodes and `craton` both read it. An empty list admits every client, with
- * all rights.
+/* The entries of a slot's access list, which names the clients that may use the slot. The nodes and
+ * the `craton` command both parse entries with these functions. An empty list admits every client,
+ * with all rights.
  *
- * An entry is a name, or from RIGHTS_LEVEL on a name with its rights: "client:web=sign". Nodes of
- * 0.3.0 and earlier refuse such an entry as malformed, so none of them can admit a client and
- * ignore its rights. In a request or event, a name alone keeps its present rights, and gets all if
- * it is new. */
+ * An entry is a client's name. Once the cluster has reached RIGHTS_LEVEL (common/wire/levels.h), an
+ * entry may also give the client's rights, as in "client:web=sign". Nodes of release 0.3.0 and
+ * earlier refuse such an entry as malformed, so they can never admit a client and ignore its
+ * rights. If a request or an event has a name without rights, a client that is already listed keeps
+ * its rights, and a new client gets all rights. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The only name in a list that admits no client. Every release accepts it in a list, and no
- * certificate can have it. */
+/* A placeholder that is the only entry of a list that admits no client, since an empty list would
+ * admit all. Every release accepts this name in a list, and no certificate can have it. */
 #define ACCESS_LIST_NONE "client:@none"
 
-/* Each includes those before it (docs/security.md). SlotInfo.rights has these numbers. */
+/* The rights of a client in a slot (docs/security.md). With RIGHTS_SIGN it may use stored keys only
+ * to sign and verify, with RIGHTS_USE also for other operations such as decryption, and with
+ * RIGHTS_ALL it may also change stored objects. Each value includes the rights of the lower values.
+ * The protocol field SlotInfo.rights carries these numbers. */
 enum rights { RIGHTS_NONE, RIGHTS_SIGN, RIGHTS_USE, RIGHTS_ALL };
 
-/* "none", "sign", "use" or "all"; "unknown" for a number of a later release. */
+/* Returns "none", "sign", "use" or "all". Returns "unknown" for a number that only a later release
+ * defines. */
 const char *rights_name(enum rights rights);
-/* RIGHTS_NONE unless the text is "sign", "use" or "all". */
+
+/* Returns the rights that `text` names: "sign", "use" or "all". Returns RIGHTS_NONE for any other
+ * text. */
 enum rights rights_parse(const char *text);
 
+/* Returns the length of the client's name in `entry`, which is the part before any "=". */
 size_t access_entry_get_name_size(const char *entry);
-/* RIGHTS_NONE if the entry names no rights, or unknown ones. */
+
+/* Returns the rights that follow the "=" in `entry`. Returns RIGHTS_NONE if the entry names no
+ * rights, or unknown ones. */
 enum rights access_entry_get_rights(const char *entry);
+
+/* Returns true if at least one of `entries` names rights, as "client:web=sign" does. */
 bool access_list_names_rights(char *const *entries, size_t count);

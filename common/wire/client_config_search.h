@@ -1,4 +1,8 @@
-/* The places where craton.conf is looked for when nothing names one. */
+/* The search for craton.conf when no file is named explicitly. These places are tried in order:
+ *
+ *   0  $XDG_CONFIG_HOME/craton/craton.conf
+ *   1  $HOME/.config/craton/craton.conf
+ *   2  CONFIG_SYSTEM_FILE */
 #pragma once
 #include "common/base/err.h"
 #include <limits.h>
@@ -6,15 +10,27 @@
 #include <stddef.h>
 
 #define CONFIG_SYSTEM_FILE "/etc/craton/craton.conf"
-extern const char *config_system_file; /* the same; another for tests */
-#define CONFIG_PLACES 3                /* the user's two, then the system's */
+
+/* The path of the system-wide craton.conf. It is CONFIG_SYSTEM_FILE unless a test changes it. */
+extern const char *config_system_file;
+
+/* The number of places that are searched: two in the user's folders, then the system-wide file. */
+#define CONFIG_PLACES 3
 
 struct config_place {
 	char path[PATH_MAX];
-	bool is_foreign; /* belongs to another user than this one and root */
+
+	/* True if the file's owner is neither root nor the effective user of this process. */
+	bool is_foreign;
 };
 
-/* Looks at one. ERR_OK: a file that can be read. ERR_NOT_FOUND: none, or a folder that this user
- * can't look into. ERR_REFUSED: there is something that can't be read. ERR_IO: this process can
- * open no file at all. `why`: the path and the reason, where there is one. */
+/* Checks whether there is a craton.conf at the search place `number`, which is below CONFIG_PLACES,
+ * and fills in `place`. Returns:
+ *
+ *   ERR_OK         The file exists and can be read.
+ *   ERR_NOT_FOUND  There is no such file, or this user may not look into its folder.
+ *   ERR_REFUSED    Something exists at the path, but cannot be read as a file.
+ *   ERR_IO         The process is out of descriptors or memory, and can open no file at all.
+ *
+ * Unless the file simply does not exist, a failure writes the path and the reason to `why`. */
 enum err config_place_look(size_t number, struct config_place *place, struct complaint *why);

@@ -1,62 +1,160 @@
-/* The cluster's level from which on each feature of the version gate is used. store/level.h
- * describes the gate, and how to add a feature. A released number never changes. The levels of
- * Raft's own messages are in raft/types/message.h. */
+/* The cluster level from which each feature is used. A level is a version of the formats that nodes
+ * write for each other. The cluster stays at a level that all of its nodes know, and the version
+ * gate raises it only after every node has been upgraded. store/level.h describes the gate, and how
+ * to add a feature.
+ *
+ * A number never changes once it is released. The levels of Raft's own messages are in
+ * raft/types/message.h. */
 #pragma once
 
-/* Release 0.2.0 */
-#define BACKUP_LEVEL 2 /* the cluster keeps the time of its last backup */
-/* wrong PINs are counted by client, and logins outlive a change of their PIN */
+/* ---- Features of release 0.2.0 */
+
+/* From this level on, the cluster records the time of its last backup. */
+#define BACKUP_LEVEL 2
+
+/* From this level on, wrong PINs are counted separately for each client, and a login stays valid
+ * when its PIN is changed. */
 #define LOGINS_LEVEL 2
-#define MEMBERS_LEVEL 2   /* members have records (store/members.h) */
-#define PLACES_LEVEL 2    /* every node continues a search by place */
-#define PROOF_LEVEL 2     /* members publish records of their tokens (node/proof/proof_view.h) */
-#define SEAL_OAEP_LEVEL 2 /* every node knows the format SEAL_OAEP */
-#define SPARE_LEVEL 2     /* the cluster keeps records of spare tokens */
-#define TICKET_LEVEL 2 /* tickets are issued under a key from the token (node/request/ticket.h) */
-#define VITALS_LEVEL 2 /* nodes report their vitals (common/status/vitals.h) */
 
-/* Release 0.3.0 */
-#define ACCESS_EDIT_LEVEL 3 /* single names can be added to an access list, and removed */
-/* the tables of the audit trail, of destroyed objects and of the objects' history exist */
+/* From this level on, the directory has a record for each member (store/members.h). */
+#define MEMBERS_LEVEL 2
+
+/* From this level on, every node can continue an object search after a given place, which is an
+ * object's position in the order of creation. */
+#define PLACES_LEVEL 2
+
+/* From this level on, members publish records of their tokens, which show whether the tokens can
+ * load each other's keys (node/proof/proof_view.h). */
+#define PROOF_LEVEL 2
+
+/* From this level on, keys may be sealed (wrapped under a domain key) in the format SEAL_OAEP. */
+#define SEAL_OAEP_LEVEL 2
+
+/* From this level on, the cluster keeps records of its spare tokens. */
+#define SPARE_LEVEL 2
+
+/* From this level on, tickets (proofs of a login) are authenticated with a key from the token
+ * instead of the cluster secret (node/request/ticket.h). */
+#define TICKET_LEVEL 2
+
+/* From this level on, nodes report their state, load and resources to each other
+ * (common/status/vitals.h). */
+#define VITALS_LEVEL 2
+
+/* ---- Features of release 0.3.0 */
+
+/* From this level on, a single name can be added to a slot's access list or removed from it. */
+#define ACCESS_EDIT_LEVEL 3
+
+/* From this level on, the directory has the tables for the audit trail, for destroyed objects and
+ * for the history of objects. */
 #define ADDED_TABLES_LEVEL 3
-/* members publish their answers to the survey (node/agreement/view.h) */
-#define AGREEMENT_LEVEL 3
-#define AUDIT_LEVEL 3          /* the audit trail is kept (store/audit.h) */
-#define BACKUP_FORMAT_LEVEL 3  /* every node restores BACKUP_FORMAT (common/backup/file.h) */
-#define CERTIFICATES_LEVEL 3   /* certificates are recorded and revoked (store/certificates.h) */
-#define DEFERRED_CHECK_LEVEL 3 /* every node computes a deferred check value */
-#define DESTROYED_LEVEL 3      /* destroyed objects can be kept (store/destroyed.h) */
-#define GIVEN_CURVE_LEVEL 3    /* every node loads a key whose curve has any form */
-#define HARDWARE_LEVEL 3       /* TokenRecord.is_hardware is written */
-#define HISTORY_LEVEL 3        /* objects have a history (store/history.h) */
-/* TokenInitialised has OUTCOME_CONFLICT if it would give a slot the label of another */
-#define LABELS_LEVEL 3
-/* an era hands out no slot id or count of logins that a history lost in a restore may have used */
-#define NUMBERS_LEVEL 3
-/* the tickets of release 0.1.0 can be ended: every node then heeds the setting */
-#define OLD_TICKETS_LEVEL 3
-#define QUANTITY_SETTINGS_LEVEL 3      /* the settings of store/cluster_setting.h are stored */
-#define QUOTA_LEVEL 3                  /* slots have limits (store/quota.h) */
-#define RETENTION_LEVEL 3              /* the clock of retention runs (store/retention.h) */
-#define SEAL_ENCRYPTED_LEVEL 3         /* every node knows the format SEAL_ENCRYPTED */
-#define SEAL_KEY_WRAP_AND_OAEP_LEVEL 3 /* every node knows the format SEAL_KEY_WRAP_AND_OAEP */
-#define SPARE_PASSED_LEVEL 3           /* every node keeps SpareToken.passed_ms */
-#define TIME_LEVEL 3 /* the directory's time follows the leader's clock back, too */
 
-/* The release after 0.3.0 */
-/* acts can need the votes of several administrators (store/approvals.h) */
+/* From this level on, members publish the results of the survey, which tests what their tokens can
+ * do (node/agreement/view.h). */
+#define AGREEMENT_LEVEL 3
+
+/* From this level on, the cluster keeps an audit trail (store/audit.h). */
+#define AUDIT_LEVEL 3
+
+/* From this level on, every node can restore a backup in the format BACKUP_FORMAT
+ * (common/backup/file.h). */
+#define BACKUP_FORMAT_LEVEL 3
+
+/* From this level on, the cluster can record and revoke certificates (store/certificates.h). */
+#define CERTIFICATES_LEVEL 3
+
+/* From this level on, a secret session key may be created without its CKA_CHECK_VALUE, because
+ * every node can compute that value when it is needed. */
+#define DEFERRED_CHECK_LEVEL 3
+
+/* From this level on, destroyed objects can be kept for a while, so that an administrator can
+ * undelete them (store/destroyed.h). */
+#define DESTROYED_LEVEL 3
+
+/* From this level on, every node can load a key whatever form its CKA_EC_PARAMS has, so the
+ * attribute is always stored as the application gave it. */
+#define GIVEN_CURVE_LEVEL 3
+
+/* From this level on, nodes record whether their token is hardware (TokenRecord.is_hardware). */
+#define HARDWARE_LEVEL 3
+
+/* From this level on, the directory records each object's creation, last use and retirement
+ * (store/history.h). */
+#define HISTORY_LEVEL 3
+
+/* From this level on, C_InitToken cannot give a slot the label of another slot. Such a
+ * TokenInitialised event has the result OUTCOME_CONFLICT. */
+#define LABELS_LEVEL 3
+
+/* From this level on, a restored or recovered cluster skips all slot ids and login counter values
+ * that the lost part of its history may have used. */
+#define NUMBERS_LEVEL 3
+
+/* From this level on, every node obeys the setting that refuses login tickets of release 0.1.0, so
+ * an administrator may turn it on. */
+#define OLD_TICKETS_LEVEL 3
+
+/* From this level on, the cluster stores the settings that are durations or sizes, such as
+ * `keep-destroyed` (store/cluster_setting.h). */
+#define QUANTITY_SETTINGS_LEVEL 3
+
+/* From this level on, an administrator can set limits for a slot (store/quota.h). */
+#define QUOTA_LEVEL 3
+
+/* From this level on, the cluster runs the clock by which destroyed objects and audit records
+ * expire (store/retention.h). */
+#define RETENTION_LEVEL 3
+
+/* From this level on, the value of a private data object may be stored in the format
+ * SEAL_ENCRYPTED. */
+#define SEAL_ENCRYPTED_LEVEL 3
+
+/* From this level on, keys may be sealed (wrapped under a domain key) in the format
+ * SEAL_KEY_WRAP_AND_OAEP. */
+#define SEAL_KEY_WRAP_AND_OAEP_LEVEL 3
+
+/* From this level on, the record of a spare token keeps the day on which that token last opened a
+ * backup (SpareToken.passed_ms). */
+#define SPARE_PASSED_LEVEL 3
+
+/* From this level on, the directory's time follows the leader's clock even if that clock is set
+ * back. Below this level, the directory's time only advances. */
+#define TIME_LEVEL 3
+
+/* ---- Features of the release after 0.3.0 */
+
+/* From this level on, an administrative change can require the votes of several administrators
+ * (store/approvals.h). */
 #define APPROVALS_LEVEL 4
-/* the directory knows which changes are in the latest backup (store/backup_mark.h) */
+
+/* From this level on, the directory records which changes the latest backup contains
+ * (store/backup_mark.h). */
 #define BACKUP_MARK_LEVEL 4
-/* entries of certificates have authors, and root can forget them (store/certificates.h) */
+
+/* From this level on, each certificate entry names the administrator who made it, and root can
+ * delete entries (store/certificates.h). */
 #define CERTIFICATE_AUTHORS_LEVEL 4
-/* events and entries of certificates know the other forms of a key (common/cryptoki/key_forms.h) */
+
+/* From this level on, events and certificate entries also carry the hashes of a public key's other
+ * encodings (common/cryptoki/key_forms.h). */
 #define KEY_FORMS_LEVEL 4
-/* objects can have a KMIP record, and their names are unique (common/cryptoki/kmip_head.h) */
+
+/* From this level on, objects can have a KMIP record, and their KMIP names must be unique
+ * (common/cryptoki/kmip_head.h). */
 #define KMIP_LEVEL 4
-#define COPY_SOURCE_LEVEL 4 /* a session copy names its source (common/cryptoki/key_state.h) */
-/* certificates are renewed through the cluster (store/renewals.h), and their entries name their
- * issuers */
+
+/* From this level on, a session object that is a copy of a token object names its source
+ * (common/cryptoki/key_state.h). */
+#define COPY_SOURCE_LEVEL 4
+
+/* From this level on, certificates can be renewed through the cluster (store/renewals.h), and
+ * certificate entries name their issuers. */
 #define RENEWALS_LEVEL 4
-#define RIGHTS_LEVEL 4  /* entries of access lists can name rights (common/wire/access_list.h) */
-#define WITNESS_LEVEL 4 /* a member can be a witness (node/witness.h) */
+
+/* From this level on, an entry of a slot's access list can name the client's rights
+ * (common/wire/access_list.h). */
+#define RIGHTS_LEVEL 4
+
+/* From this level on, a member can be a witness, which votes but has no token (node/witness.h). */
+#define WITNESS_LEVEL 4

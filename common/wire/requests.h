@@ -1,17 +1,26 @@
-/* The protocol's requests, one row each. The library and the node classify a request by its row
- * alone, and a request without a row does not compile. */
+/* The table of all requests of the protocol, with one row for each kind of request. The library and
+ * the node classify a request by its row alone. If the protocol has a request without a row, the
+ * code does not compile. */
 #pragma once
 #include "common/cryptoki/attributes.h"
 
+/* The value of Request.body_case for the request `name`. */
 #define BODY(name) CRATON__REQUEST__BODY_##name
 
-/* X(name, handler, needs, log function, further fields of struct request_type)
+/* Each row has the form X(name, handler, needs, log function, further fields).
  *
- * Only the node has the two functions. node/request/context.h declares them from here; define both
- * in one file. SLOT_IN and the other macros that name a field of the body are in requests.c. */
+ *   name            The member of Request.body, in upper case.
+ *   handler         The node's function that answers the request.
+ *   needs           The preconditions, as flags of enum request_need.
+ *   log function    The node's function that logs the request and its result, or NOT_AUDITED.
+ *   further fields  Initialisers for struct request_type.
+ *
+ * Only the node has the handler and the log function. node/request/context.h declares them from
+ * this table, and one source file should define both. The macros in the further fields, such as
+ * LIBRARY and SLOT_IN, are defined in common/wire/requests.c. */
 /* clang-format off */
 #define REQUEST_TABLE(X) \
-	/* An application: slots, logins and PINs */ \
+	/* Requests of applications about slots, logins and PINs. */ \
 	X(MEMBER_LIST, answer_member_list, SERVES_BACKUP | SERVES_AUDITOR | SERVES_WITNESS, \
 	  NOT_AUDITED, LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(SLOT_LIST, answer_slot_list, CATCHES_UP | SERVES_AUDITOR, NOT_AUDITED, \
@@ -28,7 +37,7 @@
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_PIN), .action = "pin.init") \
 	X(SET_PIN, answer_set_pin, CHANGES_SLOT | TAKES_TICKET | VOIDS_TICKET, audit_set_pin, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_PIN), .action = "pin.set") \
-	/* An application: uses of the token and of objects */ \
+	/* Requests of applications that use the token or existing objects. */ \
 	X(RANDOM, answer_random, TOUCHES_SLOT | NEEDS_SERVING, NOT_AUDITED, \
 	  LIBRARY(REQUEST_READ, STATS_RANDOM)) \
 	X(CRYPT, answer_crypt, USES_OBJECTS, NOT_AUDITED, LIBRARY(REQUEST_READ, STATS_SIGN), \
@@ -46,7 +55,7 @@
 	  .demand = DEMAND_BY_TEMPLATE, TEMPLATE_IN(set_attributes)) \
 	X(DESTROY_OBJECT, answer_destroy_object, CHANGES_OBJECTS, audit_destroy_object, \
 	  LIBRARY(REQUEST_SHORT_MUTATION, STATS_DESTROY), .action = "object.destroy") \
-	/* An application: new objects */ \
+	/* Requests of applications that create objects. */ \
 	X(CREATE_OBJECT, answer_create_object, CHANGES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_CREATE), .creation = CREATION_IMPORT, \
 	  .action = "object.import", .demand = DEMAND_BY_IMPORT, \
@@ -83,7 +92,7 @@
 	  .action = "object.decapsulate", .demand = DEMAND_BY_KEM, \
 	  MECHANISM_IN(decapsulate_key), TEMPLATE_IN(decapsulate_key), \
 	  PARENT_IN(decapsulate_key, private_key), .use = "decapsulate") \
-	/* An administrator: slots and their objects */ \
+	/* Requests of administrators about slots and their objects. */ \
 	X(SLOT_CREATE, answer_slot_create, CHANGES_SLOTS, audit_slot_create) \
 	X(SLOT_ACCESS, answer_slot_access, CHANGES_SLOTS, audit_slot_access, SLOT_IN(slot_access)) \
 	X(SLOT_ACCESS_EDIT, answer_slot_access_edit, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, \
@@ -103,7 +112,7 @@
 	X(PURGE, answer_purge, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_purge, \
 	  SLOT_IN(purge)) \
 	X(INVENTORY, answer_inventory, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED) \
-	/* An administrator: the cluster, its members and its spare tokens */ \
+	/* Requests of administrators about the cluster, its members and its spare tokens. */ \
 	X(STATUS, answer_status, NEEDS_ADMIN | SERVES_BACKUP | SERVES_WITNESS, NOT_AUDITED) \
 	X(CLIENT_LIST, answer_client_list, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
 	X(SNAPSHOT, answer_snapshot, NEEDS_ADMIN | SERVES_WITNESS, audit_snapshot, \
@@ -127,13 +136,13 @@
 	  audit_member_admit) \
 	X(SPARE_ADMIT, answer_spare_admit, NEEDS_ADMIN | NEEDS_SERVING, audit_spare_admit) \
 	X(SPARE_SET, answer_spare_set, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_spare_set) \
-	/* An administrator: approvals */ \
+	/* Requests of administrators about changes that need several approvals. */ \
 	X(APPROVAL_LIST, answer_approval_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED) \
 	X(APPROVAL_VOTE, answer_approval_vote, NEEDS_ADMIN | NEEDS_REQUEST, audit_approval_vote, \
 	  .level = APPROVALS_LEVEL) \
 	X(APPROVER_SET, answer_approver_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_approver_set, \
 	  .level = APPROVALS_LEVEL) \
-	/* An administrator: certificates, the audit trail and backups */ \
+	/* Requests of administrators about certificates, the audit trail and backups. */ \
 	X(TLS_SHOW, answer_tls_show, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
 	X(TLS_REQUEST, answer_tls_request, NEEDS_ADMIN | SERVES_WITNESS, audit_tls_request) \
 	X(TLS_INSTALL, answer_tls_install, NEEDS_ADMIN | SERVES_WITNESS, audit_tls_install) \
@@ -163,46 +172,87 @@
 	  audit_backup_end)
 /* clang-format on */
 
-/* The preconditions that the node checks before it calls the handler. */
+/* The preconditions that the node checks before it calls a request's handler. */
 enum request_need {
-	NEEDS_SLOT = 1,    /* names a slot that exists, for this client */
-	NEEDS_SERVING = 2, /* touches the token */
+	/* The request must name a slot that exists and that this client may use. */
+	NEEDS_SLOT = 1,
+
+	/* The request uses the token, so the node must be in the state NODE_SERVING. */
+	NEEDS_SERVING = 2,
+
+	/* The client must be an administrator. SERVES_BACKUP and SERVES_AUDITOR admit further
+	 * roles. */
 	NEEDS_ADMIN = 4,
-	NEEDS_REQUEST = 8, /* a request id: it changes something */
-	TAKES_TICKET = 16, /* a ticket, if there is one, must be good */
-	/* answered from the directory: as new as index_min, and as the cluster's settings want
-	 * it */
+
+	/* The request changes something, so it must carry a request id by which a retry is
+	 * recognised. */
+	NEEDS_REQUEST = 8,
+
+	/* If the request carries a ticket (the proof of a login), the ticket must be valid. */
+	TAKES_TICKET = 16,
+
+	/* The request is answered from the node's copy of the directory. That copy must first reach
+	 * the log index Request.index_min, and be as current as the cluster's settings demand. */
 	CATCHES_UP = 32,
-	/* when done, as long as the gate is closed (LOGINS_LEVEL): so its retry comes with the
-	 * ticket it made void */
+
+	/* The request changes a PIN. Below LOGINS_LEVEL this also invalidates the client's own
+	 * login ticket, so the node accepts that ticket in a retry of the same request. */
 	VOIDS_TICKET = 64,
-	MAY_NEED_LOGIN = 128,  /* in a slot that requires one for changes */
-	SERVES_BACKUP = 256,   /* the role `backup` may send it, and no other request */
-	SERVES_AUDITOR = 512,  /* the same for the role `auditor` */
-	SERVES_WITNESS = 1024, /* a witness answers it, and no other request */
+
+	/* The client must be logged in if the slot is set to require a login for changes. */
+	MAY_NEED_LOGIN = 128,
+
+	/* A client with the role `backup` may send the request. That role may send only requests
+	 * with this flag. */
+	SERVES_BACKUP = 256,
+
+	/* A client with the role `auditor` may send the request. That role may send only requests
+	 * with this flag. */
+	SERVES_AUDITOR = 512,
+
+	/* A witness (a node without a token) answers the request. It refuses all requests without
+	 * this flag. */
+	SERVES_WITNESS = 1024,
 };
+
+/* These macros combine the preconditions that several requests share. */
+
 #define TOUCHES_SLOT (NEEDS_SLOT | CATCHES_UP)
 #define USES_OBJECTS (TOUCHES_SLOT | TAKES_TICKET | NEEDS_SERVING)
 #define CHANGES_OBJECTS (USES_OBJECTS | NEEDS_REQUEST | MAY_NEED_LOGIN)
 #define CHANGES_SLOT (TOUCHES_SLOT | NEEDS_SERVING | NEEDS_REQUEST)
 #define CHANGES_SLOTS (NEEDS_ADMIN | NEEDS_SERVING | NEEDS_REQUEST)
 
-/* The retry class. Why a read may be sent twice: a search goes on after an object's place or id,
- * which are the same everywhere; a signature made twice harms nothing; where the token makes the IV
- * each reply has its own, and that of an unused reply is as good as never made. Why a mutation may:
- * the directory does it once under its request id, and a key whose reply was lost is never stored.
- * A login is a mutation because a wrong PIN is counted. For an encapsulation, the record of the
- * request id has the ciphertext. */
+/* The retry class of a request, which tells the library whether and when it may send the request to
+ * a second member.
+ *
+ * A read can safely be sent twice. A search continues after an object's position or id, which are
+ * the same on all members. A signature that is made twice does no harm. If the token generates the
+ * IV, each reply has its own IV, and the IV of a discarded reply is never used.
+ *
+ * A mutation can safely be sent twice, because the directory performs it only once for each request
+ * id. A key that a second member generates for the same id is never stored. For an encapsulation,
+ * the directory's record of the request id keeps the ciphertext. A login counts as a mutation,
+ * because wrong PINs are counted. */
 enum request_kind {
-	REQUEST_READ, /* changes nothing: may be at work on two members at once */
-	/* done once under its request id, which the directory remembers; quick */
+	/* The request changes nothing, so two members may work on it at the same time. */
+	REQUEST_READ,
+
+	/* The request is a quick change. The directory remembers its request id, and so performs it
+	 * only once. */
 	REQUEST_SHORT_MUTATION,
-	/* the same, where the token may have to work for long: making keys */
+
+	/* The request is a change for which the token may work for a long time, such as key
+	 * generation. The directory performs it only once for each request id. */
 	REQUEST_LONG_MUTATION,
-	REQUEST_ONCE, /* uses up its key: never sent again once a member may have it */
+
+	/* The request uses up part of its key, as a signature with HSS or XMSS does. It is never
+	 * sent again once a member may have received it. */
+	REQUEST_ONCE,
 };
 
-/* The label in the metrics (node/request_stats.h). */
+/* The categories in which a node counts requests for its metrics (node/request_stats.h). Each row
+ * gives the suffix of the STATS_ constant and the text of the metric's label. */
 /* clang-format off */
 #define REQUEST_KINDS(X) \
 	X(SIGN, "sign") \
@@ -235,20 +285,47 @@ enum stats_kind {
 		STATS_KIND_COUNT
 };
 
-/* The part of a request by which it may need PKCS#11 3.2, and so a newer node (ha/demand.h). */
+/* The part of a request that decides whether it needs PKCS#11 3.2, and so a node of a newer
+ * release. The library uses this to choose a member (ha/demand.h). */
 enum request_demand {
+	/* The request never needs PKCS#11 3.2. */
 	DEMAND_BY_NOTHING,
-	DEMAND_BY_USE,      /* the key that it uses */
-	DEMAND_BY_WRAP,     /* the key that it wraps */
-	DEMAND_BY_KEM,      /* the request itself */
-	DEMAND_BY_PAIR,     /* its mechanism or either template */
-	DEMAND_BY_IMPORT,   /* its template, which may be that of a private key */
-	DEMAND_BY_TEMPLATE, /* its template, or the object that it is about */
-	DEMAND_BY_READ,     /* the object or the attributes that it reads */
-	DEMAND_BY_SEARCH,   /* the attributes that it searches by */
-	DEMAND_BY_OFFER,    /* the mechanisms in its reply */
+
+	/* The request needs PKCS#11 3.2 if the key that it uses is a post-quantum key. */
+	DEMAND_BY_USE,
+
+	/* The request needs PKCS#11 3.2 if the key that it wraps is a post-quantum key. */
+	DEMAND_BY_WRAP,
+
+	/* The request is an encapsulation or a decapsulation, and always needs PKCS#11 3.2. */
+	DEMAND_BY_KEM,
+
+	/* The request generates a key pair, and needs PKCS#11 3.2 if its mechanism or either
+	 * template uses that version. */
+	DEMAND_BY_PAIR,
+
+	/* The request imports or unwraps a key, and needs PKCS#11 3.2 if its template uses that
+	 * version. An older node never gets a post-quantum private key. */
+	DEMAND_BY_IMPORT,
+
+	/* The request needs PKCS#11 3.2 if its template uses that version, or if the object that it
+	 * concerns is a post-quantum key. */
+	DEMAND_BY_TEMPLATE,
+
+	/* A newer node is preferred if the request reads a post-quantum key, or an attribute of
+	 * PKCS#11 3.2. */
+	DEMAND_BY_READ,
+
+	/* A newer node is preferred if the search template has an attribute or a key type of
+	 * PKCS#11 3.2. */
+	DEMAND_BY_SEARCH,
+
+	/* A newer node is always preferred, because the reply lists mechanisms and should include
+	 * those of PKCS#11 3.2. */
+	DEMAND_BY_OFFER,
 };
 
+/* The way in which a request creates a new object, or CREATION_NONE if it creates none. */
 enum request_creation {
 	CREATION_NONE,
 	CREATION_GENERATE,
@@ -258,33 +335,52 @@ enum request_creation {
 	CREATION_COPY
 };
 
+/* The properties of one kind of request, as its row in REQUEST_TABLE gives them. */
 struct request_type {
-	unsigned needs; /* enum request_need */
-	/* the node refuses it below this level of the cluster (common/wire/levels.h), and gives its
-	 * event at least this level */
+	/* The preconditions that the node checks, as flags of enum request_need. */
+	unsigned needs;
+
+	/* The lowest cluster level (common/wire/levels.h) at which the node accepts the request, or
+	 * 0 for any level. The event that the request adds to the log gets at least this level. */
 	uint32_t level;
-	bool is_from_library; /* else it has no `kind`, and its metric is STATS_ADMIN */
+
+	/* True if the PKCS#11 library sends this request. Otherwise `kind` and `metric` are not
+	 * set, and the request is counted as STATS_ADMIN. */
+	bool is_from_library;
+
 	enum request_kind kind;
 	enum stats_kind metric;
 	enum request_demand demand;
 	enum request_creation creation;
-	/* in the audit trail, of a creation or a refusal; NULL: the name in the protocol, with
-	 * dots */
+
+	/* The name under which the audit trail records the request when it creates an object or is
+	 * refused. If this is NULL, the request's name in the protocol is used, with dots instead
+	 * of underscores. */
 	const char *action;
-	/* the action by which the objects that the handler has found are counted as used */
+
+	/* The name under which the audit trail counts a use of the request's existing objects, such
+	 * as "derive" for the base key. It is NULL if no use is counted in this way. */
 	const char *use;
-	/* Offsets in the body; 0: it has no such field. */
+
+	/* The byte offsets of three fields in the request's body: the slot id, the mechanism, and
+	 * the object from which the new object is made. An offset is 0 if the body has no such
+	 * field. */
 	uint8_t slot_at, mechanism_at, parent_at;
+
+	/* The byte offsets in the request's body of the attribute array and the attribute count of
+	 * up to two templates. The offsets are 0 if the body has no such template. */
 	struct {
 		uint8_t items, count;
 	} templates_at[2];
 };
 
-#define REQUEST_NUMBERS 192 /* above each field number in Request.body */
+/* The size of `request_types`. It must be greater than every field number in Request.body. */
+#define REQUEST_NUMBERS 192
+
 extern const struct request_type request_types[REQUEST_NUMBERS];
 
-/* The index of the request's row. Hello, and a request without a body or of a later release, have a
- * row of zeros. */
+/* Returns the index of the request's row in `request_types`. The row is all zeros for Hello, for a
+ * request without a body, and for a request that only a later release knows. */
 static inline size_t request_number(const Craton__Request *request)
 {
 	return request->body_case < REQUEST_NUMBERS ? request->body_case : 0;
@@ -295,15 +391,24 @@ static inline const struct request_type *request_type(const Craton__Request *req
 	return &request_types[request_number(request)];
 }
 
-/* For Crypt it depends on the operation. */
+/* Returns the category in which the metrics count `request`. For a Crypt request, the category
+ * depends on the operation: sign, verify, encrypt or decrypt. */
 enum stats_kind request_get_metric(const Craton__Request *request);
-/* An administrator's request names its slot in the body, an application's in Request.slot. */
+
+/* Returns the id of the slot that `request` concerns. An administrator's request names the slot in
+ * its body, and an application's request names it in Request.slot. */
 uint32_t request_get_slot(const Craton__Request *request);
 
-/* Parts of the body, borrowed. NULL or empty if the request has none. */
+/* Returns the mechanism in the body of `request`, or NULL if there is none. The result points into
+ * `request`. */
 const Craton__Mechanism *request_get_mechanism(const Craton__Request *request);
-/* The key or object that a new one comes from. */
+
+/* Returns the existing object from which `request` makes a new one, such as the base key of a
+ * derivation or the source of a copy. Returns NULL if there is none. The result points into
+ * `request`. */
 const Craton__ObjectRef *request_get_parent(const Craton__Request *request);
-/* `index` is 0, or 1 for the private key of a pair. The list is as it came: unsorted and
- * unchecked. */
+
+/* Returns a template of `request`, or an empty list if there is none. `index` is 0, or 1 for the
+ * private key's template of a key pair. The list points into `request` and is as the client sent
+ * it: neither sorted nor checked. */
 struct attribute_list request_get_template(const Craton__Request *request, size_t index);

@@ -1,112 +1,186 @@
-/* A program's commands and options as tables. The parser, the help text, shell completion and the
- * checks of the man pages share them.
+/* The command line of a program. Each program describes its commands and options in tables. The
+ * parser, the help text, shell completion and the checks of the man pages all read these tables.
  *
- * Options may stand anywhere among the words, as --name VALUE or --name=VALUE; `--` ends them. -c
- * and -h are the only short ones. -c, --conf and --config are one option. */
+ * An option may appear anywhere on the line, as --name VALUE or --name=VALUE. The argument `--`
+ * ends the options. The only short options are -c and -h. The spellings -c, --conf and --config
+ * mean the same option. */
 #pragma once
 #include "common/base/err.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 
-#define COMMAND_OPTIONS_MAX 128 /* rows */
-#define COMMAND_WORDS_MAX 4098  /* two of the name, and the operands */
+/* The most rows in a program's table of options. */
+#define COMMAND_OPTIONS_MAX 128
+
+/* The most arguments that are not options: two words of a command's name, and its operands. */
+#define COMMAND_WORDS_MAX 4098
+
+/* The most times that a repeatable option may be given. */
 #define OPTION_LIST_MAX 64
 
-/* The values of a command line. Each program defines its own. */
+/* The parsed option values of a command line. Each program defines this struct for itself. */
 struct options;
 
+/* The values of a repeatable option, in the order in which they were given. */
 struct option_list {
 	const char *values[OPTION_LIST_MAX];
 	size_t count;
 };
 
+/* One row in a program's table of options. */
 struct option {
-	const char *name;  /* without the dashes */
-	const char *value; /* the placeholder of its value; NULL: a flag */
-	size_t offset; /* in struct options, of a bool, a const char * or a struct option_list */
-	/* NULL: only for other processes; completion shows it up to the first semicolon */
+	/* The option's long name, without the dashes. */
+	const char *name;
+
+	/* The placeholder for the option's value in the help text, such as "FILE". It is NULL for a
+	 * flag, which takes no value. */
+	const char *value;
+
+	/* The offset of the field in struct options that receives the value. That field is a bool
+	 * for a flag, a struct option_list if `is_list` is set, and otherwise a const char *. */
+	size_t offset;
+
+	/* The option's line in the help text. Shell completion shows it up to the first semicolon.
+	 * NULL hides an option that is meant only for other programs. */
 	const char *summary;
-	bool is_list; /* it may be repeated */
+
+	/* True if the option may be repeated, and all its values are collected. */
+	bool is_list;
 };
 
+/* One row in a program's table of commands. */
 struct command {
-	/* one or two words: "status", "slot create"; "" for a line without words, in the first
-	 * row */
+	/* The command's name, of one or two words: "status", "slot create". The name "" stands for
+	 * a command line without a command, and belongs in the first row. */
 	const char *name;
-	const char *operand; /* "NODE", "[NODE]", "NAME VALUE", "FILE..." (one or more), or NULL */
-	/* its options besides help and json, separated by blanks; no-json if stdout carries other
-	 * data */
+
+	/* The operands as the help text shows them, or NULL if there are none. The parser takes
+	 * their number from this text: "NODE" is one, "[NODE]" is optional, "NAME VALUE" is two,
+	 * and "FILE..." is one or more. */
+	const char *operand;
+
+	/* The names of the options that the command accepts, separated by spaces. --help and --json
+	 * are accepted without being listed. A command that writes other data to stdout lists
+	 * "no-json" to refuse --json. */
 	const char *takes;
-	const char *summary; /* one line */
-	const char *help;    /* further text for --help, or NULL */
-	bool hidden;         /* only for other processes */
+
+	/* A description of the command in one line. */
+	const char *summary;
+
+	/* Further text for the command's --help, or NULL. */
+	const char *help;
+
+	/* True if the command is meant only for other programs, and is left out of the help. */
+	bool hidden;
+
+	/* Runs the command, and returns the program's exit status. */
 	int (*run)(const struct options *options);
 };
 
-/* Another placeholder and summary for an option, in one command or in all of a group. */
+/* Replaces an option's placeholder and summary in the help of one command. If `command` names a
+ * group of commands, the replacement applies to all of them. */
 struct option_text {
 	const char *command, *option;
 	const char *value, *summary;
 };
 
-/* The first word of commands that have two. It may also be a command. */
+/* A group of commands that share their first word, such as "slot" in "slot create". That word alone
+ * may also be a command. */
 struct command_group {
 	const char *name;
 	const char *summary;
 };
 
-/* Values for completion that the placeholder in the help text does not show. */
+/* Tells shell completion which values to offer where the help text's placeholder does not say. */
 struct command_choice {
-	const char *after;  /* an option, or the words so far; * is any one word */
-	const char *values; /* "one|two", or a placeholder */
+	/* The place on the command line where the values are offered: after this option, or after
+	 * these words. A * matches any one word. */
+	const char *after;
+
+	/* The values to offer, as "one|two", or a placeholder such as "FILE". */
+	const char *values;
 };
 
-/* Each table ends with a row whose first field is NULL. */
+/* Describes a program's whole command line. Each of its tables ends with a row whose first field is
+ * NULL. */
 struct program {
 	const char *name, *version;
-	const char *synopsis;        /* the arguments in the first line of the overview */
-	const char *settings_option; /* the long name of -c */
+
+	/* The text that follows the program's name in the "usage:" line of the overview. */
+	const char *synopsis;
+
+	/* The long name of the option that -c stands for. */
+	const char *settings_option;
+
 	const struct command *commands;
 	const struct option *options;
 	const struct command_group *groups;
 	const struct command_choice *choices;
-	const struct option_text *option_texts; /* or NULL */
-	/* For a program whose releases used getopt_long: the options of each such release, oldest
-	 * first, as in `takes`, and then NULL. These may be abbreviated, short options may be
-	 * joined, and --help or --version ends the line. The program itself judges options of other
-	 * commands. */
+
+	/* Help texts of options that differ in certain commands. May be NULL. */
+	const struct option_text *option_texts;
+
+	/* Keeps the command lines of releases that used getopt_long working. It is NULL for a
+	 * program without such releases. Otherwise it has one string of option names, separated by
+	 * spaces, for each such release. The oldest comes first, and NULL ends the list.
+	 *
+	 * The listed options may be abbreviated, a short option may be joined to its value, and
+	 * parsing stops at --help or --version. The parser then does not refuse an option that
+	 * belongs to another command, so the program must check that itself. */
 	const char *const *getopt_releases;
 };
 
-/* The texts point into argv. */
+/* The result of command_parse. Its strings point into argv. */
 struct command_line {
-	const struct command *command;      /* NULL only with wants_help or wants_version */
-	char *words[COMMAND_WORDS_MAX + 1]; /* the command's name and operands */
+	/* The command that the line names. It can be NULL only if `wants_help` or `wants_version`
+	 * is set. */
+	const struct command *command;
+
+	/* The arguments that are not options: the command's name, and then its operands. */
+	char *words[COMMAND_WORDS_MAX + 1];
+
 	int word_count;
-	char **operands; /* in `words`; an absent one is NULL */
-	/* for each row of the options its last value, "" for a flag, or NULL */
+
+	/* Points to the first operand in `words`. An operand that was left out is NULL. */
+	char **operands;
+
+	/* The value that was given last for each option, indexed like the program's table of
+	 * options. It is "" for a flag that was given, and NULL for an option that was not. */
 	const char *given[COMMAND_OPTIONS_MAX];
+
 	bool wants_help, wants_version;
 };
 
-/* Stores the options in `options`, which the caller has zeroed. False if the line is invalid; the
- * reason then goes to `messages`. */
+/* Parses the arguments into `line`, and stores the option values in `options`, which the caller
+ * must have zeroed. If the command line is invalid, prints the reason to `messages` and returns
+ * false. */
 bool command_parse(const struct program *program, int argc, char **argv, FILE *messages,
                    struct options *options, struct command_line *line);
+
+/* Returns true if `command` accepts the option with this long name. */
 bool command_takes(const struct command *command, const char *option);
-/* Whether `name` is one of the words in `list`, which may be NULL. */
+
+/* Returns true if `name` is one of the space-separated words in `list`. `list` may be NULL. */
 bool command_lists(const char *list, const char *name);
 
-/* Prints the help or the version to stdout, if the line asks for one. */
+/* Prints the help or the version to stdout and returns true, if the command line asks for either.
+ * Otherwise returns false, and the caller runs the command. */
 bool command_answer(const struct program *program, const struct command_line *line);
-/* Lists the commands, or those of `group` if there is one of that name. */
+
+/* Prints the usage line and the list of commands. If `group` is the name of a group of commands,
+ * only the commands of that group are listed. */
 void command_print_overview(const struct program *program, const char *group, FILE *out);
-/* The option with its texts for this command. */
+
+/* Returns a copy of `option` with the placeholder and summary that apply to `command` (see struct
+ * option_text). */
 struct option command_describe_option(const struct program *program, const struct command *command,
                                       const struct option *option);
+
+/* Returns true if `word` is the first word of a group of commands, such as "slot". */
 bool command_is_group(const struct program *program, const char *word);
 
-/* Prints the script for bash, zsh or fish to stdout, or the reason for a failure to stderr.
- * ERR_USAGE for another shell; ERR_IO. */
+/* Prints the completion script for `shell` ("bash", "zsh" or "fish") to stdout. Returns ERR_USAGE
+ * for any other shell, and ERR_IO if the script cannot be written. The reason for a failure is
+ * printed to stderr. */
 enum err command_print_completion(const struct program *program, const char *shell);

@@ -1,27 +1,41 @@
-/* The fingerprint of a token's transport key, as an operator types it: SHA-256 in hexadecimal
- * digits, or its beginning. It proves that the domain's keys go to the token that the operator has
- * in mind, and not to one of an attacker between the hosts. */
+/* Checks the fingerprint of a token's transport key, which an operator types. The transport key is
+ * the temporary RSA key under which a new token receives the domain keys. Its fingerprint is its
+ * SHA-256 in hex digits, or the beginning of that hash.
+ *
+ * The check proves that the domain keys go to the token that the operator means, and not to the
+ * token of an attacker between the hosts. */
 #pragma once
 #include "common/base/err.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define FINGERPRINT_DIGITS_MIN 16 /* 64 bits */
+/* The fewest hex digits that an operator must give. They are 64 bits of the hash. */
+#define FINGERPRINT_DIGITS_MIN 16
+
 #define FINGERPRINT_DIGITS_MAX 64
 
 struct fingerprint {
-	uint8_t digits[FINGERPRINT_DIGITS_MAX]; /* 0 to 15 each */
+	/* The value of each hex digit, from 0 to 15. */
+	uint8_t digits[FINGERPRINT_DIGITS_MAX];
+
 	size_t count;
 };
-/* Ignores blanks and colons, and upper and lower case. ERR_CONFIG for other characters, and for too
- * few or too many digits. */
+
+/* Parses hex digits of either case, and ignores white space and colons. Returns ERR_CONFIG for any
+ * other character, and for too few or too many digits. */
 enum err fingerprint_parse(const char *text, struct fingerprint *out, struct complaint *complaint);
-/* Whether the hash begins with these digits; in constant time. */
+
+/* Returns true if the SHA-256 in `hash` begins with the fingerprint's digits. The comparison takes
+ * constant time. */
 bool fingerprint_matches(const struct fingerprint *fingerprint, const uint8_t *hash, size_t size);
-/* Whether the operator knows the hash: by the text that was `given` on the command line, else
- * (NULL) as typed at the terminal, where a typing error may be corrected. It is not shown. `name`:
- * the other side, whose screen has it. ERR_REFUSED: another one, or fewer than `digits_min` digits
- * of it; ERR_CONFIG: no fingerprint, or no terminal. */
+
+/* Checks that the operator knows the fingerprint in `hash`, which this function never shows.
+ * `given` is the fingerprint from the command line. If it is NULL, the operator is asked at the
+ * terminal and has three tries. `name` names the other host or token, on whose screen the operator
+ * reads the fingerprint.
+ *
+ * Returns ERR_REFUSED if the fingerprint differs or has fewer than `digits_min` digits. Returns
+ * ERR_CONFIG if the text is not a fingerprint, or if there is no terminal. */
 enum err fingerprint_confirm(const char *given, int digits_min, const char *name,
                              const uint8_t *hash, size_t size, struct complaint *complaint);

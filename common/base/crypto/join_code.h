@@ -1,43 +1,64 @@
-/* The code that `cratond join` shows and `craton member add` takes. It authenticates both sides: a
- * caller proves that it knows the code, and the code commits to the host's keys.
+/* The join code, which `cratond join` shows on a new host and the operator gives to
+ * `craton member add`. The code authenticates both sides. The caller proves that it knows the code,
+ * and the code contains a commitment to the new host's keys.
  *
  *   version (1 byte) ‖ secret (16) ‖ commitment (20) ‖ checksum (3)
  *
- * The text is these 40 bytes in Crockford's base 32, in 8 groups of 8 digits. In memory and in
- * requests a code is secret ‖ commitment.
+ * The operator sees these 40 bytes in Crockford's base 32, as 8 groups of 8 digits. In memory and
+ * in requests, a code is only secret ‖ commitment.
  *
- * The commitment is the start of an HMAC-SHA256 under the secret, of "craton join code 1\0" and the
- * SHA-256 of each of: name, level, hash of the TLS key, hash of the transport key. The checksum is
- * the start of the SHA-256 of the bytes before it. */
+ * The commitment is the start of an HMAC-SHA256 whose key is the secret. Its input is
+ * "craton join code 1\0", followed by the SHA-256 of each field of struct join_offer: the name, the
+ * level, the hash of the TLS key, and the hash of the transport key. The checksum is the start of
+ * the SHA-256 of the bytes before it. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/base/secret.h"
 
+/* The size of a join code in memory, in bytes: the secret and the commitment. */
 #define JOIN_CODE_SIZE 36
+
 #define JOIN_CODE_DIGITS 64
-#define JOIN_CODE_TEXT_SIZE (JOIN_CODE_DIGITS + JOIN_CODE_DIGITS / 8) /* with hyphens and NUL */
+
+/* The size of a join code as text, in bytes with the hyphens and the NUL. */
+#define JOIN_CODE_TEXT_SIZE (JOIN_CODE_DIGITS + JOIN_CODE_DIGITS / 8)
+
+/* The value of join_offer.level for a witness, which is a node without a token. */
 #define JOIN_OFFER_WITNESS "witness"
 
-/* The properties of a host that its code commits to. */
+/* The properties of a joining host that its join code commits to. */
 struct join_offer {
+	/* The name of the new node. */
 	const char *name;
-	/* the protection level of its token; empty if the token holds the domain keys already; or
-	 * JOIN_OFFER_WITNESS */
+
+	/* The protection level of the host's token (docs/security.md). It is empty if the token
+	 * already holds the domain keys, and JOIN_OFFER_WITNESS if the host has no token. */
 	const char *level;
-	struct bytes tls_key; /* SHA-256 of the SubjectPublicKeyInfo */
-	/* the same for the token's transport key; empty if the token holds the domain keys
-	 * already */
+
+	/* The SHA-256 of the SubjectPublicKeyInfo of the host's TLS key. */
+	struct bytes tls_key;
+
+	/* The SHA-256 of the SubjectPublicKeyInfo of the transport key, under which the token
+	 * receives the domain keys. It is empty if the token already holds them. */
 	struct bytes transport_key;
 };
 
-/* A code with a new secret. NULL without memory or random numbers. */
+/* Creates a join code for `offer`, with a new random secret. The caller frees it with
+ * secret_destroy. Returns NULL if memory or random numbers are not available. */
 struct secret *join_code_create(const struct join_offer *offer);
+
+/* Returns true if `code` was created for exactly this offer. */
 bool join_code_matches(const struct secret *code, const struct join_offer *offer);
 
-/* The caller wipes the text. */
+/* Writes the code as text for the operator. The text is secret, so the caller must wipe it. */
 void join_code_format(const struct secret *code, char text[JOIN_CODE_TEXT_SIZE]);
-/* Ignores case, white space, hyphens, quotes and a byte-order mark, and reads O as 0, I and L as 1.
- * ERR_NOT_YET: digits are missing, which a further line may bring. ERR_CONFIG: another character,
- * too many digits, a wrong checksum, or a later version. ERR_NO_MEMORY. */
+
+/* Parses a join code that an operator has typed or pasted. Case, white space, hyphens, quotes and a
+ * byte-order mark are ignored. O is read as 0, and I and L are read as 1. The caller frees *out
+ * with secret_destroy.
+ *
+ * Returns ERR_NOT_YET if digits are missing, so that the caller can read a further line. Returns
+ * ERR_CONFIG for an invalid character, too many digits, a wrong checksum or an unknown version, and
+ * ERR_NO_MEMORY if memory runs out. */
 enum err join_code_parse(const void *text, size_t size, struct secret **out,
                          struct complaint *complaint);

@@ -1,23 +1,28 @@
-/* What the operator should learn also without CRATON_DEBUG: a line of the log and, from an
- * application that has loaded our library, the same in the host's syslog, as "craton[PID]: PROGRAM:
- * text".
+/* Reports events that the operator should see even if CRATON_DEBUG is not set. A report is an
+ * ordinary log line. In an application that has loaded the PKCS#11 library, it also goes to the
+ * host's syslog, as "craton[PID]: PROGRAM: text".
  *
- * syslog(3) keeps a descriptor, which an application that closes all of its descriptors would then
- * find under a number of its own. So each line is one datagram on a socket that is closed at once.
- * It is never waited for: a line that syslog can't take is dropped and counted. */
+ * syslog(3) is not used, because it keeps a file descriptor open. An application may close all
+ * descriptors and reuse that number for a file of its own. So each line is sent as one datagram, on
+ * a socket that is closed at once. Sending never blocks: a line that syslog cannot accept is
+ * dropped and counted. */
 #pragma once
 #include "common/base/log/log.h"
 #include <stdbool.h>
 
-/* For the library, whose log is usually off. Off at first. */
+/* Turns the copying of reports to syslog on or off. It is off at first. The PKCS#11 library turns
+ * it on, because its own log is usually off. */
 void report_to_syslog(bool yes);
-/* `cause`: syslog gets at most one line a minute for each; NULL: the text is its own cause. */
+
+/* Logs a line as log_line does, and also sends it to syslog if report_to_syslog has turned that on.
+ * Syslog gets at most one line per minute for each distinct `cause` string. If `cause` is NULL, the
+ * line's text is used as the cause. */
 void report_line(enum log_level level, const char *module, const char *cause, const char *format,
                  ...) __attribute__((format(printf, 4, 5)));
 
-/* Whether the program runs with rights that its user doesn't have (setuid, setgid, file
- * capabilities), so that the environment is ignored. */
+/* Returns true if the program has more privileges than its user, through setuid, setgid or file
+ * capabilities. Craton's environment variables are ignored in such a program. */
 bool report_is_privileged(void);
 
-/* Where syslog listens. For tests. */
+/* The path of syslog's socket, normally /dev/log. Only tests change it. */
 extern const char *report_socket;

@@ -1,30 +1,48 @@
-/* How a node divides the space of its state folder (docs/disk-format.md). The space is the free
- * bytes of the file system plus the folder's own files, so it does not change when the node writes:
- * a report of it stays true while clients fill the directory. */
+/* Divides the disk space of a node's state folder among the directory (the database of objects),
+ * its snapshots and the logs. See docs/disk-format.md.
+ *
+ * The "space" is the free bytes of the file system plus the size of the folder's own files. This
+ * sum does not change when the node writes, so a reported value stays true while clients create
+ * objects. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Bytes. */
+/* The free space and the file sizes of a node's state folder, all in bytes. */
 struct disk_usage {
+	/* The bytes that are available on the file system. */
 	uint64_t free;
-	uint64_t directory; /* its file, which never shrinks */
-	uint64_t snapshot;  /* the newest one */
-	uint64_t scratch;   /* snapshots that are being written or received */
-	uint64_t logs;      /* the Raft log and both write-ahead logs */
+
+	/* The size of the database of objects, directory.db. This file never shrinks. */
+	uint64_t directory;
+
+	/* The size of the completed snapshots. Normally only the newest exists. */
+	uint64_t snapshot;
+
+	/* The size of the snapshots that are still being written or received. */
+	uint64_t scratch;
+
+	/* The size of the Raft log, plus the write-ahead logs of both SQLite databases. */
+	uint64_t logs;
 };
 
-/* False if the file system does not tell its size. */
+/* Measures the state folder and its file system. Returns false if the folder cannot be opened, or
+ * the file system does not report its size. */
 bool disk_usage_measure(const char *folder, struct disk_usage *out);
 
-/* A 32nd of the space, and at least 256 KiB. Each log may grow to one or two of these, so that all
- * logs together take about a quarter. */
+/* Returns the unit in which the size of the logs is limited, in bytes. It is 1/32 of the free space
+ * plus the node's files, and at least 256 KiB. Each log may grow to one or two units, so that all
+ * logs together take about a quarter of that total. */
 uint64_t disk_budget_unit(const struct disk_usage *usage);
-/* Bytes that the directory may hold, so that the logs, a backup, and taking or installing a
- * snapshot still fit. */
+
+/* Returns how many bytes the database of objects may hold. The limit leaves enough disk space for
+ * the logs, for a backup, and for taking or installing a snapshot. */
 uint64_t disk_budget_directory(const struct disk_usage *usage);
 
-/* disk_budget_unit of the folder now; DISK_UNIT_UNKNOWN, which limits nothing, if its space is not
- * known. */
+/* The result of disk_budget_measure_unit if the disk space is unknown. It is so large that it
+ * limits nothing. */
 #define DISK_UNIT_UNKNOWN (UINT64_C(1) << 30)
+
+/* Measures the state folder, and returns its disk_budget_unit. Returns DISK_UNIT_UNKNOWN if the
+ * folder cannot be measured. */
 uint64_t disk_budget_measure_unit(const char *folder);

@@ -1,11 +1,16 @@
-/* A node's state folder. One process uses it, it belongs to one node of one cluster, and it is
- * never taken for a new one.
+/* A node's state folder holds its Raft log and its directory (the database of objects). This file
+ * ensures that only one process uses the folder, that only the node and cluster that own it use it,
+ * and that a used folder is never mistaken for a new one.
  *
- * Two files record the owner. `node` holds id and name, and is written once the directory of
- * objects has been created. `state` holds the id, the cluster and the folder's incarnation under an
- * HMAC; its phase is "making" until the log has been created, then "ready". A file that is missing
- * after its step is damage. An interrupted step is repeated: nothing was promised to another node
- * by then. */
+ * Two files record the owner. The file `node` holds the node's id and name, and is written once the
+ * directory has been created. The file `state` holds the id, the cluster and the folder's random
+ * incarnation id, protected by an HMAC. Its phase is "making" until the log has been created, and
+ * then "ready".
+ *
+ * If a file is missing although its step was completed, the folder is damaged. An interrupted step
+ * is simply repeated, because the node has not yet promised anything to another node.
+ *
+ * When a function fails, its `complaint` tells the operator what to do. */
 #pragma once
 #include "common/base/path.h"
 #include "common/base/err.h"
@@ -14,83 +19,127 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Identifies the node and the cluster that a state folder belongs to. */
 struct state_owner {
-	uint64_t id; /* of the node */
+	/* The node's id. */
+	uint64_t id;
+
 	const char *name;
-	const struct secret *secret; /* the cluster's */
+
+	/* The cluster secret, which all nodes of the cluster share. */
+	const struct secret *secret;
 };
 
+/* Tells how far a state folder has been set up, and what the caller must do next. */
 enum state_folder_step {
-	/* the directory of objects has to be created, then state_folder_claim */
+	/* The folder is new. The caller creates the database of objects, and then calls
+	 * state_folder_claim. */
 	STATE_FOLDER_EMPTY,
-	STATE_FOLDER_CLAIMED, /* the log has to be created, then state_folder_complete */
+
+	/* The folder has its owner. The caller creates the Raft log, and then calls
+	 * state_folder_complete. */
+	STATE_FOLDER_CLAIMED,
+
+	/* The database of objects and the Raft log have both been created. */
 	STATE_FOLDER_COMPLETE,
 };
 
-/* Read only for callers. */
+/* A state folder that this process has locked. Callers may read the fields, but not change them. */
 struct state_folder {
 	char *path;
+
+	/* The file descriptor of the lock file. */
 	int lock;
-	struct state_owner owner; /* these three: set by state_folder_identify */
+
+	/* The node that the folder belongs to. state_folder_identify sets this field, `step` and
+	 * `incarnation`. */
+	struct state_owner owner;
+
 	enum state_folder_step step;
-	/* random; from STATE_FOLDER_CLAIMED on. Peers refuse a node that returns with another
-	 * one */
+
+	/* A random id that changes when the folder is wiped and set up again. Peers refuse a node
+	 * that returns with a different incarnation. It is valid from STATE_FOLDER_CLAIMED on. */
 	struct id incarnation;
 };
 
-/* Creates the folder (0700) if there is none, locks it, finishes what was adopted (state_next.h)
- * and removes what interrupted writes left. ERR_BUSY: in use by another process; ERR_CONFIG: other
- * users can reach it; ERR_IO. The complaint says what to do, here and below. */
+/* Locks the state folder at `path`, and first creates it with mode 0700 if it is missing. Then
+ * completes an interrupted replacement of its contents (common/base/state/state_next.h), and
+ * removes the temporary files of interrupted writes.
+ *
+ * Returns ERR_BUSY if another process uses the folder, ERR_CONFIG if other users have access to it,
+ * and ERR_IO or ERR_NO_MEMORY for other failures. */
 enum err state_folder_lock(const char *path, struct state_folder **out,
                            struct complaint *complaint);
-void state_folder_unlock(struct state_folder *folder); /* accepts NULL */
 
-/* Checks the owner and finds out the next step; removes the files of an interrupted one. The
- * owner's pointers must outlast the folder. ERR_CONFIG: it belongs to another node or cluster;
- * ERR_DAMAGED; ERR_IO. */
+/* Releases the lock and frees `folder`, which may be NULL. */
+void state_folder_unlock(struct state_folder *folder);
+
+/* Checks that the folder belongs to `owner`, and sets folder->step to the next step of its setup.
+ * Removes the files of a step that was interrupted. The name and the secret in `owner` are not
+ * copied, so they must outlive `folder`.
+ *
+ * Returns ERR_CONFIG if the folder belongs to another node or cluster, ERR_DAMAGED if a file is
+ * missing or altered, and ERR_IO if a file cannot be read or written. */
 enum err state_folder_identify(struct state_folder *folder, const struct state_owner *owner,
                                struct complaint *complaint);
-/* Whether it is another node's or cluster's: ERR_CONFIG. Changes nothing. ERR_NOT_FOUND,
- * ERR_DAMAGED: its file `state` can't tell; ERR_IO. */
+
+/* Checks that the folder belongs to `owner`, and changes nothing. Returns ERR_CONFIG if it belongs
+ * to another node or cluster. If the files that record the owner are missing, altered or
+ * unreadable, returns ERR_NOT_FOUND, ERR_DAMAGED or ERR_IO respectively. */
 enum err state_folder_compare(const struct state_folder *folder, const struct state_owner *owner,
                               struct complaint *complaint);
-/* The directory of objects has been created. ERR_IO. */
+
+/* Records the folder's owner, and advances to STATE_FOLDER_CLAIMED. Call it after creating the
+ * database of objects. Returns ERR_IO on failure. */
 enum err state_folder_claim(struct state_folder *folder, struct complaint *complaint);
-/* The log has been created and is durable. ERR_IO. */
+
+/* Records that the folder is fully set up, and advances to STATE_FOLDER_COMPLETE. Call it once the
+ * new Raft log is on disk. Returns ERR_IO on failure. */
 enum err state_folder_complete(struct state_folder *folder, struct complaint *complaint);
 
-/* For a folder in which a command has made both, directory and log: it is complete, and belongs to
- * this node, to which the cluster gave its id. ERR_IO, ERR_NO_MEMORY. */
+/* Marks the folder at `path` as fully set up and as belonging to `owner`, in one call. A command
+ * uses this after it has built both the database of objects and the Raft log itself. The owner's id
+ * is recorded as assigned by the cluster. Returns ERR_IO or ERR_NO_MEMORY on failure. */
 enum err state_folder_own(const char *path, const struct state_owner *owner,
                           struct complaint *complaint);
 
-/* These change nothing and need no lock. */
-/* Whether a node has claimed the folder. */
+/* Returns true if a node has recorded itself as the folder's owner. It needs no lock. */
 bool state_folder_is_claimed(const char *path);
-/* Whether a start would accept the folder for this node. ERR_NOT_FOUND: there is none yet;
- * ERR_CONFIG, ERR_IO. */
+
+/* Checks whether the node with this id and name could start with the folder at `path`. It changes
+ * nothing and needs no lock. Returns ERR_NOT_FOUND if the folder does not exist yet, ERR_CONFIG if
+ * it is another node's or other users have access, and ERR_IO if it cannot be read. */
 enum err state_folder_check(const char *path, uint64_t id, const char *name,
                             struct complaint *complaint);
 
-/* The ids that the folder records for the node of this name; 0: none. */
+/* The node ids that a state folder records for one node name. An id is 0 if none is recorded. */
 struct state_ids {
-	uint64_t given; /* by the cluster, to a node that joined */
-	uint64_t owner; /* of the node that has claimed the folder */
+	/* The id that the cluster assigned to the node when it joined. */
+	uint64_t given;
+
+	/* The id under which the node has recorded itself as the folder's owner. */
+	uint64_t owner;
 };
-/* ERR_IO, ERR_NO_MEMORY. */
+
+/* Reads the ids that the folder records for the node called `name`. It needs no lock. Returns
+ * ERR_IO or ERR_NO_MEMORY on failure. */
 enum err state_folder_ids(const char *path, const char *name, struct state_ids *out,
                           struct complaint *complaint);
-/* The name of the node that has claimed the folder; empty if it is not known. */
+
+/* Returns the name of the node that owns the folder, or an empty text if the name is not known. It
+ * needs no lock. */
 struct path state_folder_name_owner(const char *path);
-/* Records the id that the cluster gave to this node. Call it with the folder locked. ERR_IO,
- * ERR_NO_MEMORY. */
+
+/* Records the id that the cluster has assigned to this node. The caller must hold the folder's
+ * lock. Returns ERR_IO or ERR_NO_MEMORY on failure. */
 enum err state_folder_give_id(const char *path, uint64_t id, const char *name,
                               struct complaint *complaint);
 
-/* An empty file that tells commands that the node has ended because it no longer belongs to its
- * cluster. */
+/* The name of an empty marker file in the state folder. It tells commands that the node has stopped
+ * because it is not a member of its cluster any more. */
 #define STATE_FOLDER_REMOVED "removed"
 
-/* ERR_DAMAGED: "FILE: what is wrong. What to do", for any file in a state folder. */
+/* Writes the error message for a damaged file in a state folder, and returns ERR_DAMAGED. The
+ * message has the form "FILE: what is wrong. What to do", and `format` gives what is wrong. */
 enum err complain_of_damage(struct complaint *complaint, const char *file, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));

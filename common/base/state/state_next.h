@@ -1,26 +1,37 @@
-/* The next contents of a state folder: built beside the present ones, then adopted as a whole. A
- * process that is killed at any moment leaves the old contents or the new ones.
+/* Replaces the contents of a node's state folder atomically. If the process is killed at any
+ * moment, the node has either the old contents or the new ones.
  *
- * They are built in the folder `next`. Once all of it is on the disk it is renamed to `adopted`,
- * and from then on the new contents are the node's: its files take the places of the old ones, in
- * steps that can be repeated. A start that finds `adopted` finishes this first, and removes a
- * `next` that was never finished. The functions that change something need the state folder's
- * lock. */
+ * The caller builds the new contents in the subfolder `next`. Once they are on disk, `next` is
+ * renamed to `adopted`, and from that moment the new contents count. Their files are then moved
+ * over the old ones, in steps that can be repeated. A node that starts and finds `adopted`
+ * completes these moves first. It removes an unfinished `next`.
+ *
+ * The caller of a function that changes the folder must hold the state folder's lock. */
 #pragma once
 #include "common/base/err.h"
 #include "common/base/path.h"
 
-/* Makes an empty folder for the next contents. *path: free(). ERR_IO, ERR_NO_MEMORY. */
+/* Creates an empty subfolder in which the caller builds the state folder's new contents. Stores its
+ * path in *path, which the caller frees. Returns ERR_IO or ERR_NO_MEMORY on failure. */
 enum err state_next_begin(const char *folder, char **path, struct complaint *complaint);
-/* Removes what was built and is not adopted. */
+
+/* Discards the new contents that were built since state_next_begin, unless state_next_adopt has
+ * already committed them. */
 void state_next_drop(const char *folder);
-/* What was built is complete, and no file in it is open. ERR_IO: the complaint says whether it is
- * adopted all the same, so that the next start finishes it. */
+
+/* Commits the new contents, and moves them over the state folder's old files. The new contents must
+ * be complete, and none of their files may be open.
+ *
+ * Returns ERR_IO on failure. The error message then says whether the new contents were committed
+ * nevertheless. If so, the node's next start completes the move. */
 enum err state_next_adopt(const char *folder, struct complaint *complaint);
-/* For each start, before anything in the folder is used: finishes what was adopted, removes what
- * was not. */
+
+/* Cleans up after an interrupted replacement of the state folder's contents. Committed contents are
+ * moved into place, and uncommitted ones are removed. Call it at each start, before any file in the
+ * folder is used. Returns ERR_IO on failure. */
 enum err state_next_finish(const char *folder, struct complaint *complaint);
 
-/* The path from which to read a file of the state folder. Without the lock, an adopted file may not
- * be in its place yet. */
+/* Returns the path from which to read the state folder's file `name`. After an interrupted
+ * replacement, the current file may still be in the subfolder `adopted`. Readers that do not hold
+ * the folder's lock need this function. */
 struct path state_next_find_file(const char *folder, const char *name);

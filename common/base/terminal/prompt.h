@@ -1,35 +1,48 @@
-/* Questions to a person at the terminal. */
+/* Asks the operator for input. The functions use the controlling terminal (/dev/tty), so they also
+ * work when stdin or stdout is redirected. */
 #pragma once
 #include "common/base/err.h"
 #include "common/base/secret.h"
 
-/* A secret, typed unseen. ERR_CONFIG if there is no terminal, or for a length outside [size_min,
- * size_max] bytes. A signal that ends or stops the process turns the echo on again. One thread at a
- * time. */
+/* Asks for a secret, with the terminal's echo turned off. A signal that ends or stops the process
+ * turns the echo on again. The caller frees *out with secret_destroy. Only one thread at a time may
+ * call this function.
+ *
+ * Returns ERR_CONFIG if there is no terminal, or if the secret has fewer than `size_min` or more
+ * than `size_max` bytes. */
 enum err prompt_secret(const char *question, size_t size_min, size_t size_max, struct secret **out,
                        struct complaint *complaint);
-/* A secret that is being chosen: as prompt_secret, but typed twice. ERR_REFUSED if the entries
- * differ. */
+
+/* Asks the operator to choose a secret. Works like prompt_secret, but asks twice, and returns
+ * ERR_REFUSED if the two entries differ. */
 enum err prompt_new_secret(const char *question, size_t size_min, size_t size_max,
                            struct secret **out, struct complaint *complaint);
-/* ERR_OK if the answer is "yes". ERR_CONFIG if there is no terminal, ERR_REFUSED for any other
- * answer. */
+
+/* Asks for confirmation. Returns ERR_OK if the answer is exactly "yes", ERR_REFUSED for any other
+ * answer, and ERR_CONFIG if there is no terminal. */
 enum err prompt_yes(const char *question, struct complaint *complaint);
-/* A line as it was typed, without its end. ERR_CONFIG if there is no terminal; a longer line is
- * cut. */
+
+/* Asks for one line, and stores it in `out` without the newline. A line that does not fit into
+ * `size` bytes is cut. Returns ERR_CONFIG if there is no terminal. */
 enum err prompt_line(const char *question, char *out, size_t size, struct complaint *complaint);
 
-/* The operator's word that a token may get the domain's keys although it protects them less than
- * the one that gives them. */
-
-/* A token that asks for the keys at a lower protection level; levels by name. */
+/* Describes a token that asks for the domain keys, but would protect them less well than the token
+ * that gives them. docs/security.md explains the protection levels. */
 struct lower_level {
-	const char *applicant; /* the node or spare token */
+	/* The name of the node or spare token that asks for the domain keys. */
+	const char *applicant;
+
+	/* The name of the protection level of the token that asks for the keys. */
 	const char *level;
-	const char *giver; /* the level of the token that gives the keys */
+
+	/* The name of the protection level of the token that gives the keys. */
+	const char *giver;
 };
 
-/* `accepted`: the level that the command line names; NULL: asked for on the terminal. ERR_REFUSED:
- * another level, or no; ERR_CONFIG: no terminal. The complaint names both levels and the option. */
+/* Obtains the operator's consent to give the domain keys to a token with a lower protection level.
+ * `accepted` is the value of --accept-level. If it is NULL, the operator is asked at the terminal.
+ *
+ * Returns ERR_REFUSED if `accepted` is not lower->level or the operator declines, and ERR_CONFIG if
+ * there is no terminal. The error message names both levels and the option. */
 enum err accept_level_confirm(const char *accepted, const struct lower_level *lower,
                               struct complaint *complaint);

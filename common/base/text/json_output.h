@@ -1,33 +1,47 @@
-/* JSON for programs that read a command's output, built with jansson. A library of its own
- * (json_output_dep): the PKCS#11 library never links it.
+/* Builds and writes the JSON output of commands, with jansson. This is a separate library
+ * (json_output_dep), so that the PKCS#11 library never links it.
  *
- * Building needs no error checks. Every function accepts NULL for a value or its container, and
- * takes over the reference to the value. If memory runs out, the thread's next json_write fails, so
- * a document is never written with a part missing. */
+ * The caller needs no error checks while it builds a document. The functions accept NULL for a JSON
+ * value or its container, and take over the caller's reference to the value. If memory runs out,
+ * the next json_write in the same thread fails, so an incomplete document is never written. */
 #pragma once
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 
-/* A string of any bytes. UTF-8 keeps its value; any other byte becomes the four characters \xNN. */
+/* Returns a new JSON string for `text`, which need not be valid UTF-8. Each invalid byte becomes
+ * the four characters \xNN. Returns NULL if memory runs out. */
 json_t *json_from_text(const char *text);
+
+/* Returns a new JSON array of strings, each converted by json_from_text. */
 json_t *json_from_texts(char *const *texts, size_t count);
-/* Lower-case hex digits. */
+
+/* Returns a new JSON string with `bytes` in lower-case hex digits. */
 json_t *json_from_bytes(const uint8_t *bytes, size_t size);
 
-/* Members keep the order in which they are put. `name` may be any bytes. json_put and json_append
- * return the value, which its container now owns. */
+/* Sets the member `name` of `object` to `value`, and passes ownership of the value to the object.
+ * Returns `value`, or NULL on failure. Members keep the order in which they were added. `name` need
+ * not be valid UTF-8. */
 json_t *json_put(json_t *object, const char *name, json_t *value);
+
+/* Appends `value` to `array`, and passes ownership of the value to the array. Returns `value`, or
+ * NULL on failure. */
 json_t *json_append(json_t *array, json_t *value);
+
 void json_put_text(json_t *object, const char *name, const char *text);
-/* Exact beyond jansson's 63 bits too, if json_write writes it. */
+
+/* Sets the member `name` to an unsigned number. A number above INT64_MAX, which jansson cannot
+ * hold, is also exact, provided that the document is written with json_write. */
 void json_put_unsigned(json_t *object, const char *name, uint64_t number);
+
 void json_put_signed(json_t *object, const char *name, int64_t number);
 void json_put_bool(json_t *object, const char *name, bool value);
 
-/* Writes the document and a line end, and releases it: one line without blanks, or with
- * JSON_INDENT(n) in `flags` a line for each value. A character that is not plain
- * (common/base/escape.h) is written as \uNNNN. False without memory; the stream has its own errors.
- */
+/* Writes `document` and a newline to `out`, and releases the caller's reference to the document.
+ * The output is one line without spaces, or one line for each value if `flags` has JSON_INDENT(n).
+ * Characters that are unsafe to print (common/base/escape.h) are written as \uNNNN.
+ *
+ * Returns false if memory has run out, here or while the document was built. The caller must check
+ * the stream for write errors. */
 bool json_write(FILE *out, json_t *document, size_t flags);

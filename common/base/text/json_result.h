@@ -1,22 +1,33 @@
-/* The result of a command under --json. A command puts its facts into json_result() and prints its
- * text, whether JSON is wanted or not. If it is, the text goes to stderr, and the facts go to
- * stdout once the command has succeeded. For the main thread only. */
+/* Collects the result that a command prints under --json. A command always does two things: it adds
+ * its results to json_result(), and it prints its text for people. With --json, that text goes to
+ * stderr, and the JSON goes to stdout once the command has succeeded.
+ *
+ * Only the main thread may call these functions. */
 #pragma once
 #include "common/base/text/json_output.h"
 
-/* If JSON is wanted, stdio's `stdout` names stderr until the result ends. Descriptor 1 stays as it
- * is. */
+/* Starts a command's result. If `wants_json` is true, the stdio variable `stdout` points to stderr
+ * until json_result_print or json_result_drop. File descriptor 1 is not changed. */
 void json_result_begin(bool wants_json);
+
 bool json_result_is_wanted(void);
-/* The object for the facts. It belongs to this module. */
+
+/* Returns the JSON object to which the command adds its results. The caller must not release it. */
 json_t *json_result(void);
-/* The array of this name in that object; the first call creates it. */
+
+/* Returns the array called `name` in the command's JSON result. The first call for a name creates
+ * the array. */
 json_t *json_result_list(const char *name);
-/* Ends the result, and prints it if it is wanted and has not ended before. False, after a line on
- * stderr, if it cannot be written. */
+
+/* Prints the JSON result if --json was given, then frees it and restores `stdout`. Prints nothing
+ * if the result was already printed or dropped. If writing fails, reports that on stderr and
+ * returns false. */
 bool json_result_print(void);
-/* Ends the result without printing it: after a failure, or before a command writes JSON of its own
- * to stdout. */
+
+/* Frees the JSON result without printing it, and restores `stdout`. Call it after a failure, or
+ * before a command writes its own JSON to stdout. */
 void json_result_drop(void);
-/* One line on stdout, in place of the result. Ends the process with status 1 without memory. */
+
+/* Drops the collected result, and prints `document` instead, as one line on stdout. Releases
+ * `document`. If memory runs out, the process exits with status 1. */
 void json_print(json_t *document);

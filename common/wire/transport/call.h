@@ -1,47 +1,71 @@
-/* A request and its reply over one channel. */
+/* The exchange of a request and its reply over one channel (common/wire/transport/channel.h), for
+ * both the client and the node. The first request on every connection is Hello. While a node works
+ * on a request, it sends heartbeat frames to show that it is alive. */
 #pragma once
 #include "common/wire/transport/channel.h"
 #include "common/messages/unpacking.h"
 
-/* Sends Hello. The reply, which may be a refusal (call_judge_hello), is the caller's:
- * reply_free. */
+/* Sends Hello, the first request of a connection, and waits for the reply. `program` names the
+ * client in the node's log. ERR_OK does not mean that the node accepts the client, so the caller
+ * checks the reply with call_judge_hello. The caller frees `*out` with reply_free. */
 enum err call_hello_for_reply(struct channel *channel, const char *program, deadline_ms deadline,
                               Craton__Reply **out);
-/* The same, and asks for the node's health. */
+
+/* Works like call_hello_for_reply, but also asks the node to report its health in the reply. */
 enum err call_hello_for_health(struct channel *channel, const char *program, deadline_ms deadline,
                                Craton__Reply **out);
-/* Sends a request and waits for its reply: for up to `patience_ms`, which starts again with each
- * heartbeat received, but never beyond `last`. The reply is the caller's: reply_free (or
- * craton__reply__free_unpacked(reply, NULL), which wipes nothing). ERR_TOO_BIG: the request is
- * beyond FRAME_SIZE_MAX and nothing was sent. After any other error the channel must be closed. */
+
+/* Sends `request` and waits for the reply. The wait ends after `patience_ms` of silence. Each
+ * heartbeat from the node restarts that time, but the wait never goes beyond the deadline `last`.
+ *
+ * The caller frees `*out` with reply_free, or with craton__reply__free_unpacked(reply, NULL) if the
+ * reply need not be wiped. Returns ERR_TOO_BIG if the request exceeds FRAME_SIZE_MAX, in which case
+ * nothing was sent. After any other error, the caller must close the channel. */
 enum err call(struct channel *channel, const Craton__Request *request, int64_t patience_ms,
               deadline_ms last, Craton__Reply **out);
 
-/* Client side, for a thread that serves several connections. */
+/* ---- The client's side, for a thread that serves several connections at once */
 
-/* Packs a request and sends at once what the socket takes; call_receive_reply sends the rest
- * (channel_is_sending: some is left). ERR_TOO_BIG, ERR_NO_MEMORY: nothing was sent and the channel
- * is as before. ERR_CLOSED: the peer has closed; it cannot have received the whole request. */
+/* Packs `request` and sends as much of it as the socket takes without waiting. If a part is left,
+ * channel_is_sending returns true, and call_receive_reply sends the rest.
+ *
+ * After ERR_TOO_BIG or ERR_NO_MEMORY, nothing was sent and the channel is still usable. ERR_CLOSED
+ * means that the node has closed the connection, and cannot have received the whole request. */
 enum err call_send_request(struct channel *channel, const Craton__Request *request);
+
 enum received { RECEIVED_NOTHING, RECEIVED_HEARTBEAT, RECEIVED_REPLY };
-/* Next heartbeat or reply of the node. Waits for up to wait_ms (0: not at all) itself, so that the
- * caller polls only in unusual cases. RECEIVED_NOTHING: poll the descriptor for *events, then call
- * it again. *reply is the caller's (reply_free). After an error the channel must be closed; the
- * node cannot have received the whole request if channel_is_sending still says so. */
+
+/* Receives the node's next heartbeat or reply, of at most `size_max` bytes, and sets `*received` to
+ * say which arrived. The function itself waits for up to `wait_ms`, which may be 0, so that the
+ * caller seldom has to poll. After RECEIVED_NOTHING, the caller polls the descriptor for `*events`
+ * and calls again. After RECEIVED_REPLY, the caller frees `*reply` with reply_free.
+ *
+ * After an error, the caller must close the channel. If channel_is_sending is still true then, the
+ * node cannot have received the whole request. */
 enum err call_receive_reply(struct channel *channel, size_t size_max, int64_t wait_ms,
                             enum received *received, Craton__Reply **reply, short *events);
-/* Hello in the same way: its reply is received with size_max FRAME_SIZE_MAX_EARLY. `era`: the
- * latest of the cluster that is known, or 0. */
+
+/* Sends Hello without waiting, as call_send_request does. The caller receives the reply with
+ * call_receive_reply and the limit FRAME_SIZE_MAX_EARLY. `era` is the latest era of the cluster
+ * that the client has seen, or 0. Each restore or recovery of the cluster begins a new era. */
 enum err call_send_hello(struct channel *channel, const char *program, uint64_t era);
+
+/* Works like call_send_hello with an era of 0, and also asks the node to report its health. */
 enum err call_send_hello_for_health(struct channel *channel, const char *program);
-/* Checks whether that reply accepts the client. ERR_REFUSED if the node does not, ERR_BUSY if it
- * has no connection left. */
+
+/* Returns ERR_OK if `reply`, the node's reply to Hello, accepts the client. Returns ERR_REFUSED if
+ * the node refuses the client, and ERR_BUSY if it has no free connection. Returns ERR_MALFORMED for
+ * a mismatch of the protocol, and ERR_CLOSED for any other fault. */
 enum err call_judge_hello(const Craton__Reply *reply);
 
-/* Server side. Receives one request of at most size_max bytes, which is FRAME_SIZE_MAX_EARLY until
- * Hello is answered. Deadlines as in channel_await_frame. The request is the caller's:
- * request_free. ERR_MALFORMED also for a small frame that would need far more memory once
- * unpacked. */
+/* ---- The node's side */
+
+/* Receives one request of at most `size_max` bytes. The node passes FRAME_SIZE_MAX_EARLY until it
+ * has answered Hello. The first byte must arrive before the deadline `idle`, and the rest within
+ * `rest_ms` after it. The caller frees `*out` with request_free. Returns ERR_MALFORMED for an
+ * invalid request, and also for a small frame that would need far more memory once unpacked. */
 enum err call_receive(struct channel *channel, size_t size_max, deadline_ms idle, int64_t rest_ms,
                       Craton__Request **out);
+
+/* Sends `reply` to the client, with the errors of channel_send. */
 enum err call_answer(struct channel *channel, const Craton__Reply *reply, deadline_ms deadline);

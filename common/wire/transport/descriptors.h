@@ -1,32 +1,40 @@
-/* Sockets in a process that belongs to an application. An application may close every descriptor at
- * any time (closefrom, a daemon's loop over close) and open files of its own, which then get the
- * same numbers. So the owner of a socket keeps the kernel's cookie of it beside the number, and
- * compares before each use that follows a wait and before closing. A socket that is gone is
- * forgotten, not closed, and a new one is opened.
+/* Protection of the library's sockets in an application's process. An application may close all
+ * descriptors at any time, for example with closefrom when it becomes a daemon. Files that it opens
+ * afterwards get the same numbers. The owner of a socket therefore keeps the socket's cookie, a
+ * unique id from the kernel (SO_COOKIE), beside the descriptor. It compares the cookie before each
+ * use that follows a wait, and before closing. If the socket is gone, the owner forgets the
+ * descriptor without closing it, and opens a new socket.
  *
- * A comparison is one getsockopt. The application's close and open can still fall between it and
- * the system call that follows, for nothing in the kernel does both at once. That gap matters only
- * while other threads are in calls, or the library's own looks for lost members. libc's
- * getaddrinfo, while it waits for a name server, compares nothing.
+ * A comparison costs one getsockopt. The application can still close and reuse the descriptor
+ * between the comparison and the next system call, because the kernel cannot do both atomically.
+ * This race matters only while other threads are in PKCS#11 calls, or while the library's own
+ * thread probes lost members. The getaddrinfo of libc makes no such comparison while it waits for a
+ * name server.
  *
- * Functions take no locks, so that a forked child can use them in whatever state the fork left the
- * process. errno is unspecified. */
+ * These functions take no locks, so a forked child can use them in whatever state the fork left the
+ * process. They leave errno unspecified. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Moves a new socket away from the numbers of stdin, stdout and stderr: an application that has
- * closed these may be about to open them again. Returns the number, or -1. */
+/* Moves the new socket `fd` to a higher descriptor if it has the number of stdin, stdout or stderr.
+ * An application that has closed those may be about to reopen them. Returns the descriptor to use,
+ * or -1 on failure, in which case `fd` is closed. */
 int descriptor_move_up(int fd);
-/* To be called once for each socket the library opens. Returns its cookie, which no other socket
- * gets before the next boot; 0: it is not an open socket. */
+
+/* Registers the socket `fd`. The library calls this once for each socket that it opens. Returns the
+ * socket's cookie, an id that no other socket gets before the next boot. Returns 0 if `fd` is not
+ * an open socket. */
 uint64_t descriptor_opened(int fd);
-/* Whether the number still means the socket with that cookie. */
+
+/* Returns true if `fd` still refers to the socket for which descriptor_opened returned `cookie`. */
 bool descriptor_is_ours(int fd, uint64_t cookie);
-/* To be called before closing: another thread may get the number next. False: the number is the
- * application's, so it must not be closed. */
+
+/* Unregisters the socket `fd`. Call this before close(), because another thread may get the same
+ * number right afterwards. Returns false if `fd` has been closed or reused by the application, in
+ * which case the caller must not close it. */
 bool descriptor_closing(int fd, uint64_t cookie);
 
-/* In a forked child: closes all sockets that were open in the parent, without ending their
- * connections. */
+/* Closes, in a forked child, the library's sockets that were inherited from the parent. The
+ * parent's connections stay open. */
 void descriptors_close_inherited(void);

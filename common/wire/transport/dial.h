@@ -1,38 +1,68 @@
-/* Connecting to a host that has several addresses, as in RFC 8305, section 5: the next address is
- * tried when the earlier ones have failed or have been silent for DIAL_DELAY_MS. The earlier
- * attempts go on, and the first connection wins. For one thread. */
+/* A dial is the process of connecting to a host that has several IP addresses, as in RFC 8305,
+ * section 5. The next address is tried when an attempt has failed, or has had no answer for
+ * DIAL_DELAY_MS. The earlier attempts continue, and the first connection that succeeds is used.
+ * Only one thread may use a dial. */
 #pragma once
 #include "common/wire/transport/socket.h"
 
-/* the least that the RFC recommends: PLACES_MAX addresses fit into a second */
+/* The time after which the next address is tried. It is the minimum that RFC 8305 recommends, so
+ * that all PLACES_MAX addresses are tried within a second. */
 #define DIAL_DELAY_MS 100
 
+/* The socket of one connection attempt. */
 struct dial_socket {
-	int fd;          /* -1: closed */
-	uint64_t cookie; /* common/wire/transport/descriptors.h */
+	/* The descriptor, or -1 if the socket is closed. */
+	int fd;
+
+	/* The kernel's id of the socket, which shows whether `fd` still refers to it
+	 * (common/wire/transport/descriptors.h). */
+	uint64_t cookie;
 };
 
 struct dial {
+	/* The host's addresses, in the order in which they are tried. */
 	struct resolved where;
-	struct dial_socket sockets[PLACES_MAX]; /* by place; those below `started` are valid */
+
+	/* One socket for each address in `where`. Only the first `started` elements are valid. */
+	struct dial_socket sockets[PLACES_MAX];
+
 	size_t started;
-	size_t current; /* the place that is connected, or whose socket is to be polled */
+
+	/* The index of the socket that is connected, or else of the socket that the caller must
+	 * poll. */
+	size_t current;
+
 	bool is_connected;
-	deadline_ms next_due; /* of the next address */
-	deadline_ms until;    /* poll no longer than this */
-	enum err err;         /* of the last attempt that failed */
-	int error;            /* its errno */
+
+	/* The time at which the next address will be tried. */
+	deadline_ms next_due;
+
+	/* The time at which the caller must stop polling and call dial_step again. */
+	deadline_ms until;
+
+	/* The error of the last attempt that failed. */
+	enum err err;
+
+	/* The errno of the last attempt that failed. */
+	int error;
 };
 
-/* Does no I/O. A dial that is all zeros needs no dial_finish. */
+/* Prepares `dial` with a copy of the addresses in `where`, and does no I/O. A dial that was only
+ * set to zeros needs no dial_finish. */
 void dial_init(struct dial *dial, const struct resolved *where);
-/* Does what is possible now. ERR_OK and not `is_connected`: poll sockets[current] for POLLOUT, at
- * most until `until`, and call again. ERR_CLOSED: all addresses have failed. ERR_IO: no socket
- * could be opened. */
+
+/* Checks the running attempts and starts those that are due, without blocking. If it returns ERR_OK
+ * and `is_connected` is false, the caller polls `sockets[current]` for POLLOUT, at most until the
+ * time `until`, and calls again. Returns ERR_CLOSED if all addresses have failed, and ERR_IO if no
+ * socket could be opened. */
 enum err dial_step(struct dial *dial);
-/* Steps until it is connected. Also ERR_TIMEOUT. */
+
+/* Calls dial_step and polls until a connection is made. Returns the errors of dial_step, or
+ * ERR_TIMEOUT when `deadline` passes. */
 enum err dial_wait(struct dial *dial, deadline_ms deadline);
-/* Hands the connected socket to the caller, and closes the others. */
+
+/* Returns the connected socket, which the caller then owns, and closes the other sockets. */
 struct dial_socket dial_take(struct dial *dial);
-/* Closes the sockets that were not taken. May be called again. */
+
+/* Closes all sockets that dial_take has not handed out. It is safe to call this function again. */
 void dial_finish(struct dial *dial);

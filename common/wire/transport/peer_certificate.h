@@ -1,66 +1,116 @@
-/* The certificate at the other end of a TLS connection. It is kept so that the connection can be
- * judged again while it is open: after a revocation, after the authority's file has changed, and
- * when it expires. */
+/* The certificate of the peer of a TLS connection, and its comparison with the cluster's
+ * revocations. The certificate is kept so that an open connection can be checked again: after a
+ * revocation, after the file of trusted authorities has changed, and when the certificate
+ * expires. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/messages/craton.pb-c.h"
 #include "common/cryptoki/key_forms.h"
 #include "common/wire/transport/tls.h"
 
-#define CERTIFICATE_SERIAL_MAX 32 /* bytes; RFC 5280 4.1.2.2 allows 20 */
-#define ISSUER_MARKS_SIZE_MAX 32  /* bytes of CertificateInfo.issuers */
+/* The most bytes of a serial number that are kept. RFC 5280, 4.1.2.2, allows 20. */
+#define CERTIFICATE_SERIAL_MAX 32
 
+/* The greatest size in bytes of CertificateInfo.issuers, which holds short hashes of the
+ * authorities above a certificate (common/pki/issuers.h). */
+#define ISSUER_MARKS_SIZE_MAX 32
+
+/* The facts about a certificate that are needed to show it and to check it for revocation. */
 struct certificate_summary {
-	char identity[IDENTITY_TEXT_SIZE]; /* "client:web"; empty: the certificate has none */
-	/* SHA-256 of the SubjectPublicKeyInfo as written, which is all that release 0.3.0
-	 * compares */
+	/* The role and name in the certificate, such as "client:web". The string is empty if the
+	 * certificate has none. */
+	char identity[IDENTITY_TEXT_SIZE];
+
+	/* The SHA-256 of the SubjectPublicKeyInfo exactly as the certificate encodes it. Release
+	 * 0.3.0 compares only this hash. */
 	uint8_t key[SHA256_SIZE];
-	struct key_forms forms; /* keys are compared by these */
+
+	/* The hashes of all common encodings of the public key. Keys are compared by these
+	 * hashes. */
+	struct key_forms forms;
+
 	uint8_t serial[CERTIFICATE_SERIAL_MAX];
 	size_t serial_size;
-	int64_t expires_ms; /* wall clock */
+
+	/* The end of the certificate's validity, in milliseconds of Unix time. */
+	int64_t expires_ms;
 };
 
-/* False without memory. */
+/* Fills `out` with the facts about `certificate`. Returns false if memory runs out. */
 bool certificate_summarise(const X509 *certificate, struct certificate_summary *out);
-/* The certificate that `tls` shows. False if `tls` is NULL, or without memory. */
+
+/* Fills `out` with the facts about the certificate that `tls` presents to its peers. Returns false
+ * if `tls` is NULL or memory runs out. */
 bool certificate_summarise_own(struct tls *tls, struct certificate_summary *out);
-/* The message points into `summary`. */
+
+/* Returns `summary` as a protobuf message. The message points into `summary`, which must outlive
+ * it. */
 Craton__CertificateInfo certificate_summary_message(const struct certificate_summary *summary);
-/* The hashes that a message has of its key; none if it is about an identity. */
+
+/* Returns all hashes of the public key that `message` carries. The list is empty if `message` is
+ * about an identity and names no key. */
 struct key_forms certificate_get_forms(const Craton__CertificateInfo *message);
-/* The verdict of a list of entries (store/certificates.h) on a certificate. */
+
+/* Looks up a certificate, given by its `identity` and the hashes of its `key`, in the cluster's
+ * certificate `entries` (store/certificates.h). Returns REVOKED_KEY if an entry revokes the key.
+ * Returns REVOKED_IDENTITY if an entry revokes the identity and this key is not recorded for it.
+ * Otherwise it returns NOT_REVOKED. */
 Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries,
                                                size_t count, const char *identity,
                                                const struct key_forms *key);
+
+/* Returns true if the request `forget` deletes the certificate entry `entry`. The entry must have
+ * been made and last changed in the request's period. If the request names an author, the entry
+ * must also have been made by that author, and must not be about the author itself. */
 bool certificate_is_to_forget(const Craton__CertificateInfo *entry,
                               const Craton__CertificateForget *forget);
-/* Moves to the front the renewals that end when `targets` are revoked: those of their keys or
- * identities, of their successors, and so on. Returns their number. */
+
+/* Finds the certificate renewals that end when `targets` are revoked, moves them to the front of
+ * `renewals`, and returns their number. A renewal ends if its holder has a revoked key or identity.
+ * It also ends if its holder is the successor certificate of another renewal that ends. */
 size_t certificate_select_renewals(Craton__Renewal **renewals, size_t count,
                                    Craton__CertificateInfo *const *targets, size_t target_count);
 
+/* The certificate that the peer presented in a TLS handshake, with the data that is needed to
+ * verify it again later. */
 struct peer_certificate {
 	struct certificate_summary summary;
-	X509 *certificate;     /* NULL: there is none, as on a Unix socket */
-	STACK_OF(X509) * sent; /* the certificates that came with it */
+
+	/* The peer's certificate, or NULL if there is none, as on a Unix socket. */
+	X509 *certificate;
+
+	/* The chain of certificates that the peer sent with its own. */
+	STACK_OF(X509) * sent;
+
+	/* True if the peer was the server in the handshake. */
 	bool is_of_server;
-	/* the earliest expiry between it and the authority, both included, as of the handshake */
+
+	/* The earliest expiry in the chain that the handshake verified, from the peer's certificate
+	 * up to and including the authority. */
 	int64_t chain_expires_ms;
 };
 
-/* After the handshake. `out` has references of its own, and is to be finished in any case.
- * ERR_NO_MEMORY. */
+/* Stores the peer's certificate of `ssl` in `out`. The handshake must be complete. `out` holds its
+ * own references, and the caller must release them with peer_certificate_finish, even after an
+ * error. Returns ERR_NO_MEMORY on failure. */
 enum err peer_certificate_take(const SSL *ssl, struct peer_certificate *out);
-/* The same for a connected channel. Over a Unix socket `out` has no certificate. */
+
 struct channel;
+
+/* Works like peer_certificate_take for a connected channel. For a Unix socket it succeeds, and
+ * `out->certificate` is NULL. */
 enum err peer_certificate_take_of_channel(const struct channel *channel,
                                           struct peer_certificate *out);
+
+/* Releases the certificates that `peer` holds, and clears the structure. */
 void peer_certificate_finish(struct peer_certificate *peer);
 
+/* The value of `now_ms` that makes peer_certificate_verify ignore all validity dates. */
 #define PEER_ANY_TIME 0
-/* Verifies it as a handshake at the wall clock time `now_ms` would, under the authority that `tls`
- * has now. PEER_ANY_TIME ignores all dates. Returns an X509_V_ERR_ code, or X509_V_OK with the
- * earliest expiry of the new chain. From any thread. */
+
+/* Verifies `peer` as a handshake at the wall clock time `now_ms` would, against the authorities
+ * that `tls` currently trusts. If `now_ms` is PEER_ANY_TIME, validity dates are ignored. Returns
+ * X509_V_OK and sets `*chain_expires_ms` to the earliest expiry in the verified chain, or returns
+ * an X509_V_ERR_ code. Any thread may call it. */
 int peer_certificate_verify(const struct peer_certificate *peer, struct tls *tls, int64_t now_ms,
                             int64_t *chain_expires_ms);

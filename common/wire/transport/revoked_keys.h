@@ -1,14 +1,18 @@
-/* The keys of revoked node certificates, as a client learns them from the members' replies
- * (Reply.revoked_keys). They are shared by all channels that were dialled with one struct tls, and
- * last as long as it does. */
+/* A client's list of the keys of revoked node certificates, with which it recognises a revoked
+ * node. The client learns the keys from the members' replies (Reply.revoked_keys). All channels
+ * that were opened with the same struct tls share one list, which lasts as long as that struct. */
 #pragma once
 #include "common/wire/transport/channel.h"
 
-#define REVOKED_KEYS_MAX 256 /* in one reply: those revoked last */
+/* The most revoked keys that one reply carries. A node sends those that were revoked last. */
+#define REVOKED_KEYS_MAX 256
 
-/* `keys`: SHA-256 hashes, one after the other. Does nothing on a Unix socket, or if the node at the
- * other end is known to be revoked itself. */
+/* Adds the `keys` from a reply on `channel` to the client's list of revoked keys. `keys` is a
+ * sequence of SHA-256 hashes. The function does nothing on a Unix socket, or if the node that sent
+ * the reply is itself known to be revoked. */
 void revoked_keys_learn(struct channel *channel, const ProtobufCBinaryData *keys);
-/* Whether the node at the other end has shown one of these keys. Cheap. Only for the thread that
- * uses the channel. */
+
+/* Returns true if the certificate of the node at the other end of `channel` has a key that is known
+ * to be revoked. It also returns true if memory runs out during the check. The function is cheap.
+ * Only the thread that uses the channel may call it. */
 bool revoked_keys_check_peer(struct channel *channel);

@@ -1,4 +1,5 @@
-/* What the house's sockets have in common. */
+/* Low-level socket functions that the connections of clients and of nodes share: waiting, reading,
+ * writing, resolving host names, and connecting without blocking. */
 #pragma once
 #include "common/base/clock.h"
 #include "common/base/err.h"
@@ -8,22 +9,35 @@
 #include <stddef.h>
 #include <sys/socket.h>
 
-/* Until one of `events`, or an error, is there to be found; ERR_TIMEOUT. */
+/* Waits until `fd` has one of the poll `events` or a pending error, and then returns ERR_OK.
+ * Returns ERR_TIMEOUT when `deadline` passes, ERR_CLOSED if `fd` is not open, and ERR_IO if poll()
+ * fails. */
 enum err socket_wait(int fd, short events, deadline_ms deadline);
-/* The same, but ERR_OK at `until` if that comes first. */
+
+/* Waits like socket_wait, but also returns ERR_OK at the time `until` if that is earlier than
+ * `deadline`. */
 enum err socket_wait_until(int fd, short events, deadline_ms until, deadline_ms deadline);
-/* After recv or send has failed: ERR_OK where it is to be called again once `wanted` can be polled
- * (*events), else ERR_CLOSED. */
+
+/* Interprets errno after recv() or send() has failed. If the call would have blocked or was
+ * interrupted, the function sets `*events` to `wanted` and returns ERR_OK. The caller then polls
+ * for those events and tries again. For any other errno it returns ERR_CLOSED. */
 enum err socket_failure(short wanted, short *events);
-/* Non-blocking, close-on-exec, no delay, keep-alive: for one that was accepted. */
+
+/* Sets the options of an accepted socket: non-blocking, close-on-exec, TCP_NODELAY and TCP
+ * keep-alive. */
 void socket_tune(int fd);
-/* Lets socket_read wait. */
+
+/* Puts `fd` into blocking mode, so that socket_read can wait for data. */
 void socket_set_blocking(int fd);
-/* 0: for ever. */
+
+/* Sets the longest time for which a blocking read of `fd` waits. A `wait_ms` of 0 means no
+ * limit. */
 void socket_set_wait(int fd, int64_t wait_ms);
 
-/* As tls_read and tls_write. `waits`: inside the system call, for as long as socket_set_wait has
- * said, or until a signal comes. */
+/* Reads up to `size` bytes and stores their number in `*done`. If it returns ERR_OK and `*done` is
+ * 0, the caller polls for `*events` and calls again. Returns ERR_CLOSED at the end of the stream or
+ * after an error. If `waits` is true and the socket is blocking, the call waits for data until the
+ * time from socket_set_wait has passed or a signal arrives. */
 static inline enum err socket_read(int fd, void *data, size_t size, bool waits, size_t *done,
                                    short *events)
 {
@@ -35,6 +49,9 @@ static inline enum err socket_read(int fd, void *data, size_t size, bool waits, 
 	return socket_failure(POLLIN, events);
 }
 
+/* Writes up to `size` bytes without blocking, and stores their number in `*done`. If it returns
+ * ERR_OK and `*done` is 0, the caller polls for `*events` and calls again. Returns ERR_CLOSED if
+ * the connection is broken, and never raises SIGPIPE. */
 static inline enum err socket_write(int fd, const void *data, size_t size, size_t *done,
                                     short *events)
 {
@@ -44,37 +61,56 @@ static inline enum err socket_write(int fd, const void *data, size_t size, size_
 	return sent >= 0 ? ERR_OK : socket_failure(POLLOUT, events);
 }
 
-/* Where a host is. */
-#define PLACES_MAX 8 /* no more are tried */
+/* The most IP addresses of one host that are tried. Further addresses are ignored. */
+#define PLACES_MAX 8
+
+/* One socket address of a host: an IP address and a port. */
 struct place {
 	struct sockaddr_storage name;
 	socklen_t size;
 };
+
+/* The socket addresses to which a host's name resolves, in the order in which they are tried. */
 struct resolved {
 	size_t count;
 	struct place places[PLACES_MAX];
 };
 
-/* Moves `place` to the front, if it is there. */
+/* Moves `place` to the front of `where`, so that it is tried first. The function does nothing if
+ * `where` does not contain `place`. */
 void resolved_prefer(struct resolved *where, const struct place *place);
 
-/* The address of the other end. Unlike getpeername(2) it also works after the peer has reset a TCP
- * connection. */
+/* Stores the address of the peer of `fd` in `out`, and returns false on failure. Unlike
+ * getpeername(2), it also works after the peer has reset a TCP connection. */
 bool socket_get_peer(int fd, struct place *out);
 
-/* Connecting by steps. ERR_NOT_FOUND. Takes as long as a name server does; of a number at once, and
- * of anything else it is none. */
+/* Resolves the host of `address` to its IP addresses, and blocks for as long as the name server
+ * takes. Returns ERR_NOT_FOUND if the name cannot be resolved. */
 enum err socket_resolve(const struct address *address, struct resolved *out);
+
+/* Converts the host of `address` if it is a numeric IP address, and never asks a name server.
+ * Returns ERR_NOT_FOUND for a host name. */
 enum err socket_resolve_number(const struct address *address, struct resolved *out);
-/* 0.0.0.0 or ::, however it is written: where to listen, and nowhere to connect to. */
+
+/* Returns true if `address` is 0.0.0.0 or ::, in any spelling. A node can listen at such an
+ * address, but other hosts cannot connect to it. */
 bool address_is_wildcard(const struct address *address);
-/* A socket that is about to be connected: poll it for POLLOUT. ERR_CLOSED or ERR_IO, with errno.
- * `cookie`: of common/wire/transport/descriptors.h. */
+
+/* Opens a non-blocking TCP socket and begins to connect it to `place`. The caller polls `*fd` for
+ * POLLOUT, and then calls socket_dialled. `*cookie` gets the kernel's id of the socket
+ * (common/wire/transport/descriptors.h). Returns ERR_IO if no socket can be opened, and ERR_CLOSED
+ * if the connection fails at once. errno then gives the reason. */
 enum err socket_dial(const struct place *place, int *fd, uint64_t *cookie);
-/* 0 once it is connected, EINPROGRESS before, or the errno of its failure. */
+
+/* Checks a socket from socket_dial without blocking. Returns 0 if it is connected, EINPROGRESS if
+ * it is still connecting, and otherwise the errno of the failure. */
 int socket_dialled(int fd);
-/* Leaves the number alone if it is the application's by now. */
+
+/* Closes a socket from socket_dial or socket_dial_unix. The descriptor is left alone if `cookie`
+ * shows that the application has closed or reused it. */
 void socket_close_dialled(int fd, uint64_t cookie);
-/* Connected at once. ERR_TIMEOUT if the listener's queue is full, ERR_CLOSED if there is no
- * listener; errno is set. */
+
+/* Connects to the Unix socket at `address` without blocking, and sets `*fd` and `*cookie` as
+ * socket_dial does. Returns ERR_TIMEOUT if the listener's queue is full, ERR_CLOSED if no process
+ * listens there, and ERR_IO if no socket can be opened. errno then gives the reason. */
 enum err socket_dial_unix(const struct address *address, int *fd, uint64_t *cookie);
