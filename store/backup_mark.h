@@ -1,35 +1,52 @@
-/* The backup mark: how far the cluster's latest backup goes in the log, and which changes came
- * after it. A *change* here is one to an object, a slot or a PIN. Counts of uses, wrong PINs,
- * settings, members and certificates are none. The mark is kept from BACKUP_MARK_LEVEL on, and is
- * all zero before.
+/* The backup mark records up to which log index the cluster's latest backup goes, and whether
+ * changes came after it. Monitoring uses it to warn about changes that are in no backup.
  *
- * `craton backup save` reports the index when the file is complete; for craton 0.2.0 and 0.3.0 the
- * node that wrote the backup supplies it. An index of another era, or beyond the log, is ignored. A
- * recovery keeps the mark, and a restore sets it to the new era. */
+ * A *change* here is an event that affects an object, a slot or a PIN. Counts of key uses, wrong
+ * PINs, settings, members and certificates are not changes. Any kind of event that
+ * backup_mark_note_event does not exempt counts as a change. The mark is kept once the cluster's
+ * level (the version of its formats) has reached BACKUP_MARK_LEVEL, and is all zero before.
+ *
+ * `craton backup save` reports the backup's index when the file is complete. For craton 0.2.0 and
+ * 0.3.0, the node that wrote the backup supplies the index. An index from before the last restore,
+ * or beyond the end of the log, is ignored. `cratond recover` keeps the mark. `cratond restore`
+ * sets it to the index at which the restored log begins. */
 #pragma once
 #include "store/directory.h"
 
 struct backup_mark {
-	/* the gate opened here. Earlier objects have no index of their creation, so an earlier
-	 * backup is not recorded */
+	/* The log index from which the mark is kept: where the cluster reached BACKUP_MARK_LEVEL,
+	 * or was last restored. A backup with a lower index is not recorded. Objects from before
+	 * that level do not have the index of their creation, so they could not be compared with
+	 * it. */
 	uint64_t first_index;
-	/* BackupHead.index of the latest complete backup; it never goes back. 0: none is
-	 * recorded */
+
+	/* The log index (BackupHead.index) of the latest complete backup. It never decreases. 0 if
+	 * no backup is recorded. */
 	uint64_t backup_index;
-	/* of the last change. The opening of the gate counts as one, if there ever was a slot */
+
+	/* The log index of the last change to an object, a slot or a PIN. Reaching
+	 * BACKUP_MARK_LEVEL counts as a change if the cluster has ever had a slot. */
 	uint64_t change_index;
-	/* the leader's time of the oldest change after backup_index, or an earlier time; 0: there
-	 * is no such change */
+
+	/* The time of the oldest change that the latest backup lacks, by the leader's wall clock.
+	 * It can be earlier than that change, if the exact time is not known. 0 if the backup has
+	 * all changes. */
 	int64_t unsaved_ms;
 };
 
-/* Any thread. */
+/* Reads the current backup mark into `out`. Any thread may call this. */
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out);
 
-/* ---- the raft thread, inside a batch. Each does nothing below the level. */
+/* ---- Updating the mark. Only the Raft thread calls these functions, inside the transaction that
+ * applies log entries. Below BACKUP_MARK_LEVEL they write nothing. */
 
+/* Writes the first backup mark, when the cluster reaches BACKUP_MARK_LEVEL. */
 enum err backup_mark_begin(struct directory *directory);
-/* After an event whose outcome is OUTCOME_DONE. */
+
+/* Updates the mark after `event` was applied with OUTCOME_DONE. A change to an object, a slot or a
+ * PIN advances `change_index`. The report of a finished backup advances `backup_index`. */
 enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event);
-/* The directory was just restored: the backup has all of it. */
+
+/* Resets the mark after the directory was restored from a backup. The mark then says that the
+ * backup contains every change. */
 enum err backup_mark_note_restore(struct directory *directory);

@@ -1,54 +1,83 @@
-/* The certificates that administrators have recorded, and those they have revoked. An entry is a
- * CertificateInfo, and a setting of its own:
+/* The cluster's list of certificates: those that administrators have recorded, and those that they
+ * have revoked. Each entry is a CertificateInfo (common/messages/craton.proto), stored as its own
+ * row of the directory's settings. There are two kinds of entry:
  *
- *   - with a key: the certificate recorded last for that key and identity. A revoked key is refused
- *     under every identity, and in every form.
- *   - without a key: the identity was revoked. Under it only keys are accepted that have an entry
- *     which is not revoked, so one recorded later.
+ * - An entry with a key hash describes the certificate that was recorded last for that public key
+ *   and identity. If it is revoked, the key is refused under every identity and in every encoding
+ *   (common/cryptoki/key_forms.h).
+ * - An entry without a key hash means that the whole identity was revoked. A key is then accepted
+ *   under this identity only if it has an entry that is not revoked, that is, if it was recorded
+ *   after the revocation.
  *
- * No verdict depends on a clock. Only root removes a revocation, with the event
- * CertificateForget. */
+ * Whether a certificate is revoked never depends on a clock. Only root on a node can remove a
+ * revocation, with the event CertificateForget.
+ *
+ * A stolen administrator's certificate could fill the list. So from CERTIFICATE_AUTHORS_LEVEL on, a
+ * reserve lies beyond the two ordinary limits below, for other administrators and for root. */
 #pragma once
 #include "store/directory.h"
 #include "common/wire/transport/peer_certificate.h"
 
-/* entries beyond which none is recorded; expired records are dropped first */
+/* When the list has this many entries, recording a certificate first drops the expired entries. If
+ * the list is still full, the new entry needs the reserve (CERTIFICATES_SHARE). */
 #define CERTIFICATES_RECORDED_MAX 10000
-/* entries beyond which only recorded certificates can be revoked */
+
+/* When the list has this many entries, only certificates that already have an entry can be revoked.
+ * Any other revocation needs the reserve (CERTIFICATES_SHARE). */
 #define CERTIFICATES_MAX 12000
-/* A stolen certificate can fill the list. From CERTIFICATE_AUTHORS_LEVEL on, a reserve follows both
- * limits. */
-/* entries that each administrator's key may ever add to a full list */
+
+/* The number of entries that each administrator's key may add, in total, while the list of
+ * certificates is full. */
 #define CERTIFICATES_SHARE 100
-#define CERTIFICATES_SHARED_MAX 14000 /* entries beyond which only root adds any */
+
+/* When the list has this many entries, only root on a node can add more. */
+#define CERTIFICATES_SHARED_MAX 14000
+
+/* When the list has this many entries, not even root can add more. */
 #define CERTIFICATES_ROOT_MAX 15000
+
+/* The advice at the end of an error message about a full list of certificates. */
 #define CERTIFICATES_FULL_ADVICE \
 	"If a stolen certificate has filled it, root on a node can go on: see \"A full list\" in " \
 	"certificates.md"
-#define REVOCATION_TARGETS_MAX 32 /* in one event */
 
-/* The number of revocations applied so far. While it stays the same, an accepted certificate stays
- * accepted. Cheap: an atomic. */
+/* The maximum number of keys and identities that one event can revoke. */
+#define REVOCATION_TARGETS_MAX 32
+
+/* Returns the number of events so far that have revoked certificates or made the list forget
+ * entries. While this number stays the same, an accepted certificate stays accepted, so a caller
+ * need not check it again. The call only reads an atomic variable. */
 uint64_t directory_revocations(struct directory *directory);
 
-/* `identity` as in "client:web". ERR_NO_MEMORY, ERR_IO. */
+/* Checks whether the certificate with this `identity` (such as "client:web") and public `key` is
+ * revoked, and stores the result in *out. Any thread may call this. Returns ERR_NO_MEMORY or ERR_IO
+ * if the list cannot be read. */
 enum err certificates_judge(struct directory *directory, const char *identity,
                             const struct key_forms *key, Craton__Revocation *out);
 
-/* Appends all entries to out->entries, which the caller frees also after an error. ERR_NO_MEMORY,
- * ERR_IO. */
+/* Appends all entries of the list to out->entries. The caller frees them with certificates_release,
+ * also after an error. Returns ERR_NO_MEMORY or ERR_IO on failure. */
 enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out);
-/* The same for the directory in a state folder that no node uses, if it is of this cluster. Nothing
- * is verified, and an error only ends the list. */
+
+/* Appends to out->entries the entries of the directory file in the state folder `folder`, which no
+ * running node uses. Appends nothing unless the directory belongs to the cluster with the id
+ * `cluster`. The file's integrity is not checked, and an error silently ends the list. The caller
+ * frees the entries with certificates_release. */
 void certificates_read_folder(const char *folder, const struct bytes *cluster,
                               Craton__CertificateListReply *out);
-/* Takes `entry`, also after ERR_NO_MEMORY. */
+
+/* Appends `entry` to list->entries, which then owns it. On ERR_NO_MEMORY, `entry` is freed. */
 enum err certificates_append(Craton__CertificateListReply *list, Craton__CertificateInfo *entry);
-/* Frees list->entries, of which some may be NULL, and list->renewals. */
+
+/* Frees list->entries and list->renewals, and leaves both empty. Elements of list->entries may be
+ * NULL. `list` itself is not freed. */
 void certificates_release(Craton__CertificateListReply *list);
-/* The entry in a setting of that name, which the caller frees. NULL: the setting is not an entry,
- * or no memory. */
+
+/* Unpacks the certificate entry from a setting with this `name` and `value`. The caller frees the
+ * result with craton__certificate_info__free_unpacked. Returns NULL if the setting is not a
+ * well-formed certificate entry, or if memory runs out. */
 Craton__CertificateInfo *certificates_unpack_setting(const char *name, const struct bytes *value);
 
-/* Accepts NULL. An entry without a key is well-formed. */
+/* Returns true if `entry` has a valid identity, and its hashes and serial number have valid sizes.
+ * An entry without a key hash is well-formed. Returns false if `entry` is NULL. */
 bool certificate_entry_is_well_formed(const Craton__CertificateInfo *entry);

@@ -1,40 +1,63 @@
-/* The grace period. While the setting keep-destroyed is on, the directory keeps destroyed objects
- * and removed slots until their period ends on the clock of retention (retention.h). Each is a
- * Destroyed message (common/messages/craton.proto), numbered by the log index of its destruction.
+/* Destroyed objects and slots can be undeleted during a *grace period*. While the setting
+ * keep-destroyed is on, the directory keeps them until their period ends on the retention clock
+ * (store/retention.h). Each is stored as a Destroyed message (common/messages/craton.proto), whose
+ * number is the log index of the destruction.
  *
- * The objects of a Destroyed slot stay in the table `objects`, under the slot number that is its
- * `shelf`. After a removal that is the slot's own id, so nothing moves. After C_InitToken it is a
- * number from SHELF_FIRST on. No slot exists with a shelf's number, so no request reaches its
- * objects.
+ * A slot is destroyed when it is removed, or when C_InitToken erases it. Its objects then stay in
+ * the table `objects`, under a slot number that is called their *shelf* (Destroyed.shelf). For a
+ * removed slot the shelf is the slot's own id, so no row has to move. After C_InitToken the shelf
+ * is a number from SHELF_FIRST on. No existing slot has the number of a shelf, so no request can
+ * reach the objects there.
  *
- * A seal covers its object's slot id, so an object can come back only to that id, and only to the
- * life of the slot in which it was destroyed. */
+ * The HMAC of a sealed (wrapped) object covers its slot id, so an object can be undeleted only into
+ * the slot with that id. It can also return only to the *life* of the slot in which it was
+ * destroyed. A life lasts from the slot's creation or a C_InitToken until the next C_InitToken. */
 #pragma once
 #include "store/directory.h"
 
+/* The first of the slot numbers under which the objects of a slot are kept after C_InitToken has
+ * erased it. These numbers are above every real slot id. */
 #define SHELF_FIRST ((uint32_t)INT32_MAX + 1)
-#define UNDELETE_NUMBERS_MAX 256 /* per event */
-#define DESTROYED_PRUNE_MAX 256  /* objects that one entry prunes or purges */
 
+/* The maximum number of objects that one Undelete event can bring back. */
+#define UNDELETE_NUMBERS_MAX 256
+
+/* The maximum number of kept objects that one log entry removes for good, whether they have expired
+ * or are purged. */
+#define DESTROYED_PRUNE_MAX 256
+
+/* Returns true if `undelete` names exactly one slot, or 1 to UNDELETE_NUMBERS_MAX objects, and its
+ * label is empty or a valid slot label. */
 bool undelete_is_well_formed(const Craton__Undelete *undelete);
 
-/* ---- any thread. Below DESTROYED_LEVEL nothing is kept. */
+/* ---- Reading. Any thread may call these functions. While the cluster's level is below
+ * DESTROYED_LEVEL, nothing is kept and they find nothing. */
 
-/* Gets a view, whose expires_ms is wall clock time. It must not use the directory. An error ends
- * the visit and is returned. */
+/* A callback that receives one destroyed object or slot. `destroyed` is valid only during the call,
+ * and its expires_ms has been converted to wall clock time. The callback must not use the
+ * directory. If it returns an error, the iteration stops and returns that error. */
 typedef enum err destroyed_visitor(void *context, const Craton__Destroyed *destroyed);
-/* The objects that were destroyed one by one in the slot's present life and can be undeleted, by
- * number, after the number `after` (0: from the start). */
+
+/* Calls `visit` for each object of `slot` that can be undeleted, in the order of Destroyed.number.
+ * It begins after the number `after`, or at the start if that is 0. Only objects that were
+ * destroyed individually since the slot's creation or last C_InitToken are visited. */
 enum err directory_destroyed_objects(struct directory *directory, uint32_t slot, uint64_t after,
                                      destroyed_visitor *visit, void *context);
-/* The slots that can be undeleted, in the same way. */
+
+/* Calls `visit` for each destroyed slot that can be undeleted, in the order of Destroyed.number. It
+ * begins after the number `after`, or at the start if that is 0. */
 enum err directory_destroyed_slots(struct directory *directory, uint64_t after,
                                    destroyed_visitor *visit, void *context);
-/* Whether anything that the purge names is still stored. */
+
+/* Sets *has_any to true if the directory still stores a destroyed object or slot that `purge`
+ * selects. */
 enum err directory_has_destroyed(struct directory *directory, const Craton__Purge *purge,
                                  bool *has_any);
 
-/* The period that an object destroyed now would get; 0: none. */
+/* Sets *period_ms to the time for which an object would be kept if it were destroyed at this
+ * moment. 0 means that it would not be kept. */
 enum err directory_grace_period(struct directory *directory, uint64_t *period_ms);
-/* Sets up *out. */
+
+/* Initialises *out, and fills it with the grace period in force, any shorter period that waits to
+ * take effect, and the numbers of kept objects and slots. */
 enum err directory_grace_status(struct directory *directory, Craton__GraceStatus *out);

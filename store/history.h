@@ -1,60 +1,95 @@
-/* The history of an object: its creation, its last use and its retirement (ObjectHistory in
- * common/messages/craton.proto). It has a table of its own, so it outlives the audit trail's
- * retention. A row has the object's place as its key, and is removed with the object.
+/* The history of an object tells when and by which client the object was created, last used and
+ * retired (ObjectHistory in common/messages/craton.proto). A key is *retired* when it loses its
+ * last permission to encrypt, wrap, sign or encapsulate.
  *
- * An object from before HISTORY_LEVEL has no row until it is used or retired. Below that level
- * every function does nothing, or reads an empty history. The functions that take a directory are
- * for the raft thread, inside a batch. */
+ * Histories have their own table, so they outlast the audit records of the same events. A row's key
+ * is the object's *place*, which is its rowid in the table `objects`. The row is removed together
+ * with the object.
+ *
+ * Histories are kept once the cluster's level (the version of its formats) has reached
+ * HISTORY_LEVEL. An older object has no row until it is used or retired. Below that level the
+ * history_ functions that take a directory write nothing, and read an empty history. Only the Raft
+ * thread calls them, inside the transaction that applies log entries. */
 #pragma once
 #include "store/directory.h"
 
-#define HISTORY_TABLE 'h'     /* for numbered_row_hash */
-#define HISTORY_TEXT_MAX 128  /* bytes of a client or an action; a longer one is cut */
-#define HISTORY_SIZE_MAX 1024 /* bytes, packed */
+/* The letter that stands for the table `history` in the hashes of its rows (numbered_row_hash). */
+#define HISTORY_TABLE 'h'
 
-/* A packed ObjectHistory. Size 0: nothing is known. */
+/* The maximum length in bytes of a client's name or an action in a history. A longer text is
+ * truncated. */
+#define HISTORY_TEXT_MAX 128
+
+/* The maximum size in bytes of a packed ObjectHistory. */
+#define HISTORY_SIZE_MAX 1024
+
+/* A packed ObjectHistory message. `size` is 0 if nothing is known about the object. */
 struct packed_history {
 	size_t size;
 	uint8_t data[HISTORY_SIZE_MAX];
 };
 
-/* Notes a use, unless a later one is known. `action` is the trail's word, such as "sign". ERR_OK
- * also if the object does not exist. */
+/* Records that `client` used the object `id` at the wall clock time `time_ms`, unless a later use
+ * is recorded already. `action` is the audit trail's word for the use, such as "sign". Does nothing
+ * and returns ERR_OK if the object does not exist. */
 enum err history_note_use(struct directory *directory, uint32_t slot, const struct id *id,
                           int64_t time_ms, const char *client, const char *action);
 
-/* These two carry a history through destruction: read it before table_object_remove, and put it
- * after table_object_add, which has noted a creation. ERR_NOT_FOUND: no such object. */
+/* Reads the history of the object `id` into `out`. To keep the history of a destroyed object, call
+ * this before table_object_remove. Returns ERR_NOT_FOUND if the object does not exist. */
 enum err history_read(struct directory *directory, uint32_t slot, const struct id *id,
                       struct packed_history *out);
+
+/* Replaces the history of the object `id` with `packed`. To give an undeleted object its history
+ * back, call this after table_object_add, which has recorded a new creation. Returns ERR_NOT_FOUND
+ * if the object does not exist. */
 enum err history_put(struct directory *directory, uint32_t slot, const struct id *id,
                      const struct bytes *packed);
 
-/* For a history from a backup. An empty one is well formed. */
+/* Returns true if `packed`, which comes from a backup, is an ObjectHistory within the size limits
+ * and without unknown fields. An empty history is well-formed. */
 bool history_is_well_formed(const struct bytes *packed);
 
-/* ---- for the code that keeps the table of objects */
+/* ---- For the code that maintains the table `objects` */
 
-/* On any connection whose database has the table. */
+/* Reads the history of the object whose rowid is `place`. out->size is 0 if the object has no
+ * history. `database` may be any connection, but the table `history` must exist. */
 enum err history_read_at(struct database *database, uint64_t place, struct packed_history *out);
-/* The place has no row yet. */
+
+/* Stores `packed` as the history of the object whose rowid is `place`. That object must not have a
+ * history yet. An empty `packed` stores nothing. */
 enum err history_add_at(struct directory *directory, uint64_t place, const struct bytes *packed);
+
+/* Begins the history of the new object whose rowid is `place`. The time, the client and the action
+ * of the creation are taken from the log entry that is being applied. */
 enum err history_note_creation(struct directory *directory, uint64_t place);
-/* Notes a retirement if the change takes away the last use that makes ciphertexts, wraps or
- * signatures, and forgets it if one comes back. */
+
+/* Updates an object's history when its attributes change from `before` to `after`. Records a
+ * retirement if the key loses its last permission to encrypt, wrap, sign or encapsulate. Clears the
+ * retirement if the key regains such a permission. */
 enum err history_note_change(struct directory *directory, const Craton__Object *before,
                              const Craton__Object *after);
-/* Both come before the removal of the objects. */
+
+/* Deletes the history of the object `id`. It must be called before the object itself is removed. */
 enum err history_remove(struct directory *directory, uint32_t slot, const struct id *id);
+
+/* Deletes the histories of all objects of `slot`. It must be called before the objects themselves
+ * are removed. */
 enum err history_remove_all(struct directory *directory, uint32_t slot);
 
-/* The inventory: token objects with their histories, and with KEY_INVENTORY_ATTRIBUTES
- * (common/cryptoki/key_state.h) and the head of a KMIP record only. Any thread may read it. */
-#define INVENTORY_ENTRIES_MAX 1000 /* on one page */
+/* ---- The inventory lists token objects with their histories. Of each object it shows only the
+ * attributes KEY_INVENTORY_ATTRIBUTES (common/cryptoki/key_state.h) and the head of its KMIP
+ * record. Any thread may read it. */
 
-/* The next page (InventoryRequest in common/messages/craton.proto). A page is one short read
- * transaction with bounded work, so it may be empty although `more` is set. Its cursor is valid on
- * every node. *out is the caller's. ERR_MALFORMED: an invalid request, such as a search by another
- * attribute. */
+/* The maximum number of entries on one page of the inventory. */
+#define INVENTORY_ENTRIES_MAX 1000
+
+/* Reads the next page of the list of objects or slots that `request` asks for (InventoryRequest in
+ * common/messages/craton.proto). A page is one short read transaction that looks at a limited
+ * number of rows, so it can be empty although its field `more` is set. The position at which a page
+ * ends is valid on every node.
+ *
+ * The caller frees *out with craton__inventory_page__free_unpacked. Returns ERR_MALFORMED for an
+ * invalid request, such as a search by an attribute that the inventory does not show. */
 enum err directory_inventory(struct directory *directory, const Craton__InventoryRequest *request,
                              Craton__InventoryPage **out);

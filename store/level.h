@@ -1,18 +1,25 @@
-/* The version gate. A level names everything that programs of one release write for each other:
- * events and what applying them does, the directory's tables, sealed objects, messages between
- * nodes, and files that an older program must open after a node went back to it.
+/* The version gate lets nodes of different releases work together during an upgrade. A *level* is a
+ * version number for everything that the programs of a release write for each other:
  *
- * The cluster works at the level that all its nodes know. A program that knows a higher one writes
- * at the cluster's level until the gate opens: by `craton cluster upgrade`, or by itself a day
- * after the last node's upgrade (node/reconcile/gate.h). It never closes again.
+ * - events, and what applying them does
+ * - the directory's tables
+ * - sealed (wrapped) objects
+ * - messages between nodes
+ * - files that an older program must be able to open after a node is downgraded
  *
- * How to change what nodes write for each other:
- *   - give the feature a constant in common/wire/levels.h;
- *   - propose the new event, or an old one with a new field, only if directory_level() is high
- *     enough, and set its Event.level, so that a node that went back to an older program stops
- *     there instead of misreading it;
- *   - in apply functions `directory->level` is the cluster's level as of the entry being applied:
- *     the same on every node. */
+ * The cluster works at a level that all its nodes know. A program that knows a higher level keeps
+ * to the cluster's level until the gate *opens*, that is, until the cluster's level is raised.
+ * `craton cluster upgrade` does that. Otherwise it happens a day after the last node was upgraded
+ * (node/reconcile/gate.h). The level is never lowered.
+ *
+ * To change what nodes write for each other:
+ *
+ * 1. Give the feature a constant in common/wire/levels.h.
+ * 2. Propose the new event, or an old event with a new field, only if directory_level() is high
+ *    enough. Set its Event.level, so that a node that was downgraded stops at this event instead of
+ *    misreading it.
+ * 3. In a function that applies an event, test `directory->level`. That is the cluster's level as
+ *    of the entry being applied, so it is the same on every node. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "store/setting_types.h"
@@ -20,15 +27,22 @@
 #include "common/wire/levels.h"
 #include <inttypes.h>
 
-#define LEVEL_FIRST 1 /* the first release; its events have Event.level 0 */
-#define LEVEL_KNOWN 4 /* the highest that this program knows */
+/* The level (format version) of release 0.1.0. The events of that release have Event.level 0. */
+#define LEVEL_FIRST 1
+
+/* The highest level (format version) that this program can read and write. */
+#define LEVEL_KNOWN 4
 
 struct directory;
 
-/* The cluster's level as readers see it. Cheap: an atomic. */
+/* Returns the cluster's level (the version of its formats) as of the last committed transaction.
+ * Any thread may call this. It only reads an atomic variable. */
 uint32_t directory_level(struct directory *directory);
 
-/* A level as text. false: not a number from LEVEL_FIRST to UINT32_MAX. */
+/* Parses the decimal `text` into *level. Returns false unless it is a number from LEVEL_FIRST to
+ * UINT32_MAX. */
 bool level_parse(const struct bytes *text, uint32_t *level);
-/* The level that the settings of a database name; LEVEL_FIRST where none is set. ERR_DAMAGED. */
+
+/* Reads the cluster's level (the version of its formats) from the settings in `database`. *level is
+ * LEVEL_FIRST if the setting does not exist. Returns ERR_DAMAGED if its value is invalid. */
 enum err level_read(struct database *database, uint32_t *level);

@@ -1,50 +1,89 @@
-/* The nodes of the cluster as it wants them: one record for each node that ever belonged to it. The
- * leader makes the Raft configuration follow the records (membership.h of the node), so a change is
- * complete once it is committed, whichever node it was asked of and whatever fails next.
+/* The cluster's list of members. The directory has one record for each node that has ever belonged
+ * to the cluster. The records state the intended membership, and the leader adjusts the Raft
+ * configuration to match them (node/reconcile/membership.h). So a change of membership cannot be
+ * lost once its record is committed, whichever node received the request and whatever fails next.
  *
- * Ids count up and none is given twice. A record that says MEMBER_REMOVED stays, and never changes
- * again: it keeps the node out.
+ * Ids count upwards and are never reused. The record of a removed member (MEMBER_REMOVED) stays and
+ * never changes again. It keeps that node from coming back.
  *
- * Clusters have records from MEMBERS_LEVEL on (store/level.h). The founders' are made by the leader
- * when the gate opens. */
+ * The records exist once the cluster's level has reached MEMBERS_LEVEL (store/level.h). At that
+ * point the leader writes the records of the nodes that founded the cluster. */
 #pragma once
 #include "store/directory.h"
 
-#define MEMBER_ADDRESS_MAX 264 /* bytes of "[HOST]:PORT" */
-/* members that are to vote: removing one is refused where fewer would be left */
+/* The maximum length in bytes of a member's address, "[HOST]:PORT". */
+#define MEMBER_ADDRESS_MAX 264
+
+/* A voter cannot be removed, or made a learner, if fewer voters than this would be left. */
 #define MEMBER_VOTERS_MIN 2
 
+/* A copy of all member records, including those of invited and removed members. */
 struct members {
-	Craton__MemberRecord **list; /* by id */
+	/* An array of `count` records, sorted by member id. */
+	Craton__MemberRecord **list;
 	size_t count;
-	uint64_t version; /* index of the last change of any; 0: there are no records yet */
+
+	/* The log index of the last change to any record. 0 if there are no records yet. */
+	uint64_t version;
 };
 
-/* ERR_NO_MEMORY, ERR_IO. `out` is to be released after ERR_OK. */
+/* Reads all member records into `out`. After ERR_OK the caller frees them with members_release. Any
+ * thread may call this. Returns ERR_NO_MEMORY or ERR_IO on failure. */
 enum err members_read(struct directory *directory, struct members *out);
+
+/* Frees the records in `members`, and leaves the struct empty. */
 void members_release(struct members *members);
-/* NULL if there is none. By name: the one that was not removed. */
+
+/* Returns the record of the member with this `id`, even if it was removed. Returns NULL if there is
+ * none. */
 const Craton__MemberRecord *members_find_id(const struct members *members, uint64_t id);
+
+/* Returns the record of the member called `name`, or NULL if there is none. Removed members are
+ * skipped. */
 const Craton__MemberRecord *members_find_name(const struct members *members, const char *name);
+
+/* Returns true if `member` was removed from the cluster (MEMBER_REMOVED). */
 bool member_is_removed(const Craton__Member *member);
-/* It is admitted and no witness, so its token was given the domain keys. */
+
+/* Returns true if `member` is admitted to the cluster and is not a witness. Such a member has a
+ * token that holds the domain keys. */
 bool member_has_token(const Craton__Member *member);
-/* Its removal is refused: the members' last copy of the domain keys would go with it. */
+
+/* Returns true if `member` is the only member whose token holds the domain keys. Its removal is
+ * then refused, because no member could unwrap the cluster's keys afterwards. */
 bool members_is_last_token(const struct members *members, const Craton__Member *member);
-/* Has the cluster removed the node of this id, as far as is applied here? */
+
+/* Returns true if the member `id` was removed from the cluster, according to the log entries that
+ * this node has applied. Returns false if the records cannot be read. */
 bool directory_has_removed(struct directory *directory, uint64_t id);
-/* Is the member of this id a witness, as far as is applied here? */
+
+/* Returns true if the member `id` is a witness (a voter without a token), according to the log
+ * entries that this node has applied. Returns false if the records cannot be read. */
 bool directory_has_witness(struct directory *directory, uint64_t id);
-/* members.version, cheap: an atomic. */
+
+/* Returns the log index of the last change to any member record (members.version), without reading
+ * the records. The call only reads an atomic variable. */
 uint64_t directory_members_version(struct directory *directory);
 
-/* The event that makes or changes a record (MemberChanged in events.proto); valid as long as
- * `member` is. Outcomes: OUTCOME_CONFLICT where the record is of another version, the node was
- * removed, or another member has its name or address; OUTCOME_MALFORMED. A new member that is there
- * already, with the same name and address, keeps its id. */
+/* An event that adds or changes a member record (MemberChanged in store/events.proto). `event` is
+ * the message to propose. It points to `change`, so the struct must not be copied. */
 struct member_event {
 	Craton__MemberChanged change;
 	Craton__Event event;
 };
+
+/* Fills `out` with an event that stores `member` as a member record. The event borrows `member`.
+ * `version` is the version of the record on which a change is based.
+ *
+ * If member->id is 0, the event adds a new member, whose id will be greater than `above` and than
+ * all recorded ids. If a member with the same name and address exists already, it keeps its id.
+ *
+ * The event ends with OUTCOME_MALFORMED if the record is invalid. It ends with OUTCOME_CONFLICT in
+ * these cases:
+ *
+ * - The stored record has another version, or its member was removed.
+ * - Another member has the same name or address.
+ * - Fewer than MEMBER_VOTERS_MIN voters would be left.
+ * - The last member with a token would be removed (from WITNESS_LEVEL on). */
 void member_event_init(struct member_event *out, const Craton__Member *member, uint64_t version,
                        uint64_t above);

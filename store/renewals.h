@@ -1,25 +1,41 @@
-/* The automatic renewals of certificates, from RENEWALS_LEVEL on. A Renewal links a key to its one
- * successor. It holds the request until the authority answers, and the answer until the new key has
- * connected. The link stays, so that a second request is noticed, and a revocation finds the
- * successor. The directory verifies no signature: the node does, and so do the authority and the
- * holder, which trust no node. */
+/* The records of automatic certificate renewals. They exist once the cluster's level (the version
+ * of its formats) has reached RENEWALS_LEVEL.
+ *
+ * The *holder* of a certificate asks for a certificate for a new key, the *successor*. A Renewal
+ * (common/messages/craton.proto) links the holder's key to its single successor. It stores the
+ * request until the certificate authority answers, and the answer until the new key has connected.
+ * The link stays after that, so that a request for a second successor is noticed, and so that
+ * revoking a key also revokes its successor.
+ *
+ * The directory verifies no signature. The node that receives a message does. The authority and the
+ * holder verify again, because they trust no node. */
 #pragma once
 #include "store/directory.h"
 
-/* renewals of one identity that wait for the authority or the holder, and have not expired */
+/* The maximum number of unfinished renewals of one identity. A renewal is unfinished while it waits
+ * for the authority or for the holder, and the old certificate has not expired. */
 #define RENEWALS_OPEN_MAX 32
-#define RENEWALS_KEPT_MAX 256 /* renewals of one identity; the first to have expired makes room */
 
-/* Appends the renewals of `identity`, or if that is NULL all, to out->renewals.
- * certificates_release frees them, also after an error. */
+/* The maximum number of renewals that are stored for one identity. At this limit a new renewal
+ * replaces the one whose old certificate expired first, and is refused if none has expired. */
+#define RENEWALS_KEPT_MAX 256
+
+/* Appends the renewals of `identity` to out->renewals, or all renewals if `identity` is NULL. The
+ * caller frees them with certificates_release, also after an error. */
 enum err renewals_read(struct directory *directory, const char *identity,
                        Craton__CertificateListReply *out);
-/* The renewal of this key, by its usual hash; NULL if there is none. */
+
+/* Returns the renewal in `list` that replaces the public key `key`, or NULL if there is none. `key`
+ * is the SHA-256 of the key's usual encoding (common/cryptoki/key_forms.h). `list` owns the
+ * result. */
 Craton__Renewal *renewals_find(const Craton__CertificateListReply *list, const uint8_t *key);
 
-/* The outcome of the event `change`, given all renewals of its identity. Pure. OUTCOME_CONFLICT:
- * the key has another successor. OUTCOME_OVER_QUOTA. OUTCOME_NOT_FOUND: the change is made already,
- * or comes at the wrong stage. A node proposes only what would be done, so a client cannot fill the
- * log. */
+/* Returns the outcome that the event `change` would have at `now_ms`. `list` must hold all renewals
+ * of the event's identity. The function is pure. A node proposes the event only if the result is
+ * OUTCOME_DONE, so that a client cannot fill the log. The other results are:
+ *
+ * - OUTCOME_CONFLICT: the key already has another successor.
+ * - OUTCOME_OVER_QUOTA: the identity has too many renewals.
+ * - OUTCOME_NOT_FOUND: the change was made already, or does not fit the renewal's stage. */
 enum outcome renewals_judge(const Craton__CertificateListReply *list, const Craton__Renewal *change,
                             int64_t now_ms);

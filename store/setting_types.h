@@ -1,110 +1,222 @@
-/* The records in the directory's table `settings`: their names and values. A name that ends in a
- * dot is a prefix, which a key follows: a member's id in decimal, unless the comment names another.
- * Integers are big endian. The messages are in common/messages/craton.proto and store/events.proto.
- * The settings of `craton cluster set` are text, named in node/admin/settings.c and
- * store/cluster_setting.c.
+/* The directory's table `settings` stores named values. Besides the cluster's configuration, it
+ * holds all small records that have no table of their own. This header lists their names and the
+ * formats of their values.
  *
- * A new record gets a name here. It also gets a row in setting_types.c if it is a message, or has
- * an audit record of its own. */
+ * A name that ends in a dot is a prefix, and a key follows it. Integers are big endian, and "‖"
+ * means concatenation. The protobuf messages are defined in common/messages/craton.proto and
+ * store/events.proto. The settings of `craton cluster set` are not listed here. They are text, and
+ * are named in node/admin/settings.c and store/cluster_setting.c.
+ *
+ * To add a record, define its name here. Also add a row to store/setting_types.c if the value is a
+ * protobuf message, or if a change of it needs its own kind of audit record. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The maximum length of a setting's name, in bytes. */
 #define SETTING_NAME_MAX 64
+
+/* The maximum size of a setting's value, in bytes. */
 #define SETTING_SIZE_MAX (64u << 10)
 
-/* The cluster */
-#define SETTING_CLUSTER "cluster" /* its id: 16 random bytes */
-/* the same id, in a copy for a rehearsal: so that no node of it ends one of the real cluster */
-#define SETTING_COPY "copy"
-#define SETTING_DOMAIN "domain" /* the id of the domain that all its tokens hold: 32 bytes */
-#define SETTING_ERA "era"       /* decimal (transfer/refounding.h); not set: 0 */
-/* when the last backup that was fetched or restored was taken: wall clock in ms, decimal */
-#define SETTING_BACKUP "backup"
-/* the fields of struct backup_mark (backup_mark.h), each a u64 */
-#define SETTING_BACKUP_MARK "backup-mark"
-/* u64 hash of a follower ‖ u64 time of its last audit record, newest first
- * (node/admin/followers.h) */
-#define SETTING_FOLLOWERS "followers"
-#define SETTING_LEVEL "level" /* decimal (level.h); not set: LEVEL_FIRST */
-/* the level of the program that founded it; not set: LEVEL_FIRST */
-#define SETTING_FOUNDED "founded"
-#define SETTING_OLD_TICKETS "old-tickets" /* set once, to OLD_TICKETS_REFUSED (old_tickets.h) */
-/* a Meanings. This and the answers also exist below their level, in a cluster founded at that
- * level */
-#define SETTING_MEANINGS "meanings"
-#define SETTING_SPARE "spare." /* and its name: a SpareToken; empty after its removal */
+/* ---- Records about the whole cluster */
 
-/* Each member */
-#define SETTING_MEMBER "member."   /* a MemberRecord */
-#define SETTING_DUTY "duty."       /* the name of its duty */
-#define SETTING_TOKEN "token."     /* a TokenRecord; empty after its removal */
-#define SETTING_ANSWERS "answers." /* a MemberAnswers; empty after its removal */
-#define SETTING_USAGE "usage."     /* u64 run ‖ u64 number of its last UsageCounted */
-/* Its program, as "LEVEL VERSION TIME": decimal, without a blank, the node's wall clock in ms when
- * it announced it. Not set: the first release. */
+/* The cluster's id, which is 16 random bytes. */
+#define SETTING_CLUSTER "cluster"
+
+/* Marks a cluster that was restored as a copy of another cluster, to rehearse a recovery. The value
+ * is the copy's own cluster id. The mark keeps a node of the copy from making a node of the real
+ * cluster stop. */
+#define SETTING_COPY "copy"
+
+/* The 32-byte id of the domain, which identifies the domain keys that all tokens of the cluster
+ * hold. */
+#define SETTING_DOMAIN "domain"
+
+/* The cluster's era in decimal. Each restore or recovery begins a new era
+ * (store/transfer/refounding.h). Without this setting the era is 0. */
+#define SETTING_ERA "era"
+
+/* The time at which the last saved or restored backup was taken, as wall clock milliseconds in
+ * decimal. */
+#define SETTING_BACKUP "backup"
+
+/* The record of how far the latest backup goes in the log. The value is the four fields of struct
+ * backup_mark (store/backup_mark.h), each as a u64. */
+#define SETTING_BACKUP_MARK "backup-mark"
+
+/* The clients that recently ran `craton backup follow` (node/admin/followers.h), newest first. Each
+ * has a u64 hash of the client and its host ‖ the u64 time of its last audit record. */
+#define SETTING_FOLLOWERS "followers"
+
+/* The cluster's level, the version of its formats (store/level.h), in decimal. Without this setting
+ * the level is LEVEL_FIRST. */
+#define SETTING_LEVEL "level"
+
+/* The level (format version) of the program that founded the cluster. A cluster that release 0.1.0
+ * founded lacks this setting, which means LEVEL_FIRST. */
+#define SETTING_FOUNDED "founded"
+
+/* Exists once the cluster refuses the login tickets of release 0.1.0 (store/old_tickets.h). The
+ * value is OLD_TICKETS_REFUSED, and never changes. */
+#define SETTING_OLD_TICKETS "old-tickets"
+
+/* A Meanings message: the results that the cluster has agreed to give for the calls on which the
+ * nodes test their tokens. This setting and SETTING_ANSWERS can exist before the cluster reaches
+ * AGREEMENT_LEVEL, if a program of that level founded the cluster. */
+#define SETTING_MEANINGS "meanings"
+
+/* A prefix, followed by the name of a spare token (a token with the domain keys that no node uses).
+ * The value is a SpareToken message, or empty after the spare token was removed. */
+#define SETTING_SPARE "spare."
+
+/* ---- Records about each member */
+
+/* A prefix, followed by a member's id in decimal. The value is its MemberRecord
+ * (store/members.h). */
+#define SETTING_MEMBER "member."
+
+/* A prefix, followed by a member's id in decimal. The value is the name of its duty: "active",
+ * "standby" or "draining". */
+#define SETTING_DUTY "duty."
+
+/* A prefix, followed by a member's id in decimal. The value is a TokenRecord that describes its
+ * token, or empty after the member was removed. */
+#define SETTING_TOKEN "token."
+
+/* A prefix, followed by a member's id in decimal. The value is a MemberAnswers message with the
+ * results of testing its token (the survey), or empty after the member was removed. */
+#define SETTING_ANSWERS "answers."
+
+/* A prefix, followed by a member's id in decimal. The value identifies the member's last applied
+ * UsageCounted event, so that no use of a key is counted twice: u64 run ‖ u64 number. */
+#define SETTING_USAGE "usage."
+
+/* A prefix, followed by a member's id in decimal. The value describes the program that the member
+ * runs, as "LEVEL VERSION TIME". LEVEL is the highest format level that the program knows, in
+ * decimal. VERSION is its release, without blanks. TIME is the node's wall clock in milliseconds
+ * when it announced this. A member without this setting runs release 0.1.0. */
 #define SETTING_PROGRAM "program."
 
-/* Certificates and PINs */
-/* "certificate.KEY.IDENTITY": a CertificateInfo. The name has the first 24 hex digits of the
- * SHA-256 of each; KEY is empty for a revoked identity. */
+/* ---- Records about certificates and PINs */
+
+/* The prefix of "certificate.KEY.IDENTITY", whose value is a CertificateInfo
+ * (store/certificates.h). KEY and IDENTITY are the first 24 hex digits of the SHA-256 of the public
+ * key and of the identity. KEY is empty in the entry that revokes a whole identity. */
 #define SETTING_CERTIFICATE "certificate."
-/* u64 number of these entries ‖ u64 number of revocations so far */
+
+/* The totals of the list of certificates: u64 number of SETTING_CERTIFICATE entries ‖ u64 number of
+ * revocations so far. */
 #define SETTING_CERTIFICATES "certificates"
-/* a Renewal; the name ends with its holder's IDENTITY and KEY, without a dot */
+
+/* A prefix, followed by the hashes IDENTITY and KEY (see SETTING_CERTIFICATE) of a certificate that
+ * is being renewed, with no dot between them. The value is a Renewal (store/renewals.h). */
 #define SETTING_RENEWAL "renewal."
-/* and an administrator's KEY: u64 number of entries that it has added to the full list */
+
+/* A prefix, followed by the first 24 hex digits of an administrator's key hash. The value is a u64
+ * that counts the entries which this key has added while the list of certificates was full. */
 #define SETTING_RESERVE_USED "reserve-used."
-/* the key hashes of the last 256 revoked node certificates, as Reply.revoked_keys has them */
+
+/* The key hashes of the last 256 revoked node certificates, concatenated. Clients receive them in
+ * this form in Reply.revoked_keys. */
 #define SETTING_REVOKED_NODE_KEYS "revoked-node-keys"
-#define SETTING_GUESSES "guesses." /* and SLOT.ROLE, where ROLE is "user" or "so": a Guesses */
 
-/* Approvals (approvals.h) */
-#define SETTING_APPROVER "approver." /* and its name: an Approver */
-#define SETTING_ACT "act."           /* and its id in decimal: an Act */
+/* A prefix, followed by "SLOT.ROLE", where ROLE is "user" or "so". The value is a Guesses message,
+ * which counts the wrong PINs of each client (store/guesses.h). */
+#define SETTING_GUESSES "guesses."
 
-/* Retention; times are in ms, on its clock (retention.h) */
-/* u64: that clock minus the log's time, modulo 2^64 */
+/* ---- Records about approvals (store/approvals.h) */
+
+/* A prefix, followed by the name of an administrator who may vote on changes. The value is an
+ * Approver message. */
+#define SETTING_APPROVER "approver."
+
+/* A prefix, followed by the decimal id of an act (a change that waits for votes). The value is an
+ * Act message. */
+#define SETTING_ACT "act."
+
+/* ---- Records about expiry. Times are in milliseconds on the retention clock
+ * (store/retention.h). */
+
+/* The retention clock minus the time of the last log entry, as a u64 modulo 2^64. */
 #define SETTING_RETENTION_OFFSET "retention-offset"
-/* u64 period from before a shortening ‖ u64 its end ‖ u64 earliest expiry after a restore */
+
+/* The state that delays the expiry of destroyed objects (struct grace), as three u64. They are the
+ * period that applied before keep-destroyed was shortened, the time until which it still applies,
+ * and the earliest time at which anything may expire after a restore. */
 #define SETTING_GRACE "grace"
-/* u64 size ‖ u64 retention ‖ u64 end: the bounds that still apply after one was lowered */
+
+/* The earlier limits of the audit trail, which still apply for a while after one of them was
+ * lowered: u64 audit-size ‖ u64 audit-retention ‖ u64 time until which they apply. */
 #define SETTING_AUDIT_HELD "audit-held"
 
+/* Selects the label of the audit record that is written when a setting changes. */
 enum setting_label {
+	/* The audit record's label is the whole name of the setting. */
 	SETTING_LABEL_NAME,
+
+	/* The audit record's label is the part of the setting's name after the prefix. */
 	SETTING_LABEL_KEY,
+
+	/* The audit record's label is the name of the member whose id follows the prefix. */
 	SETTING_LABEL_MEMBER,
+
+	/* The audit record has no label. */
 	SETTING_LABEL_NONE
 };
 
-/* The audit record of a change that a client has asked for. It is part of a hash chain that all
- * releases compute alike, so a name's record never changes. */
+/* Describes the audit record that is written when a client changes a setting. The record is part of
+ * a hash chain that all releases must compute alike, so the description for an existing setting
+ * must never change. */
 struct setting_audit {
+	/* The action of the audit record, such as "cluster.set". */
 	const char *action;
-	const char *removal;    /* the action for an empty value; NULL: the same */
-	const char *value_name; /* the detail is VALUE_NAME=VALUE; NULL: there is none */
-	/* the setting's name, its key, the name of the member with that id, or none */
+
+	/* The action to record when the new value is empty, or NULL to use `action` then too. */
+	const char *removal;
+
+	/* The name under which the record's detail shows the new value, as NAME=VALUE. NULL if the
+	 * record has no detail. */
+	const char *value_name;
+
+	/* Selects what the audit record uses as its label. */
 	enum setting_label label;
 };
 
+/* Describes one setting, or all settings that share a prefix. */
 struct setting_type {
+	/* The setting's name, or the prefix, which ends in a dot. */
 	const char *name;
-	uint32_t level;                            /* the cluster keeps it from this level on */
-	const ProtobufCMessageDescriptor *message; /* NULL: the value is none */
+
+	/* The cluster level (format version) from which on the cluster keeps this setting. */
+	uint32_t level;
+
+	/* The protobuf type of the value, or NULL if the value is not a protobuf message. */
+	const ProtobufCMessageDescriptor *message;
+
+	/* The audit record to write when a client changes the setting. Never NULL. */
 	const struct setting_audit *audit;
 };
 
-/* Never NULL: a name without a row, such as one of a later release, has a type whose name is
- * empty. */
+/* Returns the type of the setting `name`, and never NULL. A name that the table in
+ * store/setting_types.c lacks, such as one of a later release, gets a default type with an empty
+ * name. */
 const struct setting_type *setting_type_find(const char *name);
+
+/* Returns true if `name` equals `type_name`, or if `type_name` is a prefix (it ends in a dot) with
+ * which `name` begins. */
 bool setting_is_of_type(const char *name, const char *type_name);
-/* False unless the value is decimal digits only, and fits. */
+
+/* Parses `text` as a decimal number into *out. Returns false if `text` is empty, contains anything
+ * but digits, or does not fit 64 bits. */
 bool setting_parse_decimal(const struct bytes *text, uint64_t *out);
 
+/* The name of a setting, in a struct so that it can be returned by value. */
 struct setting_name {
 	char text[SETTING_NAME_MAX + 1];
 };
+
+/* Returns the setting name that consists of `prefix` and the decimal `id`, such as "member.3". */
 struct setting_name setting_name_member(const char *prefix, uint64_t id);

@@ -1,41 +1,61 @@
-/* How large the directory is, and may grow. A copy of it has to fit a snapshot, or the log would
- * never be shortened again. */
+/* Measures the size of the directory (the replicated SQLite database), and limits its growth. A
+ * copy of the directory must fit into a Raft snapshot. Otherwise no snapshot could be taken, and
+ * the log could never be shortened again. */
 #pragma once
 #include "common/base/err.h"
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Bytes of a copy that all nodes take. A million objects, half of them RSA keys of 2048 bits, are
- * about 2.3 GiB. */
+/* The size in bytes of the largest snapshot that all nodes accept. For comparison, a million
+ * objects take about 2.3 GiB if half of them are RSA keys of 2048 bits. */
 struct size_limits {
-	uint64_t first; /* while the cluster is at LEVEL_FIRST */
+	/* The limit while the cluster uses the formats of release 0.1.0 (LEVEL_FIRST). */
+	uint64_t first;
+
+	/* The limit at every later level. */
 	uint64_t now;
 };
+
+/* The limits that every directory is opened with: 1 GiB at LEVEL_FIRST, and 64 GiB later. */
 #define SIZE_LIMITS ((struct size_limits){ .first = 1ull << 30, .now = 64ull << 30 })
 
 struct directory;
 
-/* Bytes of the file. Cheap: one system call. 0: not known. */
+/* Returns the size in bytes of the directory's file, or 0 if it cannot be determined. The call
+ * costs one stat(). */
 uint64_t directory_size(struct directory *directory);
-/* Bytes of the pages in use. Those that destroyed objects have left behind are used again, and a
- * copy is without them. Cheap: an atomic. */
+
+/* Returns the bytes of the database pages that are in use. Free pages, which destroyed objects
+ * leave behind, do not count, because SQLite reuses them and a snapshot omits them. The call only
+ * reads an atomic variable. */
 uint64_t directory_used(struct directory *directory);
-/* The disk's unit (common/base/state/disk_budget.h), at most a second older than the last commit.
- * Cheap: an atomic. */
+
+/* Returns the unit in bytes by which the node limits the sizes of its logs. It is a fixed share of
+ * the disk's space (common/base/state/disk_budget.h), and was measured at most a second before the
+ * last commit. The call only reads an atomic variable. */
 uint64_t directory_disk_unit(struct directory *directory);
-/* Whether a log entry of this wall clock time would make room by pruning the record of a
- * request. */
+
+/* Returns true if applying a log entry with the wall clock time `now_ms` would free space, because
+ * the stored result of an old request would be pruned. Returns false after an error. */
 bool directory_has_expired_records(struct directory *directory, int64_t now_ms);
-/* No object may be created any more. The last sixteenth is left to what is not refused: logins,
- * changes, records of requests. */
+
+/* Returns true, and logs a warning, if the directory is so large that no object may be created.
+ * That is the case from 15/16 of size_limits.now. The last sixteenth is left for writes that are
+ * still allowed: logins, changes of objects, and the results of requests. */
 bool directory_is_full(struct directory *directory);
 
-/* ERR_TOO_BIG, logged with what to do: a copy would be larger than the cluster's nodes take. */
+/* Checks that a snapshot of the directory would be small enough for the cluster's nodes to accept.
+ * If not, logs an error with advice and returns ERR_TOO_BIG. */
 enum err size_check_copy(struct directory *directory);
 
-/* On the writer's thread, whenever the contents have changed: updates the two cheap numbers. */
+/* Updates the values that directory_used and directory_disk_unit return. The thread that writes the
+ * directory calls this, or size_commit, whenever the contents have changed. */
 enum err size_measure(struct directory *directory);
-/* The same for a batch, which it commits. Faster. */
+
+/* Commits the writer's open transaction, and updates the values that directory_used and
+ * directory_disk_unit return. This is faster than a commit followed by size_measure. */
 enum err size_commit(struct directory *directory);
-/* Whether a write-ahead log of so many pages has used up its part of the disk. */
+
+/* Returns true if SQLite's write-ahead log, with `pages` pages, has reached its share of the disk.
+ * That share is twice directory_disk_unit. */
 bool size_is_wal_full(struct directory *directory, int pages);

@@ -1,21 +1,32 @@
-/* What events make of a slot's access list (struct slot_access in store/directory.h). Pure
- * functions. */
+/* Evaluates and edits a slot's access list (struct slot_access in store/directory.h). The list
+ * names the clients that may use the slot. An entry is a name, optionally followed by limited
+ * rights (common/wire/access_list.h). An empty list admits every client. The functions are pure. */
 #pragma once
 #include "store/directory.h"
 #include "common/wire/access_list.h"
 
-/* The rights of `name`, which may be a whole entry: all in an empty list, RIGHTS_NONE if the list
- * does not admit it. */
+/* Returns the rights that the list `access` gives to `name`. An empty list gives RIGHTS_ALL to
+ * every name. Any other list gives RIGHTS_NONE to a name that it lacks. `name` may be a whole
+ * entry, in which case the rights in that entry are ignored. */
 enum rights slot_access_get_rights(const struct slot_access *access, const char *name);
-/* Does `after` admit a client that `before` does not, or give one more rights? */
+
+/* Returns true if the list `after` admits a client that the list `before` does not, or gives a
+ * client more rights than `before` does. */
 bool slot_access_is_raised(const struct slot_access *before, const struct slot_access *after);
 
-/* Both leave `out` empty after a failure. ERR_MALFORMED, ERR_NO_MEMORY. */
-
-/* The list after a SlotAccessSet. For SlotCreated, `before` is empty. */
+/* Builds in `out` the list that results when a SlotAccessSet event replaces `before` with the
+ * `count` `entries`. An entry that names no rights keeps the rights that it has in `before`. For a
+ * new slot, `before` is empty.
+ *
+ * The caller frees `out` with slot_access_finish. Returns ERR_MALFORMED if the entries are invalid
+ * or too many, or ERR_NO_MEMORY. `out` is empty after a failure. */
 enum err slot_access_replace(const struct slot_access *before, char *const *entries, size_t count,
                              struct slot_access *out);
-/* The list after a SlotAccessEdit. ERR_TOO_BIG: the list is full. ERR_REFUSED: the slot is open to
- * all, so it cannot limit one client's rights. */
+
+/* Builds in `out` the list that results when `edit` adds one name to `before`, or removes one. The
+ * caller frees `out` with slot_access_finish. `out` is empty after a failure.
+ *
+ * Returns ERR_TOO_BIG if the list is full. Returns ERR_REFUSED if `edit` limits a client's rights
+ * although the slot is open to all clients. It can also return ERR_MALFORMED and ERR_NO_MEMORY. */
 enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAccessEdit *edit,
                           struct slot_access *out);

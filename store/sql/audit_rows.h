@@ -1,77 +1,142 @@
-/* The rows of the audit trail, and the writer's state of it.
+/* The SQL rows of the audit trail, and the state of the trail that the writer keeps in memory.
  *
- * Each chain has a table of consecutive numbers. Once a record has been pruned, the first row is
- * the chain's *anchor*: the last pruned record's row without the record. Each complete block of
- * AUDIT_BLOCK_SIZE numbers has an index row (audit_block.h). Rows are only appended and removed
- * from the start, so a new record costs no random write. */
+ * Each of the two hash chains has a table whose rows have consecutive numbers. Once records have
+ * been pruned, the first row is the chain's *anchor*. That is the row of the last pruned record,
+ * without the record itself but with its hash, so the rest of the chain can still be verified.
+ *
+ * Each complete block of AUDIT_BLOCK_SIZE records also has an index row (store/sql/audit_block.h).
+ * Rows are only appended at the end and removed from the start, so a new record causes no random
+ * write. */
 #pragma once
 #include "store/audit.h"
 #include "store/sql/rows.h"
 
-/* body = hash (32) ‖ u64 clock_ms ‖ u64 end ‖ AuditRecord without chain, number, previous and
- * hash */
+/* One row of an audit chain's table. The column `body` has this format:
+ *
+ *   hash (32 bytes) ‖ u64 clock_ms ‖ u64 end ‖ packed AuditRecord
+ *
+ * The stored AuditRecord lacks the fields chain, number, previous and hash. */
 struct audit_row {
+	/* The record's position in its chain, counted from 1. */
 	uint64_t number;
+
+	/* The record's hash, which also covers the hash of the record before it. */
 	uint8_t hash[SHA256_SIZE];
-	int64_t clock_ms; /* when it was appended, on the clock of retention */
-	uint64_t end; /* the bytes of the chain's records up to this one, pruned ones included */
-	struct bytes record; /* empty in an anchor */
+
+	/* The time at which the record was appended, on the retention clock (store/retention.h). */
+	int64_t clock_ms;
+
+	/* The total size in bytes of the chain's records up to and including this one. Pruned
+	 * records count too. */
+	uint64_t end;
+
+	/* The packed AuditRecord. It is empty in the row that stands for the last pruned record
+	 * (the anchor). */
+	struct bytes record;
 };
 
+/* The state of one chain of the audit trail. */
 struct audit_chain {
+	/* The range of records that the chain holds. */
 	struct audit_extent extent;
-	uint64_t end;           /* the last row's `end` */
-	int64_t first_clock_ms; /* when record extent.first was appended, if it is kept */
-	uint64_t appended;      /* bytes, by the entry being applied */
+
+	/* The total size in bytes of all records ever appended, which is the last row's `end`. */
+	uint64_t end;
+
+	/* The time on the retention clock at which the oldest kept record was appended. 0 if the
+	 * chain holds no record. */
+	int64_t first_clock_ms;
+
+	/* The bytes that the log entry being applied has appended to this chain. */
+	uint64_t appended;
 };
 
+/* The limits beyond which old audit records are pruned. */
 struct audit_bounds {
-	uint64_t size; /* bytes of both chains */
+	/* The maximum size in bytes of both chains together (audit-size). Each chain gets half. */
+	uint64_t size;
+
+	/* The age at which a record is pruned (audit-retention). */
 	uint64_t retention_ms;
 };
 
+/* The state of the audit trail that the directory's writer keeps in memory. */
 struct audit_trail {
+	/* The state of each chain, indexed by Craton__AuditChain. */
 	struct audit_chain chains[AUDIT_CHAIN_COUNT];
-	struct audit_bounds bounds; /* the settings */
-	/* higher bounds from before a lowering, which apply until held_until_ms on the clock of
-	 * retention */
+
+	/* The current values of the settings audit-size and audit-retention. */
+	struct audit_bounds bounds;
+
+	/* The higher limits from before a setting was lowered. They apply until `held_until_ms`. */
 	struct audit_bounds held;
+
+	/* The time on the retention clock at which the lowered limits take effect, or 0 if none
+	 * wait. */
 	int64_t held_until_ms;
-	uint64_t index;   /* the entry being applied */
-	int64_t clock_ms; /* its time on the clock of retention; negative until it is read */
+
+	/* The index of the log entry that is being applied. */
+	uint64_t index;
+
+	/* The time of the log entry that is being applied, on the retention clock. It is read when
+	 * first needed, and is negative until then. */
+	int64_t clock_ms;
 };
 
-/* ---- any connection. A row is valid until its statement is stepped or reset. */
+/* ---- Reading, through any connection */
 
-/* A statement for the rows from one number to another, ends included; NULL if it cannot be
- * prepared. The caller resets it. */
+/* Returns a statement that selects the rows of `chain` with the numbers `from` to `to`, inclusive.
+ * The caller reads them with audit_rows_step, and then resets the statement. Returns NULL if the
+ * statement cannot be prepared. */
 sqlite3_stmt *audit_rows_select(struct database *database, Craton__AuditChain chain, uint64_t from,
                                 uint64_t to);
-/* ERR_NOT_FOUND after the last row. */
+
+/* Reads the next row of `statement` into `row`. row->record is valid until the statement is stepped
+ * again or reset. Returns ERR_NOT_FOUND after the last row, and ERR_DAMAGED if a row is too
+ * short. */
 enum err audit_rows_step(struct database *database, sqlite3_stmt *statement, struct audit_row *row);
-/* The row's record, without `previous` and `hash`; NULL without memory.
- * craton__audit_record__free_unpacked. */
+
+/* Unpacks the audit record in `row`, and sets its chain and number. `previous` and `hash` stay
+ * empty. The caller frees the result with craton__audit_record__free_unpacked. Returns NULL if
+ * memory runs out. */
 Craton__AuditRecord *audit_row_unpack(const struct audit_row *row, Craton__AuditChain chain);
+
+/* Reads the state of `chain` from its first and last rows. The chain reads as empty if the audit
+ * tables do not exist yet. */
 enum err audit_chain_read(struct database *database, Craton__AuditChain chain,
                           struct audit_chain *out);
-/* Adds the hashes of all rows to `sum`. Returns NULL, or the end of a sentence that says what is
- * wrong. */
+
+/* Verifies the keyed hash of every row of the audit tables, and adds the hashes to `sum`. Returns
+ * NULL if all rows are intact. Otherwise returns a static text that continues a sentence about the
+ * file, such as "has an audit record that was altered". */
 const char *audit_rows_check(struct database *database, const struct row_key *key,
                              struct hash *sum);
 
-/* ---- the writer's thread. The digest and directory->audit are kept in step. */
+/* ---- Writing, only on the thread that writes the directory. These functions keep the directory's
+ * digest and directory->audit up to date. */
 
-/* The record is within its bounds. Its number, previous and hash are set here. */
+/* Appends `record` to its chain. The stored record gets its number, previous and hash here. The
+ * caller must have cut its fields to their limits (audit_bound_record). `clock_ms` is the current
+ * time on the retention clock. */
 enum err table_audit_add(struct directory *directory, const Craton__AuditRecord *record,
                          int64_t clock_ms);
-/* Lets an empty chain go on from a head. */
+
+/* Makes an empty chain continue after `head`, the number and hash of the chain's last record in a
+ * backup. The next record then links to that hash. */
 enum err table_audit_anchor(struct directory *directory, const Craton__AuditHead *head);
 
-/* Records are pruned from the oldest on, while they have expired or fewer than size_wanted bytes
- * were freed, and until size_max bytes were freed. */
+/* Tells table_audit_prune how much to prune. Records are pruned from the oldest on, for as long as
+ * the next record has expired or fewer than `size_wanted` bytes have been freed. */
 struct audit_pruning {
-	int64_t expired_ms; /* the latest clock_ms that has expired */
+	/* A record has expired if it was appended at or before this time on the retention clock. */
+	int64_t expired_ms;
+
+	/* `size_wanted` is the number of bytes to free even if the records have not expired.
+	 * Pruning stops in any case once `size_max` bytes have been freed. */
 	uint64_t size_wanted, size_max;
 };
+
+/* Deletes the oldest records of `chain` as `pruning` demands, and the index rows of blocks that
+ * become empty. The hash of the last deleted record stays, as the chain's first row. */
 enum err table_audit_prune(struct directory *directory, Craton__AuditChain chain,
                            const struct audit_pruning *pruning);

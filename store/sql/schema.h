@@ -1,46 +1,68 @@
-/* The directory's file: how it is made, and how one is judged before a word of it is believed.
+/* Creates the directory's SQLite file, and checks the integrity of an existing file before its
+ * contents are trusted.
  *
- * Its application_id is "CRDH", and its user_version the cluster's level. The messages are in
- * common/messages/craton.proto and store/events.proto.
+ * The file's application_id is "CRDH". Its user_version is the cluster's level, the version of its
+ * formats (store/level.h). The rows have keyed hashes (HMACs), whose sum is the directory's
+ * *digest*. The messages named below are defined in common/messages/craton.proto and
+ * store/events.proto. The tables are:
  *
- *   state      one row: applied index, leader's time, two row counts, the digest, and an HMAC of
- *              these
- *   objects    `body` is an Object, and `version` the index of its last change; the rowid is the
- *              order of creation
- *   search     the search index; `value` is the first 8 bytes of the SHA-256 of an attribute's
- *              value
- *   slots      `body` is a SlotState; a removed slot keeps a row without `life`, so that its id is
- *              not reused
- *   settings   named records (store/setting_types.h)
- *   requests   the result of each mutation, for retries. One entry erases an expired `carried`
- *              (ObjectCreated) in at most two rows. A ciphertext is kept there as the CKA_VALUE of
- *              an object without a seal
- *   history    an ObjectHistory for the object whose rowid is `place`
- *   destroyed  a Destroyed object or slot (store/destroyed.h)
- *   audit_...  the two chains and their index (audit_rows.h). A row's HMAC is in the digest, but
- *              `tag` keeps only two bytes of it */
+ *   state      A single row with the applied log index, the leader's time, the numbers of objects
+ *              and of requests, the digest, and an HMAC of these values.
+ *   objects    The token objects. `body` is an Object, and `version` is the log index of its last
+ *              change. The rowid gives the order of creation.
+ *   search     The index for finding objects by attribute. `value` is the first 8 bytes of the
+ *              SHA-256 of the attribute's value.
+ *   slots      The slots. `body` is a SlotState. A removed slot keeps a row whose `life` is 0, so
+ *              that its id is not reused.
+ *   settings   Named records (store/setting_types.h).
+ *   requests   The result of each mutation, for retries. `carried` is an object that the client
+ *              keeps itself (ObjectCreated.carried). A ciphertext is stored there as the
+ *              CKA_VALUE of an object that is not sealed. Each log entry erases an expired
+ *              `carried` in at most two rows.
+ *   history    The ObjectHistory of the object whose rowid is `place` (store/history.h).
+ *   destroyed  The objects and slots that can still be undeleted (store/destroyed.h).
+ *   audit_...  The two chains of the audit trail and their index (store/sql/audit_rows.h). The
+ *              digest includes a row's whole HMAC, but the column `tag` stores only two bytes. */
 #pragma once
 #include "store/sql/database.h"
 #include "store/sql/rows.h"
 
-/* Makes an empty directory at `path`, whole or not at all. */
+/* Creates an empty directory file at `path`. It is built under a temporary name and then renamed,
+ * so a crash leaves no partial file at `path`. `key` is the key for the hashes of the rows. */
 enum err schema_create(const char *path, const struct row_key *key, struct complaint *complaint);
+
+/* Sets the file's user_version to `level`, the cluster's format version. */
 enum err schema_set_version(struct database *database, uint32_t level);
-/* The tables of the audit trail, of destroyed objects and of the objects' history exist from
- * ADDED_TABLES_LEVEL on. Creates those that are missing. */
+
+/* Creates the tables for the audit trail, for destroyed objects and for the objects' histories, if
+ * they are missing. Does nothing if `level` is below ADDED_TABLES_LEVEL, so that an older release
+ * can still open the file. */
 enum err schema_add_tables(struct database *database, uint32_t level);
+
+/* Returns true if the file has exactly the expected tables and indexes, including the tables that
+ * schema_add_tables creates. */
 bool schema_has_added_tables(struct database *database);
-bool schema_is_intact(struct database *database); /* SQLite's own check */
-/* Reads all of it: SQLite's own check, every row's hash, their sum, the seal of the state, and that
- * what objects are found by is what they say. ERR_DAMAGED with what is wrong; `advice` ends the
- * line. ERR_REFUSED: a newer program wrote it. */
+
+/* Runs SQLite's own integrity check (PRAGMA integrity_check), and returns true if the file
+ * passes. */
+bool schema_is_intact(struct database *database);
+
+/* Checks the whole directory file `path`, which `database` has open, and reads its state row into
+ * `state`. It checks the file's type, version and tables, and then everything that check_rows
+ * checks.
+ *
+ * Returns ERR_DAMAGED if a check fails. `complaint` then says what is wrong, and ends with
+ * `advice`. Returns ERR_REFUSED if a newer program wrote the file. */
 enum err schema_check(struct database *database, const char *path, const struct row_key *key,
                       const char *advice, struct state_row *state, struct complaint *complaint);
 
-/* check.c: every page and index by SQLite's own check, every row against its hash, their sum
- * against the digest, the search rows against the objects. false: *wrong says in words what does
- * not hold. The state row in *state. `path` is the database's, half of which is read beside; nobody
- * writes it meanwhile. NULL: all is read through `database`, and so is what it has not committed
- * yet. */
+/* Checks the contents of a directory (store/sql/check.c), and reads its state row into *state. It
+ * verifies the HMAC of the state row, runs SQLite's integrity check, and verifies each row's hash.
+ * The sum of the hashes must equal the digest, and the search index must match the objects. Returns
+ * false if a check fails, and then describes the fault in the buffer `wrong`.
+ *
+ * If `path` is the database's file, a second thread checks part of the tables through its own
+ * connection. The file must then not be written during the check. If `path` is NULL, everything is
+ * read through `database`, including its uncommitted changes. */
 bool check_rows(struct database *database, const char *path, const struct row_key *key,
                 struct state_row *state, char *wrong, size_t wrong_size);

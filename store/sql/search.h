@@ -1,29 +1,47 @@
-/* What objects are found by: for each searchable attribute a row (slot, type, hash of the value,
- * id). */
+/* The index by which C_FindObjects finds objects. The table `search` has one row for each
+ * searchable attribute of each object, such as CKA_ID or CKA_LABEL. A row consists of the slot, the
+ * attribute's type, a hash of its value, and the object's id. Hashes can collide, so the index only
+ * yields candidates, which the caller compares with the whole template. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/cryptoki/attributes.h"
 
+/* One attribute in the form in which the search index stores it. */
 struct search_key {
 	CK_ATTRIBUTE_TYPE type;
-	uint64_t value; /* the first bytes of the value's SHA-256; equal values, equal hashes */
+
+	/* The hash of the attribute's value (search_hash). Equal values have equal hashes. */
+	uint64_t value;
 };
+
+/* An upper bound on the number of searchable attributes of one object. */
 #define SEARCH_KEYS_MAX 16
 
-/* The keys of the searchable, non-empty attributes in a list, those first that tend to single out
- * one object. */
+/* Fills `keys` with a search key for each attribute in `attributes` that is searchable and not
+ * empty, and returns their number. Attributes that tend to identify a single object, such as
+ * CKA_ID, come first. */
 size_t search_keys(const struct attribute_list *attributes,
                    struct search_key keys[SEARCH_KEYS_MAX]);
+
+/* Returns the first 8 bytes of the SHA-256 of `value`, as a big-endian number. */
 uint64_t search_hash(struct bytes value);
 
 struct database;
 struct id;
-/* Counts the key's rows after the id `after` (NULL: all), up to `limit`. */
+
+/* Sets *count to the number of objects in `slot` that the index lists under `key`, but stops
+ * counting at `limit`. Only objects with an id greater than `after` count, or all if `after` is
+ * NULL. */
 enum err search_count_rows(struct database *reader, uint32_t slot, const struct search_key *key,
                            const struct id *after, uint64_t limit, uint64_t *count);
-/* The keys for a search, each of which leads to all objects that match the template: a number or
- * point has the key of the form in which the slot stores it, and no key if the slot has several
- * forms of it. */
+
+/* Fills `keys` with the search keys for the template `wanted`, and sets *count to their number.
+ * Each key alone leads to all matching objects of `slot`, so the caller can pick the most
+ * selective.
+ *
+ * A big integer or an EC point can be encoded in several ways. Its key is made from the encoding
+ * that the slot's objects use. If they use more than one encoding of the value, that attribute gets
+ * no key. */
 enum err search_find_keys(struct database *reader, uint32_t slot,
                           const struct attribute_list *wanted,
                           struct search_key keys[SEARCH_KEYS_MAX], size_t *count);

@@ -1,58 +1,95 @@
-/* A cluster that was restored from a backup, or recovered from one survivor, keeps its id and
- * begins a new *era*. An era is the Unix time in microseconds at which it began, and its log goes
- * on at that index: above any index that was ever given out, also by nodes and in eras of which
- * nothing is left, as long as no cluster changes its state more than a million times a second on
- * average. So an application that has seen more than what was restored is answered, members of an
- * older era are behind for every program, old ones included, and programs that know eras refuse
- * them. Where a backup is restored on several hosts at once, by mistake, applications use the
- * latest of them alone.
+/* Refounding restarts a cluster from a single node: `cratond restore` does it from a backup, and
+ * `cratond recover` from one surviving node. The cluster keeps its id, but begins a new *era*.
+ *
+ * An era is a number: the Unix time in microseconds at which it began. The Raft log continues at
+ * that index. This is above every index that was ever used, even by lost nodes and in lost eras,
+ * provided that no cluster averages more than a million changes a second. That has these effects:
+ *
+ * - An application that has seen later changes than the restored ones is still answered.
+ * - Members of an older era look out of date to every release. Releases that know eras also refuse
+ *   them.
+ * - If a backup is restored on several hosts by mistake, applications use only the latest restore.
  *
  * Applications never go back to a lower era. So an era that a wrong clock has put into the future
- * stays, and the next one begins above it.
+ * stays valid, and the next era begins above it.
  *
- * Applications keep numbers from the lost history, so a new era does not give them out again. A
- * slot's next count of logins is above the era. Slot ids count from 100000000 + era mod 1999999973:
- * two eras with 10 new slots each overlap with a chance of 1 in 100 million. The id of a lost
- * member may be given again, because nodes refuse that member by its era, and the library knows
- * members only by name. */
+ * Applications may still hold numbers from the lost changes, so a new era avoids giving them out
+ * again. A slot's next login counter is above the era. New slot ids count from
+ * 100000000 + era mod 1999999973, so two eras with 10 new slots each overlap with a chance of 1 in
+ * 100 million. The id of a lost member may be given out again, because nodes refuse that member by
+ * its era, and the library knows members only by name. */
 #pragma once
 #include "store/directory.h"
 
-/* The last entry of a log, a directory or a backup. */
+/* The position of the last log entry that a log, a directory or a backup contains. */
 struct directory_place {
+	/* The entry's era (which restore or recovery it follows), and its log index. */
 	uint64_t era, index;
-	int64_t time_ms; /* when it was proposed, by its leader's clock */
+
+	/* The time at which the entry was proposed, by its leader's wall clock. */
+	int64_t time_ms;
 };
 
+/* The parameters for restarting a cluster from one node. refounding_begin sets `era` and `now_ms`,
+ * and the caller sets the other fields. */
 struct refounding {
-	uint64_t era;     /* and the index at which the log goes on */
-	int64_t now_ms;   /* wall clock; no time in the directory stays later than this */
-	uint32_t caller;  /* the user id for the audit trail */
-	bool ends_logins; /* of all slots, and the tickets of release 0.1.0 (old_tickets.h) */
-	/* a new id for the cluster, which is to be a copy; NULL: it keeps its id */
+	/* The number of the new era. It is also the index at which the log continues. */
+	uint64_t era;
+
+	/* The current wall clock time. If the directory's log time or `backup_ms` is later, it is
+	 * set back to this time. */
+	int64_t now_ms;
+
+	/* The Unix user id of the operator who runs the command, for the audit trail. */
+	uint32_t caller;
+
+	/* True to end all logins to all slots. The cluster then also stops accepting the login
+	 * tickets of release 0.1.0 (store/old_tickets.h). */
+	bool ends_logins;
+
+	/* A new id for the cluster, if it is to be a separate copy of the original. NULL if the
+	 * cluster keeps its id. */
 	const struct id *cluster;
-	/* when the backup was taken that all this comes from; 0: it comes from none */
+
+	/* The wall clock time at which the restored backup was taken. 0 for a recovery, which uses
+	 * no backup. */
 	int64_t backup_ms;
-	/* the only member from now on: name, addresses, id (0: the next free one) */
+
+	/* The name, addresses and id of this node, which becomes the only member. If its id is 0,
+	 * it gets the next unused id. */
 	const Craton__Member *self;
-	/* members, removed ones included, that the directory may have no records of; those it has
-	 * are added */
+
+	/* An array of `other_count` former members, including removed ones, for which the directory
+	 * may have no record. They are recorded as removed, like the members that it has records
+	 * of. */
 	Craton__Member *const *others;
 	size_t other_count;
 };
-/* The era that begins at `now_us`, a wall clock's time, or above the last era and index if the
- * clock is not past them. Entries' times do not count. */
+
+/* Initialises `out`, and chooses the number of the new era. Normally that is `now_us`, the wall
+ * clock time in microseconds. If the clock is not past last->era and last->index, a number well
+ * above both is chosen. last->time_ms is not used. */
 void refounding_begin(struct refounding *out, const struct directory_place *last, int64_t now_us);
-/* Gives the directory that place, level and era, and one member: all others are removed for good.
- * *id is that member's. One transaction; the directory is no running node's, and of no use after an
- * error. ERR_CONFIG, ERR_IO, ERR_NO_MEMORY, ERR_DAMAGED. */
+
+/* Moves `directory` into the new era, in one transaction. The applied index becomes
+ * refounding->era, and the cluster's level (format version) becomes LEVEL_KNOWN. refounding->self
+ * becomes the only member, and *id gets its id. All other members are removed for good.
+ *
+ * No running node may use the directory, and after an error the caller can only close it. Returns
+ * ERR_CONFIG if the member is invalid or the era is not above the applied index. It can also return
+ * ERR_IO, ERR_NO_MEMORY and ERR_DAMAGED. */
 enum err directory_refound(struct directory *directory, const struct refounding *refounding,
                            uint64_t *id, struct complaint *complaint);
-/* Copies the directory of a node that is stopped from one folder to another that has none.
- * ERR_DAMAGED, ERR_IO, ERR_NO_MEMORY. */
+
+/* Copies the directory file of a stopped node from the state folder `from` to the folder `to`,
+ * which must not have one. Returns ERR_DAMAGED if the source is missing or corrupt, or else ERR_IO
+ * or ERR_NO_MEMORY on failure. */
 enum err directory_copy(const char *from, const char *to, struct complaint *complaint);
-/* Of a directory that no other thread writes. */
+
+/* Returns the era, index and time of the last log entry applied to `directory`. No other thread may
+ * write the directory during the call. */
 struct directory_place directory_last_place(const struct directory *directory);
 
-/* The era as readers see it. Cheap: an atomic. */
+/* Returns the cluster's era, which is 0 until its first restore or recovery. Any thread may call
+ * this. It only reads an atomic variable. */
 uint64_t directory_era(struct directory *directory);

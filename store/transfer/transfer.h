@@ -1,36 +1,62 @@
-/* The directory's contents out of it and into a new one, record by record: for backups. */
+/* Exports the directory's contents record by record for a backup, and imports such records into a
+ * new directory for a restore. common/backup/file.h defines the file that holds the records. */
 #pragma once
 #include "common/backup/file.h"
 #include "store/directory.h"
 
+/* An export in progress. It reads the directory as it was at one moment. */
 struct directory_export;
-/* As of one moment; the cluster goes on, but its write-ahead log grows until the export ends.
- * ERR_NO_MEMORY, ERR_IO. Any thread. The directory stays open until then. */
+
+/* Begins an export of the directory's current state. The cluster keeps working during the export,
+ * but SQLite's write-ahead log grows until it ends. Any thread may call this. The caller ends the
+ * export with directory_export_end, and keeps `directory` open until then. On failure
+ * (ERR_NO_MEMORY, ERR_IO) *out is NULL. */
 enum err directory_export_begin(struct directory *directory, struct directory_export **out,
                                 struct complaint *complaint);
-/* What the directory knows of it: cluster, domain, era, index, time, level, members, numbers of
- * records. The node sets the rest (version, node, taken_ms) in a copy of the struct. Strings and
- * bytes are the export's. */
+
+/* Returns the header for the backup, with the fields that the directory knows: cluster, domain,
+ * era, index, time, level, members, the last hashes of the audit trail, and the numbers of records.
+ * The caller copies the struct and sets the rest (version, node, taken_ms). The export owns the
+ * header and all that it points to. */
 const Craton__BackupHead *directory_export_head(const struct directory_export *export);
-/* The next record: settings, slots, destroyed ones, objects in the order of their creation; NULL
- * after the last. Valid until the next call. Records of requests are left out: what a request has
- * created is found by the object's id, which is made of the request's (node/object/creation.c). */
+
+/* Sets *out to the next record, or to NULL after the last. The record is valid until the next call.
+ * Settings come first, then slots, then destroyed objects and slots, and then objects in the order
+ * of their creation.
+ *
+ * Audit records and the stored results of requests are not exported. A retried request still finds
+ * the objects that it created, because their ids are derived from the request's id
+ * (node/object/creation.c). */
 enum err directory_export_next(struct directory_export *export, const Craton__BackupRecord **out,
                                struct complaint *complaint);
-void directory_export_end(struct directory_export *export); /* accepts NULL */
 
-/* A new directory.db in `folder` with these contents, as of the head's index and time; `key` is the
- * cluster secret, another one than before perhaps. What a record says is checked as an event is.
- * ERR_MALFORMED: nothing that a cluster could have written; ERR_REFUSED: a newer program wrote it;
- * ERR_IO, ERR_NO_MEMORY. */
+/* Ends the export's read transaction and frees `export`, which may be NULL. */
+void directory_export_end(struct directory_export *export);
+
+/* An import in progress, which builds a new directory file from the records of a backup. */
 struct directory_import;
+
+/* Begins to build a new directory.db in `folder`, with the log index and time of the backup's
+ * `head`. `key` is the cluster secret, which may differ from the secret of the cluster that made
+ * the backup. The caller frees *out with directory_import_destroy.
+ *
+ * Returns ERR_MALFORMED if no cluster could have written `head`, and ERR_REFUSED if a newer program
+ * wrote the backup. It can also return ERR_IO and ERR_NO_MEMORY. */
 enum err directory_import_begin(const char *folder, const struct secret *key,
                                 const Craton__BackupHead *head, struct directory_import **out,
                                 struct complaint *complaint);
+
+/* Validates `record` as strictly as an event from the log, and adds it to the new directory.
+ * Records must come in the order of directory_export_next. Returns ERR_MALFORMED if no cluster
+ * could have written the record, or else ERR_IO or ERR_NO_MEMORY on failure. */
 enum err directory_import_add(struct directory_import *import, const Craton__BackupRecord *record,
                               struct complaint *complaint);
-/* All of it is on the disk, and directory_open opens it, for directory_refound (refounding.h) to
- * give it its place in the log. */
+
+/* Commits the import, syncs the file, and gives it the name directory.db. The caller can then open
+ * it with directory_open, and must begin a new era with directory_refound
+ * (store/transfer/refounding.h). */
 enum err directory_import_finish(struct directory_import *import, struct complaint *complaint);
-/* accepts NULL; without finish nothing is left of it */
+
+/* Frees `import`, which may be NULL. Unless directory_import_finish has succeeded, the unfinished
+ * file is deleted. */
 void directory_import_destroy(struct directory_import *import);
