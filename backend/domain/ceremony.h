@@ -1,61 +1,104 @@
-/* A token in the hands of its SO and its user in turn, in one session: how domain keys are made and
- * moved. At level user there is no SO. Inside backend/ only. */
+/* A ceremony is a single session on a token in which the SO and the user log in by turns, to
+ * create, export or import the domain keys (domain.h). At protection level trusted both are needed:
+ * only the SO can mark a key as trusted, and only the user can store private objects. At level user
+ * the SO takes no part. Only backend/ uses this header. */
 #pragma once
 #include "backend/domain/domain_keys.h"
 #include "common/base/crypto/digest.h"
 
-/* ceremony_try_storage gives it to its token objects */
+/* The label of the temporary token objects that ceremony_try_storage creates. */
 #define CEREMONY_TRIAL_LABEL "craton-check"
 
+/* One session on a token, in which the SO and the user log in by turns to set up the domain
+ * keys. */
 struct ceremony {
 	struct module module;
 	CK_SESSION_HANDLE session;
-	enum domain_level level; /* at which it makes domain keys */
-	bool is_pin_refused;     /* or can't be tried: that says nothing of the token */
-	CK_USER_TYPE user;       /* who is logged in; CK_UNAVAILABLE_INFORMATION: none */
+
+	/* The protection level at which this ceremony creates domain keys. */
+	enum domain_level level;
+
+	/* True if the last login failed because its PIN was wrong or could not be tried. Such a
+	 * failure says nothing about the token's abilities. */
+	bool is_pin_refused;
+
+	/* The type of user that is logged in, or CK_UNAVAILABLE_INFORMATION if there is no
+	 * login. */
+	CK_USER_TYPE user;
+
+	/* The SO PIN, which may be NULL, and the user PIN. Both belong to the caller of
+	 * ceremony_begin. */
 	const struct secret *so_pin, *pin;
 };
 
-/* Opens the token and a session without a login. `so_pin` NULL: level user. The PINs and the texts
- * of `config` must outlive the ceremony. */
+/* Opens the token and a session, without logging in. The ceremony's protection level is trusted, or
+ * user if `so_pin` is NULL. The PINs and the strings of `config` must outlive the ceremony. After a
+ * success the caller calls ceremony_end. */
 enum err ceremony_begin(const struct token_config *config, const struct secret *so_pin,
                         struct ceremony *out, struct complaint *complaint);
-/* The other one is logged out first; the session's public objects stay. */
+
+/* Logs in as the SO, after logging the user out if necessary. The session's public objects survive
+ * the change. The errors are those of module_login. */
 enum err ceremony_be_so(struct ceremony *ceremony, struct complaint *complaint);
+
+/* Logs in as the user, after logging the SO out if necessary. The session's public objects survive
+ * the change. The first login also finds the token's traits. The errors are those of module_login
+ * and traits_find. */
 enum err ceremony_be_user(struct ceremony *ceremony, struct complaint *complaint);
-/* ceremony_begin and ceremony_be_user. End it after an error, too. */
+
+/* Calls ceremony_begin and then ceremony_be_user. The caller calls ceremony_end even after a
+ * failure. */
 enum err ceremony_begin_as_user(const struct token_config *config, const struct secret *so_pin,
                                 struct ceremony *out, struct complaint *complaint);
-/* SO or user, who makes the domain keys at this level. */
+
+/* Logs in as the role that creates domain keys at the ceremony's protection level: the SO at level
+ * trusted, and otherwise the user. */
 enum err ceremony_be_maker(struct ceremony *ceremony, struct complaint *complaint);
-/* Leaves nothing but what was kept. */
+
+/* Logs out, closes the session and unloads the module. All session objects are lost, and only the
+ * stored token objects remain. */
 void ceremony_end(struct ceremony *ceremony);
 
-/* Accepts 0, and ignores a failure. */
+/* Destroys `object` in the token, and ignores a failure. Accepts a handle of 0. */
 void ceremony_destroy(const struct ceremony *ceremony, CK_OBJECT_HANDLE object);
-/* Destroys the objects of any class that have this label. */
+
+/* Destroys all objects that have this `label`, whatever their class. */
 CK_RV ceremony_destroy_labelled(const struct ceremony *ceremony, const char *label);
 
-/* As the user: ERR_BUSY if the token has domain keys, ERR_OK if it has none, else what is wrong. */
+/* Checks that the token holds no domain keys yet. Returns ERR_BUSY if it holds such keys, or the
+ * RSA pair of an earlier domain. Returns ERR_CONFIG for an incomplete set of keys, and ERR_TOKEN if
+ * the token fails. It also removes any objects left by ceremony_try_storage. The user must be
+ * logged in. */
 enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *complaint);
-/* Makes domain keys of the ceremony's level, checks them, and destroys them. ERR_CONFIG with what
- * the token lacks and the level that it can reach; ERR_TOKEN: it fails. Afterwards the user is
- * logged in, or no one. */
+
+/* Tests whether the token supports the ceremony's protection level: creates temporary domain keys,
+ * checks them and destroys them. Returns ERR_CONFIG if it does not. `complaint` then says what the
+ * token lacks, and suggests level user if that level works. Returns ERR_TOKEN if the token fails.
+ * After a success the user is logged in. */
 enum err ceremony_try_level(struct ceremony *ceremony, struct complaint *complaint);
-/* The same without the other level. */
+
+/* Tests whether the token supports the ceremony's protection level, as ceremony_try_level does.
+ * After a failure it does not go on to test level user. */
 enum err ceremony_try_keys(struct ceremony *ceremony, struct complaint *complaint);
-/* Makes trial keys of level user, wraps them for a transport key of the same token, and unwraps
- * them: both sides of an enrolment. The user is logged in. */
+
+/* Tests both sides of an enrolment in one token. It creates temporary domain keys at level user,
+ * wraps them under a temporary RSA key (the transport key), and unwraps them again. The user must
+ * be logged in. */
 enum err ceremony_try_transport(struct ceremony *ceremony, struct complaint *complaint);
-/* Stores a domain key and a record as token objects, as a member does, and removes them. The user
- * is logged in. A node can do without records: `lack` says why they fail, and stays as it is if
- * they work. */
+
+/* Tests that the token can store a domain key and a node's record (backend/token/marker.h) as token
+ * objects, and removes both again. The user must be logged in. A node can work without records, so
+ * their failure is no error: `lack` then receives the reason, and otherwise stays unchanged. */
 enum err ceremony_try_storage(const struct ceremony *ceremony, struct complaint *lack,
                               struct complaint *complaint);
-/* As domain_mac, with these keys; `part` NULL: of the purpose alone. */
+
+/* Computes the same HMAC as domain_mac, but on `session` and with the HMAC key in `keys`. The input
+ * is `purpose` and `part`, or `purpose` alone if `part` is NULL. */
 CK_RV domain_keys_mac(const struct module *module, CK_SESSION_HANDLE session,
                       const struct domain_keys *keys, const char *purpose, const struct bytes *part,
                       uint8_t out[SHA256_SIZE]);
-/* As the user, for two tokens that must agree: the id of the domain of these keys. */
+
+/* Computes the id of the domain that `keys` belong to. Two tokens get the same id only if they hold
+ * the same HMAC key. The user must be logged in. */
 CK_RV domain_keys_id(const struct module *module, CK_SESSION_HANDLE session,
                      const struct domain_keys *keys, uint8_t out[SHA256_SIZE]);

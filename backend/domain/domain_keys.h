@@ -1,92 +1,140 @@
-/* The domain keys as objects of one token: their labels and templates at each protection level, how
- * they are made, kept and found.
+/* The three secret domain keys (domain.h) as objects in one token. This file has their labels and
+ * templates at each protection level (level.h), and creates, stores, finds and checks them.
  *
- * Level trusted. What was checked on SoftHSM 2.6.1, and holds by the standard on any token that
- * follows it:
+ * At level user, the user creates the keys directly as private token objects.
  *
- * - Only the SO may set CKA_TRUSTED, and only on public objects; a copy (C_CopyObject) made by the
- *   user becomes private and stays trusted. So the SO makes the keys as public *session* objects,
- *   logs out, and the user, in the same session, copies them to private token objects: nothing ever
- *   lies on disk outside the PIN's protection, and a crash leaves nothing behind.
- * - The copies are CKA_MODIFIABLE false. Neither C_SetAttributeValue (CKR_ACTION_PROHIBITED) nor a
- *   further C_CopyObject (CKR_ATTRIBUTE_READ_ONLY, also for CKA_MODIFIABLE itself) can give them a
- *   use they lack: a closed wrapping key that could CKA_DECRYPT would open what it wrapped with
- *   plain AES-ECB. Other tokens let a copy have any use; there CKA_COPYABLE false refuses the copy,
- *   which SoftHSM doesn't take in C_CopyObject.
- * - The domain keys are extractable, for the enrolment of further tokens, with
- *   CKA_WRAP_WITH_TRUSTED. The trusted wrapping keys are the closed key and the public half of the
- *   RSA pair (domain_pair.h). Their CKA_WRAP_TEMPLATE {modifiable} refuses the domain keys
- *   (CKR_KEY_NOT_WRAPPABLE), because a wrapped domain key could come back with other uses.
- *   exposure.h looks for any further such key.
- * - The closed key's CKA_UNWRAP_TEMPLATE: a looser or missing template gives
- *   CKR_TEMPLATE_INCONSISTENT.
- * - C_GetAttributeValue of a template answers only for the types that stand in the caller's buffer,
- *   so that reading one needs two calls; the checks look at what a template does instead, which
- *   holds for every token.
+ * Level trusted relies on the following rules. They were checked on SoftHSM 2.6.1, and hold on any
+ * token that follows the standard.
  *
- * Level user: the user makes private token objects, which need no copy. */
+ * - Only the SO may set CKA_TRUSTED, and only on public objects. A copy that the user makes with
+ *   C_CopyObject can become private and stays trusted. So the SO creates the keys as public session
+ *   objects and logs out. In the same session, the user copies them to private token objects. No
+ *   key is ever on disk without the PIN's protection, and a crash leaves nothing behind.
+ * - The copies have CKA_MODIFIABLE false. Neither C_SetAttributeValue (CKR_ACTION_PROHIBITED) nor a
+ *   further C_CopyObject (CKR_ATTRIBUTE_READ_ONLY, also for CKA_MODIFIABLE itself) can give them
+ *   another use. This matters because a wrapping key with CKA_DECRYPT could decrypt its wrapped
+ *   keys with plain AES-ECB. Other tokens let a copy have any use. There CKA_COPYABLE false
+ *   prevents the copy. SoftHSM does not accept that attribute in C_CopyObject.
+ * - The domain keys are extractable, so that further tokens can be enrolled, and have
+ *   CKA_WRAP_WITH_TRUSTED. The trusted wrapping keys are the closed domain key and the public key
+ *   of the RSA pair (domain_pair.h). Their CKA_WRAP_TEMPLATE demands CKA_MODIFIABLE true, so they
+ *   refuse to wrap the domain keys (CKR_KEY_NOT_WRAPPABLE). Otherwise a domain key could be
+ *   wrapped, and unwrapped with other uses. exposure.h looks for any further key that could wrap
+ *   them.
+ * - The closed domain key has a CKA_UNWRAP_TEMPLATE. Unwrapping with weaker or missing attributes
+ *   fails with CKR_TEMPLATE_INCONSISTENT.
+ * - C_GetAttributeValue of a template attribute answers only for the types that are in the caller's
+ *   buffer, so reading a template takes two calls. The checks test a template's effect instead,
+ *   which works on every token. */
 #pragma once
 #include "backend/domain/level.h"
 #include "backend/token/module.h"
 
+/* The three secret domain keys. DOMAIN_CLOSED wraps the keys that are sensitive and not
+ * extractable, DOMAIN_OPEN wraps all others, and DOMAIN_MAC is the HMAC key. */
 enum domain_key { DOMAIN_CLOSED, DOMAIN_OPEN, DOMAIN_MAC, DOMAIN_KEY_COUNT };
 
+/* The handles of the secret domain keys in one token. */
 struct domain_keys {
+	/* The protection level of the keys, which selects their labels and templates. */
 	enum domain_level level;
-	bool is_trial; /* session objects, not to be found */
-	/* of token objects that are not to be found either; NULL: the level's labels */
+
+	/* True if the keys are created only for a test. They are then session objects, which
+	 * domain_keys_find does not find. */
+	bool is_trial;
+
+	/* A label for test keys that are token objects, so that domain_keys_find does not find
+	 * them. NULL selects the normal labels of `level`. */
 	const char *trial_label;
-	/* the closed key wraps keys with CKA_WRAP_WITH_TRUSTED; known after domain_keys_check */
+
+	/* True if the key DOMAIN_CLOSED can wrap keys that have CKA_WRAP_WITH_TRUSTED.
+	 * domain_keys_check sets this field. */
 	bool is_trusted;
-	CK_OBJECT_HANDLE key[DOMAIN_KEY_COUNT]; /* 0: an older domain has no such key */
+
+	/* The handle of each key, indexed by enum domain_key. It is 0 for a key that has not been
+	 * found or created. */
+	CK_OBJECT_HANDLE key[DOMAIN_KEY_COUNT];
 };
 
+/* Returns the CKA_LABEL that the domain key `which` has at this protection level. */
 const char *domain_key_label(enum domain_level level, enum domain_key which);
-const char *domain_key_labels(enum domain_level level);   /* of all: "craton domain …" */
-const char *domain_label_prefix(enum domain_level level); /* "craton domain " */
 
-/* Keys of any level, of a user's session. ERR_NOT_FOUND if there is none, ERR_CONFIG if some are
- * missing or there are too many. */
+/* Returns a text for messages that stands for the labels of all domain keys at this protection
+ * level, such as "craton domain …". */
+const char *domain_key_labels(enum domain_level level);
+
+/* Returns the prefix that the labels of all domain keys share at this protection level, such as
+ * "craton domain ". */
+const char *domain_label_prefix(enum domain_level level);
+
+/* Finds the token's domain keys by their labels, at whichever protection level they have. The user
+ * must be logged in. Returns ERR_NOT_FOUND if there are none, ERR_CONFIG if a key is missing or
+ * exists twice, and ERR_TOKEN if the token fails. */
 enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session,
                           struct domain_keys *out, struct complaint *complaint);
-/* Those of one level. */
+
+/* Finds the token's domain keys as domain_keys_find does, but only those of the protection level
+ * `level`. */
 enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE session,
                              enum domain_level level, struct domain_keys *out,
                              struct complaint *complaint);
 
-/* Where a new domain key comes from. */
+/* The source of the value of a new domain key. */
 struct domain_key_origin {
+	/* The way in which the key is created: by C_GenerateKey, C_UnwrapKey or C_CopyObject. */
 	enum { DOMAIN_KEY_GENERATED, DOMAIN_KEY_UNWRAPPED, DOMAIN_KEY_COPIED } how;
-	CK_OBJECT_HANDLE key;    /* that unwraps it, or is copied */
-	CK_MECHANISM *mechanism; /* of unwrapping */
+
+	/* The unwrapping key for DOMAIN_KEY_UNWRAPPED, or the original for DOMAIN_KEY_COPIED. */
+	CK_OBJECT_HANDLE key;
+
+	/* The unwrapping mechanism, for DOMAIN_KEY_UNWRAPPED. */
+	CK_MECHANISM *mechanism;
+
+	/* The wrapped domain key, for DOMAIN_KEY_UNWRAPPED. */
 	struct bytes wrapped;
 };
-/* Adds a key to `keys`, protected as well as the token can. trusted: a public session object, made
- * by the SO; user: a private token object, made by the user. */
+
+/* Creates the domain key `which` from `origin`, with all protective attributes that the token
+ * accepts, and puts its handle into `keys`. At level trusted the SO must be logged in, and the key
+ * is a public session object. At level user the user must be logged in, and the key is a private
+ * token object, unless `keys->is_trial` is set. */
 CK_RV domain_key_make(const struct module *module, CK_SESSION_HANDLE session, enum domain_key which,
                       const struct domain_key_origin *origin, struct domain_keys *keys);
-/* As the maker: all domain keys. After a failure, `made` has the keys that were made before it. */
+
+/* Generates all three domain keys at the protection level `made->level`. The SO must be logged in
+ * for level trusted, and the user for level user. After a failure, `made` holds the keys generated
+ * so far, and the caller destroys them. */
 enum err domain_keys_generate(const struct module *module, CK_SESSION_HANDLE session,
                               struct domain_keys *made, struct complaint *complaint);
-/* The user keeps keys that were just made, if they are what their level promises; otherwise none is
- * left. */
+
+/* Makes the newly created domain keys in `made` permanent, and checks them with domain_keys_check.
+ * At level trusted it replaces the SO's session objects with private token objects. The user must
+ * be logged in. After a failure all of the keys are destroyed. */
 enum err domain_keys_keep(const struct module *module, CK_SESSION_HANDLE session,
                           struct domain_keys *made, struct complaint *complaint);
+
+/* Destroys the keys in the token, ignoring failures, and sets their handles in `keys` to 0. */
 void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session,
                          struct domain_keys *keys);
 
-/* ---- domain_check.c: whether the domain keys of a token are what their protection level promises.
- * What a token does with the keys counts, not what it tells of them: each thing that must be
- * refused is tried. */
+/* ---- Checking the keys (domain_check.c)
+ *
+ * These functions test whether a token protects its domain keys as their level promises. They do
+ * not rely on the attributes that the token reports, but try each operation that it must refuse. */
 
-/* In a user's session; nothing is left in it. It sets keys->is_trusted. `is_new`: the keys were
- * just made or adopted, so an exposure (exposure.h) counts as a lack too. ERR_CONFIG with what the
- * token lacks for their level, ERR_TOKEN: it fails. */
+/* Tests that the domain keys work and are protected as their level promises, and sets
+ * `keys->is_trusted`. The user must be logged in, and no object is left in `session`. `is_new` says
+ * that the keys were just created or adopted. The token's other keys are then tested too
+ * (exposure.h).
+ *
+ * Returns ERR_CONFIG if a protection is missing, and names it in `complaint`. Keys of level adopted
+ * only have to work. Returns ERR_TOKEN if the token fails. */
 enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE session,
                            struct domain_keys *keys, bool is_new, struct complaint *complaint);
-/* The same without a verdict on what the keys promise. `lack`: the first thing in which they are
- * less than their level promises, and those of level adopted than level trusted; empty: nothing.
- * ERR_CONFIG: a key does not work. */
+
+/* Makes the tests of domain_keys_check, but a missing protection is no error. `lack` receives the
+ * first protection that is missing, or is empty. Keys of level adopted are measured against level
+ * trusted. Returns ERR_CONFIG if a key does not work at all, and ERR_TOKEN if the token fails. */
 enum err domain_keys_judge(const struct module *module, CK_SESSION_HANDLE session,
                            struct domain_keys *keys, bool is_new, struct complaint *lack,
                            struct complaint *complaint);

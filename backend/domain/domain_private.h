@@ -1,46 +1,78 @@
-/* What the rest of backend/ needs of a domain: its keys, and MACs on a session that is already in
- * hand (a thread never waits for a second session while it holds one). */
+/* The parts of a domain (domain.h) that only backend/ uses: the handles of the domain keys, what
+ * has been learned about the token, and HMACs on a session that the caller already holds. The last
+ * is needed because a thread that holds a session must never wait for a second one. */
 #pragma once
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_pair.h"
 #include "backend/token/new_keys.h"
 
+/* Returns the domain's set of newly created keys that stay in the token for their first use. */
 struct new_keys *domain_new_keys(struct domain *domain);
+
+/* Returns the background threads that make calls to the domain's token. */
 struct background *domain_background(struct domain *domain);
-/* Initialises the next MACs (mac_sessions.h). Call it after a reply has been sent. */
+
+/* Calls C_SignInit with the domain's HMAC key on spare sessions, so that the next HMACs save that
+ * call (mac_sessions.h). Call it after a reply has been sent. */
 void domain_prepare_macs(struct domain *domain);
 
-/* Behaviour of the token that shows while it makes applications' keys. An observation holds until
- * the token is restarted. */
+/* A behaviour of the token that the node notices while it creates applications' keys. The node
+ * remembers each observation until the token is restarted. */
 enum observation {
-	/* it does not tell CKA_VALUE_LEN of an unwrapped or derived secret, but the size of a
-	 * readable one's CKA_VALUE */
+	/* The token does not report CKA_VALUE_LEN of an unwrapped or derived secret key, but does
+	 * report the size of CKA_VALUE if the key is readable. */
 	OBSERVED_UNTOLD_LENGTH,
-	OBSERVED_AES_CHECK, /* it computes the check value of an unsealed AES key */
-	/* it does so for an AES key that has CKA_ENCRYPT only for that purpose */
+
+	/* The token can compute the check value of an AES key that it has unwrapped from the key's
+	 * stored form. */
+	OBSERVED_AES_CHECK,
+
+	/* The token can compute the check value of an AES key that is not allowed to encrypt, from
+	 * a copy that is unwrapped with CKA_ENCRYPT for that purpose. */
 	OBSERVED_AES_CHECK_ONLY,
-	OBSERVED_DIGEST_CHECK, /* it computes the check value of a generic secret */
-	OBSERVED_EMPTY_CHECK,  /* it generates a key whose template has an empty CKA_CHECK_VALUE */
+
+	/* The token can compute the check value of a generic secret key, with C_DigestKey. */
+	OBSERVED_DIGEST_CHECK,
+
+	/* The token accepts an empty CKA_CHECK_VALUE in the template of C_GenerateKey. */
+	OBSERVED_EMPTY_CHECK,
+
 	OBSERVATION_COUNT,
 };
+
+/* Records whether the token shows the behaviour `what`. The record lasts until the token is
+ * restarted. */
 void domain_observe(struct domain *domain, enum observation what, bool is_true);
-/* False for both values if nothing was observed yet. */
+
+/* Returns true if domain_observe has last recorded the value `is_true` for `what`. If nothing was
+ * recorded since the token's last restart, the result is false for both values. */
 bool domain_has_observed(const struct domain *domain, enum observation what, bool is_true);
 
-/* Closed keys get CKA_WRAP_WITH_TRUSTED: the closed domain key is trusted. Always so at level
- * trusted, never at level user. */
+/* Returns true if the domain key that wraps sensitive, unextractable keys has CKA_TRUSTED, so that
+ * those keys get CKA_WRAP_WITH_TRUSTED. That is always so at protection level trusted, and never at
+ * level user. */
 bool domain_is_trusted(const struct domain *domain);
 
-/* As given to domain_set_held. */
+/* Returns the kinds of keys whose values the operator allows in the node's memory, as a mask of
+ * enum held (domain_set_held). */
 unsigned domain_held_allowed(const struct domain *domain);
+
+/* Returns the kinds of keys that the node generates in place of the token, as a mask of enum held
+ * (domain_set_held). */
 unsigned domain_held_made(const struct domain *domain);
 
-/* CKR_DEVICE_ERROR if the token, reopened, has lost them. */
+/* Sets `*out` to the handle of the domain key `which`. After a restart of the token it searches for
+ * the keys again on `session`, and returns CKR_DEVICE_ERROR if it does not find them. */
 CK_RV domain_key_handle(struct domain *domain, CK_SESSION_HANDLE session, enum domain_key which,
                         CK_OBJECT_HANDLE *out);
-/* The domain's RSA pair; handles of 0 where the token has none. */
+
+/* Sets `*out` to the handles of the domain's RSA pair, which are 0 if the token has none. The
+ * errors are those of domain_key_handle. */
 CK_RV domain_pair_handles(struct domain *domain, CK_SESSION_HANDLE session,
                           struct domain_pair *out);
+
+/* Computes the same HMAC as domain_mac, for a caller that already holds `session`. It never waits
+ * for another session. */
 CK_RV domain_mac_on(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,
                     const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE]);

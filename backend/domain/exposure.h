@@ -1,46 +1,66 @@
-/* An exposure is a way in which a holder of the token's user PIN, such as root on a node, gets at
- * the domain keys or at closed keys. Level trusted promises that there is none, but for those that
- * docs/security.md states, such as derivation. This search does not look for those.
+/* An exposure is a way in which a holder of the token's user PIN, such as root on a node, can
+ * extract the domain keys or closed keys (keys that are sensitive and not extractable). Protection
+ * level trusted promises that there is none, except those that docs/security.md states, such as key
+ * derivation. The search in this file does not look for those exceptions.
  *
- * domain_check.c tests the three secret domain keys by themselves. This search covers the rest of
- * the token: every key that can wrap, including the owner's own keys, against every domain key. It
- * finds both by their attributes, so a domain key that a later release adds is covered too.
+ * domain_check.c tests only the three secret domain keys. This search covers the rest of the token.
+ * It tries every key that can wrap, including the token owner's own keys, against every domain key.
+ * It finds both kinds of keys by their attributes, so it also covers a domain key that a later
+ * release adds.
  *
- * A creation or an enrolment fails on an exposure, and leaves no keys behind. A token that has its
- * keys already goes on serving, and its node reports the exposure. */
+ * If the search finds an exposure, a creation or enrolment of domain keys fails and leaves no keys
+ * behind. A token that already has its keys goes on serving, and its node reports the exposure. */
 #pragma once
 #include "backend/domain/domain_keys.h"
 
-/* The worst that an exposure allows, for messages. The RSA pair of releases 0.2.0 to 0.4.0 allows
- * all of it. */
+/* A text for messages that states the worst consequence if a token fails to protect the domain
+ * keys. The RSA pair that releases 0.2.0 to 0.4.0 created allows all of it. */
 #define EXPOSURE_RISK \
 	"root on the token's host, or any holder of its user PIN, can export the domain keys and " \
 	"read every key"
 
-/* The first exposure of each cause, as a clause that names the keys. Empty: there is none. */
+/* The ways that a search has found to extract protected keys with the user PIN. Each field
+ * describes the first such way for one cause, as a clause that names the keys. Its text is empty if
+ * there is none. */
 struct exposure {
-	struct complaint by_pair;  /* the domain's RSA pair causes it, so domain_renew repairs it */
-	struct complaint by_other; /* another key or the token itself causes it */
+	/* A description of the first way to extract protected keys that the domain's RSA pair
+	 * opens. domain_renew can repair it. */
+	struct complaint by_pair;
+
+	/* A description of the first way to extract protected keys that has another cause than the
+	 * domain's RSA pair: another key, or the token itself. */
+	struct complaint by_other;
 };
 
-/* The text of by_pair, or else that of by_other. NULL if both are empty. */
+/* Returns the text of `exposure->by_pair`, or that of `exposure->by_other` if the first is empty.
+ * Returns NULL if no exposure was found. */
 const char *exposure_describe(const struct exposure *exposure);
 
+/* The arguments of a search for ways to extract protected keys from a token. */
 struct exposure_search {
 	const struct module *module;
-	CK_SESSION_HANDLE session; /* with CKU_USER logged in; the search leaves no object in it */
+
+	/* A session in which the user is logged in. The search leaves no object in it. */
+	CK_SESSION_HANDLE session;
+
+	/* The token's domain keys. */
 	const struct domain_keys *keys;
-	/* May be NULL. It is called before each key is tried, because a token may hold
-	 * thousands. */
+
+	/* An optional callback that is called before each key is tested. A token may hold thousands
+	 * of keys, so a caller can use it to restart a timeout. */
 	void (*note_progress)(void *context);
+
+	/* The argument of `note_progress`. */
 	void *context;
 };
 
-/* Searches the whole token, and changes none of the owner's keys. An error means that the token's
- * keys could not be listed, or that no key could be generated to test with. */
+/* Tests all keys in the token for ways to extract protected keys, and describes what it finds in
+ * `*out`. It changes none of the token owner's keys. An error means that the token's keys could not
+ * be listed, or that no test key could be generated. */
 CK_RV exposure_search_token(const struct exposure_search *search, struct exposure *out);
 
-/* Tries only these two halves of an RSA pair against the domain keys, whatever else the token
- * holds. */
+/* Tests whether one RSA pair, `public_half` and `private_half`, allows protected keys to be
+ * extracted, and describes what it finds in `*out`. It tries the pair against the domain keys only,
+ * and ignores the token's other keys. */
 CK_RV exposure_search_pair(const struct exposure_search *search, CK_OBJECT_HANDLE public_half,
                            CK_OBJECT_HANDLE private_half, struct exposure *out);

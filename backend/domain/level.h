@@ -1,19 +1,29 @@
-/* How well a token protects the domain's keys. Chosen by name when a token gets them, and told by
- * the labels under which it holds them. */
+/* The protection level says how well a token protects the domain keys, under which the cluster
+ * wraps all other keys. The operator chooses the level by name when the token gets these keys.
+ * Later the labels of the keys show the level. See "Protection levels" in docs/security.md. */
 #pragma once
 #include <stdbool.h>
 
-/* From the weakest. */
+/* The protection levels of the domain keys, from the weakest to the strongest. */
 enum domain_level {
-	/* keys that the token's user made: a holder of its PIN can read the applications' keys */
+	/* The token's user has created the domain keys. A holder of the user PIN can read the
+	 * applications' keys. */
 	DOMAIN_USER,
-	/* keys that the operator made with the maker's tool: as safe as that made them */
+
+	/* The operator has created the domain keys with the vendor's tool. They are as safe as the
+	 * attributes that the operator gave them. */
 	DOMAIN_ADOPTED,
-	/* trusted keys with templates, made by the SO: no holder of the user PIN gets a closed key
-	 * out */
+
+	/* The SO has created the domain keys, with CKA_TRUSTED and with wrap and unwrap templates.
+	 * A holder of the user PIN cannot extract sensitive, unextractable keys, except in the ways
+	 * that docs/security.md lists. */
 	DOMAIN_TRUSTED,
+
 	DOMAIN_LEVEL_COUNT,
 };
 
-const char *domain_level_name(enum domain_level level); /* "trusted" */
+/* Returns the name of `level`: "user", "adopted" or "trusted". */
+const char *domain_level_name(enum domain_level level);
+
+/* Sets `*out` to the protection level with this `name`. Returns false if there is no such level. */
 bool domain_level_parse(const char *name, enum domain_level *out);

@@ -1,40 +1,57 @@
-/* CKA_CHECK_VALUE of a secret key, where the token does not tell it (PKCS#11 3.1, 4.11), so that
- * the attribute does not depend on the member.
+/* Computes the CKA_CHECK_VALUE of a secret key (PKCS#11 3.1, 4.11) when the token does not report
+ * it. A key then has the attribute whichever member has created it.
  *
- * Few applications ask for a session key's check value. So the node may set
- * Object.defers_check_value on a key that is about to be made. If it is still set when the key is
- * sealed, the object lacks the attribute, and any member computes it from the seal when it is
- * needed. */
+ * Few applications ask for the check value of a session key, so its computation can be deferred.
+ * The node sets Object.defers_check_value on a key that it is about to create. If the flag is still
+ * set when the key is sealed (wrapped under a domain key), the object lacks the attribute. Any
+ * member then computes it from the sealed key when it is needed. */
 #pragma once
 #include "backend/key/seal.h"
 
+/* The size in bytes of a CKA_CHECK_VALUE. */
 #define CHECK_VALUE_SIZE 3
 
+/* The decisions about a new key's CKA_CHECK_VALUE that are made before the key is created. */
 struct check_plan {
-	bool is_given; /* the template has the attribute */
-	bool is_trial; /* check_value_try is due when the key is sealed */
+	/* True if the application's template contains CKA_CHECK_VALUE. */
+	bool is_given;
+
+	/* True if the caller must call check_value_try once the key is sealed, because it is not
+	 * yet known whether the token can compute such a check value later. */
+	bool is_trial;
 };
-/* Before a key is made. Clears defers_check_value unless this token has computed the check value of
- * such a key from its seal. */
+
+/* Decides how the key `object`, which is about to be created, gets its check value. It clears
+ * `object->defers_check_value` unless this token has already shown that it can compute the check
+ * value of such a key later, from the sealed (wrapped) key. */
 struct check_plan check_value_plan(struct domain *domain, Craton__Object *object);
-/* Finds out whether the token computes from the object's seal the check value that the object has.
- * The result tells only how the session is left. */
+
+/* Tests whether the token can compute the check value of `object` from the sealed (wrapped) key, by
+ * comparing the result with the object's CKA_CHECK_VALUE. The outcome is remembered for
+ * check_value_plan. The return code only says whether `session` can be reused, and is meant for
+ * token_return. */
 CK_RV check_value_try(struct domain *domain, CK_SESSION_HANDLE session,
                       const Craton__Object *object);
 
-/* Whether check_value_complete needs the object sealed: the key may not encrypt, so it is unsealed
- * as one that may. */
+/* Returns true if `object` must be sealed before check_value_complete is called. That holds for a
+ * cipher's key without CKA_ENCRYPT. Its check value needs an encryption, so a temporary copy that
+ * may encrypt is unwrapped from the sealed key. */
 bool check_value_needs_seal(const Craton__Object *object);
-/* `key` is the key of `object`, which gets the attribute unless that is deferred, and a new MAC if
- * it is sealed. A value from the template is compared: CKR_ATTRIBUTE_VALUE_INVALID; an empty one
- * stays. It is no failure if the token refuses to compute it. */
+
+/* Computes the check value of the secret key `key`, and adds it to the key's `object`, unless it is
+ * deferred. A sealed object also gets a new MAC. If the object has a check value from the template,
+ * a mismatch returns CKR_ATTRIBUTE_VALUE_INVALID, and an empty value stays empty. Returns CKR_OK if
+ * the token refuses the computation. */
 CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                            Craton__Object *object);
 
-/* The flag comes from the client, so it counts only on a key for which the node could have set
- * it. */
+/* Returns true if `object` lacks CKA_CHECK_VALUE because its computation was deferred. The flag
+ * defers_check_value comes from the client, so it counts only on a kind of key for which the node
+ * could have set it. */
 bool check_value_is_deferred(const Craton__Object *object);
-/* Computes a deferred check value. The caller has checked the seal. CKR_FUNCTION_NOT_SUPPORTED if
- * the token refuses. */
+
+/* Computes the deferred check value of the sealed key `object` on a borrowed session. The caller
+ * must have verified the object's MAC (seal_check). Returns CKR_FUNCTION_NOT_SUPPORTED if the token
+ * refuses the computation. */
 CK_RV check_value_compute(struct domain *domain, const Craton__Object *object,
                           uint8_t out[CHECK_VALUE_SIZE]);

@@ -1,65 +1,95 @@
-/* Keys that leave under another key, come back under one, or come out of another one. What the
- * virtual attributes allow has been judged by the caller; the token's own view of it is a second
- * line of defence. */
+/* Wrapping, unwrapping, derivation and encapsulation of applications' keys in the token. A key that
+ * these calls create is sealed at once: wrapped under a domain key, so that the cluster can store
+ * it. The caller must already have checked that the keys' stored attributes allow the operation.
+ * The token's own checks are a second line of defence.
+ *
+ * Each function that takes a loaded key returns CKR_SESSION_CLOSED if the token was restarted after
+ * that key was loaded. */
 #pragma once
 #include "backend/key/use/key_cache.h"
 
-/* C_WrapKey with two borrowed keys, added to `out`. A closed key does not leave (it is virtually
- * neither extractable nor readable, so the node has refused it before). CKR_SESSION_CLOSED, here
- * and below, if the token was started afresh since a key was loaded. CKR_KEY_NOT_WRAPPABLE,
- * CKR_KEY_UNEXTRACTABLE, CKR_WRAPPING_KEY_*: the token's own. */
+/* Wraps `key` under `wrapping` with C_WrapKey, and appends the result to `out`. The caller must
+ * have refused a key that is not extractable according to its stored attributes. Returns the
+ * token's code, such as CKR_KEY_NOT_WRAPPABLE, CKR_KEY_UNEXTRACTABLE or CKR_WRAPPING_KEY_*. Returns
+ * CKR_SESSION_CLOSED if the token was restarted after either key was loaded. */
 CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *wrapping,
                const struct loaded_key *key, struct buf *out);
-/* C_UnwrapKey and C_DeriveKey straight into something sealed: `object` has id, slot and its final
- * other attributes, and gets what only the token knows (learn) and its seal. A copy may stay in the
+
+/* Unwraps `wrapped` with C_UnwrapKey, and seals the new key (wraps it under a domain key) into
+ * `object`. The caller has set the object's id, slot and other attributes. This function adds the
+ * attributes that only the token knows, such as the key's length. A copy of the key may stay in the
  * token for its first use. */
 CK_RV unwrap_key(struct domain *domain, CK_MECHANISM *mechanism,
                  const struct loaded_key *unwrapping, const void *wrapped, size_t size,
                  Craton__Object *object);
-/* Other keys whose handles stand in the mechanism must be of the base key's generation. */
+
+/* Derives a key from `base` with C_DeriveKey, and seals it into `object` as unwrap_key does. Any
+ * other key whose handle is in `mechanism` must have the same loaded_key.generation as `base`. */
 CK_RV derive_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *base,
                  Craton__Object *object);
-/* CKM_DSA_PARAMETER_GEN and its kin: domain parameters, nothing secret about them. */
+
+/* Generates domain parameters with a mechanism such as CKM_DSA_PARAMETER_GEN, and adds them to the
+ * attributes of `object`. They are not secret, so nothing is sealed. */
 CK_RV generate_parameters(struct domain *domain, CK_MECHANISM *mechanism, Craton__Object *object);
-/* The same key sealed as `after`, whose attributes may ask for another kind of seal than `before`
- * has (a copy, or a change, that is no longer extractable). `before` is checked first. */
+
+/* Stores the key of `before` in `after`, which is a copy or a changed version with other
+ * attributes. It verifies the MAC of `before` first. If `after` has become sensitive and
+ * unextractable, the key is wrapped again under the domain key for such keys. The opposite change
+ * returns CKR_ATTRIBUTE_READ_ONLY. */
 CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Object *after);
 
-/* DES keys have odd parity in each byte (FIPS 46-3). Some tokens generate them without it, and
- * others set it when they load a key. Seals a new, extractable DES key again with its parity bits
- * set, so that every member reveals and wraps the same bytes. Does nothing to other keys, or if the
- * token gives or takes no value. */
+/* Gives a new, extractable DES key odd parity in each byte (FIPS 46-3), and seals it again in
+ * `object`. Some tokens generate DES keys without parity, and others set it when they load a key.
+ * With the parity set, every member reveals and wraps the same bytes. The call does nothing for
+ * other keys, or if the token cannot export or import the value. */
 CK_RV parity_set(struct domain *domain, Craton__Object *object);
 
-/* ---- C_EncapsulateKey and C_DecapsulateKey (PKCS#11 3.2, 5.18) straight into a sealed secret key.
- * `object` has id, slot and its other attributes, and gets CKA_VALUE_LEN and its seal. The key is
- * always the whole shared secret, because tokens differ in how they shorten it. A copy may stay in
- * the token for its first use.
+/* ---- Key encapsulation (PKCS#11 3.2, 5.18)
  *
- * Errors are the token's; CKR_FUNCTION_NOT_SUPPORTED if its module has no 3.2 interface;
- * CKR_SESSION_CLOSED if it was restarted after the key was loaded. */
+ * The new secret key is always the whole shared secret, because tokens differ in how they shorten
+ * it. A copy of the key may stay in the token for its first use. */
 
-/* Adds the ciphertext to `ciphertext`. */
+/* Calls C_EncapsulateKey, appends the ciphertext to `ciphertext`, and seals the new secret key
+ * (wraps it under a domain key) into `object`. The caller has set the object's id, slot and other
+ * attributes, and this function adds CKA_VALUE_LEN. Returns the token's code, or
+ * CKR_FUNCTION_NOT_SUPPORTED if its module has no PKCS#11 3.2 interface. */
 CK_RV encapsulate_key(struct domain *domain, CK_MECHANISM *mechanism,
                       const struct loaded_key *public_key, Craton__Object *object,
                       struct buf *ciphertext);
+
+/* Calls C_DecapsulateKey on `ciphertext`, and seals the new secret key into `object`. The contents
+ * of `object` and the errors are as for encapsulate_key. */
 CK_RV decapsulate_key(struct domain *domain, CK_MECHANISM *mechanism,
                       const struct loaded_key *private_key, struct bytes ciphertext,
                       Craton__Object *object);
 
-/* ---- peer_value.c: the other party's public value in the parameter of a key agreement. Inside
- * backend/ only. */
+/* ---- The other party's public value in a key agreement (backend/key/make/peer_value.c)
+ *
+ * Only backend/ uses these declarations. */
 
+/* A key agreement mechanism in which the other party's public value has a form that every token
+ * accepts. */
 struct peer_value {
-	CK_MECHANISM mechanism; /* for the token */
+	/* The mechanism to pass to the token. Its parameter may point to the following fields. */
+	CK_MECHANISM mechanism;
+
+	/* A copy of the caller's ECDH or X9.42 parameter, which points to `value`. */
 	CK_ECDH1_DERIVE_PARAMS parameter;
+
+	/* The other party's public value after conversion. */
 	struct buf value;
 };
-/* The mechanism with the value in the form that every token takes. ECDH: "a token MUST be able to
- * accept this value encoded as a raw octet string" (CK_ECDH1_DERIVE_PARAMS), and some take no
- * compressed one; Diffie-Hellman: a number without leading zeros. Other mechanisms stay as they
- * are. CKR_MECHANISM_PARAM_INVALID: no point of the base key's curve, no value of its group.
- * peer_value_finish in any case. */
+
+/* Copies `mechanism` to `peer`, and converts the other party's public value to a form that every
+ * token accepts. An ECDH point becomes a raw, uncompressed octet string. The standard says that "a
+ * token MUST be able to accept this value encoded as a raw octet string", and some tokens refuse
+ * compressed points. A Diffie-Hellman value loses its leading zeros. Other mechanisms stay
+ * unchanged.
+ *
+ * Returns CKR_MECHANISM_PARAM_INVALID if the value is not valid for the curve or group of the key
+ * `base`. The caller calls peer_value_finish even after a failure. */
 CK_RV peer_value_init(struct peer_value *peer, const CK_MECHANISM *mechanism,
                       const Craton__Object *base);
+
+/* Frees the memory that peer_value_init has allocated in `peer`. */
 void peer_value_finish(struct peer_value *peer);

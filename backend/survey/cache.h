@@ -1,41 +1,60 @@
-/* The file `probe` in the state folder keeps a token's survey, and its verdicts on other members'
- * samples, from one start to the next.
+/* The file `probe` in the node's state folder saves the results of the survey, the slow test of
+ * what the token can do (survey.h), from one start to the next. It also saves verdicts. A verdict
+ * says whether this token can load one of the test keys (sample.h) that other members have
+ * published.
  *
- *   "CRATPRB3" ‖ subject ‖ findings (capabilities_write) ‖ verdicts ‖ HMAC-SHA256
+ *   file:    "CRATPRB3" ‖ subject ‖ findings (capabilities_write) ‖ verdicts ‖ HMAC-SHA256
  *   subject: SHA-256(identity of the token ‖ identity of this program's file ‖ the boot's id ‖
- *     settings)
- *   verdict: the sample's MAC ‖ u64 rv, or all ones for a sample that was begun
+ *            settings)
+ *   verdict: the sample's MAC ‖ u64 return code, or all ones if the test has only begun
  *
- * The HMAC is the domain's, made in the token. A file that does not verify, or has another subject,
- * is ignored. One thread at a time uses a cache. */
+ * The token computes the HMAC with the domain's key. The file is ignored if its HMAC is wrong or
+ * its subject differs. Only one thread at a time may use a cache. */
 #pragma once
 #include "backend/survey/survey.h"
 #include "common/base/crypto/digest.h"
 
+/* The file in which a node saves what it has found out about its token's abilities. */
 struct survey_cache;
 
-/* `identity` is from token_identify. NULL without memory. */
+/* Creates a cache for the file of survey results in `folder`, without reading it yet. `identity`
+ * comes from token_identify, and saved results count only for the same identity and `settings`.
+ * Returns NULL if memory runs out. */
 struct survey_cache *survey_cache_create(struct domain *domain, const uint8_t identity[SHA256_SIZE],
                                          const struct survey_settings *settings,
                                          const char *folder);
-void survey_cache_destroy(struct survey_cache *cache); /* accepts NULL */
 
-/* Reads the file. *out is to be finished in any case. ERR_NOT_FOUND: a survey is needed, and
- * continues from *out; ERR_IO: the token fails; ERR_NO_MEMORY. */
+/* Frees `cache`, without saving it. Accepts NULL. */
+void survey_cache_destroy(struct survey_cache *cache);
+
+/* Reads the saved survey results into `*out`, which the caller frees with capabilities_finish even
+ * after a failure. Returns ERR_NOT_FOUND if there are no complete and valid results. The caller
+ * then runs a survey, which continues from `*out`. Returns ERR_IO if the token fails, or
+ * ERR_NO_MEMORY. */
 enum err survey_cache_load(struct survey_cache *cache, struct capabilities *out);
-/* Writes the file. Of findings that are doubtful or have no keys it keeps only the exclusions. A
- * failure is logged. */
+
+/* Writes the survey results `found` to the file. If they may be incomplete (`is_doubtful`), or if
+ * no kind of key works, it saves only the steps in which the module crashed or hung. A failure is
+ * only logged. */
 void survey_cache_save(struct survey_cache *cache, const struct capabilities *found);
 
-/* False if the sample was not tried. *rv is CKR_OK for a sample that opens. */
+/* Looks up whether this token could load `sample`, another member's test key. Returns false if that
+ * has not been tested. Otherwise `*rv` receives the result of the test, which is CKR_OK if the key
+ * works. */
 bool survey_cache_find_verdict(const struct survey_cache *cache, const Craton__KeySample *sample,
                                CK_RV *rv);
-/* ERR_MALFORMED, ERR_NO_MEMORY. */
+
+/* Records in memory that testing `sample`, another member's test key, gave the return code `rv`.
+ * Returns ERR_MALFORMED if the sample's MAC has the wrong size, or ERR_NO_MEMORY. */
 enum err survey_cache_add_verdict(struct survey_cache *cache, const Craton__KeySample *sample,
                                   uint64_t rv);
-/* As survey_cache_save, if verdicts were added since. */
+
+/* Writes the file, with the survey results `found`, if survey_cache_add_verdict has been called
+ * since the last write. A failure is only logged. */
 void survey_cache_save_verdicts(struct survey_cache *cache, const struct capabilities *found);
-/* Notes in the file that the sample is about to be opened. If that ends the process twice, its
- * verdict is CKR_FUNCTION_FAILED. */
+
+/* Notes in the file that the token is about to load `sample`, another member's test key, in case
+ * the module crashes on it. If the process has ended twice at that point, survey_cache_find_verdict
+ * reports CKR_FUNCTION_FAILED for the sample. */
 void survey_cache_begin_verdict(struct survey_cache *cache, const struct capabilities *found,
                                 const Craton__KeySample *sample);

@@ -1,6 +1,7 @@
-/* The findings of a survey: the mechanisms that a slot may offer through a token, its answers, its
- * samples, and the steps that its module did not survive. All zero is a survey that has not
- * begun. */
+/* The results of a survey, which tests what a token can do (survey.h). They list the mechanisms
+ * that the cluster may offer through this token, and the token's answers to detailed test calls
+ * (backend/survey/question/question.h). They also hold its sealed test keys (sample.h), and the
+ * steps in which its module crashed or hung. */
 #pragma once
 #include "backend/survey/question/question_answers.h"
 #include "common/base/buf.h"
@@ -11,64 +12,127 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SAMPLE_KINDS_MAX 64 /* rows of trial_keys() */
+/* The maximum number of kinds of keys that a survey tests. Each kind is an entry of
+ * trial_keys(). */
+#define SAMPLE_KINDS_MAX 64
+
+/* The maximum number of sealed test keys that a survey keeps for one token. */
 #define SAMPLES_MAX (2 * SAMPLE_KINDS_MAX)
+
+/* The maximum number of steps that a survey can skip because the module crashed or hung in them. */
 #define EXCLUSIONS_MAX 256
+
+/* The value in place of an index into trial_keys(), for a step or part of the survey that uses no
+ * key. */
 #define NO_TRIAL_KEY UINT32_MAX
+
+/* The value of capabilities.keys_tried when the survey is complete. */
 #define TRIED_ALL UINT32_MAX
 
+/* The stages in the test of one kind of key: generating and sealing (wrapping) the key, unsealing
+ * it into the token again, and using it. */
 enum key_stage { KEY_STAGE_MAKE, KEY_STAGE_UNSEAL, KEY_STAGE_USE };
-const char *key_stage_name(enum key_stage stage); /* "make and seal" */
 
-/* Why a kind of key is not offered. */
+/* Returns the name of `stage` for messages: "make and seal", "unseal" or "use". */
+const char *key_stage_name(enum key_stage stage);
+
+/* The reason why one kind of key is not offered through this token. */
 struct shortfall {
+	/* The stage of the key's test that failed. */
 	enum key_stage stage;
-	CK_RV why; /* CKR_OK: it is offered, or the token does not list it */
+
+	/* The code with which the test failed. It is CKR_OK if the kind of key is offered, or if
+	 * the token does not list its generation mechanism. */
+	CK_RV why;
 };
 
-/* Calls to the token that are left out together if the module crashes or hangs in one of them. */
+/* One step of a survey: a group of token calls. If the module crashes or hangs in one of the calls,
+ * later attempts skip the whole step. */
 struct survey_step {
 	CK_MECHANISM_TYPE mechanism;
-	/* CKF_SIGN | CKF_VERIFY …; with a generation mechanism, see sample_make_step */
+
+	/* The uses that the step tests, such as CKF_SIGN | CKF_VERIFY. For a generation mechanism,
+	 * sample_make_step and sample_unseal_step choose the flags. */
 	CK_FLAGS uses;
-	uint64_t key;      /* a row of trial_keys(), or NO_TRIAL_KEY */
-	uint64_t question; /* 0: the plain use */
+
+	/* The index in trial_keys() of the kind of key that the step uses, or NO_TRIAL_KEY. */
+	uint64_t key;
+
+	/* A number that distinguishes steps with the same mechanism, uses and key. It is 0 for the
+	 * mechanism's usual call, and is not a question_id. */
+	uint64_t question;
 };
 
+/* The results of testing what one token can do. A zeroed structure stands for a survey that has not
+ * begun. */
 struct capabilities {
-	Craton__MechanismInfo *list; /* sorted by type */
+	/* The `count` mechanisms that work on the token, sorted by type. */
+	Craton__MechanismInfo *list;
+
 	size_t count;
+
+	/* The token's results for the survey's detailed test calls. */
 	struct question_answers answers;
+
+	/* The test keys that the token has generated and sealed (wrapped under a domain key). Other
+	 * members check that their tokens can load them. */
 	Craton__KeySample *samples[SAMPLES_MAX];
+
 	size_t sample_count;
-	struct shortfall shortfalls[SAMPLE_KINDS_MAX]; /* by row of trial_keys() */
+
+	/* The reason why each kind of key in trial_keys() is not offered, if there is one. */
+	struct shortfall shortfalls[SAMPLE_KINDS_MAX];
+
+	/* The steps in which the module has crashed or hung, and which are therefore skipped. */
 	struct survey_step exclusions[EXCLUSIONS_MAX];
+
 	size_t exclusion_count;
-	unsigned held; /* enum held: keys that the node makes, because the token can't seal them */
-	bool is_doubtful; /* a failure may have been transient: the token may be able to do more */
-	/* rows of trial_keys() that are done; TRIED_ALL: the survey is complete */
+
+	/* The kinds of keys that the node generates itself, because the token cannot wrap them. It
+	 * is a mask of enum held (backend/key/held.h). */
+	unsigned held;
+
+	/* True if a failure during the survey may have been transient, so that the token may be
+	 * able to do more than these results say. */
+	bool is_doubtful;
+
+	/* The number of entries of trial_keys() that the survey has finished, or TRIED_ALL if the
+	 * whole survey is complete. */
 	uint32_t keys_tried;
 };
+
+/* Frees the memory that `capabilities` owns, and zeroes the structure. */
 void capabilities_finish(struct capabilities *capabilities);
 
-/* NULL if it is not offered. */
+/* Returns the entry for the mechanism `type`, or NULL if the mechanism is not offered through this
+ * token. */
 const Craton__MechanismInfo *capabilities_find(const struct capabilities *capabilities,
                                                CK_MECHANISM_TYPE type);
+
+/* Returns true if the mechanism `type` is offered, and the operator has declared that its parameter
+ * is a plain byte string. */
 bool capabilities_take_bytes(const struct capabilities *capabilities, CK_MECHANISM_TYPE type);
-/* Whether any kind of key works. */
+
+/* Returns true if at least one kind of key works on the token. */
 bool capabilities_have_keys(const struct capabilities *capabilities);
-/* A step is excluded for itself, and if it is excluded with two other kinds of keys and generates
- * none. */
+
+/* Returns true if `step` must be skipped because the module has crashed or hung in it. A step that
+ * generates no key is also skipped if the same step has crashed or hung with two other kinds of
+ * keys. This function changes nothing. */
 bool capabilities_exclude(const struct capabilities *capabilities, const struct survey_step *step);
 
-/* Adds a mechanism, or replaces the one of its type. Without memory the findings become
- * doubtful. */
+/* Adds the mechanism `info` to the list, or replaces the entry of the same type. If memory runs
+ * out, it sets `is_doubtful` instead. */
 void capabilities_set(struct capabilities *capabilities, const Craton__MechanismInfo *info);
 
-/* As bytes, for the worker's messages and the cache. Only the program that wrote them reads
- * them. */
+/* Serialises `capabilities` and appends the bytes to `out`, for a worker's message or for the cache
+ * file. The format is not stable, so only the same program may read it. */
 void capabilities_write(const struct capabilities *capabilities, struct buf *out);
-/* ERR_DAMAGED, also without memory: there is nothing to finish. */
+
+/* Parses the bytes of capabilities_write into `*out`, which the caller frees with
+ * capabilities_finish. Returns ERR_DAMAGED if they are malformed or memory runs out, and there is
+ * then nothing to free. */
 enum err capabilities_read(struct cursor *cursor, struct capabilities *out);
-/* The order of Craton__MechanismInfo by type, for qsort and bsearch. */
+
+/* Compares two Craton__MechanismInfo by their mechanism type, for qsort and bsearch. */
 int capabilities_compare_types(const void *a, const void *b);

@@ -1,107 +1,231 @@
-/* What a member needs of its token, as a table. Each requirement is tried in the token with the
- * functions that a node uses, not looked up in its list of mechanisms. Nothing is left in the
- * token: all objects are session objects, but for one with a label of its own, which the next
- * check, creation or enrolment removes if this one could not. For `cratond domain check`. */
+/* The requirements that a token must meet to serve in a cluster, and their test for
+ * `cratond domain check`. Each requirement is tried in the token with the functions that a node
+ * uses, and is not just looked up in the token's list of mechanisms. The result for one requirement
+ * is called a finding.
+ *
+ * The test leaves nothing in the token. It creates only session objects, except for token objects
+ * with a special label. If it cannot remove those, the next check, creation or enrolment of domain
+ * keys removes them. */
 #pragma once
 #include "backend/domain/level.h"
 #include "backend/survey/survey.h"
 #include "backend/token/module.h"
 #include "backend/token/offered.h"
 
+/* The requirements on a token, in the order in which they are tested. */
 enum requirement_id {
+	/* The module loads and initialises, and has the configured token. */
 	REQUIREMENT_MODULE,
+
+	/* The user can log in with the configured PIN. */
 	REQUIREMENT_LOGIN,
+
+	/* The token opens as many sessions as the node is configured to use. */
 	REQUIREMENT_SESSIONS,
+
+	/* The token wraps keys by AES key wrap with padding (RFC 5649). */
 	REQUIREMENT_KEY_WRAP,
+
+	/* A secret key keeps its length when it is wrapped and unwrapped. */
 	REQUIREMENT_LENGTH,
+
+	/* A key that is unwrapped with CKA_SENSITIVE true cannot be read. */
 	REQUIREMENT_SENSITIVE,
+
+	/* All sessions of a process see its session objects. */
 	REQUIREMENT_SHARING,
+
+	/* The token stores a private AES key and the node's records as token objects. */
 	REQUIREMENT_STORAGE,
+
+	/* The token exports and imports the domain keys by RSA-OAEP with 4096 bits, as enrolment
+	 * requires. */
 	REQUIREMENT_TRANSPORT,
+
+	/* The token's user can create working domain keys (protection level user). */
 	REQUIREMENT_USER_LEVEL,
+
+	/* The SO can create trusted domain keys, and the token enforces their restrictions
+	 * (protection level trusted). */
 	REQUIREMENT_TRUSTED_LEVEL,
+
+	/* The token can generate, wrap, unwrap and use at least one kind of application key. */
 	REQUIREMENT_KEYS,
+
 	REQUIREMENT_COUNT
 };
 
+/* The fixed description of one requirement on a token. */
 struct requirement {
-	const char *name; /* for programs: "key-wrap" */
-	const char *text; /* "Key wrap by RFC 5649" */
-	/* of a finding that is not FINDING_MET; the finding's own advice comes after it, */
+	/* The requirement's name in machine-readable output, such as "key-wrap". */
+	const char *name;
+
+	/* The requirement in words for the operator, such as "The user logs in". */
+	const char *text;
+
+	/* A sentence for the operator on what follows if the token misses the requirement, or meets
+	 * it only with a limitation. */
 	const char *consequence;
-	const char *advice;        /* or this one; NULL: there is none */
-	enum requirement_id needs; /* what must be met before it can be tried; itself: nothing */
-	bool is_needed;            /* at every level */
+
+	/* A sentence on what the operator can do if the requirement is not met, or NULL. A
+	 * finding's own advice replaces it. */
+	const char *advice;
+
+	/* The requirement that must be met before this one can be tested. A requirement without a
+	 * precondition names itself. */
+	enum requirement_id needs;
+
+	/* True if a token must meet this requirement at every protection level. */
+	bool is_needed;
 };
+
+/* Returns the static description of the requirement `id`. */
 const struct requirement *requirement_get(enum requirement_id id);
 
+/* The result of testing one requirement on a token. */
 enum finding_result {
-	FINDING_NONE,    /* not tried yet */
-	FINDING_SKIPPED, /* not tried, because another requirement is not met */
-	FINDING_MET,
-	FINDING_LIMITED, /* the token can be a member; the consequence says with which limit */
-	FINDING_MISSED,
-	FINDING_UNKNOWN, /* could not be tried */
-};
-const char *finding_name(enum finding_result result); /* "ok" */
-bool finding_is_met(enum finding_result result);      /* perhaps with a limit */
+	/* The requirement has not been tested yet. */
+	FINDING_NONE,
 
+	/* The requirement was not tested, because another requirement that it depends on is not
+	 * met. */
+	FINDING_SKIPPED,
+
+	/* The token meets the requirement. */
+	FINDING_MET,
+
+	/* The token can be a member, but with a limitation, which the `consequence` text
+	 * describes. */
+	FINDING_LIMITED,
+
+	/* The token does not meet the requirement. */
+	FINDING_MISSED,
+
+	/* The test could not be completed, for example because the token failed or the SO PIN was
+	 * not given. */
+	FINDING_UNKNOWN,
+};
+
+/* Returns the word for `result` in reports, such as "ok" or "missing". */
+const char *finding_name(enum finding_result result);
+
+/* Returns true if `result` is FINDING_MET or FINDING_LIMITED. */
+bool finding_is_met(enum finding_result result);
+
+/* The result of testing one requirement, with its texts for the operator. */
 struct finding {
 	enum finding_result result;
-	char text[640];                   /* what the token does */
-	const char *consequence, *advice; /* in place of the requirement's; static, or NULL */
-	enum err err;                     /* of FINDING_UNKNOWN, if the token failed */
+
+	/* A description of what the token did in the test. It may be empty. */
+	char text[640];
+
+	/* Static texts that replace the requirement's own `consequence` and `advice`. NULL keeps
+	 * the requirement's text. */
+	const char *consequence, *advice;
+
+	/* The error that prevented the test, if `result` is FINDING_UNKNOWN because the token
+	 * failed. Otherwise it is ERR_OK. */
+	enum err err;
 };
 
-/* A token's own statements about itself, and its traits. Without pointers: a child process fills it
- * for its parent. */
+/* The information that a token reports about itself, and its behaviour as found by experiment
+ * (traits). It contains no pointers, because a child process fills it in for its parent. */
 struct token_description {
+	/* The result of the module's C_GetInfo, or zeros if that call failed. */
 	CK_INFO library;
+
+	/* True if the token's slot has the flag CKF_HW_SLOT. */
 	bool is_hardware;
-	bool has_traits; /* the user has logged in, and the token wraps keys */
+
+	/* True if `traits` is valid. That requires that the user could log in, and that the token
+	 * wraps keys. */
+	bool has_traits;
+
 	struct traits traits;
 	size_t mechanism_count;
-	struct mechanism mechanisms[MECHANISMS_MAX]; /* in the token's order */
+
+	/* The mechanisms that the token lists, in the token's own order. */
+	struct mechanism mechanisms[MECHANISMS_MAX];
 };
 
+/* The maximum number of kinds of keys in each list of a requirements_report. */
 #define REPORT_KINDS_MAX 64
 
-/* Without pointers to allocated memory: a child process fills it for its parent, in shared
- * memory. */
+/* The results of testing a token against all requirements. A child process fills it in for its
+ * parent, in shared memory, so it contains no pointers to allocated memory. */
 struct requirements_report {
+	/* The result for each requirement, indexed by enum requirement_id. */
 	struct finding findings[REQUIREMENT_COUNT];
-	enum requirement_id at; /* is being tried */
-	/* a number of the maker's for RFC 5649, which the settings lack; 0: none */
+
+	/* The requirement that is being tested. After a crash or hang of the module, it shows which
+	 * test was running. */
+	enum requirement_id at;
+
+	/* A vendor-defined mechanism that was found to implement RFC 5649, and that the operator
+	 * still has to configure. It is 0 if there is none. */
 	CK_MECHANISM_TYPE wrap_mechanism;
+
+	/* The result of the token's C_GetTokenInfo. */
 	CK_TOKEN_INFO token;
+
 	struct token_description description;
-	bool has_domain;         /* it holds a domain's keys already, */
-	enum domain_level level; /* at this level */
+
+	/* True if the token already holds the keys of a domain. */
+	bool has_domain;
+
+	/* The protection level of the token's domain keys. It is valid only if `has_domain` is
+	 * true. */
+	enum domain_level level;
+
+	/* The number of sessions that could be open at once, up to the configured number. */
 	size_t sessions;
-	/* kinds of keys, by name; static */
+
+	/* The names of the kinds of keys that work on the token (`served`), and of those that do
+	 * not (`unserved`). The strings are static. */
 	const char *served[REPORT_KINDS_MAX], *unserved[REPORT_KINDS_MAX];
+
 	size_t served_count, unserved_count;
-	/* of each that is not served; CKR_OK: the token does not have it */
+
+	/* The code with which the test of each entry of `unserved` failed. CKR_OK means that the
+	 * token does not list that kind of key. */
 	CK_RV why[REPORT_KINDS_MAX];
-	char shortfall[256]; /* of the first that is not served: why */
+
+	/* A message that says why the first failing kind of key does not work, or an empty
+	 * string. */
+	char shortfall[256];
 };
 
+/* The inputs for testing a token against the requirements. */
 struct requirements_task {
 	const struct token_config *token;
-	const struct secret *so_pin; /* NULL: not known */
+
+	/* The token's SO PIN, or NULL if the operator has not given it. Testing the creation of
+	 * trusted domain keys needs it. */
+	const struct secret *so_pin;
+
 	const struct survey_settings *settings;
-	struct capabilities *found; /* the survey continues from here */
+
+	/* The results so far of the survey, which tests each kind of key. The survey continues from
+	 * them, and adds to them. */
+	struct capabilities *found;
 };
 
-/* In a worker (backend/worker/worker.h): tries what has FINDING_NONE. If the module crashes or
- * hangs, report->at says at what. */
+/* Tests each requirement whose result in `report` is still FINDING_NONE, and records the results
+ * there. Call it in a worker process (backend/worker/worker.h). If the module crashes or hangs,
+ * `report->at` names the requirement that was being tested. */
 void requirements_try(const struct requirements_task *task, struct requirements_report *report);
-/* In the supervisor: the worker's end is the finding for report->at. */
+
+/* Marks the requirement `report->at` as missed, because the module crashed or hung during its test.
+ * The parent process calls this after the worker has ended. `how` completes the sentence "the
+ * module …", and `advice` must be a static text. */
 void requirements_note_end(struct requirements_report *report, const char *how, const char *advice);
-/* Whether the token can hold the domain keys at this level: FINDING_MET, FINDING_MISSED or
- * FINDING_UNKNOWN. */
+
+/* Judges from `report` whether the token can hold the domain keys at the protection level `level`.
+ * Returns FINDING_MET, FINDING_MISSED or FINDING_UNKNOWN. */
 enum finding_result requirements_level(const struct requirements_report *report,
                                        enum domain_level level);
-/* Of a token that can be a member: true, with a text, if RSA or EC keys that it lists do not work,
- * or if enrolment fails and its domain keys are not adopted. */
+
+/* Looks for a serious limitation of a token that can be a member. Returns true, and describes it in
+ * `text`, if the token lists RSA or EC keys that do not work. It does the same if the token cannot
+ * take part in an enrolment, unless its domain keys are of level adopted. */
 bool requirements_find_gap(const struct requirements_report *report, char *text, size_t size);

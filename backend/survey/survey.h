@@ -1,51 +1,76 @@
-/* The survey finds out what a token can do in a domain. For each kind of key it makes one, seals
- * it, unseals it and uses it with each mechanism. The sealed keys are the token's samples
- * (sample.h).
+/* The survey finds out by experiment what a token can do as a member of a domain. For each kind of
+ * key, it generates a key, seals it (wraps it under a domain key), unseals it again, and uses it
+ * with each mechanism. The sealed keys are kept as the token's samples, which other members try to
+ * load (sample.h).
  *
- * A use of a mechanism is offered if:
- *   generate         the key can be sealed as a closed key, unsealed, and used with at least one
- *                    mechanism
- *   sign, verify     the public or secret key verifies the signature; the same with recovery
- *   encrypt, decrypt decryption returns the plaintext
- *   wrap, unwrap     an AES key can be wrapped; if the token lists CKF_UNWRAP, unwrapping returns
- *                    the same key
- *   derive           two derivations give the same key, of the requested length
- *   encapsulate      decapsulation gives the encapsulated secret
- *   parameters       generating DSA or DH domain parameters works for a small size
+ * A use of a mechanism is offered to applications if it passes its test:
  *
- * The protocol must be able to carry the mechanism's parameter. A code that gives no reason or may
- * be transient is retried once, and then counts as "not supported": SoftHSM uses CKR_GENERAL_ERROR
- * that way, and NSS CKR_DEVICE_ERROR. */
+ *   generate          The key can be sealed as a sensitive, unextractable key, unsealed, and used
+ *                     with at least one mechanism.
+ *   sign, verify      The public or secret key verifies the signature. The same holds for
+ *                     signatures with recovery.
+ *   encrypt, decrypt  Decryption returns the plaintext.
+ *   wrap, unwrap      An AES key can be wrapped. If the token lists CKF_UNWRAP, unwrapping returns
+ *                     the same key.
+ *   derive            Two derivations give the same key, of the requested length.
+ *   encapsulate       Decapsulation gives the encapsulated secret.
+ *   parameters        DSA or DH domain parameters of a small size can be generated.
+ *
+ * The protocol between library and node must also be able to carry the mechanism's parameter. A
+ * call whose code gives no reason or may be transient is retried once, and then counts as not
+ * supported. SoftHSM uses CKR_GENERAL_ERROR for unsupported calls, and NSS uses
+ * CKR_DEVICE_ERROR. */
 #pragma once
 #include "backend/key/seal.h"
 #include "backend/survey/capabilities.h"
 
+/* The maximum number of vendor-defined mechanisms that the operator can declare in
+ * survey_settings.bytes. */
 #define DECLARED_MAX 64
 
-/* The operator's settings for a token. */
+/* The operator's settings that affect the survey of a token. */
 struct survey_settings {
-	/* vendor's mechanisms whose parameter is a byte string */
+	/* The vendor-defined mechanisms whose parameter the operator has declared to be a plain
+	 * byte string. They are offered without a test. */
 	CK_MECHANISM_TYPE bytes[DECLARED_MAX];
+
 	size_t bytes_count;
-	/* enum held: keys that the node may make if the token can't seal them */
+
+	/* The kinds of keys that the node may generate itself if the token cannot wrap them. It is
+	 * a mask of enum held (backend/key/held.h). */
 	unsigned node_generated;
-	int64_t limits_ms[TOKEN_WORK_COUNT]; /* a step that takes longer hangs; 0: no limit */
+
+	/* The time limit of one step of the survey, for each kind of work. A step that takes longer
+	 * counts as a hang of the module. A value of 0 means no limit. */
+	int64_t limits_ms[TOKEN_WORK_COUNT];
 };
 
-/* Each kind of key that the token lists is one part of a survey. Domain parameters are the last. */
+/* The position of a running survey, for progress messages. Each kind of key that the token lists is
+ * one part of the survey, and domain parameters are the last part. */
 struct survey_part {
-	uint32_t number, count; /* from 1; 0: the token is being opened */
-	uint32_t key;           /* a row of trial_keys(), or NO_TRIAL_KEY */
+	/* `number` is the current part, counted from 1, and `count` is the total number of parts.
+	 * Both are 0 while the token is being opened. */
+	uint32_t number, count;
+
+	/* The index in trial_keys() of the kind of key that is being tested, or NO_TRIAL_KEY for
+	 * domain parameters. */
+	uint32_t key;
 };
 
-/* Calls the module in this process, which should be a worker (survey_worker.h). Continues from
- * *found, which is all zero at first, and the caller's to finish in any case. Logs each kind of key
- * that does not work. `settings` may be NULL; the domain follows them afterwards. ERR_TOKEN,
- * ERR_NO_MEMORY; ERR_CLOSED if the worker's supervisor no longer listens. */
+/* Tests what the token of `domain` can do, and logs each kind of key that does not work. It calls
+ * the module in this process, which should therefore be a worker (survey_worker.h). It continues
+ * from the results in `*found`, which is zeroed at first. The caller frees `*found` with
+ * capabilities_finish, even after a failure.
+ *
+ * `settings` may be NULL. Its `node_generated` stays in effect in `domain` afterwards. Returns
+ * ERR_TOKEN or ERR_NO_MEMORY on failure, or ERR_CLOSED if the worker's parent process has stopped
+ * listening. */
 enum err survey_token(struct domain *domain, const struct survey_settings *settings,
                       struct capabilities *found);
-/* The same with a token that is not open yet. Without `has_domain` it gets trial keys
- * (domain_open_trial). */
+
+/* Opens the token that `config` names, runs survey_token on it, and closes it again. If
+ * `has_domain` is false, the survey uses temporary domain keys (domain_open_trial). If the token or
+ * its domain cannot be opened, `why` receives the reason. */
 enum err survey_open_and_run(const struct token_config *config, bool has_domain,
                              const struct survey_settings *settings, struct capabilities *found,
                              struct complaint *why);

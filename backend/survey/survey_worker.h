@@ -1,43 +1,79 @@
-/* The survey in a worker (backend/worker/worker.h). The worker sends each step, and its findings
- * after each kind of key. If it crashes or hangs, the supervisor excludes that step, and the next
- * worker continues from the last findings. If the supervisor ends, the worker closes the token
- * after its step. */
+/* Runs the survey of a token (survey.h) in a worker: a child process whose crash does not affect
+ * its parent, the supervisor (backend/worker/worker.h). The worker announces each step, and sends
+ * its results after each kind of key. If it crashes or hangs, the supervisor excludes that step,
+ * and the next worker continues from the last results. If the supervisor ends, the worker finishes
+ * its step and closes the token. */
 #pragma once
 #include "backend/survey/survey.h"
 
-/* A survey as its supervisor knows it. */
+/* The state of a survey that runs in a worker process, as the parent knows it from the worker's
+ * messages. */
 struct survey_progress {
-	struct capabilities found; /* the supervisor's to finish */
+	/* The latest results that the worker has sent. The parent frees them with
+	 * capabilities_finish. */
+	struct capabilities found;
+
+	/* The part of the survey that the worker has last begun. */
 	struct survey_part part;
+
+	/* The step, a group of token calls, that the worker has last announced. */
 	struct survey_step step;
+
+	/* True if the worker's last message announced `step`, so that a crash or hang is attributed
+	 * to that step. */
 	bool is_in_step;
 };
-/* Takes any message of a worker that may run survey_token. */
+
+/* Updates `progress` from a `message` of a worker process that may be running survey_token. Any
+ * message that does not announce a step clears `is_in_step`, even if it is not from the survey. */
 void survey_progress_update(struct survey_progress *progress, struct cursor message);
-/* For an operator: "the survey is at part 3 of 16 (RSA keys)". The text stays the same throughout a
- * part. */
+
+/* A message about the progress of a survey. It is returned by value, so there is nothing to
+ * free. */
 struct survey_text {
 	char text[96];
 };
+
+/* Returns a progress message for the operator, such as "the survey is at part 3 of 16 (RSA keys)".
+ * The text stays the same throughout a part. */
 struct survey_text survey_describe_part(const struct survey_part *part);
-/* After the worker's end: excludes the step that it was in. False if it was in none, or
- * EXCLUSIONS_MAX is reached. */
+
+/* Adds the step in which the worker process has crashed or hung to the steps that the survey skips.
+ * Call it after the worker has ended. Returns false if the worker was not in a step, or if
+ * EXCLUSIONS_MAX steps are skipped already. */
 bool survey_progress_exclude(struct survey_progress *progress);
 
-/* For a process with threads: the worker is this program, whose main function begins with
- * survey_is_worker. */
+/* The arguments of survey_run, which surveys a token on behalf of a process with threads. The
+ * worker is a new instance of this program, so main must begin by checking survey_is_worker. */
 struct survey_job {
-	const struct token_config *token; /* not open in this process */
+	/* The settings of the token to test. This process must not have the token open. */
+	const struct token_config *token;
+
 	const struct survey_settings *settings;
-	bool (*is_wanted)(void *context); /* called several times a second; false ends the survey */
-	void (*tell)(void *context, const struct survey_progress *progress); /* at each step */
+
+	/* The callback that returns false to cancel the survey. It is called several times a
+	 * second. */
+	bool (*is_wanted)(void *context);
+
+	/* The callback that receives the survey's progress at the beginning of each step. */
+	void (*tell)(void *context, const struct survey_progress *progress);
+
+	/* The first argument of both callbacks. */
 	void *context;
 };
-/* Continues from *found, which is the caller's to finish in any case. Logs each exclusion.
- * ERR_CLOSED: it was no longer wanted; other errors: the token can't be surveyed now. */
+
+/* Surveys a token in a worker process, and starts another worker after each step in which the
+ * module crashes or hangs. It logs each such step. It continues from the results in `*found`, which
+ * the caller frees with capabilities_finish even after a failure. Returns ERR_CLOSED if
+ * `job->is_wanted` has cancelled the survey. Any other error means that the token cannot be
+ * surveyed at present, and `why` has the reason. */
 enum err survey_run(const struct survey_job *job, struct capabilities *found,
                     struct complaint *why);
 
+/* Returns true if the command line shows that survey_run has started this process as its worker.
+ * main must then call survey_worker_main. */
 bool survey_is_worker(int argc, char *const argv[]);
-/* Returns the exit status. */
+
+/* Runs the survey that the parent process requests, as the main function of a worker process.
+ * Returns the exit status for the process. */
 int survey_worker_main(void);

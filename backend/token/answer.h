@@ -1,39 +1,67 @@
-/* What a return code of a token means to the node. The node itself opens sessions, logs in, loads
- * keys and begins operations, so a lost session, login or key is never an application's mistake.
- * PKCS#11 3.1, 5.1. */
+/* Classifies the return codes of a token (PKCS#11 3.1, 5.1), which this file calls answers. The
+ * class tells the node whether a failure concerns one call or the token, and whether a retry may
+ * succeed. The node itself opens sessions, logs in, loads keys and begins operations, so a lost
+ * session, login or key is never an application's mistake. */
 #pragma once
 #include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 
+/* The classes of a token's return codes, by what has failed and whether a retry may succeed. */
 enum answer_class {
-	/* permanent, about this call: the application gets it as it is. CKR_OK is one */
+	/* A permanent result that concerns only this call. The application gets the code unchanged.
+	 * CKR_OK is in this class. */
 	ANSWER_CALL,
-	ANSWER_MEMORY, /* transient, about this call: the application gets it as it is */
-	ANSWER_TOKEN,  /* transient: the token, or the way to it, failed */
-	/* transient: a session, login or operation of the node's is gone; another session may do */
+
+	/* A transient lack of memory or other resources for this call. The application gets the
+	 * code unchanged. */
+	ANSWER_MEMORY,
+
+	/* A transient failure of the token, or of the connection to the token. */
+	ANSWER_TOKEN,
+
+	/* A transient failure: the node has lost a session, its login or an active operation. The
+	 * call may succeed on another session. */
 	ANSWER_SESSION,
-	ANSWER_KEY, /* transient: a key that the node had loaded is gone */
-	/* gives no reason: about the call if the token is well otherwise, permanent if the same
-	 * call gets it twice */
+
+	/* A transient failure: a key that the node had loaded has disappeared from the token. */
+	ANSWER_KEY,
+
+	/* A code that gives no reason, such as CKR_GENERAL_ERROR. It concerns only the call if the
+	 * token is otherwise healthy. It counts as permanent if the same call gets it twice. */
 	ANSWER_AMBIGUOUS,
-	ANSWER_VENDOR, /* a code of the token's maker: ambiguous, and mostly about the device */
+
+	/* A vendor-defined code. Its meaning is unknown, but most such codes concern the device. */
+	ANSWER_VENDOR,
 };
 
+/* Returns the class of `rv`. An unknown code that is not vendor-defined is ANSWER_CALL. */
 enum answer_class answer_classify(CK_RV rv);
-/* True for any transient class. */
+
+/* Returns true if `rv` is a failure that may go away by itself: its class is ANSWER_MEMORY,
+ * ANSWER_TOKEN, ANSWER_SESSION or ANSWER_KEY. */
 bool answer_is_transient(CK_RV rv);
-/* True for a failure that is not transient: one that may pass is no rule of the token. */
+
+/* Returns true if `rv` is a failure that is not transient. Only such a failure can show that the
+ * token does not allow a call. */
 bool answer_is_refusal(CK_RV rv);
-/* For a step that a token may refuse: a token that lacks it has shown no fault. */
+
+/* Returns `rv` if it is a transient failure, and CKR_OK for any other code. Use it for an optional
+ * step, which a healthy token may refuse. */
 CK_RV answer_ignore_refusal(CK_RV rv);
-/* True for transient and vendors' codes: they tell nothing lasting about what the token can do. */
+
+/* Returns true if `rv` is a transient failure or a vendor-defined code. Such a code does not show
+ * whether the token supports the call. */
 bool answer_is_inconclusive(CK_RV rv);
 
+/* A text about a return code. It is returned by value, so there is nothing to free. */
 struct answer_text {
 	char text[160];
 };
-/* For log lines and messages: answer_name(rv).text is "CKR_DEVICE_ERROR", or the number of an
- * unknown code. */
+
+/* Returns the name of `rv` for log lines and messages, such as "CKR_DEVICE_ERROR". An unknown code
+ * is written as a hexadecimal number. */
 struct answer_text answer_name(CK_RV rv);
-/* The name and what it means: "CKR_DEVICE_ERROR (the token, or the way to it, failed)". */
+
+/* Returns the name of `rv` with its meaning, such as "CKR_DEVICE_ERROR (the token or the connection
+ * to it failed)". */
 struct answer_text answer_describe(CK_RV rv);

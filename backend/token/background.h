@@ -1,61 +1,92 @@
-/* Token calls that run beside a request, on threads of their own. An HSM is slow for each call and
- * fast in parallel, so a request should not wait for calls that its reply does not need, nor make
- * independent calls in turn.
+/* Background threads that make token calls in parallel with a request. An HSM is slow for each
+ * call, but works on many calls at once. So a request should not wait for calls that its reply does
+ * not need, and should not make independent calls in sequence.
  *
- * Waking a thread costs more than a call to a software token. So a job is handed over only if its
- * kind has lately been slow, and a thread is free. Otherwise the caller runs it. There is no queue:
- * work cannot pile up, and none is dropped. */
+ * Waking a thread costs more than a call to a software token. So a job goes to a background thread
+ * only if jobs of its kind have recently been slow, and a thread is free. Otherwise the caller runs
+ * the job itself. There is no queue, so work cannot pile up, and no job is dropped. */
 #pragma once
 #include "backend/token/token.h"
 #include <stdatomic.h>
 
+/* A run of a job counts as slow if it takes more than this many microseconds. */
 #define JOB_SLOW_US 150
+
+/* The maximum size in bytes of the argument that background_run copies for a job. */
 #define JOB_ARGUMENT_SIZE_MAX 64
 
+/* The background threads of one token. */
 struct background;
 
-/* Whether one kind of job is slow. A static variable beside the job's function; all zeros at
- * first. */
+/* Records whether one kind of job has recently been slow. Each kind of job has one timer: a static
+ * variable, initially zero, beside the job's function. */
 struct job_timer {
+	/* A score that rises with each slow run of the job and falls with each fast run. */
 	_Atomic int score;
 };
 
-/* It has no threads until background_set_limit. NULL without memory. */
+/* Creates an empty set of background threads for `token`. No thread starts until
+ * background_set_limit allows it. Returns NULL if memory runs out. */
 struct background *background_create(struct token *token);
-/* Waits for the running jobs. Accepts NULL. */
+
+/* Waits for the running jobs, ends the threads and frees `background`. Accepts NULL. */
 void background_destroy(struct background *background);
-/* Threads are started when they are needed, up to this number. 0 waits for the running jobs, and
- * ends the threads. */
+
+/* Sets the maximum number of background threads, which are started on demand. With a `threads_max`
+ * of 0, the call waits for the running jobs and ends all threads. */
 void background_set_limit(struct background *background, size_t threads_max);
-/* Whether the calling thread is one of these threads. */
+
+/* Returns true if the calling thread is a background thread. */
 bool background_is_current(void);
 
-/* Runs a job that the caller does not wait for. `argument` is copied. A thread borrows sessions for
- * the node, not for the caller's client. */
+/* Calls `run` with a copy of the `size` bytes at `argument`. The job runs on a background thread if
+ * `timer` shows it to be slow and a thread is free, and otherwise in the calling thread. The
+ * sessions that a background thread borrows count for the node, not for the caller's client. */
 void background_run(struct background *background, struct job_timer *timer,
                     void (*run)(void *argument), const void *argument, size_t size);
-/* token_return, after the objects that were made on the session have been destroyed. Handles of 0
- * are ignored; at most two. */
+
+/* Destroys the `count` objects in `made`, and then returns `session` to the pool as token_return
+ * does. On a slow token this happens on a background thread. `count` is at most 2, and handles of 0
+ * are ignored. */
 void background_return_session(struct background *background, CK_SESSION_HANDLE session, CK_RV rv,
                                const CK_OBJECT_HANDLE *made, size_t count);
 
-/* Token calls that are independent of the caller's next ones, and whose result it needs. */
+/* Token calls that may run on a background thread while the caller makes other, independent calls.
+ * The caller sets `run`, `context` and `timer`, calls overlap_begin, and collects the result with
+ * overlap_end. */
 struct overlap {
-	/* Sets *temporary to an object that is to be destroyed, or 0; the caller does not wait for
-	 * that. */
+	/* The function that makes the token calls on `session`. It may set `*temporary` to an
+	 * object that is to be destroyed afterwards. The caller does not wait for a background
+	 * thread to destroy that object. */
 	CK_RV (*run)(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary);
+
+	/* The first argument of `run`. */
 	void *context;
+
+	/* The record of whether this kind of job is slow enough for a background thread. */
 	struct job_timer *timer;
-	/* the rest is private */
+
+	/* The set of threads given to overlap_begin. Only background.c uses this field and the
+	 * following ones. */
 	struct background *background;
+
+	/* The background thread that has taken the job, or NULL. */
 	struct job_thread *thread;
+
+	/* The progress of the calls. OVERLAP_DUE means that overlap_end still has to make them. */
 	enum { OVERLAP_DUE, OVERLAP_RUNNING, OVERLAP_DONE } state;
 };
-/* May start the calls on a spare session. The caller holds a session until overlap_end or
- * overlap_cancel, so the token is not restarted in between. It does not touch what `run` writes. */
+
+/* Starts `overlap->run` on a background thread and a spare session, if the job is slow and both are
+ * available. The caller must hold a session until overlap_end or overlap_cancel, so that the token
+ * is not restarted in between. Until then the caller must not touch the data that `run` writes. */
 void overlap_begin(struct background *background, struct overlap *overlap);
-/* Waits for the calls, or makes them on the caller's session if they were not started or have
- * failed: so a failure is never that of the spare session. Returns the result of `run`. */
+
+/* Waits for `overlap->run`, and returns its result. If `run` was not started or has failed, this
+ * function calls it on the caller's `session`. So a returned failure is never caused by the spare
+ * session. */
 CK_RV overlap_end(struct overlap *overlap, CK_SESSION_HANDLE session);
-/* Waits for the calls if they were started. Accepts an overlap that was not begun, or has ended. */
+
+/* Waits for `overlap->run` if a background thread has started it, and never calls `run` itself.
+ * Accepts an overlap that was not begun, or that has ended already. */
 void overlap_cancel(struct overlap *overlap);

@@ -1,91 +1,180 @@
-/* A PKCS#11 module and the one slot of it that a URI means; not logged in. For token.c and the
- * domain's ceremonies, which need a token each in its own way. */
+/* A vendor's PKCS#11 module, and the one slot in it that the configured PKCS#11 URI selects. These
+ * functions load and initialise the module, find the token and log in. They keep no sessions and no
+ * login. Two users build on them: token.c, which serves requests from a pool of sessions, and
+ * backend/domain/ceremony.h, which sets up a token in a single session.
+ *
+ * A function that takes a `complaint` writes an error message for the operator there when it
+ * fails. */
 #pragma once
 #include "backend/token/token.h"
 #include "backend/token/traits.h"
 #include "common/base/crypto/digest.h"
 
+/* A PKCS#11 module and the token that was selected in it. The strings belong to the caller, and
+ * must outlive the structure. */
 struct module {
-	/* As it was loaded, from then on. */
+	/* The module's function list, or NULL until the module is loaded. It stays the same when
+	 * the module is restarted. */
 	CK_FUNCTION_LIST *p11;
-	/* for C_EncapsulateKey and C_DecapsulateKey; NULL if the module has no such interface */
+
+	/* The PKCS#11 3.2 function list, for C_EncapsulateKey and C_DecapsulateKey. It is NULL if
+	 * the module has no such interface. */
 	const CK_FUNCTION_LIST_3_2 *p11_3_2;
-	const char *path; /* the caller's, for messages */
+
+	/* The path of the module's shared library. */
+	const char *path;
+
+	/* The name of the function that returns the function list. NULL or "" means
+	 * C_GetFunctionList. */
 	const char *entry_point;
-	/* with an entry point: p11-kit's list, which only keeps the module loaded */
+
+	/* The function list from p11-kit, if `p11` comes from a configured entry point, and
+	 * otherwise NULL. It only serves to keep the module loaded. */
 	CK_FUNCTION_LIST *standard;
+
+	/* The PKCS#11 URI that selects the token. */
 	const char *uri;
+
+	/* The text that C_Initialize gets in pReserved. NULL or "" means none. */
 	const char *init_arguments;
-	CK_MECHANISM_TYPE wrap_mechanism; /* of the settings; 0: not set */
-	/* of its code, as they were loaded; of none ever again if they changed meanwhile */
+
+	/* The mechanism number that the operator has configured for AES key wrap with padding
+	 * (RFC 5649), or 0 if none is configured. */
+	CK_MECHANISM_TYPE wrap_mechanism;
+
+	/* A digest that identifies the files of the module and its libraries, as they were loaded.
+	 * If the module's file changed during loading, the digest is random, so that it matches no
+	 * other digest. */
 	uint8_t files[SHA256_SIZE];
-	/* As it was last started. */
+
+	/* The slot in which module_choose last found the token. */
 	CK_SLOT_ID slot;
+
+	/* The token's C_GetTokenInfo, from when the token was last selected or reopened. */
 	CK_TOKEN_INFO info;
-	bool is_hardware;     /* the slot has CKF_HW_SLOT */
-	struct traits traits; /* once the user has logged in */
-	/* complaints are part of a list, and name neither token nor other commands */
+
+	/* True if the token's slot has the flag CKF_HW_SLOT. */
+	bool is_hardware;
+
+	/* The token's behaviour in the points where tokens differ, as found by experiment
+	 * (traits.h). It is known only after the user has logged in. */
+	struct traits traits;
+
+	/* True if error messages should be short, because they appear in a list. They then name
+	 * neither the token nor commands to run. */
 	bool is_brief;
-	bool is_started; /* C_Initialize was ours and succeeded */
-	bool is_known;   /* slot and info were found once, */
-	/* or in another process, long ago: that it does not load or start may pass */
+
+	/* True if this structure's C_Initialize has succeeded, and C_Finalize is still due. */
+	bool is_started;
+
+	/* True once module_choose has found the token, so that `slot` and `info` are set. */
+	bool is_known;
+
+	/* True if the token has worked with these settings before, in an earlier process. A failure
+	 * to load or initialise the module then counts as transient (ERR_TOKEN), not as a wrong
+	 * setting (ERR_CONFIG). */
 	bool has_worked;
 };
 
-/* Loads, initialises and chooses. ERR_CONFIG with an actionable line; ERR_NOT_FOUND: there are
- * tokens, but not this one; ERR_CLOSED: there is none at all. */
+/* Loads and initialises the module, and selects the token that the URI in `config` names. It does
+ * not log in. After a success the caller calls module_close.
+ *
+ * Returns ERR_CONFIG if a setting is wrong, ERR_NOT_FOUND if no token matches the URI, and
+ * ERR_CLOSED if there is no token at all or a token does not respond. Returns ERR_TOKEN if the
+ * module fails. */
 enum err module_open(const struct token_config *config, struct module *out,
                      struct complaint *complaint);
+
+/* Finalises and unloads the module. Does nothing if the module is not loaded. */
 void module_close(struct module *module);
-/* The same in steps. A module that was loaded stays so whatever the others say; restarting it ends
- * all that was open in it. */
+
+/* Fills `*out` from `config` and loads the module, without initialising it. This is the first step
+ * of module_open, before module_restart and module_choose. The module stays loaded if one of those
+ * fails. The errors are those of module_load_file. */
 enum err module_load(const struct token_config *config, struct module *out,
                      struct complaint *complaint);
-/* The module has its settings, and is not loaded. */
+
+/* Loads the shared library of a `module` whose settings are filled in, and which is not loaded yet.
+ * Returns ERR_CONFIG on failure, or ERR_TOKEN if the library does not load although
+ * `module->has_worked` is set. */
 enum err module_load_file(struct module *module, struct complaint *complaint);
+
 bool module_is_loaded(const struct module *module);
+
+/* Calls C_Initialize, after C_Finalize if the module was initialised. This ends all sessions in the
+ * module. Returns ERR_TOKEN if the device fails or the token has worked before, and ERR_CONFIG for
+ * any other failure. */
 enum err module_restart(struct module *module, struct complaint *complaint);
-void module_stop(struct module *module); /* until then another process may use its token */
-/* Asks the slot that was chosen whether the same token is in it: CKR_TOKEN_NOT_RECOGNIZED if
- * another is. `now`: what it says of itself. */
+
+/* Finalises the module, which stays loaded. Another process may use the token until module_restart
+ * is called. */
+void module_stop(struct module *module);
+
+/* Checks by the serial number that the selected slot still holds the same token. Returns
+ * CKR_TOKEN_NOT_RECOGNIZED if it holds another token. `*now` receives the current result of
+ * C_GetTokenInfo. */
 CK_RV module_recognize(const struct module *module, CK_TOKEN_INFO *now);
+
+/* Finds the initialised token that matches the module's URI, and sets `slot`, `info` and
+ * `is_hardware`. Returns ERR_CONFIG if the URI is invalid or several tokens match, and
+ * ERR_NOT_FOUND if none matches. Returns ERR_CLOSED instead if there is no token at all or a token
+ * does not respond. */
 enum err module_choose(struct module *module, struct complaint *complaint);
-/* One attempt with the PIN, none where a wrong one could lock the token. ERR_CONFIG with an
- * actionable line, ERR_NOT_FOUND where nobody has set a PIN yet, ERR_BUSY if this process is logged
- * in otherwise, ERR_REFUSED where the token has no such user. A PIN of NULL is asked for by the
- * token's own keypad. */
+
+/* Logs in as `user` with a single C_Login. The PIN is not tried if one more wrong PIN would lock
+ * the token. If `pin` is NULL, the token asks for the PIN on its own keypad.
+ *
+ * Returns ERR_CONFIG if the PIN is wrong, missing, locked or expired, and ERR_NOT_FOUND if the
+ * token has no PIN yet. Returns ERR_BUSY if a login or session of this process prevents the login,
+ * ERR_REFUSED if the token has no such type of user, and ERR_TOKEN if it fails. */
 enum err module_login(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user,
                       const struct secret *pin, struct complaint *complaint);
-/* The values are stored (node/pin/pin_history.h). */
+
+/* The result of checking the token's user PIN. The numeric values are stored
+ * (node/pin/pin_history.h), so they must not change. */
 enum pin_verdict {
-	PIN_UNCHECKED, /* the token fails, or is logged in already */
+	/* The PIN could not be checked, because the token fails or is logged in already. */
+	PIN_UNCHECKED,
+
+	/* The token has accepted the PIN. */
 	PIN_ACCEPTED,
+
+	/* The token has rejected the PIN as wrong. */
 	PIN_REFUSED,
-	PIN_BLOCKED, /* locked, expired, or at its final try */
+
+	/* The PIN is locked or has expired, or only one attempt is left. */
+	PIN_BLOCKED,
 };
-/* module_login as the user, to learn whether the PIN is right. Every verdict but PIN_ACCEPTED has a
- * complaint. */
+
+/* Logs in as the user, as module_login does, to find out whether `pin` is right. For every verdict
+ * but PIN_ACCEPTED, `complaint` receives the reason. */
 enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session,
                                    const struct secret *pin, struct complaint *complaint);
-/* A read/write session; ERR_TOKEN with a line. */
+
+/* Opens a read/write session on the token. Returns ERR_TOKEN or ERR_NO_MEMORY on failure. */
 enum err module_session(const struct module *module, CK_SESSION_HANDLE *out,
                         struct complaint *complaint);
-/* The key's CKA_VALUE_LEN as the token tells it; 0 if it does not (SoftHSM 2.6.1, of keys that it
- * has unwrapped or derived). */
+
+/* Returns the CKA_VALUE_LEN of `key`, or 0 if the token does not report it. SoftHSM 2.6.1 does not
+ * report it for keys that it has unwrapped or derived. */
 CK_ULONG module_read_length(const struct module *module, CK_SESSION_HANDLE session,
                             CK_OBJECT_HANDLE key);
 
-/* "token … of …: what failed: CKR_…". ERR_TOKEN; ERR_NO_MEMORY for this host's. */
+/* Writes the message "token LABEL of MODULE: `what`: CKR_…" for the failure `rv` to `complaint`.
+ * Returns ERR_NO_MEMORY if `rv` is CKR_HOST_MEMORY, and otherwise ERR_TOKEN. */
 enum err module_complain(const struct module *module, struct complaint *complaint, const char *what,
                          CK_RV rv);
-/* The same for something that the token of every member has to do. ERR_CONFIG if the answer is
- * permanent and the token was never a member's: it can't be one. */
+
+/* Reports the failure `rv` of a call that the token of every cluster member must support. If the
+ * failure is permanent and the token has never worked before, the message says that the token is
+ * unsuitable, and the result is ERR_CONFIG. Otherwise it acts as module_complain. */
 enum err module_complain_unfit(const struct module *module, struct complaint *complaint,
                                const char *what, CK_RV rv);
 
-/* Of an open token. Only a thread that holds one of its sessions, or that opens it, may read it:
- * reopening the token writes to it. */
+/* Returns the module of an open token. Reopening the token writes to the module, so a thread may
+ * read it only while it holds one of the token's sessions, or is opening the token. */
 const struct module *token_module(const struct token *token);
-/* As of the last time that the token was opened with success. From any thread, also while the token
- * is reopened. */
+
+/* Returns a copy of the token's traits (traits.h) from the last time that it was opened
+ * successfully. Any thread may call this, even while the token is being reopened. */
 struct traits token_traits(struct token *token);

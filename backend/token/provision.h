@@ -1,30 +1,43 @@
-/* Calls that prepare a token for a node, or maintain it: listing, initialising, and changing the
- * user PIN. They run in a worker. */
+/* Calls that prepare a token for a node, or maintain it: listing tokens, initialising a token, and
+ * changing the user PIN. They run in a worker process (backend/worker/worker.h), so that a crash of
+ * the vendor's module does not end the command. */
 #pragma once
 #include "backend/token/module.h"
 
+/* The maximum number of tokens in a module that these functions can handle. */
 #define PROVISION_TOKENS_MAX 256
 
+/* The description of one initialised token. */
 struct token_entry {
+	/* The token's label, serial number and model, as C strings without trailing blanks. */
 	char label[33], serial[17], model[17];
+
+	/* True if the token's user PIN has been initialised. */
 	bool has_pin;
 };
+
+/* The initialised tokens of one module. */
 struct token_list {
 	struct token_entry entries[PROVISION_TOKENS_MAX];
 	size_t count;
 };
 
-/* Adds the module's initialised tokens to an empty list. ERR_TOO_BIG: it has more than
- * PROVISION_TOKENS_MAX. */
+/* Loads the module that `config` names, and adds its initialised tokens to the empty `list`.
+ * Returns ERR_TOO_BIG if the module has more than PROVISION_TOKENS_MAX tokens. */
 enum err provision_list_tokens(const struct token_config *config, struct token_list *list,
                                struct complaint *complaint);
-/* Initialises the first free token, or the one with this label that has no user PIN yet. Its user
- * PIN becomes config->pin. */
+
+/* Initialises a token with the label `name`, the SO PIN `so_pin` and the user PIN `config->pin`. It
+ * takes the first token that is uninitialised, or that has this label but no user PIN yet. Returns
+ * ERR_TOKEN if there is no such token, or if the token fails. */
 enum err provision_create_token(const struct token_config *config, const char *name,
                                 const struct secret *so_pin, struct complaint *complaint);
-/* ERR_TOKEN or ERR_NO_MEMORY: the PIN has not changed. */
+
+/* Changes the token's user PIN from `pin` to `new_pin` with C_SetPIN. Returns ERR_TOKEN or
+ * ERR_NO_MEMORY if the token has not accepted the change. */
 enum err provision_change_pin(const struct module *module, CK_SESSION_HANDLE session,
                               const struct secret *pin, const struct secret *new_pin,
                               struct complaint *complaint);
-/* Closes a session of module_session. */
+
+/* Closes a session that module_session has opened. */
 void provision_close_session(const struct module *module, CK_SESSION_HANDLE session);

@@ -1,44 +1,59 @@
-/* The records that a node keeps in its token (marker.h), where they outlast its state folder. Each
- * function returns ERR_TOKEN with a complaint if the token fails or cannot store the record. */
+/* The records that a node keeps in its token: how often the node has started, its cluster, and its
+ * era. They survive the loss of the node's state folder, so the node can tell that the folder was
+ * wiped or replaced by an older copy. Each record is stored as a marker object (marker.h).
+ *
+ * A function returns ERR_TOKEN, with a message in `complaint`, if the token fails or cannot store
+ * the record. */
 #pragma once
 #include "backend/token/token.h"
 #include "common/base/id.h"
 
-/* ---- How often the node has started. For the thread that opens the token, while it is shut and
- * was reopened. */
-
+/* The token's record of how often the node has started. */
 struct run_count {
-	struct id folder; /* whose runs; zero: the token has no count */
+	/* The id of the state folder whose starts are counted. It is zero if the token has no
+	 * count. */
+	struct id folder;
+
+	/* The number of times that the node has started with that state folder. */
 	uint64_t runs;
 };
 
-/* ERR_OK also if there is none. */
+/* Reads the token's count of the node's starts. If the token has none, `*out` is all zeros and the
+ * result is ERR_OK. Only the thread that opens the token may call this, between token_reopen and
+ * token_admit. */
 enum err run_count_read(struct token *token, struct run_count *out, struct complaint *complaint);
-/* In place of any other. */
+
+/* Stores `count` in the token, in place of any earlier count. Only the thread that opens the token
+ * may call this, between token_reopen and token_admit. */
 enum err run_count_write(struct token *token, const struct run_count *count,
                          struct complaint *complaint);
 
-/* ---- The cluster in which the token has served. It keeps a founder that has lost its folder from
- * founding a second cluster. */
-
-/* Sets *cluster to the recorded cluster, or to zero if the token may found one. For the thread that
- * opens the token, while it is shut and before the run is counted.
+/* Sets `*cluster` to the id of the cluster in which the token has served, or to zero if the token
+ * may found a new cluster. This record keeps a node that has lost its state folder from founding a
+ * second cluster. Only the thread that opens the token may call this, between token_reopen and
+ * token_admit, and before run_count_write.
  *
- * Release 0.2.0 counted runs but recorded no cluster. If the state folder `is_fresh`, such a count
- * stands for a cluster whose id is not known. */
+ * `is_fresh` says that the state folder is new. A token without a record then gets one. Release
+ * 0.2.0 counted starts but recorded no cluster, so a token that has only a count is recorded as
+ * belonging to a cluster of unknown id. */
 enum err cluster_record_open(struct token *token, bool is_fresh, struct id *cluster,
                              struct complaint *complaint);
-/* Records `cluster`, unless the token has that record already. Zero: the token may found a cluster.
- * For a token that admits calls. */
+
+/* Records in the token that it serves in `cluster`, unless it has that record already. An id of
+ * zero allows the token to found a new cluster. The token must not be suspended. */
 enum err cluster_record_write(struct token *token, const struct id *cluster,
                               struct complaint *complaint);
-/* The id as text, or "unknown". */
+
+/* Writes an id from cluster_record_open to `text`. It writes "unknown" if the token has served in a
+ * cluster whose id was not recorded. */
 void cluster_record_text(const struct id *cluster, char text[ID_TEXT_SIZE]);
 
-/* ---- The highest era in which the token has served (store/transfer/refounding.h). Applications
- * refuse a lower one, and an older backup does not know it. For an admitted token. */
-
-/* 0: the token has no record. */
+/* Sets `*era` to the highest era in which the token has served, or to 0 if it has no record. A
+ * cluster begins a new era at each restore or recovery (store/transfer/refounding.h). The token
+ * keeps the number because applications refuse a lower era, and an old backup does not know the
+ * latest one. The token must not be suspended. */
 enum err era_record_read(struct token *token, uint64_t *era, struct complaint *complaint);
-/* Never lowers the record. */
+
+/* Records `era` in the token if it is higher than the recorded era (see era_record_read). The token
+ * must not be suspended. */
 enum err era_record_raise(struct token *token, uint64_t era, struct complaint *complaint);

@@ -1,41 +1,63 @@
-/* How the sessions of a token are shared between clients.
+/* Shares the session pool of a token fairly between the node's clients.
  *
- * A free session goes to the waiting client that has the fewest. So a client may use all sessions,
- * but gets no more than half of them while another one waits.
+ * A free session goes to the waiting client that holds the fewest. So a client may use all
+ * sessions, but gets no more than half of them while another client waits.
  *
- * A session that is held for long (enum token_hold) cannot be taken back. Such sessions are limited
- * even if no other client waits: three quarters of the pool in all, and half of it for one client,
- * which may exceed that by its first of each kind. */
+ * Some work holds a session for long (enum token_hold), and such a session cannot be taken back.
+ * These sessions are limited even if no other client waits: to three quarters of the pool in total,
+ * and to half of the pool for one client. A client may exceed its half with its first session for
+ * each kind of hold.
+ *
+ * In this file, a generation is a call that generates a key pair or domain parameters. */
 #pragma once
 #include "backend/token/token.h"
 
-/* A thread that borrows sessions for a client. All fields but the first are guarded by the token's
- * lock. */
+/* A thread that borrows token sessions on behalf of a client. The token's lock guards all fields
+ * but `client`. */
 struct token_borrower {
-	/* the same for all threads of one client; not 0, which stands for the node itself */
+	/* A number that identifies the client, and is the same in all threads that serve it. It is
+	 * never 0, which stands for the node itself. */
 	uint64_t client;
-	bool is_queued; /* it waits for a running generation to end */
+
+	/* True while the thread waits for a running key generation to end before it may begin its
+	 * own. */
+	bool is_queued;
+
+	/* True if the client has disconnected (token_cancel_borrower). */
 	bool is_cancelled;
+
+	/* True if the thread's key generation has exceeded its time limit
+	 * (token_watch_generation). */
 	bool is_abandoned;
 };
 
-/* The calling thread borrows for this client from now on; NULL: for the node itself. */
+/* Charges the sessions that the calling thread borrows from here on to `borrower`. With NULL they
+ * are charged to the node itself. */
 void token_set_borrower(struct token_borrower *borrower);
-/* The client has gone: a generation that has not begun gives CKR_FUNCTION_CANCELED. From any
- * thread. */
+
+/* Notes that the client of `borrower` has disconnected. If the borrower's key generation still
+ * waits for a session, it fails with CKR_FUNCTION_CANCELED. Any thread may call this. */
 void token_cancel_borrower(struct token *token, struct token_borrower *borrower);
 
+/* The state of a borrower's call that generates a key pair or domain parameters. */
 enum generation_state {
+	/* The borrower has no key generation that is queued or running. */
 	GENERATION_NONE,
-	GENERATION_ACTIVE, /* queued, or running within the limit */
-	/* it has exceeded the limit; its thread and its session stay in use until the token
-	 * returns */
+
+	/* The key generation is queued, or is running within its time limit. */
+	GENERATION_ACTIVE,
+
+	/* The key generation has exceeded its time limit. Its thread and its session stay in use
+	 * until the token's call returns. */
 	GENERATION_ABANDONED,
 };
-/* The state of the borrower's generation of a key pair or parameters. Abandons it if it has run for
- * more than limit_ms. If it is active, that happens in *left_ms at the earliest. From any
- * thread. */
+
+/* Returns the state of the call in which `borrower` generates a key pair or domain parameters.
+ * Marks the call as abandoned if it has run for more than `limit_ms`. For an active call,
+ * `*left_ms` is the shortest time after which that can happen. Any thread may call this. */
 enum generation_state token_watch_generation(struct token *token, struct token_borrower *borrower,
                                              int64_t limit_ms, int64_t *left_ms);
-/* Whether a generation of the calling thread was abandoned. Its result must then be dropped. */
+
+/* Returns true if token_watch_generation has abandoned a key generation of the calling thread. The
+ * caller must then discard the result of that generation. */
 bool token_is_generation_abandoned(struct token *token);

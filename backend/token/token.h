@@ -1,10 +1,15 @@
-/* A physical token: a module loaded through p11-kit, one slot of it chosen by a PKCS#11 URI (RFC
- * 7512), logged in, and a pool of sessions on it. One thread uses a borrowed session at a time.
+/* The node's physical token. This file loads the vendor's module through p11-kit, selects a slot by
+ * a PKCS#11 URI (RFC 7512), logs in, and keeps a pool of sessions. Threads borrow sessions from the
+ * pool, and one thread at a time uses a borrowed session. Besides the pool there are keeper
+ * sessions, which stay open because they own the keys that the node has loaded as session objects.
  *
- * A token that fails is shut, started afresh (a new generation), and opened again. No handle of one
- * generation reaches another: a token is started afresh only when no thread is at work in it,
- * sessions that were laid aside are void from then on, and a loaded key names its generation
- * wherever it is used. */
+ * A token that fails is suspended (token_shut), drained (token_is_left), restarted (token_reopen)
+ * and resumed (token_admit). Each restart begins a new generation of the token, and no handle is
+ * used across generations:
+ *
+ * - The token is restarted only when no thread is using it.
+ * - A restart invalidates the sessions that were set aside with an unfinished operation.
+ * - A caller that uses a loaded key names the key's generation when it borrows a session. */
 #pragma once
 #include "common/base/clock.h"
 #include "common/base/err.h"
@@ -12,186 +17,357 @@
 #include "common/cryptoki/cryptoki.h"
 #include <pthread.h>
 
+/* The number of sessions in the pool if the configuration names none. */
 #define TOKEN_SESSIONS_DEFAULT 16
+
+/* The number of sessions up to which the pool may grow by itself (token_config.may_grow). */
 #define TOKEN_SESSIONS_GROWN 64
+
+/* The maximum number of keeper sessions, which own the keys that are loaded into the token. */
 #define TOKEN_KEEPERS_MAX 8
 
 struct token;
 
+/* The settings for opening a token. token_open and token_load copy the strings and the PIN. */
 struct token_config {
-	const char *module; /* path */
-	/* its function that gives the function list; NULL or "": C_GetFunctionList */
+	/* The path of the vendor's PKCS#11 module. */
+	const char *module;
+
+	/* The name of the module's function that returns its function list. NULL or "" means
+	 * C_GetFunctionList. */
 	const char *entry_point;
-	const char *uri; /* "pkcs11:token=a" */
-	/* text for the module's C_Initialize, where the standard has pReserved; NULL or "": none */
+
+	/* The PKCS#11 URI that selects the token, such as "pkcs11:token=a". */
+	const char *uri;
+
+	/* The text that the module's C_Initialize gets in pReserved. NULL or "" means none. */
 	const char *init_arguments;
-	/* the token's number for AES key wrap with padding (RFC 5649); 0: found by trying */
+
+	/* The token's mechanism number for AES key wrap with padding (RFC 5649). If it is 0, the
+	 * standard's numbers are tried. */
 	CK_MECHANISM_TYPE wrap_mechanism;
-	const struct secret *pin; /* the user PIN */
-	size_t sessions_max;      /* of the pool; borrowers wait beyond it */
-	/* the pool grows up to TOKEN_SESSIONS_GROWN while that makes the token faster
-	 * (pool_size.h) */
+
+	/* The token's user PIN. It is NULL if the token has a keypad, or if token_set_pin supplies
+	 * the PIN later. */
+	const struct secret *pin;
+
+	/* The number of sessions in the pool, or 0 for TOKEN_SESSIONS_DEFAULT. A borrower waits
+	 * while all sessions are in use. */
+	size_t sessions_max;
+
+	/* True if the pool may grow up to TOKEN_SESSIONS_GROWN, as long as more sessions make the
+	 * token faster (pool_size.h). */
 	bool may_grow;
-	/* before, with these settings: what keeps its module from loading or starting may pass */
+
+	/* True if the token has worked with these settings before. A failure to load or initialise
+	 * its module then counts as transient (ERR_TOKEN), not as a wrong setting. */
 	bool has_worked;
 };
 
-/* ERR_CONFIG with an actionable line: the module can't be loaded, more than one token matches the
- * URI, the PIN is wrong (tried once only) or locked. ERR_NOT_FOUND: none of the tokens there
- * matches it, or it has no PIN yet; ERR_CLOSED: there is no token at all. */
+/* Loads the module, selects the token and logs in, so that sessions can be borrowed. The caller
+ * frees `*out` with token_close. After a failure, `complaint` has a message for the operator, and
+ * the result is:
+ *
+ * - ERR_CONFIG if the module cannot be loaded, several tokens match the URI, the PIN is wrong or
+ *   locked, or the token is unsuitable. The PIN is tried only once.
+ * - ERR_NOT_FOUND if no token matches the URI, or the token has no user PIN yet.
+ * - ERR_CLOSED if the module has no token at all, or a token does not respond.
+ * - ERR_TOKEN if the token fails. */
 enum err token_open(const struct token_config *config, struct token **out,
                     struct complaint *complaint);
-/* The module alone; the token is shut, and token_reopen opens it. ERR_CONFIG, ERR_NO_MEMORY. If the
- * token has worked before, token_reopen loads the module, and ERR_TOKEN says that it can't be
- * loaded or started at the moment. */
+
+/* Creates a suspended token and only loads its module. token_reopen and token_admit then put the
+ * token into service. Returns ERR_CONFIG or ERR_NO_MEMORY on failure. If `config->has_worked` is
+ * set, loading is left to token_reopen, which returns ERR_TOKEN while the module cannot be loaded
+ * or initialised. */
 enum err token_load(const struct token_config *config, struct token **out,
                     struct complaint *complaint);
-/* The same judged by themselves, calling neither token nor module (but that a module may do as it
- * likes when it is loaded). ERR_CONFIG. */
+
+/* Checks that `text` is a valid PKCS#11 URI without a PIN in it. No module is loaded. Returns
+ * ERR_CONFIG if the URI is not acceptable. */
 enum err token_check_uri(const char *text, struct complaint *complaint);
+
+/* Checks that the PKCS#11 module at `path` can be loaded, and unloads it again. The module is not
+ * initialised, but loading runs its startup code. Returns ERR_CONFIG on failure. */
 enum err token_check_module(const char *path, struct complaint *complaint);
-/* The user PIN, where it was not known when the module was loaded, or has changed. The token is
- * shut. ERR_NO_MEMORY. */
+
+/* Stores a copy of `pin` as the user PIN for the next token_reopen, which tries it even if the
+ * previous PIN was refused. Use it if the PIN was unknown at token_load, or has changed. The token
+ * must be suspended. Returns ERR_NO_MEMORY on failure. */
 enum err token_set_pin(struct token *token, const struct secret *pin);
-/* Whether token_reopen has stopped trying the PIN. For the thread that reopens. */
+
+/* Returns true if the user PIN was refused, so that token_reopen does not try it again. Only the
+ * thread that reopens the token may call this. */
 bool token_has_refused_pin(const struct token *token);
-void token_close(struct token *token); /* accepts NULL; nobody is at work in it */
+
+/* Closes the sessions, unloads the module and frees `token`. No other thread may be using the
+ * token. Accepts NULL. */
+void token_close(struct token *token);
+
+/* Returns the PKCS#11 function list of the token's module. */
 CK_FUNCTION_LIST *token_functions(struct token *token);
-/* A copy of what it said of itself when it was last opened; all zeros before. */
+
+/* Returns a copy of the token's C_GetTokenInfo from when it was last opened. The result is all
+ * zeros before the first opening. */
 CK_TOKEN_INFO token_info(struct token *token);
-/* Whether its slot had CKF_HW_SLOT then. */
+
+/* Returns true if the token's slot had the flag CKF_HW_SLOT when the token was last opened. */
 bool token_is_hardware(struct token *token);
-/* The length of one of its texts, which are padded with blanks and have no end. */
+
+/* Returns the length, without trailing blanks, of a PKCS#11 text field of `size` bytes, such as a
+ * token's label. Such fields are padded with blanks and have no terminating zero. */
 size_t token_text_size(const CK_UTF8CHAR *text, size_t size);
+
+/* Returns the id of the module's slot that holds the token. */
 CK_SLOT_ID token_slot(const struct token *token);
 
-/* How long it may take, and is watched for. */
+/* The expected duration of some work in the token. It selects the time limit after which the token
+ * counts as hanging. */
 enum token_work {
-	TOKEN_WORK_SHORT, /* an operation with a key, or a few of them */
-	TOKEN_WORK_LONG,  /* making key pairs or parameters; starting the module */
+	/* Work that ends quickly: one operation with a key, or a few of them. */
+	TOKEN_WORK_SHORT,
+
+	/* Work that may take long, such as generating a key pair or domain parameters, or
+	 * initialising the module. */
+	TOKEN_WORK_LONG,
+
 	TOKEN_WORK_COUNT,
 };
-/* Why a client keeps a session for long. Such sessions have a share of the pool (share.h). */
+
+/* The reason why a client keeps a session for a long time. Only a part of the pool is available for
+ * such sessions (share.h). */
 enum token_hold {
+	/* The session is not kept for long. */
 	TOKEN_HOLD_NONE,
-	TOKEN_HOLD_PARTS,      /* a multi-part operation */
-	TOKEN_HOLD_GENERATION, /* of a key pair or parameters, at a cost that the client chooses */
-	TOKEN_HOLD_CURVE_PAIR, /* of a key pair on a curve */
+
+	/* The session is kept for a multi-part operation. */
+	TOKEN_HOLD_PARTS,
+
+	/* The session generates a key pair or domain parameters whose cost depends on the size that
+	 * the client chooses, as with RSA. */
+	TOKEN_HOLD_GENERATION,
+
+	/* The session generates a kind of key pair that takes little time: a pair on an elliptic
+	 * curve, or an ML-DSA or ML-KEM pair. */
+	TOKEN_HOLD_CURVE_PAIR,
+
 	TOKEN_HOLD_COUNT,
 };
+
+/* The requirements of a caller of token_borrow_for. All zeros asks for any session, for short
+ * work. */
 struct token_need {
+	/* The expected duration of the work on the session. */
 	enum token_work work;
-	/* CKR_SESSION_COUNT if the share is used up, unless a generation can wait for the end of
-	 * another */
+
+	/* The reason for keeping the session for long, if any. If the quota for such sessions
+	 * (share.h) is used up, borrowing fails with CKR_SESSION_COUNT. A key generation waits
+	 * instead, if another one is running. */
 	enum token_hold hold;
-	uint64_t generation; /* of a key's handle; 0: of none */
-	bool is_fresh;       /* a session opened for this */
-	/* only if another session is left for the next borrower and no long call is at work, else
-	 * CKR_SESSION_COUNT at once */
+
+	/* The value of token_generation when the caller's key handle was created, or 0 if the
+	 * caller uses no handle. Borrowing fails if the token has been restarted since. */
+	uint64_t generation;
+
+	/* True if the caller needs a newly opened session, not a reused one. */
+	bool is_fresh;
+
+	/* True for optional work that must not delay other calls. Borrowing then fails at once with
+	 * CKR_SESSION_COUNT, unless another session remains free and no long call is running. */
 	bool is_spare;
 };
 
-/* Waits while sessions_max (or as many as the token can give) are out. Borrow one at a time: who
- * holds one and waits for another may wait for ever. CKR_TOKEN_NOT_PRESENT, at once and also for
- * those who wait, while the token is shut; CKR_SESSION_CLOSED if it has been started afresh since
- * `generation`. */
+/* Borrows a session that meets `need`. The caller gives it back with token_return. The call waits
+ * while all sessions of the pool are in use. Borrow one session at a time: a thread that holds one
+ * and waits for a second can deadlock.
+ *
+ * Returns CKR_TOKEN_NOT_PRESENT as soon as the token is suspended, even to a waiting caller.
+ * Returns CKR_SESSION_CLOSED if the token has been restarted since `need->generation`. */
 CK_RV token_borrow_for(struct token *token, const struct token_need *need,
                        CK_SESSION_HANDLE *session);
-/* for short work, with no key's handle */
+
+/* Borrows a session as token_borrow_for does, for short work that uses no loaded key's handle. */
 CK_RV token_borrow(struct token *token, CK_SESSION_HANDLE *session);
-/* While set, each session that the calling thread borrows is opened for it. */
+
+/* Sets whether the calling thread gets a newly opened session, instead of a reused one, each time
+ * it borrows. */
 void token_want_fresh_sessions(bool is_wanted);
-/* How many sessions of the pool are open. Opens more until there are `wanted`, if the token gives
- * so many. */
+
+/* Opens sessions until the pool has `wanted` open ones, the pool is full, or the token refuses.
+ * Returns the number of open sessions in the pool. */
 size_t token_sessions(struct token *token, size_t wanted);
-/* Shrinks a pool that has grown, unless its further sessions were needed since the last call.
- * Closes those, for other users of the token. */
+
+/* Shrinks a pool that has grown back to its configured size, unless the extra sessions were used
+ * since the previous call. The extra sessions are closed, so that other users of the token can have
+ * them. */
 void token_trim_pool(struct token *token);
-/* `rv` is how the last call on it ended: a session that may have an operation left over or is
- * broken is closed instead of reused. Session 0 is ignored. */
+
+/* Gives a borrowed session back to the pool. `rv` is the result of the last call on the session. If
+ * `rv` suggests that the session is broken or still has an active operation, the session is closed
+ * instead of reused. A `session` of 0 is ignored. */
 void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv);
-/* A borrowed session with an operation on it that goes on later, maybe in another thread. Whoever
- * has the ticket takes it up again: CKR_SESSION_CLOSED if the token was started afresh meanwhile,
- * CKR_TOKEN_NOT_PRESENT while it is shut; there is nothing left to return then. */
+
+/* Sets a borrowed session aside while its operation is unfinished, and returns a ticket: a nonzero
+ * number that identifies the session. The session stays reserved. Any thread can continue the
+ * operation by passing the ticket to token_take_up. */
 uint64_t token_lay_aside(struct token *token, CK_SESSION_HANDLE session);
-/* The same for an operation that has only been initialised: the pool may end it, as a restart of
- * the token would, when a borrower finds no other session. */
+
+/* Sets a borrowed session aside whose operation has only been initialised, and returns a ticket for
+ * token_take_up. Unlike with token_lay_aside, the pool may close the session when a borrower finds
+ * no other. */
 uint64_t token_lay_ready(struct token *token, CK_SESSION_HANDLE session);
+
+/* Borrows the session again that token_lay_aside or token_lay_ready has set aside under `ticket`.
+ * Returns CKR_SESSION_CLOSED if a restart or the pool has closed the session, and
+ * CKR_TOKEN_NOT_PRESENT while the token is suspended. After a failure the ticket is invalid, and
+ * there is no session to return. */
 CK_RV token_take_up(struct token *token, uint64_t ticket, CK_SESSION_HANDLE *session);
-/* ends the operation and returns the session */
+
+/* Abandons the operation of the session that was set aside under `ticket`, and gives the session
+ * back to the pool. */
 void token_give_up(struct token *token, uint64_t ticket);
-/* A session kept open for as long as the token, owner of loaded keys; one thread at a time.
- * CKR_TOKEN_NOT_PRESENT as above. A token that has only one session, or shows a session object only
- * to the session that made it, lends this one to all borrowers, one after the other: a borrower may
- * enter the keeper, but a thread in the keeper may not borrow. */
+
+/* Takes the first keeper session for the calling thread alone, and waits if another thread has it.
+ * A keeper session stays open until the token is restarted, and owns the loaded keys. The caller
+ * releases it with token_keeper_leave. Returns CKR_TOKEN_NOT_PRESENT while the token is suspended.
+ *
+ * If the token has only one session, or does not share session objects between sessions, all
+ * borrowers use the keeper session in turn. So a thread that has borrowed a session may take the
+ * keeper session, but a thread that has the keeper session must not borrow. */
 CK_RV token_keeper_enter(struct token *token, CK_SESSION_HANDLE *keeper);
-/* For a call that makes or destroys a loaded key. A pool that may grow opens further keepers while
- * all are busy, unless the token has few sessions. */
+
+/* Takes any free keeper session (a permanent session that owns loaded keys), for a call that
+ * creates or destroys a loaded key. If all are busy and the pool may grow, it opens another one,
+ * unless the token has few sessions. Otherwise it behaves like token_keeper_enter. */
 CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper);
-/* One of them, for the health check. CKR_SESSION_COUNT if there are fewer. */
+
+/* Takes the keeper session (a permanent session that owns loaded keys) with this `index`, so that
+ * the health check can test each one. Returns CKR_SESSION_COUNT if there is no such session.
+ * Otherwise it behaves like token_keeper_enter. */
 CK_RV token_keeper_enter_at(struct token *token, size_t index, CK_SESSION_HANDLE *keeper);
+
+/* Releases the keeper session (a permanent session that owns loaded keys) that the calling thread
+ * has taken with a token_keeper_enter function. */
 void token_keeper_leave(struct token *token);
 
-/* A call that is in the token. */
+/* A call that is running in the token. */
 struct token_call {
+	/* The call's expected duration, which selects its time limit. */
 	enum token_work work;
+
+	/* The time for which the call has been running. */
 	int64_t age_ms;
 };
-/* Of those that are there longer than limits_ms[work], the one that is furthest beyond; false if
- * none is. Others may have to wait for a long one's end: the time in which that was last seen
- * within its own limit is not counted, up to two limits of theirs. For one watch, to be asked again
- * and again. A client's generation does not count while the token is open and has a session for
- * other calls: these show whether it hangs. */
+
+/* Finds the running call that has exceeded its time limit `limits_ms[work]` by the most, and
+ * describes it in `*out`. Returns false if no call is overdue. One watching thread calls this
+ * periodically to detect a hanging token.
+ *
+ * A short call may have to wait inside the token for a long one. So the time until a long call was
+ * last seen within its own limit is not counted, up to twice the short call's limit. A client's key
+ * generation is never overdue while the token is in service and has a session for other calls,
+ * because those calls show whether it hangs. */
 bool token_overdue(struct token *token, const int64_t limits_ms[TOKEN_WORK_COUNT],
                    struct token_call *out);
-/* This thread's; false if it is not in the token. */
+
+/* Describes in `*out` the token call that `thread` is making. Returns false if `thread` is not
+ * using the token. */
 bool token_call_of(struct token *token, pthread_t thread, struct token_call *out);
 
+/* Figures that show how busy the token is. */
 struct token_usage {
-	/* time for which sessions were borrowed, added over all of them and including calls in
-	 * progress; never falls */
+	/* The total time for which sessions have been in use, summed over all sessions and
+	 * including calls in progress. It never decreases. */
 	uint64_t busy_us;
+
+	/* The number of sessions that threads are using at this moment. */
 	size_t sessions_busy;
-	size_t sessions_max; /* of the pool, without those that the token refused; at least 1 */
+
+	/* The current size of the pool, without the sessions that the token has refused to open. It
+	 * is at least 1. */
+	size_t sessions_max;
 };
+
+/* Returns the current figures on the use of the token's sessions. */
 struct token_usage token_get_usage(struct token *token);
 
-/* A healthy token is paused to reinitialise its module. A pause begins only between uses, and new
- * uses wait for its end, so none fails. A use spans the calls of one piece of work, such as a
- * request; a long one may last for seconds. Work that can be left out needs none: it finds the
- * token shut. */
+/* ---- Pausing
+ *
+ * A healthy token is sometimes paused to reinitialise its module. Each piece of work, such as a
+ * request, is enclosed in token_begin_use and token_end_use, and is called a use. A pause begins
+ * only when no use is running, and new uses wait for its end, so a pause makes no request fail.
+ * Optional work needs no use: it finds the token suspended, and is skipped. */
+
+/* The expected duration of a piece of work that a pause of the token must not interrupt. A long use
+ * may last for seconds. */
 enum token_use { TOKEN_USE_SHORT, TOKEN_USE_LONG };
+
+/* The state of a pause, in which a healthy token's module is reinitialised. TOKEN_PAUSE_ANNOUNCED
+ * delays new long work in token_begin_use, and TOKEN_PAUSE_BEGUN blocks all new work there. */
 enum token_pause { TOKEN_PAUSE_NONE, TOKEN_PAUSE_ANNOUNCED, TOKEN_PAUSE_BEGUN };
-/* A long use also waits while a pause is announced, but at most `patience_ms`. Uses may nest, and
- * may end in another thread. */
+
+/* Begins a piece of work that a pause of the token must not interrupt. The call waits for the end
+ * of a pause that has begun. For a long use it also waits while a pause is announced, but for at
+ * most `patience_ms`. Uses may nest. */
 void token_begin_use(struct token *token, enum token_use use, int64_t patience_ms);
+
+/* Ends a piece of work that token_begin_use has begun with the same `use`. Another thread may have
+ * begun it. */
 void token_end_use(struct token *token, enum token_use use);
-/* False at once during a long use, and if a short one is left at the deadline. Set TOKEN_PAUSE_NONE
- * after either result. */
+
+/* Pauses the token so that its module can be reinitialised. It blocks new work in token_begin_use,
+ * and waits until the running work has ended. Returns false at once if long work (TOKEN_USE_LONG)
+ * is running, or at `deadline` if short work is still running. After either result, the caller ends
+ * the pause with token_set_pause and TOKEN_PAUSE_NONE. */
 bool token_pause(struct token *token, deadline_ms deadline);
+
+/* Announces or ends a pause of the token, and wakes the threads that wait in token_begin_use. */
 void token_set_pause(struct token *token, enum token_pause state);
 
-/* Nobody gets in from here on; those who are in it are not disturbed. Never waits for the token. */
+/* ---- Suspending and restarting */
+
+/* Suspends the token: attempts to borrow a session fail until token_admit. Calls that are already
+ * running continue. This function never waits for the token. */
 void token_shut(struct token *token);
+
+/* Resumes a suspended token, so that sessions can be borrowed. token_reopen must have opened the
+ * token before. */
 void token_admit(struct token *token);
+
+/* Returns true while the token is suspended and lends no sessions. */
 bool token_is_shut(const struct token *token);
-/* Waits until nobody is at work in it; false if somebody still was at the deadline. */
+
+/* Waits until no thread is using the token. Returns false if a thread is still using it at
+ * `deadline`. */
 bool token_is_left(struct token *token, deadline_ms deadline);
-/* CKR_TOKEN_NOT_RECOGNIZED if another token is in the slot. Does not ask the token during an
- * outside login. */
+
+/* Checks by the serial number that the slot still holds the same token. Returns
+ * CKR_TOKEN_NOT_RECOGNIZED if it holds another token. While another process logs in
+ * (token_begin_outside_login), it returns CKR_OK without calling the token. */
 CK_RV token_recognize(struct token *token);
-/* Announces that another process logs in to the token. SoftHSM rewrites the token's file at each
- * login, and a C_GetTokenInfo at that moment leaves the caller's process with a blank serial
- * number. Waits up to a second for a token_recognize that has begun. Logins may overlap. */
+
+/* Announces that another process is about to log in to the token, so that token_recognize does not
+ * call C_GetTokenInfo. SoftHSM rewrites the token's file at each login, and a C_GetTokenInfo at
+ * that moment leaves the calling process with a blank serial number. The call waits up to a second
+ * for a running token_recognize. Several logins may overlap. */
 void token_begin_outside_login(struct token *token);
+
+/* Announces the end of the other process's login that token_begin_outside_login has announced. */
 void token_end_outside_login(struct token *token);
-/* Starts afresh a token that is shut: every session and every loaded key of before is gone. The PIN
- * is tried once, and never again once it was refused. `anew`: the module, too, is initialised anew,
- * and finds the token again wherever it is by now; without it, ERR_TOKEN where another token is in
- * its slot. Stays shut. ERR_BUSY while somebody is at work in it; else as token_open. */
+
+/* Restarts a suspended token and logs in again. All earlier sessions and loaded keys are lost. The
+ * token stays suspended until token_admit. The PIN is tried once, and a refused PIN is not tried
+ * again until token_set_pin is called.
+ *
+ * If `anew` is true, the module is reinitialised too, and the token is found again in whichever
+ * slot it is. Otherwise the result is ERR_TOKEN if its slot holds another token. Returns ERR_BUSY
+ * while a thread is using the token. The other errors are those of token_open. */
 enum err token_reopen(struct token *token, bool anew, struct complaint *complaint);
-/* Ends the module of a token that is shut, so that another process may use it; token_reopen starts
- * it again. ERR_BUSY while a thread is at work in it. */
+
+/* Finalises the module of a suspended token, so that another process may use the token.
+ * token_reopen initialises the module again. Returns ERR_BUSY while a thread is using the token. */
 enum err token_stop(struct token *token);
-/* Each start is a generation; what is remembered of a token (handles) holds for one. */
+
+/* Returns a number that increases each time the token is restarted or stopped. Session and object
+ * handles are valid only while this number stays the same. */
 uint64_t token_generation(const struct token *token);

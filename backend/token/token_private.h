@@ -1,4 +1,9 @@
-/* What token.c (opening) and token_pool.c (sessions) share. Inside backend/ only. */
+/* The internal state of a token, shared by the files that open it (token.c), lend its sessions
+ * (token_pool.c), queue its borrowers (share.c) and time its calls (token_watch.c). Only backend/
+ * uses this header. token.h explains the terms.
+ *
+ * In these files a lease is one entry of the session pool. It has nothing to do with a node's Raft
+ * lease. The caller of a function whose name ends in _locked holds the token's lock. */
 #pragma once
 #include "backend/token/module.h"
 #include "backend/token/pool_size.h"
@@ -6,115 +11,270 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+/* The state of an entry in the session pool. */
 enum lease_state {
-	LEASE_CLOSED, /* no session behind it */
+	/* The entry has no open session. */
+	LEASE_CLOSED,
+
+	/* The entry's session is open and free to be borrowed. */
 	LEASE_IDLE,
-	LEASE_OUT,   /* a thread is at work with it */
-	LEASE_ASIDE, /* its owner has an operation left on it, and will be back with the ticket */
-	/* laid aside with an operation that has only been initialised: closed if a borrower finds
-	 * no other session */
+
+	/* A thread is using the entry's session. */
+	LEASE_OUT,
+
+	/* The session is reserved for an unfinished operation, which its owner will continue with
+	 * token_take_up. */
+	LEASE_ASIDE,
+
+	/* The session was set aside with an operation that has only been initialised. The pool
+	 * closes it if a borrower finds no other session. */
 	LEASE_READY,
-	LEASE_ABSENT, /* the token has no such session to give: it said CKR_SESSION_COUNT */
+
+	/* The token has refused to open a session for this entry, usually with
+	 * CKR_SESSION_COUNT. */
+	LEASE_ABSENT,
 };
 
-/* Who is in the token, and since when. */
+/* One period in which a thread uses a session of the token. */
 struct stay {
+	/* The value of clock_us when the thread took the session. */
 	int64_t since_us;
+
+	/* The expected duration of the thread's work, which selects its time limit. */
 	enum token_work work;
+
 	pthread_t thread;
-	struct token_borrower *borrower; /* the thread's; NULL: it works for the node */
-	uint64_t client; /* the borrower's, or 0; stays valid while the session is laid aside */
+
+	/* The borrower that the thread has set with token_set_borrower, or NULL if the thread works
+	 * for the node itself. */
+	struct token_borrower *borrower;
+
+	/* The number of the client that the session is charged to, or 0 for the node. Unlike
+	 * `borrower`, it stays valid while the session is set aside. */
+	uint64_t client;
 };
 
-/* A place in the pool. */
+/* An entry of the session pool, with at most one session. The permanent sessions that own loaded
+ * keys (token.keepers) use the same structure. */
 struct lease {
 	enum lease_state state;
 	CK_SESSION_HANDLE session;
-	uint64_t ticket;      /* of LEASE_ASIDE and LEASE_READY; never another's */
-	struct stay stay;     /* of LEASE_OUT */
-	enum token_hold hold; /* of LEASE_OUT and LEASE_ASIDE */
-	unsigned nested; /* single token: how often its thread has entered the keeper besides */
+
+	/* The number by which token_take_up finds the session in the states LEASE_ASIDE and
+	 * LEASE_READY. No number is given out twice. */
+	uint64_t ticket;
+
+	/* The thread that uses the session, and since when. It is valid in the state LEASE_OUT. */
+	struct stay stay;
+
+	/* The reason why the session is kept for long. It is valid in the states LEASE_OUT and
+	 * LEASE_ASIDE. */
+	enum token_hold hold;
+
+	/* The number of times that the borrowing thread has taken this same session again with
+	 * token_keeper_enter. It is used only if all calls share one session (token.is_single). */
+	unsigned nested;
 };
 
 /* A thread that wants a session of the pool. */
 struct waiter {
+	/* The number of the client that the thread works for, or 0 for the node itself. */
 	uint64_t client;
+
+	/* The reason why the thread will keep the session for long, if any. */
 	enum token_hold hold;
+
+	/* The condition variable on which the thread waits, with the token's lock. */
 	pthread_cond_t woken;
+
+	/* True once the waiter has been added to the token's queue of waiters. */
 	bool is_listed;
+
 	struct waiter *next, *previous;
 };
 
 struct token {
 	struct module module;
+
+	/* The token's own copies of the configured strings, to which `module` points. */
 	char *path, *entry_point, *uri, *init_arguments;
+
+	/* The token's own copy of the user PIN, or NULL. */
 	struct secret *pin;
-	bool is_pin_refused; /* never tried again */
+
+	/* True if the login has failed because of the PIN. The same PIN is not tried again. */
+	bool is_pin_refused;
+
+	/* The number of times that the token has been restarted or stopped. */
 	_Atomic uint64_t generation;
+
+	/* True while the token is suspended and lends no sessions. */
 	_Atomic bool is_shut;
-	pthread_mutex_t lock;    /* guards all below, module.info and module.traits */
-	pthread_cond_t returned; /* a single token's session, for the keeper */
+
+	/* The lock that guards all following fields, and also module.info and module.traits. */
+	pthread_mutex_t lock;
+
+	/* Signalled when the session becomes free on a token with a single session. Threads in
+	 * token_keeper_enter wait here. */
+	pthread_cond_t returned;
+
+	/* Signalled when a thread releases one of the sessions in `keepers`. */
 	pthread_cond_t keeper_left;
-	pthread_cond_t left; /* by one of those who were at work in it when it was shut */
-	/* own the loaded keys; the first holds the login (a token forgets it with its last
-	 * session) */
+
+	/* Signalled when a thread stops using a suspended token, and when the last thread returns
+	 * from token_recognize. */
+	pthread_cond_t left;
+
+	/* The keeper sessions, which own the loaded keys. The first one also preserves the login,
+	 * because a token logs out when its last session is closed. */
 	struct lease keepers[TOKEN_KEEPERS_MAX];
-	unsigned keeper_waiters[TOKEN_KEEPERS_MAX]; /* threads that wait for just that one */
-	/* whoever opens the token, or looks whether it is well; has no session of its own */
+
+	/* The number of threads that wait for each particular session in `keepers`. */
+	unsigned keeper_waiters[TOKEN_KEEPERS_MAX];
+
+	/* A pseudo entry that has no session. It lets the hang detection time the calls of the
+	 * thread that opens or checks the token (token_service_begin). */
 	struct lease service;
+
+	/* The entries of the session pool. */
 	struct lease *leases;
-	size_t lease_count, lease_max; /* in use, and allocated */
-	size_t sessions_max;           /* as configured */
-	struct pool_size size;         /* its limit is at most lease_count */
-	bool has_used_growth;          /* since token_trim_pool */
-	/* The token has one session, or shows session objects only to the session that made them.
-	 * So there is one lease, and its session is the keeper's: it is never closed, and keeps the
-	 * state LEASE_READY if the token does not end an operation on it, until the token is
-	 * restarted. */
+
+	/* `lease_count` is the number of entries of `leases` that belong to the pool at present,
+	 * and `lease_max` is the number allocated. */
+	size_t lease_count, lease_max;
+
+	/* The configured size of the pool, before any growth. */
+	size_t sessions_max;
+
+	/* The state that decides how many sessions may be lent at once. Its limit is at most
+	 * `lease_count`. */
+	struct pool_size size;
+
+	/* True if a session beyond the configured size was borrowed since the last
+	 * token_trim_pool. */
+	bool has_used_growth;
+
+	/* True if the token has only one session, or shows a session object only to the session
+	 * that created it. The pool then has one entry, whose session is also the keeper session
+	 * and is never closed. If the token fails to end an operation on it, the entry stays in the
+	 * state LEASE_READY until the token is restarted. */
 	bool is_single;
-	struct waiter *waiters; /* the oldest first */
+
+	/* The queue of threads that wait for a session, with the oldest first. */
+	struct waiter *waiters;
+
+	/* The newest thread in the queue of waiters. */
 	struct waiter *last_waiter;
-	size_t short_waiters; /* with TOKEN_HOLD_NONE */
-	/* waiters have differed in client or hold since the queue was last empty */
+
+	/* The number of waiting threads that will not keep their session for long
+	 * (TOKEN_HOLD_NONE). */
+	size_t short_waiters;
+
+	/* True if the waiting threads have differed in `client` or `hold` since the queue was last
+	 * empty. While it is false, the first waiter can stand for all. */
 	bool has_unlike_waiters;
-	/* threads in token_recognize; `left` is signalled when the last has returned */
+
+	/* The number of threads that are calling C_GetTokenInfo in token_recognize. */
 	unsigned info_readers;
-	unsigned outside_logins; /* between token_begin_outside_login and token_end_outside_login */
+
+	/* The number of logins by other processes that are in progress
+	 * (token_begin_outside_login). */
+	unsigned outside_logins;
+
+	/* The state of a pause, in which a healthy token's module is reinitialised between
+	 * requests. */
 	enum token_pause pause;
+
+	/* The numbers of short and long pieces of work that are between token_begin_use and
+	 * token_end_use, indexed by enum token_use. */
 	unsigned uses[TOKEN_USE_LONG + 1];
-	pthread_cond_t pause_changed; /* or the last use has ended in it */
-	uint64_t last_client;         /* that got a session */
+
+	/* Signalled when token_set_pause changes `pause`, and when token_end_use ends the last
+	 * piece of work that a pause waits for. */
+	pthread_cond_t pause_changed;
+
+	/* The client that most recently got a session. Clients with equally many sessions take
+	 * turns by this field. */
+	uint64_t last_client;
+
+	/* The number that was most recently given to a session that was set aside. */
 	uint64_t last_ticket;
-	uint64_t busy_us;     /* of all stays that have ended */
-	int64_t long_work_ms; /* when a long call was last seen at work (token_overdue) */
+
+	/* The total time for which sessions have been in use, without the calls in progress. */
+	uint64_t busy_us;
+
+	/* The value of clock_ms when token_overdue last saw a long call running within its
+	 * limit. */
+	int64_t long_work_ms;
 };
 
-/* The pool has its least size, and no lease beyond that is in use. */
+/* Resets the pool to its configured size, or to one entry for a token with a single session. No
+ * entry beyond that size may be in use. The caller holds the token's lock. */
 void pool_reset_locked(struct token *token);
 
-/* share.c. A borrower makes a waiter, judges and waits in turns, and leaves the queue in any
- * case. */
+/* ---- The queue for sessions (share.c)
+ *
+ * A borrowing thread calls share_make_waiter, and then share_judge_locked and share_wait_locked in
+ * turn until it gets a session or fails. It always ends with share_leave_locked. */
+
+/* The decision on what a thread that wants a session does next. */
 enum share_turn {
-	SHARE_TAKE,  /* a session, if one is free */
-	SHARE_YIELD, /* to a client that has fewer */
-	SHARE_WAIT,  /* for a generation to end */
+	/* The thread may take a session, if one is free. */
+	SHARE_TAKE,
+
+	/* The thread waits, because another waiting client has fewer sessions or is next in
+	 * turn. */
+	SHARE_YIELD,
+
+	/* The thread waits until a running key generation has ended. */
+	SHARE_WAIT,
+
+	/* The thread fails, because the quota of sessions that may be kept for long is used up. */
 	SHARE_FULL,
+
+	/* The thread fails, because the client that wanted the key generation has disconnected. */
 	SHARE_CANCELLED,
 };
-struct token_borrower *share_get_borrower(void); /* of the calling thread, or NULL */
+
+/* Returns the borrower that the calling thread has set with token_set_borrower, or NULL. */
+struct token_borrower *share_get_borrower(void);
+
+/* Returns a waiter for the calling thread and its client. The waiter is not in the queue yet. */
 struct waiter share_make_waiter(enum token_hold hold);
+
+/* Decides whether `waiter` may take a session, has to wait, or fails. */
 enum share_turn share_judge_locked(struct token *token, const struct waiter *waiter);
+
+/* Adds `waiter` to the queue if necessary, and sleeps until it is woken. The token's lock is
+ * released during the wait. `turn` is the last result of share_judge_locked. */
 void share_wait_locked(struct token *token, struct waiter *waiter, enum share_turn turn);
+
+/* Removes `waiter` from the queue if it is there, and wakes the next waiter. */
 void share_leave_locked(struct token *token, struct waiter *waiter);
-/* how many more sessions may be lent now */
+
+/* Returns how many more sessions the pool may lend at this moment. */
 size_t share_count_free_locked(const struct token *token);
-void share_wake_next_locked(struct token *token); /* after a session has become free */
+
+/* Wakes the waiting thread that is next in turn. Call it after a session has become free. */
+void share_wake_next_locked(struct token *token);
+
+/* Wakes all threads that wait for a session, so that each checks its situation again. */
 void share_wake_all_locked(struct token *token);
-/* Whether this call may exceed its limit without the token counting as hanging. */
+
+/* Returns true if the call on `lease` may exceed its time limit without the token counting as
+ * hanging. That holds for a client's key generation, while the token is in service and has a
+ * session left for other calls. */
 bool share_may_overrun_locked(const struct token *token, const struct lease *lease);
 
-/* The thread that sees to the token, and calls it without a borrowed session; there is one. */
+/* Marks the start of token calls that are made without a borrowed session, so that the hang
+ * detection times them as `work`. Only the one thread that opens and checks the token may call
+ * this. */
 void token_service_begin(struct token *token, enum token_work work);
+
+/* Marks the end of the token calls that token_service_begin has announced. */
 void token_service_end(struct token *token);
-/* For whoever is at that. */
+
+/* Returns the first keeper session, the permanent session that holds the login, without reserving
+ * it. Only the thread that opens the token may use it, between token_service_begin and
+ * token_service_end. */
 CK_SESSION_HANDLE token_keeper(struct token *token);

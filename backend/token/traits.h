@@ -1,5 +1,6 @@
-/* What a token does where tokens differ: found out by trying, each time it is opened. All decisions
- * about a token are made from this: no code asks who made it. */
+/* The traits of a token describe its behaviour in the points where PKCS#11 tokens differ. The node
+ * finds them by experiment each time it opens the token. All code that adapts to a token decides by
+ * these traits, and never by the vendor's name. */
 #pragma once
 #include "common/base/err.h"
 #include "common/cryptoki/cryptoki.h"
@@ -7,49 +8,81 @@
 
 struct module;
 
-/* NSS's CKA_NSS_DB, by which an EC private key names its public value: the point, without an OCTET
- * STRING around it. */
+/* NSS's attribute CKA_NSS_DB, which holds the public value of an EC private key. The value is the
+ * bare point, without an OCTET STRING around it. */
 #define CKA_PUBLIC_VALUE_VENDOR 0xD5A0DB00UL
 
-/* The values of CKA_PRIVATE that a public key may have. */
+/* The values of CKA_PRIVATE that a token accepts for a public key: either value, only true, or only
+ * false. */
 enum public_keys { PUBLIC_KEYS_EITHER, PUBLIC_KEYS_PRIVATE, PUBLIC_KEYS_PUBLIC };
 
-/* A new trait also needs its line in tools/commands/domain/domain_report.c, and a habit in
+/* The behaviour of one token. A new field also needs a line in
+ * tools/commands/domain/domain_report.c, and a simulated behaviour (a "habit") in
  * tests/standin/replay_report.c. */
 struct traits {
-	/* its number for AES key wrap with padding (RFC 5649), by which all members seal keys */
+	/* The token's mechanism number for AES key wrap with padding (RFC 5649). All members wrap
+	 * stored keys with this algorithm. */
 	CK_MECHANISM_TYPE key_wrap;
-	/* a secret comes back from its wrapping as long as it was; otherwise with zeros up to a
-	 * multiple of eight bytes */
+
+	/* True if a secret key keeps its length when it is wrapped and unwrapped. Otherwise the
+	 * token pads it with zeros to a multiple of eight bytes. */
 	bool keeps_length;
-	bool takes_clear_keys; /* C_CreateObject makes secret keys of values; not so in FIPS mode */
-	/* a template for unwrapping may say CKA_EXTRACTABLE true and CKA_SENSITIVE false; otherwise
-	 * a key comes back so by itself */
+
+	/* True if C_CreateObject creates a secret key from a plaintext value. A token in FIPS mode
+	 * refuses that. */
+	bool takes_clear_keys;
+
+	/* True if a template for C_UnwrapKey may contain CKA_EXTRACTABLE true and CKA_SENSITIVE
+	 * false. Otherwise these attributes must be left out, and the key gets those values by
+	 * default. */
 	bool unwraps_named_open;
-	bool copies; /* C_CopyObject makes session objects of session objects */
-	/* what is unwrapped as sensitive can't be read; otherwise only after
-	 * C_SetAttributeValue(CKA_SENSITIVE) */
+
+	/* True if C_CopyObject can copy a session object to a new session object. */
+	bool copies;
+
+	/* True if a key that is unwrapped with CKA_SENSITIVE true is unreadable at once. Otherwise
+	 * it stays readable until C_SetAttributeValue sets CKA_SENSITIVE again. */
 	bool unwraps_sensitive;
-	bool shares_objects; /* a session object is seen by the other sessions of the process */
-	bool wraps_by_ec;    /* EC keys wrap and unwrap (CKM_ECDH_AES_KEY_WRAP) */
-	/* the attribute that must name the public value where an EC private key is unwrapped; 0:
-	 * none */
+
+	/* True if the other sessions of the process can see a session object. It is false for a
+	 * token that allows only one session. */
+	bool shares_objects;
+
+	/* True if the token has CKM_ECDH_AES_KEY_WRAP, so that its EC keys can wrap and unwrap. */
+	bool wraps_by_ec;
+
+	/* The attribute in which the template must give the public point when an EC private key is
+	 * unwrapped, or 0 if the token needs none. */
 	CK_ATTRIBUTE_TYPE ec_public_value;
-	/* The rules of strict tokens, to which adapt.h and unwrap.h fit the templates. */
-	/* no secret key can be read: the token refuses CKA_SENSITIVE false, or takes it for true */
+
+	/* True if no secret key's value can be read. The token refuses CKA_SENSITIVE false, or
+	 * treats it as true. */
 	bool hides_secrets;
-	bool hides_private_keys;  /* the same for private keys */
-	bool unwrap_needs_length; /* a secret is unwrapped only with CKA_VALUE_LEN */
-	/* such a token accepts a length that is too great and makes a longer key of it, so lengths
-	 * can't be tried out */
+
+	/* True if no private key's value can be read. The token refuses CKA_SENSITIVE false, or
+	 * treats it as true. */
+	bool hides_private_keys;
+
+	/* True if the token unwraps a secret key only with CKA_VALUE_LEN in the template. */
+	bool unwrap_needs_length;
+
+	/* True if the token needs CKA_VALUE_LEN to unwrap, and makes a longer key when that length
+	 * is too great. The right length then cannot be found by trying. */
 	bool extends_secrets;
-	bool refuses_recovery; /* no template may name CKA_SIGN_RECOVER or CKA_VERIFY_RECOVER */
+
+	/* True if the token refuses templates that contain CKA_SIGN_RECOVER or
+	 * CKA_VERIFY_RECOVER. */
+	bool refuses_recovery;
+
+	/* The values of CKA_PRIVATE that the token accepts for a public key. */
 	enum public_keys public_keys;
 };
 
-/* `session` is a read/write session in which the user is logged in; nothing is left in it. `named`:
- * the operator's number for RFC 5649; 0: found by trying the standard's. ERR_CONFIG: the token
- * can't be a member, with what it can't do; ERR_TOKEN: it fails, or is a member's that could do it
- * before. */
+/* Finds the token's traits by experiment. `session` is a read/write session in which the user is
+ * logged in, and no object is left in it. `named` is the mechanism number that the operator has
+ * configured for RFC 5649, or 0 to try the standard's numbers.
+ *
+ * Returns ERR_CONFIG if the token lacks something that a member needs, and names it in `complaint`.
+ * Returns ERR_TOKEN instead if the token fails, or if it has worked before (module.has_worked). */
 enum err traits_find(const struct module *module, CK_SESSION_HANDLE session,
                      CK_MECHANISM_TYPE named, struct traits *out, struct complaint *complaint);

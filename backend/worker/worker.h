@@ -1,71 +1,121 @@
-/* A worker: a child process that runs a vendor's module, so that a crash or a call that hangs ends
- * only that process. The worker announces each step with a message. Its supervisor gives each step
- * a deadline, and may start another worker that continues after the step that failed.
+/* A worker is a child process that runs a vendor's PKCS#11 module, so that a crash or a hanging
+ * call ends only that process. Its parent is called the supervisor. The worker announces each step
+ * of its work with a message. The supervisor gives each step a deadline, and may start another
+ * worker that continues after a step that failed.
  *
- * A process without threads forks its worker. A node has threads, so its worker is a new instance
- * of the same program. */
+ * A process without threads simply forks its worker. A node has threads, so its worker executes a
+ * new instance of the same program. */
 #pragma once
 #include "backend/token/token.h"
 #include "common/base/buf.h"
 
-/* one packet on a Unix socket with the default buffer */
+/* The maximum size in bytes of a message between a worker and its supervisor. It fits into one
+ * packet on a Unix socket with the default buffer. */
 #define WORKER_MESSAGE_SIZE_MAX (192u << 10)
 
+/* The way in which a worker process has ended. */
 enum worker_outcome {
-	WORKER_DONE,      /* exit status 0, which a module can also cause in the middle of a step */
-	WORKER_FAILED,    /* another exit status, or a signal that a process brings on itself */
-	WORKER_KILLED,    /* from outside, which says nothing about the module */
-	WORKER_HUNG,      /* killed at the deadline of a step */
-	WORKER_CANCELLED, /* by is_wanted */
+	/* The worker exited with status 0. Its work may still be unfinished, because a module can
+	 * call exit in the middle of a step. */
+	WORKER_DONE,
+
+	/* The worker exited with a nonzero status, or crashed with a signal such as SIGSEGV or
+	 * SIGABRT. */
+	WORKER_FAILED,
+
+	/* The worker was killed from outside, which says nothing about the module. */
+	WORKER_KILLED,
+
+	/* The supervisor killed the worker because a step had missed its deadline. */
+	WORKER_HUNG,
+
+	/* The supervisor stopped the worker because the job's `is_wanted` returned false. */
+	WORKER_CANCELLED,
 };
 
+/* The description of how a worker process has ended. */
 struct worker_end {
 	enum worker_outcome outcome;
-	int signal, status; /* signal 0: it exited with this status */
-	char text[24];      /* "signal 11", "status 3" */
+
+	/* `signal` is the signal that ended the worker. If it is 0, the worker exited, and `status`
+	 * is its exit status. */
+	int signal, status;
+
+	/* The signal or exit status for messages, such as "signal 11" or "status 3". */
+	char text[24];
 };
 
-/* Either `run` or `arguments` is set. The other functions may be NULL, and run in the supervisor's
- * thread. */
+/* The description of a worker for worker_run. Exactly one of `run` and `arguments` is set. The
+ * other callbacks may be NULL, and run in the supervisor's thread. */
 struct worker_job {
-	/* Runs in a fork, whose stdout goes to stderr. If the supervisor is interrupted, it has 10
-	 * s to finish its step. */
+	/* The function that a forked worker runs, with its stdout redirected to stderr. If the
+	 * supervisor ends first, the worker has 10 s to finish its step. */
 	void (*run)(void *context);
-	/* Of this program, which is killed when the supervisor's thread ends. Its stdout goes to
-	 * stderr, too. */
-	char *const *arguments;
-	void (*write_request)(void *context, struct buf *out); /* for worker_attach */
 
-	/* of one step; the start counts as long work; 0: no limit */
+	/* The argv with which the worker executes this same program, with its stdout redirected to
+	 * stderr. Such a worker is killed when the supervisor's thread ends, unless it calls
+	 * worker_outlive_supervisor. */
+	char *const *arguments;
+
+	/* The callback that writes the request which the worker receives from worker_attach. */
+	void (*write_request)(void *context, struct buf *out);
+
+	/* The time limit of one step, for each kind of work. The worker's startup counts as
+	 * TOKEN_WORK_LONG. A value of 0 means no limit. */
 	int64_t limits_ms[TOKEN_WORK_COUNT];
+
+	/* The callback that gets each message from the worker. `message` is valid only during the
+	 * call. */
 	void (*receive)(void *context, struct cursor message);
-	bool (*is_wanted)(void *context); /* called several times a second */
-	/* after each worker; true starts another */
+
+	/* The callback that returns false to cancel the worker. It is called several times a
+	 * second. */
+	bool (*is_wanted)(void *context);
+
+	/* The callback that is called after each worker has ended. It returns true to start another
+	 * worker. */
 	bool (*resume)(void *context, const struct worker_end *end);
+
+	/* The first argument of all callbacks. */
 	void *context;
 };
 
-/* Runs workers until `resume` declines. *end is that of the last one. ERR_IO: no process could be
- * started. */
+/* Runs a worker and waits for its end, and repeats that for as long as `job->resume` returns true.
+ * `*end` describes how the last worker ended. Returns ERR_IO if a process could not be started, and
+ * otherwise ERR_OK, even after a crash. */
 enum err worker_run(const struct worker_job *job, struct worker_end *end,
                     struct complaint *complaint);
 
-/* In a worker that was started with `arguments`: connects to the supervisor, and adds its request
- * to `request`. ERR_CLOSED, ERR_IO. */
+/* Connects a worker that was started with worker_job.arguments to its supervisor, and appends the
+ * supervisor's request to `request`. Returns ERR_CLOSED if the supervisor has ended, or ERR_IO. */
 enum err worker_attach(struct buf *request);
-/* In a worker: begins a step, with a message for `receive` that may be empty. Ends the process if
- * the supervisor no longer listens. Does nothing in any other process. */
+
+/* Tells the supervisor that this worker begins a step, whose time limit `work` selects. `message`
+ * goes to the job's `receive` callback, and may be empty. The process exits if the supervisor has
+ * stopped listening. The call does nothing in a process that is not a worker. */
 void worker_send(enum token_work work, const void *message, size_t size);
-/* The same for a worker that has the token open. After false it closes the token and ends: a
- * network HSM keeps the sessions of a process that just exits, and their objects, for a while. */
+
+/* Begins a step as worker_send does, but returns false instead of exiting if the supervisor has
+ * stopped listening. The worker must then close its token and exit. Closing matters because a
+ * network HSM keeps the sessions and objects of a vanished process for a while. */
 bool worker_try_send(enum token_work work, const void *message, size_t size);
-/* In a worker that was started with `arguments`: when the supervisor's thread ends, it is not
- * killed, but has 10 s like a fork. */
+
+/* Gives this worker 10 s to finish when the supervisor's thread ends, instead of being killed at
+ * once. A worker that was started with worker_job.arguments may call this. A forked worker has that
+ * time anyway. */
 void worker_outlive_supervisor(void);
 
-/* Parts of a request. A text may be NULL; when it is read, it is a view into the request. */
+/* Appends `text`, which may be NULL, to a request for a worker. */
 void worker_write_text(const char *text, struct buf *out);
+
+/* Reads a text that worker_write_text has written. The result points into the request, or is NULL
+ * if NULL was written. */
 const char *worker_read_text(struct cursor *cursor);
+
+/* Appends the settings of a token, including its PIN, to a request for a worker. */
 void worker_write_token(const struct token_config *token, struct buf *out);
-/* Returns out->pin, which the caller destroys. */
+
+/* Reads the settings that worker_write_token has written into `*out`, whose strings point into the
+ * request. `out->has_worked` is always set. Returns `out->pin`, which may be NULL, and which the
+ * caller frees with secret_destroy. */
 struct secret *worker_read_token(struct cursor *cursor, struct token_config *out);

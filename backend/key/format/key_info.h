@@ -1,27 +1,40 @@
-/* CKA_PUBLIC_KEY_INFO: a public key as a SubjectPublicKeyInfo (RFC 5280), from the attributes of
- * the key itself. */
+/* Builds and reads CKA_PUBLIC_KEY_INFO, which holds a public key as a SubjectPublicKeyInfo
+ * (RFC 5280). The value is computed in software from the key's other attributes. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/cryptoki/attributes.h"
 #include "common/cryptoki/parameter_set.h"
 
-/* Sets it for a public key, or a private one whose attributes tell the public key too; where they
- * do not, and where the owner gave an empty one, it stays as it is. One that was given has to be of
- * this very key: CKR_ATTRIBUTE_VALUE_INVALID, and CKR_ATTRIBUTE_TYPE_INVALID where that can't be
- * told ("a token MAY choose not to support the CKA_PUBLIC_KEY_INFO attribute for commands which
- * create new private keys"). CKR_HOST_MEMORY. */
+/* Adds CKA_PUBLIC_KEY_INFO to the attributes `list` of a public key, or of a private key whose
+ * attributes include the public key. The list stays unchanged if the public key cannot be
+ * determined, or if the application gave an empty value.
+ *
+ * A value that the application gave must describe this key, or the result is
+ * CKR_ATTRIBUTE_VALUE_INVALID. If that cannot be checked, the result is CKR_ATTRIBUTE_TYPE_INVALID.
+ * The standard allows this: "a token MAY choose not to support the CKA_PUBLIC_KEY_INFO attribute
+ * for commands which create new private keys". Returns CKR_HOST_MEMORY if memory runs out. */
 CK_RV key_info_set(struct attribute_list *list);
-/* The same for an EC private key with this CKA_VALUE: its point is computed, unless the owner gave
- * one. */
+
+/* Adds CKA_PUBLIC_KEY_INFO to the attributes `list` of an EC private key, by computing the public
+ * point from `value`, the key's CKA_VALUE. The list stays unchanged if it has the attribute
+ * already, or if the curve is unknown. Returns CKR_HOST_MEMORY if the attribute cannot be added. */
 CK_RV key_info_set_private(struct attribute_list *list, struct bytes value);
-/* The same for a key that the token has made: its point needs no check, which costs more than the
- * token takes to make the key. */
+
+/* Adds CKA_PUBLIC_KEY_INFO as key_info_set does, for a key whose attributes were read from the
+ * token that created it. It does not validate an EC point, because that would take longer than the
+ * token needs to generate the key. */
 CK_RV key_info_set_learned(struct attribute_list *list);
-/* The same for a key of this set whose public key has this CKA_VALUE; size 0: it is not known. */
+
+/* Adds or checks CKA_PUBLIC_KEY_INFO as key_info_set does, for a post-quantum key with the
+ * parameter set `set`. `value` is the CKA_VALUE of the public key, and has size 0 if that is
+ * unknown. */
 CK_RV key_info_set_public_value(struct attribute_list *list, const struct parameter_set *set,
                                 struct bytes value);
-/* The public key's CKA_VALUE, as a view into `info`. Size 0: `info` is not of this set. */
+
+/* Returns the CKA_VALUE of the post-quantum public key in the SubjectPublicKeyInfo `info`. The
+ * result points into `info`. Its size is 0 if `info` is not a key of the parameter set `set`. */
 struct bytes key_info_find_public_value(const struct parameter_set *set, struct bytes info);
-/* The public point of an EC key as CKA_PUBLIC_KEY_INFO has it, not compressed; the bytes stay the
- * list's. Size 0: it is not known. */
+
+/* Returns the uncompressed public point from the CKA_PUBLIC_KEY_INFO of an EC key. The result
+ * points into `list`. Its size is 0 if the list has no such point. */
 struct bytes key_info_point(const struct attribute_list *list);

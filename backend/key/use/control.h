@@ -1,24 +1,35 @@
-/* A control: a call of the same PKCS#11 function with a right input and a key of its own. It tells
- * a token that rejects one input from a token whose function fails for all. */
+/* Checks that help the node to interpret a vague error code from a token, such as
+ * CKR_GENERAL_ERROR. The application's input may have been wrong, or the token may be failing.
+ *
+ * A control is a call of the same PKCS#11 function with a correct input and a temporary key. It
+ * distinguishes a token that rejects one input from a token whose function fails for every
+ * input. */
 #pragma once
 #include "backend/token/token.h"
 #include "common/base/crypto/digest.h"
 #include "common/cryptoki/attributes.h"
 
+/* The result of testing a token function with a correct input (control_run). */
 struct control_result {
-	CK_RV rv; /* CKR_OK also if the token refuses to prepare the control */
-	/* of CKF_VERIFY: the code that a wrong MAC gets now. With some tokens that depends on the
-	 * thread's earlier errors */
+	/* The token's code for the correct input. It is also CKR_OK if the token refuses to create
+	 * the key or the input for the test. */
+	CK_RV rv;
+
+	/* The code that the token returns for a wrong MAC at this moment, if CKF_VERIFY was tested.
+	 * On some tokens that code depends on the thread's earlier errors. */
 	CK_RV wrong_mac_rv;
 };
-/* For CKF_VERIFY, CKF_DECRYPT and CKF_UNWRAP; other uses have none, and pass. */
+
+/* Tests whether the token's function for `use` works with a correct input and a temporary key. It
+ * borrows a session. There are tests for CKF_VERIFY, CKF_DECRYPT and CKF_UNWRAP. Any other use
+ * returns CKR_OK without a token call. */
 struct control_result control_run(struct token *token, CK_FLAGS use);
 
-/* A second opinion on an RSA signature that the token has failed without saying that it is wrong.
- * It never makes a signature valid. */
-
-/* True only if the public key shows the signature to be wrong (RFC 8017, 8.2.2 and 9.2). `type` is
- * CKM_RSA_PKCS or CKM_RSA_X_509; false for any other. `data` NULL: the data is to be recovered, so
- * only the padding counts. */
+/* Checks an RSA signature in software, after the token has failed without saying that the signature
+ * is wrong. Returns true only if the public key in `key` proves it wrong (RFC 8017, 8.2.2 and 9.2).
+ * A result of false never means that the signature is valid.
+ *
+ * The result is false unless `type` is CKM_RSA_PKCS or CKM_RSA_X_509. `data` is NULL for
+ * C_VerifyRecover, and only the padding is checked then. */
 bool rsa_signature_is_wrong(const struct attribute_list *key, CK_MECHANISM_TYPE type,
                             const struct bytes *data, struct bytes signature);

@@ -1,66 +1,125 @@
-/* The key cache: keys loaded into the token as session objects. A private or secret key is
- * unsealed, a public key is made from its attributes. The least recently used key is evicted when
- * the cache is full, or the token has no more memory; a borrowed key never is. */
+/* The key cache keeps track of the keys that the node has loaded into its token as session objects.
+ * A private or secret key is loaded by unsealing it, which unwraps its stored form under a domain
+ * key. A public key is created from its attributes.
+ *
+ * A thread borrows a key while it uses it. The least recently used key is evicted when the cache is
+ * full, or when the token runs out of memory. A borrowed key is never evicted. Any thread may use
+ * the cache. */
 #pragma once
 #include "backend/key/seal.h"
 #include "backend/token/background.h"
 #include "common/base/id.h"
 
 struct key_cache;
+
+/* A key that is loaded into the token. It belongs to the cache, and is valid until the borrower
+ * calls key_cache_return. */
 struct loaded_key {
-	Craton__Object *object; /* attributes and seal; read only */
+	/* The key's attributes and its sealed (wrapped) value. Borrowers must not change them. */
+	Craton__Object *object;
+
 	CK_OBJECT_HANDLE handle;
-	/* of the token: to be named (token_need) wherever the handle is used */
+
+	/* The value of token_generation when the key was loaded. A caller that uses `handle` passes
+	 * it in token_need, so that borrowing a session fails after a restart of the token. */
 	uint64_t generation;
-	/* of this loading; never given to another key of this cache, as a handle may be */
+
+	/* A number that identifies this loading of the key. Unlike a handle, it is never reused for
+	 * another key of this cache. */
 	uint64_t serial;
-	bool is_padded; /* longer in the token than its CKA_VALUE_LEN (length.h) */
-			/* the rest is the cache's */
+
+	/* True if the key in the token has extra zeros at its end, and so is longer than its
+	 * CKA_VALUE_LEN (backend/key/length.h). */
+	bool is_padded;
 };
 
+/* Creates an empty cache for up to `capacity` keys in the token of `domain`. Returns NULL if memory
+ * runs out. */
 struct key_cache *key_cache_create(struct domain *domain, size_t capacity);
+
+/* Destroys the cached keys in the token, and frees the cache. No key may still be borrowed. Accepts
+ * NULL. */
 void key_cache_destroy(struct key_cache *cache);
-/* NULL if the key is not loaded. A short lock, no token call. */
+
+/* Borrows the loaded key with this `id`, or returns NULL if it is not loaded. The caller gives it
+ * back with key_cache_return. This takes only a short lock, and makes no token call. */
 struct loaded_key *key_cache_borrow(struct key_cache *cache, const struct id *id);
-/* Loads a key and borrows it; takes `object` in any case. Threads that load the same key at the
- * same time share one loading. `epoch` is key_cache_epoch() from before the object was read: if a
- * key was removed since, this one is not kept after its last borrower. */
+
+/* Verifies the key `object`, loads it into the token, and borrows it as `*out`. The cache takes
+ * ownership of `object`, even after a failure. Threads that load the same key at the same time
+ * share one loading.
+ *
+ * `epoch` is the value of key_cache_epoch from before the caller read `object`. If any key has been
+ * removed since, this one may have been destroyed, so it is dropped as soon as it is returned. */
 CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
                      struct loaded_key **out);
-/* The same for an object whose seal the caller has just checked. */
+
+/* Loads and borrows a key as key_cache_load does, but skips the verification of its MAC. The caller
+ * must just have verified it with seal_check. */
 CK_RV key_cache_load_checked(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
                              struct loaded_key **out);
-/* Loads a session object's key that this node has just made, without unsealing it; the object is
- * copied. False if the key does not wait any more (new_keys.h): it is loaded when it is used. */
+
+/* Adds a session key that this node has just created to the cache, using the key that is still in
+ * the token (backend/token/new_keys.h). The cache copies `object`. Returns false if the key is not
+ * in the token any more, or if memory runs out. The key is then loaded when it is first used. */
 bool key_cache_add_new(struct key_cache *cache, const Craton__Object *object);
+
+/* Returns a counter that increases with each call of a key_cache_remove function. A caller reads it
+ * before it reads a key's object, and passes it to key_cache_load. */
 uint64_t key_cache_epoch(struct key_cache *cache);
-/* If `rv` may say that the token is out of memory, destroys the new keys that wait for their first
- * use, and evicts a quarter of the loaded ones. Tokens that have one session also call it
- * CKR_FUNCTION_FAILED. False if it is another failure, or there are none but borrowed keys. */
+
+/* Frees memory in the token if `rv` says that it is full. It destroys the new keys that wait for
+ * their first use, and evicts a quarter of the loaded keys. The code for a full token is
+ * CKR_DEVICE_MEMORY, or also CKR_FUNCTION_FAILED on a token with a single session. Returns true if
+ * keys were destroyed, so that a retry may succeed. */
 bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv);
-void key_cache_return(struct key_cache *cache, struct loaded_key *key); /* accepts NULL */
-/* From here on the key can't be borrowed. A short lock and no token call, so it never waits for a
- * token that hangs. */
+
+/* Gives a borrowed key back to the cache. Accepts a `key` of NULL. */
+void key_cache_return(struct key_cache *cache, struct loaded_key *key);
+
+/* Removes the key with this `id` from the cache, so that it cannot be borrowed again.
+ * key_cache_clean later destroys it in the token. This function takes only a short lock and makes
+ * no token call, so a hanging token cannot block it. */
 void key_cache_remove(struct key_cache *cache, const struct id *id);
+
+/* Removes all keys of `slot` from the cache, as key_cache_remove does for one key. */
 void key_cache_remove_slot(struct key_cache *cache, uint32_t slot);
+
+/* Removes all keys from the cache, as key_cache_remove does for one key. */
 void key_cache_remove_all(struct key_cache *cache);
-/* Evicts the slot's session keys with these ids (ID_SIZE bytes each), unless they are borrowed.
- * Their client has destroyed them. No token call. */
+
+/* Evicts session keys of `slot` that their client has destroyed, unless they are borrowed. `ids`
+ * holds their ids of ID_SIZE bytes each, of which at most 64 are read. It makes no token call. */
 void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids);
-/* Destroys evicted and removed keys in the token. Quick if there is nothing to do. */
+
+/* Destroys the keys in the token that were evicted or removed from the cache. It returns quickly if
+ * there are none. */
 void key_cache_clean(struct key_cache *cache);
-/* For a thread that has just sent a reply: initialises the next MACs of seals, and cleans. On a
- * slow token both run beside the thread's next request. */
+
+/* Does the work that can wait until a reply has been sent. It initialises sessions for the domain's
+ * next HMACs, and calls key_cache_clean. On a slow token both run on background threads, in
+ * parallel with the caller's next request. */
 void key_cache_tidy(struct key_cache *cache);
-/* The token was suspended: threads that wait for another's loading give up
- * (CKR_TOKEN_NOT_PRESENT). */
+
+/* Wakes the threads that wait for another thread to load a key. Call it after suspending the token,
+ * so that they fail with CKR_TOKEN_NOT_PRESENT. */
 void key_cache_wake(struct key_cache *cache);
-/* `gone` is called with a loaded key's serial before the token may give its handle to another
- * object. One watcher; NULL for none. */
+
+/* Registers the callback `gone`, which gets a loaded key's `serial` just before the key is
+ * destroyed in the token. After that the token may reuse the key's handle. There is only one
+ * callback, and NULL removes it. */
 void key_cache_watch(struct key_cache *cache, void (*gone)(void *context, uint64_t serial),
                      void *context);
+
+/* Returns the token into which the cache loads keys. */
 struct token *key_cache_token(struct key_cache *cache);
+
+/* The statistics of a key cache. */
 struct key_cache_counts {
+	/* `loaded` is the current number of keys in the cache. The other fields are totals since
+	 * the cache was created. */
 	uint64_t loaded, hits, misses, evictions;
 };
+
+/* Returns the cache's current statistics. */
 struct key_cache_counts key_cache_counts(struct key_cache *cache);

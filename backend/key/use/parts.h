@@ -1,53 +1,109 @@
-/* An operation in parts on a session of the token: Init, then Update after Update, then Final. The
- * session is borrowed for as long, so its owner sees to it that there are not too many at a time. A
- * token with a single session to lend does the whole operation at its end: until then the data is
- * kept here, up to 64 MiB, nothing comes out, and neither key nor mechanism is tried. An operation
- * with a session keeps a copy of its first 4 MiB, from which it can begin again after a failure. */
+/* A multi-part operation in the token: an Init call, any number of Update calls, and a Final call.
+ * The operation keeps a session of the pool for all that time, so the caller must limit how many
+ * are open at once. It also keeps a copy of the first 4 MiB of input, from which it can start again
+ * after a failure.
+ *
+ * A token with only one session cannot spare it. The operation is then buffered: up to 64 MiB of
+ * input stay in memory, and the token does all the work at the end. Until then there is no output,
+ * and the token has checked neither the key nor the mechanism. */
 #pragma once
 #include "backend/key/use/operate.h"
 
+/* The state of one multi-part operation. */
 struct parts {
-	struct token *token; /* NULL: none is open */
-	uint64_t ticket;     /* of its session, which lies aside between the parts */
+	/* The token that performs the operation, or NULL if no operation is open. */
+	struct token *token;
+
+	/* The number by which token_take_up finds the operation's session, which is set aside
+	 * between the parts. */
+	uint64_t ticket;
+
 	Craton__CryptKind kind;
-	size_t owed; /* bytes that went in and have not come out; a gibibyte at most, and a part */
+
+	/* The number of input bytes for which the token has not produced output yet. It is at most
+	 * 1 GiB plus one part. */
+	size_t owed;
+
 	CK_MECHANISM *mechanism;
 	const struct loaded_key *key;
-	size_t mac_size; /* 0: the mechanism is no MAC */
-	bool is_kept;    /* it has no session, and is done at its end: */
-	bool is_whole;   /* by the single-part function */
+
+	/* The size in bytes of the MAC that the mechanism computes, or 0 if the mechanism is not a
+	 * MAC. */
+	size_t mac_size;
+
+	/* True if the operation has no session. Its input is then buffered, and parts_final does
+	 * all the work. */
+	bool is_kept;
+
+	/* True if parts_final passes the buffered input to the single-part function, such as
+	 * C_Encrypt, instead of the Update and Final functions. */
+	bool is_whole;
+
+	/* True while `input` holds all input so far, so that the operation can start again. */
 	bool has_all_input;
+
+	/* A copy of the input so far, if it fits: up to 64 MiB for a buffered operation, and
+	 * otherwise up to 4 MiB. */
 	struct buf input;
-	size_t output_size; /* bytes that have come out */
-	/* up to 4 MiB of them, which an operation that begins again must repeat */
+
+	/* The number of output bytes that the operation has returned so far. */
+	size_t output_size;
+
+	/* A copy of the first 4 MiB of output. An operation that starts again must reproduce these
+	 * bytes. */
 	struct buf first_output;
-	bool streams_gcm; /* is_whole, and output comes with each part all the same */
+
+	/* True if a buffered AES-GCM encryption still returns ciphertext with each part. The
+	 * ciphertext is computed with CKM_AES_CTR. */
+	bool streams_gcm;
+
+	/* The sizes of the input and the output at the last call of parts_mark. */
 	size_t marked_input_size, marked_output_size;
 };
 
-/* Only SIGN, VERIFY, ENCRYPT and DECRYPT are done in parts: CKR_FUNCTION_NOT_SUPPORTED. `mechanism`
- * and `key` stay the caller's until parts_end. */
+/* Begins a multi-part operation with `key`. `mechanism` and `key` still belong to the caller, and
+ * must stay valid until parts_end. Returns CKR_FUNCTION_NOT_SUPPORTED unless `kind` is SIGN,
+ * VERIFY, ENCRYPT or DECRYPT. Returns CKR_SESSION_COUNT if too many sessions are held for long
+ * (backend/token/share.h). */
 CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind kind,
                   CK_MECHANISM *mechanism, const struct loaded_key *key);
-/* Some more data; what comes out of a cipher is added to `out`. After any error the operation is
- * over (parts_end all the same). CKR_DATA_LEN_RANGE, CKR_ENCRYPTED_DATA_LEN_RANGE: the token would
- * have to hold back too much. CKR_SESSION_CLOSED where the token was started afresh in between. */
+
+/* Passes the next part `data` to the operation, and appends a cipher's output to `out`. After an
+ * error the operation cannot continue, and the caller must still call parts_end. Returns
+ * CKR_DATA_LEN_RANGE or CKR_ENCRYPTED_DATA_LEN_RANGE if too much input would have to be buffered.
+ * Returns CKR_SESSION_CLOSED if the token was restarted since the previous part. */
 CK_RV parts_update(struct parts *parts, const struct bytes *data, struct buf *out);
-/* The end; `signature` is for VERIFY. */
+
+/* Finishes the operation, and appends the signature or the remaining output to `out`. `signature`
+ * is used only for verification. The caller then calls parts_end. */
 CK_RV parts_final(struct parts *parts, const struct bytes *signature, struct buf *out);
-/* Notes the place to which the next two functions go back. */
+
+/* Records the current position in the input and output, to which parts_rewind and parts_keep_whole
+ * go back. */
 void parts_mark(struct parts *parts);
+
+/* Returns true if all input so far is still in memory, which parts_rewind and parts_keep_whole
+ * require. */
 bool parts_can_rewind(const struct parts *parts);
-/* Goes back to the mark, on another session. After an error the operation is over. */
+
+/* Restarts the operation on another session, and replays its input up to the position of
+ * parts_mark. Returns CKR_DEVICE_ERROR if the output differs from the first time. After any error
+ * the operation cannot continue. */
 CK_RV parts_rewind(struct parts *parts);
-/* Goes back to the mark, and keeps all data for one single-part call at the end. Output that has
- * come already does not come again. `has_own_iv`: the token has replaced the IV, and will do so
- * again. */
+
+/* Goes back to the position of parts_mark, gives up the session, and buffers all input for one
+ * single-part call in parts_final. Output that was already returned is not returned again.
+ * `has_own_iv` says that the token replaces the caller's IV, so that no ciphertext can be computed
+ * in advance. */
 void parts_keep_whole(struct parts *parts, bool has_own_iv);
-/* Gives the session back; `rv` is what the last call gave, CKR_OPERATION_ACTIVE for an operation
- * that is given up. Nothing for one that is not open. */
+
+/* Gives the operation's session back to the pool, and frees its buffers. `rv` is the result of the
+ * last call, or CKR_OPERATION_ACTIVE if the caller abandons an unfinished operation. Does nothing
+ * if no operation is open. */
 void parts_end(struct parts *parts, CK_RV rv);
-/* Begins an operation and ends it at once. Unlike parts_begin, it needs no share of the sessions
- * (backend/token/share.h). */
+
+/* Tests whether the token accepts `mechanism` with `key`, by beginning an operation and ending it
+ * at once. Unlike parts_begin, it does not count against the quota of sessions that are held for
+ * long (backend/token/share.h). */
 CK_RV parts_try(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
                 const struct loaded_key *key);

@@ -1,16 +1,23 @@
-/* A token may take in and seal a key that it can't load again, or can't use. The survey shows that
- * only for its samples, so other new keys are tried before their creation succeeds. */
+/* Tests a new key before its creation is reported as successful. A token may accept and seal (wrap)
+ * a key that it cannot load again, or cannot use. The survey of the token (backend/survey/survey.h)
+ * rules that out only for keys like its test keys, so other new keys are tested here. */
 #pragma once
 #include "backend/key/seal.h"
 
+/* The way in which a new key was created: by generation, C_CreateObject, C_UnwrapKey or
+ * C_DeriveKey. */
 enum key_origin { ORIGIN_GENERATED, ORIGIN_IMPORTED, ORIGIN_UNWRAPPED, ORIGIN_DERIVED };
 
-/* Unseals the new object's key unless it is like a sample, and signs or decapsulates once with an
- * unwrapped private key, which the node has not seen. Returns the token's code, or
- * CKR_KEY_SIZE_RANGE for an unwrapped secret that is no key of its type. CKR_OK for objects without
- * a sealed key. */
+/* Tests that the token can load the new key `object` from its sealed (wrapped) form, unless the
+ * survey has tested such keys already. An unwrapped private key, whose value the node has never
+ * seen, must also sign or decapsulate once.
+ *
+ * Returns the token's code, or CKR_KEY_SIZE_RANGE for an unwrapped secret key whose length is
+ * invalid for its type. Returns CKR_OK for an object without a sealed key. */
 CK_RV usable_check(struct domain *domain, const Craton__Object *object, enum key_origin origin);
-/* CKR_WRAPPED_KEY_INVALID if the unwrapped private key is not of the object's type: some tokens
- * take the type from the wrapped key, whatever the template says. */
+
+/* Checks that the unwrapped private key `key` has the CKA_KEY_TYPE of `object`, and returns
+ * CKR_WRAPPED_KEY_INVALID if it has another. Some tokens take the type from the wrapped key,
+ * whatever the template says. */
 CK_RV usable_check_type(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                         const Craton__Object *object, CK_OBJECT_HANDLE key);

@@ -1,160 +1,358 @@
-/* The questions of the survey, and the questions that a real call depends on. Pure: no token, no
- * allocation, no lock.
+/* A question is one test call that the survey (backend/survey/survey.h) makes to a token, with
+ * fixed keys and inputs. Tokens differ in which calls they accept and in what they compute, and
+ * their answers show these differences. This file identifies the questions, and finds the questions
+ * that predict the result of an application's call. Its functions call no token, allocate no memory
+ * and take no lock.
  *
- * A question is a mechanism, a use, a key type (with its curve or parameter set), a variant (the
- * hash or KDF in the parameter) and a case. The plain case is the usual call. Every other case
- * differs from it in one respect, so a call that differs in several depends on several questions.
- * The list follows from the mechanism's row and the form of its parameter
- * (common/cryptoki/mechanism_table.h).
+ * A question consists of a mechanism, a use, a key type (with its curve or parameter set), a
+ * variant (the hash or KDF in the parameter) and a case. The plain case is the mechanism's usual
+ * call. Every other case differs from it in one respect, so a call that differs in several respects
+ * depends on several questions. The list of questions follows from the mechanism's entry in
+ * common/cryptoki/mechanism_table.h and from the form of its parameter.
  *
  * Members of different releases compare their answers. So a question's id, name, key and input
- * never change: a changed question is a new case. */
+ * never change, and a changed test must become a new case. */
 #pragma once
 #include "common/cryptoki/mechanism_table.h"
 
+/* The one respect in which a test call differs from the mechanism's usual call. The numbers are
+ * part of the questions' ids, and must not change. */
 enum question_case {
+	/* The mechanism's usual call, with a typical key, parameter and input. */
 	CASE_PLAIN = 0,
-	/* the input */
+
+	/* ---- Variations of the input */
+
+	/* The input data is empty. */
 	CASE_EMPTY = 1,
+
+	/* The input's length is not a multiple of the cipher's block size. */
 	CASE_PARTIAL_BLOCK = 2,
-	/* shorter than a block, the modulus of raw RSA, or the group's order */
+
+	/* The input is shorter than a cipher's block, than the modulus for raw RSA, or than the
+	 * group's order for ECDSA and DSA. */
 	CASE_SHORT_INPUT = 3,
-	CASE_LONG_INPUT = 4, /* longer than the group's order */
-	/* the key */
-	CASE_KEY_16 = 5, /* of a type with several sizes; plain is the largest */
+
+	/* The digest that ECDSA or DSA signs is longer than the group's order. */
+	CASE_LONG_INPUT = 4,
+
+	/* ---- Variations of the key */
+
+	/* The AES key has 16 bytes. The usual call uses the largest size. */
+	CASE_KEY_16 = 5,
+
+	/* The AES key has 24 bytes. */
 	CASE_KEY_24 = 6,
-	CASE_TINY_KEY = 7,  /* HMAC: under 16 bytes */
-	CASE_SHORT_KEY = 8, /* HMAC: shorter than the hash. RSA: under 2048 bits */
-	CASE_LONG_KEY = 9,  /* HMAC: longer than the hash's block */
-	/* the parameter */
+
+	/* The HMAC key is shorter than 16 bytes. */
+	CASE_TINY_KEY = 7,
+
+	/* The HMAC key is shorter than the hash's output, or the RSA key has fewer than 2048
+	 * bits. */
+	CASE_SHORT_KEY = 8,
+
+	/* The HMAC key is longer than the hash's block. */
+	CASE_LONG_KEY = 9,
+
+	/* ---- Variations of the mechanism's parameter */
+
+	/* The OAEP parameter has a label. */
 	CASE_LABEL = 10,
+
+	/* The MGF1 of OAEP or PSS uses a different hash than the rest of the parameter. */
 	CASE_OTHER_MGF = 11,
+
+	/* The PSS salt length is 0. The usual call has a salt as long as the hash. */
 	CASE_NO_SALT = 12,
+
+	/* The PSS salt is shorter than the hash. */
 	CASE_SHORT_SALT = 13,
+
+	/* The PSS salt is longer than the hash. */
 	CASE_LONG_SALT = 14,
-	CASE_SHORT_IV = 15, /* plain is 12 bytes */
+
+	/* The IV or nonce is shorter than the usual 12 bytes. */
+	CASE_SHORT_IV = 15,
+
+	/* The IV or nonce has 13 to 16 bytes. */
 	CASE_LONG_IV = 16,
-	CASE_HUGE_IV = 17,  /* over 16 bytes */
-	CASE_GIVEN_IV = 18, /* where it is optional */
-	/* GCM: ulIvBits is not the IV's length. ChaCha20-Poly1305: the length is in bits */
+
+	/* The IV or nonce is longer than 16 bytes. */
+	CASE_HUGE_IV = 17,
+
+	/* The call gives an IV to a mechanism for which the IV is optional. */
+	CASE_GIVEN_IV = 18,
+
+	/* The GCM parameter's ulIvBits does not match the IV's length, or the ChaCha20-Poly1305
+	 * parameter gives the nonce's length in bits. */
 	CASE_IV_BITS = 19,
-	CASE_SHORT_TAG = 20, /* also of a *_GENERAL mechanism */
-	CASE_TINY_TAG = 21,  /* under 12 bytes; *_GENERAL: under 8 */
+
+	/* The authentication tag, or the MAC of a *_GENERAL mechanism, is shorter than its full
+	 * length. */
+	CASE_SHORT_TAG = 20,
+
+	/* The authentication tag is shorter than 12 bytes, or the MAC of a *_GENERAL mechanism is
+	 * shorter than 8 bytes. */
+	CASE_TINY_TAG = 21,
+
+	/* The parameter has additional authenticated data. */
 	CASE_AAD = 22,
+
+	/* The counter has fewer bits than usual: under 128 in CTR mode, or under 32 in a KDF of
+	 * SP 800-108. */
 	CASE_NARROW_COUNTER = 23,
+
+	/* The input is so long that the counter of CTR mode overflows. */
 	CASE_COUNTER_OVERFLOW = 24,
-	CASE_PARAMETER = 25, /* where it is optional: a parameter that asks for nothing */
+
+	/* The call passes an optional parameter, but with only default values in it. */
+	CASE_PARAMETER = 25,
+
+	/* The signature parameter has a context string. */
 	CASE_CONTEXT = 26,
+
+	/* The EdDSA parameter asks for prehashing. */
 	CASE_PREHASH = 27,
-	CASE_SHARED_DATA = 28, /* also HKDF's info */
+
+	/* The ECDH parameter has shared data, or the HKDF parameter has an info string. */
+	CASE_SHARED_DATA = 28,
+
+	/* The other party's ECDH point is encoded as a DER OCTET STRING, not as raw bytes. */
 	CASE_DER_POINT = 29,
+
+	/* The HKDF parameter gives a salt as bytes. */
 	CASE_SALT = 30,
+
+	/* The HKDF parameter gives a key as the salt. */
 	CASE_SALT_KEY = 31,
+
+	/* HKDF performs only its extract step. */
 	CASE_EXTRACT_ONLY = 32,
+
+	/* HKDF performs only its expand step. */
 	CASE_EXPAND_ONLY = 33,
-	CASE_LENGTH_FIELD = 34, /* SP 800-108 */
+
+	/* The input of a KDF of SP 800-108 includes the length of the derived key. */
+	CASE_LENGTH_FIELD = 34,
+
+	/* A KDF of SP 800-108 encodes its counter or length as a little-endian number. */
 	CASE_LITTLE_ENDIAN = 35,
-	CASE_BIT_OFFSET = 36, /* CKM_EXTRACT_KEY_FROM_KEY: not at a byte's boundary */
-	/* the derived key; plain is a generic secret whose stated length is all of the result */
+
+	/* CKM_EXTRACT_KEY_FROM_KEY starts at a bit that is not on a byte boundary. */
+	CASE_BIT_OFFSET = 36,
+
+	/* ---- Variations of the derived key. The usual call derives a generic secret whose
+	 * CKA_VALUE_LEN covers the whole result. */
+
+	/* The derived generic secret is shorter than the mechanism's result. */
 	CASE_TRUNCATED = 37,
+
+	/* The derived key is an AES key that is shorter than the mechanism's result. */
 	CASE_TRUNCATED_AES = 38,
-	CASE_LONG_OUTPUT = 39, /* longer than the secret, or than one block of the KDF */
+
+	/* The derived key is longer than the shared secret, or than one block of the KDF. */
+	CASE_LONG_OUTPUT = 39,
+
+	/* The template of the derived generic secret has no CKA_VALUE_LEN. */
 	CASE_NO_LENGTH = 40,
+
+	/* The template of the derived AES key has no CKA_VALUE_LEN. */
 	CASE_NO_LENGTH_AES = 41,
-	CASE_DES_KEY = 42, /* parity */
-	/* of the shared secret. A call does not show it, so every call that it may affect depends
-	 * on it */
+
+	/* The derived key is a DES key, whose parity bits the token has to set. */
+	CASE_DES_KEY = 42,
+
+	/* The shared secret of a key agreement begins with a zero byte. The arguments of a call do
+	 * not show this, so every call that it could affect depends on this case. */
 	CASE_LEADING_ZERO = 43,
-	/* the wrapped key; plain is AES-128 */
-	CASE_HALF_BLOCK_SECRET = 44, /* a multiple of 8 bytes, and not of 16 */
-	CASE_ODD_SECRET = 45,        /* no multiple of 8 bytes */
-	CASE_TINY_SECRET = 46,       /* at most 8 bytes */
+
+	/* ---- Variations of the key that is wrapped or unwrapped. The usual call wraps an AES-128
+	 * key. */
+
+	/* The length of the wrapped secret key is a multiple of 8 bytes, but not of 16. */
+	CASE_HALF_BLOCK_SECRET = 44,
+
+	/* The length of the wrapped secret key is not a multiple of 8 bytes. */
+	CASE_ODD_SECRET = 45,
+
+	/* The wrapped secret key has at most 8 bytes. */
+	CASE_TINY_SECRET = 46,
+
+	/* The wrapped key is an RSA private key. */
 	CASE_RSA_KEY = 47,
-	CASE_PRIVATE_KEY = 48,   /* of another type; asked with P-256 */
-	CASE_STATED_LENGTH = 49, /* unwrapping with CKA_VALUE_LEN */
+
+	/* The wrapped key is a private key of another type than RSA. The test uses P-256. */
+	CASE_PRIVATE_KEY = 48,
+
+	/* The template for unwrapping has a CKA_VALUE_LEN that is a multiple of 8. */
+	CASE_STATED_LENGTH = 49,
+
+	/* The template for unwrapping has a CKA_VALUE_LEN that is not a multiple of 8. */
 	CASE_STATED_ODD_LENGTH = 50,
-	CASE_ZERO_IV = 51, /* of GCM: some tokens take no other, and replace it */
-	CASE_ODD_TAG = 52, /* of GCM: a length that SP 800-38D does not have */
+
+	/* ---- Further variations of the mechanism's parameter */
+
+	/* The GCM IV is all zeros. Some tokens accept no other IV, and replace it with their
+	 * own. */
+	CASE_ZERO_IV = 51,
+
+	/* The GCM tag has a length that SP 800-38D does not allow. */
+	CASE_ODD_TAG = 52,
+
+	/* The counter of CTR mode has fewer than 128 bits, and starts at zero. */
 	CASE_ZERO_COUNTER = 53,
-	/* the hedging of ML-DSA and SLH-DSA; plain leaves it to the token */
+
+	/* The ML-DSA or SLH-DSA parameter requires a deterministic signature. The usual call leaves
+	 * that choice to the token. */
 	CASE_DETERMINISTIC = 54,
+
+	/* The ML-DSA or SLH-DSA parameter requires a hedged (randomised) signature. */
 	CASE_HEDGED = 55,
-	/* wrong inputs */
-	CASE_WRONG_LENGTH = 56,    /* of data, a ciphertext or a wrapped key */
-	CASE_WRONG_SIGNATURE = 57, /* of other data */
+
+	/* ---- Wrong inputs, which the token should reject */
+
+	/* The data, ciphertext or wrapped key has a length that the mechanism does not allow. */
+	CASE_WRONG_LENGTH = 56,
+
+	/* The signature is well formed, but was made over other data. */
+	CASE_WRONG_SIGNATURE = 57,
+
+	/* The signature has the right length, but its bytes were altered. */
 	CASE_DAMAGED_SIGNATURE = 58,
+
+	/* The signature consists of 0xff bytes, so its numbers are too large for the key. */
 	CASE_SIGNATURE_OUT_OF_RANGE = 59,
+
+	/* The signature has the wrong length. */
 	CASE_WRONG_SIGNATURE_LENGTH = 60,
+
+	/* The authentication tag of the ciphertext is wrong. */
 	CASE_WRONG_TAG = 61,
+
+	/* The ciphertext decrypts to a plaintext with invalid padding. */
 	CASE_WRONG_PADDING = 62,
-	CASE_DAMAGED_KEY = 63, /* a wrapped one */
+
+	/* The wrapped key has the right length, but its bytes were altered. */
+	CASE_DAMAGED_KEY = 63,
+
 	CASE_COUNT
 };
+
+/* The bit that stands for the case `kind` in a 64-bit set of cases. */
 #define CASE_BIT(kind) (UINT64_C(1) << (kind))
+
+/* The set of all cases that give the token a wrong input, as a mask of CASE_BIT values. */
 #define CASES_WRONG (~(CASE_BIT(CASE_WRONG_LENGTH) - 1))
 
+/* The description of one test call that the survey makes to a token. */
 struct question {
 	uint32_t mechanism;
-	CK_FLAGS use;     /* one of QUESTION_USES */
-	uint8_t key_type; /* CKK_* */
-	uint8_t curve;   /* the last byte of its object identifier, or the parameter set; 0: none */
-	uint8_t variant; /* 0: the parameter names no hash or KDF */
+
+	/* The function that is tested, as one flag of QUESTION_USES. */
+	CK_FLAGS use;
+
+	/* The type of the key, as a CKK_* value. */
+	uint8_t key_type;
+
+	/* The last byte of the object identifier of the key's curve, or the key's parameter set. It
+	 * is 0 if the key has neither. */
+	uint8_t curve;
+
+	/* The number of the hash or KDF that the mechanism's parameter names (question_private.h),
+	 * or 0 if it names none. */
+	uint8_t variant;
+
+	/* The respect in which this call differs from the mechanism's usual call. */
 	enum question_case kind;
 };
+
+/* The uses of a mechanism for which the survey has test calls. */
 #define QUESTION_USES \
 	(CKF_SIGN | CKF_VERIFY | CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER | CKF_ENCRYPT | \
 	 CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE | CKF_ENCAPSULATE | CKF_DECAPSULATE)
 
-/* Ids sort by mechanism first. None is 0. */
+/* Packs `question` into a 64-bit id, which is never 0. Ids sort by mechanism first. */
 uint64_t question_id(const struct question *question);
+
+/* Unpacks an id that question_id has made. */
 struct question question_from_id(uint64_t id);
-/* The same question about another mechanism. Keys and inputs are the same, so equal meanings show
- * that one mechanism can stand for the other. */
+
+/* Returns the id of the test call that is like `id`, but uses `mechanism`. Both calls have the same
+ * keys and inputs, so equal results show that one mechanism can replace the other. */
 uint64_t question_with_mechanism(uint64_t id, CK_MECHANISM_TYPE mechanism);
-/* False for a question of a later release, which is to be ignored. */
+
+/* Returns true if this release knows the test call `id`. A member with a later release may send
+ * unknown ids, which the caller ignores. */
 bool question_is_known(uint64_t id);
 
-/* MECHANISM/use[/key][/variant][/case], without spaces:
- * "CKM_ECDH1_DERIVE/derive/EC-P-256/truncated-aes". Empty if the question is not known. */
+/* The readable name of a test call, without spaces. Its form is
+ * MECHANISM/use[/key][/variant][/case], as in "CKM_ECDH1_DERIVE/derive/EC-P-256/truncated-aes". */
 struct question_name {
 	char text[128];
 };
+
+/* Returns the readable name of the test call `id`. The name is empty if the id is unknown. */
 struct question_name question_name(uint64_t id);
 
-/* The standard's return code for a wrong input (PKCS#11 3.1, 5.1.6). CKR_OK: the question's input
- * is right. */
+/* Returns the code that the standard prescribes (PKCS#11 3.1, 5.1.6) for the wrong input of the
+ * test call `id`. Returns CKR_OK if that call has a correct input. */
 CK_RV question_standard_rv(uint64_t id);
 
-/* ---- the list */
+/* ---- The list of questions */
 
-/* The cases that are asked for the mechanism, use, key and variant of `question`, as CASE_BITs. */
+/* Returns the cases that the survey tests for the mechanism, use, key and variant of `question`, as
+ * a mask of CASE_BIT values. `row` is the mechanism's entry in the table of mechanisms. */
 uint64_t question_cases(struct mechanism_row row, const struct question *question);
 
-/* ---- real calls */
+/* ---- Applications' calls */
 
+/* The value of question_call.input_size for a multi-part operation, whose total size is not known
+ * in advance. */
 #define QUESTION_SIZE_UNKNOWN SIZE_MAX
 
+/* The description of an application's call, for finding the survey's test calls that resemble
+ * it. */
 struct question_call {
+	/* The mechanism's entry in the table of mechanisms, from mechanism_find. */
 	struct mechanism_row row;
-	const Craton__Mechanism *mechanism; /* its parameter need not have been checked */
-	CK_FLAGS use;                       /* one flag */
-	/* the key that signs, encrypts, wraps or unwraps, or the base key */
+
+	/* The mechanism of the call. Its parameter need not have been validated. */
+	const Craton__Mechanism *mechanism;
+
+	/* The function that is called, as a single flag such as CKF_SIGN. */
+	CK_FLAGS use;
+
+	/* The attributes of the key that performs the operation, or of the base key of a
+	 * derivation. */
 	const struct attribute_list *key;
-	/* the key to be wrapped, or the template of the unwrapped or derived key; else NULL */
+
+	/* The attributes of the key to be wrapped, or the template of the key to be unwrapped or
+	 * derived. It is NULL for other calls. */
 	const struct attribute_list *other;
-	/* of the data or the wrapped key; QUESTION_SIZE_UNKNOWN in a multi-part operation */
+
+	/* The size in bytes of the data or the wrapped key, or QUESTION_SIZE_UNKNOWN in a
+	 * multi-part operation. */
 	size_t input_size;
 };
 
+/* The maximum number of the survey's test calls that one application's call is matched with. */
 #define QUESTIONS_PER_CALL_MAX 12
+
+/* The ids of the survey's test calls that resemble one application's call. */
 struct question_set {
 	uint64_t ids[QUESTIONS_PER_CALL_MAX];
 	size_t count;
 };
-/* The questions on whose answers the call's result depends; at least one for a use in
- * QUESTION_USES. CASE_WRONG_LENGTH is among them if the length shows it. A curve that the survey
- * does not try counts as the first one of its key type, an SLH-DSA set as the example with its
- * hash. */
+
+/* Lists in `*out` the survey's test calls whose answers predict how a token handles the
+ * application's `call`. There is at least one for each use in QUESTION_USES. CASE_WRONG_LENGTH is
+ * included if the input's length is visibly wrong.
+ *
+ * A curve that the survey does not test counts as the first curve of its key type. An SLH-DSA
+ * parameter set counts as the tested set with the same hash. */
 void question_classify(const struct question_call *call, struct question_set *out);
-/* The wrong inputs that the call may turn out to have. */
+
+/* Lists in `*out` the survey's test calls with a wrong input, such as a damaged signature, that
+ * apply to the mechanism, use and key of `call`. Their answers show which codes a token returns if
+ * the input of `call` turns out to be wrong. */
 void question_list_wrong_inputs(const struct question_call *call, struct question_set *out);
