@@ -1,27 +1,29 @@
-/* Is the state folder the one that this node last ran with? An older copy of it has forgotten
- * votes, and entries that the node said it had; a node that votes with one can lose acknowledged
- * keys (raft/driver/abstain.c).
+/* Detects whether the node starts with an outdated copy of its state folder. Such a copy lacks Raft
+ * votes that the node has cast and log entries that it has acknowledged. A node that votes with it
+ * can make the cluster lose acknowledged keys, so the node abstains (raft/driver/abstain.c).
  *
- * Each start is a run with a number. The folder keeps it in the file `last-run`, with the identity
- * of the log's file (inode and time of birth), and whether the run has ended in an orderly way. The
- * token keeps the number, too, beside the domain keys (backend/token/records.h). What that tells:
+ * Each start of the node begins a run, which has a number. The file `last-run` in the state folder
+ * holds that number, the identity of the log file (its inode and birth time), and whether the run
+ * ended with a clean stop. The token holds the number too, beside the domain keys
+ * (backend/token/records.h). At its start, the node decides as follows:
  *
- * | the token's number is   | the log's file | it is another,    | it is another, |
- * |                         | is the same    | the run had ended | it had not     |
- * | ----------------------- | -------------- | ----------------- | -------------- |
- * | not above the folder's  | goes on        | goes on: moved    | has forgotten  |
- * | above                   | has forgotten  | has forgotten     | has forgotten  |
- * | not there, or token out | goes on        | has forgotten     | has forgotten  |
+ * | the token's number is     | same log file | other log file,  | other log file, |
+ * |                           |               | clean stop       | no clean stop   |
+ * | ------------------------- | ------------- | ---------------- | --------------- |
+ * | not above the folder's    | votes         | votes: was moved | abstains        |
+ * | above the folder's        | abstains      | abstains         | abstains        |
+ * | missing or cannot be read | votes         | abstains         | abstains        |
  *
- * The folder is written first, then the token, then consensus begins. A process that is killed in
- * between, or a token that loses its last write with the power, leaves the folder's number above
- * the token's, which condemns no node.
+ * The node writes the number to the folder first, then to the token, and then starts consensus. If
+ * the process is killed in between, or the token loses its last write in a power failure, the
+ * folder's number is above the token's. That does not keep the node from voting.
  *
- * A folder of a program that did not count has no such file. It goes on, unless the token has a
- * number: then it is a copy made before. A program that does not count, and runs in between, leaves
- * file and number alone, and both fit when the next one comes that does.
+ * A release that does not count runs writes no such file. A folder without the file is accepted,
+ * unless the token has a number. The folder is then a copy from before the counting began. If such
+ * a release runs in between, it changes neither the file nor the token's number, so the two still
+ * agree when a counting release starts again.
  *
- * The file:
+ * The file has these lines:
  *
  *   craton 1
  *   folder <random id>
@@ -29,7 +31,9 @@
  *   log <inode of log.db> <its birth time, seconds> <nanoseconds>
  *   ended <1 after a clean stop>
  *   votes <0 while the node abstains>
- *   seal <the first 16 bytes of an HMAC-SHA256 under the cluster secret, in hex> */
+ *   seal <the first 16 bytes of an HMAC-SHA256 under the cluster secret, in hex>
+ *
+ * Any thread may call the functions between last_run_open and last_run_close. */
 #pragma once
 #include "backend/token/records.h"
 #include "common/base/err.h"
@@ -38,27 +42,43 @@
 
 struct last_run;
 
-/* Reads the file; changes nothing yet. `is_fresh`: nothing was promised from this folder. ERR_IO,
- * ERR_NO_MEMORY. */
+/* Reads the file `last-run` in `folder`, and writes nothing yet. `secret` is the cluster secret.
+ * `is_fresh` means that the folder is new, so that the node has never voted or acknowledged an
+ * entry with it. The caller frees *out with last_run_close. Returns ERR_IO or ERR_NO_MEMORY on
+ * failure. */
 enum err last_run_open(const char *folder, const struct secret *secret, bool is_fresh,
                        struct last_run **out, struct complaint *complaint);
-/* Forgets what it holds, not what is on disk. Accepts NULL. */
+
+/* Frees `last_run` without changing its file. Accepts NULL. */
 void last_run_close(struct last_run *last_run);
 
-/* This run begins; `count` is what the token says, NULL if it can't be asked. Only the first call
- * does anything. Logs what is found. Any thread, as the others. */
+/* Begins a new run of the node. Decides whether the state folder is an outdated copy, logs a
+ * warning if so, and saves the new run number. `count` is the run counter from the token, or NULL
+ * if the token cannot be read. Only the first call has an effect. Returns an error if the file
+ * cannot be written. */
 enum err last_run_begin(struct last_run *last_run, const struct run_count *count,
                         struct complaint *complaint);
-/* What the token is to keep. */
+
+/* Returns the state folder's id and the current run number, which the caller stores in the
+ * token. */
 struct run_count last_run_count(struct last_run *last_run);
-/* The log is there by now: a first start makes it. */
+
+/* Saves the identity of the Raft log's file. Call this after consensus has started, because a
+ * node's first start creates that file only then. */
 void last_run_note_log(struct last_run *last_run);
-/* Of the folder, once the run has begun: it does not vote. */
+
+/* Returns true if the state folder may be an outdated copy, so that the node must not vote. Call
+ * this after last_run_begin. */
 bool last_run_has_forgotten(struct last_run *last_run);
-/* Once the run has begun: the log is another file than in the last run. */
+
+/* Returns true if the Raft log is another file than in the last run, which means that the state
+ * folder was copied or moved. Call this after last_run_begin. */
 bool last_run_is_copied(struct last_run *last_run);
-/* It votes again: what was forgotten does not matter any more. */
+
+/* Records that the node has stopped abstaining, because the votes and entries that its state folder
+ * may have lost no longer matter. */
 void last_run_votes_again(struct last_run *last_run);
-/* Nothing is promised from this folder any more in this run, if it has begun: it may be moved.
- * Accepts NULL. */
+
+/* Records a clean stop, after which the state folder may safely be moved. The node must not vote or
+ * acknowledge entries afterwards. Does nothing if no run has begun. Accepts NULL. */
 void last_run_end(struct last_run *last_run);

@@ -1,5 +1,5 @@
-/* One node, as all its parts know it: its token, its directory, its part in consensus, and how they
- * are. */
+/* The state of one node that all parts of cratond share: its token, its directory (the replicated
+ * database of objects), its part in Raft consensus, and whether these are working. */
 #pragma once
 #include "backend/key/use/preinit.h"
 #include "backend/survey/cache.h"
@@ -14,10 +14,14 @@
 #include "store/cluster_setting.h"
 #include "store/directory.h"
 
-/* As the directory had it when it last changed. */
+/* Copies of the cluster settings that requests need. They are updated whenever a setting in the
+ * directory changes. */
 struct settings {
-	_Atomic int minority, reads; /* enum minority, enum reads */
-	_Atomic int duty;            /* this node's, a Craton__Duty */
+	/* The cluster settings `minority` and `reads`, as an enum minority and an enum reads. */
+	_Atomic int minority, reads;
+
+	/* This node's Craton__Duty, which tells libraries to use it first, in reserve or last. */
+	_Atomic int duty;
 };
 
 struct agreement;
@@ -36,92 +40,190 @@ struct routine;
 struct tls_watch;
 struct usage;
 
-/* What a call may touch. All of it outlives every connection. On a witness, the token and all parts
- * that use it are NULL. */
+/* Everything that a request's handler may use. All of it outlives every connection. On a witness,
+ * which is a node without a token, `token` and all parts that use the token are NULL. */
 struct node {
 	const struct node_config *config;
 	struct state_folder *folder;
 	struct last_run *last_run;
+
+	/* The cluster secret, the user PIN of the node's token, and the key for the login tickets
+	 * of release 0.1.0 (node/request/ticket_keys.h). */
 	struct secret *cluster_secret, *token_pin, *ticket_key;
+
 	struct tls *tls;
 	struct tls_watch *tls_watch;
 	struct client_chains *client_chains;
 	struct token *token;
+
+	/* The domain keys in the token, under which all stored keys are wrapped. */
 	struct domain *domain;
+
 	struct key_cache *key_cache;
-	struct routine *housekeeping; /* removes destroyed keys from the token */
+
+	/* The thread that removes destroyed keys from the token. */
+	struct routine *housekeeping;
+
+	/* The token sessions on which C_SignInit has been called in advance. */
 	struct preinit *preinit;
+
+	/* The multi-part operations that are open on this node. */
 	struct multiparts *multiparts;
+
+	/* The mechanisms and keys that the token supports, as the node's survey has found them. */
 	struct capabilities capabilities;
-	/* the health thread's until the token has served, then the proofs' */
+
+	/* The saved results of the token's survey. The health thread owns this cache until the
+	 * token first serves. After that, the thread of `proofs` owns it. */
 	struct survey_cache *survey_cache;
+
 	struct directory *directory;
 	struct consensus *consensus;
+
+	/* The PIN guesses that are being checked, or that could not be counted in the directory
+	 * (node/login/attempts.h). */
 	struct attempts *attempts;
-	struct routine *reconciler; /* node/reconcile/reconciler.h */
-	struct routine *witness;    /* node/witness.h; NULL on a node with a token */
-	bool is_founded;            /* the reconciler's: founding needs no further turn */
+
+	/* The thread that makes the changes which no request asks for
+	 * (node/reconcile/reconciler.h). */
+	struct routine *reconciler;
+
+	/* The thread by which a witness hands leadership on (node/witness.h). It is NULL on a node
+	 * with a token. */
+	struct routine *witness;
+
+	/* True once the cluster has agreed on its id and its domain. Only the reconciler's thread
+	 * uses this field. */
+	bool is_founded;
+
 	struct membership *membership;
-	struct proofs *proofs;        /* node/proof/proof.h */
-	struct agreement *agreement;  /* node/agreement/agreement.h */
-	struct backups *backups;      /* node/backup/backups.h */
-	struct client_table *clients; /* node/client_table.h */
-	struct usage *usage;          /* node/usage/usage.h */
+
+	/* The tests of whether the members' tokens can unwrap each other's keys
+	 * (node/proof/proof.h). */
+	struct proofs *proofs;
+
+	/* The decisions about which member serves a call when the tokens' results differ
+	 * (node/agreement/agreement.h). */
+	struct agreement *agreement;
+
+	/* The backups that this node writes for its clients (node/backup/backups.h). */
+	struct backups *backups;
+
+	/* The clients that have connected to this node (node/client_table.h). */
+	struct client_table *clients;
+
+	/* This node's counts and records that wait to enter the audit trail
+	 * (node/usage/usage.h). */
+	struct usage *usage;
+
 	struct counters counters;
 	struct request_stats stats;
 	struct settings settings;
 	struct space space;
-	/* each an enum certificate, as it was last said of ours and of its authority's; the main
-	 * thread's */
+
+	/* The last logged expiry state of the node's certificate and of its authority's, each as an
+	 * enum certificate. Only the main thread uses these fields. */
 	int certificate, authority;
-	_Atomic bool is_cut_off; /* contact was waited for in vain, and is not back; contact.c */
-	_Atomic uint64_t misaddressed_id, unheard_id; /* node/monitor/addresses.c */
-	_Atomic uint64_t hardware_verdict;            /* node/health/hardware.c */
+
+	/* True if a request has waited in vain for the majority, and contact has not returned
+	 * since. Later requests then skip that wait (node/request/contact.c). */
+	_Atomic bool is_cut_off;
+
+	/* The ids of peers whose link to this node works in only one direction, or 0 for none. This
+	 * node hears `misaddressed_id` but cannot reach it at its address. As the leader it reaches
+	 * `unheard_id` but does not hear from it (node/monitor/addresses.c). */
+	_Atomic uint64_t misaddressed_id, unheard_id;
+
+	/* The cached result of hardware_read_flags, combined with the log index at which it was
+	 * computed (node/health/hardware.c). */
+	_Atomic uint64_t hardware_verdict;
+
 	struct health *health;
-	struct pin_watch *pin_watch; /* node/pin/pin_watch.h */
+
+	/* The periodic check that the token still accepts its PIN (node/pin/pin_watch.h). */
+	struct pin_watch *pin_watch;
+
+	/* The lock for changes of `life` and `token_state`, and for `token_trouble`, `token_why`
+	 * and `left_behind`. */
 	pthread_mutex_t state_lock;
-	_Atomic int life; /* an enum node_state: starting, serving, stopping */
-	/* another: starting (not tried yet), serving (well), or what is wrong, */
+
+	/* The stage of the process: NODE_STARTING, NODE_SERVING or NODE_STOPPING. */
+	_Atomic int life;
+
+	/* The token's state, as an enum node_state. It is NODE_STARTING until the token has been
+	 * tested, and NODE_SERVING while it is healthy. Other values say what is wrong with it. */
 	_Atomic int token_state;
-	struct reminder token_trouble; /* and when that was logged; under state_lock */
-	/* why it is in that state, empty if it is well; under state_lock */
+
+	/* The rate limit for log lines about an unavailable token. `state_lock` guards it. */
+	struct reminder token_trouble;
+
+	/* The reason why the token does not serve, or an empty text if it is healthy. `state_lock`
+	 * guards it. */
 	struct complaint token_why;
+
+	/* The value of clock_ms() when the node started. */
 	int64_t started_ms;
-	/* another node said that the cluster has removed this one, or left it behind */
+
+	/* True if the node is stopping because it has learned that the cluster has removed it, has
+	 * revoked its certificate, or was restored or recovered without it. */
 	_Atomic bool is_expelled;
-	_Atomic bool is_revoked; /* it is expelled because its certificate is */
-	/* that another node is in, 0: none was heard of; node/left_behind.h */
+
+	/* True if the node is stopping because its certificate is revoked. */
+	_Atomic bool is_revoked;
+
+	/* The later era that a peer has reported, or 0 if none has. A later era means that the
+	 * cluster was restored or recovered without this node (node/left_behind.h). */
 	_Atomic uint64_t later_era;
-	/* when it was logged that applications know a later era; under state_lock */
+
+	/* The rate limit for the log line that a client knows a later era, that is, a restore or
+	 * recovery which this node has missed. `state_lock` guards it. */
 	struct reminder left_behind;
-	/* of the command that waits until it serves; NULL: none does */
+
+	/* The callbacks of the command that waits until this node serves, or NULL if none waits. */
 	const struct daemon_events *events;
 };
 
-/* For so long a request waits for an ordinary change of leaders, or for voters that do not
- * answer. */
+/* The time in milliseconds for which a request waits for an ordinary change of leader, or for
+ * voters that do not answer. It is two election timeouts. */
 #define NODE_ELECTIONS_MS(node) (2 * (node)->config->election_ms)
 
-/* Does it know of a leader (which may be itself)? */
+/* Returns true if the node knows of a leader, which may be the node itself. */
 bool node_has_leader(struct node *node);
+
+/* Returns true if this node is the Raft leader. */
 bool node_leads(struct node *node);
 
-/* What the node is to others: stopping; else what is wrong with its token; else starting or
- * serving. */
+/* Returns the state that the node shows to clients and peers. That is NODE_STOPPING once the node
+ * stops. Before that, it is the token's state if the token does not serve, and otherwise
+ * NODE_STARTING or NODE_SERVING. */
 enum node_state node_state(const struct node *node);
-/* Its life: NODE_STARTING, NODE_SERVING, NODE_STOPPING, in this order and never back. Logs a change
- * of node_state. */
+
+/* Moves the process to its next stage. The stages are NODE_STARTING, NODE_SERVING and
+ * NODE_STOPPING, in this order, and a stopping node ignores the call. Logs a line if the result of
+ * node_state changes. */
 void node_set_state(struct node *node, enum node_state state);
-/* The cluster has removed this node: the process ends as when it is told to. From any thread. */
+
+/* Stops the node because it no longer belongs to the cluster. Sets node->is_expelled and sends
+ * SIGTERM to the process, which then stops as usual. Any thread may call this. */
 void node_expel(struct node *node);
-/* Its token: NODE_SERVING (well), NODE_TOKEN_OUT, NODE_TOKEN_HANGS, NODE_NEEDS_ENROLMENT; `why` in
- * words for the log. One that hangs can only be out next: whoever else has found something was not
- * there when it began to. */
+
+/* Sets the token's state to NODE_SERVING, NODE_TOKEN_OUT, NODE_TOKEN_HANGS or NODE_NEEDS_ENROLMENT.
+ * `why` is the reason for the log, and is empty for a healthy token. From NODE_TOKEN_HANGS the
+ * state can only change to NODE_TOKEN_OUT. Other changes are ignored, because their callers may
+ * have looked at the token before the hang began. */
 void node_set_token(struct node *node, enum node_state state, const char *why);
-/* What it is waited for, for node_token_why alone: neither a change of state nor a line in the
- * log. */
+
+/* Sets the text that node_token_why returns, for example to show the progress of the token's
+ * survey. Does not change the token's state, and logs nothing. */
 void node_explain_token(struct node *node, const char *why);
+
+/* Returns the state that node_set_token has last set, or NODE_STARTING before the first call. */
 enum node_state node_token_state(const struct node *node);
-/* as node_set_token was told last; empty if the token is well */
+
+/* Copies to `out` the reason why the token does not serve, as node_set_token or node_explain_token
+ * has last set it. The text is empty if the token is healthy. */
 void node_token_why(struct node *node, struct complaint *out);
-bool node_is_up(const struct node *node); /* it has joined its peers, and is not stopping */
+
+/* Returns true if node_start has finished and the node is not stopping. The token may still be
+ * unavailable. */
+bool node_is_up(const struct node *node);

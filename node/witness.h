@@ -1,15 +1,21 @@
-/* A witness is a node without a token. It votes, and stores the log and the sealed directory, so
- * that two tokens make a cluster that survives the loss of either. It has the cluster secret, but
- * neither the domain keys nor the key of tickets. */
+/* A witness is a node without a token. It votes, and stores the Raft log and the directory, in
+ * which all keys are wrapped. With a witness, two tokens make a cluster that survives the loss of
+ * either. A witness has the cluster secret, but neither the domain keys nor the key that
+ * authenticates login tickets. */
 #pragma once
 #include "node/node.h"
 
-/* May this cluster give its secret to a witness? ERR_REFUSED below WITNESS_LEVEL, and while that
- * secret is enough to forge a login (store/old_tickets.h). */
+/* Checks that this cluster may admit a witness, and so give it the cluster secret. Returns
+ * ERR_REFUSED while the cluster's format level is below WITNESS_LEVEL. Also returns ERR_REFUSED
+ * while the cluster accepts the logins of release 0.1.0, which can be forged with that secret
+ * (store/old_tickets.h). */
 enum err witness_check_cluster(struct node *node, struct complaint *complaint);
-/* ERR_CONFIG if [node] witness disagrees with this node's record in the directory. */
+
+/* Returns ERR_CONFIG if [node] witness disagrees with this node's record in the directory. */
 enum err witness_check_settings(struct node *node, struct complaint *complaint);
 
-/* A routine (common/base/routine.h) of the node. A witness may be elected, since its log may be the
- * only complete one. It then hands leadership to a voter that would take it. */
+/* Hands leadership to another voter if this witness is the leader. A witness must be able to win an
+ * election, because its log may be the only complete one. This is the work function of
+ * node->witness (common/base/routine.h), and `context` is the node. Returns the number of
+ * milliseconds until it should be called again. */
 int64_t witness_take_turn(void *context);

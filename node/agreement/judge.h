@@ -1,73 +1,136 @@
-/* Decides which members serve a call, from the recorded meanings and the members' answers. All
- * members come to the same result. Pure. */
+/* Decides which members may serve a call when their tokens differ.
+ *
+ * A question is one test call of the token survey, and its meaning is the result that the cluster
+ * has recorded as the right one (agreement.h). A ruling lists the members whose tokens give that
+ * result, and a route tells one member what to do with one real call. All functions are pure, so
+ * all members come to the same decisions. */
 #pragma once
 #include "node/agreement/ways.h"
 
-/* One question. Sets of members are bit masks, as in the view. */
+/* The members that may serve the calls which one survey question stands for. Sets of members are
+ * bit masks, in which bit i stands for view->members[i]. */
 struct ruling {
+	/* The id of the survey question, that is, of one test call to the tokens (question_id). */
 	uint64_t id;
-	uint32_t servers[WAY_COUNT];   /* the members that give one of its meanings in this way */
-	uint32_t givers[MEANINGS_MAX]; /* the members that give this meaning in some way */
-	size_t meaning_count;
-	bool is_pending; /* no member may serve it before its meaning is recorded */
-};
-uint32_t ruling_find_servers(const struct ruling *ruling); /* in any way */
 
-/* Sorted by id. A question that every member refuses and that has no meaning has no ruling: the
- * tokens get such calls. */
+	/* For each way (the named mechanism or an equivalent one, see ways.h), the members whose
+	 * tokens give one of the question's recorded results in that way. */
+	uint32_t servers[WAY_COUNT];
+
+	/* For each recorded result of the question, the members whose tokens give that result, with
+	 * the named mechanism or with an equivalent one. */
+	uint32_t givers[MEANINGS_MAX];
+
+	/* The number of results that the cluster has recorded as right for this test call. */
+	size_t meaning_count;
+
+	/* True if the cluster is about to record a result for the question. No member may serve
+	 * such calls until then. */
+	bool is_pending;
+};
+
+/* Returns the bit mask of all members that may serve the question, whether with the named mechanism
+ * or with an equivalent one. */
+uint32_t ruling_find_servers(const struct ruling *ruling);
+
+/* The rulings for all survey questions, sorted by id. A question has no ruling if every member's
+ * token refuses it and no result is recorded for it. Such calls are passed to the token. */
 struct rulings {
 	struct ruling *list;
 	size_t count;
 };
-/* Empty while the view's cluster serves as an older release did. ERR_NO_MEMORY. */
+
+/* Computes the rulings from the members' answers and the recorded results in `view`. The caller
+ * frees them with rulings_finish. The list is empty in a cluster that an older release founded and
+ * that has recorded no results yet, so every member then serves every call. Returns ERR_NO_MEMORY
+ * on failure. */
 enum err rulings_judge(const struct agreement_view *view, struct rulings *out);
+
 void rulings_finish(struct rulings *rulings);
-/* NULL if there is none */
+
+/* Returns the ruling for the survey question `id`, or NULL if the question has none. */
 const struct ruling *rulings_find(const struct rulings *rulings, uint64_t id);
-/* Whether the member serves every call as it is named, so that no call needs a route. */
+
+/* Returns true if view->members[member] may serve every call with the mechanism that the
+ * application names. That member then need not call route_find. */
 bool rulings_are_direct(const struct rulings *rulings, const struct agreement_view *view,
                         size_t member);
 
-/* The uses of a mechanism that some member serves by a translation; and those that have a meaning,
- * and no member that serves it. */
+/* How the rulings change the uses (CKF_ flags) that the slot lists for one mechanism. */
 struct ruled_uses {
+	/* `translated` holds the uses that some member serves with an equivalent mechanism.
+	 * `unserved` holds the uses that have a ruling, but that no member may serve. */
 	CK_FLAGS translated, unserved;
 };
+
+/* Returns the uses of `mechanism` that the slot must add to its list or remove from it. */
 struct ruled_uses rulings_find_uses(const struct rulings *rulings, CK_MECHANISM_TYPE mechanism);
 
+/* The decision whether one member serves one call, and with which mechanism. */
 struct route {
 	enum route_action {
+		/* This member passes the call to its token. */
 		ROUTE_SERVE,
-		ROUTE_LEAVE,  /* to another member */
-		ROUTE_WAIT,   /* until the meaning is recorded */
-		ROUTE_REFUSE, /* with `rv`: no member gives the meaning */
+
+		/* This member leaves the call to another member. */
+		ROUTE_LEAVE,
+
+		/* The call must wait until the cluster has recorded which result is right. */
+		ROUTE_WAIT,
+
+		/* The call fails with `rv`, because no member's token gives the recorded result. */
+		ROUTE_REFUSE,
 	} action;
+
+	/* The code for the application if the action is ROUTE_REFUSE. */
 	CK_RV rv;
-	uint64_t question; /* that keeps this member from serving */
-	/* for the token; several only for unwrapping, to be tried in this order */
+
+	/* The id of the survey question that keeps this member from serving the call. */
+	uint64_t question;
+
+	/* The mechanisms to give to the token if the action is ROUTE_SERVE. Only unwrapping can
+	 * have more than one, and they are then tried in this order. */
 	CK_MECHANISM_TYPE mechanisms[WAY_COUNT];
 	size_t mechanism_count;
-	/* another member knows a format of wrapped keys that this one does not */
+
+	/* True if another member can unwrap a format of wrapped keys that this member cannot. */
 	bool others_unwrap_more;
 };
 
-/* The questions that a call depends on. */
+/* An application's call, described by the survey questions that decide which members may serve
+ * it. */
 struct route_call {
+	/* The mechanism that the application names. */
 	CK_MECHANISM_TYPE mechanism;
+
+	/* True if the mechanism has a byte string as its parameter, such as an initial value. Such
+	 * a call is never translated to another mechanism. */
 	bool has_parameter;
+
+	/* `questions` holds the survey questions that the call depends on if its input is right.
+	 * `wrong_inputs` holds the questions about wrong inputs that the call has or may have. */
 	struct question_set questions, wrong_inputs;
 };
-/* `is_trial`: the call only begins an operation, and has no input. */
+
+/* Fills `out` with the survey questions that `call` depends on. `is_trial` means that the call only
+ * begins an operation and has no input, so the questions about the input are left out. */
 void route_classify(const struct question_call *call, bool is_trial, struct route_call *out);
+
+/* Returns the route on which this member serves a call itself, with `mechanism` unchanged. */
 struct route route_direct(CK_MECHANISM_TYPE mechanism);
+
+/* Decides whether view->members[member] serves `call`, leaves it to another member, delays it or
+ * refuses it. */
 struct route route_find(const struct rulings *rulings, const struct agreement_view *view,
                         size_t member, const struct route_call *call);
 
-/* Tells operators which calls the members leave to each other, and what they have to decide.
- * Pure. */
-
-/* Both fill status->call_notes, which is empty before, and to be freed also after ERR_NO_MEMORY. */
+/* Fills status->call_notes with notes for operators. They say which calls the members leave to each
+ * other, and where an administrator has to choose between results. The list must be empty at first.
+ * The caller frees it with `status`, also after ERR_NO_MEMORY. */
 enum err report_cluster(const struct rulings *rulings, const struct agreement_view *view,
                         Craton__Status *status);
-/* Of a token by itself: the calls that it refuses, or answers otherwise than the standard. */
+
+/* Fills status->call_notes with notes about a single token. They list the calls that the token
+ * refused in its `survey`, and the calls for which its result differs from the standard's. The list
+ * must be empty at first. The caller frees it with `status`, also after ERR_NO_MEMORY. */
 enum err report_token(const struct question_answers *survey, Craton__Status *status);

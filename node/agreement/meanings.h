@@ -1,36 +1,66 @@
-/* Decides which meaning the cluster records for each question. A recorded meaning changes only by
- * an administrator's choice. Pure.
+/* Decides which result the cluster records for each question, that is, for each test call of the
+ * token survey. The recorded result is called the question's meaning. Once recorded, a meaning
+ * changes only by an administrator's choice. All functions are pure.
  *
- * In an upgraded cluster, the answers of the members that served before the gate opened are all
+ * In a cluster that was upgraded from an older release, members have served calls without comparing
+ * their results. The answers of all members that served before the version gate opened are
  * recorded, so a question may have several meanings. Every other question gets one meaning before
- * any member serves it: the standard's if a member gives it, else the most common. */
+ * any member serves it. That is the standard's result if some member gives it, and otherwise the
+ * most common result. */
 #pragma once
 #include "node/agreement/view.h"
 
-/* The question's meanings. Returns their number. */
+/* Stores pointers to the recorded results of the survey question `id` in `out`, and returns their
+ * number. The pointers point into `meanings`. */
 size_t meanings_find(const struct meanings *meanings, uint64_t id,
                      const struct question_answer *out[MEANINGS_MAX]);
-/* Whether the question has no meaning yet, and will get one. */
+
+/* Returns true if no result is recorded for the survey question `id` yet, but some member has an
+ * answer that can be recorded. */
 bool meanings_is_pending(const struct agreement_view *view, uint64_t id);
 
+/* The inputs and outputs of meanings_update. */
 struct meanings_step {
-	/* the nodes of the cluster, whether they have published or not */
+	/* Input: the ids of all nodes with a token, whether or not they have published answers. */
 	const struct member_ids *configured;
-	bool is_patient;  /* a member that has not published may yet give the standard's meaning */
-	bool has_changed; /* out: view->meanings is to be written */
-	bool is_deferred; /* out: a meaning waits for such a member */
+
+	/* Input: true to delay recording a non-standard result while some node has not published
+	 * its answers, because that node's token may give the standard's result. */
+	bool is_patient;
+
+	/* Output: true if view->meanings has changed, so that the caller must write it to the
+	 * directory. */
+	bool has_changed;
+
+	/* Output: true if a result was not recorded yet because `is_patient` was set. */
+	bool is_deferred;
 };
-/* Adds to view->meanings what is due. ERR_NO_MEMORY. */
+
+/* Adds to view->meanings the results that can be recorded by now. Changes only `view` and the
+ * outputs in `step`, and not the directory. Returns ERR_NO_MEMORY on failure. */
 enum err meanings_update(struct agreement_view *view, struct meanings_step *step);
 
+/* The value of meanings_choice.mechanism that applies the choice to every mechanism. */
 #define MEANINGS_ALL_MECHANISMS CK_UNAVAILABLE_INFORMATION
+
+/* An administrator's choice of the member whose results count (`craton cluster choose`). */
 struct meanings_choice {
-	size_t member; /* its index in the view */
+	/* The index of the chosen member in view->members. */
+	size_t member;
+
+	/* The mechanism to which the choice applies, or MEANINGS_ALL_MECHANISMS. */
 	CK_MECHANISM_TYPE mechanism;
-	bool is_forced; /* also for questions that have one meaning, which a member gives */
-	size_t changed; /* out: questions */
+
+	/* True to replace even an undisputed result, that is, the only recorded result of a
+	 * question while some member still gives it. */
+	bool is_forced;
+
+	/* Output: the number of survey questions whose recorded results were changed. */
+	size_t changed;
 };
-/* Gives the member's meaning to the questions that have several, or one that no member gives.
- * Unwrapping keeps its earlier meanings as well. A question that no member answers loses its
- * meaning. ERR_NO_MEMORY. */
+
+/* Records the chosen member's result in view->meanings for each survey question that has several
+ * recorded results, or only a result that no member gives. Questions about unwrapping keep their
+ * earlier results as well, so that existing wrapped keys still unwrap. A question that no member
+ * answers loses its recorded result. Returns ERR_NO_MEMORY on failure. */
 enum err meanings_choose(struct agreement_view *view, struct meanings_choice *choice);

@@ -1,5 +1,5 @@
-/* cratond's settings: one table for the parser, its messages and the manual
- * (packaging/man/cratond.conf.5). */
+/* The settings of cratond, as read from cratond.conf. One table of keys serves the parser, its
+ * error messages and the manual (packaging/man/cratond.conf.5). */
 #pragma once
 #include "backend/survey/survey.h"
 #include "backend/token/token.h"
@@ -15,137 +15,258 @@
 #define HTTP_PORT 9740
 #define HTTP_LISTEN_PRESET "127.0.0.1:9740"
 
+/* One section [founder NAME], which describes one of the nodes that start a new cluster. */
 struct node_founder {
-	char *name; /* [founder NAME] */
+	char *name;
 	int64_t id;
 	char *address_text;
-	struct address address; /* where its peers reach it */
+
+	/* The address at which the other nodes reach this founder, parsed from `address_text`. */
+	struct address address;
 };
 
+/* One section [environment NAME], which sets an environment variable for the token's module. */
 struct node_variable {
-	char *name; /* [environment NAME] */
+	char *name;
 	char *value;
 };
 
-/* A name in [listen] users. Looked up when it is needed: at a start the user database may not
- * answer yet. */
+/* A local user or group that [listen] users allows on the Unix socket. The name is looked up only
+ * when it is needed, because the user database may not answer yet when the node starts. */
 struct node_visitor {
-	char *name; /* within users_text's copy */
+	/* The name without a group's "@". It points into node_config.visitor_names. */
+	char *name;
+
 	bool is_group;
-	_Atomic int64_t id; /* uid or gid; -1: not found so far */
+
+	/* The uid or gid, or -1 as long as the name has not been found. */
+	_Atomic int64_t id;
 };
 
+/* One section [mechanism NUMBER], which declares the parameter of a vendor's mechanism. */
 struct node_mechanism {
-	char *name;    /* [mechanism NUMBER] */
-	int parameter; /* bytes, so far */
+	/* The mechanism's number, as the text in the section's heading. */
+	char *name;
+
+	/* The form of the parameter. The only form is 0, which stands for a byte string. */
+	int parameter;
 };
 
+/* All settings of one node. Most fields have the name of their key in cratond.conf. A field that
+ * ends in `_text` holds the value as written, and another field holds its parsed form. */
 struct node_config {
-	char *file; /* where these settings stand */
-	/* of a token that is no node's: they have [node] name, [token], and perhaps [tls] */
+	/* The path of the file from which these settings were read. */
+	char *file;
+
+	/* True if the settings describe only a token that belongs to no node, such as a spare
+	 * token. They then have only [node] name, [token] and perhaps [tls]. */
 	bool is_spare;
-	/* [node] */
-	int64_t id;      /* 0: not in the file; node_id_find (daemon/node_id.h) knows it */
-	bool has_joined; /* the cluster gave it its id: [founder] plays no part */
+
+	/* ---- The section [node]. */
+
+	/* The node's id. If the file has none, the field is 0 until node_id_find (daemon/node_id.h)
+	 * looks it up. */
+	int64_t id;
+
+	/* True if the node got its id by joining a cluster. [founder] sections are then ignored. */
+	bool has_joined;
+
 	char *name;
 	char *state_folder;
-	bool is_witness; /* it has no token: `module` and `uri` are NULL */
-	/* [raft] */
+
+	/* True if the node votes but has no token. `module` and `uri` are then NULL. */
+	bool is_witness;
+
+	/* ---- The sections [raft] and [founder NAME]. */
+
 	char *raft_listen_text;
 	struct address raft_listen;
+
+	/* The file with the cluster secret. If this is NULL, the secret comes from the environment
+	 * or from a systemd credential. */
 	char *secret_file;
+
+	/* The election timeout, the time between the leader's heartbeats, the length of a lease,
+	 * and the largest accepted difference between the nodes' clocks. */
 	int64_t election_ms, heartbeat_ms, contact_ms, message_age_ms_max;
+
+	/* The number of log entries between two snapshots, and the number of entries that stay in
+	 * the log behind a snapshot. */
 	int64_t snapshot_entries, trailing_entries;
+
 	struct node_founder *founders;
 	size_t founder_count;
-	/* [tls] */
+
+	/* ---- The section [tls]. */
+
 	char *authority_file, *certificate_file, *key_file;
-	/* [token] */
+
+	/* ---- The section [token]. */
+
 	char *module, *entry_point, *uri, *init_arguments, *pin_file, *wrap_mechanism_text,
 		*node_generated_text;
-	CK_MECHANISM_TYPE wrap_mechanism; /* 0: found by trying */
+
+	/* The token's mechanism for AES key wrap with padding (RFC 5649). If this is 0, the node
+	 * finds the mechanism by trying. */
+	CK_MECHANISM_TYPE wrap_mechanism;
+
+	/* `sessions` is the number of calls that the token gets at once. `keys` is the number of
+	 * keys that stay loaded in the token. */
 	int64_t sessions, keys;
-	bool may_grow_sessions;              /* the file does not set `sessions` */
-	int64_t rsa_bits, dsa_bits, dh_bits; /* the largest sizes that are generated */
-	int64_t reclaim_after; /* objects made between two reinitialisations of SoftHSM; 0: never */
-	int64_t pin_check_ms;  /* between two logins that check the PIN; 0: none */
-	/* of a call that stays in the token; 0: never */
+
+	/* True if the file does not set `sessions`. The node may then open more sessions than the
+	 * default, as long as that makes the token faster. */
+	bool may_grow_sessions;
+
+	/* The largest sizes of RSA keys, DSA parameters and DH parameters that the node
+	 * generates. */
+	int64_t rsa_bits, dsa_bits, dh_bits;
+
+	/* The number of objects that the node creates in SoftHSM before it reinitialises that
+	 * module to free leaked memory. 0 means never. */
+	int64_t reclaim_after;
+
+	/* The time between two test logins, which check that the token still accepts the PIN. 0
+	 * turns the check off. */
+	int64_t pin_check_ms;
+
+	/* The token counts as hung when a call takes longer than `answer_limit_ms`, or a slow call
+	 * such as a key pair generation takes longer than `generate_limit_ms`. The node restarts
+	 * itself when the token has hung for `restart_after_ms`, unless that is 0. */
 	int64_t answer_limit_ms, generate_limit_ms, restart_after_ms;
-	/* [mechanism NUMBER]: a vendor's, and what its parameter is */
+
+	/* The vendor's mechanisms that [mechanism NUMBER] sections declare. */
 	struct node_mechanism *mechanisms;
 	size_t mechanism_count;
-	struct survey_settings wishes; /* [token] node_generated, and the mechanisms */
-	/* [environment NAME]: for the token's module */
+
+	/* [token] node_generated and the declared mechanisms, parsed for the test of the token. */
+	struct survey_settings wishes;
+
+	/* The variables that [environment NAME] sections set for the token's module. */
 	struct node_variable *variables;
 	size_t variable_count;
-	/* [listen] */
+
+	/* ---- The section [listen]. */
+
 	char *unix_path, *unix_mode_text, *tls_listen_text, *advertise_text, *users_text;
-	char client_address[ADDRESS_TEXT_SIZE]; /* what applications are told; "": nothing */
+
+	/* The TLS address of this node that the cluster gives to applications. It is empty if the
+	 * node has no address that applications can connect to. */
+	char client_address[ADDRESS_TEXT_SIZE];
+
 	bool listens_unix, listens_tls;
 	struct address unix_listen, tls_listen;
 	unsigned unix_mode;
-	struct node_visitor *visitors; /* who may come besides root and ourselves */
+
+	/* The users and groups that may use the Unix socket, besides root and the node's user. */
+	struct node_visitor *visitors;
 	size_t visitor_count;
+
+	/* A copy of `users_text`, split into the names to which `visitors` point. */
 	char *visitor_names;
-	/* [http] */
-	char *http_listen_text; /* NULL: HTTP_LISTEN_PRESET */
+
+	/* ---- The section [http]. */
+
+	/* The value of [http] listen. If this is NULL, the node uses HTTP_LISTEN_PRESET. */
+	char *http_listen_text;
+
 	bool listens_http;
 	struct address http_listen;
-	/* [limits] */
+
+	/* ---- The section [limits]. */
+
 	int64_t frame_memory_mib;
 	int64_t connections, hello_ms, frame_ms, command_ms, catch_up_ms, stop_ms;
-	/* Read by service_user_become, before the process could not read them any more; NULL: it
-	 * did not */
+
+	/* ---- Values that a command hands to the node, and that are not in the file. */
+
+	/* Secrets that were read in advance, for example by service_user_become before the process
+	 * gave up root's rights. A secret that is NULL is read when it is needed.
+	 * node_config_release destroys both. */
 	struct secret *cluster_secret, *token_pin;
-	/* The state folder, which `cratond join` has locked; node_open takes it over. NULL:
-	 * node_open locks it */
+
+	/* The state folder, if `cratond join` has locked it already. node_open takes this lock
+	 * over. If the field is NULL, node_open locks the folder itself. */
 	struct state_folder *locked_folder;
-	/* [log] */
-	int crypto_policy; /* an enum crypto_policy */
-	int log_level;     /* an enum log_level */
+
+	/* ---- The sections [crypto] and [log]. */
+
+	/* The value of [crypto] policy, as an enum crypto_policy. */
+	int crypto_policy;
+
+	/* The value of [log] level, as an enum log_level. */
+	int log_level;
 };
 
-/* Reads and judges the whole file. ERR_CONFIG (or ERR_NOT_FOUND, ERR_IO) with the line to show, and
- * nothing to release. Looks at nothing that the settings name: node_config_try does. */
+/* Reads the settings file at `path` and checks its values. Does not open the files that the
+ * settings name, which node_config_try does. After ERR_OK the caller frees `out` with
+ * node_config_release. On failure, returns ERR_CONFIG, ERR_NOT_FOUND or ERR_IO with a complaint for
+ * the operator, and there is nothing to free. */
 enum err node_config_load(const char *path, struct node_config *out, struct complaint *complaint);
-/* The same for commands that only need the token: [node] name and [token] are enough, if neither
- * [node] state nor [raft] is there. */
+
+/* Works like node_config_load, for commands that need only the token. If the file has neither
+ * [node] state nor [raft] listen, then [node] name and [token] are enough, and out->is_spare is
+ * set. */
 enum err node_config_load_token(const char *path, struct node_config *out,
                                 struct complaint *complaint);
-/* The same from memory, for tests and the fuzzer. */
+
+/* Works like node_config_load, but parses `text` instead of a file. Complaints use `name` as the
+ * file's name. Tests and the fuzzer use this function. */
 enum err node_config_parse(const char *name, const char *text, size_t size, struct node_config *out,
                            struct complaint *complaint);
-/* As node_config_parse, for the settings of a spare token. It names no file, and logs no
- * warning. */
+
+/* Works like node_config_parse, for the settings of a spare token, which need only [node] name and
+ * [token]. Complaints name no file, and warnings are not logged. */
 enum err node_config_parse_token(const char *text, size_t size, struct node_config *out,
                                  struct complaint *complaint);
+
 void node_config_release(struct node_config *config);
-/* How the token of these settings is opened, for as long as they and the PIN are there. */
+
+/* Returns the parameters for opening the token of these settings with `pin`. The result borrows
+ * from `config` and `pin`, and is valid as long as both are. */
 struct token_config node_config_token(const struct node_config *config, const struct secret *pin);
-/* Sets them in this process. Call it before there are threads, and before the module that reads
- * them is loaded. False without memory. */
+
+/* Sets `variables` in the environment of this process. Call this before any thread starts, and
+ * before the token's module is loaded. Returns false if memory runs out. */
 bool node_config_export(const struct node_variable *variables, size_t count);
-/* Whether a certificate can have this name: a node proves its name with one. */
+
+/* Returns true if `name` is valid as a node's name. A node proves its name with its certificate, so
+ * the name must fit into the identity craton:node:NAME. */
 bool node_config_is_name(const char *name);
 
-extern const struct config_key node_config_keys[]; /* ends with a key whose section is NULL */
-/* Bounds that no single key can know; used by node_config_load. */
+/* The table of all keys in cratond.conf. It ends with an entry whose `section` is NULL. */
+extern const struct config_key node_config_keys[];
+
+/* Checks the rules that the table of keys cannot express, such as limits that depend on another
+ * key. Also fills the fields that are parsed from texts, such as the addresses. node_config_load
+ * calls this. Returns ERR_CONFIG or ERR_NO_MEMORY on failure. */
 enum err node_config_check(struct node_config *config, struct complaint *complaint);
 
-/* Opens all that the settings name, but neither token nor network: secrets, certificate, state
- * folder, the token's module (in a child process, for it is a vendor's code), users. For a start
- * that is the node's first. ERR_CONFIG, ERR_NOT_YET, ERR_IO with file, line, key and what to do. */
+/* Tries everything that the settings name, so that a node's first start finds mistakes early. It
+ * checks the secrets, the certificate, the state folder and the local users. It loads the token's
+ * module in a child process, because a vendor's code may crash. It opens neither the token nor a
+ * network connection.
+ *
+ * Returns ERR_CONFIG, ERR_NOT_YET or ERR_IO on failure. The complaint gives the file, the line, the
+ * key and what to do. */
 enum err node_config_try(const struct node_config *config, struct complaint *complaint);
-/* The same without the certificates and the cluster secret, for a host that joins by a code. */
+
+/* Works like node_config_try, but skips the certificates and the cluster secret. A host that joins
+ * with a join code does not have these yet. */
 enum err node_config_try_host(const struct node_config *config, struct complaint *complaint);
-/* The same and more, for --check: also what starts, but is of no use, like an address where the
- * other nodes do not find this one. Run by root, it goes on as the user that the node's files
- * belong to. */
+
+/* Checks the settings for `cratond --check`. Besides the checks of node_config_try, it finds
+ * settings with which the node would start but be useless, such as an address at which the other
+ * nodes cannot find it. If root calls this, the process switches for good to the user who owns the
+ * node's files. */
 enum err node_config_review(const struct node_config *config, struct complaint *complaint);
-/* The beginning of a complaint about the setting "[section] key": "FILE:12: [section] key". Without
- * the number if the file has no such line. */
+
+/* The place of a setting, as the text with which a complaint about it begins. */
 struct config_place {
 	char text[sizeof(struct complaint)];
 };
+
+/* Returns the place of a setting in the form "FILE:12: [section] key". `format` and its arguments
+ * must give "[section] key". The line number is left out if the file does not have that key. */
 struct config_place node_config_locate(const struct node_config *config, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -1,29 +1,45 @@
-/* What the files behind node_config_try share. */
+/* Helpers that are shared by the files which check a node's settings against its host
+ * (node_config_try and node_config_review). */
 #pragma once
 #include "node/config/config.h"
 #include <limits.h>
 #include <sys/stat.h>
 
-/* For --check: prints the complaint as a warning, because a node can run well with such a setting,
- * and clears it. Returns ERR_OK. */
+/* Prints the complaint to stderr as a warning, clears it and returns ERR_OK. `cratond --check` uses
+ * this for a doubtful setting with which a node can still run well. */
 enum err config_warn(struct complaint *complaint);
-/* config_addresses.c; no name is looked up. Whether this node can listen on all it is to. */
+
+/* Returns ERR_CONFIG if two of [raft] listen, [listen] tls and [http] listen would need the same
+ * socket. Only compares the settings, and looks up no host name. */
 enum err config_try_addresses(const struct node_config *config, struct complaint *complaint);
-/* Whether others would find this node, and the founders one another. */
+
+/* Checks that clients and other nodes could find this node, and that the founders could find one
+ * another. Returns ERR_CONFIG for mistakes such as port 0 or two founders with the same address. A
+ * mistake that may be harmless is only printed as a warning. Looks up no host name. */
 enum err config_review_addresses(const struct node_config *config, struct complaint *complaint);
-/* Where the others will reach this node: `wish` if there is one, its [founder] address if that goes
- * with [raft] listen, or that itself, with the host of [listen] advertise in place of a wildcard.
- * ERR_CONFIG. */
+
+/* Writes to `text` the address at which the other nodes will reach this node. It is the first of
+ * these that applies:
+ * 1. `wish`, the value of --address, unless that is NULL.
+ * 2. The node's own [founder] address, if it fits [raft] listen.
+ * 3. [raft] listen, with the host of [listen] advertise in place of a wildcard.
+ *
+ * Returns ERR_CONFIG if the result is not an address that other hosts can connect to. */
 enum err config_find_address(const struct node_config *config, const char *wish,
                              char text[ADDRESS_TEXT_SIZE], struct complaint *complaint);
 
-/* Whether the service's manager makes this folder when it starts the node: StateDirectory= and
- * RuntimeDirectory= in the unit. */
+/* Returns true if `path` does not exist yet and begins with `above`. The caller passes a folder in
+ * which systemd creates the node's folders when it starts the service (StateDirectory= and
+ * RuntimeDirectory= in the unit). Returns false if `path` is NULL. */
 bool config_is_made_later(const char *path, const char *above);
-/* Root may read anything, and would be told that files of the node's own user are not its own. So a
- * process of root goes on as that user, who owns the state folder, or else the certificate's
- * key. */
+
+/* Switches a process of root for good to the node's user, who owns the state folder or else the
+ * certificate's key. Checks as root would be misleading, because root may read every file and is
+ * not the owner of the node's files. Does nothing for other users, or if root owns the files.
+ * Returns ERR_IO if the switch fails. */
 enum err config_become_owner(const struct node_config *config, struct complaint *complaint);
-/* stat() of the state folder. For root's volume of a group, st_uid is the owner of the node's files
- * in it, or else of the key. */
+
+/* Calls stat() on the state folder, and returns false if that fails. If the folder is a volume that
+ * root owns and shares with a group, out->st_uid is instead the owner of the node's lock file in
+ * it, or else the owner of the certificate's key. */
 bool config_stat_state_owner(const struct node_config *config, struct stat *out);

@@ -1,24 +1,34 @@
-/* Commands that root runs for a node whose service has a user of its own, as with the systemd unit.
- * They go on as that user: then the service can use what they make, and take over from the process
- * that `join` leaves running. */
+/* Lets a command that root runs continue as the node's service user, for example the user of the
+ * systemd unit. The service can then use the files that the command creates, and can take over from
+ * the process that `cratond join` leaves running. */
 #pragma once
 #include "node/config/so_pin.h"
 #include <sys/stat.h>
 
-/* The service's user and group, as st_uid and st_gid: the owner of the certificate's key. If that
- * is root and a group may read the key, the owner of the state folder, or before that exists the
- * user whose name the group has. False: there is no key file. */
+/* Finds the user and group of the node's service, and stores them in owner->st_uid and
+ * owner->st_gid. Normally they are the owner and group of the certificate's key file. If root owns
+ * that file and its group may read it, they are those of the state folder. If that folder is not in
+ * use yet, the user is the one who has the same name as the key's group. Returns false if there is
+ * no key file. */
 bool service_user_find(const struct node_config *config, struct stat *owner);
 
-/* Reads as root what the unit would hand over as credentials, and the SO PIN; makes the folders
- * that the unit would make; sets HOME, USER and LOGNAME. Does nothing for other users, or where the
- * node's files are root's. ERR_IO, ERR_CONFIG, ERR_NO_MEMORY. */
+/* Turns a process of root into a process of the node's service user, and prepares what the systemd
+ * unit would prepare. While it is still root, it reads the cluster secret and the token's PIN into
+ * `config` and the SO PIN into `so_pin`, and creates the node's folders. Then it switches the user
+ * and sets HOME, USER and LOGNAME.
+ *
+ * Does nothing unless the caller is root. If root owns the node's files, it reads the node's two
+ * secrets and creates the folders, but stays root. Returns ERR_IO or ERR_NO_MEMORY on failure. */
 enum err service_user_become(struct node_config *config, struct so_pin_source *so_pin,
                              struct complaint *complaint);
-/* Its first step alone: the secrets from where the settings say, else from where the unit takes
- * them. One that cannot be read stays NULL. */
+
+/* Reads the cluster secret and the token's PIN into `config`, as the first step of
+ * service_user_become does. Each comes from the place that the settings name, or else from the file
+ * that the systemd unit passes as a credential. A secret that cannot be read stays NULL. */
 void service_user_hold_secrets(struct node_config *config);
-/* Its last step alone: goes on as the service's user, and sets that user's variables unless it is
- * `caller`. Makes no folder. */
+
+/* Switches a process of root to the node's service user, as the last step of service_user_become
+ * does. Sets HOME, USER and LOGNAME, unless the process then runs as the user `caller`. Creates no
+ * folder. Returns ERR_IO or ERR_NO_MEMORY on failure. */
 enum err service_user_assume(const struct node_config *config, uid_t caller,
                              struct complaint *complaint);

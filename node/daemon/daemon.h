@@ -1,42 +1,67 @@
-/* cratond as a process: starts a node, serves, stops when told to. */
+/* The cratond process. It starts a node, serves, and stops when a signal tells it to. */
 #pragma once
 #include "node/config/config.h"
 #include <sys/types.h>
 
-/* For a command that starts a node and waits until it serves. */
+/* Callbacks for a command that starts a node and waits until the node serves. */
 struct daemon_events {
-	/* what it waits for before it serves; from several threads */
+	/* Reports in `text` what the node is waiting for. Several threads may call this. */
 	void (*waits)(void *context, const char *text);
-	void (*fails)(void *context, const char *text); /* why it ends, or a warning */
+
+	/* Reports in `text` why the node ends with an error, or gives a warning. */
+	void (*fails)(void *context, const char *text);
+
+	/* Reports that the node has begun to serve. */
 	void (*serves)(void *context);
+
 	void *context;
 };
 
-/* The process's exit status. Before it serves, any mistake is one line on stderr. `events` may be
- * NULL. */
+/* Runs the node until it is told to stop or fails to start, and returns the exit status for the
+ * process. An error at the start is printed as one line on stderr. `events` may be NULL. If a
+ * thread is stuck in the token when the node stops, the function calls _exit instead of
+ * returning. */
 int daemon_run(const struct node_config *config, const struct daemon_events *events);
-/* sysexits.h: 78 for settings, files and tokens an operator must mend, 75 for something in use, 69
- * for a token that is away or fails, 65 for damaged state, 71 otherwise. */
+
+/* Returns the exit status from sysexits.h that stands for `err`:
+ * - 0 for ERR_OK,
+ * - 78 for settings, files or a token that an operator must correct,
+ * - 75 if something is in use,
+ * - 69 for a token that is missing or fails,
+ * - 65 for damaged state,
+ * - 71 for all other errors. */
 int exit_status(enum err err);
-/* exit_status, after the complaint has been printed if `err` is an error. */
+
+/* Prints the complaint to stderr unless `err` is ERR_OK, and returns exit_status(err). */
 int exit_report(enum err err, const struct complaint *complaint);
 
-/* Makes the node with this pid load its TLS files, and waits for the result. ERR_CONFIG or
- * ERR_NOT_YET: it cannot use them; ERR_CLOSED: it cannot be signalled; ERR_TIMEOUT: the files are
- * good, but it does not reply, like a node of release 0.2.0. */
+/* Signals the running node with the pid `node` to reload its TLS files, and waits for its reply.
+ * Returns ERR_CONFIG or ERR_NOT_YET if the node cannot use the files, and ERR_CLOSED if it cannot
+ * be signalled. Returns ERR_TIMEOUT if the files are good but the node does not reply, which a node
+ * of release 0.2.0 never does. */
 enum err reload_request(const struct node_config *config, pid_t node, struct complaint *complaint);
 
-/* ---- takeover.c `cratond join` leaves its node running in the background. An ordinary start of
- * the same node, by hand or by its service, takes the state folder over from that process: it ends
- * it and waits until it is gone. */
+/* ---- The takeover from a background process (takeover.c).
+ *
+ * `cratond join` leaves its node running in the background. A later start of the same node, by hand
+ * or by its service, ends that process, waits until it is gone and takes over the state folder. */
 
+/* The file in the state folder to which a node in the background logs. */
 #define BACKGROUND_LOG_FILE "cratond.log"
 
-/* Sends stdout and stderr to that file in the state folder, and empties stdin. False with errno. */
+/* Redirects stdout and stderr to BACKGROUND_LOG_FILE in the state folder, and stdin to /dev/null.
+ * Returns false with errno set on failure. */
 bool takeover_redirect_output(const struct node_config *config);
-/* This process may be ended by a later start. It holds a lock by which that one finds it. */
+
+/* Marks this process as a background node that a later start of the same node may end. The mark is
+ * a lock on a file in the state folder, which the process holds until it exits. Returns ERR_IO if
+ * the file cannot be locked. */
 enum err takeover_offer(const struct node_config *config, struct complaint *complaint);
-/* The process that offered it; 0: there is none. */
+
+/* Returns the pid of the background node that has called takeover_offer for this state folder, or 0
+ * if there is none. */
 pid_t takeover_find(const struct node_config *config);
-/* Ends that process, if there is one, and waits for its end. */
+
+/* Sends SIGTERM to the background node of this state folder, if there is one, and waits until it
+ * has exited. Waits for at most twice [limits] stop plus 5 s. */
 void takeover_take(const struct node_config *config);

@@ -1,79 +1,131 @@
-/* The side of an enrolment whose token has the domain keys (message.h). A command wraps them in its
- * own process. A running node uses a worker process, because the SO's login would end the
- * user's. */
+/* The sponsor's side of an enrolment. An enrolment copies the domain keys into a further token. The
+ * sponsor is the side whose token has the keys, and the applicant is the side whose token needs
+ * them (message.h).
+ *
+ * A command wraps the keys in its own process. A running node uses a worker process for that,
+ * because the SO's login would end the user's login in the node's process. */
 #pragma once
 #include "node/enrol/message.h"
 #include "node/node.h"
 #include "raft/peer/introduction.h"
 
-/* The operator's consent if the applicant protects the keys less than the sponsor does; errors and
- * `accepted` as in common/base/terminal/prompt.h. */
+/* Requires the operator's consent if the applicant's token would protect the domain keys at a lower
+ * level than `own`, the level of the sponsor's token. `accepted` is the level that the operator has
+ * accepted on the command line. If it is NULL, the function asks on the terminal
+ * (common/base/terminal/prompt.h). Returns ERR_REFUSED without consent, and ERR_CONFIG if there is
+ * no terminal to ask on. */
 enum err sponsor_confirm_level(const struct enrol_request *request, enum domain_level own,
                                const char *accepted, struct complaint *complaint);
-/* ERR_REFUSED with the remedy if the certificate of the node `name` is revoked. */
+
+/* Returns ERR_REFUSED if `revocation` says that the certificate of the node `name` is revoked. The
+ * complaint then tells the operator what to do. Otherwise returns ERR_OK. */
 enum err sponsor_refuse_revoked(const char *name, Craton__Revocation revocation,
                                 struct complaint *complaint);
-/* Wraps the keys in this process, and appends the answer's text to `out`. `tls` signs it, and may
- * be NULL. */
+
+/* Wraps the domain keys under the transport key of `request`, in this process, and appends the text
+ * of the answer to `out`. The answer is signed with the key of `tls`, or is unsigned if `tls` is
+ * NULL. */
 enum err sponsor_answer(const struct token_config *token, const struct secret *so_pin,
                         struct tls *tls, const struct enrol_request *request, struct buf *out,
                         struct complaint *complaint);
 
-/* The administrator's part of an admission. */
+/* The values that the administrator supplies when a node gives the domain keys to a new token. */
 struct sponsor_terms {
-	/* the PIN of the sponsor's token: the SO's, or the user's if its level is not trusted */
+	/* A PIN of the sponsor's token. It is the SO PIN if that token's protection level is
+	 * DOMAIN_TRUSTED, and otherwise the user PIN. */
 	struct bytes pin;
-	const char *accept_level; /* the lower level that the applicant may have; empty: none */
+
+	/* The name of the lower protection level that the administrator accepts for the new token.
+	 * It is empty if no lower level is accepted. */
+	const char *accept_level;
+
+	/* The time by which the sponsor's token must have wrapped the keys. */
 	deadline_ms deadline;
 };
 
-/* The same as sponsor_answer in a running node. With `request` NULL it only verifies the PIN. A
- * wrong PIN is tried once. A token that allows only one process is lent to the worker, and calls go
- * to other nodes for that time.
- * ERR_CONFIG, ERR_REFUSED: the PIN or the request was refused. ERR_BUSY: the token could not be
- * used. ERR_TIMEOUT, ERR_IO. */
+/* Does the work of sponsor_answer for a running node, in a worker process. If `request` is NULL, it
+ * only verifies the PIN. A wrong PIN is tried only once. If the token allows only one process at a
+ * time, the node lends it to the worker, and calls go to other nodes for that time.
+ *
+ * Returns ERR_CONFIG or ERR_REFUSED if the PIN or the request was refused, and ERR_BUSY if the
+ * token could not be used. Returns ERR_TIMEOUT if the worker misses the deadline, and ERR_IO if it
+ * crashes. */
 enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request *request,
                                   const struct sponsor_terms *terms, struct buf *out,
                                   struct complaint *complaint);
-/* For main(): whether this process is such a worker, and its work. */
+
+/* Returns true if the arguments of main() show that sponsor_answer_by_worker has started this
+ * process as its worker. main() must then call sponsor_worker_main. */
 bool sponsor_is_worker(int argc, char *const argv[]);
+
+/* Runs the worker process that wraps the domain keys, and returns its exit status. */
 int sponsor_worker_main(void);
 
-/* ---- sponsor_call.c: a node's call to the host of a member. ERR_CLOSED, ERR_TIMEOUT and ERR_BUSY
- * may pass; other errors are refusals. */
+/* ---- A node's connection to the host of a member that needs the domain keys (sponsor_call.c).
+ *
+ * The functions below return ERR_CLOSED, ERR_TIMEOUT or ERR_BUSY for a failure that may be
+ * transient. Every other error is a refusal. */
 
+/* One connection from this node to a member's host. The caller sets `node`, `member` and `code`,
+ * and starts all other fields as zero. */
 struct sponsor_call {
-	/* Set by the caller; all other fields start as zero. */
 	struct node *node;
 	const Craton__Member *member;
-	const struct secret *code; /* NULL: the host has a certificate and the cluster secret */
 
-	struct address address; /* the member's */
+	/* The join code that the host has shown. It is NULL if the host has a certificate and the
+	 * cluster secret already. */
+	const struct secret *code;
+
+	/* The parsed address of `member`. */
+	struct address address;
+
+	/* True if `introduction` holds an open connection. */
 	bool is_open;
 	struct introduction introduction;
-	bool is_running; /* the member's node runs at the address */
+
+	/* True if the member's node is already running at the address, and waits for no keys. */
+	bool is_running;
+
+	/* True if the host has said that it is a witness, a node without a token. */
 	bool is_witness;
-	struct enrol_reply reply;     /* valid until sponsor_call_send */
-	struct enrol_request request; /* unless is_running or reply.is_enrolled */
-	struct buf message;           /* from sponsor_call_prepare */
+
+	/* The host's first reply. It is valid until sponsor_call_send, which overwrites it. */
+	struct enrol_reply reply;
+
+	/* The host's request for the keys. It is unset if `is_running` or reply.is_enrolled is
+	 * true. */
+	struct enrol_request request;
+
+	/* The message that sponsor_call_prepare has built for sponsor_call_send. */
+	struct buf message;
 };
 
-/* Finds out whether the member's host waits with a join code. */
+/* Connects to the member's host, and sets *needs_code if the host waits with a join code. */
 enum err sponsor_probe_host(struct node *node, const Craton__Member *member, bool *needs_code,
                             struct complaint *complaint);
-/* Connects, and receives the host's request. The host is authenticated by its certificate, or by
- * the code's commitment. */
+
+/* Connects to the member's host and receives its request for the domain keys. The host is
+ * authenticated by its certificate or, with a join code, by the keys to which that code is bound.
+ * The caller calls sponsor_call_close afterwards, also after a failure. */
 enum err sponsor_call_open(struct sponsor_call *call, struct complaint *complaint);
-/* With a code: ERR_REFUSED unless the PEM chain is the member's, is for the host's key, and is
- * trusted by this node. Appends the complete chain to `out`. */
+
+/* Checks the PEM chain `certificate` for a host that joins with a join code, and appends the
+ * complete chain to `out`. Returns ERR_REFUSED unless the certificate names the member, is for the
+ * host's key, is trusted by this node and is not revoked. */
 enum err sponsor_call_check_certificate(const struct sponsor_call *call,
                                         const struct bytes *certificate, struct buf *out,
                                         struct complaint *complaint);
-/* Writes the message with the domain keys, and with a code the authorities, the cluster secret and
- * `certificate` (empty: the host keeps its own). Nothing leaves the node yet. */
+
+/* Builds the message with the wrapped domain keys in call->message, but sends nothing yet. With a
+ * join code, the message also holds the authorities' certificates, the cluster secret and
+ * `certificate`. If `certificate` is empty, the host keeps its own. */
 enum err sponsor_call_prepare(struct sponsor_call *call, const struct sponsor_terms *terms,
                               const struct bytes *certificate, struct complaint *complaint);
-/* Sends that message. ERR_OK when the host has stored its contents. */
+
+/* Sends the message that sponsor_call_prepare has built, and waits for the host's reply. Returns
+ * ERR_OK when the host has stored the message's contents. */
 enum err sponsor_call_send(struct sponsor_call *call, deadline_ms deadline,
                            struct complaint *complaint);
+
+/* Closes the connection if it is open, and frees call->message. */
 void sponsor_call_close(struct sponsor_call *call);

@@ -1,58 +1,88 @@
-/* The node looks after its own token. One thread watches: a call that is in the token for longer
- * than the settings allow means that the token hangs. Another cares: it opens the token, looks now
- * and then, and when somebody had trouble, whether it is well, and starts it afresh until it is.
- * The watch never calls the token, so it is never lost in it.
+/* Opens the node's token, checks it and restarts it after a failure. Two threads do this.
  *
- * What they find is the node's state (node_set_token). While the token is not well nobody gets in,
- * and leadership is handed to a node whose token works. */
+ * The watch thread detects a hang, which is a call that stays in the token for longer than the
+ * settings allow. This thread never calls the token, so it cannot get stuck itself. The care thread
+ * opens the token. It runs a health check periodically and after each reported token error, and
+ * restarts the token until the check passes.
+ *
+ * Both threads publish their findings as the node's state (node_set_token). While the token is
+ * unhealthy, no request may use it, and the node hands leadership to a node whose token works. */
 #pragma once
 #include "node/node.h"
 
 struct health;
 
-/* Begins to open the token, and to watch. NULL without memory or threads. */
+/* Starts the two threads that open and watch the token. Returns without waiting for the token.
+ * Returns NULL if memory runs out or a thread cannot be started. */
 struct health *health_start(struct node *node);
-/* How the first attempt ended, once it has: as token_reopen and domain_find. Unless `is_patient`,
- * ERR_TIMEOUT when it takes so long that the token hangs, or looks like it. ERR_CLOSED when the
- * node is told to stop meanwhile: its life is NODE_STOPPING then. */
-enum err health_opened(struct health *health, bool is_patient, struct complaint *complaint);
-/* After health_opened: whether the token records a cluster in which it has served
- * (backend/token/records.h). */
-bool health_has_recorded_cluster(const struct health *health);
-/* ERR_REFUSED, with the complaint for a node that would found a cluster with such a token. */
-enum err health_refuse_founding(const struct health *health, struct complaint *complaint);
-/* Which state this means. */
-enum node_state health_state_of(enum err err);
-/* Goes on: sees what an open token can do, or tries again. The directory is there by now. */
-void health_go_on(struct health *health);
-/* Waits until it is known what the token can do, which takes minutes with some, or that it is out.
- * False at the deadline, and when the node is told to stop. */
-bool health_await(struct health *health, deadline_ms deadline);
-/* Somebody had trouble with the token. From any thread; waits for nothing. */
-void health_tell(struct health *health);
-/* What identifies the token that serves, and decides what it can do (backend/token/identity.h): the
- * same for the life of the process. NULL: it has not served yet. */
-const uint8_t *health_token_identity(const struct health *health);
-/* Leaves the token to another process, and takes it back. Until then calls go to other nodes; those
- * that are in the token are finished first. ERR_BUSY: it is lent already, or not at work;
- * ERR_TIMEOUT. health_take_back only after ERR_OK. */
-enum err health_lend(struct health *health, deadline_ms deadline);
-void health_take_back(struct health *health);
-/* Ends both threads. false if one of them is lost in the token: nothing it may touch may be freed.
- * health_tell may still come. Accepts NULL. */
-bool health_stop(struct health *health, deadline_ms deadline);
-void health_destroy(struct health *health); /* accepts NULL */
 
-/* Compares the domain the cluster has agreed on, if it has, with our token's. */
+/* Waits for the first attempt to open the token, and returns its result, which is that of
+ * token_reopen and domain_find. Unless `is_patient` is true, returns ERR_TIMEOUT if the token hangs
+ * or needs much longer than [token] answer_limit. Returns ERR_CLOSED if the node is told to stop
+ * during the wait. The node's state is then NODE_STOPPING. */
+enum err health_opened(struct health *health, bool is_patient, struct complaint *complaint);
+
+/* Returns true if the token holds a record of a cluster in which it has served
+ * (backend/token/records.h). Call this after health_opened. */
+bool health_has_recorded_cluster(const struct health *health);
+
+/* Returns ERR_REFUSED, with the complaint for a node that would found a new cluster although its
+ * token has served in another cluster before. */
+enum err health_refuse_founding(const struct health *health, struct complaint *complaint);
+
+/* Returns the state of the token after an attempt to open it has ended with `err`. That is
+ * NODE_SERVING for ERR_OK, NODE_NEEDS_ENROLMENT for a wrong token or one without the domain keys,
+ * and otherwise NODE_TOKEN_OUT. */
+enum node_state health_state_of(enum err err);
+
+/* Lets the health module continue after its first attempt to open the token. It then surveys what
+ * the token can do, or tries again to open it. The node's directory must be open by now. */
+void health_go_on(struct health *health);
+
+/* Waits until the token either serves or is known to be unavailable, and returns true. The survey
+ * of a slow token can take minutes. Returns false at the deadline, or if the node is told to
+ * stop. */
+bool health_await(struct health *health, deadline_ms deadline);
+
+/* Reports a token error, so that the next health check runs soon. Any thread may call this, and it
+ * does not wait for the check. */
+void health_tell(struct health *health);
+
+/* Returns the digest that identifies the serving token and all that decides its abilities
+ * (backend/token/identity.h). The digest stays the same for the life of the process. Returns NULL
+ * until the token's survey has succeeded. */
+const uint8_t *health_token_identity(const struct health *health);
+
+/* Closes the token in this process, so that another process can use it. Waits until the running
+ * token calls have finished. New calls go to other nodes until health_take_back. Returns ERR_BUSY
+ * if the token is lent already or is not serving, and ERR_TIMEOUT at the deadline. */
+enum err health_lend(struct health *health, deadline_ms deadline);
+
+/* Lets the node reopen the token. Call this only after health_lend has returned ERR_OK. */
+void health_take_back(struct health *health);
+
+/* Stops both threads. Returns false if the thread that calls the token has not ended by the
+ * deadline. The caller must then free nothing that this thread may touch. health_tell may still be
+ * called afterwards. Accepts NULL. */
+bool health_stop(struct health *health, deadline_ms deadline);
+
+/* Frees `health` after health_stop has returned true. Accepts NULL. */
+void health_destroy(struct health *health);
+
+/* Returns ERR_CONFIG if the node's token holds the keys of another domain than the one that the
+ * directory records for the cluster. Returns ERR_OK if they agree, or if the cluster has not
+ * recorded a domain yet. */
 enum err node_check_domain(struct node *node, struct complaint *complaint);
-/* The same while running: a token of another domain stops serving, with one line. From any
- * thread. */
+
+/* Runs node_check_domain on a running node. If the check fails, the node logs the reason and enters
+ * the state NODE_NEEDS_ENROLMENT, in which it does not serve, and the function returns false.
+ * Returns true also if the token has not been opened yet. Any thread may call this. */
 bool node_learn_domain(struct node *node);
 
-/* Whether virtual slots have CKF_HW_SLOT: they do if the slots of all members' tokens have it. The
- * answer comes from the members' records in the directory, so every member gives the same. Before
- * the version gate opens it is no. */
-
-/* Reads all records, unless the directory is unchanged since the last call. ERR_NO_MEMORY,
- * ERR_IO. */
+/* Sets *out to CKF_HW_SLOT if the slots of all members' tokens have that flag, and otherwise to 0.
+ * The cluster's slots report this value. It comes from the members' records in the directory, so
+ * every member gives the same. It is 0 until the version gate opens.
+ *
+ * The function reads all records, unless the directory is unchanged since the last call. Returns
+ * ERR_NO_MEMORY or ERR_IO on failure. */
 enum err hardware_read_flags(struct node *node, CK_FLAGS *out);

@@ -1,7 +1,9 @@
-/* The monitor: one thread that samples the node's load, reports its vitals to the other nodes, and
- * serves [http] listen (docs/monitoring.md), and one that checks the peers' addresses.
- * An address that is taken or missing never keeps the node from serving: the monitor logs it and
- * tries again. */
+/* The node's monitor, which has two threads. The first samples the node's load, reports its vitals
+ * (health figures) to the other nodes, and serves [http] listen (docs/monitoring.md). The second
+ * checks that the peers can be reached at their addresses.
+ *
+ * An HTTP address that is in use or missing never keeps the node from serving. The monitor logs the
+ * problem and tries again. */
 #pragma once
 #include <stdbool.h>
 
@@ -9,10 +11,14 @@ struct monitor;
 struct node;
 struct peer_report;
 
-/* After node_start. NULL, with a line in the log, if memory, descriptors or threads are out. */
+/* Starts the monitor's threads. Call this after node_start. Logs an error and returns NULL if
+ * memory, descriptors or threads run out. */
 struct monitor *monitor_start(struct node *node);
-/* Ends and frees it, before the node's consensus stops. Accepts NULL. */
+
+/* Stops the monitor's threads and frees it. Call this before the node's consensus stops. Accepts
+ * NULL. */
 void monitor_stop(struct monitor *monitor);
 
-/* Whether the node that sent the report was in contact with a majority. */
+/* Returns true if the peer that sent `report` was in contact with a majority of the cluster at that
+ * time. Returns false if the report cannot be parsed. */
 bool monitor_report_has_contact(const struct peer_report *report);

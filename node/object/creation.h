@@ -1,60 +1,95 @@
-/* Creating objects: from a template, by the token, or out of other objects. Every request that does
- * so runs the same way:
+/* The steps that all requests which create objects share, whether the objects come from a template,
+ * from the token or from other objects:
+ * 1. If an earlier attempt of the same request has stored the objects, reply with these.
+ * 2. Otherwise make the objects on this node's token, and seal them (wrap their keys under a domain
+ *    key).
+ * 3. Commit the token objects to the directory through the Raft log.
  *
- *   the reply of an earlier attempt, if there is one → the objects, made and sealed on this node's
- *     token → the cluster's agreement
- *
- * Token objects are stored in the directory. Session objects are not: they leave sealed with the
- * reply, and the library keeps them. */
+ * Session objects are not stored. They go to the client sealed in the reply, and the library keeps
+ * them. */
 #pragma once
 #include "node/object/object.h"
 
-#define CREATION_OBJECTS_MAX 2 /* a key pair */
+/* The largest number of objects that one request creates, which is the two of a key pair. */
+#define CREATION_OBJECTS_MAX 2
 
+/* The state of one request that creates objects. */
 struct creation {
 	struct context *context;
-	/* the client's; of a pair first the public key's */
+
+	/* Checked copies of the client's templates. For a key pair, the public key's is first. */
 	struct attribute_list templates[CREATION_OBJECTS_MAX];
-	bool has_token_objects;                        /* else nothing is stored */
-	struct id key;                                 /* of the request, in the directory */
-	uint64_t life;                                 /* of the slot, when the request began */
-	int64_t begun_us;                              /* the request's start, by clock_us */
-	Craton__Object *objects[CREATION_OBJECTS_MAX]; /* made so far, owned */
+
+	/* True if at least one of the new objects is a token object. Otherwise the request stores
+	 * nothing in the directory. */
+	bool has_token_objects;
+
+	/* The id under which the directory records this request's outcome (change_key). */
+	struct id key;
+
+	/* The log index of the slot's creation or last C_InitToken, as read when the request began.
+	 * The event carries it, so that the directory notices a C_InitToken in between. */
+	uint64_t life;
+
+	/* The value of clock_us() when the request began. */
+	int64_t begun_us;
+
+	/* The objects that have been made so far. The creation owns them. */
+	Craton__Object *objects[CREATION_OBJECTS_MAX];
 	size_t count;
-	struct buf ciphertext; /* empty unless the key is encapsulated */
+
+	/* The ciphertext that C_EncapsulateKey returns. It is empty for all other requests. */
+	struct buf ciphertext;
 };
 
-/* Makes the objects on the token and adds them. Called a second time, from the beginning, if the
- * token was out of memory and keys were evicted. */
+/* A callback that adds the request's objects with creation_add and makes them on the token. If the
+ * token runs out of memory and the node evicts cached keys to make room, the objects are discarded
+ * and the callback runs a second time. */
 typedef CK_RV creation_step(struct creation *creation);
 
+/* The parts in which one kind of creating request, such as C_UnwrapKey, differs from the others. */
 struct creation_kind {
 	creation_step *make;
+
+	/* The counter that is incremented when the request succeeds. */
 	enum counter counter;
-	/* CKA_TOKEN may come from another object, which may be gone when the request is repeated */
+
+	/* True if the new object can get CKA_TOKEN from another object instead of the template.
+	 * That object may be gone when the request is retried, so the node must always look for the
+	 * result of an earlier attempt. */
 	bool is_token_implied;
 };
-/* Handles a whole request. `templates`: one for each object, as it came: neither checked nor
- * sorted. */
+
+/* Handles a whole request that creates `count` objects, and fills the reply. `templates` holds one
+ * template for each object, as the client sent it. The function checks and sorts its own copies. */
 CK_RV creation_run(struct context *context, const struct creation_kind *kind,
                    const struct attribute_list *templates, size_t count);
 
-/* Stores the new key if that template of `key` says so and the client's template does not say
- * CKA_TOKEN. Before creation_id. */
+/* Makes the new key a token object if the template attribute `type` of `key`, such as its
+ * CKA_UNWRAP_TEMPLATE, sets CKA_TOKEN. Does nothing if the client's template has CKA_TOKEN itself.
+ * Call this before creation_id. */
 void creation_obey(struct creation *creation, const struct attribute_list *key,
                    CK_ATTRIBUTE_TYPE type);
 
-/* The id of the request's `ordinal`th object: derived from the request for a token object, so that
- * every attempt proposes the same; random for a session object. */
+/* Returns the id for the request's object number `ordinal`, counted from 0. A token object's id is
+ * derived from the request id, so that every retry proposes the same id. A session object's id is
+ * random. */
 struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_token);
-/* Adds an object of these attributes (taken in any case) to `objects`. CKR_HOST_MEMORY; a fault, or
- * a refusal, where this node makes no such keys (node/proof/proof.h). */
+
+/* Adds a new object with these `attributes` to creation->objects. Takes ownership of the
+ * attributes, also on failure. Returns CKR_HOST_MEMORY if memory runs out.
+ *
+ * Also checks that this node may create such a key (node/proof/proof.h). Sets FAULT_UNABLE if only
+ * other members create this kind of key, and FAULT_BUSY if that is not known yet. Returns
+ * CKR_MECHANISM_INVALID or CKR_ATTRIBUTE_VALUE_INVALID if no member creates it. */
 CK_RV creation_add(struct creation *creation, const struct id *id,
                    struct attribute_list *attributes);
 
-/* Gives the complete objects CKA_EC_PARAMS in the form of the first template, and seals them
- * again. */
+/* Restores CKA_EC_PARAMS in the finished objects to the encoding that the client's first template
+ * has, so that the application reads back what it gave. Seals each changed key again, because the
+ * seal's HMAC covers the attributes. */
 CK_RV creation_keep_given_curve(struct creation *creation);
 
-/* Replies with a session object that takes the place of another; takes `object`. */
+/* Replies with the session object `object`, which replaces one whose attributes the client has
+ * changed. Takes ownership of `object`, also on failure. */
 CK_RV creation_reply_changed(struct context *context, Craton__Object *object);

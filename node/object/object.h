@@ -1,70 +1,113 @@
-/* Objects on their way in and out: from the directory or from the asker, into the token or into an
- * answer. */
+/* Helpers with which request handlers find, build, seal and store objects.
+ *
+ * A token object is stored in the directory. A session object is kept by the client's library,
+ * which sends it along with a request. Such an object is called carried. A secret or private key is
+ * always sealed, which means that it is wrapped under a domain key, with an HMAC over the key and
+ * its attributes. */
 #pragma once
 #include "backend/key/check_value.h"
 #include "backend/key/format/key_info.h"
 #include "backend/key/wrap.h"
 #include "node/request/change.h"
 
-/* Takes the list (empty afterwards). NULL without memory, the list freed as well. */
+/* Creates an object and moves `attributes` into it, so that the list is empty afterwards. The
+ * caller frees the object with object_destroy. If memory runs out, frees the attributes and returns
+ * NULL. */
 Craton__Object *object_create(uint32_t slot, const struct id *id,
                               struct attribute_list *attributes);
-void object_destroy(Craton__Object *object); /* accepts NULL */
-/* Event.level of an event that stores the object. */
+
+/* Frees the object's memory. Does not remove it from the directory or the token. Accepts NULL. */
+void object_destroy(Craton__Object *object);
+
+/* Returns the format level that a node must know to apply an event which stores `object`, for
+ * Event.level. It is KMIP_LEVEL for a KMIP object in a cluster of that level, and otherwise 0. */
 uint32_t object_get_level(const struct context *context, const Craton__Object *object);
-/* A template off the wire: CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT,
- * CKR_HOST_MEMORY. */
+
+/* Checks the `count` attributes of a template in a request, and copies them to `out`, sorted. The
+ * caller frees `out` with attribute_list_finish. Returns CKR_ATTRIBUTE_VALUE_INVALID,
+ * CKR_TEMPLATE_INCONSISTENT or CKR_HOST_MEMORY on failure. */
 CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *items, size_t count);
 
-/* An object somebody asks about: of the directory, or carried (then proven to be one of ours). */
+/* The result of object_find. */
 struct found_object {
-	Craton__Object *object; /* the caller's */
-	uint64_t version;       /* in the directory */
+	/* A copy of the object, which the caller frees with object_destroy. */
+	Craton__Object *object;
+
+	/* The version of a token object in the directory, or 0 for a session object. */
+	uint64_t version;
+
+	/* True for a session object that the client has sent with the request. The node has
+	 * verified its MAC, so a member of this cluster made it. */
 	bool is_carried;
 };
-/* CKR_OBJECT_HANDLE_INVALID: not one this asker can see. FAULT_UNKNOWN_OBJECT: neither known nor
- * carried. */
+
+/* Finds the object that `ref` names, either in the directory or in the request itself. Returns
+ * CKR_OBJECT_HANDLE_INVALID if the client may not see the object, or if a session object fails its
+ * check. Sets FAULT_UNKNOWN_OBJECT if neither the directory nor the request has the object. After a
+ * failure, out->object is NULL. */
 CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct found_object *out);
-/* The id alone, for an object that was destroyed between a request's success and its reply.
- * CKR_HOST_MEMORY. */
+
+/* Creates an object summary for a reply that holds only `id`. It stands for an object that another
+ * client destroyed between this request's success and its reply. The caller owns *out. Returns
+ * CKR_HOST_MEMORY on failure. */
 CK_RV object_bare_brief(const struct id *id, Craton__ObjectBrief **out);
 
-/* The library keeps session objects, and shows one to each node that needs it. So the object must
- * come back as it left: keys have their seal, and here all other objects get a MAC of the
- * domain. */
-#define SEALED_NO_KEY 0 /* Sealed.kind of an object without key material: the MAC alone */
+/* The value of Sealed.kind for an object without key material, whose seal is only a MAC. */
+#define SEALED_NO_KEY 0
+
+/* Protects a session object against changes by the client, whose library keeps it and sends it to
+ * each node that needs it. Adds a MAC under the domain's HMAC key. Does nothing for an object that
+ * is sealed already, such as a secret or private key. */
 CK_RV session_object_seal(struct node *node, Craton__Object *object);
 
-/* The seal of `after`, an object of the same material as `before` but for what `secret` brings
- * anew: the seal covers the attributes, and a key that is no longer extractable is sealed more
- * closely. */
+/* Seals `after`, which is a copy of `before` with changed attributes. The old seal does not fit,
+ * because its HMAC covers the attributes, and because a key that has become unextractable must be
+ * wrapped under the stricter domain key. The key material is that of `before`, but a data object
+ * takes a new value from `secret` if that is not empty. Does nothing for a kind of object that is
+ * not sealed. */
 CK_RV object_seal_anew(struct context *context, const Craton__Object *before,
                        const struct attribute_list *secret, Craton__Object *after);
 
-/* CKA_PUBLIC_KEY_INFO, if it is said anew, names the key it stands at: CKR_ATTRIBUTE_VALUE_INVALID;
- * CKR_ATTRIBUTE_TYPE_INVALID where that can't be told. */
+/* Checks that a CKA_PUBLIC_KEY_INFO in `changes` describes the object's own key. `before` and
+ * `after` are the object's attributes without and with the changes. Returns
+ * CKR_ATTRIBUTE_VALUE_INVALID if the value describes another key, and CKR_ATTRIBUTE_TYPE_INVALID if
+ * the node cannot tell. */
 CK_RV object_check_key_info(const struct attribute_list *before,
                             const struct attribute_list *changes, struct attribute_list *after);
 
-/* A change that stores an object needs room in its slot's quota and on the voters' disks. This is
- * change_commit of an ObjectCreated or ObjectUpdated event, by which the slot gains `added`.
- * CKR_DEVICE_MEMORY if there is no room and no other attempt of the request has stored it. */
+/* Commits an ObjectCreated or ObjectUpdated event as change_commit does, after checking that there
+ * is room in the slot's quota and on the voters' disks. `added` is the amount by which the event
+ * increases the slot's usage. Returns CKR_DEVICE_MEMORY if there is no room, unless another attempt
+ * of the same request has already stored the object. */
 CK_RV growth_commit(struct context *context, const struct id *key, const Craton__Event *event,
                     struct slot_usage added, struct request_record *out);
 
-/* CKA_CHECK_VALUE of a session key, computed when a request needs it (backend/key/check_value.h). A
- * token object always has the attribute, so searches in the directory find it. Every function here
- * takes an object whose seal has been checked. */
+/* ---- Deferred check values.
+ *
+ * The CKA_CHECK_VALUE of a session key may be deferred, which means that it is computed only when a
+ * request needs it (backend/key/check_value.h). A token object always has the attribute, so that a
+ * search in the directory finds it. The functions below must not be given a client's object before
+ * its seal has been verified. */
 
-/* Whether the client and all members know deferred check values, and every member can compute what
- * this one can. */
+/* Returns true if the CKA_CHECK_VALUE of the new `object` may be left to be computed on demand. The
+ * object must be a secret session key. The client and all members must support this, and all
+ * members' tokens must be of one model, so that each of them can compute the value. */
 bool deferred_check_is_allowed(const struct context *context, const Craton__Object *object);
-/* Adds the value to `out`. The result is for context_check_opened. */
+
+/* Computes the key's CKA_CHECK_VALUE on the token, and appends it to `out`. The caller passes the
+ * return code to context_check_opened. */
 CK_RV deferred_check_read(struct context *context, const Craton__Object *object, struct buf *out);
 
-/* If the request depends on a deferred check value, *out is a copy of the object that has it: for
- * the attribute rules only, since its MAC is wrong. Otherwise *out stays NULL. */
+/* Computes a key's deferred CKA_CHECK_VALUE if `changes` depend on it, which they do if they make
+ * the key a token object or name CKA_CHECK_VALUE or CKA_ENCRYPT. *out is then a copy of `object`
+ * with that attribute, which the caller destroys. The copy's MAC is wrong, so use it only for the
+ * attribute rules. Otherwise *out is left unchanged. */
 CK_RV deferred_check_prepare_change(struct context *context, const Craton__Object *object,
                                     const struct attribute_list *changes, Craton__Object **out);
+
+/* Computes a key's deferred CKA_CHECK_VALUE if the CKA_WRAP_TEMPLATE of the wrapping key `wrapper`
+ * names that attribute. *out is then a copy of `object` with the attribute, which the caller
+ * destroys. The copy's MAC is wrong, so use it only for the attribute rules. Otherwise *out is left
+ * unchanged. */
 CK_RV deferred_check_prepare_wrap(struct context *context, const Craton__Object *object,
                                   const struct attribute_list *wrapper, Craton__Object **out);

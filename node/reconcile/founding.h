@@ -1,5 +1,6 @@
-/* A cluster's first agreement: its id, and the domain of its keys. Every node proposes both, under
- * the same request ids, so that exactly one proposal counts. */
+/* The first entries of a new cluster, which record the format level at which it was founded, its
+ * id, and the domain of its keys. Every node proposes them under the same request ids, so exactly
+ * one proposal of each takes effect. */
 #pragma once
 #include "common/base/id.h"
 #include "node/config/config.h"
@@ -9,33 +10,56 @@
 
 struct node;
 
+/* The facts from which founding_next decides. */
 struct founding_view {
-	/* the directory has SETTING_FOUNDED, SETTING_CLUSTER, SETTING_DOMAIN */
+	/* True if the directory has SETTING_FOUNDED, SETTING_CLUSTER and SETTING_DOMAIN,
+	 * respectively. */
 	bool has_level, has_cluster, has_domain;
-	bool knows_domain; /* this node's token has been opened */
+
+	/* True if this node has opened its token, and so knows the id of the token's domain. */
+	bool knows_domain;
 };
+
 enum founding_step {
+	/* The node proposes the format level at which the cluster is founded. */
 	FOUNDING_PROPOSES_LEVEL,
+
+	/* The node proposes a random id for the cluster. */
 	FOUNDING_PROPOSES_CLUSTER,
+
+	/* The node proposes its token's domain as the cluster's domain. */
 	FOUNDING_PROPOSES_DOMAIN,
+
+	/* The node cannot propose a domain, because it has not opened a token yet. */
 	FOUNDING_WAITS_FOR_TOKEN,
+
+	/* The directory has the cluster's id and domain. */
 	FOUNDING_IS_DONE,
 };
-/* Pure. */
+
+/* Returns the next step in founding the cluster. The function is pure. */
 enum founding_step founding_next(const struct founding_view *view);
 
-/* The reconciler's part. True once the cluster has agreed and the token was compared with its
- * domain; no further turn is needed then. */
+/* Takes the steps in founding the cluster that are possible at present. The reconciler's thread
+ * calls this repeatedly until it returns true. That happens once the cluster has its id and domain,
+ * and the node has compared its token with that domain. */
 bool founding_take_turn(struct node *node);
 
-/* [founder NAME] of a running cluster: the nodes know one another by the cluster's configuration,
- * and the settings are only compared with it. */
+/* ---- The sections [founder NAME] of the settings.
+ *
+ * In a running cluster the nodes know one another from the Raft configuration. The sections then
+ * have no effect, and are only compared with that configuration. */
 
-/* [founder NAME] as consensus takes them: config->founder_count. */
+/* Converts the [founder] sections to the form that consensus_start takes. Fills the first
+ * config->founder_count entries of `founders`. */
 void founders_list(const struct node_config *config, struct consensus_node founders[FOUNDERS_MAX]);
-/* ERR_OK, or ERR_CONFIG with what has no effect and which command would change the cluster.
- * Pure. */
+
+/* Compares one [founder] section with the cluster's Raft configuration in `status`. Returns
+ * ERR_CONFIG if the cluster has no such node, or has another address for it. The complaint then
+ * names the command that would change the cluster. Changes nothing. */
 enum err founder_compare(const struct node_config *config, const struct node_founder *founder,
                          const struct consensus_status *status, struct complaint *complaint);
-/* Logs the differences. */
+
+/* Logs a warning for each [founder] section that differs from the cluster's Raft configuration.
+ * Does nothing on a node that has joined the cluster later. */
 void founders_compare(const struct node_config *config, const struct consensus_status *status);

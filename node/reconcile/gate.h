@@ -1,10 +1,14 @@
-/* Opens the version gate (store/level.h). Each node announces in the directory what its program
- * knows; the leader takes an announcement back when that node returns with an older program. The
- * gate opens when every node of the configuration, learners and absent ones included, has announced
- * the level, and
- *   - an administrator says so (`craton cluster upgrade`), or
- *   - the last announcement is a day old: until then a node can go back to its older program, or
- *   - the cluster was founded at that level: it has never run anything older. */
+/* Opens the version gate, which holds back new formats until every node is upgraded
+ * (store/level.h). A level is a version of these formats, and LEVEL_KNOWN is the newest that this
+ * program knows.
+ *
+ * Each node announces in the directory which level its program knows. The leader corrects an
+ * announcement if that node returns with an older program. The gate cannot open until every node of
+ * the Raft configuration, including learners and absent nodes, has announced the new level. It then
+ * opens in any of these cases:
+ * - An administrator runs `craton cluster upgrade`.
+ * - The last announcement is a day old. Until then a node can go back to its older program.
+ * - The cluster was founded at the new level, so it has never run an older program. */
 #pragma once
 #include "raft/consensus.h"
 #include "store/level.h"
@@ -12,54 +16,100 @@
 
 struct node;
 
+/* The time from the last node's upgrade until the version gate opens by itself. */
 #define GATE_WAIT_MS (24 * 60 * 60 * 1000ll)
-#define PROGRAM_VERSION_MAX 31
-#define PROGRAM_VERSION_FIRST "0.1.0" /* the release that does not announce itself */
 
-/* What a node runs, as it announced it. */
+#define PROGRAM_VERSION_MAX 31
+
+/* The version that is assumed for a node without an announcement, because release 0.1.0 does not
+ * announce itself. */
+#define PROGRAM_VERSION_FIRST "0.1.0"
+
+/* The release of cratond that a node runs, as the node has announced it in the directory. */
 struct program {
+	/* The newest format level that the node's program knows. */
 	uint32_t level;
-	int64_t announced_ms; /* wall clock; 0: never */
+
+	/* The wall clock time of the announcement, or 0 if the node has made none. */
+	int64_t announced_ms;
+
 	char version[PROGRAM_VERSION_MAX + 1];
 };
 
-/* What the decision depends on. */
+/* The facts from which gate_next decides whether the version gate opens. */
 struct gate_view {
+	/* The format level at which the cluster works, and the one at which it was founded. */
 	uint32_t level, founded;
-	int64_t now_ms; /* wall clock */
-	bool is_asked;  /* by an administrator */
-	size_t count;   /* nodes of the configuration */
+
+	/* The present wall clock time. */
+	int64_t now_ms;
+
+	/* True if an administrator asks to open the gate without the usual day of waiting. */
+	bool is_asked;
+
+	/* The number of entries in `nodes`, one for each node of the Raft configuration. */
+	size_t count;
+
 	struct gate_node {
 		uint64_t id;
 		struct program program;
-		uint32_t greeted; /* the level it named when it last connected; 0: not known */
+
+		/* The format level that the node named when it last connected to this node, or 0 if
+		 * that is not known. */
+		uint32_t greeted;
 	} nodes[NODES_MAX];
 };
+
 enum gate_step {
-	GATE_IS_OPEN, /* the cluster works at LEVEL_KNOWN */
-	GATE_CORRECT, /* `node` runs an older program than it announced: announce what it runs */
-	GATE_WAITS_FOR_NODE, /* `node` runs an older program */
-	GATE_WAITS_FOR_TIME, /* until `open_ms` */
+	/* The gate is open already, so the cluster works at LEVEL_KNOWN. */
+	GATE_IS_OPEN,
+
+	/* The node in gate_next.node runs an older program than it has announced. The leader must
+	 * correct the announcement. */
+	GATE_CORRECT,
+
+	/* The gate stays closed because the node in gate_next.node runs an older program. */
+	GATE_WAITS_FOR_NODE,
+
+	/* All nodes are upgraded, but the gate stays closed until gate_next.open_ms. */
+	GATE_WAITS_FOR_TIME,
+
+	/* The leader may open the gate at once. */
 	GATE_OPENS,
 };
+
+/* The result of gate_next. */
 struct gate_next {
 	enum gate_step step;
-	const struct gate_node *node; /* of the view */
-	int64_t open_ms;              /* wall clock */
+
+	/* The node that GATE_CORRECT or GATE_WAITS_FOR_NODE refers to. It points into the view, and
+	 * is NULL for other steps. */
+	const struct gate_node *node;
+
+	/* The wall clock time at which the gate will open, if `step` is GATE_WAITS_FOR_TIME. */
+	int64_t open_ms;
 };
-/* The version that the node runs: the announced one, unless it connected with an older program
- * since. */
+
+/* Returns the version of cratond that `node` runs. That is the version which it has announced,
+ * unless it has since connected with an older program. The result is then "0.1.0" or "older". */
 const char *gate_node_version(const struct gate_node *node);
-/* Pure. */
+
+/* Returns the next step towards opening the version gate. The function is pure. */
 struct gate_next gate_next(const struct gate_view *view);
 
-/* `text` as SETTING_PROGRAM has it; false if it is malformed. */
+/* Parses a node's announcement of its program, which is the value "LEVEL VERSION TIME" of a
+ * SETTING_PROGRAM. Returns false if `text` is malformed. */
 bool program_parse(const char *text, struct program *program);
-/* The program of a node as the directory has it: the first release's where it has not announced
- * any. */
+
+/* Reads from the directory which program the node `id` has announced. If that node has no valid
+ * announcement, the result describes release 0.1.0. */
 void program_of(struct node *node, uint64_t id, struct program *program);
 
-/* The reconciler's part: announces, and on the leader opens. Returns the ms until its next turn. */
+/* Announces this node's program if necessary. On the leader, also corrects outdated announcements
+ * and opens the version gate when that is due. The reconciler's thread calls this. Returns the
+ * number of milliseconds until it should be called again. */
 int64_t gate_take_turn(struct node *node);
-/* The view as of now; ERR_NO_MEMORY. */
+
+/* Fills `view` from the directory and the present Raft configuration, with `is_asked` false.
+ * Returns ERR_NO_MEMORY on failure. */
 enum err gate_look(struct node *node, struct gate_view *view);

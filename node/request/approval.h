@@ -1,12 +1,16 @@
-/* The approval of acts that a node does outside the log (store/approvals.h). Acts in the log need
- * nothing from their handlers. */
+/* Approval for administrative actions that a node carries out itself, outside the Raft log. While
+ * approvals are on, such an action is an "act" that needs the votes of several administrators
+ * (store/approvals.h). Handlers of acts that go through the log need not call this, because the
+ * directory checks those when it applies them. */
 #pragma once
 #include "node/request/context.h"
 
-/* CKR_OK if approvals are off, or the approval of this act has now been used, so that the act may
- * begin. Otherwise a fault is set: the act waits, or the node has no majority. `words` is a
- * sentence with all parameters, the same on every node and at each repetition. With
- * is_for_each_node, one approval serves each node once. Unless `spare` is NULL, the approval then
- * also covers the record of that token. */
+/* Uses up the administrators' approval for the action that `words` describes. Returns CKR_OK if the
+ * action may begin, which it also may if approvals are off. Sets a fault if the action still waits
+ * for votes, or if the node has no majority.
+ *
+ * `words` is a sentence with all parameters of the action, and must be the same on every node and
+ * in every retry. If `is_for_each_node` is true, one approval can be used once on each node. Unless
+ * `spare` is NULL, the approval also covers the later recording of that spare token. */
 CK_RV approval_take(struct context *context, const char *words, bool is_for_each_node,
                     Craton__SpareToken *spare);

@@ -1,56 +1,94 @@
-/* A change of what the cluster agrees on, made exactly once however often it is asked for. */
+/* Helpers for mutations, the requests that change the directory. A mutation takes effect exactly
+ * once, however often and through whichever nodes the client retries it. For that, the directory
+ * records each mutation's outcome under a key that is derived from the request id.
+ *
+ * The last three functions check a client's credentials. */
 #pragma once
 #include "node/request/context.h"
 
-/* What the directory knows a client's request by. A client names its requests itself, so the slot
- * is part of it; `attempt` counts the tries of one request after OUTCOME_CONFLICT or OUTCOME_STALE,
- * 0 for the first. */
+/* Returns the key under which the directory records the outcome of a client's request. The key
+ * includes `slot`, because clients choose their request ids themselves. `attempt` is 0 at first. A
+ * handler increments it when it proposes the same request again after OUTCOME_CONFLICT or
+ * OUTCOME_STALE. */
 struct id change_key(uint32_t slot, const ProtobufCBinaryData *request_id, unsigned attempt);
-/* The id of the object that request makes as its `ordinal`th, the same on whichever node it is
- * tried. */
+
+/* Returns the id of the object number `ordinal`, counted from 0, that a request creates. The id is
+ * derived from the arguments, so a retry on another node gives the same id. */
 struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id, uint8_t ordinal);
 
-/* Whether the client is logged in, or its slot lets it change objects without a login. If not, the
- * reply says so. */
+/* Returns true if the client is logged in, or if the request's slot allows changes of objects
+ * without a login. Otherwise puts the error into the reply, usually CKR_USER_NOT_LOGGED_IN, and
+ * returns false. */
 bool change_is_permitted(struct context *context);
 
-/* Has this been done already? */
+/* Returns true, and fills `out`, if the directory has recorded an outcome under `key`, so that an
+ * earlier attempt of the request has been applied. If that outcome is a refusal for lack of
+ * approval, also sets FAULT_REFUSED. */
 bool change_is_known(struct context *context, const struct id *key, struct request_record *out);
-/* Proposes the event, as of when its answer began (Event.since) and with the request as its source
- * unless it has one, and reads what became of the request (ours, or the same one through another
- * node, if that was first). CKR_OK with *out filled; else a fault is set: FAULT_NO_MAJORITY at the
- * deadline, or before it where this node is out of contact for longer than elections take. It may
- * have been done, or be done yet, and then once: the same request has to be asked again to know. */
+
+/* Proposes `event` under `key`, waits until it is applied on this node, and stores its outcome in
+ * `out`. If the same request was applied first through another node, `out` gets that outcome. The
+ * function adds context->since to the event, and names the request as its source unless it has one.
+ *
+ * CKR_OK means only that `out` is filled, so the caller must check the outcome with change_rv.
+ * Returns CKR_SESSION_READ_ONLY if the client may not change the slot, and CKR_DEVICE_MEMORY if the
+ * event is too large. Sets FAULT_NO_MAJORITY at the deadline, or earlier if this node has no
+ * majority after two election timeouts. The event may then have been applied, or may be applied
+ * later, but only once. The client finds out by retrying the request. */
 CK_RV change_commit(struct context *context, const struct id *key, const Craton__Event *event,
                     deadline_ms deadline, struct request_record *out);
-/* What stood in a change's way (`rv`) may be its own doing: the same request, through another node,
- * since we last looked. Then CKR_OK, and the fault is taken back. */
+
+/* Checks whether the handler's error `rv` was caused by the request's own success. For example, an
+ * object is missing because a retry through another node has just destroyed it. If the directory
+ * has an outcome under `key`, the function fills `out`, clears the reply's fault and returns
+ * CKR_OK. Otherwise it returns `rv`. */
 CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv,
                        struct request_record *out);
-/* Until every member in contact has applied what was done: from here on none of them acts on what
- * was before. */
+
+/* Waits until every node that holds a lease has applied the change in `record`. After this apply
+ * barrier, no such node acts on the earlier state. Sets FAULT_NO_MAJORITY at the request's
+ * deadline, although the change stays committed. */
 CK_RV change_settle(struct context *context, const struct request_record *record);
-/* The same for a change or destruction of an object, which does not wait for a witness. */
+
+/* Works like change_settle, for the change or destruction of an object. It does not wait for
+ * witnesses, which have no token and use no objects. */
 CK_RV change_settle_object(struct context *context, const struct request_record *record);
-/* Until every member that has a token and is connected finds what was created. */
+
+/* Waits until every connected member with a token has applied the creation in `record`, so that the
+ * client finds the new objects on each of them. Does not wait for disconnected members. */
 CK_RV change_spread(struct context *context, const struct request_record *record);
-/* The whole walk of a change that is made of the request alone: done once, whoever asks again,
- * everywhere, and answered. `out` may be NULL; its outcome is 0 where nobody knows one. */
+
+/* Handles a whole mutation whose `event` depends only on the request. Commits the event unless an
+ * earlier attempt has done so, waits with change_settle, and gives the reply an empty body.
+ * `not_found` is the code to return for OUTCOME_NOT_FOUND. Unless `out` is NULL, it gets the
+ * request's record, whose outcome is 0 if none is known. */
 CK_RV change_once(struct context *context, const Craton__Event *event, CK_RV not_found,
                   struct request_record *out);
-/* What an outcome is called in PKCS#11; `not_found` is for OUTCOME_NOT_FOUND. */
+
+/* Returns the PKCS#11 code for the outcome in `record`. OUTCOME_NOT_FOUND gives `not_found`, and an
+ * outcome without a code of its own gives CKR_FUNCTION_FAILED. */
 CK_RV change_rv(const struct request_record *record, CK_RV not_found);
 
-/* What an asker brings along: a name that its slot must allow, and a ticket. Judged with every
- * request; what was found is remembered with the connection for as long as the directory has not
- * changed. */
+/* ---- A client's credentials (credentials.c).
+ *
+ * These are the client's name, which the slot's access list must allow, and its ticket, the proof
+ * of a login. They are checked for each request that needs them. The connection caches the result
+ * for as long as the directory is unchanged. */
 
-/* May this client see the slot it names? If not the reply says what it says of a slot that does not
- * exist. Sets the client's rights, and asker.read_only. */
+/* Returns true if the client may see the slot that the request names. Sets client->rights and
+ * context->asker.read_only. If the client has no access, the reply gets CKR_SLOT_ID_INVALID, as for
+ * a slot that does not exist, and the function returns false. */
 bool credentials_slot(struct context *context);
-/* No ticket, or a good one: then context->asker and context->ticket are set. `voids`: when done,
- * the request makes its own ticket void, so that its retry comes with one. false: FAULT_TICKET. */
+
+/* Checks the request's ticket, the proof of a login. Returns true if the request has no ticket.
+ * Also returns true for a valid ticket, and then sets context->ticket and context->asker.role.
+ * Otherwise sets FAULT_TICKET and returns false.
+ *
+ * `voids` is true for a change of PIN. In a cluster below LOGINS_LEVEL that change invalidates the
+ * ticket with which it was made, so its retry is accepted with the outdated ticket. */
 bool credentials_ticket(struct context *context, bool voids);
-/* Counted, and told once per connection and not more often than once a second: what an honest
- * client does not do. */
+
+/* Counts and logs a refusal that an honest client does not cause, such as a forged ticket. The line
+ * with `reason` is logged at most once for each connection, and at most once a second on the node.
+ * Does not change the reply. */
 void credentials_refused(struct context *context, const char *reason);

@@ -1,27 +1,48 @@
-/* May this node speak for the cluster just now? Whoever is cut off from the majority does not hear
- * of keys that are destroyed; the cluster's settings say what it does then. */
+/* Decides whether this node's copy of the directory is recent enough to answer a request.
+ *
+ * A node is in contact while it holds a lease from a leader that has a majority. A node without
+ * contact does not learn of keys that are destroyed. The cluster settings `minority` and `reads`
+ * say what it does then. */
 #pragma once
 #include "node/request/context.h"
 
-/* To be asked before the directory or a loaded key is looked at: then nothing that was taken back
- * before the request came is found any more, as far as the settings promise. False: the fault is
- * set. */
+/* Returns true if the node may answer the request from its own state, and waits to catch up if
+ * necessary. Call this before reading the directory or using a loaded key. The request then cannot
+ * use an object that was destroyed or restricted before it arrived, as far as the settings
+ * `minority` and `reads` promise that. Otherwise sets FAULT_NO_MAJORITY or FAULT_BEHIND, and
+ * returns false. */
 bool contact_may_answer(struct context *context);
-/* A majority confirms its leader, and all that it had agreed on by then is applied here. False:
- * FAULT_NO_MAJORITY is set. */
+
+/* Waits until a majority has confirmed its leader, and this node has applied all entries that were
+ * committed by then. If that fails within two election timeouts, sets FAULT_NO_MAJORITY and returns
+ * false. */
 bool contact_confirm(struct context *context);
-/* The same without a fault. */
+
+/* Waits like contact_confirm until this node has applied all that the majority has committed.
+ * Returns false on failure, but sets no fault. */
 bool contact_catch_up(struct context *context);
-/* For a request that only administrators, auditors or backup jobs may send. Catches up with a
- * majority, and then checks the caller's certificate again. Root on the Unix socket has none, and
- * passes. Without a majority it sets `fault`, with the advice to do `act` as root. */
+
+/* Makes sure that the caller's certificate is not revoked, for a request that only administrators,
+ * auditors or backup jobs may send. The node first catches up with a majority, and then checks the
+ * certificate again. A local user on the Unix socket has no certificate, and always passes.
+ *
+ * Sets FAULT_REFUSED if the certificate is revoked. Without a majority, sets `fault` with the
+ * advice to do `act` as root on the node's host. */
 CK_RV contact_confirm_caller(struct context *context, Craton__Fault fault, const char *act);
-/* The same, but a lease is enough, and `minority = serve` needs no majority. */
+
+/* Checks like contact_confirm_caller that the caller's certificate is not revoked, but usually
+ * without waiting. It catches up with a majority first only if the node holds no lease and the
+ * cluster has the setting `minority = refuse`. */
 CK_RV contact_heed_minority(struct context *context, Craton__Fault fault, const char *act);
-/* Waits until this is applied here. False: FAULT_BEHIND is set. */
+
+/* Waits until this node has applied the log entry `index`, for at most [limits] catch_up. If it has
+ * not by then, sets FAULT_BEHIND and returns false. */
 bool contact_reach(struct context *context, uint64_t index);
-/* Whoever has waited in vain spares the next ones the wait, for as long as this node stays out of
- * contact. */
+
+/* Returns true if an earlier request has waited in vain for the majority, and the node has had no
+ * majority since. The caller can then fail at once instead of waiting too. */
 bool contact_is_lost(struct node *node);
-/* A wait for the majority has timed out. */
+
+/* Records that a wait for the majority has timed out. If the node has no majority at this moment,
+ * contact_is_lost returns true until it has one again. */
 void contact_note_timeout(struct node *node);

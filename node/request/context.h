@@ -1,5 +1,9 @@
-/* The context of one request: all that its handler needs, from the frame read to the frame written.
- * Owned by the connection's thread. */
+/* The context of one request, which holds all that its handler needs from reading the request to
+ * writing the reply. The connection's thread owns it.
+ *
+ * A request can fail in two ways. A CK_RV is the operation's result, and goes to the application. A
+ * fault says that this node cannot or will not serve the request. The library handles faults
+ * itself, mostly by trying another member. */
 #pragma once
 #include "node/node.h"
 #include "node/access.h"
@@ -14,41 +18,82 @@
 #include "common/wire/requests.h"
 #include "common/wire/transport/call.h"
 
-/* The client at the other end of one connection. */
+/* The client at the other end of one connection. This state lasts as long as the connection. */
 struct client {
 	struct identity identity;
-	const struct peer_certificate *certificate; /* NULL on the Unix socket */
-	struct trust_stamp trust;
-	/* for the log */
-	char name[IDENTITY_TEXT_SIZE]; /* identity_text(); "" before the handshake */
-	char origin[80];               /* "HOST:PORT", or "pid:N" on the Unix socket */
-	char program[65];              /* as the client says in its Hello */
-	char backup_begun[ID_TEXT_SIZE], backup_read[ID_TEXT_SIZE]; /* the backups last logged */
 
+	/* The client's TLS certificate, or NULL on the Unix socket. */
+	const struct peer_certificate *certificate;
+
+	/* The state under which `certificate` was last accepted (node/trust.h). */
+	struct trust_stamp trust;
+
+	/* The client's identity as a text for the log. It is empty before the handshake. */
+	char name[IDENTITY_TEXT_SIZE];
+
+	/* The origin of the connection for the log: "HOST:PORT", or "pid:N" on the Unix socket. */
+	char origin[80];
+
+	/* The name of the client's program for the log, as the client states it in its Hello. */
+	char program[65];
+
+	/* The ids of the backups whose start and whose download were last logged on this
+	 * connection. They keep repeated requests for one backup from being logged again. */
+	char backup_begun[ID_TEXT_SIZE], backup_read[ID_TEXT_SIZE];
+
+	/* True if the client has an administrator's certificate, or is root or the node's own user
+	 * on the Unix socket. */
 	bool may_administer;
-	bool was_told;    /* in the log, of something it was refused */
-	bool was_awaited; /* its first request was answered as of the moment it came */
-	/* in slots' lists; "" until it is asked for the first time */
+
+	/* True if credentials_refused has logged a refusal on this connection. It logs only one. */
+	bool was_told;
+
+	/* True once a request on this connection has waited for the node to catch up with the
+	 * cluster. Only the first request of a client that knows no log index yet does that. */
+	bool was_awaited;
+
+	/* The client's name in the slots' access lists. It is empty until it is first needed. */
 	char called[ACCESS_NAME_SIZE];
-	/* the slot last found to be visible to it, and the index at which the slot's list was
-	 * looked at */
+
+	/* The slot to which the client was last found to have access, and the applied log index at
+	 * that time. While both stay the same, the access list is not read again. */
 	uint32_t slot;
 	uint64_t slot_index;
-	enum rights rights; /* in that slot */
+
+	/* The client's rights in the slot of its latest request. */
+	enum rights rights;
+
+	/* True if `slot` and `slot_index` are valid. */
 	bool has_slot;
-	/* the ticket last found good, and the index at which its slot was looked at: while neither
-	 * changes nothing needs checking again */
+
+	/* The login ticket that was last found valid, as it was sent and decoded, and the applied
+	 * log index at that time. While the ticket and the index stay the same, the ticket is not
+	 * checked again. */
 	uint8_t ticket_bytes[TICKET_SIZE];
 	struct ticket ticket;
 	uint64_t ticket_index;
+
+	/* True if `ticket_bytes`, `ticket` and `ticket_index` are valid. */
 	bool has_ticket;
-	/* the operation in parts that is open on this connection; NULL: none */
+
+	/* The multi-part operation that is open on this connection, or NULL. */
 	struct multipart *multipart;
-	struct client_entry *entry; /* in the node's client table; NULL: it has none */
+
+	/* The client's entry in the node's client table, or NULL if it has none. */
+	struct client_entry *entry;
+
+	/* The key and mechanism of the last signature, from which the node decides whether to call
+	 * C_SignInit in advance. */
 	struct preinit_last last_signature;
+
+	/* The last request that an older library was told to retry on other members
+	 * (token_failure.h). */
 	struct deferred_request deferred;
+
+	/* The objects that the current operation has used, for the audit trail. */
 	struct usage_notes usage;
-	/* the connection's part of the memory for messages; NULL: no limit */
+
+	/* The connection's share of the memory for messages (budget.h). NULL means no limit. */
 	struct budget_claim *claim;
 };
 
@@ -56,52 +101,93 @@ struct context {
 	struct node *node;
 	struct client *client;
 	const Craton__Request *request;
-	Craton__Reply *reply; /* every part of it allocated: craton__reply__free_unpacked */
-	int64_t patience_ms;  /* time within which the client expects the reply or a heartbeat */
-	deadline_ms deadline; /* end of the first such time */
-	/* index applied when the handler began, before it looks for an earlier attempt's result */
+
+	/* The reply that the handler fills. Every part of it must be allocated on the heap, because
+	 * craton__reply__free_unpacked frees it. */
+	Craton__Reply *reply;
+
+	/* The time within which the client expects either the reply or a heartbeat. */
+	int64_t patience_ms;
+
+	/* The deadline for the handler's waits. At first it is `patience_ms` after the request's
+	 * arrival. A handler may renew it after slow work in the token. */
+	deadline_ms deadline;
+
+	/* The applied log index when the handler began, before it looked for the result of an
+	 * earlier attempt. It becomes Event.since. */
 	uint64_t since;
-	struct asker asker;             /* role and login from the ticket; ROLE_NONE without one */
-	struct ticket ticket;           /* valid unless asker.role is ROLE_NONE */
-	struct mechanism_row mechanism; /* the request's; set by a handler that has one */
+
+	/* The client's role from its login ticket, and whether it may change the slot. The
+	 * attribute rules decide by these. The role is ROLE_NONE if the request has no ticket. */
+	struct asker asker;
+
+	/* The request's verified login ticket. It is valid unless asker.role is ROLE_NONE. */
+	struct ticket ticket;
+
+	/* The row of the request's mechanism in the table of mechanisms. The handler sets it if the
+	 * request names a mechanism. */
+	struct mechanism_row mechanism;
+
+	/* The state of the retries after a token error in this request (token_failure.h). */
 	struct token_failure failure;
-	uint32_t waiting_act; /* not 0: the request waits for the approval of this act */
-	bool has_proposed;    /* the audit trail's chain of changes has this request's outcome */
+
+	/* The number of the administrative act for whose approval the request waits, or 0. */
+	uint32_t waiting_act;
+
+	/* True if applying the request's event has recorded its outcome in the audit trail. The
+	 * server then does not count the request a second time. */
+	bool has_proposed;
 };
 
-/* Makes the reply a fault of the node instead of a result. The first fault stays. Returns
- * CKR_FUNCTION_FAILED, so that a handler may end in `return context_fail(…)`; clients look at the
- * fault first. */
+/* Sets `fault` in the reply, with the formatted text as its complaint. A fault means that the node
+ * did not serve the request, and clients look at it before the CK_RV. If the reply has a fault
+ * already, that one stays. Always returns CKR_FUNCTION_FAILED, so that a handler can end with
+ * `return context_fail(…)`. */
 CK_RV context_fail(struct context *context, Craton__Fault fault, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* The same for an `enum err` of a lower module; CKR_OK for ERR_OK. */
+
+/* Turns the `err` of a lower module into the request's result. Returns CKR_OK for ERR_OK,
+ * CKR_HOST_MEMORY for ERR_NO_MEMORY, and CKR_DEVICE_MEMORY for ERR_TOO_BIG. Every other error sets
+ * a fault, as context_fail does. Its complaint begins with `doing`, for example "reading a key". */
 CK_RV context_fail_err(struct context *context, enum err err, const char *doing);
-/* Removes the fault again: a retry succeeded. */
+
+/* Removes the fault and its complaint from the reply, for example after a retry has succeeded. */
 void context_clear_fault(struct context *context);
-/* Checks a return code of the token. One that may be about the token itself
- * (backend/token/answer.h) sets a fault, unless it has turned out to belong to the operation
- * (token_failure.h). All others are returned as they are. */
+
+/* Checks a return code of the token, and returns the code for the reply. A code that clearly
+ * concerns the call is returned unchanged. A code that may mean a failure of the token itself
+ * (backend/token/answer.h) causes a health check and sets a fault. If a healthy token repeats such
+ * a code, it becomes the operation's result instead (token_failure.h). */
 CK_RV context_check_rv(struct context *context, CK_RV rv);
-/* The same of an attempt to open a sealed key, for which an application's mistake can't be the
- * reason: what the token can't do, or a seal that is damaged or of a later version, becomes
- * FAULT_UNABLE, and another member is asked. */
+
+/* Works like context_check_rv, for the result of unsealing a key (unwrapping it into the token).
+ * The application cannot be the cause of a failure here. So a lasting error sets FAULT_UNABLE, and
+ * the library tries another member. This happens if the token does not support the key, or if the
+ * sealed key is damaged or has a newer format. */
 CK_RV context_check_opened(struct context *context, CK_RV rv);
-/* The same of making and sealing a key or a value: only that this token does not take it
- * (CKR_FUNCTION_NOT_SUPPORTED) becomes FAULT_UNABLE. */
+
+/* Works like context_check_rv, for the result of creating a key or value and sealing it (wrapping
+ * it under a domain key). In addition, CKR_FUNCTION_NOT_SUPPORTED means that this token does not
+ * take such a key or value. It sets FAULT_UNABLE, so that the library tries another member. */
 CK_RV context_check_sealed(struct context *context, CK_RV rv);
-/* Before so many bytes of an object or a reply are kept in memory. FAULT_BUSY if the budget has no
- * room (budget.h). */
+
+/* Reserves memory before the handler holds an object or a reply of `size` bytes. Sets FAULT_BUSY if
+ * the node's memory for messages has no room (budget.h). */
 CK_RV context_claim_memory(struct context *context, size_t size);
+
+/* Returns true if the client is logged in as `role`. ROLE_NONE matches a client without a login. */
 bool context_has_role(const struct context *context, Craton__Role role);
 
-/* So long from now, or the request's deadline if that is sooner. */
+/* Returns the deadline `ms` milliseconds from now, or the request's deadline if that is sooner. */
 static inline deadline_ms context_deadline_in(const struct context *context, int64_t ms)
 {
 	deadline_ms until = deadline_in(ms);
 	return until < context->deadline ? until : context->deadline;
 }
 
-/* Waits at most so long for all that the cluster has committed by now. Sets no fault. */
+/* Waits until this node has applied all that the cluster has committed by now. Waits for at most
+ * `ms` milliseconds, and not beyond the request's deadline. Returns the result of
+ * consensus_barrier, and sets no fault. */
 static inline enum err context_catch_up(const struct context *context, int64_t ms)
 {
 	uint64_t index;
@@ -109,27 +195,33 @@ static inline enum err context_catch_up(const struct context *context, int64_t m
 	                         &index);
 }
 
-/* Handler of one kind of request: sets the body of the reply, or returns a CK_RV, or sets a
- * fault. */
+/* A function that handles one kind of request. It sets the reply's body and returns CKR_OK, or
+ * returns the error for the application, or sets a fault with context_fail. */
 typedef CK_RV request_handler(struct context *context);
-/* Logs a request with its result (audit.h). */
+
 struct audit;
+
+/* A function that logs one kind of request together with its result (audit.h). */
 typedef void auditor(struct audit *audit);
+
+/* The `auditor` that the request table names for a request that is not logged. */
 #define NOT_AUDITED audit_nothing
 
-/* Declares both for each row. */
+/* Declares the handler and the logging function of one row of the request table. */
 #define DECLARE_REQUEST(name, handler, needs, log_request, ...) \
 	request_handler handler; \
 	auditor log_request;
 REQUEST_TABLE(DECLARE_REQUEST)
 
-/* The end of a complaint about the version gate, after "this needs ". */
+/* The text that follows "this needs " in a complaint about a feature which is not available until
+ * all nodes are upgraded and the version gate is open. */
 #define UPGRADE_ADVICE \
 	"a cluster upgrade that is not finished: upgrade every node, then run `craton cluster " \
 	"upgrade`"
 
-/* Sets Reply.revoked_keys. False without memory, or if the directory cannot be read. */
+/* Sets reply->revoked_keys to the hashes of the node keys that the cluster has revoked, if there
+ * are any. Returns false if memory runs out or the directory cannot be read. */
 bool reply_add_revoked_keys(struct node *node, Craton__Reply *reply);
 
-/* Gives the reply an empty body. */
+/* Gives the reply the empty body that reports success. Returns CKR_HOST_MEMORY on failure. */
 CK_RV context_set_done(struct context *context);

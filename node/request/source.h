@@ -1,16 +1,21 @@
-/* A request as the source of an event, for the audit trail (store/audit.h). */
+/* Describes the request that causes an event, so that the audit trail can record who made the
+ * change (store/audit.h). */
 #pragma once
 #include "common/audit/record.h"
 #include "node/request/context.h"
 #include "store/events.pb-c.h"
 
+/* An event's source, together with the storage for the text to which message.detail points. */
 struct request_source {
 	Craton__EventSource message;
 	struct audit_detail detail;
 };
 
-/* Returns &out->message, which is valid as long as `out` and the context are. */
+/* Fills `out` with the request's client, origin and program, and with this node's name. Returns
+ * &out->message, for use as Event.source. It is valid as long as `out` and `context` are. */
 Craton__EventSource *source_describe(const struct context *context, struct request_source *out);
-/* The same for `craton cluster choose`, whose event holds only the result. */
+
+/* Works like source_describe, for `craton cluster choose`. It also records the chosen member and
+ * the subject of the choice, because that command's event holds only the result. */
 Craton__EventSource *source_describe_choice(const struct context *context,
                                             struct request_source *out);

@@ -1,38 +1,69 @@
-/* The standard's return code for a wrong input, whatever a token calls it (PKCS#11 3.1, 5.1.6).
- * Pure. The codes that SoftHSM gives with a reason stay. */
+/* Finds the standard's return code for a wrong input (PKCS#11 3.1, 5.1.6), so that an application
+ * gets the same code whichever token serves it. Where SoftHSM has a reason for its code, that code
+ * is kept. All functions are pure. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/cryptoki/mechanism_table.h"
 
-#define USE_IMPORT 0 /* C_CreateObject */
+/* The value of key_call.use for C_CreateObject, which has no CKF_ flag. */
+#define USE_IMPORT 0
 
-/* A call of the token on behalf of an application. */
+/* A description of one call that the node makes to its token on behalf of an application. */
 struct key_call {
-	CK_FLAGS use; /* one CKF_ flag, or USE_IMPORT */
+	/* The operation, as one CKF_ flag such as CKF_SIGN, or USE_IMPORT. */
+	CK_FLAGS use;
+
+	/* The mechanism's row in the table of mechanisms. */
 	struct mechanism_row row;
-	const Craton__Mechanism *wire; /* checked; NULL for USE_IMPORT */
-	struct attribute_list key;     /* the key that the call uses; empty if there is none */
-	struct attribute_list other;   /* the key that it wraps or makes; empty if there is none */
-	struct bytes data; /* also a wrapped key. Of a multi-part operation only the size so far */
+
+	/* The mechanism with its parameter from the request, which has been checked already. It is
+	 * NULL if the description needs no mechanism, as for USE_IMPORT. */
+	const Craton__Mechanism *wire;
+
+	/* The attributes of the key that the call uses. The list is empty if there is no such
+	 * key. */
+	struct attribute_list key;
+
+	/* The attributes of the key that the call wraps or creates. The list is empty if there is
+	 * no such key. */
+	struct attribute_list other;
+
+	/* The input of the call, which is the wrapped key for unwrapping. In a multi-part operation
+	 * the pointer is NULL, and the size is that of all parts so far. */
+	struct bytes data;
+
+	/* The signature to verify. It is empty for other operations. */
 	struct bytes signature;
-	bool is_unfinished; /* more data may follow */
+
+	/* True if more data may follow, so that `data` is not the whole input yet. */
+	bool is_unfinished;
 };
 
-/* The mechanism's row, or that of the AES mode with the same lengths for a block cipher without
- * rows. NULL if there is neither. */
+/* Returns the facts about the call's mechanism, such as its block size, from the table of
+ * mechanisms. For Camellia, ARIA and SEED, which the table lacks, returns the facts of the AES mode
+ * with the same lengths. Returns NULL for other mechanisms without facts. */
 const struct mechanism_facts *input_get_facts(const struct key_call *call);
-/* The code for an input that lengths, ranges and the parameter show to be wrong. CKR_OK: only the
- * token can tell. */
+
+/* Returns the standard's error code if the call's lengths, value ranges or mechanism parameter show
+ * that its input is wrong. CKR_OK means that only the token can tell. */
 CK_RV input_check(const struct key_call *call);
-/* The code for an input that some tokens accept, with a result that they then fail to verify or
- * decrypt. CKR_OK for any other. */
+
+/* Returns an error code for an input whose result no standard defines, such as a CBC-MAC of empty
+ * data or a GCM tag of 0 bits. Some tokens accept such an input, and then fail to verify or decrypt
+ * their own result. Returns CKR_OK for any other input. */
 CK_RV input_check_undefined(const struct key_call *call);
-/* Whether the template of a derived key names a type of several lengths, and no length. Some tokens
- * choose one. */
+
+/* Returns true if the template of a derived key gives no length, although its key type has several
+ * lengths, as AES has. Some tokens then choose a length themselves. Returns false for a generic
+ * secret. */
 bool input_lacks_length(const struct key_call *call);
-/* The code for a wrong signature, tag, padding or wrapped key. CKR_OK if the call can have none of
- * these. */
+
+/* Returns the code that this call should give if its signature, tag, padding or wrapped key turns
+ * out to be wrong, for example CKR_SIGNATURE_INVALID for a verification. Does not check the input.
+ * Returns CKR_OK if the call has none of these, or is unfinished. */
 CK_RV input_get_verdict(const struct key_call *call);
-/* One code for all that mean the same in this call. `rv` is the token's, for an input that has
- * passed input_check. */
+
+/* Maps the token's return code `rv` to one standard code, where different tokens use different
+ * codes for the same mistake in this kind of call. Returns other codes unchanged. The call's input
+ * must have passed input_check. */
 CK_RV input_fold_code(const struct key_call *call, CK_RV rv);

@@ -1,16 +1,26 @@
-/* The limits that the rights `use` and `sign` put on stored keys (docs/security.md). Pure, like the
- * other rules. That neither right changes a token object is the rule of a read-only session (struct
- * asker). */
+/* The limits on stored keys for a client that has only the rights `use` or `sign` in a slot
+ * (docs/security.md). Such a client may use a key, but must not learn its value. All functions are
+ * pure.
+ *
+ * Such a client cannot change token objects either. The rules for a read-only session enforce that
+ * (struct asker), and not this file. */
 #pragma once
 #include "node/rules/input.h"
 #include "common/wire/access_list.h"
 
-/* Whether these rights keep the client from the object's value: it is a private or secret token
- * key, or a session copy of one. */
+/* Returns true if a client with these `rights` must not learn the value of `object`. That is so if
+ * the rights are less than RIGHTS_ALL, and the object is a private or secret token key or a session
+ * copy of one. */
 bool rights_protect(enum rights rights, const struct attribute_list *object);
-/* As rules_read. The secret parts of a protected key are CKR_ATTRIBUTE_SENSITIVE, and its
- * CKA_COPYABLE is false. */
+
+/* Reads the attribute `type` of `object` as rules_read does, for a client with these `rights`. If
+ * rights_protect is true for the key, its secret attributes give CKR_ATTRIBUTE_SENSITIVE, and its
+ * CKA_COPYABLE reads as false. */
 CK_RV rights_read(enum rights rights, const struct attribute_list *object, CK_ATTRIBUTE_TYPE type,
                   const Craton__Attribute **out);
-/* CKR_KEY_FUNCTION_NOT_PERMITTED; CKR_KEY_NOT_WRAPPABLE for the key that the call wraps. */
+
+/* Checks that a client with these `rights` may make `call` with keys that rights_protect covers.
+ * Returns CKR_KEY_FUNCTION_NOT_PERMITTED if the call could reveal the key, or could serve to
+ * decrypt while the client may only sign. Returns CKR_KEY_NOT_WRAPPABLE if the call would wrap such
+ * a key. */
 CK_RV rights_check_call(enum rights rights, const struct key_call *call);

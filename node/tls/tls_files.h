@@ -1,13 +1,15 @@
-/* A node's current TLS files. The service cannot write to the files that [tls] names, so a renewed
- * certificate with its key, and a changed list of authorities, are kept in the folder `tls` of the
- * state folder (docs/disk-format.md).
+/* Finds, loads and saves the TLS files that a node uses at present.
  *
- * Each of the two records which configured certificates it replaces, and is in force only as long
- * as the configured file holds these, expired or not. So other certificates that the operator puts
- * there later win.
+ * The service cannot write to the configured files, which [tls] names. So it stores a renewed
+ * certificate with its key, and a changed list of authorities, in the folder `tls` of the state
+ * folder (docs/disk-format.md).
  *
- * That record is a line "replaces HASH" before the PEM text: the SHA-256 of the configured
- * certificates, encoded as PEM again. */
+ * Each stored file records which configured certificates it replaces. It is in force only as long
+ * as the configured file still holds those certificates, even if they have expired. So if the
+ * operator puts other certificates into the configured file later, these take precedence.
+ *
+ * The record is a line "replaces HASH" before the PEM text. HASH is the SHA-256 of the configured
+ * certificates, after they have been parsed and encoded as PEM again. */
 #pragma once
 #include "common/base/path.h"
 #include "node/config/config.h"
@@ -16,47 +18,72 @@
 
 #define TLS_FILES_FOLDER "tls"
 
+/* The TLS files that the node stores in its state folder. */
 enum tls_file {
-	TLS_FILE_CERTIFICATE, /* replaces [tls] certificate and [tls] key */
-	TLS_FILE_AUTHORITY,   /* replaces [tls] authority */
-	TLS_FILE_NEXT_KEY,    /* the key of the last signing request, until its certificate comes */
+	/* A renewed certificate with its key, which replaces [tls] certificate and [tls] key. */
+	TLS_FILE_CERTIFICATE,
+
+	/* A changed list of authorities, which replaces [tls] authority. */
+	TLS_FILE_AUTHORITY,
+
+	/* The private key of the last signing request, kept until its certificate is installed. */
+	TLS_FILE_NEXT_KEY,
 };
 
-/* The path of a file in the state folder, whether it exists or not. */
+/* Returns the path that `file` has in the state folder, whether the file exists or not. */
 struct path tls_files_locate(const struct node_config *config, enum tls_file file);
-/* The path of the certificate or authority file that is in force. */
+
+/* Writes to `path` the path of the certificate file or authority file that the node uses at
+ * present. That is either the file in the state folder or the one that [tls] names. */
 void tls_files_find_current(const struct node_config *config, enum tls_file file,
                             char path[PATH_MAX]);
 
-/* Loads and checks the files that are in force, as tls_create does. Changes nothing and needs no
- * lock. ERR_CONFIG; ERR_NOT_YET where it may come right by itself: a missing file may be on a
- * mount, and a certificate out of its dates may mean a clock that is not set. */
+/* Loads and checks the node's present TLS files, as tls_create does. The caller frees *out with
+ * tls_destroy. Changes no file, and needs no lock.
+ *
+ * Returns ERR_CONFIG if the files are unusable. Returns ERR_NOT_YET if the problem may go away by
+ * itself. A missing file may be on a file system that is not mounted yet, and a certificate that is
+ * outside its validity period may mean that the clock is not set yet. */
 enum err node_load_tls(const struct node_config *config, struct tls **out,
                        struct complaint *complaint);
-/* The same without keeping them. After an error, *setting is the one whose file is at fault: "[tls]
- * key". */
+
+/* Checks the node's present TLS files as node_load_tls does, without keeping them loaded. After an
+ * error, *setting names the setting whose file is at fault, for example "[tls] key". */
 enum err tls_files_check(const struct node_config *config, const char **setting,
                          struct complaint *complaint);
 
-/* Puts the certificate and key of `texts`, or its authorities, in force, atomically and durably, if
- * node_load_tls would take them. Complaints call them `name`. The errors of node_load_tls, ERR_IO,
- * ERR_NO_MEMORY. */
+/* Stores new TLS files in the state folder, atomically and durably, if node_load_tls would accept
+ * them. `file` selects either the certificate and key of `texts` or its authorities. Complaints
+ * refer to the texts as `name`. Returns the errors of node_load_tls, ERR_IO or ERR_NO_MEMORY. */
 enum err tls_files_save(const struct node_config *config, enum tls_file file,
                         const struct tls_texts *texts, const char *name,
                         struct complaint *complaint);
-/* Its check alone. */
+
+/* Checks that the node could load its TLS files with `texts` in place of the present ones, and
+ * saves nothing. Complaints refer to the texts as `name`. */
 enum err tls_files_try(const struct node_config *config, const struct tls_texts *texts,
                        const char *name, struct complaint *complaint);
-/* Removes the stored files that the configured ones have superseded. Call it once these have
- * loaded. */
+
+/* Removes the certificate or authority file from the state folder if the operator has since put
+ * other certificates into the file that [tls] names. Call this only after the present files have
+ * loaded successfully. */
 void tls_files_remove_superseded(const struct node_config *config);
 
-/* The key that is in force. ERR_CONFIG, ERR_IO. */
+/* Reads the private TLS key that the node uses at present. The caller frees *out with
+ * EVP_PKEY_free. Returns ERR_CONFIG or ERR_IO on failure. */
 enum err tls_files_read_key(const struct node_config *config, EVP_PKEY **out,
                             struct complaint *complaint);
-/* ERR_NOT_FOUND: there is none, or it is damaged; ERR_IO. */
+
+/* Reads the private key of the node's last signing request. The caller frees *out with
+ * EVP_PKEY_free. Returns ERR_NOT_FOUND if there is no such key or it is damaged, and ERR_IO if the
+ * file cannot be read. */
 enum err tls_files_read_next_key(const struct node_config *config, EVP_PKEY **out,
                                  struct complaint *complaint);
+
+/* Stores `key`, a PEM text, as the private key of a new signing request. Returns ERR_IO on
+ * failure. */
 enum err tls_files_save_next_key(const struct node_config *config, const struct secret *key,
                                  struct complaint *complaint);
+
+/* Removes `file` from the state folder, and ignores errors. */
 void tls_files_remove(const struct node_config *config, enum tls_file file);

@@ -1,21 +1,27 @@
-/* Changes of a node's stored TLS files (tls_files.h). Each is checked as a start would check it,
- * before it is saved. They work whether the node runs or not. Errors: ERR_CONFIG, ERR_NOT_YET,
- * ERR_IO, ERR_NO_MEMORY. */
+/* Renews a node's TLS certificate, and changes the authorities that it trusts. The results are
+ * stored in the state folder (tls_files.h). Each change is checked before it is saved, in the same
+ * way as at the node's start. The functions work whether the node runs or not. They fail with
+ * ERR_CONFIG, ERR_NOT_YET, ERR_IO or ERR_NO_MEMORY. */
 #pragma once
 #include "node/config/config.h"
 #include "common/pki/authority_change.h"
 
-/* Appends a signing request in PEM form for the node's next key. That key is of the same kind as
- * the present one, and is kept until its certificate comes, so a request stays good when another is
- * made. */
+/* Appends to `out` a certificate signing request in PEM for the node's next key. The first call
+ * generates that key, of the same type as the present key. It is kept until its certificate is
+ * installed, so an earlier request stays valid when another is made. */
 enum err tls_renewal_make_request(const struct node_config *config, struct buf *out,
                                   struct complaint *complaint);
-/* Adopts a certificate for the next key or the present one, with any intermediate certificates.
- * `name` is its source, for complaints. */
+
+/* Installs `chain`, a certificate with any intermediate certificates, as the node's certificate. It
+ * must be for the key of the last signing request or for the present key. `name` says where the
+ * chain came from, for complaints. */
 enum err tls_renewal_install(const struct node_config *config, struct bytes chain, const char *name,
                              struct complaint *complaint);
-/* ERR_REFUSED: none of the present authorities has signed the change. With `would_differ` it is a
- * dry run, which saves nothing. */
+
+/* Adds and removes trusted authorities as `change` says. Returns ERR_REFUSED unless `signature` is
+ * a signature of the change by an authority that the node trusts at present. If `would_differ` is
+ * not NULL, the call is a dry run. It then saves nothing, and sets *would_differ to whether the
+ * list would change. */
 enum err tls_renewal_change_authorities(const struct node_config *config,
                                         const struct authority_change *change,
                                         struct bytes signature, bool *would_differ,

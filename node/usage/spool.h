@@ -1,8 +1,10 @@
-/* Batches (batch.h) that wait in the folder `audit` of the state folder, one in each file: changes
- * that were made outside the log, and the sums that a stopping node could not propose. Commands of
- * cratond add files while the node runs; only the node removes them.
+/* The spool is a queue on disk for audit records that have not entered the Raft log yet. It is the
+ * folder `audit` in the state folder. It holds records of changes that were made outside the log,
+ * and the counts of uses that a stopping node could not propose. Commands of cratond may add files
+ * while the node runs, but only the node removes them.
  *
- * A file is a sequence of u32 size ‖ UsageCounted. */
+ * Each file holds one batch (batch.h), which is a sequence of UsageCounted messages, each preceded
+ * by its size as a u32. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/err.h"
@@ -11,14 +13,20 @@
 #define SPOOL_FOLDER "audit"
 #define SPOOL_FILES_MAX 1024
 
-/* Durable when it returns. Files are proposed in the order of `order_us`. ERR_TOO_BIG: the spool is
- * full. ERR_IO, ERR_NO_MEMORY. */
+/* Writes `batch` to a new file in the spool, which is durable when the function returns. The node
+ * proposes the files in the order of their `order_us`. Returns ERR_TOO_BIG if the spool has
+ * SPOOL_FILES_MAX files already, or ERR_IO or ERR_NO_MEMORY. */
 enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch);
-/* The same for one record of the chain of changes, which gets the present time. Root's records need
- * not be limited: a client that has filled the spool must not block a recovery. */
+
+/* Writes the audit `record` of one change to the spool, as spool_add does, dated with the present
+ * time. If `is_limited` is false, the record is written even if the spool is full. That is meant
+ * for root's records, so that a client which has filled the spool cannot block a recovery. */
 enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record,
                           bool is_limited);
-/* The path of the first file; free(). ERR_NOT_FOUND: there is none. ERR_IO, ERR_NO_MEMORY. */
+
+/* Sets *path to the path of the spool's file that must be proposed next. The caller frees it with
+ * free(). Returns ERR_NOT_FOUND if the spool is empty, or ERR_IO or ERR_NO_MEMORY. */
 enum err spool_find_first(const char *state_folder, char **path);
-/* Removes the files of interrupted writes. */
+
+/* Removes the temporary files that interrupted writes have left in the spool. */
 void spool_sweep(const char *state_folder);

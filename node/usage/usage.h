@@ -1,7 +1,10 @@
-/* A node's own contributions to the audit trail: the sums of calls (sums.h), and changes that do
- * not go through the log (spool.h). A thread proposes a sum when its minute has ended, and a change
- * at once. Each is applied once, however often it is proposed. Nothing is counted or proposed below
- * AUDIT_LEVEL. */
+/* The records that a node itself adds to the audit trail. They are of two kinds: sums that count
+ * the calls of one minute (sums.h), and records of changes that do not go through the Raft log,
+ * which wait on disk in the spool (spool.h).
+ *
+ * A thread proposes a sum when its minute has ended, and a change at once. Each is applied only
+ * once, however often it is proposed. Nothing is counted or proposed while the cluster's format
+ * level is below AUDIT_LEVEL. */
 #pragma once
 #include "common/base/clock.h"
 #include "common/base/err.h"
@@ -10,25 +13,42 @@
 struct node;
 struct usage;
 
-struct usage *usage_create(struct node *node); /* NULL without memory */
-bool usage_start(struct usage *usage); /* after consensus has started; false: there is no thread */
-/* Before consensus stops. Ends the thread, tries for a moment to propose all sums, and leaves the
- * rest in the spool. Accepts NULL. */
+/* Creates the module's state without starting its thread. Returns NULL if memory runs out. */
+struct usage *usage_create(struct node *node);
+
+/* Starts the thread that proposes the audit records. Consensus must be running. Returns false if
+ * the thread cannot be started. */
+bool usage_start(struct usage *usage);
+
+/* Stops the thread, and tries for at most 200 ms to propose all waiting records. Saves the
+ * remaining counts in the state folder for the next start. Call this before consensus stops.
+ * Accepts NULL. */
 void usage_stop(struct usage *usage, deadline_ms deadline);
-void usage_destroy(struct usage *usage); /* accepts NULL */
 
-/* The rest is for any thread. */
+/* Frees the module's state, after usage_stop. Accepts NULL. */
+void usage_destroy(struct usage *usage);
 
-/* Never waits for a disk or another node. */
+/* ---- Any thread may call the functions below. */
+
+/* Counts `call` in memory, in the sum for the present minute. Never waits for a disk or for another
+ * node. */
 void usage_count(struct usage *usage, const struct usage_call *call);
-/* Writes the record of a change to the node's disk, as spool_add_change does, and needs no
- * majority. Below AUDIT_LEVEL it waits there for the gate. */
+
+/* Writes the audit record of a change durably to this node's disk, from where the thread proposes
+ * it. This needs no majority. In a cluster below AUDIT_LEVEL, the record stays on disk until the
+ * version gate opens. `is_limited` and the errors are those of spool_add_change. */
 enum err usage_spool_change(struct usage *usage, const struct usage_call *call, const char *label,
                             bool is_limited);
-/* The same for a change that has been made, from AUDIT_LEVEL on. If the write fails, the change is
- * counted like a use. */
+
+/* Records a change that has been made already, with usage_spool_change. If that write fails, the
+ * change is counted in memory like a use of a key. Does nothing in a cluster below AUDIT_LEVEL. */
 void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label);
-/* Proposes all that waits, and returns when it is applied here. ERR_TIMEOUT, at once if no leader
- * is known. ERR_BUSY: a disk is full. ERR_IO, ERR_NO_MEMORY. */
+
+/* Proposes all waiting counts and records, and returns when they are applied on this node. Returns
+ * ERR_TIMEOUT at the deadline, or at once if no leader is known. Returns ERR_BUSY if the voters'
+ * disks are too full, or ERR_IO or ERR_NO_MEMORY. */
 enum err usage_flush(struct usage *usage, deadline_ms deadline);
+
+/* Returns the number of sums that wait in memory to be proposed, and the number of calls that were
+ * merged into a less detailed sum for lack of room. */
 struct sums_totals usage_get_totals(struct usage *usage);
