@@ -1,27 +1,39 @@
-/* The log of a cluster that begins again with one node. No consensus runs on these folders. */
+/* Refounding starts a cluster again from a single node, for `cratond restore` and
+ * `cratond recover`. These functions read the old Raft log and create the new one. Consensus must
+ * not be running on the folders that they are given. */
 #pragma once
 #include "raft/consensus.h"
 #include "raft/types/configuration.h"
 
-/* How far a stopped node's log goes. */
+/* The position at which the log of a stopped node ends. */
 struct consensus_past {
-	uint64_t index;                     /* of the last entry */
-	uint64_t term;                      /* the highest that the node knew */
-	struct configuration configuration; /* the newest in the log */
+	/* The index of the last entry in the log. */
+	uint64_t index;
+
+	/* The highest Raft term that the node knew. */
+	uint64_t term;
+
+	/* The newest membership configuration in the log. */
+	struct configuration configuration;
 };
 
-/* Brings a copy of a stopped node's state machine to the end of that node's log, with its newest
- * snapshot where the copy is behind that. Entries count also where the node does not know them to
- * be committed: whatever any application was told is done may be among them. `folder` is the
- * node's; what is in it stays. ERR_DAMAGED: nothing was applied; ERR_IO, ERR_NO_MEMORY, or the
- * machine's error. */
+/* Applies the log of a stopped node to `machine`, which is a copy of that node's state machine. If
+ * the copy is behind the node's newest snapshot, the snapshot is restored first. Entries that the
+ * node does not know to be committed are applied too, because an application may have been told
+ * that they succeeded.
+ *
+ * `folder` is the node's state folder, whose contents are kept, and `self` is the node's id.
+ * Returns ERR_DAMAGED if the log is damaged or ends before the state of `machine`, in which case
+ * nothing was applied. Also returns ERR_IO, ERR_NO_MEMORY, or an error of the state machine. */
 enum err consensus_replay(const char *folder, uint64_t self, const struct secret *secret,
                           const struct machine_ops *ops, void *machine, struct consensus_past *out,
                           struct complaint *complaint);
 
-/* Makes log.db, watermark and snapshots/ in `folder`: a snapshot of the machine, which is at
- * `index`, and nothing after it. `self` is the only voter, `term` at least that of the log before.
- * ERR_TOO_BIG, ERR_IO, ERR_NO_MEMORY. */
+/* Creates the log of a new cluster whose only voter is `self`: the files log.db and watermark and
+ * the folder snapshots/ in `folder`. The new log consists of a snapshot of `machine` and has no
+ * entries. `index` must be the last index that `machine` has applied, and `term` must be at least
+ * the term of the old log. Returns ERR_TOO_BIG, ERR_IO or ERR_NO_MEMORY, and ERR_BEHIND if
+ * `machine` is at another index. */
 enum err consensus_refound(const char *folder, const struct secret *secret,
                            const struct consensus_node *self, const struct machine_ops *ops,
                            void *machine, uint64_t index, uint64_t term,

@@ -1,18 +1,19 @@
-/* A call of a node of the cluster to a host that has no running node yet. `cratond join` or
- * `cratond domain enroll` waits there, at the address where its node will listen.
+/* An introduction is a connection from a node of the cluster (the calling node) to a host that has
+ * no running node yet (the waiting host). On that host, `cratond join` or `cratond domain enroll`
+ * listens at the address that its node will use later.
  *
- * The connection begins as every connection between nodes does (greeting.h): TLS with the
- * certificates of both, and a hello each way, in which the caller names the id of the member that
- * it means. Then one frame each way proves the cluster secret. All further frames are messages of
- * the two programs; this file does not look into them.
+ * The connection begins like every connection between nodes (raft/peer/greeting.h). Both sides show
+ * their certificates in a TLS handshake and exchange a hello, in which the calling node names the
+ * id of the member that it wants to reach. Then each side sends one frame that proves that it knows
+ * the cluster secret. All further frames carry messages of the two programs, which this module does
+ * not interpret. Every frame has the kind LINK_INTRODUCTION.
  *
- * A host that waits with a join code has a self-signed certificate and no cluster secret. Neither
- * side verifies a certificate then. The frames are authenticated with a key from the code and the
- * TLS exporter (RFC 8446, 7.5), so a proof is valid on one connection only. The caller must compare
- * `key` with the code's commitment.
- *
- * That key is HKDF-SHA256 of the code, salted with the exporter "EXPORTER-craton-join". All frames
- * are of the kind LINK_INTRODUCTION. */
+ * A host may instead wait with a join code, which it shows to the administrator. Such a host has a
+ * self-signed certificate and no cluster secret, and neither side verifies a certificate. The
+ * frames are then authenticated with a key that is HKDF-SHA256 of the code, salted with the TLS
+ * exporter "EXPORTER-craton-join" (RFC 8446, 7.5). A proof is therefore valid on one connection
+ * only. The code also commits to the host's TLS key, and the calling node must compare
+ * `introduction.key` with that commitment. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/clock.h"
@@ -22,55 +23,104 @@
 #include "common/wire/transport/address.h"
 #include "common/wire/transport/tls.h"
 
-#define INTRODUCTION_SIZE_MAX (128u << 10) /* bytes of a message */
-/* the common name of a host that waits with a code */
+/* The size of the largest message that either side may send, in bytes. */
+#define INTRODUCTION_SIZE_MAX (128u << 10)
+
+/* The common name in the self-signed certificate of a host that waits with a join code. */
 #define INTRODUCTION_CODE_SUBJECT "craton join"
 
-/* The node at the caller's end of the connection, or at the other one. */
+/* The identity and credentials of the local end of the connection. Both the calling node and the
+ * waiting host use this structure. */
 struct introducer {
-	uint64_t self; /* the caller's id; not used by the host that waits */
+	/* The node id of the calling node. The waiting host does not use this field. */
+	uint64_t self;
+
 	struct tls *tls;
-	const struct secret *secret; /* the cluster's, or the join code */
-	int64_t age_ms_max; /* of a frame, and so the greatest difference between the clocks */
+
+	/* The cluster secret, or the join code if `has_code` is true. */
+	const struct secret *secret;
+
+	/* The greatest age that a received frame may have, judged by its timestamp. This also
+	 * limits the difference between the clocks of the two hosts. */
+	int64_t age_ms_max;
+
+	/* True if a join code authenticates the connection, instead of certificates and the cluster
+	 * secret. */
 	bool has_code;
 };
 
-/* First byte of the frame that proves the secret. */
+/* The role of a sender in an introduction. It is the first byte of the frame with which the sender
+ * proves that it knows the secret. */
 enum introduction_side {
+	/* The sender is the cluster's node that opened the connection. */
 	INTRODUCTION_CALLS = 1,
+
+	/* The sender is a host that waits to join the cluster or to be enrolled. */
 	INTRODUCTION_WAITS = 2,
-	INTRODUCTION_RUNS = 3, /* there is a running node at this address: it has nothing to hear */
-	INTRODUCTION_RUNS_WITNESS = 4, /* the same, and that node has no token */
+
+	/* The sender is a node that is already running, so it takes no further messages. */
+	INTRODUCTION_RUNS = 3,
+
+	/* The sender is a witness (a node without a token) that is already running, so it takes no
+	 * further messages. */
+	INTRODUCTION_RUNS_WITNESS = 4,
 };
 
+/* An open connection between a node of the cluster and a host that waits to join. */
 struct introduction {
 	struct stream stream;
+
+	/* The state for authenticating the frames that are received (`in`) and sent (`out`). */
 	struct link in, out;
-	struct buf frame;                 /* the last one received */
-	uint64_t id;                      /* of the member that the caller means */
-	char name[IDENTITY_NAME_MAX + 1]; /* the other side's, from its certificate */
-	struct key_forms key;        /* the hashes of the host's TLS key; for the caller only */
-	enum introduction_side side; /* the other side's */
+
+	/* The bytes of the frame that was received last. */
+	struct buf frame;
+
+	/* The id of the member that the calling node wants to reach. */
+	uint64_t id;
+
+	/* The node name in the other side's certificate. It is empty if a join code is used. */
+	char name[IDENTITY_NAME_MAX + 1];
+
+	/* The hashes of the waiting host's public TLS key. Only introduction_open sets them. */
+	struct key_forms key;
+
+	/* The role that the other side has announced. */
+	enum introduction_side side;
 };
 
-/* Whether the host at `address` waits with a join code. ERR_CLOSED, ERR_TIMEOUT: no answer yet. */
+/* Connects to the host at `address`, and sets `*needs_code` to whether that host waits with a join
+ * code. Returns ERR_CLOSED or ERR_TIMEOUT if the host does not answer yet. */
 enum err introduction_probe(struct tls *tls, const struct address *address, deadline_ms deadline,
                             bool *needs_code, struct complaint *complaint);
-/* The caller's side. ERR_CLOSED, ERR_TIMEOUT: no answer yet, call again; ERR_REFUSED: certificate,
- * name, secret or clock. The complaint says which setting on which host. After an error there is
- * nothing to end. */
+
+/* Connects, as the calling node, to the waiting host at `address`, which is to be the member with
+ * this `id` and `name`. After success, the caller closes `out` with introduction_end. After an
+ * error, `out` needs no cleanup.
+ *
+ * Returns ERR_CLOSED or ERR_TIMEOUT if the host does not answer yet, so that the caller should try
+ * again. Returns ERR_REFUSED if a certificate, the name, the secret or a clock is wrong.
+ * `complaint` then says which setting to check on which host. */
 enum err introduction_open(const struct introducer *introducer, const struct address *address,
                            uint64_t id, const char *name, deadline_ms deadline,
                            struct introduction *out, struct complaint *complaint);
-/* The side that waits; takes `fd`, a connected socket, in any case. ERR_BUSY: an ordinary node
- * connected that takes this host for member `out->id`. Other errors as above. */
+
+/* Performs the waiting host's part of the handshake on the connected socket `fd`. The function
+ * takes ownership of `fd`, even if it fails. Returns ERR_BUSY if the connection is no introduction,
+ * but comes from a node that takes this host for the running member `out->id`. The other errors are
+ * those of introduction_open. */
 enum err introduction_accept(const struct introducer *introducer, int fd, deadline_ms deadline,
                              struct introduction *out, struct complaint *complaint);
+
+/* Closes the connection and frees its buffers. */
 void introduction_end(struct introduction *introduction);
 
-/* One message. ERR_TOO_BIG, ERR_CLOSED, ERR_TIMEOUT. */
+/* Sends `data` as one message. Returns ERR_TOO_BIG if `size` exceeds INTRODUCTION_SIZE_MAX, and
+ * ERR_CLOSED or ERR_TIMEOUT if the connection fails or stalls. */
 enum err introduction_send(struct introduction *introduction, const void *data, size_t size);
-/* The next message, valid until the next call. ERR_CLOSED, ERR_TIMEOUT, ERR_MALFORMED, ERR_TOO_BIG,
- * ERR_REFUSED. */
+
+/* Waits for the next message and points `out` at it. The bytes stay valid until the next call.
+ * Returns ERR_CLOSED, ERR_TIMEOUT, ERR_MALFORMED or ERR_TOO_BIG. Also returns ERR_REFUSED if the
+ * frame is not authentic, and ERR_BEHIND if its timestamp is too far from this host's clock. */
 enum err introduction_receive(struct introduction *introduction, deadline_ms deadline,
                               struct bytes *out);

@@ -1,7 +1,10 @@
-/* The other nodes: a connection to each that we open and send on, and the connections they open and
- * we receive on. Messages may be lost and nobody is told; a lost connection is opened again.
- * Threads: one for each node we send to, one for each connection that was accepted, one that
- * accepts. */
+/* The connections that carry Raft messages between this node and the other nodes, its peers. Each
+ * connection carries messages in one direction. This node sends on the connections that it opens,
+ * and receives on those that its peers open. A message may be lost without notice to the sender. A
+ * broken connection is opened again.
+ *
+ * The module runs one thread for each peer to which it sends, one thread for each accepted
+ * connection, and one thread that accepts connections. */
 #pragma once
 #include "common/base/id.h"
 #include "common/base/secret.h"
@@ -10,107 +13,225 @@
 #include "raft/types/message.h"
 #include "common/wire/transport/tls.h"
 
+/* A message that was received from a peer, as an element of a linked list. */
 struct arrival {
 	struct arrival *next;
-	struct message message; /* `from` is filled in; message_release */
-	size_t size;            /* bytes it came in */
+
+	/* The decoded message, with `from` set to the sender's id. The owner of the list frees its
+	 * contents with message_release. */
+	struct message message;
+
+	/* The size in bytes that the message had on the connection. */
+	size_t size;
 };
 
+/* The settings and callbacks for peers_create. Each callback gets `context` as its first argument.
+ * Callbacks run on the threads of this module, unless their comment says more. */
 struct peers_config {
+	/* The id of this node. */
 	uint64_t self;
+
+	/* The random id of this node's state folder. By it, peers notice if the folder is
+	 * replaced. */
 	struct id incarnation;
+
 	struct address listen;
-	bool is_patient;       /* the address may be missing still: then it listens once it can */
-	bool folder_is_copied; /* as in consensus_config */
+
+	/* If true, peers_create succeeds even if it cannot listen at `listen` yet, for example
+	 * because the host still lacks the address. Listening then begins as soon as possible. */
+	bool is_patient;
+
+	/* True if the state folder was copied since the node's last run, so that this process may
+	 * be a clone. The node then announces only the address that the cluster's configuration has
+	 * for it, and not `listen`. */
+	bool folder_is_copied;
+
 	struct tls *tls;
+
+	/* The cluster secret, which authenticates every frame. */
 	const struct secret *secret;
+
+	/* A received frame is refused if its timestamp differs from this node's clock by more than
+	 * this. */
 	int64_t message_age_ms_max;
+
+	/* True if this node is a witness: it votes, but has no token. */
 	bool is_witness;
-	uint32_t level; /* consensus_config.level */
+
+	/* The highest format level (store/level.h) that this program knows. The node announces it
+	 * to its peers. */
+	uint32_t level;
+
 	struct incarnations *incarnations;
-	struct snapshots *snapshots; /* where what is received is put */
-	/* These come on threads of the peers. The list is the callee's. */
+
+	/* The snapshot folder in which snapshots from other nodes are stored as they arrive. */
+	struct snapshots *snapshots;
+
+	/* Delivers a list of received messages. The callback takes ownership of the list. */
 	void (*arrived)(void *context, struct arrival *first);
-	/* A MESSAGE_INSTALL whose body is in the file at `path` (malloc), not yet checked; both are
-	 * the callee's. */
+
+	/* Delivers a complete snapshot from a peer. `install` is the MESSAGE_INSTALL, and `path`
+	 * names the file with the snapshot, which has not been verified yet. The callback takes
+	 * ownership of `install` and of `path`, which comes from malloc. */
 	void (*snapshot_arrived)(void *context, struct arrival *install, char *path);
-	/* There is a new connection to that node, and what was sent before it may be lost; or the
-	 * one there was has ended, or a new one was refused. */
+
+	/* Reports a change of the outgoing connection to the node `id`. If `is_connected` is true,
+	 * a new connection is open, and messages that were sent earlier may be lost. If it is
+	 * false, the connection has ended, or an attempt to connect was refused. */
 	void (*connected)(void *context, uint64_t id, bool is_connected);
-	/* That node's process has most likely ended: its connections in both directions have closed
-	 * and a new one was refused, or the new one has reached another process. Comes again with
-	 * each refusal. */
+
+	/* Reports that the process of the node `id` has most likely ended. Either its connections
+	 * in both directions have closed and a new connection was refused, or a new connection has
+	 * reached a different process. The report is repeated after each refusal. */
 	void (*lost)(void *context, uint64_t id);
-	/* The others know this node with another folder: it has lost its memory. Or it is a clone.
-	 * It must not go on. Once. */
+
+	/* Reports that a peer rejects this node: the peer knows it with a different state folder,
+	 * or this process is a clone of a running node. The node must stop. This callback is called
+	 * at most once. */
 	void (*forgotten)(void *context);
-	/* Another node says that this one was removed from the cluster. Once. */
+
+	/* Reports that, according to a peer, this node was removed from the cluster. This callback
+	 * is called at most once. */
 	void (*expelled)(void *context);
-	/* Another node, of a later era, says that this one was left behind. Once. */
+
+	/* Reports that, according to a peer, the cluster was restored or recovered without this
+	 * node, and has thereby begun the later `era`. This callback is called at most once. */
 	void (*left_behind)(void *context, uint64_t era);
-	uint64_t (*era)(void *context);   /* consensus_config.era, from any thread */
-	struct id (*copy)(void *context); /* and copy */
-	/* As in consensus_config; `revoked` comes once. */
+
+	/* Returns the era of this node's state, or ERA_UNKNOWN if it has no state yet. Each restore
+	 * or recovery of the cluster begins a new era. Any thread may call it. */
+	uint64_t (*era)(void *context);
+
+	/* Returns the id of the cluster copy (`cratond restore --copy`) to which this node's state
+	 * belongs, or zero if the cluster is no copy. Any thread may call it. */
+	struct id (*copy)(void *context);
+
+	/* Checks the certificate of the node `id` against the cluster's revocations. It is called
+	 * when that node connects, and again whenever the result of `revocations` has changed. */
 	enum peer_standing (*judge_certificate)(void *context, uint64_t id,
 	                                        const struct certificate_summary *certificate);
+
+	/* Returns a counter that changes whenever the cluster's certificate revocations change. It
+	 * must be cheap. */
 	uint64_t (*revocations)(void *context);
+
+	/* Reports that, according to a peer, this node's own certificate is revoked. This callback
+	 * is called at most once. */
 	void (*revoked)(void *context);
-	/* consensus_config.is_removed, consensus_in_contact: from any thread, also
-	 * peers_configure's. */
+
+	/* Returns true if the entries that this node has applied say that the node `id` was removed
+	 * for good. Any thread may call it, including the one in peers_configure. */
 	bool (*is_removed)(void *context, uint64_t id);
+
+	/* Returns true if this node holds a lease from a leader that has a majority, as
+	 * consensus_in_contact does. Any thread may call it, including the one in
+	 * peers_configure. */
 	bool (*is_in_contact)(void *context);
+
 	void *context;
 };
 
 struct peers;
 
-/* Listens, but neither accepts nor connects yet. The config's pointers stay the caller's and must
- * last. ERR_CONFIG, ERR_NO_MEMORY. */
+/* Creates the module's state and opens the listening socket, but does not yet accept or open
+ * connections. `config` is copied. The objects that it points to stay the caller's, and must
+ * outlive the result. Returns ERR_CONFIG if it cannot listen, ERR_IO or ERR_NO_MEMORY. */
 enum err peers_create(const struct peers_config *config, struct peers **out,
                       struct complaint *complaint);
+
+/* Starts the thread that accepts connections. Returns ERR_NO_MEMORY if that fails. */
 enum err peers_start(struct peers *peers, struct complaint *complaint);
-/* Ends all threads; what is queued is lost. Nothing arrives after it. */
+
+/* Ends all threads of the module and waits for them. Queued messages are lost. No message is
+ * delivered after this function has returned. */
 void peers_stop(struct peers *peers);
-/* after peers_stop, or if it was never started; accepts NULL */
+
+/* Frees `peers`. If peers_start was called, the caller must call peers_stop first. Accepts NULL. */
 void peers_destroy(struct peers *peers);
 
-/* From one thread: who belongs. These are connected to; those that no longer belong are let go. */
+/* Sets the nodes that belong to the cluster. The module connects to these nodes, and stops keeping
+ * connections to nodes that have left. Only the raft thread may call it. */
 void peers_configure(struct peers *peers, const struct configuration *configuration);
-/* From the same thread, when entries have been applied: ends the connections of nodes that would
- * not be let in any more. */
+
+/* Closes the connections of nodes that would be refused if they connected again, such as removed
+ * members. The raft thread calls it after it has applied entries. */
 void peers_review(struct peers *peers);
-/* From the same thread. Queues the message's bytes until peers_send_now(); drops it if there is no
- * room, if no node of that id is known, or if its program does not know that kind of message. */
+
+/* Encodes `message` and queues it for the node `to`, until peers_send_now is called. The message is
+ * dropped if that node is unknown or not admitted, or if its release does not know this kind of
+ * message. If the queue is full, the messages that were queued earlier are dropped. Only the raft
+ * thread may call it. */
 void peers_send(struct peers *peers, uint64_t to, const struct message *message);
-/* Never waits: what the connections don't take at once is sent by the peers' threads. */
+
+/* Sends the messages that peers_send has queued, and never waits. If a connection does not take all
+ * bytes at once, that peer's own thread sends the rest. */
 void peers_send_now(struct peers *peers);
-/* The file at `path` in pieces between other messages, with `install` before the first; or the rest
- * of an earlier one, if the node has a part of that. Ignored while another is under way or is being
- * restored there. */
+
+/* Starts sending the snapshot file at `path` to the node `to`. The message `install` goes first,
+ * and the file follows in pieces between other messages. If that node already has part of an
+ * earlier snapshot, the rest of the earlier snapshot is sent instead. The call is ignored while
+ * another snapshot is being sent to that node, or is probably still being restored there. */
 void peers_send_snapshot(struct peers *peers, uint64_t to, const struct message *install,
                          const char *path);
-/* Parts of snapshots that came from other nodes, up to that index, are of no use any more. */
+
+/* Discards the partly received snapshots whose log index is at most `index`. */
 void peers_forget_received(struct peers *peers, uint64_t index);
 
-/* As consensus_redirect. */
+/* Makes this process also try `address` when it connects to the node `id`, until the configured
+ * address of that node changes. If `id` is this node's own, the node announces `address` to its
+ * peers instead, until the next change of the configuration. */
 void peers_redirect(struct peers *peers, uint64_t id, const struct address *address);
-/* As consensus_probe. */
+
+/* Connects to `address`, and writes the name of the node that listens there for peers into `name`.
+ * After an error, `name` is empty. The call can block for a few seconds, plus the time that the
+ * name server takes. */
 enum err peers_probe(struct peers *peers, const struct address *address,
                      char name[IDENTITY_NAME_MAX + 1]);
 
+/* The state of this node's connections with one peer. */
 struct peer_state {
+	/* A second process that has tried to connect as this peer within the last CLONE_SHOWN_MS.
+	 * All fields are zero if there was none. */
 	struct consensus_clone clone;
-	/* the peer, if the last attempt to connect to it has failed; else id 0 */
+
+	/* The peer's id, name and address if the last attempt to connect to it has failed.
+	 * Otherwise `unreached.id` is 0. */
 	struct consensus_node unreached;
+
+	/* The additional address that peers_redirect has set for the peer. Its port is 0 if there
+	 * is none. */
 	struct address redirect;
-	bool connected;       /* in either direction */
-	bool is_reached;      /* consensus_peer.is_reached */
-	int64_t heard_ms_ago; /* -1: never */
-	uint32_t level;       /* consensus_peer.level */
+
+	/* True if a connection to or from the peer is open. */
+	bool connected;
+
+	/* True if this node's outgoing connection is open, and was made to the peer's configured
+	 * address. */
+	bool is_reached;
+
+	/* The time since the peer last sent anything, or -1 if it never has. */
+	int64_t heard_ms_ago;
+
+	/* The highest format level (store/level.h) that the peer's program knew when it last
+	 * connected, or 0 if it has not connected yet. */
+	uint32_t level;
+
+	/* The certificate that the peer showed on its latest connection. */
 	struct certificate_summary certificate;
 };
+
+/* Returns the state of the connections with the node `id`. For an unknown node, `heard_ms_ago` is
+ * -1 and all other fields are zero. */
 struct peer_state peers_state(struct peers *peers, uint64_t id);
-/* As consensus_publish_report and consensus_get_report. */
+
+/* Replaces this node's status report with a copy of `report`. The module sends it to every
+ * connected peer, and to each peer that connects later. The call never waits. */
 void peers_publish_report(struct peers *peers, const struct peer_report *report);
+
+/* Copies the latest status report of the node `id` to `out`, however old it is. Returns false if no
+ * report has arrived from that node. */
 bool peers_get_report(struct peers *peers, uint64_t id, struct peer_report *out);
+
+/* Returns how many connections and frames this node has refused, for example because they were
+ * malformed, not authentic or too old. */
 uint64_t peers_refused(struct peers *peers);

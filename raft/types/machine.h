@@ -1,4 +1,6 @@
-/* The state machine that consensus keeps in step on all nodes. */
+/* The interface between consensus and the replicated state machine. Consensus applies the same
+ * committed entries in the same order on every node. In cratond, the state machine is the directory
+ * (store/directory.h). */
 #pragma once
 #include "common/base/err.h"
 #include "common/base/id.h"
@@ -6,48 +8,76 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define ENTRY_SIZE_MAX (16u << 20) /* bytes of data */
+/* The most data that one log entry may carry, in bytes. */
+#define ENTRY_SIZE_MAX (16u << 20)
 
-/* One committed entry, as the state machine sees it. */
+/* One committed log entry, as the state machine sees it. */
 struct committed {
 	uint64_t index;
-	int64_t time_ms;   /* the leader's wall clock when it was proposed */
-	struct id request; /* the proposer's; a retry has the same */
+
+	/* The leader's wall clock time when the entry was proposed. */
+	int64_t time_ms;
+
+	/* The request id that the proposer gave the entry. A retry has the same id, so the state
+	 * machine can recognise it. */
+	struct id request;
+
 	const uint8_t *data;
 	size_t size;
 };
 
-/* What consensus keeps in step. Called on the raft thread except where said. Applying is
- * deterministic and never fails for reasons of content; ERR_IO suspends consensus, any other error
- * stops the process. */
+/* The functions that a state machine provides to consensus. They run on the raft thread, unless
+ * their comment says otherwise. Applying an entry must be deterministic, and must never fail
+ * because of the entry's contents. ERR_IO suspends consensus until the disk works again. Any other
+ * error stops the process. */
 struct machine_ops {
-	/* Highest index whose effect survives a crash of this process. */
+	/* Returns the highest log index whose effect would survive a crash of this process. */
 	uint64_t (*applied)(void *machine);
+
+	/* Applies one entry as part of the current batch, which `flush` ends. */
 	enum err (*apply)(void *machine, const struct committed *entry);
-	/* End of a batch of applies: make them visible together, before proposers are told. `index`
-	 * may be higher than the last entry's (entries that are the engine's own). */
+
+	/* Ends a batch of `apply` calls and makes their effects visible together. Proposers learn
+	 * their results only afterwards. `index` is the new applied index. It may exceed that of
+	 * the last applied entry, because Raft's internal entries are not passed to `apply`. */
 	enum err (*flush)(void *machine, uint64_t index);
-	/* Bytes that a copy of itself takes, about. Cheap, any thread. NULL: few. */
+
+	/* Returns the approximate size in bytes of a snapshot of the state machine. The function
+	 * must be cheap, and any thread may call it. If it is NULL, the size counts as small. */
 	uint64_t (*size)(void *machine);
-	/* Bytes of entries that its disk has room for, after the last snapshot and again behind it.
-	 * Cheap. NULL: any number. */
+
+	/* Returns how many bytes of log entries the disk has room for. The limit applies once to
+	 * the entries after the last snapshot, and once to the older entries that are kept for slow
+	 * followers. The function must be cheap. If it is NULL, the disk sets no limit. */
 	uint64_t (*log_size_max)(void *machine);
-	/* On the snapshot thread: a copy of itself as of one index, written to `path` (a new file).
-	 * ERR_TOO_BIG: larger than the nodes take. */
+
+	/* Writes a consistent copy of the state machine to the new file `path`, and sets `*index`
+	 * to the last log index that the copy includes. It runs on the snapshot thread. Returns
+	 * ERR_TOO_BIG if the copy is larger than the nodes accept. */
 	enum err (*snapshot)(void *machine, const char *path, uint64_t *index);
-	/* Becomes what the file says, which is the state as of `index`. */
+
+	/* Replaces the whole state with the snapshot in the file `path`, which holds the state as
+	 * of the log index `index`. */
 	enum err (*restore)(void *machine, const char *path, uint64_t index);
-	/* After a failed write, its own or another: forgets the unfinished batch, and serves
-	 * readers as of `applied`. If its own write failed, the complaint says why. May be NULL, as
-	 * may the next two. */
+
+	/* Discards the unfinished batch after a disk write has failed, in the state machine or
+	 * elsewhere in the node. Readers then see the state at the index that `applied` returns. If
+	 * the state machine's own write failed, the function puts the reason into `complaint`. This
+	 * pointer may be NULL. */
 	enum err (*suspend)(void *machine, struct complaint *complaint);
-	/* Before it is written to again: makes durable what a failed sync has left in doubt.
-	 * ERR_IO: not yet. */
+
+	/* Prepares the state machine for new writes after `suspend`. It makes durable any data that
+	 * a failed sync has left in doubt. Returns ERR_IO if the disk does not work yet. This
+	 * pointer may be NULL. */
 	enum err (*resume)(void *machine, struct complaint *complaint);
-	/* An index at or above that of the last entry that took something back, such as a key or a
-	 * login. NULL: any entry may have. */
+
+	/* Returns an index at or above that of the last entry that revoked something, for example
+	 * by destroying a key or ending a login. If this pointer is NULL, consensus assumes that
+	 * any entry may have done so. */
 	uint64_t (*revoked)(void *machine);
-	/* Is that node a witness, as far as is applied here? A witness serves no application.
-	 * Cheap. NULL: no node is. */
+
+	/* Returns true if the entries applied so far say that the node `id` is a witness, which has
+	 * no token and serves no application. The function must be cheap. If it is NULL, no node is
+	 * a witness. */
 	bool (*is_witness)(void *machine, uint64_t id);
 };
