@@ -1,10 +1,15 @@
-/* A member across sockets: connections to one node, each lent to one call at a time and kept open
- * between calls. */
+/* The implementation of struct member that reaches a real node over sockets. It keeps a pool of
+ * connections to the node. Each connection is lent to one call at a time, and stays open between
+ * calls. */
 #pragma once
 #include "ha/member.h"
 #include "common/wire/client_config.h"
 
-/* Copies what it needs; `tls` (NULL for a Unix socket) must outlive the member. Opens no connection
- * yet. Threads: to look up the host's name. NULL without memory. */
+/* Creates a member for the node that `config` names, without opening a connection. The function
+ * copies what it needs from `config`. `tls` must outlive the member, and may be NULL for a Unix
+ * socket. `connect_ms` limits the time to set up each connection. If `may_start_threads` is true,
+ * the host name is resolved in a background thread.
+ *
+ * Returns NULL if memory runs out. The owner frees the member with member_ops.destroy. */
 struct member *node_member_create(const struct client_member *config, struct tls *tls,
                                   int64_t connect_ms, bool may_start_threads);

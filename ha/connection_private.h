@@ -1,4 +1,6 @@
-/* A node's connections, as ha/connection.c and its tests see them. */
+/* The internal structures of ha/connection.c: a connection to a node, the pool of these
+ * connections, and the member that owns the pool. They are in a header so that tests can inspect
+ * them. */
 #pragma once
 #include "ha/connection.h"
 #include "ha/endpoints.h"
@@ -6,40 +8,103 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#define IDLE_MS 1000 /* a connection on which nothing came for so long is not trusted */
+/* A connection counts as idle when nothing has arrived on it for this long. An idle connection is
+ * not trusted, because a firewall or NAT may have dropped it. */
+#define IDLE_MS 1000
 
+/* The stages of a connection, in order. It resolves the host name, connects (including the TLS
+ * handshake), and exchanges Hello with the node. Then it alternates between being ready for a
+ * request and waiting for the reply to a request that was sent. */
 enum stage { STAGE_RESOLVING, STAGE_CONNECTING, STAGE_GREETING, STAGE_READY, STAGE_SENT };
 
+/* One connection to a node. */
 struct member_connection {
-	struct channel *channel; /* NULL while the node's address is not known */
+	/* The socket and its TLS state. It is NULL while the host name is being resolved. */
+	struct channel *channel;
+
+	/* The node's address that this connection uses. */
 	struct endpoint *endpoint;
+
 	enum stage stage;
-	bool is_used;      /* a request has been sent on it */
-	bool is_just_sent; /* the socket was compared then, and nothing has waited for it since */
-	bool was_free;     /* it comes from the pool, and nothing has come on it since */
-	uint64_t era;      /* of the node's state, once it has greeted */
-	uint64_t tls_generation; /* when it was begun */
-	int64_t heard_ms;        /* when something came last */
-	int64_t asked_us;     /* when the handshake began, then when Hello was sent; 0: not yet */
-	int64_t handshake_us; /* the time of TLS's handshake; 0: there was none */
-	deadline_ms deadline; /* until it must be ready */
-	struct member_connection *next, **place; /* in one of the pool's lists */
+
+	/* True once a reply or heartbeat for a request has arrived on the connection. The pool
+	 * keeps only a few connections that were never used. */
+	bool is_used;
+
+	/* True between sending a request and the first poll for its reply. Sending has just checked
+	 * that the application has not closed the socket, so that poll skips the check. */
+	bool is_just_sent;
+
+	/* True if the connection was taken from the pool and nothing has arrived on it since. If it
+	 * turns out to be closed, that does not show that the node is down. */
+	bool was_free;
+
+	/* The era that the node reported in its reply to Hello. The era rises whenever the cluster
+	 * is restored or recovered. */
+	uint64_t era;
+
+	/* The value of tls_generation when connecting began. If the certificates have been reloaded
+	 * since, the connection is closed instead of being returned to the pool. */
+	uint64_t tls_generation;
+
+	/* The time at which the last reply or heartbeat arrived. */
+	int64_t heard_ms;
+
+	/* The start of the round trip that is being measured: first of the TLS handshake, and later
+	 * of Hello. It is 0 until the first of these begins. */
+	int64_t asked_us;
+
+	/* The duration of the TLS handshake, or 0 if there was no handshake. */
+	int64_t handshake_us;
+
+	/* The time by which the connection must be ready for requests. Otherwise connecting fails
+	 * with ERR_TIMEOUT. */
+	deadline_ms deadline;
+
+	/* The links in one of the pool's lists. `place` is the address of the pointer that points
+	 * to this connection. */
+	struct member_connection *next, **place;
 };
 
+/* All connections to one node. */
 struct pool {
+	/* Guards the other fields of the pool. */
 	pthread_mutex_t lock;
-	struct member_connection *free, *owing, *busy; /* free: the one used last first */
+
+	/* The three lists of connections. Those in `free` are ready for a request, with the most
+	 * recently used first. Those in `owing` still await the reply to an abandoned request.
+	 * Those in `busy` are lent to a call or a probe. */
+	struct member_connection *free, *owing, *busy;
+
 	size_t free_count, owing_count;
+
+	/* `is_interrupted` is set when the group stops, and `is_retired` when the member is dropped
+	 * from the group. In both cases, a connection is closed when it is returned. */
 	bool is_interrupted, is_retired;
 };
 
+/* A member that is a real node, reached over sockets. */
 struct node_member {
+	/* The part that the group sees. It must be the first field, because pointers to it are cast
+	 * to struct node_member. */
 	struct member member;
+
 	struct endpoints endpoints;
 	struct tls *tls;
+
+	/* The identity that the node's TLS certificate must show. */
 	struct identity expected;
+
+	/* The time limit for setting up a connection, including TLS and Hello. */
 	int64_t connect_ms;
+
 	struct pool pool;
-	atomic_bool is_misnamed;  /* the node goes by another name, which was reported */
-	atomic_bool has_obstacle; /* the reason why connections fail was reported */
+
+	/* True if the node's last reply to Hello gave a name other than the member's. The flag
+	 * keeps this error from being logged repeatedly. */
+	atomic_bool is_misnamed;
+
+	/* True if a reason why connections fail has been logged. No further reason is logged until
+	 * a connection succeeds. */
+	atomic_bool has_obstacle;
 };

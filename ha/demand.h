@@ -1,36 +1,61 @@
-/* Requests that not every member can serve: those that use PKCS#11 3.2. A node of 0.2.0 or earlier
- * refuses them with a final code, or treats their keys like a vendor's, so a call keeps them from
- * it (ha/call.c). Among later nodes, only some may have a token with post-quantum mechanisms: a
- * member that has replied FAULT_UNABLE is tried last for a while. Pure; the group's lock is
- * held. */
+/* Routing of requests that use PKCS#11 3.2, which not every member can serve. A request's "demand"
+ * says how much it needs a member that supports 3.2. A member can fall short in two ways:
+ *
+ * - An outdated member runs release 0.2.0 or earlier. It would refuse such a request with a final
+ *   error code, or treat the request's keys as vendor-defined. So ha/call.c keeps the request away
+ *   from outdated members.
+ * - A current member may have a token without post-quantum mechanisms. After it has replied
+ *   FAULT_UNABLE, it is tried last for similar requests for a while.
+ *
+ * These functions read no clock and never wait. The caller holds the group's lock. */
 #pragma once
 #include "ha/member.h"
 #include "ha/request.h"
 
-/* between new connections to an outdated member, which may have been upgraded */
+/* The least time between two new connections that check whether an outdated member has been
+ * upgraded. */
 #define RELEASE_CHECK_MS 2000
-#define INABILITY_MS 5000 /* for which a member is tried last */
 
+/* How long a member is tried last for similar requests after it has replied FAULT_UNABLE. */
+#define INABILITY_MS 5000
+
+/* A request's need for a member that supports PKCS#11 3.2. Members of release 0.2.0 or earlier lack
+ * that support, and are called outdated. */
 struct demand {
 	enum {
+		/* The request uses nothing of PKCS#11 3.2, so any member may get it. */
 		DEMAND_NONE,
-		/* an outdated member gets the request after each of the others has had its turn */
+
+		/* A member that lacks PKCS#11 3.2 gets the request only after all other members
+		 * have been tried. */
 		DEMAND_PREFERRED,
-		/* an outdated member gets it only if no member is known to be current */
+
+		/* A member that lacks PKCS#11 3.2 gets the request only if no member is known to
+		 * support 3.2. */
 		DEMAND_REQUIRED,
 	} level;
-	/* if set, an outdated member never gets the request, and this is the call's result
-	 * instead */
+
+	/* If this is not CKR_OK, the request is never sent to a member that lacks PKCS#11 3.2. The
+	 * call returns this code if only such members are available. */
 	CK_RV refusal;
-	/* hash of request type, mechanism and parameter set; 0: the request uses no post-quantum
-	 * key */
+
+	/* A hash that identifies similar post-quantum requests. It covers the type of request, the
+	 * mechanism, and the key's type and parameter set. It is 0 if no token has to create or use
+	 * a post-quantum key for the request. */
 	uint64_t subject;
 };
+
+/* Returns how much `request` needs a member that supports PKCS#11 3.2, judging by the request's
+ * type, key, mechanism and templates. */
 struct demand demand_of(const struct request *request);
 
-/* Notes whether the member's token could serve the request. */
+/* Records whether the member's token could serve a post-quantum request. After a `reply` with
+ * FAULT_UNABLE, the member is tried last for similar requests for INABILITY_MS. A successful reply
+ * ends that period. */
 void demand_learn(struct member *member, const struct demand *demand, const Craton__Reply *reply,
                   int64_t now_ms);
-/* The members, a bit each, that were lately unable to serve such a request. */
+
+/* Returns the members, as a bit mask, whose tokens were unable to serve a request with the same
+ * demand->subject within the last INABILITY_MS. */
 uint32_t demand_find_unable(struct member *const *members, size_t count,
                             const struct demand *demand, int64_t now_ms);

@@ -1,48 +1,69 @@
-/* Sites, as the library finds them without a setting. A member's distance is its least round trip,
- * which does not decay. Members at about the same distance form a site. A call goes to the site
- * that is expected to reply first, and members_pick shares the load within it.
+/* Groups the members into sites by measuring them, so that calls stay near the application without
+ * any setting. A member's distance is the shortest round-trip time measured to it, and does not
+ * decay over time. Members at about the same distance form a site. A call goes to the site that is
+ * expected to reply first, and members_pick shares the load within that site.
  *
- * The choice of a site does not go by peaks, as members_pick does: on a busy host one late reply
- * would send a second's calls far away.
+ * Unlike members_pick, the choice of a site does not use peak latencies. On a busy host, one late
+ * reply would otherwise send all calls to a distant site for a second.
  *
- * No function reads a clock or waits. The group's lock is held. */
+ * These functions read no clock and never wait. The caller holds the group's lock. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* distances that differ by less than this plus a quarter are those of one site */
+/* Two members are at the same site if their round-trip times differ by less than SITE_US plus a
+ * quarter of the shorter time. */
 #define SITE_US 3000
 
 struct group;
 struct member;
 struct picking;
 
+/* The measurements of one member from which the library estimates how soon it would reply. */
 struct distance {
-	int64_t least_us; /* 0: not measured yet */
-	/* the time beyond it for each request in flight; falls at once, and at most doubles with
-	 * one reply */
+	/* The shortest round-trip time measured to the member, or 0 if none was measured yet. */
+	int64_t least_us;
+
+	/* The estimated time that each request in flight adds to `least_us`. One fast reply lowers
+	 * the estimate at once, but one slow reply can only roughly double it. */
 	int64_t each_us;
-	int64_t replied_at_us; /* when each_us was measured; 0: never */
-	bool is_probe_due;     /* a probe must measure least_us again */
+
+	/* The time of the reply that last updated `each_us`, or 0 if there was no such reply. */
+	int64_t replied_at_us;
+
+	/* True if the recovery thread should probe the member to measure `least_us` again. */
+	bool is_probe_due;
 };
 
-/* The clock must have been read before the message was sent: a round trip that is too short is
- * never corrected. 0 is ignored. */
+/* Records a measured round trip, which lowers distance->least_us if it is the shortest so far. A
+ * value of 0 is ignored. The caller must have read the start time before it sent the message,
+ * because a measurement that is too short is never corrected. */
 void distance_note_round_trip(struct distance *distance, int64_t round_trip_us);
-/* `depth`: the member's requests in flight when this one was sent, including it. */
+
+/* Updates distance->each_us from a reply that took `latency_us`. `depth` is the number of requests
+ * that the member had in flight when the request was sent, including the request itself. */
 void distance_note_reply(struct distance *distance, int64_t latency_us, unsigned depth,
                          int64_t now_us);
+
+/* Returns true if the two round-trip times are close enough for one site (see SITE_US), or if
+ * either has not been measured. */
 bool distance_is_same_site(const struct distance *a, const struct distance *b);
 
-/* The set of members at other sites than the best one for this call. Duty and fitness come before
- * distance. A member that is not measured is never in it. */
+/* Finds the best site for a call, and returns the members at all other sites as a bit mask. The
+ * best site is that of the member with the best rank (duty and health). Among members of equal
+ * rank, the one that is expected to reply first decides. A member whose round-trip time is not
+ * measured is never in the result. */
 uint32_t distance_find_elsewhere(struct member *const *members, size_t count,
                                  const struct picking *picking);
-/* The least distance of a member that can serve; 0: none is measured. */
+
+/* Returns the shortest round-trip time, in microseconds, among the members that are neither lost
+ * nor suspect. Returns 0 if none of them has been measured. */
 int64_t distance_find_least(const struct group *group);
 
-/* A near member may have seemed far because its host was busy, and no call would show that. So the
- * recovery thread measures far members again, after pauses that grow. To be called with a reply,
- * once group->measure_at_ms has come. */
+/* Asks the recovery thread to measure the distant members again, and schedules the next measurement
+ * after a longer pause. A nearby member may have seemed distant only because its host was busy. It
+ * then gets no calls that could correct the mistake.
+ *
+ * The caller calls this function when a reply arrives and group->measure_at_ms has passed. */
 void distance_plan_probes(struct group *group, int64_t now_ms);

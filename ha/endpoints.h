@@ -1,40 +1,77 @@
-/* Where one node may be reached: the address of craton.conf, or of the cluster's list when the node
- * was added, and the address that the list gives now. They differ where a node has moved, and where
- * an application reaches it through a load balancer or NAT. So neither is given up: the address
- * that worked last is used, and one connection in ADDRESS_TRIES after failures is tried at the
- * other. Safe from many threads. */
+/* The addresses at which one node may be reached. The first address comes from craton.conf, or from
+ * the cluster's member list if the node was added later. The member list may then give a different
+ * address. That happens when the node has moved, but also when the application reaches the node
+ * through a load balancer or NAT.
+ *
+ * The library cannot tell these cases apart, so it keeps both addresses. It uses the address that
+ * worked last, and tries the other now and then while connections fail.
+ *
+ * All functions except endpoints_init and endpoints_finish are thread-safe. */
 #pragma once
 #include "ha/settings/names.h"
 #include <pthread.h>
 
+/* While connections to a node keep failing, one connection in this many tries the node's other
+ * address. */
 #define ADDRESS_TRIES 4
 
+/* One address of a node. */
 struct endpoint {
 	struct address address;
-	struct names *names; /* NULL for a Unix socket */
+
+	/* The resolver for the address's host name. It is NULL for a Unix socket. */
+	struct names *names;
+
 	struct endpoint *next;
 };
+
+/* The addresses of one node, and the state that decides which of them to use. */
 struct endpoints {
-	bool may_start_threads; /* to look up a host's name */
+	/* True if host names may be resolved in a background thread. */
+	bool may_start_threads;
+
+	/* Guards the fields below. */
 	pthread_mutex_t lock;
-	struct endpoint *all;             /* kept until the end, for connections may be using any */
-	struct endpoint *current, *other; /* other: NULL if there is one address */
-	unsigned failures;                /* since a connection was last made */
-	bool is_listed;                   /* the cluster has given an address */
+
+	/* The list of all addresses that the node has had. No entry is freed before
+	 * endpoints_finish, because a connection may still be using it. */
+	struct endpoint *all;
+
+	/* `current` is the address that worked last, or the initial address. `other` is the
+	 * alternative to try after failures, and is NULL if only one address is known. */
+	struct endpoint *current, *other;
+
+	/* The number of failed connections since the last successful one. endpoints_learn also sets
+	 * it, so that a new address is tried sooner. */
+	unsigned failures;
+
+	/* True once the cluster's member list has given an address for the node. */
+	bool is_listed;
 };
 
-/* False without memory. */
+/* Initialises `endpoints` with a copy of the node's first address. Returns false if memory runs
+ * out. */
 bool endpoints_init(struct endpoints *endpoints, const struct address *address,
                     bool may_start_threads);
+
+/* Frees all addresses. No connection may be using any of them. */
 void endpoints_finish(struct endpoints *endpoints);
-/* Every look-up ends. */
+
+/* Ends every wait for the lookup of a host name. The waiting connections fail with ERR_CLOSED. */
 void endpoints_interrupt(struct endpoints *endpoints);
 
-/* The cluster gives this address. The first may only look different from that of craton.conf; a
- * later one means that the node has moved, and is tried after the next failure. False if it was
- * known already, or without memory. */
+/* Records the address that the cluster's member list gives for the node, as the alternative to the
+ * current address. The first address from the list may just be another route to the same place. A
+ * later change means that the node has moved, so that address is tried right after the next
+ * failure.
+ *
+ * Returns false if `address` is already the current or the alternative address, or if memory runs
+ * out. */
 bool endpoints_learn(struct endpoints *endpoints, const struct address *address);
-/* For the next connection. */
+
+/* Returns the address to use for the next connection. It stays valid until endpoints_finish. */
 struct endpoint *endpoints_choose(struct endpoints *endpoints);
-/* Whether the connection could be made. */
+
+/* Records whether a connection to `endpoint` succeeded (`is_good`). If the alternative address has
+ * worked, it becomes the current address. */
 void endpoints_judge(struct endpoints *endpoints, struct endpoint *endpoint, bool is_good);

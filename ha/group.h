@@ -1,7 +1,10 @@
-/* Many members, one slot. A call goes to the least busy member that can serve it, and on to others
- * until one has replied; lost members are probed in the background.
+/* A group presents several members (the cluster's nodes) as one slot. It is the main interface of
+ * the ha module. group_call sends a request to the least busy member that can serve it, and fails
+ * over to other members until one has replied. A member that cannot be reached is "lost". The group
+ * probes lost members in the background until they recover.
  *
- * Safe from many threads. No lock is held during any wait. */
+ * The functions are thread-safe unless their comments say otherwise. No lock is held during any
+ * wait. */
 #pragma once
 #include "ha/member.h"
 #include "ha/request.h"
@@ -10,67 +13,119 @@
 
 struct group;
 
+/* A call ends after this many times group_settings.command_ms, even if a member is still sending
+ * heartbeats. */
 #define COMMANDS_MAX 30
+
+/* The settings of a group. Most of them come from craton.conf. */
 struct group_settings {
+	/* The id of the slot that all requests address. It is 0 if craton.conf names no slot, until
+	 * group_set_slot is called. */
 	uint32_t slot;
-	/* for a reply. A member that was at work and failed gives the call this time again, once;
-	 * COMMANDS_MAX times as long is the end */
+
+	/* The time that a call has to get a reply. If a member works on the request and then fails,
+	 * the call gets this time again, once for each member. The call never lasts longer than
+	 * COMMANDS_MAX times this time, plus `outage_ms`. */
 	int64_t command_ms;
-	bool may_hedge;                        /* a slow read is sent to a second member */
-	int64_t hedge_least_ms, hedge_most_ms; /* after so long */
-	int64_t recovery_retries; /* probes of a lost member before it is given up; -1: never */
-	/* between probes when all members are lost; the backoff's measure otherwise */
+
+	/* True if a request that changes nothing may be sent to a second member when the first is
+	 * slow. Such a second attempt is a hedge. */
+	bool may_hedge;
+
+	/* The lower and upper bound of the time that a call waits before it hedges, that is, sends
+	 * the request to a second member. Between the bounds, the time follows the first member's
+	 * latency. */
+	int64_t hedge_least_ms, hedge_most_ms;
+
+	/* The number of failed probes after which a lost member is probed only when a call needs
+	 * it. -1 means that probing never stops. */
+	int64_t recovery_retries;
+
+	/* The pause between two probes of a member while all members are lost. While another member
+	 * is reachable, the pause starts at an eighth of this time and doubles up to eight times
+	 * this time. */
 	int64_t recovery_interval_ms;
-	int64_t recovery_wait_ms; /* how long calls wait after all members were lost */
-	int64_t outage_ms;        /* added to the time of a call that finds all members lost */
-	bool may_start_threads;   /* if not, calls probe the lost members */
+
+	/* How long calls keep waiting for a recovery, counted from the moment at which all members
+	 * were found lost. */
+	int64_t recovery_wait_ms;
+
+	/* Extra time that is added, once, to the deadline of a call that finds all members lost. */
+	int64_t outage_ms;
+
+	/* True if the library may start background threads. If it is false, the application's own
+	 * calls probe the lost members. */
+	bool may_start_threads;
 };
+
+/* Returns the group settings that the parsed craton.conf in `config` specifies. */
 struct group_settings group_settings_of(const struct client_config *config, bool may_start_threads);
 
-/* Takes the members (1 to MEMBERS_MAX) over in any case. Starts no thread and opens no connection.
- * NULL without memory. */
+/* Creates a group of `count` members, where `count` is between 1 and MEMBERS_MAX. The function
+ * takes ownership of the members, even if it fails. It starts no thread and opens no connection.
+ * Returns NULL if memory runs out. */
 struct group *group_create(const struct group_settings *settings, struct member *const *members,
                            size_t count);
 
-/* The group follows the cluster that most members belong to, instead of that of the first member to
- * reply. Before the first call. */
+/* Makes the group take a census before it sends its first request. In a census, the group asks the
+ * members which cluster they belong to, and keeps to the most common answer. Without a census, the
+ * first member to reply decides. This function must be called before the first group_call. */
 void group_take_census(struct group *group);
 
-/* Members may come and go while calls run. One thread at a time adds and drops. */
-
-/* Takes the member over in any case. Others are asked first until it has answered a probe.
- * ERR_BUSY: there are MEMBERS_MAX, counting those dropped that calls still use. ERR_CLOSED: the
- * group stops. */
+/* Adds `member` to the group. Calls may be in progress, but only one thread at a time may add or
+ * drop members. The function takes ownership of `member`, even if it fails. Calls prefer the other
+ * members until the new member has answered a probe.
+ *
+ * Returns ERR_BUSY if the group has MEMBERS_MAX members, counting dropped members that calls still
+ * use. Returns ERR_CLOSED if the group is stopping. */
 enum err group_add(struct group *group, struct member *member);
-/* No call begins at the member any more, and those under way end as usual. It is freed later.
- * False: it is the last, or the group stops; it stays. */
+
+/* Removes `member` from the group, so that calls stop choosing it. Its requests and multi-part
+ * operations in progress end as usual, and the group frees the member later. Only one thread at a
+ * time may add or drop members.
+ *
+ * Returns false, and keeps the member, if it is the last member or the group is stopping. */
 bool group_drop(struct group *group, struct member *member);
 
-/* The slot that requests are about, if the settings did not name it (0). While no call is under
- * way. */
+/* Sets the slot that requests address, for a group whose settings name no slot. No call may be in
+ * progress. */
 void group_set_slot(struct group *group, uint32_t slot);
-/* Ends the recovery thread and every wait; calls give ERR_CLOSED from now on. Safe to call
- * again. */
+
+/* Stops the group's background threads and interrupts every wait. Calls in progress and all later
+ * calls fail with ERR_CLOSED. Stopping a group again is harmless. */
 void group_stop(struct group *group);
-/* While no call is under way. Accepts NULL. */
+
+/* Stops the group, and frees it and its members. No call may be in progress. `group` may be
+ * NULL. */
 void group_destroy(struct group *group);
 
-/* One request, one reply: the first that a member gives. A request of an operation in parts that is
- * open goes to its member alone, and its loss is the operation's.
+/* Sends `request` to the members, with retries and failover, and waits for the first usable reply.
+ * A request that continues an open multi-part operation goes only to the member that holds the
+ * operation. If that member is lost, the operation is lost too.
  *
- * ERR_OK: *reply is the caller's. It may be a fault: one that every member would give (refused,
- * malformed, ticket, unknown object), or, when the time is up, that of the last member that could
- * not serve. Of REQUEST_ONCE that may have been done, and whose reply is lost, it is
- * CKR_DEVICE_ERROR. ERR_CLOSED, ERR_TIMEOUT: every member is lost, or silent. ERR_TOO_BIG,
- * ERR_NO_MEMORY: the request can't be sent. */
+ * On ERR_OK, the caller frees `*reply` with reply_free. The reply may still report a failure:
+ *
+ * - a fault that every member would give (refused, malformed, bad ticket or unknown object);
+ * - the fault of the last member that could not serve, if the time ran out;
+ * - CKR_DEVICE_ERROR, if a REQUEST_ONCE request may have been performed but no reply arrived.
+ *
+ * Returns ERR_TOO_BIG or ERR_NO_MEMORY if the request cannot be sent. Any other error means that no
+ * member replied. It is usually ERR_CLOSED if all members are lost or the group is stopping, and
+ * ERR_TIMEOUT if the members are silent. */
 enum err group_call(struct group *group, struct request *request, Craton__Reply **reply);
 
-/* How often every member was lost at once: each was tried since the last was lost, and none was
- * there. */
+/* Returns how many times the group has lost all its members at once. Such an outage counts only
+ * when every member has failed a probe that began after the last member was lost. */
 uint64_t group_total_losses(struct group *group);
+
+/* Returns true once group_stop has been called. */
 bool group_is_stopping(struct group *group);
-/* For C_WaitForSlotEvent: counts each time that the last member was lost, or one was there again.
- * Even while a member is there, odd while none is. */
+
+/* Returns a counter of slot events, for C_WaitForSlotEvent. The counter rises by one when all
+ * members are found lost, and again when the first member recovers. So it is odd during an outage,
+ * and even otherwise. */
 uint64_t group_changes(struct group *group);
-/* Until the count is not `seen`, the group is to stop, or `until`. */
+
+/* Waits until the result of group_changes differs from `seen`, the group stops, or the time `until`
+ * has come. */
 void group_wait_for_change(struct group *group, uint64_t seen, deadline_ms until);

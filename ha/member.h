@@ -1,6 +1,13 @@
-/* A node as an application sees it: where its requests go, and what is known of how it does. The
- * real one, reached over sockets, is made by ha/connection.h; tests have others behind the same
- * functions. */
+/* A member is one of the cluster's nodes, as the library sees it. It consists of the functions that
+ * exchange messages with the node (struct member_ops), and of what the library has learned about
+ * the node's load and health. This header also declares how the best member for a request is
+ * chosen.
+ *
+ * ha/connection.h creates the real members, which use sockets. Tests supply simulated members
+ * behind the same functions.
+ *
+ * Every new connection begins with a Hello request, in whose reply the node identifies itself. A
+ * set of members is a uint32_t bit mask of their `bit` fields. */
 #pragma once
 #include "common/base/clock.h"
 #include "common/base/err.h"
@@ -14,177 +21,374 @@
 #include <stdint.h>
 
 struct member;
-/* Lent to one call, or to one operation in parts until its end. */
+
+/* A connection to a member. It is lent to one call at a time, or to one multi-part operation until
+ * the operation ends. */
 struct member_connection;
 
+/* The events that member_ops.poll reports for a connection. */
 enum connection_event {
-	CONNECTION_SILENT,  /* nothing has come */
-	CONNECTION_WELCOME, /* it is made: the request may be sent on it */
-	/* the node has no room for it: it is gone, and the reply (FAULT_BUSY) tells nothing else of
-	 * the member */
+	/* No complete message has arrived yet. */
+	CONNECTION_SILENT,
+
+	/* The node has answered Hello, so the new connection is ready for a request. */
+	CONNECTION_WELCOME,
+
+	/* The node has reached its connection limit, and the connection is closed. The reply has
+	 * the fault FAULT_BUSY, and its other fields say nothing about the member. */
 	CONNECTION_REFUSED,
-	CONNECTION_HEARTBEAT, /* the node is at work on the request */
+
+	/* The node has sent a heartbeat, which shows that it is still working on the request. */
+	CONNECTION_HEARTBEAT,
+
+	/* The reply to the request has arrived. */
 	CONNECTION_REPLY,
 };
+
+/* The result of member_ops.poll. */
 struct connection_poll {
 	enum connection_event event;
-	Craton__Reply *reply; /* of WELCOME, REFUSED and REPLY; the caller's (reply_free) */
-	/* with WELCOME: the shortest round trip while the connection was made */
+
+	/* The message that arrived with CONNECTION_WELCOME, CONNECTION_REFUSED or CONNECTION_REPLY.
+	 * The caller frees it with reply_free. */
+	Craton__Reply *reply;
+
+	/* The shortest round trip that was measured while connecting. It is set with
+	 * CONNECTION_WELCOME. */
 	int64_t round_trip_us;
-	int fd; /* if SILENT: to be polled for `events` */
+
+	/* The descriptor on which the caller waits with poll() after CONNECTION_SILENT. */
+	int fd;
+
+	/* The poll() events to wait for on `fd`. */
 	short events;
-	deadline_ms until; /* and at the latest then */
-	bool is_unsent;    /* after an error: the request had not gone out whole */
-	/* after an error: the node had closed the connection while it was idle, or the application
-	 * has closed it: this tells nothing of the member */
+
+	/* The time at which the caller must call member_ops.poll again, even if `fd` has had no
+	 * event. */
+	deadline_ms until;
+
+	/* True after an error if the request had not been sent completely, so that the node cannot
+	 * have performed it. */
+	bool is_unsent;
+
+	/* True after an error if the node had closed the connection while it lay in the pool, or if
+	 * the application has closed the socket. Such an error does not show that the member is
+	 * down. */
 	bool is_stale;
 };
-/* Which of the connections that are free a request may go out on. */
+
+/* Says which of the pooled connections may carry a request. If none qualifies, a new connection is
+ * opened. */
 enum connection_reuse {
+	/* Any pooled connection may be used. */
 	REUSE_ANY,
-	/* one on which something has come within the last second, and that is surely open */
+
+	/* A pooled connection may be used only if a message arrived on it within the last second,
+	 * and a check shows that it is still open. */
 	REUSE_FRESH,
-	REUSE_NONE, /* a new one is made */
-};
-enum connection_state {
-	CONNECTION_CONNECTING, /* nothing is sent yet: send again after CONNECTION_WELCOME */
-	CONNECTION_FRESH, /* sent; something has come on this connection within the last second */
-	/* sent; nothing has, so a firewall or NAT on the way may have forgotten the connection */
-	CONNECTION_IDLE,
-};
-enum connection_release {
-	RELEASE_FREE,   /* for other calls */
-	RELEASE_OWING,  /* a reply is still to come, and nothing waits for it */
-	RELEASE_BROKEN, /* close it */
+
+	/* No pooled connection may be used, so a new connection is opened. */
+	REUSE_NONE,
 };
 
+/* The outcome of a successful member_ops.send. */
+enum connection_state {
+	/* A new connection is being opened, and the request is not sent yet. The caller sends it
+	 * again after the event CONNECTION_WELCOME. */
+	CONNECTION_CONNECTING,
+
+	/* The request was sent on a connection on which a message arrived within the last
+	 * second. */
+	CONNECTION_FRESH,
+
+	/* The request was sent on a connection that had been idle for a second or more. A firewall
+	 * or NAT may have dropped the connection without notice. */
+	CONNECTION_IDLE,
+};
+
+/* Tells member_ops.release what to do with a connection. */
+enum connection_release {
+	/* The connection goes back to the pool, and other calls may use it. */
+	RELEASE_FREE,
+
+	/* The caller has abandoned its request, whose reply is still to come. The connection can be
+	 * reused once that reply has arrived and been discarded. */
+	RELEASE_OWING,
+
+	/* The connection must not be reused, and is closed. */
+	RELEASE_BROKEN,
+};
+
+/* The functions through which the group communicates with one member. */
 struct member_ops {
-	/* Sends a request, without waiting: on *connection, or if that is NULL on one that is free,
-	 * as `reuse` allows, or on a new one. No request: a new one, to see whether the node is
-	 * there. ERR_TOO_BIG and ERR_NO_MEMORY are about the request, other errors about the
-	 * member; after an error *connection is as it was. */
+	/* Sends `request` on `*connection` without waiting. If `*connection` is NULL, the function
+	 * takes a pooled connection that `reuse` allows, or begins a new one, and stores it in
+	 * `*connection`. `*state` tells whether the request was sent. With a NULL `request`, the
+	 * function only begins a new connection, to probe the node.
+	 *
+	 * ERR_TOO_BIG and ERR_NO_MEMORY concern the request, and other errors concern the member.
+	 * After an error, `*connection` is unchanged. */
 	enum err (*send)(struct member *member, struct member_connection **connection,
 	                 const Craton__Request *request, enum connection_reuse reuse,
 	                 enum connection_state *state);
-	/* What has come, waiting for wait_ms at most, and not at all while it is connecting. After
-	 * an error, and REFUSED, *connection is NULL. */
+
+	/* Reports the next event of `*connection` in `out`. The function waits up to `wait_ms` for
+	 * a reply, but never waits while the connection is being set up. After an error or
+	 * CONNECTION_REFUSED, the connection is closed and `*connection` is NULL. */
 	enum err (*poll)(struct member *member, struct member_connection **connection,
 	                 int64_t wait_ms, struct connection_poll *out);
+
+	/* Gives a borrowed connection back to the member, which pools or closes it as `how`
+	 * says. */
 	void (*release)(struct member *member, struct member_connection *connection,
 	                enum connection_release how);
-	/* Closes the free connections on which nothing has come since then, and with INT64_MAX also
-	 * those that owe a reply. */
+
+	/* Closes the pooled connections on which nothing has arrived since the time
+	 * `heard_before_ms`. INT64_MAX closes all pooled connections, including those that still
+	 * await the reply to an abandoned request. */
 	void (*close_free)(struct member *member, int64_t heard_before_ms);
-	/* The cluster gives this address of the member. False if that is not new. */
+
+	/* Records the address that the cluster's member list gives for this member. Returns false
+	 * if the address was already known. */
 	bool (*learn_address)(struct member *member, const struct address *address);
-	/* No connection is kept from now on: free ones are closed, and those that are lent once
-	 * they are released. */
+
+	/* Stops pooling connections, because the member was dropped from the group. Pooled
+	 * connections are closed at once, and borrowed connections when they are released. */
 	void (*retire)(struct member *member);
-	/* Every wait ends with ERR_CLOSED, now and from now on. */
+
+	/* Makes every current and future wait for this member end with ERR_CLOSED. */
 	void (*interrupt)(struct member *member);
+
+	/* Closes the pooled connections and frees the member. No connection may be on loan. */
 	void (*destroy)(struct member *member);
 };
 
-/* A node's release, as its last reply to Hello told. An outdated one does not know PKCS#11 3.2. */
+/* The age of a node's software release, according to its last reply to Hello. An outdated node
+ * (0.2.0 or earlier) does not support PKCS#11 3.2, and a current node does. The release is unknown
+ * until the node has answered Hello. */
 enum member_release { MEMBER_UNKNOWN, MEMBER_OUTDATED, MEMBER_CURRENT };
+
+/* The most kinds of request for which the library remembers that a member's token is unable. */
 #define INABILITIES_MAX 16
+
+/* A record that a member's token could not perform one kind of post-quantum request. */
 struct inability {
-	uint64_t subject; /* as in struct demand */
+	/* The hash that identifies the kind of request (demand.subject in ha/demand.h). */
+	uint64_t subject;
+
+	/* The time until which the member is tried last for such requests. */
 	int64_t until_ms;
 };
 
-/* All but the first four are the group's, under its lock. */
+/* One member of a group. The fields from `bit` on belong to the group and are guarded by its lock.
+ * The first four fields may be read without the lock. */
 struct member {
 	const struct member_ops *ops;
-	const char *name;       /* the member's own */
-	atomic_uint multiparts; /* operations in parts that it has */
-	/* the latest of the cluster: a connection to a node of an earlier one is broken. Only the
-	 * group changes it */
+
+	/* The node's name. The member owns the string. */
+	const char *name;
+
+	/* The number of multi-part operations that are open on this member. A dropped member is not
+	 * freed until they have all ended. */
+	atomic_uint multiparts;
+
+	/* A copy of the cluster's latest known era, which rises with each restore or recovery. A
+	 * connection on which the node reported an earlier era is treated as broken. Only the group
+	 * writes this field. */
 	_Atomic uint64_t era;
-	uint32_t bit;        /* its place in a set of members */
-	Craton__Duty duty;   /* as its last reply said */
-	bool is_foreign;     /* it belongs to another cluster, which was reported */
-	bool is_left_behind; /* it is of an earlier era of the cluster, which was reported */
-	int64_t heard_at_ms; /* its last reply or heartbeat, on any connection */
-	uint64_t index;      /* the highest it is known to have applied */
+
+	/* The single bit that stands for this member in bit masks of members. */
+	uint32_t bit;
+
+	/* The member's duty (active, standby or draining), according to its last reply. */
+	Craton__Duty duty;
+
+	/* True if the member's last reply to Hello named another cluster. The error is logged only
+	 * when the flag becomes true. */
+	bool is_foreign;
+
+	/* True if the member's last reply to Hello showed that it predates the cluster's latest
+	 * restore or recovery. The error is logged only when the flag becomes true. */
+	bool is_left_behind;
+
+	/* The time of the member's last reply or heartbeat, on any connection. */
+	int64_t heard_at_ms;
+
+	/* The highest log index that the member is known to have applied. */
+	uint64_t index;
+
+	/* The time at which the member last reported `index`. */
 	int64_t index_at_ms;
 
-	/* how busy it is */
-	unsigned outstanding;         /* requests without a reply */
-	int64_t outstanding_since_us; /* sum of when they were sent */
-	int64_t latency_us;           /* expected: peak EWMA */
-	int64_t usual_us;             /* EWMA, which one slow reply changes little */
-	int64_t latency_at_ms;        /* when it was last measured; 0: never */
+	/* The number of requests in flight from this process to the member. */
+	unsigned outstanding;
+
+	/* The sum of the start times of the requests in flight. Together with `outstanding`, it
+	 * gives their total age. */
+	int64_t outstanding_since_us;
+
+	/* The member's peak latency (a peak EWMA). A slow reply raises it at once, and fast replies
+	 * lower it gradually. */
+	int64_t latency_us;
+
+	/* The member's average latency. It is an exponentially weighted moving average, so one slow
+	 * reply changes it little. */
+	int64_t usual_us;
+
+	/* The time at which the latency was last measured, or 0 if it never was. */
+	int64_t latency_at_ms;
+
+	/* The member's reports of whether its requests only use the processor (ha/window.h). */
 	struct member_pace pace;
+
+	/* The member's round-trip time, which determines its site (ha/distance.h). */
 	struct distance distance;
 
-	/* leader_route.c */
-	uint64_t quick_creation; /* the kind of creation that it last made quickly, as the leader */
+	/* The kind of object creation that this member, as the leader, last performed quickly. The
+	 * value comes from leader_route_classify. */
+	uint64_t quick_creation;
+
+	/* The time until which creations of the kind in `quick_creation` go to this member
+	 * first. */
 	int64_t quick_until_ms;
 
-	/* demand.h */
+	/* Tells whether the node's software is new enough for PKCS#11 3.2 (ha/demand.h). */
 	enum member_release release;
+
+	/* The time from which a call may connect to an outdated member again, to check whether it
+	 * has been upgraded. */
 	int64_t release_check_at_ms;
+
+	/* The kinds of post-quantum request that the member's token recently could not perform. */
 	struct inability inabilities[INABILITIES_MAX];
 
-	/* whether it can serve */
-	bool is_lost;           /* it can't be reached */
-	bool is_suspect;        /* it was silent while another replied: a probe will tell */
-	bool is_absent;         /* suspect since the census, which has waited for it in vain */
-	bool is_probed;         /* now */
-	enum err loss;          /* the last error in reaching it */
-	int64_t rests_until_ms; /* it said that it can't serve just now */
-	int64_t rest_ms;        /* for how long the last time, when it could not at all */
-	unsigned probes;        /* failed in a row since it was lost */
-	int64_t probe_at_ms;    /* when the next begins */
-	int64_t failed_at_ms;   /* when reaching it last failed */
-	/* when a call last served as its probe, where the group may have no thread */
-	int64_t sought_at_ms;
-	uint64_t loss_seen; /* group->losses when the last failed probe began */
+	/* True if the member cannot be reached. It then gets only probes until it recovers. */
+	bool is_lost;
 
-	/* after group_drop */
+	/* True if the member did not answer in time, or was just added. Calls prefer other members
+	 * until a probe or a reply shows that this member works. */
+	bool is_suspect;
+
+	/* True if the member is suspect because it did not answer the census (the group's first
+	 * contact with its members). A call that already has a possibly stale reply does not wait
+	 * for this member again. */
+	bool is_absent;
+
+	/* True while a probe of the member is in progress. */
+	bool is_probed;
+
+	/* The error of the last failed connection or probe, for the log. */
+	enum err loss;
+
+	/* The time until which calls prefer other members, because this member replied that it
+	 * cannot serve at the moment. */
+	int64_t rests_until_ms;
+
+	/* How long calls avoided the member after its last FAULT_NOT_SERVING. The time doubles with
+	 * each such reply, up to a limit. A reply without a fault resets it to 0. */
+	int64_t rest_ms;
+
+	/* The number of probes that have failed in a row since the member was lost. */
+	unsigned probes;
+
+	/* The time at which the next probe is due, or DEADLINE_NEVER if none is scheduled. */
+	int64_t probe_at_ms;
+
+	/* The time at which the member was lost, or at which a later probe last failed. */
+	int64_t failed_at_ms;
+
+	/* The time at which an ordinary call last served as a probe of this member. Calls do that
+	 * only if the group has no recovery thread. */
+	int64_t sought_at_ms;
+
+	/* The value that group->losses had when the member's last failed probe began. If the two
+	 * are still equal, the member has been probed since the group's latest loss. */
+	uint64_t loss_seen;
+
+	/* True once group_drop has removed the member from the group. */
 	bool is_dropped;
-	unsigned phases_left; /* until no call is left that began before */
+
+	/* The number of times that group->phase must still flip before this dropped member can be
+	 * freed. At 0, every call that began before the member was dropped has ended. */
+	unsigned phases_left;
+
+	/* The next member in the list group->dropped. */
 	struct member *next_dropped;
 };
 
-/* ---- which member is the best to ask: the least busy of the best rank. Pure; the group's lock is
- * held. */
+/* ---- The choice of a member
+ *
+ * A request goes to the least busy member among those with the best rank. These functions read no
+ * clock and never wait. The caller holds the group's lock. */
 
-/* For so long a member is believed to be behind after it has told its index. One that was not heard
- * from for longer has surely caught up, and would say so if not. */
+/* How long a member counts as behind after it has reported a log index that is too low for a
+ * request. After this time the member has most likely caught up. If it has not, its next reply says
+ * so. */
 #define INDEX_FRESH_MS 100
 
-/* What a reply is expected to take, in microseconds. A measurement halves with each second without
- * another, so that a member that was slow once is tried again; but none is expected to be faster
- * than `floor_us`, what the fastest takes: one without recent calls would get all of them. */
+/* Returns the latency that is expected of the member's next reply, in microseconds. The measured
+ * latency halves with each second without a new measurement, so that a member that was slow once is
+ * tried again.
+ *
+ * The result is at least `floor_us`, which is normally the fastest member's latency. Without this
+ * floor, a member that has had no recent calls would attract all calls. */
 int64_t member_expected(const struct member *member, int64_t floor_us, int64_t now_us);
-/* Requests × expected time, and the time that those outstanding have taken already: so a long
- * operation, which is not measured, moves the others elsewhere while it lasts. */
+
+/* Returns the cost, in microseconds, of sending one more request to `member`. The cost is the
+ * expected latency times the number of requests in flight, counting the new request, plus the time
+ * that these requests have already taken. Through the second term, a long operation steers other
+ * requests away while it lasts, although its latency is not measured. */
 int64_t member_cost(const struct member *member, int64_t floor_us, int64_t now_us);
-/* latency_us: up at once, down slowly. usual_us: the mean. */
+
+/* Records that a reply took `latency_us`. This updates the member's peak latency, which rises at
+ * once and falls slowly, and its average latency. */
 void member_measured(struct member *member, int64_t latency_us, int64_t now_us);
+
+/* Records that `member` has applied the log up to `index`. An index below the known index is
+ * ignored. */
 void member_index_heard(struct member *member, uint64_t index, int64_t now_ms);
+
+/* Returns true if the member's highest known log index is below `index_min`, and was reported
+ * within the last INDEX_FRESH_MS. */
 bool member_is_behind(const struct member *member, uint64_t index_min, int64_t now_ms);
 
-/* 0 is asked first. Active members before standby before draining ones, each before one of the same
- * duty that is behind; after all of these suspect members and those that said they can't serve. */
+/* Returns the member's rank for a request. Lower ranks are tried first, and 0 is the best. Active
+ * members come first, then standby members, then draining members. Within each duty, a member that
+ * is behind `index_min` comes after the others. Suspect members, and members that recently replied
+ * that they cannot serve, come last of all. */
 unsigned member_rank(const struct member *member, uint64_t index_min, int64_t now_ms);
-/* Active and behind, standby and behind, ... Members of the same duty are as good as each other,
- * but for being behind. */
+
+/* Each duty (active, standby, draining) spans two ranks. The first is for members that are up to
+ * date with the log, and the second for members that are behind. */
 #define RANKS_PER_DUTY 2
+
+/* The value of picking.rank_end that admits members of every rank. */
 #define RANK_ANY UINT32_MAX
 
+/* The criteria by which members_pick chooses a member. */
 struct picking {
-	uint64_t index_min; /* that the member must have applied */
-	uint32_t tried;     /* members that are left out */
-	unsigned rank_end;  /* only those of a lower rank */
-	unsigned turn;      /* breaks ties, so that idle members share the work */
+	/* The log index that the request needs. A member that is behind it gets a worse rank. */
+	uint64_t index_min;
+
+	/* The members that must not be chosen, as a bit mask. */
+	uint32_t tried;
+
+	/* Only members whose rank (member_rank) is below this value may be chosen. */
+	unsigned rank_end;
+
+	/* A counter that rotates the choice among equally good members, so that idle members share
+	 * the work. */
+	unsigned turn;
+
 	int64_t now_us;
-	/* members that win against others of their rank, unless they are much busier */
+
+	/* The members, as a bit mask, that win against other members of the same rank unless they
+	 * are much busier. */
 	uint32_t preferred;
 };
-/* NULL if there is none. Lost members are never picked. The caller leaves out those at other sites
- * (distance_find_elsewhere). */
+
+/* Returns the least busy member among those with the best rank, or NULL if no member meets the
+ * criteria in `picking`. A lost member is never chosen. The function ignores sites, so the caller
+ * adds the result of distance_find_elsewhere to picking->tried. */
 struct member *members_pick(struct member *const *members, size_t count,
                             const struct picking *picking);

@@ -1,5 +1,6 @@
-/* What is sent to the cluster, and the two tables that failover rests on: what kind of request it
- * is, and what a node's refusal means. */
+/* A request as the library passes it to group_call, and the two classifications on which failover
+ * rests. The kind of a request says whether and when it may be sent to a second member. The rule
+ * for a fault says what to do when a node replies that it cannot serve the request. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "ha/cache/objects.h"
@@ -10,90 +11,169 @@
 struct member;
 struct member_connection;
 
-/* An operation in parts. One member has it from its first request to its last, on a connection that
- * serves nothing else. */
+/* A multi-part operation whose state is in a member's token. All its requests go to that member, on
+ * one connection that is reserved for the operation. */
 struct multipart {
-	struct member *member; /* NULL: not begun, or ended */
+	/* The member that holds the operation. It is NULL before the operation has begun and after
+	 * it has ended. */
+	struct member *member;
+
+	/* The connection that is reserved for the operation. */
 	struct member_connection *connection;
-	/* the caller can begin it again elsewhere, so its member is not waited for in silence */
+
+	/* True if the caller can restart the operation on another member. A call then gives up on a
+	 * silent member early, instead of waiting until its deadline. */
 	bool is_repeatable;
-	bool is_lost; /* the caller's: a request failed with its member, and for no other reason */
+
+	/* True if a request of the operation failed only because its member failed, so that a
+	 * restart on another member may succeed. The caller of group_call sets this flag. */
+	bool is_lost;
 };
+
+/* Returns true if a member currently holds the operation. */
 static inline bool multipart_is_open(const struct multipart *multipart)
 {
 	return multipart->member != NULL;
 }
-/* Ends an open one: the node ends the operation with its connection. */
+
+/* Aborts the operation by closing its connection, which makes the node discard it. The function
+ * does nothing if the operation is not open. */
 void multipart_end(struct multipart *multipart);
 
-/* Keeps an operation of several requests from joining the output of tokens that differ. Each
- * request repeats input whose output the application has already. A member that gives other output
- * for it counts as unable, and if all do, the result is CKR_DEVICE_ERROR. */
+/* A check for an operation that spans several requests, which different members may serve. It
+ * prevents the application from getting a mixture of output from tokens that compute differently.
+ *
+ * Each request repeats some input whose output the application already has. A member that returns
+ * different output for this input counts as unable to serve. If all members do so, the result is
+ * CKR_DEVICE_ERROR. */
 struct continuation {
-	/* the output that the reply must repeat, as far as the reply goes; empty: none */
+	/* The output that the application already has, and that the reply must reproduce. Only the
+	 * part that the reply covers is compared. If it is empty, nothing is checked. */
 	struct bytes known;
-	uint64_t offset; /* of `known` in the reply's data */
-	/* set by group_call: the bit of the member that gave the latest output, which is
-	 * preferred */
+
+	/* The byte offset in the reply's data at which the output in `known` is expected. */
+	uint64_t offset;
+
+	/* The bit of the member that produced the latest output. group_call sets it, and prefers
+	 * that member for the next request. */
 	uint32_t source;
-	/* set by group_call: members that have given other output, which are asked last */
+
+	/* The members, as a bit mask, whose output differed from `known`. group_call sets it, and
+	 * tries these members last. */
 	uint32_t unlike;
 };
 
-/* The caller fills in the body and the ticket; the rest of the message is group_call's. */
+/* A request for group_call. The caller initialises it with REQUEST_INIT. */
 struct request {
+	/* The message that is sent. The caller fills in the body and the ticket (the proof of the
+	 * login). group_call fills in the other fields. */
 	Craton__Request message;
-	Craton__ObjectRef *object; /* within the body, if the request is about an object */
-	struct object *about;      /* that object, held by the caller */
-	struct objects *objects; /* the application's, whose released keys go along; may be NULL */
-	/* the operation in parts that the request begins or goes on with */
+
+	/* Points to the object reference inside the body of `message`, or is NULL if the request
+	 * names no object. group_call attaches a session object here when a member needs it. */
+	Craton__ObjectRef *object;
+
+	/* The cached object that the request uses or changes, or NULL. The caller holds a reference
+	 * to it during the call. */
+	struct object *about;
+
+	/* The application's object cache, or NULL. If it is set, the request also tells the member
+	 * which session keys have been destroyed, so that the member can unload them. */
+	struct objects *objects;
+
+	/* The multi-part operation that the request begins or continues, or NULL. */
 	struct multipart *multipart;
-	struct continuation *continuation; /* of a Crypt request; may be NULL */
-	/* of a mutation: drawn when it is first sent, so that it is done once however often it is
-	 * sent */
+
+	/* The earlier output that the reply to a Crypt request must reproduce, or NULL. */
+	struct continuation *continuation;
+
+	/* The id of a request that changes the cluster's state. If it is zero, group_call chooses a
+	 * random id. Every retry carries the same id, so the cluster applies the change only
+	 * once. */
 	struct id request_id;
-	/* the member must have applied this log index; 0: the highest that any member has told */
+
+	/* The log index that the member must have applied before it serves the request. 0 stands
+	 * for the highest index that any member has reported. */
 	uint64_t index_min;
-	int64_t most_ms; /* that the call may take; 0: as long as the group's settings allow */
-	/* it ends once no member is there, however long others wait for one to recover */
+
+	/* The longest time that the call may take. If it is 0, only the group's settings limit the
+	 * call. */
+	int64_t most_ms;
+
+	/* True if the call should fail as soon as all members are known to be lost. It then does
+	 * not wait for a recovery, even if the settings make other calls wait. */
 	bool is_look;
-	/* Set by group_call. */
-	/* the last member that replied with a fault or an error */
+
+	/* The name of the last member that replied with a fault or an error code. group_call sets
+	 * it. */
 	char failed_at[IDENTITY_NAME_MAX + 1];
-	/* the bit of the member that has loaded the session key which it created; 0: none */
+
+	/* The bit of the member that created a session key for this request and kept it loaded in
+	 * its token, or 0. group_call sets it. */
 	uint32_t loaded_at;
-	bool is_ambiguous; /* REQUEST_ONCE may have been done, and its reply is lost */
+
+	/* True if the request must not be repeated (REQUEST_ONCE), a member may have performed it,
+	 * and no reply arrived. group_call sets it. */
+	bool is_ambiguous;
 };
+
 #define REQUEST_INIT { .message = CRATON__REQUEST__INIT }
 
-/* Asserts that it is an application's request. */
+/* Returns the kind of `request`, which decides whether and when it is sent to a second member. The
+ * function asserts that the library may send this type of request. */
 enum request_kind request_kind(const Craton__Request *request);
+
+/* Returns true if requests of this kind change the cluster's replicated state, and so carry a
+ * request id. */
 bool request_is_mutation(enum request_kind kind);
-/* It looks for objects, slots or a KMIP object's state that the process may not know yet, so
- * index_min cannot tell that a member lacks them. A read of attributes counts if the first is
- * CKA_CRATON_KMIP. */
+
+/* Returns true if `request` searches for objects, lists slots, or reads the state of a KMIP object
+ * (its first attribute is CKA_CRATON_KMIP). Such a request looks for things that this process may
+ * not know yet. So `index_min` cannot reveal that a member's answer is out of date. */
 bool request_is_search(const Craton__Request *request);
-/* Only a member in contact with the majority may answer it. With `is_look` each member is tried
- * once. */
+
+/* Returns true if `request` is a barrier: a SlotInfo request that a member may answer only if it is
+ * in contact with the majority. If request.is_look is set, the call tries each member once instead
+ * of retrying until its deadline. */
 static inline bool request_is_barrier(const Craton__Request *request)
 {
 	return request->body_case == BODY(SLOT_INFO) && request->slot_info &&
 	       request->slot_info->is_barrier;
 }
-/* Whether an operation with this mechanism is REQUEST_ONCE, in one request or in parts. */
+
+/* Returns true if a single-part or multi-part operation must never be repeated on another member
+ * (REQUEST_ONCE). That applies to signing with the stateful mechanisms HSS, XMSS and XMSSMT, where
+ * each signature uses up a part of the key. */
 bool crypt_is_once(Craton__CryptKind kind, uint64_t mechanism);
 
+/* The ways in which a call reacts to the fault in a member's reply. */
 enum fault_action {
-	FAULT_IS_REPLY, /* every member would say the same */
-	FAULT_RETRY,    /* another member may be able to */
-	FAULT_SHOW,     /* send it again with the whole object, if the library keeps that */
+	/* The reply is the call's result, because every member would give the same answer. */
+	FAULT_IS_REPLY,
+
+	/* The call tries another member, which may be able to serve the request. */
+	FAULT_RETRY,
+
+	/* The member does not know the object. If it is a session object, the call sends the
+	 * request again with the whole object. Otherwise the reply is the call's result. */
+	FAULT_SHOW,
 };
+
+/* The library's handling of one fault that a node can report. */
 struct fault_rule {
+	/* The fault's name in log lines. */
 	const char *name;
+
 	enum fault_action action;
-	int64_t rest_ms; /* for how long the member is better left alone */
-	/* the token has not been used: even REQUEST_ONCE may be sent to another */
+
+	/* How long calls prefer other members after a member has reported this fault. */
+	int64_t rest_ms;
+
+	/* True if this fault guarantees that the token has not performed the request. Even a
+	 * request that must not be repeated (REQUEST_ONCE) may then go to another member. */
 	bool is_before_token;
 };
-/* Never NULL: a fault that only a newer node knows is one to retry. */
+
+/* Returns the rule for `fault`, and never NULL. A fault that only a newer node knows gets a rule
+ * that retries on another member. */
 const struct fault_rule *fault_rule(Craton__Fault fault);

@@ -1,62 +1,120 @@
-/* The window: a limit on the calls in flight, for members that only compute, on the application's
- * own host.
+/* The window limits the number of calls in flight when all members run on the application's own
+ * host and their tokens compute in software.
  *
- * Such members are saturated by a few calls for each processor. Further threads add no work but
- * cold caches and context switches, so they wait here, and the threads that have a seat make
- * several calls in a row. Waiting threads get a seat in the order of their arrival.
+ * A few calls for each processor saturate such members. More threads get no more work done, and
+ * only add context switches and cache misses. So the window has a fixed number of "seats", each of
+ * which admits one call. Threads without a seat wait, and get seats in the order of their arrival.
+ * A thread that has a seat can make several calls in a row.
  *
- * There is no limit unless every member reports that its requests do not sleep
- * (node/server/pace.h). A call keeps its seat for WINDOW_SEAT_US at most, so slow calls and silent
- * members hold up no others. A thread needs no seat for its first WINDOW_TURN_CALLS calls after a
- * pause.
+ * The limit applies only while every reachable member reports that its requests do not sleep, that
+ * is, do not wait for a device (node/server/pace.h). A call keeps its seat for WINDOW_SEAT_US at
+ * most, so slow calls and silent members do not hold up other calls. After a pause, a thread makes
+ * its first WINDOW_TURN_CALLS calls without waiting for a seat.
  *
- * The group's lock is held in every function but window_wake. */
+ * The caller holds the group's lock for every function except window_wake. */
 #pragma once
 #include "common/messages/craton.pb-c.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define WINDOW_SEATS_EACH 4 /* for each processor */
-#define WINDOW_SEATS_MAX 64 /* a host with more processors has no limit */
-#define WINDOW_CROWD 3      /* threads begin to wait at so many calls in flight for each seat */
+/* The number of seats (calls that may be in flight at once) for each processor of the host. */
+#define WINDOW_SEATS_EACH 4
+
+/* The largest number of seats (calls that may be in flight at once). On a host whose processors
+ * would need more seats, calls are not limited at all. */
+#define WINDOW_SEATS_MAX 64
+
+/* Threads begin to wait only when the number of calls in flight reaches this multiple of the
+ * window's size. With fewer calls, making threads take turns would cost more than it saves. */
+#define WINDOW_CROWD 3
+
+/* The longest time for which one call occupies a seat in the window. After this time another call
+ * may take the seat, even if the first call is still running. */
 #define WINDOW_SEAT_US 2000
-#define WINDOW_PAUSE_US 1000 /* between two calls of a thread */
-#define WINDOW_TURN_CALLS 16 /* a seat goes to the oldest waiting thread after so many calls, */
-#define WINDOW_TURN_US 500   /* or after so long */
-#define WINDOW_SCORE_MIN 4   /* from this score on, a member counts as one that only computes */
-/* a member's reports are forgotten after so long without another */
+
+/* A gap of this length between two calls of a thread counts as a pause. After a pause, the thread
+ * makes its next WINDOW_TURN_CALLS calls without waiting. */
+#define WINDOW_PAUSE_US 1000
+
+/* Threads take turns while the number of calls in flight is limited. After this many calls have
+ * ended, the thread that has waited longest is admitted. */
+#define WINDOW_TURN_CALLS 16
+
+/* Threads take turns while the number of calls in flight is limited. Once a turn has lasted this
+ * long, the next call that ends admits the thread that has waited longest. */
+#define WINDOW_TURN_US 500
+
+/* A member counts as limited by the processors, and not by a device, once its member_pace.score has
+ * reached this value. */
+#define WINDOW_SCORE_MIN 4
+
+/* A member's reports of whether its requests sleep (struct member_pace) expire after this long
+ * without a new report. */
 #define WINDOW_PACE_US 1000000
 
 struct group;
+
+/* A thread that waits for a seat. */
 struct window_waiter;
 
-/* A member's reports of how it serves requests. */
+/* A summary of a member's reports of whether its requests sleep or only use the processor. */
 struct member_pace {
+	/* The number of processors that the node may use. */
 	unsigned processors;
-	/* rises with each request that did not sleep, and falls faster with each that did */
+
+	/* A measure of how consistently the member's requests only use the processor. It rises by 1
+	 * for each reported request that did not sleep, and falls by 2 for each that did. */
 	unsigned score;
+
+	/* The time at which this summary expires, unless another report arrives. */
 	int64_t until_us;
 };
 
+/* The seats of a group, and the queue of threads that wait for a seat. */
 struct window {
+	/* The time until which each seat is occupied. A seat is free if its time has passed. */
 	int64_t taken_until_us[WINDOW_SEATS_MAX];
+
+	/* The head and the tail of the queue of waiting threads. */
 	struct window_waiter *oldest, *newest;
-	/* the one waiter with a timeout: it gives out the seats of slow calls */
+
+	/* The only waiting thread that waits with a timeout. When the timeout expires, this thread
+	 * gives the seats that slow calls have held too long to the waiting threads. */
 	struct window_waiter *watcher;
-	unsigned turn_calls; /* ended since a waiter last got a seat */
+
+	/* The number of calls that have ended since a waiting thread last got a seat. */
+	unsigned turn_calls;
+
+	/* The time after which the next call that ends hands a seat to the thread that has waited
+	 * longest. */
 	int64_t turn_until_us;
 };
 
+/* The seat that one call occupies, from window_enter until window_leave. */
 struct window_seat {
+	/* The seat's position in window.taken_until_us. */
 	size_t index;
-	int64_t until_us; /* 0: the call has no seat */
+
+	/* The time at which the call's claim to the seat expires. It is 0 if the call runs without
+	 * a seat. */
+	int64_t until_us;
 };
 
+/* Updates `pace` if `reply` reports whether the node's thread slept during the request. Only some
+ * replies on a Unix socket carry such a report. */
 void window_note_reply(struct member_pace *pace, const Craton__Reply *reply, int64_t now_us);
-/* Before a call. May wait, without the lock, and then updates *now_us. */
+
+/* Admits a call to the window, and returns its seat for window_leave. If too many calls are in
+ * flight, the function waits for a seat. It releases the group's lock during the wait, and updates
+ * `*now_us` afterwards. */
 struct window_seat window_enter(struct group *group, int64_t *now_us);
-/* After the call, on the same thread. The result must be passed to window_wake. */
+
+/* Frees the seat (the place among the calls in flight) of a call that has ended. It must run on the
+ * thread that called window_enter. Returns a waiting thread that has to be woken, or NULL. The
+ * caller must pass the result to window_wake. */
 struct window_waiter *window_leave(struct group *group, struct window_seat seat, int64_t now_us);
-/* With the lock free, for the woken thread needs it. Accepts NULL. */
+
+/* Wakes the thread that window_leave returned. `waiter` may be NULL. The caller releases the
+ * group's lock first, because the woken thread needs it. */
 void window_wake(struct window_waiter *waiter);

@@ -1,16 +1,22 @@
-/* The objects that an application has handles of.
+/* The object cache, which maps the application's object handles to what the library knows about
+ * each object.
  *
- * A handle means the same object for the life of the process and is never given to another,
- * whatever happens to members and sessions; handles of private objects end with the login. An
- * object that is found again has the handle it had. objects_look_up gives a counted view that does
- * not change when the object does.
+ * A handle means the same object for the life of the process, whatever happens to members and
+ * sessions. It is never reused for another object. An object that a search finds again keeps its
+ * handle. The handles of private objects become invalid when the login ends.
  *
- * Session objects exist only here: the library keeps them sealed (`carried`) and sends them along
- * to a member that has not seen them. Safe from many threads; each call holds one lock for a few
- * lines.
+ * A struct object is a reference-counted snapshot of one version of an object. When the object
+ * changes, the cache replaces the snapshot, and a thread that holds the old snapshot can go on
+ * using it.
  *
- * A search may find hundreds of thousands: a token object takes up to 180 bytes, with its places in
- * the tables. */
+ * Session objects are stored only in this cache, and not in the cluster. They are called "carried",
+ * because the library sends the whole object along with a request if the member has not seen it.
+ * A session key is kept sealed (wrapped under a key that only the cluster's tokens hold).
+ *
+ * All functions are thread-safe. They hold the cache's single lock only briefly.
+ *
+ * A search may find hundreds of thousands of objects, so the entries are small. A token object
+ * takes up to 180 bytes, including its entries in the hash tables. */
 #pragma once
 #include "common/base/err.h"
 #include "common/base/id.h"
@@ -21,84 +27,157 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* A reference-counted snapshot of one version of an object. Only its atomic fields change while it
+ * is in the cache. */
 struct object {
 	atomic_uint references;
+
 	union {
-		/* session object: the members that have seen `carried`, a bit each */
+		/* The members that have already received this session object, as a bit mask. A
+		 * request to use the key at these members leaves `carried` out. */
 		atomic_uint shown;
-		/* token object: its handle has another form by now, or none */
+
+		/* Nonzero if this snapshot of a token object is out of date. The cache has replaced
+		 * it by a newer version, or has removed the handle. */
 		atomic_uint is_outdated;
 	};
+
 	CK_OBJECT_HANDLE handle;
 	struct id id;
-	uint64_t index; /* of the log: a member that has applied less may not know this form */
+
+	/* The Raft log index at which the library learned this version of the object. A member
+	 * that has applied less of the log may not know this version. */
+	uint64_t index;
+
 	union {
-		/* token object: log index by which a member reported it destroyed; 0: none has */
+		/* The highest log index at which a member has reported that this token object no
+		 * longer exists. It is 0 if no member has reported that. */
 		atomic_uint_fast64_t gone_by;
-		/* session object: requests that may still prefer the members in `shown` */
+
+		/* The number of further requests for this new session key that prefer the members
+		 * in `shown`, which have the key loaded already. */
 		atomic_uint early_uses;
 	};
-	atomic_uint mutations; /* calls of this process that are changing or destroying it */
-	struct attribute_list attributes; /* the brief's: to be read only */
+
+	/* The number of calls in this process that are changing or destroying the object at the
+	 * moment. */
+	atomic_uint mutations;
+
+	/* The object's cached attributes. The list belongs to `brief` and must not be modified. */
+	struct attribute_list attributes;
+
+	/* The cached attributes and the facts extracted from them. Other objects may share it. */
 	struct brief *brief;
-	CK_SESSION_HANDLE session; /* it ends with this session; 0 for a token object */
-	Craton__Object *carried;   /* NULL for a token object */
+
+	/* The session that owns this session object. Closing the session destroys the object. The
+	 * field is 0 for a token object. */
+	CK_SESSION_HANDLE session;
+
+	/* The whole session object, in the form in which it is sent to members. It is NULL for a
+	 * token object. */
+	Craton__Object *carried;
 };
-void object_release(struct object *object); /* accepts NULL */
+
+/* Drops one reference, and frees the object with the last reference. `object` may be NULL. */
+void object_release(struct object *object);
+
+/* Takes another reference to `object` and returns `object`. */
 struct object *object_hold(struct object *object);
+
+/* Returns the object's CKA_PRIVATE. */
 bool object_is_private(const struct object *object);
-/* A new session key is loaded on these members (a bit each), and would cost any other some token
- * calls. */
+
+/* Records that `members` (a bit mask) already have this new session key loaded in their tokens. The
+ * key's first requests then prefer these members, because any other member would need several token
+ * calls to load the key. */
 void object_set_loaded(struct object *object, uint32_t members);
-/* The members that the next request about the object should prefer; 0: none. Only a key's first
- * requests do, so that one in heavy use is spread over all. */
+
+/* Returns the members, as a bit mask, that the next request for `object` should prefer, and counts
+ * that request. Returns 0 if there is no preference. Only the first requests for a new session key
+ * have a preference, so that a heavily used key is spread over all members. */
 uint32_t object_take_preference(struct object *object);
 
 struct objects;
-struct objects *objects_create(void); /* NULL without memory */
+
+/* Creates an empty cache. Returns NULL if memory runs out. */
+struct objects *objects_create(void);
+
+/* Frees the cache and drops its references to the objects. `objects` may be NULL. */
 void objects_destroy(struct objects *objects);
 
-/* Adds a token object, or updates it if `index` is not lower than before. CK_INVALID_HANDLE without
- * memory, or if the id is malformed. */
+/* Adds the token object that `brief` describes to the cache, and returns its handle. `index` is the
+ * log index of the reply that contained `brief`. An object that is cached already keeps its handle,
+ * and is updated unless `index` is lower than the cached index. Returns CK_INVALID_HANDLE if memory
+ * runs out, or if the id or an attribute is malformed. */
 CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrief *brief,
                                uint64_t index);
-/* Adds a session object; takes `carried` over in any case. CK_INVALID_HANDLE as above. */
+
+/* Adds a session object that belongs to `session`, and returns its new handle. The function takes
+ * ownership of `carried`, even if it fails. Returns CK_INVALID_HANDLE if memory runs out, or if the
+ * id or an attribute is malformed. */
 CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE session,
                                Craton__Object *carried, uint64_t index);
-/* Replaces the session object `before` by its changed form, which no member has seen yet; takes
- * `carried` over in any case. ERR_BUSY: it has been changed or removed since, and stays as it is.
- * ERR_NO_MEMORY. */
+
+/* Replaces the session object `before` by its changed version `carried`, under the same handle. The
+ * new version has to be sent to each member again. The function takes ownership of `carried`, even
+ * if it fails.
+ *
+ * Returns ERR_BUSY, and changes nothing, if the object was changed or removed after the caller
+ * looked `before` up. Returns ERR_NO_MEMORY if memory runs out or `carried` is malformed. */
 enum err objects_carry_changed(struct objects *objects, const struct object *before,
                                Craton__Object *carried, uint64_t index);
-/* NULL if there is none. The caller releases it. */
+
+/* Returns the current version of the object with this handle, or NULL if the handle is invalid. The
+ * caller releases the object with object_release. */
 struct object *objects_look_up(struct objects *objects, CK_OBJECT_HANDLE handle);
-/* The handle is invalid from now on. */
+
+/* Removes an object from the cache, which makes `handle` invalid. An unknown handle is ignored. */
 void objects_forget(struct objects *objects, CK_OBJECT_HANDLE handle);
-/* The same for an object that this process has destroyed. Each watch notes it. */
+
+/* Removes an object that this process has destroyed from the cache. Every open watch records a
+ * destroyed token object, so that a search in progress does not add it again. */
 void objects_forget_destroyed(struct objects *objects, struct object *object);
 
-/* A watch lasts from a search's request until its reply is taken. The reply may be older than a
- * destruction by another thread, and must not give that object a new handle. */
+/* A watch records the token objects that this process destroys while a search is in progress. The
+ * search's reply may still list an object that another thread has just destroyed, and that object
+ * must not get a new handle. */
 struct objects_watch;
-struct objects_watch *objects_watch_begin(struct objects *objects); /* NULL without memory */
+
+/* Begins a watch. The caller does this before it sends a search request. Returns NULL if memory
+ * runs out. */
+struct objects_watch *objects_watch_begin(struct objects *objects);
+
+/* Ends and frees `watch`. The caller does this after it has processed the search's reply. */
 void objects_watch_end(struct objects *objects, struct objects_watch *watch);
-/* As objects_learn, but also CK_INVALID_HANDLE if the watch has noted the object. */
+
+/* Adds a token object that a search has found, as objects_learn does. In addition, it returns
+ * CK_INVALID_HANDLE if this process has destroyed the object since `watch` began. */
 CK_OBJECT_HANDLE objects_learn_found(struct objects *objects, const struct objects_watch *watch,
                                      const Craton__ObjectBrief *brief, uint64_t index);
 
-/* The ids of the latest session objects that have ended after this member (a bit) saw them, each
- * once. The member can unload their keys. */
+/* The number of destroyed or replaced session objects that the cache remembers, so that it can tell
+ * the members to unload them. Beyond this number the oldest entry is overwritten. */
 #define RELEASED_MAX 32
+
+/* Writes to `out` the ids of the session objects that `member` (the member's bit) has received and
+ * that have since been destroyed or replaced. Returns the number of ids. Each id is returned only
+ * once for each member. The caller sends the ids to the member, which can then unload the keys. */
 size_t objects_take_released(struct objects *objects, uint32_t member, struct id out[RELEASED_MAX]);
 
-/* The end of a session; of a login (PKCS#11, C_Logout: private session objects are destroyed,
- * handles of private token objects stay invalid also after another login); of a token's life
- * (everything). */
+/* Destroys the session objects that belong to `session`. It is called when the session closes. */
 void objects_forget_session(struct objects *objects, CK_SESSION_HANDLE session);
+
+/* Removes all private objects when the login ends, as PKCS#11 requires of C_Logout. Private session
+ * objects are destroyed. The handles of private token objects stay invalid, even after another
+ * login. */
 void objects_forget_private(struct objects *objects);
+
+/* Removes all objects and makes all handles invalid, for example after C_InitToken. */
 void objects_forget_all(struct objects *objects);
 
-/* Handles of session objects that have all of `wanted` (C_FindObjects), oldest first; free().
- * ERR_NO_MEMORY. */
+/* Finds the session objects that match the template `wanted`, for C_FindObjects. Private objects
+ * are included only if `with_private` is true. `*handles` receives an array of `*count` handles,
+ * oldest object first, which the caller frees with free(). Returns ERR_NO_MEMORY if memory runs
+ * out. */
 enum err objects_find_carried(struct objects *objects, const struct attribute_list *wanted,
                               bool with_private, CK_OBJECT_HANDLE **handles, size_t *count);

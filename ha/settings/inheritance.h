@@ -1,20 +1,26 @@
-/* The settings and credentials that the library loaded last. They outlast C_Finalize and fork, for
- * the workers of a server that starts as root: a worker runs as another user or in a chroot, and
- * may have lost its environment.
+/* Loads craton.conf and the TLS files, and keeps a copy of them that survives C_Finalize and fork.
+ * The copy is for the workers of a server that starts as root. Such a worker runs as another user
+ * or in a chroot, and may have lost its environment, so it often cannot read the files itself.
  *
- * An heir is a process that was forked, or changed its user, since the last load. It reads the same
- * craton.conf again, unless its environment selects another one. It uses the inherited copy of each
- * file that it cannot use. An heir stays one, and so do its children.
+ * A process is an "heir" if it was forked, or has changed its user, since the files were last
+ * loaded. An heir reads the same craton.conf again, unless its environment selects another file.
+ * For each file that it cannot read or use, it falls back on the inherited copy. An heir remains an
+ * heir in later loads, and its children are heirs too.
  *
- * One thread at a time. Another thread may fork at any moment. */
+ * Only one thread at a time may call these functions. Another thread may fork at any moment. */
 #pragma once
 #include "common/wire/client_config.h"
 
-/* For C_Initialize. *config is borrowed: it is valid until the next call, and must not be released.
- * *tls is the caller's; NULL without a [tls] section. */
+/* Loads craton.conf and its TLS files for C_Initialize. A process that was forked or has changed
+ * its user falls back on the copies from the previous load. On failure, `complaint` says why.
+ *
+ * `*config` is borrowed. It stays valid until the next call of this function, and the caller must
+ * not release it. The caller owns `*tls`, which is NULL if the file has no [tls] section. */
 enum err inheritance_load(struct client_config *config, struct tls **tls,
                           struct complaint *complaint);
-/* Reads the TLS files that `config` names, and reloads `tls` if they differ from those loaded last
- * (*is_reloaded). On an error nothing changes. */
+
+/* Reads the TLS files that `config` names, and reloads `tls` if their contents differ from those
+ * loaded last. `*is_reloaded` tells whether `tls` was reloaded. On failure, `tls` is unchanged and
+ * `complaint` says why. */
 enum err inheritance_reload_tls(const struct client_config *config, struct tls *tls,
                                 bool *is_reloaded, struct complaint *complaint);

@@ -1,11 +1,13 @@
-/* Checks whether a key can perform the operation that C_SignInit or a similar function is about to
- * begin. In PKCS#11 these functions report what makes a key unusable, so that an application learns
- * of it before it has read its data.
+/* Checks whether a key is fit for the operation that C_SignInit or a similar function is about to
+ * begin. PKCS#11 expects these functions to report an unusable key or parameter, so that an
+ * application learns of it before it has read its data. But they normally send no request to a
+ * member (a node of the cluster).
  *
- * The library checks what follows from sizes. If the size of a key is outside the range in the
- * slot's mechanism list, or tokens are known to refuse the parameter, a member tries the
- * combination. After a success the library does not check the same combination again. The list is
- * advice; the token decides. */
+ * So the library checks by itself what follows from sizes, such as a modulus that is too short for
+ * the hash. It asks a member to try the combination of key and mechanism only in doubtful cases:
+ * when the key's size is outside the range in the slot's mechanism list, or when some tokens are
+ * known to refuse the parameter. The mechanism list is only advice, and the token decides. The
+ * library remembers a successful trial and does not repeat it. */
 #pragma once
 #include "common/messages/craton.pb-c.h"
 #include "common/cryptoki/cryptoki.h"
@@ -16,19 +18,29 @@
 struct operation;
 struct session;
 
+/* The number of accepted combinations of key size and mechanism that the library remembers. */
 #define FITNESS_KNOWN_MAX 64
 
-/* Combinations that members have accepted. If the table is full, the oldest entry is replaced. */
+/* A cache of the combinations of key size, mechanism and parameter that a member's token has
+ * accepted. All sessions share it. When the cache is full, the oldest entry is replaced. */
 struct fitness {
 	pthread_mutex_t lock;
-	/* hashes of key size, mechanism and parameter; 0: none */
+
+	/* One hash for each accepted combination of operation, key size, mechanism and parameter.
+	 * An unused entry is 0. */
 	uint64_t known[FITNESS_KNOWN_MAX];
+
+	/* The index in `known` at which the next combination is stored. */
 	size_t next;
 };
+
 void fitness_init(struct fitness *fitness);
 void fitness_finish(struct fitness *fitness);
 
-/* CKR_KEY_SIZE_RANGE, CKR_MECHANISM_PARAM_INVALID, and other errors of the token for the key or the
- * parameter. CKR_OK also if the check has no result: the call with the data reports the error
- * then. */
+/* Checks that the key and the mechanism of the newly started `operation` can work together. In a
+ * doubtful case, the function sends a trial request to a member.
+ *
+ * Returns CKR_KEY_SIZE_RANGE, CKR_MECHANISM_PARAM_INVALID, or another code with which the token has
+ * refused the key or the mechanism. If the trial is inconclusive, for example because no member
+ * replies, the function returns CKR_OK. The later call with the data then reports any error. */
 CK_RV fitness_check(struct session *session, struct operation *operation);

@@ -1,4 +1,6 @@
-/* The operations of a session, and what the operations of all sessions share. */
+/* The container for all operations of one session, and the state that the operations of all
+ * sessions share. The code in pkcs11/session treats both as opaque, and handles them only through
+ * `operation_functions`. */
 #pragma once
 #include "pkcs11/operation/digest.h"
 #include "pkcs11/operation/fitness.h"
@@ -8,23 +10,44 @@
 #include "pkcs11/operation/state.h"
 #include "pkcs11/session/session.h"
 
+/* The operations of one session. In an all-zero struct, no operation is active. */
 struct operations {
-	struct operation crypt[OPERATION_KINDS];         /* by Craton__CryptKind */
-	struct message_process *messages[MESSAGE_KINDS]; /* by Craton__CryptKind; NULL: none */
+	/* The operations that use a key, such as signing, indexed by Craton__CryptKind. */
+	struct operation crypt[OPERATION_KINDS];
+
+	/* The message-based processes (C_Message*Init), indexed by Craton__CryptKind. An entry is
+	 * NULL if no process of that kind is active. */
+	struct message_process *messages[MESSAGE_KINDS];
+
 	struct digest digest;
-	struct search *search; /* NULL: none */
+
+	/* The search that C_FindObjectsInit has started, or NULL if no search is active. */
+	struct search *search;
 };
+
+/* The state that the operations of all sessions share. */
 struct shared_operations {
-	struct states states;   /* saved operations */
-	struct fitness fitness; /* which keys members have accepted for which mechanisms */
+	/* The operation states that C_GetOperationState has saved. */
+	struct states states;
+
+	/* The combinations of key size and mechanism that the members' tokens have accepted. */
+	struct fitness fitness;
 };
-extern const struct operation_functions operation_functions; /* for C_Initialize */
 
-/* Context-specific logins (PKCS#11 2.40, 5.6: CKU_CONTEXT_SPECIFIC), each for one use of a key with
- * CKA_ALWAYS_AUTHENTICATE. The PIN is stored until the operation uses it. */
+/* The callbacks with which pkcs11/session creates and ends the state of operations. C_Initialize
+ * passes them to gate_open. */
+extern const struct operation_functions operation_functions;
 
-/* Whether an active operation, or the next message of a process, needs such a login. */
+/* ---- Context-specific logins (PKCS#11 2.40, section 5.6: CKU_CONTEXT_SPECIFIC)
+ *
+ * Each such login allows one use of a key with CKA_ALWAYS_AUTHENTICATE. The library stores the PIN
+ * until the operation uses it. */
+
+/* Returns true if any operation or message-based process of the session is waiting for
+ * C_Login(CKU_CONTEXT_SPECIFIC). */
 bool operations_need_login(const struct session *session);
-/* Stores a PIN that a member has accepted, for all operations and messages that need it.
- * CKR_HOST_MEMORY. */
+
+/* Gives a copy of the PIN to every operation and message-based process of the session that is
+ * waiting for a context-specific login. A member must already have accepted the PIN. Returns
+ * CKR_HOST_MEMORY if memory runs out. */
 CK_RV operations_store_pin(struct session *session, const void *pin, size_t size);

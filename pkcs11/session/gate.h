@@ -1,24 +1,41 @@
-/* Entry and exit of every PKCS#11 function: lets a call begin only if the library is initialized in
- * this process.
+/* The gate through which PKCS#11 calls enter and leave the library. It lets a call begin only if
+ * the library is initialized in this process. It also counts the running calls, so that C_Finalize
+ * can wait for them.
  *
- * In a forked child the gate is closed until the child calls C_Initialize itself. The library then
- * starts with a new state and leaves the parent's connections, threads and memory untouched. When
- * the process exits without C_Finalize, the gate closes for good, and running calls get a short
- * time to return. */
+ * In a forked child, the gate is closed until the child calls C_Initialize itself. The library then
+ * starts with a new state, and leaves the parent's connections, threads and memory untouched. When
+ * the process exits without C_Finalize, the gate closes permanently, and running calls get a short
+ * time to return.
+ *
+ * An application may pass its own mutex functions to C_Initialize without CKF_OS_LOCKING_OK. Every
+ * call then holds one mutex made with these functions, which is called the application's mutex. */
 #pragma once
 #include "pkcs11/session/library.h"
 
-/* Begins a call; after CKR_OK it must end with gate_leave. CKR_CRYPTOKI_NOT_INITIALIZED.
- * CKR_GENERAL_ERROR: the application's mutex cannot be locked. */
+/* Begins a PKCS#11 call, and stores the library's state in `*library`. After CKR_OK, the caller
+ * must end the call with gate_leave. Returns CKR_CRYPTOKI_NOT_INITIALIZED if the library is not
+ * initialized in this process, and CKR_GENERAL_ERROR if the application's LockMutex fails. */
 CK_RV gate_enter(struct library **library);
+
+/* Ends a call that gate_enter has begun. The caller must not use the library's state afterwards,
+ * because C_Finalize may free it. */
 void gate_leave(void);
-/* For a call that is about to wait without a time limit: unlocks the application's mutex, so that
- * calls of other threads can run. Does nothing where the library uses locks of the operating
- * system. */
+
+/* Unlocks the application's mutex before a call waits without a time limit, so that the calls of
+ * other threads can run. It does nothing if the library uses the operating system's locks. */
 void gate_unlock_mutex(void);
-/* Locks that mutex again after the wait. CKR_GENERAL_ERROR: it cannot be locked, and the call has
- * ended (no gate_leave). */
+
+/* Locks the application's mutex again after gate_unlock_mutex. Returns CKR_GENERAL_ERROR if that
+ * fails. The call has then already ended, so the caller must not call gate_leave. */
 CK_RV gate_lock_mutex(void);
-/* C_Initialize (`arguments` may be NULL) and C_Finalize. */
+
+/* Implements C_Initialize: creates the library's state and lets calls in. `arguments` may be NULL.
+ * Returns CKR_GENERAL_ERROR, and logs the reason, if craton.conf or its TLS files cannot be loaded.
+ * The other errors are CKR_CRYPTOKI_ALREADY_INITIALIZED, CKR_ARGUMENTS_BAD, CKR_HOST_MEMORY, and
+ * those of the application's CreateMutex. */
 CK_RV gate_open(const CK_C_INITIALIZE_ARGS *arguments, const struct operation_functions *functions);
+
+/* Implements C_Finalize: refuses new calls, interrupts the running calls and waits for them, and
+ * frees the library's state. Returns CKR_CRYPTOKI_NOT_INITIALIZED if the library is not initialized
+ * in this process. */
 CK_RV gate_close(void);

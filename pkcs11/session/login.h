@@ -1,5 +1,12 @@
-/* The login state, which all sessions of the application share (PKCS#11 5.6: "an application's
- * sessions … all have the same login state"). */
+/* The login state, which all sessions of the application share (PKCS#11, section 5.6: "an
+ * application's sessions … all have the same login state").
+ *
+ * The library does not keep the PIN. A member (a node of the cluster) checks the PIN and returns a
+ * ticket, which proves the login to every member. The library sends the ticket with each later
+ * request. A PIN change can make the ticket invalid. If this application changes the PIN, the reply
+ * then contains a new ticket, so that the application stays logged in.
+ *
+ * All functions except login_init and login_finish are thread-safe. */
 #pragma once
 #include "common/base/secret.h"
 #include "common/messages/craton.pb-c.h"
@@ -9,56 +16,107 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define TICKET_SIZE_MAX 256 /* bytes */
+/* The largest ticket (a member's proof of a login) that the library accepts, in bytes. */
+#define TICKET_SIZE_MAX 256
 
 struct login {
+	/* Guards all other fields. */
 	pthread_mutex_t lock;
+
+	/* The role that is logged in: the user, the SO, or ROLE_NONE. */
 	Craton__Role role;
-	struct secret *ticket; /* NULL: no user is logged in */
-	/* log index at which the ticket was issued: a member that has applied less does not know
-	 * the ticket */
+
+	/* The proof of the login, which is sent with each request. It is NULL if the application is
+	 * not logged in. */
+	struct secret *ticket;
+
+	/* The log index at which the ticket was issued. A member that has applied less of the log
+	 * may not recognise the ticket. */
 	uint64_t index;
-	unsigned ends; /* number of logins that have ended */
-	/* a call of this application is changing a PIN: the ticket may become invalid, and the
-	 * reply has a new one */
+
+	/* The number of logins that have ended so far. Comparing two readings shows whether there
+	 * was a logout between them. */
+	unsigned ends;
+
+	/* True while a call of this application is changing a PIN. The current ticket may become
+	 * invalid during that time, and the call's reply then brings a new ticket. */
 	bool is_changing;
-	/* number of the login (ends + 1) that gets the new ticket; 0: no user was logged in */
+
+	/* The number (`ends` + 1) of the login that was active when the PIN change began, or 0 if
+	 * the application was not logged in. Only that login may receive the new ticket. */
 	unsigned changing;
-	pthread_cond_t changed; /* the PIN change has ended */
+
+	/* The condition that is broadcast when a PIN change ends. */
+	pthread_cond_t changed;
 };
-/* A copy of the ticket for one call; the caller wipes it. */
+
+/* A copy of the login's ticket, for use in one request. The caller wipes `data` afterwards. */
 struct ticket_copy {
 	uint8_t data[TICKET_SIZE_MAX];
+
+	/* The ticket's length in bytes, or 0 if the application is not logged in. */
 	size_t size;
+
+	/* The log index at which the ticket was issued. */
 	uint64_t index;
 };
 
+/* Initialises `login`, which must be all zeros, to the logged-out state. */
 void login_init(struct login *login);
-void login_finish(struct login *login); /* wipes the ticket */
+
+/* Wipes the ticket and frees the resources of `login`. */
+void login_finish(struct login *login);
+
+/* Returns the role that is logged in: the user, the SO, or ROLE_NONE. */
 Craton__Role login_role(struct login *login);
+
+/* Copies the current ticket (the proof of the login) to `copy`, which the caller wipes after use.
+ * copy->size is 0 if the application is not logged in. */
 void login_copy(struct login *login, struct ticket_copy *copy);
-/* Stores a login that a member has accepted. CKR_USER_ALREADY_LOGGED_IN,
- * CKR_USER_ANOTHER_ALREADY_LOGGED_IN: another thread has logged in first. CKR_DEVICE_ERROR:
- * `ticket` is empty or too long. CKR_HOST_MEMORY. */
+
+/* Records a login as `role` that a member has accepted, and stores a copy of `ticket`. `index` is
+ * the log index of the member's reply.
+ *
+ * Returns CKR_USER_ALREADY_LOGGED_IN or CKR_USER_ANOTHER_ALREADY_LOGGED_IN if another thread has
+ * logged in first. Returns CKR_DEVICE_ERROR if `ticket` is empty or too long, and CKR_HOST_MEMORY
+ * if memory runs out. */
 CK_RV login_begin(struct login *login, Craton__Role role, const ProtobufCBinaryData *ticket,
                   uint64_t index);
-/* Begin and end of a PIN change by this application. A second PIN change waits until the first has
- * ended. */
+
+/* Marks the start of a PIN change by this application. If another thread is changing a PIN, the
+ * function first waits for it. The caller must call login_change_end afterwards. */
 void login_change_begin(struct login *login);
+
+/* Marks the end of the PIN change, and wakes the threads that wait for it. */
 void login_change_end(struct login *login);
-/* During a PIN change: stores the new ticket, unless the login that was active when the change
- * began has ended. */
+
+/* Replaces the login's ticket by the new `ticket` from the reply to a PIN change. It is called
+ * between login_change_begin and login_change_end. It does nothing if the login that was active at
+ * login_change_begin has ended. */
 void login_renew(struct login *login, const ProtobufCBinaryData *ticket, uint64_t index);
-/* Whether the login now has another ticket than `dead`, which a member has rejected. Waits until a
- * running PIN change has ended. */
+
+/* Returns true if the login has a ticket that differs from `dead`, the ticket that a member has
+ * just rejected. The request can then be retried with the current ticket. The function first waits
+ * for any PIN change in progress, because that may bring a new ticket. */
 bool login_has_another(struct login *login, const struct ticket_copy *dead);
-unsigned login_ends(struct login *login); /* number of logins that have ended */
-/* Whether a private key may still be used whose handle was looked up when login_ends was `ends`.
- * CKR_USER_NOT_LOGGED_IN; CKR_KEY_HANDLE_INVALID if the user has logged out and in again since. */
+
+/* Returns the number of logins that have ended so far. A caller compares two results to learn
+ * whether there was a logout between them. */
+unsigned login_ends(struct login *login);
+
+/* Checks that a key with CKA_PRIVATE may still be used. `ends` is the result of login_ends from the
+ * time when the key's handle was looked up. Returns CKR_USER_NOT_LOGGED_IN if the user is not
+ * logged in, and CKR_KEY_HANDLE_INVALID if the user has logged out and in again since. */
 CK_RV login_check_key(struct login *login, unsigned ends);
-/* Ends the login. False if no user was logged in. */
+
+/* Ends the login and wipes its ticket. Returns false if the application was not logged in. */
 bool login_end(struct login *login);
-/* The same, but only if the login still has the ticket `dead`, which a member has rejected. */
+
+/* Ends the login only if its ticket is still `dead`, the ticket that a member has rejected. So a
+ * newer login by another thread is not affected. Returns true if the function ended the login. */
 bool login_end_of(struct login *login, const struct ticket_copy *dead);
-/* Return code of C_Login for `role` if a user is logged in already; CKR_OK if none is. */
+
+/* Checks whether an existing login prevents C_Login as `role`. Returns CKR_USER_ALREADY_LOGGED_IN
+ * if that role is logged in, CKR_USER_ANOTHER_ALREADY_LOGGED_IN if the other role is, and otherwise
+ * CKR_OK. */
 CK_RV login_conflict(struct login *login, Craton__Role role);

@@ -1,5 +1,7 @@
-/* Requests to the cluster: converts the application's mechanisms, templates and object handles to
- * their wire form, sends the request, and maps errors to CK_RV. */
+/* The helpers with which the PKCS#11 functions send requests to the cluster. They check the
+ * application's arguments, and convert its mechanisms, templates and object handles to their wire
+ * form (the protobuf messages of common/messages/craton.proto). They send the request to a member
+ * (a node of the cluster), and map failures to a CK_RV. */
 #pragma once
 #include "pkcs11/session/session.h"
 #include "common/base/err.h"
@@ -9,10 +11,16 @@
 #include "common/cryptoki/mechanism.h"
 #include <stdbool.h>
 
-/* CKR_ARGUMENTS_BAD: a length without data, or an impossible length. */
+/* Checks an input buffer from the application. Returns CKR_ARGUMENTS_BAD if `data` is NULL although
+ * `size` is not 0, or if `size` is so large that it must have been a negative number. */
 CK_RV check_bytes(const void *data, CK_ULONG size);
-/* PKCS#11 5.2. Returns true if the call ends with the length in *size: the output buffer is NULL,
- * which requests the length, or it is too small. *rv is CKR_BUFFER_TOO_SMALL or CKR_OK. */
+
+/* Applies the convention for output buffers (PKCS#11, section 5.2) to a result of length `needed`.
+ * Returns false, with CKR_OK in `*rv`, if `out` is large enough for the result.
+ *
+ * Otherwise the function stores `needed` in `*size` and returns true, and the caller returns `*rv`
+ * to the application. `*rv` is CKR_OK if `out` is NULL, and CKR_BUFFER_TOO_SMALL if `out` is too
+ * small. */
 static inline bool report_length(size_t needed, const void *out, CK_ULONG_PTR size, CK_RV *rv)
 {
 	bool is_short = out && *size < needed;
@@ -22,85 +30,139 @@ static inline bool report_length(size_t needed, const void *out, CK_ULONG_PTR si
 	return !out || is_short;
 }
 
-/* Copies the items if they fit, and sets *size to their number in any case.
- * CKR_BUFFER_TOO_SMALL. */
+/* Copies `count` items of `item_size` bytes each to the application's buffer `out`, which has space
+ * for `*size` items. In every case, `*size` is set to `count`. If `out` is NULL, the function
+ * copies nothing and returns CKR_OK. If `out` is too small, it returns CKR_BUFFER_TOO_SMALL. */
 CK_RV copy_output(const void *items, size_t count, size_t item_size, void *out, CK_ULONG_PTR size);
 
-/* A mechanism in its wire form, with references to the keys that its parameter names by handle.
- * Session keys are included in full. */
+/* A mechanism that is ready to be sent in a request. Some mechanism parameters contain the handles
+ * of further keys, and this struct holds these keys for as long as the request needs them. */
 struct mechanism_argument {
+	/* The mechanism and its parameter as a protobuf message. */
 	Craton__Mechanism *wire;
-	size_t count; /* of named keys */
+
+	/* The number of keys whose handles are in the mechanism's parameter. */
+	size_t count;
+
+	/* The keys whose handles are in the parameter. The struct holds a reference to each. */
 	struct object *keys[MECHANISM_KEYS_MAX];
+
+	/* `refs` identifies each of `keys` to the member, and includes a session key in full.
+	 * `list` holds the pointers to `refs` that the message `wire` needs. */
 	Craton__ObjectRef refs[MECHANISM_KEYS_MAX], *list[MECHANISM_KEYS_MAX];
 };
 
-/* Converts a mechanism if the slot offers it for `use` (one CKF_ flag). CKR_ARGUMENTS_BAD,
- * CKR_MECHANISM_INVALID, CKR_MECHANISM_PARAM_INVALID, CKR_KEY_HANDLE_INVALID for a named key. The
- * caller must call mechanism_argument_finish in any case. */
+/* Converts the application's `mechanism` into `*argument`, after checking that the slot supports it
+ * for `use`, which is one flag such as CKF_DERIVE. The caller must call mechanism_argument_finish,
+ * even after a failure.
+ *
+ * Returns CKR_ARGUMENTS_BAD if `mechanism` is NULL, and CKR_KEY_HANDLE_INVALID if its parameter
+ * contains an invalid key handle. The other errors include CKR_MECHANISM_INVALID and
+ * CKR_MECHANISM_PARAM_INVALID. */
 CK_RV mechanism_argument_read(struct session *session, const CK_MECHANISM *mechanism, CK_FLAGS use,
                               struct mechanism_argument *argument);
+
+/* Wipes and frees the mechanism in `argument`, and releases its keys. */
 void mechanism_argument_finish(struct mechanism_argument *argument);
 
-/* Converts a template to a list. CKR_SESSION_READ_ONLY: the template is of a token object, and the
- * session is read-only. */
+/* Copies the application's template into `list`. The caller frees the list with template_finish,
+ * even after a failure. Returns CKR_SESSION_READ_ONLY if the template sets CKA_TOKEN to true and
+ * the session is read-only. */
 CK_RV template_read(const struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count,
                     struct attribute_list *list);
-/* Wipes the values, which may be keys, and frees the list. */
+
+/* Wipes the attribute values in `list`, which may be key material, and frees the list. */
 void template_finish(struct attribute_list *list);
 
-/* Makes a reference to an object other than the main object of a request (request.about). It
- * includes a session object in full. Valid while the caller holds the object. */
+/* Fills `ref` so that it identifies `object` in a request. A session object is always included in
+ * full. `ref` points into `object`, so it is valid only while the caller holds `object`. For the
+ * main object of a request, the caller uses request_set_object instead. */
 void object_ref_init(const struct object *object, Craton__ObjectRef *ref);
-/* Sets the main object of a request. group_call includes a session object in full only for members
- * that have not seen it. */
+
+/* Makes `object` the main object of `request`, and fills `ref`, which the caller puts into the
+ * request's body. group_call then includes a session object in full whenever the chosen member
+ * needs it. */
 void request_set_object(struct request *request, struct object *object, Craton__ObjectRef *ref);
 
-/* NULL without memory. */
+/* Returns a deep copy of `mechanism`, which the caller frees with mechanism_free. Returns NULL if
+ * memory runs out. */
 Craton__Mechanism *mechanism_copy(const Craton__Mechanism *mechanism);
-/* Wipes the mechanism before freeing it: the parameter of a key derivation may be secret. Accepts
- * NULL. */
+
+/* Wipes and frees `mechanism`, which may be NULL. It is wiped because the parameter of a key
+ * derivation may be secret. */
 void mechanism_free(Craton__Mechanism *mechanism);
 
-/* The slot's id. If craton.conf gives only the slot's label, the id is requested from a member on
- * first use; `is_look` as in struct request. CKR_SLOT_ID_INVALID: no slot that this client may use
- * has the label, or several have it. Other errors are those of request_send. */
+/* Stores the id of the library's slot in `*slot`. If craton.conf gives only the slot's label, the
+ * first use requests the id from a member. With `is_look`, that request fails as soon as all
+ * members are lost, instead of waiting for a recovery.
+ *
+ * Returns CKR_SLOT_ID_INVALID unless exactly one of the slots that this client may use has the
+ * label. The other errors are those of request_send. */
 CK_RV library_slot(struct library *library, bool is_look, CK_SLOT_ID *slot);
-/* Enters the gate and checks the slot's id, and that `out` is not NULL. After CKR_OK the call has
- * to end with slot_leave. */
+
+/* Begins a PKCS#11 call that takes a slot id. After CKR_OK, the caller must end the call with
+ * slot_leave. Returns CKR_SLOT_ID_INVALID if `slot` is not the library's slot, and
+ * CKR_ARGUMENTS_BAD if the call's pointer argument `out` is NULL. The other errors are those of
+ * gate_enter and library_slot. */
 CK_RV slot_enter(CK_SLOT_ID slot, const void *out, struct library **library);
+
+/* Ends a call that slot_enter has begun. Returns `rv`, except that CKR_DEVICE_REMOVED becomes
+ * CKR_TOKEN_NOT_PRESENT. */
 CK_RV slot_leave(CK_RV rv);
 
-/* Sends a request to the cluster with the ticket of the logged-in user, and waits for the reply.
- * CKR_OK: *reply has the `wanted` body and is the caller's (reply_free). On any other return code
- * *reply is NULL. Sets multipart.is_lost if a multi-part operation failed only because its member
- * was lost, so that the caller can restart it on another member. If members reject the ticket and
- * there is no newer one, the login ends. */
+/* Sends `request` to the cluster, with failover, and waits for the reply. The function adds the
+ * ticket that proves the current login. If a member rejects the ticket, the request is retried with
+ * a newer ticket. If there is none, the login ends.
+ *
+ * On CKR_OK, `*reply` has the body type `wanted`, and the caller frees it with reply_free. On any
+ * other code, `*reply` is NULL. The code comes from rv_of_err or rv_of_reply, or is
+ * CKR_CRYPTOKI_NOT_INITIALIZED if C_Finalize has interrupted the request.
+ *
+ * If a multi-part operation has failed only because of its member, the function sets
+ * request->multipart->is_lost. The caller can then restart the operation on another member. */
 CK_RV request_send(struct library *library, struct request *request, Craton__Reply__BodyCase wanted,
                    Craton__Reply **reply);
-/* The same for SlotInfo. `is_barrier` and `is_look` are explained in ha/request.h. */
+
+/* Requests the slot's information (SlotInfo) with request_send. On CKR_OK, the caller frees
+ * `*reply` with reply_free. With `is_barrier`, a majority of the nodes must confirm that the reply
+ * is current. With `is_look`, the request does not wait for lost members to recover. */
 CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look,
                         Craton__Reply **reply);
 
-/* Return codes for failures that retries on other members could not hide from the application. One
- * table maps errors and faults to CK_RV (docs/functions.md describes it). A CK_RV of the token
- * itself is passed on unchanged. */
+/* ---- Return codes
+ *
+ * These functions give the CK_RV for a failure that retries on other members could not hide from
+ * the application. An `enum err` means that no member replied. A fault is a member's report that it
+ * could not serve the request. docs/functions.md describes how both are mapped. A CK_RV from the
+ * token itself is passed on unchanged. */
 
+/* The value for the `wanted` argument of request_send and rv_of_reply that accepts a reply with any
+ * type of body. */
 #define ANY_BODY CRATON__REPLY__BODY__NOT_SET
 
-/* For an error of group_call: no member has replied. */
+/* Returns the CK_RV for an error of group_call, after which there is no reply. ERR_TOO_BIG gives
+ * CKR_DATA_LEN_RANGE, ERR_NO_MEMORY gives CKR_HOST_MEMORY, and every other error gives
+ * CKR_DEVICE_REMOVED. */
 CK_RV rv_of_err(enum err err);
-/* For a reply: CKR_OK if it reports success and has the `wanted` body (ANY_BODY: any body). */
+
+/* Returns the CK_RV for a member's reply. The result is CKR_OK only if the reply reports success
+ * and has the body type `wanted`, where ANY_BODY accepts every type. Otherwise it is the code for
+ * the reply's fault, the reply's own error code, or CKR_DEVICE_ERROR for a wrong body. If the slot
+ * is gone, the result is CKR_DEVICE_REMOVED. */
 CK_RV rv_of_reply(const Craton__Reply *reply, Craton__Reply__BodyCase wanted);
 
-/* Whether the cause is the member and not the request, so that the operation can be restarted on
- * another member. */
+/* Returns true if the error `err` of group_call was caused by the member and not by the request. A
+ * multi-part operation may then succeed if it is restarted on another member. */
 bool err_is_loss(enum err err);
+
+/* Returns true if `fault` was caused by the state of the member, such as being busy, and not by the
+ * request. A multi-part operation may then succeed if it is restarted on another member. */
 bool fault_is_loss(Craton__Fault fault);
 
-/* Return code of functions that take a slot id instead of a session: CKR_TOKEN_NOT_PRESENT for
- * CKR_DEVICE_REMOVED. */
+/* Adapts `rv` for a PKCS#11 function that takes a slot id instead of a session. CKR_DEVICE_REMOVED
+ * becomes CKR_TOKEN_NOT_PRESENT, and other codes are returned unchanged. */
 CK_RV rv_for_slot(CK_RV rv);
-/* Return code of functions that take a key: CKR_KEY_HANDLE_INVALID for
- * CKR_OBJECT_HANDLE_INVALID. */
+
+/* Adapts `rv` for a PKCS#11 function that takes a key handle. CKR_OBJECT_HANDLE_INVALID becomes
+ * CKR_KEY_HANDLE_INVALID, and other codes are returned unchanged. */
 CK_RV rv_for_key(CK_RV rv);
