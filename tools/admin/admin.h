@@ -1,182 +1,335 @@
-/* An administrator's connections to the nodes of a craton.conf: over their Unix sockets (as root or
- * the daemon's user), or over TLS with a certificate.
+/* Connects an administrator's command to the nodes that a craton.conf lists. It uses their Unix
+ * sockets (as root or as the daemon's user), or TLS with a certificate.
  *
- * Before its first request a command connects to all members side by side. This census chooses the
- * cluster, and shows which members are in contact with a majority and how far each has applied the
- * log. A reply is current if its member is in contact, and has applied every index that the command
- * has seen. Any other reply is stale.
+ * Before its first request, a command connects to all members in parallel. This step is the
+ * "census". It decides which cluster the command talks to, and finds out each member's state and
+ * applied log index. A member is "in contact" if it holds a lease from a leader that has a
+ * majority.
  *
- * A call returns ERR_OK for a reply without a fault, with CKR_OK, and with the body that belongs to
- * the request. That reply is the caller's (reply_free); after an error it is NULL. ERR_REFUSED: the
- * node has refused. ERR_NOT_FOUND: it does not know the object. retry_is_transient names the errors
- * that may pass. All functions are for one thread. */
+ * A reply is "current" if its member is in contact, and has applied every log index that the
+ * command has seen. Any other reply is "stale".
+ *
+ * A call returns ERR_OK if the reply has no fault, has CKR_OK, and has the body that belongs to the
+ * request. The caller frees that reply with reply_free. After an error, the reply is NULL.
+ * ERR_REFUSED means that the node has refused the request, and ERR_NOT_FOUND that the node does not
+ * know the object. retry_is_transient tells which errors are worth a retry.
+ *
+ * Only one thread at a time may use a struct admin. */
 #pragma once
 #include "common/base/secret.h"
 #include "tools/admin/request.h"
 #include "tools/admin/retry.h"
 #include "common/wire/client_config.h"
 
-/* From worst to best. */
+/* The state of a member, as a command found it when connecting. The values are ordered from worst
+ * to best, and calls try the best members first. */
 enum standing {
+	/* The command has not yet tried to connect to the member. */
 	STANDING_UNKNOWN,
-	/* it cannot be reached, refuses the connection, or does not belong to the cluster */
+
+	/* The member cannot be reached, refuses the connection, or does not belong to the
+	 * cluster. */
 	STANDING_LOST,
-	STANDING_SUSPECT,  /* it had not replied when the census ended */
-	STANDING_CUT_OFF,  /* it is not connected to a majority */
-	STANDING_ELECTING, /* it is, but has no lease */
+
+	/* The member had not replied when the command stopped waiting for slow members. */
+	STANDING_SUSPECT,
+
+	/* The member replies, but is not connected to a majority of the voters, or is suspended
+	 * after a failed disk write. */
+	STANDING_CUT_OFF,
+
+	/* The member is connected to a majority, but has no lease from a leader, as during an
+	 * election. */
+	STANDING_ELECTING,
+
+	/* The member holds a lease from a leader that has a majority. */
 	STANDING_IN_CONTACT,
 };
 
-/* A member in the last census. */
+/* The result for one member of the last census, in which the command connected to all members. */
 struct member_standing {
 	enum standing standing;
-	uint64_t index;  /* its applied log index */
-	bool is_foreign; /* it was found to be of another cluster, and reported */
-	enum err err;    /* why it is lost or suspect */
+
+	/* The index of the last Raft log entry that the member had applied. */
+	uint64_t index;
+
+	/* True once the member was found to belong to another cluster. The flag keeps the warning
+	 * about it from being printed twice. */
+	bool is_foreign;
+
+	/* The error that made the member lost or suspect. `complaint` has its message. */
+	enum err err;
+
 	struct complaint complaint;
 };
 
-/* The codes of a reply, for a caller that has to tell refusals apart. */
+/* The status fields of a reply. They let a caller tell different refusals apart, although the reply
+ * itself is freed after an error. */
 struct reply_codes {
 	Craton__Fault fault;
+
+	/* `rv` is the request's PKCS#11 result, and `index` is the log index that the reply
+	 * reports. */
 	uint64_t rv, index;
+
+	/* True if the member was out of contact with the majority, and replied from its own
+	 * state. */
 	bool may_be_stale;
-	bool is_unknown_request; /* the node is of an earlier release */
-	uint32_t waiting_act;    /* not 0: the request waits for the approval of this act */
+
+	/* True if the node does not know the request, because it runs an earlier release. */
+	bool is_unknown_request;
+
+	/* If the request must first be approved by administrators, this is the id of the pending
+	 * change ("act"). Otherwise it is 0. */
+	uint32_t waiting_act;
 };
 
-/* The state of one command. All zero but `config` and `tls` is a valid start. */
+/* The state of one command's calls to the cluster. admin_open fills it. A caller may instead zero
+ * it and set only `config` and `tls`. */
 struct admin {
-	/* its members are those of the file, then the learned ones; a call may append more */
+	/* The settings from craton.conf. The members of that file come first, followed by those
+	 * learned from the cluster. Any call may append further members. */
 	struct client_config config;
-	struct tls *tls; /* NULL if every member is on a Unix socket */
 
-	/* set by the command */
-	/* a stale reply is ERR_BUSY, once [timeouts] command has passed without a current one */
+	/* The command's TLS credentials. It may be NULL if every member is on a Unix socket. */
+	struct tls *tls;
+
+	/* ---- options, which the command sets */
+
+	/* If true, a call never returns a reply that may be out of date. It retries for the time in
+	 * the setting `[timeouts] command`, and then fails with ERR_BUSY. */
 	bool needs_current;
-	/* a read waits only for the census: neither for a leader, nor again for a member that was
-	 * silent in it */
+
+	/* If true, a read prefers a quick reply. It does not wait for a leader, and does not wait
+	 * again for a member that failed to reply to the previous round of connections (the
+	 * census). */
 	bool is_hasty;
-	const struct client_member *only; /* NULL: a call may go to any member */
-	bool wants_events; /* member_status_fetch also fetches each node's latest log lines */
-	/* member_status_fetch has each node check its token's PIN; not for commands that poll */
+
+	/* The one member to which all calls must go, or NULL if any member will do. */
+	const struct client_member *only;
+
+	/* If true, member_status_fetch also fetches each node's latest log lines. */
+	bool wants_events;
+
+	/* If true, member_status_fetch makes each node check its token's PIN. Commands that poll
+	 * must not set it. */
 	bool checks_pin;
 
-	/* set by the calls; the command may change them */
-	bool is_stale; /* a stale reply was returned, because there was no current one */
-	/* in config.members: it replied last, and is the first choice while it is in contact */
-	size_t member;
-	uint64_t index;           /* the highest log index seen */
-	struct reply_codes codes; /* those of the last reply, after ERR_OK or ERR_REFUSED */
-	bool is_classical;        /* the last reply came over TLS without ML-KEM */
+	/* ---- results, which the calls set and the command may change */
 
-	/* set by the census */
+	/* True once a call has returned a reply that may be out of date, because no member had a
+	 * current one. */
+	bool is_stale;
+
+	/* The index in config.members of the member that replied last. The next call tries this
+	 * member first, as long as it is in contact with the majority. */
+	size_t member;
+
+	/* The highest Raft log index that the command has seen in any reply. */
+	uint64_t index;
+
+	/* The status fields of the last reply. They are valid after ERR_OK and ERR_REFUSED. */
+	struct reply_codes codes;
+
+	/* True if the last reply came over TLS without a post-quantum key exchange (ML-KEM). */
+	bool is_classical;
+
+	/* ---- results of the census, which connects to all members */
+
 	bool has_census;
-	struct id cluster; /* zero: not chosen yet */
-	uint64_t era;      /* the latest that a member of the cluster has named */
+
+	/* The id of the cluster that the command talks to. It is zero until a cluster is chosen. */
+	struct id cluster;
+
+	/* The highest era that a member of the cluster has reported. Each restore or recovery of a
+	 * cluster begins a new era. */
+	uint64_t era;
+
+	/* The state of each member, indexed like config.members. */
 	struct member_standing standings[MEMBERS_MAX];
 
-	/* tools/admin/learned_members.h */
-	bool can_learn; /* config.members has room for MEMBERS_MAX */
+	/* ---- members that are learned from the cluster (tools/admin/learned_members.h) */
+
+	/* True if members that craton.conf does not list may be appended. config.members is then
+	 * allocated for MEMBERS_MAX items. */
+	bool can_learn;
+
+	/* The number of members at the end of config.members that craton.conf does not list. */
 	size_t learned_count;
-	struct id saved_id; /* the cluster of the saved list; zero: there is none */
+
+	/* The id of the cluster whose member list is saved beside craton.conf, or zero if no list
+	 * is saved. */
+	struct id saved_id;
+
+	/* The version of the saved member list. */
 	uint64_t saved_version;
 };
 
-/* `file` NULL: as the library finds its own. The certificate is an administrator's, or of
- * `other_role`. Connects to no node. */
+/* Reads the settings file and its TLS files into `admin`, without connecting to a node. If `file`
+ * is NULL, craton.conf is searched for as the PKCS#11 library does. The certificate must be an
+ * administrator's, or have the role `other_role`. After success, the caller calls admin_close. */
 enum err admin_open(const char *file, enum identity_kind other_role, struct admin *admin,
                     struct complaint *complaint);
+
 void admin_close(struct admin *admin);
-/* NULL with a complaint that lists the names there are. */
+
+/* Returns the member called `name`. If there is none, returns NULL, and `complaint` lists the names
+ * of all members. */
 const struct client_member *admin_member(const struct admin *admin, const char *name,
                                          struct complaint *complaint);
-/* The number of members in the file. */
+
+/* Returns the number of members that craton.conf lists, without those learned from the cluster. */
 size_t admin_count_listed(const struct admin *admin);
-/* Whether the member, one of admin->config, is not in the file. */
+
+/* Returns true if `member` was learned from the cluster, and is not listed in craton.conf. `member`
+ * must point into admin->config.members. */
 bool admin_is_learned(const struct admin *admin, const struct client_member *member);
-/* Fetches the cluster's list of members, and replaces the learned ones by it. Pointers to these are
- * invalid afterwards. `out` (may be NULL) gets the reply with the list. After an error the members
- * saved by earlier commands stay. */
+
+/* Fetches the cluster's member list, and replaces the members that were learned earlier with it.
+ * Pointers to those members become invalid. If `out` is not NULL, it receives the reply with the
+ * list, which the caller frees. After an error, the members that earlier commands have saved
+ * remain. */
 enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
-/* Takes the census, for a command that chooses members itself. If the known members are no majority
- * in contact, it appends those that they name. */
+
+/* Connects to all members in parallel, and records their states in admin->standings. Only a command
+ * that chooses members itself needs to call this. If the known members that are in contact do not
+ * form a majority, the function fetches the cluster's member list, and tries the new members
+ * too. */
 void admin_take_census(struct admin *admin);
-/* Takes over `is_hasty` from another state of the same command, and which members it has found
- * silent. */
+
+/* Copies `is_hasty` from another struct admin of the same command. If that flag is set, the members
+ * that are suspect in `from` become suspect in `admin` too, so the command does not wait for them a
+ * second time. */
 void admin_inherit_haste(struct admin *admin, const struct admin *from);
-/* Says on stderr if a stale reply was returned. */
+
+/* Prints a warning on stderr if a call has returned a reply that may be out of date. */
 void admin_warn_if_stale(const struct admin *admin);
 
-/* ---- any member: those in contact first, until one replies or refuses for good. A request without
- * a timeout gets [timeouts] command. */
+/* ---- calls to any member
+ *
+ * These functions try one member after another, until one succeeds or gives a refusal that the
+ * others would repeat. Members that are in contact come first. A request without a timeout gets the
+ * time in the setting `[timeouts] command`. */
 
+/* Sends a request that changes nothing to the best available member, and to the others if that
+ * fails. If only an out-of-date reply is available, returns it and sets admin->is_stale, unless
+ * admin->needs_current is set. The caller frees *out with reply_free. */
 enum err admin_read(struct admin *admin, const Craton__Request *request, Craton__Reply **out,
                     struct complaint *complaint);
-/* A request without an id gets one, so that it is applied once. Members out of contact get it last.
- * `out` may be NULL. */
+
+/* Sends a request that changes the cluster's state to the best available member, and to the others
+ * if that fails. A request without a request id gets one, so that the cluster applies it only once.
+ * `out` may be NULL if the caller does not need the reply. */
 enum err admin_mutate(struct admin *admin, const Craton__Request *request, Craton__Reply **out,
                       struct complaint *complaint);
-/* The same, repeated after a transient error until [timeouts] command has passed. */
+
+/* Works like admin_read, but retries after transient errors until the time in the setting
+ * `[timeouts] command` has passed. */
 enum err admin_read_retrying(struct admin *admin, const Craton__Request *request,
                              Craton__Reply **out, struct complaint *complaint);
+
+/* Works like admin_mutate, but retries after transient errors until the time in the setting
+ * `[timeouts] command` has passed. */
 enum err admin_mutate_retrying(struct admin *admin, const Craton__Request *request,
                                Craton__Reply **out, struct complaint *complaint);
 
-/* ---- one member, whether it is in contact or not. A request without a timeout gets
- * `patience_ms`. */
+/* ---- calls to one chosen member, whether it is in contact or not */
 
+/* A command's connection to one member. */
 struct admin_connection {
 	const struct client_member *member;
-	struct channel *channel; /* NULL: there is none */
-	Craton__Reply *hello;    /* the member's reply to Hello, while there is a channel */
-	bool has_refused;        /* that reply was a refusal */
-	struct id cluster;       /* the one that the member has named; zero: none yet */
-	/* when it was connected; a node of 0.1.0 needs admin_check_contact */
+
+	/* The open channel, or NULL if the member is not connected. */
+	struct channel *channel;
+
+	/* The member's reply to the Hello request that begins a connection. It is NULL while the
+	 * member is not connected. */
+	Craton__Reply *hello;
+
+	/* True if the member has answered the Hello request with a refusal. */
+	bool has_refused;
+
+	/* The cluster id that the member has reported, or zero if it has reported none. */
+	struct id cluster;
+
+	/* The member's state at the time of connecting. For a node of release 0.1.0, the value is
+	 * right only after admin_check_contact. */
 	enum standing standing;
-	struct reply_codes codes; /* those of the last reply */
+
+	/* The status fields of the last reply on this connection. */
+	struct reply_codes codes;
 };
-/* After an error there is nothing to disconnect. A member of a foreign cluster, or with a revoked
- * certificate, counts as unreachable: ERR_CLOSED. ERR_REFUSED only if the command's certificate is
- * revoked, which no member accepts. */
+
+/* Connects to `member`, and exchanges the Hello messages. The caller calls admin_disconnect after
+ * success, but need not after an error.
+ *
+ * A member that belongs to another cluster, or whose certificate is revoked, counts as unreachable
+ * and gives ERR_CLOSED. ERR_REFUSED means only that the command's own certificate is revoked, so no
+ * other member would accept it either. */
 enum err admin_connect(struct admin *admin, const struct client_member *member,
                        struct admin_connection *out, struct complaint *complaint);
-/* The same without these two checks. `member` need not be one of admin->config. */
+
+/* Works like admin_connect, but does not check the member's cluster or whether its certificate is
+ * revoked. `member` need not be in admin->config. Connecting and the Hello exchange may each take
+ * `connect_ms`. */
 enum err admin_connect_unchecked(const struct admin *admin, const struct client_member *member,
                                  int64_t connect_ms, struct admin_connection *out,
                                  struct complaint *complaint);
-/* Completes connection->standing. After an error only admin_disconnect is left. */
+
+/* Corrects connection->standing for a node of release 0.1.0, which reports its contact with the
+ * leader only in its status. Does nothing for a later release. After an error, the connection is
+ * unusable, and the caller must call admin_disconnect. */
 enum err admin_check_contact(const struct admin *admin, struct admin_connection *connection,
                              struct complaint *complaint);
+
+/* Closes the connection, and frees its Hello reply. Does nothing if it is already closed. */
 void admin_disconnect(struct admin_connection *connection);
-/* `out` may be NULL. After ERR_CLOSED, ERR_TIMEOUT or ERR_MALFORMED only admin_disconnect is
- * left. */
+
+/* Sends a request on an open connection, and waits for the reply. A request without a timeout gets
+ * `patience_ms`. The caller frees *out with reply_free, or passes NULL for `out`. After ERR_CLOSED,
+ * ERR_TIMEOUT or ERR_MALFORMED, the connection is unusable, and the caller must call
+ * admin_disconnect. */
 enum err admin_exchange(struct admin_connection *connection, const Craton__Request *request,
                         int64_t patience_ms, Craton__Reply **out, struct complaint *complaint);
-/* The same over a connection of its own. */
+
+/* Connects to `member`, sends one request as admin_exchange does, and disconnects. */
 enum err admin_call_member(struct admin *admin, const struct client_member *member,
                            const Craton__Request *request, int64_t patience_ms, Craton__Reply **out,
                            struct complaint *complaint);
 
-/* A page of a long listing, over `connection` (zero at first) while its member replies and stays in
- * contact, else as admin_read. Only a cluster that `has_replied` before is waited for, so that a
- * wrong address fails at once and a listing survives a restart. */
+/* Reads one page of a long listing. The caller zeroes `connection` before the first page, and
+ * disconnects it after the last. `has_replied` says whether an earlier page has arrived.
+ *
+ * The first page is read with admin_read, so that a wrong address fails at once. Later pages reuse
+ * `connection` while its member replies and stays in contact. Otherwise they are read with
+ * admin_read_retrying, so that a listing survives the restart of a node. */
 enum err admin_read_page(struct admin *admin, struct admin_connection *connection, bool has_replied,
                          Craton__Request *request, Craton__Reply **out,
                          struct complaint *complaint);
 
-/* ---- all members in parallel */
+/* ---- calls to all members in parallel */
 
+/* The result of admin_call_all for one member. */
 struct member_reply {
-	struct admin_connection connection; /* closed */
+	/* The connection that was used. It is already closed, but still tells the member, its
+	 * cluster and the reply's codes. */
+	struct admin_connection connection;
+
 	enum err err;
+
+	/* The member's reply, which the caller frees with reply_free. It is NULL after an error. */
 	Craton__Reply *reply;
+
 	struct complaint complaint;
 };
-/* One item of `out` for each member of admin->config. `is_checked`: the reply of a member that
- * admin_connect would leave out becomes its error. */
+
+/* Sends the request to all members in parallel, and waits for all results. `out` must have one item
+ * for each member of admin->config. If `is_checked` is true, a member that belongs to another
+ * cluster or has a revoked certificate gets the error ERR_CLOSED, and its reply is dropped. */
 void admin_call_all(struct admin *admin, const Craton__Request *request, int64_t patience_ms,
                     bool is_checked, struct member_reply *out);
-/* Runs `work` on each of at most 2 * MEMBERS_MAX items in a thread of its own, so that silent
- * members cost one timeout together. */
+
+/* Calls `work` on each item of the array in a separate thread, and waits for all of them. Members
+ * that do not reply therefore cost one timeout together. `count` must be at most 2 *
+ * MEMBERS_MAX. */
 void admin_run_parallel(void *(*work)(void *item), void *items, size_t count, size_t item_size);

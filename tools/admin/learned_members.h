@@ -1,24 +1,33 @@
-/* Members that the cluster lists, but the administrator's craton.conf does not. The cluster's list
- * is saved beside that file, as FILE.members, so that commands work while the listed members are
- * down. It grants nothing: each member still needs its certificate, and must be of the same
- * cluster.
+/* Learned members are members that the cluster lists, but the administrator's craton.conf does not.
+ * The cluster's list is saved beside that file as FILE.members, so that commands still work while
+ * the members in craton.conf are down.
  *
- * Members are learned only with a [tls] section, and not with `[members] learn = no`. */
+ * The saved list grants no trust. Each member still needs a valid certificate, and must belong to
+ * the same cluster. Members are learned only if craton.conf has a [tls] section, and does not say
+ * `[members] learn = no`. */
 #pragma once
 #include "tools/admin/admin.h"
 
-/* Sets can_learn, and appends the saved members to admin->config. A list that is damaged, or was
- * saved while the file named other members, is ignored. */
+/* Appends the members from the saved list, FILE.members, to admin->config, and sets
+ * admin->can_learn. Does nothing if the settings do not allow learning members. The list is ignored
+ * if it is damaged, has an untrusted owner, or was saved while craton.conf listed other members. */
 void learned_members_load(struct admin *admin);
-/* Appends those that admin->config lacks and that have an address for clients, as far as there is
- * room. Pointers to members stay valid. */
+
+/* Appends the members of `list` that admin->config lacks, up to MEMBERS_MAX in total. A member
+ * without an address for clients is skipped. Existing pointers to members stay valid. */
 void learned_members_append(struct admin *admin, const Craton__MemberListReply *list);
-/* The same in place of the learned members. Pointers to those are invalid afterwards. */
+
+/* Removes the members that were learned earlier from admin->config, and then appends those of
+ * `list` as learned_members_append does. Pointers to the removed members become invalid. */
 void learned_members_replace(struct admin *admin, const Craton__MemberListReply *list);
-/* Whether the list of `cluster` at `version` (Reply.members) differs from the saved one, and could
- * be saved. */
+
+/* Returns true if the caller should fetch the cluster's member list and save it. That is the case
+ * if the saved list has another `cluster` or `version`, and its folder is writable. `version` comes
+ * from the field `members` of a reply. */
 bool learned_members_are_stale(const struct admin *admin, const struct id *cluster,
                                uint64_t version);
-/* A failure is ignored: the folder may be read-only. */
+
+/* Saves the member list beside craton.conf. If craton.conf already lists every member, removes the
+ * saved list instead. Failures are ignored, because the folder may be read-only. */
 void learned_members_save(struct admin *admin, const struct id *cluster,
                           const Craton__MemberListReply *list);

@@ -1,30 +1,55 @@
-/* The status of all members, requested in parallel. */
+/* Fetches the status of all members in parallel, and interprets the replies for commands such as
+ * `craton status`. */
 #pragma once
 #include "tools/admin/admin.h"
 
+/* The result of asking one member for its status. */
 struct member_status {
 	const char *name;
-	bool is_learned;   /* the file does not list it */
-	struct id cluster; /* what it said it belongs to; zero: not said (yet) */
-	/* of another cluster than the others, or of an earlier era: nothing that it says is of the
-	 * cluster */
+
+	/* True if the member was learned from the cluster, and craton.conf does not list it. */
+	bool is_learned;
+
+	/* The cluster id that the member has reported, or zero if it has reported none. */
+	struct id cluster;
+
+	/* True if the member's status says nothing about this cluster. The member either belongs to
+	 * another cluster, or was left behind by a restore or recovery. */
 	bool is_excluded;
-	/* the second of these: the cluster was restored or recovered without it */
+
+	/* True if the cluster was restored or recovered without this member, so that the member is
+	 * in an earlier era. `is_excluded` is then set too. */
 	bool is_left_behind;
-	bool is_revoked;            /* it refused the certificate of this command as revoked */
-	Craton__Reply *reply;       /* NULL if it did not answer */
-	struct complaint complaint; /* why not */
+
+	/* True if the member has refused this command's certificate because it is revoked. */
+	bool is_revoked;
+
+	/* The member's reply, or NULL if the request failed. */
+	Craton__Reply *reply;
+
+	/* The error message, if `reply` is NULL. */
+	struct complaint complaint;
 };
-/* `out` has room for config.member_count. Repeats the requests if a member has just lost contact,
- * so that what is shown lasts. */
+
+/* Asks all members for their status in parallel. `out` must have admin->config.member_count items,
+ * and the caller frees them with member_status_release. If a member has just lost contact with its
+ * leader, all members are asked again after 300 ms, so that a brief lapse is not shown. */
 void member_status_fetch(struct admin *admin, struct member_status *out);
+
+/* Frees the replies in `statuses`, but not the array itself. */
 void member_status_release(struct member_status *statuses, size_t count);
-/* NULL if it did not answer. */
+
+/* Returns the Status message of the member's reply, or NULL if the member did not reply. */
 const Craton__Status *member_status(const struct member_status *status);
-/* It is of the cluster, runs, and is in contact with a majority. */
+
+/* Returns true if the member belongs to the cluster, serves requests, and is in contact with a
+ * majority. */
 bool member_is_serving(const struct member_status *status);
-/* It has said that it will not serve by waiting alone: its token hangs, or is not (any more) the
- * cluster's. */
+
+/* Returns true if the member reports a state that waiting alone will not end: its token hangs, or
+ * the token must first be enrolled in the cluster. */
 bool member_is_stuck(const struct member_status *status);
-/* Sets is_excluded and is_left_behind. */
+
+/* Decides from the replies which cluster is meant, and sets `is_excluded` and `is_left_behind` in
+ * each status. member_status_fetch already calls this function. */
 void member_status_mark_excluded(struct member_status *statuses, size_t count);

@@ -1,47 +1,70 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
-/* The vendor interface of libcraton-pkcs11.so, for what PKCS#11 cannot say (docs/functions.md).
- * C_GetInterface returns it for this name. Functions are only ever added at the end, with a higher
- * minor version. */
+/* The vendor interface of libcraton-pkcs11.so, which offers functions that PKCS#11 lacks
+ * (docs/functions.md). An application gets it by passing CRATON_INTERFACE_NAME to C_GetInterface.
+ * New functions are only ever added at the end, with a higher minor version. */
 #pragma once
 #include <p11-kit/pkcs11.h>
 
 #define CRATON_INTERFACE_NAME "Vendor Craton"
 
-/* No member is in contact with a majority. */
+/* No member is in contact with a majority of the cluster, so the library's view of the objects may
+ * be out of date. */
 #define CKR_CRATON_NOT_CURRENT (CKR_VENDOR_DEFINED | 0x43720001UL)
-/* Another KMIP object of the slot has this label. */
+
+/* Another KMIP object in the slot already has this label. */
 #define CKR_CRATON_NAME_TAKEN (CKR_VENDOR_DEFINED | 0x43720002UL)
 
-/* A token object and the cluster's latest backup. */
-#define CK_CRATON_BACKUP_UNKNOWN 0UL /* the cluster or the library cannot tell */
-/* the backup does not have the object, or there is no backup */
+/* A result of get_backup_state: the cluster or the library cannot tell whether the latest backup
+ * contains the object. */
+#define CK_CRATON_BACKUP_UNKNOWN 0UL
+
+/* The cluster's latest backup does not contain the object, or there is no backup. */
 #define CK_CRATON_BACKUP_LACKS 1UL
-#define CK_CRATON_BACKUP_OLDER 2UL /* it has the object, which was changed afterwards */
-#define CK_CRATON_BACKUP_HAS 3UL   /* it has the object as it is now */
+
+/* The cluster's latest backup contains the object, but the object was changed afterwards. */
+#define CK_CRATON_BACKUP_OLDER 2UL
+
+/* The cluster's latest backup contains the object in its current state. */
+#define CK_CRATON_BACKUP_HAS 3UL
 
 struct craton_functions {
-	CK_VERSION version; /* 1.0 */
-	/* After CKR_OK, every call of this process sees all changes that had returned when this
-	 * call began. With `waits` it waits for a majority as long as a change does; otherwise it
-	 * tries each member once. CKR_CRATON_NOT_CURRENT, or the errors of C_FindObjectsInit. */
+	/* The version of this interface, which is 1.0. */
+	CK_VERSION version;
+
+	/* Brings this process up to date. After CKR_OK, all its calls see every change that any
+	 * process had completed before this call began. If `waits` is true, the function waits for
+	 * a majority as long as a change would. Otherwise it tries each member once.
+	 *
+	 * Returns CKR_CRATON_NOT_CURRENT if no member is in contact with a majority. The other
+	 * errors are those of C_FindObjectsInit. */
 	CK_RV (*synchronize)(CK_SESSION_HANDLE session, CK_BBOOL waits);
-	/* One of CK_CRATON_BACKUP_*. The errors of C_GetAttributeValue. */
+
+	/* Tells whether the cluster's latest backup contains a token object, by storing one of the
+	 * CK_CRATON_BACKUP_* values in *state. The errors are those of C_GetAttributeValue. */
 	CK_RV (*get_backup_state)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
 	                          CK_ULONG *state);
 
-	/* These three tell a process that stays logged in whether its successor could log in. */
-	/* A number that changes with each change of the slot's PINs; 0 from a node of release 0.3.0
-	 * or earlier. It leaves no audit record. */
+	/* ---- checks for a process that stays logged in
+	 *
+	 * With get_pin_generation, check_pin and check_settings, such a process can find out
+	 * whether it could log in again after a restart. */
+
+	/* Stores a number in *generation that changes whenever one of the slot's PINs changes. A
+	 * node of release 0.3.0 or earlier gives 0. The call leaves no audit record. */
 	CK_RV (*get_pin_generation)(CK_SESSION_HANDLE session, CK_ULONG *generation);
-	/* As C_Login of the user, also in the count of wrong PINs and the audit trail, but the
-	 * application's login stays as it is. */
+
+	/* Checks the user's PIN without changing the application's login state. In all other
+	 * respects it acts like C_Login: a wrong PIN is counted, and the audit trail records the
+	 * call. */
 	CK_RV (*check_pin)(CK_SESSION_HANDLE session, CK_UTF8CHAR *pin, CK_ULONG size);
-	/* CKR_GENERAL_ERROR if C_Initialize would now refuse craton.conf or its TLS files. It sends
-	 * no request. */
+
+	/* Reads craton.conf and its TLS files again, and returns CKR_GENERAL_ERROR if C_Initialize
+	 * would refuse them. It sends no request to the cluster. */
 	CK_RV (*check_settings)(void);
 
-	/* As C_DestroyObject, but CKR_ATTRIBUTE_VALUE_INVALID unless the object's KMIP record still
-	 * has this revision. 0 takes any object. */
+	/* Works like C_DestroyObject, but only if the object's KMIP record still has this
+	 * `revision`. Otherwise returns CKR_ATTRIBUTE_VALUE_INVALID. A `revision` of 0 destroys any
+	 * object without this check. */
 	CK_RV (*destroy_kmip_object)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
 	                             CK_ULONG revision);
 };

@@ -1,64 +1,104 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
-/* Wrapping and unwrapping with a master key. `name` is the key's name (tools/keys/naming.h). The
- * caller owns all buffers with secrets. */
+/* Wraps and unwraps secrets with a master key. A master key is a series of AES keys in a slot,
+ * called its versions, which share a name (tools/keys/naming.h). The newest version wraps, and all
+ * versions unwrap. A wrapped secret is stored as a wrapped file (tools/keys/wrapped_file.h).
+ *
+ * The functions return the PKCS#11 module's own codes, or one of the MASTER_* codes. The caller
+ * provides, and wipes, all buffers that hold secrets. */
 #pragma once
 #include "tools/keys/version_store.h"
 #include "tools/keys/wrapped_file.h"
 
-/* Results of this file, beside the module's own. */
-/* no version encrypts; or no key has the file's id */
+/* No version of the master key can encrypt, or no key has the CKA_ID that a wrapped file names. */
 #define MASTER_NO_KEY (CKR_VENDOR_DEFINED | 0x43720101UL)
-/* several keys that no rotation has made encrypt under the name */
+
+/* Several keys with the master key's name can encrypt, and no rotation has established which of
+ * them is the newest version. */
 #define MASTER_AMBIGUOUS (CKR_VENDOR_DEFINED | 0x43720102UL)
-/* the key has no CKA_ID by which a file could name it */
+
+/* The key has no CKA_ID, so a wrapped file could not refer to it. */
 #define MASTER_NO_ID (CKR_VENDOR_DEFINED | 0x43720103UL)
-/* the file belongs to a key of another name */
+
+/* The file was wrapped with a key whose name is not the one that the caller asked for. */
 #define MASTER_OTHER_KEY (CKR_VENDOR_DEFINED | 0x43720104UL)
-/* a new file does not unwrap to its secret */
+
+/* The check after wrapping has failed: the new file does not unwrap to the original secret. */
 #define MASTER_GARBLED (CKR_VENDOR_DEFINED | 0x43720105UL)
 
+/* The suffix of a wrapped file's copy under an earlier key version (see enum earlier_action). */
 #define EARLIER_SUFFIX ".earlier"
 
-/* The version that wraps. Call key_slot_synchronize first: an outdated view may name one that has
- * been replaced or destroyed. */
+/* Finds the version of the master key `name` that wraps new secrets. Call key_slot_synchronize
+ * first, because an outdated view of the slot may show a version that has been replaced or
+ * destroyed. Returns MASTER_NO_KEY, MASTER_AMBIGUOUS or MASTER_NO_ID if there is no usable
+ * version. */
 CK_RV master_find_newest(const struct key_slot *slot, const char *name, struct key_version *out);
-/* Unwraps the result once as a check, into `scratch` of size + WRAPPED_TAG_SIZE bytes.
- * CKR_KEY_FUNCTION_NOT_PERMITTED: a rotation may have switched the version off since the search.
- * Finish `out` after an error, too. */
+
+/* Encrypts `plain` with AES-GCM under the version `key`. As a check, it then unwraps the result
+ * into `scratch`, which must have `size` + WRAPPED_TAG_SIZE bytes. The caller calls
+ * wrapped_file_finish on `out`, also after an error.
+ *
+ * CKR_KEY_FUNCTION_NOT_PERMITTED may mean that a rotation has replaced this version since the
+ * caller found it. */
 CK_RV master_wrap(const struct key_slot *slot, const struct key_version *key, const uint8_t *plain,
                   size_t size, uint8_t *scratch, struct wrapped_file *out);
 
-/* In constant time. */
+/* Returns true if the two buffers are equal. The comparison takes constant time. */
 bool master_secrets_equal(const void *a, const void *b, size_t size);
 
+/* The result of master_unwrap. */
 struct master_unwrapped {
+	/* The size of the unwrapped secret, in bytes. */
 	size_t size;
+
+	/* The handle of the key version that has unwrapped the file. */
 	CK_OBJECT_HANDLE key;
-	struct version_label name; /* of the key that was tried last, also after an error */
+
+	/* The name of the key that has unwrapped the file. After an error, this is the name of the
+	 * key that caused the error, if any key was tried. */
+	struct version_label name;
 };
 
-/* `plain` has file->size bytes; `name` NULL: any key. It needs no majority, but reports
- * MASTER_NO_KEY only from a current view, and otherwise CKR_CRATON_NOT_CURRENT after waiting for
- * one. CKR_ENCRYPTED_DATA_INVALID: the file is not authentic. The checksum inside a file of
- * slot-secret is the caller's to verify. */
+/* Decrypts `file` into `plain`, which must have file->size bytes. The key is found by the file's
+ * CKA_ID. It must belong to the master key `name`, unless `name` is NULL. If the file is in the
+ * format of slot-secret, the caller must verify the checksum inside the plaintext.
+ *
+ * Unwrapping works without a majority of the cluster. But if the key seems to be missing, the
+ * function waits for a current view of the slot, and searches again. It returns MASTER_NO_KEY only
+ * from a current view, and CKR_CRATON_NOT_CURRENT if it gets none. CKR_ENCRYPTED_DATA_INVALID means
+ * that the file is not authentic. */
 CK_RV master_unwrap(const struct key_slot *slot, const char *name, const struct wrapped_file *file,
                     uint8_t *plain, struct master_unwrapped *out);
 
-/* FILE.earlier holds a file's envelope under a version that the latest backup has, for as long as
- * that backup cannot open the file itself. */
+/* Says what to do with FILE.earlier when a wrapped file is rewrapped. FILE.earlier holds the same
+ * secret under an older key version, which the cluster's latest backup contains. It is kept until a
+ * backup contains the file's own version, so that the secret survives a restore. */
 enum earlier_action {
-	EARLIER_KEEP,   /* leave it as it is, or absent */
-	EARLIER_SAVE,   /* write the present envelope there, durably, before the file is replaced */
-	EARLIER_REMOVE, /* once the file is durable under the newest version */
+	/* Leave FILE.earlier as it is, and do not create it if it is absent. */
+	EARLIER_KEEP,
+
+	/* Copy the file's present content to FILE.earlier, and sync it, before replacing the
+	 * file. */
+	EARLIER_SAVE,
+
+	/* Remove FILE.earlier, once the file is on disk under the newest key version. */
+	EARLIER_REMOVE,
 };
 
+/* The facts from which master_plan_earlier decides what to do with FILE.earlier. */
 struct earlier_facts {
-	/* CK_CRATON_BACKUP_* of the newest version, and of the version that the file has now */
+	/* The backup states (CK_CRATON_BACKUP_*) of two key versions. `newest` is that of the
+	 * newest version, and `present` is that of the version that wraps the file at present. */
 	CK_ULONG newest, present;
-	bool is_replaced; /* the file is about to move to the newest version */
-	/* of FILE.earlier; `opens`: it unwraps now, to the same secret as the file */
+
+	/* True if the file is about to be rewrapped under the newest key version. */
+	bool is_replaced;
+
+	/* `exists` is true if FILE.earlier exists. `opens` is true if it can be unwrapped at
+	 * present, and holds the same secret as the file. */
 	bool exists, opens;
 };
 
-/* Pure. */
+/* Decides whether to keep, write or remove FILE.earlier. The function is pure, so the caller
+ * performs the action. */
 enum earlier_action master_plan_earlier(const struct earlier_facts *facts);

@@ -1,26 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
-/* Reading a text from its beginning. A function that returns false or 0 may have consumed a part of
- * it. */
+/* A small scanner for parsing text from left to right. Each function consumes what it has read. A
+ * function that fails, by returning false or 0, may already have consumed some of the text. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
+/* The text that remains to be read, from `next` up to but excluding `end`. It needs no final
+ * NUL. */
 struct scan {
 	const char *next, *end;
 };
 
-/* Consumes nothing if the text does not begin with `literal`. */
+/* Consumes `literal` and returns true if the text begins with it. Otherwise consumes nothing and
+ * returns false. */
 bool scan_literal(struct scan *scan, const char *literal);
-/* Decimal, from 1 to 2^32 - 2: the range of MariaDB's key ids and versions. */
+
+/* Reads a decimal number. Returns false unless the number is between 1 and 2^32 - 2, which is the
+ * range of MariaDB's key ids and key versions. */
 bool scan_number(struct scan *scan, uint32_t *number);
-/* The number of bytes; 0 for none, or for more than `size_max`. */
+
+/* Decodes pairs of hex digits into `bytes`, and returns the number of bytes. Returns 0 if there is
+ * no such pair, or if there are more than `size_max` pairs. */
 size_t scan_hex(struct scan *scan, uint8_t *bytes, size_t size_max);
-/* The longest run of these characters, or with `is_member` false of others. NUL is never one of
- * them. */
+
+/* Consumes and returns the longest prefix whose characters are all in `characters`, like strspn. If
+ * `is_member` is false, none of its characters may be in `characters`, like strcspn. A NUL byte
+ * never counts as one of `characters`. */
 struct scan scan_span(struct scan *scan, const char *characters, bool is_member);
-/* Drops the byte-order mark and the line ends that an editor may have put around the text. */
+
+/* Removes what an editor may have put around the text: a UTF-8 byte-order mark, and line ends at
+ * the start and at the end. */
 void scan_trim(struct scan *scan);
 
-/* The inverse of scan_hex. Writes 2 × `size` digits and a NUL, and returns the address of that. */
+/* Writes `bytes` to `text` as 2 * `size` lower-case hex digits and a NUL. Returns a pointer to that
+ * NUL. This is the inverse of scan_hex. */
 char *scan_format_hex(char *text, const uint8_t *bytes, size_t size);

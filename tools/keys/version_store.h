@@ -1,46 +1,70 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
-/* The versions of a key as the slot has them, and the changes that tools/keys/version.h plans.
+/* Reads and changes the versions of a key in a slot, through PKCS#11. tools/keys/version.h explains
+ * the terms, and decides which changes to make.
  *
- * Only private objects count as versions: a client needs no PIN to create a public one with any
- * label, id and value. */
+ * Only private objects count as versions, because a client needs no PIN to create a public object
+ * with any label, id and value. */
 #pragma once
 #include "tools/keys/slot.h"
 #include "tools/keys/version.h"
 
+/* Selects which of the token objects with a key's name version_search returns. */
 enum version_scope {
-	VERSIONS_OF_ANY_TYPE, /* all keys and certificates */
-	VERSIONS_OF_MASTER,   /* AES keys */
-	/* AES keys that encrypt at the moment of the search; their state is VERSION_ON */
+	/* The search returns all keys and certificates. */
+	VERSIONS_OF_ANY_TYPE,
+
+	/* The search returns only private AES keys. */
+	VERSIONS_OF_MASTER,
+
+	/* The search returns only private AES keys that can encrypt at the moment of the search.
+	 * Their state is reported as VERSION_ON. */
 	VERSIONS_THAT_WRAP,
 };
 
-/* Finds renamed versions too. out->list is the caller's, also after an error. */
+/* Lists the versions of the key called `name`. Versions that were renamed to "NAME (version N)" are
+ * included, except with VERSIONS_THAT_WRAP. The caller frees out->list, also after an error. */
 CK_RV version_search(const struct key_slot *slot, const char *name, enum version_scope scope,
                      struct key_versions *out);
-/* The label of a key, without the ending of a renamed version. A label that is too long, or has a
- * NUL, reads as empty. */
+
+/* Reads the name of a key, which is its label without the "(version ...)" suffix of a renamed
+ * version. A label that is too long or contains a NUL gives an empty name. */
 CK_RV version_read_name(const struct key_slot *slot, CK_OBJECT_HANDLE key,
                         struct version_label *out);
 
-/* Today in UTC, for CKA_START_DATE and CKA_END_DATE. */
+/* Returns today's date in UTC, as a value for CKA_START_DATE or CKA_END_DATE. */
 CK_DATE version_format_today(void);
-/* Gives a pending version its uses, and in the same step the CKA_ID `id`, unless that is NULL. */
+
+/* Puts a pending version into use: sets its CKA_START_DATE, and the usage attributes that suit its
+ * key type. If `id` is not NULL, the same call of C_SetAttributeValue also sets its CKA_ID. */
 CK_RV version_switch_on(const struct key_slot *slot, const struct key_version *version,
                         const struct key_id *id);
-/* The version is no longer pending. It keeps any use that another run has just given it. */
+
+/* Gives a pending version a CKA_START_DATE, so that it stops counting as pending. Its usage
+ * attributes are not changed, because another command may just have switched it on. */
 CK_RV version_abandon(const struct key_slot *slot, const struct key_version *version);
-/* The version goes on decrypting, and is renamed if `versions->renames`. */
+
+/* Stops a version from encrypting, wrapping and signing. It can still decrypt. If versions->renames
+ * is set, its label also becomes "NAME (version N)". */
 CK_RV version_switch_off(const struct key_slot *slot, const char *name,
                          const struct key_versions *versions, const struct key_version *version);
-/* Makes the key one that renames its versions. It cannot be undone. */
+
+/* Marks a version so that the key's older versions are renamed to "NAME (version N)" when they are
+ * switched off. The mark is CKA_WRAP_WITH_TRUSTED, and cannot be removed. */
 CK_RV version_mark_renaming(const struct key_slot *slot, const struct key_version *version);
+
+/* Destroys a version's object. For a pending key pair, the public key is destroyed first. */
 CK_RV version_destroy(const struct key_slot *slot, const struct key_version *version);
 
-/* A number is never given twice. While the highest version exists, it is its own record; otherwise
- * a private data object holds the number. */
+/* ---- the last version number
+ *
+ * A version number is never used twice. While the highest version exists, it shows which numbers
+ * are used. When that version is destroyed, a private data object records its number. */
 
-/* 0: there is no such object. */
+/* Reads the highest version number that version_write_last_number has recorded for the key `name`.
+ * *out is 0 if no number is recorded. */
 CK_RV version_read_last_number(const struct key_slot *slot, const char *name, uint32_t *out);
-/* Call it before the highest version is destroyed while others stay. The record only grows, but 0
- * removes it, for a key whose versions are all gone. */
+
+/* Records `number` in a data object, so that no later version of the key reuses it. Call it before
+ * destroying the highest version while other versions remain. A number below the recorded one is
+ * ignored. The number 0 removes the record, for a key whose versions are all destroyed. */
 CK_RV version_write_last_number(const struct key_slot *slot, const char *name, uint32_t number);

@@ -1,4 +1,5 @@
-/* Finding and loading the library, and its return values in words. */
+/* Helpers for programs that use Craton through PKCS#11, like any application. They find and load
+ * the library, and turn its return codes into error messages. */
 #pragma once
 #include "common/base/err.h"
 #include "tools/keys/slot.h"
@@ -7,15 +8,21 @@
 
 #define LIBRARY_NAME "libcraton-pkcs11.so"
 
-/* The first of: `given`, $CRATON_MODULE, the library beside this program, the installed one. The
- * result may be in `path`. */
+/* Returns the path of the PKCS#11 module to load. It is `given` if that is not NULL, else
+ * $CRATON_MODULE, else the library that belongs to this program (tools/loader/installation.h), else
+ * the library in /usr/lib/craton. The result may point into the buffer `path`. */
 const char *key_module_find(const char *given, char path[PATH_MAX]);
-/* Loads any module, and does not initialise it. `craton` may be NULL. ERR_CONFIG. */
+
+/* Loads any PKCS#11 module and gets its function list, without calling C_Initialize. If `craton` is
+ * not NULL, it receives Craton's vendor interface, or NULL if the module lacks it. Returns
+ * ERR_CONFIG if the file cannot be loaded or is not a PKCS#11 module. */
 enum err key_module_open(const char *path, CK_FUNCTION_LIST **out,
                          const struct craton_functions **craton, struct complaint *complaint);
 
-/* "WHAT: reason (CKR_…); remedy", where the format gives WHAT: "the key cannot be created". ERR_OK
- * for CKR_OK, ERR_CLOSED if the cluster did not answer, so that a change may still have happened,
- * else ERR_REFUSED. */
+/* Turns a PKCS#11 return code into an error and a message of the form
+ * "WHAT: reason (CKR_…); remedy". `format` gives WHAT, such as "the key cannot be created".
+ *
+ * Returns ERR_OK for CKR_OK. Returns ERR_CLOSED if the cluster did not answer, in which case a
+ * change may still have happened. Returns ERR_REFUSED for any other code. */
 enum err key_explain(CK_RV rv, struct complaint *complaint, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));

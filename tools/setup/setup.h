@@ -1,45 +1,62 @@
-/* cratond init, and cratond join without -c: from an initialised token to a node that serves
- * (packaging/man/cratond.8).
+/* The commands `cratond init`, and `cratond join` without -c. They lead from an initialised token
+ * to a node that serves (packaging/man/cratond.8).
  *
- * Both check all that they can before they write. They never replace the files of another node or
- * cluster, and can be repeated after a kill at any step. */
+ * Both commands check all that they can before they write anything. They never replace the files of
+ * another node or cluster, and they can be run again after being killed at any step. */
 #pragma once
 #include "backend/domain/level.h"
 #include "common/base/command/command.h"
 #include "node/config/so_pin.h"
 
-/* As on the command line; NULL: not given. */
+/* The options of these commands, as given on the command line. Most fields have the name of their
+ * option in packaging/man/cratond.8. A text is NULL if its option was not given. */
 struct setup_options {
 	const char *name, *address, *dir;
 	const char *listen, *port, *client_port, *http_port;
 	const char *module, *token, *init_arguments, *pin_file;
+
+	/* The values of the repeatable options --environment, --allow and --set. */
 	struct option_list environment, allow, settings;
-	const char *spare_domain; /* for a spare token: the id of the cluster's domain, in hex */
-	/* the serial number in the cluster's record of this name; NULL: there is no record */
+
+	/* The id of the cluster's domain in hex. It is set only when a spare token is set up. */
+	const char *spare_domain;
+
+	/* The serial number that the cluster has recorded for a spare token of this `name`, or NULL
+	 * if it has no such record. */
 	const char *spare_serial;
-	bool has_level; /* --level was given */
+
+	/* True if the option --level was given. */
+	bool has_level;
+
 	const char *authority, *passphrase_file, *admin, *keep_destroyed;
 	const char *authority_file, *certificate, *key, *admin_certificate, *admin_key;
 	bool is_softhsm, is_witness, is_again, is_settings_only;
 };
 
-/* The part of `cratond join` that talks to the cluster. It returns an exit status, and on success
- * leaves the node running in the background. */
+/* A callback for the part of `cratond join` that talks to the cluster and gets the domain keys at
+ * the protection `level`. It returns an exit status. On success it leaves the node running in the
+ * background. */
 typedef int setup_enrol(struct node_config *config, struct so_pin_source *so_pin,
                         enum domain_level level);
 
-/* Sets up a node that joins a cluster by `enrol`, or if that is NULL the first node of a new one.
- * Returns the exit status. `settings_file` gets the path of the node's settings, or stays as it is.
- * Before there are threads. */
+/* Sets up a node, and returns the command's exit status. The node joins an existing cluster through
+ * the callback `enrol`. If `enrol` is NULL, it becomes the first node of a new cluster. Call this
+ * before any thread starts.
+ *
+ * If the node has a settings file by the end, *settings_file gets a copy of its path, which the
+ * caller frees. Otherwise *settings_file is left unchanged. */
 int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
               enum domain_level level, setup_enrol *enrol, char **settings_file);
 
-/* The part of `cratond create-spare` that talks to the cluster. `enrolled` is the token if it has
- * the domain keys already, else NULL. It returns an exit status. */
+/* A callback for the part of `cratond create-spare` that talks to the cluster. `enrolled` describes
+ * the spare token if it holds the domain keys already, and is otherwise NULL. The callback returns
+ * an exit status. */
 typedef int setup_enrol_spare(const struct options *context, struct node_config *config,
                               enum domain_level level, const CK_TOKEN_INFO *enrolled);
-/* Writes the settings of a spare token, and enrols it. options->authority is the administrator's
- * folder. Returns the exit status. Before there are threads. */
+
+/* Sets up a spare token, which holds the domain keys but belongs to no node. Writes its settings,
+ * and calls `enrol` with `context` to get the keys. options->authority must be the administrator's
+ * folder. Returns the command's exit status. Call this before any thread starts. */
 int setup_run_spare(const struct setup_options *options, struct so_pin_source *so_pin,
                     enum domain_level level, setup_enrol_spare *enrol,
                     const struct options *context);

@@ -1,8 +1,9 @@
-/* KMIP 1.0 to 1.4 over one slot: a request message in, its reply out. The service knows no socket,
- * and stores nothing.
+/* The KMIP service answers requests of KMIP 1.0 to 1.4 with the objects of one PKCS#11 slot. The
+ * caller passes in a request message and gets the reply. The service uses no socket, and stores
+ * nothing outside the slot.
  *
- * While the cluster cannot give an answer that a client may rely on, the service waits for as long
- * as the client's connection lasts. */
+ * While the cluster cannot give an answer that a client may rely on, the service waits and retries
+ * for as long as the client's connection lasts. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
@@ -10,48 +11,72 @@
 #include "common/base/id.h"
 #include "tools/keys/interface.h"
 
-#define SERVICE_PREFIX_SIZE 8              /* bytes of a message that give its size */
-#define SERVICE_REQUEST_SIZE_MAX (1 << 20) /* bytes */
-#define SERVICE_REPLY_SIZE_MAX (8 << 20)   /* bytes; a Locate needs 40 for each object */
+/* The number of bytes at the start of a message from which its whole size can be read. */
+#define SERVICE_PREFIX_SIZE 8
+
+/* The size of the largest request, in bytes. */
+#define SERVICE_REQUEST_SIZE_MAX (1 << 20)
+
+/* The size of the largest reply, in bytes. A Locate reply needs 40 bytes for each object. */
+#define SERVICE_REPLY_SIZE_MAX (8 << 20)
 
 struct service;
 
 struct service_settings {
-	CK_FUNCTION_LIST *p11; /* initialised for several threads; C_Finalize is the caller's */
-	const struct craton_functions *craton; /* not NULL */
-	/* read at each login; NULL: $CRATON_PIN, or systemd's credential `pin` */
+	/* The PKCS#11 library. The caller has initialised it for several threads, and calls
+	 * C_Finalize after the service is destroyed. */
+	CK_FUNCTION_LIST *p11;
+
+	/* The library's Craton-specific functions. The pointer must not be NULL. */
+	const struct craton_functions *craton;
+
+	/* The file with the slot's user PIN, which is read at each login. If this is NULL, the PIN
+	 * comes from $CRATON_PIN or from the systemd credential `pin`. */
 	const char *pin_file;
-	bool closes_keys; /* keys = closed */
+
+	/* True for the setting `keys = closed`. The service then creates only keys that are
+	 * sensitive and not extractable, and never reads the value of an object. */
+	bool closes_keys;
 };
 
-/* Tries to log in once. ERR_CONFIG if the PIN is missing or wrong. A cluster that does not answer
- * is no error. `settings` outlives the service. */
+/* Creates the service and tries once to log in to the slot. `settings` must outlive the service.
+ * Returns ERR_CONFIG if the PIN is missing or wrong, or ERR_NO_MEMORY. A cluster that does not
+ * answer is no error, because later requests retry the login. */
 enum err service_create(const struct service_settings *settings, struct service **out,
                         struct complaint *complaint);
-void service_destroy(struct service *service); /* after all its sessions; accepts NULL */
 
-/* The connection of a client. */
+/* Frees the service. The caller must have destroyed all of its sessions. Accepts NULL. */
+void service_destroy(struct service *service);
+
+/* The connection to a KMIP client. The service uses it to pause between retries, and to notice that
+ * the client has disconnected. */
 struct service_peer {
-	/* Returns true after `ms`, which may be 0. Returns false as soon as the connection has
-	 * ended or the program stops. */
+	/* Waits for `ms` milliseconds, which may be 0, and returns true. Returns false as soon as
+	 * the connection has ended or the program is stopping. */
 	bool (*wait)(void *context, int ms);
+
 	void *context;
 };
 
-/* The state of one connection, for one thread at a time. NULL without memory. */
+/* Creates the state for one client connection. Only one thread at a time may use the session.
+ * Returns NULL if memory runs out. */
 struct service_session *service_session_create(struct service *service, struct service_peer peer);
-void service_session_destroy(struct service_session *session); /* accepts NULL */
 
-/* The size of the whole request that begins with `prefix`. For a prefix that is not that of a
- * request, or one beyond the limit, it is 0 and `reply` has the refusal; the connection must then
- * be closed. */
+/* Closes the connection's PKCS#11 session and frees `session`. Accepts NULL. */
+void service_session_destroy(struct service_session *session);
+
+/* Returns the size in bytes of the whole request that begins with `prefix`. Returns 0 if `prefix`
+ * does not begin a KMIP request, or if the request exceeds SERVICE_REQUEST_SIZE_MAX. `reply` then
+ * holds an error reply, and the caller must close the connection after sending it. */
 size_t service_measure_request(const uint8_t prefix[SERVICE_PREFIX_SIZE], struct buf *reply);
-/* Writes the reply into `reply`, which is empty and takes SERVICE_REPLY_SIZE_MAX. Both messages may
- * hold keys. False if the peer has gone or memory has run out: the connection must then be closed
- * without a reply. */
+
+/* Performs `request` and writes the KMIP reply into `reply`, which must be empty and have the limit
+ * SERVICE_REPLY_SIZE_MAX. Both messages may contain keys. Returns false if the client has
+ * disconnected or memory has run out. The caller must then close the connection without a reply. */
 bool service_answer(struct service_session *session, struct bytes request, struct buf *reply);
 
-/* Creates an active AES-256 key with a name, as Create does. ERR_REFUSED; ERR_CLOSED if the peer
- * has stopped waiting. */
+/* Creates an active AES-256 key called `name`, as the KMIP operation Create does, and writes its
+ * unique identifier to `id`. Returns ERR_REFUSED if the key cannot be created. Returns ERR_CLOSED
+ * if the session's `wait` callback gave up before the cluster had confirmed the key. */
 enum err service_create_key(struct service_session *session, const char *name,
                             char id[ID_TEXT_SIZE], struct complaint *complaint);
