@@ -18,7 +18,7 @@
 
 /* Of a file: a copy has another. All zeros: there is none yet. A file system that keeps no time of
  * birth says 0. */
-struct identity {
+struct file_identity {
 	uint64_t inode;
 	int64_t born_s;
 	uint32_t born_ns;
@@ -27,7 +27,7 @@ struct identity {
 struct record {
 	struct id folder;
 	uint64_t run;
-	struct identity log;
+	struct file_identity log;
 	bool has_ended, votes;
 };
 
@@ -43,19 +43,19 @@ struct last_run {
 
 /* ------------------------------------------------------------------ the file */
 
-static struct identity identify(const char *path)
+static struct file_identity identify(const char *path)
 {
 	struct statx found;
 	if (statx(AT_FDCWD, path, 0, STATX_INO | STATX_BTIME, &found) != 0)
-		return (struct identity){ .inode = 0 };
+		return (struct file_identity){ .inode = 0 };
 	if (!(found.stx_mask & STATX_BTIME))
-		return (struct identity){ .inode = found.stx_ino };
-	return (struct identity){ .inode = found.stx_ino,
-		                  .born_s = found.stx_btime.tv_sec,
-		                  .born_ns = found.stx_btime.tv_nsec };
+		return (struct file_identity){ .inode = found.stx_ino };
+	return (struct file_identity){ .inode = found.stx_ino,
+		                       .born_s = found.stx_btime.tv_sec,
+		                       .born_ns = found.stx_btime.tv_nsec };
 }
 
-static bool is_same(const struct identity *a, const struct identity *b)
+static bool is_same(const struct file_identity *a, const struct file_identity *b)
 {
 	return a->inode == b->inode && a->born_s == b->born_s && a->born_ns == b->born_ns;
 }
@@ -93,8 +93,8 @@ static bool parse(const struct last_run *last_run, struct buf *text, struct reco
 	if (count != 7 || !id_parse(&out->folder, folder))
 		return false;
 	out->run = strtoull(run, NULL, 10);
-	out->log = (struct identity){ strtoull(inode, NULL, 10), strtoll(born_s, NULL, 10),
-		                      (uint32_t)strtoul(born_ns, NULL, 10) };
+	out->log = (struct file_identity){ strtoull(inode, NULL, 10), strtoll(born_s, NULL, 10),
+		                           (uint32_t)strtoul(born_ns, NULL, 10) };
 	out->has_ended = has_ended == '1';
 	out->votes = votes == '1';
 	size_t size = encode_record(last_run->secret, out, expected);
@@ -159,7 +159,7 @@ void last_run_close(struct last_run *last_run)
 
 /* What speaks against the folder; NULL: nothing. `count` is NULL if the token can't be asked. The
  * table is in last_run.h. */
-static const char *judge(const struct last_run *last_run, const struct identity *log,
+static const char *judge(const struct last_run *last_run, const struct file_identity *log,
                          const struct run_count *count)
 {
 	const struct record *record = &last_run->record;
@@ -192,7 +192,7 @@ enum err last_run_begin(struct last_run *last_run, const struct run_count *count
 	pthread_mutex_lock(&last_run->lock);
 	if (!last_run->has_begun) {
 		struct record *record = &last_run->record;
-		struct identity log = identify(last_run->log_path.text);
+		struct file_identity log = identify(last_run->log_path.text);
 		const char *wrong = judge(last_run, &log, count);
 		if (wrong)
 			log_warn("node",
@@ -252,7 +252,7 @@ static void save_or_say(const struct last_run *last_run)
 void last_run_note_log(struct last_run *last_run)
 {
 	pthread_mutex_lock(&last_run->lock);
-	struct identity log = identify(last_run->log_path.text);
+	struct file_identity log = identify(last_run->log_path.text);
 	if (!is_same(&log, &last_run->record.log)) {
 		last_run->record.log = log;
 		save_or_say(last_run);

@@ -33,7 +33,7 @@ struct daemon_events;
 struct health;
 struct pin_watch;
 struct last_run;
-struct membership;
+struct membership_task;
 struct multiparts;
 struct proofs;
 struct routine;
@@ -96,7 +96,7 @@ struct node {
 	 * uses this field. */
 	bool is_founded;
 
-	struct membership *membership;
+	struct membership_task *membership;
 
 	/* The tests of whether the members' tokens can unwrap each other's keys
 	 * (node/proof/proof.h). */

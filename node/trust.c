@@ -52,7 +52,7 @@ static bool may_be_successor(struct node *node, uint64_t id)
 		return false;
 	const Craton__MemberRecord *record = members_find_id(&members, id);
 	bool may = !record || !(record->member->is_revoked || member_is_removed(record->member));
-	members_release(&members);
+	members_finish(&members);
 	return may;
 }
 

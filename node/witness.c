@@ -35,7 +35,7 @@ enum err witness_check_settings(struct node *node, struct complaint *complaint)
 		               "remove %s` and let the host join again",
 		               node_config_locate(config, "[node] witness").text, config->name,
 		               config->is_witness ? "with a token" : "as a witness", config->name);
-	members_release(&members);
+	members_finish(&members);
 	return err;
 }
 

@@ -8,16 +8,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct opened {
+struct refounding_files {
 	struct chain *chain;
 	struct snapshots *snapshots;
 };
 
-static enum err open_folder(struct opened *opened, const char *folder, uint64_t self,
+static enum err open_folder(struct refounding_files *opened, const char *folder, uint64_t self,
                             const struct secret *secret, struct complaint *complaint)
 {
 	char *path = file_path(folder, "snapshots");
-	*opened = (struct opened){ .chain = chain_create(secret, self) };
+	*opened = (struct refounding_files){ .chain = chain_create(secret, self) };
 	enum err err = path && opened->chain
 	                       ? snapshots_open(path, secret, &opened->snapshots, complaint)
 	                       : complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -25,7 +25,7 @@ static enum err open_folder(struct opened *opened, const char *folder, uint64_t 
 	return err;
 }
 
-static void close_folder(struct opened *opened)
+static void close_folder(struct refounding_files *opened)
 {
 	snapshots_close(opened->snapshots);
 	chain_destroy(opened->chain);
@@ -33,9 +33,9 @@ static void close_folder(struct opened *opened)
 
 /* ------------------------------------------------------------------ the old log */
 
-static enum err restore_snapshot(const struct opened *opened, const struct snapshot_meta *meta,
-                                 const struct machine_ops *ops, void *machine,
-                                 struct complaint *complaint)
+static enum err restore_snapshot(const struct refounding_files *opened,
+                                 const struct snapshot_meta *meta, const struct machine_ops *ops,
+                                 void *machine, struct complaint *complaint)
 {
 	char *plain = snapshots_scratch(opened->snapshots);
 	enum err err = plain ? snapshots_unwrap(opened->snapshots, meta->index, meta->term, plain,
@@ -80,7 +80,7 @@ static enum err apply_entries(const struct log_loaded *log, const struct machine
 	return err == ERR_OK ? ops->flush(machine, record->last_index) : err;
 }
 
-static enum err replay(const struct opened *opened, const struct log_loaded *log,
+static enum err replay(const struct refounding_files *opened, const struct log_loaded *log,
                        const struct machine_ops *ops, void *machine, struct consensus_past *out,
                        struct complaint *complaint)
 {
@@ -105,8 +105,8 @@ static enum err replay(const struct opened *opened, const struct log_loaded *log
 	                          err_name(err));
 }
 
-static enum err load(const char *folder, const struct opened *opened, struct log_loaded *out,
-                     struct complaint *complaint)
+static enum err load(const char *folder, const struct refounding_files *opened,
+                     struct log_loaded *out, struct complaint *complaint)
 {
 	char *log_path = file_path(folder, "log.db"),
 	     *watermark_path = file_path(folder, "watermark");
@@ -133,7 +133,7 @@ enum err consensus_replay(const char *folder, uint64_t self, const struct secret
                           const struct machine_ops *ops, void *machine, struct consensus_past *out,
                           struct complaint *complaint)
 {
-	struct opened opened;
+	struct refounding_files opened;
 	struct log_loaded log = { .entries = NULL };
 	enum err err = open_folder(&opened, folder, self, secret, complaint);
 	if (err == ERR_OK)
@@ -148,7 +148,7 @@ enum err consensus_replay(const char *folder, uint64_t self, const struct secret
 
 /* ------------------------------------------------------------------ the new one */
 
-static enum err take_snapshot(const struct opened *opened, const char *folder,
+static enum err take_snapshot(const struct refounding_files *opened, const char *folder,
                               const struct snapshot_meta *meta, const struct machine_ops *ops,
                               void *machine, struct complaint *complaint)
 {
@@ -176,7 +176,7 @@ enum err consensus_refound(const char *folder, const struct secret *secret,
                            void *machine, uint64_t index, uint64_t term,
                            struct complaint *complaint)
 {
-	struct opened opened;
+	struct refounding_files opened;
 	struct snapshot_meta meta = { .index = index,
 		                      .term = term,
 		                      .configuration_index = index,

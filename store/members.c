@@ -32,7 +32,7 @@ const Craton__MemberRecord *members_find_name(const struct members *members, con
 	return NULL;
 }
 
-void members_release(struct members *members)
+void members_finish(struct members *members)
 {
 	for (size_t i = 0; i < members->count; i++)
 		craton__member_record__free_unpacked(members->list[i], NULL);
@@ -66,7 +66,7 @@ enum err members_load(struct database *database, struct members *out)
 	sqlite3_reset(statement);
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
-	members_release(out);
+	members_finish(out);
 	return err;
 }
 
@@ -89,7 +89,7 @@ static bool test_member(struct directory *directory, uint64_t id,
 		return false;
 	const Craton__MemberRecord *record = members_find_id(&members, id);
 	bool is = record && test(record->member);
-	members_release(&members);
+	members_finish(&members);
 	return is;
 }
 
@@ -121,7 +121,7 @@ enum err directory_take_members(struct directory *directory)
 		return err;
 	directory->members = members.version;
 	atomic_store(&directory->open_members, members.version);
-	members_release(&members);
+	members_finish(&members);
 	return ERR_OK;
 }
 
@@ -140,7 +140,7 @@ static void load_witnesses(struct directory *directory)
 			witnesses->ids[witnesses->count++] = member->id;
 	}
 	witnesses->version = directory->members;
-	members_release(&members);
+	members_finish(&members);
 }
 
 bool directory_is_witness(void *machine, uint64_t id)
@@ -191,7 +191,7 @@ enum err table_member_mark(struct directory *directory, const char *name, enum m
 			record->member->is_revoked = mark == MEMBER_MARK_REVOKED;
 		err = table_member_write(directory, record->member, index);
 	}
-	members_release(&members);
+	members_finish(&members);
 	return err;
 }
 
@@ -318,7 +318,7 @@ static enum err apply_member_changed(struct directory *directory, const Craton__
 		err = change_member(directory, record->index, change, &members, record);
 	else
 		err = add_member(directory, record->index, change, &members, record);
-	members_release(&members);
+	members_finish(&members);
 	return err;
 }
 

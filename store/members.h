@@ -27,12 +27,12 @@ struct members {
 	uint64_t version;
 };
 
-/* Reads all member records into `out`. After ERR_OK the caller frees them with members_release. Any
+/* Reads all member records into `out`. After ERR_OK the caller frees them with members_finish. Any
  * thread may call this. Returns ERR_NO_MEMORY or ERR_IO on failure. */
 enum err members_read(struct directory *directory, struct members *out);
 
 /* Frees the records in `members`, and leaves the struct empty. */
-void members_release(struct members *members);
+void members_finish(struct members *members);
 
 /* Returns the record of the member with this `id`, even if it was removed. Returns NULL if there is
  * none. */

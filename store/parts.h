@@ -352,7 +352,7 @@ enum err slot_pack(const struct slot_record *slot, const struct slot_access *acc
 bool request_row_read(sqlite3_stmt *statement, struct request_row *row);
 
 /* Returns the object's CKA_PRIVATE, or false if it lacks that attribute. */
-bool object_is_private(const Craton__Object *object);
+bool stored_object_is_private(const Craton__Object *object);
 
 /* Returns true if the directory may store `object`, and then sets *id to the object's id. The
  * object needs a slot and an id that are not zero, and attributes that are sorted by type and
@@ -476,7 +476,7 @@ bool member_is_well_formed(const Craton__Member *member);
 struct members;
 
 /* Reads all member records through the connection `database`. After ERR_OK the caller frees `out`
- * with members_release. */
+ * with members_finish. */
 enum err members_load(struct database *database, struct members *out);
 
 /* Reads the cluster's era from the settings. *era is 0 if the cluster was never restored or

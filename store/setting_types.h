@@ -5,7 +5,7 @@
  * A name that ends in a dot is a prefix, and a key follows it. Integers are big endian, and "‖"
  * means concatenation. The protobuf messages are defined in common/messages/craton.proto and
  * store/events.proto. The settings of `craton cluster set` are not listed here. They are text, and
- * are named in node/admin/settings.c and store/cluster_setting.c.
+ * are named in store/cluster_setting.c.
  *
  * To add a record, define its name here. Also add a row to store/setting_types.c if the value is a
  * protobuf message, or if a change of it needs its own kind of audit record. */

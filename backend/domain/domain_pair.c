@@ -169,14 +169,14 @@ static CK_RV keep_copies(struct ceremony *ceremony, struct domain_pair *pair)
 }
 
 /* A closed secret, as an application's: made, sealed and opened again. */
-struct trial {
+struct pair_trial {
 	struct ceremony *ceremony;
 	const struct domain_pair *pair;
 	CK_BYTE sealed[NUMBER_MAX];
 	CK_ULONG size;
 };
 
-static CK_RV seal_sample(struct trial *trial)
+static CK_RV seal_sample(struct pair_trial *trial)
 {
 	CK_FUNCTION_LIST *p11 = trial->ceremony->module.p11;
 	CK_SESSION_HANDLE session = trial->ceremony->session;
@@ -204,7 +204,7 @@ static CK_RV seal_sample(struct trial *trial)
 }
 
 /* CKA_SENSITIVE goes to the token as it is asked for here. */
-static CK_RV open_sample(struct trial *trial, bool is_sensitive, CK_OBJECT_HANDLE *out)
+static CK_RV open_sample(struct pair_trial *trial, bool is_sensitive, CK_OBJECT_HANDLE *out)
 {
 	struct module module = trial->ceremony->module;
 	const struct unwrap_source from = { &domain_pair_mechanism,
@@ -228,7 +228,7 @@ static CK_RV open_sample(struct trial *trial, bool is_sensitive, CK_OBJECT_HANDL
 }
 
 /* A token that takes CKA_SENSITIVE false for true accepts the template, and still hides the key. */
-static bool may_unwrap_as_readable(struct trial *trial)
+static bool may_unwrap_as_readable(struct pair_trial *trial)
 {
 	const struct module *module = &trial->ceremony->module;
 	CK_BYTE bytes[NUMBER_MAX];
@@ -271,7 +271,7 @@ static enum err refuse_exposure(struct ceremony *ceremony, const struct domain_p
 static enum err check(struct ceremony *ceremony, const struct domain_pair *pair,
                       struct complaint *complaint)
 {
-	struct trial trial = { .ceremony = ceremony, .pair = pair };
+	struct pair_trial trial = { .ceremony = ceremony, .pair = pair };
 	CK_OBJECT_HANDLE back = 0;
 	enum err err = ceremony->level == DOMAIN_TRUSTED
 	                       ? refuse_exposure(ceremony, pair, complaint)

@@ -66,14 +66,14 @@ static CK_RV decrypt_by_oaep(const char *hash, struct bytes wrapped, struct secr
 
 /* ---- one transfer */
 
-struct transfer {
+struct key_transfer {
 	const struct module *module;
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE public_key, transfer_key; /* session objects; 0: not made yet */
 	struct secret *transfer_value;             /* of transfer_key */
 };
 
-static CK_RV create_public_key(struct transfer *transfer)
+static CK_RV create_public_key(struct key_transfer *transfer)
 {
 	static const uint8_t exponent[] = { 1, 0, 1 };
 	uint8_t modulus[MODULUS_SIZE];
@@ -94,7 +94,7 @@ static CK_RV create_public_key(struct transfer *transfer)
 }
 
 /* Of a short secret key. Some tokens have OAEP only with SHA-1, others only without. */
-static CK_RV read_by_oaep(const struct transfer *transfer, CK_OBJECT_HANDLE key,
+static CK_RV read_by_oaep(const struct key_transfer *transfer, CK_OBJECT_HANDLE key,
                           struct secret **out)
 {
 	static const struct {
@@ -123,7 +123,7 @@ static CK_RV read_by_oaep(const struct transfer *transfer, CK_OBJECT_HANDLE key,
 
 /* `use` is CKA_WRAP or CKA_UNWRAP. Strict tokens give no key one of these together with encryption
  * or decryption. */
-static CK_RV make_transfer_key(struct transfer *transfer, CK_ATTRIBUTE_TYPE use)
+static CK_RV make_transfer_key(struct key_transfer *transfer, CK_ATTRIBUTE_TYPE use)
 {
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
 	struct physical physical = { .count = 0 };
@@ -145,7 +145,7 @@ static CK_RV make_transfer_key(struct transfer *transfer, CK_ATTRIBUTE_TYPE use)
 
 /* `rv` is how the transfer went. A key that stays in the session is a failure, after which the
  * caller closes the session. */
-static CK_RV finish_transfer(struct transfer *transfer, CK_RV rv)
+static CK_RV finish_transfer(struct key_transfer *transfer, CK_RV rv)
 {
 	const CK_OBJECT_HANDLE made[] = { transfer->transfer_key, transfer->public_key };
 	secret_destroy(transfer->transfer_value);
@@ -160,8 +160,8 @@ static CK_RV finish_transfer(struct transfer *transfer, CK_RV rv)
 
 /* ---- into the token */
 
-static CK_RV unwrap_encoded(const struct transfer *transfer, struct bytes encoded, CK_ULONG length,
-                            const struct physical *physical, CK_OBJECT_HANDLE *out)
+static CK_RV unwrap_encoded(const struct key_transfer *transfer, struct bytes encoded,
+                            CK_ULONG length, const struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	CK_MECHANISM key_wrap = { transfer->module->traits.key_wrap, NULL, 0 };
 	struct buf wrapped;
@@ -190,7 +190,7 @@ static CK_RV compute_public_value(const CK_ATTRIBUTE *list, CK_ULONG count,
 	return key_info_set_private(key, template_find(list, count, CKA_VALUE));
 }
 
-static CK_RV unwrap_private_key(const struct transfer *transfer, const CK_ATTRIBUTE *list,
+static CK_RV unwrap_private_key(const struct key_transfer *transfer, const CK_ATTRIBUTE *list,
                                 CK_ULONG count, struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	CK_ATTRIBUTE_TYPE public_value = transfer->module->traits.ec_public_value;
@@ -210,7 +210,7 @@ static CK_RV unwrap_private_key(const struct transfer *transfer, const CK_ATTRIB
 	return rv;
 }
 
-static CK_RV unwrap_template(const struct transfer *transfer, const CK_ATTRIBUTE *list,
+static CK_RV unwrap_template(const struct key_transfer *transfer, const CK_ATTRIBUTE *list,
                              CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
 	static const CK_OBJECT_CLASS private_class = CKO_PRIVATE_KEY;
@@ -229,7 +229,7 @@ static CK_RV unwrap_template(const struct transfer *transfer, const CK_ATTRIBUTE
 static CK_RV create_wrapped(const struct module *module, CK_SESSION_HANDLE session,
                             const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
-	struct transfer transfer = { .module = module, .session = session };
+	struct key_transfer transfer = { .module = module, .session = session };
 	CK_OBJECT_HANDLE key = 0;
 	CK_RV rv = create_public_key(&transfer);
 	if (rv == CKR_OK)
@@ -292,7 +292,8 @@ static CK_RV read_in_clear(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_
 	return CKR_OK;
 }
 
-static CK_RV read_by_key_wrap(struct transfer *transfer, CK_OBJECT_HANDLE key, struct secret **out)
+static CK_RV read_by_key_wrap(struct key_transfer *transfer, CK_OBJECT_HANDLE key,
+                              struct secret **out)
 {
 	CK_FUNCTION_LIST *p11 = transfer->module->p11;
 	CK_MECHANISM key_wrap = { transfer->module->traits.key_wrap, NULL, 0 };
@@ -319,7 +320,7 @@ static CK_RV read_by_key_wrap(struct transfer *transfer, CK_OBJECT_HANDLE key, s
 	return rv;
 }
 
-static CK_RV read_private_key(struct transfer *transfer, CK_OBJECT_HANDLE key,
+static CK_RV read_private_key(struct key_transfer *transfer, CK_OBJECT_HANDLE key,
                               CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
 	struct secret *encoded = NULL;
@@ -336,7 +337,8 @@ static CK_RV read_private_key(struct transfer *transfer, CK_OBJECT_HANDLE key,
 }
 
 /* OAEP keeps the length on every token. */
-static CK_RV read_secret_key(struct transfer *transfer, CK_OBJECT_HANDLE key, struct secret **out)
+static CK_RV read_secret_key(struct key_transfer *transfer, CK_OBJECT_HANDLE key,
+                             struct secret **out)
 {
 	CK_RV rv = read_by_oaep(transfer, key, out);
 	return answer_is_refusal(rv) ? read_by_key_wrap(transfer, key, out) : rv;
@@ -345,7 +347,7 @@ static CK_RV read_secret_key(struct transfer *transfer, CK_OBJECT_HANDLE key, st
 static CK_RV read_wrapped(const struct module *module, CK_SESSION_HANDLE session,
                           CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
-	struct transfer transfer = { .module = module, .session = session };
+	struct key_transfer transfer = { .module = module, .session = session };
 	struct secret *value = NULL;
 	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
 	CK_RV rv = module->p11->C_GetAttributeValue(

@@ -12,7 +12,7 @@
 #define WORKER_VERB "probe" /* the worker's only argument */
 
 /* The first byte of a message. Both sides are the same program, so structures go as they are. */
-enum message_kind { MESSAGE_STEP = 1, MESSAGE_FINDINGS, MESSAGE_FAILURE, MESSAGE_PART };
+enum survey_message_kind { MESSAGE_STEP = 1, MESSAGE_FINDINGS, MESSAGE_FAILURE, MESSAGE_PART };
 
 struct survey_failure {
 	enum err err;
@@ -29,7 +29,8 @@ static bool read_struct(struct cursor *cursor, void *out, size_t size)
 
 /* ---- in the worker */
 
-static bool send_struct(enum token_work work, enum message_kind kind, const void *data, size_t size)
+static bool send_struct(enum token_work work, enum survey_message_kind kind, const void *data,
+                        size_t size)
 {
 	uint8_t message[1 + sizeof(struct survey_failure)] = { (uint8_t)kind }; /* the largest */
 	memcpy(message + 1, data, size);

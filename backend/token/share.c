@@ -20,7 +20,7 @@ static bool is_generation(enum token_hold hold)
 	return hold == TOKEN_HOLD_GENERATION || hold == TOKEN_HOLD_CURVE_PAIR;
 }
 
-static bool is_lent(const struct lease *lease)
+static bool is_lent(const struct pool_entry *lease)
 {
 	return lease->state == LEASE_OUT || lease->state == LEASE_ASIDE;
 }
@@ -32,12 +32,12 @@ struct holdings {
 	size_t running; /* generations that are not abandoned */
 };
 
-struct census {
+struct session_counts {
 	size_t sessions; /* that the token gives, as far as known */
 	struct holdings all, own;
 };
 
-static void add_lease(struct holdings *holdings, const struct lease *lease)
+static void add_lease(struct holdings *holdings, const struct pool_entry *lease)
 {
 	holdings->lent++;
 	holdings->held += lease->hold != TOKEN_HOLD_NONE;
@@ -46,12 +46,12 @@ static void add_lease(struct holdings *holdings, const struct lease *lease)
 	                     !(lease->stay.borrower && lease->stay.borrower->is_abandoned);
 }
 
-static struct census count_leases_locked(const struct token *token, uint64_t client)
+static struct session_counts count_leases_locked(const struct token *token, uint64_t client)
 {
-	struct census census = { .sessions = 0 };
+	struct session_counts census = { .sessions = 0 };
 	bool has_refused = false;
 	for (size_t i = 0; i < token->lease_count; i++) {
-		const struct lease *lease = &token->leases[i];
+		const struct pool_entry *lease = &token->leases[i];
 		has_refused |= lease->state == LEASE_ABSENT;
 		census.sessions += lease->state != LEASE_ABSENT && lease->state != LEASE_CLOSED;
 		if (is_lent(lease))
@@ -68,7 +68,7 @@ static struct census count_leases_locked(const struct token *token, uint64_t cli
 
 /* A generation waits only for one that ends or is abandoned within the limit. The first one does
  * not depend on multi-part operations, which may belong to the same thread of the application. */
-static enum share_turn judge_hold(const struct census *census, enum token_hold hold)
+static enum share_turn judge_hold(const struct session_counts *census, enum token_hold hold)
 {
 	const struct holdings *all = &census->all, *own = &census->own;
 	if (hold == TOKEN_HOLD_NONE)
@@ -84,32 +84,34 @@ static enum share_turn judge_hold(const struct census *census, enum token_hold h
 
 /* ---- the queue */
 
-struct standing {
+struct share_priority {
 	enum share_turn turn;
 	size_t rank; /* the lowest is served first */
 };
 
 /* Clients with equally many sessions take turns. */
-static struct standing find_standing_locked(const struct token *token, const struct waiter *waiter)
+static struct share_priority find_standing_locked(const struct token *token,
+                                                  const struct pool_waiter *waiter)
 {
-	struct census census = count_leases_locked(token, waiter->client);
-	return (struct standing){ judge_hold(&census, waiter->hold),
-		                  (2 * census.own.lent) + (waiter->client == token->last_client) };
+	struct session_counts census = count_leases_locked(token, waiter->client);
+	return (struct share_priority){ judge_hold(&census, waiter->hold),
+		                        (2 * census.own.lent) +
+		                                (waiter->client == token->last_client) };
 }
 
-static bool is_alike(const struct waiter *waiter, const struct waiter *other)
+static bool is_alike(const struct pool_waiter *waiter, const struct pool_waiter *other)
 {
 	return other && waiter->client == other->client && waiter->hold == other->hold;
 }
 
 /* The waiter that gets the next free session, or NULL. Wakes those that have nothing left to wait
  * for. */
-static struct waiter *find_next_locked(struct token *token, size_t *rank)
+static struct pool_waiter *find_next_locked(struct token *token, size_t *rank)
 {
-	struct waiter *next = NULL;
-	const struct waiter *judged = NULL;
-	struct standing standing = { SHARE_WAIT, 0 };
-	for (struct waiter *waiter = token->waiters; waiter; waiter = waiter->next) {
+	struct pool_waiter *next = NULL;
+	const struct pool_waiter *judged = NULL;
+	struct share_priority standing = { SHARE_WAIT, 0 };
+	for (struct pool_waiter *waiter = token->waiters; waiter; waiter = waiter->next) {
 		if (is_alike(waiter, next))
 			continue;
 		if (!is_alike(waiter, judged))
@@ -141,41 +143,41 @@ size_t share_count_free_locked(const struct token *token)
 void share_wake_next_locked(struct token *token)
 {
 	size_t rank = 0;
-	struct waiter *next = find_next_locked(token, &rank);
+	struct pool_waiter *next = find_next_locked(token, &rank);
 	if (next && share_count_free_locked(token))
 		pthread_cond_signal(&next->woken);
 }
 
 void share_wake_all_locked(struct token *token)
 {
-	for (struct waiter *waiter = token->waiters; waiter; waiter = waiter->next)
+	for (struct pool_waiter *waiter = token->waiters; waiter; waiter = waiter->next)
 		pthread_cond_signal(&waiter->woken);
 }
 
-struct waiter share_make_waiter(enum token_hold hold)
+struct pool_waiter share_make_waiter(enum token_hold hold)
 {
-	return (struct waiter){ .client = current ? current->client : 0,
-		                .hold = hold,
-		                .woken = PTHREAD_COND_INITIALIZER };
+	return (struct pool_waiter){ .client = current ? current->client : 0,
+		                     .hold = hold,
+		                     .woken = PTHREAD_COND_INITIALIZER };
 }
 
 /* A borrower may pass the waiters of its own client: that saves a switch of threads. */
-enum share_turn share_judge_locked(struct token *token, const struct waiter *waiter)
+enum share_turn share_judge_locked(struct token *token, const struct pool_waiter *waiter)
 {
 	size_t rank = 0;
 	if (!token->waiters && waiter->hold == TOKEN_HOLD_NONE)
 		return SHARE_TAKE;
 	if (is_generation(waiter->hold) && current && current->is_cancelled)
 		return SHARE_CANCELLED;
-	struct standing standing = find_standing_locked(token, waiter);
+	struct share_priority standing = find_standing_locked(token, waiter);
 	if (standing.turn != SHARE_TAKE)
 		return standing.turn;
 	return find_next_locked(token, &rank) && rank < standing.rank ? SHARE_YIELD : SHARE_TAKE;
 }
 
-static void add_waiter_locked(struct token *token, struct waiter *waiter)
+static void add_waiter_locked(struct token *token, struct pool_waiter *waiter)
 {
-	struct waiter *last = waiter->previous = token->last_waiter;
+	struct pool_waiter *last = waiter->previous = token->last_waiter;
 	token->has_unlike_waiters = last && (token->has_unlike_waiters || !is_alike(waiter, last));
 	*(last ? &last->next : &token->waiters) = waiter;
 	token->last_waiter = waiter;
@@ -183,14 +185,14 @@ static void add_waiter_locked(struct token *token, struct waiter *waiter)
 	waiter->is_listed = true;
 }
 
-static void remove_waiter_locked(struct token *token, const struct waiter *waiter)
+static void remove_waiter_locked(struct token *token, const struct pool_waiter *waiter)
 {
 	*(waiter->previous ? &waiter->previous->next : &token->waiters) = waiter->next;
 	*(waiter->next ? &waiter->next->previous : &token->last_waiter) = waiter->previous;
 	token->short_waiters -= waiter->hold == TOKEN_HOLD_NONE;
 }
 
-void share_wait_locked(struct token *token, struct waiter *waiter, enum share_turn turn)
+void share_wait_locked(struct token *token, struct pool_waiter *waiter, enum share_turn turn)
 {
 	if (!waiter->is_listed)
 		add_waiter_locked(token, waiter);
@@ -201,7 +203,7 @@ void share_wait_locked(struct token *token, struct waiter *waiter, enum share_tu
 	pthread_cond_wait(&waiter->woken, &token->lock);
 }
 
-void share_leave_locked(struct token *token, struct waiter *waiter)
+void share_leave_locked(struct token *token, struct pool_waiter *waiter)
 {
 	if (waiter->is_listed) {
 		remove_waiter_locked(token, waiter);
@@ -223,11 +225,11 @@ void token_cancel_borrower(struct token *token, struct token_borrower *borrower)
 	pthread_mutex_unlock(&token->lock);
 }
 
-static const struct lease *find_generation_locked(const struct token *token,
-                                                  const struct token_borrower *borrower)
+static const struct pool_entry *find_generation_locked(const struct token *token,
+                                                       const struct token_borrower *borrower)
 {
 	for (size_t i = 0; i < token->lease_count; i++) {
-		const struct lease *lease = &token->leases[i];
+		const struct pool_entry *lease = &token->leases[i];
 		if (lease->state == LEASE_OUT && is_generation(lease->hold) &&
 		    lease->stay.borrower == borrower)
 			return lease;
@@ -239,7 +241,7 @@ enum generation_state token_watch_generation(struct token *token, struct token_b
                                              int64_t limit_ms, int64_t *left_ms)
 {
 	pthread_mutex_lock(&token->lock);
-	const struct lease *lease = find_generation_locked(token, borrower);
+	const struct pool_entry *lease = find_generation_locked(token, borrower);
 	enum generation_state state = lease || borrower->is_queued ? GENERATION_ACTIVE
 	                                                           : GENERATION_NONE;
 	*left_ms = limit_ms + 1 - (lease ? clock_ms() - (lease->stay.since_us / 1000) : 0);
@@ -260,12 +262,12 @@ bool token_is_generation_abandoned(struct token *token)
 	return is_abandoned;
 }
 
-bool share_may_overrun_locked(const struct token *token, const struct lease *lease)
+bool share_may_overrun_locked(const struct token *token, const struct pool_entry *lease)
 {
 	if (!is_generation(lease->hold) || !lease->stay.borrower || token_is_shut(token))
 		return false;
 	for (size_t i = 0; i < token->lease_count; i++) {
-		const struct lease *other = &token->leases[i];
+		const struct pool_entry *other = &token->leases[i];
 		if (other->state != LEASE_ABSENT &&
 		    !(is_lent(other) && other->hold != TOKEN_HOLD_NONE))
 			return true;

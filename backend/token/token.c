@@ -142,7 +142,7 @@ bool token_has_refused_pin(const struct token *token)
 	return token->is_pin_refused;
 }
 
-static void close_lease(struct token *token, struct lease *lease)
+static void close_lease(struct token *token, struct pool_entry *lease)
 {
 	assert(lease->state != LEASE_OUT);
 	if ((lease->state == LEASE_IDLE || lease->state == LEASE_ASIDE ||
@@ -251,9 +251,9 @@ static bool forget_sessions(struct token *token)
 	if (is_left) {
 		atomic_fetch_add(&token->generation, 1);
 		for (size_t i = 0; i < token->lease_count; i++)
-			token->leases[i] = (struct lease){ .state = LEASE_CLOSED };
+			token->leases[i] = (struct pool_entry){ .state = LEASE_CLOSED };
 		for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++)
-			token->keepers[i] = (struct lease){ .state = LEASE_CLOSED };
+			token->keepers[i] = (struct pool_entry){ .state = LEASE_CLOSED };
 	}
 	pthread_mutex_unlock(&token->lock);
 	return is_left;
@@ -265,7 +265,7 @@ static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struc
 {
 	pthread_mutex_lock(&token->lock);
 	token->module.traits = *traits;
-	token->keepers[0] = (struct lease){ .state = LEASE_IDLE, .session = keeper };
+	token->keepers[0] = (struct pool_entry){ .state = LEASE_IDLE, .session = keeper };
 	token->is_single = !token->module.traits.shares_objects;
 	pool_reset_locked(token);
 	if (token->is_single)

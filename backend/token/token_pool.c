@@ -14,7 +14,7 @@ void token_want_fresh_sessions(bool is_wanted)
 }
 
 /* Its thread is in the token from here on. */
-static void lease_enter_locked(struct lease *lease, enum token_work work)
+static void lease_enter_locked(struct pool_entry *lease, enum token_work work)
 {
 	struct token_borrower *borrower = share_get_borrower();
 	if (lease->state != LEASE_ASIDE)
@@ -34,7 +34,7 @@ static void announce_free_locked(struct token *token)
 		pthread_cond_signal(&token->returned);
 }
 
-static int64_t count_stay_locked(struct token *token, const struct lease *lease)
+static int64_t count_stay_locked(struct token *token, const struct pool_entry *lease)
 {
 	int64_t stay_us = clock_us() - lease->stay.since_us;
 	token->busy_us += (uint64_t)stay_us;
@@ -59,12 +59,12 @@ void pool_reset_locked(struct token *token)
 	leave_sessions_locked(token, token->module.info.ulMaxRwSessionCount);
 }
 
-static bool is_further(const struct token *token, const struct lease *lease)
+static bool is_further(const struct token *token, const struct pool_entry *lease)
 {
 	return lease >= token->leases + token->size.least;
 }
 
-static void adapt_size_locked(struct token *token, const struct lease *lease, int64_t stay_us)
+static void adapt_size_locked(struct token *token, const struct pool_entry *lease, int64_t stay_us)
 {
 	if (lease->stay.work != TOKEN_WORK_SHORT || lease->hold != TOKEN_HOLD_NONE)
 		return;
@@ -112,7 +112,7 @@ void token_admit(struct token *token)
 
 /* ---- borrowing */
 
-static struct lease *lease_find_locked(struct token *token, enum lease_state state)
+static struct pool_entry *lease_find_locked(struct token *token, enum lease_state state)
 {
 	for (size_t i = 0; i < token->lease_count; i++)
 		if (token->leases[i].state == state)
@@ -130,11 +130,11 @@ static CK_RV may_enter_locked(const struct token *token, uint64_t generation)
 /* An idle session before a place to open one in, a prepared one last. A borrower of a fresh session
  * takes the place first, and also tries (once) whether the token gives a session that it refused
  * before: other programs may have had it. */
-static struct lease *lease_choose_locked(struct token *token, bool is_fresh, bool tries_absent)
+static struct pool_entry *lease_choose_locked(struct token *token, bool is_fresh, bool tries_absent)
 {
 	if (token->lease_count > token->size.limit && !share_count_free_locked(token))
 		return NULL;
-	struct lease *lease = lease_find_locked(token, is_fresh ? LEASE_CLOSED : LEASE_IDLE);
+	struct pool_entry *lease = lease_find_locked(token, is_fresh ? LEASE_CLOSED : LEASE_IDLE);
 	if (!lease && is_fresh && tries_absent)
 		lease = lease_find_locked(token, LEASE_ABSENT);
 	if (!lease)
@@ -148,7 +148,7 @@ static bool has_spare_locked(const struct token *token)
 {
 	size_t left = 0;
 	for (size_t i = 0; i < token->lease_count; i++) {
-		const struct lease *lease = &token->leases[i];
+		const struct pool_entry *lease = &token->leases[i];
 		if (lease->state == LEASE_OUT && lease->stay.work == TOKEN_WORK_LONG)
 			return false;
 		left += lease->state == LEASE_IDLE || lease->state == LEASE_CLOSED;
@@ -159,13 +159,14 @@ static bool has_spare_locked(const struct token *token)
 
 /* A lease that was taken, with the session behind it. */
 struct taken {
-	struct lease *lease;
+	struct pool_entry *lease;
 	CK_SESSION_HANDLE session; /* CK_INVALID_HANDLE: none */
 	bool is_usable;            /* else it is to be closed, and another opened */
 };
 
 static CK_RV await_lease_locked(struct token *token, const struct token_need *need,
-                                bool tries_absent, struct waiter *waiter, struct lease **out)
+                                bool tries_absent, struct pool_waiter *waiter,
+                                struct pool_entry **out)
 {
 	for (;;) {
 		CK_RV rv = may_enter_locked(token, need->generation);
@@ -186,7 +187,7 @@ static CK_RV await_lease_locked(struct token *token, const struct token_need *ne
 }
 
 static CK_RV lease_take_locked(struct token *token, const struct token_need *need,
-                               struct lease *lease, struct taken *out)
+                               struct pool_entry *lease, struct taken *out)
 {
 	bool has_session = lease->state == LEASE_IDLE || lease->state == LEASE_READY;
 	bool is_usable = lease->state == LEASE_IDLE &&
@@ -207,8 +208,8 @@ static CK_RV lease_take_locked(struct token *token, const struct token_need *nee
 static CK_RV take_lease(struct token *token, const struct token_need *need, bool tries_absent,
                         struct taken *out)
 {
-	struct waiter waiter = share_make_waiter(need->hold);
-	struct lease *lease = NULL;
+	struct pool_waiter waiter = share_make_waiter(need->hold);
+	struct pool_entry *lease = NULL;
 	pthread_mutex_lock(&token->lock);
 	CK_RV rv = await_lease_locked(token, need, tries_absent, &waiter, &lease);
 	if (rv == CKR_OK)
@@ -220,7 +221,7 @@ static CK_RV take_lease(struct token *token, const struct token_need *need, bool
 
 /* The place stays empty if the token has no more sessions, until it is found to have one again: the
  * borrower waits for another's. False if there is nobody to wait for. */
-static bool lease_lost(struct token *token, struct lease *lease, CK_RV rv)
+static bool lease_lost(struct token *token, struct pool_entry *lease, CK_RV rv)
 {
 	pthread_mutex_lock(&token->lock);
 	count_stay_locked(token, lease);
@@ -244,7 +245,7 @@ static bool lease_lost(struct token *token, struct lease *lease, CK_RV rv)
 	return wait;
 }
 
-static CK_RV open_session(struct token *token, struct lease *lease, CK_SESSION_HANDLE *session)
+static CK_RV open_session(struct token *token, struct pool_entry *lease, CK_SESSION_HANDLE *session)
 {
 	CK_RV rv = token->module.p11->C_OpenSession(
 		token->module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, session);
@@ -285,7 +286,8 @@ static bool open_further(struct token *token)
 {
 	CK_SESSION_HANDLE session;
 	pthread_mutex_lock(&token->lock);
-	struct lease *lease = token_is_shut(token) ? NULL : lease_find_locked(token, LEASE_CLOSED);
+	struct pool_entry *lease = token_is_shut(token) ? NULL
+	                                                : lease_find_locked(token, LEASE_CLOSED);
 	if (lease)
 		lease_enter_locked(lease, TOKEN_WORK_SHORT);
 	pthread_mutex_unlock(&token->lock);
@@ -318,7 +320,7 @@ static bool leaves_session_clean(CK_RV rv)
 	return rv == CKR_OK || rv == CKR_SIGNATURE_INVALID || rv == CKR_SIGNATURE_LEN_RANGE;
 }
 
-static struct lease *lease_out_locked(struct token *token, CK_SESSION_HANDLE session)
+static struct pool_entry *lease_out_locked(struct token *token, CK_SESSION_HANDLE session)
 {
 	for (size_t i = 0; i < token->lease_count; i++)
 		if (token->leases[i].state == LEASE_OUT && token->leases[i].session == session)
@@ -327,7 +329,8 @@ static struct lease *lease_out_locked(struct token *token, CK_SESSION_HANDLE ses
 }
 
 /* Returns how long the thread was in the token. */
-static int64_t lease_leave_locked(struct token *token, struct lease *lease, enum lease_state state)
+static int64_t lease_leave_locked(struct token *token, struct pool_entry *lease,
+                                  enum lease_state state)
 {
 	lease->state = state;
 	if (token_is_shut(token))
@@ -337,7 +340,7 @@ static int64_t lease_leave_locked(struct token *token, struct lease *lease, enum
 
 /* A suspended token is not called; its sessions are closed all at once before it serves again. Once
  * a session is closed the token may give its number to the next one, so by then no lease has it. */
-static void close_returned_locked(struct token *token, struct lease *lease)
+static void close_returned_locked(struct token *token, struct pool_entry *lease)
 {
 	CK_SESSION_HANDLE session = lease->session;
 	lease->session = CK_INVALID_HANDLE;
@@ -350,7 +353,7 @@ static void close_returned_locked(struct token *token, struct lease *lease)
 /* The state of a returned lease whose session can't simply be used again. By the standard an
  * operation ends with any error; a token that keeps one says CKR_OPERATION_ACTIVE to the next,
  * which a single token's only session can't get rid of. */
-static enum lease_state give_back_locked(struct token *token, struct lease *lease, CK_RV rv)
+static enum lease_state give_back_locked(struct token *token, struct pool_entry *lease, CK_RV rv)
 {
 	if (token->is_single)
 		return rv == CKR_OPERATION_ACTIVE ? LEASE_READY : LEASE_IDLE;
@@ -363,7 +366,7 @@ void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv)
 	if (!session)
 		return;
 	pthread_mutex_lock(&token->lock);
-	struct lease *lease = lease_out_locked(token, session);
+	struct pool_entry *lease = lease_out_locked(token, session);
 	assert(lease);
 	bool keep = leaves_session_clean(rv) && !token_is_shut(token);
 	int64_t stay_us = lease_leave_locked(
@@ -376,7 +379,7 @@ void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv)
 /* False if the last lease is in use. Releases the lock to close its session. */
 static bool drop_last_lease_locked(struct token *token)
 {
-	struct lease *lease = &token->leases[token->lease_count - 1];
+	struct pool_entry *lease = &token->leases[token->lease_count - 1];
 	if (lease->state == LEASE_OUT || lease->state == LEASE_ASIDE)
 		return false;
 	if (lease->state == LEASE_CLOSED || lease->state == LEASE_ABSENT) {
@@ -397,7 +400,7 @@ static void shrink_pool_locked(struct token *token)
 	while (token->lease_count > token->size.limit && !token_is_shut(token) &&
 	       drop_last_lease_locked(token))
 		;
-	for (struct lease *lease; (lease = lease_find_locked(token, LEASE_ABSENT));)
+	for (struct pool_entry *lease; (lease = lease_find_locked(token, LEASE_ABSENT));)
 		lease->state = LEASE_CLOSED;
 	if (token->lease_count == token->size.least)
 		pool_reset_locked(token);
@@ -415,7 +418,7 @@ void token_trim_pool(struct token *token)
 
 /* ---- laid aside */
 
-static struct lease *lease_aside_locked(struct token *token, uint64_t ticket)
+static struct pool_entry *lease_aside_locked(struct token *token, uint64_t ticket)
 {
 	for (size_t i = 0; i < token->lease_count; i++)
 		if ((token->leases[i].state == LEASE_ASIDE ||
@@ -428,7 +431,7 @@ static struct lease *lease_aside_locked(struct token *token, uint64_t ticket)
 static uint64_t lay_aside(struct token *token, CK_SESSION_HANDLE session, enum lease_state state)
 {
 	pthread_mutex_lock(&token->lock);
-	struct lease *lease = lease_out_locked(token, session);
+	struct pool_entry *lease = lease_out_locked(token, session);
 	assert(lease);
 	uint64_t ticket = lease->ticket = ++token->last_ticket;
 	lease_leave_locked(token, lease, state);
@@ -451,7 +454,7 @@ uint64_t token_lay_ready(struct token *token, CK_SESSION_HANDLE session)
 CK_RV token_take_up(struct token *token, uint64_t ticket, CK_SESSION_HANDLE *session)
 {
 	pthread_mutex_lock(&token->lock);
-	struct lease *lease = lease_aside_locked(token, ticket);
+	struct pool_entry *lease = lease_aside_locked(token, ticket);
 	CK_RV rv = lease ? may_enter_locked(token, 0) : CKR_SESSION_CLOSED;
 	if (rv == CKR_OK) {
 		lease_enter_locked(lease, TOKEN_WORK_SHORT);
@@ -481,7 +484,7 @@ static bool is_nested_locked(const struct token *token)
 
 static CK_RV keeper_take_locked(struct token *token, size_t index, CK_SESSION_HANDLE *keeper)
 {
-	struct lease *lease;
+	struct pool_entry *lease;
 	CK_RV rv;
 	while ((rv = may_enter_locked(token, 0)) == CKR_OK) {
 		lease = token->is_single && !index ? &token->leases[0] : &token->keepers[index];
@@ -533,10 +536,10 @@ static bool may_open_keeper_locked(const struct token *token, size_t index)
 }
 
 /* An idle keeper, or the place for a further one. NULL: wait. */
-static struct lease *choose_keeper_locked(struct token *token)
+static struct pool_entry *choose_keeper_locked(struct token *token)
 {
 	for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++) {
-		struct lease *lease = &token->keepers[i];
+		struct pool_entry *lease = &token->keepers[i];
 		if (lease->state == LEASE_IDLE && !token->keeper_waiters[i])
 			return lease;
 		if (lease->state == LEASE_CLOSED)
@@ -545,7 +548,8 @@ static struct lease *choose_keeper_locked(struct token *token)
 	return NULL;
 }
 
-static void leave_keeper_locked(struct token *token, struct lease *lease, enum lease_state state)
+static void leave_keeper_locked(struct token *token, struct pool_entry *lease,
+                                enum lease_state state)
 {
 	unsigned waiters = 0;
 	lease_leave_locked(token, lease, state);
@@ -559,7 +563,7 @@ static void leave_keeper_locked(struct token *token, struct lease *lease, enum l
 
 /* Releases the lock to open the session of a further keeper. False if the token gives none: it is
  * not asked again before its restart. */
-static bool enter_keeper_locked(struct token *token, struct lease *lease)
+static bool enter_keeper_locked(struct token *token, struct pool_entry *lease)
 {
 	CK_SESSION_HANDLE session;
 	bool is_open = lease->state == LEASE_IDLE;
@@ -580,7 +584,7 @@ CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper)
 	bool is_entered = false;
 	pthread_mutex_lock(&token->lock);
 	while (!is_entered && (rv = may_enter_locked(token, 0)) == CKR_OK && !token->is_single) {
-		struct lease *lease = choose_keeper_locked(token);
+		struct pool_entry *lease = choose_keeper_locked(token);
 		if (!lease)
 			pthread_cond_wait(&token->keeper_left, &token->lock);
 		else if ((is_entered = enter_keeper_locked(token, lease)))
@@ -590,7 +594,7 @@ CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper)
 	return is_entered || rv != CKR_OK ? rv : token_keeper_enter(token, keeper);
 }
 
-static struct lease *find_own_keeper_locked(struct token *token)
+static struct pool_entry *find_own_keeper_locked(struct token *token)
 {
 	for (size_t i = 1; i < TOKEN_KEEPERS_MAX; i++)
 		if (token->keepers[i].state == LEASE_OUT &&

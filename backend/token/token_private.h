@@ -56,7 +56,7 @@ struct stay {
 
 /* An entry of the session pool, with at most one session. The permanent sessions that own loaded
  * keys (token.keepers) use the same structure. */
-struct lease {
+struct pool_entry {
 	enum lease_state state;
 	CK_SESSION_HANDLE session;
 
@@ -77,7 +77,7 @@ struct lease {
 };
 
 /* A thread that wants a session of the pool. */
-struct waiter {
+struct pool_waiter {
 	/* The number of the client that the thread works for, or 0 for the node itself. */
 	uint64_t client;
 
@@ -90,7 +90,7 @@ struct waiter {
 	/* True once the waiter has been added to the token's queue of waiters. */
 	bool is_listed;
 
-	struct waiter *next, *previous;
+	struct pool_waiter *next, *previous;
 };
 
 struct token {
@@ -127,17 +127,17 @@ struct token {
 
 	/* The keeper sessions, which own the loaded keys. The first one also preserves the login,
 	 * because a token logs out when its last session is closed. */
-	struct lease keepers[TOKEN_KEEPERS_MAX];
+	struct pool_entry keepers[TOKEN_KEEPERS_MAX];
 
 	/* The number of threads that wait for each particular session in `keepers`. */
 	unsigned keeper_waiters[TOKEN_KEEPERS_MAX];
 
 	/* A pseudo entry that has no session. It lets the hang detection time the calls of the
 	 * thread that opens or checks the token (token_service_begin). */
-	struct lease service;
+	struct pool_entry service;
 
 	/* The entries of the session pool. */
-	struct lease *leases;
+	struct pool_entry *leases;
 
 	/* `lease_count` is the number of entries of `leases` that belong to the pool at present,
 	 * and `lease_max` is the number allocated. */
@@ -161,10 +161,10 @@ struct token {
 	bool is_single;
 
 	/* The queue of threads that wait for a session, with the oldest first. */
-	struct waiter *waiters;
+	struct pool_waiter *waiters;
 
 	/* The newest thread in the queue of waiters. */
-	struct waiter *last_waiter;
+	struct pool_waiter *last_waiter;
 
 	/* The number of waiting threads that will not keep their session for long
 	 * (TOKEN_HOLD_NONE). */
@@ -240,17 +240,17 @@ enum share_turn {
 struct token_borrower *share_get_borrower(void);
 
 /* Returns a waiter for the calling thread and its client. The waiter is not in the queue yet. */
-struct waiter share_make_waiter(enum token_hold hold);
+struct pool_waiter share_make_waiter(enum token_hold hold);
 
 /* Decides whether `waiter` may take a session, has to wait, or fails. */
-enum share_turn share_judge_locked(struct token *token, const struct waiter *waiter);
+enum share_turn share_judge_locked(struct token *token, const struct pool_waiter *waiter);
 
 /* Adds `waiter` to the queue if necessary, and sleeps until it is woken. The token's lock is
  * released during the wait. `turn` is the last result of share_judge_locked. */
-void share_wait_locked(struct token *token, struct waiter *waiter, enum share_turn turn);
+void share_wait_locked(struct token *token, struct pool_waiter *waiter, enum share_turn turn);
 
 /* Removes `waiter` from the queue if it is there, and wakes the next waiter. */
-void share_leave_locked(struct token *token, struct waiter *waiter);
+void share_leave_locked(struct token *token, struct pool_waiter *waiter);
 
 /* Returns how many more sessions the pool may lend at this moment. */
 size_t share_count_free_locked(const struct token *token);
@@ -264,7 +264,7 @@ void share_wake_all_locked(struct token *token);
 /* Returns true if the call on `lease` may exceed its time limit without the token counting as
  * hanging. That holds for a client's key generation, while the token is in service and has a
  * session left for other calls. */
-bool share_may_overrun_locked(const struct token *token, const struct lease *lease);
+bool share_may_overrun_locked(const struct token *token, const struct pool_entry *lease);
 
 /* Marks the start of token calls that are made without a borrowed session, so that the hang
  * detection times them as `work`. Only the one thread that opens and checks the token may call

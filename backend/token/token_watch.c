@@ -1,7 +1,7 @@
 /* How long calls have been in the token. */
 #include "backend/token/token_private.h"
 
-static const struct lease *lease_at_locked(const struct token *token, size_t i)
+static const struct pool_entry *lease_at_locked(const struct token *token, size_t i)
 {
 	if (i < token->lease_count)
 		return &token->leases[i];
@@ -16,7 +16,7 @@ static const struct lease *lease_at_locked(const struct token *token, size_t i)
 static void note_long_work_locked(struct token *token, int64_t limit_ms, int64_t now_ms)
 {
 	for (size_t i = 0; i <= token->lease_count + TOKEN_KEEPERS_MAX; i++) {
-		const struct lease *lease = lease_at_locked(token, i);
+		const struct pool_entry *lease = lease_at_locked(token, i);
 		if (lease->state == LEASE_OUT && lease->stay.work == TOKEN_WORK_LONG &&
 		    now_ms - lease->stay.since_us / 1000 <= limit_ms)
 			token->long_work_ms = now_ms;
@@ -45,7 +45,7 @@ bool token_overdue(struct token *token, const int64_t limits_ms[TOKEN_WORK_COUNT
 	pthread_mutex_lock(&token->lock);
 	note_long_work_locked(token, limits_ms[TOKEN_WORK_LONG], now_ms);
 	for (size_t i = 0; i <= token->lease_count + TOKEN_KEEPERS_MAX; i++) {
-		const struct lease *lease = lease_at_locked(token, i);
+		const struct pool_entry *lease = lease_at_locked(token, i);
 		int64_t age_ms = lease->state == LEASE_OUT
 		                         ? age_locked(token, &lease->stay,
 		                                      limits_ms[lease->stay.work], now_ms)
@@ -67,7 +67,7 @@ bool token_call_of(struct token *token, pthread_t thread, struct token_call *out
 	int64_t now_ms = clock_ms();
 	pthread_mutex_lock(&token->lock);
 	for (size_t i = 0; !is_in && i <= token->lease_count + TOKEN_KEEPERS_MAX; i++) {
-		const struct lease *lease = lease_at_locked(token, i);
+		const struct pool_entry *lease = lease_at_locked(token, i);
 		is_in = lease->state == LEASE_OUT && pthread_equal(lease->stay.thread, thread);
 		if (is_in)
 			*out = (struct token_call){ lease->stay.work,
@@ -84,7 +84,7 @@ struct token_usage token_get_usage(struct token *token)
 		                     .sessions_max = token->lease_count };
 	int64_t now_us = clock_us();
 	for (size_t i = 0; i <= token->lease_count + TOKEN_KEEPERS_MAX; i++) {
-		const struct lease *lease = lease_at_locked(token, i);
+		const struct pool_entry *lease = lease_at_locked(token, i);
 		usage.sessions_max -= i < token->lease_count && lease->state == LEASE_ABSENT &&
 		                      usage.sessions_max > 1;
 		if (lease->state != LEASE_OUT)

@@ -163,10 +163,10 @@ static CK_RV create(struct trying *trying, CK_BYTE *value, bool wraps, CK_OBJECT
 	                                         COUNT(template_) - (wraps ? 0 : 4), out));
 }
 
-enum purpose { FOR_SAMPLE, FOR_READING, FOR_WRAPPING };
+enum trial_key_purpose { FOR_SAMPLE, FOR_READING, FOR_WRAPPING };
 
 /* An AES key, or a generic secret of another size. */
-static CK_RV generate(struct trying *trying, CK_ULONG size, enum purpose purpose,
+static CK_RV generate(struct trying *trying, CK_ULONG size, enum trial_key_purpose purpose,
                       CK_OBJECT_HANDLE *out)
 {
 	CK_MECHANISM mechanism = { size == KEY_SIZE ? CKM_AES_KEY_GEN : CKM_GENERIC_SECRET_KEY_GEN,

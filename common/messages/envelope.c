@@ -81,14 +81,14 @@ static uint8_t *write_varint(uint8_t *out, uint64_t value)
 	return out + 1;
 }
 
-static uint8_t *write_body_prefix(const struct envelope *envelope, uint8_t *out)
+static uint8_t *write_body_prefix(const struct message_envelope *envelope, uint8_t *out)
 {
 	return write_varint(write_varint(out, envelope->body_number << 3 |
 	                                              PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED),
 	                    envelope->body_size);
 }
 
-void envelope_init(struct envelope *envelope, const ProtobufCMessage *message)
+void envelope_init(struct message_envelope *envelope, const ProtobufCMessage *message)
 {
 	const struct head_type *type = find_head_type(message->descriptor);
 	uint8_t prefix[2 * VARINT_SIZE_MAX];
@@ -106,7 +106,7 @@ void envelope_init(struct envelope *envelope, const ProtobufCMessage *message)
 	envelope->size += protobuf_c_message_get_packed_size(envelope->head);
 }
 
-void envelope_pack(const struct envelope *envelope, uint8_t *out)
+void envelope_pack(const struct message_envelope *envelope, uint8_t *out)
 {
 	out += protobuf_c_message_pack(envelope->head, out);
 	if (envelope->body)

@@ -10,7 +10,7 @@
 #include "common/messages/craton.pb-c.h"
 
 /* A message that envelope_init has split into head and body, and measured for packing. */
-struct envelope {
+struct message_envelope {
 	/* The fields outside the body. This points to `copy`, or to the message itself if that has
 	 * no body. */
 	const ProtobufCMessage *head;
@@ -34,10 +34,10 @@ struct envelope {
 
 /* Prepares `envelope` for packing `message`, and computes `envelope->size`. The message must not
  * change until it has been packed. */
-void envelope_init(struct envelope *envelope, const ProtobufCMessage *message);
+void envelope_init(struct message_envelope *envelope, const ProtobufCMessage *message);
 
 /* Writes the packed message to `out`, which must have room for `envelope->size` bytes. */
-void envelope_pack(const struct envelope *envelope, uint8_t *out);
+void envelope_pack(const struct message_envelope *envelope, uint8_t *out);
 
 /* Gives the same result as protobuf_c_message_unpack for any input. It is faster if `data` has
  * exactly one body, as its last field. */

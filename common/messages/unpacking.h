@@ -1,10 +1,11 @@
-/* A protobuf-c allocator with a memory limit, for unpacking a message from an untrusted source. The
- * limit is needed because two bytes of a message can take up a hundred bytes of memory. */
+/* Unpacking and freeing messages from an untrusted source. The memory for a message is limited,
+ * because two bytes of a message can take up a hundred bytes of memory. */
 #pragma once
 #include "common/base/err.h"
 #include "common/messages/craton.pb-c.h"
 #include <stdbool.h>
 
+/* A protobuf-c allocator with a memory limit. */
 struct unpacking {
 	/* The allocator to pass to one call of a protobuf-c unpack function. The unpacked message
 	 * is freed without it, by passing NULL as the allocator to free_unpacked. */

@@ -219,7 +219,7 @@ static enum err find_none(const struct complaint *why, struct complaint *complai
 static enum err search(struct client_config *out, struct config_warnings *warnings,
                        struct complaint *complaint)
 {
-	struct config_place place = { .is_foreign = false };
+	struct config_candidate place = { .is_foreign = false };
 	struct complaint why = { "" };
 	for (size_t i = 0; i < CONFIG_PLACES; i++) {
 		enum err err = config_place_look(i, &place, &why);

@@ -11,7 +11,7 @@ const char *config_system_file = CONFIG_SYSTEM_FILE;
 
 /* From the environment only what is an absolute path (XDG Base Directory Specification): no other
  * is the same for all of a program's life. */
-static bool in_folder(struct config_place *place, const char *variable, const char *name)
+static bool in_folder(struct config_candidate *place, const char *variable, const char *name)
 {
 	const char *folder = secure_getenv(variable);
 	bool is_absolute = folder && *folder == '/';
@@ -19,9 +19,9 @@ static bool in_folder(struct config_place *place, const char *variable, const ch
 	                              (int)sizeof place->path;
 }
 
-static bool find_path(size_t number, struct config_place *place)
+static bool find_path(size_t number, struct config_candidate *place)
 {
-	*place = (struct config_place){ .is_foreign = false };
+	*place = (struct config_candidate){ .is_foreign = false };
 	if (number == 0)
 		return in_folder(place, "XDG_CONFIG_HOME", "craton/craton.conf");
 	if (number == 1)
@@ -31,7 +31,7 @@ static bool find_path(size_t number, struct config_place *place)
 }
 
 /* 0 or an errno. */
-static int try_to_read(struct config_place *place)
+static int try_to_read(struct config_candidate *place)
 {
 	struct stat status;
 	char byte;
@@ -55,7 +55,7 @@ static bool is_passing(int trouble)
 	return trouble == EMFILE || trouble == ENFILE || trouble == ENOMEM;
 }
 
-enum err config_place_look(size_t number, struct config_place *place, struct complaint *why)
+enum err config_place_look(size_t number, struct config_candidate *place, struct complaint *why)
 {
 	struct stat status;
 	int trouble = find_path(number, place) ? try_to_read(place) : ENOENT;

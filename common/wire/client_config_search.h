@@ -17,7 +17,7 @@ extern const char *config_system_file;
 /* The number of places that are searched: two in the user's folders, then the system-wide file. */
 #define CONFIG_PLACES 3
 
-struct config_place {
+struct config_candidate {
 	char path[PATH_MAX];
 
 	/* True if the file's owner is neither root nor the effective user of this process. */
@@ -33,4 +33,4 @@ struct config_place {
  *   ERR_IO         The process is out of descriptors or memory, and can open no file at all.
  *
  * Unless the file simply does not exist, a failure writes the path and the reason to `why`. */
-enum err config_place_look(size_t number, struct config_place *place, struct complaint *why);
+enum err config_place_look(size_t number, struct config_candidate *place, struct complaint *why);

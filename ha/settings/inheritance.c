@@ -30,7 +30,7 @@ static void keep_texts(struct tls_texts *texts)
 static bool selects_other_file(const char *inherited)
 {
 	const char *named = secure_getenv("CRATON_CONF");
-	struct config_place place;
+	struct config_candidate place;
 	struct complaint ignored;
 	if (named && *named)
 		return strcmp(named, inherited) != 0;

@@ -49,7 +49,7 @@ static void count_tokens(struct node *node, const struct consensus_status *statu
 		health->tokens += !is_witness;
 		health->tokens_working += !is_witness && may_serve(node, &status->peers[i]);
 	}
-	members_release(&records);
+	members_finish(&records);
 }
 
 bool diagnosis_add_health(struct node *node, const struct client *client,

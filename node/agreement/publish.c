@@ -45,7 +45,7 @@ enum err agreement_write_meanings(struct node *node, struct agreement_view *view
 
 /* ---- one turn */
 
-struct turn {
+struct publish_turn {
 	struct agreement *agreement;
 	struct agreement_view *view;
 	uint64_t since;   /* the applied index from before the view was read */
@@ -53,7 +53,7 @@ struct turn {
 	bool is_deferred;
 };
 
-static enum err publish_own(struct turn *turn)
+static enum err publish_own(struct publish_turn *turn)
 {
 	struct node *node = turn->agreement->node;
 	struct member_answers own;
@@ -86,13 +86,13 @@ static enum err list_configured(struct node *node, struct member_ids *ids)
 		if (!record || !record->member->is_witness)
 			member_ids_add(ids, status.peers[i].node.id);
 	}
-	members_release(&members);
+	members_finish(&members);
 	return err;
 }
 
 /* The record stays as it was, and the questions without a meaning are served by every member that
  * answers them. */
-static enum err mark_full(struct turn *turn)
+static enum err mark_full(struct publish_turn *turn)
 {
 	struct node *node = turn->agreement->node;
 	struct agreement_view *view;
@@ -108,7 +108,7 @@ static enum err mark_full(struct turn *turn)
 	return err;
 }
 
-static enum err record_meanings(struct turn *turn)
+static enum err record_meanings(struct publish_turn *turn)
 {
 	struct agreement *agreement = turn->agreement;
 	struct member_ids configured = { .count = 0 };
@@ -130,7 +130,7 @@ static enum err record_meanings(struct turn *turn)
 }
 
 /* At most one kind of change: it wakes the thread for the next. */
-static enum err write_due(struct turn *turn, bool is_surveyed)
+static enum err write_due(struct publish_turn *turn, bool is_surveyed)
 {
 	enum err err = agreement_view_read(turn->agreement->node->directory, &turn->view);
 	if (err != ERR_OK || !turn->view->is_kept)
@@ -148,8 +148,8 @@ static enum err write_due(struct turn *turn, bool is_surveyed)
 int64_t agreement_take_turn(void *context)
 {
 	struct agreement *agreement = context;
-	struct turn turn = { .agreement = agreement,
-		             .since = consensus_applied(agreement->node->consensus) };
+	struct publish_turn turn = { .agreement = agreement,
+		                     .since = consensus_applied(agreement->node->consensus) };
 	bool is_surveyed = agreement_is_surveyed(agreement);
 	uint8_t digest[SHA256_SIZE];
 	enum err err = agreement_view_digest(agreement->node->directory, digest);

@@ -25,10 +25,16 @@
 #define LOOK_EVERY 4 /* records, of at most BACKUP_RECORD_MAX */
 #define NICENESS 10
 
-enum step { BACKUP_NONE, BACKUP_WAITS, BACKUP_IS_WRITTEN, BACKUP_IS_COMPLETE, BACKUP_HAS_FAILED };
+enum backup_step {
+	BACKUP_NONE,
+	BACKUP_WAITS,
+	BACKUP_IS_WRITTEN,
+	BACKUP_IS_COMPLETE,
+	BACKUP_HAS_FAILED
+};
 
 struct backup {
-	enum step step;
+	enum backup_step step;
 	struct id id;
 	uint32_t format_max; /* that its client reads */
 	int fd;              /* once complete */
@@ -63,7 +69,7 @@ static struct backup *find_locked(struct backups *backups, const struct id *id)
 	return NULL;
 }
 
-static struct backup *find_step_locked(struct backups *backups, enum step step)
+static struct backup *find_step_locked(struct backups *backups, enum backup_step step)
 {
 	for (size_t i = 0; i < BACKUPS_MAX; i++)
 		if (backups->list[i].step == step)

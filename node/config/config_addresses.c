@@ -6,9 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
-enum reach { REACH_NAMED, REACH_ANY, REACH_NUMBER }; /* a name could be anything */
+enum address_scope { REACH_NAMED, REACH_ANY, REACH_NUMBER }; /* a name could be anything */
 
-static enum reach reach_of(const struct address *address)
+static enum address_scope reach_of(const struct address *address)
 {
 	struct resolved where;
 	if (socket_resolve_number(address, &where) != ERR_OK)
@@ -72,7 +72,7 @@ static enum err wrong_address(const struct node_config *config, const struct nod
 static bool may_listen_at(const struct node_config *config, const struct address *address)
 {
 	const struct address *listen = &config->raft_listen;
-	enum reach here = reach_of(listen);
+	enum address_scope here = reach_of(listen);
 	bool is_comparable = here == REACH_NUMBER && reach_of(address) != REACH_NAMED;
 	return here == REACH_ANY ||
 	       (listen->port == address->port && (!is_comparable || is_same_host(listen, address)));

@@ -59,7 +59,7 @@ enum err sponsor_answer(const struct token_config *token, const struct secret *s
 /* ---- in the worker. Both processes are the same program, so structures travel as they are. */
 
 /* The worker's only message, followed by the wrapped keys. */
-struct wrap_result {
+struct sponsor_wrap_message {
 	enum err err;
 	struct complaint complaint;
 };
@@ -107,7 +107,7 @@ bool sponsor_is_worker(int argc, char *const argv[])
 
 int sponsor_worker_main(void)
 {
-	struct wrap_result result = { .err = ERR_OK };
+	struct sponsor_wrap_message result = { .err = ERR_OK };
 	struct buf job, message;
 	prctl(PR_SET_NAME, "cratond-wrap");
 	log_to_stderr(LOG_WARN_LINE);
@@ -133,7 +133,7 @@ struct wrap_job {
 	struct bytes so_pin;
 	const struct enrol_request *request;
 	bool has_result;
-	struct wrap_result result;
+	struct sponsor_wrap_message result;
 	struct buf wrapped;
 };
 

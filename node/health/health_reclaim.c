@@ -37,7 +37,7 @@ static int64_t find_turn_ms(struct node *node, int64_t wall_ms)
 		                    ? TURN_MS
 		                    : 0;
 	}
-	members_release(&members);
+	members_finish(&members);
 	return round_ms - ((wall_ms - own_ms) % round_ms);
 }
 

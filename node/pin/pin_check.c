@@ -27,7 +27,7 @@ struct trial_result {
 	struct complaint why;
 };
 
-struct trial {
+struct pin_trial {
 	struct token_config token;
 	const char *state_folder;
 	const struct secret *new_pin;
@@ -68,7 +68,7 @@ struct id pin_file_stamp(const char *path)
 
 /* ---- in the worker */
 
-static enum pin_verdict recall_refusal(const struct trial *trial, struct complaint *why)
+static enum pin_verdict recall_refusal(const struct pin_trial *trial, struct complaint *why)
 {
 	const char *addition = trial->token.pin ? secret_text_find_addition(trial->token.pin)
 	                                        : NULL;
@@ -80,7 +80,7 @@ static enum pin_verdict recall_refusal(const struct trial *trial, struct complai
 	return PIN_REFUSED;
 }
 
-static enum pin_verdict try_pin(struct trial *trial, const struct secret *pin,
+static enum pin_verdict try_pin(struct pin_trial *trial, const struct secret *pin,
                                 const struct id *digest, struct complaint *why)
 {
 	CK_TOKEN_INFO info;
@@ -97,7 +97,7 @@ static enum pin_verdict try_pin(struct trial *trial, const struct secret *pin,
 	return verdict;
 }
 
-static enum pin_verdict verify_pin(struct trial *trial, struct complaint *why)
+static enum pin_verdict verify_pin(struct pin_trial *trial, struct complaint *why)
 {
 	if (trial->history.is_count_low && !(trial->module.info.flags & WRONG_PIN_FLAGS))
 		pin_history_forget_refusals(&trial->history);
@@ -108,7 +108,7 @@ static enum pin_verdict verify_pin(struct trial *trial, struct complaint *why)
 
 /* If the old PIN is refused, the token's own tool or an interrupted command may have set the new
  * one. An operator has typed it, so it is always tried. */
-static enum pin_verdict change_pin(struct trial *trial, struct complaint *why)
+static enum pin_verdict change_pin(struct pin_trial *trial, struct complaint *why)
 {
 	const struct secret *pin = trial->token.pin, *new_pin = trial->new_pin;
 	bool is_same = id_equal(&trial->facts.digest, &trial->facts.new_digest);
@@ -130,7 +130,7 @@ static enum pin_verdict change_pin(struct trial *trial, struct complaint *why)
 }
 
 /* No C_Logout: some tokens share a login among processes. */
-static enum pin_verdict use_token(struct trial *trial, struct complaint *why)
+static enum pin_verdict use_token(struct pin_trial *trial, struct complaint *why)
 {
 	bool was_refused = !trial->new_pin &&
 	                   pin_history_has_refusal(&trial->history, &trial->facts.digest);
@@ -151,7 +151,7 @@ static void send_result(const struct trial_result *result)
 }
 
 /* The history is written before the module ends, which may crash or hang. */
-static void run_trial(struct trial *trial)
+static void run_trial(struct pin_trial *trial)
 {
 	struct trial_result result = { PIN_UNCHECKED, { "" } };
 	int fd = pin_history_open(trial->state_folder, &trial->history);
@@ -182,7 +182,7 @@ bool pin_check_is_worker(int argc, char *const argv[])
 /* The worker outlives a node that is killed: SoftHSM rewrites the token's file during a login. */
 int pin_check_serve(void)
 {
-	struct trial trial = { .new_pin = NULL };
+	struct pin_trial trial = { .new_pin = NULL };
 	struct buf request;
 	prctl(PR_SET_NAME, "cratond-pin");
 	prctl(PR_SET_PDEATHSIG, 0);
@@ -204,16 +204,16 @@ int pin_check_serve(void)
 
 /* ---- in the supervisor */
 
-struct supervisor {
+struct pin_supervisor {
 	const struct pin_check *check;
-	struct trial trial;
+	struct pin_trial trial;
 	struct trial_result result;
 	const _Atomic bool *is_wanted;
 };
 
-static void prepare_trial(const struct pin_check *check, struct trial *out)
+static void prepare_trial(const struct pin_check *check, struct pin_trial *out)
 {
-	*out = (struct trial){
+	*out = (struct pin_trial){
 		.token = node_config_token(check->config, check->pin),
 		.state_folder = check->config->state_folder,
 		.new_pin = check->new_pin,
@@ -228,7 +228,7 @@ static void prepare_trial(const struct pin_check *check, struct trial *out)
 
 static void run_in_fork(void *context)
 {
-	struct supervisor *supervisor = context;
+	struct pin_supervisor *supervisor = context;
 	const struct pin_check *check = supervisor->check;
 	if (!check->switch_user ||
 	    check->switch_user(check->config, &supervisor->result.why) == ERR_OK)
@@ -239,7 +239,7 @@ static void run_in_fork(void *context)
 
 static void write_request(void *context, struct buf *out)
 {
-	const struct trial *trial = &((const struct supervisor *)context)->trial;
+	const struct pin_trial *trial = &((const struct pin_supervisor *)context)->trial;
 	worker_write_token(&trial->token, out);
 	worker_write_text(trial->state_folder, out);
 	buf_add(out, &trial->facts, sizeof trial->facts);
@@ -247,18 +247,18 @@ static void write_request(void *context, struct buf *out)
 
 static void receive_result(void *context, struct cursor message)
 {
-	struct supervisor *supervisor = context;
+	struct pin_supervisor *supervisor = context;
 	if (message.size == sizeof supervisor->result)
 		memcpy(&supervisor->result, message.data, message.size);
 }
 
 static bool is_worker_wanted(void *context)
 {
-	const struct supervisor *supervisor = context;
+	const struct pin_supervisor *supervisor = context;
 	return atomic_load(supervisor->is_wanted);
 }
 
-static enum pin_verdict supervise_worker(struct worker_job *job, struct supervisor *supervisor,
+static enum pin_verdict supervise_worker(struct worker_job *job, struct pin_supervisor *supervisor,
                                          struct complaint *complaint)
 {
 	const struct node_config *config = supervisor->check->config;
@@ -286,7 +286,7 @@ static enum pin_verdict supervise_worker(struct worker_job *job, struct supervis
 enum pin_verdict pin_check_run(const struct pin_check *check, struct complaint *complaint)
 {
 	return supervise_worker(&(struct worker_job){ .run = run_in_fork },
-	                        &(struct supervisor){ .check = check }, complaint);
+	                        &(struct pin_supervisor){ .check = check }, complaint);
 }
 
 enum pin_verdict pin_check_run_in_node(const struct pin_check *check, const _Atomic bool *is_wanted,
@@ -296,6 +296,7 @@ enum pin_verdict pin_check_run_in_node(const struct pin_check *check, const _Ato
 	struct worker_job job = { .arguments = arguments,
 		                  .write_request = write_request,
 		                  .is_wanted = is_worker_wanted };
-	return supervise_worker(
-		&job, &(struct supervisor){ .check = check, .is_wanted = is_wanted }, complaint);
+	return supervise_worker(&job,
+	                        &(struct pin_supervisor){ .check = check, .is_wanted = is_wanted },
+	                        complaint);
 }

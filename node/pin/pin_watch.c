@@ -82,19 +82,19 @@ static void replace_pin_locked(struct pin_watch *watch, const struct secret *pin
 
 /* ---- one turn */
 
-struct turn {
+struct pin_watch_turn {
 	struct secret *pin, *file_pin;
 	bool is_refused, is_due;
 	uint64_t refreshes;
 	struct id stamp;
 };
 
-static struct turn begin_turn(struct pin_watch *watch)
+static struct pin_watch_turn begin_turn(struct pin_watch *watch)
 {
 	pthread_mutex_lock(&watch->lock);
 	int64_t now_ms = clock_ms();
 	bool is_asked = watch->refreshes_asked != watch->refreshes_done;
-	struct turn turn = {
+	struct pin_watch_turn turn = {
 		.pin = watch->pin ? secret_copy(watch->pin) : NULL,
 		.is_refused = watch->is_refused,
 		.is_due = now_ms - watch->checked_ms >= watch->node->config->pin_check_ms ||
@@ -110,7 +110,7 @@ static struct turn begin_turn(struct pin_watch *watch)
 	return turn;
 }
 
-static void end_turn(struct pin_watch *watch, struct turn *turn)
+static void end_turn(struct pin_watch *watch, struct pin_watch_turn *turn)
 {
 	pthread_mutex_lock(&watch->lock);
 	watch->refreshes_done = turn->refreshes;
@@ -120,7 +120,7 @@ static void end_turn(struct pin_watch *watch, struct turn *turn)
 	secret_destroy(turn->file_pin);
 }
 
-static void read_named_file(struct pin_watch *watch, struct turn *turn)
+static void read_named_file(struct pin_watch *watch, struct pin_watch_turn *turn)
 {
 	if (node_read_token_pin(watch->file.path, &turn->file_pin, NULL) != ERR_OK)
 		watch->facts.file = PIN_FILE_MISSING;
@@ -130,7 +130,7 @@ static void read_named_file(struct pin_watch *watch, struct turn *turn)
 }
 
 /* `cratond --check` and `cratond pin` can read the file, and leave their verdict. */
-static void read_credential_verdict(struct pin_watch *watch, struct turn *turn)
+static void read_credential_verdict(struct pin_watch *watch, struct pin_watch_turn *turn)
 {
 	struct pin_history history;
 	watch->facts.file = id_is_zero(&turn->stamp)                       ? PIN_FILE_MISSING
@@ -149,7 +149,7 @@ static void read_credential_verdict(struct pin_watch *watch, struct turn *turn)
 	turn->is_due = true;
 }
 
-static void read_file(struct pin_watch *watch, struct turn *turn)
+static void read_file(struct pin_watch *watch, struct pin_watch_turn *turn)
 {
 	if (watch->file.kind == PIN_FILE_NONE)
 		return;
@@ -180,7 +180,7 @@ static enum pin_verdict check_pin(struct pin_watch *watch, const struct secret *
 }
 
 /* While the token accepts the PIN in use, another one in the file is wrong, and is not tried. */
-static void check_pins(struct pin_watch *watch, const struct turn *turn)
+static void check_pins(struct pin_watch *watch, const struct pin_watch_turn *turn)
 {
 	struct pin_facts *facts = &watch->facts;
 	int64_t begun_ms = clock_ms();
@@ -234,7 +234,7 @@ static int64_t run_turn(void *context)
 {
 	struct pin_watch *watch = context;
 	int64_t interval_ms = watch->node->config->pin_check_ms;
-	struct turn turn = begin_turn(watch);
+	struct pin_watch_turn turn = begin_turn(watch);
 	if (turn.pin && (turn.is_refused || node_token_state(watch->node) == NODE_SERVING)) {
 		read_file(watch, &turn);
 		if (turn.is_due)

@@ -84,7 +84,7 @@ enum err proof_view_read(struct directory *directory, const uint8_t domain[DOMAI
 	}
 	for (size_t i = 0; i < members.count; i++)
 		add_member(view, members.list[i]->member);
-	members_release(&members);
+	members_finish(&members);
 	err = view->count ? directory_records(directory, SETTING_TOKEN, take_record, &reading)
 	                  : ERR_NOT_FOUND;
 	if (err == ERR_OK)

@@ -34,13 +34,13 @@ static enum err write_text(struct node *node, const char *name, const char *text
 	return node_propose(node, NULL, &setting.event, deadline_in(PROPOSAL_MS));
 }
 
-void program_of(struct node *node, uint64_t id, struct program *program)
+void program_of(struct node *node, uint64_t id, struct announced_program *program)
 {
 	char text[TEXT_SIZE];
 	if (!read_text(node, setting_name_member(SETTING_PROGRAM, id).text, text) ||
 	    !program_parse(text, program))
-		*program = (struct program){ .level = LEVEL_FIRST,
-			                     .version = PROGRAM_VERSION_FIRST };
+		*program = (struct announced_program){ .level = LEVEL_FIRST,
+			                               .version = PROGRAM_VERSION_FIRST };
 }
 
 static enum err announce(struct node *node, uint64_t id, uint32_t level, const char *version)
@@ -105,7 +105,7 @@ static enum err lead(struct node *node)
 
 /* An announcement by a clock that was ahead would keep the gate closed until a day after that
  * time. */
-static bool is_postdated(struct node *node, const struct program *program)
+static bool is_postdated(struct node *node, const struct announced_program *program)
 {
 	return directory_level(node->directory) < LEVEL_KNOWN &&
 	       program->announced_ms > clock_wall_ms() + CLOCK_AHEAD_MS_MAX;
@@ -113,7 +113,7 @@ static bool is_postdated(struct node *node, const struct program *program)
 
 static bool is_announced(struct node *node)
 {
-	struct program ours;
+	struct announced_program ours;
 	program_of(node, (uint64_t)node->config->id, &ours);
 	return ours.level == LEVEL_KNOWN && strcmp(ours.version, CRATON_VERSION) == 0 &&
 	       !is_postdated(node, &ours);

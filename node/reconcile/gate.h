@@ -26,7 +26,7 @@ struct node;
 #define PROGRAM_VERSION_FIRST "0.1.0"
 
 /* The release of cratond that a node runs, as the node has announced it in the directory. */
-struct program {
+struct announced_program {
 	/* The newest format level that the node's program knows. */
 	uint32_t level;
 
@@ -52,7 +52,7 @@ struct gate_view {
 
 	struct gate_node {
 		uint64_t id;
-		struct program program;
+		struct announced_program program;
 
 		/* The format level that the node named when it last connected to this node, or 0 if
 		 * that is not known. */
@@ -99,11 +99,11 @@ struct gate_next gate_next(const struct gate_view *view);
 
 /* Parses a node's announcement of its program, which is the value "LEVEL VERSION TIME" of a
  * SETTING_PROGRAM. Returns false if `text` is malformed. */
-bool program_parse(const char *text, struct program *program);
+bool program_parse(const char *text, struct announced_program *program);
 
 /* Reads from the directory which program the node `id` has announced. If that node has no valid
  * announcement, the result describes release 0.1.0. */
-void program_of(struct node *node, uint64_t id, struct program *program);
+void program_of(struct node *node, uint64_t id, struct announced_program *program);
 
 /* Announces this node's program if necessary. On the leader, also corrects outdated announcements
  * and opens the version gate when that is due. The reconciler's thread calls this. Returns the

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool program_parse(const char *text, struct program *program)
+bool program_parse(const char *text, struct announced_program *program)
 {
 	const char *version = strchr(text, ' '), *time = version ? strchr(version + 1, ' ') : NULL;
 	char *end = NULL;
-	*program = (struct program){ .level = 0 };
+	*program = (struct announced_program){ .level = 0 };
 	if (!time || time == version + 1 || time - version - 1 > PROGRAM_VERSION_MAX ||
 	    !level_parse(&(struct bytes){ text, (size_t)(version - text) }, &program->level))
 		return false;

@@ -54,7 +54,7 @@ static enum err admit(struct node *node, uint64_t id, bool is_witness, Craton__E
 		member.is_witness = is_witness;
 		err = propose_member(node, &member, record->version, source, deadline);
 	}
-	members_release(&members);
+	members_finish(&members);
 	return err;
 }
 

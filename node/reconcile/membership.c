@@ -21,7 +21,7 @@ struct refusal {
 	struct complaint why;
 };
 
-struct membership {
+struct membership_task {
 	struct node *node;
 	struct reminder failure; /* the thread's */
 	/* the thread's: since when a removed node is out of contact; 0: it is not */
@@ -34,7 +34,8 @@ struct membership {
 
 /* ------------------------------------------------------------------ steps that failed */
 
-static void note_refusal(struct membership *membership, uint64_t id, const struct complaint *why)
+static void note_refusal(struct membership_task *membership, uint64_t id,
+                         const struct complaint *why)
 {
 	pthread_mutex_lock(&membership->lock);
 	size_t i = 0;
@@ -50,14 +51,15 @@ static void note_refusal(struct membership *membership, uint64_t id, const struc
 }
 
 /* A step that was taken may have been what the others needed. */
-static void forget_refusals(struct membership *membership)
+static void forget_refusals(struct membership_task *membership)
 {
 	pthread_mutex_lock(&membership->lock);
 	membership->refusal_count = 0;
 	pthread_mutex_unlock(&membership->lock);
 }
 
-static const struct refusal *find_refusal_locked(const struct membership *membership, uint64_t id)
+static const struct refusal *find_refusal_locked(const struct membership_task *membership,
+                                                 uint64_t id)
 {
 	for (size_t i = 0; i < membership->refusal_count; i++)
 		if (membership->refusals[i].id == id)
@@ -65,7 +67,7 @@ static const struct refusal *find_refusal_locked(const struct membership *member
 	return NULL;
 }
 
-void membership_refusal(struct membership *membership, uint64_t id, struct complaint *why)
+void membership_refusal(struct membership_task *membership, uint64_t id, struct complaint *why)
 {
 	pthread_mutex_lock(&membership->lock);
 	const struct refusal *refusal = find_refusal_locked(membership, id);
@@ -73,7 +75,7 @@ void membership_refusal(struct membership *membership, uint64_t id, struct compl
 	pthread_mutex_unlock(&membership->lock);
 }
 
-static void add_refusals(struct membership *membership, struct membership_view *view)
+static void add_refusals(struct membership_task *membership, struct membership_view *view)
 {
 	view->now_ms = clock_ms();
 	pthread_mutex_lock(&membership->lock);
@@ -164,7 +166,7 @@ static const char *const step_names[] = {
 };
 
 /* A node that is sent a large snapshot is not promoted for hours. */
-static void note_failure(struct membership *membership, enum membership_step step, uint64_t id,
+static void note_failure(struct membership_task *membership, enum membership_step step, uint64_t id,
                          enum err err, const struct complaint *why)
 {
 	char text[sizeof why->text + 64];
@@ -177,7 +179,7 @@ static void note_failure(struct membership *membership, enum membership_step ste
 }
 
 /* Was the step taken? */
-static bool lead(struct membership *membership, const struct membership_view *view,
+static bool lead(struct membership_task *membership, const struct membership_view *view,
                  const struct membership_next *next)
 {
 	struct complaint why = { "" };
@@ -210,11 +212,11 @@ enum err membership_look(struct node *node, struct membership_state *state)
 
 void membership_state_release(struct membership_state *state)
 {
-	members_release(&state->records);
+	members_finish(&state->records);
 }
 
 /* ERR_OK with the next step, and the state that it is about. */
-static enum err decide(struct membership *membership, struct membership_state *state,
+static enum err decide(struct membership_task *membership, struct membership_state *state,
                        struct membership_next *next)
 {
 	enum err err = membership_look(membership->node, state);
@@ -227,7 +229,7 @@ static enum err decide(struct membership *membership, struct membership_state *s
 
 /* A leader may not have applied yet what the last one did: it looks again after a barrier, before
  * it does anything. */
-static bool take_next_step(struct membership *membership)
+static bool take_next_step(struct membership_task *membership)
 {
 	struct node *node = membership->node;
 	struct membership_state state;
@@ -261,7 +263,7 @@ static enum err announce(struct node *node, const struct members *records)
 /* As long as the others may need its vote a removed node goes on. They tell it when it is out of
  * the configuration; where they can't, it ends once it has been out of contact for longer than an
  * election takes. */
-static void end_if_removed(struct membership *membership, const struct membership_state *state)
+static void end_if_removed(struct membership_task *membership, const struct membership_state *state)
 {
 	struct node *node = membership->node;
 	const Craton__MemberRecord *record = members_find_id(&state->records,
@@ -275,7 +277,7 @@ static void end_if_removed(struct membership *membership, const struct membershi
 		node_expel(node);
 }
 
-int64_t membership_take_turn(struct membership *membership)
+int64_t membership_take_turn(struct membership_task *membership)
 {
 	struct membership_state state;
 	struct membership_next next;
@@ -298,9 +300,9 @@ int64_t membership_take_turn(struct membership *membership)
 	return take_next_step(membership) ? 0 : LOOK_MS;
 }
 
-struct membership *membership_create(struct node *node)
+struct membership_task *membership_create(struct node *node)
 {
-	struct membership *membership = calloc(1, sizeof *membership);
+	struct membership_task *membership = calloc(1, sizeof *membership);
 	if (!membership)
 		return NULL;
 	membership->node = node;
@@ -308,7 +310,7 @@ struct membership *membership_create(struct node *node)
 	return membership;
 }
 
-void membership_destroy(struct membership *membership)
+void membership_destroy(struct membership_task *membership)
 {
 	if (!membership)
 		return;

@@ -8,7 +8,7 @@
 #include "store/members.h"
 
 struct node;
-struct membership;
+struct membership_task;
 
 /* The largest number of nodes in a view. There is room for all present members, and for as many
  * removed members that are still in the Raft configuration. */
@@ -126,21 +126,21 @@ void membership_state_release(struct membership_state *state);
 
 /* Creates the state that membership_take_turn keeps between its calls. Returns NULL if memory runs
  * out. */
-struct membership *membership_create(struct node *node);
+struct membership_task *membership_create(struct node *node);
 
 /* Frees the result of membership_create. Accepts NULL. */
-void membership_destroy(struct membership *membership);
+void membership_destroy(struct membership_task *membership);
 
 /* On the leader, takes at most one step that changes the membership. On every node, also keeps the
  * node's address for applications up to date in its record, and stops a removed node that has lost
  * contact. The reconciler's thread calls this. Returns the number of milliseconds until it should
  * be called again, which is 0 after a successful step. */
-int64_t membership_take_turn(struct membership *membership);
+int64_t membership_take_turn(struct membership_task *membership);
 
 /* Copies to `why` the reason why the last membership step for the node `id` failed, or an empty
  * text if no failure is known. Only the leader that tried the step knows the reason. Any thread may
  * call this. */
-void membership_refusal(struct membership *membership, uint64_t id, struct complaint *why);
+void membership_refusal(struct membership_task *membership, uint64_t id, struct complaint *why);
 
 /* ---- Addresses that change while the cluster has no majority, as when all nodes move at once.
  *

@@ -205,7 +205,7 @@ static bool call_end(struct connection *connection)
  * follows it. One that no frame can hold (nothing of it was sent) becomes the token's way of saying
  * so. */
 static enum err send_reply(struct connection *connection, const Craton__Reply *reply,
-                           const struct envelope *envelope)
+                           const struct message_envelope *envelope)
 {
 	Craton__Reply too_big = CRATON__REPLY__INIT;
 	int64_t frame_ms = connection->node->config->frame_ms;
@@ -267,7 +267,7 @@ static enum err receive_request(struct connection *connection, Craton__Request *
  * is about as large as the request, or belongs to one of the few multi-part operations. Sets the
  * envelope, unless *reply ends up NULL. */
 static void claim_reply(struct connection *connection, const Craton__Request *request,
-                        Craton__Reply **reply, struct envelope *envelope)
+                        Craton__Reply **reply, struct message_envelope *envelope)
 {
 	if (*reply)
 		envelope_init(envelope, &(*reply)->base);
@@ -320,7 +320,7 @@ static enum err serve_one(struct connection *connection, struct client *client)
 	}
 	Craton__Reply *reply = answer(connection, client, request);
 	bool is_withheld = !may_reply(connection, client, request);
-	struct envelope envelope;
+	struct message_envelope envelope;
 	claim_reply(connection, request, &reply, &envelope);
 	if (connection->claim.size) { /* before the reply is packed, which takes as much again */
 		request_free(request);

@@ -152,7 +152,7 @@ enum err tls_files_read_next_key(const struct node_config *config, EVP_PKEY **ou
 /* ---- loading */
 
 /* The certificate or authority file in force, while it is loaded. */
-struct choice {
+struct tls_file_in_force {
 	const char *name;      /* for complaints; also its path, if `text` is empty */
 	struct buf text;       /* borrowed from `stored`, or from the caller */
 	struct secret *stored; /* NULL: the stored file is not in force */
@@ -161,11 +161,12 @@ struct choice {
 
 /* A proposed text comes before the stored file, and that before the configured one. */
 static enum err choose_file(const struct node_config *config, enum tls_file file,
-                            const struct buf *proposed, const char *name, struct choice *out,
-                            struct complaint *complaint)
+                            const struct buf *proposed, const char *name,
+                            struct tls_file_in_force *out, struct complaint *complaint)
 {
-	*out = (struct choice){ .name = proposed->size ? name : get_configured(config, file),
-		                .text = *proposed };
+	*out = (struct tls_file_in_force){ .name = proposed->size ? name
+		                                                  : get_configured(config, file),
+		                           .text = *proposed };
 	enum err err = proposed->size ? ERR_NOT_FOUND
 	                              : read_in_force(config, file, &out->stored, complaint);
 	if (err != ERR_OK)
@@ -181,7 +182,7 @@ static enum err create_tls(const struct node_config *config, const struct tls_te
                            struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
-	struct choice authority, certificate = { .stored = NULL };
+	struct tls_file_in_force authority, certificate = { .stored = NULL };
 	snprintf(expected.name, sizeof expected.name, "%s", config->name);
 	enum err err = choose_file(config, TLS_FILE_AUTHORITY, &proposed->authority, name,
 	                           &authority, complaint);

@@ -306,14 +306,14 @@ CK_RV slot_leave(CK_RV rv)
 
 /* ---- errors and faults as CK_RV */
 
-struct failure {
+struct request_failure {
 	CK_RV rv;
 	bool is_loss;
 };
 
 /* Errors of group_call: no member has replied. An error that is not in the table counts as
  * ERR_CLOSED. */
-static const struct failure errors[] = {
+static const struct request_failure errors[] = {
 	[ERR_CLOSED] = { CKR_DEVICE_REMOVED, true }, /* every member is lost */
 	/* every member is lost, the last one by a timeout */
 	[ERR_TIMEOUT] = { CKR_DEVICE_REMOVED, true },
@@ -322,7 +322,7 @@ static const struct failure errors[] = {
 };
 
 /* The fault in the last reply, when the time was up or no other member was left to try. */
-static const struct failure faults[] = {
+static const struct request_failure faults[] = {
 	[CRATON__FAULT__FAULT_BEHIND] = { CKR_DEVICE_ERROR, true },
 	[CRATON__FAULT__FAULT_NOT_SERVING] = { CKR_DEVICE_ERROR, true },
 	/* No majority in time. The mutation may have been applied or not; the next request shows
@@ -339,14 +339,14 @@ static const struct failure faults[] = {
 	[CRATON__FAULT__FAULT_UNABLE] = { CKR_KEY_FUNCTION_NOT_PERMITTED, false },
 };
 
-static const struct failure *failure_of_err(enum err err)
+static const struct request_failure *failure_of_err(enum err err)
 {
 	bool is_known = (size_t)err < COUNT(errors) && errors[err].rv != CKR_OK;
 	return is_known ? &errors[err] : &errors[ERR_CLOSED];
 }
 
 /* A fault that only newer nodes know counts as FAULT_NOT_SERVING. */
-static const struct failure *failure_of_fault(Craton__Fault fault)
+static const struct request_failure *failure_of_fault(Craton__Fault fault)
 {
 	bool is_known = (size_t)fault < COUNT(faults) && faults[fault].rv != CKR_OK;
 	return is_known ? &faults[fault] : &faults[CRATON__FAULT__FAULT_NOT_SERVING];

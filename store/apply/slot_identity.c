@@ -66,7 +66,7 @@ bool slot_label_equal(const char *a, const char *b)
 	return size == measure_label(b) && memcmp(a, b, size) == 0;
 }
 
-struct label_search {
+struct slot_label_search {
 	uint32_t except;
 	const char *label;
 	bool is_found;
@@ -74,7 +74,7 @@ struct label_search {
 
 static void match_label(void *context, const struct slot_record *slot)
 {
-	struct label_search *search = context;
+	struct slot_label_search *search = context;
 	if (slot->slot != search->except && slot_label_equal(slot->label, search->label))
 		search->is_found = true;
 }
@@ -83,7 +83,7 @@ static void match_label(void *context, const struct slot_record *slot)
 enum err slot_label_find(struct database *database, uint32_t except, const char *label,
                          bool *is_taken)
 {
-	struct label_search search = { except, label, false };
+	struct slot_label_search search = { except, label, false };
 	enum err err = measure_label(label) ? visit_slots(database, match_label, &search) : ERR_OK;
 	*is_taken = search.is_found;
 	return err;

@@ -7,7 +7,7 @@
 #define DONE_BY_MAX 64 /* more than a cluster has members */
 
 /* One event, and the state that it meets. */
-struct step {
+struct approval_step {
 	struct directory *directory;
 	const Craton__Event *event;
 	struct request_record *record;
@@ -15,7 +15,8 @@ struct step {
 };
 
 /* The detail begins with the approvers whose votes count. */
-static enum err record_act(const struct step *step, const char *action, const Craton__Act *act)
+static enum err record_act(const struct approval_step *step, const char *action,
+                           const Craton__Act *act)
 {
 	struct setting_name label = setting_name_member("", act->id);
 	struct audit_detail detail;
@@ -55,7 +56,7 @@ static bool is_done_by(const Craton__Act *act, const char *node)
 	return false;
 }
 
-static const Craton__Act *find_act(const struct step *step, const char *words)
+static const Craton__Act *find_act(const struct approval_step *step, const char *words)
 {
 	for (size_t i = 0; i < step->state->n_acts; i++) {
 		const Craton__Act *act = step->state->acts[i];
@@ -67,7 +68,7 @@ static const Craton__Act *find_act(const struct step *step, const char *words)
 }
 
 /* The act stays for the other nodes, until another such act begins, which may be its reverse. */
-static enum err use_on_node(const struct step *step, const Craton__Act *act)
+static enum err use_on_node(const struct approval_step *step, const Craton__Act *act)
 {
 	char *done_by[DONE_BY_MAX];
 	Craton__Act rest = *act;
@@ -85,7 +86,7 @@ static enum err use_on_node(const struct step *step, const Craton__Act *act)
 }
 
 /* A token that has got the domain keys should be on record, without a second round of votes. */
-static enum err pass_to_spare(const struct step *step, const Craton__Act *act,
+static enum err pass_to_spare(const struct approval_step *step, const Craton__Act *act,
                               const Craton__SpareToken *token)
 {
 	Craton__Act rest = *act;
@@ -100,7 +101,7 @@ static enum err pass_to_spare(const struct step *step, const Craton__Act *act,
 	return err;
 }
 
-static enum err use_act(const struct step *step, const Craton__Act *act)
+static enum err use_act(const struct approval_step *step, const Craton__Act *act)
 {
 	const Craton__ActBegun *begun = step->event->change_case == CRATON__EVENT__CHANGE_ACT_BEGUN
 	                                        ? step->event->act_begun
@@ -115,7 +116,7 @@ static enum err use_act(const struct step *step, const Craton__Act *act)
 }
 
 /* A change that fails keeps its approval. */
-static enum err apply_if_approved(const struct step *step, const struct event_kind *kind,
+static enum err apply_if_approved(const struct approval_step *step, const struct event_kind *kind,
                                   const Craton__Act *act)
 {
 	if (!act_is_approved(step->state, act, step->directory->now_ms)) {
@@ -129,7 +130,7 @@ static enum err apply_if_approved(const struct step *step, const struct event_ki
 
 /* ---- asking */
 
-static bool has_place(const struct step *step)
+static bool has_place(const struct approval_step *step)
 {
 	size_t own = 0, others = 0;
 	for (size_t i = 0; i < step->state->n_acts; i++) {
@@ -142,7 +143,8 @@ static bool has_place(const struct step *step)
 	return own < ACTS_OF_ASKER_MAX && !(is_other && others >= ACTS_OF_OTHERS_MAX);
 }
 
-static enum err set_times(const struct step *step, const struct act_words *words, Craton__Act *act)
+static enum err set_times(const struct approval_step *step, const struct act_words *words,
+                          Craton__Act *act)
 {
 	uint64_t wait_ms = 0;
 	bool is_rescue = event_is_from_root(step->event) && !words->required;
@@ -155,7 +157,7 @@ static enum err set_times(const struct step *step, const struct act_words *words
 	return err;
 }
 
-static enum err add_act(const struct step *step, const struct event_kind *kind,
+static enum err add_act(const struct approval_step *step, const struct event_kind *kind,
                         const struct act_words *words)
 {
 	const Craton__Event *event = step->event;
@@ -185,7 +187,7 @@ static enum err add_act(const struct step *step, const struct event_kind *kind,
 	return err == ERR_OK ? apply_if_approved(step, kind, &act) : err;
 }
 
-static enum err apply_described(const struct step *step, const struct event_kind *kind,
+static enum err apply_described(const struct approval_step *step, const struct event_kind *kind,
                                 const struct act_words *words)
 {
 	if (words->text.size && words->approvers_left < words->required) {
@@ -205,7 +207,7 @@ static enum err apply_described(const struct step *step, const struct event_kind
 enum err approvals_apply_event(struct directory *directory, const struct event_kind *kind,
                                const Craton__Event *event, struct request_record *record)
 {
-	struct step step = { directory, event, record, NULL };
+	struct approval_step step = { directory, event, record, NULL };
 	struct act_words words = { .required = 0 };
 	if (directory->level < APPROVALS_LEVEL || !event_may_be_act(event))
 		return audit_apply_event(directory, kind, event, record);
@@ -234,7 +236,7 @@ const struct event_kind event_act_begun = { apply_act_begun, NULL, NULL, EVENT_R
 /* ---- voting */
 
 /* Votes that count no more are dropped, which bounds their number. */
-static enum err set_vote(const struct step *step, const Craton__Act *act,
+static enum err set_vote(const struct approval_step *step, const Craton__Act *act,
                          const Craton__Approver *voter, bool is_given)
 {
 	ProtobufCBinaryData votes[APPROVERS_MAX];
@@ -254,7 +256,7 @@ static enum err set_vote(const struct step *step, const Craton__Act *act,
 }
 
 /* No approver can remove another's act, or a thief could veto the revocation of the stolen key. */
-static enum err vote_on(const struct step *step, const Craton__Act *act)
+static enum err vote_on(const struct approval_step *step, const Craton__Act *act)
 {
 	const Craton__Event *event = step->event;
 	const Craton__Approver *voter = approvals_find_actor(step->state, event->actor);
@@ -272,7 +274,7 @@ static enum err apply_approval_voted(struct directory *directory, const Craton__
                                      struct request_record *record)
 {
 	const Craton__ApprovalVote *vote = event->approval_voted;
-	struct step step = { directory, event, record, NULL };
+	struct approval_step step = { directory, event, record, NULL };
 	if (directory->level < APPROVALS_LEVEL || !event->source)
 		return ERR_OK;
 	enum err err = approvals_prune(directory, &step.state);

@@ -281,7 +281,7 @@ static enum err describe_member(const struct description *description)
 		buf_add_format(description->text, strcmp(verb, "move") == 0 ? " to " : " at ");
 		act_add_quoted(description->text, member->address);
 	}
-	members_release(&members);
+	members_finish(&members);
 	return ERR_OK;
 }
 

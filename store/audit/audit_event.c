@@ -41,7 +41,7 @@ enum err audit_read_member(struct event_record *record, uint64_t id)
 			members.list[i]->member = NULL;
 		}
 	}
-	members_release(&members);
+	members_finish(&members);
 	return ERR_OK;
 }
 

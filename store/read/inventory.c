@@ -17,7 +17,7 @@
 
 static const CK_ATTRIBUTE_TYPE shown_types[] = { KEY_INVENTORY_ATTRIBUTES };
 
-struct inventory {
+struct inventory_query {
 	const Craton__InventoryRequest *request;
 	struct attribute_list match;
 	struct match_cache cache;
@@ -69,7 +69,7 @@ static enum err copy_shown(const Craton__Object *object, Craton__InventoryEntry 
 }
 
 /* The entry belongs to the page at once. ERR_BUSY: it does not fit, and begins the next page. */
-static enum err add_entry(struct inventory *inventory, const Craton__Object *object,
+static enum err add_entry(struct inventory_query *inventory, const Craton__Object *object,
                           const struct bytes *history, Craton__InventoryEntry **out)
 {
 	Craton__InventoryPage *page = inventory->page;
@@ -92,13 +92,13 @@ static enum err add_entry(struct inventory *inventory, const Craton__Object *obj
 	return err;
 }
 
-static bool is_full(const struct inventory *inventory)
+static bool is_full(const struct inventory_query *inventory)
 {
 	return inventory->page->n_entries == inventory->count_max ||
 	       inventory->work >= PAGE_WORK_MAX;
 }
 
-static bool compare_object(struct inventory *inventory, const Craton__Object *object)
+static bool compare_object(struct inventory_query *inventory, const Craton__Object *object)
 {
 	struct attribute_list attributes = object_list(object);
 	inventory->work += OBJECT_WORK;
@@ -108,7 +108,8 @@ static bool compare_object(struct inventory *inventory, const Craton__Object *ob
 /* ---- objects */
 
 /* Saves the client a search for the other half of a pair, or for other versions. */
-static enum err mark_if_alone(const struct inventory *inventory, Craton__InventoryEntry *entry)
+static enum err mark_if_alone(const struct inventory_query *inventory,
+                              Craton__InventoryEntry *entry)
 {
 	uint64_t count;
 	struct attribute_list attributes = { entry->attributes, entry->n_attributes };
@@ -126,7 +127,7 @@ static enum err mark_if_alone(const struct inventory *inventory, Craton__Invento
 /* An object without added_index is older than every backup whose index is recorded. An undelete is
  * a change: the backup has the object, perhaps as a destroyed one, which a restore keeps for a
  * whole grace period. */
-static Craton__InBackup compare_with_backup(const struct inventory *inventory,
+static Craton__InBackup compare_with_backup(const struct inventory_query *inventory,
                                             const struct slot_record *slot, uint64_t added_index,
                                             uint64_t version)
 {
@@ -139,7 +140,7 @@ static Craton__InBackup compare_with_backup(const struct inventory *inventory,
 	                                                        : CRATON__IN_BACKUP__IN_BACKUP_HAS;
 }
 
-static enum err add_object(struct inventory *inventory, const struct slot_record *slot,
+static enum err add_object(struct inventory_query *inventory, const struct slot_record *slot,
                            const Craton__Object *object, uint64_t place, uint64_t version)
 {
 	struct packed_history history;
@@ -166,7 +167,8 @@ static int compare_slot(const void *id, const void *record)
 }
 
 /* During a grace period the table also has the objects of removed slots. */
-static const struct slot_record *find_listed_slot(const struct inventory *inventory, uint64_t slot)
+static const struct slot_record *find_listed_slot(const struct inventory_query *inventory,
+                                                  uint64_t slot)
 {
 	if (!inventory->slot_count ||
 	    (inventory->request->slot && inventory->request->slot != slot))
@@ -176,7 +178,7 @@ static const struct slot_record *find_listed_slot(const struct inventory *invent
 }
 
 /* The columns are place, id, slot, body and version. */
-static enum err visit_row(struct inventory *inventory, sqlite3_stmt *statement)
+static enum err visit_row(struct inventory_query *inventory, sqlite3_stmt *statement)
 {
 	inventory->work++;
 	const struct slot_record *slot = find_listed_slot(inventory, column_u64(statement, 2));
@@ -195,7 +197,7 @@ static enum err visit_row(struct inventory *inventory, sqlite3_stmt *statement)
 
 /* A name leads through the search table, in the order of ids. Without one, all rows are walked in
  * the order of creation. */
-static sqlite3_stmt *select_rows(const struct inventory *inventory, const struct id *after_id)
+static sqlite3_stmt *select_rows(const struct inventory_query *inventory, const struct id *after_id)
 {
 	const Craton__InventoryRequest *request = inventory->request;
 	struct search_key keys[SEARCH_KEYS_MAX];
@@ -207,7 +209,7 @@ static sqlite3_stmt *select_rows(const struct inventory *inventory, const struct
 	                     SQL_INT(request->slot));
 }
 
-static enum err walk_rows(struct inventory *inventory)
+static enum err walk_rows(struct inventory_query *inventory)
 {
 	struct id after_id = { { 0 } };
 	id_from_bytes(&after_id, inventory->request->after_id.data,
@@ -228,7 +230,7 @@ static enum err walk_rows(struct inventory *inventory)
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static enum err list_objects(struct inventory *inventory, struct directory *directory)
+static enum err list_objects(struct inventory_query *inventory, struct directory *directory)
 {
 	struct backup_mark mark = { .backup_index = 0 };
 	enum err err = directory_backup_mark(directory, &mark);
@@ -248,7 +250,7 @@ static enum err list_objects(struct inventory *inventory, struct directory *dire
 
 static enum err visit_destroyed(void *context, const Craton__Destroyed *destroyed)
 {
-	struct inventory *inventory = context;
+	struct inventory_query *inventory = context;
 	Craton__InventoryEntry *entry = NULL;
 	if (is_full(inventory))
 		return ERR_BUSY;
@@ -266,7 +268,7 @@ static enum err visit_destroyed(void *context, const Craton__Destroyed *destroye
 	return ERR_OK;
 }
 
-static enum err list_slots(const struct inventory *inventory)
+static enum err list_slots(const struct inventory_query *inventory)
 {
 	Craton__SlotListReply *slots = malloc(sizeof *slots);
 	if (!slots)
@@ -292,7 +294,7 @@ static enum err list_slots(const struct inventory *inventory)
 /* ---- a page */
 
 /* A search by a hidden attribute would confirm guesses of its value. */
-static enum err take_match(struct inventory *inventory)
+static enum err take_match(struct inventory_query *inventory)
 {
 	const Craton__InventoryRequest *request = inventory->request;
 	for (size_t i = 0; i < request->n_match; i++)
@@ -302,7 +304,7 @@ static enum err take_match(struct inventory *inventory)
 	return err == ERR_OK || err == ERR_NO_MEMORY ? err : ERR_MALFORMED;
 }
 
-static enum err fill_page(struct inventory *inventory, struct directory *directory)
+static enum err fill_page(struct inventory_query *inventory, struct directory *directory)
 {
 	const Craton__InventoryRequest *request = inventory->request;
 	switch (request->subject) {
@@ -324,7 +326,8 @@ static enum err fill_page(struct inventory *inventory, struct directory *directo
 enum err directory_inventory(struct directory *directory, const Craton__InventoryRequest *request,
                              Craton__InventoryPage **out)
 {
-	struct inventory inventory = { .request = request, .count_max = INVENTORY_ENTRIES_MAX };
+	struct inventory_query inventory = { .request = request,
+		                             .count_max = INVENTORY_ENTRIES_MAX };
 	Craton__InventoryPage *page = inventory.page = malloc(sizeof *page);
 	*out = NULL;
 	if (!page)

@@ -13,17 +13,17 @@
 
 /* A row keeps only the first bytes of its keyed hash, as `tag`: enough to name the table of an
  * altered row. The digest has the whole hash. */
-struct audit_table {
+struct chain_table {
 	char letter;
 	enum statement select, last, add, remove;
 };
-static const struct audit_table chain_tables[AUDIT_CHAIN_COUNT] = {
+static const struct chain_table chain_tables[AUDIT_CHAIN_COUNT] = {
 	[CRATON__AUDIT_CHAIN__AUDIT_CHANGES] = { 'C', AUDIT_CHANGES_SELECT, AUDIT_CHANGES_LAST,
 	                                         AUDIT_CHANGES_ADD, AUDIT_CHANGES_REMOVE },
 	[CRATON__AUDIT_CHAIN__AUDIT_USES] = { 'U', AUDIT_USES_SELECT, AUDIT_USES_LAST,
 	                                      AUDIT_USES_ADD, AUDIT_USES_REMOVE },
 };
-static const struct audit_table block_table = { .letter = 'B',
+static const struct chain_table block_table = { .letter = 'B',
 	                                        .select = AUDIT_BLOCKS_SELECT,
 	                                        .add = AUDIT_BLOCKS_ADD,
 	                                        .remove = AUDIT_BLOCKS_REMOVE };
@@ -41,7 +41,7 @@ static uint64_t get_tag(const struct hash *hash)
 	return (uint64_t)hash->bytes[0] << 8 | hash->bytes[1];
 }
 
-static enum err insert_row(struct directory *directory, const struct audit_table *table,
+static enum err insert_row(struct directory *directory, const struct chain_table *table,
                            uint64_t number, struct bytes body)
 {
 	struct hash hash;
@@ -51,7 +51,7 @@ static enum err insert_row(struct directory *directory, const struct audit_table
 	                    SQL_BLOB(body.data, body.size), SQL_INT(get_tag(&hash)));
 }
 
-static enum err remove_rows(struct directory *directory, const struct audit_table *table,
+static enum err remove_rows(struct directory *directory, const struct chain_table *table,
                             uint64_t from, uint64_t to)
 {
 	struct database *writer = &directory->writer;
@@ -70,7 +70,7 @@ static enum err remove_rows(struct directory *directory, const struct audit_tabl
 	               : err;
 }
 
-static const char *check_table(struct database *database, const struct audit_table *table,
+static const char *check_table(struct database *database, const struct chain_table *table,
                                const struct row_key *key, struct hash *sum)
 {
 	sqlite3_stmt *statement = bind_range(database, table->select, (uint64_t)INT64_MIN,

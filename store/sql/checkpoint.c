@@ -14,13 +14,17 @@
 #define PAGES_MANY 8000 /* in the WAL: then it is to start from its beginning again */
 #define PART_LEFT 40    /* of it, for which the writer itself waits for the disk */
 
-enum step { STEP_IDLE, STEP_WAL, STEP_FILE }; /* which of the two is being forced to the disk */
+enum checkpoint_step {
+	STEP_IDLE,
+	STEP_WAL,
+	STEP_FILE
+}; /* which of the two is being forced to the disk */
 
 struct checkpoint {
 	const char *path;
 	/* the writer's thread's */
 	struct database reader;
-	enum step step;
+	enum checkpoint_step step;
 	int moved; /* pages of the WAL, as of the last copy */
 
 	pthread_mutex_t lock;

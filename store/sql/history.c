@@ -114,13 +114,13 @@ bool history_is_well_formed(const struct bytes *packed)
 	return is_good;
 }
 
-struct step {
+struct history_step_buffer {
 	Craton__HistoryStep message;
 	char client[HISTORY_TEXT_MAX + 1], action[HISTORY_TEXT_MAX + 1];
 };
 
-static Craton__HistoryStep *fill_step(struct step *step, int64_t time_ms, const char *client,
-                                      const char *action)
+static Craton__HistoryStep *fill_step(struct history_step_buffer *step, int64_t time_ms,
+                                      const char *client, const char *action)
 {
 	craton__history_step__init(&step->message);
 	snprintf(step->client, sizeof step->client, "%s", client);
@@ -131,7 +131,8 @@ static Craton__HistoryStep *fill_step(struct step *step, int64_t time_ms, const 
 	return &step->message;
 }
 
-static Craton__HistoryStep *fill_step_of_entry(struct step *step, const struct directory *directory)
+static Craton__HistoryStep *fill_step_of_entry(struct history_step_buffer *step,
+                                               const struct directory *directory)
 {
 	const Craton__EventSource *source = directory->source;
 	return fill_step(step, directory->now_ms, source ? source->client : "",
@@ -148,7 +149,7 @@ static enum err pack_history(const Craton__ObjectHistory *history, struct packed
 
 enum err history_note_creation(struct directory *directory, uint64_t place)
 {
-	struct step step;
+	struct history_step_buffer step;
 	struct packed_history packed;
 	Craton__ObjectHistory history = CRATON__OBJECT_HISTORY__INIT;
 	history.created = fill_step_of_entry(&step, directory);
@@ -200,7 +201,7 @@ static bool edit_use(const struct directory *directory, Craton__ObjectHistory *h
 enum err history_note_use(struct directory *directory, uint32_t slot, const struct id *id,
                           int64_t time_ms, const char *client, const char *action)
 {
-	struct step step;
+	struct history_step_buffer step;
 	return edit_history(directory, slot, id, edit_use,
 	                    fill_step(&step, time_ms, client, action));
 }
@@ -216,7 +217,7 @@ static bool edit_retirement(const struct directory *directory, Craton__ObjectHis
 enum err history_note_change(struct directory *directory, const Craton__Object *before,
                              const Craton__Object *after)
 {
-	struct step step;
+	struct history_step_buffer step;
 	struct id id;
 	struct attribute_list old_attributes = object_list(before), attributes = object_list(after);
 	bool is_producing = key_is_producing(&attributes);

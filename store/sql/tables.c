@@ -6,7 +6,7 @@
 
 #define SLOT_BODY_MAX (1024 + SLOT_ACCESS_MAX * (SLOT_ACCESS_NAME_MAX + 16))
 
-bool object_is_private(const Craton__Object *object)
+bool stored_object_is_private(const Craton__Object *object)
 {
 	struct attribute_list attributes = object_list(object);
 	return attribute_list_bool(&attributes, CKA_PRIVATE, false);
@@ -37,7 +37,7 @@ static enum err object_to_row(const Craton__Object *object, uint64_t version,
 	if (!wire_pack(&object->base, &body))
 		return ERR_NO_MEMORY;
 	*row = (struct object_row){ .slot = object->slot,
-		                    .is_private = object_is_private(object),
+		                    .is_private = stored_object_is_private(object),
 		                    .version = version,
 		                    .body = { body.data, body.len } };
 	id_from_bytes(&row->id, object->id.data, object->id.len);

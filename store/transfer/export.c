@@ -249,7 +249,7 @@ void directory_export_end(struct directory_export *export)
 	if (!export)
 		return;
 	database_close(&export->reader);
-	members_release(&export->members);
+	members_finish(&export->members);
 	free(export->head.members);
 	buf_finish(&export->cluster);
 	buf_finish(&export->domain);

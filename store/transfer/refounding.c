@@ -182,7 +182,7 @@ enum err directory_refound(struct directory *directory, const struct refounding 
 	enum err err = members_read(directory, &members);
 	if (err == ERR_OK) {
 		err = write_all(directory, &members, refounding, id);
-		members_release(&members);
+		members_finish(&members);
 	}
 	if (err == ERR_OK)
 		err = directory_take_era(directory);

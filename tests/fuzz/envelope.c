@@ -36,7 +36,7 @@ static void check_packing(const ProtobufCMessage *message)
 {
 	const ProtobufCMessageDescriptor *type = message->descriptor;
 	ProtobufCBinaryData theirs = pack_by_protobuf_c(message);
-	struct envelope envelope;
+	struct message_envelope envelope;
 	envelope_init(&envelope, message);
 	uint8_t *ours = malloc(envelope.size ? envelope.size : 1);
 	assert(ours && envelope.size == theirs.len);

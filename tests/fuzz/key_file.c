@@ -30,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct key_file file = { .path = "input", .passphrase_file = "" };
 	struct attribute_list public_key = { 0 };
 	struct complaint complaint = { "" };
-	struct chain chain;
+	struct certificate_chain chain;
 	uint8_t id[KEY_DEFAULT_ID_SIZE];
 	file.iterations = KEY_FILE_ITERATIONS_MAX - ITERATIONS_LEFT;
 	enum err err = key_file_parse(&file, (struct bytes){ data, size }, &complaint);

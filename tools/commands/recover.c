@@ -325,7 +325,7 @@ int recover_run(const struct options *options)
 	if (err == ERR_OK)
 		err = go_on(&recovery, &options->restore);
 	int status = refound_end(&recovery.refound, err);
-	members_release(&recovery.records);
+	members_finish(&recovery.records);
 	free(recovery.members);
 	return status;
 }

@@ -9,7 +9,7 @@
 #define PIECE_SIZE 16384 /* bytes of a request for which memory is taken at a time */
 #define LINGER_MS 1000
 
-struct connection {
+struct kmip_connection {
 	struct kmip_server *server;
 	struct roster_entry *entry;
 	int fd;
@@ -20,7 +20,7 @@ struct connection {
 
 /* After an SSL call has returned `result`: waits until it can be repeated. False if the connection
  * has ended, or `what` is late. */
-static bool await_retry(struct connection *connection, int result, deadline_ms deadline,
+static bool await_retry(struct kmip_connection *connection, int result, deadline_ms deadline,
                         const char *what)
 {
 	int error = SSL_get_error(connection->ssl, result);
@@ -35,7 +35,7 @@ static bool await_retry(struct connection *connection, int result, deadline_ms d
 	return false;
 }
 
-static bool shake_hands(struct connection *connection)
+static bool shake_hands(struct kmip_connection *connection)
 {
 	deadline_ms deadline = deadline_in(connection->server->settings.transfer_ms);
 	int result;
@@ -51,7 +51,7 @@ static bool shake_hands(struct connection *connection)
 	return result == 1;
 }
 
-static bool admit_client(struct connection *connection)
+static bool admit_client(struct kmip_connection *connection)
 {
 	uint64_t hash[EVP_MAX_MD_SIZE / sizeof(uint64_t)];
 	if (X509_digest(SSL_get0_peer_certificate(connection->ssl), digest_algorithm("SHA256"),
@@ -66,7 +66,7 @@ static bool admit_client(struct connection *connection)
  * be seen. */
 static bool wait_while_open(void *context, int ms)
 {
-	struct connection *connection = context;
+	struct kmip_connection *connection = context;
 	deadline_ms deadline = deadline_in(ms);
 	for (;;) {
 		uint8_t byte;
@@ -86,7 +86,7 @@ static bool wait_while_open(void *context, int ms)
 }
 
 /* Until `request` has `size` bytes. */
-static bool read_request(struct connection *connection, struct buf *request, size_t size,
+static bool read_request(struct kmip_connection *connection, struct buf *request, size_t size,
                          deadline_ms deadline)
 {
 	while (request->size < size) {
@@ -107,7 +107,7 @@ static bool read_request(struct connection *connection, struct buf *request, siz
 }
 
 /* One write makes one record of a short reply; libkmip reads only once. */
-static bool write_reply(struct connection *connection, const struct buf *reply)
+static bool write_reply(struct kmip_connection *connection, const struct buf *reply)
 {
 	deadline_ms deadline = deadline_in(connection->server->settings.transfer_ms);
 	int result;
@@ -118,7 +118,7 @@ static bool write_reply(struct connection *connection, const struct buf *reply)
 	return result > 0;
 }
 
-static bool answer_request(struct connection *connection, struct service_session *session,
+static bool answer_request(struct kmip_connection *connection, struct service_session *session,
                            struct buf *request, struct buf *reply)
 {
 	deadline_ms deadline = deadline_in(connection->server->settings.transfer_ms);
@@ -133,14 +133,14 @@ static bool answer_request(struct connection *connection, struct service_session
 		return false;
 	}
 	return read_request(connection, request, size, deadline) &&
-	       trust_check_client(&connection->server->trust,
-	                          SSL_get0_peer_certificate(connection->ssl),
-	                          &connection->reason) == ERR_OK &&
+	       kmip_trust_check_client(&connection->server->trust,
+	                               SSL_get0_peer_certificate(connection->ssl),
+	                               &connection->reason) == ERR_OK &&
 	       service_answer(session, (struct bytes){ request->data, request->size }, reply) &&
 	       write_reply(connection, reply);
 }
 
-static void serve_requests(struct connection *connection)
+static void serve_requests(struct kmip_connection *connection)
 {
 	struct kmip_server *server = connection->server;
 	struct service_session *session = service_session_create(
@@ -172,7 +172,7 @@ static void discard_input(int fd)
 		;
 }
 
-static void end_connection(struct connection *connection)
+static void end_connection(struct kmip_connection *connection)
 {
 	static struct seldom seldom;
 	unsigned suppressed;
@@ -188,7 +188,7 @@ static void end_connection(struct connection *connection)
 
 static void *run_connection(void *context)
 {
-	struct connection connection = *(struct connection *)context;
+	struct kmip_connection connection = *(struct kmip_connection *)context;
 	OPENSSL_free(context);
 	thread_set_name("client");
 	connection.ssl = SSL_new(connection.server->trust.context);
@@ -203,7 +203,7 @@ static void *run_connection(void *context)
 void kmip_connection_start(struct kmip_server *server, struct roster_entry *entry,
                            const struct address *peer)
 {
-	struct connection connection = { server, entry, entry->fd, .ssl = NULL };
+	struct kmip_connection connection = { server, entry, entry->fd, .ssl = NULL };
 	pthread_t thread;
 	address_text(peer, connection.peer);
 	void *copy = OPENSSL_memdup(&connection, sizeof connection);

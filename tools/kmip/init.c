@@ -32,7 +32,7 @@ struct file_access {
 };
 static const struct file_access public_access = { 0644, (uid_t)-1, (gid_t)-1 };
 
-struct setup {
+struct kmip_setup {
 	const struct options *options;
 	struct kmip_settings *settings;
 	struct complaint *complaint;
@@ -79,7 +79,7 @@ static enum err check_options(const struct options *options, struct complaint *c
 
 /* The service's secrets stay root's, so that it cannot change them. Barbican demands mode 0400 of
  * its key. */
-static enum err choose_owners(struct setup *setup)
+static enum err choose_owners(struct kmip_setup *setup)
 {
 	const char *name = setup->options->user;
 	const struct passwd *user = getpwnam(SERVICE_USER);
@@ -112,7 +112,7 @@ static enum err save_file(const char *path, const void *data, size_t size,
 
 /* ---- settings and PIN */
 
-static enum err write_new_settings(const struct setup *setup)
+static enum err write_new_settings(const struct kmip_setup *setup)
 {
 	struct client_config config;
 	struct path beside = path_join(setup->folder.text, "craton.conf");
@@ -134,7 +134,7 @@ static enum err write_new_settings(const struct setup *setup)
 	                 setup->complaint);
 }
 
-static enum err write_settings(const struct setup *setup)
+static enum err write_settings(const struct kmip_setup *setup)
 {
 	const char *file = setup->file.text;
 	enum err err = path_is_absent(file) ? write_new_settings(setup) : ERR_OK;
@@ -147,7 +147,7 @@ static enum err write_settings(const struct setup *setup)
 	return err == ERR_OK ? kmip_settings_load(file, setup->settings, setup->complaint) : err;
 }
 
-static enum err try_login(const struct setup *setup, const struct secret *pin)
+static enum err try_login(const struct kmip_setup *setup, const struct secret *pin)
 {
 	struct service_settings library;
 	CK_SLOT_ID slot = 0;
@@ -166,7 +166,7 @@ static enum err try_login(const struct setup *setup, const struct secret *pin)
 }
 
 /* A file that the service cannot read is noticed now. */
-static enum err try_login_as_service(const struct setup *setup, const struct secret *pin)
+static enum err try_login_as_service(const struct kmip_setup *setup, const struct secret *pin)
 {
 	gid_t own_group = getegid(), group = setup->server_access.group;
 	bool is_service = initgroups(SERVICE_USER, group) == 0 && setegid(group) == 0 &&
@@ -185,7 +185,7 @@ static enum err try_login_as_service(const struct setup *setup, const struct sec
 }
 
 /* The PIN is saved only after the slot has accepted it. */
-static enum err check_and_save_pin(const struct setup *setup)
+static enum err check_and_save_pin(const struct kmip_setup *setup)
 {
 	const char *file = setup->settings->pin_file;
 	bool is_new = file && path_is_absent(file);
@@ -232,7 +232,7 @@ static enum err complete_pair(const char *key_file, const char *certificate_file
 	return err;
 }
 
-static enum err make_server_files(const struct setup *setup)
+static enum err make_server_files(const struct kmip_setup *setup)
 {
 	const struct kmip_settings *settings = setup->settings;
 	const struct option_list *given = &setup->options->names;
@@ -263,7 +263,7 @@ static enum err make_server_files(const struct setup *setup)
 }
 
 /* Writes the text of `source`, which may be absent, and then the client's name and certificate. */
-static enum err append_certificate(const struct setup *setup, const pki_certificates *chain,
+static enum err append_certificate(const struct kmip_setup *setup, const pki_certificates *chain,
                                    const char *source, const char *target,
                                    struct file_access access)
 {
@@ -281,7 +281,7 @@ static enum err append_certificate(const struct setup *setup, const pki_certific
 	return err;
 }
 
-static enum err make_client_files(const struct setup *setup)
+static enum err make_client_files(const struct kmip_setup *setup)
 {
 	const char *key = setup->key.text, *clients = setup->settings->clients_file;
 	pki_certificates *chain = NULL, *listed = NULL;
@@ -307,7 +307,7 @@ static enum err make_client_files(const struct setup *setup)
 
 /* ---- the command */
 
-static void print_client_settings(const struct setup *setup, const struct address *address)
+static void print_client_settings(const struct kmip_setup *setup, const struct address *address)
 {
 	const char *host = address->host, *certificate = setup->certificate.text,
 		   *key = setup->key.text, *ca = setup->settings->certificate_file;
@@ -331,7 +331,7 @@ static void print_client_settings(const struct setup *setup, const struct addres
 	       text, certificate, key, ca);
 }
 
-static void print_result(const struct setup *setup)
+static void print_result(const struct kmip_setup *setup)
 {
 	const struct options *options = setup->options;
 	struct address address = setup->settings->listen;
@@ -358,9 +358,9 @@ static void print_result(const struct setup *setup)
 enum err kmip_init(const struct options *options, struct kmip_settings *settings,
                    struct complaint *complaint)
 {
-	struct setup setup = { options, settings, complaint,
-		               options->client ? options->client : "db",
-		               .file = path_absolute(options->conf) };
+	struct kmip_setup setup = { options, settings, complaint,
+		                    options->client ? options->client : "db",
+		                    .file = path_absolute(options->conf) };
 	setup.folder = path_parent(setup.file.text);
 	setup.key = path_format("%s/clients/%s.key", setup.folder.text, setup.client);
 	setup.certificate = path_format("%s/clients/%s.pem", setup.folder.text, setup.client);
@@ -378,7 +378,7 @@ enum err kmip_init(const struct options *options, struct kmip_settings *settings
 			"%s: cannot be written: %s; run this as root, or name another file with -c",
 			setup.folder.text, strerror(errno));
 	flock(folder, LOCK_EX); /* two commands at once must not mix their keys */
-	static enum err (*const steps[])(const struct setup *) = {
+	static enum err (*const steps[])(const struct kmip_setup *) = {
 		write_settings, check_and_save_pin, make_server_files, make_client_files
 	};
 	for (size_t i = 0; err == ERR_OK && i < sizeof steps / sizeof *steps; i++)

@@ -53,8 +53,8 @@ enum err trust_init(struct trust *trust, const struct kmip_settings *settings,
                     struct complaint *complaint);
 /* ERR_OK only if this very certificate is in the clients' file now, and within its dates. An
  * authority there admits none that it has issued. */
-enum err trust_check_client(struct trust *trust, const X509 *certificate,
-                            struct complaint *complaint);
+enum err kmip_trust_check_client(struct trust *trust, const X509 *certificate,
+                                 struct complaint *complaint);
 
 /* ---- server.c, connection.c: the listening socket, and a thread for each connection */
 

@@ -13,8 +13,8 @@ static enum err refresh_clients_locked(struct trust *trust, struct complaint *co
 	return pki_certificates_read(trust->clients_file, &trust->clients, complaint);
 }
 
-enum err trust_check_client(struct trust *trust, const X509 *certificate,
-                            struct complaint *complaint)
+enum err kmip_trust_check_client(struct trust *trust, const X509 *certificate,
+                                 struct complaint *complaint)
 {
 	char subject[200];
 	pthread_mutex_lock(&trust->lock);
@@ -38,7 +38,7 @@ static int verify_client(X509_STORE_CTX *check, void *trust)
 	struct complaint *refusal = SSL_get_app_data(
 		X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx()));
 	const X509 *certificate = X509_STORE_CTX_get0_cert(check);
-	bool is_accepted = trust_check_client(trust, certificate, refusal) == ERR_OK &&
+	bool is_accepted = kmip_trust_check_client(trust, certificate, refusal) == ERR_OK &&
 	                   pki_key_check(X509_get0_pubkey(certificate), "the client's certificate",
 	                                 refusal) == ERR_OK;
 	X509_STORE_CTX_set_error(check, is_accepted ? X509_V_OK : X509_V_ERR_CERT_REJECTED);

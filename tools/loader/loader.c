@@ -14,7 +14,7 @@
 #define NO_TEMPLATE "the slot or its tokens refuse a key with these attributes", NULL
 #define REASON(rv, ...) { rv, #rv, __VA_ARGS__ }
 
-static const struct reason {
+static const struct return_code_text {
 	CK_RV rv;
 	const char *name, *text, *remedy;
 } reasons[] = {
@@ -94,7 +94,7 @@ enum err key_explain(CK_RV rv, struct complaint *complaint, const char *format, 
 	                               rv == CKR_TOKEN_NOT_PRESENT
 	                       ? ERR_CLOSED
 	                       : ERR_REFUSED;
-	for (const struct reason *reason = reasons;
+	for (const struct return_code_text *reason = reasons;
 	     reason < reasons + sizeof reasons / sizeof *reasons; reason++)
 		if (reason->rv == rv)
 			return complain(complaint, err, "%s: %s (%s)%s%s", what, reason->text,

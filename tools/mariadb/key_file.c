@@ -21,20 +21,21 @@ struct sibling_path {
 	char text[PATH_MAX + sizeof LOST_SUFFIX + sizeof(struct key_id_text)];
 };
 
-static struct sibling_path get_sibling(const struct key_file *file, const char *suffix)
+static struct sibling_path get_sibling(const struct plugin_key_file *file, const char *suffix)
 {
 	struct sibling_path path;
 	snprintf(path.text, sizeof path.text, "%s%s", file->path, suffix);
 	return path;
 }
 
-static bool has_sibling(const struct key_file *file, const char *suffix)
+static bool has_sibling(const struct plugin_key_file *file, const char *suffix)
 {
 	return access(get_sibling(file, suffix).text, F_OK) == 0;
 }
 
 /* 0 or an errno; EBADMSG for a damaged file. Finish `envelope` after an error, too. */
-static int read_envelope(struct key_file *file, const char *path, struct wrapped_file *envelope)
+static int read_envelope(struct plugin_key_file *file, const char *path,
+                         struct wrapped_file *envelope)
 {
 	size_t size = 0;
 	*envelope = (struct wrapped_file){ .size = 0 };
@@ -62,7 +63,7 @@ static bool is_same_envelope(const struct wrapped_file *a, const struct wrapped_
 }
 
 /* Leaves `envelope` empty. */
-static void take_envelope(struct key_file *file, struct wrapped_file *envelope)
+static void take_envelope(struct plugin_key_file *file, struct wrapped_file *envelope)
 {
 	wrapped_file_finish(&file->stored);
 	file->stored = *envelope;
@@ -83,7 +84,7 @@ static struct data_keys *unwrap_keys(const struct wrapped_file *envelope, struct
 }
 
 /* Takes `keys`. */
-static void adopt_keys(struct key_file *file, struct data_keys *keys)
+static void adopt_keys(struct plugin_key_file *file, struct data_keys *keys)
 {
 	if (file->keys && data_keys_include(file->keys, keys)) {
 		locked_free(keys);
@@ -93,7 +94,7 @@ static void adopt_keys(struct key_file *file, struct data_keys *keys)
 	file->publish(keys);
 }
 
-static bool check_keys(const struct key_file *file, struct data_keys **keys,
+static bool check_keys(const struct plugin_key_file *file, struct data_keys **keys,
                        struct failure *failure)
 {
 	if (file->keys && !data_keys_include(*keys, file->keys) &&
@@ -110,7 +111,7 @@ static bool check_keys(const struct key_file *file, struct data_keys **keys,
 }
 
 /* Takes the envelope if it succeeds. */
-static bool open_envelope(struct key_file *file, struct wrapped_file *envelope,
+static bool open_envelope(struct plugin_key_file *file, struct wrapped_file *envelope,
                           struct failure *failure)
 {
 	struct data_keys *keys = unwrap_keys(envelope, failure);
@@ -127,7 +128,7 @@ static bool open_envelope(struct key_file *file, struct wrapped_file *envelope,
 
 /* The receipt decides whether the earlier envelope has all that the data needs. `failure` is the
  * key file's, and stays unless a later try may succeed. */
-static bool open_earlier(struct key_file *file, struct failure *failure)
+static bool open_earlier(struct plugin_key_file *file, struct failure *failure)
 {
 	struct wrapped_file earlier;
 	struct failure cause = { .is_transient = false };
@@ -145,7 +146,7 @@ static bool open_earlier(struct key_file *file, struct failure *failure)
 }
 
 /* An envelope that does not open may have further keys, and its master version may come back. */
-static bool set_aside(const struct key_file *file, const struct wrapped_file *envelope,
+static bool set_aside(const struct plugin_key_file *file, const struct wrapped_file *envelope,
                       struct failure *failure)
 {
 	struct sibling_path path;
@@ -156,7 +157,7 @@ static bool set_aside(const struct key_file *file, const struct wrapped_file *en
 
 /* After a restore of the cluster, or through a member that missed a rotation, the file's master
  * version is not in the slot. */
-static bool open_or_recover(struct key_file *file, struct wrapped_file *envelope,
+static bool open_or_recover(struct plugin_key_file *file, struct wrapped_file *envelope,
                             struct failure *failure)
 {
 	if (open_envelope(file, envelope, failure))
@@ -169,7 +170,7 @@ static bool open_or_recover(struct key_file *file, struct wrapped_file *envelope
 	       set_aside(file, envelope, failure);
 }
 
-static bool fail_to_read(const struct key_file *file, int error, struct failure *failure)
+static bool fail_to_read(const struct plugin_key_file *file, int error, struct failure *failure)
 {
 	if (error == ENOENT && access(file->receipt, F_OK) == 0)
 		return FAIL(failure,
@@ -186,7 +187,7 @@ static bool fail_to_read(const struct key_file *file, int error, struct failure 
 	return FAIL(failure, "cannot read it: %s", strerror(error));
 }
 
-static bool read_keys(struct key_file *file, struct failure *failure)
+static bool read_keys(struct plugin_key_file *file, struct failure *failure)
 {
 	struct wrapped_file envelope;
 	int error = read_envelope(file, file->path, &envelope);
@@ -204,7 +205,7 @@ static bool read_keys(struct key_file *file, struct failure *failure)
 
 /* ---- following the master key */
 
-static bool write_keys(struct key_file *file, const struct data_keys *keys,
+static bool write_keys(struct plugin_key_file *file, const struct data_keys *keys,
                        const struct key_version *master, struct failure *failure)
 {
 	struct wrapped_file envelope = { .size = 0 };
@@ -223,7 +224,7 @@ static bool write_keys(struct key_file *file, const struct data_keys *keys,
 	return true;
 }
 
-static bool plan_earlier(struct key_file *file, const struct newest_master *newest,
+static bool plan_earlier(struct plugin_key_file *file, const struct newest_master *newest,
                          enum earlier_action *action, struct failure *failure)
 {
 	struct wrapped_file earlier;
@@ -258,7 +259,7 @@ static bool plan_earlier(struct key_file *file, const struct newest_master *newe
 }
 
 /* The keys that are in use move to the newest version at once, whether or not a backup has it. */
-static bool move_keys(struct key_file *file, const struct newest_master *newest,
+static bool move_keys(struct plugin_key_file *file, const struct newest_master *newest,
                       struct failure *failure)
 {
 	enum earlier_action action;
@@ -273,14 +274,14 @@ static bool move_keys(struct key_file *file, const struct newest_master *newest,
 	       FAIL(failure, "cannot remove %s: %s", earlier.text, strerror(errno));
 }
 
-static bool derives_keys(const struct key_file *file)
+static bool derives_keys(const struct plugin_key_file *file)
 {
 	return file->shared_keys == CHOICE_AUTO ? data_keys_are_derived(file->keys)
 	                                        : file->shared_keys == CHOICE_ON;
 }
 
 /* Derived keys need no wait, because they follow from the earlier envelope. */
-static bool may_wait(const struct key_file *file)
+static bool may_wait(const struct plugin_key_file *file)
 {
 	if (file->wait_for_backup != CHOICE_AUTO)
 		return file->wait_for_backup == CHOICE_ON;
@@ -290,8 +291,8 @@ static bool may_wait(const struct key_file *file)
 
 /* Waiting protects nothing if no backup opens the present data keys either, as in a cluster that
  * has never been backed up. */
-static bool plan_wait(const struct key_file *file, const struct newest_master *newest, bool *waits,
-                      struct failure *failure)
+static bool plan_wait(const struct plugin_key_file *file, const struct newest_master *newest,
+                      bool *waits, struct failure *failure)
 {
 	CK_ULONG state = CK_CRATON_BACKUP_LACKS;
 	if (newest->backup_state != CK_CRATON_BACKUP_HAS && may_wait(file) &&
@@ -304,8 +305,8 @@ static bool plan_wait(const struct key_file *file, const struct newest_master *n
 
 /* Servers with shared keys add a version for each rotation that they have missed, so that all use
  * the same one. */
-static struct data_keys *extend_keys(const struct key_file *file, const struct key_version *master,
-                                     struct failure *failure)
+static struct data_keys *extend_keys(const struct plugin_key_file *file,
+                                     const struct key_version *master, struct failure *failure)
 {
 	const struct data_keys *keys = file->keys;
 	if (!derives_keys(file))
@@ -316,7 +317,7 @@ static struct data_keys *extend_keys(const struct key_file *file, const struct k
 		&master->id, failure);
 }
 
-static bool add_version(struct key_file *file, const struct newest_master *newest,
+static bool add_version(struct plugin_key_file *file, const struct newest_master *newest,
                         struct failure *failure)
 {
 	struct data_keys *extended = extend_keys(file, &newest->version, failure);
@@ -336,7 +337,7 @@ static bool add_version(struct key_file *file, const struct newest_master *newes
 	return true;
 }
 
-static bool follow_master(struct key_file *file, struct failure *failure)
+static bool follow_master(struct plugin_key_file *file, struct failure *failure)
 {
 	struct newest_master newest;
 	if (!master_key_find_newest(&newest, failure) || !move_keys(file, &newest, failure))
@@ -356,7 +357,7 @@ static bool follow_master(struct key_file *file, struct failure *failure)
 	return !is_due || waits || add_version(file, &newest, failure);
 }
 
-static bool refresh_locked(struct key_file *file, struct failure *failure)
+static bool refresh_locked(struct plugin_key_file *file, struct failure *failure)
 {
 	if (!read_keys(file, failure))
 		return false;
@@ -367,7 +368,7 @@ static bool refresh_locked(struct key_file *file, struct failure *failure)
 	       follows_master;
 }
 
-static bool fail_to_lock(const struct key_file *file, int error, struct failure *failure)
+static bool fail_to_lock(const struct plugin_key_file *file, int error, struct failure *failure)
 {
 	if (error == ENOENT && !file->keys)
 		return fail_to_read(file, error, failure);
@@ -378,7 +379,7 @@ static bool fail_to_lock(const struct key_file *file, int error, struct failure 
 	return false;
 }
 
-static bool lock_and_refresh(struct key_file *file, struct failure *failure)
+static bool lock_and_refresh(struct plugin_key_file *file, struct failure *failure)
 {
 	int folder, error = disk_lock_folder(file->path, &folder);
 	if (error)
@@ -388,7 +389,7 @@ static bool lock_and_refresh(struct key_file *file, struct failure *failure)
 	return is_done;
 }
 
-bool key_file_refresh(struct key_file *file, struct failure *failure)
+bool key_file_refresh(struct plugin_key_file *file, struct failure *failure)
 {
 	struct failure cause;
 	if (file->is_read_only ? read_keys(file, &cause) : lock_and_refresh(file, &cause))

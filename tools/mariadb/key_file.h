@@ -14,7 +14,7 @@
 /* The value of a setting. */
 enum choice { CHOICE_OFF, CHOICE_ON, CHOICE_AUTO };
 
-struct key_file {
+struct plugin_key_file {
 	char path[PATH_MAX];
 	char receipt[PATH_MAX]; /* may be empty if is_read_only */
 	bool is_read_only;      /* nothing is locked or written */
@@ -41,4 +41,4 @@ struct key_file {
  * the data keys for that. A file that has been removed, has lost versions, or whose master version
  * is gone, is written again from memory or from PATH.earlier. After a failure the keys may still
  * have been published. */
-bool key_file_refresh(struct key_file *file, struct failure *failure);
+bool key_file_refresh(struct plugin_key_file *file, struct failure *failure);

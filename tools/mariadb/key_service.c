@@ -17,7 +17,7 @@
 /* the rest of the start keeps the whole time of Debian's unit */
 #define START_EXTENSION_US 900000000
 
-static struct key_file file; /* the thread's own */
+static struct plugin_key_file file; /* the thread's own */
 
 static struct {
 	pthread_t thread;

@@ -6,7 +6,7 @@
 
 /* The slot's last answer to the PIN file. It spares a wrong PIN a second try, and the audit trail a
  * login at each check. */
-struct pin_verdict {
+struct pin_rejection {
 	struct stat file;
 	CK_ULONG stamp; /* changes when the slot's PIN may have changed */
 	bool is_rejected;
@@ -15,7 +15,7 @@ struct pin_verdict {
 struct slot_login {
 	struct master_settings settings;
 	struct key_slot slot; /* its session is CK_INVALID_HANDLE unless it is logged in */
-	struct pin_verdict verdict;
+	struct pin_rejection verdict;
 };
 
 bool login_load_module(struct slot_login *login, struct failure *failure);

@@ -34,9 +34,9 @@ struct job_result {
 	struct requirements_report report; /* its pointers are to static texts */
 };
 
-struct job {
+struct token_job {
 	const struct setup *setup;
-	enum err (*run)(struct job *job);
+	enum err (*run)(struct token_job *job);
 	struct token_config token;
 	CK_USER_TYPE user;
 	const struct secret *pin; /* the PIN of `user` */
@@ -72,7 +72,7 @@ static bool prepare_worker(const struct setup *setup)
 
 static void work_on_job(void *context)
 {
-	struct job *job = context;
+	struct token_job *job = context;
 	struct job_result *result = &job->result;
 	if (prepare_worker(job->setup))
 		result->err = job->run(job);
@@ -85,7 +85,7 @@ static void work_on_job(void *context)
 /* The backend announces its own steps with shorter messages. */
 static void receive_result(void *context, struct cursor message)
 {
-	struct job *job = context;
+	struct token_job *job = context;
 	if (message.size != sizeof job->result)
 		return;
 	memcpy(&job->result, message.data, message.size);
@@ -102,7 +102,7 @@ static enum err report_result(struct setup *setup, const struct job_result *resu
 	                              : "");
 }
 
-static enum err run_job(struct setup *setup, struct job *job, int64_t least_ms)
+static enum err run_job(struct setup *setup, struct token_job *job, int64_t least_ms)
 {
 	const struct node_config *config = setup->is_adopted ? &setup->config : &setup->given;
 	int64_t limit_ms = config->generate_limit_ms > least_ms ? config->generate_limit_ms
@@ -140,14 +140,14 @@ static enum err run_job(struct setup *setup, struct job *job, int64_t least_ms)
 
 /* ---- listing */
 
-static enum err list_tokens(struct job *job)
+static enum err list_tokens(struct token_job *job)
 {
 	return provision_list_tokens(&job->token, &job->result.tokens, &job->result.complaint);
 }
 
 enum err setup_list_tokens(struct setup *setup, struct token_list *out)
 {
-	struct job job = { .run = list_tokens };
+	struct token_job job = { .run = list_tokens };
 	enum err err = run_job(setup, &job, CALLS_MS);
 	*out = job.result.tokens;
 	return err;
@@ -155,7 +155,7 @@ enum err setup_list_tokens(struct setup *setup, struct token_list *out)
 
 /* ---- PINs */
 
-static enum err try_login(struct job *job)
+static enum err try_login(struct token_job *job)
 {
 	const CK_FLAGS hopeless =
 		job->user == CKU_SO
@@ -178,7 +178,7 @@ static enum err try_login(struct job *job)
 enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin,
                        bool *is_wrong)
 {
-	struct job job = { .run = try_login, .user = user, .pin = pin };
+	struct token_job job = { .run = try_login, .user = user, .pin = pin };
 	enum err err = run_job(setup, &job, CALLS_MS);
 	*is_wrong = job.result.is_pin_wrong;
 	return err;
@@ -186,7 +186,7 @@ enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secr
 
 /* ---- what the token can do */
 
-static enum err try_requirements(struct job *job)
+static enum err try_requirements(struct token_job *job)
 {
 	const struct requirements_task task = { .token = &job->token, .so_pin = job->pin };
 	requirements_try(&task, &job->result.report);
@@ -195,9 +195,9 @@ static enum err try_requirements(struct job *job)
 
 enum err setup_try_requirements(struct setup *setup, unsigned trials)
 {
-	struct job job = { .run = try_requirements,
-		           .pin = setup->so_pin->held,
-		           .result.report = setup->report };
+	struct token_job job = { .run = try_requirements,
+		                 .pin = setup->so_pin->held,
+		                 .result.report = setup->report };
 	for (unsigned id = 0; id < REQUIREMENT_COUNT; id++) {
 		enum finding_result *result = &job.result.report.findings[id].result;
 		*result = trials & (1u << id)       ? FINDING_NONE
@@ -244,7 +244,7 @@ static void note_devices(struct job_result *result)
 		closedir(descriptors);
 }
 
-static enum err read_cluster_record(struct job *job, struct id *cluster)
+static enum err read_cluster_record(struct token_job *job, struct id *cluster)
 {
 	struct token *token = NULL;
 	enum err err = token_load(&job->token, &token, &job->result.complaint);
@@ -262,7 +262,7 @@ static enum err read_cluster_record(struct job *job, struct id *cluster)
 	return err;
 }
 
-static enum err inspect_token(struct job *job)
+static enum err inspect_token(struct token_job *job)
 {
 	struct job_result *result = &job->result;
 	struct id cluster = { { 0 } };
@@ -312,9 +312,10 @@ enum err setup_note_empty_token(struct setup *setup)
 
 enum err setup_inspect_token(struct setup *setup)
 {
-	struct job job = { .run = inspect_token,
-		           .is_retry = strcmp(setup_read_note(setup, "domain.unfinished").text,
-		                              name_token(setup).text) == 0 };
+	struct token_job job = { .run = inspect_token,
+		                 .is_retry =
+		                         strcmp(setup_read_note(setup, "domain.unfinished").text,
+		                                name_token(setup).text) == 0 };
 	enum err err = run_job(setup, &job, CALLS_MS);
 	setup->has_domain = job.result.has_domain;
 	setup->report.token = job.result.report.token;
@@ -324,7 +325,7 @@ enum err setup_inspect_token(struct setup *setup)
 	return err;
 }
 
-static enum err read_domain_id(struct job *job)
+static enum err read_domain_id(struct token_job *job)
 {
 	struct token *token = NULL;
 	struct domain *domain = NULL;
@@ -340,7 +341,7 @@ static enum err read_domain_id(struct job *job)
 
 enum err setup_verify_spare(struct setup *setup)
 {
-	struct job job = { .run = read_domain_id };
+	struct token_job job = { .run = read_domain_id };
 	enum err err = run_job(setup, &job, CALLS_MS);
 	if (err != ERR_OK || strcmp(job.result.domain.text, setup->options->spare_domain) == 0)
 		return err;
@@ -352,7 +353,7 @@ enum err setup_verify_spare(struct setup *setup)
 
 /* ---- changes */
 
-static enum err create_domain(struct job *job)
+static enum err create_domain(struct token_job *job)
 {
 	struct complaint why = { "" };
 	enum err err = domain_create(&job->token, job->pin, &job->result.complaint);
@@ -366,8 +367,9 @@ static enum err create_domain(struct job *job)
 
 enum err setup_create_domain(struct setup *setup)
 {
-	struct job job = { .run = create_domain,
-		           .pin = setup->level == DOMAIN_TRUSTED ? setup->so_pin->held : NULL };
+	struct token_job job = { .run = create_domain,
+		                 .pin = setup->level == DOMAIN_TRUSTED ? setup->so_pin->held
+		                                                       : NULL };
 	if (!setup->is_founder)
 		return ERR_OK;
 	fprintf(stderr,
@@ -380,30 +382,30 @@ enum err setup_create_domain(struct setup *setup)
 	return err == ERR_OK ? setup_write_note(setup, NOTE_DOMAIN, job.result.domain.text) : err;
 }
 
-static enum err discard_domain(struct job *job)
+static enum err discard_domain(struct token_job *job)
 {
 	return unused_discard_domain(job->setup, &job->token, &job->result.complaint);
 }
 
 enum err setup_discard_domain(struct setup *setup)
 {
-	struct job job = { .run = discard_domain };
+	struct token_job job = { .run = discard_domain };
 	return run_job(setup, &job, GENERATION_MS);
 }
 
-static enum err create_token(struct job *job)
+static enum err create_token(struct token_job *job)
 {
 	return provision_create_token(&job->token, job->label, job->pin, &job->result.complaint);
 }
 
 enum err setup_create_token(struct setup *setup, const char *label, const struct secret *so_pin)
 {
-	struct job job = { .run = create_token, .label = label, .pin = so_pin };
+	struct token_job job = { .run = create_token, .label = label, .pin = so_pin };
 	return run_job(setup, &job, CALLS_MS);
 }
 
 /* Root does not write into a folder that the node's user controls. */
-static enum err make_token_folder(struct job *job)
+static enum err make_token_folder(struct token_job *job)
 {
 	const char *folder = job->setup->softhsm_tokens.text;
 	if (file_make_folder(folder, 0700) == ERR_OK)
@@ -414,11 +416,11 @@ static enum err make_token_folder(struct job *job)
 
 enum err setup_make_token_folder(struct setup *setup)
 {
-	struct job job = { .run = make_token_folder };
+	struct token_job job = { .run = make_token_folder };
 	return run_job(setup, &job, CALLS_MS);
 }
 
-static enum err clear_token_folder(struct job *job)
+static enum err clear_token_folder(struct token_job *job)
 {
 	const char *folder = job->setup->softhsm_tokens.text;
 	struct path aside = path_format("%s.old-%lld", folder, (long long)clock_wall_ms());
@@ -430,6 +432,6 @@ static enum err clear_token_folder(struct job *job)
 
 enum err setup_clear_token_folder(struct setup *setup)
 {
-	struct job job = { .run = clear_token_folder };
+	struct token_job job = { .run = clear_token_folder };
 	return run_job(setup, &job, CALLS_MS);
 }

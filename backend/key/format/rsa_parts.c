@@ -22,9 +22,9 @@ static bool read_number(const struct attribute_list *list, CK_ATTRIBUTE_TYPE typ
 	       BN_bin2bn(attribute->value.data, (int)attribute->value.len, out) && !BN_is_zero(out);
 }
 
-enum outcome { FOUND, NEXT_BASE, NO_KEY };
+enum factoring_result { FOUND, NEXT_BASE, NO_KEY };
 
-static enum outcome split(struct rsa *rsa, BIGNUM *root)
+static enum factoring_result split(struct rsa *rsa, BIGNUM *root)
 {
 	bool done = BN_sub_word(root, 1) && BN_gcd(rsa->p, root, rsa->n, rsa->context) &&
 	            BN_div(rsa->q, NULL, rsa->n, rsa->p, rsa->context);
@@ -36,8 +36,8 @@ static enum outcome split(struct rsa *rsa, BIGNUM *root)
 /* SP 800-56B, appendix C.2: "while … x is a square root of 1 other than ±1, gcd(x − 1, n) is a
  * prime factor". One base: x^(2^i) for i from 0, where k = d·e − 1 = 2^s · t and x = g^t. If it
  * does not end at 1 these are no exponents of this modulus. */
-static enum outcome try_base(struct rsa *rsa, BIGNUM *x, BIGNUM *square, const BIGNUM *n_less_1,
-                             int doublings)
+static enum factoring_result try_base(struct rsa *rsa, BIGNUM *x, BIGNUM *square,
+                                      const BIGNUM *n_less_1, int doublings)
 {
 	for (int i = 0; i < doublings; i++) {
 		if (BN_is_one(x) || BN_cmp(x, n_less_1) == 0)
@@ -72,7 +72,7 @@ static bool factor(struct rsa *rsa)
 	for (size_t i = 0; i < sizeof bases / sizeof *bases; i++) {
 		if (!BN_set_word(base, bases[i]) || !BN_mod_exp(x, base, k, rsa->n, rsa->context))
 			return false;
-		enum outcome outcome = try_base(rsa, x, square, n_less_1, doublings);
+		enum factoring_result outcome = try_base(rsa, x, square, n_less_1, doublings);
 		if (outcome != NEXT_BASE)
 			return outcome == FOUND;
 	}

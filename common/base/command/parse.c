@@ -4,7 +4,7 @@
 
 static const struct option help_option = { .name = "help" }, version_option = { .name = "version" };
 
-struct parser {
+struct command_parser {
 	const struct program *program;
 	char **next, **end; /* the arguments that have not been read */
 	struct options *options;
@@ -31,7 +31,7 @@ bool command_takes(const struct command *command, const char *option)
 	return strcmp(option, "help") == 0 || command_lists(command->takes, option);
 }
 
-static void note_error(struct parser *parser, const char *error, const char *culprit)
+static void note_error(struct command_parser *parser, const char *error, const char *culprit)
 {
 	if (parser->error)
 		return;
@@ -85,8 +85,8 @@ static const struct option *find_option(const struct program *program, const cha
 	return NULL;
 }
 
-static void store_option(struct parser *parser, const struct option *option, const char *value,
-                         const char *argument)
+static void store_option(struct command_parser *parser, const struct option *option,
+                         const char *value, const char *argument)
 {
 	void *field = (char *)parser->options + option->offset;
 	struct option_list *list = field;
@@ -102,8 +102,8 @@ static void store_option(struct parser *parser, const struct option *option, con
 }
 
 /* `joined`: the value within the same argument, or NULL. */
-static void take_option(struct parser *parser, const struct option *option, const char *joined,
-                        const char *argument)
+static void take_option(struct command_parser *parser, const struct option *option,
+                        const char *joined, const char *argument)
 {
 	if (!option)
 		note_error(parser, "no such option:", argument);
@@ -126,7 +126,7 @@ static void take_option(struct parser *parser, const struct option *option, cons
 static int match_words(const struct command *command, const struct command_line *line);
 
 /* After the name of a command that has a --version of its own, that one is meant. */
-static const struct option *choose_version_option(const struct parser *parser)
+static const struct option *choose_version_option(const struct command_parser *parser)
 {
 	const struct command *command = parser->program->commands;
 	while (command->name && !(command_takes(command, version_option.name) &&
@@ -139,7 +139,7 @@ static const struct option *choose_version_option(const struct parser *parser)
 	return &version_option;
 }
 
-static void take_long_option(struct parser *parser, const char *argument)
+static void take_long_option(struct command_parser *parser, const char *argument)
 {
 	const char *name = argument + 2, *equals = strchr(name, '=');
 	size_t size = strcspn(name, "=");
@@ -150,7 +150,7 @@ static void take_long_option(struct parser *parser, const char *argument)
 	            equals ? equals + 1 : NULL, argument);
 }
 
-static void take_short_option(struct parser *parser, const char *argument)
+static void take_short_option(struct command_parser *parser, const char *argument)
 {
 	const char *settings = parser->program->settings_option;
 	if (argument[1] == 'c')
@@ -168,7 +168,7 @@ static bool is_short_option(const struct program *program, const char *argument)
 	               : strcmp(argument, "-c") == 0 || strcmp(argument, "-h") == 0;
 }
 
-static void read_arguments(struct parser *parser)
+static void read_arguments(struct command_parser *parser)
 {
 	struct command_line *line = parser->line;
 	bool has_options = true;
@@ -204,7 +204,7 @@ static int match_words(const struct command *command, const struct command_line 
 	return count;
 }
 
-static void take_operands(struct parser *parser, int first)
+static void take_operands(struct command_parser *parser, int first)
 {
 	struct command_line *line = parser->line;
 	const char *operand = line->command->operand;
@@ -222,7 +222,7 @@ static void take_operands(struct parser *parser, int first)
 		note_error(parser, "missing argument:", operand);
 }
 
-static void find_command(struct parser *parser)
+static void find_command(struct command_parser *parser)
 {
 	for (const struct command *command = parser->program->commands; command->name; command++) {
 		int count = match_words(command, parser->line);
@@ -237,7 +237,7 @@ static void find_command(struct parser *parser)
 
 /* ---- mistakes */
 
-static bool report_error(const struct parser *parser, const char *dashes, FILE *messages)
+static bool report_error(const struct command_parser *parser, const char *dashes, FILE *messages)
 {
 	const char *program = parser->program->name,
 		   *command = parser->line->command ? parser->line->command->name : "";
@@ -278,7 +278,7 @@ static bool report_second_word(const struct program *program, const struct comma
 	return false;
 }
 
-static bool check_without_command(const struct parser *parser, FILE *messages)
+static bool check_without_command(const struct command_parser *parser, FILE *messages)
 {
 	const struct program *program = parser->program;
 	struct command_line *line = parser->line;
@@ -302,11 +302,11 @@ static bool check_without_command(const struct parser *parser, FILE *messages)
 bool command_parse(const struct program *program, int argc, char **argv, FILE *messages,
                    struct options *options, struct command_line *line)
 {
-	struct parser parser = { .program = program,
-		                 .next = argv + (argc > 0),
-		                 .end = argv + argc,
-		                 .options = options,
-		                 .line = line };
+	struct command_parser parser = { .program = program,
+		                         .next = argv + (argc > 0),
+		                         .end = argv + argc,
+		                         .options = options,
+		                         .line = line };
 	*line = (struct command_line){ .command = NULL };
 	read_arguments(&parser);
 	find_command(&parser);

@@ -355,8 +355,8 @@ static enum err begin_frame(struct channel *channel, enum frame_kind kind, size_
 }
 
 /* The turn is taken and the outbox holds the frame; or neither. */
-static enum err pack(struct channel *channel, enum frame_kind kind, const struct envelope *envelope,
-                     deadline_ms deadline)
+static enum err pack(struct channel *channel, enum frame_kind kind,
+                     const struct message_envelope *envelope, deadline_ms deadline)
 {
 	uint8_t *at;
 	enum err err = begin_frame(channel, kind, envelope->size, deadline, &at);
@@ -368,7 +368,7 @@ static enum err pack(struct channel *channel, enum frame_kind kind, const struct
 enum err channel_pack(struct channel *channel, enum frame_kind kind,
                       const ProtobufCMessage *message)
 {
-	struct envelope envelope;
+	struct message_envelope envelope;
 	envelope_init(&envelope, message);
 	return pack(channel, kind, &envelope, 0);
 }
@@ -417,7 +417,7 @@ enum err channel_send(struct channel *channel, enum frame_kind kind, const void 
 }
 
 enum err channel_send_envelope(struct channel *channel, enum frame_kind kind,
-                               const struct envelope *envelope, deadline_ms deadline)
+                               const struct message_envelope *envelope, deadline_ms deadline)
 {
 	enum err err = pack(channel, kind, envelope, deadline);
 	return err == ERR_OK ? send_all(channel, deadline) : err;
@@ -426,7 +426,7 @@ enum err channel_send_envelope(struct channel *channel, enum frame_kind kind,
 enum err channel_send_message(struct channel *channel, enum frame_kind kind,
                               const ProtobufCMessage *message, deadline_ms deadline)
 {
-	struct envelope envelope;
+	struct message_envelope envelope;
 	envelope_init(&envelope, message);
 	return channel_send_envelope(channel, kind, &envelope, deadline);
 }

@@ -25,7 +25,7 @@
 enum frame_kind { FRAME_REQUEST = 1, FRAME_REPLY = 2, FRAME_HEARTBEAT = 3 };
 
 struct channel;
-struct envelope;
+struct message_envelope;
 struct place;
 struct resolved;
 
@@ -79,7 +79,7 @@ enum err channel_send_message(struct channel *channel, enum frame_kind kind,
 /* Works like channel_send_message for a message whose size envelope_init has already computed
  * (common/messages/envelope.h). */
 enum err channel_send_envelope(struct channel *channel, enum frame_kind kind,
-                               const struct envelope *envelope, deadline_ms deadline);
+                               const struct message_envelope *envelope, deadline_ms deadline);
 
 /* A received frame. `data` points into the channel's memory, and is valid until
  * channel_release_frame is called. */

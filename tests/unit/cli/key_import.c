@@ -279,7 +279,7 @@ static void openssh_key_gives_the_public_line_of_ssh_keygen(void)
 static void certificate_of_another_key_is_not_selected(void)
 {
 	struct key_file none = { .path = NULL };
-	struct chain chain;
+	struct certificate_chain chain;
 	EVP_PKEY *other = EVP_PKEY_Q_keygen(digest_context(), NULL, "EC", "P-256");
 	struct attribute_list other_key = { 0 }, own_key = { 0 };
 	CHECK_EQUAL(key_parts_describe_public(other, "f", &other_key, &complaint), ERR_OK);
@@ -359,7 +359,7 @@ static void ml_dsa_certificate_gives_the_public_key_of_openssl(void)
 			none = { .path = NULL };
 	struct attribute_list key = { 0 };
 	struct buf expected, text;
-	struct chain chain;
+	struct certificate_chain chain;
 	buf_init(&expected, KEY_FILE_SIZE_MAX);
 	buf_init(&text, PUBLIC_KEY_TEXT_SIZE_MAX);
 	CU_ASSERT_EQUAL_FATAL(file_read(certificate.path, &expected), ERR_OK);

@@ -13,12 +13,12 @@ static Craton__CertificateInfo messages[CERTIFICATES_MAX], *entries[CERTIFICATES
 	*nodes[CERTIFICATES_MAX];
 static Craton__CertificateListReply list;
 static Craton__Reply reply;
-static struct inventory inventory;
+static struct certificate_inventory inventory;
 
 static void clear_cluster(void)
 {
 	free(inventory.rows);
-	inventory = (struct inventory){ .replies = { &reply } };
+	inventory = (struct certificate_inventory){ .replies = { &reply } };
 	list = (Craton__CertificateListReply){ .entries = entries, .nodes = nodes };
 	reply.certificate_list = &list;
 }

@@ -24,7 +24,7 @@ static const struct field *find_field(const char *name, size_t size, uint32_t ta
 
 static enum ttlv_type find_attribute_type(struct ttlv name)
 {
-	const struct attribute_rule *rule = attribute_find_rule(name);
+	const struct kmip_attribute_rule *rule = attribute_find_rule(name);
 	return rule && rule->type ? rule->type : TTLV_TEXT;
 }
 

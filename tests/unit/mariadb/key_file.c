@@ -23,7 +23,7 @@
 #define FIRST_KEYS HEAD "version 1 " SECRET MASTER_1
 
 static char folder[256];
-static struct key_file file;
+static struct plugin_key_file file;
 static struct failure failure;
 static struct data_keys *published;
 static unsigned warning_count;

@@ -86,7 +86,7 @@ static void announcement_is_parsed_whole_or_not_at_all(void)
 	static const char *const malformed[] = { "",          "2",         "2 0.2.0",
 		                                 "x 0.2.0 5", "0 0.2.0 5", "2 0.2.0 5 more",
 		                                 "2 0.2.0 5 " };
-	struct program program;
+	struct announced_program program;
 	CU_ASSERT_TRUE(program_parse("2 0.2.0 1766000000000", &program));
 	CU_ASSERT_EQUAL(program.level, 2);
 	CU_ASSERT_STRING_EQUAL(program.version, "0.2.0");

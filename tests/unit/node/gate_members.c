@@ -124,7 +124,7 @@ static struct gate_view look(void)
 static void announcement_by_a_clock_that_was_ahead_is_repeated(void)
 {
 	char text[64];
-	struct program ours;
+	struct announced_program ours;
 	announce(1, "");
 	gate_take_turn(house.node);
 	program_of(house.node, 1, &ours);

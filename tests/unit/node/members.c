@@ -257,7 +257,7 @@ static void set_client_address(uint64_t id, const char *address)
 	CU_ASSERT_EQUAL(
 		member_write(house.node, &member, record->version, deadline_in(PATIENCE_MS)),
 		ERR_OK);
-	members_release(&members);
+	members_finish(&members);
 }
 
 static void witness_has_no_address_for_any_library(void)

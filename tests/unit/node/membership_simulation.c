@@ -162,7 +162,7 @@ static void lead(void)
 		memset(simulation.retry_ms, 0, sizeof simulation.retry_ms);
 	else if (next.step < MEMBERSHIP_WAITS)
 		simulation.retry_ms[next.node->id] = simulation.turn + RETRY_TURNS;
-	members_release(&records);
+	members_finish(&records);
 }
 
 /* ------------------------------------------------------------------ commands */
@@ -223,7 +223,7 @@ static void change_one(void)
 		member.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	}
 	write_member(&member, record->version);
-	members_release(&records);
+	members_finish(&records);
 }
 
 /* A majority stays up, so that the cluster can go on at all. */
@@ -303,7 +303,7 @@ static void check(void)
 	for (size_t i = 0; i < simulation.count; i++)
 		if (!members_find_id(&records, simulation.nodes[i].id))
 			fail("a node of the configuration has no record", simulation.nodes[i].id);
-	members_release(&records);
+	members_finish(&records);
 }
 
 static size_t run(uint64_t seed)

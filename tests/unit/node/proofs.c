@@ -193,7 +193,7 @@ static void the_record_of_a_removed_member_does_not_count_and_goes(void)
 	CU_ASSERT_EQUAL(generate_rv(), CKR_MECHANISM_INVALID);
 	CU_ASSERT_EQUAL_FATAL(members_read(house.node->directory, &members), ERR_OK);
 	set_member(CRATON__MEMBER_STAGE__MEMBER_REMOVED, members_find_id(&members, OTHER)->version);
-	members_release(&members);
+	members_finish(&members);
 	test_samples();
 	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
 	CU_ASSERT_PTR_NULL(read_record(SETTING_TOKEN "2"));

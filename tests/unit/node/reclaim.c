@@ -64,12 +64,12 @@ enum err __wrap_members_read(struct directory *directory, struct members *out)
 	return given_members.list ? ERR_OK : __real_members_read(directory, out);
 }
 
-void __real_members_release(struct members *members);
-void __wrap_members_release(struct members *members);
-void __wrap_members_release(struct members *members)
+void __real_members_finish(struct members *members);
+void __wrap_members_finish(struct members *members);
+void __wrap_members_finish(struct members *members)
 {
 	if (!given_members.list)
-		__real_members_release(members);
+		__real_members_finish(members);
 }
 
 static bool signs(void)

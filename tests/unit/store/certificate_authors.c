@@ -268,7 +268,7 @@ static void member_is_not_marked_once_its_revocation_is_forgotten(void)
 	forget_entries(ROOT, &thief, 0, INT64_MAX);
 	CU_ASSERT_EQUAL_FATAL(members_read(world.directory, &members), ERR_OK);
 	CU_ASSERT_FALSE(members_find_name(&members, "b")->member->is_revoked);
-	members_release(&members);
+	members_finish(&members);
 	world_end(&world);
 }
 

@@ -185,7 +185,7 @@ static bool is_member_revoked(void)
 	struct members members;
 	CU_ASSERT_EQUAL_FATAL(members_read(world.directory, &members), ERR_OK);
 	bool is_revoked = members_find_name(&members, "b")->member->is_revoked;
-	members_release(&members);
+	members_finish(&members);
 	return is_revoked;
 }
 

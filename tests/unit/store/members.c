@@ -50,7 +50,7 @@ static enum outcome set_stage(struct world *world, uint64_t id, Craton__MemberSt
 	Craton__Member member = *record->member;
 	member.stage = stage;
 	enum outcome outcome = write_member(world, &member, record->version, 0);
-	members_release(&members);
+	members_finish(&members);
 	return outcome;
 }
 
@@ -61,7 +61,7 @@ static uint64_t id_named(struct world *world, const char *name)
 	CU_ASSERT_EQUAL(members_read(world->directory, &members), ERR_OK);
 	const Craton__MemberRecord *record = members_find_name(&members, name);
 	uint64_t id = record ? record->member->id : 0;
-	members_release(&members);
+	members_finish(&members);
 	return id;
 }
 
@@ -88,7 +88,7 @@ static void nothing_is_recorded_before_the_gate_is_open(void)
 	CU_ASSERT_EQUAL(members_read(world.directory, &members), ERR_OK);
 	CU_ASSERT_EQUAL(members.count, 0);
 	CU_ASSERT_EQUAL(directory_members_version(world.directory), 0);
-	members_release(&members);
+	members_finish(&members);
 	world_end(&world);
 }
 
@@ -97,7 +97,7 @@ static uint64_t get_version(struct world *world, uint64_t id)
 	struct members members;
 	CU_ASSERT_EQUAL_FATAL(members_read(world->directory, &members), ERR_OK);
 	uint64_t version = members_find_id(&members, id)->version;
-	members_release(&members);
+	members_finish(&members);
 	return version;
 }
 

@@ -46,7 +46,7 @@ static Craton__MemberStage stage_of(struct world *world, uint64_t id)
 	const Craton__MemberRecord *record = members_find_id(&members, id);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(record);
 	Craton__MemberStage stage = record->member->stage;
-	members_release(&members);
+	members_finish(&members);
 	return stage;
 }
 

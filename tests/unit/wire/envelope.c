@@ -28,7 +28,7 @@ static void check_round_trip(const ProtobufCMessage *message)
 {
 	static uint8_t expected[PACKED_SIZE_MAX];
 	static uint8_t packed[PACKED_SIZE_MAX];
-	struct envelope envelope;
+	struct message_envelope envelope;
 	size_t size = protobuf_c_message_pack(message, expected);
 	envelope_init(&envelope, message);
 	CHECK_EQUAL(envelope.size, size);

@@ -29,7 +29,7 @@ _Static_assert(CELL_DETAIL + 1 == AUDIT_TABLE_COLUMNS, "a width for each column"
 /* A longer text shifts the rest of its own row only. */
 static const size_t widths_max[AUDIT_TABLE_COLUMNS] = { 19, 24, 20, 10, 32, 10, 7, 0 };
 
-struct audit_row {
+struct audit_table_row {
 	char cells[AUDIT_TABLE_COLUMNS][CELL_SIZE];
 };
 
@@ -75,7 +75,7 @@ const char *audit_shorten_client(const char *client)
 	                         : 0);
 }
 
-static void fill_row(const Craton__AuditRecord *record, struct audit_row *row)
+static void fill_row(const Craton__AuditRecord *record, struct audit_table_row *row)
 {
 	const char *client = audit_shorten_client(record->client);
 	time_format_short(record->time_ms, row->cells[CELL_TIME]);
@@ -94,7 +94,7 @@ static void fill_row(const Craton__AuditRecord *record, struct audit_row *row)
 	         record->origin, *record->origin && *record->detail ? " " : "", record->detail);
 }
 
-static void widen_columns(struct audit_table *table, const struct audit_row *row)
+static void widen_columns(struct audit_table *table, const struct audit_table_row *row)
 {
 	for (size_t i = 0; i < CELL_DETAIL; i++) {
 		size_t width = count_characters(row->cells[i]);
@@ -130,7 +130,7 @@ static void narrow_names(struct audit_table *table)
 		                                   : NAME_WIDTH_MIN;
 }
 
-static void print_row(const struct audit_table *table, struct audit_row *row)
+static void print_row(const struct audit_table *table, struct audit_table_row *row)
 {
 	char line[sizeof *row + 256];
 	size_t size = 0, column = 0, start = 0;
@@ -157,8 +157,8 @@ static size_t measure_terminal(void)
 
 void audit_table_print(struct audit_table *table, Craton__AuditRecord *const *records, size_t count)
 {
-	struct audit_row row, titles = { { "TIME (UTC)", "CLIENT", "ACTION", "SLOT", "NAME",
-		                           "COUNT", "OUTCOME", "DETAIL" } };
+	struct audit_table_row row, titles = { { "TIME (UTC)", "CLIENT", "ACTION", "SLOT", "NAME",
+		                                 "COUNT", "OUTCOME", "DETAIL" } };
 	table->line_width = measure_terminal();
 	widen_columns(table, &titles);
 	for (size_t i = 0; i < count; i++) {

@@ -15,7 +15,7 @@ bool inventory_row_has_key(const struct inventory_row *row, const struct key_for
 	return key_forms_match(&own, key);
 }
 
-const struct inventory_row *inventory_find_shown(const struct inventory *inventory,
+const struct inventory_row *inventory_find_shown(const struct certificate_inventory *inventory,
                                                  const char *identity)
 {
 	for (size_t i = 0; i < inventory->count; i++)
@@ -25,7 +25,7 @@ const struct inventory_row *inventory_find_shown(const struct inventory *invento
 	return NULL;
 }
 
-static int64_t find_revocation_ms(const struct inventory *inventory,
+static int64_t find_revocation_ms(const struct certificate_inventory *inventory,
                                   const Craton__CertificateInfo *certificate)
 {
 	const Craton__CertificateListReply *list = inventory->list;
@@ -48,7 +48,8 @@ static int64_t find_revocation_ms(const struct inventory *inventory,
 
 /* The first certificate that is named for a node counts. It takes the row of its record, which may
  * be of an earlier certificate for the same key. */
-static void add_shown(struct inventory *inventory, const Craton__CertificateInfo *certificate)
+static void add_shown(struct certificate_inventory *inventory,
+                      const Craton__CertificateInfo *certificate)
 {
 	struct key_forms key = certificate_get_forms(certificate);
 	size_t i = 0;
@@ -84,7 +85,7 @@ static int compare_rows(const void *left, const void *right)
 }
 
 /* A node's own word comes first: its peers know only the certificate with which it connected. */
-enum err inventory_merge(struct inventory *inventory)
+enum err inventory_merge(struct certificate_inventory *inventory)
 {
 	const Craton__CertificateListReply *list = inventory->list =
 		inventory->replies[0]->certificate_list;
@@ -110,10 +111,11 @@ enum err inventory_merge(struct inventory *inventory)
 	return ERR_OK;
 }
 
-enum err inventory_fetch(struct admin *admin, struct inventory *out, struct complaint *complaint)
+enum err inventory_fetch(struct admin *admin, struct certificate_inventory *out,
+                         struct complaint *complaint)
 {
 	struct member_reply results[MEMBERS_MAX];
-	*out = (struct inventory){ .count = 0 };
+	*out = (struct certificate_inventory){ .count = 0 };
 	enum err err = records_fetch(admin, &out->replies[0], complaint);
 	if (err != ERR_OK)
 		return err;
@@ -129,12 +131,12 @@ enum err inventory_fetch(struct admin *admin, struct inventory *out, struct comp
 	                                      : complain(complaint, ERR_NO_MEMORY, "out of memory");
 }
 
-void inventory_release(struct inventory *inventory)
+void inventory_release(struct certificate_inventory *inventory)
 {
 	for (size_t i = 0; i <= MEMBERS_MAX; i++)
 		reply_free(inventory->replies[i]);
 	free(inventory->rows);
-	*inventory = (struct inventory){ .count = 0 };
+	*inventory = (struct certificate_inventory){ .count = 0 };
 }
 
 /* ---- serials and key hashes */
@@ -175,7 +177,7 @@ static bool has_digits(const Craton__CertificateInfo *certificate, const char *d
 	                      strncasecmp(key.text, digits, strlen(digits)) == 0));
 }
 
-enum err inventory_find_digits(const struct inventory *inventory, const char *text,
+enum err inventory_find_digits(const struct certificate_inventory *inventory, const char *text,
                                const struct inventory_row **out, struct complaint *complaint)
 {
 	struct hex_text digits;

@@ -13,7 +13,7 @@ struct inventory_row {
 	int64_t recorded_ms, revoked_ms;
 };
 
-struct inventory {
+struct certificate_inventory {
 	/* the first has the entries; the others are of single members, and may be NULL */
 	Craton__Reply *replies[MEMBERS_MAX + 1];
 	const Craton__CertificateListReply *list; /* the list in the first reply */
@@ -22,13 +22,14 @@ struct inventory {
 };
 
 /* Asks every member of admin->config. Release `out` in any case. */
-enum err inventory_fetch(struct admin *admin, struct inventory *out, struct complaint *complaint);
+enum err inventory_fetch(struct admin *admin, struct certificate_inventory *out,
+                         struct complaint *complaint);
 /* Makes `list` and `rows` from `replies`. ERR_NO_MEMORY. */
-enum err inventory_merge(struct inventory *inventory);
-void inventory_release(struct inventory *inventory);
+enum err inventory_merge(struct certificate_inventory *inventory);
+void inventory_release(struct certificate_inventory *inventory);
 
 /* The certificate that a node shows, such as "node:b"; NULL if it is not known. */
-const struct inventory_row *inventory_find_shown(const struct inventory *inventory,
+const struct inventory_row *inventory_find_shown(const struct certificate_inventory *inventory,
                                                  const char *identity);
 bool inventory_row_has_key(const struct inventory_row *row, const struct key_forms *key);
 
@@ -36,7 +37,7 @@ bool inventory_row_has_key(const struct inventory_row *row, const struct key_for
 /* Finds the one certificate with this serial, or whose key hash begins with these 8 or more digits.
  * Case, colons and a serial's leading zeros do not matter. ERR_NOT_FOUND; ERR_CONFIG: certificates
  * of several keys fit. */
-enum err inventory_find_digits(const struct inventory *inventory, const char *text,
+enum err inventory_find_digits(const struct certificate_inventory *inventory, const char *text,
                                const struct inventory_row **out, struct complaint *complaint);
 
 /* A serial in upper case, as `openssl x509 -serial` prints it, and a key hash in lower case. */

@@ -18,7 +18,8 @@ static const char *name_state(const struct inventory_row *row)
 }
 
 /* Empty unless the key has asked for a successor. */
-static const char *name_renewal(const struct inventory *inventory, const struct inventory_row *row)
+static const char *name_renewal(const struct certificate_inventory *inventory,
+                                const struct inventory_row *row)
 {
 	struct key_forms key = certificate_get_forms(row->certificate);
 	for (size_t i = 0; i < inventory->list->n_renewals; i++) {
@@ -49,7 +50,7 @@ static void add_cells(struct table *table, const char *identity, const struct in
 	          row->revoked_ms ? format_day(row->revoked_ms).text : "", *note ? ", " : "", note);
 }
 
-static void print_table(const struct inventory *inventory)
+static void print_table(const struct certificate_inventory *inventory)
 {
 	static struct table table;
 	table_init(&table, "IDENTITY SERIAL KEY EXPIRES STATE");
@@ -108,7 +109,7 @@ static void add_row(json_t *certificates, json_t *identities, const struct inven
 	                      .text);
 }
 
-static void print_json(const struct inventory *inventory)
+static void print_json(const struct certificate_inventory *inventory)
 {
 	json_t *document = json_object(),
 	       *authorities = json_put(document, "authorities", json_array());
@@ -133,7 +134,7 @@ static void print_json(const struct inventory *inventory)
 ADMIN_COMMAND(certificate_list_run)(struct admin *admin, const struct options *options,
                                     struct complaint *complaint)
 {
-	struct inventory inventory;
+	struct certificate_inventory inventory;
 	/* without the list, the members of the file have to do */
 	admin_learn_members(admin, NULL, NULL);
 	enum err err = inventory_fetch(admin, &inventory, complaint);

@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-struct holder {
+struct holder_renewal {
 	struct admin *admin;
 	const struct holder_files *files;
 	struct tls_credentials own;
@@ -32,7 +32,7 @@ struct holder {
 	struct complaint *complaint;
 };
 
-static void report_state(const struct holder *holder, const pki_certificates *chain,
+static void report_state(const struct holder_renewal *holder, const pki_certificates *chain,
                          const char *state)
 {
 	json_t *object = json_append(json_result_list("certificates"), json_object());
@@ -81,7 +81,7 @@ enum err renew_replace_files(const char *certificate_file, const char *key_file,
 
 /* The command goes on with the new files before they replace any, so a certificate that the nodes
  * refuse never reaches the application. */
-static enum err try_files(const struct holder *holder)
+static enum err try_files(const struct holder_renewal *holder)
 {
 	struct tls_texts texts = { .key = NULL };
 	Craton__Reply *reply = NULL;
@@ -110,7 +110,7 @@ static enum err try_files(const struct holder *holder)
 
 /* Only an authority of the present certificate may name others, or move the holder to one. An
  * earlier one that is still trusted may have been stolen. */
-static enum err check_answer(struct holder *holder, const Craton__RenewalAnswer *answer)
+static enum err check_answer(struct holder_renewal *holder, const Craton__RenewalAnswer *answer)
 {
 	struct authority_change change = renewal_describe_answer(holder->name, answer);
 	bool is_signed = authority_change_is_signed(&change, bytes_of_field(answer->signature),
@@ -133,7 +133,7 @@ static enum err check_answer(struct holder *holder, const Craton__RenewalAnswer 
 }
 
 /* The cluster learns of the use now, or else in the next run. */
-static enum err install_answer(struct holder *holder, const Craton__RenewalAnswer *answer)
+static enum err install_answer(struct holder_renewal *holder, const Craton__RenewalAnswer *answer)
 {
 	const struct holder_files *files = holder->files;
 	enum err err = check_answer(holder, answer);
@@ -157,7 +157,7 @@ static enum err install_answer(struct holder *holder, const Craton__RenewalAnswe
 
 /* ---- requesting */
 
-static enum err send_request(const struct holder *holder)
+static enum err send_request(const struct holder_renewal *holder)
 {
 	Craton__RenewalRequest *request = NULL;
 	enum err err = renewal_request_create(&holder->own, &holder->present.identity,
@@ -171,7 +171,7 @@ static enum err send_request(const struct holder *holder)
 
 /* An answer that has waited until it expired, or until its authority was withdrawn, is requested
  * again. */
-static bool read_answer(struct holder *holder, const Craton__RenewalAnswer *answer)
+static bool read_answer(struct holder_renewal *holder, const Craton__RenewalAnswer *answer)
 {
 	return answer &&
 	       pki_certificates_parse(answer->chain, strlen(answer->chain), "", &holder->chain,
@@ -181,7 +181,7 @@ static bool read_answer(struct holder *holder, const Craton__RenewalAnswer *answ
 	                            time(NULL)) > 0;
 }
 
-static enum err take_step(struct holder *holder, const Craton__Renewal *renewal)
+static enum err take_step(struct holder_renewal *holder, const Craton__Renewal *renewal)
 {
 	enum err err = pki_key_load(holder->next_file.text, NULL, &holder->next_key,
 	                            holder->complaint);
@@ -209,7 +209,7 @@ static enum err take_step(struct holder *holder, const Craton__Renewal *renewal)
 
 /* The nodes' newest authority is only a hint to ask early. The authority decides whether it
  * signs. */
-static bool is_due(const struct holder *holder)
+static bool is_due(const struct holder_renewal *holder)
 {
 	pki_certificates *newest = sk_X509_new_null();
 	bool is_changing = newest &&
@@ -220,7 +220,7 @@ static bool is_due(const struct holder *holder)
 	return is_changing || clock_wall_ms() / 1000 >= renewal_find_due_s(&holder->present);
 }
 
-static void remove_other_next_keys(const struct holder *holder)
+static void remove_other_next_keys(const struct holder_renewal *holder)
 {
 	glob_t found = { .gl_pathc = 0 };
 	glob(path_format("%s.next-????????????????", holder->files->key.text).text, GLOB_NOESCAPE,
@@ -233,7 +233,7 @@ static void remove_other_next_keys(const struct holder *holder)
 
 /* A renewal that this host has not requested is contested at once, long before the certificate is
  * due. */
-static enum err run_holder(struct holder *holder)
+static enum err run_holder(struct holder_renewal *holder)
 {
 	Craton__Reply *reply = NULL;
 	identity_format_short(&holder->present.identity, holder->name);
@@ -262,7 +262,7 @@ static enum err run_holder(struct holder *holder)
 enum err renew_holder(struct admin *admin, const struct holder_files *files,
                       struct complaint *complaint)
 {
-	struct holder holder = { .admin = admin, .files = files, .complaint = complaint };
+	struct holder_renewal holder = { .admin = admin, .files = files, .complaint = complaint };
 	enum err err = tls_get_credentials(admin->tls, &holder.own)
 	                       ? pki_chain_describe(holder.own.chain, files->certificate.text,
 	                                            &holder.present, complaint)

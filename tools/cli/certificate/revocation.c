@@ -57,7 +57,7 @@ static void copy_row(const Craton__CertificateInfo *from, struct certificate_sum
 		memcpy(out->serial, from->serial.data, out->serial_size);
 }
 
-enum err revocation_find_target(const struct inventory *inventory, const char *text,
+enum err revocation_find_target(const struct certificate_inventory *inventory, const char *text,
                                 const char *passphrase_file, struct revocation_target *out,
                                 struct complaint *complaint)
 {
@@ -89,8 +89,8 @@ static bool hits_certificate(const struct revocation_target *target, const char 
 	                       : strcmp(target->certificate.identity, identity) == 0;
 }
 
-static bool leaves_admin(const struct inventory *inventory, const struct revocation_target *target,
-                         int64_t now_ms)
+static bool leaves_admin(const struct certificate_inventory *inventory,
+                         const struct revocation_target *target, int64_t now_ms)
 {
 	for (size_t i = 0; i < inventory->count; i++) {
 		const Craton__CertificateInfo *certificate = inventory->rows[i].certificate;
@@ -108,7 +108,7 @@ static bool leaves_admin(const struct inventory *inventory, const struct revocat
 
 /* A node's key is an earlier one if the node shows another. So is a key that was revoked before the
  * node came back. */
-static bool is_earlier_key(const struct inventory *inventory,
+static bool is_earlier_key(const struct certificate_inventory *inventory,
                            const struct revocation_target *target)
 {
 	const struct certificate_summary *certificate = &target->certificate;
@@ -120,7 +120,7 @@ static bool is_earlier_key(const struct inventory *inventory,
 	                                   &certificate->forms) != CRATON__REVOCATION__NOT_REVOKED;
 }
 
-enum revocation_risk revocation_assess(const struct inventory *inventory,
+enum revocation_risk revocation_assess(const struct certificate_inventory *inventory,
                                        const struct revocation_target *target,
                                        const struct certificate_summary *own, bool is_member,
                                        int64_t now_ms)

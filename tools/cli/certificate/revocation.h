@@ -9,7 +9,7 @@ struct revocation_target {
 
 /* `text`: an identity, IDENTITY/KEYHASH, a certificate's file, or a serial or key hash of the
  * inventory. ERR_NOT_FOUND, ERR_CONFIG. */
-enum err revocation_find_target(const struct inventory *inventory, const char *text,
+enum err revocation_find_target(const struct certificate_inventory *inventory, const char *text,
                                 const char *passphrase_file, struct revocation_target *out,
                                 struct complaint *complaint);
 
@@ -23,7 +23,7 @@ enum revocation_risk {
 
 /* `own`: the command's certificate; NULL: it has none. `is_member`: the target's identity is that
  * of a present member. */
-enum revocation_risk revocation_assess(const struct inventory *inventory,
+enum revocation_risk revocation_assess(const struct certificate_inventory *inventory,
                                        const struct revocation_target *target,
                                        const struct certificate_summary *own, bool is_member,
                                        int64_t now_ms);

@@ -17,7 +17,7 @@ struct certificate_task {
 	const struct options *options;
 	struct admin *admin;
 	Craton__Reply *members; /* MemberListReply */
-	struct inventory inventory;
+	struct certificate_inventory inventory;
 };
 
 typedef enum err certificate_work(struct certificate_task *task, struct complaint *complaint);

@@ -19,19 +19,19 @@
 
 /* A cluster that is there, and a command's hold on it: two must not make, start, stop or
  * destroy it at once. */
-struct held {
+struct locked_dev {
 	struct dev dev;
 	int fd;
 };
 
-static void held_let_go(struct held *held)
+static void held_let_go(struct locked_dev *held)
 {
 	if (held->fd >= 0)
 		close(held->fd);
 	held->fd = -1;
 }
 
-static enum err held_lock(const char *dir, struct held *held, struct complaint *complaint)
+static enum err held_lock(const char *dir, struct locked_dev *held, struct complaint *complaint)
 {
 	held->fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (held->fd < 0)
@@ -44,18 +44,18 @@ static enum err held_lock(const char *dir, struct held *held, struct complaint *
 	                          strerror(errno));
 }
 
-static enum err held_open(const struct options *options, struct held *held,
+static enum err held_open(const struct options *options, struct locked_dev *held,
                           struct complaint *complaint)
 {
 	char dir[DEV_PATH_MAX];
-	*held = (struct held){ .fd = -1 };
+	*held = (struct locked_dev){ .fd = -1 };
 	enum err err = dev_folder(options, dir, complaint);
 	if (err == ERR_OK)
 		err = held_lock(dir, held, complaint);
 	return err == ERR_OK ? dev_load(dir, &held->dev, complaint) : err;
 }
 
-static enum err held_close(struct held *held, enum err err)
+static enum err held_close(struct locked_dev *held, enum err err)
 {
 	if (err == ERR_OK)
 		json_put_text(json_result(), "dir", held->dev.dir);
@@ -114,7 +114,7 @@ static bool folder_is_empty(const char *dir)
 	return rmdir(dir) == 0 && mkdir(dir, 0700) == 0;
 }
 
-static enum err make_new(const struct options *options, const char *dir, struct held *held,
+static enum err make_new(const struct options *options, const char *dir, struct locked_dev *held,
                          const struct dev_programs *programs, struct complaint *complaint)
 {
 	enum err err = ERR_OK;
@@ -139,7 +139,7 @@ static enum err make_new(const struct options *options, const char *dir, struct 
 	return err;
 }
 
-static enum err start_existing(const struct options *options, struct held *held,
+static enum err start_existing(const struct options *options, struct locked_dev *held,
                                const struct dev_programs *programs, struct complaint *complaint)
 {
 	struct dev *dev = &held->dev;
@@ -193,7 +193,7 @@ static void say_node_serving(const struct dev_node *node)
 COMMAND(dev_start_run)(const struct options *options, struct complaint *complaint)
 {
 	struct dev_programs programs;
-	struct held held = { .fd = -1 };
+	struct locked_dev held = { .fd = -1 };
 	char dir[DEV_PATH_MAX];
 	enum err err = dev_find_programs(&programs, complaint);
 	if (err == ERR_OK)
@@ -226,7 +226,7 @@ COMMAND(dev_start_run)(const struct options *options, struct complaint *complain
 COMMAND(dev_add_run)(const struct options *options, struct complaint *complaint)
 {
 	struct dev_programs programs;
-	struct held held = { .fd = -1 };
+	struct locked_dev held = { .fd = -1 };
 	enum err err = dev_find_programs(&programs, complaint);
 	if (err == ERR_OK)
 		err = held_open(options, &held, complaint);
@@ -258,7 +258,7 @@ COMMAND(dev_kill_run)(const struct options *options, struct complaint *complaint
 
 COMMAND(dev_stop_run)(const struct options *options, struct complaint *complaint)
 {
-	struct held held;
+	struct locked_dev held;
 	if (options->operand)
 		return control_node(options, "stop", complaint);
 	enum err err = held_open(options, &held, complaint);
@@ -306,7 +306,7 @@ static enum err remove_folder(const struct dev *dev, struct complaint *complaint
 
 COMMAND(dev_client_run)(const struct options *options, struct complaint *complaint)
 {
-	struct held held;
+	struct locked_dev held;
 	enum err err = held_open(options, &held, complaint);
 	if (err == ERR_OK)
 		err = dev_make_client(&held.dev, options->operand, complaint);
@@ -315,7 +315,7 @@ COMMAND(dev_client_run)(const struct options *options, struct complaint *complai
 
 COMMAND(dev_destroy_run)(const struct options *options, struct complaint *complaint)
 {
-	struct held held;
+	struct locked_dev held;
 	enum err err = held_open(options, &held, complaint);
 	if (err == ERR_OK)
 		err = dev_halt(&held.dev, complaint);

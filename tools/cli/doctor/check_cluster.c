@@ -21,9 +21,9 @@ static const char *find_working_address(const struct doctor *doctor,
 }
 
 static void describe_problem(const struct doctor *doctor, const struct member_exam *exam,
-                             struct finding *finding)
+                             struct doctor_finding *finding)
 {
-	const struct finding *problem = &exam->reach.problem;
+	const struct doctor_finding *problem = &exam->reach.problem;
 	const char *address = find_working_address(doctor, exam);
 	finding_set(finding, FINDING_ERROR, "%s", problem->text);
 	if (address)
@@ -39,7 +39,7 @@ static void describe_problem(const struct doctor *doctor, const struct member_ex
 		                       : "");
 }
 
-static void describe_serving(const struct member_exam *exam, struct finding *finding)
+static void describe_serving(const struct member_exam *exam, struct doctor_finding *finding)
 {
 	const char *duty = exam->greeting->duty == CRATON__DUTY__DUTY_ACTIVE
 	                           ? NULL
@@ -58,7 +58,7 @@ static void describe_serving(const struct member_exam *exam, struct finding *fin
 
 /* Only administrators learn of a witness, and their file may name it. */
 static void describe_witness(const struct doctor *doctor, const struct member_exam *exam,
-                             struct finding *finding)
+                             struct doctor_finding *finding)
 {
 	bool is_for_admin = exam->is_learned ||
 	                    (doctor->tls && tls_identity(doctor->tls)->kind == IDENTITY_ADMIN);
@@ -72,13 +72,13 @@ static void describe_witness(const struct doctor *doctor, const struct member_ex
 		               exam->member.name, doctor->config.file);
 }
 
-static void copy_remedy(const struct cluster_finding *from, struct finding *to)
+static void copy_remedy(const struct cluster_finding *from, struct doctor_finding *to)
 {
 	finding_advise(to, "%s", finding_state_remedy(from).text);
 }
 
 static void copy_finding(const struct cluster_finding *from, enum finding_level level,
-                         struct finding *to)
+                         struct doctor_finding *to)
 {
 	finding_set(to, level, "%s", from->text);
 	copy_remedy(from, to);
@@ -87,7 +87,7 @@ static void copy_finding(const struct cluster_finding *from, enum finding_level 
 struct member_check {
 	struct doctor *doctor;
 	const struct member_exam *exam;
-	struct finding *line; /* the line of the check "member" */
+	struct doctor_finding *line; /* the line of the check "member" */
 };
 
 static void take_member_finding(void *context, const struct cluster_finding *finding)
@@ -127,7 +127,7 @@ static void take_member_finding(void *context, const struct cluster_finding *fin
 static void check_member(struct doctor *doctor, const struct cluster_view *view, size_t index)
 {
 	const struct member_exam *exam = &doctor->exams[index];
-	struct finding *line = findings_add(&doctor->findings, "member", exam->member.name);
+	struct doctor_finding *line = findings_add(&doctor->findings, "member", exam->member.name);
 	if (exam->reach.problem.level == FINDING_ERROR)
 		describe_problem(doctor, exam, line);
 	else if (view->members[index].is_witness)
@@ -142,7 +142,7 @@ static void check_member(struct doctor *doctor, const struct cluster_view *view,
 
 static void take_majority_finding(void *context, const struct cluster_finding *finding)
 {
-	struct finding *line = context;
+	struct doctor_finding *line = context;
 	if (finding->id == FINDING_NO_REDUNDANCY)
 		copy_finding(finding, FINDING_WARNING, line);
 	if (finding->id == FINDING_NO_MAJORITY || finding->id == FINDING_NO_MAJORITY_OF_DISKS)
@@ -151,7 +151,7 @@ static void take_majority_finding(void *context, const struct cluster_finding *f
 
 static void check_majority(struct doctor *doctor, const struct cluster_view *view)
 {
-	struct finding *line = findings_add(&doctor->findings, "majority", "");
+	struct doctor_finding *line = findings_add(&doctor->findings, "majority", "");
 	size_t counts[FINDING_ID_COUNT], connected = view->informed->voters_reached;
 	status_count_findings(view, counts);
 	doctor->lacks_majority = !view->has_majority;
@@ -180,7 +180,7 @@ static void take_token_finding(void *line, const struct cluster_finding *finding
 
 static void check_tokens(struct doctor *doctor, const struct cluster_view *view)
 {
-	struct finding *line = findings_add(&doctor->findings, "tokens", "");
+	struct doctor_finding *line = findings_add(&doctor->findings, "tokens", "");
 	finding_set(line, FINDING_OK, "%zu of %zu working, beside %zu witness%s%s",
 	            view->tokens_working, view->tokens, view->witnesses,
 	            view->witnesses == 1 ? "" : "es",
@@ -203,8 +203,8 @@ static void check_clocks(struct doctor *doctor)
 		compared += get_health(exam) != NULL;
 		if (!get_health(exam) || imaxabs(exam->clock_ahead_ms) <= CLOCK_WARNING_MS)
 			continue;
-		struct finding *finding = findings_add(&doctor->findings, "clock",
-		                                       exam->member.name);
+		struct doctor_finding *finding = findings_add(&doctor->findings, "clock",
+		                                              exam->member.name);
 		finding_set(finding, FINDING_WARNING, "the node's clock is %.0f s %s this host's",
 		            (double)imaxabs(exam->clock_ahead_ms) / 1000,
 		            exam->clock_ahead_ms > 0 ? "ahead of" : "behind");
@@ -219,7 +219,7 @@ static void check_clocks(struct doctor *doctor)
 
 static void check_versions(struct doctor *doctor, const struct member_exam *first)
 {
-	struct finding *finding = findings_add(&doctor->findings, "version", "");
+	struct doctor_finding *finding = findings_add(&doctor->findings, "version", "");
 	finding_set(finding, FINDING_OK, "cratond %s, craton " CRATON_VERSION, exam_version(first));
 	for (size_t i = 0; i < doctor->exam_count; i++) {
 		const struct member_exam *exam = &doctor->exams[i];

@@ -8,7 +8,7 @@
 
 #define READING_MS_MAX 5000
 
-struct label_search {
+struct key_label_search {
 	deadline_ms deadline;
 	struct secret_key {
 		char *label;
@@ -20,7 +20,7 @@ struct label_search {
 /* Java ignores keys without a label. */
 static enum err add_key(void *context, struct key_object *object, struct complaint *complaint)
 {
-	struct label_search *search = context;
+	struct key_label_search *search = context;
 	struct bytes label = key_object_bytes(object, CKA_LABEL);
 	struct secret_key key = { .is_master = key_object_is_master(object),
 		                  .is_version = key_object_version(object),
@@ -62,7 +62,7 @@ static int compare_keys(const void *a, const void *b)
 	                       first->is_master * (1 + first->is_version);
 }
 
-static void report_first_pair(const struct label_search *search, struct finding *finding)
+static void report_first_pair(const struct key_label_search *search, struct doctor_finding *finding)
 {
 	const struct secret_key *key = search->keys;
 	while (key + 1 < search->keys + search->count && strcmp(key[0].label, key[1].label) != 0)
@@ -92,12 +92,12 @@ static void report_first_pair(const struct label_search *search, struct finding 
 
 void doctor_check_labels(struct doctor *doctor, const struct options *options)
 {
-	struct finding *finding = findings_add(&doctor->findings, "labels", "");
+	struct doctor_finding *finding = findings_add(&doctor->findings, "labels", "");
 	struct complaint complaint = { "out of memory" };
 	const CK_ATTRIBUTE match = KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY);
 	struct catalog catalog;
 	enum err err = open_slot(doctor, *options, &catalog, &complaint);
-	struct label_search search = { .deadline = deadline_in(READING_MS_MAX) };
+	struct key_label_search search = { .deadline = deadline_in(READING_MS_MAX) };
 	if (err == ERR_OK)
 		err = catalog_walk(&catalog,
 		                   &(struct catalog_query){ .slot = doctor->slot->slot,

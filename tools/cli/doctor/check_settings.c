@@ -14,15 +14,15 @@ static bool is_denied(const char *path)
 	return access(path, R_OK) != 0 && errno == EACCES;
 }
 
-static void advise_access(const struct doctor *doctor, struct finding *finding, const char *path,
-                          const char *need)
+static void advise_access(const struct doctor *doctor, struct doctor_finding *finding,
+                          const char *path, const char *need)
 {
 	finding_advise(finding,
 	               "User %s must %s, and have search access to its folders: see `namei -l %s`.",
 	               doctor->user, need, shell_word_quote(path).text);
 }
 
-static void advise_on_file(const struct doctor *doctor, struct finding *finding)
+static void advise_on_file(const struct doctor *doctor, struct doctor_finding *finding)
 {
 	const char *path = doctor->config.file ? doctor->config.file : config_system_file;
 	if (is_denied(path))
@@ -44,7 +44,7 @@ static bool check_file(struct doctor *doctor, const char *conf)
 	for (size_t i = 0; i < warnings.count; i++)
 		finding_set(findings_add(&doctor->findings, "settings", ""), FINDING_WARNING, "%s",
 		            warnings.list[i].text);
-	struct finding *finding = findings_add(&doctor->findings, "settings", "");
+	struct doctor_finding *finding = findings_add(&doctor->findings, "settings", "");
 	if (err != ERR_OK) {
 		finding_set(finding, FINDING_ERROR, "%s", why.text);
 		advise_on_file(doctor, finding);
@@ -55,7 +55,7 @@ static bool check_file(struct doctor *doctor, const char *conf)
 	return true;
 }
 
-static void advise_on_tls(const struct doctor *doctor, struct finding *finding)
+static void advise_on_tls(const struct doctor *doctor, struct doctor_finding *finding)
 {
 	const struct client_config *config = &doctor->config;
 	const char *const paths[] = { config->authority_file, config->certificate_file,
@@ -81,7 +81,7 @@ static void advise_on_tls(const struct doctor *doctor, struct finding *finding)
 	               shell_word_quote(config->certificate_file).text);
 }
 
-static void check_certificate(struct doctor *doctor, struct finding *finding)
+static void check_certificate(struct doctor *doctor, struct doctor_finding *finding)
 {
 	char name[IDENTITY_TEXT_SIZE];
 	int64_t own_s = tls_seconds_left(doctor->tls),
@@ -118,7 +118,7 @@ bool doctor_check_settings(struct doctor *doctor, const char *conf)
 		return false;
 	if (!doctor->config.authority_file)
 		return true;
-	struct finding *finding = findings_add(&doctor->findings, "certificate", "");
+	struct doctor_finding *finding = findings_add(&doctor->findings, "certificate", "");
 	if (client_config_tls(&doctor->config, &doctor->tls, &why) != ERR_OK) {
 		finding_set(finding, FINDING_ERROR, "%s", why.text);
 		advise_on_tls(doctor, finding);

@@ -58,7 +58,7 @@ static struct shell_word name_client(const struct doctor *doctor, const struct m
 
 /* Nodes do not tell a client whether a slot exists that it may not use. */
 static void describe_missing_slot(const struct doctor *doctor, const struct member_exam *exam,
-                                  struct finding *finding)
+                                  struct doctor_finding *finding)
 {
 	const struct client_config *config = &doctor->config;
 	char visible[400], id[24];
@@ -88,7 +88,7 @@ static void describe_missing_slot(const struct doctor *doctor, const struct memb
 }
 
 static void describe_login(const struct member_exam *exam, uint64_t rv, const struct secret *pin,
-                           struct finding *finding)
+                           struct doctor_finding *finding)
 {
 	if (rv == CKR_OK) {
 		finding_set(finding, FINDING_OK, "accepted by member %s", exam->member.name);
@@ -123,7 +123,8 @@ static bool has_stray_bytes(const struct secret *pin)
 }
 
 /* No second member is tried after a failure: the first may have counted the PIN. */
-static void try_pin(struct member_exam *exam, const struct secret *pin, struct finding *finding)
+static void try_pin(struct member_exam *exam, const struct secret *pin,
+                    struct doctor_finding *finding)
 {
 	uint64_t rv;
 	if (exam_login(exam, pin, &rv)) {
@@ -138,7 +139,8 @@ static void try_pin(struct member_exam *exam, const struct secret *pin, struct f
 	finding_advise(finding, "%s", exam->reach.problem.remedy);
 }
 
-static void check_pin(struct member_exam *exam, const struct secret *pin, struct finding *finding)
+static void check_pin(struct member_exam *exam, const struct secret *pin,
+                      struct doctor_finding *finding)
 {
 	uint64_t flags = exam->slot->slot_info->token_flags;
 	if (!(flags & CKF_USER_PIN_INITIALIZED)) {
@@ -162,7 +164,7 @@ static void check_pin(struct member_exam *exam, const struct secret *pin, struct
 void doctor_check_slot(struct doctor *doctor, const struct secret *pin)
 {
 	struct member_exam *exam = choose_exam(doctor);
-	struct finding *finding = findings_add(&doctor->findings, "slot", "");
+	struct doctor_finding *finding = findings_add(&doctor->findings, "slot", "");
 	if (!exam) {
 		finding_set(finding, FINDING_SKIPPED, "no member is serving this client");
 	} else if (!exam->member.address.is_unix &&

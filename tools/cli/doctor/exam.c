@@ -30,7 +30,7 @@ static void close_channel(struct member_exam *exam)
 
 static bool check_greeting(struct member_exam *exam, const Craton__Reply *reply)
 {
-	struct finding *problem = &exam->reach.problem;
+	struct doctor_finding *problem = &exam->reach.problem;
 	const char *name = exam->member.name;
 	enum err err = call_judge_hello(reply);
 	if (err == ERR_OK)
@@ -110,7 +110,7 @@ static bool greet_after_election(struct member_exam *exam)
 
 static void fail_serving(struct member_exam *exam, const char *reason)
 {
-	struct finding *problem = &exam->reach.problem;
+	struct doctor_finding *problem = &exam->reach.problem;
 	if (problem->level == FINDING_ERROR)
 		return;
 	finding_set(problem, FINDING_ERROR, "the node at %s does not serve: %s",

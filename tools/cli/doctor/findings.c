@@ -11,11 +11,12 @@ static const char *const level_names[] = {
 	[FINDING_ERROR] = "error",
 };
 
-struct finding *findings_add(struct findings *findings, const char *check, const char *member)
+struct doctor_finding *findings_add(struct findings *findings, const char *check,
+                                    const char *member)
 {
 	assert(findings->count < FINDINGS_MAX);
-	struct finding *finding = &findings->list[findings->count++];
-	*finding = (struct finding){ .check = check, .member = member };
+	struct doctor_finding *finding = &findings->list[findings->count++];
+	*finding = (struct doctor_finding){ .check = check, .member = member };
 	return finding;
 }
 
@@ -27,7 +28,7 @@ __attribute__((format(printf, 2, 0))) static void format_text(char out[FINDING_T
 	escape_controls(out, FINDING_TEXT_SIZE, raw);
 }
 
-void finding_set(struct finding *finding, enum finding_level level, const char *format, ...)
+void finding_set(struct doctor_finding *finding, enum finding_level level, const char *format, ...)
 {
 	va_list args;
 	finding->level = level;
@@ -36,7 +37,7 @@ void finding_set(struct finding *finding, enum finding_level level, const char *
 	va_end(args);
 }
 
-void finding_advise(struct finding *finding, const char *format, ...)
+void finding_advise(struct doctor_finding *finding, const char *format, ...)
 {
 	va_list args;
 	va_start(args, format);
@@ -55,7 +56,7 @@ size_t findings_count(const struct findings *findings, enum finding_level level)
 void findings_print(FILE *out, const struct findings *findings)
 {
 	for (size_t i = 0; i < findings->count; i++) {
-		const struct finding *finding = &findings->list[i];
+		const struct doctor_finding *finding = &findings->list[i];
 		fprintf(out, "%-8s %s%s%s: %s\n",
 		        finding->level == FINDING_ERROR ? "ERROR" : level_names[finding->level],
 		        finding->check, finding->member[0] ? " " : "", finding->member,
@@ -71,7 +72,7 @@ json_t *findings_to_json(const struct findings *findings)
 {
 	json_t *array = json_array();
 	for (size_t i = 0; i < findings->count; i++) {
-		const struct finding *finding = &findings->list[i];
+		const struct doctor_finding *finding = &findings->list[i];
 		json_t *object = json_append(array, json_object());
 		json_put_text(object, "level", level_names[finding->level]);
 		json_put_text(object, "check", finding->check);

@@ -8,7 +8,7 @@
 enum finding_level { FINDING_OK, FINDING_SKIPPED, FINDING_WARNING, FINDING_ERROR };
 
 #define FINDING_TEXT_SIZE 1024
-struct finding {
+struct doctor_finding {
 	enum finding_level level;
 	const char *check;  /* a constant: "settings", "member", "slot" ... */
 	const char *member; /* borrowed; "" if the finding is about no single member */
@@ -19,14 +19,15 @@ struct finding {
 #define FINDINGS_MAX 320 /* four for each address that is probed, and those about the whole */
 struct findings {
 	size_t count;
-	struct finding list[FINDINGS_MAX];
+	struct doctor_finding list[FINDINGS_MAX];
 };
 
 /* Appends a finding without a text. */
-struct finding *findings_add(struct findings *findings, const char *check, const char *member);
-void finding_set(struct finding *finding, enum finding_level level, const char *format, ...)
+struct doctor_finding *findings_add(struct findings *findings, const char *check,
+                                    const char *member);
+void finding_set(struct doctor_finding *finding, enum finding_level level, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-void finding_advise(struct finding *finding, const char *format, ...)
+void finding_advise(struct doctor_finding *finding, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
 size_t findings_count(const struct findings *findings, enum finding_level level);

@@ -131,7 +131,7 @@ static int connect_member(const struct reach *reach, int *fd)
 static bool fail_connecting(struct reach *reach, int error)
 {
 	const struct client_member *member = reach->member;
-	struct finding *problem = &reach->problem;
+	struct doctor_finding *problem = &reach->problem;
 	if (error == EAGAIN) /* the queue of a Unix socket is full */
 		return reach_fail_silent(reach, ERR_TIMEOUT);
 	finding_set(problem, FINDING_ERROR, "cannot connect to %s: %s", member->address_text,
@@ -189,7 +189,7 @@ static void note_alert(const SSL *ssl, int where, int value)
 static bool fail_node_certificate(struct reach *reach, long verdict, const char *issuer)
 {
 	const char *name = reach->member->name;
-	struct finding *problem = &reach->problem;
+	struct doctor_finding *problem = &reach->problem;
 	finding_set(problem, FINDING_ERROR,
 	            "the certificate of the node at %s is not accepted: %s (issuer %s)",
 	            reach->member->address_text, X509_verify_cert_error_string(verdict), issuer);

@@ -13,8 +13,8 @@ struct reach {
 	struct tls *tls;
 	int64_t timeout_ms; /* for each step */
 	struct resolved where;
-	int64_t certificate_seconds; /* until the node's certificate expires; 0: not known */
-	struct finding problem;      /* level, text and remedy, after a failure */
+	int64_t certificate_seconds;   /* until the node's certificate expires; 0: not known */
+	struct doctor_finding problem; /* level, text and remedy, after a failure */
 };
 
 /* Tries every step on a connection of its own, which it closes. False with `problem`. */

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct creation {
+struct key_create_task {
 	const struct options *options;
 	struct key_session session;
 	/* its id is that of the version that this run has made last; a rotation knows the rest
@@ -25,7 +25,7 @@ struct creation {
 
 /* ---- steps */
 
-static enum err make_escrowed(struct creation *creation, struct complaint *complaint)
+static enum err make_escrowed(struct key_create_task *creation, struct complaint *complaint)
 {
 	const struct key_session *session = &creation->session;
 	const struct key_order *order = &creation->order;
@@ -44,7 +44,7 @@ static enum err make_escrowed(struct creation *creation, struct complaint *compl
 	return err;
 }
 
-static enum err make_version(struct creation *creation, uint32_t number,
+static enum err make_version(struct key_create_task *creation, uint32_t number,
                              struct complaint *complaint)
 {
 	const struct key_kind *kind = &creation->order.kind;
@@ -67,7 +67,7 @@ static enum err make_version(struct creation *creation, uint32_t number,
 	return key_explain(rv, complaint, "the %s key cannot be generated", kind->name);
 }
 
-static CK_RV apply_step(const struct creation *creation, const struct key_versions *versions,
+static CK_RV apply_step(const struct key_create_task *creation, const struct key_versions *versions,
                         struct version_step step)
 {
 	const struct key_slot *slot = KEY_SLOT(&creation->session);
@@ -82,8 +82,9 @@ static CK_RV apply_step(const struct creation *creation, const struct key_versio
 	return version_switch_on(slot, step.version, NULL);
 }
 
-static enum err change_version(const struct creation *creation, const struct key_versions *versions,
-                               struct version_step step, struct complaint *complaint)
+static enum err change_version(const struct key_create_task *creation,
+                               const struct key_versions *versions, struct version_step step,
+                               struct complaint *complaint)
 {
 	CK_RV rv = apply_step(creation, versions, step);
 	if (rv == CKR_OBJECT_HANDLE_INVALID) /* another run was faster */
@@ -94,13 +95,13 @@ static enum err change_version(const struct creation *creation, const struct key
 	                   step.version->number, creation->order.label);
 }
 
-static struct admin *choose_identity(struct creation *creation)
+static struct admin *choose_identity(struct key_create_task *creation)
 {
 	struct module_settings *settings = &creation->session.settings;
 	return settings->administrator.config.file ? &settings->administrator : &settings->client;
 }
 
-static enum err check_members(struct creation *creation, struct complaint *complaint)
+static enum err check_members(struct key_create_task *creation, struct complaint *complaint)
 {
 	if (!creation->options->require || creation->are_members_checked)
 		return ERR_OK;
@@ -109,7 +110,7 @@ static enum err check_members(struct creation *creation, struct complaint *compl
 	                           complaint);
 }
 
-static enum err perform_step(struct creation *creation, const struct key_versions *versions,
+static enum err perform_step(struct key_create_task *creation, const struct key_versions *versions,
                              struct version_step step, struct complaint *complaint)
 {
 	enum err err = step.action == VERSION_DESTROY ? ERR_OK : check_members(creation, complaint);
@@ -122,7 +123,7 @@ static enum err perform_step(struct creation *creation, const struct key_version
 
 /* ---- the result */
 
-static bool is_in_backup(const struct creation *creation, const struct key_version *version)
+static bool is_in_backup(const struct key_create_task *creation, const struct key_version *version)
 {
 	CK_ULONG state;
 	return key_slot_get_backup_state(KEY_SLOT(&creation->session), version->handle, &state) ==
@@ -130,7 +131,7 @@ static bool is_in_backup(const struct creation *creation, const struct key_versi
 	       state == CK_CRATON_BACKUP_HAS;
 }
 
-static void print_json(const struct creation *creation, const struct key_version *version,
+static void print_json(const struct key_create_task *creation, const struct key_version *version,
                        const char *uri, const struct escrow_file *file)
 {
 	json_t *document = json_object();
@@ -147,7 +148,7 @@ static void print_json(const struct creation *creation, const struct key_version
 	json_print(document);
 }
 
-static void print_text(const struct creation *creation, const struct key_version *version,
+static void print_text(const struct key_create_task *creation, const struct key_version *version,
                        const char *uri, const struct escrow_file *file)
 {
 	const char *label = creation->order.label;
@@ -179,8 +180,8 @@ static bool is_label_shared(const struct key_versions *versions)
 	return count > 1;
 }
 
-static void print_advice(const struct creation *creation, const struct key_versions *versions,
-                         const struct key_version *version)
+static void print_advice(const struct key_create_task *creation,
+                         const struct key_versions *versions, const struct key_version *version)
 {
 	if (version->type == CKK_AES && !is_in_backup(creation, version))
 		printf("Version %" PRIu32
@@ -208,7 +209,7 @@ static void warn_of_doubtful_keys(const struct key_versions *versions)
 }
 
 /* A master key's URI has no id, and so stays valid after a rotation. */
-static enum err print_result(struct creation *creation, const struct key_versions *versions,
+static enum err print_result(struct key_create_task *creation, const struct key_versions *versions,
                              const struct key_version *version, struct complaint *complaint)
 {
 	const struct key_order *order = &creation->order;
@@ -234,7 +235,7 @@ static enum err print_result(struct creation *creation, const struct key_version
 
 /* Should another program destroy the new version, the earlier ones tell its number only if none was
  * skipped. The rotation is done either way. */
-static void record_skipped_number(const struct creation *creation,
+static void record_skipped_number(const struct key_create_task *creation,
                                   const struct key_versions *versions,
                                   const struct key_version *result)
 {
@@ -246,7 +247,7 @@ static void record_skipped_number(const struct creation *creation,
 		                          result->number);
 }
 
-static enum err report_end(struct creation *creation, const struct key_versions *versions,
+static enum err report_end(struct key_create_task *creation, const struct key_versions *versions,
                            struct version_step step, struct complaint *complaint)
 {
 	const char *label = creation->order.label;
@@ -291,7 +292,8 @@ static enum err report_end(struct creation *creation, const struct key_versions 
 
 /* ---- the run */
 
-static bool was_found_first(const struct creation *creation, const struct key_version *version)
+static bool was_found_first(const struct key_create_task *creation,
+                            const struct key_version *version)
 {
 	for (size_t i = 0; i < creation->first.count; i++)
 		if (creation->first.list[i].handle == version->handle)
@@ -302,7 +304,7 @@ static bool was_found_first(const struct creation *creation, const struct key_ve
 /* A version that has appeared during this run comes from a holder of the present PIN. An older one
  * may be a thief's, unless its attributes or this run's escrow file prove its origin. An own
  * version that is gone has lost against another run's, so its escrow file opens nothing. */
-static void annotate_versions(const struct creation *creation, struct key_versions *versions)
+static void annotate_versions(const struct key_create_task *creation, struct key_versions *versions)
 {
 	const struct key_order *order = &creation->order;
 	bool wants_escrow = creation->run.escrow == ESCROW_WANTED, has_own = false;
@@ -325,7 +327,7 @@ static void annotate_versions(const struct creation *creation, struct key_versio
 		escrow_remove_file(&creation->escrow, order->label, &order->id);
 }
 
-static enum err inherit_order(struct creation *creation, struct key_versions *versions,
+static enum err inherit_order(struct key_create_task *creation, struct key_versions *versions,
                               struct complaint *complaint)
 {
 	struct key_order *order = &creation->order;
@@ -345,7 +347,7 @@ static enum err inherit_order(struct creation *creation, struct key_versions *ve
 	                   complaint, "the last version of \"%s\" cannot be read", order->label);
 }
 
-static enum err run_steps(struct creation *creation, struct complaint *complaint)
+static enum err run_steps(struct key_create_task *creation, struct complaint *complaint)
 {
 	enum err err = ERR_OK;
 	for (bool has_ended = false; err == ERR_OK && !has_ended;) {
@@ -378,7 +380,7 @@ static enum err run_steps(struct creation *creation, struct complaint *complaint
 	return err;
 }
 
-static enum err read_options(struct creation *creation, struct complaint *complaint)
+static enum err read_options(struct key_create_task *creation, struct complaint *complaint)
 {
 	const struct options *options = creation->options;
 	creation->run.escrow = !options->escrow                       ? ESCROW_UNSAID
@@ -407,7 +409,8 @@ static enum err read_options(struct creation *creation, struct complaint *compla
 	return escrow_open(options->escrow, options->folder, &creation->escrow, complaint);
 }
 
-static enum err finish_command(struct creation *creation, enum err err, struct complaint *complaint)
+static enum err finish_command(struct key_create_task *creation, enum err err,
+                               struct complaint *complaint)
 {
 	if (err == ERR_OK)
 		err = run_steps(creation, complaint);
@@ -417,7 +420,7 @@ static enum err finish_command(struct creation *creation, enum err err, struct c
 
 COMMAND(key_create_run)(const struct options *options, struct complaint *complaint)
 {
-	struct creation creation = { .options = options, .order.label = options->operand };
+	struct key_create_task creation = { .options = options, .order.label = options->operand };
 	enum err err = key_label_check(creation.order.label, complaint);
 	if (err == ERR_OK)
 		err = read_options(&creation, complaint);
@@ -431,9 +434,9 @@ COMMAND(key_create_run)(const struct options *options, struct complaint *complai
 COMMAND(key_rotate_run)(const struct options *options, struct complaint *complaint)
 {
 	struct name_part label;
-	struct creation creation = { .options = options,
-		                     .order.label = label.data,
-		                     .run.is_rotation = true };
+	struct key_create_task creation = { .options = options,
+		                            .order.label = label.data,
+		                            .run.is_rotation = true };
 	enum err err = read_options(&creation, complaint);
 	if (err == ERR_OK)
 		err = master_name_open(options, options->operand, true, &creation.session, &label,

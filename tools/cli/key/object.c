@@ -57,9 +57,10 @@ static bool is_same(const struct key_object *a, const struct key_object *b, CK_A
 	return bytes_equal(key_object_bytes(a, type), key_object_bytes(b, type));
 }
 
-enum likeness { VALUES_UNKNOWN, VALUES_EQUAL, VALUES_DIFFER };
+enum value_comparison { VALUES_UNKNOWN, VALUES_EQUAL, VALUES_DIFFER };
 
-static enum likeness compare_public_values(const struct key_object *a, const struct key_object *b)
+static enum value_comparison compare_public_values(const struct key_object *a,
+                                                   const struct key_object *b)
 {
 	static const CK_ATTRIBUTE_TYPE types[] = { CKA_MODULUS, CKA_PUBLIC_KEY_INFO };
 	if (key_object_is_key(b) && !is_same(a, b, CKA_KEY_TYPE))
@@ -95,7 +96,7 @@ bool key_object_owns(const struct key_object *owner, const struct key_object *pa
 	if (!is_same(owner, part, CKA_ID) ||
 	    (!key_object_bytes(owner, CKA_ID).size && !is_same(owner, part, CKA_LABEL)))
 		return false;
-	enum likeness likeness = compare_public_values(owner, part);
+	enum value_comparison likeness = compare_public_values(owner, part);
 	return likeness == VALUES_EQUAL ||
 	       (likeness == VALUES_UNKNOWN && key_find_link(&owner->attributes));
 }

@@ -149,7 +149,7 @@ bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token,
 
 /* ---- one attempt */
 
-struct admission {
+struct admission_task {
 	struct member_task *task;
 	const char *name;
 	const struct client_member *through; /* --through; NULL: any member */
@@ -158,7 +158,7 @@ struct admission {
 	bool is_sponsor_old; /* it knows no codes */
 };
 
-static ProtobufCBinaryData make_code_field(const struct admission *admission)
+static ProtobufCBinaryData make_code_field(const struct admission_task *admission)
 {
 	const struct secret *code = admission->task->code;
 	return admission->needs_code ? (ProtobufCBinaryData){ code->size, code->data }
@@ -178,7 +178,7 @@ enum err member_probe(struct member_task *task, const char *name, bool *needs_co
 }
 
 /* A code goes only to the member that has seen the host wait for one. */
-static enum err choose_authentication(struct admission *admission, struct complaint *complaint)
+static enum err choose_authentication(struct admission_task *admission, struct complaint *complaint)
 {
 	struct member_task *task = admission->task;
 	enum err err = task->options->fingerprint ? ERR_OK
@@ -193,7 +193,7 @@ static enum err choose_authentication(struct admission *admission, struct compla
 	return member_code_read(task, admission->name, complaint);
 }
 
-static enum err meet_once(struct admission *admission, Craton__Reply **out,
+static enum err meet_once(struct admission_task *admission, Craton__Reply **out,
                           struct complaint *complaint)
 {
 	struct member_task *task = admission->task;
@@ -218,7 +218,7 @@ static enum err meet_once(struct admission *admission, Craton__Reply **out,
 
 /* The host may have begun to answer just after the preferred member called it. That member gets
  * another turn, because the operator has its token's PIN in mind. */
-static enum err meet_host(struct admission *admission, Craton__Reply **out,
+static enum err meet_host(struct admission_task *admission, Craton__Reply **out,
                           struct complaint *complaint)
 {
 	enum err err = meet_once(admission, out, complaint);
@@ -256,8 +256,9 @@ static enum err confirm_fingerprint(struct member_task *task, const char *name,
 
 /* Sent once for each PIN, and only to the member that met the host: a wrong PIN counts against its
  * token. */
-static enum err request_admission(struct admission *admission, const Craton__MemberMeetReply *met,
-                                  const struct buf *certificate, struct complaint *complaint)
+static enum err request_admission(struct admission_task *admission,
+                                  const Craton__MemberMeetReply *met, const struct buf *certificate,
+                                  struct complaint *complaint)
 {
 	struct member_task *task = admission->task;
 	const struct client_member *sponsor = &task->admin->config.members[task->admin->member];
@@ -288,7 +289,7 @@ static enum err request_admission(struct admission *admission, const Craton__Mem
 	return err;
 }
 
-static enum err admit_host(struct admission *admission, const Craton__MemberMeetReply *met,
+static enum err admit_host(struct admission_task *admission, const Craton__MemberMeetReply *met,
                            struct complaint *complaint)
 {
 	struct buf certificate;
@@ -310,7 +311,7 @@ static enum err admit_host(struct admission *admission, const Craton__MemberMeet
 
 static struct retry_result attempt_admission(void *data, size_t unused, struct complaint *complaint)
 {
-	struct admission *admission = data;
+	struct admission_task *admission = data;
 	Craton__Reply *reply = NULL;
 	(void)unused;
 	enum err err = meet_host(admission, &reply, complaint);
@@ -338,9 +339,9 @@ static size_t choose_sponsor(const struct member_task *task)
 enum err member_admit(struct member_task *task, const char *name, struct complaint *complaint)
 {
 	const char *through = task->options->through;
-	struct admission admission = { .task = task,
-		                       .name = name,
-		                       .preferred = choose_sponsor(task) };
+	struct admission_task admission = { .task = task,
+		                            .name = name,
+		                            .preferred = choose_sponsor(task) };
 	if (through && !(admission.through = admin_member(task->admin, through, complaint)))
 		return ERR_NOT_FOUND;
 	enum err err = retry_run(&(struct retry){ .count = 1, .deadline = DEADLINE_NEVER },

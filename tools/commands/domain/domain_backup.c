@@ -46,7 +46,7 @@ static void show_record_command(const char *name, const CK_TOKEN_INFO *token)
 	       shell_word_quote(TOKEN_TEXT(token->serialNumber)).text, day.text);
 }
 
-enum err domain_try_backup(struct domain_task *task, const CK_TOKEN_INFO *token)
+enum err domain_try_backup(struct domain_invocation *task, const CK_TOKEN_INFO *token)
 {
 	const char *name = task->options->backup;
 	struct backup_reader *reader = NULL;

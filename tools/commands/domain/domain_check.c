@@ -19,7 +19,7 @@
 
 #define INDENT 9 /* of what follows a result */
 
-struct check {
+struct token_check {
 	struct requirements_task task;
 	struct requirements_report *report; /* shared with the worker */
 	struct survey_progress survey;
@@ -79,7 +79,7 @@ static void show_finding(const struct requirement *requirement, const struct fin
 	show_line(line);
 }
 
-static void show_findings(struct check *check)
+static void show_findings(struct token_check *check)
 {
 	while (!check->is_json && check->shown < REQUIREMENT_COUNT &&
 	       check->report->findings[check->shown].result != FINDING_NONE) {
@@ -95,13 +95,13 @@ static void show_findings(struct check *check)
 
 static void try_requirements(void *context)
 {
-	const struct check *check = context;
+	const struct token_check *check = context;
 	requirements_try(&check->task, check->report);
 }
 
 static void receive_step(void *context, struct cursor message)
 {
-	struct check *check = context;
+	struct token_check *check = context;
 	survey_progress_update(&check->survey, message);
 	show_findings(check);
 }
@@ -109,7 +109,7 @@ static void receive_step(void *context, struct cursor message)
 /* Called several times a second, also during a long step. */
 static bool show_progress(void *context)
 {
-	struct check *check = context;
+	struct token_check *check = context;
 	struct survey_text survey = survey_describe_part(&check->survey.part);
 	const char *text = check->survey.part.number ? survey.text
 	                                             : requirement_get(check->report->at)->text;
@@ -124,7 +124,7 @@ static bool is_complete(const struct requirements_report *report)
 	return report->findings[REQUIREMENT_COUNT - 1].result != FINDING_NONE;
 }
 
-static void note_end(const struct check *check, const struct worker_end *end)
+static void note_end(const struct token_check *check, const struct worker_end *end)
 {
 	char how[80];
 	if (end->outcome == WORKER_HUNG)
@@ -145,7 +145,7 @@ static void note_end(const struct check *check, const struct worker_end *end)
  * the next worker repeats that trial, and so removes its objects. */
 static bool resume_check(void *context, const struct worker_end *end)
 {
-	struct check *check = context;
+	struct token_check *check = context;
 	bool is_repeated = end->outcome == WORKER_KILLED && !check->was_killed;
 	check->was_killed = check->was_killed || is_repeated;
 	if (!is_repeated && (end->outcome != WORKER_DONE || !is_complete(check->report)) &&
@@ -155,7 +155,7 @@ static bool resume_check(void *context, const struct worker_end *end)
 	return !is_complete(check->report);
 }
 
-static enum err run_check(struct check *check, struct complaint *complaint)
+static enum err run_check(struct token_check *check, struct complaint *complaint)
 {
 	const struct worker_job job = {
 		.run = try_requirements,
@@ -335,7 +335,7 @@ static void write_result(const struct requirements_report *report, const Craton_
 /* ---- the command */
 
 /* Only one that was given: it is never asked for. */
-static enum err take_so_pin(struct domain_task *task)
+static enum err take_so_pin(struct domain_invocation *task)
 {
 	struct so_pin_source *source = task->options->so_pin;
 	so_pin_hold(source);
@@ -378,10 +378,10 @@ static enum err judge(const struct requirements_report *report, struct complaint
 	                "the token can't be a member at any level, as far as could be tried");
 }
 
-enum err domain_check_token(struct domain_task *task)
+enum err domain_check_token(struct domain_invocation *task)
 {
-	struct check check = { .limit_ms = task->config->generate_limit_ms,
-		               .is_json = task->options->is_json };
+	struct token_check check = { .limit_ms = task->config->generate_limit_ms,
+		                     .is_json = task->options->is_json };
 	enum err err = take_so_pin(task);
 	if (err != ERR_OK)
 		return err;

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 /* The PIN of a token that lies in a safe is hardly in a file. */
-static enum err take_pin(struct domain_task *task)
+static enum err take_pin(struct domain_invocation *task)
 {
 	const struct node_config *config = task->config;
 	struct complaint why, unheeded;
@@ -35,7 +35,7 @@ static enum err take_pin(struct domain_task *task)
 	return err;
 }
 
-static enum err begin(struct domain_task *task, bool is_alone)
+static enum err begin(struct domain_invocation *task, bool is_alone)
 {
 	const struct node_config *config = task->config;
 	enum err err = is_alone && !config->is_spare
@@ -49,14 +49,14 @@ static enum err begin(struct domain_task *task, bool is_alone)
 	return err;
 }
 
-enum err domain_take_so_pin(struct domain_task *task)
+enum err domain_take_so_pin(struct domain_invocation *task)
 {
 	return task->level == DOMAIN_TRUSTED ? so_pin_load(task->config, task->options->so_pin,
 	                                                   &task->so_pin, &task->complaint)
 	                                     : ERR_OK;
 }
 
-static void finish(struct domain_task *task)
+static void finish(struct domain_invocation *task)
 {
 	tls_destroy(task->tls);
 	secret_destroy(task->so_pin);
@@ -83,7 +83,7 @@ static void show_safety(const char *lack)
 	               : "as level trusted");
 }
 
-static enum err show_exposure(struct domain_task *task, struct domain *domain)
+static enum err show_exposure(struct domain_invocation *task, struct domain *domain)
 {
 	enum err err = domain_search_exposure(domain, &task->complaint);
 	if (err != ERR_OK)
@@ -105,7 +105,7 @@ static enum err show_exposure(struct domain_task *task, struct domain *domain)
 	return ERR_OK;
 }
 
-static enum err show(struct domain_task *task)
+static enum err show(struct domain_invocation *task)
 {
 	struct token *token = NULL;
 	struct domain *domain = NULL;
@@ -130,7 +130,7 @@ static enum err show(struct domain_task *task)
 	return err == ERR_OK && task->options->backup ? domain_try_backup(task, &info) : err;
 }
 
-static enum err create(struct domain_task *task)
+static enum err create(struct domain_invocation *task)
 {
 	struct complaint why = { "" };
 	enum err err = domain_take_so_pin(task);
@@ -144,7 +144,7 @@ static enum err create(struct domain_task *task)
 	return err == ERR_OK ? show(task) : err;
 }
 
-static enum err renew(struct domain_task *task)
+static enum err renew(struct domain_invocation *task)
 {
 	static const char *const reports[] = {
 		[PAIR_UNCHANGED] = "the token needed no change",
@@ -166,7 +166,7 @@ static enum err renew(struct domain_task *task)
 }
 
 /* The keys are there already: nothing is changed. */
-static enum err adopt(struct domain_task *task)
+static enum err adopt(struct domain_invocation *task)
 {
 	struct complaint lack = { "" };
 	enum err err = domain_adopt(&task->token, &lack, &task->complaint);
@@ -181,7 +181,7 @@ static enum err adopt(struct domain_task *task)
 static const struct {
 	const char *verb;
 	bool is_alone; /* holds the state folder, so that no cratond runs on it */
-	enum err (*act)(struct domain_task *task);
+	enum err (*act)(struct domain_invocation *task);
 } verbs[] = {
 	{ "check", false, domain_check_token },
 	{ "create", true, create },
@@ -205,7 +205,7 @@ static enum err take_place(struct node_config *config, const struct domain_optio
 int domain_command(struct node_config *config, const char *verb,
                    const struct domain_options *options)
 {
-	struct domain_task task = {
+	struct domain_invocation task = {
 		.config = config, .options = options, .caller = getuid(), .backup = -1
 	};
 	if (options->from && strcmp(verb, "enroll") == 0)

@@ -26,7 +26,7 @@
 #define CONNECT_MS 3000
 #define REQUEST_MS 20000
 
-static enum err load_tls(struct domain_task *task)
+static enum err load_tls(struct domain_invocation *task)
 {
 	struct node_config config = *task->config;
 	if (config.is_spare)
@@ -36,7 +36,7 @@ static enum err load_tls(struct domain_task *task)
 }
 
 /* Finishes `text`. */
-static enum err print_message(struct domain_task *task, enum err err, struct buf *text)
+static enum err print_message(struct domain_invocation *task, enum err err, struct buf *text)
 {
 	if (err == ERR_OK &&
 	    (fwrite(text->data, 1, text->size, stdout) != text->size || fflush(stdout) != 0))
@@ -85,7 +85,7 @@ static void show_success(const struct applicant *applicant)
 		fflush(stdout);
 }
 
-static enum err read_answer(struct domain_task *task, struct applicant *applicant)
+static enum err read_answer(struct domain_invocation *task, struct applicant *applicant)
 {
 	struct buf text;
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
@@ -109,7 +109,7 @@ static bool has_input(void)
 	       !(S_ISCHR(st.st_mode) && st.st_rdev == makedev(1, 3));
 }
 
-static enum err await_call_or_input(struct domain_task *task, struct applicant *applicant)
+static enum err await_call_or_input(struct domain_invocation *task, struct applicant *applicant)
 {
 	int input = has_input() ? STDIN_FILENO : -1;
 	bool is_limited = input < 0 && !task->options->is_waiting;
@@ -132,7 +132,7 @@ static enum err await_call_or_input(struct domain_task *task, struct applicant *
 	                task->config->name);
 }
 
-static enum err await_answer(struct domain_task *task, struct applicant *applicant)
+static enum err await_answer(struct domain_invocation *task, struct applicant *applicant)
 {
 	const struct node_config *config = task->config;
 	struct complaint why = { "" };
@@ -144,7 +144,7 @@ static enum err await_answer(struct domain_task *task, struct applicant *applica
 	return read_answer(task, applicant);
 }
 
-static enum err print_request(struct domain_task *task, const struct applicant *applicant)
+static enum err print_request(struct domain_invocation *task, const struct applicant *applicant)
 {
 	struct buf text;
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
@@ -153,7 +153,7 @@ static enum err print_request(struct domain_task *task, const struct applicant *
 		&text);
 }
 
-enum err domain_enroll(struct domain_task *task)
+enum err domain_enroll(struct domain_invocation *task)
 {
 	bool is_signed = !task->config->is_spare && !task->options->is_paired;
 	enum err err = domain_take_so_pin(task);
@@ -243,8 +243,8 @@ static void record_spare(const struct node_config *config, struct enrol_request 
 		        shell_word_quote(spare->serial).text);
 }
 
-static enum err confirm_fingerprint(struct domain_task *task, const struct enrol_request *request,
-                                    int digits_min)
+static enum err confirm_fingerprint(struct domain_invocation *task,
+                                    const struct enrol_request *request, int digits_min)
 {
 	return fingerprint_confirm(task->options->fingerprint, digits_min,
 	                           *request->name ? request->name : "the other command",
@@ -253,7 +253,8 @@ static enum err confirm_fingerprint(struct domain_task *task, const struct enrol
 
 /* The running node has the list. Without it the command goes on, because a cluster that is down may
  * need the token. */
-static enum err check_revocation(struct domain_task *task, const struct pki_description *signer)
+static enum err check_revocation(struct domain_invocation *task,
+                                 const struct pki_description *signer)
 {
 	Craton__Reply *reply = NULL;
 	struct complaint why = { "its node's reply is not the list" };
@@ -283,7 +284,8 @@ static enum err check_revocation(struct domain_task *task, const struct pki_desc
 	return err;
 }
 
-static enum err authenticate_request(struct domain_task *task, const struct enrol_request *request)
+static enum err authenticate_request(struct domain_invocation *task,
+                                     const struct enrol_request *request)
 {
 	if (!request->is_signed)
 		return confirm_fingerprint(task, request, UNSIGNED_DIGITS_MIN);
@@ -295,7 +297,7 @@ static enum err authenticate_request(struct domain_task *task, const struct enro
 	return err == ERR_OK ? check_revocation(task, &request->signer) : err;
 }
 
-static enum err read_request(struct domain_task *task, struct enrol_request *out)
+static enum err read_request(struct domain_invocation *task, struct enrol_request *out)
 {
 	struct buf text;
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
@@ -309,7 +311,7 @@ static enum err read_request(struct domain_task *task, struct enrol_request *out
 
 /* A node that runs and has a majority commits the record at once. Otherwise it waits in the state
  * folder. */
-static enum err record_export(struct domain_task *task, const struct enrol_request *request)
+static enum err record_export(struct domain_invocation *task, const struct enrol_request *request)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = command_audit_record_export(task->config, task->caller, request, false,
@@ -320,7 +322,7 @@ static enum err record_export(struct domain_task *task, const struct enrol_reque
 	return err;
 }
 
-static enum err print_answer(struct domain_task *task, const struct enrol_request *request)
+static enum err print_answer(struct domain_invocation *task, const struct enrol_request *request)
 {
 	struct buf text;
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
@@ -329,7 +331,7 @@ static enum err print_answer(struct domain_task *task, const struct enrol_reques
 	return print_message(task, err == ERR_OK ? record_export(task, request) : err, &text);
 }
 
-enum err domain_admit_other(struct domain_task *task)
+enum err domain_admit_other(struct domain_invocation *task)
 {
 	struct enrol_request request;
 	enum err err = domain_look(&task->token, &task->level, &task->complaint);

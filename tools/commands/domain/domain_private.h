@@ -14,7 +14,7 @@
 	path_format("%.*s", (int)token_text_size(field, sizeof(field)), field).text
 
 /* One command on the token of the settings. */
-struct domain_task {
+struct domain_invocation {
 	const struct node_config *config;
 	const struct domain_options *options;
 	uid_t caller; /* from before the command became the service's user */
@@ -30,10 +30,10 @@ struct domain_task {
 	struct complaint complaint;
 };
 
-enum err domain_enroll(struct domain_task *task);
-enum err domain_admit_other(struct domain_task *task);
+enum err domain_enroll(struct domain_invocation *task);
+enum err domain_admit_other(struct domain_invocation *task);
 /* ERR_CONFIG: the token can't be a member. */
-enum err domain_check_token(struct domain_task *task);
+enum err domain_check_token(struct domain_invocation *task);
 
 /* Whether a backup is whole, genuine and of `domain`. `name` is the file's. ERR_CONFIG: it is of
  * another one; else as backup_reader_next. */
@@ -41,9 +41,9 @@ enum err domain_check_backup(struct domain *domain, int fd, const char *name,
                              struct complaint *complaint);
 /* After that, with the token closed: says whether it opens each kind of key in the backup. Errors
  * as backup_trial_run. */
-enum err domain_try_backup(struct domain_task *task, const CK_TOKEN_INFO *token);
+enum err domain_try_backup(struct domain_invocation *task, const CK_TOKEN_INFO *token);
 /* None where `level` needs none. */
-enum err domain_take_so_pin(struct domain_task *task);
+enum err domain_take_so_pin(struct domain_invocation *task);
 
 /* The calls that `cratond domain check` reports: those that the token refuses or answers otherwise
  * than the standard, and, if its node runs, those that the node leaves to other members. */

@@ -2,8 +2,8 @@
 #include "tools/kmip/service/service_private.h"
 #include <string.h>
 
-enum reason admission_check(struct call *call, struct attribute attribute,
-                            const struct attribute_rule **rule)
+enum reason admission_check(struct batch_item *call, struct attribute attribute,
+                            const struct kmip_attribute_rule **rule)
 {
 	*rule = attribute_find_rule(attribute.name);
 	if (!*rule)
@@ -23,10 +23,10 @@ enum reason admission_check(struct call *call, struct attribute attribute,
 }
 
 /* Only the label is unique in the slot, so an object has one name. */
-enum reason admission_add(struct call *call, struct buf *list, struct attribute *attribute,
+enum reason admission_add(struct batch_item *call, struct buf *list, struct attribute *attribute,
                           enum reason exists)
 {
-	const struct attribute_rule *rule = attribute_find_rule(attribute->name);
+	const struct kmip_attribute_rule *rule = attribute_find_rule(attribute->name);
 	bool is_unique_name = attribute_get_kind(rule) == ATTRIBUTE_NAME &&
 	                      attribute_get_unique_name(attribute->value).size;
 	if (is_unique_name && attribute_find_unique_name(ttlv_view_buffer(list)).size)

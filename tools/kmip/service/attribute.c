@@ -5,7 +5,7 @@
 #define DATE (RULE_INITIAL | RULE_CHANGES)
 #define FREE (RULE_INITIAL | RULE_CHANGES | RULE_DELETES)
 
-static const struct attribute_rule rules[] = {
+static const struct kmip_attribute_rule rules[] = {
 	[ATTRIBUTE_UNIQUE_IDENTIFIER] = { "Unique Identifier", TTLV_TEXT, 0, RULE_COMPUTED },
 	[ATTRIBUTE_OBJECT_TYPE] = { "Object Type", TTLV_ENUMERATION, 0, RULE_INITIAL },
 	[ATTRIBUTE_ALGORITHM] = { "Cryptographic Algorithm", TTLV_ENUMERATION, 0, RULE_INITIAL },
@@ -53,7 +53,7 @@ static const struct attribute_rule rules[] = {
 	{ "Destroy Date", TTLV_DATE, 0, 0 },
 };
 
-static const struct attribute_rule custom_rule = { "x-", TTLV_NONE, 0, FREE | RULE_MULTIPLE };
+static const struct kmip_attribute_rule custom_rule = { "x-", TTLV_NONE, 0, FREE | RULE_MULTIPLE };
 
 static struct ttlv view_text(const char *text)
 {
@@ -66,7 +66,7 @@ bool attribute_is_custom(struct ttlv name)
 	       memcmp(name.value.data, "x-", 2) == 0;
 }
 
-const struct attribute_rule *attribute_find_rule(struct ttlv name)
+const struct kmip_attribute_rule *attribute_find_rule(struct ttlv name)
 {
 	if (attribute_is_custom(name))
 		return &custom_rule;
@@ -76,7 +76,7 @@ const struct attribute_rule *attribute_find_rule(struct ttlv name)
 	return NULL;
 }
 
-enum attribute_kind attribute_get_kind(const struct attribute_rule *rule)
+enum attribute_kind attribute_get_kind(const struct kmip_attribute_rule *rule)
 {
 	return rule && rule != &custom_rule && rule < &rules[ATTRIBUTE_OTHER]
 	               ? (enum attribute_kind)(rule - rules)

@@ -47,7 +47,7 @@ enum attribute_flag {
 	RULE_BY_NAME = 32,
 };
 
-struct attribute_rule {
+struct kmip_attribute_rule {
 	const char *name;
 	enum ttlv_type type; /* TTLV_NONE: any */
 	int since_minor;     /* the first version 1.x that has it */
@@ -61,8 +61,8 @@ struct attribute {
 };
 
 /* NULL for a name that is neither the standard's nor a client's own, which begins with "x-". */
-const struct attribute_rule *attribute_find_rule(struct ttlv name);
-enum attribute_kind attribute_get_kind(const struct attribute_rule *rule);
+const struct kmip_attribute_rule *attribute_find_rule(struct ttlv name);
+enum attribute_kind attribute_get_kind(const struct kmip_attribute_rule *rule);
 bool attribute_is_custom(struct ttlv name);
 
 /* The attribute among the children of `parent` after `previous`, or the first if that is NULL. */

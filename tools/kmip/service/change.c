@@ -8,10 +8,10 @@
 enum revocation_code { REVOCATION_KEY_COMPROMISE = 2, REVOCATION_CA_COMPROMISE };
 
 /* Changes the object in memory, and writes the rest of the reply. */
-typedef enum reason object_edit(struct call *call, struct object *object);
+typedef enum reason object_edit(struct batch_item *call, struct kmip_object *object);
 
 /* Brings the attributes back to `size`, as far as the reserve lasts. */
-static void draw_on_reserve(struct object *object, size_t size)
+static void draw_on_reserve(struct kmip_object *object, size_t size)
 {
 	size_t reserve = ttlv_find(ttlv_view_buffer(&object->attributes), TAG_DATA).value.size;
 	object_set_reserve(object, size + reserve > object->attributes.size
@@ -20,7 +20,8 @@ static void draw_on_reserve(struct object *object, size_t size)
 }
 
 /* If an earlier attempt turns out to have worked, its reply stands. */
-static enum reason change_object(struct call *call, struct object *object, object_edit *edit)
+static enum reason change_object(struct batch_item *call, struct kmip_object *object,
+                                 object_edit *edit)
 {
 	enum reason reason = object_load(call, false, object);
 	if (reason || object_has_change(call, object))
@@ -40,7 +41,7 @@ static enum reason change_object(struct call *call, struct object *object, objec
 /* ---- states */
 
 /* The state is stored, so it also holds for an instance whose clock is behind. */
-static enum reason activate_object(struct call *call, struct object *object)
+static enum reason activate_object(struct batch_item *call, struct kmip_object *object)
 {
 	if (object->head.state != KMIP_PRE_ACTIVE)
 		return call_fail(call, REASON_PERMISSION_DENIED,
@@ -51,7 +52,7 @@ static enum reason activate_object(struct call *call, struct object *object)
 }
 
 /* A repeated revocation succeeds, and keeps the first dates. */
-static enum reason revoke_object(struct call *call, struct object *object)
+static enum reason revoke_object(struct batch_item *call, struct kmip_object *object)
 {
 	struct buf *list = &object->attributes;
 	struct ttlv why = ttlv_find(call->payload, TAG_REVOCATION_REASON);
@@ -82,17 +83,17 @@ static enum reason revoke_object(struct call *call, struct object *object)
 	return REASON_NONE;
 }
 
-enum reason operation_activate(struct call *call, struct object *object)
+enum reason operation_activate(struct batch_item *call, struct kmip_object *object)
 {
 	return change_object(call, object, activate_object);
 }
 
-enum reason operation_revoke(struct call *call, struct object *object)
+enum reason operation_revoke(struct batch_item *call, struct kmip_object *object)
 {
 	return change_object(call, object, revoke_object);
 }
 
-enum reason operation_destroy(struct call *call, struct object *object)
+enum reason operation_destroy(struct batch_item *call, struct kmip_object *object)
 {
 	const struct key_slot *slot = &call->session->slot;
 	enum reason reason = object_load(call, false, object);
@@ -116,7 +117,7 @@ enum reason operation_destroy(struct call *call, struct object *object)
 /* ---- attributes */
 
 /* A date cannot change once it has taken effect. */
-static bool is_date_fixed(const struct call *call, const struct object *object,
+static bool is_date_fixed(const struct batch_item *call, const struct kmip_object *object,
                           enum attribute_kind kind)
 {
 	if (kind == ATTRIBUTE_ACTIVATION_DATE)
@@ -130,10 +131,10 @@ static bool is_date_fixed(const struct call *call, const struct object *object,
 	return object->head.state > KMIP_ACTIVE || has_passed;
 }
 
-static enum reason read_attribute(struct call *call, const struct object *object,
+static enum reason read_attribute(struct batch_item *call, const struct kmip_object *object,
                                   struct attribute *out)
 {
-	const struct attribute_rule *rule = NULL;
+	const struct kmip_attribute_rule *rule = NULL;
 	*out = attribute_find_next(call->payload, NULL);
 	enum reason reason = admission_check(call, *out, &rule);
 	if (reason)
@@ -145,7 +146,7 @@ static enum reason read_attribute(struct call *call, const struct object *object
 	return REASON_NONE;
 }
 
-static enum reason insert_attribute(struct call *call, struct object *object,
+static enum reason insert_attribute(struct batch_item *call, struct kmip_object *object,
                                     struct attribute attribute)
 {
 	enum reason reason = admission_add(call, &object->attributes, &attribute,
@@ -156,7 +157,7 @@ static enum reason insert_attribute(struct call *call, struct object *object,
 	return reason;
 }
 
-static enum reason add_attribute(struct call *call, struct object *object)
+static enum reason add_attribute(struct batch_item *call, struct kmip_object *object)
 {
 	struct attribute attribute;
 	enum reason reason = read_attribute(call, object, &attribute);
@@ -164,7 +165,7 @@ static enum reason add_attribute(struct call *call, struct object *object)
 	return reason ? reason : insert_attribute(call, object, attribute);
 }
 
-static enum reason modify_attribute(struct call *call, struct object *object)
+static enum reason modify_attribute(struct batch_item *call, struct kmip_object *object)
 {
 	struct attribute attribute;
 	enum reason reason = read_attribute(call, object, &attribute);
@@ -182,10 +183,10 @@ static enum reason modify_attribute(struct call *call, struct object *object)
 	return insert_attribute(call, object, attribute);
 }
 
-static enum reason delete_attribute(struct call *call, struct object *object)
+static enum reason delete_attribute(struct batch_item *call, struct kmip_object *object)
 {
 	struct ttlv name = ttlv_find(call->payload, TAG_ATTRIBUTE_NAME);
-	const struct attribute_rule *rule = attribute_find_rule(name);
+	const struct kmip_attribute_rule *rule = attribute_find_rule(name);
 	if (rule && !(rule->flags & RULE_DELETES))
 		return call_fail(call, REASON_PERMISSION_DENIED,
 		                 "a client cannot delete this attribute");
@@ -199,17 +200,17 @@ static enum reason delete_attribute(struct call *call, struct object *object)
 	return REASON_NONE;
 }
 
-enum reason operation_add_attribute(struct call *call, struct object *object)
+enum reason operation_add_attribute(struct batch_item *call, struct kmip_object *object)
 {
 	return change_object(call, object, add_attribute);
 }
 
-enum reason operation_modify_attribute(struct call *call, struct object *object)
+enum reason operation_modify_attribute(struct batch_item *call, struct kmip_object *object)
 {
 	return change_object(call, object, modify_attribute);
 }
 
-enum reason operation_delete_attribute(struct call *call, struct object *object)
+enum reason operation_delete_attribute(struct batch_item *call, struct kmip_object *object)
 {
 	return change_object(call, object, delete_attribute);
 }

@@ -23,7 +23,7 @@ struct cipher {
 /* ---- the key */
 
 /* A revoked key still decrypts, so that its data can be moved to another key. */
-static enum reason check_use(struct call *call, const struct object *key, bool encrypts)
+static enum reason check_use(struct batch_item *call, const struct kmip_object *key, bool encrypts)
 {
 	const struct buf *list = &key->attributes;
 	if (!object_is_key(key))
@@ -44,7 +44,7 @@ static enum reason check_use(struct call *call, const struct object *key, bool e
 }
 
 /* The count is committed before the ciphertext is returned, so such a key needs a majority. */
-static enum reason charge_usage(struct call *call, struct object *key, size_t size)
+static enum reason charge_usage(struct batch_item *call, struct kmip_object *key, size_t size)
 {
 	struct ttlv limits = attribute_get_value(&key->attributes, ATTRIBUTE_USAGE_LIMITS);
 	int64_t left = ttlv_find_number(limits, TAG_USAGE_LIMITS_COUNT, 0),
@@ -62,7 +62,7 @@ static enum reason charge_usage(struct call *call, struct object *key, size_t si
 
 /* ---- parameters */
 
-static enum reason choose_mechanism(struct call *call, const struct object *key,
+static enum reason choose_mechanism(struct batch_item *call, const struct kmip_object *key,
                                     struct ttlv parameters, struct cipher *cipher)
 {
 	int64_t algorithm = attribute_get_number(&key->attributes, ATTRIBUTE_ALGORITHM, 0);
@@ -94,7 +94,7 @@ static enum reason choose_mechanism(struct call *call, const struct object *key,
 }
 
 /* Encrypt makes an IV whenever the request has none: EDB expects that without Random IV. */
-static enum reason choose_iv(struct call *call, struct ttlv parameters, struct cipher *cipher)
+static enum reason choose_iv(struct batch_item *call, struct ttlv parameters, struct cipher *cipher)
 {
 	struct ttlv given = ttlv_find(call->payload, TAG_IV);
 	if (cipher->mode == CIPHER_ECB)
@@ -121,7 +121,8 @@ static enum reason choose_iv(struct call *call, struct ttlv parameters, struct c
 }
 
 /* The token expects the tag after the ciphertext, where it also is in requests before 1.4. */
-static enum reason prepare_input(struct call *call, struct ttlv parameters, struct cipher *cipher)
+static enum reason prepare_input(struct batch_item *call, struct ttlv parameters,
+                                 struct cipher *cipher)
 {
 	struct bytes data = ttlv_find(call->payload, TAG_DATA).value;
 	struct ttlv tag = cipher->encrypts ? (struct ttlv){ .type = TTLV_NONE }
@@ -152,7 +153,7 @@ static enum reason prepare_input(struct call *call, struct ttlv parameters, stru
 
 /* ---- the operation */
 
-static CK_RV call_token(struct call *call, CK_OBJECT_HANDLE key, struct cipher *cipher)
+static CK_RV call_token(struct batch_item *call, CK_OBJECT_HANDLE key, struct cipher *cipher)
 {
 	const struct key_slot *slot = &call->session->slot;
 	struct bytes additional = ttlv_find(call->payload, TAG_ADDITIONAL_DATA).value;
@@ -190,7 +191,8 @@ static CK_RV remove_padding(struct cipher *cipher)
 	return is_wrong ? CKR_ENCRYPTED_DATA_INVALID : CKR_OK;
 }
 
-static void write_result(struct call *call, const struct object *key, const struct cipher *cipher)
+static void write_result(struct batch_item *call, const struct kmip_object *key,
+                         const struct cipher *cipher)
 {
 	size_t tag_size = cipher->encrypts && call->minor >= 4 ? cipher->tag_size : 0,
 	       size = cipher->output.size - tag_size;
@@ -205,7 +207,8 @@ static void write_result(struct call *call, const struct object *key, const stru
 		               (struct bytes){ cipher->output.data + size, tag_size });
 }
 
-static enum reason run_cipher(struct call *call, struct object *key, struct cipher *cipher)
+static enum reason run_cipher(struct batch_item *call, struct kmip_object *key,
+                              struct cipher *cipher)
 {
 	struct ttlv parameters = ttlv_find(call->payload, TAG_PARAMETERS);
 	if (!parameters.type)
@@ -226,7 +229,7 @@ static enum reason run_cipher(struct call *call, struct object *key, struct ciph
 	return reason;
 }
 
-static enum reason answer_cipher(struct call *call, struct object *key, bool encrypts)
+static enum reason answer_cipher(struct batch_item *call, struct kmip_object *key, bool encrypts)
 {
 	struct cipher cipher = { .encrypts = encrypts };
 	bool is_part = ttlv_find_number(call->payload, TAG_INIT_INDICATOR, false) !=
@@ -251,12 +254,12 @@ static enum reason answer_cipher(struct call *call, struct object *key, bool enc
 	return reason;
 }
 
-enum reason operation_encrypt(struct call *call, struct object *object)
+enum reason operation_encrypt(struct batch_item *call, struct kmip_object *object)
 {
 	return answer_cipher(call, object, true);
 }
 
-enum reason operation_decrypt(struct call *call, struct object *object)
+enum reason operation_decrypt(struct batch_item *call, struct kmip_object *object)
 {
 	return answer_cipher(call, object, false);
 }

@@ -29,11 +29,11 @@ enum err service_create_key(struct service_session *session, const char *name,
 	buf_init(&request, SERVICE_REQUEST_SIZE_MAX);
 	buf_init(&reply, SERVICE_REPLY_SIZE_MAX);
 	write_request(&request, name);
-	struct call call = { .session = session,
-		             .minor = VERSION_MINOR_MAX,
-		             .payload = ttlv_view_buffer(&request),
-		             .placeholder = &created,
-		             .reply = &reply };
+	struct batch_item call = { .session = session,
+		                   .minor = VERSION_MINOR_MAX,
+		                   .payload = ttlv_view_buffer(&request),
+		                   .placeholder = &created,
+		                   .reply = &reply };
 	enum reason reason = operation_run(&call, OPERATION_CREATE);
 	buf_finish(&request);
 	buf_finish(&reply);

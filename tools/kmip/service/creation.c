@@ -9,9 +9,10 @@
 /* ---- attributes */
 
 /* A request may repeat an attribute with the same value, in its template and in its Key Block. */
-static enum reason take_attribute(struct call *call, struct attribute attribute, struct buf *list)
+static enum reason take_attribute(struct batch_item *call, struct attribute attribute,
+                                  struct buf *list)
 {
-	const struct attribute_rule *rule = NULL;
+	const struct kmip_attribute_rule *rule = NULL;
 	enum reason reason = admission_check(call, attribute, &rule);
 	if (reason)
 		return reason;
@@ -25,7 +26,7 @@ static enum reason take_attribute(struct call *call, struct attribute attribute,
 	return admission_add(call, list, &attribute, REASON_INVALID_FIELD);
 }
 
-static enum reason take_attributes(struct call *call, struct ttlv parent, struct buf *list)
+static enum reason take_attributes(struct batch_item *call, struct ttlv parent, struct buf *list)
 {
 	ATTRIBUTE_FOR_EACH (each, parent) {
 		enum reason reason = take_attribute(call, each, list);
@@ -36,7 +37,7 @@ static enum reason take_attributes(struct call *call, struct ttlv parent, struct
 }
 
 /* A field that is also an attribute. */
-static enum reason take_field(struct call *call, struct ttlv field, enum attribute_kind kind,
+static enum reason take_field(struct batch_item *call, struct ttlv field, enum attribute_kind kind,
                               struct buf *list)
 {
 	struct ttlv present = attribute_get_value(list, kind);
@@ -48,7 +49,7 @@ static enum reason take_field(struct call *call, struct ttlv field, enum attribu
 	return REASON_NONE;
 }
 
-static enum reason start_usage_limits(struct call *call, struct buf *list)
+static enum reason start_usage_limits(struct batch_item *call, struct buf *list)
 {
 	struct ttlv limits = attribute_get_value(list, ATTRIBUTE_USAGE_LIMITS);
 	int64_t total = ttlv_find_number(limits, TAG_USAGE_LIMITS_TOTAL, -1),
@@ -62,7 +63,7 @@ static enum reason start_usage_limits(struct call *call, struct buf *list)
 	return REASON_NONE;
 }
 
-static enum reason take_template(struct call *call, struct object *object)
+static enum reason take_template(struct batch_item *call, struct kmip_object *object)
 {
 	struct ttlv template = ttlv_find(call->payload, TAG_TEMPLATE_ATTRIBUTE);
 	if (ttlv_find(template, TAG_NAME).type)
@@ -77,7 +78,8 @@ static enum reason take_template(struct call *call, struct object *object)
 /* ---- the object */
 
 /* A length of 3DES may count the parity bits or not. */
-static enum reason plan_key(struct call *call, const struct buf *list, struct object_plan *plan)
+static enum reason plan_key(struct batch_item *call, const struct buf *list,
+                            struct object_plan *plan)
 {
 	int64_t algorithm = attribute_get_number(list, ATTRIBUTE_ALGORITHM, 0),
 		bits = attribute_get_number(list, ATTRIBUTE_LENGTH, 0);
@@ -111,7 +113,8 @@ static enum reason plan_key(struct call *call, const struct buf *list, struct ob
 	return REASON_NONE;
 }
 
-static enum reason plan_object(struct call *call, struct object *object, struct object_plan *plan)
+static enum reason plan_object(struct batch_item *call, struct kmip_object *object,
+                               struct object_plan *plan)
 {
 	struct buf *list = &object->attributes;
 	plan->is_closed = call->session->service->settings->closes_keys ||
@@ -130,7 +133,8 @@ static enum reason plan_object(struct call *call, struct object *object, struct 
 	return plan_key(call, list, plan);
 }
 
-static bool compare_secrets(struct object *found, struct object *object, struct bytes value)
+static bool compare_secrets(struct kmip_object *found, struct kmip_object *object,
+                            struct bytes value)
 {
 	if (found->value.size)
 		object_set_digest(found, (struct bytes){ found->value.data, found->value.size });
@@ -145,21 +149,21 @@ static bool compare_secrets(struct object *found, struct object *object, struct 
 
 /* After a refusal. The name may belong to an earlier attempt's object, or to that of a Register
  * whose reply the client has lost. Such an object may also have filled the quota. */
-static enum reason adopt_namesake(struct call *call, struct object *object,
+static enum reason adopt_namesake(struct batch_item *call, struct kmip_object *object,
                                   const struct object_plan *plan, enum reason refusal)
 {
 	struct bytes value = plan->value;
 	struct bytes name = attribute_find_unique_name(ttlv_view_buffer(&object->attributes));
 	const char *message = call->message;
-	struct object found;
+	struct kmip_object found;
 	if (!name.size)
 		return refusal;
 	object_init(&found);
 	enum reason reason = slot_synchronize(call);
 	if (!reason)
-		reason = object_find(call,
-		                     (CK_ATTRIBUTE){ CKA_LABEL, (void *)name.data, name.size },
-		                     value.size > 0, &found);
+		reason = kmip_object_find(call,
+		                          (CK_ATTRIBUTE){ CKA_LABEL, (void *)name.data, name.size },
+		                          value.size > 0, &found);
 	bool may_be_repeat = value.size && found.head.state <= KMIP_ACTIVE &&
 	                     found.is_sensitive == plan->is_closed;
 	if (!reason && (object_has_change(call, &found) ||
@@ -174,7 +178,8 @@ static enum reason adopt_namesake(struct call *call, struct object *object,
 }
 
 /* An empty `value` generates a key. */
-static enum reason store_object(struct call *call, struct object *object, struct bytes value)
+static enum reason store_object(struct batch_item *call, struct kmip_object *object,
+                                struct bytes value)
 {
 	struct object_plan plan = { .class = CKO_DATA, .value = value };
 	object->head.state = KMIP_PRE_ACTIVE;
@@ -186,7 +191,7 @@ static enum reason store_object(struct call *call, struct object *object, struct
 	if (!reason && object->attributes.size > OBJECT_ATTRIBUTES_SIZE_MAX)
 		reason = call_fail(call, REASON_INVALID_FIELD, ATTRIBUTES_TOO_LARGE);
 	if (!reason)
-		reason = object_create(call, object, &plan);
+		reason = kmip_object_create(call, object, &plan);
 	if (reason == REASON_ILLEGAL_OPERATION || reason == REASON_GENERAL_FAILURE)
 		reason = adopt_namesake(call, object, &plan, reason);
 	if (!reason)
@@ -196,7 +201,7 @@ static enum reason store_object(struct call *call, struct object *object, struct
 
 /* ---- Create */
 
-static void describe_generation(struct call *call, struct buf *list)
+static void describe_generation(struct batch_item *call, struct buf *list)
 {
 	struct buf generator;
 	buf_init(&generator, KMIP_RECORD_SIZE_MAX);
@@ -208,7 +213,7 @@ static void describe_generation(struct call *call, struct buf *list)
 	buf_finish(&generator);
 }
 
-enum reason operation_create(struct call *call, struct object *object)
+enum reason operation_create(struct batch_item *call, struct kmip_object *object)
 {
 	if (ttlv_find_number(call->payload, TAG_OBJECT_TYPE, 0) != OBJECT_SYMMETRIC_KEY)
 		return call_fail(call, REASON_INVALID_FIELD, "Create makes only symmetric keys");
@@ -226,7 +231,7 @@ enum reason operation_create(struct call *call, struct object *object)
 
 /* ---- Register */
 
-static enum reason read_material(struct call *call, struct ttlv block, bool is_key,
+static enum reason read_material(struct batch_item *call, struct ttlv block, bool is_key,
                                  struct bytes *out)
 {
 	struct ttlv material = ttlv_find(ttlv_find(block, TAG_KEY_VALUE), TAG_KEY_MATERIAL);
@@ -247,7 +252,7 @@ static enum reason read_material(struct call *call, struct ttlv block, bool is_k
 	return REASON_NONE;
 }
 
-static enum reason take_key_block(struct call *call, struct ttlv block, struct buf *list)
+static enum reason take_key_block(struct batch_item *call, struct ttlv block, struct buf *list)
 {
 	enum reason reason = take_attributes(call, ttlv_find(block, TAG_KEY_VALUE), list);
 	if (!reason)
@@ -257,7 +262,7 @@ static enum reason take_key_block(struct call *call, struct ttlv block, struct b
 	              : take_field(call, ttlv_find(block, TAG_LENGTH), ATTRIBUTE_LENGTH, list);
 }
 
-enum reason operation_register(struct call *call, struct object *object)
+enum reason operation_register(struct batch_item *call, struct kmip_object *object)
 {
 	int64_t type = ttlv_find_number(call->payload, TAG_OBJECT_TYPE, 0);
 	bool is_key = type == OBJECT_SYMMETRIC_KEY;

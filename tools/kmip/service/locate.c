@@ -16,7 +16,7 @@ struct filter {
 	int64_t first_s, last_s; /* the range, if the value is a date */
 };
 
-struct search {
+struct locate_search {
 	struct filter filters[REQUEST_ATTRIBUTES_MAX];
 	size_t filter_count;
 	CK_ATTRIBUTE template[3]; /* the filters that the index knows */
@@ -55,7 +55,7 @@ static bool is_value_matching(struct ttlv value, const struct filter *filter)
 	return true;
 }
 
-static bool has_match(const struct object *object, const struct filter *filter)
+static bool has_match(const struct kmip_object *object, const struct filter *filter)
 {
 	ATTRIBUTE_FOR_EACH (each, ttlv_view_buffer(&object->attributes))
 		if (ttlv_is_equal(each.name, filter->wanted.name) &&
@@ -64,7 +64,7 @@ static bool has_match(const struct object *object, const struct filter *filter)
 	return false;
 }
 
-static bool is_object_matching(const struct object *object, const struct search *search)
+static bool is_object_matching(const struct kmip_object *object, const struct locate_search *search)
 {
 	for (size_t i = 0; i < search->filter_count; i++)
 		if (!has_match(object, &search->filters[i]))
@@ -74,7 +74,7 @@ static bool is_object_matching(const struct object *object, const struct search 
 
 /* ---- searching */
 
-static void narrow_search(struct search *search, CK_ATTRIBUTE_TYPE type, struct bytes value)
+static void narrow_search(struct locate_search *search, CK_ATTRIBUTE_TYPE type, struct bytes value)
 {
 	for (size_t i = 0; i < search->template_count; i++)
 		if (search->template[i].type == type)
@@ -85,7 +85,8 @@ static void narrow_search(struct search *search, CK_ATTRIBUTE_TYPE type, struct 
 }
 
 /* Two dates for one attribute are a range. */
-static void add_filter(struct search *search, struct attribute wanted, enum attribute_kind kind)
+static void add_filter(struct locate_search *search, struct attribute wanted,
+                       enum attribute_kind kind)
 {
 	int64_t date = ttlv_get_number(wanted.value, 0);
 	for (struct filter *other = search->filters;
@@ -120,12 +121,12 @@ static size_t count_fields(struct ttlv value)
 	return count;
 }
 
-static enum reason plan_search(struct call *call, struct search *search)
+static enum reason plan_search(struct batch_item *call, struct locate_search *search)
 {
 	if (ttlv_count(call->payload, TAG_ATTRIBUTE) > REQUEST_ATTRIBUTES_MAX)
 		return call_fail(call, REASON_INVALID_FIELD, TOO_MANY_ATTRIBUTES);
 	ATTRIBUTE_FOR_EACH (each, call->payload) {
-		const struct attribute_rule *rule = NULL;
+		const struct kmip_attribute_rule *rule = NULL;
 		enum reason reason = admission_check(call, each, &rule);
 		if (reason)
 			return reason;
@@ -140,8 +141,8 @@ static enum reason plan_search(struct call *call, struct search *search)
 	return REASON_NONE;
 }
 
-static enum reason examine_candidate(struct call *call, const struct search *search,
-                                     CK_OBJECT_HANDLE handle, struct object *object)
+static enum reason examine_candidate(struct batch_item *call, const struct locate_search *search,
+                                     CK_OBJECT_HANDLE handle, struct kmip_object *object)
 {
 	struct located *located = &call->session->located;
 	enum reason reason = object_read(call, handle, search->needs_value, object);
@@ -155,7 +156,8 @@ static enum reason examine_candidate(struct call *call, const struct search *sea
 }
 
 /* Without a majority, only the one object that has a name or an identifier is a complete result. */
-static enum reason run_search(struct call *call, const struct search *search, struct object *object)
+static enum reason run_search(struct batch_item *call, const struct locate_search *search,
+                              struct kmip_object *object)
 {
 	struct service_session *session = call->session;
 	struct key_handles found = { NULL, 0 };
@@ -186,7 +188,7 @@ static void hash_filters(struct ttlv payload, uint8_t hash[SHA256_SIZE])
 	sha256(parts, count, hash);
 }
 
-static void write_page(struct call *call, size_t offset, size_t count_max)
+static void write_page(struct batch_item *call, size_t offset, size_t count_max)
 {
 	struct located *located = &call->session->located;
 	size_t left = offset < located->count ? located->count - offset : 0,
@@ -202,10 +204,10 @@ static void write_page(struct call *call, size_t offset, size_t count_max)
 
 /* Offset Items belongs to 1.3, but Percona's MySQL sends it in 1.0. The pages of one list come from
  * one search, so none skips an object. */
-enum reason operation_locate(struct call *call, struct object *object)
+enum reason operation_locate(struct batch_item *call, struct kmip_object *object)
 {
 	struct located *located = &call->session->located;
-	struct search search = { .filter_count = 0 };
+	struct locate_search search = { .filter_count = 0 };
 	uint8_t filter[SHA256_SIZE];
 	int64_t offset = ttlv_find_number(call->payload, TAG_OFFSET_ITEMS, 0),
 		count_max = ttlv_find_number(call->payload, TAG_MAXIMUM_ITEMS, INT32_MAX);

@@ -95,7 +95,7 @@ static bool has_standard_types(struct ttlv item)
 	return true;
 }
 
-static enum reason run_item(struct call *call, struct ttlv item)
+static enum reason run_item(struct batch_item *call, struct ttlv item)
 {
 	if (!has_standard_types(item))
 		return call_fail(call, REASON_INVALID_FIELD, "a field has the wrong type");
@@ -116,12 +116,12 @@ static enum reason run_item(struct call *call, struct ttlv item)
 static enum reason answer_item(struct batch *batch, struct ttlv item)
 {
 	struct buf *reply = batch->reply;
-	struct call call = { .session = batch->session,
-		             .minor = batch->minor,
-		             .payload = ttlv_find(item, TAG_REQUEST_PAYLOAD),
-		             .placeholder = &batch->placeholder,
-		             .reply = reply,
-		             .reply_size_max = batch->size_max };
+	struct batch_item call = { .session = batch->session,
+		                   .minor = batch->minor,
+		                   .payload = ttlv_find(item, TAG_REQUEST_PAYLOAD),
+		                   .placeholder = &batch->placeholder,
+		                   .reply = reply,
+		                   .reply_size_max = batch->size_max };
 	size_t before = reply->size, start = begin_item(reply, item, RESULT_SUCCESS),
 	       payload = ttlv_begin(reply, TAG_RESPONSE_PAYLOAD);
 	enum reason reason = reply->failed ? REASON_RETRY : run_item(&call, item);

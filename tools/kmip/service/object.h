@@ -12,7 +12,7 @@
  * full quota or disk refuses a record that grows. */
 #define OBJECT_RESERVE_SIZE 384
 
-struct object {
+struct kmip_object {
 	CK_OBJECT_HANDLE handle;
 	struct id id;
 	struct kmip_head head; /* with the state as of the attempt */
@@ -34,37 +34,38 @@ struct object_plan {
 	bool is_closed;
 };
 
-void object_init(struct object *object);
-void object_finish(struct object *object);
-bool object_is_key(const struct object *object);
+void object_init(struct kmip_object *object);
+void object_finish(struct kmip_object *object);
+bool object_is_key(const struct kmip_object *object);
 
 /* The candidates for KMIP objects that also match `filter`, of at most three attributes, in the
  * order of their creation. */
-enum reason object_search(struct call *call, const CK_ATTRIBUTE *filter, size_t count,
+enum reason object_search(struct batch_item *call, const CK_ATTRIBUTE *filter, size_t count,
                           struct key_handles *out);
 /* REASON_ITEM_NOT_FOUND if the candidate is no KMIP object, or is gone. That is reliable only after
  * slot_require_complete. */
-enum reason object_read(struct call *call, CK_OBJECT_HANDLE handle, bool wants_value,
-                        struct object *out);
+enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
+                        struct kmip_object *out);
 /* The first object with this attribute. Its REASON_ITEM_NOT_FOUND is reliable. */
-enum reason object_find(struct call *call, CK_ATTRIBUTE filter, bool wants_value,
-                        struct object *out);
+enum reason kmip_object_find(struct batch_item *call, CK_ATTRIBUTE filter, bool wants_value,
+                             struct kmip_object *out);
 /* The same for the Unique Identifier of the payload, or else the ID Placeholder. */
-enum reason object_load(struct call *call, bool wants_value, struct object *out);
+enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_object *out);
 
 /* Adds the computed attributes, and a Digest if the value was read. The object can no longer be
  * saved. */
-enum reason object_add_computed(struct call *call, struct object *object);
-void object_set_digest(struct object *object, struct bytes value);
+enum reason object_add_computed(struct batch_item *call, struct kmip_object *object);
+void object_set_digest(struct kmip_object *object, struct bytes value);
 /* Adds the Unique Identifier to the reply. */
-void object_write_id(struct call *call, const struct id *id);
+void object_write_id(struct batch_item *call, const struct id *id);
 
-void object_set_reserve(struct object *object, size_t size);
+void object_set_reserve(struct kmip_object *object, size_t size);
 /* Stores a new object once, over all attempts of the call, and sets its id.
  * REASON_ILLEGAL_OPERATION if its name is taken. */
-enum reason object_create(struct call *call, struct object *object, const struct object_plan *plan);
+enum reason kmip_object_create(struct batch_item *call, struct kmip_object *object,
+                               const struct object_plan *plan);
 /* Stores the next revision. REASON_RETRY if another change came first; REASON_ILLEGAL_OPERATION if
  * its name is taken. */
-enum reason object_save(struct call *call, struct object *object);
+enum reason object_save(struct batch_item *call, struct kmip_object *object);
 /* Whether an earlier attempt of this call has saved the object as it is. */
-bool object_has_change(const struct call *call, const struct object *object);
+bool object_has_change(const struct batch_item *call, const struct kmip_object *object);

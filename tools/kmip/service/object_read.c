@@ -8,20 +8,20 @@
 
 #define HASH_SHA256 6 /* Hashing Algorithm */
 
-void object_init(struct object *object)
+void object_init(struct kmip_object *object)
 {
-	*object = (struct object){ .handle = CK_INVALID_HANDLE };
+	*object = (struct kmip_object){ .handle = CK_INVALID_HANDLE };
 	buf_init(&object->attributes, (size_t)2 * KMIP_RECORD_SIZE_MAX);
 	buf_init(&object->value, OBJECT_VALUE_SIZE_MAX);
 }
 
-void object_finish(struct object *object)
+void object_finish(struct kmip_object *object)
 {
 	buf_finish(&object->attributes);
 	buf_finish(&object->value);
 }
 
-bool object_is_key(const struct object *object)
+bool object_is_key(const struct kmip_object *object)
 {
 	return attribute_get_number(&object->attributes, ATTRIBUTE_OBJECT_TYPE, 0) ==
 	       OBJECT_SYMMETRIC_KEY;
@@ -29,7 +29,7 @@ bool object_is_key(const struct object *object)
 
 /* No search can ask for the presence of a record. But few other objects forbid copies, so the node
  * leaves most of them out. */
-enum reason object_search(struct call *call, const CK_ATTRIBUTE *filter, size_t count,
+enum reason object_search(struct batch_item *call, const CK_ATTRIBUTE *filter, size_t count,
                           struct key_handles *out)
 {
 	CK_ATTRIBUTE template[6] = { KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
@@ -39,14 +39,14 @@ enum reason object_search(struct call *call, const CK_ATTRIBUTE *filter, size_t 
 	return slot_check_read(call, key_slot_find(&call->session->slot, template, 3 + count, out));
 }
 
-static struct known_object *find_known(struct call *call, const struct id *id)
+static struct known_object *find_known(struct batch_item *call, const struct id *id)
 {
 	return &call->session->known[(id->bytes[ID_SIZE - 2] << 8 | id->bytes[ID_SIZE - 1]) %
 	                             KNOWN_OBJECTS_MAX];
 }
 
-static enum reason parse_record(struct call *call, struct bytes record, const char *id,
-                                struct object *out)
+static enum reason parse_record(struct batch_item *call, struct bytes record, const char *id,
+                                struct kmip_object *out)
 {
 	struct ttlv list;
 	unsigned untold = 0;
@@ -67,8 +67,8 @@ static enum reason parse_record(struct call *call, struct bytes record, const ch
 	return slot_check_read(call, out->attributes.failed ? CKR_HOST_MEMORY : CKR_OK);
 }
 
-enum reason object_read(struct call *call, CK_OBJECT_HANDLE handle, bool wants_value,
-                        struct object *out)
+enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
+                        struct kmip_object *out)
 {
 	uint8_t record[KMIP_RECORD_SIZE_MAX];
 	char id[ID_TEXT_SIZE] = "";
@@ -108,8 +108,8 @@ enum reason object_read(struct call *call, CK_OBJECT_HANDLE handle, bool wants_v
 	return parse_record(call, (struct bytes){ record, template[0].ulValueLen }, id, out);
 }
 
-enum reason object_find(struct call *call, CK_ATTRIBUTE filter, bool wants_value,
-                        struct object *out)
+enum reason kmip_object_find(struct batch_item *call, CK_ATTRIBUTE filter, bool wants_value,
+                             struct kmip_object *out)
 {
 	struct key_handles found;
 	if (object_search(call, &filter, 1, &found))
@@ -125,7 +125,7 @@ enum reason object_find(struct call *call, CK_ATTRIBUTE filter, bool wants_value
 	               : call_fail(call, REASON_ITEM_NOT_FOUND, "no object has this identifier");
 }
 
-enum reason object_load(struct call *call, bool wants_value, struct object *out)
+enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_object *out)
 {
 	struct ttlv given = ttlv_find(call->payload, TAG_UNIQUE_IDENTIFIER);
 	struct id id = *call->placeholder;
@@ -145,12 +145,13 @@ enum reason object_load(struct call *call, bool wants_value, struct object *out)
 	                             : REASON_ITEM_NOT_FOUND;
 	id_text(&id, text);
 	return reason == REASON_ITEM_NOT_FOUND
-	               ? object_find(call, (CK_ATTRIBUTE){ CKA_UNIQUE_ID, text, sizeof text - 1 },
-	                             wants_value, out)
+	               ? kmip_object_find(call,
+	                                  (CK_ATTRIBUTE){ CKA_UNIQUE_ID, text, sizeof text - 1 },
+	                                  wants_value, out)
 	               : reason;
 }
 
-void object_set_digest(struct object *object, struct bytes value)
+void object_set_digest(struct kmip_object *object, struct bytes value)
 {
 	uint8_t digest[SHA256_SIZE];
 	struct buf fields;
@@ -171,7 +172,7 @@ void object_set_digest(struct object *object, struct bytes value)
 /* Get writes nothing, so an object counts as fresh only if it was never readable. The Lease Time 0
  * means that no lease applies. The Digest is not stored, because a stolen disk would allow guessing
  * a password with it. */
-enum reason object_add_computed(struct call *call, struct object *object)
+enum reason object_add_computed(struct batch_item *call, struct kmip_object *object)
 {
 	struct buf *list = &object->attributes;
 	char id[ID_TEXT_SIZE];
@@ -189,7 +190,7 @@ enum reason object_add_computed(struct call *call, struct object *object)
 	return slot_check_read(call, list->failed ? CKR_HOST_MEMORY : CKR_OK);
 }
 
-void object_write_id(struct call *call, const struct id *id)
+void object_write_id(struct batch_item *call, const struct id *id)
 {
 	char text[ID_TEXT_SIZE];
 	id_text(id, text);

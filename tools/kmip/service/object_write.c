@@ -21,12 +21,12 @@ static void add_attributes(struct revision *revision, const CK_ATTRIBUTE *attrib
 	revision->count += count;
 }
 
-static void encode_record(const struct object *object, struct buf *out)
+static void encode_record(const struct kmip_object *object, struct buf *out)
 {
 	kmip_head_encode(&object->head, out);
 	size_t start = ttlv_begin(out, TAG_TEMPLATE_ATTRIBUTE);
 	TTLV_FOR_EACH (item, ttlv_view_buffer(&object->attributes)) {
-		const struct attribute_rule *rule =
+		const struct kmip_attribute_rule *rule =
 			attribute_find_rule(ttlv_find(item, TAG_ATTRIBUTE_NAME));
 		if (!rule || !(rule->flags & RULE_COMPUTED))
 			ttlv_add_item(out, item);
@@ -36,7 +36,7 @@ static void encode_record(const struct object *object, struct buf *out)
 
 /* A date passes without a write. So a key with an Activation Date has its uses already, and until
  * then only the service refuses them. */
-static void add_uses(const struct object *object, struct revision *out)
+static void add_uses(const struct kmip_object *object, struct revision *out)
 {
 	int64_t mask = attribute_get_number(&object->attributes, ATTRIBUTE_USAGE_MASK, 0);
 	bool has_begun = object->head.state != KMIP_PRE_ACTIVE ||
@@ -50,7 +50,8 @@ static void add_uses(const struct object *object, struct revision *out)
 }
 
 /* Finish `out->record` after an error, too. */
-static enum reason prepare_revision(struct call *call, struct object *object, struct revision *out)
+static enum reason prepare_revision(struct batch_item *call, struct kmip_object *object,
+                                    struct revision *out)
 {
 	struct kmip_head *head = &object->head;
 	head->revision++;
@@ -76,7 +77,7 @@ static enum reason prepare_revision(struct call *call, struct object *object, st
 	return REASON_NONE;
 }
 
-static enum reason check_mutation(struct call *call, CK_RV rv)
+static enum reason check_mutation(struct batch_item *call, CK_RV rv)
 {
 	call->may_have_acted = true;
 	return rv == CKR_CRATON_NAME_TAKEN
@@ -84,7 +85,7 @@ static enum reason check_mutation(struct call *call, CK_RV rv)
 	               : slot_check_result(call, rv);
 }
 
-enum reason object_save(struct call *call, struct object *object)
+enum reason object_save(struct batch_item *call, struct kmip_object *object)
 {
 	const struct key_slot *slot = &call->session->slot;
 	struct revision revision;
@@ -100,7 +101,7 @@ enum reason object_save(struct call *call, struct object *object)
 	return reason;
 }
 
-void object_set_reserve(struct object *object, size_t size)
+void object_set_reserve(struct kmip_object *object, size_t size)
 {
 	static const uint8_t zeros[OBJECT_RESERVE_SIZE];
 	struct ttlv old = ttlv_find(ttlv_view_buffer(&object->attributes), TAG_DATA);
@@ -110,7 +111,7 @@ void object_set_reserve(struct object *object, size_t size)
 	               (struct bytes){ zeros, size < sizeof zeros ? size : sizeof zeros });
 }
 
-bool object_has_change(const struct call *call, const struct object *object)
+bool object_has_change(const struct batch_item *call, const struct kmip_object *object)
 {
 	return id_equal(&object->head.change, &call->change);
 }
@@ -119,7 +120,7 @@ bool object_has_change(const struct call *call, const struct object *object)
 
 /* An indexed attribute by which a later attempt finds the object of this call. It points into
  * `text`. */
-static CK_ATTRIBUTE make_mark(struct call *call, const struct object_plan *plan,
+static CK_ATTRIBUTE make_mark(struct batch_item *call, const struct object_plan *plan,
                               char text[ID_TEXT_SIZE])
 {
 	call->change.bytes[0] = 'k'; /* the id of a master key's version begins with 'c' */
@@ -164,7 +165,7 @@ static CK_RV send_creation(const struct key_slot *slot, const struct object_plan
 	                                revision.template, revision.count, out);
 }
 
-static enum reason read_id(struct call *call, struct object *object)
+static enum reason read_id(struct batch_item *call, struct kmip_object *object)
 {
 	char text[ID_TEXT_SIZE] = "";
 	CK_RV rv = key_slot_read(&call->session->slot, object->handle,
@@ -173,14 +174,15 @@ static enum reason read_id(struct call *call, struct object *object)
 		call, rv == CKR_OK && !id_parse(&object->id, text) ? CKR_GENERAL_ERROR : rv);
 }
 
-enum reason object_create(struct call *call, struct object *object, const struct object_plan *plan)
+enum reason kmip_object_create(struct batch_item *call, struct kmip_object *object,
+                               const struct object_plan *plan)
 {
 	char text[ID_TEXT_SIZE];
 	CK_ATTRIBUTE mark = make_mark(call, plan, text);
 	struct revision revision;
-	struct object earlier;
+	struct kmip_object earlier;
 	object_init(&earlier);
-	enum reason reason = call->may_have_acted ? object_find(call, mark, false, &earlier)
+	enum reason reason = call->may_have_acted ? kmip_object_find(call, mark, false, &earlier)
 	                                          : REASON_ITEM_NOT_FOUND;
 	object->id = earlier.id;
 	object_finish(&earlier);

@@ -14,7 +14,7 @@ enum operation_need { NEEDS_NOTHING, NEEDS_MEMBER, NEEDS_CURRENT };
 
 static operation_attempt answer_query, discover_versions;
 
-static const struct operation {
+static const struct kmip_operation {
 	enum operation_number number;
 	int since_minor; /* Query lists it from this version 1.x on */
 	enum operation_need need;
@@ -38,7 +38,7 @@ static const struct operation {
 	{ OPERATION_DECRYPT, 2, NEEDS_MEMBER, operation_decrypt },
 };
 
-static bool has_function(const struct call *call, enum query_function function)
+static bool has_function(const struct batch_item *call, enum query_function function)
 {
 	TTLV_FOR_EACH (field, call->payload)
 		if (field.tag == TAG_QUERY_FUNCTION && ttlv_get_number(field, 0) == function)
@@ -46,7 +46,7 @@ static bool has_function(const struct call *call, enum query_function function)
 	return false;
 }
 
-static enum reason answer_query(struct call *call, struct object *object)
+static enum reason answer_query(struct batch_item *call, struct kmip_object *object)
 {
 	bool lists_operations = has_function(call, QUERY_OPERATIONS);
 	(void)object;
@@ -74,7 +74,7 @@ void operation_write_version(struct buf *out, int minor)
 	ttlv_end(out, start);
 }
 
-static enum reason discover_versions(struct call *call, struct object *object)
+static enum reason discover_versions(struct batch_item *call, struct kmip_object *object)
 {
 	(void)object;
 	for (int minor = VERSION_MINOR_MAX; minor >= 0; minor--) {
@@ -88,9 +88,9 @@ static enum reason discover_versions(struct call *call, struct object *object)
 	return REASON_NONE;
 }
 
-static enum reason make_attempt(struct call *call, const struct operation *operation)
+static enum reason make_attempt(struct batch_item *call, const struct kmip_operation *operation)
 {
-	struct object object;
+	struct kmip_object object;
 	enum reason reason = operation->need == NEEDS_NOTHING ? REASON_NONE : slot_begin(call);
 	if (!reason && operation->need == NEEDS_CURRENT)
 		reason = slot_require_current(call);
@@ -101,10 +101,10 @@ static enum reason make_attempt(struct call *call, const struct operation *opera
 	return reason;
 }
 
-enum reason operation_run(struct call *call, int64_t number)
+enum reason operation_run(struct batch_item *call, int64_t number)
 {
 	const struct service_peer *peer = &call->session->peer;
-	const struct operation *operation = operations;
+	const struct kmip_operation *operation = operations;
 	while (operation->number != number)
 		if (++operation == operations + COUNT(operations))
 			return call_fail(call, REASON_OPERATION_NOT_SUPPORTED,

@@ -1,7 +1,7 @@
 /* Get, GetAttributes and GetAttributeList (KMIP 1.4, 4.11 to 4.13). They need no majority. */
 #include "tools/kmip/service/object.h"
 
-static void write_key_block(struct buf *out, const struct object *object, int64_t format)
+static void write_key_block(struct buf *out, const struct kmip_object *object, int64_t format)
 {
 	struct bytes value = { object->value.data, object->value.size };
 	struct ttlv algorithm = attribute_get_value(&object->attributes, ATTRIBUTE_ALGORITHM),
@@ -24,7 +24,7 @@ static void write_key_block(struct buf *out, const struct object *object, int64_
 	ttlv_end(out, block);
 }
 
-enum reason operation_get(struct call *call, struct object *object)
+enum reason operation_get(struct batch_item *call, struct kmip_object *object)
 {
 	if (ttlv_find(call->payload, TAG_KEY_WRAPPING_SPECIFICATION).type)
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "this server wraps no keys");
@@ -59,21 +59,21 @@ enum reason operation_get(struct call *call, struct object *object)
 
 /* Whether the request's version has the attribute, and its rule has none of the `excluded`
  * flags. */
-static bool is_shown(const struct call *call, struct attribute attribute, unsigned excluded)
+static bool is_shown(const struct batch_item *call, struct attribute attribute, unsigned excluded)
 {
-	const struct attribute_rule *rule = attribute_find_rule(attribute.name);
+	const struct kmip_attribute_rule *rule = attribute_find_rule(attribute.name);
 	return rule && rule->since_minor <= call->minor && !(rule->flags & excluded);
 }
 
 /* A Digest has a Key Format Type only from 1.1 on. That is its last field. PyKMIP cannot read a
  * Digest without it, so 1.0 gets one only by name. */
-static bool is_old_digest(const struct call *call, struct attribute attribute)
+static bool is_old_digest(const struct batch_item *call, struct attribute attribute)
 {
 	return call->minor == 0 &&
 	       attribute_get_kind(attribute_find_rule(attribute.name)) == ATTRIBUTE_DIGEST;
 }
 
-static void write_attribute(struct call *call, struct attribute attribute)
+static void write_attribute(struct batch_item *call, struct attribute attribute)
 {
 	struct ttlv format = ttlv_find(attribute.value, TAG_KEY_FORMAT);
 	if (is_old_digest(call, attribute) && format.type)
@@ -83,7 +83,8 @@ static void write_attribute(struct call *call, struct attribute attribute)
 	attribute_add(call->reply, attribute.name, attribute.index, attribute.value);
 }
 
-static enum reason load_attributes(struct call *call, bool wants_digest, struct object *object)
+static enum reason load_attributes(struct batch_item *call, bool wants_digest,
+                                   struct kmip_object *object)
 {
 	enum reason reason = object_load(call, wants_digest, object);
 	if (!reason)
@@ -93,14 +94,14 @@ static enum reason load_attributes(struct call *call, bool wants_digest, struct 
 	return reason;
 }
 
-static void write_instances(struct call *call, struct ttlv list, struct ttlv name)
+static void write_instances(struct batch_item *call, struct ttlv list, struct ttlv name)
 {
 	ATTRIBUTE_FOR_EACH (each, list)
 		if (ttlv_is_equal(each.name, name) && is_shown(call, each, 0))
 			write_attribute(call, each);
 }
 
-enum reason operation_get_attributes(struct call *call, struct object *object)
+enum reason operation_get_attributes(struct batch_item *call, struct kmip_object *object)
 {
 	size_t count = ttlv_count(call->payload, TAG_ATTRIBUTE_NAME);
 	bool wants_digest = count == 0;
@@ -122,7 +123,7 @@ enum reason operation_get_attributes(struct call *call, struct object *object)
 	return REASON_NONE;
 }
 
-enum reason operation_get_attribute_list(struct call *call, struct object *object)
+enum reason operation_get_attribute_list(struct batch_item *call, struct kmip_object *object)
 {
 	enum reason reason = load_attributes(call, true, object);
 	if (reason)

@@ -53,7 +53,7 @@ struct service_session {
 };
 
 /* One batch item. */
-struct call {
+struct batch_item {
 	struct service_session *session;
 	int minor;              /* the request's version 1.x */
 	struct ttlv payload;    /* its fields have the standard's types */
@@ -72,7 +72,8 @@ struct call {
 	int64_t now_s;
 };
 
-static inline enum reason call_fail(struct call *call, enum reason reason, const char *message)
+static inline enum reason call_fail(struct batch_item *call, enum reason reason,
+                                    const char *message)
 {
 	call->message = message;
 	return reason;
@@ -82,40 +83,40 @@ static inline enum reason call_fail(struct call *call, enum reason reason, const
 
 /* Begins an attempt: logs in if necessary, and with `needs_current` learns whether the view is
  * current. */
-enum reason slot_begin(struct call *call);
-enum reason slot_synchronize(struct call *call);
+enum reason slot_begin(struct batch_item *call);
+enum reason slot_synchronize(struct batch_item *call);
 /* REASON_RETRY unless the view is current. It sets `needs_current` for the next attempt. */
-enum reason slot_require_current(struct call *call);
+enum reason slot_require_current(struct batch_item *call);
 /* REASON_RETRY unless the attempt has seen every object: its view is current, and its login has
  * lasted. Without a login, a search finds nothing. */
-enum reason slot_require_complete(struct call *call);
+enum reason slot_require_complete(struct batch_item *call);
 /* The reason for the result of a search or a read. Every error is REASON_RETRY, because some
  * clients take a failure for absence. */
-enum reason slot_check_read(struct call *call, CK_RV rv);
+enum reason slot_check_read(struct batch_item *call, CK_RV rv);
 /* The same for any other call. It is REASON_RETRY only for a failure of the cluster, or a
  * conflict. */
-enum reason slot_check_result(struct call *call, CK_RV rv);
+enum reason slot_check_result(struct batch_item *call, CK_RV rv);
 
 /* ---- admission.c */
 
 /* Finds the rule of a client's attribute, and checks its value. */
-enum reason admission_check(struct call *call, struct attribute attribute,
-                            const struct attribute_rule **rule);
+enum reason admission_check(struct batch_item *call, struct attribute attribute,
+                            const struct kmip_attribute_rule **rule);
 /* Adds a checked attribute to a list. ATTRIBUTE_ANY_INDEX becomes the next index. `exists` is the
  * reason if the list cannot have a further instance. */
-enum reason admission_add(struct call *call, struct buf *list, struct attribute *attribute,
+enum reason admission_add(struct batch_item *call, struct buf *list, struct attribute *attribute,
                           enum reason exists);
 
 /* ---- the operations */
 
 /* `object` is empty, and is finished after the attempt. */
-struct object;
-typedef enum reason operation_attempt(struct call *call, struct object *object);
+struct kmip_object;
+typedef enum reason operation_attempt(struct batch_item *call, struct kmip_object *object);
 operation_attempt operation_create, operation_register, operation_locate, operation_get,
 	operation_get_attributes, operation_get_attribute_list, operation_add_attribute,
 	operation_modify_attribute, operation_delete_attribute, operation_activate,
 	operation_revoke, operation_destroy, operation_encrypt, operation_decrypt;
 
 /* Makes attempts until one has an answer. REASON_RETRY if the peer has gone. */
-enum reason operation_run(struct call *call, int64_t number);
+enum reason operation_run(struct batch_item *call, int64_t number);
 void operation_write_version(struct buf *out, int minor);

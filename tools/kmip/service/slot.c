@@ -179,7 +179,7 @@ void service_destroy(struct service *service)
 
 /* ---- attempts */
 
-enum reason slot_check_read(struct call *call, CK_RV rv)
+enum reason slot_check_read(struct batch_item *call, CK_RV rv)
 {
 	unsigned untold = 0;
 	if (rv == CKR_OK)
@@ -191,7 +191,7 @@ enum reason slot_check_read(struct call *call, CK_RV rv)
 	return REASON_RETRY;
 }
 
-enum reason slot_synchronize(struct call *call)
+enum reason slot_synchronize(struct batch_item *call)
 {
 	CK_RV rv = key_slot_synchronize(&call->session->slot, false);
 	call->needs_current = true;
@@ -199,7 +199,7 @@ enum reason slot_synchronize(struct call *call)
 	return rv == CKR_CRATON_NOT_CURRENT ? REASON_NONE : slot_check_read(call, rv);
 }
 
-enum reason slot_begin(struct call *call)
+enum reason slot_begin(struct batch_item *call)
 {
 	struct service_session *session = call->session;
 	enum reason reason = slot_check_read(call, open_session(session));
@@ -215,7 +215,7 @@ enum reason slot_begin(struct call *call)
 	return reason;
 }
 
-enum reason slot_require_current(struct call *call)
+enum reason slot_require_current(struct batch_item *call)
 {
 	bool has_tried = call->needs_current;
 	call->needs_current = true;
@@ -223,14 +223,14 @@ enum reason slot_require_current(struct call *call)
 	                 : REASON_RETRY;
 }
 
-enum reason slot_require_complete(struct call *call)
+enum reason slot_require_complete(struct batch_item *call)
 {
 	bool has_lasted = is_logged_in(&call->session->slot) &&
 	                  atomic_load(&call->session->service->login_count) == call->login_count;
 	return has_lasted ? slot_require_current(call) : REASON_RETRY;
 }
 
-enum reason slot_check_result(struct call *call, CK_RV rv)
+enum reason slot_check_result(struct batch_item *call, CK_RV rv)
 {
 	switch (rv) {
 	case CKR_OK:

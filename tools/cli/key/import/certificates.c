@@ -9,7 +9,7 @@
 
 #define NOTES_MAX 24 /* with more, further certificates of the key are not named */
 
-struct renewal {
+struct certificate_replacement {
 	struct import *import;
 	const struct key_session *session;
 	struct neighbours rivals; /* the certificates with an authority's name */
@@ -19,7 +19,7 @@ struct renewal {
 };
 
 /* Only the oldest NEIGHBOURS_MAX. */
-static CK_RV search_certificates(struct renewal *renewal, struct neighbours *out,
+static CK_RV search_certificates(struct certificate_replacement *renewal, struct neighbours *out,
                                  CK_ATTRIBUTE_TYPE type, struct bytes value)
 {
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
@@ -56,7 +56,7 @@ static void report_stored(json_t *sentences, const char *verdict, const struct n
 		           date_format((int64_t)timegm(&end) * 1000, "%Y-%m-%d", "?").text);
 }
 
-static CK_RV destroy_stored(const struct renewal *renewal, const char *verdict,
+static CK_RV destroy_stored(const struct certificate_replacement *renewal, const char *verdict,
                             const struct neighbour *stored)
 {
 	CK_RV rv = renewal->session->p11->C_DestroyObject(renewal->session->handle, stored->handle);
@@ -67,7 +67,7 @@ static CK_RV destroy_stored(const struct renewal *renewal, const char *verdict,
 
 /* The given authority, or its renewal, which the next one in the files has signed. Without a valid
  * one there, any that is valid and has signed the certificate. */
-static bool is_meant(const struct chain *chain, X509 *stored, X509 *certificate)
+static bool is_meant(const struct certificate_chain *chain, X509 *stored, X509 *certificate)
 {
 	X509 *given = chain_find_issuer(chain, certificate),
 	     *above = given ? chain_find_issuer(chain, given) : NULL;
@@ -84,7 +84,7 @@ static bool is_meant(const struct chain *chain, X509 *stored, X509 *certificate)
 
 /* Other keys may need the certificates ahead of the authority, so each gives way to a copy behind
  * it. NSS and GnuTLS choose among them by their keys. */
-static CK_RV place_authority(struct renewal *renewal, X509 *certificate)
+static CK_RV place_authority(struct certificate_replacement *renewal, X509 *certificate)
 {
 	const struct key_session *session = renewal->session;
 	struct neighbours *rivals = &renewal->rivals;
@@ -136,7 +136,7 @@ static bool may_replace(const struct neighbour *own)
 
 /* It has the same issuer, or else the key's label. One with another issuer and another label is a
  * cross-certificate. Java's keys have no label. */
-static void choose_predecessor(struct renewal *renewal, struct bytes key_label)
+static void choose_predecessor(struct certificate_replacement *renewal, struct bytes key_label)
 {
 	const struct neighbours *own = &renewal->import->certificates;
 	unsigned best_rate = 0;
@@ -165,7 +165,8 @@ static bool is_step_back(X509 *predecessor, X509 *certificate)
 	                          X509_get0_notBefore(certificate)) > 0);
 }
 
-static CK_RV remove_predecessors(const struct renewal *renewal, struct import_step *step)
+static CK_RV remove_predecessors(const struct certificate_replacement *renewal,
+                                 struct import_step *step)
 {
 	const struct neighbours *own = &renewal->import->certificates;
 	CK_RV rv = CKR_OK;
@@ -190,7 +191,7 @@ static CK_RV remove_predecessors(const struct renewal *renewal, struct import_st
 }
 
 /* The predecessor goes last, so that the key always has a certificate. */
-static CK_RV store_chain(struct renewal *renewal)
+static CK_RV store_chain(struct certificate_replacement *renewal)
 {
 	struct import *import = renewal->import;
 	struct import_step *own = &import->steps[import->step_count];
@@ -218,7 +219,9 @@ enum err import_store_certificates(struct import *import, const struct key_sessi
                                    struct bytes key_label, struct complaint *complaint)
 {
 	struct bytes label = import->label, id = import->id;
-	struct renewal renewal = { .import = import, .session = session, .label = label };
+	struct certificate_replacement renewal = { .import = import,
+		                                   .session = session,
+		                                   .label = label };
 	CK_RV rv = search_certificates(&renewal, &import->certificates,
 	                               id.size ? CKA_ID : CKA_LABEL, id.size ? id : label);
 	enum err err = key_explain(rv, complaint, "the slot cannot be searched");

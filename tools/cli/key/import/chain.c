@@ -90,7 +90,7 @@ static X509 *find_newest(const struct key_file *file, const struct attribute_lis
 	return newest;
 }
 
-static bool is_in_chain(const struct chain *chain, const X509 *certificate)
+static bool is_in_chain(const struct certificate_chain *chain, const X509 *certificate)
 {
 	for (size_t i = 0; i < chain->count; i++)
 		if (X509_cmp(chain->certificates[i], certificate) == 0)
@@ -98,7 +98,7 @@ static bool is_in_chain(const struct chain *chain, const X509 *certificate)
 	return false;
 }
 
-X509 *chain_find_issuer(const struct chain *chain, X509 *certificate)
+X509 *chain_find_issuer(const struct certificate_chain *chain, X509 *certificate)
 {
 	for (size_t i = 1; i < chain->count; i++)
 		if (has_issued(chain->certificates[i], certificate))
@@ -114,7 +114,7 @@ static unsigned rate_authority(X509 *authority, X509 *certificate)
 }
 
 /* The better of `best` and the file's best. Of two paths that are as good, the first is taken. */
-static X509 *find_next_authority(const struct chain *chain, const struct key_file *file,
+static X509 *find_next_authority(const struct certificate_chain *chain, const struct key_file *file,
                                  X509 *certificate, X509 *best)
 {
 	for (size_t i = 0; i < file->certificate_count; i++) {
@@ -133,7 +133,7 @@ static X509 *find_next_authority(const struct chain *chain, const struct key_fil
 	return best;
 }
 
-static size_t count_left_out(const struct chain *chain, const struct key_file *file)
+static size_t count_left_out(const struct certificate_chain *chain, const struct key_file *file)
 {
 	size_t count = 0;
 	for (size_t i = 0; i < file->certificate_count; i++)
@@ -142,10 +142,11 @@ static size_t count_left_out(const struct chain *chain, const struct key_file *f
 }
 
 void chain_select(const struct attribute_list *key, const struct key_file *file,
-                  const struct key_file *extra, struct chain *out)
+                  const struct key_file *extra, struct certificate_chain *out)
 {
 	X509 *leaf = find_newest(extra, key);
-	*out = (struct chain){ .certificates = { leaf ? leaf : find_newest(file, key) } };
+	*out = (struct certificate_chain){ .certificates = { leaf ? leaf
+		                                                  : find_newest(file, key) } };
 	out->count = out->certificates[0] != NULL;
 	for (size_t i = 0; i < out->count && out->count < CHAIN_LENGTH_MAX;) {
 		X509 *next = find_next_authority(
@@ -160,7 +161,7 @@ void chain_select(const struct attribute_list *key, const struct key_file *file,
 	ERR_clear_error();
 }
 
-bool chain_fits_file(const struct chain *chain, const struct key_file *file)
+bool chain_fits_file(const struct certificate_chain *chain, const struct key_file *file)
 {
 	X509 *leaf = chain_find_leaf(file);
 	for (size_t i = 0; leaf && i < chain->count; i++)

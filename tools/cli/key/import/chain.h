@@ -6,7 +6,7 @@
 #define CHAIN_LENGTH_MAX 16
 
 /* The certificates belong to the files. */
-struct chain {
+struct certificate_chain {
 	X509 *certificates[CHAIN_LENGTH_MAX]; /* the key's own comes first */
 	size_t count;                         /* 0: there is none for the key */
 	size_t left_out;                      /* further certificates of the files */
@@ -20,11 +20,11 @@ X509 *chain_find_leaf(const struct key_file *file);
  * several authorities with one name, the best comes first, and the others follow if they are
  * valid. */
 void chain_select(const struct attribute_list *key, const struct key_file *file,
-                  const struct key_file *extra, struct chain *out);
+                  const struct key_file *extra, struct certificate_chain *out);
 /* Whether the file has a part of the chain, and is not the chain of another key. */
-bool chain_fits_file(const struct chain *chain, const struct key_file *file);
+bool chain_fits_file(const struct certificate_chain *chain, const struct key_file *file);
 /* The chain's best authority for a certificate, or NULL. */
-X509 *chain_find_issuer(const struct chain *chain, X509 *certificate);
+X509 *chain_find_issuer(const struct certificate_chain *chain, X509 *certificate);
 
 bool chain_is_root(const X509 *certificate);
 /* By the signature, where this host's OpenSSL has the algorithm. */

@@ -43,7 +43,7 @@ struct import {
 	struct wrapped_key wrapped;
 	struct attribute_list public_key; /* may be empty */
 	struct key_mark mark;
-	struct chain chain;
+	struct certificate_chain chain;
 	struct version_label version_label; /* name.label may point into it */
 
 	/* The result of import_store. */

@@ -193,7 +193,7 @@ enum err module_settings_choose_slot(struct admin *admin, const char *slot_name,
 static bool open_application_for(const struct admin *admin, const Craton__SlotInfo *slot,
                                  struct admin *client)
 {
-	struct config_place place;
+	struct config_candidate place;
 	bool is_found = open_application(NULL, client) && sees_slot(client, admin, slot);
 	for (size_t i = 0; !is_found && getenv("CRATON_CONF") && i < CONFIG_PLACES - 1; i++) {
 		admin_close(client);
