@@ -21,7 +21,7 @@ fuzzers = {
   'kmip_request': kmip_fake_slot_dep,
   'mariadb_keys': mariadb_keys_dep,
   'mechanism': wire_dep,
-  'module_settings': node_setup_dep,
+  'module_settings': setup_dep,
   'monitor': cratond_dep,
   'node_config': cratond_dep,
   'parameter': wire_dep,

@@ -19,7 +19,7 @@ def list_written_fields(sources):
     if not os.path.isdir(f"{sources}/tools"):  # up to release 0.4.0
         parts = ["cli", "client", "status", "node/commands", "kmip"]
     files = [file for part in parts for file in glob.glob(f"{sources}/{part}/**/*.c", recursive=True)]
-    return {"JSON field " + name for file in files for name in re.findall(r'json_put\w*\(\w+, "(\w+)"', read_file(file))}
+    return {"JSON field " + name for file in files for name in re.findall(r'json_put\w*\(\s*\w+,\s+"(\w+)"', read_file(file))}
 
 
 class Release:

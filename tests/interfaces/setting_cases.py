@@ -37,6 +37,7 @@ def expand_row(match):
 def read_table(sources, *candidates):
     """The fields of each row, by section and key."""
     text = read_file(next(path for name in candidates if os.path.exists(path := f"{sources}/{name}")))
+    text = " ".join(text.split())
     text = re.sub(r'ROW\(("\w+", "\w+", \w+), \w+, (?:NULL|("[^"]*")),', expand_row, text)
     rows = {}
     for section, key, kind, rest in re.findall(r'\{ (?:\.section = )?"([^"]+)", (?:\.key = )?"(\w+)", (?:\.type = )?CONFIG_(\w+),(.*?)\.hint', text, re.S):
