@@ -39,6 +39,16 @@ def locate_match(name, match):
     return f"{name}:{match.string.count(chr(10), 0, match.start()) + 1}"
 
 
+def split_lines(name, text):
+    """The number and the text of each line. In a C file, the lines of one comment or one string literal count as one."""
+    if name.endswith((".c", ".h")):
+        text = re.sub(r'"(?: \\)?\n\s*"', "\0", re.sub(r"\n\s*\* ", " \0", text))
+    number = 1
+    for line in text.split("\n"):
+        yield number, line.replace("\0", "")
+        number += 1 + line.count("\0")
+
+
 class Tree:
     """The project's text files, by their paths from the top."""
 
@@ -75,7 +85,7 @@ class Tree:
     def find_references(self, pattern, hint):
         """File, place and match of each reference. The hint spares most lines the slow pattern."""
         for name, text in self.texts.items():
-            for number, line in enumerate(text.split("\n") if hint in text else (), 1):
+            for number, line in split_lines(name, text) if hint in text else ():
                 for match in pattern.finditer(line) if hint in line else ():
                     yield name, f"{name}:{number}", match
 

@@ -31,6 +31,8 @@ MISTAKES = [
     ("docs/a.md", "STATES in [cratond(8)](man/cratond.8.md)", "docs/a.md: cratond(8) has no section STATES"),
     ("a.c", "/* docs/gone.md */", "a.c: there is no page docs/gone.md"),
     ("a.c", r'"see \"Gone\" in a.md"', 'a.c: docs/a.md has no heading for "Gone"'),
+    ("a.c", '/* docs/a.md,\n * "Gone" */', 'a.c: docs/a.md has no heading for "Gone"'),
+    ("a.c", '"see \\"Gone\\" in "\n\t"a.md"', 'a.c: docs/a.md has no heading for "Gone"'),
     ("a.c", '/* docs/a.md, "Gone" */', 'a.c: docs/a.md has no heading for "Gone"'),
     ("alerts.yml", "see docs/a.md#gone", 'alerts.yml: docs/a.md has no heading for "gone"'),
     ("a.service", "# cratond(8), GONE", "a.service: cratond(8) has no section GONE"),
