@@ -13,11 +13,13 @@ static CK_RV send_generate_key(struct session *session, Craton__Mechanism *mecha
 {
 	struct request request = REQUEST_INIT;
 	Craton__GenerateKey body = CRATON__GENERATE_KEY__INIT;
+
 	body.mechanism = mechanism;
 	body.attributes = wanted->items;
 	body.n_attributes = wanted->count;
 	request.message.body_case = CRATON__REQUEST__BODY_GENERATE_KEY;
 	request.message.generate_key = &body;
+
 	return session_create_object(session, &request, key);
 }
 
@@ -28,11 +30,13 @@ static CK_RV generate_key(struct session *session, const CK_MECHANISM *mechanism
 	struct attribute_list wanted = { NULL, 0 };
 	if (!key || (!template_ && count))
 		return CKR_ARGUMENTS_BAD;
+
 	CK_RV rv = mechanism_argument_read(session, mechanism, CKF_GENERATE, &argument);
 	if (rv == CKR_OK)
 		rv = template_read(session, template_, count, &wanted);
 	if (rv == CKR_OK)
 		rv = send_generate_key(session, argument.wire, &wanted, key);
+
 	template_finish(&wanted);
 	mechanism_argument_finish(&argument);
 	return rv;
@@ -45,6 +49,7 @@ CK_RV C_GenerateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	return session_leave(session, generate_key(session, mechanism, template_, count, key));
 }
 
@@ -60,6 +65,7 @@ static CK_RV send_generate_key_pair(struct session *session, Craton__Mechanism *
 	struct request request = REQUEST_INIT;
 	Craton__GenerateKeyPair body = CRATON__GENERATE_KEY_PAIR__INIT;
 	Craton__Reply *reply;
+
 	body.mechanism = mechanism;
 	body.public_attributes = pair->public_wanted.items;
 	body.n_public_attributes = pair->public_wanted.count;
@@ -67,11 +73,13 @@ static CK_RV send_generate_key_pair(struct session *session, Craton__Mechanism *
 	body.n_private_attributes = pair->private_wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_GENERATE_KEY_PAIR;
 	request.message.generate_key_pair = &body;
+
 	CK_RV rv = session_create_objects(session, &request, &reply);
 	if (rv == CKR_OK)
 		rv = session_take_object(session, reply, CKO_PUBLIC_KEY, pair->public_key);
 	if (rv == CKR_OK)
 		rv = session_take_object(session, reply, CKO_PRIVATE_KEY, pair->private_key);
+
 	reply_free(reply);
 	return rv;
 }
@@ -87,6 +95,7 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	if (!public_key || !private_key || (!public_template && public_count) ||
 	    (!private_template && private_count))
 		rv = CKR_ARGUMENTS_BAD;
@@ -98,6 +107,7 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
 		rv = template_read(session, private_template, private_count, &pair.private_wanted);
 	if (rv == CKR_OK)
 		rv = send_generate_key_pair(session, argument.wire, &pair);
+
 	template_finish(&pair.public_wanted);
 	template_finish(&pair.private_wanted);
 	mechanism_argument_finish(&argument);
@@ -122,10 +132,16 @@ static CK_RV read_new_key_request(struct session *session, const CK_MECHANISM *m
 	*out = (struct new_key_request){ .source = NULL };
 	if (!template_ && count)
 		return CKR_ARGUMENTS_BAD;
+
 	CK_RV rv = mechanism_argument_read(session, mechanism, use, &out->mechanism);
-	if (rv == CKR_OK && !(out->source = session_object(session, source)))
-		rv = CKR_KEY_HANDLE_INVALID;
-	return rv == CKR_OK ? template_read(session, template_, count, &out->wanted) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	out->source = session_object(session, source);
+	if (!out->source)
+		return CKR_KEY_HANDLE_INVALID;
+
+	return template_read(session, template_, count, &out->wanted);
 }
 
 static void finish_new_key_request(struct new_key_request *key)
@@ -141,6 +157,7 @@ static CK_RV derive_key(struct session *session, const struct new_key_request *n
 	struct request request = REQUEST_INIT;
 	Craton__DeriveKey body = CRATON__DERIVE_KEY__INIT;
 	Craton__ObjectRef ref;
+
 	request_set_object(&request, new_key->source, &ref);
 	body.base_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
@@ -148,6 +165,7 @@ static CK_RV derive_key(struct session *session, const struct new_key_request *n
 	body.n_attributes = new_key->wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_DERIVE_KEY;
 	request.message.derive_key = &body;
+
 	return rv_for_key(session_create_object(session, &request, key));
 }
 
@@ -163,10 +181,12 @@ CK_RV C_DeriveKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJEC
 		return rv;
 	if (!key)
 		return session_leave(session, CKR_ARGUMENTS_BAD);
+
 	rv = read_new_key_request(session, mechanism, CKF_DERIVE, base_key, template_, count,
 	                          &new_key);
 	if (rv == CKR_OK)
 		rv = derive_key(session, &new_key, key);
+
 	finish_new_key_request(&new_key);
 	return session_leave(session, rv);
 }
@@ -183,6 +203,7 @@ static CK_RV unwrap_key(struct session *session, const struct new_key_request *n
 	struct request request = REQUEST_INIT;
 	Craton__UnwrapKey body = CRATON__UNWRAP_KEY__INIT;
 	Craton__ObjectRef ref;
+
 	request_set_object(&request, new_key->source, &ref);
 	body.unwrapping_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
@@ -192,6 +213,7 @@ static CK_RV unwrap_key(struct session *session, const struct new_key_request *n
 	body.n_attributes = new_key->wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_UNWRAP_KEY;
 	request.message.unwrap_key = &body;
+
 	return session_create_object(session, &request, key);
 }
 
@@ -206,10 +228,12 @@ CK_RV C_UnwrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
 		return rv;
 	if (!key || !wrapped || check_bytes(wrapped, size) != CKR_OK)
 		return session_leave(session, CKR_ARGUMENTS_BAD);
+
 	rv = read_new_key_request(session, mechanism, CKF_UNWRAP, unwrapping_key, template_, count,
 	                          &new_key);
 	if (rv == CKR_OK)
 		rv = unwrap_key(session, &new_key, (struct bytes){ wrapped, size }, key);
+
 	finish_new_key_request(&new_key);
 	return session_leave(session, rv_for_unwrapping_key(rv));
 }
@@ -223,9 +247,11 @@ static CK_RV request_parameter_set(struct session *session, struct object *key,
 	Craton__Reply *reply;
 	const ProtobufCBinaryData *value;
 	CK_RV rv = session_read_value(session, key, CKA_PARAMETER_SET, &reply, &value);
-	*set = value && value->len == CANONICAL_ULONG_SIZE
-	               ? parameter_set_find(CKK_ML_KEM, canonical_get(value->data))
-	               : NULL;
+
+	*set = NULL;
+	if (value && value->len == CANONICAL_ULONG_SIZE)
+		*set = parameter_set_find(CKK_ML_KEM, canonical_get(value->data));
+
 	reply_free(reply);
 	return rv;
 }
@@ -233,9 +259,12 @@ static CK_RV request_parameter_set(struct session *session, struct object *key,
 static CK_RV find_ciphertext_size(struct session *session, struct object *public_key, size_t *size)
 {
 	const struct parameter_set *set = parameter_set_of(&public_key->attributes);
-	CK_RV rv = set ? CKR_OK : request_parameter_set(session, public_key, &set);
-	if (rv != CKR_OK)
-		return rv;
+	if (!set) {
+		CK_RV rv = request_parameter_set(session, public_key, &set);
+		if (rv != CKR_OK)
+			return rv;
+	}
+
 	*size = set ? set->ciphertext_size : 0;
 	return set ? CKR_OK : CKR_PARAMETER_SET_NOT_SUPPORTED;
 }
@@ -247,6 +276,7 @@ static CK_RV send_encapsulate_key(struct session *session, const struct new_key_
 	Craton__EncapsulateKey body = CRATON__ENCAPSULATE_KEY__INIT;
 	Craton__ObjectRef ref;
 	Craton__Reply *reply;
+
 	request_set_object(&request, new_key->source, &ref);
 	body.public_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
@@ -254,13 +284,15 @@ static CK_RV send_encapsulate_key(struct session *session, const struct new_key_
 	body.n_attributes = new_key->wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_ENCAPSULATE_KEY;
 	request.message.encapsulate_key = &body;
+
 	CK_RV rv = session_create_objects(session, &request, &reply);
+	if (rv == CKR_OK && reply->created->ciphertext.len != size)
+		rv = failure_reject_length();
 	if (rv == CKR_OK)
-		rv = reply->created->ciphertext.len == size
-		             ? session_take_object(session, reply, ANY_CLASS, key)
-		             : failure_reject_length();
+		rv = session_take_object(session, reply, ANY_CLASS, key);
 	if (rv == CKR_OK)
 		memcpy(ciphertext, reply->created->ciphertext.data, size);
+
 	reply_free(reply);
 	return rv_for_key(rv);
 }
@@ -276,8 +308,12 @@ static CK_RV encapsulate_key(struct session *session, const struct new_key_reque
 	                               new_key->source);
 	if (rv == CKR_OK)
 		rv = find_ciphertext_size(session, new_key->source, &needed);
-	if (rv != CKR_OK || report_length(needed, ciphertext, size, &rv))
+	if (rv != CKR_OK)
 		return rv;
+
+	if (report_length(needed, ciphertext, size, &rv))
+		return rv;
+
 	*size = needed;
 	return send_encapsulate_key(session, new_key, ciphertext, needed, key);
 }
@@ -293,10 +329,12 @@ CK_RV C_EncapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
 		return rv;
 	if (!size || (ciphertext && !key))
 		return session_leave(session, CKR_ARGUMENTS_BAD);
+
 	rv = read_new_key_request(session, mechanism, CKF_ENCAPSULATE, public_key, template_, count,
 	                          &new_key);
 	if (rv == CKR_OK)
 		rv = encapsulate_key(session, &new_key, ciphertext, size, key);
+
 	finish_new_key_request(&new_key);
 	return session_leave(session, rv);
 }
@@ -309,6 +347,7 @@ static CK_RV decapsulate_key(struct session *session, const struct new_key_reque
 	Craton__ObjectRef ref;
 	if (ciphertext.size > PARAMETER_SET_CIPHERTEXT_SIZE_MAX)
 		return CKR_WRAPPED_KEY_LEN_RANGE;
+
 	request_set_object(&request, new_key->source, &ref);
 	body.private_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
@@ -319,6 +358,7 @@ static CK_RV decapsulate_key(struct session *session, const struct new_key_reque
 	body.n_attributes = new_key->wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_DECAPSULATE_KEY;
 	request.message.decapsulate_key = &body;
+
 	return session_create_object(session, &request, key);
 }
 
@@ -334,10 +374,12 @@ CK_RV C_DecapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
 		return rv;
 	if (!key || !ciphertext || check_bytes(ciphertext, size) != CKR_OK)
 		return session_leave(session, CKR_ARGUMENTS_BAD);
+
 	rv = read_new_key_request(session, mechanism, CKF_DECAPSULATE, private_key, template_,
 	                          count, &new_key);
 	if (rv == CKR_OK)
 		rv = decapsulate_key(session, &new_key, (struct bytes){ ciphertext, size }, key);
+
 	finish_new_key_request(&new_key);
 	return session_leave(session, rv_for_unwrapping_key(rv));
 }

@@ -10,6 +10,7 @@ static CK_RV run_whole(CK_SESSION_HANDLE handle, Craton__CryptKind kind, struct 
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = operation_enter_whole(session, kind, data, out, size, &operation);
 	if (rv == CKR_OK)
 		rv = operation_finish(session, operation, data, out, size);
@@ -36,6 +37,7 @@ CK_RV C_SignUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_siz
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	struct operation *operation;
 	rv = operation_enter(session, CRATON__CRYPT_KIND__SIGN, false, &operation);
 	if (rv == CKR_OK)
@@ -51,6 +53,7 @@ static CK_RV sign_final(struct session *session, CK_BYTE_PTR signature, CK_ULONG
 		return rv;
 	if (!size)
 		return operation_end_with(operation, CKR_ARGUMENTS_BAD);
+
 	operation_begin_parts(operation);
 	return operation_finish(session, operation, operation_parts(operation), signature, size);
 }
@@ -61,6 +64,7 @@ CK_RV C_SignFinal(CK_SESSION_HANDLE handle, CK_BYTE_PTR signature, CK_ULONG_PTR 
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	return session_leave(session, sign_final(session, signature, size));
 }
 
@@ -102,6 +106,7 @@ static CK_RV update_verification(CK_SESSION_HANDLE handle, bool has_signature, s
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	struct operation *operation;
 	rv = enter_verification(session, has_signature, &operation);
 	if (rv == CKR_OK)
@@ -109,8 +114,8 @@ static CK_RV update_verification(CK_SESSION_HANDLE handle, bool has_signature, s
 	return session_leave(session, rv);
 }
 
-/* "A call to C_Verify always terminates the active verification operation." `given` NULL: the
- * operation has the signature. */
+/* "A call to C_Verify always terminates the active verification operation." If `given` is NULL, the
+ * operation already has the signature. */
 static CK_RV verify_signature(struct session *session, struct bytes data, const struct bytes *given,
                               bool is_final)
 {
@@ -118,17 +123,22 @@ static CK_RV verify_signature(struct session *session, struct bytes data, const 
 	CK_RV rv = enter_verification(session, !given, &operation);
 	if (rv != CKR_OK)
 		return rv;
-	struct bytes signature =
-		given ? *given : (struct bytes){ operation->signature, operation->signature_size };
+
+	struct bytes signature = { operation->signature, operation->signature_size };
+	if (given)
+		signature = *given;
+
 	if (operation->has_parts && !is_final)
 		return operation_end_with(operation, CKR_OPERATION_NOT_INITIALIZED);
 	if (check_bytes(data.data, data.size) != CKR_OK ||
 	    check_bytes(signature.data, signature.size) != CKR_OK)
 		return operation_end_with(operation, CKR_ARGUMENTS_BAD);
-	if (is_final)
+
+	if (is_final) {
 		operation_begin_parts(operation);
-	return operation_verify(session, operation, is_final ? operation_parts(operation) : data,
-	                        signature);
+		data = operation_parts(operation);
+	}
+	return operation_verify(session, operation, data, signature);
 }
 
 static CK_RV run_verification(CK_SESSION_HANDLE handle, struct bytes data,
@@ -136,9 +146,11 @@ static CK_RV run_verification(CK_SESSION_HANDLE handle, struct bytes data,
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK
-	               ? session_leave(session, verify_signature(session, data, given, is_final))
-	               : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = verify_signature(session, data, given, is_final);
+	return session_leave(session, rv);
 }
 
 CK_RV C_Verify(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size,
@@ -168,9 +180,12 @@ static CK_RV begin_with_signature(struct session *session, const CK_MECHANISM *m
 	CK_RV rv = operation_begin(session, CRATON__CRYPT_KIND__VERIFY, mechanism, key);
 	if (rv != CKR_OK || !mechanism)
 		return rv;
+
 	struct operation *operation = operation_find(session, CRATON__CRYPT_KIND__VERIFY);
 	rv = operation_keep_signature(operation, signature);
-	return rv == CKR_OK ? CKR_OK : operation_end_with(operation, rv);
+	if (rv != CKR_OK)
+		return operation_end_with(operation, rv);
+	return CKR_OK;
 }
 
 CK_RV C_VerifySignatureInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
@@ -180,9 +195,10 @@ CK_RV C_VerifySignatureInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	return session_leave(session,
-	                     begin_with_signature(session, mechanism, key,
-	                                          (struct bytes){ signature, signature_size }));
+
+	rv = begin_with_signature(session, mechanism, key,
+	                          (struct bytes){ signature, signature_size });
+	return session_leave(session, rv);
 }
 
 CK_RV C_VerifySignature(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size)
