@@ -35,7 +35,10 @@ static CK_RV request_permission(struct session *session, struct object *key, CK_
 	CK_RV rv = session_read_value(session, key, type, &reply, &value);
 	bool is_permitted = value && value->len == 1 && value->data[0];
 	reply_free(reply);
-	return rv != CKR_OK || is_permitted ? rv : CKR_KEY_FUNCTION_NOT_PERMITTED;
+
+	if (rv != CKR_OK)
+		return rv;
+	return is_permitted ? CKR_OK : CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
 static bool is_key(const struct object *object)
@@ -49,6 +52,7 @@ static bool is_allowed(const struct object *key, CK_MECHANISM_TYPE mechanism)
 	const ProtobufCBinaryData *allowed = key->brief->allowed;
 	if (!allowed)
 		return true;
+
 	for (size_t at = 0; at + CANONICAL_ULONG_SIZE <= allowed->len; at += CANONICAL_ULONG_SIZE)
 		if (canonical_get(allowed->data + at) == mechanism)
 			return true;
@@ -62,9 +66,14 @@ CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission,
 		return CKR_KEY_HANDLE_INVALID;
 	if (!mechanism_takes_key_type(mechanism, key->brief->key_type))
 		return CKR_KEY_TYPE_INCONSISTENT;
-	bool is_permitted = attribute_is_true(&key->attributes, permission);
-	CK_RV rv = is_permitted ? CKR_OK : request_permission(session, key, permission);
-	return rv == CKR_OK && !is_allowed(key, mechanism) ? CKR_MECHANISM_INVALID : rv;
+
+	if (!attribute_is_true(&key->attributes, permission)) {
+		CK_RV rv = request_permission(session, key, permission);
+		if (rv != CKR_OK)
+			return rv;
+	}
+
+	return is_allowed(key, mechanism) ? CKR_OK : CKR_MECHANISM_INVALID;
 }
 
 /* Whether the library hashes the data and a member signs the hash. Data of any size then takes one
@@ -75,8 +84,9 @@ static bool may_hash_here(struct session *session, const struct operation *opera
 	struct offered raw;
 	if (!operation->facts || !operation->facts->is_split)
 		return false;
-	return offer_find(session->library, operation->facts->raw, &raw) == CKR_OK &&
-	       raw.remote & uses[operation->kind].use;
+
+	CK_RV rv = offer_find(session->library, operation->facts->raw, &raw);
+	return rv == CKR_OK && raw.remote & uses[operation->kind].use;
 }
 
 CK_RV operation_find_key(struct session *session, Craton__CryptKind kind,
@@ -85,12 +95,16 @@ CK_RV operation_find_key(struct session *session, Craton__CryptKind kind,
 {
 	*key = NULL;
 	CK_RV rv = offer_find(session->library, mechanism, offered);
-	if (rv == CKR_OK && !(offered->info.flags & uses[kind].use))
-		rv = CKR_MECHANISM_INVALID;
-	if (rv == CKR_OK && !(*key = session_object(session, handle)))
-		rv = CKR_KEY_HANDLE_INVALID;
-	if (rv == CKR_OK)
-		rv = operation_check_key(session, uses[kind].permission, mechanism, *key);
+	if (rv != CKR_OK)
+		return rv;
+	if (!(offered->info.flags & uses[kind].use))
+		return CKR_MECHANISM_INVALID;
+
+	*key = session_object(session, handle);
+	if (!*key)
+		return CKR_KEY_HANDLE_INVALID;
+
+	rv = operation_check_key(session, uses[kind].permission, mechanism, *key);
 	if (rv != CKR_OK) {
 		object_release(*key);
 		*key = NULL;
@@ -104,6 +118,7 @@ static bool is_one_part(const struct mechanism_facts *facts)
 {
 	if (!facts || facts->hash || facts->takes_parts)
 		return false;
+
 	const struct key_type *type = key_type_find(facts->key_type);
 	return facts->result == RESULT_WRAPPED || (type && key_type_is_pair(type));
 }
@@ -117,6 +132,7 @@ static void set_fixed_size(struct operation *operation)
 	operation->has_fixed_size = rule == RESULT_FIXED || rule == RESULT_GENERAL ||
 	                            rule == RESULT_MODULUS || rule == RESULT_ORDER_TWICE ||
 	                            rule == RESULT_PARAMETER_SET;
+
 	if (operation->has_fixed_size)
 		fixed->size = mechanism_result_size(operation->mechanism, uses[operation->kind].use,
 		                                    &operation->key->attributes, 0,
@@ -133,9 +149,11 @@ void operation_start(struct session *session, struct operation *operation, Crato
 	operation->is_private = object_is_private(key);
 	operation->mechanism = mechanism;
 	operation->needs_pin = key->brief->needs_pin;
+
 	operation->facts = mechanism_facts((CK_MECHANISM_TYPE)mechanism->type);
 	operation->hashes_here = may_hash_here(session, operation);
 	set_fixed_size(operation);
+
 	parts_init(&operation->parts, is_one_part(operation->facts),
 	           (size_t)session->library->config.replay_size);
 	operation->parts.is_once = crypt_is_once(operation->kind, mechanism->type);
@@ -150,11 +168,14 @@ CK_RV operation_begin(struct session *session, Craton__CryptKind kind,
 	struct offered offered;
 	Craton__Mechanism *wire = NULL;
 	struct object *key;
+
+	if (!mechanism && operation->is_active)
+		return operation_end_with(operation, CKR_OK);
 	if (!mechanism)
-		return operation->is_active ? operation_end_with(operation, CKR_OK)
-		                            : CKR_ARGUMENTS_BAD;
+		return CKR_ARGUMENTS_BAD;
 	if (operation->is_active)
 		return CKR_OPERATION_ACTIVE;
+
 	CK_RV rv = operation_find_key(session, kind, mechanism->mechanism, handle, &offered, &key);
 	if (rv == CKR_OK)
 		rv = mechanism_to_wire(mechanism, offered.takes_bytes, &wire);
@@ -165,11 +186,15 @@ CK_RV operation_begin(struct session *session, Craton__CryptKind kind,
 		object_release(key);
 		return rv;
 	}
+
 	operation_start(session, operation, kind, wire, key);
 	if (kind == CRATON__CRYPT_KIND__ENCRYPT)
 		operation->iv = mechanism_iv(mechanism);
+
 	rv = fitness_check(session, operation);
-	return rv == CKR_OK ? CKR_OK : operation_end_with(operation, rv);
+	if (rv != CKR_OK)
+		return operation_end_with(operation, rv);
+	return CKR_OK;
 }
 
 CK_RV operation_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind,
@@ -177,6 +202,9 @@ CK_RV operation_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind,
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, operation_begin(session, kind, mechanism, key))
-	                    : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = operation_begin(session, kind, mechanism, key);
+	return session_leave(session, rv);
 }

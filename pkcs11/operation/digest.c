@@ -13,9 +13,12 @@ static EVP_MD_CTX *digest_begin(const struct hash_facts *facts)
 {
 	const EVP_MD *algorithm = digest_algorithm(facts->name);
 	EVP_MD_CTX *context = algorithm ? EVP_MD_CTX_new() : NULL;
-	if (context && EVP_DigestInit_ex(context, algorithm, NULL) != 1) {
+	if (!context)
+		return NULL;
+
+	if (EVP_DigestInit_ex(context, algorithm, NULL) != 1) {
 		EVP_MD_CTX_free(context);
-		context = NULL;
+		return NULL;
 	}
 	return context;
 }
@@ -30,13 +33,17 @@ CK_RV digest_end(struct digest *digest, CK_RV rv)
 /* No digest has a parameter, and PowerDNS leaves both fields uninitialised. */
 CK_RV digest_init(struct digest *digest, const CK_MECHANISM *mechanism)
 {
+	if (!mechanism && digest->context)
+		return digest_end(digest, CKR_OK);
 	if (!mechanism)
-		return digest->context ? digest_end(digest, CKR_OK) : CKR_ARGUMENTS_BAD;
+		return CKR_ARGUMENTS_BAD;
 	if (digest->context)
 		return CKR_OPERATION_ACTIVE;
+
 	const struct hash_facts *facts = hash_facts(mechanism->mechanism);
 	if (!facts || !digest_algorithm(facts->name))
 		return CKR_MECHANISM_INVALID;
+
 	digest->facts = facts;
 	digest->has_parts = false;
 	digest->context = digest_begin(facts);
@@ -49,10 +56,11 @@ CK_RV digest_add(struct digest *digest, struct bytes part)
 		return CKR_OPERATION_NOT_INITIALIZED;
 	if (check_bytes(part.data, part.size) != CKR_OK)
 		return digest_end(digest, CKR_ARGUMENTS_BAD);
+
 	digest->has_parts = true;
-	return EVP_DigestUpdate(digest->context, part.data, part.size) == 1
-	               ? CKR_OK
-	               : digest_end(digest, CKR_HOST_MEMORY);
+	if (EVP_DigestUpdate(digest->context, part.data, part.size) != 1)
+		return digest_end(digest, CKR_HOST_MEMORY);
+	return CKR_OK;
 }
 
 CK_RV digest_final(struct digest *digest, CK_BYTE_PTR out, CK_ULONG_PTR size)
@@ -65,6 +73,7 @@ CK_RV digest_final(struct digest *digest, CK_BYTE_PTR out, CK_ULONG_PTR size)
 		return digest_end(digest, CKR_ARGUMENTS_BAD);
 	if (report_length(digest->facts->size, out, size, &rv))
 		return rv;
+
 	rv = EVP_DigestFinal_ex(digest->context, out, &made) == 1 ? CKR_OK : CKR_HOST_MEMORY;
 	*size = made;
 	return digest_end(digest, rv);
@@ -81,8 +90,11 @@ CK_RV digest_once(struct digest *digest, struct bytes data, CK_BYTE_PTR out, CK_
 		return digest_end(digest, CKR_ARGUMENTS_BAD);
 	if (report_length(digest->facts->size, out, size, &rv))
 		return rv;
+
 	rv = digest_add(digest, data);
-	return rv == CKR_OK ? digest_final(digest, out, size) : rv;
+	if (rv != CKR_OK)
+		return rv;
+	return digest_final(digest, out, size);
 }
 
 /* "CKR_KEY_INDIGESTIBLE: the value of the specified key cannot be digested for some reason": here,
@@ -93,10 +105,13 @@ static CK_RV digest_value(struct session *session, struct digest *digest, struct
 	const ProtobufCBinaryData *value;
 	if (key->brief->class != CKO_SECRET_KEY)
 		return CKR_KEY_HANDLE_INVALID;
+
 	CK_RV rv = session_read_value(session, key, CKA_VALUE, &reply, &value);
+	if (rv == CKR_OK && !value)
+		rv = CKR_KEY_INDIGESTIBLE;
 	if (rv == CKR_OK)
-		rv = value ? digest_add(digest, (struct bytes){ value->data, value->len })
-		           : CKR_KEY_INDIGESTIBLE;
+		rv = digest_add(digest, (struct bytes){ value->data, value->len });
+
 	if (value)
 		secret_wipe(value->data, value->len);
 	reply_free(reply);
@@ -108,6 +123,7 @@ CK_RV digest_key(struct session *session, CK_OBJECT_HANDLE handle)
 	struct digest *digest = &session->operations->digest;
 	if (!digest->context)
 		return CKR_OPERATION_NOT_INITIALIZED;
+
 	struct object *key = session_object(session, handle);
 	CK_RV rv = key ? digest_value(session, digest, key) : CKR_KEY_HANDLE_INVALID;
 	object_release(key);
@@ -118,7 +134,10 @@ CK_RV prehash_add(struct prehash *prehash, const struct mechanism_facts *facts, 
 {
 	if (!prehash->context)
 		prehash->context = digest_begin(hash_facts(facts->hash));
-	if (!prehash->context || EVP_DigestUpdate(prehash->context, part.data, part.size) != 1)
+	if (!prehash->context)
+		return CKR_HOST_MEMORY;
+
+	if (EVP_DigestUpdate(prehash->context, part.data, part.size) != 1)
 		return CKR_HOST_MEMORY;
 	return CKR_OK;
 }
@@ -129,10 +148,12 @@ CK_RV prehash_finish(struct prehash *prehash, const struct mechanism_facts *fact
 	const struct hash_facts *hash = hash_facts(facts->hash);
 	size_t info_size = facts->info ? hash->info_size : 0;
 	unsigned digest_size = 0;
+
 	CK_RV rv = prehash_add(prehash, facts, (struct bytes){ "", 0 });
 	assert(info_size + hash->size <= PREHASH_SIZE_MAX);
 	if (rv != CKR_OK)
 		return rv;
+
 	memcpy(out, hash->info, info_size);
 	if (EVP_DigestFinal_ex(prehash->context, out + info_size, &digest_size) != 1)
 		return CKR_HOST_MEMORY;

@@ -25,20 +25,30 @@ static CK_RV check_rsa(const struct operation *operation, size_t modulus)
 	const Craton__Mechanism *mechanism = operation->mechanism;
 	bool is_pss = mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_PSS;
 	bool is_oaep = mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_OAEP;
-	const struct hash_facts *hash =
-		is_pss    ? hash_facts((CK_MECHANISM_TYPE)mechanism->pss->hash)
-		: is_oaep ? hash_facts((CK_MECHANISM_TYPE)mechanism->oaep->hash)
-		: operation->facts && operation->facts->info ? hash_facts(operation->facts->hash)
-							     : NULL;
+
+	const struct hash_facts *hash = NULL;
+	if (is_pss)
+		hash = hash_facts((CK_MECHANISM_TYPE)mechanism->pss->hash);
+	else if (is_oaep)
+		hash = hash_facts((CK_MECHANISM_TYPE)mechanism->oaep->hash);
+	else if (operation->facts && operation->facts->info)
+		hash = hash_facts(operation->facts->hash);
 	if (!hash)
 		return CKR_OK;
-	size_t least = is_pss    ? hash->size + 2
-	               : is_oaep ? 2 * hash->size + 2
-	                         : hash->info_size + hash->size + PKCS1_PADDING;
+
+	size_t least;
+	if (is_pss)
+		least = hash->size + 2;
+	else if (is_oaep)
+		least = 2 * hash->size + 2;
+	else
+		least = hash->info_size + hash->size + PKCS1_PADDING;
+
 	if (modulus < least)
 		return CKR_KEY_SIZE_RANGE;
-	return is_pss && mechanism->pss->salt_size > modulus - least ? CKR_MECHANISM_PARAM_INVALID
-	                                                             : CKR_OK;
+	if (is_pss && mechanism->pss->salt_size > modulus - least)
+		return CKR_MECHANISM_PARAM_INVALID;
+	return CKR_OK;
 }
 
 /* "CK_MAC_GENERAL_PARAMS … the length of the MAC": at most the full length. */
@@ -49,6 +59,7 @@ static CK_RV check_sizes(const struct operation *operation)
 	size_t modulus = operation->key->brief->modulus_size;
 	bool is_general = facts && facts->result == RESULT_GENERAL &&
 	                  mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_NUMBER;
+
 	if (is_general && mechanism->number > facts->result_size)
 		return CKR_MECHANISM_PARAM_INVALID;
 	return modulus ? check_rsa(operation, modulus) : CKR_OK;
@@ -56,12 +67,13 @@ static CK_RV check_sizes(const struct operation *operation)
 
 /* ---- checks by a member's token */
 
-/* RSA keys in bits, secret keys in bytes; 0: unknown. If a token uses another unit in its list, one
- * check by a member corrects the result. */
+/* Returns the size of an RSA key in bits, that of a secret key in bytes, or 0 if it is unknown. If
+ * a token uses another unit in its list, one check by a member corrects the result. */
 static uint64_t key_size(const struct object *key)
 {
-	return key->brief->modulus_size ? 8 * (uint64_t)key->brief->modulus_size
-	                                : key->brief->secret_size;
+	if (key->brief->modulus_size)
+		return 8 * (uint64_t)key->brief->modulus_size;
+	return key->brief->secret_size;
 }
 
 static bool is_size_in_doubt(const struct operation *operation, const struct offered *offered)
@@ -80,8 +92,9 @@ static bool is_parameter_in_doubt(const Craton__Mechanism *mechanism)
 		return mechanism->oaep->hash != CKM_SHA_1 ||
 		       mechanism->oaep->mgf != CKG_MGF1_SHA1 || mechanism->oaep->label.len;
 	case CRATON__MECHANISM__PARAMETER_PSS:
-		return mechanism->pss->hash == CKM_SHA_1 ? mechanism->pss->mgf != CKG_MGF1_SHA1
-		                                         : mechanism->pss->mgf == CKG_MGF1_SHA1;
+		if (mechanism->pss->hash == CKM_SHA_1)
+			return mechanism->pss->mgf != CKG_MGF1_SHA1;
+		return mechanism->pss->mgf == CKG_MGF1_SHA1;
 	case CRATON__MECHANISM__PARAMETER_GCM:
 		return mechanism->gcm->tag_bits < 96 ||
 		       (mechanism->gcm->iv.len && mechanism->gcm->iv.len != 12);
@@ -99,6 +112,7 @@ static uint64_t hash_combination(const struct operation *operation,
 		               (uint64_t)mechanism->parameter_case };
 	uint8_t digest[SHA256_SIZE];
 	uint64_t hash;
+
 	if (mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_OAEP)
 		memcpy(&fields[4],
 		       (uint64_t[]){ mechanism->oaep->hash, mechanism->oaep->mgf,
@@ -112,6 +126,7 @@ static uint64_t hash_combination(const struct operation *operation,
 	else if (mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_GCM)
 		memcpy(&fields[4], (uint64_t[]){ mechanism->gcm->tag_bits, mechanism->gcm->iv.len },
 		       2 * sizeof fields[0]);
+
 	sha256(&(struct bytes){ fields, sizeof fields }, 1, digest);
 	memcpy(&hash, digest, sizeof hash);
 	return hash ? hash : 1;
@@ -161,19 +176,21 @@ CK_RV fitness_check(struct session *session, struct operation *operation)
 	CK_RV rv = check_sizes(operation);
 	if (rv != CKR_OK || operation->key->brief->allowed)
 		return rv;
+
 	if (operation->hashes_here)
 		mechanism.type = operation->facts->raw;
 	rv = offer_find(session->library, (CK_MECHANISM_TYPE)mechanism.type, &offered);
-	if (rv != CKR_OK ||
-	    !(is_size_in_doubt(operation, &offered) || is_parameter_in_doubt(&mechanism)))
+	if (rv != CKR_OK)
 		return CKR_OK;
+	if (!is_size_in_doubt(operation, &offered) && !is_parameter_in_doubt(&mechanism))
+		return CKR_OK;
+
 	uint64_t hash = hash_combination(operation, &mechanism);
 	if (is_known(&session->library->shared_operations->fitness, hash))
 		return CKR_OK;
-	rv = operation_request(session, operation,
-	                       &(struct crypt_request){ .mechanism = &mechanism,
-	                                                .stage = CRATON__CRYPT_STAGE__TRY },
-	                       NULL);
+
+	struct crypt_request trial = { .mechanism = &mechanism, .stage = CRATON__CRYPT_STAGE__TRY };
+	rv = operation_request(session, operation, &trial, NULL);
 	if (rv == CKR_OK)
 		add_known(&session->library->shared_operations->fitness, hash);
 	return is_refusal(rv) ? rv : CKR_OK;

@@ -15,6 +15,7 @@ void operation_end(struct operation *operation)
 {
 	if (!operation->is_active)
 		return;
+
 	object_release(operation->key);
 	mechanism_free(operation->mechanism);
 	if (operation->prehash.context)
@@ -25,6 +26,7 @@ void operation_end(struct operation *operation)
 	free(operation->given_iv);
 	free(operation->signature);
 	forget_result(operation);
+
 	secret_wipe(operation, sizeof *operation);
 }
 
@@ -46,8 +48,9 @@ static CK_RV check_login(struct session *session, const struct operation *operat
 {
 	if (operation->needs_pin && !operation->has_result && !is_length_query)
 		return CKR_USER_NOT_LOGGED_IN;
-	return operation->is_private ? login_check_key(&session->library->login, operation->login)
-	                             : CKR_OK;
+	if (!operation->is_private)
+		return CKR_OK;
+	return login_check_key(&session->library->login, operation->login);
 }
 
 CK_RV operation_enter(struct session *session, Craton__CryptKind kind, bool is_length_query,
@@ -56,8 +59,11 @@ CK_RV operation_enter(struct session *session, Craton__CryptKind kind, bool is_l
 	*operation = operation_find(session, kind);
 	if (!*operation)
 		return CKR_OPERATION_NOT_INITIALIZED;
+
 	CK_RV rv = check_login(session, *operation, is_length_query);
-	return rv == CKR_OK ? CKR_OK : operation_end_with(*operation, rv);
+	if (rv != CKR_OK)
+		return operation_end_with(*operation, rv);
+	return CKR_OK;
 }
 
 CK_RV operation_enter_whole(struct session *session, Craton__CryptKind kind, struct bytes data,
@@ -66,6 +72,7 @@ CK_RV operation_enter_whole(struct session *session, Craton__CryptKind kind, str
 	CK_RV rv = operation_enter(session, kind, !out, operation);
 	if (rv != CKR_OK)
 		return rv;
+
 	if ((*operation)->has_parts)
 		return operation_end_with(*operation, CKR_OPERATION_NOT_INITIALIZED);
 	if (!out_size || check_bytes(data.data, data.size) != CKR_OK)
@@ -77,8 +84,8 @@ CK_RV operation_enter_whole(struct session *session, Craton__CryptKind kind, str
 
 bool operation_is_long(const struct operation *operation, size_t size)
 {
-	return size > (operation->facts ? PIECE_SIZE_MAX : FRAME_SIZE_MAX / 2) &&
-	       !operation->parts.is_one_part;
+	size_t size_max = operation->facts ? PIECE_SIZE_MAX : FRAME_SIZE_MAX / 2;
+	return size > size_max && !operation->parts.is_one_part;
 }
 
 /* Checks the length of data for an RSA key here, because tokens return different errors for it. RFC
@@ -91,21 +98,27 @@ static CK_RV check_size(const struct operation *operation, size_t size)
 	size_t modulus = is_raw ? operation->key->brief->modulus_size : 0;
 	if (!modulus || operation->kind == CRATON__CRYPT_KIND__VERIFY_RECOVER)
 		return CKR_OK;
+
 	if (operation->kind == CRATON__CRYPT_KIND__DECRYPT)
 		return size == modulus ? CKR_OK : CKR_ENCRYPTED_DATA_LEN_RANGE;
 	return size + added <= modulus ? CKR_OK : CKR_DATA_LEN_RANGE;
 }
 
-/* For data too long for one request, and for operations that a member has begun. `out` takes over
- * the buffer of the result instead of a copy, because the result may be long. */
+/* Performs an operation whose data is too long for one request, or that a member has begun. `out`
+ * takes over the buffer of the result instead of a copy, because the result may be long. */
 static CK_RV perform_in_parts(struct session *session, struct operation *operation,
                               struct bytes data, struct bytes signature, struct buf *out)
 {
 	struct parts_state *parts = &operation->parts;
 	bool is_remote = operation->uses_parts && parts_are_remote(parts);
 	operation->uses_parts = true;
-	CK_RV rv = is_remote ? parts_last(session, operation, signature, NULL)
-	                     : parts_whole(session, operation, data, signature, NULL);
+
+	CK_RV rv;
+	if (is_remote)
+		rv = parts_last(session, operation, signature, NULL);
+	else
+		rv = parts_whole(session, operation, data, signature, NULL);
+
 	if (rv == CKR_OK && out) {
 		buf_finish(out);
 		*out = parts->pending;
@@ -120,9 +133,11 @@ static CK_RV hash_data(struct operation *operation, struct bytes data,
 {
 	if (!operation->has_parts)
 		prehash_drop(&operation->prehash); /* left by an earlier single-part call */
+
 	CK_RV rv = prehash_add(&operation->prehash, operation->facts, data);
-	return rv == CKR_OK ? prehash_finish(&operation->prehash, operation->facts, hash, size)
-	                    : rv;
+	if (rv != CKR_OK)
+		return rv;
+	return prehash_finish(&operation->prehash, operation->facts, hash, size);
 }
 
 /* Performs the whole operation, or the rest of an operation in parts. */
@@ -135,19 +150,25 @@ static CK_RV perform_operation(struct session *session, struct operation *operat
 		                       .stage = CRATON__CRYPT_STAGE__WHOLE,
 		                       .data = data,
 		                       .signature = signature };
+
 	CK_RV rv;
 	if (operation->hashes_here) {
 		mechanism.type = operation->facts->raw;
 		whole.data.data = hash;
 		rv = hash_data(operation, data, hash, &whole.data.size);
+		if (rv != CKR_OK)
+			return rv;
 	} else {
 		rv = check_size(operation, data.size);
-		if (rv == CKR_OK &&
-		    ((operation->uses_parts && parts_are_remote(&operation->parts)) ||
-		     operation_is_long(operation, data.size)))
+		if (rv != CKR_OK)
+			return rv;
+
+		bool is_remote = operation->uses_parts && parts_are_remote(&operation->parts);
+		if (is_remote || operation_is_long(operation, data.size))
 			return perform_in_parts(session, operation, data, signature, out);
 	}
-	return rv == CKR_OK ? operation_request(session, operation, &whole, out) : rv;
+
+	return operation_request(session, operation, &whole, out);
 }
 
 size_t operation_result_size(const struct operation *operation, size_t input_size, bool *exact)
@@ -155,6 +176,7 @@ size_t operation_result_size(const struct operation *operation, size_t input_siz
 	if (!operation->has_fixed_size)
 		return mechanism_result_size(operation->mechanism, operation_use(operation->kind),
 		                             &operation->key->attributes, input_size, exact);
+
 	*exact = operation->fixed_size.is_exact;
 	return operation->fixed_size.size;
 }
@@ -168,6 +190,7 @@ static CK_RV deliver_result(struct operation *operation, struct bytes data, CK_B
 	CK_RV rv = copy_output(operation->result.data, operation->result.size, 1, out, out_size);
 	if (rv == CKR_OK && out)
 		return operation_end_with(operation, CKR_OK);
+
 	sha256(&data, 1, operation->result_of);
 	return rv;
 }
@@ -177,6 +200,7 @@ static bool is_result_of(const struct operation *operation, struct bytes data)
 	uint8_t hash[SHA256_SIZE];
 	if (!operation->has_result)
 		return false;
+
 	sha256(&data, 1, hash);
 	return secret_equal(hash, sizeof hash, operation->result_of, sizeof hash);
 }
@@ -185,7 +209,8 @@ static bool is_result_of(const struct operation *operation, struct bytes data)
  * for a larger output buffer. */
 void operation_wipe_pin(struct operation *operation)
 {
-	operation->needs_pin |= operation->pin != NULL;
+	if (operation->pin)
+		operation->needs_pin = true;
 	secret_destroy(operation->pin);
 	operation->pin = NULL;
 }
@@ -196,18 +221,26 @@ CK_RV operation_finish(struct session *session, struct operation *operation, str
 	bool exact;
 	size_t size = operation_result_size(operation, data.size, &exact);
 	CK_RV rv = CKR_OK;
-	if (size != SIZE_MAX && (!out || exact) && report_length(size, out, out_size, &rv))
-		return rv;
+
+	/* A length query needs only an upper bound, but a short buffer is rejected here only if the
+	 * length is exact. */
+	if (size != SIZE_MAX && (!out || exact)) {
+		if (report_length(size, out, out_size, &rv))
+			return rv;
+	}
+
 	if (!is_result_of(operation, data)) {
 		forget_result(operation);
 		buf_init(&operation->result, FRAME_SIZE_MAX);
 		operation->has_result = true;
-		rv = operation->needs_pin
-		             ? CKR_USER_NOT_LOGGED_IN
-		             : perform_operation(session, operation, data,
-		                                 (struct bytes){ NULL, 0 }, &operation->result);
+		if (operation->needs_pin)
+			rv = CKR_USER_NOT_LOGGED_IN;
+		else
+			rv = perform_operation(session, operation, data, (struct bytes){ NULL, 0 },
+			                       &operation->result);
 		operation_wipe_pin(operation);
 	}
+
 	if (rv == CKR_OK)
 		return deliver_result(operation, data, out, out_size);
 	operation_end(operation);
@@ -222,9 +255,11 @@ CK_RV operation_keep_signature(struct operation *operation, struct bytes signatu
 		return CKR_ARGUMENTS_BAD;
 	if (signature.size > SIGNATURE_SIZE_MAX)
 		return CKR_SIGNATURE_LEN_RANGE;
+
 	operation->signature = malloc(signature.size + 1); /* not NULL for an empty one either */
 	if (!operation->signature)
 		return CKR_HOST_MEMORY;
+
 	if (signature.size)
 		memcpy(operation->signature, signature.data, signature.size);
 	operation->signature_size = signature.size;
@@ -243,7 +278,9 @@ static struct bytes pad_signature(const struct operation *operation, struct byte
 	if (!is_ecdsa || !signature.size || signature.size % 2 || signature.size >= size ||
 	    size > 2 * ORDER_SIZE_MAX)
 		return signature;
-	size_t half = signature.size / 2, zeros = (size - signature.size) / 2;
+
+	size_t half = signature.size / 2;
+	size_t zeros = (size - signature.size) / 2;
 	memset(padded, 0, size);
 	memcpy(padded + zeros, signature.data, half);
 	memcpy(padded + 2 * zeros + half, (const uint8_t *)signature.data + half, half);
@@ -256,10 +293,12 @@ CK_RV operation_verify(struct session *session, struct operation *operation, str
 	uint8_t padded[2 * ORDER_SIZE_MAX];
 	bool exact;
 	size_t size = operation_result_size(operation, data.size, &exact);
-	CK_RV rv = CKR_SIGNATURE_LEN_RANGE;
 	signature = pad_signature(operation, signature, size, padded);
+
+	CK_RV rv = CKR_SIGNATURE_LEN_RANGE;
 	if (size == SIZE_MAX || !exact || size == signature.size)
 		rv = perform_operation(session, operation, data, signature, NULL);
+
 	operation_end(operation);
 	return rv;
 }
@@ -270,6 +309,7 @@ void operation_begin_parts(struct operation *operation)
 {
 	if (operation->has_parts)
 		return;
+
 	forget_result(operation);
 	prehash_drop(&operation->prehash);
 	parts_reset(&operation->parts);
@@ -279,8 +319,9 @@ void operation_begin_parts(struct operation *operation)
 CK_RV operation_continue_parts(struct operation *operation)
 {
 	operation_begin_parts(operation);
-	return operation->has_result || operation->parts.is_ended ? CKR_OPERATION_NOT_INITIALIZED
-	                                                          : CKR_OK;
+	if (operation->has_result || operation->parts.is_ended)
+		return CKR_OPERATION_NOT_INITIALIZED;
+	return CKR_OK;
 }
 
 CK_RV operation_add_part(struct session *session, struct operation *operation, struct bytes part)
@@ -288,11 +329,16 @@ CK_RV operation_add_part(struct session *session, struct operation *operation, s
 	CK_RV rv = operation_continue_parts(operation);
 	if (rv == CKR_OK)
 		rv = check_bytes(part.data, part.size);
-	if (rv == CKR_OK && operation->hashes_here)
+	if (rv != CKR_OK)
+		return operation_end_with(operation, rv);
+
+	if (operation->hashes_here)
 		rv = prehash_add(&operation->prehash, operation->facts, part);
-	else if (rv == CKR_OK)
+	else
 		rv = parts_add(session, operation, part, false, NULL);
-	return rv == CKR_OK ? CKR_OK : operation_end_with(operation, rv);
+	if (rv != CKR_OK)
+		return operation_end_with(operation, rv);
+	return CKR_OK;
 }
 
 struct bytes operation_parts(const struct operation *operation)
@@ -315,6 +361,7 @@ static void move_result(ProtobufCBinaryData *result, struct buf *out)
 		buf_add(out, result->data, result->len);
 		return;
 	}
+
 	buf_finish(out);
 	out->data = result->data;
 	out->size = out->capacity = result->len;
@@ -328,23 +375,29 @@ static CK_RV take_iv(struct operation *operation, const ProtobufCBinaryData *iv,
 	const struct iv_place *place = &operation->iv;
 	if (!iv->len && is_begin && operation->given_iv)
 		memcpy(place->at, operation->given_iv, place->size);
+
 	if (iv->len && iv->len == place->size && !operation->given_iv) {
-		if (!(operation->given_iv = malloc(place->size)))
+		operation->given_iv = malloc(place->size);
+		if (!operation->given_iv)
 			return CKR_HOST_MEMORY;
 		memcpy(operation->given_iv, place->at, place->size);
 	}
-	operation->parts.has_made_iv |= iv->len != 0;
+
+	if (iv->len)
+		operation->parts.has_made_iv = true;
 	return iv_place_fill(place, iv);
 }
 
 static CK_RV take_reply(struct operation *operation, Craton__CryptReply *reply, bool is_begin,
                         struct buf *out)
 {
-	/* other changes that a token makes to the parameter are ignored */
-	bool encrypts = operation->kind == CRATON__CRYPT_KIND__ENCRYPT;
-	CK_RV rv = encrypts ? take_iv(operation, &reply->iv, is_begin) : CKR_OK;
+	/* Only the IV is taken. Other changes that a token makes to the parameter are ignored. */
+	CK_RV rv = CKR_OK;
+	if (operation->kind == CRATON__CRYPT_KIND__ENCRYPT)
+		rv = take_iv(operation, &reply->iv, is_begin);
 	if (rv != CKR_OK || !out)
 		return rv;
+
 	if (reply->data.len)
 		move_result(&reply->data, out);
 	return out->failed ? CKR_HOST_MEMORY : CKR_OK;
@@ -357,9 +410,11 @@ static CK_RV renew_key(struct session *session, struct operation *operation)
 {
 	if (operation->key->carried || !atomic_load(&operation->key->is_outdated))
 		return CKR_OK;
+
 	struct object *now = objects_look_up(session->library->objects, operation->key->handle);
 	if (!now)
 		return CKR_KEY_HANDLE_INVALID;
+
 	object_release(operation->key);
 	operation->key = now;
 	return CKR_OK;
@@ -372,17 +427,21 @@ CK_RV operation_request(struct session *session, struct operation *operation,
 	Craton__Crypt body = CRATON__CRYPT__INIT;
 	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
 	Craton__Reply *reply;
-	/* of key and mechanism alone, at C_*Init */
+
+	/* A trial checks only the key and the mechanism, at C_*Init. */
 	bool is_trial = crypt->stage == CRATON__CRYPT_STAGE__TRY;
 	bool is_whole = is_trial || crypt->stage == CRATON__CRYPT_STAGE__WHOLE;
-	/* later stages carry neither key nor mechanism */
+	/* Later stages carry neither key nor mechanism. */
 	bool is_begin = is_whole || crypt->stage == CRATON__CRYPT_STAGE__FIRST;
-	CK_RV rv = is_trial               ? CKR_OK
-	           : operation->needs_pin ? CKR_USER_NOT_LOGGED_IN
-	           : is_begin             ? renew_key(session, operation)
-	                                  : CKR_OK;
+
+	if (!is_trial && operation->needs_pin)
+		return CKR_USER_NOT_LOGGED_IN;
+	CK_RV rv = CKR_OK;
+	if (!is_trial && is_begin)
+		rv = renew_key(session, operation);
 	if (rv != CKR_OK)
 		return rv;
+
 	body.kind = operation->kind;
 	body.stage = crypt->stage;
 	body.data = wire_bytes(crypt->data);
@@ -396,15 +455,18 @@ CK_RV operation_request(struct session *session, struct operation *operation,
 			body.pin = (ProtobufCBinaryData){ operation->pin->size,
 				                          operation->pin->data };
 	}
+
 	request.multipart = is_whole ? NULL : &operation->parts.multipart;
 	request.is_look = is_trial;
 	request.continuation = crypt->continuation;
 	request.index_min = operation->key->index;
 	request.message.body_case = CRATON__REQUEST__BODY_CRYPT;
 	request.message.crypt = &body;
+
 	rv = request_send(session->library, &request, CRATON__REPLY__BODY_CRYPT, &reply);
 	if (rv != CKR_OK)
 		return rv_for_key(rv);
+
 	crypt->has_more = reply->crypt->more;
 	if (!is_trial)
 		rv = take_reply(operation, reply->crypt, is_begin, out);
@@ -416,6 +478,7 @@ CK_RV operation_store_pin(struct operation *operation, const void *pin, size_t s
 {
 	if (!operation->is_active || !operation->needs_pin)
 		return CKR_OK;
+
 	operation->pin = secret_create(pin, size);
 	operation->needs_pin = operation->pin == NULL;
 	return operation->pin ? CKR_OK : CKR_HOST_MEMORY;

@@ -45,6 +45,7 @@ void parts_drop_output(struct buf *output, size_t at, size_t size)
 {
 	if (!size)
 		return;
+
 	output->size -= size;
 	memmove(output->data + at, output->data + at + size, output->size - at);
 	secret_wipe(output->data + output->size, size);
@@ -57,6 +58,7 @@ void parts_move_pending(struct parts_state *parts, struct output_buffer *buffer,
 	size_t size = left < parts->pending.size ? left : parts->pending.size;
 	if (!size)
 		return;
+
 	memcpy(buffer->data + buffer->filled, parts->pending.data, size);
 	buffer->filled += size;
 	buf_consume(&parts->pending, size);
@@ -70,9 +72,11 @@ static void skip_known(struct parts_state *parts, size_t before)
 {
 	size_t came = parts->pending.size - before;
 	size_t known = parts->skip < came ? (size_t)parts->skip : came;
+
 	parts_drop_output(&parts->pending, before, known);
 	parts->skip -= known;
 	parts->received += came - known;
+
 	if (came > known && parts->added && !parts->is_over_limit)
 		buf_add(&parts->known, parts->pending.data + before, came - known);
 }
@@ -81,8 +85,8 @@ static void skip_known(struct parts_state *parts, size_t before)
 static void expect_known(const struct parts_state *parts, struct continuation *continuation)
 {
 	size_t size = parts->skip < parts->known.size ? (size_t)parts->skip : parts->known.size;
-	continuation->known =
-		(struct bytes){ size ? parts->known.data + parts->known.size - size : NULL, size };
+	const uint8_t *start = size ? parts->known.data + parts->known.size - size : NULL;
+	continuation->known = (struct bytes){ start, size };
 	continuation->offset = parts->skip - size;
 }
 
@@ -98,19 +102,21 @@ static CK_RV send_stage(struct session *session, struct operation *operation,
 		                         .signature = signature,
 		                         .continuation = &operation->continuation };
 	expect_known(parts, request.continuation);
-	CK_RV rv = operation_request(
-		session, operation, &request,
-		operation->kind == CRATON__CRYPT_KIND__VERIFY ? NULL : &parts->pending);
-	/* empty replies would never end */
+
+	struct buf *out = operation->kind == CRATON__CRYPT_KIND__VERIFY ? NULL : &parts->pending;
+	CK_RV rv = operation_request(session, operation, &request, out);
+
+	/* A reply that announces more output must carry some, or the requests would never end. */
 	if (rv == CKR_OK && request.has_more && parts->pending.size == before)
 		rv = failure_reject_length();
 	if (rv == CKR_OK)
 		skip_known(parts, before);
-	/* shorter than the output so far */
+	/* The result must not be shorter than the output received before a restart. */
 	if (rv == CKR_OK && stage == CRATON__CRYPT_STAGE__LAST && !request.has_more && parts->skip)
 		rv = failure_reject_length();
 	if (rv == CKR_OK && parts->known.failed)
 		rv = CKR_HOST_MEMORY;
+
 	parts->has_more = rv == CKR_OK && request.has_more;
 	return parts->multipart.is_lost ? CKR_DEVICE_ERROR : rv;
 }
@@ -121,11 +127,13 @@ static CK_RV send_pieces(struct session *session, struct operation *operation,
 {
 	CK_RV rv;
 	size_t sent = 0;
+
 	do {
 		size_t left = data.size - sent;
 		struct bytes piece = { left ? (const uint8_t *)data.data + sent : NULL,
 			               left < PIECE_SIZE_MAX ? left : PIECE_SIZE_MAX };
 		rv = send_stage(session, operation, stage, piece, no_bytes);
+
 		stage = CRATON__CRYPT_STAGE__PART;
 		sent += piece.size;
 		if (rv == CKR_OK && buffer)
@@ -141,6 +149,7 @@ static CK_RV start_on_member(struct session *session, struct operation *operatio
 	multipart_end(&parts->multipart);
 	parts->multipart.is_repeatable = !parts->is_once;
 	parts->skip = parts->received;
+
 	return send_pieces(session, operation, CRATON__CRYPT_STAGE__FIRST,
 	                   (struct bytes){ parts->kept.data, parts->kept.size }, NULL);
 }
@@ -156,12 +165,19 @@ static CK_RV report_loss(const struct parts_state *parts, CK_RV rv)
 {
 	if (rv == CKR_OK || !parts->multipart.is_lost)
 		return rv;
-	const char *reason = parts->is_once ? "a signature with a stateful key must not be repeated"
-	                     : parts->is_over_limit ? "its input exceeds [recovery] replay"
-	                     : parts->has_made_iv   ? "the token has chosen the IV"
-	                     : parts->multipart.is_repeatable
-	                             ? "too many members failed in a row"
-	                             : "its output has overwritten its input";
+
+	const char *reason;
+	if (parts->is_once)
+		reason = "a signature with a stateful key must not be repeated";
+	else if (parts->is_over_limit)
+		reason = "its input exceeds [recovery] replay";
+	else if (parts->has_made_iv)
+		reason = "the token has chosen the IV";
+	else if (parts->multipart.is_repeatable)
+		reason = "too many members failed in a row";
+	else
+		reason = "its output has overwritten its input";
+
 	report_line(LOG_ERROR_LINE, "pkcs11", NULL,
 	            "multi-part operation lost its member rv=CKR_DEVICE_ERROR reason=\"%s\"",
 	            reason);
@@ -176,6 +192,7 @@ static bool keep_part(struct parts_state *parts, struct bytes part)
 {
 	if (parts->is_over_limit || part.size > parts->kept_max - parts->kept.size)
 		return false;
+
 	buf_add(&parts->kept, part.data, part.size);
 	return !parts->kept.failed;
 }
@@ -184,10 +201,12 @@ static CK_RV add_kept(struct session *session, struct operation *operation, stru
                       struct output_buffer *buffer)
 {
 	struct parts_state *parts = &operation->parts;
-	bool is_open = multipart_is_open(&parts->multipart);
-	CK_RV rv = is_open ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, part,
-	                                 buffer)
-	                   : start_on_member(session, operation);
+	CK_RV rv;
+	if (multipart_is_open(&parts->multipart))
+		rv = send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, part, buffer);
+	else
+		rv = start_on_member(session, operation);
+
 	for (int attempt = 1; may_restart(parts, rv, attempt); attempt++)
 		rv = start_on_member(session, operation);
 	return rv;
@@ -202,12 +221,14 @@ static CK_RV add_unkept(struct session *session, struct operation *operation, st
 	CK_RV rv = CKR_OK;
 	if (!parts->is_over_limit && !multipart_is_open(&parts->multipart))
 		rv = start_on_member(session, operation);
+
 	parts->is_over_limit = true;
 	parts->multipart.is_repeatable = false;
 	buf_finish(&parts->kept);
-	return rv == CKR_OK
-	               ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, part, buffer)
-	               : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, part, buffer);
 }
 
 CK_RV parts_add(struct session *session, struct operation *operation, struct bytes part,
@@ -216,15 +237,22 @@ CK_RV parts_add(struct session *session, struct operation *operation, struct byt
 	struct parts_state *parts = &operation->parts;
 	if (part.size == 0)
 		return CKR_OK;
+
 	bool is_kept = keep_part(parts, part);
-	if (!is_kept && parts->is_one_part)
-		return operation->kind == CRATON__CRYPT_KIND__DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE
-		                                                      : CKR_DATA_LEN_RANGE;
+	if (!is_kept && parts->is_one_part) {
+		bool decrypts = operation->kind == CRATON__CRYPT_KIND__DECRYPT;
+		return decrypts ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
+	}
+
 	parts->added += part.size;
 	if (is_kept && !at_once && !multipart_is_open(&parts->multipart))
 		return CKR_OK;
-	CK_RV rv = is_kept ? add_kept(session, operation, part, buffer)
-	                   : add_unkept(session, operation, part, buffer);
+
+	CK_RV rv;
+	if (is_kept)
+		rv = add_kept(session, operation, part, buffer);
+	else
+		rv = add_unkept(session, operation, part, buffer);
 	if (rv == CKR_OK && buffer)
 		parts_move_pending(parts, buffer, buffer->size);
 	return report_loss(parts, rv);
@@ -237,16 +265,20 @@ CK_RV parts_take_over(struct session *session, struct operation *operation, size
 	uint8_t *zeros = calloc(offset + 1, 1);
 	if (!zeros)
 		return CKR_HOST_MEMORY;
+
 	buf_add(&parts->known, out.data, out.size);
 	parts->is_over_limit = true;
 	parts->added = offset + in.size;
 	parts->received = parts->skip = offset + out.size;
 	operation->continuation.unlike = ~operation->continuation.source;
+
 	CK_RV rv = send_pieces(session, operation, CRATON__CRYPT_STAGE__FIRST,
 	                       (struct bytes){ zeros, offset }, NULL);
 	free(zeros);
-	return rv == CKR_OK ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, in, NULL)
-	                    : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, in, NULL);
 }
 
 /* ---- final call */
@@ -270,19 +302,22 @@ CK_RV parts_last(struct session *session, struct operation *operation, struct by
 	struct parts_state *parts = &operation->parts;
 	if (parts->is_ended)
 		return CKR_OK;
+
 	CK_RV rv = send_last(session, operation, signature, buffer);
 	for (int attempt = 1; may_restart(parts, rv, attempt); attempt++) {
 		rv = start_on_member(session, operation);
 		if (rv == CKR_OK)
 			rv = send_last(session, operation, signature, buffer);
 	}
+
 	parts->is_ended = rv == CKR_OK;
 	return report_loss(parts, rv);
 }
 
 static bool overlaps_data(const struct output_buffer *buffer, struct bytes data)
 {
-	uintptr_t to = (uintptr_t)buffer->data, from = (uintptr_t)data.data;
+	uintptr_t to = (uintptr_t)buffer->data;
+	uintptr_t from = (uintptr_t)data.data;
 	return to < from + data.size && from < to + buffer->size;
 }
 
@@ -294,16 +329,21 @@ CK_RV parts_whole(struct session *session, struct operation *operation, struct b
 	struct parts_state *parts = &operation->parts;
 	bool may_repeat = !parts->is_once && (!buffer || !overlaps_data(buffer, data));
 	CK_RV rv;
-	int attempt = 1;
-	do {
+
+	for (int attempt = 1;; attempt++) {
 		parts_reset(parts);
 		parts->multipart.is_repeatable = may_repeat;
 		if (buffer)
 			buffer->filled = 0;
+
 		rv = send_pieces(session, operation, CRATON__CRYPT_STAGE__FIRST, data, buffer);
 		if (rv == CKR_OK)
 			rv = send_last(session, operation, signature, buffer);
+
 		parts->has_made_iv = false; /* the application has not received that IV yet */
-	} while (may_repeat && may_restart(parts, rv, attempt++));
+		if (!may_repeat || !may_restart(parts, rv, attempt))
+			break;
+	}
+
 	return report_loss(parts, rv);
 }
