@@ -95,15 +95,18 @@ void failure_report(const struct request *request, enum err err, const Craton__R
 		&craton__request__descriptor, request->message.body_case);
 	const struct failure_code *code = find_code(rv);
 	const char *reason = reply ? explain_reply(request, reply) : explain_silence(err);
-	const char *member = reply && request->failed_at[0] ? request->failed_at : "none",
-		   *detail = reply ? reply->complaint : "";
+	const char *member = reply && request->failed_at[0] ? request->failed_at : "none";
+	const char *detail = reply ? reply->complaint : "";
+
 	char number[RV_TEXT_SIZE], cause[128];
 	snprintf(number, sizeof number, "0x%lx", rv);
+
 	if (!reason || request->is_look) {
 		log_debug("pkcs11", "request ended with an error request=%s rv=%s member=%s",
 		          body->name, code ? code->name : number, member);
 		return;
 	}
+
 	snprintf(cause, sizeof cause, "%s %s", number, reason);
 	report_line(LOG_ERROR_LINE, "pkcs11", cause,
 	            "request failed request=%s slot=%u rv=%s member=%s reason=\"%s%s%s\" do=\"run "

@@ -28,6 +28,7 @@ static CK_RV locking_open(struct locking *locking, const CK_C_INITIALIZE_ARGS *a
 	*locking = (struct locking){ .destroy = NULL };
 	if (!arguments)
 		return CKR_OK;
+
 	int given = !!arguments->CreateMutex + !!arguments->DestroyMutex + !!arguments->LockMutex +
 	            !!arguments->UnlockMutex;
 	/* "If … some, but not all, of the supplied function pointers … are non-NULL_PTR, then
@@ -36,9 +37,11 @@ static CK_RV locking_open(struct locking *locking, const CK_C_INITIALIZE_ARGS *a
 		return CKR_ARGUMENTS_BAD;
 	if (!given || arguments->flags & CKF_OS_LOCKING_OK)
 		return CKR_OK;
+
 	CK_RV rv = arguments->CreateMutex(&locking->mutex);
 	if (rv != CKR_OK)
 		return rv;
+
 	locking->destroy = arguments->DestroyMutex;
 	locking->lock = arguments->LockMutex;
 	locking->unlock = arguments->UnlockMutex;
@@ -54,9 +57,13 @@ static void locking_close(struct locking *locking)
 
 static CK_RV locking_enter(const struct locking *locking)
 {
-	CK_RV rv = locking->destroy ? locking->lock(locking->mutex) : CKR_OK;
+	if (!locking->destroy)
+		return CKR_OK;
+
+	CK_RV rv = locking->lock(locking->mutex);
 	if (rv == CKR_OK)
 		return CKR_OK;
+
 	report_line(LOG_ERROR_LINE, "pkcs11", NULL, "application mutex not locked rv=0x%lx", rv);
 	return CKR_GENERAL_ERROR;
 }
@@ -71,13 +78,13 @@ static void locking_leave(const struct locking *locking)
 
 struct call_gate {
 	pid_t process;
-	/* of the parent process, unchanged since the fork: its locks may stay locked for ever */
+	/* The parent process's gate, as it was at the fork. Its locks may never be released. */
 	struct call_gate *before;
 	bool has_left_parent; /* a child has closed the sockets it inherited */
 	pthread_mutex_t lock;
 	pthread_cond_t left; /* a call has ended while the gate is shut, or C_Finalize is done */
 	struct library *library; /* NULL: closed */
-	/* of the application, held during each call; valid while the gate is open */
+	/* The application's mutex, which each call holds. It is valid while the gate is open. */
 	struct locking locking;
 	/* GATE_CALL for each running call, plus GATE_SHUT while no new call may begin */
 	atomic_uint calls;
@@ -95,6 +102,7 @@ static struct call_gate *gate_create(struct call_gate *before)
 	struct call_gate *gate = calloc(1, sizeof *gate);
 	if (!gate)
 		return NULL;
+
 	gate->process = process_id_get();
 	gate->before = before;
 	gate->calls = GATE_SHUT;
@@ -116,8 +124,12 @@ static struct call_gate *gate_get_or_create(void)
 	struct call_gate *before = atomic_load(&newest);
 	if (before && before->process == process_id_get())
 		return before;
+
 	struct call_gate *gate = gate_create(before);
-	if (!gate || atomic_compare_exchange_strong(&newest, &before, gate))
+	if (!gate)
+		return NULL;
+
+	if (atomic_compare_exchange_strong(&newest, &before, gate))
 		return gate;
 	free(gate); /* another thread was first */
 	return atomic_load(&newest);
@@ -126,8 +138,10 @@ static struct call_gate *gate_get_or_create(void)
 /* A call that ends while the gate is shut wakes the thread that waits for running calls. */
 static void end_call(struct call_gate *gate)
 {
-	if (!(atomic_fetch_sub(&gate->calls, GATE_CALL) & GATE_SHUT))
+	unsigned before = atomic_fetch_sub(&gate->calls, GATE_CALL);
+	if (!(before & GATE_SHUT))
 		return;
+
 	pthread_mutex_lock(&gate->lock);
 	pthread_cond_broadcast(&gate->left);
 	pthread_mutex_unlock(&gate->lock);
@@ -139,8 +153,11 @@ static bool begin_call(struct call_gate *gate)
 {
 	if (atomic_load(&gate->calls) & GATE_SHUT)
 		return false;
-	if (!(atomic_fetch_add(&gate->calls, GATE_CALL) & GATE_SHUT))
+
+	unsigned before = atomic_fetch_add(&gate->calls, GATE_CALL);
+	if (!(before & GATE_SHUT))
 		return true;
+
 	end_call(gate);
 	return false;
 }
@@ -150,8 +167,11 @@ static bool begin_call(struct call_gate *gate)
 CK_RV gate_enter(struct library **library)
 {
 	struct call_gate *gate = gate_get_current();
-	if (!gate || !begin_call(gate))
+	if (!gate)
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
+	if (!begin_call(gate))
+		return CKR_CRYPTOKI_NOT_INITIALIZED;
+
 	*library = gate->library;
 	return gate_lock_mutex();
 }
@@ -189,6 +209,7 @@ static void wait_for_calls(struct call_gate *gate)
 {
 	deadline_ms until = deadline_in(EXIT_PATIENCE_MS);
 	bool in_time = true;
+
 	pthread_mutex_lock(&gate->lock);
 	while ((has_calls(gate) || gate->closing) && in_time)
 		in_time = wait_until(&gate->left, &gate->lock, until);
@@ -203,11 +224,13 @@ static void shut_gate_at_exit(void)
 	struct call_gate *gate = gate_get_current();
 	if (!gate)
 		return;
+
 	pthread_mutex_lock(&gate->lock);
 	struct library *library = gate->closing ? NULL : gate->library;
 	gate->exiting = gate->library != NULL;
 	atomic_fetch_or(&gate->calls, GATE_SHUT);
 	pthread_mutex_unlock(&gate->lock);
+
 	if (library)
 		group_stop(library->group);
 	wait_for_calls(gate);
@@ -231,6 +254,7 @@ static void release_inherited_locked(struct call_gate *gate)
 {
 	if (!gate->before || gate->has_left_parent)
 		return;
+
 	gate->has_left_parent = true;
 	descriptors_close_inherited();
 	digest_leave_to_parent();
@@ -247,17 +271,20 @@ static CK_RV create_library_locked(struct call_gate *gate, const CK_C_INITIALIZE
 	                         !(arguments->flags & CKF_LIBRARY_CANT_CREATE_OS_THREADS);
 	if (gate->library)
 		return CKR_CRYPTOKI_ALREADY_INITIALIZED;
+
 	release_inherited_locked(gate);
 	log_as_environment_says();
 	report_to_syslog(true); /* until craton.conf says otherwise */
 	/* Calls that exit() ends let their threads end, and OpenSSL's own exit handler crashes
 	 * beside an ending thread. No effect if the application has initialized OpenSSL. */
 	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+
 	enum err err = library_create(functions, may_start_threads, &gate->library, &complaint);
 	if (err == ERR_OK) {
 		register_exit_handler();
 		return CKR_OK;
 	}
+
 	report_line(LOG_ERROR_LINE, "pkcs11", NULL, "C_Initialize failed reason=\"%s%s\"",
 	            complaint.text, report_is_privileged() ? without_environment : "");
 	return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_GENERAL_ERROR;
@@ -270,21 +297,24 @@ CK_RV gate_open(const CK_C_INITIALIZE_ARGS *arguments, const struct operation_fu
 	CK_RV rv = locking_open(&locking, arguments);
 	if (rv != CKR_OK)
 		return rv;
+
 	struct call_gate *gate = gate_get_or_create();
-	if (gate) {
-		pthread_mutex_lock(&gate->lock);
-		while (gate->closing)
-			pthread_cond_wait(&gate->left, &gate->lock);
-		rv = create_library_locked(gate, arguments, functions);
-		if (rv == CKR_OK) {
-			gate->locking = locking;
-			if (!gate->exiting)
-				atomic_fetch_and(&gate->calls, ~GATE_SHUT);
-		}
-		pthread_mutex_unlock(&gate->lock);
-	} else {
-		rv = CKR_HOST_MEMORY;
+	if (!gate) {
+		locking_close(&locking);
+		return CKR_HOST_MEMORY;
 	}
+
+	pthread_mutex_lock(&gate->lock);
+	while (gate->closing)
+		pthread_cond_wait(&gate->left, &gate->lock);
+	rv = create_library_locked(gate, arguments, functions);
+	if (rv == CKR_OK) {
+		gate->locking = locking;
+		if (!gate->exiting)
+			atomic_fetch_and(&gate->calls, ~GATE_SHUT);
+	}
+	pthread_mutex_unlock(&gate->lock);
+
 	if (rv != CKR_OK)
 		locking_close(&locking);
 	return rv;
@@ -295,20 +325,26 @@ CK_RV gate_close(void)
 	struct call_gate *gate = gate_get_current();
 	if (!gate)
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
+
 	pthread_mutex_lock(&gate->lock);
 	struct library *library = gate->closing || gate->exiting ? NULL : gate->library;
-	gate->closing |= library != NULL;
+	if (library)
+		gate->closing = true;
 	atomic_fetch_or(&gate->calls, GATE_SHUT);
 	pthread_mutex_unlock(&gate->lock);
 	if (!library)
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
+
+	/* group_stop ends the waits of the running calls, so that they return soon. */
 	group_stop(library->group);
 	pthread_mutex_lock(&gate->lock);
 	while (has_calls(gate))
 		pthread_cond_wait(&gate->left, &gate->lock);
 	pthread_mutex_unlock(&gate->lock);
+
 	library_destroy(library);
 	locking_close(&gate->locking);
+
 	pthread_mutex_lock(&gate->lock);
 	gate->library = NULL;
 	gate->closing = false;

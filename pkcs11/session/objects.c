@@ -51,6 +51,7 @@ static CK_OBJECT_HANDLE add_session_object(struct session *session, Craton__Obje
 	session->has_objects = true;
 	CK_OBJECT_HANDLE handle = objects_carry(session->library->objects, session->handle, carried,
 	                                        index);
+
 	if (session->loaded_at)
 		note_loaded(session, handle);
 	forget_if_ended(session, handle, ends_with_login, true);
@@ -73,8 +74,10 @@ static CK_OBJECT_HANDLE add_destroyed_object(struct session *session, const Crat
 	const Craton__Created *created = reply->created;
 	size_t place = class == CKO_PRIVATE_KEY && created->n_list ? created->n_list - 1 : 0;
 	bool is_destroyed = place < created->n_list && created->list[place]->n_attributes == 0;
-	return is_destroyed ? add_token_object(session, created->list[place], reply->index)
-	                    : CK_INVALID_HANDLE;
+	if (!is_destroyed)
+		return CK_INVALID_HANDLE;
+
+	return add_token_object(session, created->list[place], reply->index);
 }
 
 CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJECT_CLASS class,
@@ -82,10 +85,13 @@ CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJE
 {
 	Craton__Created *created = reply->created;
 	*handle = CK_INVALID_HANDLE;
-	for (size_t i = 0; i < created->n_list && !*handle; i++)
-		if (is_of_class(created->list[i]->attributes, created->list[i]->n_attributes,
-		                class))
-			*handle = add_token_object(session, created->list[i], reply->index);
+
+	for (size_t i = 0; i < created->n_list && !*handle; i++) {
+		const Craton__ObjectBrief *brief = created->list[i];
+		if (is_of_class(brief->attributes, brief->n_attributes, class))
+			*handle = add_token_object(session, brief, reply->index);
+	}
+
 	for (size_t i = 0; i < created->n_carried && !*handle; i++) {
 		Craton__Object *carried = created->carried[i];
 		if (!carried || !is_of_class(carried->attributes, carried->n_attributes, class))
@@ -93,11 +99,13 @@ CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJE
 		created->carried[i] = NULL;
 		*handle = add_session_object(session, carried, reply->index);
 	}
+
 	if (!*handle)
 		*handle = add_destroyed_object(session, reply, class);
-	return *handle ? CKR_OK
-	               : failure_reject_reply(
-				 "the new object is missing, or there is no memory for it");
+	if (!*handle)
+		return failure_reject_reply(
+			"the new object is missing, or there is no memory for it");
+	return CKR_OK;
 }
 
 CK_RV session_create_object(struct session *session, struct request *request,
@@ -117,12 +125,14 @@ CK_RV session_read_attributes(struct session *session, struct object *object, ui
 	struct request request = REQUEST_INIT;
 	Craton__GetAttributes body = CRATON__GET_ATTRIBUTES__INIT;
 	Craton__ObjectRef ref;
+
 	request_set_object(&request, object, &ref);
 	body.object = &ref;
 	body.types = types;
 	body.n_types = count;
 	request.message.body_case = CRATON__REQUEST__BODY_GET_ATTRIBUTES;
 	request.message.get_attributes = &body;
+
 	return request_send(session->library, &request, CRATON__REPLY__BODY_ATTRIBUTES, reply);
 }
 
@@ -130,9 +140,10 @@ CK_RV session_read_value(struct session *session, struct object *key, uint64_t t
                          Craton__Reply **reply, const ProtobufCBinaryData **value)
 {
 	CK_RV rv = session_read_attributes(session, key, &type, 1, reply);
-	const Craton__AttributeAnswer *answer = rv == CKR_OK && (*reply)->attributes->n_list == 1
-	                                                ? (*reply)->attributes->list[0]
-	                                                : NULL;
+
+	const Craton__AttributeAnswer *answer = NULL;
+	if (rv == CKR_OK && (*reply)->attributes->n_list == 1)
+		answer = (*reply)->attributes->list[0];
 	*value = answer && answer->rv == CKR_OK ? &answer->value : NULL;
 	return rv_for_key(rv);
 }

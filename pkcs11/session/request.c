@@ -18,7 +18,8 @@ CK_RV check_bytes(const void *data, CK_ULONG size)
 CK_RV copy_output(const void *items, size_t count, size_t item_size, void *out, CK_ULONG_PTR size)
 {
 	CK_RV rv;
-	if (!report_length(count, out, size, &rv) && count)
+	bool is_length_only = report_length(count, out, size, &rv);
+	if (!is_length_only && count)
 		memcpy(out, items, count * item_size);
 	*size = count;
 	return rv;
@@ -51,10 +52,12 @@ static CK_RV find_named_keys(struct session *session, const CK_MECHANISM *mechan
 		struct object *key = session_object(session, handles[argument->count]);
 		if (!key)
 			return CKR_KEY_HANDLE_INVALID;
+
 		argument->keys[argument->count] = key;
 		object_ref_init(key, &argument->refs[argument->count]);
 		argument->list[argument->count] = &argument->refs[argument->count];
 	}
+
 	argument->wire->keys = count ? argument->list : NULL;
 	argument->wire->n_keys = count;
 	return CKR_OK;
@@ -67,14 +70,20 @@ CK_RV mechanism_argument_read(struct session *session, const CK_MECHANISM *mecha
 	*argument = (struct mechanism_argument){ .wire = NULL };
 	if (!mechanism)
 		return CKR_ARGUMENTS_BAD;
+
 	CK_RV rv = offer_find(session->library, mechanism->mechanism, &offered);
-	if (rv == CKR_OK && !(offered.info.flags & use))
-		rv = CKR_MECHANISM_INVALID;
-	if (rv == CKR_OK)
-		rv = mechanism_to_wire(mechanism, offered.takes_bytes, &argument->wire);
+	if (rv != CKR_OK)
+		return rv;
+	if (!(offered.info.flags & use))
+		return CKR_MECHANISM_INVALID;
+
+	rv = mechanism_to_wire(mechanism, offered.takes_bytes, &argument->wire);
 	if (rv == CKR_OK)
 		rv = mechanism_check_use(argument->wire, use);
-	return rv == CKR_OK ? find_named_keys(session, mechanism, argument) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return find_named_keys(session, mechanism, argument);
 }
 
 void mechanism_argument_finish(struct mechanism_argument *argument)
@@ -84,6 +93,7 @@ void mechanism_argument_finish(struct mechanism_argument *argument)
 		argument->wire->n_keys = 0;
 		mechanism_free(argument->wire);
 	}
+
 	for (size_t i = 0; i < argument->count; i++)
 		object_release(argument->keys[i]);
 	*argument = (struct mechanism_argument){ .wire = NULL };
@@ -111,10 +121,11 @@ Craton__Mechanism *mechanism_copy(const Craton__Mechanism *mechanism)
 {
 	struct buf packed;
 	buf_init(&packed, SIZE_MAX);
-	Craton__Mechanism *copy = wire_pack_into(&mechanism->base, &packed)
-	                                  ? craton__mechanism__unpack(NULL, packed.size,
-	                                                              packed.data)
-	                                  : NULL;
+
+	Craton__Mechanism *copy = NULL;
+	if (wire_pack_into(&mechanism->base, &packed))
+		copy = craton__mechanism__unpack(NULL, packed.size, packed.data);
+
 	buf_finish(&packed);
 	return copy;
 }
@@ -160,15 +171,22 @@ static CK_RV take_result(struct library *library, struct request *request, enum 
 	CK_RV rv = err == ERR_OK ? rv_of_reply(*reply, wanted) : rv_of_err(err);
 	if (rv == CKR_OK)
 		return CKR_OK;
+
 	bool is_stopping = group_is_stopping(library->group);
 	if (has_member) {
-		request->multipart->is_lost |= err == ERR_OK ? fault_is_loss((*reply)->fault)
-		                                             : err_is_loss(err);
-		request->multipart->is_lost &= !is_stopping;
+		bool is_loss = err == ERR_OK ? fault_is_loss((*reply)->fault) : err_is_loss(err);
+		if (is_stopping)
+			request->multipart->is_lost = false;
+		else if (is_loss)
+			request->multipart->is_lost = true;
 	}
-	/* the operation may begin again on another member */
-	if (!is_stopping && !(has_member && request->multipart->is_lost))
+
+	/* The loss of a multi-part operation is not reported here, because the operation may begin
+	 * again on another member. */
+	bool is_lost = has_member && request->multipart->is_lost;
+	if (!is_stopping && !is_lost)
 		failure_report(request, err, *reply, rv);
+
 	reply_free(*reply);
 	*reply = NULL;
 	return is_stopping ? CKR_CRYPTOKI_NOT_INITIALIZED : rv;
@@ -179,26 +197,40 @@ CK_RV request_send(struct library *library, struct request *request, Craton__Rep
 {
 	CK_SLOT_ID slot = atomic_load(&library->slot);
 	bool needs_slot = !slot && request->message.body_case != CRATON__REQUEST__BODY_SLOT_LIST;
-	bool has_member = request->multipart && multipart_is_open(request->multipart), is_dead;
+	bool has_member = request->multipart && multipart_is_open(request->multipart);
 	struct ticket_copy ticket;
 	enum err err;
-	CK_RV rv = needs_slot ? library_slot(library, request->is_look, &slot) : CKR_OK;
+
+	CK_RV rv = CKR_OK;
+	if (needs_slot)
+		rv = library_slot(library, request->is_look, &slot);
 	*reply = NULL;
 	if (rv != CKR_OK)
 		return rv;
+
 	request->objects = library->objects;
 	if (request->index_min && request->index_min < atomic_load(&library->barrier_index))
 		request->index_min = atomic_load(&library->barrier_index);
-	do {
+
+	/* The request is repeated only if its ticket is rejected and the login has a new one.
+	 * group_call performs the failover. */
+	for (;;) {
 		reply_free(*reply);
 		*reply = NULL;
+
 		login_copy(&library->login, &ticket);
 		request->message.ticket = (ProtobufCBinaryData){ ticket.size, ticket.data };
 		if (request->index_min && request->index_min < ticket.index)
 			request->index_min = ticket.index;
+
 		err = group_call(library->group, request, reply);
-		is_dead = err == ERR_OK && (*reply)->fault == CRATON__FAULT__FAULT_TICKET;
-	} while (is_dead && retry_with_ticket(library, request, &ticket, has_member));
+		bool is_rejected = err == ERR_OK && (*reply)->fault == CRATON__FAULT__FAULT_TICKET;
+		if (!is_rejected)
+			break;
+		if (!retry_with_ticket(library, request, &ticket, has_member))
+			break;
+	}
+
 	request->message.ticket = (ProtobufCBinaryData){ 0, NULL };
 	secret_wipe(ticket.data, ticket.size);
 	return take_result(library, request, err, wanted, has_member, reply);
@@ -209,10 +241,12 @@ CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look,
 {
 	struct request request = REQUEST_INIT;
 	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
+
 	body.is_barrier = is_barrier;
 	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
 	request.message.slot_info = &body;
 	request.is_look = is_look;
+
 	return request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, reply);
 }
 
@@ -231,6 +265,7 @@ static CK_SLOT_ID find_slot_by_label(const Craton__SlotListReply *list,
 {
 	const char *label = config->slot_label;
 	CK_SLOT_ID found = 0;
+
 	for (size_t i = 0; i < list->n_list; i++) {
 		if (strcmp(list->list[i]->label, label) != 0)
 			continue;
@@ -242,6 +277,7 @@ static CK_SLOT_ID find_slot_by_label(const Craton__SlotListReply *list,
 		}
 		found = list->list[i]->slot;
 	}
+
 	if (!found)
 		report_label_error(config, "no slot has this label, or this client may not use it");
 	return found;
@@ -252,12 +288,18 @@ static CK_RV request_slot_id(struct library *library, bool is_look, CK_SLOT_ID *
 	struct request request = REQUEST_INIT;
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
 	Craton__Reply *reply;
+
 	request.message.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
 	request.message.slot_list = &body;
 	request.is_look = is_look;
+
 	CK_RV rv = request_send(library, &request, CRATON__REPLY__BODY_SLOT_LIST, &reply);
-	if (rv == CKR_OK && !(*slot = find_slot_by_label(reply->slot_list, &library->config)))
-		rv = CKR_SLOT_ID_INVALID;
+	if (rv == CKR_OK) {
+		*slot = find_slot_by_label(reply->slot_list, &library->config);
+		if (!*slot)
+			rv = CKR_SLOT_ID_INVALID;
+	}
+
 	reply_free(reply);
 	return rv;
 }
@@ -270,6 +312,7 @@ CK_RV library_slot(struct library *library, bool is_look, CK_SLOT_ID *slot)
 	*slot = atomic_load(&library->slot);
 	if (*slot)
 		return CKR_OK;
+
 	pthread_mutex_lock(&library->slot_lock);
 	*slot = atomic_load(&library->slot);
 	if (!*slot)
@@ -288,11 +331,13 @@ CK_RV slot_enter(CK_SLOT_ID slot, const void *out, struct library **library)
 	CK_RV rv = gate_enter(library);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = library_slot(*library, false, &own_slot);
 	if (rv == CKR_OK && slot != own_slot)
 		rv = CKR_SLOT_ID_INVALID;
 	else if (rv == CKR_OK && !out)
 		rv = CKR_ARGUMENTS_BAD;
+
 	if (rv != CKR_OK)
 		gate_leave();
 	return rv_for_slot(rv);
@@ -371,11 +416,13 @@ CK_RV rv_of_reply(const Craton__Reply *reply, Craton__Reply__BodyCase wanted)
 {
 	if (reply->fault != CRATON__FAULT__FAULT_NONE)
 		return failure_of_fault(reply->fault)->rv;
+
 	/* the slot was removed, or this client may no longer use it: its token is gone */
 	if (reply->rv == CKR_SLOT_ID_INVALID)
 		return CKR_DEVICE_REMOVED;
 	if (reply->rv != CKR_OK)
 		return (CK_RV)reply->rv;
+
 	if (wanted == ANY_BODY || reply->body_case == wanted)
 		return CKR_OK;
 	return failure_reject_reply("it belongs to another kind of request");
