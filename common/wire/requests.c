@@ -87,11 +87,12 @@ const Craton__ObjectRef *request_get_parent(const Craton__Request *request)
 struct attribute_list request_get_template(const Craton__Request *request, size_t index)
 {
 	const struct request_type *type = request_type(request);
-	size_t items_at = type->templates_at[index].items,
-	       count_at = type->templates_at[index].count;
+	size_t items_at = type->templates_at[index].items;
+	size_t count_at = type->templates_at[index].count;
 	if (!items_at)
 		return (struct attribute_list){ NULL, 0 };
-	return (struct attribute_list){ *(Craton__Attribute * *const *)find_field(request,
-		                                                                  items_at),
-		                        *(const size_t *)find_field(request, count_at) };
+
+	Craton__Attribute **const *items = find_field(request, items_at);
+	const size_t *count = find_field(request, count_at);
+	return (struct attribute_list){ *items, *count };
 }

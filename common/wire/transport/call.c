@@ -12,39 +12,48 @@ static deadline_ms sooner(deadline_ms a, deadline_ms b)
 	return a < b ? a : b;
 }
 
-/* ERR_TOO_BIG would say that our request was; this is a reply that may not be. */
+/* Reports a reply that is too large as ERR_MALFORMED, because ERR_TOO_BIG tells the caller that its
+ * request is too large. */
 static enum err reply_error(enum err err)
 {
 	return err == ERR_TOO_BIG ? ERR_MALFORMED : err;
 }
 
-/* Takes the frame that was received. */
+/* Unpacks and releases a received frame, which must be a reply or a heartbeat. */
 static enum err take_reply(struct channel *channel, const struct frame *frame,
                            enum received *received, Craton__Reply **reply)
 {
 	bool is_good = frame->kind == FRAME_HEARTBEAT;
 	*received = is_good ? RECEIVED_HEARTBEAT : RECEIVED_REPLY;
-	if (frame->kind == FRAME_REPLY)
-		is_good = (*reply = reply_unpack(frame->data, frame->size));
+
+	if (frame->kind == FRAME_REPLY) {
+		*reply = reply_unpack(frame->data, frame->size);
+		is_good = *reply != NULL;
+	}
 	channel_release_frame(channel);
-	if (is_good && *received == RECEIVED_REPLY)
+	if (!is_good)
+		return ERR_MALFORMED;
+
+	if (*received == RECEIVED_REPLY)
 		revoked_keys_learn(channel, &(*reply)->revoked_keys);
-	return is_good ? ERR_OK : ERR_MALFORMED;
+	return ERR_OK;
 }
 
-/* Waits for the reply; a heartbeat says that the node is still at work. */
+/* Waits for the reply, at most until `last`. A heartbeat shows that the node is still working on
+ * the request, and starts another wait of `patience_ms`. */
 static enum err await_reply(struct channel *channel, size_t size_max, int64_t patience_ms,
                             deadline_ms last, Craton__Reply **reply)
 {
 	struct frame frame;
 	enum received received = RECEIVED_NOTHING;
 	enum err err = ERR_OK;
+
 	while (err == ERR_OK && received != RECEIVED_REPLY) {
-		err = deadline_passed(last)
-		              ? ERR_TIMEOUT
-		              : channel_await_frame(channel, size_max,
-		                                    sooner(deadline_in(patience_ms), last),
-		                                    patience_ms, &frame);
+		if (deadline_passed(last))
+			return ERR_TIMEOUT;
+
+		deadline_ms idle = sooner(deadline_in(patience_ms), last);
+		err = channel_await_frame(channel, size_max, idle, patience_ms, &frame);
 		if (err == ERR_OK)
 			err = take_reply(channel, &frame, &received, reply);
 	}
@@ -54,9 +63,12 @@ static enum err await_reply(struct channel *channel, size_t size_max, int64_t pa
 static enum err exchange(struct channel *channel, const Craton__Request *request, size_t size_max,
                          int64_t patience_ms, deadline_ms last, Craton__Reply **out)
 {
-	enum err err = channel_send_message(channel, FRAME_REQUEST, &request->base,
-	                                    sooner(deadline_in(patience_ms), last));
-	return err == ERR_OK ? await_reply(channel, size_max, patience_ms, last, out) : err;
+	deadline_ms deadline = sooner(deadline_in(patience_ms), last);
+	enum err err = channel_send_message(channel, FRAME_REQUEST, &request->base, deadline);
+	if (err != ERR_OK)
+		return err;
+
+	return await_reply(channel, size_max, patience_ms, last, out);
 }
 
 enum err call(struct channel *channel, const Craton__Request *request, int64_t patience_ms,
@@ -69,7 +81,10 @@ enum err call_send_request(struct channel *channel, const Craton__Request *reque
 {
 	short events;
 	enum err err = channel_pack(channel, FRAME_REQUEST, &request->base);
-	return err == ERR_OK ? channel_send_on(channel, &events) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return channel_send_on(channel, &events);
 }
 
 enum err call_receive_reply(struct channel *channel, size_t size_max, int64_t wait_ms,
@@ -79,12 +94,14 @@ enum err call_receive_reply(struct channel *channel, size_t size_max, int64_t wa
 	enum err err = ERR_OK;
 	*received = RECEIVED_NOTHING;
 	*events = 0;
+
 	if (channel_is_sending(channel))
 		err = channel_send_on(channel, events);
 	if (err == ERR_OK && !*events)
 		err = channel_receive_frame(channel, size_max, wait_ms, &frame, events);
 	if (err != ERR_OK || *events)
 		return reply_error(err);
+
 	return take_reply(channel, &frame, received, reply);
 }
 
@@ -111,7 +128,7 @@ enum err call_judge_hello(const Craton__Reply *reply)
 	return good ? ERR_OK : err_of_fault(reply->fault);
 }
 
-/* The first request of a connection. It points to `hello`. */
+/* Builds the first request of a connection. The returned request points to `hello`. */
 static Craton__Request make_greeting(Craton__Hello *hello, const char *program, uint64_t era,
                                      bool wants_health)
 {
@@ -122,6 +139,7 @@ static Craton__Request make_greeting(Craton__Hello *hello, const char *program, 
 	hello->version = (char *)(uintptr_t)CRATON_VERSION;
 	hello->era = era;
 	hello->wants_health = wants_health;
+
 	request.body_case = CRATON__REQUEST__BODY_HELLO;
 	request.hello = hello;
 	return request;
@@ -155,8 +173,10 @@ enum err call_hello_for_reply(struct channel *channel, const char *program, dead
 	Craton__Hello hello;
 	Craton__Request request = make_greeting(&hello, program, 0, false);
 	int64_t patience_ms = deadline == DEADLINE_NEVER ? INT32_MAX : deadline_left(deadline);
-	return reply_error(
-		exchange(channel, &request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline, out));
+
+	enum err err = exchange(channel, &request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline,
+	                        out);
+	return reply_error(err);
 }
 
 /* Server side */
@@ -168,8 +188,14 @@ enum err call_receive(struct channel *channel, size_t size_max, deadline_ms idle
 	enum err err = channel_await_frame(channel, size_max, idle, rest_ms, &frame);
 	if (err != ERR_OK)
 		return err;
-	if (frame.kind != FRAME_REQUEST || !(*out = request_unpack(frame.data, frame.size)))
-		err = ERR_MALFORMED;
+
+	err = ERR_MALFORMED;
+	if (frame.kind == FRAME_REQUEST) {
+		*out = request_unpack(frame.data, frame.size);
+		if (*out)
+			err = ERR_OK;
+	}
+
 	channel_release_frame(channel);
 	return err;
 }

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* bytes of a buffer that outlive the frame they were needed for */
+/* A buffer of at most this many bytes is kept for the next frame. */
 #define KEPT_SIZE_MAX (256u << 10)
-#ifndef FRAMES_PER_KEY            /* a test can't wait so long */
+#ifndef FRAMES_PER_KEY            /* tests define a smaller number */
 #define FRAMES_PER_KEY (1u << 22) /* RFC 8446 5.5: AES-GCM keys are good for 2^24.5 records */
 #endif
 
@@ -43,36 +43,51 @@ static void set_wait(struct channel *channel, int64_t wait_ms)
 		socket_set_blocking(channel->fd);
 	else if (channel->wait_ms <= wait_ms && (!may_grow || channel->wait_ms >= wait_ms / 4))
 		return;
-	channel->wait_ms = wait_ms == WAIT_FOREVER ? wait_ms : wait_ms - wait_ms / 4;
-	socket_set_wait(channel->fd, wait_ms == WAIT_FOREVER ? 0 : channel->wait_ms);
+
+	if (wait_ms == WAIT_FOREVER) {
+		channel->wait_ms = WAIT_FOREVER;
+		socket_set_wait(channel->fd, 0);
+	} else {
+		channel->wait_ms = wait_ms - wait_ms / 4;
+		socket_set_wait(channel->fd, channel->wait_ms);
+	}
 }
 
 static enum err read_tls(struct channel *channel, void *data, size_t size, int64_t wait_ms,
                          size_t *done, short *events)
 {
-	enum err err = wait_ms ? tls_await(channel->ssl, events) : ERR_OK;
-	if (wait_ms)
+	/* The wait happens without the lock, so that another thread can send meanwhile. */
+	if (wait_ms) {
+		enum err err = tls_await(channel->ssl, events);
 		channel->has_timed_out = *events != 0;
-	if (err != ERR_OK || (wait_ms && *events))
-		return err;
+		if (err != ERR_OK || *events)
+			return err;
+	}
+
 	pthread_mutex_lock(&channel->ssl_lock);
-	err = tls_read(channel->ssl, data, size, done, events);
+	enum err err = tls_read(channel->ssl, data, size, done, events);
 	pthread_mutex_unlock(&channel->ssl_lock);
 	return err;
 }
 
-/* Linux wakes a thread that waits in recv() on a Unix socket also when the peer has read what was
- * sent, and one in poll() only for what it waits for. A client sends and waits while the node
- * reads, so one more system call costs it less than that. */
+/* Waits for input on a Unix socket. Linux wakes a thread that waits in recv() also when the peer
+ * reads the data that the thread has sent, but wakes a thread in poll() only for input. A client
+ * waits while the node reads its request, so the additional system call costs less than that
+ * needless wake-up. */
 static enum err poll_unix(struct channel *channel, int64_t wait_ms, short *events)
 {
 	struct pollfd wanted = { .fd = channel->fd, .events = POLLIN };
-	if (poll(&wanted, 1, wait_ms > INT_MAX ? INT_MAX : (int)wait_ms) <= 0)
+	int timeout_ms = wait_ms > INT_MAX ? INT_MAX : (int)wait_ms;
+	if (poll(&wanted, 1, timeout_ms) <= 0)
 		*events = POLLIN;
-	return *events || channel_has_socket(channel) ? ERR_OK : ERR_CLOSED;
+
+	if (!*events && !channel_has_socket(channel))
+		return ERR_CLOSED;
+	return ERR_OK;
 }
 
-/* As much as can be now. Waits for up to wait_ms, for the first bytes only. */
+/* Reads the bytes that are available, at most `size`. If there are none, it waits up to `wait_ms`
+ * for the first ones. */
 static enum err read_bytes(struct channel *channel, void *data, size_t size, int64_t wait_ms,
                            size_t *done, short *events)
 {
@@ -80,6 +95,7 @@ static enum err read_bytes(struct channel *channel, void *data, size_t size, int
 	*done = 0;
 	if (channel->has_waited && !channel_has_socket(channel))
 		return ERR_CLOSED;
+
 	channel->has_waited = wait_ms != 0;
 	if (wait_ms && wait_ms != WAIT_FOREVER && !channel->ssl) {
 		err = poll_unix(channel, wait_ms, events);
@@ -87,10 +103,12 @@ static enum err read_bytes(struct channel *channel, void *data, size_t size, int
 	}
 	if (err != ERR_OK || *events)
 		return err;
+
 	if (wait_ms)
 		set_wait(channel, wait_ms);
-	return channel->ssl ? read_tls(channel, data, size, wait_ms, done, events)
-	                    : socket_read(channel->fd, data, size, wait_ms != 0, done, events);
+	if (channel->ssl)
+		return read_tls(channel, data, size, wait_ms, done, events);
+	return socket_read(channel->fd, data, size, wait_ms != 0, done, events);
 }
 
 static enum err write_bytes(struct channel *channel, const void *data, size_t size, size_t *done,
@@ -98,13 +116,14 @@ static enum err write_bytes(struct channel *channel, const void *data, size_t si
 {
 	if (!channel->ssl)
 		return socket_write(channel->fd, data, size, done, events);
+
 	pthread_mutex_lock(&channel->ssl_lock);
 	enum err err = tls_write(channel->ssl, data, size, done, events);
 	pthread_mutex_unlock(&channel->ssl_lock);
 	return err;
 }
 
-/* A buffer that one large frame has blown up does not stay so. */
+/* Empties a buffer, and frees its memory if a large frame has made it grow. */
 static void settle(struct buf *buf)
 {
 	if (buf->capacity > KEPT_SIZE_MAX)
@@ -113,19 +132,20 @@ static void settle(struct buf *buf)
 		buf_reset(buf);
 }
 
-/* Receiving: a frame that comes as a whole costs one system call and is read where it lies. */
+/* Receiving: a frame that arrives as a whole costs one system call, and is parsed in place. */
 
 static size_t unread(const struct channel *channel)
 {
 	return channel->in_end - channel->in_start;
 }
 
-/* Space for `size` unread bytes without a gap. */
+/* Moves the unread bytes to the start of the inbox, if `size` bytes do not fit where they are. */
 static void make_space(struct channel *channel, size_t size)
 {
 	size_t here = unread(channel);
 	if (channel->in_start + size <= INBOX_SIZE)
 		return;
+
 	memmove(channel->inbox, channel->inbox + channel->in_start, here);
 	secret_wipe(channel->inbox + here, channel->in_end - here);
 	channel->in_start = 0;
@@ -138,11 +158,12 @@ static enum err fill_inbox(struct channel *channel, size_t size, int64_t wait_ms
 {
 	enum err err = ERR_OK;
 	make_space(channel, size);
+
 	while (err == ERR_OK && !*events && unread(channel) < size) {
 		size_t done;
+		int64_t next_wait_ms = unread(channel) ? 0 : wait_ms;
 		err = read_bytes(channel, channel->inbox + channel->in_end,
-		                 INBOX_SIZE - channel->in_end, unread(channel) ? 0 : wait_ms, &done,
-		                 events);
+		                 INBOX_SIZE - channel->in_end, next_wait_ms, &done, events);
 		channel->in_end += done;
 	}
 	return err;
@@ -154,6 +175,7 @@ static enum err read_header(struct channel *channel, size_t size_max, int64_t wa
 	enum err err = fill_inbox(channel, HEADER_SIZE, wait_ms, events);
 	if (err != ERR_OK || *events)
 		return err;
+
 	struct cursor cursor = cursor_over(channel->inbox + channel->in_start, HEADER_SIZE);
 	size_t size = cursor_u32(&cursor);
 	uint8_t kind = cursor_u8(&cursor);
@@ -161,39 +183,45 @@ static enum err read_header(struct channel *channel, size_t size_max, int64_t wa
 		return ERR_MALFORMED;
 	if (size > size_max)
 		return ERR_TOO_BIG;
+
 	channel->in_start += HEADER_SIZE;
 	channel->frame_size = size;
 	channel->frame_kind = (enum frame_kind)kind;
 	return ERR_OK;
 }
 
-/* Moves to `large` what the inbox has of it. */
+/* Moves the first bytes of a large message from the inbox to `channel->large`. */
 static enum err begin_large(struct channel *channel)
 {
 	size_t here = unread(channel);
 	uint8_t *at = buf_extend(&channel->large, here);
 	if (!at)
 		return ERR_NO_MEMORY;
+
 	memcpy(at, channel->inbox + channel->in_start, here);
 	secret_wipe(channel->inbox + channel->in_start, here);
 	channel->in_start = channel->in_end = 0;
 	return ERR_OK;
 }
 
-/* A message that the inbox cannot hold. Space is taken for as many bytes again as have come,
- * whatever size was announced. */
+/* Reads a message that the inbox cannot hold. Each step extends the buffer by at most the number of
+ * bytes received so far, or by INBOX_SIZE, so a peer cannot take memory just by announcing a large
+ * size. */
 static enum err fill_large(struct channel *channel, size_t size, short *events)
 {
 	struct buf *large = &channel->large;
 	enum err err = large->size ? ERR_OK : begin_large(channel);
+
 	while (err == ERR_OK && !*events && large->size < size) {
-		size_t before = large->size, done = 0;
+		size_t before = large->size;
 		size_t step = before < INBOX_SIZE ? INBOX_SIZE : before;
 		if (step > size - before)
 			step = size - before;
 		uint8_t *at = buf_extend(large, step);
 		if (!at)
 			return ERR_NO_MEMORY;
+
+		size_t done = 0;
 		err = read_bytes(channel, at, step, 0, &done, events);
 		large->size = before + done;
 	}
@@ -205,14 +233,23 @@ enum err channel_receive_frame(struct channel *channel, size_t size_max, int64_t
 {
 	*events = 0;
 	channel->has_waited = false;
-	enum err err = channel->frame_size ? ERR_OK
-	                                   : read_header(channel, size_max, wait_ms, events);
+
+	enum err err = ERR_OK;
+	if (!channel->frame_size)
+		err = read_header(channel, size_max, wait_ms, events);
 	if (err != ERR_OK || *events)
 		return err;
-	size_t size = channel->frame_size - 1;
-	bool is_large = size > INBOX_SIZE;
-	err = is_large ? fill_large(channel, size, events) : fill_inbox(channel, size, 0, events);
-	const uint8_t *data = is_large ? channel->large.data : channel->inbox + channel->in_start;
+
+	size_t size = channel->frame_size - 1; /* the size in the header counts the kind's byte */
+	const uint8_t *data;
+	if (size > INBOX_SIZE) {
+		err = fill_large(channel, size, events);
+		data = channel->large.data;
+	} else {
+		err = fill_inbox(channel, size, 0, events);
+		data = channel->inbox + channel->in_start;
+	}
+
 	*frame = (struct frame){ channel->frame_kind, data, size };
 	return err;
 }
@@ -225,6 +262,7 @@ void channel_release_frame(struct channel *channel)
 		settle(&channel->large);
 		return;
 	}
+
 	secret_wipe(channel->inbox + channel->in_start, size);
 	channel->in_start += size;
 	if (!unread(channel))
@@ -241,19 +279,25 @@ enum err channel_await_frame(struct channel *channel, size_t size_max, deadline_
 {
 	deadline_ms deadline = idle;
 	bool begun = false;
-	short events;
-	enum err err;
 	int64_t wait_ms = idle == DEADLINE_NEVER ? WAIT_FOREVER : deadline_left(idle);
-	while ((err = channel_receive_frame(channel, size_max, wait_ms, frame, &events)) ==
-	               ERR_OK &&
-	       events) {
-		wait_ms = 0;
-		if (!begun && (begun = has_begun(channel)))
+
+	for (;;) {
+		short events;
+		enum err err = channel_receive_frame(channel, size_max, wait_ms, frame, &events);
+		if (err != ERR_OK || !events)
+			return err;
+
+		/* After the first byte, the rest of the frame must arrive within `rest_ms`. */
+		if (!begun && has_begun(channel)) {
+			begun = true;
 			deadline = deadline_in(rest_ms);
-		if ((err = socket_wait(channel->fd, events, deadline)) != ERR_OK)
-			break;
+		}
+
+		err = socket_wait(channel->fd, events, deadline);
+		if (err != ERR_OK)
+			return err;
+		wait_ms = 0;
 	}
-	return err;
 }
 
 enum err channel_await_header(struct channel *channel, size_t size_max, int64_t rest_ms,
@@ -261,16 +305,19 @@ enum err channel_await_header(struct channel *channel, size_t size_max, int64_t 
 {
 	deadline_ms deadline = DEADLINE_NEVER;
 	enum err err = ERR_OK;
+
 	for (int64_t wait_ms = WAIT_FOREVER; err == ERR_OK && !channel->frame_size; wait_ms = 0) {
 		short events = 0;
 		channel->has_waited = false;
 		err = read_header(channel, size_max, wait_ms, &events);
 		if (err != ERR_OK || !events)
 			break;
+
 		if (deadline == DEADLINE_NEVER && has_begun(channel))
 			deadline = deadline_in(rest_ms);
 		err = socket_wait(channel->fd, events, deadline);
 	}
+
 	*size = err == ERR_OK ? channel->frame_size - 1 : 0;
 	return err;
 }
@@ -285,9 +332,11 @@ bool channel_is_idle(struct channel *channel)
 {
 	if (channel->in_end > channel->in_start || channel->frame_size)
 		return false;
+
 	struct pollfd wanted = { .fd = channel->fd, .events = POLLIN | POLLRDHUP };
 	if (poll(&wanted, 1, 0) != 0)
 		return false;
+
 	pthread_mutex_lock(&channel->ssl_lock);
 	bool pending = channel->ssl && tls_has_unread(channel->ssl);
 	pthread_mutex_unlock(&channel->ssl_lock);
@@ -297,7 +346,7 @@ bool channel_is_idle(struct channel *channel)
 /* Sending: a frame is packed once, into the channel's own buffer, and goes out with one system call
  * where the socket takes it. */
 
-/* A frame goes out whole, so senders take turns. */
+/* Waits until no other thread is sending. Threads take turns, so that their frames do not mix. */
 static enum err begin_turn(struct channel *channel, deadline_ms deadline)
 {
 	bool in_time = true;
@@ -306,6 +355,7 @@ static enum err begin_turn(struct channel *channel, deadline_ms deadline)
 	while (channel->is_sending && in_time)
 		in_time = wait_until(&channel->turn_ended, &channel->turn_lock, deadline);
 	channel->waiting--;
+
 	bool mine = !channel->is_sending;
 	channel->is_sending = true;
 	pthread_mutex_unlock(&channel->turn_lock);
@@ -315,6 +365,7 @@ static enum err begin_turn(struct channel *channel, deadline_ms deadline)
 static void end_turn(struct channel *channel)
 {
 	settle(&channel->outbox);
+
 	pthread_mutex_lock(&channel->turn_lock);
 	channel->is_sending = false;
 	if (channel->waiting)
@@ -322,11 +373,16 @@ static void end_turn(struct channel *channel)
 	pthread_mutex_unlock(&channel->turn_lock);
 }
 
-/* Long before a key has protected too much the next one takes its place. */
+/* Counts a sent frame, and updates the TLS key long before it has protected too many records. */
 static void count_frame(struct channel *channel)
 {
-	if (!channel->ssl || ++channel->frames_sent % FRAMES_PER_KEY)
+	if (!channel->ssl)
 		return;
+
+	channel->frames_sent++;
+	if (channel->frames_sent % FRAMES_PER_KEY != 0)
+		return;
+
 	pthread_mutex_lock(&channel->ssl_lock);
 	SSL_key_update(channel->ssl, SSL_KEY_UPDATE_NOT_REQUESTED);
 	pthread_mutex_unlock(&channel->ssl_lock);
@@ -337,24 +393,30 @@ static void count_frame(struct channel *channel)
 static enum err begin_frame(struct channel *channel, enum frame_kind kind, size_t size,
                             deadline_ms deadline, uint8_t **at)
 {
-	enum err err = size < FRAME_SIZE_MAX ? begin_turn(channel, deadline) : ERR_TOO_BIG;
+	if (size >= FRAME_SIZE_MAX)
+		return ERR_TOO_BIG;
+
+	enum err err = begin_turn(channel, deadline);
 	if (err != ERR_OK)
 		return err;
+
 	uint8_t *header = buf_extend(&channel->outbox, HEADER_SIZE + size);
 	if (!header) {
 		end_turn(channel);
 		return ERR_NO_MEMORY;
 	}
+
 	uint32_t counted = htobe32((uint32_t)size + 1);
 	memcpy(header, &counted, sizeof counted);
 	header[sizeof counted] = (uint8_t)kind;
+
 	channel->sent = 0;
 	count_frame(channel);
 	*at = header + HEADER_SIZE;
 	return ERR_OK;
 }
 
-/* The turn is taken and the outbox holds the frame; or neither. */
+/* Takes the turn and packs the frame into the outbox. After an error the turn is not taken. */
 static enum err pack(struct channel *channel, enum frame_kind kind,
                      const struct message_envelope *envelope, deadline_ms deadline)
 {
@@ -382,25 +444,32 @@ enum err channel_send_on(struct channel *channel, short *events)
 {
 	enum err err = ERR_OK;
 	*events = 0;
+
 	while (err == ERR_OK && !*events && channel->sent < channel->outbox.size) {
 		size_t done;
 		err = write_bytes(channel, channel->outbox.data + channel->sent,
 		                  channel->outbox.size - channel->sent, &done, events);
 		channel->sent += done;
 	}
+
 	if (err == ERR_OK && !*events && channel->outbox.size)
 		end_turn(channel);
 	return err;
 }
 
-/* The whole outbox, whose turn it is. */
+/* Sends the whole outbox. The caller has the turn, which ends here, also after an error. */
 static enum err send_all(struct channel *channel, deadline_ms deadline)
 {
-	short events;
 	enum err err;
-	while ((err = channel_send_on(channel, &events)) == ERR_OK && events)
-		if ((err = socket_wait(channel->fd, events, deadline)) != ERR_OK)
+	do {
+		short events;
+		err = channel_send_on(channel, &events);
+		if (err != ERR_OK || !events)
 			break;
+		err = socket_wait(channel->fd, events, deadline);
+	} while (err == ERR_OK);
+
+	/* After a success, channel_send_on has ended the turn. */
 	if (err != ERR_OK)
 		end_turn(channel);
 	return err;
@@ -411,16 +480,22 @@ enum err channel_send(struct channel *channel, enum frame_kind kind, const void 
 {
 	uint8_t *at;
 	enum err err = begin_frame(channel, kind, size, deadline, &at);
-	if (err == ERR_OK && size)
+	if (err != ERR_OK)
+		return err;
+
+	if (size)
 		memcpy(at, data, size);
-	return err == ERR_OK ? send_all(channel, deadline) : err;
+	return send_all(channel, deadline);
 }
 
 enum err channel_send_envelope(struct channel *channel, enum frame_kind kind,
                                const struct message_envelope *envelope, deadline_ms deadline)
 {
 	enum err err = pack(channel, kind, envelope, deadline);
-	return err == ERR_OK ? send_all(channel, deadline) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return send_all(channel, deadline);
 }
 
 enum err channel_send_message(struct channel *channel, enum frame_kind kind,

@@ -1,4 +1,5 @@
-/* Making and closing channels: accepted, connected by steps, or as a whole. */
+/* Creating and closing channels. A channel is accepted, connected in steps that do not block, or
+ * connected in one blocking call. */
 #include "common/wire/transport/channel_private.h"
 #include "common/base/secret.h"
 #include "common/wire/transport/descriptors.h"
@@ -15,6 +16,7 @@ static struct channel *channel_create(int fd)
 	struct channel *channel = calloc(1, sizeof *channel);
 	if (!channel)
 		return NULL;
+
 	channel->fd = fd;
 	pthread_cond_init(&channel->turn_ended, NULL);
 	pthread_mutex_init(&channel->turn_lock, NULL);
@@ -26,11 +28,17 @@ static struct channel *channel_create(int fd)
 
 static void close_socket(struct channel *channel)
 {
-	if (channel->is_dialing)
+	if (channel->is_dialing) {
 		dial_finish(&channel->dial);
-	else if (channel->fd >= 0 &&
-	         (!channel->cookie || descriptor_closing(channel->fd, channel->cookie)))
-		close(channel->fd);
+	} else if (channel->fd >= 0) {
+		/* The application may have closed the descriptor and reused its number. */
+		bool is_ours = true;
+		if (channel->cookie)
+			is_ours = descriptor_closing(channel->fd, channel->cookie);
+		if (is_ours)
+			close(channel->fd);
+	}
+
 	channel->fd = -1;
 	channel->cookie = 0;
 }
@@ -39,10 +47,12 @@ void channel_close(struct channel *channel)
 {
 	if (!channel)
 		return;
+
 	if (channel->ssl && !channel_has_socket(channel))
 		SSL_set_quiet_shutdown(channel->ssl, 1);
 	tls_close(channel->ssl);
 	close_socket(channel);
+
 	pthread_mutex_destroy(&channel->ssl_lock);
 	pthread_mutex_destroy(&channel->turn_lock);
 	pthread_cond_destroy(&channel->turn_ended);
@@ -54,7 +64,7 @@ void channel_close(struct channel *channel)
 
 void channel_interrupt(struct channel *channel)
 {
-	/* before: the socket that is tried next is one that this may miss */
+	/* The flag comes first, because shutdown() may miss the socket that is dialled next. */
 	atomic_store(&channel->is_interrupted, true);
 	if (channel_has_socket(channel))
 		shutdown(channel->fd, SHUT_RDWR);
@@ -66,6 +76,7 @@ static enum err peer_of_unix(int fd, struct identity *peer, uid_t *uid)
 	socklen_t size = sizeof who;
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &size) < 0)
 		return ERR_IO;
+
 	*uid = who.uid;
 	peer->kind = IDENTITY_LOCAL_USER;
 	snprintf(peer->name, sizeof peer->name, "uid:%u", who.uid);
@@ -82,12 +93,18 @@ static enum err judge_unix(struct channel *channel, const char *path)
 	enum err err = peer_of_unix(channel->fd, &channel->peer, &uid);
 	if (err != ERR_OK || uid == 0 || uid == geteuid())
 		return err;
+
 	snprintf(folder, sizeof folder, "%s", path);
 	char *slash = strrchr(folder, '/');
 	if (!slash)
 		return ERR_REFUSED;
-	slash[slash == folder] = '\0';
-	return stat(folder, &st) == 0 && st.st_uid == uid ? ERR_OK : ERR_REFUSED;
+	if (slash == folder)
+		slash++; /* the root folder keeps its slash */
+	*slash = '\0';
+
+	if (stat(folder, &st) != 0)
+		return ERR_REFUSED;
+	return st.st_uid == uid ? ERR_OK : ERR_REFUSED;
 }
 
 enum err channel_accept(int fd, struct tls *tls, deadline_ms deadline, struct channel **out)
@@ -99,9 +116,13 @@ enum err channel_accept(int fd, struct tls *tls, deadline_ms deadline, struct ch
 		close(fd);
 		return ERR_NO_MEMORY;
 	}
-	enum err err = tls ? tls_handshake(tls, true, fd, NULL, deadline, &channel->ssl,
-	                                   &channel->peer)
-	                   : peer_of_unix(fd, &channel->peer, &uid);
+
+	enum err err;
+	if (tls)
+		err = tls_handshake(tls, true, fd, NULL, deadline, &channel->ssl, &channel->peer);
+	else
+		err = peer_of_unix(fd, &channel->peer, &uid);
+
 	if (err == ERR_OK)
 		*out = channel;
 	else
@@ -109,8 +130,8 @@ enum err channel_accept(int fd, struct tls *tls, deadline_ms deadline, struct ch
 	return err;
 }
 
-/* Another thread may interrupt the channel meanwhile: it finds the old socket or the new one, or
- * channel_dial_on sees that it came. */
+/* Another thread may call channel_interrupt meanwhile. That thread shuts down the old socket or the
+ * new one, or else channel_dial_on sees `is_interrupted`. */
 static void set_socket(struct channel *channel, int fd, uint64_t cookie)
 {
 	channel->cookie = cookie;
@@ -136,6 +157,7 @@ static enum err dial_unix(struct channel *channel, const struct address *address
 	enum err err = socket_dial_unix(address, &fd, &cookie);
 	if (err != ERR_OK)
 		return err;
+
 	set_socket(channel, fd, cookie);
 	return judge_unix(channel, address->host);
 }
@@ -144,9 +166,13 @@ static enum err dial_tcp(struct channel *channel, const struct address *address,
                          const struct resolved *where)
 {
 	struct resolved found;
-	if (!where && socket_resolve(address, &found) != ERR_OK)
-		return ERR_CLOSED;
-	dial_init(&channel->dial, where ? where : &found);
+	if (!where) {
+		if (socket_resolve(address, &found) != ERR_OK)
+			return ERR_CLOSED;
+		where = &found;
+	}
+
+	dial_init(&channel->dial, where);
 	channel->is_dialing = true;
 	return step_dial(channel);
 }
@@ -158,12 +184,18 @@ enum err channel_dial(const struct address *address, const struct resolved *wher
 	struct channel *channel = channel_create(-1);
 	if (!channel)
 		return ERR_NO_MEMORY;
+
 	channel->tls = channel->dialled_with = address->is_unix ? NULL : tls;
 	channel->expects_anybody = !expected;
 	if (expected)
 		channel->expected = *expected;
-	enum err err = address->is_unix ? dial_unix(channel, address)
-	                                : dial_tcp(channel, address, where);
+
+	enum err err;
+	if (address->is_unix)
+		err = dial_unix(channel, address);
+	else
+		err = dial_tcp(channel, address, where);
+
 	if (err == ERR_OK)
 		*out = channel;
 	else
@@ -173,13 +205,17 @@ enum err channel_dial(const struct address *address, const struct resolved *wher
 
 static enum err connect_on(struct channel *channel, short *events)
 {
-	enum err err = channel->is_dialing ? step_dial(channel) : ERR_OK;
-	if (err != ERR_OK || !channel->is_dialing)
+	if (!channel->is_dialing)
+		return ERR_OK;
+
+	enum err err = step_dial(channel);
+	if (err != ERR_OK)
 		return err;
 	if (!channel->dial.is_connected) {
 		*events = POLLOUT;
 		return ERR_OK;
 	}
+
 	dial_take(&channel->dial);
 	channel->is_dialing = false;
 	return tls_start(channel->tls, false, channel->fd, channel->cookie, &channel->ssl);
@@ -190,15 +226,17 @@ enum err channel_dial_on(struct channel *channel, short *events)
 	*events = 0;
 	if (!channel_has_socket(channel))
 		return ERR_CLOSED;
+
 	enum err err = connect_on(channel, events);
 	if (err == ERR_OK && atomic_load(&channel->is_interrupted))
 		err = ERR_CLOSED;
 	if (err != ERR_OK || *events || !channel->tls)
 		return err;
-	err = tls_shake(channel->ssl, channel->expects_anybody ? NULL : &channel->expected,
-	                &channel->peer, events);
+
+	const struct identity *expected = channel->expects_anybody ? NULL : &channel->expected;
+	err = tls_shake(channel->ssl, expected, &channel->peer, events);
 	if (err == ERR_OK && !*events)
-		channel->tls = NULL; /* all is made */
+		channel->tls = NULL; /* the handshake is complete */
 	return err;
 }
 
@@ -209,22 +247,26 @@ deadline_ms channel_dial_until(const struct channel *channel)
 
 const struct place *channel_place(const struct channel *channel)
 {
-	return channel->dial.is_connected ? &channel->dial.where.places[channel->dial.current]
-	                                  : NULL;
+	if (!channel->dial.is_connected)
+		return NULL;
+	return &channel->dial.where.places[channel->dial.current];
 }
 
 enum err channel_dial_through(struct channel *channel, deadline_ms deadline)
 {
-	short events;
-	enum err err;
-	while ((err = channel_dial_on(channel, &events)) == ERR_OK && events)
-		if ((err = socket_wait_until(channel->fd, events, channel_dial_until(channel),
-		                             deadline)) != ERR_OK)
-			break;
-	return err;
+	for (;;) {
+		short events;
+		enum err err = channel_dial_on(channel, &events);
+		if (err != ERR_OK || !events)
+			return err;
+
+		err = socket_wait_until(channel->fd, events, channel_dial_until(channel), deadline);
+		if (err != ERR_OK)
+			return err;
+	}
 }
 
-/* A Unix socket whose queue is full is waited for, which has no steps. */
+/* Connects to a Unix socket, and waits if its queue is full. That wait cannot be done in steps. */
 static enum err connect_unix(const struct address *address, deadline_ms deadline,
                              struct channel **out)
 {
@@ -232,10 +274,13 @@ static enum err connect_unix(const struct address *address, deadline_ms deadline
 	enum err err = address_connect(address, deadline, &fd);
 	if (err != ERR_OK)
 		return err;
-	if (!(*out = channel_create(fd))) {
+
+	*out = channel_create(fd);
+	if (!*out) {
 		close(fd);
 		return ERR_NO_MEMORY;
 	}
+
 	return judge_unix(*out, address->host);
 }
 
@@ -245,10 +290,16 @@ enum err channel_connect(const struct address *address, struct tls *tls,
 {
 	struct channel *channel = NULL;
 	assert(tls || address->is_unix);
-	enum err err = address->is_unix ? connect_unix(address, deadline, &channel)
-	                                : channel_dial(address, NULL, tls, expected, &channel);
+
+	enum err err;
+	if (address->is_unix)
+		err = connect_unix(address, deadline, &channel);
+	else
+		err = channel_dial(address, NULL, tls, expected, &channel);
+
 	if (err == ERR_OK)
 		err = channel_dial_through(channel, deadline);
+
 	if (err == ERR_OK)
 		*out = channel;
 	else

@@ -12,7 +12,7 @@
 static _Atomic uint64_t opened[FD_COUNT];
 
 /* The kernel's cookie of a socket is never given out twice. Some sandboxes have no cookies; there
- * the inode has to do. */
+ * the inode number is used. */
 static uint64_t cookie_of(int fd)
 {
 	uint64_t cookie;
@@ -20,13 +20,17 @@ static uint64_t cookie_of(int fd)
 	struct stat status;
 	if (getsockopt(fd, SOL_SOCKET, SO_COOKIE, &cookie, &size) == 0)
 		return cookie;
-	return fstat(fd, &status) == 0 && S_ISSOCK(status.st_mode) ? (uint64_t)status.st_ino : 0;
+
+	if (fstat(fd, &status) != 0)
+		return 0;
+	return S_ISSOCK(status.st_mode) ? (uint64_t)status.st_ino : 0;
 }
 
 int descriptor_move_up(int fd)
 {
 	if (fd < 0 || fd > STDERR_FILENO)
 		return fd;
+
 	int above = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 	close(fd);
 	return above;

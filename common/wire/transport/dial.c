@@ -33,14 +33,16 @@ static size_t check_attempts(struct dial *dial)
 		struct dial_socket *attempt = &dial->sockets[i];
 		if (attempt->fd < 0)
 			continue;
-		int error = descriptor_is_ours(attempt->fd, attempt->cookie)
-		                    ? socket_dialled(attempt->fd)
-		                    : EBADF;
+
+		int error = EBADF;
+		if (descriptor_is_ours(attempt->fd, attempt->cookie))
+			error = socket_dialled(attempt->fd);
 		if (error && error != EINPROGRESS) {
 			close_attempt(attempt);
 			note_failure(dial, ERR_CLOSED, error);
 			continue;
 		}
+
 		dial->current = i;
 		dial->is_connected = !error;
 		open++;
@@ -53,11 +55,13 @@ static bool start_attempt(struct dial *dial)
 	size_t place = dial->started++;
 	struct dial_socket *attempt = &dial->sockets[place];
 	attempt->fd = -1;
+
 	enum err err = socket_dial(&dial->where.places[place], &attempt->fd, &attempt->cookie);
 	if (err != ERR_OK) {
 		note_failure(dial, err, errno);
 		return false;
 	}
+
 	dial->current = place;
 	dial->next_due = deadline_in(DIAL_DELAY_MS);
 	return true;
@@ -69,8 +73,12 @@ enum err dial_step(struct dial *dial)
 	dial->until = DEADLINE_NEVER;
 	if (dial->is_connected)
 		return ERR_OK;
-	while (dial->started < dial->where.count && deadline_passed(dial->next_due))
-		open += start_attempt(dial) ? 1 : 0;
+
+	while (dial->started < dial->where.count && deadline_passed(dial->next_due)) {
+		if (start_attempt(dial))
+			open++;
+	}
+
 	if (dial->started < dial->where.count)
 		dial->until = dial->next_due;
 	else if (open > 1)
@@ -81,14 +89,16 @@ enum err dial_step(struct dial *dial)
 
 enum err dial_wait(struct dial *dial, deadline_ms deadline)
 {
-	enum err err = ERR_OK;
-	while ((err = dial_step(dial)) == ERR_OK && !dial->is_connected) {
+	for (;;) {
+		enum err err = dial_step(dial);
+		if (err != ERR_OK || dial->is_connected)
+			return err;
+
 		err = socket_wait_until(dial->sockets[dial->current].fd, POLLOUT, dial->until,
 		                        deadline);
 		if (err != ERR_OK)
-			break;
+			return err;
 	}
-	return err;
 }
 
 struct dial_socket dial_take(struct dial *dial)

@@ -4,8 +4,8 @@
 #include "common/wire/transport/tls_private.h"
 #include <string.h>
 
-/* The list is a ring, so made-up keys cannot keep later ones out. `count`: all that were ever
- * added. */
+/* The list is a ring, so made-up keys cannot keep later ones out. `count` is the number of keys
+ * that were ever added. */
 static bool has_key_locked(const struct tls *tls, size_t count, const uint8_t *key)
 {
 	for (size_t i = 0; i < count && i < TLS_REVOKED_KEYS_MAX; i++)
@@ -17,14 +17,20 @@ static bool has_key_locked(const struct tls *tls, size_t count, const uint8_t *k
 void revoked_keys_learn(struct channel *channel, const ProtobufCBinaryData *keys)
 {
 	struct tls *tls = channel->dialled_with;
-	if (!tls || !keys->len || revoked_keys_check_peer(channel))
+	if (!tls || !keys->len)
 		return;
+	if (revoked_keys_check_peer(channel))
+		return; /* a revoked peer's list is not trusted */
+
 	pthread_mutex_lock(&tls->lock);
 	size_t count = atomic_load(&tls->revoked_count);
-	for (size_t i = 0; i < keys->len / SHA256_SIZE && i < REVOKED_KEYS_MAX; i++)
-		if (!has_key_locked(tls, count, keys->data + i * SHA256_SIZE))
-			memcpy(tls->revoked_keys[count++ % TLS_REVOKED_KEYS_MAX],
-			       keys->data + i * SHA256_SIZE, SHA256_SIZE);
+	for (size_t i = 0; i < keys->len / SHA256_SIZE && i < REVOKED_KEYS_MAX; i++) {
+		const uint8_t *key = keys->data + i * SHA256_SIZE;
+		if (has_key_locked(tls, count, key))
+			continue;
+		memcpy(tls->revoked_keys[count % TLS_REVOKED_KEYS_MAX], key, SHA256_SIZE);
+		count++;
+	}
 	atomic_store(&tls->revoked_count, count);
 	pthread_mutex_unlock(&tls->lock);
 }
@@ -36,15 +42,18 @@ bool revoked_keys_check_peer(struct channel *channel)
 	struct certificate_summary peer;
 	if (count == channel->revoked_count)
 		return channel->is_peer_revoked;
+
 	const X509 *certificate = channel->ssl ? SSL_get0_peer_certificate(channel->ssl) : NULL;
 	if (!certificate)
 		return false;
 	if (!certificate_summarise(certificate, &peer))
 		return true;
+
 	channel->revoked_count = count;
 	pthread_mutex_lock(&tls->lock);
 	for (size_t i = 0; i < peer.forms.count; i++)
-		channel->is_peer_revoked |= has_key_locked(tls, count, peer.forms.hashes[i]);
+		if (has_key_locked(tls, count, peer.forms.hashes[i]))
+			channel->is_peer_revoked = true;
 	pthread_mutex_unlock(&tls->lock);
 	return channel->is_peer_revoked;
 }
