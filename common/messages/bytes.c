@@ -19,6 +19,7 @@ bool wire_set_bytes(ProtobufCBinaryData *to, const void *data, size_t size)
 	uint8_t *copy = malloc(size ? size : 1);
 	if (!copy)
 		return false;
+
 	if (size)
 		memcpy(copy, data, size);
 	*to = (ProtobufCBinaryData){ size, copy };
@@ -36,8 +37,12 @@ void *block_copy(struct block *block, const ProtobufCBinaryData *from)
 bool wire_pack(const ProtobufCMessage *message, ProtobufCBinaryData *out)
 {
 	out->data = malloc(protobuf_c_message_get_packed_size(message) + 1);
-	out->len = out->data ? protobuf_c_message_pack(message, out->data) : 0;
-	return out->data != NULL;
+	out->len = 0;
+	if (!out->data)
+		return false;
+
+	out->len = protobuf_c_message_pack(message, out->data);
+	return true;
 }
 
 bool wire_pack_into(const ProtobufCMessage *message, struct buf *out)
@@ -51,10 +56,11 @@ bool wire_pack_into(const ProtobufCMessage *message, struct buf *out)
 void *wire_copy(const ProtobufCMessage *message)
 {
 	ProtobufCBinaryData packed;
-	void *copy = wire_pack(message, &packed)
-	                     ? protobuf_c_message_unpack(message->descriptor, NULL, packed.len,
-	                                                 packed.data)
-	                     : NULL;
+	void *copy = NULL;
+	if (wire_pack(message, &packed))
+		copy = protobuf_c_message_unpack(message->descriptor, NULL, packed.len,
+		                                 packed.data);
+
 	free(packed.data);
 	return copy;
 }

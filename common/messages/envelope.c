@@ -29,15 +29,18 @@ static void describe_head(struct head_type *type)
 	for (const ProtobufCFieldDescriptor *field = type->whole->fields;
 	     field < type->whole->fields + type->whole->n_fields; field++) {
 		if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
-			type->first_body = type->first_body ? type->first_body : field;
+			if (!type->first_body)
+				type->first_body = field;
 			assert(field->type == PROTOBUF_C_TYPE_MESSAGE &&
 			       field->offset == type->first_body->offset);
 			continue;
 		}
+
 		assert(count < HEAD_FIELDS_MAX);
 		type->ranges[count] = (ProtobufCIntRange){ (int)field->id, count };
 		type->fields[count++] = *field;
 	}
+
 	type->ranges[count].orig_index = count;
 	type->descriptor = *type->whole;
 	type->descriptor.fields = type->fields;
@@ -51,11 +54,12 @@ static void describe_heads(void)
 		describe_head(&head_types[i]);
 }
 
-/* NULL for other messages. */
+/* Returns the head type of a request or a reply, and NULL for other messages. */
 static const struct head_type *find_head_type(const ProtobufCMessageDescriptor *descriptor)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	pthread_once(&once, describe_heads);
+
 	for (size_t i = 0; i < COUNT(head_types); i++)
 		if (head_types[i].whole == descriptor)
 			return &head_types[i];
@@ -83,9 +87,9 @@ static uint8_t *write_varint(uint8_t *out, uint64_t value)
 
 static uint8_t *write_body_prefix(const struct message_envelope *envelope, uint8_t *out)
 {
-	return write_varint(write_varint(out, envelope->body_number << 3 |
-	                                              PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED),
-	                    envelope->body_size);
+	uint32_t tag = envelope->body_number << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED;
+	out = write_varint(out, tag);
+	return write_varint(out, envelope->body_size);
 }
 
 void envelope_init(struct message_envelope *envelope, const ProtobufCMessage *message)
@@ -95,14 +99,16 @@ void envelope_init(struct message_envelope *envelope, const ProtobufCMessage *me
 	envelope->head = message;
 	envelope->body = type ? find_body(type, message, &envelope->body_number) : NULL;
 	envelope->size = 0;
+
 	if (envelope->body) {
 		memcpy(&envelope->copy, message, type->descriptor.sizeof_message);
 		envelope->copy.base.descriptor = &type->descriptor;
 		envelope->head = &envelope->copy.base;
 		envelope->body_size = protobuf_c_message_get_packed_size(envelope->body);
-		envelope->size = (size_t)(write_body_prefix(envelope, prefix) - prefix) +
-		                 envelope->body_size;
+		size_t prefix_size = (size_t)(write_body_prefix(envelope, prefix) - prefix);
+		envelope->size = prefix_size + envelope->body_size;
 	}
+
 	envelope->size += protobuf_c_message_get_packed_size(envelope->head);
 }
 
@@ -119,15 +125,18 @@ static bool read_varint(const uint8_t **at, const uint8_t *end, unsigned size_ma
 {
 	*value = 0;
 	for (unsigned i = 0; i < size_max && *at < end; i++) {
-		*value |= (uint64_t)(**at & 0x7f) << 7 * i;
-		if (*(*at)++ <= 0x7f)
+		uint8_t byte = **at;
+		(*at)++;
+		*value |= (uint64_t)(byte & 0x7f) << 7 * i;
+		if (byte <= 0x7f)
 			return true;
 	}
 	return false;
 }
 
-/* The body's field if it is the last and the only one, with its start and that of its value. NULL
- * also for any unusual or invalid encoding. */
+/* Returns the body's field if the message has exactly one body, as its last field. `*start` then
+ * points to that field, and `*value` to its value. Returns NULL otherwise, and for any unusual or
+ * invalid encoding. */
 static const ProtobufCFieldDescriptor *locate_body(const struct head_type *type, const uint8_t *end,
                                                    const uint8_t **start, const uint8_t **value)
 {
@@ -136,18 +145,23 @@ static const ProtobufCFieldDescriptor *locate_body(const struct head_type *type,
 	for (*value = *start; read_varint(value, end, TAG_SIZE_MAX, &tag); *start = *value) {
 		unsigned number = (unsigned)(tag >> 3);
 		bool has_length = (tag & 7) == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED;
-		if ((!has_length && (tag & 7) != PROTOBUF_C_WIRE_TYPE_VARINT) ||
-		    !read_varint(value, end, has_length ? LENGTH_SIZE_MAX : VARINT_SIZE_MAX, &size))
+		if (!has_length && (tag & 7) != PROTOBUF_C_WIRE_TYPE_VARINT)
 			return NULL;
-		const ProtobufCFieldDescriptor *field =
-			number < type->first_body->id
-				? NULL
-				: protobuf_c_message_descriptor_get_field(type->whole, number);
+		if (!read_varint(value, end, has_length ? LENGTH_SIZE_MAX : VARINT_SIZE_MAX, &size))
+			return NULL;
+
+		const ProtobufCFieldDescriptor *field = NULL;
+		if (number >= type->first_body->id)
+			field = protobuf_c_message_descriptor_get_field(type->whole, number);
 		if (field && field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
 			return has_length && size == (size_t)(end - *value) ? field : NULL;
-		if (has_length && size > (size_t)(end - *value))
-			return NULL;
-		*value += has_length ? size : 0;
+
+		/* Skip this field of the head. A varint's value has already been read. */
+		if (has_length) {
+			if (size > (size_t)(end - *value))
+				return NULL;
+			*value += size;
+		}
 	}
 	return NULL;
 }
@@ -158,19 +172,23 @@ ProtobufCMessage *envelope_unpack(const ProtobufCMessageDescriptor *descriptor,
 	const struct head_type *type = find_head_type(descriptor);
 	const uint8_t *start = data;
 	const uint8_t *value;
-	const ProtobufCFieldDescriptor *field =
-		type ? locate_body(type, data + size, &start, &value) : NULL;
+	const ProtobufCFieldDescriptor *field = NULL;
+	if (type)
+		field = locate_body(type, data + size, &start, &value);
 	if (!field)
 		return protobuf_c_message_unpack(descriptor, allocator, size, data);
+
 	ProtobufCMessage *message = protobuf_c_message_unpack(&type->descriptor, allocator,
 	                                                      (size_t)(start - data), data);
-	void *body = message ? protobuf_c_message_unpack(field->descriptor, allocator,
-	                                                 (size_t)(data + size - value), value)
-	                     : NULL;
+	void *body = NULL;
+	if (message)
+		body = protobuf_c_message_unpack(field->descriptor, allocator,
+		                                 (size_t)(data + size - value), value);
 	if (!body) {
 		protobuf_c_message_free_unpacked(message, allocator);
 		return NULL;
 	}
+
 	message->descriptor = descriptor;
 	memcpy((char *)message + field->quantifier_offset, &field->id, sizeof field->id);
 	memcpy((char *)message + field->offset, &body, sizeof body);

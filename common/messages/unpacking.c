@@ -4,17 +4,19 @@
 #include <malloc.h>
 #include <stdlib.h>
 
-/* memory for a byte of a message; a list of boolean attributes takes 8 */
+/* Unpacking may take this many bytes of memory for each byte of a message. A list of boolean
+ * attributes takes 8. */
 #define UNFOLD_FACTOR 16
-/* bytes beyond its own size; the lists of a request are short */
+/* Bytes that a request may take beyond its packed size. The lists of a request are short. */
 #define REQUEST_GROWTH_MAX (1u << 20)
-#define UNFOLD_SIZE_MIN (256u << 10) /* bytes; a small message may always unfold to this */
+#define UNFOLD_SIZE_MIN (256u << 10) /* bytes that every message may take in addition */
 
 static void *allocate(void *context, size_t size)
 {
 	struct unpacking *unpacking = context;
 	if (size > unpacking->left)
 		return NULL;
+
 	void *memory = malloc(size);
 	if (memory)
 		unpacking->left -= size;
@@ -56,6 +58,7 @@ static ProtobufCMessage *unpack_within(const ProtobufCMessageDescriptor *descrip
 	struct unpacking unpacking;
 	unpacking_begin(&unpacking, UNFOLD_SIZE_MIN + memory_max);
 	unpacking.allocator.free = wipe_and_free;
+
 	return envelope_unpack(descriptor, &unpacking.allocator, size, size ? data : nothing);
 }
 
@@ -76,9 +79,11 @@ ProtobufCAllocator unpack_wiping = { .alloc = plain_take, .free = wipe_and_free 
 Craton__Request *request_unpack(const void *data, size_t size)
 {
 	size_t growth = size * (UNFOLD_FACTOR - 1);
-	return (Craton__Request *)unpack_within(
-		&craton__request__descriptor, data, size,
-		size + (growth < REQUEST_GROWTH_MAX ? growth : REQUEST_GROWTH_MAX));
+	if (growth > REQUEST_GROWTH_MAX)
+		growth = REQUEST_GROWTH_MAX;
+
+	return (Craton__Request *)unpack_within(&craton__request__descriptor, data, size,
+	                                        size + growth);
 }
 
 Craton__Reply *reply_unpack(const void *data, size_t size)
