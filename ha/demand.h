@@ -2,7 +2,7 @@
  * says how much it needs a member that supports 3.2. A member can fall short in two ways:
  *
  * - An outdated member runs release 0.2.0 or earlier. It would refuse such a request with a final
- *   error code, or treat the request's keys as vendor-defined. So ha/call.c keeps the request away
+ *   error code, or treat the request's keys as vendor-defined. So a call keeps the request away
  *   from outdated members.
  * - A current member may have a token without post-quantum mechanisms. After it has replied
  *   FAULT_UNABLE, it is tried last for similar requests for a while.

@@ -6,7 +6,7 @@
  *   call_simulation_cluster   nodes, the connections to them, and what goes wrong with both
  *   call_simulation_members   nodes that the client is told to add and to drop
  *   call_simulation_clock     the clock, and whatever waits for it
- *   call_simulation_mistakes  decisions that call.c must not take, for the simulation to find */
+ *   call_simulation_mistakes  decisions that a call must not take, for the simulation to find */
 #pragma once
 #include "ha/call.h"
 #include "tests/sim/random.h"

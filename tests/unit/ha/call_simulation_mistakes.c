@@ -1,4 +1,4 @@
-/* Wrong decisions. The linker puts these functions before those of ha/call.c (--wrap). */
+/* Wrong decisions. The linker puts these functions before those of ha/call.h (--wrap). */
 #include "tests/unit/ha/call_simulation.h"
 
 enum {

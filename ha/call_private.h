@@ -1,0 +1,118 @@
+/* The declarations that the four files of a call's state machine (ha/call.h) share:
+ *
+ *   call.c          begins a call, and settles its result at the end
+ *   call_next.c     decides on the next step, and chooses the member
+ *   call_attempt.c  begins an attempt, and records its progress
+ *   call_outcome.c  judges the reply or the failure that ends an attempt
+ *
+ * The helpers that every call passes through are inline. */
+#pragma once
+#include "ha/call.h"
+#include "common/cryptoki/cryptoki.h"
+#include <string.h>
+
+/* The length of the first pause between two rounds, and the limit up to which it doubles. */
+#define PAUSE_FIRST_MS 10
+#define PAUSE_LAST_MS 250
+
+/* When a second member is asked, for each kind of request. */
+static const struct {
+	/* once the first is silent for so long, and for the way to it, up to SILENCE_MS; */
+	int64_t silence_ms;
+	/* once it is slow: HEDGE_TIMES what it takes, within [hedge] least and most; */
+	bool is_hedged;
+	bool is_sent_once; /* never, if it may have the request */
+} timings[] = {
+	[REQUEST_READ] = { .silence_ms = HEARTBEAT_DUE_MS, .is_hedged = true },
+	[REQUEST_SHORT_MUTATION] = { .silence_ms = HEARTBEAT_DUE_MS },
+	[REQUEST_LONG_MUTATION] = { .silence_ms = SILENCE_MS },
+	[REQUEST_ONCE] = { .silence_ms = SILENCE_MS, .is_sent_once = true },
+};
+
+static inline int64_t min_of(int64_t a, int64_t b)
+{
+	return a < b ? a : b;
+}
+
+static inline int64_t max_of(int64_t a, int64_t b)
+{
+	return a > b ? a : b;
+}
+
+/* ---- Attempts and their time limits */
+
+/* No sign of life for so long: the member is silent, not only slow. */
+static inline int64_t silence_ms(const struct call *call, const struct attempt *attempt)
+{
+	const struct group_settings *settings = &call->group->settings;
+	if (attempt->is_working)
+		return HEARTBEAT_MISSED_MS;
+	/* a key that is not found is worse than a stall */
+	if (call->stale && !attempt->member->is_suspect)
+		return SILENCE_MS;
+	if (attempt->is_idle || call->has_forgotten)
+		return min_of(HEARTBEAT_DUE_MS + attempt->usual_ms, SILENCE_MS);
+	if (call->bound)
+		return SILENCE_MS;
+	int64_t limit_ms = settings->may_hedge
+	                           ? min_of(timings[call->kind].silence_ms + attempt->usual_ms,
+	                                    SILENCE_MS)
+	                           : SILENCE_MS;
+	return max_of(limit_ms, settings->hedge_most_ms);
+}
+
+/* Takes it out of the call. */
+static inline struct attempt end_attempt(struct call *call, struct attempt *attempt)
+{
+	struct attempt ended = *attempt;
+	size_t i = (size_t)(attempt - call->attempts);
+	memmove(attempt, attempt + 1, (--call->count - i) * sizeof *attempt);
+	ended.member->outstanding--;
+	ended.member->outstanding_since_us -= ended.taken_us;
+	return ended;
+}
+
+/* Another member is asked at once. */
+static inline void plan_replacement(struct call *call, int64_t now_ms)
+{
+	call->is_replacement = true;
+	call->next_at_ms = now_ms;
+}
+
+/* Gives the call its whole time again after a member has worked on the request and then failed.
+ * Each member can cause this only once. */
+void call_renew_deadline(struct call *call, const struct attempt *attempt, int64_t now_ms);
+
+/* ---- Members that cannot perform the request */
+
+/* Returns true if no member of the group is left that might be able to perform the request. */
+bool call_is_beyond_all(const struct call *call);
+
+/* Returns true if at least one member is reachable, all reachable members are outdated, and no lost
+ * member is known to be current. */
+bool call_is_all_outdated(const struct call *call, int64_t now_ms);
+
+/* ---- Refusals and the result */
+
+static inline bool lacks_room(const struct call *call, const Craton__Reply *reply)
+{
+	return reply && reply->rv == CKR_DEVICE_MEMORY && request_is_mutation(call->kind);
+}
+
+/* CKR_DEVICE_MEMORY says that nothing was stored. But room differs between nodes and over time, so
+ * a silent member may still store the object. */
+static inline bool is_refusal_in_doubt(const struct call *call)
+{
+	for (size_t i = 0; i < call->count; i++)
+		if (call->attempts[i].is_sent)
+			return lacks_room(call, call->refusal);
+	return false;
+}
+
+/* Drops the refusals that the call has collected, so that their members are tried again. It is
+ * called when an attempt with an unknown outcome may have committed the mutation. Members that
+ * refused the mutation before would now find its record. */
+void call_forget_refusals(struct call *call);
+
+/* Settles the call's result in call->reply, call->rv or call->err. Returns the CALL_END step. */
+struct call_step call_finish(struct call *call, int64_t now_ms);
