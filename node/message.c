@@ -16,9 +16,13 @@ void *message_append(ProtobufCMessage *parent, size_t field_offset)
 	const ProtobufCFieldDescriptor *field = parent->descriptor->fields;
 	while (field->offset != field_offset)
 		field++;
+
 	void ***items = (void *)((char *)parent + field->offset);
 	size_t *count = (void *)((char *)parent + field->quantifier_offset);
-	void *item = ARRAY_RESERVE(*items, *count + 1) ? message_create(field->descriptor) : NULL;
+	if (!ARRAY_RESERVE(*items, *count + 1))
+		return NULL;
+
+	void *item = message_create(field->descriptor);
 	if (item)
 		(*items)[(*count)++] = item;
 	return item;
@@ -26,15 +30,17 @@ void *message_append(ProtobufCMessage *parent, size_t field_offset)
 
 bool message_append_text(char ***list, size_t *count, const char *text)
 {
-	return ARRAY_APPEND(*list, *count, strdup(text)) && (*list)[*count - 1];
+	if (!ARRAY_APPEND(*list, *count, strdup(text)))
+		return false;
+	return (*list)[*count - 1] != NULL;
 }
 
 /* All bodies share one pointer. */
 void *reply_create_body(Craton__Reply *reply, Craton__Reply__BodyCase body_case)
 {
-	reply->done = message_create(
-		protobuf_c_message_descriptor_get_field(&craton__reply__descriptor, body_case)
-			->descriptor);
+	const ProtobufCFieldDescriptor *field =
+		protobuf_c_message_descriptor_get_field(&craton__reply__descriptor, body_case);
+	reply->done = message_create(field->descriptor);
 	reply->body_case = reply->done ? body_case : CRATON__REPLY__BODY__NOT_SET;
 	return reply->done;
 }

@@ -10,13 +10,15 @@ struct trust_verdict trust_check_revocations(struct node *node,
                                              struct trust_stamp *stamp)
 {
 	struct trust_verdict verdict = { .rejection = NULL };
-	/* before the entries are read */
+	/* This is read before the entries, so that a revocation in between is noticed next time. */
 	uint64_t revocations = directory_revocations(node->directory);
 	if (!certificate || revocations == stamp->revocations)
 		return verdict;
+
 	if (certificates_judge(node->directory, certificate->summary.identity,
 	                       &certificate->summary.forms, &verdict.revocation) != ERR_OK)
 		return (struct trust_verdict){ .rejection = "the revocations cannot be read" };
+
 	if (verdict.revocation == CRATON__REVOCATION__NOT_REVOKED)
 		stamp->revocations = revocations;
 	else
@@ -30,6 +32,7 @@ struct trust_verdict trust_check_client(struct node *node,
 {
 	if (!certificate)
 		return (struct trust_verdict){ .rejection = NULL };
+
 	uint64_t generation = tls_generation(node->tls);
 	int64_t now_ms = clock_wall_ms();
 	if (generation != stamp->tls_generation || now_ms >= stamp->expires_ms) {
@@ -40,6 +43,7 @@ struct trust_verdict trust_check_client(struct node *node,
 							       result) };
 		stamp->tls_generation = generation;
 	}
+
 	return trust_check_revocations(node, certificate, stamp);
 }
 
@@ -50,6 +54,7 @@ static bool may_be_successor(struct node *node, uint64_t id)
 	struct members members;
 	if (members_read(node->directory, &members) != ERR_OK)
 		return false;
+
 	const Craton__MemberRecord *record = members_find_id(&members, id);
 	bool may = !record || !(record->member->is_revoked || member_is_removed(record->member));
 	members_finish(&members);
@@ -66,6 +71,7 @@ enum peer_standing trust_judge_peer(struct node *node, uint64_t id,
 	if (certificates_judge(node->directory, certificate->identity, &certificate->forms,
 	                       &revocation) != ERR_OK)
 		return PEER_REFUSED;
+
 	if (revocation == CRATON__REVOCATION__NOT_REVOKED)
 		return PEER_ACCEPTED;
 	if (revocation == CRATON__REVOCATION__REVOKED_KEY || is_in_contact)
@@ -77,9 +83,11 @@ bool trust_is_own_key_revoked(struct node *node)
 {
 	struct certificate_summary own;
 	Craton__Revocation revocation;
-	return directory_revocations(node->directory) &&
-	       certificate_summarise_own(node->tls, &own) &&
-	       certificates_judge(node->directory, own.identity, &own.forms, &revocation) ==
-	               ERR_OK &&
-	       revocation == CRATON__REVOCATION__REVOKED_KEY;
+	if (!directory_revocations(node->directory))
+		return false;
+	if (!certificate_summarise_own(node->tls, &own))
+		return false;
+
+	enum err err = certificates_judge(node->directory, own.identity, &own.forms, &revocation);
+	return err == ERR_OK && revocation == CRATON__REVOCATION__REVOKED_KEY;
 }

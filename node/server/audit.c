@@ -8,9 +8,9 @@ static enum audit_result classify_reply(const Craton__Reply *reply)
 {
 	switch (reply->fault) {
 	case CRATON__FAULT__FAULT_NONE:
-		return reply->rv == CKR_OK            ? AUDIT_OK
-		       : reply->rv == CKR_HOST_MEMORY ? AUDIT_UNKNOWN
-		                                      : AUDIT_REFUSED;
+		if (reply->rv == CKR_OK)
+			return AUDIT_OK;
+		return reply->rv == CKR_HOST_MEMORY ? AUDIT_UNKNOWN : AUDIT_REFUSED;
 	case CRATON__FAULT__FAULT_NO_MAJORITY:
 	case CRATON__FAULT__FAULT_NOT_SERVING:
 		return AUDIT_UNKNOWN;
@@ -32,6 +32,7 @@ static void log_result(struct context *context, auditor *log_request,
 		               .result = result };
 	audit.reason = reply->fault == CRATON__FAULT__FAULT_NONE ? rv.text : reply->complaint;
 	audit_format_hex(audit.request_id, sizeof audit.request_id, &context->request->request_id);
+
 	log_request(&audit);
 }
 
@@ -40,7 +41,9 @@ void audit_answer(struct context *context, request_handler *handler, auditor *lo
 	struct audit_target target;
 	if (log_request != NOT_AUDITED)
 		audit_target_read(context, &target);
+
 	context->reply->rv = token_failure_run(context, handler);
+
 	if (log_request != NOT_AUDITED)
 		log_result(context, log_request, &target, classify_reply(context->reply));
 }
@@ -50,6 +53,7 @@ void audit_refusal(struct context *context, auditor *log_request)
 	struct audit_target target;
 	if (log_request == NOT_AUDITED)
 		return;
+
 	audit_target_read(context, &target);
 	log_result(context, log_request, &target, AUDIT_REFUSED);
 }

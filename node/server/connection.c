@@ -33,6 +33,7 @@ struct connection *connection_create(struct server *server, struct node *node, s
 	struct connection *connection = calloc(1, sizeof *connection);
 	if (!connection)
 		return NULL;
+
 	*connection = (struct connection){ .server = server,
 		                           .node = node,
 		                           .tls = tls,
@@ -46,10 +47,12 @@ void connection_destroy(struct connection *connection)
 {
 	channel_close(connection->channel);
 	peer_certificate_finish(&connection->certificate);
+
 	if (connection->handshake_fd >= 0)
 		close(connection->handshake_fd);
 	if (connection->fd >= 0)
 		close(connection->fd);
+
 	pthread_mutex_destroy(&connection->lock);
 	free(connection);
 }
@@ -67,6 +70,7 @@ void connection_end(struct connection *connection, bool now)
 	pthread_mutex_lock(&connection->lock);
 	connection->is_closing = true;
 	budget_cancel(&connection->claim);
+
 	if (connection->handshake_fd >= 0)
 		shutdown(connection->handshake_fd, SHUT_RDWR);
 	else if (connection->channel && (now || !connection->is_busy))
@@ -74,8 +78,9 @@ void connection_end(struct connection *connection, bool now)
 	pthread_mutex_unlock(&connection->lock);
 }
 
-/* The connection just closes: a library whose files were renewed connects again and goes on, and
- * any other learns the reason when it tries. */
+/* Records a rejection, and returns whether the certificate is accepted. A rejected connection
+ * closes without a message: a library whose files were renewed connects again and goes on, and any
+ * other learns the reason when it reconnects. */
 static bool heed_verdict(struct connection *connection, struct trust_verdict verdict)
 {
 	if (verdict.rejection)
@@ -85,23 +90,29 @@ static bool heed_verdict(struct connection *connection, struct trust_verdict ver
 
 void connection_review(struct connection *connection)
 {
-	if (connection->is_watched && !connection->is_closing &&
-	    !heed_verdict(connection, trust_check_client(connection->node, &connection->certificate,
-	                                                 &connection->watched)))
+	if (!connection->is_watched || connection->is_closing)
+		return;
+
+	struct trust_verdict verdict = trust_check_client(
+		connection->node, &connection->certificate, &connection->watched);
+	if (!heed_verdict(connection, verdict))
 		connection_end(connection, false);
 }
 
-/* In the token for no longer than its kind may be; or elsewhere (it waits for a session, or for the
- * other nodes) for no longer than it would be waited for without us. */
+/* Whether the request still earns heartbeats. A token call may last as long as the limit for its
+ * kind. Outside the token, where the thread waits for a session or for the other nodes, the limit
+ * is the time that the client would wait without heartbeats. */
 static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 {
 	const struct node *node = connection->node;
 	struct token_call call;
 	if (!node->token || !token_call_of(node->token, connection->thread, &call))
 		return now_ms - connection->at_work_ms <= connection->patience_ms;
+
 	connection->at_work_ms = now_ms;
-	return call.age_ms <= (call.work == TOKEN_WORK_LONG ? node->config->generate_limit_ms
-	                                                    : node->config->answer_limit_ms);
+	if (call.work == TOKEN_WORK_LONG)
+		return call.age_ms <= node->config->generate_limit_ms;
+	return call.age_ms <= node->config->answer_limit_ms;
 }
 
 /* A reply that no handler made. */
@@ -124,9 +135,11 @@ static void abandon_generation_locked(struct connection *connection)
 	reply.rv = CKR_FUNCTION_FAILED;
 	count_one(&node->counters, COUNTER_GENERATIONS_ABANDONED);
 	call_answer(connection->channel, &reply, deadline_in(0));
+
 	connection->is_closing = true;
 	connection->beat_ms = INT64_MAX;
 	interrupt_locked(connection);
+
 	log_warn("node", "generation abandoned client=%s origin=%s generate_limit_ms=%lld",
 	         connection->client->name, connection->client->origin,
 	         (long long)node->config->generate_limit_ms);
@@ -146,9 +159,13 @@ static void watch_call_locked(struct connection *connection, int64_t now_ms)
 	const struct node *node = connection->node;
 	int64_t left_ms;
 	connection->beat_ms = now_ms + HEARTBEAT_MS;
-	switch (node->token ? token_watch_generation(node->token, &connection->borrower,
-	                                             node->config->generate_limit_ms, &left_ms)
-	                    : GENERATION_NONE) {
+
+	enum generation_state generation = GENERATION_NONE;
+	if (node->token)
+		generation = token_watch_generation(node->token, &connection->borrower,
+		                                    node->config->generate_limit_ms, &left_ms);
+
+	switch (generation) {
 	case GENERATION_ABANDONED:
 		abandon_generation_locked(connection);
 		break;
@@ -176,10 +193,11 @@ int64_t connection_heartbeat(struct connection *connection, int64_t now_ms)
 	return due_ms;
 }
 
-/* false if the connection is to end. */
+/* Marks the connection as busy, which starts its heartbeats. Returns false if it is closing. */
 static bool call_begin(struct connection *connection, int64_t patience_ms)
 {
 	int64_t now_ms = clock_ms();
+
 	pthread_mutex_lock(&connection->lock);
 	bool go_on = !connection->is_closing;
 	connection->is_busy = go_on;
@@ -189,6 +207,7 @@ static bool call_begin(struct connection *connection, int64_t patience_ms)
 	connection->at_work_ms = now_ms;
 	connection->beat_ms = now_ms + HEARTBEAT_FIRST_MS;
 	pthread_mutex_unlock(&connection->lock);
+
 	return go_on;
 }
 
@@ -201,34 +220,38 @@ static bool call_end(struct connection *connection)
 	return go_on;
 }
 
-/* A reply is sent as part of its call: whoever stops the node waits for it, but no heartbeat
- * follows it. One that no frame can hold (nothing of it was sent) becomes the token's way of saying
- * so. */
+/* Sending the reply is part of the call, so a stopping node waits for it. No heartbeat follows it.
+ * If the reply is too big for a frame, nothing of it is sent, and the client gets CKR_DEVICE_MEMORY
+ * instead. */
 static enum err send_reply(struct connection *connection, const Craton__Reply *reply,
                            const struct message_envelope *envelope)
 {
 	Craton__Reply too_big = CRATON__REPLY__INIT;
 	int64_t frame_ms = connection->node->config->frame_ms;
+
 	pthread_mutex_lock(&connection->lock);
 	connection->beat_ms = INT64_MAX;
 	pthread_mutex_unlock(&connection->lock);
+
 	enum err err = channel_send_envelope(connection->channel, FRAME_REPLY, envelope,
 	                                     deadline_in(frame_ms));
 	if (err != ERR_TOO_BIG)
 		return err;
+
 	too_big.index = reply->index;
 	too_big.rv = CKR_DEVICE_MEMORY;
 	return call_answer(connection->channel, &too_big, deadline_in(frame_ms));
 }
 
-/* While an operation in parts is open the connection serves nothing else, and any refusal,
- * whoever's, is its end: the asker takes the connection for free then. */
+/* While a multi-part operation is open, the connection serves nothing else. Any fault or error ends
+ * the operation, because the client then regards the connection as free. */
 static Craton__Reply *answer(struct connection *connection, struct client *client,
                              const Craton__Request *request)
 {
 	pace_begin(&connection->pace);
 	Craton__Reply *reply = dispatch_request(connection->node, client, request);
 	pace_end(&connection->pace, reply);
+
 	bool is_refused = reply &&
 	                  (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK);
 	if (client->multipart && is_refused)
@@ -241,10 +264,15 @@ static enum err await_memory(struct connection *connection, size_t size)
 {
 	int64_t patience_ms = connection->node->config->command_ms;
 	int64_t idle_since_ms = connection->idle_since_ms;
+
 	bool go_on = call_begin(connection, patience_ms);
-	/* it gives way like an idle connection until the request is complete */
+	/* Until the request is complete, the connection can be displaced like an idle one. */
 	connection->idle_since_ms = idle_since_ms;
-	bool is_granted = go_on && budget_await(&connection->claim, size, deadline_in(patience_ms));
+
+	bool is_granted = false;
+	if (go_on)
+		is_granted = budget_await(&connection->claim, size, deadline_in(patience_ms));
+
 	if (!call_end(connection))
 		return ERR_CLOSED;
 	return is_granted ? ERR_OK : ERR_BUSY;
@@ -258,26 +286,32 @@ static enum err receive_request(struct connection *connection, Craton__Request *
 	enum err err = channel_await_header(connection->channel, FRAME_SIZE_MAX, frame_ms, &size);
 	if (err == ERR_OK && size > CLAIM_FREE_SIZE)
 		err = await_memory(connection, size);
-	return err == ERR_OK ? call_receive(connection->channel, FRAME_SIZE_MAX, DEADLINE_NEVER,
-	                                    frame_ms, out)
-	                     : err;
+	if (err != ERR_OK)
+		return err;
+
+	return call_receive(connection->channel, FRAME_SIZE_MAX, DEADLINE_NEVER, frame_ms, out);
 }
 
-/* Any request but Crypt may be sent again, so its reply gives way to FAULT_BUSY. The reply to Crypt
- * is about as large as the request, or belongs to one of the few multi-part operations. Sets the
- * envelope, unless *reply ends up NULL. */
+/* Any request but Crypt may be sent again, so FAULT_BUSY replaces its reply if the budget has no
+ * room for it. The reply to Crypt is about as large as the request, or belongs to one of the few
+ * multi-part operations. Sets the envelope, unless *reply ends up NULL. */
 static void claim_reply(struct connection *connection, const Craton__Request *request,
                         Craton__Reply **reply, struct message_envelope *envelope)
 {
-	if (*reply)
-		envelope_init(envelope, &(*reply)->base);
-	if (!*reply || request->body_case == CRATON__REQUEST__BODY_CRYPT ||
-	    budget_extend(&connection->claim, envelope->size))
+	if (!*reply)
 		return;
+
+	envelope_init(envelope, &(*reply)->base);
+	if (request->body_case == CRATON__REQUEST__BODY_CRYPT)
+		return;
+	if (budget_extend(&connection->claim, envelope->size))
+		return;
+
 	reply_free(*reply);
 	*reply = malloc(sizeof **reply);
 	if (!*reply)
 		return;
+
 	**reply = make_bare_reply(connection->node);
 	(*reply)->fault = CRATON__FAULT__FAULT_BUSY;
 	envelope_init(envelope, &(*reply)->base);
@@ -295,10 +329,12 @@ static void release_memory(struct connection *connection)
 static bool may_reply(struct connection *connection, struct client *client,
                       const Craton__Request *request)
 {
-	return request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_REVOKE ||
-	       heed_verdict(connection,
-	                    trust_check_revocations(connection->node, client->certificate,
-	                                            &client->trust));
+	if (request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_REVOKE)
+		return true;
+
+	struct trust_verdict verdict = trust_check_revocations(connection->node,
+	                                                       client->certificate, &client->trust);
+	return heed_verdict(connection, verdict);
 }
 
 /* One request, one reply. Work that the client need not wait for follows it: the next signature is
@@ -310,33 +346,48 @@ static enum err serve_one(struct connection *connection, struct client *client)
 	enum err err = receive_request(connection, &request);
 	if (err != ERR_OK)
 		return err;
+
 	bool is_out_of_place = client->multipart && !crypt_is_part(request);
-	bool is_trusted = heed_verdict(
-		connection, trust_check_client(node, client->certificate, &client->trust));
-	if (is_out_of_place || !is_trusted ||
-	    !call_begin(connection, dispatch_patience_ms(node, request))) {
+	struct trust_verdict verdict = trust_check_client(node, client->certificate,
+	                                                  &client->trust);
+	bool is_trusted = heed_verdict(connection, verdict);
+	if (is_out_of_place || !is_trusted) {
 		request_free(request);
 		return is_out_of_place ? ERR_MALFORMED : ERR_CLOSED;
 	}
+
+	if (!call_begin(connection, dispatch_patience_ms(node, request))) {
+		request_free(request);
+		return ERR_CLOSED;
+	}
+
 	Craton__Reply *reply = answer(connection, client, request);
 	bool is_withheld = !may_reply(connection, client, request);
+
 	struct message_envelope envelope;
 	claim_reply(connection, request, &reply, &envelope);
-	if (connection->claim.size) { /* before the reply is packed, which takes as much again */
+	/* Free a large request before the reply is packed, which takes as much memory again. */
+	if (connection->claim.size) {
 		request_free(request);
 		request = NULL;
 	}
-	/* for whoever makes room: the reply goes out first */
+
+	/* The connection may be displaced from here on, but its reply still goes out first. */
 	connection->idle_since_ms = client->multipart ? 0 : clock_ms();
-	err = is_withheld ? ERR_CLOSED
-	      : reply     ? send_reply(connection, reply, &envelope)
-	                  : ERR_NO_MEMORY;
+	if (is_withheld)
+		err = ERR_CLOSED;
+	else if (reply)
+		err = send_reply(connection, reply, &envelope);
+	else
+		err = ERR_NO_MEMORY;
+
 	bool go_on = call_end(connection);
 	request_free(request);
 	reply_free(reply);
 	release_memory(connection);
 	if (!go_on)
 		return ERR_CLOSED;
+
 	if (!node->token)
 		return err;
 	if (err == ERR_OK)
@@ -351,13 +402,17 @@ static bool hello_body(struct node *node, Craton__Reply *reply)
 	Craton__HelloReply *body = REPLY_BODY(reply, HELLO, hello);
 	if (!body)
 		return false;
+
 	body->protocol = PROTOCOL;
 	body->node = strdup(node->config->name);
 	body->era = directory_era(node->directory);
 	body->knows_pkcs11_3_2 = true;
 	if (directory_cluster_id(node->directory, &cluster))
 		wire_set_bytes(&body->cluster, cluster.bytes, ID_SIZE);
-	return body->node && reply_add_revoked_keys(node, reply);
+	if (!body->node)
+		return false;
+
+	return reply_add_revoked_keys(node, reply);
 }
 
 static void set_fault(Craton__Reply *reply, Craton__Fault fault, const char *complaint)
@@ -368,8 +423,8 @@ static void set_fault(Craton__Reply *reply, Craton__Fault fault, const char *com
 		reply->complaint = copy;
 }
 
-/* The code says that other members refuse it, too. A node that is out of contact may lack the
- * record of a new key. */
+/* A revocation code in the reply tells the client that other members refuse it too. A node that is
+ * out of contact may lack the record of a new key, so it sends the code only for a revoked key. */
 static void refuse_certificate(struct node *node, const struct client *client,
                                struct trust_verdict verdict, Craton__Reply *reply)
 {
@@ -387,13 +442,15 @@ static void refuse_certificate(struct node *node, const struct client *client,
 	else
 		snprintf(text, sizeof text, "the certificate of %s is not accepted: %s",
 		         client->name, verdict.rejection);
+
 	set_fault(reply, CRATON__FAULT__FAULT_REFUSED, text);
 	if (verdict.revocation == CRATON__REVOCATION__REVOKED_KEY ||
 	    consensus_in_contact(node->consensus))
 		reply->revocation = verdict.revocation;
 }
 
-/* Who may come, before they may ask. ERR_OK: welcome, and told so. */
+/* Decides whether the client may connect, and replies to its Hello. ERR_OK: the client is accepted,
+ * and has been told so. */
 static enum err greet(struct connection *connection, struct client *client,
                       const Craton__Request *request)
 {
@@ -401,9 +458,11 @@ static enum err greet(struct connection *connection, struct client *client,
 	Craton__Reply *reply = malloc(sizeof *reply);
 	if (!reply)
 		return ERR_NO_MEMORY;
+
 	craton__reply__init(reply);
 	reply->index = consensus_applied(node->consensus);
 	reply->duty = (Craton__Duty)atomic_load(&node->settings.duty);
+
 	enum err err = ERR_REFUSED;
 	struct trust_verdict verdict = trust_check_client(node, client->certificate,
 	                                                  &client->trust);
@@ -421,23 +480,32 @@ static enum err greet(struct connection *connection, struct client *client,
 	         left_behind_is_known_to(node, request->hello->era))
 		set_fault(reply, CRATON__FAULT__FAULT_REFUSED,
 		          "this node was left behind when the cluster was restored or recovered");
-	else if ((connection->is_busy_here = !server_accept_client(connection->server, connection,
-	                                                           client->may_administer)))
-		set_fault(reply, CRATON__FAULT__FAULT_BUSY,
-		          "the node's connection limit is reached; raise [limits] connections in "
-		          "cratond.conf");
 	else
-		err = hello_body(node, reply) && diagnosis_add_health(node, client, request->hello,
-		                                                      reply->hello)
-		              ? ERR_OK
-		              : ERR_NO_MEMORY;
+		err = ERR_OK;
+
+	if (err == ERR_OK) {
+		connection->is_busy_here = !server_accept_client(connection->server, connection,
+		                                                 client->may_administer);
+		if (connection->is_busy_here) {
+			set_fault(reply, CRATON__FAULT__FAULT_BUSY,
+			          "the node's connection limit is reached; raise [limits] "
+			          "connections in cratond.conf");
+			err = ERR_REFUSED;
+		}
+	}
+
+	if (err == ERR_OK && !hello_body(node, reply))
+		err = ERR_NO_MEMORY;
+	if (err == ERR_OK && !diagnosis_add_health(node, client, request->hello, reply->hello))
+		err = ERR_NO_MEMORY;
+
 	enum err sent = call_answer(connection->channel, reply,
 	                            deadline_in(node->config->hello_ms));
 	reply_free(reply);
 	return err == ERR_OK ? sent : err;
 }
 
-/* The first message must be Hello, short, and soon. */
+/* The first message must be a short Hello, and must arrive before the deadline. */
 static enum err be_greeted(struct connection *connection, struct client *client,
                            deadline_ms deadline)
 {
@@ -446,10 +514,12 @@ static enum err be_greeted(struct connection *connection, struct client *client,
 	                            deadline_left(deadline), &request);
 	if (err != ERR_OK)
 		return err;
+
 	if (request->body_case == CRATON__REQUEST__BODY_HELLO)
 		err = greet(connection, client, request);
 	else
 		err = ERR_MALFORMED;
+
 	if (err == ERR_OK) {
 		snprintf(client->program, sizeof client->program, "%s", request->hello->program);
 		log_debug("node", "client connected client=%s origin=%s program=\"%s\"",
@@ -459,6 +529,7 @@ static enum err be_greeted(struct connection *connection, struct client *client,
 			                                     &client->certificate->summary,
 			                                     request->hello, client->origin);
 	}
+
 	request_free(request);
 	return err;
 }
@@ -469,6 +540,7 @@ static enum err shake_hands(struct connection *connection, deadline_ms deadline)
 	int fd = connection->fd;
 	connection->fd = -1;
 	enum err err = channel_accept(fd, connection->tls, deadline, &channel);
+
 	pthread_mutex_lock(&connection->lock);
 	connection->channel = channel;
 	if (connection->handshake_fd >= 0)
@@ -477,6 +549,7 @@ static enum err shake_hands(struct connection *connection, deadline_ms deadline)
 	if (err == ERR_OK && connection->is_closing)
 		err = ERR_CLOSED;
 	pthread_mutex_unlock(&connection->lock);
+
 	return err;
 }
 
@@ -488,6 +561,7 @@ static void read_origin(int fd, struct client *client)
 	char host[64], port[8];
 	if (!socket_get_peer(fd, &peer))
 		return;
+
 	if (peer.name.ss_family == AF_UNIX &&
 	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &process, &process_size) == 0)
 		snprintf(client->origin, sizeof client->origin, "pid:%ld", (long)process.pid);
@@ -526,6 +600,7 @@ static enum err serve(struct connection *connection, struct client *client)
 {
 	deadline_ms deadline = deadline_in(connection->node->config->hello_ms);
 	read_origin(connection->fd, client);
+
 	/* a reload may come during the handshake */
 	client->trust.tls_generation = connection->tls ? tls_generation(connection->tls) : 0;
 	enum err err = shake_hands(connection, deadline);
@@ -533,6 +608,7 @@ static enum err serve(struct connection *connection, struct client *client)
 		err = take_certificate(connection, client);
 	if (err != ERR_OK)
 		return err;
+
 	client->identity = *channel_peer(connection->channel);
 	identity_text(&client->identity, client->name);
 	client->may_administer = access_administers(&client->identity);
@@ -542,22 +618,23 @@ static enum err serve(struct connection *connection, struct client *client)
 	client->claim = &connection->claim;
 	connection->pace = pace_make(!connection->tls);
 	token_set_borrower(&connection->borrower);
+
 	err = be_greeted(connection, client, deadline);
 	if (err == ERR_OK && client->certificate)
 		watch_certificate(connection, client);
 	connection->idle_since_ms = clock_ms();
-	struct client_chain *chain = err == ERR_OK
-	                                     ? client_chains_open(connection->node->client_chains,
-	                                                          client->certificate)
-	                                     : NULL;
+
+	struct client_chain *chain = NULL;
+	if (err == ERR_OK)
+		chain = client_chains_open(connection->node->client_chains, client->certificate);
 	while (err == ERR_OK)
 		err = serve_one(connection, client);
 	client_chains_close(chain);
 	return err;
 }
 
-/* How it ended: going away is nobody's fault, all else is counted and told, though not a line for
- * each of a thousand. */
+/* Counts and logs the end of a connection, unless it was simply closed. The log lines are
+ * rate-limited. */
 static void note_end(struct connection *connection, const struct client *client, enum err err)
 {
 	static struct seldom seldom;
@@ -565,11 +642,16 @@ static void note_end(struct connection *connection, const struct client *client,
 	unsigned untold;
 	if (err == ERR_CLOSED)
 		return;
+
 	if (err == ERR_MALFORMED || err == ERR_TOO_BIG)
 		count_one(counters, COUNTER_FRAMES_REFUSED);
-	count_one(counters, connection->is_busy_here ? COUNTER_CONNECTIONS_BUSY
-	                    : err == ERR_REFUSED     ? COUNTER_CONNECTIONS_REFUSED
-	                                             : COUNTER_CONNECTIONS_DROPPED);
+	if (connection->is_busy_here)
+		count_one(counters, COUNTER_CONNECTIONS_BUSY);
+	else if (err == ERR_REFUSED)
+		count_one(counters, COUNTER_CONNECTIONS_REFUSED);
+	else
+		count_one(counters, COUNTER_CONNECTIONS_DROPPED);
+
 	if (seldom_may_tell(&seldom, &untold))
 		log_warn("node", "connection dropped client=%s origin=%s err=%s suppressed=%u",
 		         *client->name ? client->name : "unknown", client->origin,
@@ -594,11 +676,13 @@ void connection_run(struct connection *connection)
 {
 	struct client client = { .may_administer = false };
 	enum err err = serve(connection, &client);
+
 	client_table_disconnect(connection->node->clients, client.entry);
 	count_end_connection(connection->node, &client);
 	crypt_give_up(connection->node, &client);
 	release_memory(connection);
 	token_set_borrower(NULL);
+
 	if (connection->rejection)
 		note_rejection(connection, &client);
 	else

@@ -14,7 +14,7 @@ static struct usage_call begin_call(const struct client *client, uint32_t slot)
 		                    .slot = slot };
 }
 
-/* False for a fault after which the client tries again. */
+/* Returns false for a fault after which the client tries again. */
 static bool describe_failure(const Craton__Reply *reply, struct answer_text *name,
                              const char **failure)
 {
@@ -49,16 +49,18 @@ static void count_object(struct node *node, struct usage_call call,
 		call.detail = "session object";
 	if (object && object->is_copy && !call.detail)
 		call.detail = AUDIT_DETAIL_COPY;
+
 	usage_count(node->usage, &call);
 }
 
-/* Once for each object that the handler has found. A success without one has repeated the reply to
- * an earlier attempt. */
+/* Counts one use of each object that the handler has found. A success without an object has only
+ * repeated the reply to an earlier attempt. */
 static void count_objects(struct node *node, const struct usage_notes *notes,
                           struct usage_call call, const char *action)
 {
 	call.action = action;
 	call.is_use = true;
+
 	if (!notes->count && call.failure)
 		count_object(node, call, NULL);
 	for (size_t i = 0; i < notes->count; i++)
@@ -72,6 +74,7 @@ static void count_open_operation(struct node *node, struct client *client, const
 	struct usage_call call = begin_call(client, notes->open_slot);
 	call.failure = failure;
 	call.detail = detail;
+
 	if (notes->open_action)
 		count_objects(node, notes, call, notes->open_action);
 	notes->open_action = NULL;
@@ -86,6 +89,7 @@ static void count_crypt(const struct context *context, const struct usage_call *
 	bool goes_on = is_final && !call->failure && context->client->multipart;
 	bool is_first = crypt->stage != CRATON__CRYPT_STAGE__PART &&
 	                crypt->stage != CRATON__CRYPT_STAGE__LAST;
+
 	if (goes_on && is_first) {
 		notes->open_action = stats_kind_name(request_get_metric(context->request));
 		notes->open_slot = call->slot;
@@ -99,7 +103,7 @@ static void count_crypt(const struct context *context, const struct usage_call *
 	}
 }
 
-/* The key that left or entered the slot, with the id of the other one as its detail. */
+/* Counts the key that left or entered the slot. The detail names the wrapping key. */
 static void count_transported_key(const struct context *context, struct usage_call call,
                                   const struct usage_object *object)
 {
@@ -107,6 +111,7 @@ static void count_transported_key(const struct context *context, struct usage_ca
 	char id[ID_TEXT_SIZE], detail[ID_TEXT_SIZE + 16];
 	id_text(&wrapping->id, id);
 	snprintf(detail, sizeof detail, "under %s", wrapping->is_token ? id : "a session key");
+
 	call.detail = detail;
 	count_object(context->node, call, object);
 }
@@ -117,6 +122,7 @@ static void count_wrap(const struct context *context, struct usage_call call)
 	call.action = "wrap";
 	call.is_use = true;
 	count_object(context->node, call, notes->count ? &notes->objects[0] : NULL);
+
 	call.action = "wrapped";
 	if (notes->count > 1 || (notes->count && !call.failure)) /* a key may wrap itself */
 		count_transported_key(context, call, &notes->objects[notes->count - 1]);
@@ -130,11 +136,13 @@ static void count_unwrap(const struct context *context, struct usage_call call)
 	if (call.failure || !context->client->usage.count ||
 	    reply->body_case != CRATON__REPLY__BODY_CREATED)
 		return;
+
 	const Craton__ObjectBrief *brief = reply->created->n_list ? reply->created->list[0] : NULL;
 	if (brief)
 		usage_object_init(
 			&object, &brief->id,
 			&(struct attribute_list){ brief->attributes, brief->n_attributes });
+
 	call.action = "unwrapped";
 	count_transported_key(context, call, &object);
 }
@@ -144,6 +152,7 @@ static void count_read(const struct context *context, struct usage_call call)
 	const struct usage_notes *notes = &context->client->usage;
 	if (!notes->has_read_secret && !notes->was_denied_secret)
 		return;
+
 	if (!notes->has_read_secret)
 		call.failure = "CKR_ATTRIBUTE_SENSITIVE";
 	count_objects(context->node, notes, call, "read");
@@ -176,17 +185,17 @@ static bool is_about_session_object(const Craton__Request *request)
 	       request->set_attributes->object->carried;
 }
 
-/* The action that the chain of changes would have. For most requests that is the name in the
- * protocol, with dots. */
+/* Returns the action that the audit trail's chain of changes would record. For most requests that
+ * is the name in the protocol, with dots. */
 static const char *name_request(const Craton__Request *request, char text[AUDIT_WORD_SIZE])
 {
 	if (request_type(request)->action)
 		return request_type(request)->action;
-	snprintf(text, AUDIT_WORD_SIZE, "%s",
-	         protobuf_c_message_descriptor_get_field(&craton__request__descriptor,
-	                                                 request->body_case)
-	                 ->name);
-	for (char *at = text; (at = strchr(at, '_'));)
+
+	const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(
+		&craton__request__descriptor, request->body_case);
+	snprintf(text, AUDIT_WORD_SIZE, "%s", field->name);
+	for (char *at = strchr(text, '_'); at; at = strchr(at, '_'))
 		*at = '.';
 	return text;
 }
@@ -198,6 +207,7 @@ static void count_refusal(const struct context *context, struct usage_call call)
 	bool is_about_copy = notes->count && notes->objects[0].is_copy;
 	if (context->has_proposed || (is_about_session_object(context->request) && !is_about_copy))
 		return;
+
 	audit_escape_text(reason, sizeof reason, context->reply->complaint,
 	                  strlen(context->reply->complaint));
 	call.action = name_request(context->request, action);
@@ -213,6 +223,7 @@ void count_begin_request(struct client *client)
 	struct usage_notes *notes = &client->usage;
 	if (client->multipart)
 		return;
+
 	notes->count = 0;
 	notes->has_read_secret = notes->was_denied_secret = false;
 	notes->open_action = NULL;
@@ -244,6 +255,7 @@ void count_end_request(const struct context *context)
 	struct usage_call call = begin_call(context->client, context->request->slot);
 	struct answer_text name;
 	bool is_final = describe_failure(context->reply, &name, &call.failure);
+
 	if (context->request->body_case == BODY(CRYPT))
 		count_crypt(context, &call, is_final);
 	else if (is_final)

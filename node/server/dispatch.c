@@ -13,20 +13,22 @@ static const struct handling {
 	auditor *log_request;
 } handlings[REQUEST_NUMBERS] = { REQUEST_TABLE(HANDLING) };
 
-/* A process that has seen no index yet may have heard in another way of what was agreed on: of a
- * key that the command before it made through another node. The first request of such a connection
- * waits for all that anyone was told of by now. Without a leader there is nobody who could tell. */
+/* A process that has seen no index yet may still know of a committed change, such as a key that the
+ * previous command made through another node. So the first request of such a connection waits for
+ * every change that any client has been told of. Without a leader the node cannot find out which
+ * those are. */
 static void await_all(struct context *context)
 {
 	struct node *node = context->node;
 	if (context->client->was_awaited)
 		return;
+
 	context->client->was_awaited = true;
 	if (!contact_is_lost(node) && node_has_leader(node))
 		context_catch_up(context, node->config->catch_up_ms);
 }
 
-/* Read your writes: whoever has seen an index is never answered from before it. */
+/* Read your writes: a client that has seen an index never gets a reply from an earlier state. */
 static bool catch_up(struct context *context)
 {
 	uint64_t index = context->request->index_min;
@@ -39,6 +41,7 @@ static bool check_role(struct context *context, unsigned needs)
 {
 	bool is_backup = context->client->identity.kind == IDENTITY_BACKUP;
 	bool is_auditor = context->client->identity.kind == IDENTITY_AUDITOR;
+
 	if (is_auditor && !(needs & SERVES_AUDITOR)) {
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
 		             "auditor:%s may only read the audit trail and the list of keys",
@@ -46,6 +49,7 @@ static bool check_role(struct context *context, unsigned needs)
 		credentials_refused(context, "may only audit");
 		return false;
 	}
+
 	if (is_backup && !(needs & SERVES_BACKUP)) {
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
 		             "backup:%s may only run `craton backup save`",
@@ -53,6 +57,7 @@ static bool check_role(struct context *context, unsigned needs)
 		credentials_refused(context, "may only take backups");
 		return false;
 	}
+
 	if (!is_backup && !is_auditor && (needs & NEEDS_ADMIN) &&
 	    !context->client->may_administer) {
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
@@ -62,6 +67,7 @@ static bool check_role(struct context *context, unsigned needs)
 		credentials_refused(context, "may not administer");
 		return false;
 	}
+
 	return true;
 }
 
@@ -72,6 +78,7 @@ static bool check_witness(struct context *context, unsigned needs)
 	bool is_local = !context->client->certificate;
 	if ((needs & SERVES_WITNESS) && !(is_local && (needs & NEEDS_REQUEST)))
 		return true;
+
 	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
 	             "this node is a witness; ask a member that has a token");
 	return false;
@@ -80,29 +87,33 @@ static bool check_witness(struct context *context, unsigned needs)
 static bool may_ask(struct context *context, unsigned needs)
 {
 	enum node_state state = node_state(context->node);
-	if (!check_role(context, needs) ||
-	    (context->node->config->is_witness && !check_witness(context, needs)))
+	if (!check_role(context, needs))
 		return false;
+	if (context->node->config->is_witness && !check_witness(context, needs))
+		return false;
+
 	if ((needs & NEEDS_SERVING) && state != NODE_SERVING) {
 		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s",
 		             node_state_name(state));
 		return false;
 	}
+
 	if ((needs & NEEDS_REQUEST) && context->request->request_id.len != ID_SIZE) {
 		context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		             "a request id of %d bytes is needed", ID_SIZE);
 		return false;
 	}
+
 	return true;
 }
 
-/* After the node has caught up: it may just have learned of a revocation. */
+/* Runs after the node has caught up, because it may just have learned of a revocation. */
 static bool check_certificate(struct context *context)
 {
 	struct client *client = context->client;
-	const char *rejection = trust_check_revocations(context->node, client->certificate,
-	                                                &client->trust)
-	                                .rejection;
+	struct trust_verdict verdict = trust_check_revocations(context->node, client->certificate,
+	                                                       &client->trust);
+	const char *rejection = verdict.rejection;
 	if (rejection)
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", rejection);
 	return !rejection;
@@ -121,8 +132,14 @@ static bool check_needs(struct context *context, const struct request_type *type
 	unsigned needs = type->needs;
 	if (!may_ask(context, needs))
 		return false;
-	if ((needs & CATCHES_UP) && !(contact_may_answer(context) && catch_up(context)))
-		return false;
+
+	if (needs & CATCHES_UP) {
+		if (!contact_may_answer(context))
+			return false;
+		if (!catch_up(context))
+			return false;
+	}
+
 	if (!check_certificate(context))
 		return false;
 	if ((needs & NEEDS_SLOT) && !credentials_slot(context))
@@ -131,15 +148,19 @@ static bool check_needs(struct context *context, const struct request_type *type
 		return false;
 	if (type->level && !check_level(context, type->level))
 		return false;
-	return !(needs & MAY_NEED_LOGIN) || change_is_permitted(context);
+
+	if (needs & MAY_NEED_LOGIN)
+		return change_is_permitted(context);
+	return true;
 }
 
 static enum token_use classify_use(const Craton__Request *request)
 {
 	bool is_first_part = request->body_case == BODY(CRYPT) &&
 	                     request->crypt->stage == CRATON__CRYPT_STAGE__FIRST;
-	return is_first_part || request->body_case == BODY(GENERATE_KEY_PAIR) ? TOKEN_USE_LONG
-	                                                                      : TOKEN_USE_SHORT;
+	if (is_first_part || request->body_case == BODY(GENERATE_KEY_PAIR))
+		return TOKEN_USE_LONG;
+	return TOKEN_USE_SHORT;
 }
 
 static void run_handler(struct context *context)
@@ -153,10 +174,12 @@ static void run_handler(struct context *context)
 		context->reply->is_unknown_request = true;
 		return;
 	}
+
 	if (!check_needs(context, type)) {
 		audit_refusal(context, handling->log_request);
 		return;
 	}
+
 	const ProtobufCBinaryData *released = &context->request->released_keys;
 	if (type->needs & NEEDS_SLOT)
 		key_cache_release(context->node->key_cache, context->request->slot,
@@ -165,6 +188,7 @@ static void run_handler(struct context *context)
 		domain_set_cluster_level(context->node->domain,
 		                         directory_level(context->node->directory));
 	context->since = consensus_applied(context->node->consensus);
+
 	struct token *token = type->needs & NEEDS_SERVING ? context->node->token : NULL;
 	if (token)
 		token_begin_use(token, classify_use(context->request), context->patience_ms / 4);
@@ -181,7 +205,7 @@ int64_t dispatch_patience_ms(const struct node *node, const Craton__Request *req
 	return ms - ms / 10;
 }
 
-/* Takes the place of a body that the handler has begun. */
+/* The act's id replaces any body that the handler has begun. */
 static void name_waiting_act(Craton__Reply *reply, uint32_t act)
 {
 	if (reply->body_case != CRATON__REPLY__BODY__NOT_SET)
@@ -190,7 +214,7 @@ static void name_waiting_act(Craton__Reply *reply, uint32_t act)
 		reply->waiting_act->id = act;
 }
 
-/* The index is read last: whatever the answer shows was applied at or before it. */
+/* The index is read last, so every change that the reply shows was applied at or before it. */
 Craton__Reply *dispatch_request(struct node *node, struct client *client,
                                 const Craton__Request *request)
 {
@@ -198,6 +222,7 @@ Craton__Reply *dispatch_request(struct node *node, struct client *client,
 	if (!reply)
 		return NULL;
 	craton__reply__init(reply);
+
 	struct context context = {
 		.node = node,
 		.client = client,
@@ -207,16 +232,19 @@ Craton__Reply *dispatch_request(struct node *node, struct client *client,
 	};
 	int64_t begun_us = clock_us();
 	context.deadline = begun_us / 1000 + context.patience_ms;
+
 	count_one(&node->counters, COUNTER_CALLS);
 	count_begin_request(client);
 	run_handler(&context);
 	count_end_request(&context);
+
 	if (context.waiting_act && reply->fault == CRATON__FAULT__FAULT_REFUSED)
 		name_waiting_act(reply, context.waiting_act);
 	if (reply->fault == CRATON__FAULT__FAULT_MALFORMED)
 		credentials_refused(&context, reply->complaint);
 	if (reply->fault != CRATON__FAULT__FAULT_NONE && !reply->may_differ)
 		reply->rv = CKR_OK;
+
 	reply->index = consensus_applied(node->consensus);
 	reply->duty = (Craton__Duty)atomic_load(&node->settings.duty);
 	reply->members = directory_members_version(node->directory);
