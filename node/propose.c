@@ -15,17 +15,20 @@ enum err node_propose(struct node *node, const struct id *request, const Craton_
 	ProtobufCBinaryData packed;
 	Craton__Event complete = *event;
 	Craton__DiskSpace disk = CRATON__DISK_SPACE__INIT;
+
 	if (directory_level(node->directory) >= AUDIT_LEVEL) {
 		disk.limit = space_get_recent_limit(node);
 		disk.used = directory_used(node->directory);
 		complete.disk = &disk;
 	}
+
 	if (!wire_pack(&complete.base, &packed))
 		return ERR_NO_MEMORY;
-	enum err err = packed.len > ENTRY_SIZE_MAX
-	                       ? ERR_TOO_BIG
-	                       : consensus_propose(node->consensus, &id, packed.data, packed.len,
-	                                           deadline, &index);
+
+	enum err err = ERR_TOO_BIG;
+	if (packed.len <= ENTRY_SIZE_MAX)
+		err = consensus_propose(node->consensus, &id, packed.data, packed.len, deadline,
+		                        &index);
 	free(packed.data);
 	return err;
 }
@@ -59,7 +62,7 @@ static bool has_value(struct node *node, const char *name, const struct buf *val
 	return is_equal && (err == ERR_OK || err == ERR_NOT_FOUND);
 }
 
-/* It looks again after a barrier, because the value may be in the log and not be applied here
+/* The value is compared again after a barrier, because it may be in the log and not be applied here
  * yet. */
 enum err node_publish_record(struct node *node, const char *type_name, uint64_t member,
                              const struct buf *value, bool *has_changed)
@@ -69,10 +72,12 @@ enum err node_publish_record(struct node *node, const char *type_name, uint64_t 
 	uint64_t index;
 	if (has_value(node, name.text, value))
 		return ERR_OK;
+
 	*has_changed = true;
 	enum err err = consensus_barrier(node->consensus, deadline_in(PUBLISH_MS), &index);
 	if (err != ERR_OK || has_value(node, name.text, value))
 		return err;
+
 	setting_event_init(&setting, name.text, value->data, value->size);
 	setting.event.level = node_get_setting_level(node, name.text);
 	return node_propose(node, NULL, &setting.event, deadline_in(PUBLISH_MS));

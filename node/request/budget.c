@@ -33,6 +33,7 @@ static bool has_room_locked(const struct budget_claim *claim, size_t size)
 	size_t part = is_large(size) ? budget->size / 4 * 3 : budget->size / 4;
 	size_t all = 0;
 	size_t own = 0;
+
 	bool is_earlier = claim->is_waiting;
 	for (const struct budget_claim *other = budget->claims; other; other = other->next) {
 		is_earlier = is_earlier && other != claim;
@@ -40,9 +41,14 @@ static bool has_room_locked(const struct budget_claim *claim, size_t size)
 			continue;
 		if (other->is_waiting && is_earlier && other->client == claim->client)
 			return false;
-		all += other->is_waiting ? 0 : other->size;
-		own += other->is_waiting || other->client != claim->client ? 0 : other->size;
+		if (other->is_waiting)
+			continue;
+
+		all += other->size;
+		if (other->client == claim->client)
+			own += other->size;
 	}
+
 	return is_within(own, size, part / 2) && is_within(all, size, part);
 }
 
@@ -71,9 +77,11 @@ bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
 	struct frame_budget *budget = claim->budget;
 	if (size <= CLAIM_FREE_SIZE)
 		return true;
+
 	pthread_mutex_lock(&budget->lock);
 	set_size_locked(claim, size);
 	claim->is_waiting = true;
+
 	bool is_granted = has_room_locked(claim, size);
 	bool has_waited = false;
 	while (!is_granted && !claim->is_cancelled && !deadline_passed(deadline)) {
@@ -81,10 +89,11 @@ bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
 		is_granted = has_room_locked(claim, size);
 		has_waited = true;
 	}
+
 	claim->is_waiting = false;
 	if (!is_granted)
 		set_size_locked(claim, 0);
-	if (has_waited) /* the next one of its client was behind it */
+	if (has_waited) /* the client's next claim may have waited behind this one */
 		pthread_cond_broadcast(&budget->changed);
 	pthread_mutex_unlock(&budget->lock);
 	return is_granted;
@@ -94,6 +103,7 @@ bool budget_extend(struct budget_claim *claim, size_t size)
 {
 	if (!claim || size <= claim->size + CLAIM_FREE_SIZE)
 		return true;
+
 	pthread_mutex_lock(&claim->budget->lock);
 	bool is_granted = has_room_locked(claim, size);
 	if (is_granted)
@@ -106,6 +116,7 @@ void budget_release(struct budget_claim *claim)
 {
 	if (!claim->size)
 		return;
+
 	pthread_mutex_lock(&claim->budget->lock);
 	set_size_locked(claim, 0);
 	pthread_cond_broadcast(&claim->budget->changed);

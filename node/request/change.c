@@ -16,11 +16,13 @@ static struct id derive(const char *what, uint32_t slot, const ProtobufCBinaryDa
 		                  (uint8_t)(slot >> 8), (uint8_t)slot };
 	uint8_t digest[SHA256_SIZE];
 	struct id id;
+
 	sha256((struct bytes[]){ { what, strlen(what) },
 	                         { slot_bytes, sizeof slot_bytes },
 	                         { request_id->data, request_id->len },
 	                         ordinal },
 	       4, digest);
+
 	memcpy(id.bytes, digest, ID_SIZE);
 	return id;
 }
@@ -80,16 +82,19 @@ bool change_is_known(struct context *context, const struct id *key, struct reque
 CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv,
                        struct request_record *out)
 {
-	if (rv == CKR_OK || !change_is_known(context, key, out))
+	if (rv == CKR_OK)
 		return rv;
+	if (!change_is_known(context, key, out))
+		return rv;
+
 	context_clear_fault(context);
 	return CKR_OK;
 }
 
 #define ELECTIONS_AWAITED 2
 
-/* A node that is cut off gives the request back before its asker's time is up: under the same id
- * another may have it done. */
+/* A node that is cut off from the majority gives up before the client's deadline, so that the
+ * client can retry on another member with the same request id. */
 static enum err propose(struct context *context, const struct id *key, const Craton__Event *event,
                         deadline_ms deadline)
 {
@@ -110,10 +115,12 @@ static uint32_t describe_actor(const struct context *context, Craton__Certificat
 	*actor = certificate_summary_message(&context->client->certificate->summary);
 	actor->serial.len = 0;
 	actor->expires_ms = 0;
+
 	if (!has_forms)
 		actor->forms.len = 0;
 	if (actor->forms.len)
 		actor->key.data = actor->forms.data; /* the usual form's hash */
+
 	return has_forms ? KEY_FORMS_LEVEL : CERTIFICATES_LEVEL;
 }
 
@@ -125,6 +132,7 @@ static void name_slot_client(struct context *context, Craton__Event *event)
 	    context->client->may_administer ||
 	    directory_level(context->node->directory) < RIGHTS_LEVEL)
 		return;
+
 	event->slot_client = context->client->called;
 	event->client_slot = context->request->slot;
 	event->level = event->level > RIGHTS_LEVEL ? event->level : RIGHTS_LEVEL;
@@ -140,23 +148,30 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 	uint32_t level = request_type(context->request)->level;
 	if (context->asker.read_only)
 		return CKR_SESSION_READ_ONLY;
+
 	name_slot_client(context, &dated);
 	dated.since = context->since;
 	dated.level = dated.level > level ? dated.level : level;
+
 	if (!dated.source &&
 	    (dated.level >= AUDIT_LEVEL || directory_level(node->directory) >= AUDIT_LEVEL)) {
 		dated.source = source_describe(context, &source);
 		dated.level = dated.level > AUDIT_LEVEL ? dated.level : AUDIT_LEVEL;
 	}
+
 	if (context->client->certificate &&
 	    directory_level(node->directory) >= CERTIFICATES_LEVEL) {
 		uint32_t actor_level = describe_actor(context, &actor);
 		dated.actor = &actor;
 		dated.level = dated.level > actor_level ? dated.level : actor_level;
 	}
+
 	enum err err = propose(context, key, &dated, deadline);
-	if (err == ERR_TOO_BIG || err == ERR_NO_MEMORY)
-		return err == ERR_TOO_BIG ? CKR_DEVICE_MEMORY : CKR_HOST_MEMORY;
+	if (err == ERR_TOO_BIG)
+		return CKR_DEVICE_MEMORY;
+	if (err == ERR_NO_MEMORY)
+		return CKR_HOST_MEMORY;
+
 	if (err == ERR_OK)
 		err = read_record(context, key, out);
 	if (err == ERR_OK && audit_is_recorded(dated.source, out->outcome))
@@ -169,15 +184,17 @@ bool change_is_permitted(struct context *context)
 	struct slot_record slot;
 	if (!context_has_role(context, CRATON__ROLE__ROLE_NONE))
 		return true;
+
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err == ERR_OK && !slot.limits.requires_login)
 		return true;
+
 	if (err == ERR_OK)
 		context->reply->rv = CKR_USER_NOT_LOGGED_IN;
+	else if (err == ERR_NOT_FOUND)
+		context->reply->rv = CKR_SLOT_ID_INVALID;
 	else
-		context->reply->rv = err == ERR_NOT_FOUND
-		                             ? CKR_SLOT_ID_INVALID
-		                             : context_fail_err(context, err, "reading the slot");
+		context->reply->rv = context_fail_err(context, err, "reading the slot");
 	return false;
 }
 
@@ -237,11 +254,13 @@ CK_RV change_once(struct context *context, const Craton__Event *event, CK_RV not
 {
 	struct id key = change_key(0, &context->request->request_id, 0);
 	struct request_record record = { .index = 0 };
+
 	CK_RV rv = CKR_OK;
 	if (!change_is_known(context, &key, &record))
 		rv = change_commit(context, &key, event, context->deadline, &record);
 	if (out)
 		*out = record;
+
 	if (rv == CKR_OK)
 		rv = change_rv(&record, not_found);
 	if (rv == CKR_OK)

@@ -34,18 +34,21 @@ bool contact_catch_up(struct context *context)
 	uint64_t index;
 	if (contact_is_lost(node))
 		return false;
-	if (consensus_barrier(
-		    node->consensus,
-		    context_deadline_in(context, ELECTIONS_AWAITED * node->config->election_ms),
-		    &index) == ERR_OK)
+
+	deadline_ms deadline = context_deadline_in(context,
+	                                           ELECTIONS_AWAITED * node->config->election_ms);
+	if (consensus_barrier(node->consensus, deadline, &index) == ERR_OK)
 		return true;
+
 	contact_note_timeout(node);
 	return false;
 }
 
 bool contact_confirm(struct context *context)
 {
-	return contact_catch_up(context) || no_majority(context);
+	if (contact_catch_up(context))
+		return true;
+	return no_majority(context);
 }
 
 static CK_RV check_caller(struct context *context, bool needs_barrier, Craton__Fault fault,
@@ -54,6 +57,7 @@ static CK_RV check_caller(struct context *context, bool needs_barrier, Craton__F
 	struct client *client = context->client;
 	if (client->identity.kind == IDENTITY_LOCAL_USER)
 		return CKR_OK;
+
 	if (needs_barrier && !contact_catch_up(context))
 		return context_fail(context, fault,
 		                    "out of contact with the majority, so this node cannot tell "
@@ -61,11 +65,12 @@ static CK_RV check_caller(struct context *context, bool needs_barrier, Craton__F
 		                    "other nodes, or %s as root on its host, with a craton.conf "
 		                    "that names its Unix socket",
 		                    act);
-	const char *rejection = trust_check_revocations(context->node, client->certificate,
-	                                                &client->trust)
-	                                .rejection;
-	return rejection ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", rejection)
-	                 : CKR_OK;
+
+	struct trust_verdict verdict = trust_check_revocations(context->node, client->certificate,
+	                                                       &client->trust);
+	if (verdict.rejection)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", verdict.rejection);
+	return CKR_OK;
 }
 
 CK_RV contact_confirm_caller(struct context *context, Craton__Fault fault, const char *act)
@@ -76,24 +81,25 @@ CK_RV contact_confirm_caller(struct context *context, Craton__Fault fault, const
 CK_RV contact_heed_minority(struct context *context, Craton__Fault fault, const char *act)
 {
 	struct node *node = context->node;
-	return check_caller(context,
-	                    atomic_load(&node->settings.minority) == MINORITY_REFUSE &&
-	                            !consensus_in_contact(node->consensus),
-	                    fault, act);
+	bool needs_barrier = atomic_load(&node->settings.minority) == MINORITY_REFUSE &&
+	                     !consensus_in_contact(node->consensus);
+	return check_caller(context, needs_barrier, fault, act);
 }
 
-/* A learner that is not waited for finds all the same what every other member finds. */
+/* Catches up with the leader, so that a learner that the apply barrier does not wait for still
+ * finds the same objects as every other member. */
 static bool ask_leader(struct context *context)
 {
 	struct node *node = context->node;
 	uint64_t index;
 	if (!reaches_majority(node))
 		return false;
-	if (consensus_read_settled(
-		    node->consensus,
-		    context_deadline_in(context, ELECTIONS_AWAITED * node->config->election_ms),
-		    &index) == ERR_OK)
+
+	deadline_ms deadline = context_deadline_in(context,
+	                                           ELECTIONS_AWAITED * node->config->election_ms);
+	if (consensus_read_settled(node->consensus, deadline, &index) == ERR_OK)
 		return true;
+
 	contact_note_timeout(node);
 	return false;
 }
@@ -103,13 +109,14 @@ bool contact_reach(struct context *context, uint64_t index)
 	struct node *node = context->node;
 	if (index <= consensus_applied(node->consensus))
 		return true;
+
 	if (!contact_is_lost(node)) {
-		if (consensus_wait(node->consensus, index,
-		                   context_deadline_in(context, node->config->catch_up_ms)) ==
-		    ERR_OK)
+		deadline_ms deadline = context_deadline_in(context, node->config->catch_up_ms);
+		if (consensus_wait(node->consensus, index, deadline) == ERR_OK)
 			return true;
 		contact_note_timeout(node);
 	}
+
 	count_one(&node->counters, COUNTER_CALLS_BEHIND);
 	context_fail(context, CRATON__FAULT__FAULT_BEHIND,
 	             "this node is catching up: it has applied %llu of %llu log entries",
@@ -132,13 +139,18 @@ bool contact_may_answer(struct context *context)
 	struct node *node = context->node;
 	if (atomic_load(&node->settings.reads) == READS_LINEARIZABLE)
 		return contact_confirm(context);
-	if (consensus_in_contact(node->consensus) || ask_leader(context))
+
+	if (consensus_in_contact(node->consensus))
 		return true;
+	if (ask_leader(context))
+		return true;
+
 	if (atomic_load(&node->settings.minority) == MINORITY_REFUSE)
 		return contact_confirm(context);
 	if (consensus_defers(node->consensus))
 		return defer_to_peer(context);
+
 	context->reply->may_be_stale = true;
-	/* it may be of a key's end that it has heard */
+	/* An entry that the node has heard of, but not applied, may destroy a key. */
 	return contact_reach(context, consensus_heard(node->consensus));
 }

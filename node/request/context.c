@@ -15,9 +15,11 @@ CK_RV context_fail(struct context *context, Craton__Fault fault, const char *for
 	va_list args;
 	if (context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return CKR_FUNCTION_FAILED;
+
 	va_start(args, format);
 	vsnprintf(text, sizeof text, format, args);
 	va_end(args);
+
 	context->reply->fault = fault;
 	char *complaint = strdup(text);
 	if (complaint)
@@ -68,9 +70,11 @@ CK_RV context_check_rv(struct context *context, CK_RV rv)
 {
 	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
+
 	enum answer_class class = answer_classify(rv);
 	if (class != ANSWER_CALL && class != ANSWER_MEMORY)
 		return token_failure_doubt(context, rv);
+
 	context->failure.is_refused = true;
 	return rv;
 }
@@ -83,6 +87,7 @@ CK_RV context_check_opened(struct context *context, CK_RV rv)
 	                  class == ANSWER_VENDOR;
 	if (rv == CKR_OK || !is_lasting || context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
+
 	return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
 	                    "the node's token can't open the key: %s", answer_describe(rv).text);
 }
@@ -119,11 +124,13 @@ bool reply_add_revoked_keys(struct node *node, Craton__Reply *reply)
 	struct buf keys;
 	if (!directory_revocations(node->directory))
 		return true;
+
 	buf_init(&keys, (size_t)REVOKED_KEYS_MAX * SHA256_SIZE);
 	enum err err = directory_setting(node->directory, SETTING_REVOKED_NODE_KEYS, &keys);
-	bool is_done = err == ERR_NOT_FOUND ||
-	               (err == ERR_OK &&
-	                wire_set_bytes(&reply->revoked_keys, keys.data, keys.size));
+	bool is_done = err == ERR_NOT_FOUND;
+	if (err == ERR_OK)
+		is_done = wire_set_bytes(&reply->revoked_keys, keys.data, keys.size);
+
 	buf_finish(&keys);
 	return is_done;
 }

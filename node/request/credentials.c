@@ -11,8 +11,12 @@ void credentials_refused(struct context *context, const char *reason)
 	struct client *client = context->client;
 	unsigned untold;
 	count_one(&context->node->counters, COUNTER_CALLS_REFUSED);
-	if (client->was_told || !seldom_may_tell(&seldom, &untold))
+
+	if (client->was_told)
 		return;
+	if (!seldom_may_tell(&seldom, &untold))
+		return;
+
 	client->was_told = true;
 	log_warn("node", "call refused client=%s origin=%s slot=%u reason=\"%s\" suppressed=%u",
 	         client->name, client->origin, context->request->slot, reason, untold);
@@ -26,15 +30,17 @@ static enum err read_rights(struct context *context)
 	struct slot_access access;
 	enum err err = directory_slot_access(context->node->directory, context->request->slot,
 	                                     &access);
-	client->rights = err == ERR_OK
-	                         ? access_get_rights(&client->identity, client->called, &access)
-	                         : RIGHTS_NONE;
+	if (err == ERR_OK)
+		client->rights = access_get_rights(&client->identity, client->called, &access);
+	else
+		client->rights = RIGHTS_NONE;
+
 	slot_access_finish(&access);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* The list can only change with the applied index, so a slot that was visible at this very index
- * still is, with the same rights. */
+/* A slot's access list changes only with the applied index. So a slot that was visible at this very
+ * index still is, with the same rights. */
 static bool find_slot(struct context *context)
 {
 	struct client *client = context->client;
@@ -42,6 +48,7 @@ static bool find_slot(struct context *context)
 	if (client->has_slot && client->slot == context->request->slot &&
 	    client->slot_index == index)
 		return true;
+
 	client->has_slot = false;
 	if (!*client->called)
 		access_name(&client->identity, client->called);
@@ -50,12 +57,14 @@ static bool find_slot(struct context *context)
 		context_fail_err(context, err, "reading the slot");
 		return false;
 	}
+
 	if (client->rights == RIGHTS_NONE) {
 		context->reply->rv = CKR_SLOT_ID_INVALID;
 		credentials_refused(context,
 		                    "the slot does not exist, or this client has no access to it");
 		return false;
 	}
+
 	client->slot = context->request->slot;
 	client->slot_index = index;
 	client->has_slot = true;
@@ -71,8 +80,8 @@ bool credentials_slot(struct context *context)
 
 /* ---- the ticket */
 
-/* The very change that made this ticket void was this client's own, and nothing has been changed
- * since: until the gate is open (LOGINS_LEVEL) a change of PIN ends its maker's login, too. */
+/* Whether this request's own change made the ticket void, and nothing has changed since. Until the
+ * gate is open (LOGINS_LEVEL), a change of PIN also ends the login of the client that made it. */
 static bool voided_it_itself(struct context *context, const struct ticket *ticket,
                              const struct slot_record *slot)
 {
@@ -82,17 +91,21 @@ static bool voided_it_itself(struct context *context, const struct ticket *ticke
 	       slot->generation == ticket->logins + 1 && change_is_known(context, &key, &record);
 }
 
-/* A ticket dies when the logins of its role are ended. */
+/* A ticket becomes void when the logins of its role are ended. */
 static bool is_current(struct context *context, const struct ticket *ticket, bool voids)
 {
 	struct slot_record slot;
 	if (directory_slot(context->node->directory, ticket->slot, &slot) != ERR_OK)
 		return false;
+
 	uint64_t logins = ticket->role == CRATON__ROLE__ROLE_SO ? slot.so_logins : slot.user_logins;
-	return logins == ticket->logins || (voids && voided_it_itself(context, ticket, &slot));
+	if (logins == ticket->logins)
+		return true;
+	return voids && voided_it_itself(context, ticket, &slot);
 }
 
-/* The same of a ticket: logins, too, can only be ended with the index. */
+/* Logins end only when the applied index changes. So a ticket that was valid at this very index
+ * still is. */
 static bool remembers_ticket(const struct context *context, uint64_t index)
 {
 	const struct client *client = context->client;
@@ -111,18 +124,20 @@ static void remember_ticket(struct client *client, const ProtobufCBinaryData *by
 	client->has_ticket = true;
 }
 
-/* An old one is an honest client's everyday; one that is forged, or was given to somebody else or
- * for another slot, is not. */
+/* An outdated ticket is normal for an honest client. Only a ticket that is forged, or was issued
+ * for another client or slot, is counted and logged as a refusal. */
 static bool is_good(struct context *context, bool voids, struct ticket *ticket)
 {
 	const ProtobufCBinaryData *bytes = &context->request->ticket;
-	bool is_ours = ticket_keys_verify(context->node, &context->client->identity, bytes,
-	                                  ticket) &&
-	               ticket->slot == context->request->slot;
-	if (!is_ours)
+	bool is_genuine = ticket_keys_verify(context->node, &context->client->identity, bytes,
+	                                     ticket);
+	if (!is_genuine || ticket->slot != context->request->slot) {
 		credentials_refused(context,
 		                    "the login ticket was not issued for this client and slot");
-	return is_ours && is_current(context, ticket, voids);
+		return false;
+	}
+
+	return is_current(context, ticket, voids);
 }
 
 bool credentials_ticket(struct context *context, bool voids)
@@ -133,6 +148,7 @@ bool credentials_ticket(struct context *context, bool voids)
 	struct ticket ticket;
 	if (bytes->len == 0)
 		return true;
+
 	if (remembers_ticket(context, index)) {
 		ticket = client->ticket;
 	} else {
@@ -145,6 +161,7 @@ bool credentials_ticket(struct context *context, bool voids)
 		if (!voids)
 			remember_ticket(client, bytes, &ticket, index);
 	}
+
 	context->ticket = ticket;
 	context->asker.role = ticket.role;
 	return true;

@@ -15,6 +15,7 @@ Craton__EventSource *source_describe(const struct context *context, struct reque
 	Craton__EventSource *source = &out->message;
 	craton__event_source__init(source);
 	audit_detail_begin(&out->detail);
+
 	source->client = client->name;
 	source->origin = client->origin;
 	source->program = client->program;
@@ -23,6 +24,7 @@ Craton__EventSource *source_describe(const struct context *context, struct reque
 	source->is_authenticated = client->may_administer ||
 	                           !context_has_role(context, CRATON__ROLE__ROLE_NONE);
 	source->is_local = client->identity.kind == IDENTITY_LOCAL_USER;
+
 	if (request_type(context->request)->creation)
 		describe_creation(context->request, out);
 	return source;

@@ -8,6 +8,7 @@ static bool has_older_founder(struct node *node)
 	struct consensus_status status;
 	if (directory_level(node->directory) >= TICKET_LEVEL)
 		return false;
+
 	consensus_status(node->consensus, &status);
 	for (size_t i = 0; i < status.peer_count; i++)
 		if (status.peers[i].level && status.peers[i].level < OLD_TICKETS_LEVEL)
@@ -33,6 +34,8 @@ bool ticket_keys_verify(struct node *node, const struct identity *client,
 	const struct secret *key = domain_ticket_key(node->domain);
 	if (key && ticket_check(key, client, bytes->data, bytes->len, out) == ERR_OK)
 		return true;
-	return ticket_check(node->ticket_key, client, bytes->data, bytes->len, out) == ERR_OK &&
-	       ticket_keys_accept_old(node);
+
+	if (ticket_check(node->ticket_key, client, bytes->data, bytes->len, out) != ERR_OK)
+		return false;
+	return ticket_keys_accept_old(node);
 }

@@ -6,9 +6,10 @@
 #include "common/messages/bytes.h"
 #include <string.h>
 
-/* the second one only after another code: a passing fault may precede the operation's own error */
+/* A second repeat follows only a different code: a passing fault may precede the operation's own
+ * error. */
 #define REPEATS_MAX 2
-/* for which the libraries 0.1.0 and 0.2.0 prefer other members after FAULT_NOT_SERVING */
+/* The libraries 0.1.0 and 0.2.0 prefer other members for this long after FAULT_NOT_SERVING. */
 #define REST_MS 200
 #define DEFERRALS_MAX 6
 
@@ -31,11 +32,13 @@ CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 	struct token_failure *failure = &context->failure;
 	struct node *node = context->node;
 	bool is_new = !is_reproduced(context, rv);
+
 	if (is_new && domain_probe(node->domain) != CKR_OK) {
 		count_one(&node->counters, COUNTER_TOKEN_ERRORS);
 		health_tell(node->health);
 		return fail_as_not_serving(context, rv);
 	}
+
 	if (is_new && !failure->is_last_try && failure->repeats < REPEATS_MAX) {
 		failure->doubtful_rv = rv;
 		failure->generation = token_generation(node->token);
@@ -43,9 +46,11 @@ CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 		failure->is_repeat_due = true;
 		return fail_as_not_serving(context, rv);
 	}
+
 	failure->is_refused = true;
-	return answer_is_transient(rv) && answer_classify(rv) != ANSWER_MEMORY ? CKR_DEVICE_ERROR
-	                                                                       : rv;
+	if (answer_is_transient(rv) && answer_classify(rv) != ANSWER_MEMORY)
+		return CKR_DEVICE_ERROR;
+	return rv;
 }
 
 /* ---- running the handler again */
@@ -56,6 +61,7 @@ static void drop_body(Craton__Reply *reply)
 		&craton__reply__descriptor, reply->body_case);
 	if (!field)
 		return;
+
 	ProtobufCMessage **body = (ProtobufCMessage **)((char *)reply + field->offset);
 	protobuf_c_message_free_unpacked(*body, &unpack_wiping);
 	*body = NULL;
@@ -70,9 +76,11 @@ static CK_RV repeat_handler(struct context *context, request_handler *handler)
 	failure->is_repeat_due = failure->is_refused = false;
 	context_clear_fault(context);
 	drop_body(context->reply);
+
 	token_want_fresh_sessions(true);
 	CK_RV rv = handler(context);
 	token_want_fresh_sessions(false);
+
 	if (rv == CKR_OK && !failure->is_explained)
 		count_one(&context->node->counters, COUNTER_TOKEN_ERRORS);
 	return rv;
@@ -89,13 +97,16 @@ static bool is_mutation(const Craton__Request *request)
 /* Covers the fields that are the same in each attempt, and no PIN. */
 static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE])
 {
-	const Craton__Crypt *crypt = request->body_case == CRATON__REQUEST__BODY_CRYPT
-	                                     ? request->crypt
-	                                     : NULL;
-	const Craton__ObjectRef *key = crypt ? crypt->key
-	                               : request->body_case == CRATON__REQUEST__BODY_WRAP_KEY
-	                                       ? request->wrap_key->key
-	                                       : NULL;
+	const Craton__Crypt *crypt = NULL;
+	if (request->body_case == CRATON__REQUEST__BODY_CRYPT)
+		crypt = request->crypt;
+
+	const Craton__ObjectRef *key = NULL;
+	if (crypt)
+		key = crypt->key;
+	else if (request->body_case == CRATON__REQUEST__BODY_WRAP_KEY)
+		key = request->wrap_key->key;
+
 	struct bytes parts[5] = { { &request->body_case, sizeof request->body_case } };
 	if (is_mutation(request))
 		parts[1] = bytes_of_field(request->request_id);
@@ -105,6 +116,7 @@ static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE
 		parts[3] = bytes_of_field(crypt->data);
 		parts[4] = bytes_of_field(crypt->signature);
 	}
+
 	sha256(parts, sizeof parts / sizeof *parts, out);
 }
 
@@ -114,27 +126,36 @@ static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE
  * used to get at once is deferred only a few times in a row. */
 static CK_RV defer_once(struct context *context, CK_RV rv, int64_t begun_ms)
 {
-	struct deferred_request *last = &context->client->deferred, now = { .at_ms = clock_ms() };
+	struct deferred_request *last = &context->client->deferred;
+	struct deferred_request now = { .at_ms = clock_ms() };
 	hash_request(context->request, now.digest);
+
 	bool is_same = memcmp(last->digest, now.digest, sizeof now.digest) == 0;
 	bool has_returned = is_same &&
 	                    (is_mutation(context->request) || begun_ms - last->at_ms < REST_MS);
 	now.count = is_same ? last->count + 1 : 1;
-	has_returned |= rv != CKR_DEVICE_ERROR && now.count > DEFERRALS_MAX;
-	*last = has_returned ? (struct deferred_request){ .at_ms = 0 } : now;
-	return has_returned ? rv : fail_as_not_serving(context, rv);
+	bool is_deferred_enough = rv != CKR_DEVICE_ERROR && now.count > DEFERRALS_MAX;
+	if (has_returned || is_deferred_enough) {
+		*last = (struct deferred_request){ .at_ms = 0 };
+		return rv;
+	}
+
+	*last = now;
+	return fail_as_not_serving(context, rv);
 }
 
-/* Also among tokens of one model: they may differ in their policies, or one may have a fault that
- * the health check does not see. */
+/* Lets the library try other members after a refusal, even if all tokens are of one model: they may
+ * differ in their policies, or one may have a fault that the health check does not see. */
 static CK_RV mark_refusal(struct context *context, CK_RV rv, int64_t begun_ms)
 {
 	/* the library begins the operation again, a few times at most */
 	if (context->failure.is_bound)
 		return rv == CKR_DEVICE_ERROR ? fail_as_not_serving(context, rv) : rv;
+
 	if (!context->request->knows_may_differ &&
 	    (rv == CKR_DEVICE_ERROR || proofs_are_tokens_unlike(context->node)))
 		return defer_once(context, rv, begun_ms);
+
 	context->reply->may_differ = true;
 	return rv;
 }
@@ -143,9 +164,11 @@ CK_RV token_failure_run(struct context *context, request_handler *handler)
 {
 	const struct token_failure *failure = &context->failure;
 	int64_t begun_ms = context->deadline - context->patience_ms;
+
 	CK_RV rv = handler(context);
 	while (failure->is_repeat_due && context->reply->fault == CRATON__FAULT__FAULT_NOT_SERVING)
 		rv = repeat_handler(context, handler);
+
 	bool is_refusal = rv != CKR_OK && failure->is_refused &&
 	                  context->reply->fault == CRATON__FAULT__FAULT_NONE;
 	return is_refusal ? mark_refusal(context, rv, begun_ms) : rv;
