@@ -30,10 +30,11 @@ static CK_RV fold_generated(const Craton__Object *object, CK_RV rv)
 static CK_RV generate(struct context *context, CK_MECHANISM *mechanism, Craton__Object *object)
 {
 	struct domain *domain = context->node->domain;
-	if (rules_makes_parameters(mechanism->mechanism))
-		return check_generated(
-			context,
-			fold_generated(object, generate_parameters(domain, mechanism, object)));
+	if (rules_makes_parameters(mechanism->mechanism)) {
+		CK_RV rv = generate_parameters(domain, mechanism, object);
+		return check_generated(context, fold_generated(object, rv));
+	}
+
 	CK_RV rv = generate_key(domain, mechanism, object);
 	if (rv == CKR_OK && proofs_are_tokens_unlike(context->node))
 		rv = parity_set(domain, object);
@@ -48,6 +49,7 @@ static CK_RV make_key(struct creation *creation)
 	struct attribute_list attributes = { NULL, 0 };
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;
+
 	CK_RV rv = mechanism_check_size(context, wire->type, wanted, CKA_PRIME_BITS);
 	if (rv == CKR_OK)
 		rv = mechanism_take(context, wire, NULL, &mechanism);
@@ -56,9 +58,12 @@ static CK_RV make_key(struct creation *creation)
 		                    &attributes);
 	if (rv == CKR_OK)
 		rv = creation_add(creation, &id, &attributes);
-	if (rv == CKR_OK)
-		rv = mechanism_rv_of_size(context, wire->type, wanted, CKA_PRIME_BITS,
-		                          generate(context, mechanism, creation->objects[0]));
+
+	if (rv == CKR_OK) {
+		rv = generate(context, mechanism, creation->objects[0]);
+		rv = mechanism_rv_of_size(context, wire->type, wanted, CKA_PRIME_BITS, rv);
+	}
+
 	free(mechanism);
 	return rv;
 }
@@ -68,6 +73,7 @@ CK_RV answer_generate_key(struct context *context)
 	static const struct creation_kind kind = { make_key, COUNTER_GENERATE, false };
 	const Craton__GenerateKey *body = context->request->generate_key;
 	struct attribute_list wanted = { body->attributes, body->n_attributes };
+
 	CK_RV rv = mechanism_offered(context, body->mechanism, CKF_GENERATE);
 	return rv == CKR_OK ? creation_run(context, &kind, &wanted, 1) : rv;
 }
@@ -82,16 +88,18 @@ static CK_RV make_halves(struct creation *creation, CK_MECHANISM_TYPE mechanism)
 	for (uint8_t i = 0; i < 2; i++)
 		ids[i] = creation_id(creation, i,
 		                     attribute_list_bool(&wanted[i], CKA_TOKEN, false));
+
 	CK_RV rv = rules_generate_pair(&creation->context->asker, mechanism, &wanted[0], &ids[0],
 	                               &wanted[1], &ids[1], &attributes[0], &attributes[1]);
 	for (size_t i = 0; rv == CKR_OK && i < 2; i++)
 		rv = creation_add(creation, &ids[i], &attributes[i]);
+
 	attribute_list_finish(&attributes[1]); /* empty unless the first half failed */
 	return rv;
 }
 
-/* A curve that a healthy token does not know, whatever code it returns for it (SoftHSM:
- * CKR_GENERAL_ERROR). */
+/* Returns CKR_CURVE_NOT_SUPPORTED for a curve that a healthy token does not know. SoftHSM reports
+ * such a curve as CKR_GENERAL_ERROR. */
 static CK_RV rv_of_curve(const struct attribute_list *public_wanted, CK_RV rv)
 {
 	bool names_curve = attribute_list_get(public_wanted, CKA_EC_PARAMS) != NULL;
@@ -107,11 +115,13 @@ static CK_RV generate_halves(struct creation *creation, const CK_MECHANISM *mech
 		rv = mechanism_check_pair(wanted, &creation->templates[1]);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = generate_key_pair(context->node->domain, mechanism, creation->objects[0],
 	                       creation->objects[1]);
+
 	rv = check_generated(context, fold_generated(creation->objects[0], rv));
-	return mechanism_rv_of_size(context, mechanism->mechanism, wanted, CKA_MODULUS_BITS,
-	                            rv_of_curve(wanted, rv));
+	rv = rv_of_curve(wanted, rv);
+	return mechanism_rv_of_size(context, mechanism->mechanism, wanted, CKA_MODULUS_BITS, rv);
 }
 
 static CK_RV make_pair(struct creation *creation)
@@ -123,6 +133,7 @@ static CK_RV make_pair(struct creation *creation)
 		rv = make_halves(creation, mechanism->mechanism);
 	if (rv == CKR_OK)
 		rv = generate_halves(creation, mechanism);
+
 	free(mechanism);
 	return rv;
 }
@@ -135,6 +146,7 @@ CK_RV answer_generate_key_pair(struct context *context)
 		{ body->public_attributes, body->n_public_attributes },
 		{ body->private_attributes, body->n_private_attributes },
 	};
+
 	CK_RV rv = mechanism_offered(context, body->mechanism, CKF_GENERATE_KEY_PAIR);
 	return rv == CKR_OK ? creation_run(context, &kind, wanted, 2) : rv;
 }
@@ -158,11 +170,13 @@ static CK_RV borrow_bases(struct context *context, struct base_keys *keys)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the mechanism's parameter names more than %d keys",
 		                    MECHANISM_KEYS_MAX);
+
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i <= body->mechanism->n_keys; i++) {
-		rv = key_borrow(context, i ? body->mechanism->keys[i - 1] : body->base_key,
-		                &keys->list[i]);
-		keys->count += rv == CKR_OK;
+		const Craton__ObjectRef *ref = i ? body->mechanism->keys[i - 1] : body->base_key;
+		rv = key_borrow(context, ref, &keys->list[i]);
+		if (rv == CKR_OK)
+			keys->count++;
 	}
 	return rv;
 }
@@ -176,6 +190,7 @@ static CK_RV native_mechanism(struct context *context, const struct base_keys *k
 			return context_check_rv(context, CKR_SESSION_CLOSED);
 		handles[i - 1] = keys->list[i]->handle;
 	}
+
 	return mechanism_take(context, context->request->derive_key->mechanism,
 	                      keys->count > 1 ? handles : NULL, out);
 }
@@ -194,6 +209,7 @@ static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys
 	const struct asker *asker = &creation->context->asker;
 	CK_MECHANISM_TYPE mechanism = creation->context->request->derive_key->mechanism->type;
 	struct attribute_list views[BASE_KEYS_MAX];
+
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < keys->count; i++) {
 		views[i] = object_list(keys->list[i]->object);
@@ -203,9 +219,10 @@ static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys
 		if (rv == CKR_OK)
 			rv = check_rights(creation->context, keys->list[i]);
 	}
-	return rv == CKR_OK ? rules_derive(asker, mechanism, views, keys->count,
-	                                   &creation->templates[0], id, out)
-	                    : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return rules_derive(asker, mechanism, views, keys->count, &creation->templates[0], id, out);
 }
 
 static void obey_bases(struct creation *creation, const struct base_keys *keys)
@@ -223,22 +240,25 @@ static CK_RV derive_into(struct context *context, const struct base_keys *keys,
 	struct key_call call = key_call_make(context, CKF_DERIVE,
 	                                     context->request->derive_key->mechanism, keys->list[0],
 	                                     object);
-	CK_RV rv = key_call_admit(context, &call), wrong = input_check(&call);
+
+	CK_RV rv = key_call_admit(context, &call);
+	CK_RV wrong = input_check(&call);
 	bool lacks_length = input_lacks_length(&call);
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = derive_key(context->node->domain, mechanism, keys->list[0], object);
 	if (rv != CKR_OK && wrong != CKR_OK)
 		return wrong;
+
 	call.other = object_list(object);
 	rv = key_call_judge(context, &call,
 	                    &(struct call_keys){ keys->list, keys->count, mechanism }, rv);
-	return lacks_length && (rv == CKR_ATTRIBUTE_VALUE_INVALID ||
-	                        rv == CKR_TEMPLATE_INCONSISTENT)
-	               ? CKR_TEMPLATE_INCOMPLETE
-	               : rv;
+	if (lacks_length && (rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT))
+		return CKR_TEMPLATE_INCOMPLETE;
+	return rv;
 }
 
 static CK_RV derive(struct creation *creation, const struct base_keys *keys)
@@ -247,6 +267,7 @@ static CK_RV derive(struct creation *creation, const struct base_keys *keys)
 	struct attribute_list attributes = { NULL, 0 };
 	obey_bases(creation, keys);
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
+
 	CK_MECHANISM *mechanism = NULL;
 	CK_RV rv = apply_rules(creation, keys, &id, &attributes);
 	if (rv == CKR_OK)
@@ -255,6 +276,7 @@ static CK_RV derive(struct creation *creation, const struct base_keys *keys)
 		rv = native_mechanism(context, keys, &mechanism);
 	if (rv == CKR_OK)
 		rv = derive_into(context, keys, mechanism, creation->objects[0]);
+
 	free(mechanism);
 	return rv;
 }
@@ -274,6 +296,7 @@ CK_RV answer_derive_key(struct context *context)
 	static const struct creation_kind kind = { make_derived, COUNTER_DERIVE, true };
 	const Craton__DeriveKey *body = context->request->derive_key;
 	struct attribute_list wanted = { body->attributes, body->n_attributes };
+
 	CK_RV rv = mechanism_offered(context, body->mechanism, CKF_DERIVE);
 	return rv == CKR_OK ? creation_run(context, &kind, &wanted, 1) : rv;
 }

@@ -1,4 +1,5 @@
-/* The walk of a signature: key, rules, token session, answer. */
+/* Signing, verifying, encrypting and decrypting: borrow the key, check the rules, call the token,
+ * and build the reply. */
 #include "node/crypt/crypt.h"
 #include "backend/key/use/operate.h"
 #include "node/crypt/key_call.h"
@@ -32,36 +33,44 @@ static bool is_key(const Craton__Object *object)
 static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *object, bool is_checked,
                   struct loaded_key **out)
 {
-	CK_RV rv = is_key(object)
-	                   ? context_claim_memory(context, craton__object__get_packed_size(object))
-	                   : CKR_KEY_HANDLE_INVALID;
+	CK_RV rv = CKR_KEY_HANDLE_INVALID;
+	if (is_key(object))
+		rv = context_claim_memory(context, craton__object__get_packed_size(object));
 	if (rv != CKR_OK) {
 		object_destroy(object);
 		return rv;
 	}
+
 	bool is_left_to_others = object->sealed || proofs_open_elsewhere(context->node, object);
 	struct key_cache *key_cache = context->node->key_cache;
-	rv = is_checked ? key_cache_load_checked(key_cache, epoch, object, out)
-	                : key_cache_load(key_cache, epoch, object, out);
-	return is_left_to_others ? context_check_opened(context, rv)
-	                         : context_check_rv(context, rv);
+	if (is_checked)
+		rv = key_cache_load_checked(key_cache, epoch, object, out);
+	else
+		rv = key_cache_load(key_cache, epoch, object, out);
+
+	if (is_left_to_others)
+		return context_check_opened(context, rv);
+	return context_check_rv(context, rv);
 }
 
-/* A mechanism that this node's token lacks may be another's. */
+/* Another member's token may have a mechanism that this node's token lacks. */
 static CK_RV check_mechanism(struct context *context, const Craton__Crypt *crypt, CK_RV rv)
 {
 	if ((rv != CKR_MECHANISM_INVALID && rv != CKR_FUNCTION_NOT_SUPPORTED) || !crypt->mechanism)
 		return rv;
+
 	CK_RV offered = mechanism_offered(context, crypt->mechanism, rules_use_of(crypt->kind));
 	return offered == CKR_OK ? rv : offered;
 }
 
-/* Loading is outside any lock; a key destroyed meanwhile is noticed by its epoch. */
+/* Loading holds no lock. The cache's epoch shows whether the key was destroyed meanwhile. */
 static CK_RV load_stored(struct context *context, const struct id *id, struct loaded_key **out)
 {
 	struct node *node = context->node;
 	Craton__Object *object;
-	uint64_t version, epoch = key_cache_epoch(node->key_cache);
+	uint64_t version;
+	uint64_t epoch = key_cache_epoch(node->key_cache);
+
 	enum err err = directory_object(node->directory, context->request->slot, id, &object,
 	                                &version);
 	if (err == ERR_NOT_FOUND)
@@ -69,6 +78,7 @@ static CK_RV load_stored(struct context *context, const struct id *id, struct lo
 		                    "this node does not know the object");
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading a key");
+
 	return load(context, epoch, object, false, out);
 }
 
@@ -80,11 +90,13 @@ static CK_RV load_carried(struct context *context, const Craton__ObjectRef *ref,
 	CK_RV rv = object_find(context, ref, &found);
 	if (rv != CKR_OK)
 		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
-	/* its MAC is not a key's seal, and has been checked */
+
+	/* Such an object has only a MAC, not a key's seal, and object_find has checked it. */
 	if (found.object->sealed->kind == SEALED_NO_KEY) {
 		craton__sealed__free_unpacked(found.object->sealed, NULL);
 		found.object->sealed = NULL;
 	}
+
 	return load(context, epoch, found.object, true, out);
 }
 
@@ -95,16 +107,22 @@ CK_RV key_borrow(struct context *context, const Craton__ObjectRef *ref, struct l
 	if (!ref || !id_from_bytes(&id, ref->id.data, ref->id.len))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "a key id must have %d bytes", ID_SIZE);
+
 	*out = key_cache_borrow(key_cache, &id);
-	CK_RV rv = CKR_OK;
-	/* another's: as if it were not there */
+	/* A cached key of another slot is treated as if it were not in the cache. */
 	if (*out && (*out)->object->slot != context->request->slot) {
 		key_cache_return(key_cache, *out);
 		*out = NULL;
 	}
-	if (!*out)
-		rv = ref->carried ? load_carried(context, ref, out)
-		                  : load_stored(context, &id, out);
+
+	CK_RV rv = CKR_OK;
+	if (!*out) {
+		if (ref->carried)
+			rv = load_carried(context, ref, out);
+		else
+			rv = load_stored(context, &id, out);
+	}
+
 	if (rv == CKR_OK)
 		usage_note_object(&context->client->usage, (*out)->object);
 	return rv;
@@ -129,30 +147,37 @@ CK_RV cipher_body(struct context *context, const CK_MECHANISM *used, struct buf 
 	struct bytes iv;
 	if (out->failed)
 		return CKR_DEVICE_MEMORY;
+
 	Craton__CryptReply *body = malloc(sizeof *body);
 	if (!body)
 		return CKR_HOST_MEMORY;
 	craton__crypt_reply__init(body);
+
+	/* The reply takes over the buffer's memory. */
 	body->data = (ProtobufCBinaryData){ out->size, out->data };
 	buf_init(out, 0);
 	context->reply->body_case = CRATON__REPLY__BODY_CRYPT;
 	context->reply->crypt = body;
-	return !mechanism_new_iv(used, &iv) || wire_set_bytes(&body->iv, iv.data, iv.size)
-	               ? CKR_OK
-	               : CKR_HOST_MEMORY;
+
+	if (!mechanism_new_iv(used, &iv))
+		return CKR_OK;
+	return wire_set_bytes(&body->iv, iv.data, iv.size) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* The key, if it may be used so by whoever asks. */
+/* Decodes the mechanism, borrows the key, and checks that the client may use it in this way. */
 static CK_RV take(struct context *context, CK_MECHANISM **mechanism, struct loaded_key **key)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
 	context->mechanism = mechanism_find(crypt->mechanism->type);
-	if (!context->mechanism.form &&
-	    mechanism_offered(context, crypt->mechanism, rules_use_of(crypt->kind)) ==
-	            CKR_FUNCTION_FAILED)
-		/* a vendor's mechanism of other members, for which the survey may have no
-		 * question */
-		return CKR_FUNCTION_FAILED;
+	if (!context->mechanism.form) {
+		/* It may be a vendor's mechanism that only other members have, and for which the
+		 * survey may have no question. */
+		CK_RV offered = mechanism_offered(context, crypt->mechanism,
+		                                  rules_use_of(crypt->kind));
+		if (offered == CKR_FUNCTION_FAILED)
+			return CKR_FUNCTION_FAILED;
+	}
+
 	CK_RV rv = mechanism_check_use(crypt->mechanism, rules_use_of(crypt->kind));
 	if (rv == CKR_OK)
 		rv = mechanism_take(context, crypt->mechanism, NULL, mechanism);
@@ -178,11 +203,12 @@ static CK_RV decrypt_whole(struct context *context, const struct key_call *call,
 {
 	CK_MECHANISM plain = { unpad_find_mechanism(mechanism->mechanism), mechanism->pParameter,
 		               mechanism->ulParameterLen };
-	const Craton__MechanismInfo *info =
-		plain.mechanism ? capabilities_find(&context->node->capabilities, plain.mechanism)
-				: NULL;
+	const Craton__MechanismInfo *info = NULL;
+	if (plain.mechanism)
+		info = capabilities_find(&context->node->capabilities, plain.mechanism);
 	if (!info || !(info->flags & CKF_DECRYPT))
 		return operate_whole(context, call, mechanism, key, out);
+
 	CK_RV rv = operate_whole(context, call, &plain, key, out);
 	return rv == CKR_OK ? unpad_remove(out, input_get_facts(call)->block_size) : rv;
 }
@@ -195,11 +221,13 @@ static CK_RV verify_raw_rsa(struct context *context, const struct key_call *call
 	uint8_t number[MODULUS_SIZE_MAX] = { 0 };
 	struct key_call padded = *call;
 	size_t size = key_modulus_size(&call->key);
+
 	if (call->data.size < size && size <= sizeof number) {
 		if (call->data.size)
 			memcpy(number + size - call->data.size, call->data.data, call->data.size);
 		padded.data = (struct bytes){ number, size };
 	}
+
 	return operate_whole(context, &padded, mechanism, key, out);
 }
 
@@ -218,19 +246,23 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 	const Craton__Crypt *crypt = context->request->crypt;
 	struct key_call call = key_call_make(context, rules_use_of(crypt->kind), crypt->mechanism,
 	                                     key, NULL);
-	struct buf out;
 	call.data = (struct bytes){ crypt->data.data, crypt->data.len };
 	call.signature = (struct bytes){ crypt->signature.data, crypt->signature.len };
+
+	struct buf out;
 	const struct parameter_set *set = parameter_set_of(&call.key);
 	buf_init(&out, crypt->data.len + RESULT_MARGIN + (set ? set->signature_size : 0));
+
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);
-	if (rv == CKR_OK)
-		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism },
-		                    perform_whole(context, &call, mechanism, key, &out));
+	if (rv == CKR_OK) {
+		rv = perform_whole(context, &call, mechanism, key, &out);
+		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
+	}
 	if (rv == CKR_OK)
 		rv = cipher_body(context, mechanism, &out);
+
 	buf_finish(&out);
 	return rv;
 }
@@ -241,24 +273,34 @@ static CK_RV try_on_token(struct context *context, CK_MECHANISM *mechanism, stru
 	struct key_call call = key_call_make(context, rules_use_of(crypt->kind), crypt->mechanism,
 	                                     key, NULL);
 	call.is_unfinished = true;
+
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);
-	if (rv == CKR_OK)
-		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism },
-		                    parts_try(context->node->token, crypt->kind, mechanism, key));
-	return rv == CKR_OK && !REPLY_BODY(context->reply, CRYPT, crypt) ? CKR_HOST_MEMORY : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = parts_try(context->node->token, crypt->kind, mechanism, key);
+	rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
+	if (rv != CKR_OK)
+		return rv;
+
+	return REPLY_BODY(context->reply, CRYPT, crypt) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* For the stages that hold the key during one request only. */
+/* Runs a stage that holds the key during one request only. */
 static CK_RV run_with_key(struct context *context, bool is_trial)
 {
 	struct loaded_key *key = NULL;
 	CK_MECHANISM *mechanism = NULL;
 	CK_RV rv = take(context, &mechanism, &key);
-	if (rv == CKR_OK)
-		rv = is_trial ? try_on_token(context, mechanism, key)
-		              : run(context, mechanism, key);
+	if (rv == CKR_OK) {
+		if (is_trial)
+			rv = try_on_token(context, mechanism, key);
+		else
+			rv = run(context, mechanism, key);
+	}
+
 	key_cache_return(context->node->key_cache, key);
 	free(mechanism);
 	return rv;
@@ -274,7 +316,8 @@ static CK_RV go_on(struct context *context)
 	if (!multipart)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "no multi-part operation is open on this connection");
-	/* what no answer can hold is the token's refusal */
+
+	/* Output that does not fit into a reply gives CKR_DEVICE_MEMORY. */
 	buf_init(&out, FRAME_SIZE_MAX - RESULT_MARGIN);
 	CK_RV rv = multipart_go_on(context, multipart, &out, &more);
 	if (rv == CKR_OK)
@@ -282,6 +325,7 @@ static CK_RV go_on(struct context *context)
 	if (rv == CKR_OK)
 		context->reply->crypt->more = more;
 	buf_finish(&out);
+
 	if (context->failure.is_repeat_due && context->failure.is_bound)
 		return rv;
 	if (rv != CKR_OK || (context->request->crypt->stage == CRATON__CRYPT_STAGE__LAST && !more))
@@ -298,6 +342,7 @@ static CK_RV begin(struct context *context)
 		rv = multipart_begin(context, key, mechanism, &context->client->multipart);
 	if (rv == CKR_OK)
 		return go_on(context);
+
 	key_cache_return(context->node->key_cache, key);
 	free(mechanism);
 	return rv;
@@ -343,7 +388,10 @@ CK_RV answer_crypt(struct context *context)
 		return context_fail(
 			context, CRATON__FAULT__FAULT_MALFORMED,
 			"the request has no mechanism, or an unknown kind of operation");
-	CK_RV rv = check_mechanism(context, crypt, answer(context));
+
+	CK_RV rv = answer(context);
+	rv = check_mechanism(context, crypt, rv);
+
 	bool is_end = crypt->stage == CRATON__CRYPT_STAGE__WHOLE ||
 	              crypt->stage == CRATON__CRYPT_STAGE__LAST;
 	if (is_end && (rv == CKR_OK || rv == CKR_SIGNATURE_INVALID))
@@ -363,11 +411,15 @@ CK_RV answer_random(struct context *context)
 	CK_RV rv = context_claim_memory(context, size);
 	if (rv != CKR_OK)
 		return rv;
+
 	Craton__RandomReply *body = REPLY_BODY(context->reply, RANDOM, random);
-	uint8_t *bytes = body ? malloc(size ? size : 1) : NULL;
+	if (!body)
+		return CKR_HOST_MEMORY;
+	uint8_t *bytes = malloc(size ? size : 1);
 	if (!bytes)
 		return CKR_HOST_MEMORY;
 	body->data = (ProtobufCBinaryData){ size, bytes };
+
 	count_one(&context->node->counters, COUNTER_RANDOM);
 	return context_check_rv(context, operate_random(context->node->token, bytes, size));
 }

@@ -32,16 +32,18 @@ CK_RV key_call_admit(const struct context *context, const struct key_call *call)
 	CK_RV refusal = rights_check_call(context->client->rights, call);
 	if (refusal != CKR_OK)
 		return refusal;
+
 	bool are_unlike = proofs_are_tokens_unlike(context->node);
 	CK_RV undefined = are_unlike ? input_check_undefined(call) : CKR_OK;
 	if (undefined != CKR_OK)
 		return undefined;
+
 	bool takes_rsa_block = (call->row.type == CKM_RSA_X_509 ||
 	                        call->row.type == CKM_RSA_PKCS) &&
 	                       (call->use & (CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT));
-	return are_unlike || verifies_mac(call) || takes_rsa_block || parameter_set_of(&call->key)
-	               ? input_check(call)
-	               : CKR_OK;
+	if (are_unlike || verifies_mac(call) || takes_rsa_block || parameter_set_of(&call->key))
+		return input_check(call);
+	return CKR_OK;
 }
 
 /* ---- the survey's answers */
@@ -52,6 +54,7 @@ bool key_call_needs_whole(const struct context *context, const struct key_call *
 		                             &call->key, NULL,       QUESTION_SIZE_UNKNOWN };
 	struct question_set questions;
 	question_classify(&asked, &questions);
+
 	for (size_t i = 0; i < questions.count; i++) {
 		const struct question_answer *answer = question_answers_find(
 			&context->node->capabilities.answers, questions.ids[i]);
@@ -74,14 +77,16 @@ static bool is_code_learned(const struct question_answers *answers, const struct
 		if (question.use != call->use || answer->outcome != OUTCOME_REFUSED ||
 		    question_standard_rv(answer->id) != verdict)
 			continue;
-		bool is_own = question.mechanism == call->row.type,
-		     is_same = answer->rv == rv ||
+
+		bool is_own = question.mechanism == call->row.type;
+		bool is_same = answer->rv == rv ||
 		               (answer->parts == PARTS_REFUSED && answer->parts_rv == rv);
 		if (is_own && is_same)
 			return true;
 		is_asked |= is_own;
 		by_another |= is_same;
 	}
+
 	return by_another && !is_asked;
 }
 
@@ -98,14 +103,18 @@ static bool is_parameter_refused(const struct context *context, const struct key
 		                             size };
 	struct question_set questions;
 	question_classify(&asked, &questions);
+
 	for (size_t i = 0; i < questions.count; i++) {
 		const struct question_answer *answer = question_answers_find(
 			&context->node->capabilities.answers, questions.ids[i]);
 		struct question question = question_from_id(questions.ids[i]);
-		bool is_parameter = question.kind == CASE_PLAIN
-		                            ? question.variant != 0
-		                            : question.kind >= CASE_LABEL &&
-		                                      question.kind <= CASE_BIT_OFFSET;
+		bool is_parameter;
+		if (question.kind == CASE_PLAIN)
+			is_parameter = question.variant != 0;
+		else
+			is_parameter = question.kind >= CASE_LABEL &&
+			               question.kind <= CASE_BIT_OFFSET;
+
 		if (is_parameter && question.kind != CASE_COUNTER_OVERFLOW && answer &&
 		    answer->outcome == OUTCOME_REFUSED && answer->rv == rv)
 			return true;
@@ -127,17 +136,20 @@ static bool is_rsa_signature_wrong(const struct key_call *call)
 {
 	if (call->use == CKF_VERIFY_RECOVER)
 		return rsa_signature_is_wrong(&call->key, call->row.type, NULL, call->data);
+
 	bool has_data = call->data.data || !call->data.size;
 	return call->use == CKF_VERIFY && has_data &&
 	       rsa_signature_is_wrong(&call->key, call->row.type, &call->data, call->signature);
 }
 
-/* The code is then about the key or the parameter, not about the data. */
+/* If the operation cannot even be started, the token's code is about the key or the parameter, not
+ * about the data. */
 static bool fails_at_init(const struct context *context, const struct key_call *call,
                           const struct call_keys *keys)
 {
 	if (call->use != CKF_VERIFY && call->use != CKF_DECRYPT)
 		return false;
+
 	Craton__CryptKind kind = call->use == CKF_VERIFY ? CRATON__CRYPT_KIND__VERIFY
 	                                                 : CRATON__CRYPT_KIND__DECRYPT;
 	return parts_try(context->node->token, kind, keys->mechanism, keys->list[0]) != CKR_OK;
@@ -149,10 +161,13 @@ static bool passes_control(struct context *context, const struct key_call *call,
 	struct token_failure *failure = &context->failure;
 	if (failure->control != CONTROL_NOT_RUN)
 		return failure->control == CONTROL_PASSED;
+
 	struct control_result control = control_run(context->node->token, call->use);
 	bool is_verdict = control.wrong_mac_rv == rv || is_known_verdict(context, call, rv);
-	bool is_passed = is_verdict && control.rv != rv && !answer_is_transient(control.rv) &&
-	                 !fails_at_init(context, call, keys);
+	bool is_passed = is_verdict && control.rv != rv && !answer_is_transient(control.rv);
+	if (is_passed)
+		is_passed = !fails_at_init(context, call, keys);
+
 	failure->control = is_passed ? CONTROL_PASSED : CONTROL_FAILED;
 	return is_passed;
 }
@@ -166,7 +181,9 @@ static CK_RV confirm_verdict(struct context *context, const struct key_call *cal
 	bool has_fault = context->reply->fault != CRATON__FAULT__FAULT_NONE;
 	if (has_fault && !context->failure.is_repeat_due)
 		return result;
-	return passes_control(context, call, keys, rv) && !has_fault ? verdict : result;
+
+	bool is_passed = passes_control(context, call, keys, rv);
+	return is_passed && !has_fault ? verdict : result;
 }
 
 /* Another token may open a wrapped key that this one can't. But with a padding that anyone can
@@ -190,12 +207,14 @@ static CK_RV translate_code(struct context *context, const struct key_call *call
 	if (verdict == CKR_OK || rv == verdict ||
 	    !(verifies_mac(call) || is_known_verdict(context, call, rv)))
 		return context_check_rv(context, input_fold_code(call, rv));
+
 	if (answer_classify(rv) != ANSWER_CALL)
 		return confirm_verdict(context, call, keys, verdict, rv);
+
 	context->failure.control = CONTROL_NOT_RUN;
-	return context_check_rv(context, passes_control(context, call, keys, rv)
-	                                         ? verdict
-	                                         : input_fold_code(call, rv));
+	if (passes_control(context, call, keys, rv))
+		return context_check_rv(context, verdict);
+	return context_check_rv(context, input_fold_code(call, rv));
 }
 
 /* ---- */
@@ -222,13 +241,17 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE ||
 	    (rv == CKR_MECHANISM_INVALID && !is_offered_here(context, call)))
 		return rv;
-	CK_RV wrong = input_check(call), verdict = input_get_verdict(call);
+
+	CK_RV wrong = input_check(call);
+	CK_RV verdict = input_get_verdict(call);
 	if (wrong != CKR_OK)
 		return wrong;
 	if (verdict != CKR_OK && rv != verdict && is_rsa_signature_wrong(call))
 		return verdict;
+
 	if (answer_classify(rv) == ANSWER_KEY)
 		remove_lost_keys(context, keys);
+
 	rv = translate_code(context, call, keys, verdict, rv);
 	if (rv == verdict && is_verdict_final(call))
 		context->failure.is_refused = false;

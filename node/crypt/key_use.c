@@ -1,4 +1,4 @@
-/* Before and after a token's call with borrowed keys. */
+/* The checks before a token call with borrowed keys, and the clean-up after it. */
 #include "backend/key/length.h"
 #include "node/crypt/crypt.h"
 #include "node/login/login.h"
@@ -18,7 +18,10 @@ static CK_RV check_pin(struct context *context, const struct attribute_list *key
 	struct slot_record slot;
 	if (!is_use_with_pin(kind) || !attribute_list_bool(key, CKA_ALWAYS_AUTHENTICATE, false))
 		return CKR_OK;
-	return pin->len ? login_check(context, &shown, &slot) : CKR_USER_NOT_LOGGED_IN;
+
+	if (!pin->len)
+		return CKR_USER_NOT_LOGGED_IN;
+	return login_check(context, &shown, &slot);
 }
 
 CK_RV key_check_length(struct context *context, const struct loaded_key *key)
@@ -30,18 +33,25 @@ CK_RV key_check_length(struct context *context, const struct loaded_key *key)
 		"the node's token can't remove the padding with which the key was sealed");
 }
 
-/* A part is not the whole: what a digest looks like can only be told of all of it. */
+/* The rules see the data only in a single-part operation, because a part does not show whether the
+ * whole has the form of a digest. */
 CK_RV key_may(struct context *context, const struct loaded_key *key, const Craton__Crypt *crypt)
 {
 	struct attribute_list view = object_list(key->object);
 	struct bytes data = { crypt->data.data,
 		              crypt->stage == CRATON__CRYPT_STAGE__WHOLE ? crypt->data.len : 0 };
+
 	CK_RV rv = rules_use_data(&context->asker, &view, rules_use_of(crypt->kind),
 	                          context->mechanism, data);
 	if (rv == CKR_OK)
 		rv = key_check_length(context, key);
-	bool is_use = crypt->stage != CRATON__CRYPT_STAGE__TRY;
-	return rv == CKR_OK && is_use ? check_pin(context, &view, crypt->kind, &crypt->pin) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	/* A trial does not use the key, so it needs no PIN. */
+	if (crypt->stage == CRATON__CRYPT_STAGE__TRY)
+		return CKR_OK;
+	return check_pin(context, &view, crypt->kind, &crypt->pin);
 }
 
 CK_RV key_name_unwrapping_error(CK_RV rv)

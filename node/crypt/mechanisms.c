@@ -1,4 +1,4 @@
-/* What this node's token can do, and mechanisms off the wire. */
+/* The mechanisms and key sizes that this node offers, and the decoding of a request's mechanism. */
 #include "node/crypt/crypt.h"
 #include "node/agreement/agreement.h"
 #include "node/proof/proof.h"
@@ -8,12 +8,14 @@ CK_RV mechanism_offered(struct context *context, const Craton__Mechanism *wire, 
 {
 	if (!wire)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "no mechanism");
+
 	context->mechanism = mechanism_find(wire->type);
 	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities,
 	                                                      wire->type);
 	if ((info && (info->flags & use)) ||
 	    agreement_translates(context->node->agreement, wire->type, use))
 		return CKR_OK;
+
 	if (proofs_offers(context->node, wire->type, use))
 		return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
 		                    "this node's token lacks the mechanism; other members have it");
@@ -73,7 +75,7 @@ static void limit_listed_size(const struct node_config *config, Craton__Mechanis
 		info->key_size_max = allowed;
 }
 
-/* True if no size is said, or the token names none. */
+/* Also true if the template gives no size, or the token lists none. */
 static bool is_listed_size(const Craton__MechanismInfo *info, const struct attribute_list *wanted,
                            CK_ATTRIBUTE_TYPE bits)
 {
@@ -93,6 +95,7 @@ CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type,
 	    (size > allowed || attribute_list_ulong(wanted, CKA_SUB_PRIME_BITS, 0) > size) &&
 	    attribute_list_get(wanted, bits))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
+
 	bool may_work = is_listed_size(info, wanted, bits) ||
 	                (size >= BITS_MIN && size <= bits_max(type));
 	return may_work ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
@@ -104,6 +107,7 @@ static bool is_usable_exponent(const ProtobufCBinaryData *exponent, uint64_t mod
 	size_t zeros = 0;
 	while (zeros < exponent->len && !exponent->data[zeros])
 		zeros++;
+
 	return exponent->len - zeros <= (modulus_bits + 7) / 8 &&
 	       (!exponent->len || (exponent->data[exponent->len - 1] & 1u));
 }
@@ -117,20 +121,20 @@ CK_RV mechanism_check_pair(const struct attribute_list *public_wanted,
 	    !is_usable_exponent(&exponent->value,
 	                        attribute_list_ulong(public_wanted, CKA_MODULUS_BITS, 0)))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
-	return prime && attribute_list_ulong(private_wanted, CKA_VALUE_BITS, 0) >
-	                               8 * prime->value.len
-	               ? CKR_ATTRIBUTE_VALUE_INVALID
-	               : CKR_OK;
+
+	if (prime && attribute_list_ulong(private_wanted, CKA_VALUE_BITS, 0) > 8 * prime->value.len)
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return CKR_OK;
 }
 
 CK_RV mechanism_rv_of_size(struct context *context, CK_MECHANISM_TYPE type,
                            const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE bits, CK_RV rv)
 {
-	bool is_listed = is_listed_size(capabilities_find(&context->node->capabilities, type),
-	                                wanted, bits);
-	return !is_listed && (rv == CKR_GENERAL_ERROR || rv == CKR_FUNCTION_FAILED)
-	               ? CKR_ATTRIBUTE_VALUE_INVALID
-	               : rv;
+	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities, type);
+	bool is_listed = is_listed_size(info, wanted, bits);
+	if (!is_listed && (rv == CKR_GENERAL_ERROR || rv == CKR_FUNCTION_FAILED))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return rv;
 }
 
 CK_RV answer_mechanism_list(struct context *context)
@@ -140,8 +144,10 @@ CK_RV answer_mechanism_list(struct context *context)
 	                                              mechanism_list);
 	if (!body)
 		return CKR_HOST_MEMORY;
+
 	Craton__MechanismInfo *offered = proofs_list_offered(context->node, &count);
 	offered = agreement_list_served(context->node->agreement, offered, &count);
+
 	CK_RV rv = offered ? CKR_OK : CKR_HOST_MEMORY;
 	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
 		Craton__MechanismInfo *info = MESSAGE_APPEND(body, list);
@@ -151,6 +157,7 @@ CK_RV answer_mechanism_list(struct context *context)
 		else
 			rv = CKR_HOST_MEMORY;
 	}
+
 	free(offered);
 	return rv;
 }

@@ -19,9 +19,9 @@ static CK_RV find_route(struct context *context, const struct key_call *call, st
 	};
 	struct route_call classified;
 	route_classify(&asked, is_trial, &classified);
-	return context_fail_err(context,
-	                        agreement_route(context->node->agreement, &classified, out),
-	                        "reading the members' answers");
+
+	enum err err = agreement_route(context->node->agreement, &classified, out);
+	return context_fail_err(context, err, "reading the members' answers");
 }
 
 CK_RV routing_check(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism,
@@ -31,10 +31,12 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 		*out = route_direct(mechanism->mechanism);
 	if (agreement_is_direct(context->node->agreement))
 		return CKR_OK;
+
 	struct route route;
 	CK_RV rv = find_route(context, call, &route);
 	if (rv != CKR_OK)
 		return rv;
+
 	switch (route.action) {
 	case ROUTE_LEAVE:
 		return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
@@ -49,6 +51,7 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	case ROUTE_SERVE:
 		break;
 	}
+
 	mechanism->mechanism = route.mechanisms[0];
 	if (out)
 		*out = route;
@@ -65,6 +68,7 @@ CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECH
 	uint64_t length = object_number(object, CKA_VALUE_LEN, 0);
 	CK_RV rv = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len,
 	                      object);
+
 	for (size_t i = 1; rv != CKR_OK && i < route->mechanism_count; i++) {
 		mechanism->mechanism = route->mechanisms[i];
 		CK_RV next = length ? object_set_number(object, CKA_VALUE_LEN, length) : CKR_OK;
@@ -84,6 +88,7 @@ CK_RV routing_pass_unwrap(struct context *context, const struct route *route, CK
 	if (rv == CKR_OK || !route->others_unwrap_more ||
 	    context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
+
 	context_fail(context, CRATON__FAULT__FAULT_UNABLE,
 	             "the wrapped key may have a format that only other members open");
 	context->reply->may_differ = true;

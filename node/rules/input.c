@@ -49,9 +49,11 @@ static bool is_opening(const struct key_call *call)
 
 static CK_RV get_length_code(const struct key_call *call)
 {
-	return call->use == CKF_UNWRAP    ? CKR_WRAPPED_KEY_LEN_RANGE
-	       : call->use == CKF_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE
-	                                  : CKR_DATA_LEN_RANGE;
+	if (call->use == CKF_UNWRAP)
+		return CKR_WRAPPED_KEY_LEN_RANGE;
+	if (call->use == CKF_DECRYPT)
+		return CKR_ENCRYPTED_DATA_LEN_RANGE;
+	return CKR_DATA_LEN_RANGE;
 }
 
 /* ---- ciphers */
@@ -64,12 +66,15 @@ static bool overflows_counter(const Craton__CtrParameter *ctr, size_t size)
 	if (!size || ctr->block.len != CTR_BLOCK_SIZE ||
 	    ctr->counter_bits > 8 * (uint64_t)CTR_BLOCK_SIZE)
 		return false;
+
 	for (uint64_t bit = 0; bit < ctr->counter_bits; bit++) {
 		bool is_clear = !(ctr->block.data[CTR_BLOCK_SIZE - 1 - bit / 8] >> bit % 8 & 1);
 		if (is_clear && bit >= 64)
 			return false;
-		further |= is_clear ? UINT64_C(1) << bit : 0;
+		if (is_clear)
+			further |= UINT64_C(1) << bit;
 	}
+
 	return (size - 1) / CTR_BLOCK_SIZE > further;
 }
 
@@ -105,6 +110,7 @@ static CK_RV check_cipher(const struct key_call *call)
 		return CKR_MECHANISM_PARAM_INVALID;
 	if (call->use == CKF_WRAP)
 		return CKR_OK;
+
 	if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_CTR &&
 	    overflows_counter(wire->ctr, call->data.size))
 		return get_length_code(call);
@@ -124,21 +130,25 @@ static bool exceeds_modulus(const struct key_call *call, struct bytes number, si
 static bool fits_modulus(const struct key_call *call, uint64_t size, size_t modulus_size)
 {
 	const Craton__Mechanism *wire = call->wire;
-	const struct hash_facts *hash = wire->parameter_case == CRATON__MECHANISM__PARAMETER_OAEP
-	                                        ? hash_facts((CK_MECHANISM_TYPE)wire->oaep->hash)
-	                                        : NULL;
-	size_t padding_size = hash                         ? 2 * hash->size + 2
-	                      : wire->type == CKM_RSA_PKCS ? PKCS1_PADDING_SIZE
-	                                                   : 0;
+	const struct hash_facts *hash = NULL;
+	if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_OAEP)
+		hash = hash_facts((CK_MECHANISM_TYPE)wire->oaep->hash);
+
+	size_t padding_size = 0;
+	if (hash)
+		padding_size = 2 * hash->size + 2;
+	else if (wire->type == CKM_RSA_PKCS)
+		padding_size = PKCS1_PADDING_SIZE;
+
 	return size + padding_size <= modulus_size;
 }
 
 static bool is_pss_digest_wrong(const struct key_call *call)
 {
-	const struct hash_facts *hash =
-		call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_PSS
-			? hash_facts((CK_MECHANISM_TYPE)call->wire->pss->hash)
-			: NULL;
+	if (call->wire->parameter_case != CRATON__MECHANISM__PARAMETER_PSS)
+		return false;
+
+	const struct hash_facts *hash = hash_facts((CK_MECHANISM_TYPE)call->wire->pss->hash);
 	return hash && call->data.size != hash->size;
 }
 
@@ -147,9 +157,9 @@ static CK_RV check_rsa_signature(const struct key_call *call, struct bytes signa
 {
 	if (signature.size != modulus_size)
 		return CKR_SIGNATURE_LEN_RANGE;
-	return exceeds_modulus(call, signature, modulus_size) || is_pss_digest_wrong(call)
-	               ? CKR_SIGNATURE_INVALID
-	               : CKR_OK;
+	if (exceeds_modulus(call, signature, modulus_size) || is_pss_digest_wrong(call))
+		return CKR_SIGNATURE_INVALID;
+	return CKR_OK;
 }
 
 /* A wrapped key of the wrong length is CKR_WRAPPED_KEY_INVALID, as it has been since the first
@@ -163,22 +173,23 @@ static CK_RV check_rsa(const struct key_call *call, size_t modulus_size)
 	case CKF_VERIFY_RECOVER:
 		return check_rsa_signature(call, call->data, modulus_size);
 	case CKF_DECRYPT:
-		return call->data.size != modulus_size ? CKR_ENCRYPTED_DATA_LEN_RANGE
-		       : is_too_large                  ? CKR_ENCRYPTED_DATA_INVALID
-		                                       : CKR_OK;
+		if (call->data.size != modulus_size)
+			return CKR_ENCRYPTED_DATA_LEN_RANGE;
+		return is_too_large ? CKR_ENCRYPTED_DATA_INVALID : CKR_OK;
 	case CKF_UNWRAP:
-		return call->data.size != modulus_size || is_too_large ? CKR_WRAPPED_KEY_INVALID
-		                                                       : CKR_OK;
-	case CKF_WRAP:
-		return fits_modulus(call, attribute_list_ulong(&call->other, CKA_VALUE_LEN, 0),
-		                    modulus_size)
-		               ? CKR_OK
-		               : CKR_KEY_SIZE_RANGE;
+		if (call->data.size != modulus_size || is_too_large)
+			return CKR_WRAPPED_KEY_INVALID;
+		return CKR_OK;
+	case CKF_WRAP: {
+		uint64_t key_size = attribute_list_ulong(&call->other, CKA_VALUE_LEN, 0);
+		return fits_modulus(call, key_size, modulus_size) ? CKR_OK : CKR_KEY_SIZE_RANGE;
+	}
 	default:
 		if (!fits_modulus(call, call->data.size, modulus_size) || is_pss_digest_wrong(call))
 			return CKR_DATA_LEN_RANGE;
-		return is_too_large && call->wire->type == CKM_RSA_X_509 ? CKR_DATA_INVALID
-		                                                         : CKR_OK;
+		if (is_too_large && call->wire->type == CKM_RSA_X_509)
+			return CKR_DATA_INVALID;
+		return CKR_OK;
 	}
 }
 
@@ -187,8 +198,9 @@ static CK_RV check_rsa(const struct key_call *call, size_t modulus_size)
 static CK_RV check_dsa_signature(const struct key_call *call)
 {
 	size_t order_size = attribute_list_bytes(&call->key, CKA_SUBPRIME).size;
-	return order_size && call->signature.size != 2 * order_size ? CKR_SIGNATURE_LEN_RANGE
-	                                                            : CKR_OK;
+	if (order_size && call->signature.size != 2 * order_size)
+		return CKR_SIGNATURE_LEN_RANGE;
+	return CKR_OK;
 }
 
 static CK_RV check_mac(const struct key_call *call)
@@ -198,7 +210,7 @@ static CK_RV check_mac(const struct key_call *call)
 	return size != SIZE_MAX && call->signature.size != size ? CKR_SIGNATURE_LEN_RANGE : CKR_OK;
 }
 
-/* Of ECDH, X25519 and X448; 0: not known. */
+/* Returns the size of the shared secret of ECDH, X25519 or X448, or 0 if it is not known. */
 static size_t get_shared_secret_size(const Craton__Attribute *curve)
 {
 	const struct key_example *examples = key_type_find(CKK_EC_MONTGOMERY)->examples;
@@ -206,6 +218,7 @@ static size_t get_shared_secret_size(const Craton__Attribute *curve)
 	size_t size = curve_order_size(curve->value.data, curve->value.len);
 	if (!size)
 		oid = curve_find_oid(attribute_bytes(curve));
+
 	for (size_t i = 0; oid.size && i < KEY_EXAMPLES_MAX; i++)
 		if (examples[i].curve.size == oid.size &&
 		    memcmp(examples[i].curve.data, oid.der, oid.size) == 0)
@@ -221,10 +234,10 @@ static size_t get_derived_size(const struct key_call *call)
 	switch (wire->type) {
 	case CKM_ECDH1_DERIVE:
 	case CKM_ECDH1_COFACTOR_DERIVE:
-		return curve && wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH &&
-		                       wire->ecdh->kdf == CKD_NULL
-		               ? get_shared_secret_size(curve)
-		               : 0;
+		if (curve && wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH &&
+		    wire->ecdh->kdf == CKD_NULL)
+			return get_shared_secret_size(curve);
+		return 0;
 	case CKM_DH_PKCS_DERIVE:
 		return attribute_list_bytes(&call->key, CKA_PRIME).size;
 	default:
@@ -232,7 +245,7 @@ static size_t get_derived_size(const struct key_call *call)
 	}
 }
 
-/* 0: the template leaves it to the mechanism. */
+/* Returns 0 if the template leaves the key's size to the mechanism. */
 static uint64_t get_wanted_size(const struct attribute_list *template)
 {
 	const struct key_type *type = key_type_of(template);
@@ -240,7 +253,7 @@ static uint64_t get_wanted_size(const struct attribute_list *template)
 	                            type->layout == KEY_LAYOUT_FIXED_SECRET ? type->sizes[0] : 0);
 }
 
-/* Of a derivation by data encryption; 0 for any other. */
+/* Returns the block size of a derivation by data encryption, or 0 for any other mechanism. */
 static size_t get_data_block_size(const struct key_call *call)
 {
 	switch (input_get_facts(call)->type) {
@@ -262,10 +275,12 @@ static size_t get_data_block_size(const struct key_call *call)
 static CK_RV check_data_encryption(const struct key_call *call, size_t block_size)
 {
 	const Craton__Mechanism *wire = call->wire;
-	size_t size = wire->parameter_case == CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA
-	                      ? wire->encrypt_data->data.len
-	              : wire->parameter_case == CRATON__MECHANISM__PARAMETER_RAW ? wire->raw.len
-	                                                                         : 0;
+	size_t size = 0;
+	if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA)
+		size = wire->encrypt_data->data.len;
+	else if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_RAW)
+		size = wire->raw.len;
+
 	if (size % block_size)
 		return CKR_MECHANISM_PARAM_INVALID;
 	return get_wanted_size(&call->other) > size ? CKR_DATA_LEN_RANGE : CKR_OK;
@@ -281,9 +296,11 @@ bool input_lacks_length(const struct key_call *call)
 static CK_RV check_derivation(const struct key_call *call)
 {
 	const Craton__Mechanism *wire = call->wire;
-	size_t size = get_derived_size(call), block_size = get_data_block_size(call);
+	size_t size = get_derived_size(call);
+	size_t block_size = get_data_block_size(call);
 	if (block_size)
 		return check_data_encryption(call, block_size);
+
 	if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH &&
 	    wire->ecdh->kdf > KDF_MAX && wire->ecdh->kdf < KDF_VENDOR_DEFINED)
 		return CKR_MECHANISM_PARAM_INVALID;
@@ -295,9 +312,11 @@ static CK_RV check_derivation(const struct key_call *call)
 /* CKM_HASH_ML_DSA and CKM_HASH_SLH_DSA sign a digest of the hash that their parameter names. */
 static bool is_prehash_wrong(const struct key_call *call)
 {
-	bool has_context = call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT;
+	if (call->wire->parameter_case != CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT)
+		return false;
+
 	const struct hash_facts *hash =
-		has_context ? hash_facts((CK_MECHANISM_TYPE)call->wire->sign_context->hash) : NULL;
+		hash_facts((CK_MECHANISM_TYPE)call->wire->sign_context->hash);
 	return hash && call->data.size != hash->size;
 }
 
@@ -307,6 +326,7 @@ static CK_RV check_parameter_set(const struct key_call *call, const struct param
 		return call->data.size == set->ciphertext_size ? CKR_OK : CKR_WRAPPED_KEY_LEN_RANGE;
 	if (call->is_unfinished)
 		return CKR_OK;
+
 	if (call->use == CKF_VERIFY && call->signature.size != set->signature_size)
 		return CKR_SIGNATURE_LEN_RANGE;
 	return is_prehash_wrong(call) ? CKR_DATA_LEN_RANGE : CKR_OK;
@@ -321,6 +341,7 @@ static bool is_cbc_mac(CK_MECHANISM_TYPE type)
 		CKM_DES3_MAC, CKM_DES3_MAC_GENERAL, CKM_CAMELLIA_MAC, CKM_CAMELLIA_MAC_GENERAL,
 		CKM_ARIA_MAC, CKM_ARIA_MAC_GENERAL, CKM_SEED_MAC,     CKM_SEED_MAC_GENERAL,
 	};
+
 	for (size_t i = 0; i < sizeof macs / sizeof *macs; i++)
 		if (macs[i] == type)
 			return true;
@@ -335,12 +356,14 @@ CK_RV input_check_undefined(const struct key_call *call)
 		return CKR_MECHANISM_PARAM_INVALID;
 	if (call->data.size || call->is_unfinished)
 		return CKR_OK;
+
 	bool wraps_data = call->use == CKF_ENCRYPT && call->row.facts &&
 	                  call->row.facts->result == RESULT_WRAPPED;
-	return wraps_data || is_cbc_mac(call->row.type) ||
-	                       (call->use == CKF_SIGN_RECOVER && call->row.type == CKM_RSA_PKCS)
-	               ? CKR_DATA_LEN_RANGE
-	               : CKR_OK;
+	if (wraps_data || is_cbc_mac(call->row.type))
+		return CKR_DATA_LEN_RANGE;
+	if (call->use == CKF_SIGN_RECOVER && call->row.type == CKM_RSA_PKCS)
+		return CKR_DATA_LEN_RANGE;
+	return CKR_OK;
 }
 
 CK_RV input_check(const struct key_call *call)
@@ -348,24 +371,30 @@ CK_RV input_check(const struct key_call *call)
 	const struct mechanism_facts *facts = input_get_facts(call);
 	if (!facts)
 		return CKR_OK;
+
 	const struct parameter_set *set = parameter_set_of(&call->key);
 	if (set)
 		return check_parameter_set(call, set);
 	if (call->use == CKF_DERIVE)
 		return check_derivation(call);
+
 	if (facts->result == RESULT_MODULUS && !facts->hash) {
 		size_t modulus_size = key_modulus_size(&call->key);
-		return modulus_size && !call->is_unfinished ? check_rsa(call, modulus_size)
-		                                            : CKR_OK;
+		if (!modulus_size || call->is_unfinished)
+			return CKR_OK;
+		return check_rsa(call, modulus_size);
 	}
+
 	if (call->use == CKF_VERIFY && facts->key_type == CKK_DSA && !call->is_unfinished)
 		return check_dsa_signature(call);
 	if (call->use == CKF_VERIFY &&
 	    (facts->result == RESULT_FIXED || facts->result == RESULT_GENERAL) &&
 	    !call->is_unfinished)
 		return check_mac(call);
-	return call->use & (CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP) ? check_cipher(call)
-	                                                                       : CKR_OK;
+
+	if (call->use & (CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP))
+		return check_cipher(call);
+	return CKR_OK;
 }
 
 /* ---- the token's codes */
@@ -379,6 +408,7 @@ CK_RV input_get_verdict(const struct key_call *call)
 		return CKR_SIGNATURE_INVALID;
 	if (call->use == CKF_UNWRAP)
 		return CKR_WRAPPED_KEY_INVALID;
+
 	bool decrypts_anything = facts &&
 	                         (facts->result == RESULT_INPUT || facts->type == CKM_RSA_X_509);
 	return call->use == CKF_DECRYPT && !decrypts_anything ? CKR_ENCRYPTED_DATA_INVALID : CKR_OK;
@@ -434,9 +464,10 @@ static CK_RV fold_by_table(CK_FLAGS use, CK_RV rv)
 /* SP 800-38D, 5.2.1.2. */
 static bool has_unusual_tag(const Craton__Mechanism *wire)
 {
-	uint64_t bits = wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM
-	                        ? wire->gcm->tag_bits
-	                        : 128;
+	if (wire->parameter_case != CRATON__MECHANISM__PARAMETER_GCM)
+		return false;
+
+	uint64_t bits = wire->gcm->tag_bits;
 	return bits < 96 && bits != 32 && bits != 64;
 }
 
@@ -444,12 +475,14 @@ static bool has_unusual_tag(const Craton__Mechanism *wire)
  * Some tokens report any failure to set up a cipher as lack of memory. */
 static bool is_about_parameter(const struct key_call *call, CK_RV rv)
 {
-	Craton__Mechanism__ParameterCase kind = call->wire ? call->wire->parameter_case
-	                                                   : CRATON__MECHANISM__PARAMETER__NOT_SET;
-	return kind != CRATON__MECHANISM__PARAMETER__NOT_SET &&
-	       (rv == CKR_ARGUMENTS_BAD ||
-	        (rv == CKR_MECHANISM_INVALID && kind != CRATON__MECHANISM__PARAMETER_RAW) ||
-	        (rv == CKR_HOST_MEMORY && has_unusual_tag(call->wire)));
+	if (!call->wire || call->wire->parameter_case == CRATON__MECHANISM__PARAMETER__NOT_SET)
+		return false;
+
+	if (rv == CKR_MECHANISM_INVALID)
+		return call->wire->parameter_case != CRATON__MECHANISM__PARAMETER_RAW;
+	if (rv == CKR_HOST_MEMORY)
+		return has_unusual_tag(call->wire);
+	return rv == CKR_ARGUMENTS_BAD;
 }
 
 /* The rules have checked the template, and the unwrapping key of a known mechanism. So a private
@@ -465,29 +498,33 @@ CK_RV input_fold_code(const struct key_call *call, CK_RV rv)
 {
 	if (is_about_parameter(call, rv))
 		return CKR_MECHANISM_PARAM_INVALID;
-	/* the node's buffer: the application would enlarge its own without end */
+	/* This is the node's buffer. The application would enlarge its own without end. */
 	if (rv == CKR_BUFFER_TOO_SMALL)
 		return CKR_FUNCTION_FAILED;
-	/* the rules have checked their form */
+	/* The rules have checked the form of the curve's parameters. */
 	if (rv == CKR_DOMAIN_PARAMS_INVALID && attribute_list_get(&call->other, CKA_EC_PARAMS))
 		return CKR_CURVE_NOT_SUPPORTED;
+
 	const struct mechanism_facts *facts = input_get_facts(call);
 	bool is_length = rv == CKR_DATA_LEN_RANGE || rv == CKR_ENCRYPTED_DATA_LEN_RANGE ||
 	                 rv == CKR_WRAPPED_KEY_LEN_RANGE;
 	if (call->use == CKF_UNWRAP && is_length && (!facts || facts->result == RESULT_UNKNOWN))
 		return CKR_WRAPPED_KEY_LEN_RANGE;
+
 	bool is_private_key = attribute_list_ulong(&call->other, CKA_CLASS, CKO_SECRET_KEY) ==
 	                      CKO_PRIVATE_KEY;
 	if (call->use == CKF_UNWRAP && is_private_key && is_about_wrapped_values(call, rv))
 		return CKR_WRAPPED_KEY_INVALID;
+
 	bool takes_whole_blocks = call->row.facts && call->row.facts->result == RESULT_INPUT &&
 	                          call->row.facts->block_size;
-	/* its encoding ends within a block */
+	/* The private key's encoding ends within a block. */
 	if (call->use == CKF_WRAP && is_private_key && takes_whole_blocks &&
 	    rv == CKR_GENERAL_ERROR)
 		return CKR_KEY_NOT_WRAPPABLE;
+
 	rv = fold_by_table(call->use, rv);
-	return call->use == CKF_WRAP && is_private_key && rv == CKR_KEY_SIZE_RANGE
-	               ? CKR_KEY_NOT_WRAPPABLE
-	               : rv;
+	if (call->use == CKF_WRAP && is_private_key && rv == CKR_KEY_SIZE_RANGE)
+		return CKR_KEY_NOT_WRAPPABLE;
+	return rv;
 }

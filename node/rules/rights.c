@@ -25,9 +25,11 @@ CK_RV rights_read(enum rights rights, const struct attribute_list *object, CK_AT
 	static uint8_t no = CK_FALSE;
 	static const Craton__Attribute not_copyable = { .type = CKA_COPYABLE,
 		                                        .value = { sizeof no, &no } };
-	const struct attribute_rule *rule = rights_protect(rights, object)
-	                                            ? family_rule(family_of_object(object), type)
-	                                            : NULL;
+
+	const struct attribute_rule *rule = NULL;
+	if (rights_protect(rights, object))
+		rule = family_rule(family_of_object(object), type);
+
 	if (rule && (rule->notes & N7))
 		return CKR_ATTRIBUTE_SENSITIVE;
 	if (!rule || type != CKA_COPYABLE)
@@ -92,11 +94,13 @@ static bool could_decrypt(const struct key_call *call)
 	const struct mechanism_facts *facts = call->row.facts;
 	if (call->use != CKF_SIGN && call->use != CKF_VERIFY)
 		return true;
+
 	if (!facts)
 		return attribute_list_ulong(&call->key, CKA_KEY_TYPE, KEY_TYPE_NONE) == CKK_RSA ||
 		       may_have_other_use(&call->key);
 	if (facts->key_type == CKK_RSA)
 		return is_raw_rsa(call);
+
 	bool is_cipher_mac = !facts->hash &&
 	                     (facts->result == RESULT_FIXED || facts->result == RESULT_GENERAL);
 	return is_cipher_mac && may_have_other_use(&call->key);
@@ -107,9 +111,12 @@ CK_RV rights_check_call(enum rights rights, const struct key_call *call)
 {
 	if (rights == RIGHTS_ALL)
 		return CKR_OK;
-	if ((reveals_key(call) || (rights != RIGHTS_USE && could_decrypt(call))) &&
-	    rights_protect(rights, &call->key))
+
+	bool exceeds_rights = reveals_key(call) || (rights != RIGHTS_USE && could_decrypt(call));
+	if (exceeds_rights && rights_protect(rights, &call->key))
 		return CKR_KEY_FUNCTION_NOT_PERMITTED;
-	return call->use == CKF_WRAP && rights_protect(rights, &call->other) ? CKR_KEY_NOT_WRAPPABLE
-	                                                                     : CKR_OK;
+
+	if (call->use == CKF_WRAP && rights_protect(rights, &call->other))
+		return CKR_KEY_NOT_WRAPPABLE;
+	return CKR_OK;
 }
