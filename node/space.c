@@ -41,13 +41,19 @@ const struct space_disk *space_find_least(const struct space_view *view,
                                           const struct space_disk *own)
 {
 	const struct space_disk *least = NULL, *full = NULL;
-	size_t voter_count = view->peer_voter_count + !view->is_learner, full_count = 0;
+	size_t voter_count = view->peer_voter_count + !view->is_learner;
+	size_t full_count = 0;
+
 	for (size_t i = 0; i <= view->disk_count; i++) {
-		const struct space_disk *disk = i < view->disk_count ? &view->disks[i]
-		                                : view->is_learner   ? NULL
-		                                                     : own;
+		/* This node's own disk comes last, and counts only if the node is a voter. */
+		const struct space_disk *disk = NULL;
+		if (i < view->disk_count)
+			disk = &view->disks[i];
+		else if (!view->is_learner)
+			disk = own;
 		if (!disk)
 			continue;
+
 		if (disk->free < FULL_BELOW) {
 			full = disk;
 			full_count++;
@@ -55,6 +61,7 @@ const struct space_disk *space_find_least(const struct space_view *view,
 			least = disk;
 		}
 	}
+
 	return full && 2 * full_count >= voter_count ? full : least;
 }
 
@@ -65,11 +72,13 @@ struct space_disk space_measure_least(struct node *node)
 	struct space_disk own = { .free = usage.free,
 		                  .directory_max = disk_budget_directory(&usage) };
 	snprintf(own.name, sizeof own.name, "%s", node->config->name);
+
 	pthread_mutex_lock(&node->space.lock);
 	const struct space_disk *least = space_find_least(&node->space.view,
 	                                                  is_known ? &own : NULL);
-	struct space_disk result = least ? *least
-	                                 : (struct space_disk){ .directory_max = UINT64_MAX };
+	struct space_disk result = { .directory_max = UINT64_MAX };
+	if (least)
+		result = *least;
 	pthread_mutex_unlock(&node->space.lock);
 	return result;
 }
@@ -97,6 +106,7 @@ static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t 
 		return ERR_TOO_BIG;
 	if (space->reserved + size > share || space->reserved > limit / WINDOW_PARTS / shares)
 		return ERR_BUSY;
+
 	space->reserved += size;
 	return ERR_OK;
 }
@@ -107,10 +117,12 @@ static bool try_reserve_ample(struct node *node, uint64_t size)
 {
 	struct space *space = &node->space;
 	pthread_mutex_lock(&space->lock);
-	bool is_reserved = !deadline_passed(space->ample_until_ms) &&
-	                   try_reserve_locked(space, size + ENTRY_OVERHEAD,
-	                                      directory_used(node->directory),
-	                                      space->ample) == ERR_OK;
+	bool is_reserved = false;
+	if (!deadline_passed(space->ample_until_ms)) {
+		uint64_t used = directory_used(node->directory);
+		enum err err = try_reserve_locked(space, size + ENTRY_OVERHEAD, used, space->ample);
+		is_reserved = err == ERR_OK;
+	}
 	pthread_mutex_unlock(&space->lock);
 	return is_reserved;
 }
@@ -120,14 +132,17 @@ enum err space_reserve(struct node *node, uint64_t size, bool grows, deadline_ms
 	struct space *space = &node->space;
 	if (try_reserve_ample(node, size))
 		return ERR_OK;
-	uint64_t limit = space_measure_least(node).directory_max,
-		 ample = limit > AMPLE_MARGIN ? limit - AMPLE_MARGIN : 0;
-	enum err err;
+
+	uint64_t limit = space_measure_least(node).directory_max;
+	uint64_t ample = limit > AMPLE_MARGIN ? limit - AMPLE_MARGIN : 0;
 	if (!grows && limit < UINT64_MAX / 2)
 		limit += limit / 8;
+
 	pthread_mutex_lock(&space->lock);
 	space->ample = ample;
 	space->ample_until_ms = deadline_in(AMPLE_MS);
+
+	enum err err;
 	do
 		err = try_reserve_locked(space, size + ENTRY_OVERHEAD,
 		                         directory_used(node->directory), limit);

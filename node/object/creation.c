@@ -7,7 +7,8 @@
 #include "common/cryptoki/parameter_set.h"
 #include <stdlib.h>
 
-/* for making and sealing, with the waits for the token: about what the agreement takes */
+/* A creation is quick if making and sealing, with the waits for the token, take less than this. A
+ * commit takes about as long. */
 #define QUICK_US 2000
 
 /* ---- the reply */
@@ -22,6 +23,7 @@ static CK_RV stored_brief(struct context *context, const struct id *id, Craton__
 		return object_bare_brief(id, out);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading an object");
+
 	object_brief(object, out);
 	object_destroy(object);
 	return *out ? CKR_OK : CKR_HOST_MEMORY;
@@ -29,8 +31,9 @@ static CK_RV stored_brief(struct context *context, const struct id *id, Craton__
 
 static CK_RV add_ciphertext(Craton__Created *created, const uint8_t *ciphertext, size_t size)
 {
-	return !size || wire_set_bytes(&created->ciphertext, ciphertext, size) ? CKR_OK
-	                                                                       : CKR_HOST_MEMORY;
+	if (!size)
+		return CKR_OK;
+	return wire_set_bytes(&created->ciphertext, ciphertext, size) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 /* Takes `object`, which store_with_ciphertext has made. */
@@ -43,18 +46,20 @@ static CK_RV add_stored_ciphertext(Craton__Created *created, Craton__Object *obj
 	return rv;
 }
 
-/* The session half of a pair, or the ciphertext of an encapsulation. It went into the log with the
- * stored key, so that every attempt gets the one that belongs to that key. */
+/* Adds the session half of a pair, or the ciphertext of an encapsulation. It went into the log with
+ * the stored key, so that every attempt gets the one that belongs to that key. */
 static CK_RV add_carried(struct context *context, const struct id *key, Craton__Created *created)
 {
 	Craton__Object *object;
 	enum err err = directory_carried(context->node->directory, key, &object);
+	if (err == ERR_NOT_FOUND)
+		return CKR_OK;
 	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND
-		               ? CKR_OK
-		               : context_fail_err(context, err, "reading a session object");
+		return context_fail_err(context, err, "reading a session object");
+
 	if (!object->sealed)
 		return add_stored_ciphertext(created, object);
+
 	if (ARRAY_APPEND(created->carried, created->n_carried, object))
 		return CKR_OK;
 	object_destroy(object);
@@ -70,6 +75,7 @@ static CK_RV reply_stored(struct context *context, Craton__Created *created, con
 	CK_RV rv = change_rv(record, CKR_SLOT_ID_INVALID);
 	if (rv != CKR_OK || record->object_count == 0)
 		return rv;
+
 	created->list = calloc(record->object_count, sizeof(Craton__ObjectBrief *));
 	if (!created->list)
 		return CKR_HOST_MEMORY;
@@ -78,6 +84,7 @@ static CK_RV reply_stored(struct context *context, Craton__Created *created, con
 		if (rv == CKR_OK)
 			created->n_list = i + 1;
 	}
+
 	if (rv == CKR_OK)
 		rv = add_carried(context, key, created);
 	return rv == CKR_OK ? change_spread(context, record) : rv;
@@ -88,15 +95,19 @@ static CK_RV reply_stored(struct context *context, Craton__Created *created, con
 void creation_obey(struct creation *creation, const struct attribute_list *key,
                    CK_ATTRIBUTE_TYPE type)
 {
-	if (!attribute_list_get(&creation->templates[0], CKA_TOKEN))
-		creation->has_token_objects |= rules_template_stores(key, type);
+	if (attribute_list_get(&creation->templates[0], CKA_TOKEN))
+		return;
+
+	if (rules_template_stores(key, type))
+		creation->has_token_objects = true;
 }
 
 struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_token)
 {
 	const Craton__Request *request = creation->context->request;
-	return is_token ? change_object_id(request->slot, &request->request_id, ordinal)
-	                : id_random();
+	if (is_token)
+		return change_object_id(request->slot, &request->request_id, ordinal);
+	return id_random();
 }
 
 /* A copy is sealed as its original. A key that no other member's token could open would be lost
@@ -104,8 +115,10 @@ struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_
 static CK_RV check_kind(struct context *context, const Craton__Object *object)
 {
 	enum request_creation creation = request_type(context->request)->creation;
-	enum proof proof = creation == CREATION_COPY ? PROOF_MADE_HERE
-	                                             : proofs_look(context->node, object);
+	enum proof proof = PROOF_MADE_HERE;
+	if (creation != CREATION_COPY)
+		proof = proofs_look(context->node, object);
+
 	if (proof == PROOF_PENDING)
 		return context_fail(context, CRATON__FAULT__FAULT_BUSY,
 		                    "this node is still testing the other members' sample keys; "
@@ -125,6 +138,7 @@ CK_RV creation_add(struct creation *creation, const struct id *id,
 	Craton__Object *object = object_create(creation->context->request->slot, id, attributes);
 	if (!object)
 		return CKR_HOST_MEMORY;
+
 	creation->objects[creation->count++] = object;
 	object->defers_check_value = deferred_check_is_allowed(creation->context, object);
 	return check_kind(creation->context, object);
@@ -142,10 +156,12 @@ static CK_RV check_usable(struct context *context, const Craton__Object *object)
 	enum request_creation creation = request_type(context->request)->creation;
 	if (creation == CREATION_COPY)
 		return CKR_OK;
+
 	enum key_origin origin = origins[creation];
 	CK_RV rv = origin == ORIGIN_UNWRAPPED ? check_kind(context, object) : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = context_check_rv(context, usable_check(context->node->domain, object, origin));
 	if (rv == CKR_OK || answer_classify(rv) != ANSWER_CALL)
 		return rv;
@@ -168,17 +184,20 @@ static bool is_stored(const Craton__Object *object)
 static CK_RV seal_session_objects(struct creation *creation)
 {
 	CK_RV rv = CKR_OK;
-	for (size_t i = 0; i < creation->count && rv == CKR_OK; i++)
-		if (!is_stored(creation->objects[i]))
-			rv = context_check_rv(
-				creation->context,
-				session_object_seal(creation->context->node, creation->objects[i]));
+	for (size_t i = 0; i < creation->count && rv == CKR_OK; i++) {
+		if (is_stored(creation->objects[i]))
+			continue;
+
+		rv = session_object_seal(creation->context->node, creation->objects[i]);
+		rv = context_check_rv(creation->context, rv);
+	}
 	return rv;
 }
 
-/* ---- the agreement */
+/* ---- the commit */
 
-/* The token may have used up the deadline, with heartbeats: the agreement gets its own. */
+/* The token may have used up the deadline while heartbeats kept the client waiting, so the commit
+ * gets a new deadline. */
 static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *change,
                      Craton__Created *created)
 {
@@ -189,6 +208,7 @@ static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *cha
 	event.level = object_get_level(context, creation->objects[0]);
 	created->is_quick_leader = clock_us() - creation->begun_us < QUICK_US &&
 	                           consensus_leads(context->node->consensus);
+
 	context->deadline = deadline_in(context->patience_ms);
 	CK_RV rv = growth_commit(context, &creation->key, &event,
 	                         quota_measure(change->objects, change->n_objects), &record);
@@ -205,8 +225,12 @@ static CK_RV store_with_ciphertext(struct creation *creation, Craton__ObjectCrea
 	if (attribute_list_set(&attributes, CKA_VALUE, creation->ciphertext.data,
 	                       creation->ciphertext.size) != ERR_OK)
 		return CKR_HOST_MEMORY;
+
 	change.carried = object_create(creation->context->request->slot, &id, &attributes);
-	CK_RV rv = change.carried ? propose(creation, &change, created) : CKR_HOST_MEMORY;
+	CK_RV rv = CKR_HOST_MEMORY;
+	if (change.carried)
+		rv = propose(creation, &change, created);
+
 	object_destroy(change.carried);
 	return rv;
 }
@@ -217,41 +241,53 @@ static CK_RV store(struct creation *creation, Craton__Created *created)
 	Craton__ObjectCreated change = CRATON__OBJECT_CREATED__INIT;
 	change.objects = stored;
 	change.life = creation->life;
+
 	for (size_t i = 0; i < creation->count; i++) {
 		if (is_stored(creation->objects[i]))
 			stored[change.n_objects++] = creation->objects[i];
 		else
 			change.carried = creation->objects[i];
 	}
+
 	if (change.carried && craton__object__get_packed_size(change.carried) > CARRIED_SIZE_MAX)
 		return CKR_DEVICE_MEMORY;
-	return creation->ciphertext.size ? store_with_ciphertext(creation, change, created)
-	                                 : propose(creation, &change, created);
+
+	if (creation->ciphertext.size)
+		return store_with_ciphertext(creation, change, created);
+	return propose(creation, &change, created);
 }
 
-/* Session objects alone: they are the reply's from here on, and their keys stay loaded for their
- * first use. */
+/* Replies to a request that made only session objects. The reply owns them from here on, and their
+ * keys stay loaded for their first use. */
 static CK_RV hand_out(struct creation *creation, Craton__Created *created)
 {
 	created->carried = calloc(creation->count, sizeof(Craton__Object *));
 	if (!created->carried)
 		return CKR_HOST_MEMORY;
+
 	for (size_t i = 0; i < creation->count; i++) {
-		created->is_loaded |= key_cache_add_new(creation->context->node->key_cache,
-		                                        creation->objects[i]);
+		if (key_cache_add_new(creation->context->node->key_cache, creation->objects[i]))
+			created->is_loaded = true;
 		created->carried[created->n_carried++] = creation->objects[i];
 	}
 	creation->count = 0;
+
 	return add_ciphertext(created, creation->ciphertext.data, creation->ciphertext.size);
 }
 
 static CK_RV commit(struct creation *creation)
 {
 	Craton__Created *created = REPLY_BODY(creation->context->reply, CREATED, created);
-	CK_RV rv = created ? seal_session_objects(creation) : CKR_HOST_MEMORY;
+	if (!created)
+		return CKR_HOST_MEMORY;
+
+	CK_RV rv = seal_session_objects(creation);
 	if (rv != CKR_OK)
 		return rv;
-	return creation->has_token_objects ? store(creation, created) : hand_out(creation, created);
+
+	if (creation->has_token_objects)
+		return store(creation, created);
+	return hand_out(creation, created);
 }
 
 /* ---- the request */
@@ -262,6 +298,7 @@ static bool find_objects(const struct context *context, size_t count, struct req
 {
 	const Craton__Request *request = context->request;
 	*out = (struct request_record){ .outcome = OUTCOME_DONE };
+
 	for (; out->object_count < count; out->object_count++) {
 		struct id id = change_object_id(request->slot, &request->request_id,
 		                                (uint8_t)out->object_count);
@@ -271,6 +308,7 @@ static bool find_objects(const struct context *context, size_t count, struct req
 		                     &version) != ERR_OK)
 			return false;
 		object_destroy(object);
+
 		out->objects[out->object_count] = id;
 		out->index = version > out->index ? version : out->index;
 	}
@@ -280,8 +318,9 @@ static bool find_objects(const struct context *context, size_t count, struct req
 static CK_RV reply_earlier(struct creation *creation, const struct request_record *record)
 {
 	Craton__Created *created = REPLY_BODY(creation->context->reply, CREATED, created);
-	return created ? reply_stored(creation->context, created, &creation->key, record)
-	               : CKR_HOST_MEMORY;
+	if (!created)
+		return CKR_HOST_MEMORY;
+	return reply_stored(creation->context, created, &creation->key, record);
 }
 
 /* Looks for an earlier attempt of the same request, which makes `count` objects; its result becomes
@@ -292,15 +331,20 @@ static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done
 	struct request_record record;
 	struct slot_record slot;
 	uint32_t slot_id = context->request->slot;
+
 	creation->key = change_key(slot_id, &context->request->request_id, 0);
-	*is_done = change_is_known(context, &creation->key, &record) ||
-	           find_objects(context, count, &record);
+	*is_done = change_is_known(context, &creation->key, &record);
+	if (!*is_done)
+		*is_done = find_objects(context, count, &record);
 	if (*is_done)
 		return reply_earlier(creation, &record);
+
 	enum err err = directory_slot(context->node->directory, slot_id, &slot);
+	if (err == ERR_NOT_FOUND)
+		return CKR_SLOT_ID_INVALID;
 	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID
-		                            : context_fail_err(context, err, "reading the slot");
+		return context_fail_err(context, err, "reading the slot");
+
 	creation->life = slot.life;
 	return CKR_OK;
 }
@@ -310,6 +354,7 @@ static CK_RV make_usable(struct creation *creation, creation_step *make_objects)
 	if (attribute_list_get(&creation->templates[0], CKA_CRATON_KMIP) &&
 	    directory_level(creation->context->node->directory) < KMIP_LEVEL)
 		return CKR_ATTRIBUTE_TYPE_INVALID;
+
 	CK_RV rv = make_objects(creation);
 	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
 		rv = check_usable(creation->context, creation->objects[i]);
@@ -319,14 +364,17 @@ static CK_RV make_usable(struct creation *creation, creation_step *make_objects)
 static CK_RV make(struct creation *creation, creation_step *make_objects)
 {
 	CK_RV rv = make_usable(creation, make_objects);
-	if (creation->context->reply->fault != CRATON__FAULT__FAULT_NONE ||
-	    !key_cache_make_room_after(creation->context->node->key_cache, rv))
+	if (creation->context->reply->fault != CRATON__FAULT__FAULT_NONE)
+		return rv;
+
+	/* If the token was full and evicting keys has made room, try once more. */
+	if (!key_cache_make_room_after(creation->context->node->key_cache, rv))
 		return rv;
 	destroy_objects(creation);
 	return make_usable(creation, make_objects);
 }
 
-/* While this attempt fails, another one may have succeeded: before the key that both need was
+/* If this attempt fails, another one may still have succeeded, before the key that both need was
  * destroyed or changed. */
 static CK_RV make_and_commit(struct creation *creation, creation_step *make_objects,
                              bool may_be_stored)
@@ -337,6 +385,7 @@ static CK_RV make_and_commit(struct creation *creation, creation_step *make_obje
 		rv = creation_keep_given_curve(creation);
 	if (rv == CKR_OK)
 		return commit(creation);
+
 	if (may_be_stored)
 		rv = change_after_all(creation->context, &creation->key, rv, &record);
 	return rv == CKR_OK ? reply_earlier(creation, &record) : rv;
@@ -344,10 +393,13 @@ static CK_RV make_and_commit(struct creation *creation, creation_step *make_obje
 
 static CK_RV find_or_make(struct creation *creation, const struct creation_kind *kind, size_t count)
 {
-	bool is_done = false, may_be_stored = creation->has_token_objects || kind->is_token_implied;
+	bool is_done = false;
+	bool may_be_stored = creation->has_token_objects || kind->is_token_implied;
+
 	CK_RV rv = may_be_stored ? find_earlier(creation, count, &is_done) : CKR_OK;
 	if (rv == CKR_OK && !is_done)
 		rv = make_and_commit(creation, kind->make, may_be_stored);
+
 	if (rv == CKR_OK)
 		count_one(&creation->context->node->counters, kind->counter);
 	return rv;
@@ -359,14 +411,17 @@ CK_RV creation_run(struct context *context, const struct creation_kind *kind,
 	struct creation creation = { .context = context, .begun_us = clock_us() };
 	CK_RV rv = CKR_OK;
 	buf_init(&creation.ciphertext, PARAMETER_SET_CIPHERTEXT_SIZE_MAX);
+
 	for (size_t i = 0; i < count && rv == CKR_OK; i++) {
 		rv = object_template(&creation.templates[i], templates[i].items,
 		                     templates[i].count);
-		creation.has_token_objects |= attribute_list_bool(&creation.templates[i], CKA_TOKEN,
-		                                                  false);
+		if (attribute_list_bool(&creation.templates[i], CKA_TOKEN, false))
+			creation.has_token_objects = true;
 	}
+
 	if (rv == CKR_OK)
 		rv = find_or_make(&creation, kind, count);
+
 	destroy_objects(&creation);
 	buf_finish(&creation.ciphertext);
 	for (size_t i = 0; i < count; i++)

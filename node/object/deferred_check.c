@@ -24,7 +24,9 @@ static CK_RV copy_with_check_value(struct context *context, const Craton__Object
 	                                check_value_compute(context->node->domain, object, value));
 	if (rv != CKR_OK)
 		return rv;
-	if (!(*out = object_copy(object)))
+
+	*out = object_copy(object);
+	if (!*out)
 		return CKR_HOST_MEMORY;
 	return object_set_value(*out, CKA_CHECK_VALUE, (struct bytes){ value, sizeof value });
 }
@@ -37,9 +39,10 @@ CK_RV deferred_check_prepare_change(struct context *context, const Craton__Objec
 	bool is_needed = attribute_list_bool(changes, CKA_TOKEN, false) ||
 	                 attribute_list_get(changes, CKA_CHECK_VALUE) ||
 	                 attribute_list_get(changes, CKA_ENCRYPT);
-	return is_needed && check_value_is_deferred(object)
-	               ? copy_with_check_value(context, object, out)
-	               : CKR_OK;
+	if (!is_needed || !check_value_is_deferred(object))
+		return CKR_OK;
+
+	return copy_with_check_value(context, object, out);
 }
 
 CK_RV deferred_check_prepare_wrap(struct context *context, const Craton__Object *object,

@@ -10,10 +10,12 @@ static CK_RV set_curve(struct context *context, const Craton__Attribute *given,
                        Craton__Object *object)
 {
 	Craton__Object *before = object_copy(object);
-	CK_RV rv = before ? object_set_value(object, CKA_EC_PARAMS, attribute_bytes(given))
-	                  : CKR_HOST_MEMORY;
+	CK_RV rv = CKR_HOST_MEMORY;
+	if (before)
+		rv = object_set_value(object, CKA_EC_PARAMS, attribute_bytes(given));
 	if (rv == CKR_OK && object->sealed)
 		rv = context_check_rv(context, seal_again(context->node->domain, before, object));
+
 	object_destroy(before);
 	return rv;
 }
@@ -30,12 +32,14 @@ CK_RV creation_keep_given_curve(struct creation *creation)
 	const Craton__Attribute *given = attribute_list_get(&creation->templates[0], CKA_EC_PARAMS);
 	if (!given || !given->value.len)
 		return CKR_OK;
+
 	/* Older nodes pass some stored forms to their token, which knows only those of the
 	 * standard. */
 	bool is_standard =
 		curve_is_standard_form((struct bytes){ given->value.data, given->value.len });
 	if (!is_standard && directory_level(creation->context->node->directory) < GIVEN_CURVE_LEVEL)
 		return CKR_OK;
+
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
 		if (has_other_form(creation->objects[i], given))

@@ -15,9 +15,11 @@ static CK_RV check_quota(struct context *context, struct slot_usage added)
 {
 	struct slot_record slot;
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
+	if (err == ERR_NOT_FOUND)
+		return CKR_OK;
 	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? CKR_OK
-		                            : context_fail_err(context, err, "reading the slot");
+		return context_fail_err(context, err, "reading the slot");
+
 	return quota_admits(&slot, added) ? CKR_OK : CKR_DEVICE_MEMORY;
 }
 
@@ -30,9 +32,11 @@ static bool prune_records(struct context *context)
 	Craton__ObjectDestroyed change = CRATON__OBJECT_DESTROYED__INIT;
 	Craton__Event event = EVENT_OF(OBJECT_DESTROYED, object_destroyed, &change);
 	Craton__EventSource unrecorded = CRATON__EVENT_SOURCE__INIT;
+
 	if (!directory_has_expired_records(context->node->directory,
 	                                   clock_wall_ms() - CLOCK_SKEW_MS))
 		return false;
+
 	change.id = (ProtobufCBinaryData){ ID_SIZE, key.bytes };
 	event.source = &unrecorded;
 	return change_commit(context, &key, &event, context->deadline, &record) == CKR_OK;
@@ -44,6 +48,7 @@ static void log_refusal(const struct context *context)
 	unsigned untold;
 	if (!seldom_may_tell(&seldom, &untold))
 		return;
+
 	struct space_disk least = space_measure_least(context->node);
 	log_warn("node",
 	         "no disk space for object slot=%u client=%s member=%s size_kib=%" PRIu64
@@ -54,13 +59,16 @@ static void log_refusal(const struct context *context)
 
 static CK_RV reserve_space(struct context *context, uint64_t size, bool grows)
 {
-	enum err err;
-	unsigned pruned = 0;
 	if (grows && directory_is_full(context->node->directory))
 		return CKR_DEVICE_MEMORY;
-	do
+
+	enum err err = space_reserve(context->node, size, grows, context->deadline);
+	for (unsigned pruned = 0; err == ERR_TOO_BIG && pruned < PRUNING_ENTRIES_MAX; pruned++) {
+		if (!prune_records(context))
+			break;
 		err = space_reserve(context->node, size, grows, context->deadline);
-	while (err == ERR_TOO_BIG && pruned++ < PRUNING_ENTRIES_MAX && prune_records(context));
+	}
+
 	if (err == ERR_TOO_BIG)
 		log_refusal(context);
 	return context_fail_err(context, err, "waiting for other changes on a small disk");
@@ -72,9 +80,13 @@ static void log_kept_objects(const struct context *context, bool is_over_quota)
 	static struct seldom seldom;
 	Craton__GraceStatus grace;
 	unsigned untold;
-	if (!seldom_may_tell(&seldom, &untold) ||
-	    directory_grace_status(context->node->directory, &grace) != ERR_OK || !grace.objects)
+	if (!seldom_may_tell(&seldom, &untold))
 		return;
+
+	enum err err = directory_grace_status(context->node->directory, &grace);
+	if (err != ERR_OK || !grace.objects)
+		return;
+
 	log_warn("node",
 	         "destroyed objects take up room slot=%u client=%s limit=%s destroyed=%" PRIu64
 	         " do=\"%s\" suppressed=%u",
@@ -90,8 +102,9 @@ static void log_kept_objects(const struct context *context, bool is_over_quota)
 static CK_RV confirm_refusal(struct context *context)
 {
 	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
-	return err == ERR_OK ? CKR_DEVICE_MEMORY
-	                     : context_fail_err(context, err, "refusing an object");
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "refusing an object");
+	return CKR_DEVICE_MEMORY;
 }
 
 CK_RV growth_commit(struct context *context, const struct id *key, const Craton__Event *event,
@@ -102,12 +115,14 @@ CK_RV growth_commit(struct context *context, const struct id *key, const Craton_
 	bool is_over_quota = rv == CKR_DEVICE_MEMORY;
 	if (rv == CKR_OK)
 		rv = reserve_space(context, size, added.bytes > 0);
+
 	if (rv == CKR_DEVICE_MEMORY) {
 		log_kept_objects(context, is_over_quota);
 		rv = confirm_refusal(context);
 	}
 	if (rv != CKR_OK)
 		return change_after_all(context, key, rv, out);
+
 	rv = change_commit(context, key, event, context->deadline, out);
 	space_release(context->node, size);
 	return rv;

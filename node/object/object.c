@@ -12,6 +12,7 @@ Craton__Object *object_create(uint32_t slot, const struct id *id, struct attribu
 		attribute_list_finish(attributes);
 		return NULL;
 	}
+
 	object->slot = slot;
 	object->attributes = attributes->items;
 	object->n_attributes = attributes->count;
@@ -26,10 +27,9 @@ void object_destroy(Craton__Object *object)
 
 uint32_t object_get_level(const struct context *context, const Craton__Object *object)
 {
-	return object_get(object, CKA_CRATON_KMIP) &&
-	                       directory_level(context->node->directory) >= KMIP_LEVEL
-	               ? KMIP_LEVEL
-	               : 0;
+	if (!object_get(object, CKA_CRATON_KMIP))
+		return 0;
+	return directory_level(context->node->directory) >= KMIP_LEVEL ? KMIP_LEVEL : 0;
 }
 
 CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *items, size_t count)
@@ -50,7 +50,7 @@ CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *item
 
 #define SESSION_OBJECT_PURPOSE "carried"
 
-/* All of the object but its seal, as bytes. */
+/* Packs the object without its seal. */
 static bool pack_body(const Craton__Object *object, ProtobufCBinaryData *out)
 {
 	Craton__Object body = *object;
@@ -63,6 +63,7 @@ static CK_RV add_mac(Craton__Object *object, const uint8_t mac[SHA256_SIZE])
 	object->sealed = message_create(&craton__sealed__descriptor);
 	if (!object->sealed)
 		return CKR_HOST_MEMORY;
+
 	object->sealed->kind = SEALED_NO_KEY;
 	return wire_set_bytes(&object->sealed->mac, mac, SHA256_SIZE) ? CKR_OK : CKR_HOST_MEMORY;
 }
@@ -73,6 +74,7 @@ CK_RV session_object_seal(struct node *node, Craton__Object *object)
 	ProtobufCBinaryData body;
 	if (object->sealed)
 		return CKR_OK;
+
 	if (!pack_body(object, &body))
 		return CKR_HOST_MEMORY;
 	CK_RV rv = domain_mac(node->domain, SESSION_OBJECT_PURPOSE,
@@ -86,6 +88,7 @@ static CK_RV check_mac(struct node *node, const Craton__Object *object)
 	ProtobufCBinaryData body;
 	if (object->sealed->mac.len != SHA256_SIZE || object->sealed->wrapped.len != 0)
 		return CKR_SIGNATURE_INVALID;
+
 	if (!pack_body(object, &body))
 		return CKR_HOST_MEMORY;
 	CK_RV rv = domain_mac_check(node->domain, SESSION_OBJECT_PURPOSE,
@@ -116,9 +119,13 @@ static CK_RV check_session_object(struct context *context, const Craton__ObjectR
 	attribute_list_finish(&list);
 	if (err != ERR_OK || !is_session_object_of(object, context, ref))
 		return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_OBJECT_HANDLE_INVALID;
-	CK_RV rv = object->sealed->kind == SEALED_NO_KEY
-	                   ? check_mac(context->node, object)
-	                   : seal_check(context->node->domain, object);
+
+	CK_RV rv;
+	if (object->sealed->kind == SEALED_NO_KEY)
+		rv = check_mac(context->node, object);
+	else
+		rv = seal_check(context->node->domain, object);
+
 	if (rv == CKR_SIGNATURE_INVALID || rv == CKR_ENCRYPTED_DATA_INVALID)
 		return CKR_OBJECT_HANDLE_INVALID;
 	return context_check_opened(context, rv);
@@ -132,6 +139,7 @@ static CK_RV find_session_object(struct context *context, const Craton__ObjectRe
 	CK_RV rv = check_session_object(context, ref);
 	if (rv != CKR_OK)
 		return rv;
+
 	out->is_carried = true;
 	out->object = object_copy(ref->carried);
 	return out->object ? CKR_OK : CKR_HOST_MEMORY;
@@ -154,17 +162,24 @@ CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct 
 	if (!ref || !id_from_bytes(&id, ref->id.data, ref->id.len))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "an object id must have %d bytes", ID_SIZE);
-	CK_RV rv = ref->carried ? find_session_object(context, ref, out)
-	                        : find_stored(context, &id, out);
+
+	CK_RV rv;
+	if (ref->carried)
+		rv = find_session_object(context, ref, out);
+	else
+		rv = find_stored(context, &id, out);
 	if (rv != CKR_OK)
 		return rv;
+
 	struct attribute_list view = object_list(out->object);
 	usage_note_object(&context->client->usage, out->object);
-	rv = rules_visible(&context->asker, &view)
-	             ? context_claim_memory(context, craton__object__get_packed_size(out->object))
-	             : CKR_OBJECT_HANDLE_INVALID;
+	if (rules_visible(&context->asker, &view))
+		rv = context_claim_memory(context, craton__object__get_packed_size(out->object));
+	else
+		rv = CKR_OBJECT_HANDLE_INVALID;
 	if (rv == CKR_OK)
 		return CKR_OK;
+
 	object_destroy(out->object);
 	out->object = NULL;
 	return rv;
@@ -177,6 +192,7 @@ CK_RV object_bare_brief(const struct id *id, Craton__ObjectBrief **out)
 		free(brief);
 		return CKR_HOST_MEMORY;
 	}
+
 	*out = brief;
 	return CKR_OK;
 }
