@@ -7,18 +7,20 @@
 
 /* ---- the beginning */
 
-/* The use of a key asks for no more than its creation. But once a member has told that the key is
- * gone, one that is behind must not find it. While this process destroys the key, a search may
- * already have missed it, so a use asks for all that the process has seen. */
+/* Returns the log index that a member must have applied to serve the request. The use of a key
+ * normally needs only the key's own index. But once a member has reported that the key is
+ * destroyed, a member that is behind must not find it. While this process destroys the key, a
+ * search may already have missed it, so a use needs the highest index that the process has seen. */
 static uint64_t find_index_min(const struct group *group, const struct request *request)
 {
-	uint64_t gone = request->about && !request->about->carried
-	                        ? atomic_load(&request->about->gone_by)
-	                        : 0;
-	if (!request->index_min ||
-	    (request->about && !request->about->carried && atomic_load(&request->about->mutations)))
-		return group->index_seen > request->index_min ? group->index_seen
-		                                              : request->index_min;
+	struct object *about = request->about;
+	bool is_token_object = about && !about->carried;
+	uint64_t gone = is_token_object ? atomic_load(&about->gone_by) : 0;
+
+	if (!request->index_min || (is_token_object && atomic_load(&about->mutations))) {
+		uint64_t seen = group->index_seen;
+		return seen > request->index_min ? seen : request->index_min;
+	}
 	return request->index_min > gone ? request->index_min : gone;
 }
 
@@ -27,6 +29,7 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 {
 	const struct multipart *multipart = request->multipart;
 	int64_t command_ms = group->settings.command_ms;
+
 	memset(call, 0, offsetof(struct call, attempts));
 	call->group = group;
 	call->kind = request_kind(&request->message);
@@ -36,20 +39,25 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->is_look = request->is_look;
 	call->bound = multipart ? multipart->member : NULL;
 	call->is_repeatable = multipart && multipart->is_repeatable;
+
 	call->index_min = find_index_min(group, request);
 	call->preferred = request->about ? object_take_preference(request->about) : 0;
-	call->preferred |= request->continuation ? request->continuation->source : 0;
-	call->unlike = request->continuation ? request->continuation->unlike : 0;
+	if (request->continuation) {
+		call->preferred |= request->continuation->source;
+		call->unlike = request->continuation->unlike;
+	}
 	call->creation = leader_route_classify(&request->message);
 	call->demand = demand_of(request);
+
 	call->next_at_ms = now_ms;
 	call->pause_ms = PAUSE_FIRST_MS;
 	call->end_ms = now_ms + (request->most_ms ? request->most_ms : command_ms * COMMANDS_MAX);
 	call->deadline_ms = min_of(now_ms + command_ms, call->end_ms);
-	call->outage_ms = request->is_look || request->most_ms || call->bound
-	                          ? 0
-	                          : group->settings.outage_ms;
+	if (!request->is_look && !request->most_ms && !call->bound)
+		call->outage_ms = group->settings.outage_ms;
 	call->err = ERR_CLOSED;
+
+	/* Each call earns a fraction of a hedge, which limits the share of hedged calls. */
 	if (group->hedge_credit < HEDGE_CREDIT_MAX)
 		group->hedge_credit++;
 }
@@ -67,6 +75,7 @@ void call_forget_refusals(struct call *call)
 {
 	reply_free(call->refusal);
 	call->refusal = NULL;
+
 	call->unable &= ~call->refused;
 	call->tried &= ~call->refused;
 	call->refused = 0;
@@ -76,9 +85,13 @@ static void fall_back_on_stale(struct call *call)
 {
 	bool has_result = call->is_done && call->reply &&
 	                  call->reply->fault != CRATON__FAULT__FAULT_REFUSED;
-	reply_free(has_result ? call->stale : call->reply);
-	if (!has_result)
+	if (has_result) {
+		reply_free(call->stale);
+	} else {
+		reply_free(call->reply);
 		call->reply = call->stale;
+	}
+
 	call->stale = NULL;
 	call->is_done = true;
 }
@@ -94,6 +107,7 @@ static void fall_back_on_refusal(struct call *call)
 		call->reply = call->refusal;
 		call->is_done = true;
 	}
+
 	call->refusal = NULL;
 }
 
@@ -105,23 +119,31 @@ struct call_step call_finish(struct call *call, int64_t now_ms)
 		fall_back_on_refusal(call);
 	if (call->stale)
 		fall_back_on_stale(call);
+
 	for (size_t i = 0; i < call->count && !call->is_done; i++) {
 		call->err = ERR_TIMEOUT;
-		call->is_ambiguous |= call->kind == REQUEST_ONCE && call->attempts[i].is_sent;
+		if (call->kind == REQUEST_ONCE && call->attempts[i].is_sent)
+			call->is_ambiguous = true;
 	}
+
 	if (call->group->is_stopping)
 		call->err = ERR_CLOSED;
 	else if (call->outdated && !call->is_done && !call->reply &&
 	         call->group->lost_count < call->group->count)
 		call->rv = call_is_all_outdated(call, now_ms) ? call->demand.refusal
 		                                              : CKR_DEVICE_ERROR;
-	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE &&
-	    call->reply->may_differ && call_is_beyond_all(call))
-		/* each member has tried its format of a wrapped key, or has given other output */
-		call->reply->fault = CRATON__FAULT__FAULT_NONE;
-	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE &&
-	    !call_is_beyond_all(call))
-		/* a member that may be able did not reply */
-		call->reply->fault = CRATON__FAULT__FAULT_NOT_SERVING;
+
+	Craton__Reply *reply = call->reply;
+	if (reply && reply->fault == CRATON__FAULT__FAULT_UNABLE) {
+		if (!call_is_beyond_all(call)) {
+			/* A member that may be able did not reply. */
+			reply->fault = CRATON__FAULT__FAULT_NOT_SERVING;
+		} else if (reply->may_differ) {
+			/* Each member has tried its format of a wrapped key, or has given other
+			 * output. */
+			reply->fault = CRATON__FAULT__FAULT_NONE;
+		}
+	}
+
 	return (struct call_step){ .action = CALL_END };
 }

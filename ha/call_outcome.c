@@ -6,16 +6,18 @@
 
 /* ---- replies */
 
-/* A member that can't serve at all is left alone for longer each time, up to the interval between
- * probes. */
+/* Makes calls avoid the member for `rest_ms`. If the member cannot serve at all, the time doubles
+ * with each such reply, up to the interval between probes. */
 static void rest_member(const struct group *group, struct member *member, Craton__Fault fault,
                         int64_t rest_ms, int64_t now_ms)
 {
 	int64_t interval_ms = group->settings.recovery_interval_ms;
 	if (fault == CRATON__FAULT__FAULT_NOT_SERVING) {
 		member->rest_ms = member->rest_ms ? member->rest_ms * 2 : rest_ms;
-		rest_ms = member->rest_ms = min_of(member->rest_ms, max_of(interval_ms, rest_ms));
+		member->rest_ms = min_of(member->rest_ms, max_of(interval_ms, rest_ms));
+		rest_ms = member->rest_ms;
 	}
+
 	member->rests_until_ms = now_ms + rest_ms;
 }
 
@@ -26,7 +28,7 @@ static void measure_attempt(const struct attempt *attempt, int64_t now_us)
 	                    now_us);
 }
 
-/* What a reply tells of its member. */
+/* Updates the member's state and measurements from its reply. */
 static struct member_change learn_from_reply(struct call *call, const struct attempt *attempt,
                                              const Craton__Reply *reply, bool is_refused,
                                              int64_t now_us)
@@ -34,15 +36,18 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 	struct group *group = call->group;
 	struct member *member = attempt->member;
 	int64_t rest_ms = fault_rule(reply->fault)->rest_ms;
+
 	if (!is_refused)
 		member_told(group, member, reply, now_us / 1000);
 	if (call->creation)
 		leader_route_learn(member, call->creation, reply, now_us / 1000);
 	demand_learn(member, &call->demand, reply, now_us / 1000);
+
 	if (rest_ms)
 		rest_member(group, member, reply->fault, rest_ms, now_us / 1000);
 	else if (reply->fault == CRATON__FAULT__FAULT_NONE)
 		member->rests_until_ms = member->rest_ms = 0;
+
 	if (!rest_ms && !request_is_mutation(call->kind) &&
 	    reply->fault != CRATON__FAULT__FAULT_UNABLE)
 		measure_attempt(attempt, now_us);
@@ -50,15 +55,17 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 		distance_note_round_trip(&member->distance, now_us - attempt->taken_us);
 	if (now_us / 1000 >= group->measure_at_ms)
 		distance_plan_probes(group, now_us / 1000);
+
 	/* A reply that was on its way before the member was lost is no sign of life. */
 	bool is_recovered = member->is_suspect ||
 	                    (member->is_lost && attempt->sent_us / 1000 >= member->failed_at_ms);
-	return is_recovered ? member_recover(group, member)
-	                    : (struct member_change){ .what = CHANGE_NONE };
+	if (is_recovered)
+		return member_recover(group, member);
+	return (struct member_change){ .what = CHANGE_NONE };
 }
 
-/* Heartbeats also come while a member waits for a majority, but for that it was given its share of
- * the time. */
+/* A member also sends heartbeats while it waits for a majority. That wait does not renew the
+ * deadline, because the member was given its share of the time for it. */
 static bool was_only_waiting(const struct attempt *attempt, const Craton__Reply *reply,
                              int64_t now_us)
 {
@@ -66,20 +73,26 @@ static bool was_only_waiting(const struct attempt *attempt, const Craton__Reply 
 	       now_us - attempt->sent_us < 2000 * (int64_t)attempt->timeout_ms;
 }
 
+/* Keeps the most up-to-date of the stale replies, and lets the call try another member. */
 static struct member_change keep_stale(struct call *call, const struct attempt *ended,
                                        Craton__Reply *reply, int64_t now_us)
 {
 	struct member_change change = learn_from_reply(call, ended, reply, false, now_us);
+
 	bool is_newer = !call->stale || reply->index > call->stale->index;
-	reply_free(is_newer ? call->stale : reply);
-	if (is_newer)
+	if (is_newer) {
+		reply_free(call->stale);
 		call->stale = reply;
+	} else {
+		reply_free(reply);
+	}
+
 	plan_replacement(call, now_us / 1000);
 	return change;
 }
 
-/* Lower is more telling. The order is total, so the result does not depend on which member was
- * tried first. */
+/* A refusal with a lower rank is more informative. The order is total, so the call's result does
+ * not depend on which member was tried first. */
 static uint64_t rank_refusal(const Craton__Reply *reply)
 {
 	uint64_t rv = reply->rv;
@@ -89,14 +102,20 @@ static uint64_t rank_refusal(const Craton__Reply *reply)
 	return (uint32_t)rv | (uint64_t)has_no_reason << 32;
 }
 
+/* Keeps the most informative of the refusals, and lets the call try another member. */
 static struct member_change keep_refusal(struct call *call, const struct attempt *ended,
                                          Craton__Reply *reply, int64_t now_us)
 {
 	struct member_change change = learn_from_reply(call, ended, reply, false, now_us);
+
 	bool is_better = !call->refusal || rank_refusal(reply) < rank_refusal(call->refusal);
-	reply_free(is_better ? call->refusal : reply);
-	if (is_better)
+	if (is_better) {
+		reply_free(call->refusal);
 		call->refusal = reply;
+	} else {
+		reply_free(reply);
+	}
+
 	call->refused |= ended->member->bit;
 	call->unable |= ended->member->bit;
 	call_renew_deadline(call, ended, now_us / 1000);
@@ -108,34 +127,42 @@ struct member_change call_replied(struct call *call, struct attempt *attempt, Cr
                                   bool is_refused, int64_t now_us)
 {
 	struct attempt ended = end_attempt(call, attempt);
+
 	if (call->is_barrier &&
 	    (reply->may_be_stale || reply->fault == CRATON__FAULT__FAULT_BEHIND))
 		reply->fault = CRATON__FAULT__FAULT_NO_MAJORITY;
 	if (call->is_barrier && call->is_look && reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY)
 		return keep_stale(call, &ended, reply, now_us);
+
 	const struct fault_rule *rule = fault_rule(reply->fault);
 	if (call->is_search && reply->may_be_stale && reply->fault == CRATON__FAULT__FAULT_NONE)
 		return keep_stale(call, &ended, reply, now_us);
+
 	/* One node may have no room for an object while another attempt, still under way, stores
 	 * it. */
 	bool may_differ = reply->may_differ || (lacks_room(call, reply) && call->count);
 	if (may_differ && reply->fault == CRATON__FAULT__FAULT_NONE && !call->bound &&
 	    call->kind != REQUEST_ONCE)
 		return keep_refusal(call, &ended, reply, now_us);
+
 	if (request_is_mutation(call->kind) && reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY)
 		call_forget_refusals(call);
-	/* the member may have failed after its proposal */
+	/* The member may have failed after it proposed the mutation. */
 	if (rule->action == FAULT_RETRY && lacks_room(call, call->refusal))
 		call_forget_refusals(call);
+
 	reply_free(call->reply);
 	call->reply = reply;
-	call->unable |= reply->fault == CRATON__FAULT__FAULT_UNABLE ? ended.member->bit : 0;
+	if (reply->fault == CRATON__FAULT__FAULT_UNABLE)
+		call->unable |= ended.member->bit;
+
 	call->is_done = rule->action != FAULT_RETRY || call->bound ||
 	                (call->kind == REQUEST_ONCE && !rule->is_before_token) ||
 	                call_is_beyond_all(call);
 	if (!call->is_done && !was_only_waiting(&ended, reply, now_us))
 		call_renew_deadline(call, &ended, now_us / 1000);
 	plan_replacement(call, now_us / 1000);
+
 	return learn_from_reply(call, &ended, reply, is_refused, now_us);
 }
 
@@ -147,9 +174,11 @@ struct member_change call_lost(struct call *call, struct attempt *attempt, enum 
 	struct group *group = call->group;
 	struct attempt ended = end_attempt(call, attempt);
 	struct member *member = ended.member;
+
 	call->err = err;
 	plan_replacement(call, now_ms);
-	/* about the request: no member would fare better */
+
+	/* These errors concern the request, so another member would fail in the same way. */
 	if (err == ERR_TOO_BIG || err == ERR_NO_MEMORY) {
 		reply_free(call->reply);
 		call->reply = NULL;
@@ -157,26 +186,34 @@ struct member_change call_lost(struct call *call, struct attempt *attempt, enum 
 		member_probe_again(group, member, now_ms);
 		return (struct member_change){ .what = CHANGE_NONE };
 	}
-	if (request_is_mutation(call->kind) && ended.is_sent && !poll->is_unsent)
+
+	bool may_have_arrived = ended.is_sent && !poll->is_unsent;
+	if (request_is_mutation(call->kind) && may_have_arrived)
 		call_forget_refusals(call);
-	call->is_ambiguous = call->kind == REQUEST_ONCE && ended.is_sent && !poll->is_unsent;
+	call->is_ambiguous = call->kind == REQUEST_ONCE && may_have_arrived;
 	call->is_done = call->is_ambiguous;
+
+	/* Only the connection was stale. The member may be tried on a new connection, even if this
+	 * attempt was its probe. */
 	if (poll->is_stale && !call->bound) {
-		call->tried &= ~member->bit; /* it may be asked on a new connection, */
+		call->tried &= ~member->bit;
 		if (!group->has_thread && member->probe_at_ms == DEADLINE_NEVER)
-			member->probe_at_ms = now_ms; /* also if this was to be its probe */
+			member->probe_at_ms = now_ms;
 		return (struct member_change){ .what = CHANGE_NONE };
 	}
+
 	call_renew_deadline(call, &ended, now_ms);
 	member->loss = err;
+
 	if (member->is_lost && ended.is_probe)
-		/* it may have begun before the last loss */
+		/* The probe may have begun before the last loss, so `loss_seen` stays. */
 		return member_probe_failed(group, member, member->loss_seen, now_ms);
 	if (err == ERR_TIMEOUT && member->heard_at_ms > ended.taken_us / 1000)
-		/* overloaded, but there: another connection tells */
+		/* The member has answered on another connection, so it is only overloaded. */
 		return (struct member_change){ .what = CHANGE_NONE };
-	return group->is_stopping ? (struct member_change){ .what = CHANGE_NONE }
-	                          : member_lose(group, member, err, now_ms);
+	if (group->is_stopping)
+		return (struct member_change){ .what = CHANGE_NONE };
+	return member_lose(group, member, err, now_ms);
 }
 
 struct member_change call_abandon(struct call *call, struct attempt *attempt, int64_t now_us)
@@ -186,10 +223,14 @@ struct member_change call_abandon(struct call *call, struct attempt *attempt, in
 	struct member *member = ended.member;
 	int64_t took_us = now_us - ended.sent_us;
 	bool is_slow = now_us / 1000 >= ended.slow_at_ms;
+
+	/* The time that a slow attempt has taken is a lower bound on the member's latency. */
+	bool is_measurable = !ended.is_idle && (ended.is_sent || !ended.trial_end_ms);
+	if (is_slow && is_measurable && !request_is_mutation(call->kind) &&
+	    took_us > member->latency_us)
+		measure_attempt(&ended, now_us);
+
 	struct member_change change = { .what = CHANGE_NONE };
-	if (is_slow && !ended.is_idle && (ended.is_sent || !ended.trial_end_ms) &&
-	    !request_is_mutation(call->kind) && took_us > member->latency_us)
-		measure_attempt(&ended, now_us); /* so long at least */
 	if (is_slow && !ended.is_working && !group->is_stopping)
 		change = member_suspect(group, member);
 	member_probe_again(group, member, now_us / 1000);
@@ -202,7 +243,9 @@ void call_recovered(struct call *call, bool is_recovered, int64_t now_ms)
 	plan_replacement(call, now_ms);
 	if (is_recovered)
 		return;
-	reply_free(call->reply); /* that no member is left is the later news */
+
+	/* The loss of all members is more recent than any reply that the call has kept. */
+	reply_free(call->reply);
 	call->reply = NULL;
 	call->is_done = true;
 }

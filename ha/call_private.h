@@ -15,13 +15,17 @@
 #define PAUSE_FIRST_MS 10
 #define PAUSE_LAST_MS 250
 
-/* When a second member is asked, for each kind of request. */
+/* The conditions under which a second member gets the request, for each kind of request. */
 static const struct {
-	/* once the first is silent for so long, and for the way to it, up to SILENCE_MS; */
+	/* A second member gets the request when the first has been silent for this long plus its
+	 * usual latency. The sum is limited to SILENCE_MS. */
 	int64_t silence_ms;
-	/* once it is slow: HEDGE_TIMES what it takes, within [hedge] least and most; */
+
+	/* True if a second member also gets the request when the first is merely slow. */
 	bool is_hedged;
-	bool is_sent_once; /* never, if it may have the request */
+
+	/* True if no second member gets the request once the first may have received it. */
+	bool is_sent_once;
 } timings[] = {
 	[REQUEST_READ] = { .silence_ms = HEARTBEAT_DUE_MS, .is_hedged = true },
 	[REQUEST_SHORT_MUTATION] = { .silence_ms = HEARTBEAT_DUE_MS },
@@ -41,38 +45,43 @@ static inline int64_t max_of(int64_t a, int64_t b)
 
 /* ---- Attempts and their time limits */
 
-/* No sign of life for so long: the member is silent, not only slow. */
+/* Returns the time without a sign of life after which the attempt's member counts as silent, and
+ * not merely as slow. */
 static inline int64_t silence_ms(const struct call *call, const struct attempt *attempt)
 {
 	const struct group_settings *settings = &call->group->settings;
+
 	if (attempt->is_working)
 		return HEARTBEAT_MISSED_MS;
-	/* a key that is not found is worse than a stall */
+	/* Wait longer before accepting a stale reply: a missed key is worse than a delay. */
 	if (call->stale && !attempt->member->is_suspect)
 		return SILENCE_MS;
 	if (attempt->is_idle || call->has_forgotten)
 		return min_of(HEARTBEAT_DUE_MS + attempt->usual_ms, SILENCE_MS);
 	if (call->bound)
 		return SILENCE_MS;
-	int64_t limit_ms = settings->may_hedge
-	                           ? min_of(timings[call->kind].silence_ms + attempt->usual_ms,
-	                                    SILENCE_MS)
-	                           : SILENCE_MS;
+
+	int64_t limit_ms = SILENCE_MS;
+	if (settings->may_hedge)
+		limit_ms = min_of(timings[call->kind].silence_ms + attempt->usual_ms, SILENCE_MS);
 	return max_of(limit_ms, settings->hedge_most_ms);
 }
 
-/* Takes it out of the call. */
+/* Removes the attempt from the call and from its member's load. Returns a copy of the attempt. */
 static inline struct attempt end_attempt(struct call *call, struct attempt *attempt)
 {
 	struct attempt ended = *attempt;
 	size_t i = (size_t)(attempt - call->attempts);
-	memmove(attempt, attempt + 1, (--call->count - i) * sizeof *attempt);
+
+	call->count--;
+	memmove(attempt, attempt + 1, (call->count - i) * sizeof *attempt);
+
 	ended.member->outstanding--;
 	ended.member->outstanding_since_us -= ended.taken_us;
 	return ended;
 }
 
-/* Another member is asked at once. */
+/* Lets the next attempt begin at once, without counting it as a hedge. */
 static inline void plan_replacement(struct call *call, int64_t now_ms)
 {
 	call->is_replacement = true;
@@ -99,8 +108,8 @@ static inline bool lacks_room(const struct call *call, const Craton__Reply *repl
 	return reply && reply->rv == CKR_DEVICE_MEMORY && request_is_mutation(call->kind);
 }
 
-/* CKR_DEVICE_MEMORY says that nothing was stored. But room differs between nodes and over time, so
- * a silent member may still store the object. */
+/* CKR_DEVICE_MEMORY tells the application that nothing was stored. But free space differs between
+ * nodes and over time, so a silent member may still store the object. */
 static inline bool is_refusal_in_doubt(const struct call *call)
 {
 	for (size_t i = 0; i < call->count; i++)

@@ -1,4 +1,4 @@
-/* One call as it runs: sends, waits and receives as call_next decides. */
+/* Runs one call: this file sends, waits and receives as call_next decides. */
 #include "ha/call.h"
 #include "common/base/log/report.h"
 #include "common/base/secret.h"
@@ -11,47 +11,55 @@
 
 struct run {
 	struct group *group;
-	unsigned phase; /* of the group, when the call began */
+	unsigned phase; /* the group's phase when the call began */
 	struct request *request;
 	struct call call;
 	struct id released[RELEASED_MAX];
 };
 
-/* ---- session objects, which only the library keeps: a member is shown them once */
+/* ---- session objects: only the library keeps them, and sends a key to each member once */
 
+/* Puts the whole session object into the request if the member needs it. Returns true if it did. */
 static bool fill_object(struct request *request, const struct member *member, bool is_whole)
 {
 	struct object *about = request->about;
 	if (!request->object || !about || !about->carried)
 		return false;
-	/* of other objects a node keeps nothing */
+
+	/* A node keeps only the session keys that it uses for cryptography. */
 	bool is_key_use = request->message.body_case == CRATON__REQUEST__BODY_CRYPT;
-	is_whole |= !is_key_use || !(atomic_load(&about->shown) & member->bit);
+	if (!is_key_use || !(atomic_load(&about->shown) & member->bit))
+		is_whole = true;
+
 	request->object->carried = is_whole ? about->carried : NULL;
 	return is_whole;
 }
 
+/* Records that the member now has the session object, or that the token object no longer exists. */
 static void note_object(const struct request *request, const struct member *member,
                         const Craton__Reply *reply)
 {
 	struct object *about = request->about;
 	if (!about || !request->object)
 		return;
+
 	if (about->carried && reply->fault == CRATON__FAULT__FAULT_NONE)
 		atomic_fetch_or(&about->shown, member->bit);
 	if (about->carried || reply->fault != CRATON__FAULT__FAULT_UNKNOWN_OBJECT)
 		return;
-	/* never less than another thread was told */
+
+	/* Only raise `gone_by`, because another thread may have stored a higher index. */
 	uint_fast64_t known = atomic_load(&about->gone_by);
-	while (reply->index > known &&
-	       !atomic_compare_exchange_weak(&about->gone_by, &known, reply->index))
-		;
+	while (reply->index > known) {
+		if (atomic_compare_exchange_weak(&about->gone_by, &known, reply->index))
+			break;
+	}
 }
 
-/* ---- operations in parts */
+/* ---- multi-part operations */
 
-/* An error, a fault, a refusal of the token: whatever it is, the node has ended the operation
- * too. */
+/* Returns true if the node keeps the operation open after this reply. Any fault or error ends the
+ * operation on the node too. */
 static bool is_still_open(const struct request *request, const Craton__Reply *reply)
 {
 	bool has_more = reply->body_case == CRATON__REPLY__BODY_CRYPT && reply->crypt->more;
@@ -64,13 +72,15 @@ void multipart_end(struct multipart *multipart)
 	struct member *member = multipart->member;
 	if (!member)
 		return;
+
 	member->ops->release(member, multipart->connection, RELEASE_BROKEN);
 	multipart->connection = NULL;
 	multipart->member = NULL;
-	atomic_fetch_sub(&member->multiparts, 1); /* it may be freed now */
+	atomic_fetch_sub(&member->multiparts, 1); /* the member may be freed from now on */
 }
 
-/* Until the next request, and while that is under way, which end_call ends. */
+/* Keeps the attempt's connection and member for the operation's next request. The member stays held
+ * during that request, until end_call releases it. */
 static void multipart_keep(struct multipart *multipart, const struct attempt *attempt)
 {
 	multipart->member = attempt->member;
@@ -90,27 +100,33 @@ static struct member_connection *multipart_take(struct multipart *multipart)
 static bool repeats_known(const struct continuation *continuation,
                           const ProtobufCBinaryData *output)
 {
-	size_t size = output->len > continuation->offset
-	                      ? output->len - (size_t)continuation->offset
-	                      : 0;
+	size_t size = 0;
+	if (output->len > continuation->offset)
+		size = output->len - (size_t)continuation->offset;
 	if (size > continuation->known.size)
 		size = continuation->known.size;
-	return !size || secret_equal(output->data + continuation->offset, size,
-	                             continuation->known.data, size);
+	if (!size)
+		return true;
+
+	return secret_equal(output->data + continuation->offset, size, continuation->known.data,
+	                    size);
 }
 
-/* False if the member has given other output. Its reply is then FAULT_UNABLE. */
+/* Returns false if the member's output differs from the output that the application already has.
+ * The reply's fault then becomes FAULT_UNABLE. */
 static bool check_output(struct continuation *continuation, const struct member *member,
                          Craton__Reply *reply)
 {
 	if (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK ||
 	    reply->body_case != CRATON__REPLY__BODY_CRYPT)
 		return true;
+
 	if (repeats_known(continuation, &reply->crypt->data)) {
 		continuation->source = member->bit;
 		continuation->unlike &= ~member->bit;
 		return true;
 	}
+
 	report_line(LOG_WARN_LINE, "ha", NULL,
 	            "member gives other output name=%s do=\"run craton status\"", member->name);
 	continuation->unlike |= member->bit;
@@ -118,9 +134,9 @@ static bool check_output(struct continuation *continuation, const struct member 
 	return false;
 }
 
-/* An error of another member than the source proves nothing: a token that decrypts differently
- * finds a wrong padding. Lost members are waited for, unless the source itself has given other
- * output. */
+/* An error from a member other than the source of the earlier output proves nothing: a token that
+ * decrypts differently finds a wrong padding. The call waits for lost members, unless the source
+ * itself has given other output. */
 static void classify_failure(const struct request *request, const struct member *member,
                              Craton__Reply *reply)
 {
@@ -132,7 +148,8 @@ static void classify_failure(const struct request *request, const struct member 
 			reply->fault = CRATON__FAULT__FAULT_NONE;
 	} else if (continuation->known.size && reply->rv != CKR_OK &&
 	           member->bit != continuation->source) {
-		reply->may_differ |= reply->fault == CRATON__FAULT__FAULT_NONE;
+		if (reply->fault == CRATON__FAULT__FAULT_NONE)
+			reply->may_differ = true;
 	}
 }
 
@@ -149,9 +166,11 @@ static void end_lost(struct run *run, struct attempt *attempt, enum err err,
                      const struct connection_poll *poll)
 {
 	struct attempt ended = *attempt;
+
 	pthread_mutex_lock(&run->group->lock);
 	struct member_change change = call_lost(&run->call, attempt, err, poll, clock_ms());
 	pthread_mutex_unlock(&run->group->lock);
+
 	release_connection(ended.member, ended.connection, RELEASE_BROKEN);
 	member_change_report(&change);
 }
@@ -161,17 +180,20 @@ static void send_request(struct run *run, struct attempt *attempt, enum connecti
 	struct request *request = run->request;
 	if (run->call.bound && !attempt->connection)
 		attempt->connection = multipart_take(request->multipart);
-	enum connection_state state;
-	attempt->events = 0; /* nothing has come of this reply */
+
+	attempt->events = 0; /* no part of the reply has arrived */
 	attempt->is_whole = fill_object(request, attempt->member, attempt->is_whole);
 	request->message.timeout_ms = attempt->timeout_ms;
-	size_t released = request->objects
-	                          ? objects_take_released(request->objects, attempt->member->bit,
-	                                                  run->released)
-	                          : 0;
+
+	size_t released = 0;
+	if (request->objects)
+		released = objects_take_released(request->objects, attempt->member->bit,
+		                                 run->released);
 	request->message.released_keys = (ProtobufCBinaryData){ released * ID_SIZE,
 		                                                (uint8_t *)run->released };
-	attempt->poll_at = 0; /* what to poll for has changed */
+
+	enum connection_state state;
+	attempt->poll_at = 0; /* the descriptor and its events must be read anew */
 	enum err err = attempt->member->ops->send(attempt->member, &attempt->connection,
 	                                          &request->message, reuse, &state);
 	if (err == ERR_OK)
@@ -187,14 +209,19 @@ static void end_connecting(struct run *run, struct attempt *attempt,
 	struct attempt before = *attempt;
 	struct member_change change = { .what = CHANGE_NONE };
 	int64_t now_ms = clock_ms();
+
 	pthread_mutex_lock(&group->lock);
 	if (cluster_choice_claim(group, welcome->reply))
 		cluster_choice_make(group, run->call.deadline_ms);
 	enum err err = member_welcome(group, attempt->member, welcome, now_ms, &change);
-	bool is_wanted = err != ERR_OK || call_connected(&run->call, attempt, now_ms);
+	bool is_wanted = false;
+	if (err == ERR_OK)
+		is_wanted = call_connected(&run->call, attempt, now_ms);
 	pthread_mutex_unlock(&group->lock);
+
 	reply_free(welcome->reply);
 	member_change_report(&change);
+
 	if (err != ERR_OK)
 		end_lost(run, attempt, err, &(struct connection_poll){ .is_unsent = true });
 	else if (is_wanted)
@@ -209,20 +236,27 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 	struct request *request = run->request;
 	const struct fault_rule *rule = fault_rule(reply->fault);
 	struct attempt ended = *attempt;
+
+	/* The node no longer has the session object, so send the request again with the whole
+	 * object. */
 	if (rule->action == FAULT_SHOW && request->object && request->about &&
 	    request->about->carried && !attempt->is_whole) {
-		reply_free(reply); /* the node has forgotten it */
+		reply_free(reply);
 		attempt->is_whole = true;
 		send_request(run, attempt, REUSE_NONE);
 		return;
 	}
+
 	if (rule->action == FAULT_RETRY)
 		log_debug("ha", "member cannot serve name=%s fault=%s reason=\"%s\"",
 		          ended.member->name, rule->name, reply->complaint);
-	bool is_unlike = request->continuation &&
-	                 !check_output(request->continuation, ended.member, reply);
-	if (request->continuation)
+
+	bool is_unlike = false;
+	if (request->continuation) {
+		is_unlike = !check_output(request->continuation, ended.member, reply);
 		classify_failure(request, ended.member, reply);
+	}
+
 	if (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK)
 		snprintf(request->failed_at, sizeof request->failed_at, "%s", ended.member->name);
 	note_object(request, ended.member, reply);
@@ -232,19 +266,21 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 		multipart_keep(request->multipart, &ended);
 		ended.connection = NULL;
 	}
+
 	pthread_mutex_lock(&run->group->lock);
 	int64_t now_us = clock_us();
 	window_note_reply(&ended.member->pace, reply, now_us);
 	struct member_change change = call_replied(&run->call, attempt, reply, is_refused, now_us);
 	pthread_mutex_unlock(&run->group->lock);
-	/* the node ends the operation with its connection */
+
+	/* Closing the connection makes the node end the multi-part operation. */
 	bool is_left_open = is_unlike && request->multipart;
 	release_connection(ended.member, ended.connection,
 	                   is_left_open ? RELEASE_BROKEN : RELEASE_FREE);
 	member_change_report(&change);
 }
 
-/* What one connection has. */
+/* Waits up to `wait_ms` for an event on the attempt's connection, and handles the event. */
 static void receive_event(struct run *run, struct attempt *attempt, int64_t wait_ms)
 {
 	struct connection_poll poll;
@@ -254,6 +290,7 @@ static void receive_event(struct run *run, struct attempt *attempt, int64_t wait
 		end_lost(run, attempt, err, &poll);
 		return;
 	}
+
 	switch (poll.event) {
 	case CONNECTION_SILENT:
 		attempt->fd = poll.fd;
@@ -264,7 +301,7 @@ static void receive_event(struct run *run, struct attempt *attempt, int64_t wait
 		pthread_mutex_lock(&run->group->lock);
 		call_heartbeat(attempt, clock_ms());
 		pthread_mutex_unlock(&run->group->lock);
-		attempt->poll_at = 0; /* more may be there */
+		attempt->poll_at = 0; /* more frames may have arrived already */
 		break;
 	case CONNECTION_WELCOME:
 		end_connecting(run, attempt, &poll);
@@ -276,7 +313,7 @@ static void receive_event(struct run *run, struct attempt *attempt, int64_t wait
 	}
 }
 
-/* ---- all of them */
+/* ---- all attempts of the call */
 
 static void poll_all(struct run *run, deadline_ms until)
 {
@@ -285,17 +322,22 @@ static void poll_all(struct run *run, deadline_ms until)
 	for (size_t i = 0; i < call->count; i++) {
 		const struct attempt *attempt = &call->attempts[i];
 		wanted[i] = (struct pollfd){ .fd = attempt->fd, .events = attempt->events };
-		until = attempt->poll_at < until ? attempt->poll_at : until;
+		if (attempt->poll_at < until)
+			until = attempt->poll_at;
 	}
+
 	int ready = poll(wanted, call->count, deadline_left(until));
 	if (ready < 0)
-		return; /* a signal */
-	/* backwards: one that ends is taken out */
+		return; /* a signal interrupted the wait */
+
+	/* Go backwards, because an attempt that ends is removed from the array. */
 	for (size_t i = call->count; i-- && !call->is_done;) {
 		struct attempt *attempt = &call->attempts[i];
 		if (wanted[i].revents & POLLOUT)
-			attempt->heard_ms = clock_ms(); /* a large request goes out */
-		/* after a silence the descriptor may not be ours any more */
+			attempt->heard_ms = clock_ms(); /* a large request is making progress */
+
+		/* After a timeout, check every connection: the application may have closed its
+		 * descriptor. */
 		if (!ready || wanted[i].revents || deadline_passed(attempt->poll_at))
 			receive_event(run, attempt, 0);
 	}
@@ -304,8 +346,8 @@ static void poll_all(struct run *run, deadline_ms until)
 static void wait_for_event(struct run *run, deadline_ms until)
 {
 	struct attempt *first = &run->call.attempts[0];
-	/* the request has not gone out whole, or part of the reply has come: receiving does not
-	 * wait for the rest */
+	/* If only part of the request was sent, or only part of the reply has arrived,
+	 * receive_event would not wait for the rest. */
 	bool is_partial = first->events;
 	if (run->call.count == 1 && first->is_sent && !is_partial)
 		receive_event(run, first, deadline_left(until));
@@ -316,28 +358,33 @@ static void wait_for_event(struct run *run, deadline_ms until)
 static void wait_for_members(struct run *run, deadline_ms until)
 {
 	struct group *group = run->group;
-	bool is_recovered = recovery_wait(
-		group, until, run->request->is_look ? 0 : group->settings.recovery_wait_ms);
+	int64_t wait_ms = run->request->is_look ? 0 : group->settings.recovery_wait_ms;
+	bool is_recovered = recovery_wait(group, until, wait_ms);
+
 	pthread_mutex_lock(&group->lock);
 	call_recovered(&run->call, is_recovered, clock_ms());
 	pthread_mutex_unlock(&group->lock);
 }
 
-/* Another member has replied or is to be asked instead, or the time is up. */
+/* Ends all attempts in flight without their replies. Either another member has replied, another
+ * member is to be tried instead, or the time is up. */
 static void abandon_all(struct run *run)
 {
 	while (run->call.count) {
-		struct attempt ended = run->call.attempts[run->call.count - 1];
-		/* a node ends an operation in parts with its connection */
+		struct attempt *last = &run->call.attempts[run->call.count - 1];
+		struct attempt ended = *last;
+		/* A node ends a multi-part operation only when its connection closes. */
 		bool is_open = !ended.is_forgotten && !ended.is_idle && !run->request->multipart;
+
 		pthread_mutex_lock(&run->group->lock);
-		struct member_change change = call_abandon(
-			&run->call, &run->call.attempts[run->call.count - 1], clock_us());
+		struct member_change change = call_abandon(&run->call, last, clock_us());
 		pthread_mutex_unlock(&run->group->lock);
+
 		release_connection(ended.member, ended.connection,
 		                   is_open ? RELEASE_OWING : RELEASE_BROKEN);
-		/* the way to a member has forgotten a connection, and so perhaps all on which
-		 * nothing has come since, to any member */
+
+		/* A firewall or NAT that has dropped this connection may also have dropped every
+		 * other connection, to any member, that has been quiet since. */
 		if (ended.is_forgotten)
 			group_close_free(run->group, ended.sent_us / 1000);
 		else if (ended.is_idle)
@@ -346,20 +393,22 @@ static void abandon_all(struct run *run)
 	}
 }
 
-/* True: the caller is to update the group's members. The lock is held. */
+/* Returns true if the caller must update the group's members. The caller holds the lock. */
 static bool claim_member_update(struct group *group)
 {
-	return group->membership.told > group->membership.known && membership_claim_update(group);
+	if (group->membership.told <= group->membership.known)
+		return false;
+	return membership_claim_update(group);
 }
 
-/* A member cannot serve, and the call has no other to ask. The cluster's list may name one that
- * craton.conf lacks. */
+/* Returns true if a member cannot serve and the call has no other member to try. The cluster's list
+ * may name a member that craton.conf lacks. */
 static bool lacks_member(const struct call *call, const struct call_step *step)
 {
 	return step->action == CALL_WAIT && call->reply && call->is_replacement;
 }
 
-/* Called with the lock held, which it lets go of. */
+/* Performs one step. The caller holds the group's lock, and this function releases it. */
 static void run_step(struct run *run, const struct call_step *step, int64_t now_us)
 {
 	struct group *group = run->group;
@@ -369,21 +418,26 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 		pthread_mutex_unlock(&group->lock);
 		return;
 	}
+
 	if (lacks_member(&run->call, step) && claim_member_update(group)) {
 		pthread_mutex_unlock(&group->lock);
 		membership_update(group);
 		return;
 	}
+
 	bool is_pause = step->action == CALL_WAIT && !run->call.count;
-	struct attempt *attempt = step->action == CALL_SEND ? call_take(&run->call, step, now_us)
-	                                                    : NULL;
+	struct attempt *attempt = NULL;
+	if (step->action == CALL_SEND)
+		attempt = call_take(&run->call, step, now_us);
 	if (step->is_urgent)
 		recovery_hurry(group, now_us / 1000);
 	if (is_pause) {
 		group_wait(group, step->until);
-		call_recovered(&run->call, true, clock_ms()); /* perhaps; it is worth a look */
+		/* A member may have recovered during the pause, so try the members again. */
+		call_recovered(&run->call, true, clock_ms());
 	}
 	pthread_mutex_unlock(&group->lock);
+
 	if (attempt)
 		send_request(run, attempt, step->reuse);
 	else if (step->action == CALL_RECOVER)
@@ -394,8 +448,8 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 		wait_for_event(run, step->until);
 }
 
-/* Called with the lock held, which it lets go of. True: the caller is to update the group's
- * members. */
+/* Abandons the remaining attempts and releases the members. The caller holds the group's lock, and
+ * this function releases it. Returns true if the caller must update the group's members. */
 static bool end_call(struct run *run)
 {
 	struct group *group = run->group;
@@ -404,9 +458,11 @@ static bool end_call(struct run *run)
 		abandon_all(run);
 		pthread_mutex_lock(&group->lock);
 	}
+
 	if (run->call.bound && run->call.has_sent)
 		atomic_fetch_sub(&run->call.bound->multiparts, 1);
 	members_release(group, run->phase);
+
 	bool has_update = claim_member_update(group);
 	pthread_mutex_unlock(&group->lock);
 	return has_update;
@@ -417,11 +473,13 @@ static bool end_call(struct run *run)
 static void fill_message(const struct group *group, struct request *request)
 {
 	bool is_mutation = request_is_mutation(request_kind(&request->message));
-	if (is_mutation && id_is_zero(&request->request_id))
-		request->request_id = id_random();
-	if (is_mutation)
+	if (is_mutation) {
+		if (id_is_zero(&request->request_id))
+			request->request_id = id_random();
 		request->message.request_id = (ProtobufCBinaryData){ ID_SIZE,
 			                                             request->request_id.bytes };
+	}
+
 	request->message.slot = group->settings.slot;
 	request->message.knows_may_differ = true;
 	request->message.knows_deferred_check = is_mutation;
@@ -439,13 +497,14 @@ static Craton__Reply *make_reply(CK_RV rv)
 
 static enum err take_result(struct call *call, Craton__Reply **out)
 {
-	/* For the application the token has failed: the request may have been done, and must not be
-	 * done twice. */
+	/* An ambiguous request may have been performed, and must not be performed twice. The
+	 * application sees that as a failure of the token. */
 	CK_RV rv = call->is_ambiguous ? CKR_DEVICE_ERROR : call->rv;
 	if (rv != CKR_OK) {
 		reply_free(call->reply);
 		call->reply = make_reply(rv);
 	}
+
 	*out = call->reply;
 	if (!*out)
 		return rv != CKR_OK ? ERR_NO_MEMORY : call->err;
@@ -458,19 +517,24 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 	run.group = group;
 	run.request = request;
 	fill_message(group, request);
-	struct object *mutated = request_is_mutation(request_kind(&request->message))
-	                                 ? request->about
-	                                 : NULL;
+
+	struct object *mutated = NULL;
+	if (request_is_mutation(request_kind(&request->message)))
+		mutated = request->about;
 	if (mutated)
 		atomic_fetch_add(&mutated->mutations, 1);
+
 	int64_t now_us = clock_us();
 	settings_file_renew(group->settings_file, group, now_us / 1000);
+
 	pthread_mutex_lock(&group->lock);
-	struct window_seat seat = request->multipart ? (struct window_seat){ 0, 0 }
-	                                             : window_enter(group, &now_us);
+	struct window_seat seat = { 0, 0 };
+	if (!request->multipart)
+		seat = window_enter(group, &now_us);
 	run.phase = members_hold(group);
 	call_begin(&run.call, group, request, now_us / 1000);
 	request->message.index_min = run.call.index_min;
+
 	struct call_step step = call_next(&run.call, now_us);
 	while (step.action != CALL_END) {
 		run_step(&run, &step, now_us);
@@ -478,16 +542,19 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 		pthread_mutex_lock(&group->lock);
 		step = call_next(&run.call, now_us);
 	}
+
 	struct window_waiter *admitted = window_leave(group, seat, now_us);
 	bool has_update = end_call(&run);
 	window_wake(admitted);
 	if (has_update)
 		membership_update(group);
+
 	if (mutated)
 		atomic_fetch_sub(&mutated->mutations, 1);
 	if (request->object)
 		request->object->carried = NULL;
 	request->message.released_keys = (ProtobufCBinaryData){ 0, NULL };
+
 	request->is_ambiguous = run.call.is_ambiguous;
 	return take_result(&run.call, reply);
 }

@@ -27,10 +27,13 @@ static bool is_about_post_quantum(const struct request *request)
 static bool has_template_of_3_2(const struct request *request, size_t index)
 {
 	struct attribute_list wanted = request_get_template(&request->message, index);
-	bool is_found = is_post_quantum(get_key_type(&wanted));
-	for (size_t i = 0; i < wanted.count && !is_found; i++)
-		is_found = is_attribute_of_3_2(wanted.items[i]->type);
-	return is_found;
+	if (is_post_quantum(get_key_type(&wanted)))
+		return true;
+
+	for (size_t i = 0; i < wanted.count; i++)
+		if (is_attribute_of_3_2(wanted.items[i]->type))
+			return true;
+	return false;
 }
 
 /* ---- the demand of a request */
@@ -48,6 +51,7 @@ static uint64_t hash_subject(const Craton__Request *message, const struct attrib
 		has_context ? mechanism->sign_context->hedge : 0,
 		message->body_case == BODY(CRYPT) ? message->crypt->kind : 0,
 	};
+
 	uint64_t hash = 0;
 	for (size_t i = 0; i < COUNT(words); i++)
 		hash = (hash ^ words[i]) * 0x9e3779b97f4a7c15u;
@@ -63,9 +67,9 @@ static struct demand demand_token(const struct request *request, const struct at
 
 static struct demand demand_of_use(const struct request *request, CK_RV refusal)
 {
-	return is_about_post_quantum(request)
-	               ? demand_token(request, &request->about->attributes, refusal)
-	               : no_demand;
+	if (!is_about_post_quantum(request))
+		return no_demand;
+	return demand_token(request, &request->about->attributes, refusal);
 }
 
 static struct demand demand_of_templates(const struct request *request)
@@ -91,9 +95,10 @@ static struct demand demand_of_pair(const struct request *request)
 	const Craton__Mechanism *mechanism = request_get_mechanism(&request->message);
 	const struct mechanism_facts *facts =
 		mechanism ? mechanism_facts((CK_MECHANISM_TYPE)mechanism->type) : NULL;
-	return facts && is_post_quantum(facts->key_type)
-	               ? demand_token(request, &public_wanted, CKR_MECHANISM_INVALID)
-	               : demand_of_templates(request);
+
+	if (facts && is_post_quantum(facts->key_type))
+		return demand_token(request, &public_wanted, CKR_MECHANISM_INVALID);
+	return demand_of_templates(request);
 }
 
 static struct demand demand_of_read(bool is_new)
@@ -103,10 +108,10 @@ static struct demand demand_of_read(bool is_new)
 
 static bool has_attribute_of_3_2(const Craton__GetAttributes *get)
 {
-	bool is_found = false;
-	for (size_t i = 0; i < get->n_types && !is_found; i++)
-		is_found = is_attribute_of_3_2(get->types[i]);
-	return is_found;
+	for (size_t i = 0; i < get->n_types; i++)
+		if (is_attribute_of_3_2(get->types[i]))
+			return true;
+	return false;
 }
 
 struct demand demand_of(const struct request *request)
@@ -139,7 +144,7 @@ struct demand demand_of(const struct request *request)
 
 /* ---- members whose tokens are unable */
 
-/* The entry of this subject, or else the one that expires first. */
+/* Returns the member's entry for this subject, or else the entry that expires first. */
 static struct inability *find_entry(struct member *member, uint64_t subject)
 {
 	struct inability *oldest = &member->inabilities[0];
@@ -147,7 +152,8 @@ static struct inability *find_entry(struct member *member, uint64_t subject)
 	     entry < member->inabilities + INABILITIES_MAX; entry++) {
 		if (entry->subject == subject)
 			return entry;
-		oldest = entry->until_ms < oldest->until_ms ? entry : oldest;
+		if (entry->until_ms < oldest->until_ms)
+			oldest = entry;
 	}
 	return oldest;
 }
@@ -158,6 +164,7 @@ void demand_learn(struct member *member, const struct demand *demand, const Crat
 {
 	if (!demand->subject)
 		return;
+
 	struct inability *entry = find_entry(member, demand->subject);
 	if (reply->fault == CRATON__FAULT__FAULT_UNABLE && !reply->may_differ)
 		*entry = (struct inability){ demand->subject, now_ms + INABILITY_MS };
@@ -172,9 +179,8 @@ uint32_t demand_find_unable(struct member *const *members, size_t count,
 	uint32_t unable = 0;
 	for (size_t i = 0; i < count && demand->subject; i++) {
 		const struct inability *entry = find_entry(members[i], demand->subject);
-		unable |= entry->subject == demand->subject && now_ms < entry->until_ms
-		                  ? members[i]->bit
-		                  : 0;
+		if (entry->subject == demand->subject && now_ms < entry->until_ms)
+			unable |= members[i]->bit;
 	}
 	return unable;
 }

@@ -5,6 +5,7 @@ uint64_t leader_route_classify(const Craton__Request *request)
 {
 	if (!request_type(request)->creation)
 		return 0;
+
 	const Craton__Mechanism *mechanism = request_get_mechanism(request);
 	return (uint64_t)request->body_case << 32 | (mechanism ? (uint32_t)mechanism->type : 0);
 }
@@ -17,6 +18,7 @@ void leader_route_learn(struct member *member, uint64_t creation, const Craton__
 	                reply->created->is_quick_leader;
 	if (!is_quick && creation != member->quick_creation)
 		return;
+
 	member->quick_creation = creation;
 	member->quick_until_ms = is_quick ? now_ms + LEADER_ROUTE_MS : 0;
 }
@@ -28,8 +30,9 @@ static bool is_quick_leader(const struct member *member, uint64_t creation, int6
 	       waited_us <= (int64_t)member->outstanding * LEADER_BACKLOG_US;
 }
 
-/* Each creation raises the index, so all members but the last to reply would seem to be behind, and
- * one token would do all the work. They are not: the reply has waited for them. */
+/* The choice ignores the log index. Each creation raises it, so all members but the last to reply
+ * would seem to be behind, and one token would do all the work. They are not behind, because the
+ * reply has waited until they had applied the creation. */
 struct member *leader_route_pick(struct member *const *members, size_t count,
                                  const struct picking *picking, uint64_t creation)
 {
@@ -37,6 +40,7 @@ struct member *leader_route_pick(struct member *const *members, size_t count,
 	int64_t now_ms = picking->now_us / 1000;
 	any_index.index_min = 0;
 	struct member *best = members_pick(members, count, &any_index);
+
 	for (size_t i = 0; best && i < count; i++) {
 		struct member *member = members[i];
 		bool is_available = !member->is_lost && !(picking->tried & member->bit);

@@ -22,8 +22,8 @@ bool request_is_search(const Craton__Request *request)
 	       is_kmip_read(request);
 }
 
-/* Each signature with a stateful hash-based key takes one of its leaves for good, and two
- * signatures with one leaf give the key away (NIST SP 800-208, 7). */
+/* Each signature with a stateful hash-based key uses up one of the key's leaves. Two signatures
+ * with the same leaf compromise the key (NIST SP 800-208, 7). */
 bool crypt_is_once(Craton__CryptKind kind, uint64_t mechanism)
 {
 	bool is_stateful = mechanism == CKM_HSS || mechanism == CKM_XMSS || mechanism == CKM_XMSSMT;
@@ -35,6 +35,7 @@ enum request_kind request_kind(const Craton__Request *request)
 	const Craton__Crypt *crypt = request->body_case == BODY(CRYPT) ? request->crypt : NULL;
 	if (crypt && crypt->mechanism && crypt_is_once(crypt->kind, crypt->mechanism->type))
 		return REQUEST_ONCE;
+
 	assert(request_type(request)->is_from_library);
 	return request_type(request)->kind;
 }
@@ -42,15 +43,15 @@ enum request_kind request_kind(const Craton__Request *request)
 static const struct fault_rule rules[] = {
 	[CRATON__FAULT__FAULT_NONE] = { "none", FAULT_IS_REPLY, 0, false },
 	[CRATON__FAULT__FAULT_BEHIND] = { "behind", FAULT_RETRY, 50, true },
-	/* its token may have failed in the middle */
+	/* The member's token may have failed in the middle of the request. */
 	[CRATON__FAULT__FAULT_NOT_SERVING] = { "not-serving", FAULT_RETRY, 200, false },
-	/* for cryptography it is as good as before */
+	/* The member can still do cryptography, so calls do not avoid it. */
 	[CRATON__FAULT__FAULT_NO_MAJORITY] = { "no-majority", FAULT_RETRY, 0, false },
 	[CRATON__FAULT__FAULT_UNKNOWN_OBJECT] = { "unknown-object", FAULT_SHOW, 0, true },
 	[CRATON__FAULT__FAULT_MALFORMED] = { "malformed", FAULT_IS_REPLY, 0, false },
 	[CRATON__FAULT__FAULT_REFUSED] = { "refused", FAULT_IS_REPLY, 0, false },
 	[CRATON__FAULT__FAULT_BUSY] = { "busy", FAULT_RETRY, 50, true },
-	/* judged against an index that the request names */
+	/* The member has judged the ticket at an index that the request names. */
 	[CRATON__FAULT__FAULT_TICKET] = { "ticket", FAULT_IS_REPLY, 0, false },
 	[CRATON__FAULT__FAULT_UNABLE] = { "unable", FAULT_RETRY, 0, true },
 };
