@@ -9,10 +9,11 @@
 #include <poll.h>
 
 #define EARLY_REQUESTS 32 /* most programs that run for one operation send fewer */
-/* a member that takes longer for a reply is not worth sparing a handshake */
+/* If a connected member takes longer than this to reply, a handshake with another is the better
+ * choice. */
 #define HANDSHAKE_US 5000
-/* a member that the census leaves unanswered after so long may be far: a probe measures it, not a
- * call */
+/* A member that has not answered the census after this time may be far away. A probe then measures
+ * it, so that no call has to. */
 #define STRAGGLER_MS 50
 
 struct census_attempt {
@@ -25,7 +26,7 @@ struct census_attempt {
 
 struct cluster_choice {
 	struct group *group;
-	uint64_t losses; /* the group's, at the beginning */
+	uint64_t losses; /* group->losses when the census began */
 	struct census census;
 	struct census_attempt attempts[MEMBERS_MAX];
 };
@@ -40,6 +41,7 @@ static void continue_attempt(struct cluster_choice *choice, size_t i)
 		                                          &attempt->poll);
 	if (attempt->err == ERR_OK && attempt->poll.event == CONNECTION_SILENT)
 		return;
+
 	bool is_welcome = attempt->err == ERR_OK && attempt->poll.event == CONNECTION_WELCOME;
 	census_note_reply(&choice->census, i, is_welcome ? attempt->poll.reply : NULL, clock_ms());
 }
@@ -50,6 +52,7 @@ static void begin_attempt(struct cluster_choice *choice, size_t i)
 	enum connection_state state;
 	attempt->asked_ms = clock_ms();
 	census_note_asked(&choice->census, i, attempt->asked_ms);
+
 	attempt->err = attempt->member->ops->send(attempt->member, &attempt->connection, NULL,
 	                                          REUSE_NONE, &state);
 	continue_attempt(choice, i);
@@ -64,9 +67,12 @@ static void wait_for_attempts(struct cluster_choice *choice, deadline_ms until)
 		bool is_pending = census->votes[i].state == CENSUS_PENDING;
 		wanted[i] = (struct pollfd){ .fd = is_pending ? last->fd : -1,
 			                     .events = last->events };
-		until = is_pending && last->until < until ? last->until : until;
+		if (is_pending && last->until < until)
+			until = last->until;
 	}
+
 	poll(wanted, census->count, deadline_left(until));
+
 	for (size_t i = 0; i < census->count; i++)
 		if (census->votes[i].state == CENSUS_PENDING)
 			continue_attempt(choice, i);
@@ -74,8 +80,11 @@ static void wait_for_attempts(struct cluster_choice *choice, deadline_ms until)
 
 static void run_census(struct cluster_choice *choice)
 {
-	struct census_step step;
-	while ((step = census_next(&choice->census, clock_ms())).action != CENSUS_END) {
+	for (;;) {
+		struct census_step step = census_next(&choice->census, clock_ms());
+		if (step.action == CENSUS_END)
+			return;
+
 		if (step.action == CENSUS_ASK)
 			begin_attempt(choice, step.member);
 		else
@@ -85,7 +94,8 @@ static void run_census(struct cluster_choice *choice)
 
 /* ---- the result */
 
-/* As after a call's attempt. The lock is held. */
+/* Marks the member as lost, recovered or suspect, as the end of a call's attempt would. The caller
+ * holds the lock. */
 static struct member_change judge_member(const struct cluster_choice *choice,
                                          const struct census_attempt *attempt, enum err err)
 {
@@ -94,19 +104,23 @@ static struct member_change judge_member(const struct cluster_choice *choice,
 	int64_t now_ms = clock_ms();
 	if (group->is_stopping)
 		return (struct member_change){ .what = CHANGE_NONE };
+
 	if (err != ERR_OK) {
 		member->loss = err;
-		return member->is_lost ? member_probe_failed(group, member, choice->losses, now_ms)
-		                       : member_lose(group, member, err, now_ms);
+		if (member->is_lost)
+			return member_probe_failed(group, member, choice->losses, now_ms);
+		return member_lose(group, member, err, now_ms);
 	}
 	if (attempt->poll.event != CONNECTION_SILENT)
 		return member_recover(group, member);
+
 	int64_t waited_ms = now_ms - attempt->asked_ms;
 	bool is_slow = waited_ms >= group->settings.hedge_most_ms ||
 	               (waited_ms >= STRAGGLER_MS && group->settings.may_start_threads);
 	member->is_absent = is_slow && waited_ms >= CENSUS_GRACE_MS && !member->is_lost;
-	return is_slow ? member_suspect(group, member)
-	               : (struct member_change){ .what = CHANGE_NONE };
+	if (is_slow)
+		return member_suspect(group, member);
+	return (struct member_change){ .what = CHANGE_NONE };
 }
 
 static void end_attempt(const struct cluster_choice *choice, const struct census_attempt *attempt)
@@ -114,21 +128,24 @@ static void end_attempt(const struct cluster_choice *choice, const struct census
 	struct group *group = choice->group;
 	struct member_change greeted = { .what = CHANGE_NONE };
 	bool is_welcome = attempt->err == ERR_OK && attempt->poll.event == CONNECTION_WELCOME;
+
 	pthread_mutex_lock(&group->lock);
-	enum err err = is_welcome ? member_welcome(group, attempt->member, &attempt->poll,
-	                                           clock_ms(), &greeted)
-	                          : attempt->err;
+	enum err err = attempt->err;
+	if (is_welcome)
+		err = member_welcome(group, attempt->member, &attempt->poll, clock_ms(), &greeted);
 	struct member_change change = judge_member(choice, attempt, err);
 	pthread_mutex_unlock(&group->lock);
+
 	reply_free(attempt->poll.reply);
+	enum connection_release how = is_welcome && err == ERR_OK ? RELEASE_FREE : RELEASE_BROKEN;
 	if (attempt->connection)
-		attempt->member->ops->release(attempt->member, attempt->connection,
-		                              is_welcome && err == ERR_OK ? RELEASE_FREE
-		                                                          : RELEASE_BROKEN);
+		attempt->member->ops->release(attempt->member, attempt->connection, how);
+
 	member_change_report(&greeted);
 	member_change_report(&change);
 }
 
+/* The caller holds the lock. This function releases it while it waits for the members. */
 static void choose_cluster(struct group *group, deadline_ms deadline)
 {
 	struct cluster_choice choice = {
@@ -138,11 +155,14 @@ static void choose_cluster(struct group *group, deadline_ms deadline)
 	};
 	for (size_t i = 0; i < group->count; i++)
 		choice.attempts[i].member = group->members[i];
+
 	pthread_mutex_unlock(&group->lock);
 	run_census(&choice);
 	pthread_mutex_lock(&group->lock);
+
 	if (id_is_zero(&group->cluster))
 		group->cluster = census_find_winner(choice.census.votes, choice.census.count);
+
 	pthread_mutex_unlock(&group->lock);
 	for (size_t i = 0; i < choice.census.count; i++)
 		if (choice.census.votes[i].state != CENSUS_UNASKED)
@@ -156,6 +176,7 @@ void cluster_choice_make(struct group *group, deadline_ms deadline)
 		group_wait(group, deadline);
 	if (group->is_choosing || !group->is_choice_due)
 		return;
+
 	group->is_choosing = true;
 	if (id_is_zero(&group->cluster) && group->count > 1 && !group->is_stopping)
 		choose_cluster(group, deadline);
@@ -167,13 +188,17 @@ bool cluster_choice_claim(struct group *group, const Craton__Reply *welcome)
 {
 	if (!group->takes_census || !id_is_zero(&group->cluster) || group->count == 1)
 		return false;
+
 	struct census_vote vote = census_read_vote(welcome);
-	group->is_choice_due |= !id_is_zero(&vote.cluster);
-	return !id_is_zero(&vote.cluster);
+	if (id_is_zero(&vote.cluster))
+		return false;
+
+	group->is_choice_due = true;
+	return true;
 }
 
-/* Keys are generated wherever the choice falls: many short processes together may keep all tokens
- * busy with that. */
+/* A process's first requests prefer an idle member that is already connected. Key generation is
+ * exempt, because many short processes together may need all tokens for it. */
 struct member *cluster_choice_pick_member(const struct group *group, const struct picking *picking,
                                           enum request_kind kind)
 {
@@ -181,6 +206,7 @@ struct member *cluster_choice_pick_member(const struct group *group, const struc
 	if (!best || best->heard_at_ms || !group->takes_census || group->turn >= EARLY_REQUESTS ||
 	    kind == REQUEST_LONG_MUTATION)
 		return best;
+
 	struct picking connected = *picking;
 	connected.rank_end = member_rank(best, picking->index_min, picking->now_us / 1000) + 1;
 	for (size_t i = 0; i < group->count; i++) {
@@ -189,6 +215,7 @@ struct member *cluster_choice_pick_member(const struct group *group, const struc
 		    member_expected(member, 0, picking->now_us) > HANDSHAKE_US)
 			connected.tried |= member->bit;
 	}
+
 	struct member *idle = members_pick(group->members, group->count, &connected);
 	return idle ? idle : best;
 }

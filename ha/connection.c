@@ -9,10 +9,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define FREE_MAX 64 /* connections kept open */
-/* the same, of those that no request has used: what probes leave must not add up */
+/* The most free connections that a pool keeps open. */
+#define FREE_MAX 64
+/* The smaller limit for keeping a connection that no request has used, so that the connections of
+ * probes do not fill the pool. */
 #define SPARE_MAX 4
-#define OWING_MAX 16 /* connections kept for a reply that nothing waits for */
+/* The most connections that a pool keeps while they await the reply to an abandoned attempt. */
+#define OWING_MAX 16
 
 /* ---- lists of connections */
 
@@ -39,13 +42,15 @@ static struct member_connection **list_end(struct member_connection **list)
 	return list;
 }
 
-/* Those on which nothing has come since then. */
+/* Removes the free connections on which nothing has arrived since `heard_ms`, and returns them as a
+ * list. */
 static struct member_connection *remove_older(struct pool *pool, int64_t heard_ms)
 {
-	struct member_connection **older = &pool->free, *first;
+	struct member_connection **older = &pool->free;
 	while (*older && (*older)->heard_ms >= heard_ms)
 		older = &(*older)->next;
-	first = *older;
+
+	struct member_connection *first = *older;
 	*older = NULL;
 	for (struct member_connection *connection = first; connection;
 	     connection = connection->next)
@@ -68,6 +73,7 @@ static void pool_return(struct pool *pool, struct member_connection *connection,
 {
 	struct member_connection *closed = NULL;
 	size_t free_max = connection->is_used ? FREE_MAX : SPARE_MAX;
+
 	pthread_mutex_lock(&pool->lock);
 	list_remove(connection);
 	bool is_closed = pool->is_interrupted || pool->is_retired;
@@ -82,6 +88,7 @@ static void pool_return(struct pool *pool, struct member_connection *connection,
 		closed = connection;
 	}
 	pthread_mutex_unlock(&pool->lock);
+
 	close_list(closed);
 }
 
@@ -89,6 +96,7 @@ static struct member_connection *take_first(struct pool *pool, struct member_con
                                             size_t *count, int64_t heard_after_ms)
 {
 	struct member_connection *connection = NULL;
+
 	pthread_mutex_lock(&pool->lock);
 	if (!pool->is_interrupted && *list && (*list)->heard_ms > heard_after_ms) {
 		connection = *list;
@@ -97,17 +105,19 @@ static struct member_connection *take_first(struct pool *pool, struct member_con
 		list_add(&pool->busy, connection);
 	}
 	pthread_mutex_unlock(&pool->lock);
+
 	return connection;
 }
 
-/* The cluster was restored or recovered since, and has left the node behind. */
+/* Returns true if the cluster has been restored or recovered without this connection's node. */
 static bool is_left_behind(const struct node_member *node,
                            const struct member_connection *connection)
 {
 	return connection->era < atomic_load_explicit(&node->member.era, memory_order_relaxed);
 }
 
-/* No request goes to such a node, and no reply of it counts. */
+/* Returns true if the node is left behind or its certificate is revoked. No request goes to such a
+ * node, and its replies do not count. */
 static bool check_exclusion(const struct node_member *node, struct member_connection *connection)
 {
 	return is_left_behind(node, connection) || revoked_keys_check_peer(connection->channel);
@@ -116,34 +126,42 @@ static bool check_exclusion(const struct node_member *node, struct member_connec
 static bool is_usable(const struct node_member *node, struct member_connection *connection,
                       enum connection_reuse reuse)
 {
-	return channel_has_socket(connection->channel) && !check_exclusion(node, connection) &&
-	       (reuse == REUSE_ANY || channel_is_idle(connection->channel));
+	if (!channel_has_socket(connection->channel))
+		return false;
+	if (check_exclusion(node, connection))
+		return false;
+	return reuse == REUSE_ANY || channel_is_idle(connection->channel);
 }
 
 static struct member_connection *take_free(struct node_member *node, enum connection_reuse reuse,
                                            int64_t now_ms)
 {
 	struct pool *pool = &node->pool;
-	struct member_connection *connection;
 	int64_t after_ms = reuse == REUSE_ANY ? INT64_MIN : now_ms - IDLE_MS;
-	while ((connection = take_first(pool, &pool->free, &pool->free_count, after_ms)) &&
-	       !is_usable(node, connection, reuse))
+
+	for (;;) {
+		struct member_connection *connection = take_first(pool, &pool->free,
+		                                                  &pool->free_count, after_ms);
+		if (!connection || is_usable(node, connection, reuse))
+			return connection;
 		pool_return(pool, connection, RELEASE_BROKEN);
-	return connection;
+	}
 }
 
-/* Receives what has come of an outstanding reply, which is dropped. */
+/* Receives as much of an outstanding reply as has arrived, and discards the reply. */
 static enum err collect_reply(struct member_connection *connection, enum received *received)
 {
+	if (!channel_has_socket(connection->channel))
+		return ERR_CLOSED;
+
 	Craton__Reply *reply = NULL;
 	short events;
-	enum err err = channel_has_socket(connection->channel) ? ERR_OK : ERR_CLOSED;
-	if (err != ERR_OK)
-		return err;
+	enum err err;
 	do
 		err = call_receive_reply(connection->channel, FRAME_SIZE_MAX, 0, received, &reply,
 		                         &events);
 	while (err == ERR_OK && *received == RECEIVED_HEARTBEAT);
+
 	reply_free(reply);
 	return err;
 }
@@ -156,43 +174,50 @@ static size_t owing_count(struct pool *pool)
 	return count;
 }
 
-/* The reply may have come long ago, so the connection is as idle as it was without it. */
+/* Returns a connection whose outstanding reply has arrived, or NULL. The reply may have arrived
+ * long ago, so it does not update the connection's `heard_ms`. */
 static struct member_connection *take_owing(struct node_member *node)
 {
 	struct pool *pool = &node->pool;
-	struct member_connection *connection;
-	for (size_t left = owing_count(pool);
-	     left && (connection = take_first(pool, &pool->owing, &pool->owing_count, INT64_MIN));
-	     left--) {
+	for (size_t left = owing_count(pool); left; left--) {
+		struct member_connection *connection = take_first(pool, &pool->owing,
+		                                                  &pool->owing_count, INT64_MIN);
+		if (!connection)
+			break;
+
 		enum received received;
-		enum err err = check_exclusion(node, connection)
-		                       ? ERR_REFUSED
-		                       : collect_reply(connection, &received);
+		enum err err = ERR_REFUSED;
+		if (!check_exclusion(node, connection))
+			err = collect_reply(connection, &received);
 		if (err == ERR_OK && received == RECEIVED_REPLY) {
 			connection->stage = STAGE_READY;
 			return connection;
 		}
-		/* behind the others */
+
+		/* A connection that still awaits its reply goes to the end of the list. */
 		pool_return(pool, connection, err == ERR_OK ? RELEASE_OWING : RELEASE_BROKEN);
 	}
 	return NULL;
 }
 
-/* The free connection used last: the most likely to be alive, and its node's caches are warm. Or,
- * with REUSE_ANY, one whose outstanding reply has come. NULL if there is none. */
+/* Returns the free connection that was used last, because it is the most likely to be alive and its
+ * node's caches are warm. With REUSE_ANY, the second choice is a connection whose outstanding reply
+ * has arrived. Returns NULL if the pool has neither. */
 static struct member_connection *pool_take(struct node_member *node, enum connection_reuse reuse,
                                            int64_t now_ms)
 {
-	struct member_connection *connection = reuse == REUSE_NONE ? NULL
-	                                                           : take_free(node, reuse, now_ms);
+	struct member_connection *connection = NULL;
+	if (reuse != REUSE_NONE)
+		connection = take_free(node, reuse, now_ms);
 	if (!connection && reuse == REUSE_ANY)
 		connection = take_owing(node);
+
 	if (connection)
 		connection->was_free = true;
 	return connection;
 }
 
-/* It counts as busy from the start, so that an interrupt finds it. */
+/* A new connection counts as busy from the start, so that node_interrupt finds it. */
 static enum err pool_add(struct pool *pool, struct member_connection *connection)
 {
 	pthread_mutex_lock(&pool->lock);
@@ -214,19 +239,20 @@ static enum err pool_add_channel(struct pool *pool, struct member_connection *co
 
 static struct node_member *node_of_member(struct member *member)
 {
-	return (struct node_member *)member; /* its first field */
+	return (struct node_member *)member; /* `member` is the first field */
 }
 
 /* ---- making a connection */
 
-/* For failures that need an operator, unlike a node that is down. Once, until a connection
- * succeeds. */
+/* Reports a failure that needs an operator, unlike a node that is merely down. It reports only
+ * once, until a connection succeeds. */
 static void report_obstacle(struct node_member *node, const struct address *address,
                             const char *reason)
 {
 	char text[ADDRESS_TEXT_SIZE];
 	if (atomic_exchange(&node->has_obstacle, true))
 		return;
+
 	address_text(address, text);
 	report_line(LOG_WARN_LINE, "ha", reason,
 	            "cannot connect to member name=%s address=%s reason=\"%s\"", node->member.name,
@@ -250,6 +276,7 @@ static enum err explain_dialing(struct node_member *node, const struct address *
 	else if (address->is_unix && err == ERR_CLOSED &&
 	         faccessat(AT_FDCWD, address->host, W_OK, AT_EACCESS) != 0 && errno == EACCES)
 		report_obstacle(node, address, "this user has no permission to open the socket");
+
 	return err == ERR_NOT_FOUND ? ERR_CLOSED : err;
 }
 
@@ -261,10 +288,12 @@ static enum err dial_node(struct node_member *node, struct member_connection *co
 	struct channel *channel;
 	if (endpoint->names && !where->count)
 		return ERR_OK;
+
 	enum err err = channel_dial(&endpoint->address, where, node->tls, &node->expected,
 	                            &channel);
 	if (err != ERR_OK)
 		return err;
+
 	connection->stage = STAGE_CONNECTING;
 	return pool_add_channel(&node->pool, connection, channel);
 }
@@ -275,22 +304,26 @@ static enum err begin_connection(struct node_member *node, struct member_connect
 	struct member_connection *connection = calloc(1, sizeof *connection);
 	if (!connection)
 		return ERR_NO_MEMORY;
-	struct endpoint *endpoint = connection->endpoint = endpoints_choose(&node->endpoints);
+
+	struct endpoint *endpoint = endpoints_choose(&node->endpoints);
+	connection->endpoint = endpoint;
 	connection->deadline = deadline_in(node->connect_ms);
 	connection->tls_generation = node->tls ? tls_generation(node->tls) : 0;
+
 	enum err err = pool_add(&node->pool, connection);
 	if (err == ERR_OK && endpoint->names)
 		err = names_resolve(endpoint->names, &where);
 	if (err == ERR_OK)
 		err = dial_node(node, connection, &where);
-	if (err == ERR_OK) {
-		*out = connection;
-	} else {
+	if (err != ERR_OK) {
 		err = explain_dialing(node, &endpoint->address, err);
 		endpoints_judge(&node->endpoints, endpoint, false);
 		pool_return(&node->pool, connection, RELEASE_BROKEN);
+		return err;
 	}
-	return err;
+
+	*out = connection;
+	return ERR_OK;
 }
 
 static enum err resolve_address(struct node_member *node, struct member_connection *connection,
@@ -300,6 +333,7 @@ static enum err resolve_address(struct node_member *node, struct member_connecti
 	enum err err = names_result(connection->endpoint->names, &where);
 	if (err == ERR_OK)
 		err = dial_node(node, connection, &where);
+
 	*events = POLLIN;
 	return explain_dialing(node, &connection->endpoint->address, err);
 }
@@ -314,10 +348,12 @@ static enum err finish_dialing(struct node_member *node, struct member_connectio
 		connection->asked_us = before_us;
 	if (err != ERR_OK || *events)
 		return err;
+
 	connection->handshake_us = connection->asked_us ? clock_us() - connection->asked_us : 0;
 	connection->asked_us = clock_us();
 	if (connection->endpoint->names)
 		names_prefer(connection->endpoint->names, channel_place(connection->channel));
+
 	connection->stage = STAGE_GREETING;
 	snprintf(program, sizeof program, "libcraton-pkcs11 in %s", program_invocation_short_name);
 	return call_send_hello(connection->channel, program, atomic_load(&node->member.era));
@@ -327,21 +363,24 @@ static enum err check_name(struct node_member *node, const Craton__HelloReply *h
 {
 	const char *name = node->member.name;
 	bool is_misnamed = strcmp(hello->node, name) != 0;
-	if (!atomic_exchange(&node->is_misnamed, is_misnamed) && is_misnamed)
+	bool was_misnamed = atomic_exchange(&node->is_misnamed, is_misnamed);
+	if (is_misnamed && !was_misnamed)
 		report_line(LOG_ERROR_LINE, "ha", "misnamed",
 		            "member has another name name=%s node=%s do=\"correct [member %s] in "
 		            "craton.conf\"",
 		            name, hello->node, name);
+
 	return is_misnamed ? ERR_REFUSED : ERR_OK;
 }
 
-/* The lesser of two measurements, because a busy host delays either. */
+/* Returns the shorter of the round trips of the handshake and the hello, because a busy host can
+ * delay either. */
 static int64_t measure_round_trip(const struct member_connection *connection)
 {
 	int64_t hello_us = clock_us() - connection->asked_us;
-	return connection->handshake_us && connection->handshake_us < hello_us
-	               ? connection->handshake_us
-	               : hello_us;
+	if (connection->handshake_us && connection->handshake_us < hello_us)
+		return connection->handshake_us;
+	return hello_us;
 }
 
 static enum err receive_hello(struct node_member *node, struct member_connection *connection,
@@ -352,9 +391,11 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 	                                  &out->reply, &out->events);
 	if (err != ERR_OK || received == RECEIVED_NOTHING)
 		return err;
+
 	connection->stage = STAGE_READY;
 	connection->heard_ms = clock_ms();
 	out->round_trip_us = measure_round_trip(connection);
+
 	err = received == RECEIVED_REPLY ? call_judge_hello(out->reply) : ERR_MALFORMED;
 	if (revoked_keys_check_peer(connection->channel)) {
 		report_obstacle(node, &connection->endpoint->address, "its certificate is revoked");
@@ -365,6 +406,7 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 	} else if (err != ERR_BUSY && received == RECEIVED_REPLY && out->reply->complaint[0]) {
 		report_obstacle(node, &connection->endpoint->address, out->reply->complaint);
 	}
+
 	if (err == ERR_OK)
 		connection->era = out->reply->hello->era;
 	out->event = err == ERR_BUSY ? CONNECTION_REFUSED : CONNECTION_WELCOME;
@@ -374,9 +416,12 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 static enum err poll_connecting(struct node_member *node, struct member_connection *connection,
                                 struct connection_poll *out)
 {
-	enum err err = connection->channel && !channel_has_socket(connection->channel) ? ERR_CLOSED
-	                                                                               : ERR_OK;
+	enum err err = ERR_OK;
+	if (connection->channel && !channel_has_socket(connection->channel))
+		err = ERR_CLOSED;
 	out->until = connection->deadline;
+
+	/* A stage that completes leads straight into the next stage. */
 	if (err == ERR_OK && connection->stage == STAGE_RESOLVING)
 		err = resolve_address(node, connection, &out->events);
 	if (err == ERR_OK && connection->stage == STAGE_CONNECTING)
@@ -386,9 +431,11 @@ static enum err poll_connecting(struct node_member *node, struct member_connecti
 		out->until = channel_dial_until(connection->channel);
 	if (err == ERR_OK && connection->stage == STAGE_GREETING)
 		err = receive_hello(node, connection, out);
+
 	if (err == ERR_OK && out->event == CONNECTION_SILENT &&
 	    deadline_passed(connection->deadline))
 		err = ERR_TIMEOUT;
+
 	if (err != ERR_OK || out->event != CONNECTION_SILENT)
 		endpoints_judge(&node->endpoints, connection->endpoint,
 		                err == ERR_OK || out->event == CONNECTION_REFUSED);
@@ -405,27 +452,40 @@ static enum err node_send(struct member *member, struct member_connection **at,
 	struct pool *pool = &node->pool;
 	struct member_connection *connection = *at;
 	int64_t now_ms = clock_ms();
-	if (connection &&
-	    (!channel_has_socket(connection->channel) || check_exclusion(node, connection)))
+
+	if (connection && !channel_has_socket(connection->channel))
 		return ERR_CLOSED;
-	while (request && (connection || (connection = pool_take(node, reuse, now_ms)))) {
+	if (connection && check_exclusion(node, connection))
+		return ERR_CLOSED;
+
+	/* Without a request, the caller wants only a new connection. */
+	while (request) {
+		if (!connection)
+			connection = pool_take(node, reuse, now_ms);
+		if (!connection)
+			break;
+
 		enum err err = call_send_request(connection->channel, request);
 		if (err == ERR_OK) {
-			*state = now_ms - connection->heard_ms < IDLE_MS ? CONNECTION_FRESH
-			                                                 : CONNECTION_IDLE;
+			bool is_fresh = now_ms - connection->heard_ms < IDLE_MS;
+			*state = is_fresh ? CONNECTION_FRESH : CONNECTION_IDLE;
 			connection->stage = STAGE_SENT;
 			connection->is_just_sent = true;
 			*at = connection;
+			return ERR_OK;
 		}
-		if (err == ERR_OK || *at)
-			return err;
+		if (*at)
+			return err; /* the caller releases its own connection */
+
+		/* Unless the error concerns the request, the node had closed this pooled
+		 * connection, and the loop tries the next one. */
 		bool is_about_request = err == ERR_TOO_BIG || err == ERR_NO_MEMORY;
-		/* the node had closed it */
 		pool_return(pool, connection, is_about_request ? RELEASE_FREE : RELEASE_BROKEN);
 		if (is_about_request)
 			return err;
 		connection = NULL;
 	}
+
 	*state = CONNECTION_CONNECTING;
 	return begin_connection(node, at);
 }
@@ -437,12 +497,14 @@ static enum err poll_ready(const struct node_member *node, struct member_connect
 	if (!connection->is_just_sent && !channel_has_socket(connection->channel))
 		return ERR_CLOSED;
 	connection->is_just_sent = false;
+
 	enum err err = call_receive_reply(connection->channel, FRAME_SIZE_MAX, wait_ms, &received,
 	                                  &out->reply, &out->events);
 	if (err != ERR_OK || received == RECEIVED_NOTHING)
 		return err;
 	if (check_exclusion(node, connection))
 		return ERR_REFUSED;
+
 	connection->heard_ms = clock_ms();
 	connection->was_free = false;
 	connection->is_used = true;
@@ -458,18 +520,28 @@ static enum err node_poll(struct member *member, struct member_connection **at, 
 	struct node_member *node = node_of_member(member);
 	struct member_connection *connection = *at;
 	*out = (struct connection_poll){ .event = CONNECTION_SILENT, .until = DEADLINE_NEVER };
-	enum err err = connection->stage < STAGE_READY ? poll_connecting(node, connection, out)
-	                                               : poll_ready(node, connection, wait_ms, out);
-	out->fd = connection->channel ? channel_fd(connection->channel)
-	                              : names_fd(connection->endpoint->names);
+
+	enum err err;
+	if (connection->stage < STAGE_READY)
+		err = poll_connecting(node, connection, out);
+	else
+		err = poll_ready(node, connection, wait_ms, out);
+
+	if (connection->channel)
+		out->fd = channel_fd(connection->channel);
+	else
+		out->fd = names_fd(connection->endpoint->names);
 	if (err == ERR_OK)
 		return ERR_OK;
+
 	out->is_stale = err == ERR_CLOSED &&
 	                (connection->was_free ||
 	                 (connection->channel && !channel_has_socket(connection->channel)));
 	out->is_unsent = connection->stage < STAGE_SENT || channel_is_sending(connection->channel);
 	pool_return(&node->pool, connection, RELEASE_BROKEN);
 	*at = NULL;
+
+	/* A node that refuses the connection has sent a reply, which the caller gets. */
 	if (out->event == CONNECTION_REFUSED)
 		return ERR_OK;
 	reply_free(out->reply);
@@ -485,10 +557,10 @@ static void node_release(struct member *member, struct member_connection *connec
 	struct node_member *node = node_of_member(member);
 	bool has_old_certificate = node->tls &&
 	                           connection->tls_generation != tls_generation(node->tls);
-	pool_return(&node->pool, connection,
-	            has_old_certificate || (how == RELEASE_OWING && !is_outstanding)
-	                    ? RELEASE_BROKEN
-	                    : how);
+
+	if (has_old_certificate || (how == RELEASE_OWING && !is_outstanding))
+		how = RELEASE_BROKEN;
+	pool_return(&node->pool, connection, how);
 }
 
 /* ---- the member */
@@ -497,6 +569,7 @@ static void node_close_free(struct member *member, int64_t heard_before_ms)
 {
 	struct pool *pool = &node_of_member(member)->pool;
 	struct member_connection *owing = NULL;
+
 	pthread_mutex_lock(&pool->lock);
 	struct member_connection *free = remove_older(pool, heard_before_ms);
 	if (heard_before_ms == INT64_MAX) {
@@ -505,6 +578,7 @@ static void node_close_free(struct member *member, int64_t heard_before_ms)
 		pool->owing_count = 0;
 	}
 	pthread_mutex_unlock(&pool->lock);
+
 	close_list(free);
 	close_list(owing);
 }
@@ -520,12 +594,14 @@ static void node_retire(struct member *member)
 	pthread_mutex_lock(&pool->lock);
 	pool->is_retired = true;
 	pthread_mutex_unlock(&pool->lock);
+
 	node_close_free(member, INT64_MAX);
 }
 
 static void node_interrupt(struct member *member)
 {
 	struct node_member *node = node_of_member(member);
+
 	pthread_mutex_lock(&node->pool.lock);
 	node->pool.is_interrupted = true;
 	for (struct member_connection *connection = node->pool.busy; connection;
@@ -533,6 +609,7 @@ static void node_interrupt(struct member *member)
 		if (connection->channel)
 			channel_interrupt(connection->channel);
 	pthread_mutex_unlock(&node->pool.lock);
+
 	endpoints_interrupt(&node->endpoints);
 }
 
@@ -562,12 +639,15 @@ struct member *node_member_create(const struct client_member *config, struct tls
 {
 	struct node_member *node = calloc(1, sizeof *node);
 	char *name = strdup(config->name);
-	if (!node || !name ||
-	    !endpoints_init(&node->endpoints, &config->address, may_start_threads)) {
+	bool is_ready = false;
+	if (node && name)
+		is_ready = endpoints_init(&node->endpoints, &config->address, may_start_threads);
+	if (!is_ready) {
 		free(node);
 		free(name);
 		return NULL;
 	}
+
 	node->member = (struct member){ .ops = &node_ops, .name = name };
 	node->tls = tls;
 	node->connect_ms = connect_ms;

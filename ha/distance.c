@@ -1,11 +1,12 @@
 #include "ha/distance.h"
 #include "ha/group_private.h"
 
-/* lets each_us double from nothing: six slow replies in a row outweigh a distance of 40 ms */
+/* The least step by which each_us may rise, so that it can grow from zero. Six slow replies in a
+ * row then outweigh a distance of 40 ms. */
 #define RISE_US 1000
 #define HALF_LIFE_US 1000000
 #define SHIFT_MAX 30
-/* a mutation waits for other sites itself, so only a quarter of its age counts */
+/* A mutation waits for other sites itself, so only a quarter of its age counts. */
 #define STALL_SHARE 4
 #define MEASURE_FIRST_MS 1000
 #define MEASURE_LAST_MS 1000000
@@ -29,8 +30,8 @@ void distance_note_round_trip(struct distance *distance, int64_t round_trip_us)
 		distance->least_us = round_trip_us;
 }
 
-/* A far member may rise by its distance, so that one or two calls show that its token is as slow as
- * the near one. */
+/* A far member's estimate may rise by its distance with each reply. One or two calls then show
+ * whether its token is as slow as the near member's. */
 void distance_note_reply(struct distance *distance, int64_t latency_us, unsigned depth,
                          int64_t now_us)
 {
@@ -58,9 +59,12 @@ static bool has_one_site(struct member *const *members, size_t count)
 	int64_t nearest_us = INT64_MAX, farthest_us = 0;
 	for (size_t i = 0; i < count; i++) {
 		int64_t least_us = members[i]->distance.least_us;
-		nearest_us = least_us && least_us < nearest_us ? least_us : nearest_us;
-		farthest_us = least_us > farthest_us ? least_us : farthest_us;
+		if (least_us && least_us < nearest_us)
+			nearest_us = least_us;
+		if (least_us > farthest_us)
+			farthest_us = least_us;
 	}
+
 	return !farthest_us || is_within_site(nearest_us, farthest_us);
 }
 
@@ -73,8 +77,8 @@ static int64_t find_fastest_each(struct member *const *members, size_t count)
 	return fastest_us;
 }
 
-/* A measurement halves with each second, so that a slow member is tried again. It stays at the
- * fastest member's, or else slow tokens at both sites would take turns. */
+/* A measurement halves with each second, so that a slow member is tried again. It does not fall
+ * below the fastest member's measurement, or else slow tokens at two sites would take turns. */
 static int64_t estimate_each(const struct distance *distance, int64_t fastest_us, int64_t now_us)
 {
 	int64_t age = min_of(max_of(now_us - distance->replied_at_us, 0) / HALF_LIFE_US, SHIFT_MAX);
@@ -87,6 +91,7 @@ static int64_t estimate_stall(const struct member *member, int64_t now_us)
 {
 	if (!member->outstanding)
 		return 0;
+
 	int64_t mean_age_us = now_us - member->outstanding_since_us / member->outstanding;
 	return min_of(mean_age_us, now_us - member->distance.replied_at_us) / STALL_SHARE;
 }
@@ -98,21 +103,26 @@ static int64_t estimate_reply(const struct member *member, int64_t fastest_us, i
 	return member->distance.least_us + max_of(queue_us, estimate_stall(member, now_us));
 }
 
-/* Being behind does not count: a near member catches up sooner than a far one replies. */
+/* Returns the member that is expected to reply first. Whether a member is behind does not count,
+ * because a near member catches up sooner than a far member replies. */
 static const struct member *find_earliest(struct member *const *members, size_t count,
                                           const struct picking *picking)
 {
 	const struct member *best = NULL;
-	int64_t best_us = 0, fastest_us = find_fastest_each(members, count);
+	int64_t best_us = 0;
+	int64_t fastest_us = find_fastest_each(members, count);
 	unsigned best_rank = 0;
+
 	for (size_t i = 0; i < count; i++) {
 		const struct member *member = members[i];
 		if (member->is_lost || picking->tried & member->bit || !member->distance.least_us)
 			continue;
+
 		unsigned rank = member_rank(member, 0, picking->now_us / 1000);
 		int64_t reply_us = estimate_reply(member, fastest_us, picking->now_us);
 		if (best && (rank > best_rank || (rank == best_rank && reply_us >= best_us)))
 			continue;
+
 		best = member;
 		best_us = reply_us;
 		best_rank = rank;
@@ -125,12 +135,12 @@ uint32_t distance_find_elsewhere(struct member *const *members, size_t count,
 {
 	if (has_one_site(members, count))
 		return 0;
+
 	const struct member *best = find_earliest(members, count, picking);
 	uint32_t elsewhere = 0;
 	for (size_t i = 0; best && i < count; i++)
-		elsewhere |= distance_is_same_site(&best->distance, &members[i]->distance)
-		                     ? 0
-		                     : members[i]->bit;
+		if (!distance_is_same_site(&best->distance, &members[i]->distance))
+			elsewhere |= members[i]->bit;
 	return elsewhere;
 }
 
@@ -156,6 +166,7 @@ static void probe_far_members(struct group *group)
 		if (member->is_lost || member->is_suspect ||
 		    distance_is_same_site(&nearest, &member->distance))
 			continue;
+
 		member->distance.is_probe_due = true;
 		member->probe_at_ms = 0;
 		recovery_start(group);
@@ -166,8 +177,8 @@ void distance_plan_probes(struct group *group, int64_t now_ms)
 {
 	if (group->measure_pause_ms && group->settings.may_start_threads)
 		probe_far_members(group);
-	group->measure_pause_ms =
-		min_of(max_of(group->measure_pause_ms * MEASURE_GROWTH, MEASURE_FIRST_MS),
-	               MEASURE_LAST_MS);
+
+	int64_t pause_ms = max_of(group->measure_pause_ms * MEASURE_GROWTH, MEASURE_FIRST_MS);
+	group->measure_pause_ms = min_of(pause_ms, MEASURE_LAST_MS);
 	group->measure_at_ms = now_ms + group->measure_pause_ms;
 }

@@ -5,14 +5,21 @@
 static struct endpoint *add_endpoint(struct endpoints *endpoints, const struct address *address)
 {
 	struct endpoint *endpoint = calloc(1, sizeof *endpoint);
-	if (!endpoint || (!address->is_unix && !(endpoint->names = names_create(
-							 address, endpoints->may_start_threads)))) {
-		free(endpoint);
+	if (!endpoint)
 		return NULL;
+
+	if (!address->is_unix) {
+		endpoint->names = names_create(address, endpoints->may_start_threads);
+		if (!endpoint->names) {
+			free(endpoint);
+			return NULL;
+		}
 	}
+
 	endpoint->address = *address;
 	endpoint->next = endpoints->all;
-	return endpoints->all = endpoint;
+	endpoints->all = endpoint;
+	return endpoint;
 }
 
 bool endpoints_init(struct endpoints *endpoints, const struct address *address,
@@ -22,6 +29,7 @@ bool endpoints_init(struct endpoints *endpoints, const struct address *address,
 	endpoints->current = add_endpoint(endpoints, address);
 	if (!endpoints->current)
 		return false;
+
 	pthread_mutex_init(&endpoints->lock, NULL);
 	return true;
 }
@@ -48,12 +56,13 @@ void endpoints_interrupt(struct endpoints *endpoints)
 static struct endpoint *find_endpoint(const struct endpoints *endpoints,
                                       const struct address *address)
 {
-	struct endpoint *endpoint = endpoints->all;
-	while (endpoint && (endpoint->address.is_unix != address->is_unix ||
-	                    endpoint->address.port != address->port ||
-	                    strcmp(endpoint->address.host, address->host) != 0))
-		endpoint = endpoint->next;
-	return endpoint;
+	for (struct endpoint *endpoint = endpoints->all; endpoint; endpoint = endpoint->next) {
+		const struct address *known = &endpoint->address;
+		if (known->is_unix == address->is_unix && known->port == address->port &&
+		    strcmp(known->host, address->host) == 0)
+			return endpoint;
+	}
+	return NULL;
 }
 
 bool endpoints_learn(struct endpoints *endpoints, const struct address *address)
@@ -62,6 +71,7 @@ bool endpoints_learn(struct endpoints *endpoints, const struct address *address)
 	struct endpoint *endpoint = find_endpoint(endpoints, address);
 	if (!endpoint)
 		endpoint = add_endpoint(endpoints, address);
+
 	bool is_new = endpoint && endpoint != endpoints->current && endpoint != endpoints->other;
 	if (is_new)
 		endpoints->other = endpoint;

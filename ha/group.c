@@ -30,17 +30,21 @@ struct group *group_create(const struct group_settings *settings, struct member 
 {
 	assert(count >= 1 && count <= MEMBERS_MAX);
 	struct group *group = calloc(1, sizeof *group);
-	for (size_t i = 0; i < count; i++) {
-		if (!group)
+	if (!group) {
+		for (size_t i = 0; i < count; i++)
 			members[i]->ops->destroy(members[i]);
-		else
-			(group->members[i] = members[i])->bit = (uint32_t)1 << i;
-	}
-	if (!group)
 		return NULL;
+	}
+
+	for (size_t i = 0; i < count; i++) {
+		group->members[i] = members[i];
+		members[i]->bit = (uint32_t)1 << i;
+	}
+
 	group->settings = *settings;
 	group->count = count;
 	group->hedge_credit = HEDGE_CREDIT_MAX;
+
 	pthread_mutex_init(&group->lock, NULL);
 	pthread_mutex_init(&group->membership.lock, NULL);
 	random_bytes(&group->chance, sizeof group->chance);
@@ -51,29 +55,35 @@ struct group *group_create(const struct group_settings *settings, struct member 
 
 /* ---- members come and go */
 
-/* A phase begins once no call is left of the one before the present. So when two have begun, no
- * call is left that began before the member was dropped. */
+/* Begins a new phase if no call of the previous phase is still running. So after two new phases, no
+ * call is left that began before a member was dropped. */
 static void begin_phase(struct group *group)
 {
 	if (group->running[!group->phase])
 		return;
+
 	group->phase = !group->phase;
 	for (struct member *member = group->dropped; member; member = member->next_dropped)
-		member->phases_left -= member->phases_left > 0;
+		if (member->phases_left > 0)
+			member->phases_left--;
 }
 
 static void free_dropped(struct group *group)
 {
-	struct member **at = &group->dropped, *member;
 	if (group->is_stopping)
 		return;
+
 	begin_phase(group);
 	begin_phase(group);
-	while ((member = *at)) {
+
+	struct member **at = &group->dropped;
+	while (*at) {
+		struct member *member = *at;
 		if (member->phases_left || atomic_load(&member->multiparts)) {
 			at = &member->next_dropped;
 			continue;
 		}
+
 		*at = member->next_dropped;
 		member->ops->destroy(member);
 	}
@@ -86,18 +96,21 @@ static uint32_t find_free_bit(const struct group *group)
 		used |= group->members[i]->bit;
 	for (const struct member *member = group->dropped; member; member = member->next_dropped)
 		used |= member->bit;
+
 	return ~used & (used + 1);
 }
 
-/* Where all are lost, so is the new one until a probe has reached it. */
+/* If all members are lost, the new member also counts as lost until a probe has reached it. */
 static void add_member(struct group *group, struct member *member, uint32_t bit)
 {
 	member->bit = bit;
 	atomic_store(&member->era, group->era);
 	member->is_lost = group->lost_count == group->count;
 	member->is_suspect = !member->is_lost;
+
 	group->lost_count += member->is_lost;
 	group->members[group->count++] = member;
+
 	recovery_start(group);
 	pthread_cond_broadcast(&group->changed);
 }
@@ -106,11 +119,17 @@ enum err group_add(struct group *group, struct member *member)
 {
 	pthread_mutex_lock(&group->lock);
 	free_dropped(group);
+
 	uint32_t bit = find_free_bit(group);
-	enum err err = group->is_stopping ? ERR_CLOSED : bit ? ERR_OK : ERR_BUSY;
-	if (err == ERR_OK)
+	enum err err = ERR_OK;
+	if (group->is_stopping)
+		err = ERR_CLOSED;
+	else if (!bit)
+		err = ERR_BUSY;
+	else
 		add_member(group, member, bit);
 	pthread_mutex_unlock(&group->lock);
+
 	if (err != ERR_OK)
 		member->ops->destroy(member);
 	return err;
@@ -125,11 +144,13 @@ static void drop_member(struct group *group, struct member *member)
 		group->members[i] = group->members[i + 1];
 	group->lost_count -= member->is_lost;
 	group->losses += !member->is_lost;
+
 	member->is_lost = member->is_suspect = false;
 	member->is_dropped = true;
 	member->phases_left = 2;
 	member->next_dropped = group->dropped;
 	group->dropped = member;
+
 	if (group->lost_count == group->count)
 		members_probe_now(group);
 	pthread_cond_broadcast(&group->changed);
@@ -143,6 +164,7 @@ bool group_drop(struct group *group, struct member *member)
 	if (is_dropped)
 		drop_member(group, member);
 	pthread_mutex_unlock(&group->lock);
+
 	if (is_dropped)
 		member->ops->retire(member);
 	return is_dropped;
@@ -158,10 +180,12 @@ void group_stop(struct group *group)
 	group->has_thread = false;
 	pthread_cond_broadcast(&group->changed);
 	pthread_mutex_unlock(&group->lock);
+
 	for (size_t i = 0; i < group->count; i++)
 		group->members[i]->ops->interrupt(group->members[i]);
 	for (struct member *member = group->dropped; member; member = member->next_dropped)
 		member->ops->interrupt(member);
+
 	membership_end(group);
 	if (had_thread)
 		recovery_end(group);
@@ -171,6 +195,7 @@ void group_destroy(struct group *group)
 {
 	if (!group)
 		return;
+
 	group_stop(group);
 	for (size_t i = 0; i < group->count; i++)
 		group->members[i]->ops->destroy(group->members[i]);
@@ -178,6 +203,7 @@ void group_destroy(struct group *group)
 		next = member->next_dropped;
 		member->ops->destroy(member);
 	}
+
 	settings_file_destroy(group->settings_file);
 	pthread_cond_destroy(&group->changed);
 	pthread_mutex_destroy(&group->membership.lock);
@@ -188,14 +214,17 @@ void group_destroy(struct group *group)
 void group_close_free(struct group *group, int64_t heard_before_ms)
 {
 	struct member *members[MEMBERS_MAX];
+
 	pthread_mutex_lock(&group->lock);
 	unsigned phase = members_hold(group);
 	size_t count = group->count;
 	for (size_t i = 0; i < count; i++)
 		members[i] = group->members[i];
 	pthread_mutex_unlock(&group->lock);
+
 	for (size_t i = 0; i < count; i++)
 		members[i]->ops->close_free(members[i], heard_before_ms);
+
 	pthread_mutex_lock(&group->lock);
 	members_release(group, phase);
 	pthread_mutex_unlock(&group->lock);

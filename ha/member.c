@@ -8,9 +8,9 @@
 #define BACKOFF_LAST_SHIFT 6  /* eight intervals */
 #define HALF_LIFE_US 1000000
 #define SHIFT_MAX 30
-#define MEASURED_SHARE 8 /* a new measurement is an eighth of what is known */
+#define MEASURED_SHARE 8 /* a new measurement has a weight of one eighth */
 #define PREFERENCE 4     /* loading a key takes a member about as long as using it a few times */
-/* so that outstanding requests count even before anything was measured */
+/* The least cost of a request, so that requests in flight count even before any measurement. */
 #define COST_FLOOR_US 100
 
 unsigned members_hold(struct group *group)
@@ -26,32 +26,39 @@ void members_release(struct group *group, unsigned phase)
 
 /* ---- when the next probe is */
 
-/* A quarter more or less, so that many processes don't probe in step (xorshift). */
+/* Varies the delay by up to a quarter, so that many processes do not probe in step. The generator
+ * is xorshift. */
 static int64_t add_jitter(struct group *group, int64_t delay)
 {
 	group->chance ^= group->chance << 13;
 	group->chance ^= group->chance >> 17;
 	group->chance ^= group->chance << 5;
+
 	return delay - delay / 4 + delay * (group->chance >> 16) / (2 * (UINT16_MAX + 1)) + 1;
 }
 
-/* It doubles while other members are there; while none is it stays one interval. */
+/* Returns the delay before the next probe. It doubles with each probe while other members are
+ * reachable. While all members are lost, it stays at one interval. */
 static int64_t backoff_ms(struct group *group, unsigned probes)
 {
 	unsigned shift = probes < BACKOFF_LAST_SHIFT ? probes : BACKOFF_LAST_SHIFT;
 	int64_t interval = group->settings.recovery_interval_ms;
-	return add_jitter(group, group->lost_count == group->count
-	                                 ? interval
-	                                 : (interval << shift) >> BACKOFF_FIRST_SHIFT);
+
+	if (group->lost_count == group->count)
+		return add_jitter(group, interval);
+	return add_jitter(group, (interval << shift) >> BACKOFF_FIRST_SHIFT);
 }
 
 static void plan_probe(struct group *group, struct member *member, int64_t now_ms)
 {
 	int64_t retries = group->settings.recovery_retries;
 	bool is_given_up = retries >= 0 && (int64_t)member->probes >= retries;
+
 	member->failed_at_ms = now_ms;
-	member->probe_at_ms = is_given_up ? DEADLINE_NEVER
-	                                  : now_ms + backoff_ms(group, member->probes);
+	if (is_given_up)
+		member->probe_at_ms = DEADLINE_NEVER;
+	else
+		member->probe_at_ms = now_ms + backoff_ms(group, member->probes);
 }
 
 void members_probe_now(struct group *group)
@@ -63,7 +70,8 @@ void members_probe_now(struct group *group)
 
 /* ---- lost, suspect, recovered */
 
-/* Not certain before each was tried since the last loss: another may have recovered unnoticed. */
+/* Returns true if every member is lost and has been tried since the last loss. Until then, a member
+ * may have recovered unnoticed. */
 static bool is_none_there(const struct group *group)
 {
 	for (size_t i = 0; i < group->count; i++)
@@ -76,6 +84,7 @@ static struct member_change declare_all_lost(struct group *group, int64_t now_ms
 {
 	if (group->is_stopping || group->is_all_lost || !is_none_there(group))
 		return (struct member_change){ .what = CHANGE_NONE };
+
 	group->is_all_lost = true;
 	group->all_lost_at_ms = now_ms;
 	group->total_losses++;
@@ -90,7 +99,8 @@ struct member_change member_probe_failed(struct group *group, struct member *mem
 	member->loss_seen = losses;
 	plan_probe(group, member, now_ms);
 	if (group->lost_count == group->count && losses != group->losses)
-		member->probe_at_ms = 0; /* it began before the last loss, so it proves nothing */
+		member->probe_at_ms = 0; /* a probe from before the last loss proves nothing */
+
 	if (group->settings_file && !group->is_stopping && is_none_there(group))
 		return (struct member_change){ .what = CHANGE_NONE_LEFT, .group = group };
 	return declare_all_lost(group, now_ms);
@@ -101,18 +111,21 @@ struct member_change member_lose(struct group *group, struct member *member, enu
 {
 	if (member->is_lost || member->is_dropped)
 		return (struct member_change){ .what = CHANGE_NONE };
+
 	member->is_lost = true;
 	member->is_suspect = member->is_absent = false;
-	/* it may come back at another place */
+	/* The member may return at another site, so its distance is measured again. */
 	member->distance = (struct distance){ .least_us = 0 };
 	member->probes = 0;
 	group->losses++;
 	group->lost_count++;
+
 	plan_probe(group, member, now_ms);
 	if (group->lost_count == group->count)
 		members_probe_now(group);
 	else
 		recovery_start(group);
+
 	pthread_cond_broadcast(&group->changed);
 	return (struct member_change){ .what = CHANGE_LOST,
 		                       .member = member,
@@ -133,6 +146,7 @@ struct member_change member_suspect(struct group *group, struct member *member)
 {
 	if (member->is_lost || member->is_suspect || member->is_dropped)
 		return (struct member_change){ .what = CHANGE_NONE };
+
 	member->is_suspect = true;
 	member->probe_at_ms = 0;
 	recovery_start(group);
@@ -141,8 +155,8 @@ struct member_change member_suspect(struct group *group, struct member *member)
 		                       .outstanding = member->outstanding };
 }
 
-/* When one recovers after all were lost, the others may be about to: they are probed at once, and
- * the backoff begins again. */
+/* When a member recovers after all were lost, the others may be about to recover too. So they are
+ * probed at once, and their backoff starts again. */
 static void restart_backoff(struct group *group)
 {
 	for (size_t i = 0; i < group->count; i++)
@@ -152,15 +166,19 @@ static void restart_backoff(struct group *group)
 
 struct member_change member_recover(struct group *group, struct member *member)
 {
-	bool was_none = group->lost_count == group->count, was_all_lost = group->is_all_lost;
+	bool was_none = group->lost_count == group->count;
+	bool was_all_lost = group->is_all_lost;
+
 	member->is_suspect = member->is_absent = false;
 	if (!member->is_lost)
 		return (struct member_change){ .what = CHANGE_NONE };
+
 	member->is_lost = false;
 	member->rests_until_ms = member->rest_ms = 0;
 	group->lost_count--;
 	group->is_all_lost = false;
 	group->measure_at_ms = group->measure_pause_ms = 0;
+
 	if (was_none)
 		restart_backoff(group);
 	pthread_cond_broadcast(&group->changed);
@@ -189,24 +207,28 @@ static void report_all_lost(struct group *group)
 {
 	char reasons[512] = "";
 	size_t used = 0;
+
 	pthread_mutex_lock(&group->lock);
 	for (size_t i = 0; i < group->count && used < sizeof reasons; i++)
 		used += (size_t)snprintf(reasons + used, sizeof reasons - used, "%s%s: %s",
 		                         i ? ", " : "", group->members[i]->name,
 		                         loss_text(group->members[i]->loss));
 	pthread_mutex_unlock(&group->lock);
+
 	report_line(LOG_ERROR_LINE, "ha", "no member",
 	            "no member reachable reason=\"%s\" do=\"run craton doctor\"", reasons);
 }
 
-/* Certain only once craton.conf names no others, either. */
+/* Declares all members lost, but only if craton.conf names no new members either. */
 static void end_search(struct group *group)
 {
 	if (!membership_read_settings(group))
 		return;
+
 	pthread_mutex_lock(&group->lock);
 	struct member_change change = declare_all_lost(group, clock_ms());
 	pthread_mutex_unlock(&group->lock);
+
 	if (change.what == CHANGE_ALL_LOST)
 		report_all_lost(group);
 }
@@ -260,29 +282,34 @@ void member_told(struct group *group, struct member *member, const Craton__Reply
 	member->duty = reply->duty;
 	member->heard_at_ms = now_ms;
 	member_index_heard(member, reply->index, now_ms);
+
 	if (reply->index > group->index_seen)
 		group->index_seen = reply->index;
 	if (reply->members > group->membership.told)
 		group->membership.told = reply->members;
 }
 
-/* A cluster that is so new that it has no id yet tells none. */
+/* Returns true if `cluster` is not the group's cluster. A group without a cluster adopts this one.
+ * A cluster that is too new to have an id does not count as foreign. */
 static bool is_foreign(struct group *group, const ProtobufCBinaryData *cluster)
 {
 	struct id id;
 	if (!id_from_bytes(&id, cluster->data, cluster->len) || id_is_zero(&id))
 		return false;
+
 	if (id_is_zero(&group->cluster))
 		group->cluster = id;
 	return !id_equal(&group->cluster, &id);
 }
 
-/* Of one cluster the latest era counts. From here on all connections to nodes of earlier ones are
- * broken, also those that are in use. */
+/* Returns true if `era` is earlier than the latest era that the group has seen. A later era becomes
+ * the group's era. From then on, all connections to nodes of earlier eras count as broken, even
+ * those in use. */
 static bool is_left_behind(struct group *group, uint64_t era)
 {
 	if (era <= group->era)
 		return era < group->era;
+
 	group->era = era;
 	for (size_t i = 0; i < group->count; i++)
 		atomic_store(&group->members[i]->era, era);
@@ -296,15 +323,22 @@ enum err member_welcome(struct group *group, struct member *member,
                         struct member_change *change)
 {
 	const Craton__HelloReply *hello = welcome->reply->hello;
-	bool was_foreign = member->is_foreign, was_left_behind = member->is_left_behind;
+	bool was_foreign = member->is_foreign;
+	bool was_left_behind = member->is_left_behind;
+
 	member->is_foreign = is_foreign(group, &hello->cluster);
-	member->is_left_behind = !member->is_foreign && is_left_behind(group, hello->era);
+	if (member->is_foreign)
+		member->is_left_behind = false;
+	else
+		member->is_left_behind = is_left_behind(group, hello->era);
+
 	if (member->is_foreign && !was_foreign)
 		*change = (struct member_change){ .what = CHANGE_FOREIGN, .member = member };
 	if (member->is_left_behind && !was_left_behind)
 		*change = (struct member_change){ .what = CHANGE_LEFT_BEHIND, .member = member };
 	if (member->is_foreign || member->is_left_behind)
 		return ERR_REFUSED;
+
 	member->release = hello->knows_pkcs11_3_2 ? MEMBER_CURRENT : MEMBER_OUTDATED;
 	member->release_check_at_ms = now_ms + RELEASE_CHECK_MS;
 	member_told(group, member, welcome->reply, now_ms);
@@ -312,12 +346,18 @@ enum err member_welcome(struct group *group, struct member *member,
 	return ERR_OK;
 }
 
-/* ---- which is the best to ask */
+/* ---- choosing the best member */
 
+/* Returns the member's latency, halved for each HALF_LIFE_US since it was measured. */
 static int64_t decayed(const struct member *member, int64_t now_us)
 {
 	int64_t age = (now_us - member->latency_at_ms * 1000) / HALF_LIFE_US;
-	return member->latency_us >> (age < 0 ? 0 : age > SHIFT_MAX ? SHIFT_MAX : age);
+	if (age < 0)
+		age = 0;
+	else if (age > SHIFT_MAX)
+		age = SHIFT_MAX;
+
+	return member->latency_us >> age;
 }
 
 int64_t member_expected(const struct member *member, int64_t floor_us, int64_t now_us)
@@ -336,12 +376,16 @@ int64_t member_cost(const struct member *member, int64_t floor_us, int64_t now_u
 void member_measured(struct member *member, int64_t latency_us, int64_t now_us)
 {
 	int64_t before = decayed(member, now_us);
-	member->latency_us = latency_us >= before ? latency_us
-	                                          : before - (before - latency_us) / MEASURED_SHARE;
-	member->usual_us = member->latency_at_ms
-	                           ? member->usual_us +
-	                                     (latency_us - member->usual_us) / MEASURED_SHARE
-	                           : latency_us;
+	if (latency_us >= before)
+		member->latency_us = latency_us;
+	else
+		member->latency_us = before - (before - latency_us) / MEASURED_SHARE;
+
+	if (member->latency_at_ms)
+		member->usual_us += (latency_us - member->usual_us) / MEASURED_SHARE;
+	else
+		member->usual_us = latency_us;
+
 	member->latency_at_ms = now_us / 1000;
 }
 
@@ -378,7 +422,7 @@ unsigned member_rank(const struct member *member, uint64_t index_min, int64_t no
 	       member_is_behind(member, index_min, now_ms);
 }
 
-/* What the fastest member takes. */
+/* Returns the latency of the fastest reachable member, but at least COST_FLOOR_US. */
 static int64_t fastest_us(struct member *const *members, size_t count)
 {
 	int64_t least = 0;
@@ -386,6 +430,7 @@ static int64_t fastest_us(struct member *const *members, size_t count)
 		if (!members[i]->is_lost && members[i]->latency_at_ms &&
 		    (!least || members[i]->latency_us < least))
 			least = members[i]->latency_us;
+
 	return least > COST_FLOOR_US ? least : COST_FLOOR_US;
 }
 
@@ -393,18 +438,25 @@ struct member *members_pick(struct member *const *members, size_t count,
                             const struct picking *picking)
 {
 	struct member *best = NULL;
-	int64_t best_cost = 0, floor_us = fastest_us(members, count);
+	int64_t best_cost = 0;
+	int64_t floor_us = fastest_us(members, count);
 	unsigned best_rank = picking->rank_end;
+
 	for (size_t i = 0; i < count; i++) {
 		struct member *member = members[(i + picking->turn) % count];
 		if (member->is_lost || picking->tried & member->bit)
 			continue;
+
 		unsigned rank = member_rank(member, picking->index_min, picking->now_us / 1000);
-		int64_t cost = member_cost(member, floor_us, picking->now_us) /
-		               (picking->preferred & member->bit ? PREFERENCE : 1);
-		if (rank > best_rank || rank >= picking->rank_end ||
-		    (best && rank == best_rank && best_cost <= cost))
+		int64_t cost = member_cost(member, floor_us, picking->now_us);
+		if (picking->preferred & member->bit)
+			cost /= PREFERENCE;
+
+		if (rank > best_rank || rank >= picking->rank_end)
 			continue;
+		if (best && rank == best_rank && best_cost <= cost)
+			continue;
+
 		best = member;
 		best_cost = cost;
 		best_rank = rank;

@@ -8,12 +8,15 @@
 #include "common/wire/transport/call.h"
 #include <string.h>
 
-#define ASK_PAUSE_MS 1000  /* between two changes; and a process that ends sooner asks nothing */
-#define ASK_AGAIN_MS 10000 /* after a failure */
-#define ASK_MOST_MS 2000   /* that a member may take */
+/* The least time between two requests for the list. A process that ends sooner sends none. */
+#define ASK_PAUSE_MS 1000
+/* The pause after a request for the list has failed. */
+#define ASK_AGAIN_MS 10000
+/* The time limit of a request for the list. */
+#define ASK_MOST_MS 2000
 
-/* ---- the group follows. Only one thread at a time changes its members, so that thread reads them
- * without the lock. */
+/* ---- following the list. Only one thread at a time changes the group's members, so that thread
+ * reads them without the lock. */
 
 static struct member *find_member(const struct group *group, const char *name)
 {
@@ -29,7 +32,8 @@ static enum err add_node(struct group *group, const struct client_member *node)
 	struct member *member = source->create(source, node);
 	if (!member)
 		return ERR_NO_MEMORY;
-	/* it has that of the list, not of craton.conf */
+
+	/* Record that the member's address comes from the list, and not from craton.conf. */
 	member->ops->learn_address(member, &node->address);
 	enum err err = group_add(group, member);
 	if (err == ERR_OK)
@@ -42,6 +46,7 @@ static enum err follow_node(struct group *group, const struct client_member *nod
 	struct member *member = find_member(group, node->name);
 	if (!member)
 		return add_node(group, node);
+
 	if (member->ops->learn_address(member, &node->address))
 		log_info("ha", "member address learned name=%s address=%s", node->name,
 		         node->address_text);
@@ -52,12 +57,14 @@ static void drop_removed(struct group *group, const Craton__MemberListReply *lis
 {
 	for (size_t i = group->count; i--;) {
 		struct member *member = group->members[i];
-		if (client_member_is_removed(list, member->name) && group_drop(group, member))
+		if (!client_member_is_removed(list, member->name))
+			continue;
+		if (group_drop(group, member))
 			log_info("ha", "member dropped name=%s", member->name);
 	}
 }
 
-/* Adds first: the last member is never dropped. */
+/* Adds members before it drops any, because the group's last member is never dropped. */
 static enum err follow_list(struct group *group, const Craton__MemberListReply *list)
 {
 	struct client_member node;
@@ -65,11 +72,12 @@ static enum err follow_list(struct group *group, const Craton__MemberListReply *
 	for (size_t i = 0; i < list->n_members && err == ERR_OK; i++)
 		if (client_member_from_list(list->members[i], &node))
 			err = follow_node(group, &node);
+
 	drop_removed(group, list);
 	return err;
 }
 
-/* ---- asking for it */
+/* ---- requesting the list */
 
 static enum err ask_for_list(struct group *group, uint64_t version, Craton__Reply **reply)
 {
@@ -80,9 +88,11 @@ static enum err ask_for_list(struct group *group, uint64_t version, Craton__Repl
 	request.index_min = version;
 	request.is_look = true;
 	request.most_ms = ASK_MOST_MS;
+
 	enum err err = group_call(group, &request, reply);
 	if (err != ERR_OK)
 		return err;
+
 	bool is_list = (*reply)->fault == CRATON__FAULT__FAULT_NONE &&
 	               (*reply)->body_case == CRATON__REPLY__BODY_MEMBER_LIST;
 	return is_list && (*reply)->member_list->version >= version ? ERR_OK : ERR_REFUSED;
@@ -92,19 +102,23 @@ static void update_members(struct group *group)
 {
 	struct membership *membership = &group->membership;
 	Craton__Reply *reply = NULL;
+
 	pthread_mutex_lock(&group->lock);
 	uint64_t version = membership->told;
 	pthread_mutex_unlock(&group->lock);
+
 	enum err err = ask_for_list(group, version, &reply);
 	if (err == ERR_OK)
 		err = follow_list(group, reply->member_list);
 	if (err != ERR_OK)
 		log_debug("ha", "member list not updated err=%s", err_name(err));
+
 	pthread_mutex_lock(&group->lock);
 	if (err == ERR_OK)
 		membership->known = reply->member_list->version;
 	membership->ask_at_ms = clock_ms() + (err == ERR_OK ? ASK_PAUSE_MS : ASK_AGAIN_MS);
 	pthread_mutex_unlock(&group->lock);
+
 	reply_free(reply);
 }
 
@@ -125,11 +139,13 @@ static deadline_ms next_due(const struct membership *membership)
 static bool wait_until_due(struct group *group)
 {
 	struct membership *membership = &group->membership;
+
 	pthread_mutex_lock(&group->lock);
 	membership->is_waiting = true;
 	while (!group->is_stopping && !deadline_passed(next_due(membership)))
 		group_wait(group, next_due(membership));
 	membership->is_waiting = false;
+
 	bool is_stopping = group->is_stopping;
 	pthread_mutex_unlock(&group->lock);
 	return !is_stopping;
@@ -140,10 +156,12 @@ static void *run_update(void *argument)
 	thread_set_name("craton-members");
 	struct group *group = argument;
 	struct membership *membership = &group->membership;
+
 	if (wait_until_due(group))
 		update_members(group);
+
 	pthread_mutex_lock(&membership->lock);
-	if (membership->has_thread) /* or membership_end waits for it */
+	if (membership->has_thread) /* otherwise membership_end joins this thread */
 		pthread_detach(pthread_self());
 	membership->has_thread = false;
 	end_update(group);
@@ -166,6 +184,7 @@ void membership_update(struct group *group)
 {
 	if (group->settings.may_start_threads && start_thread(group))
 		return;
+
 	update_members(group);
 	end_update(group);
 }
@@ -175,15 +194,21 @@ bool membership_claim_update(struct group *group)
 	struct membership *membership = &group->membership;
 	bool is_possible = membership->source.create && !membership->is_updating &&
 	                   !membership->is_reading && !group->is_stopping;
-	if (!is_possible ||
-	    !(group->settings.may_start_threads || deadline_passed(membership->ask_at_ms)))
+	if (!is_possible)
 		return false;
-	return membership->is_updating = true;
+
+	/* A thread can wait until the request is due, but a call cannot. */
+	if (!group->settings.may_start_threads && !deadline_passed(membership->ask_at_ms))
+		return false;
+
+	membership->is_updating = true;
+	return true;
 }
 
 bool membership_read_settings(struct group *group)
 {
 	struct membership *membership = &group->membership;
+
 	pthread_mutex_lock(&group->lock);
 	bool is_being_read = membership->is_reading;
 	bool is_possible = !is_being_read && (!membership->is_updating || membership->is_waiting) &&
@@ -193,7 +218,9 @@ bool membership_read_settings(struct group *group)
 	pthread_mutex_unlock(&group->lock);
 	if (!is_possible)
 		return !is_being_read;
+
 	bool has_changed = settings_file_follow(group->settings_file, group);
+
 	pthread_mutex_lock(&group->lock);
 	if (has_changed)
 		membership->known = 0; /* members that only the list has were dropped */
@@ -210,6 +237,7 @@ void membership_end(struct group *group)
 	bool had_thread = membership->has_thread;
 	membership->has_thread = false;
 	pthread_mutex_unlock(&membership->lock);
+
 	if (had_thread)
 		pthread_join(membership->thread, NULL);
 }
@@ -234,21 +262,27 @@ struct group *group_create_configured(const struct client_config *config, struct
 	const struct group_settings settings = group_settings_of(config, may_start_threads);
 	const struct member_source source = { create_node, tls, config->connect_ms,
 		                              may_start_threads };
+
 	struct member *members[MEMBERS_MAX];
 	size_t count = 0;
-	while (count < config->member_count &&
-	       (members[count] = create_node(&source, &config->members[count])))
-		count++;
-	struct group *group = count == config->member_count
-	                              ? group_create(&settings, members, count)
-	                              : NULL;
-	while (count < config->member_count && count--)
-		members[count]->ops->destroy(members[count]);
-	if (group)
-		group_take_census(group);
-	if (group)
-		group->settings_file = settings_file_create(config, &source);
-	if (group && client_config_has_remote(config) && config->learns_members)
+	for (; count < config->member_count; count++) {
+		members[count] = create_node(&source, &config->members[count]);
+		if (!members[count])
+			break;
+	}
+	if (count < config->member_count) {
+		while (count--)
+			members[count]->ops->destroy(members[count]);
+		return NULL;
+	}
+
+	struct group *group = group_create(&settings, members, count);
+	if (!group)
+		return NULL;
+
+	group_take_census(group);
+	group->settings_file = settings_file_create(config, &source);
+	if (client_config_has_remote(config) && config->learns_members)
 		group_follow_list(group, &source);
 	return group;
 }

@@ -24,28 +24,34 @@ bool wake_open(struct wake *wake)
 {
 	if (wake_is_open(wake))
 		return true;
+
 	wake_close(wake);
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, wake->fds) < 0)
 		return false;
+
 	for (int end = 0; end < 2; end++) {
 		wake->fds[end] = descriptor_move_up(wake->fds[end]);
 		wake->cookies[end] = descriptor_opened(wake->fds[end]);
 	}
-	return wake->cookies[0] && wake->cookies[1]; /* or no number above stderr's was left */
+
+	/* A cookie is 0 if no descriptor above stderr's was left. */
+	return wake->cookies[0] && wake->cookies[1];
 }
 
 void wake_signal(const struct wake *wake)
 {
 	if (is_open(wake, 1))
-		/* if it is full, the thread is awake */
+		/* If the socket's buffer is full, the thread has been woken already. */
 		send(wake->fds[1], "", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 void wake_drain(const struct wake *wake)
 {
 	char ignored[64];
-	while (is_open(wake, 0) && recv(wake->fds[0], ignored, sizeof ignored, MSG_DONTWAIT) > 0)
-		;
+	while (is_open(wake, 0)) {
+		if (recv(wake->fds[0], ignored, sizeof ignored, MSG_DONTWAIT) <= 0)
+			break;
+	}
 }
 
 int wake_fd(const struct wake *wake)
