@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* an application with more kinds of objects than that starts to share them again from none */
+/* The most briefs that are shared. When the table is full, it is emptied and fills again. */
 #define SHARED_MAX 1024
 
 static void read_facts(struct brief *brief)
@@ -24,10 +24,13 @@ static void read_facts(struct brief *brief)
 struct brief *brief_create(Craton__Attribute *const *items, size_t count)
 {
 	struct brief *brief = malloc(sizeof *brief);
-	if (!brief || attribute_list_copy(&brief->attributes, items, count) != ERR_OK) {
+	if (!brief)
+		return NULL;
+	if (attribute_list_copy(&brief->attributes, items, count) != ERR_OK) {
 		free(brief);
 		return NULL;
 	}
+
 	atomic_init(&brief->references, 1);
 	read_facts(brief);
 	return brief;
@@ -35,8 +38,11 @@ struct brief *brief_create(Craton__Attribute *const *items, size_t count)
 
 void brief_release(struct brief *brief)
 {
-	if (!brief || atomic_fetch_sub(&brief->references, 1) > 1)
+	if (!brief)
 		return;
+	if (atomic_fetch_sub(&brief->references, 1) > 1)
+		return;
+
 	attribute_list_finish(&brief->attributes);
 	free(brief);
 }
@@ -63,6 +69,7 @@ static uint64_t hash_value(uint64_t hash, const ProtobufCBinaryData *value)
 		memcpy(&word, value->data + at, sizeof word);
 		hash = hash_word(hash, word);
 	}
+
 	word = value->len;
 	for (; at < value->len; at++)
 		word = word << 8 | value->data[at];
@@ -79,23 +86,31 @@ uint64_t brief_hash(Craton__Attribute *const *items, size_t count)
 
 static bool is_equal(const struct brief *brief, Craton__Attribute *const *items, size_t count)
 {
-	bool equal = brief->attributes.count == count;
-	for (size_t i = 0; equal && i < count; i++) {
-		const Craton__Attribute *one = brief->attributes.items[i], *other = items[i];
-		equal = one->type == other->type && one->value.len == other->value.len &&
-		        (!one->value.len ||
-		         memcmp(one->value.data, other->value.data, one->value.len) == 0);
+	if (brief->attributes.count != count)
+		return false;
+
+	for (size_t i = 0; i < count; i++) {
+		const Craton__Attribute *one = brief->attributes.items[i];
+		const Craton__Attribute *other = items[i];
+		if (one->type != other->type || one->value.len != other->value.len)
+			return false;
+		if (one->value.len &&
+		    memcmp(one->value.data, other->value.data, one->value.len) != 0)
+			return false;
 	}
-	return equal;
+	return true;
 }
 
 static void add_shared(struct briefs *briefs, uint64_t hash, struct brief *brief)
 {
 	if (briefs->by_hash.count >= SHARED_MAX)
 		briefs_finish(briefs);
-	struct brief *before = table_get(&briefs->by_hash, hash); /* the hash of two */
+
+	/* A different brief may have the same hash. The new brief replaces it. */
+	struct brief *before = table_get(&briefs->by_hash, hash);
 	if (!table_put(&briefs->by_hash, hash, brief))
-		return; /* then it is not shared */
+		return; /* the brief stays unshared */
+
 	atomic_fetch_add(&brief->references, 1);
 	brief_release(before);
 }
@@ -108,6 +123,7 @@ struct brief *briefs_share(struct briefs *briefs, uint64_t hash, Craton__Attribu
 		atomic_fetch_add(&brief->references, 1);
 		return brief;
 	}
+
 	brief = brief_create(items, count);
 	if (brief)
 		add_shared(briefs, hash, brief);

@@ -14,7 +14,7 @@ struct released {
 	uint32_t members; /* a bit for each member that has seen it and has not been told yet */
 };
 
-/* Not on the caller's stack, because its thread may be cancelled. */
+/* A watch is on the heap, because the caller's thread may be cancelled. */
 struct objects_watch {
 	struct table destroyed; /* token objects, by id; holds one reference each */
 	struct objects_watch *next;
@@ -27,12 +27,12 @@ struct objects {
 	struct table carried;   /* session objects, by handle */
 	struct briefs briefs;   /* of token objects */
 	struct objects_watch *watches;
-	struct released released[RELEASED_MAX]; /* the oldest gives way */
+	struct released released[RELEASED_MAX]; /* a ring that overwrites its oldest entry */
 	size_t released_next;
 	atomic_uint released_members; /* at least those in `released`; read without the lock */
 };
 
-/* Not reset by C_Finalize, so that no handle ever means two objects in one process. */
+/* C_Finalize does not reset this counter, so a process never uses a handle for two objects. */
 static atomic_ulong handle_last;
 
 struct object *object_hold(struct object *object)
@@ -43,11 +43,14 @@ struct object *object_hold(struct object *object)
 
 void object_release(struct object *object)
 {
-	if (!object || atomic_fetch_sub(&object->references, 1) > 1)
+	if (!object)
 		return;
+	if (atomic_fetch_sub(&object->references, 1) > 1)
+		return;
+
 	brief_release(object->brief);
 	if (object->carried)
-		/* a data object's value is not sealed */
+		/* The memory is wiped, because a data object's value is not sealed. */
 		craton__object__free_unpacked(object->carried, &unpack_wiping);
 	free(object);
 }
@@ -68,6 +71,7 @@ uint32_t object_take_preference(struct object *object)
 	unsigned left = object->carried ? atomic_load(&object->early_uses) : 0;
 	if (!left)
 		return 0;
+
 	atomic_compare_exchange_strong(&object->early_uses, &left, left - 1);
 	return atomic_load(&object->shown);
 }
@@ -84,6 +88,7 @@ void objects_destroy(struct objects *objects)
 {
 	if (!objects)
 		return;
+
 	objects_forget_all(objects);
 	pthread_mutex_destroy(&objects->lock);
 	free(objects);
@@ -103,20 +108,23 @@ static struct object *find_by_id(const struct table *table, const struct id *id)
 	return object && id_equal(&object->id, id) ? object : NULL;
 }
 
+/* Returns NULL if there is no memory or `id` is not a valid id. */
 static struct object *object_create(const ProtobufCBinaryData *id, uint64_t index)
 {
 	struct object *object = calloc(1, sizeof *object);
 	if (!object)
 		return NULL;
+
 	object->references = 1;
 	object->index = index;
-	if (id_from_bytes(&object->id, id->data, id->len))
-		return object;
-	free(object);
-	return NULL;
+	if (!id_from_bytes(&object->id, id->data, id->len)) {
+		free(object);
+		return NULL;
+	}
+	return object;
 }
 
-/* Takes over the brief. False if there is none. */
+/* Takes over the brief. Returns false if `brief` is NULL. */
 static bool set_brief(struct object *object, struct brief *brief)
 {
 	object->brief = brief;
@@ -125,7 +133,7 @@ static bool set_brief(struct object *object, struct brief *brief)
 	return brief != NULL;
 }
 
-/* The second table that an object is in, and its key there. */
+/* Returns the table that holds the object besides `by_handle`, and sets *key to its key there. */
 static struct table *other_table(struct objects *objects, const struct object *object,
                                  uint64_t *key)
 {
@@ -138,8 +146,9 @@ static void note_released_locked(struct objects *objects, const struct object *o
 	uint32_t members = object && object->carried ? atomic_load(&object->shown) : 0;
 	if (!members)
 		return;
-	objects->released[objects->released_next++ % RELEASED_MAX] = (struct released){ object->id,
-		                                                                        members };
+
+	size_t place = objects->released_next++ % RELEASED_MAX;
+	objects->released[place] = (struct released){ object->id, members };
 	atomic_fetch_or(&objects->released_members, members);
 }
 
@@ -148,6 +157,7 @@ size_t objects_take_released(struct objects *objects, uint32_t member, struct id
 	size_t count = 0;
 	if (!(atomic_load(&objects->released_members) & member))
 		return 0;
+
 	pthread_mutex_lock(&objects->lock);
 	atomic_fetch_and(&objects->released_members, ~member);
 	for (struct released *released = objects->released;
@@ -157,10 +167,12 @@ size_t objects_take_released(struct objects *objects, uint32_t member, struct id
 		released->members &= ~member;
 	}
 	pthread_mutex_unlock(&objects->lock);
+
 	return count;
 }
 
-/* Its handle means another form of it from now on, or nothing. */
+/* Releases the table's reference. From now on, the object's handle refers to a newer version of the
+ * object, or to nothing. */
 static void drop_locked(struct object *object)
 {
 	if (object && !object->carried)
@@ -168,18 +180,21 @@ static void drop_locked(struct object *object)
 	object_release(object);
 }
 
-/* Takes over the caller's reference, if true. */
+/* Enters the object in its two tables. Takes over the caller's reference if it returns true. */
 static bool put_locked(struct objects *objects, struct object *object)
 {
 	uint64_t key;
 	struct table *other = other_table(objects, object, &key);
 	struct object *before = table_get(&objects->by_handle, object->handle);
+
 	if (!table_put(&objects->by_handle, object->handle, object))
 		return false;
-	if (!table_put(other, key, object)) { /* no memory: it was not there before */
+	if (!table_put(other, key, object)) {
+		/* Only a new entry needs memory, so no earlier version has to be restored. */
 		table_take(&objects->by_handle, object->handle);
 		return false;
 	}
+
 	note_released_locked(objects, before);
 	drop_locked(before);
 	return true;
@@ -189,9 +204,11 @@ static void forget_locked(struct objects *objects, struct object *object)
 {
 	uint64_t key;
 	struct table *other = other_table(objects, object, &key);
+
 	table_take(&objects->by_handle, object->handle);
 	if (table_get(other, key) == object)
 		table_take(other, key);
+
 	note_released_locked(objects, object);
 	drop_locked(object);
 }
@@ -202,18 +219,24 @@ static CK_OBJECT_HANDLE put_new_locked(struct objects *objects, struct object *o
 	object->handle = atomic_fetch_add(&handle_last, 1) + 1;
 	if (put_locked(objects, object))
 		return object->handle;
+
 	object_release(object);
 	return CK_INVALID_HANDLE;
 }
 
-/* Replaces a known object, unless the new form comes from a member that has applied less. A report
- * that it was destroyed stays. Takes over the caller's reference. */
+/* Replaces a known object, unless the new version comes from a member that has applied less of the
+ * log. A report that the object was destroyed is kept. Takes over the caller's reference. */
 static CK_OBJECT_HANDLE renew_locked(struct objects *objects, struct object *known,
                                      struct object *object)
 {
-	CK_OBJECT_HANDLE handle = object->handle = known->handle;
+	CK_OBJECT_HANDLE handle = known->handle;
+	object->handle = handle;
 	atomic_store(&object->gone_by, atomic_load(&known->gone_by));
-	if (object->index < known->index || !put_locked(objects, object))
+
+	bool is_put = false;
+	if (object->index >= known->index)
+		is_put = put_locked(objects, object);
+	if (!is_put)
 		object_release(object);
 	return handle;
 }
@@ -224,11 +247,15 @@ static CK_OBJECT_HANDLE learn_locked(struct objects *objects, const struct objec
 {
 	struct object *known = find_by_id(&objects->by_id, &object->id);
 	bool is_destroyed = watch && find_by_id(&watch->destroyed, &object->id);
-	if (set_brief(object, brief) && !is_destroyed)
-		return known ? renew_locked(objects, known, object)
-		             : put_new_locked(objects, object);
-	object_release(object);
-	return CK_INVALID_HANDLE;
+	bool has_brief = set_brief(object, brief);
+	if (!has_brief || is_destroyed) {
+		object_release(object);
+		return CK_INVALID_HANDLE;
+	}
+
+	if (known)
+		return renew_locked(objects, known, object);
+	return put_new_locked(objects, object);
 }
 
 CK_OBJECT_HANDLE objects_learn_found(struct objects *objects, const struct objects_watch *watch,
@@ -237,6 +264,7 @@ CK_OBJECT_HANDLE objects_learn_found(struct objects *objects, const struct objec
 	struct object *object = object_create(&brief->id, index);
 	if (!object)
 		return CK_INVALID_HANDLE;
+
 	uint64_t hash = brief_hash(brief->attributes, brief->n_attributes);
 	pthread_mutex_lock(&objects->lock);
 	struct brief *shared = briefs_share(&objects->briefs, hash, brief->attributes,
@@ -256,14 +284,17 @@ static struct object *carried_create(CK_SESSION_HANDLE session, Craton__Object *
                                      uint64_t index)
 {
 	struct object *object = object_create(&carried->id, index);
-	if (object && set_brief(object, brief_create(carried->attributes, carried->n_attributes))) {
-		object->session = session;
-		object->carried = carried;
-		return object;
+	if (object)
+		set_brief(object, brief_create(carried->attributes, carried->n_attributes));
+	if (!object || !object->brief) {
+		object_release(object);
+		craton__object__free_unpacked(carried, &unpack_wiping);
+		return NULL;
 	}
-	object_release(object);
-	craton__object__free_unpacked(carried, &unpack_wiping);
-	return NULL;
+
+	object->session = session;
+	object->carried = carried;
+	return object;
 }
 
 CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE session,
@@ -272,6 +303,7 @@ CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE sessio
 	struct object *object = carried_create(session, carried, index);
 	if (!object)
 		return CK_INVALID_HANDLE;
+
 	pthread_mutex_lock(&objects->lock);
 	CK_OBJECT_HANDLE handle = put_new_locked(objects, object);
 	pthread_mutex_unlock(&objects->lock);
@@ -286,13 +318,18 @@ enum err objects_carry_changed(struct objects *objects, const struct object *bef
 	if (!object)
 		return ERR_NO_MEMORY;
 	object->handle = before->handle;
+
 	pthread_mutex_lock(&objects->lock);
-	bool is_it = table_get(&objects->carried, before->handle) == before;
-	bool is_put = is_it && put_locked(objects, object);
+	enum err err = ERR_OK;
+	if (table_get(&objects->carried, before->handle) != before)
+		err = ERR_BUSY;
+	else if (!put_locked(objects, object))
+		err = ERR_NO_MEMORY;
 	pthread_mutex_unlock(&objects->lock);
-	if (!is_put)
+
+	if (err != ERR_OK)
 		object_release(object);
-	return is_put ? ERR_OK : is_it ? ERR_NO_MEMORY : ERR_BUSY;
+	return err;
 }
 
 struct object *objects_look_up(struct objects *objects, CK_OBJECT_HANDLE handle)
@@ -317,11 +354,16 @@ void objects_forget(struct objects *objects, CK_OBJECT_HANDLE handle)
 void objects_forget_destroyed(struct objects *objects, struct object *object)
 {
 	uint64_t key = id_key(&object->id);
+
 	pthread_mutex_lock(&objects->lock);
-	for (struct objects_watch *watch = object->carried ? NULL : objects->watches; watch;
-	     watch = watch->next)
-		if (!table_get(&watch->destroyed, key) && table_put(&watch->destroyed, key, object))
+	struct objects_watch *watches = object->carried ? NULL : objects->watches;
+	for (struct objects_watch *watch = watches; watch; watch = watch->next) {
+		if (table_get(&watch->destroyed, key))
+			continue;
+		if (table_put(&watch->destroyed, key, object))
 			object_hold(object);
+	}
+
 	struct object *current = table_get(&objects->by_handle, object->handle);
 	if (current)
 		forget_locked(objects, current);
@@ -333,6 +375,7 @@ struct objects_watch *objects_watch_begin(struct objects *objects)
 	struct objects_watch *watch = calloc(1, sizeof *watch);
 	if (!watch)
 		return NULL;
+
 	pthread_mutex_lock(&objects->lock);
 	watch->next = objects->watches;
 	objects->watches = watch;
@@ -348,6 +391,7 @@ void objects_watch_end(struct objects *objects, struct objects_watch *watch)
 		at = &(*at)->next;
 	*at = watch->next;
 	pthread_mutex_unlock(&objects->lock);
+
 	struct object *object;
 	for (size_t place = 0; (object = table_next(&watch->destroyed, &place));)
 		object_release(object);
@@ -361,6 +405,7 @@ static void forget_where(struct objects *objects, const struct table *table, obj
 {
 	struct object *object;
 	size_t place = 0;
+
 	pthread_mutex_lock(&objects->lock);
 	while ((object = table_next(table, &place))) {
 		if (!test(object, context))
@@ -401,13 +446,14 @@ void objects_forget_all(struct objects *objects)
 	objects->by_handle = (struct table){ 0 };
 	briefs_finish(&objects->briefs);
 	pthread_mutex_unlock(&objects->lock);
+
 	struct object *object;
 	for (size_t place = 0; (object = table_next(&all, &place));)
 		drop_locked(object);
 	table_finish(&all);
 }
 
-/* The order of creation, for handles count up. */
+/* Sorts handles into the order of their creation, because handles count up. */
 static int by_handle(const void *a, const void *b)
 {
 	CK_OBJECT_HANDLE x = *(const CK_OBJECT_HANDLE *)a, y = *(const CK_OBJECT_HANDLE *)b;
@@ -421,14 +467,23 @@ enum err objects_find_carried(struct objects *objects, const struct attribute_li
 	struct match_cache cache = { .next = 0 };
 	size_t place = 0;
 	*count = 0;
+
 	pthread_mutex_lock(&objects->lock);
 	*handles = malloc((objects->carried.count + 1) * sizeof **handles);
-	while (*handles && (object = table_next(&objects->carried, &place)))
-		if ((with_private || !object_is_private(object)) &&
-		    attributes_match(&object->attributes, wanted, &cache))
+	if (!*handles) {
+		pthread_mutex_unlock(&objects->lock);
+		return ERR_NO_MEMORY;
+	}
+
+	while ((object = table_next(&objects->carried, &place))) {
+		if (!with_private && object_is_private(object))
+			continue;
+		if (attributes_match(&object->attributes, wanted, &cache))
 			(*handles)[(*count)++] = object->handle;
+	}
 	pthread_mutex_unlock(&objects->lock);
+
 	if (*count)
 		qsort(*handles, *count, sizeof **handles, by_handle);
-	return *handles ? ERR_OK : ERR_NO_MEMORY;
+	return ERR_OK;
 }
