@@ -10,13 +10,16 @@ static CK_RV take_public_parts(const Craton__Object *object, struct attribute_li
 {
 	struct attribute_list list = object_list(object);
 	const struct key_type *key_type = key_type_of(&list);
+
 	for (size_t i = 0; i < list.count; i++) {
 		const Craton__Attribute *part = list.items[i];
 		CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)part->type;
-		if (key_type_find_part(key_type, CKO_PUBLIC_KEY, type) &&
-		    attribute_list_set(parts, type, part->value.data, part->value.len) != ERR_OK)
+		if (!key_type_find_part(key_type, CKO_PUBLIC_KEY, type))
+			continue;
+		if (attribute_list_set(parts, type, part->value.data, part->value.len) != ERR_OK)
 			return CKR_HOST_MEMORY;
 	}
+
 	return attributes_set_forms(&list, parts);
 }
 
@@ -28,10 +31,12 @@ static CK_RV create_public(const struct module *module, CK_SESSION_HANDLE sessio
 	plan_identity(&physical, &(struct plan_token){ .traits = module->traits }, object);
 	physical_flag(&physical, CKA_PRIVATE, false);
 	plan_parameter_set(&physical, object);
+
 	for (size_t i = 0; i < parts->count; i++)
 		if (parts->items[i]->type != CKA_PARAMETER_SET)
 			physical_bytes(&physical, (CK_ATTRIBUTE_TYPE)parts->items[i]->type,
 			               parts->items[i]->value.data, parts->items[i]->value.len);
+
 	return module_create_object(module, session, physical.list, physical.count, out);
 }
 
@@ -39,14 +44,17 @@ static CK_RV create_public(const struct module *module, CK_SESSION_HANDLE sessio
  * Edwards' and Montgomery's curves. */
 static bool set_plain_point(struct attribute_list *parts)
 {
-	struct bytes params = attribute_list_bytes(parts, CKA_EC_PARAMS),
-		     point = attribute_list_bytes(parts, CKA_EC_POINT);
-	struct buf plain;
+	struct bytes params = attribute_list_bytes(parts, CKA_EC_PARAMS);
+	struct bytes point = attribute_list_bytes(parts, CKA_EC_POINT);
 	if (!curve_algorithm(params))
 		return false;
+
+	struct buf plain;
 	buf_init(&plain, ATTRIBUTE_SIZE_MAX);
-	bool done = curve_point(params, point, &plain) == CKR_OK &&
-	            attribute_list_set(parts, CKA_EC_POINT, plain.data, plain.size) == ERR_OK;
+	bool done = curve_point(params, point, &plain) == CKR_OK;
+	if (done)
+		done = attribute_list_set(parts, CKA_EC_POINT, plain.data, plain.size) == ERR_OK;
+
 	buf_finish(&plain);
 	return done;
 }
@@ -58,10 +66,13 @@ CK_RV load_public_key(const struct module *module, CK_SESSION_HANDLE session,
 	CK_RV rv = take_public_parts(object, &parts);
 	if (rv == CKR_OK)
 		rv = create_public(module, session, object, &parts, out);
-	if ((rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT ||
-	     rv == CKR_FUNCTION_FAILED) &&
-	    set_plain_point(&parts))
+
+	/* The token may want the point as plain bytes. */
+	bool is_refused = rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT ||
+	                  rv == CKR_FUNCTION_FAILED;
+	if (is_refused && set_plain_point(&parts))
 		rv = create_public(module, session, object, &parts, out);
+
 	attribute_list_finish(&parts);
 	return rv;
 }

@@ -18,6 +18,7 @@ enum seal_kind seal_kind_for(const Craton__Object *object)
 {
 	if (object_class(object) == CKO_DATA)
 		return SEAL_OPEN;
+
 	bool open = object_flag(object, CKA_EXTRACTABLE, false) ||
 	            !object_flag(object, CKA_SENSITIVE, true);
 	return open ? SEAL_OPEN : SEAL_CLOSED;
@@ -29,8 +30,8 @@ struct plan_token seal_token(struct domain *domain)
 		                    domain_seals_by_pair(domain), domain_cluster_level(domain) };
 }
 
-/* The attributes in the order they stand, which is by type, each once: a list in another order is
- * another list. */
+/* Writes the attributes in their stored order, which is by type, each once. The same attributes in
+ * another order give another MAC. */
 static void write_attributes(const Craton__Object *object, struct buf *out)
 {
 	for (size_t i = 0; i < object->n_attributes; i++) {
@@ -47,13 +48,15 @@ static bool well_formed(const Craton__Object *object)
 	       sealed->kind <= SEAL_VALUE && sealed->wrapped.len > 0;
 }
 
-/* Said once for each; a damaged seal may look like one. */
+/* A warning is not repeated for the same format and generation. A damaged seal may look like a
+ * newer one. */
 static bool is_known(const Craton__Sealed *sealed)
 {
 	static _Atomic uint64_t told;
 	uint64_t both = (uint64_t)sealed->format << 32 | sealed->generation;
 	if (sealed->format < SEAL_FORMAT_COUNT && sealed->generation < SEAL_GENERATION_COUNT)
 		return true;
+
 	if (atomic_exchange(&told, both) != both)
 		log_warn("backend", "sealed key needs a newer cratond format=%u generation=%u",
 		         sealed->format, sealed->generation);
@@ -67,6 +70,7 @@ static CK_RV seal_mac(struct domain *domain, CK_SESSION_HANDLE session,
 	struct buf who, what;
 	buf_init(&who, 64);
 	buf_init(&what, SEALED_SIZE_MAX);
+
 	buf_add_u32(&who, object->sealed->kind);
 	buf_add_u32(&who, object->slot);
 	buf_add(&who, object->id.data, object->id.len);
@@ -75,14 +79,17 @@ static CK_RV seal_mac(struct domain *domain, CK_SESSION_HANDLE session,
 		buf_add_u32(&who, object->sealed->generation);
 	}
 	write_attributes(object, &what);
+
 	struct bytes parts[] = {
 		{ who.data, who.size },
 		{ object->sealed->wrapped.data, object->sealed->wrapped.len },
 		{ what.data, what.size },
 	};
-	CK_RV rv = who.failed || what.failed ? CKR_HOST_MEMORY
-	                                     : domain_mac_on(domain, session, "sealed", parts,
-	                                                     sizeof parts / sizeof *parts, out);
+	CK_RV rv = CKR_HOST_MEMORY;
+	if (!who.failed && !what.failed)
+		rv = domain_mac_on(domain, session, "sealed", parts, sizeof parts / sizeof *parts,
+		                   out);
+
 	buf_finish(&who);
 	buf_finish(&what);
 	return rv;
@@ -94,6 +101,7 @@ CK_RV seal_set_mac(struct domain *domain, CK_SESSION_HANDLE session, Craton__Obj
 	CK_RV rv = seal_mac(domain, session, object, mac);
 	if (rv != CKR_OK)
 		return rv;
+
 	uint8_t *before = object->sealed->mac.data;
 	if (!wire_set_bytes(&object->sealed->mac, mac, sizeof mac))
 		return CKR_HOST_MEMORY;
@@ -108,15 +116,18 @@ CK_RV seal_check_on(struct domain *domain, CK_SESSION_HANDLE session, const Crat
 		return CKR_ENCRYPTED_DATA_INVALID;
 	if (!is_known(object->sealed))
 		return CKR_FUNCTION_NOT_SUPPORTED;
+
 	CK_RV rv = seal_mac(domain, session, object, mac);
 	if (rv == CKR_OK &&
 	    !secret_equal(mac, sizeof mac, object->sealed->mac.data, object->sealed->mac.len))
 		rv = CKR_ENCRYPTED_DATA_INVALID;
+
 	secret_wipe(mac, sizeof mac);
 	return rv;
 }
 
-/* By us: the token has done all that it was asked. */
+/* Whether the node itself refused the seal. The token's calls have then succeeded, and the session
+ * can be used again. */
 static bool is_refused(CK_RV rv)
 {
 	return rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_FUNCTION_NOT_SUPPORTED;
@@ -128,12 +139,13 @@ CK_RV seal_check(struct domain *domain, const Craton__Object *object)
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = seal_check_on(domain, session, object);
 	token_return(domain_token(domain), session, is_refused(rv) ? CKR_OK : rv);
 	return rv;
 }
 
-/* What wraps and unwraps keys that are sealed in this way. */
+/* The mechanism and the keys that wrap and unwrap one kind of seal. */
 struct sealer {
 	CK_MECHANISM mechanism;
 	CK_OBJECT_HANDLE wrapping, unwrapping;
@@ -144,15 +156,19 @@ static CK_RV find_pair(struct domain *domain, CK_SESSION_HANDLE session, struct 
 	struct domain_pair pair;
 	CK_RV rv = domain_pair_handles(domain, session, &pair);
 	*out = (struct sealer){ domain_pair_mechanism, pair.public_half, pair.private_half };
-	return rv == CKR_OK && !pair.private_half ? CKR_FUNCTION_NOT_SUPPORTED : rv;
+
+	if (rv == CKR_OK && !pair.private_half)
+		return CKR_FUNCTION_NOT_SUPPORTED;
+	return rv;
 }
 
 static CK_RV find_sealer(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
                          struct sealer *out)
 {
-	CK_OBJECT_HANDLE key;
 	if (way.format == SEAL_OAEP)
 		return find_pair(domain, session, out);
+
+	CK_OBJECT_HANDLE key;
 	CK_RV rv = domain_key_handle(domain, session,
 	                             way.kind == SEAL_CLOSED ? DOMAIN_CLOSED : DOMAIN_OPEN, &key);
 	*out = (struct sealer){ { token_traits(domain_token(domain)).key_wrap, NULL, 0 },
@@ -171,25 +187,30 @@ static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struc
 	CK_RV rv = find_sealer(domain, session, way, &sealer);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = wrap_into(p11, session, &sealer.mechanism, sealer.wrapping, key, &size, out);
 	if (rv == CKR_BUFFER_TOO_SMALL) { /* a key too long for the first buffer */
 		size = 0;
 		rv = p11->C_WrapKey(session, &sealer.mechanism, sealer.wrapping, key, NULL, &size);
-		if (rv == CKR_OK)
-			rv = size ? wrap_into(p11, session, &sealer.mechanism, sealer.wrapping, key,
-			                      &size, out)
-			          : CKR_DEVICE_ERROR;
+		if (rv == CKR_OK && size)
+			rv = wrap_into(p11, session, &sealer.mechanism, sealer.wrapping, key, &size,
+			               out);
 	}
-	return rv == CKR_OK && !size ? CKR_DEVICE_ERROR : rv;
+
+	if (rv == CKR_OK && !size)
+		return CKR_DEVICE_ERROR;
+	return rv;
 }
 
 CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *from,
                     Craton__Object *object)
 {
 	assert(object->id.len == ID_SIZE);
+
 	Craton__Sealed *sealed = calloc(1, sizeof *sealed);
 	if (!sealed)
 		return CKR_HOST_MEMORY;
+
 	craton__sealed__init(sealed);
 	sealed->kind = from->kind;
 	sealed->format = from->format;
@@ -198,6 +219,7 @@ CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Crat
 		free(sealed);
 		return CKR_HOST_MEMORY;
 	}
+
 	craton__sealed__free_unpacked(object->sealed, NULL);
 	object->sealed = sealed;
 	return seal_set_mac(domain, session, object);
@@ -228,15 +250,17 @@ CK_RV seal_as(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way 
 {
 	struct buf wrapped;
 	buf_init(&wrapped, SEALED_SIZE_MAX);
+
 	CK_RV rv = seal_wrap(domain, session, way, key, &wrapped);
 	if (rv == CKR_OK)
 		rv = seal_set_wrapped(domain, session, way,
 		                      (struct bytes){ wrapped.data, wrapped.size }, object);
+
 	buf_finish(&wrapped);
 	return rv;
 }
 
-/* The probe has sealed and unsealed a key of the curve (backend/key/trial.h). */
+/* Whether the survey has sealed and unsealed a key of this curve (backend/key/trial.h). */
 static bool is_tried_curve(const Craton__Attribute *params)
 {
 	size_t count;
@@ -258,6 +282,7 @@ CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session,
 	CK_OBJECT_HANDLE key;
 	if (object_class(object) != CKO_PRIVATE_KEY || !params || is_tried_curve(params))
 		return CKR_OK;
+
 	CK_RV rv = unseal_checked(domain, session, object, &key);
 	if (rv == CKR_OK)
 		return token_functions(domain_token(domain))->C_DestroyObject(session, key);
@@ -270,17 +295,27 @@ CK_RV seal_known_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT
 	struct plan_token token = seal_token(domain);
 	struct seal_way way;
 	CK_RV rv = plan_seal(&token, object, &way);
-	if (rv == CKR_OK)
-		rv = way.kind == SEAL_VALUE ? seal_value_of(domain, session, key, object)
-		                            : seal_as(domain, session, way, key, object);
-	return rv == CKR_OK ? seal_check_curve(domain, session, object) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	if (way.kind == SEAL_VALUE)
+		rv = seal_value_of(domain, session, key, object);
+	else
+		rv = seal_as(domain, session, way, key, object);
+	if (rv != CKR_OK)
+		return rv;
+
+	return seal_check_curve(domain, session, object);
 }
 
 CK_RV seal_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                Craton__Object *object)
 {
 	CK_RV rv = seal_known_key(domain, session, key, object);
-	return rv == CKR_OK ? check_value_complete(domain, session, key, object) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return check_value_complete(domain, session, key, object);
 }
 
 CK_RV seal_again(struct domain *domain, const Craton__Object *before, Craton__Object *after)
@@ -289,8 +324,11 @@ CK_RV seal_again(struct domain *domain, const Craton__Object *before, Craton__Ob
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = seal_check_on(domain, session, before);
-	/* The same key under other attributes; anything else would be vouched for unseen. */
+
+	/* Only the attributes may differ. The new MAC must not authenticate a wrapped key that was
+	 * never checked. */
 	if (rv == CKR_OK &&
 	    (!well_formed(after) || after->sealed->kind != before->sealed->kind ||
 	     after->sealed->format != before->sealed->format ||
@@ -298,8 +336,10 @@ CK_RV seal_again(struct domain *domain, const Craton__Object *before, Craton__Ob
 	     !secret_equal(after->sealed->wrapped.data, after->sealed->wrapped.len,
 	                   before->sealed->wrapped.data, before->sealed->wrapped.len)))
 		rv = CKR_ENCRYPTED_DATA_INVALID;
+
 	if (rv == CKR_OK)
 		rv = seal_set_mac(domain, session, after);
+
 	token_return(domain_token(domain), session, is_refused(rv) ? CKR_OK : rv);
 	return rv;
 }
@@ -318,15 +358,22 @@ static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session,
 {
 	struct seal_way way = { (enum seal_kind)sealed->kind, (enum seal_format)sealed->format };
 	struct bytes wrapped = { sealed->wrapped.data, sealed->wrapped.len };
+
 	if (way.format == SEAL_KEY_WRAP_AND_OAEP) {
 		size_t first = rfc5649_pad_size(length) + 8;
 		if (first >= wrapped.size)
 			return CKR_ENCRYPTED_DATA_INVALID;
-		way.format = prefers_pair ? SEAL_OAEP : SEAL_KEY_WRAP;
-		wrapped = prefers_pair ? (struct bytes){ sealed->wrapped.data + first,
-			                                 wrapped.size - first }
-		                       : (struct bytes){ wrapped.data, first };
+
+		if (prefers_pair) {
+			way.format = SEAL_OAEP;
+			wrapped = (struct bytes){ sealed->wrapped.data + first,
+				                  wrapped.size - first };
+		} else {
+			way.format = SEAL_KEY_WRAP;
+			wrapped.size = first;
+		}
 	}
+
 	CK_RV rv = find_sealer(domain, session, way, &out->sealer);
 	out->from = (struct unwrap_source){ &out->sealer.mechanism, out->sealer.unwrapping, wrapped,
 		                            length };
@@ -338,29 +385,34 @@ CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton
                   struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	const struct module *module = token_module(domain_token(domain));
-	size_t length = module->traits.extends_secrets && sealed->wrapped.len > 8
-	                        ? sealed->wrapped.len - 8
-	                        : 0;
+	size_t length = 0;
+	if (module->traits.extends_secrets && sealed->wrapped.len > 8)
+		length = sealed->wrapped.len - 8;
+
 	struct opening opening;
 	CK_RV rv = find_opening(domain, session, sealed, length, false, &opening);
-	return rv == CKR_OK ? unwrap_key_as(module, session, &opening.from, physical->list,
-	                                    physical->count, out)
-	                    : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return unwrap_key_as(module, session, &opening.from, physical->list, physical->count, out);
 }
 
-/* The seal does not show whether the token that made it has padded the secret. If this token
- * neither tells the length nor cuts, it is taken for that token. */
+/* The seal does not show whether the token that made it has padded the secret. If this token can
+ * neither report the length nor cut the key, the node assumes that the other token pads as this one
+ * does. */
 static CK_RV cut_padded(const struct module *module, CK_SESSION_HANDLE session,
                         const struct unwrap_source *from, const struct physical *physical,
                         CK_OBJECT_HANDLE *key, bool *is_padded)
 {
 	CK_ULONG told = module_read_length(module, session, *key);
-	CK_RV rv = told == from->length
-	                   ? CKR_OK
-	                   : length_cut(module, session, from, physical, from->length, key);
+	CK_RV rv = CKR_OK;
+	if (told != from->length)
+		rv = length_cut(module, session, from, physical, from->length, key);
+
 	*is_padded = rv == CKR_FUNCTION_NOT_SUPPORTED && (told || !module->traits.keeps_length);
 	if (rv == CKR_OK || rv == CKR_FUNCTION_NOT_SUPPORTED)
 		return CKR_OK;
+
 	module->p11->C_DestroyObject(session, *key);
 	*key = 0;
 	return rv;
@@ -373,18 +425,24 @@ static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session,
 	*is_padded = false;
 	if (object->sealed->kind == SEAL_VALUE)
 		return value_import(domain, session, object, physical, out);
+
 	const struct module *module = token_module(domain_token(domain));
-	/* RSA takes fifty times as long */
+	/* Unwrapping with the RSA pair takes fifty times as long, so only keys that derive prefer
+	 * it. */
 	bool prefers_pair = domain_has_pair(domain) && object_flag(object, CKA_DERIVE, false);
 	struct opening opening;
 	CK_RV rv = find_opening(domain, session, object->sealed,
 	                        object_number(object, CKA_VALUE_LEN, 0), prefers_pair, &opening);
-	if (rv == CKR_OK)
-		rv = unwrap_key_as(module, session, &opening.from, physical->list, physical->count,
-		                   out);
-	if (rv != CKR_OK || !plan_may_be_padded(object) ||
-	    opening.sealer.mechanism.mechanism != module->traits.key_wrap)
+	if (rv != CKR_OK)
 		return rv;
+
+	rv = unwrap_key_as(module, session, &opening.from, physical->list, physical->count, out);
+	if (rv != CKR_OK)
+		return rv;
+
+	if (!plan_may_be_padded(object) ||
+	    opening.sealer.mechanism.mechanism != module->traits.key_wrap)
+		return CKR_OK;
 	return cut_padded(module, session, &opening.from, physical, out, is_padded);
 }
 
@@ -392,7 +450,10 @@ CK_RV unseal_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton_
                  CK_OBJECT_HANDLE *out)
 {
 	CK_RV rv = seal_check_on(domain, session, object);
-	return rv == CKR_OK ? unseal_checked(domain, session, object, out) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return unseal_checked(domain, session, object, out);
 }
 
 CK_RV unseal_checked(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object,
@@ -408,10 +469,14 @@ CK_RV unseal_for_use(struct domain *domain, CK_SESSION_HANDLE session, const Cra
 	CK_OBJECT_CLASS class = object_class(object);
 	if (class != CKO_PRIVATE_KEY && class != CKO_SECRET_KEY)
 		return CKR_KEY_HANDLE_INVALID;
+
 	struct plan_token token = seal_token(domain);
 	struct physical physical = { .count = 0 };
 	CK_RV rv = plan_opened_key(&physical, &token, object);
-	return rv == CKR_OK ? open_sealed(domain, session, object, &physical, out, is_padded) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return open_sealed(domain, session, object, &physical, out, is_padded);
 }
 
 CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session,
@@ -423,7 +488,10 @@ CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session,
 	physical_set_flag(&physical, CKA_ENCRYPT, true);
 	physical_set_flag(&physical, CKA_WRAP, false); /* strict tokens refuse keys that do both */
 	physical_set_flag(&physical, CKA_UNWRAP, false);
-	return rv == CKR_OK ? seal_open(domain, session, object, &physical, out) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return seal_open(domain, session, object, &physical, out);
 }
 
 void seal_session_return(struct domain *domain, CK_SESSION_HANDLE session, CK_RV rv,

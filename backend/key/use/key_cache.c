@@ -33,6 +33,7 @@ struct key_cache *key_cache_create(struct domain *domain, size_t capacity)
 	struct key_cache *cache = calloc(1, sizeof *cache);
 	if (!cache)
 		return NULL;
+
 	cache->domain = domain;
 	cache->capacity = capacity ? capacity : 1;
 	cache->epoch = 1;
@@ -40,6 +41,7 @@ struct key_cache *key_cache_create(struct domain *domain, size_t capacity)
 		free(cache);
 		return NULL;
 	}
+
 	pthread_mutex_init(&cache->lock, NULL);
 	pthread_cond_init(&cache->loaded, NULL);
 	return cache;
@@ -49,8 +51,10 @@ void key_cache_destroy(struct key_cache *cache)
 {
 	if (!cache)
 		return;
+
 	key_cache_remove_all(cache);
 	key_cache_clean(cache);
+
 	pthread_cond_destroy(&cache->loaded);
 	pthread_mutex_destroy(&cache->lock);
 	key_table_finish(&cache->table);
@@ -100,6 +104,7 @@ static void tell_watcher(struct key_cache *cache, uint64_t serial)
 	void (*gone)(void *, uint64_t) = cache->gone;
 	void *context = cache->gone_context;
 	pthread_mutex_unlock(&cache->lock);
+
 	if (gone)
 		gone(context, serial);
 }
@@ -108,11 +113,13 @@ static void destroy_entry(struct key_cache *cache, struct entry *entry)
 {
 	struct token_key key = { entry->key.handle, entry->key.generation };
 	tell_watcher(cache, entry->key.serial);
-	CK_RV rv = entry->state == ENTRY_READY
-	                   ? token_key_destroy(domain_token(cache->domain), &key)
-	                   : CKR_OK;
-	if (rv != CKR_OK)
-		log_warn("backend", "key eviction failed rv=%s", answer_name(rv).text);
+
+	if (entry->state == ENTRY_READY) {
+		CK_RV rv = token_key_destroy(domain_token(cache->domain), &key);
+		if (rv != CKR_OK)
+			log_warn("backend", "key eviction failed rv=%s", answer_name(rv).text);
+	}
+
 	craton__object__free_unpacked(entry->key.object, NULL);
 	free(entry);
 }
@@ -122,11 +129,13 @@ void key_cache_clean(struct key_cache *cache)
 	new_keys_clean(domain_new_keys(cache->domain));
 	if (cache->is_clean)
 		return;
+
 	pthread_mutex_lock(&cache->lock);
 	struct entry *removed = cache->removed;
 	cache->removed = NULL;
 	cache->is_clean = true;
 	pthread_mutex_unlock(&cache->lock);
+
 	while (removed) {
 		struct entry *next = removed->next;
 		destroy_entry(cache, removed);
@@ -143,6 +152,7 @@ void key_cache_tidy(struct key_cache *cache)
 {
 	static struct job_timer timer;
 	domain_prepare_macs(cache->domain);
+
 	if (!cache->is_clean || new_keys_have_removed(domain_new_keys(cache->domain)))
 		background_run(domain_background(cache->domain), &timer, run_cleaning, &cache,
 		               sizeof(struct key_cache *));
@@ -154,21 +164,26 @@ bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv)
 	bool is_full = rv == CKR_DEVICE_MEMORY || (rv == CKR_FUNCTION_FAILED && is_single);
 	if (!is_full)
 		return false;
+
 	new_keys_remove(domain_new_keys(cache->domain), NULL, NULL);
 	bool is_room = new_keys_clean(domain_new_keys(cache->domain));
+
+	/* Evict a quarter of the keys, rounded up. */
 	pthread_mutex_lock(&cache->lock);
 	size_t count = cache->table.count;
 	evict_locked(cache, count - (count + 3) / 4);
-	is_room |= cache->removed != NULL;
+	if (cache->removed)
+		is_room = true;
 	pthread_mutex_unlock(&cache->lock);
+
 	key_cache_clean(cache);
 	return is_room;
 }
 
 /* ---- borrowing */
 
-/* A handle of an earlier generation of the token means nothing: such an entry is as good as not
- * there. */
+/* A handle from an earlier generation of the token is invalid. Its entry is removed, and counts as
+ * not found. */
 static struct entry *find_locked(struct key_cache *cache, const struct id *id)
 {
 	struct entry *entry = key_table_find(&cache->table, id);
@@ -176,6 +191,7 @@ static struct entry *find_locked(struct key_cache *cache, const struct id *id)
 	                entry->key.generation != token_generation(domain_token(cache->domain));
 	if (!is_stale)
 		return entry;
+
 	remove_locked(cache, entry);
 	return NULL;
 }
@@ -192,6 +208,7 @@ struct loaded_key *key_cache_borrow(struct key_cache *cache, const struct id *id
 		key_table_touch(&cache->table, entry);
 	}
 	pthread_mutex_unlock(&cache->lock);
+
 	return entry ? &entry->key : NULL;
 }
 
@@ -200,10 +217,11 @@ void key_cache_return(struct key_cache *cache, struct loaded_key *key)
 	struct entry *entry = (struct entry *)key;
 	if (!key)
 		return;
+
 	pthread_mutex_lock(&cache->lock);
 	assert(entry->borrowers > 0);
 	drop_borrower_locked(cache, entry);
-	/* more keys than the capacity may have been borrowed */
+	/* The cache may have grown beyond its capacity while its keys were borrowed. */
 	evict_locked(cache, cache->capacity);
 	pthread_mutex_unlock(&cache->lock);
 }
@@ -222,20 +240,29 @@ static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *obje
 {
 	struct token *token = domain_token(cache->domain);
 	CK_OBJECT_CLASS class = object_class(object);
-	CK_SESSION_HANDLE keeper;
 	if (class != CKO_PUBLIC_KEY && !is_sealed_class(class))
 		return CKR_KEY_HANDLE_INVALID;
-	CK_RV rv = is_sealed_class(class) && !is_checked ? seal_check(cache->domain, object)
-	                                                 : CKR_OK;
-	if (rv != CKR_OK ||
-	    (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out)))
+
+	if (is_sealed_class(class) && !is_checked) {
+		CK_RV check_rv = seal_check(cache->domain, object);
+		if (check_rv != CKR_OK)
+			return check_rv;
+	}
+
+	/* A key that this node has just created may still be in the token. */
+	if (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out))
+		return CKR_OK;
+
+	CK_SESSION_HANDLE keeper;
+	CK_RV rv = token_keeper_enter_any(token, &keeper);
+	if (rv != CKR_OK)
 		return rv;
-	if ((rv = token_keeper_enter_any(token, &keeper)) != CKR_OK)
-		return rv;
+
 	out->generation = token_generation(token);
-	rv = class == CKO_PUBLIC_KEY
-	             ? load_public_key(token_module(token), keeper, object, &out->handle)
-	             : unseal_for_use(cache->domain, keeper, object, &out->handle, is_padded);
+	if (class == CKO_PUBLIC_KEY)
+		rv = load_public_key(token_module(token), keeper, object, &out->handle);
+	else
+		rv = unseal_for_use(cache->domain, keeper, object, &out->handle, is_padded);
 	token_keeper_leave(token);
 	return rv;
 }
@@ -249,28 +276,33 @@ static CK_RV load_entry(struct key_cache *cache, struct entry *entry, bool is_ch
 	if (key_cache_make_room_after(cache, rv))
 		rv = load_into_token(cache, entry->key.object, is_checked, &key,
 		                     &entry->key.is_padded);
+
 	pthread_mutex_lock(&cache->lock);
 	entry->key.handle = key.handle;
 	entry->key.generation = key.generation;
 	entry->state = rv == CKR_OK ? ENTRY_READY : ENTRY_FAILED;
 	entry->rv = rv;
-	if (rv != CKR_OK && entry->in_table)
-		remove_locked(cache, entry);
-	if (rv != CKR_OK)
+
+	if (rv != CKR_OK) {
+		if (entry->in_table)
+			remove_locked(cache, entry);
 		drop_borrower_locked(cache, entry);
+	}
+
 	pthread_cond_broadcast(&cache->loaded);
 	pthread_mutex_unlock(&cache->lock);
 	return rv;
 }
 
-/* Waits for the thread that loads the key; not while the token is suspended, for that thread may
- * never return from it. */
+/* Waits for the thread that loads the key. The wait ends if the token is suspended, because that
+ * thread may never return from the token. */
 static CK_RV await_loading_locked(struct key_cache *cache, struct entry *entry)
 {
 	struct token *token = domain_token(cache->domain);
 	entry->borrowers++;
 	while (entry->state == ENTRY_LOADING && !token_is_shut(token))
 		pthread_cond_wait(&cache->loaded, &cache->lock);
+
 	if (entry->state == ENTRY_READY) {
 		cache->counts.hits++;
 		return CKR_OK;
@@ -279,6 +311,7 @@ static CK_RV await_loading_locked(struct key_cache *cache, struct entry *entry)
 		entry->borrowers--; /* the loading thread still has it */
 		return CKR_TOKEN_NOT_PRESENT;
 	}
+
 	CK_RV rv = entry->rv;
 	drop_borrower_locked(cache, entry);
 	return rv;
@@ -289,6 +322,7 @@ static struct entry *entry_create(Craton__Object *object, const struct id *id)
 	struct entry *entry = calloc(1, sizeof *entry);
 	if (!entry)
 		return NULL;
+
 	size_t size = craton__object__get_packed_size(object);
 	entry->excess = size > USUAL_KEY_SIZE ? size - USUAL_KEY_SIZE : 0;
 	entry->key.object = object;
@@ -313,6 +347,7 @@ static struct entry *begin_loading_locked(struct key_cache *cache, uint64_t epoc
 	struct entry *entry = entry_create(object, id);
 	if (!entry)
 		return NULL;
+
 	entry->key.serial = ++cache->last_serial;
 	cache->counts.misses++;
 	if (epoch == cache->epoch)
@@ -329,19 +364,27 @@ static CK_RV load_object(struct key_cache *cache, uint64_t epoch, Craton__Object
 		craton__object__free_unpacked(object, NULL);
 		return CKR_ENCRYPTED_DATA_INVALID;
 	}
+
 	struct entry *begun = NULL;
 	CK_RV rv = CKR_OK;
 	pthread_mutex_lock(&cache->lock);
 	struct entry *entry = find_locked(cache, &id);
-	if (entry)
+	if (entry) {
 		rv = await_loading_locked(cache, entry);
-	else if (!(begun = entry = begin_loading_locked(cache, epoch, object, &id)))
-		rv = CKR_HOST_MEMORY;
+	} else {
+		begun = begin_loading_locked(cache, epoch, object, &id);
+		entry = begun;
+		if (!begun)
+			rv = CKR_HOST_MEMORY;
+	}
 	pthread_mutex_unlock(&cache->lock);
+
+	/* Only a new entry takes ownership of the object. */
 	if (begun)
 		rv = load_entry(cache, begun, is_checked);
 	else
 		craton__object__free_unpacked(object, NULL);
+
 	if (rv == CKR_OK)
 		*out = &entry->key;
 	return rv;
@@ -368,6 +411,7 @@ static struct entry *entry_of_new_key(const struct token_key *key, const Craton_
 		craton__object__free_unpacked(copy, NULL);
 		return NULL;
 	}
+
 	entry->key.handle = key->handle;
 	entry->key.generation = key->generation;
 	entry->state = ENTRY_READY;
@@ -377,16 +421,20 @@ static struct entry *entry_of_new_key(const struct token_key *key, const Craton_
 
 bool key_cache_add_new(struct key_cache *cache, const Craton__Object *object)
 {
-	struct token_key key;
 	struct id id;
-	if (!id_from_bytes(&id, object->id.data, object->id.len) ||
-	    !new_keys_take(domain_new_keys(cache->domain), object, &key))
+	if (!id_from_bytes(&id, object->id.data, object->id.len))
 		return false;
+
+	struct token_key key;
+	if (!new_keys_take(domain_new_keys(cache->domain), object, &key))
+		return false;
+
 	struct entry *entry = entry_of_new_key(&key, object, &id);
 	if (!entry) {
 		token_key_destroy(domain_token(cache->domain), &key);
 		return false;
 	}
+
 	pthread_mutex_lock(&cache->lock);
 	entry->key.serial = ++cache->last_serial;
 	insert_locked(cache, entry);
@@ -412,6 +460,7 @@ void key_cache_remove(struct key_cache *cache, const struct id *id)
 	if (entry)
 		remove_locked(cache, entry);
 	pthread_mutex_unlock(&cache->lock);
+
 	new_keys_remove(domain_new_keys(cache->domain), id, NULL);
 }
 
@@ -421,6 +470,7 @@ void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids)
 	struct id id;
 	for (size_t i = 0; i < ids.size / ID_SIZE && i < RELEASES_MAX; i++) {
 		id_from_bytes(&id, (const uint8_t *)ids.data + (i * ID_SIZE), ID_SIZE);
+
 		pthread_mutex_lock(&cache->lock);
 		struct entry *entry = key_table_find(&cache->table, &id);
 		if (entry && entry->slot == slot && entry->borrowers == 0 &&
@@ -430,7 +480,7 @@ void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids)
 	}
 }
 
-/* `slot`: NULL for all. */
+/* Removes the keys of one slot, or all keys if `slot` is NULL. */
 static void remove_slot(struct key_cache *cache, const uint32_t *slot)
 {
 	pthread_mutex_lock(&cache->lock);
@@ -441,6 +491,7 @@ static void remove_slot(struct key_cache *cache, const uint32_t *slot)
 			remove_locked(cache, entry);
 	}
 	pthread_mutex_unlock(&cache->lock);
+
 	new_keys_remove(domain_new_keys(cache->domain), NULL, slot);
 }
 

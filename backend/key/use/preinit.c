@@ -31,6 +31,7 @@ struct preinit {
 static uint64_t remove_locked(struct preinit *preinit, size_t place)
 {
 	uint64_t ticket = preinit->ready[place].ticket;
+
 	preinit->count--;
 	for (size_t i = place; i < preinit->count; i++)
 		preinit->ready[i] = preinit->ready[i + 1];
@@ -40,30 +41,35 @@ static uint64_t remove_locked(struct preinit *preinit, size_t place)
 static uint64_t take_ticket(struct preinit *preinit, uint64_t serial, CK_MECHANISM_TYPE mechanism)
 {
 	uint64_t ticket = 0;
+
 	pthread_mutex_lock(&preinit->lock);
 	for (size_t i = preinit->count; !ticket && i-- > 0;)
 		if (preinit->ready[i].serial == serial && preinit->ready[i].mechanism == mechanism)
 			ticket = remove_locked(preinit, i);
 	pthread_mutex_unlock(&preinit->lock);
+
 	return ticket;
 }
 
-/* A session that found no place afterwards would have to be closed: three wasted calls. A stale
- * session gives up its place: *ended is its ticket then, else 0. */
+/* Reserves a place in the table before a session is prepared. A prepared session without a place
+ * would have to be closed, which wastes three token calls. If the table is full, a stale session
+ * gives up its place: *ended is then its ticket, else 0. */
 static bool reserve_place(struct preinit *preinit, int64_t now_ms, uint64_t *ended)
 {
 	*ended = 0;
 	pthread_mutex_lock(&preinit->lock);
-	if (preinit->count && preinit->count + preinit->reserved >= preinit->count_max &&
-	    now_ms - preinit->ready[0].since_ms > STALE_MS)
+	bool is_full = preinit->count + preinit->reserved >= preinit->count_max;
+	if (preinit->count && is_full && now_ms - preinit->ready[0].since_ms > STALE_MS)
 		*ended = remove_locked(preinit, 0);
+
 	bool is_free = preinit->count + preinit->reserved < preinit->count_max;
-	preinit->reserved += is_free;
+	if (is_free)
+		preinit->reserved++;
 	pthread_mutex_unlock(&preinit->lock);
 	return is_free;
 }
 
-/* Without a ticket, the place is free again. */
+/* Ends a reservation. If `ready` has no ticket, the place becomes free again. */
 static void fill_place(struct preinit *preinit, const struct ready *ready)
 {
 	pthread_mutex_lock(&preinit->lock);
@@ -79,11 +85,13 @@ static void forget_key(void *context, uint64_t serial)
 	struct preinit *preinit = context;
 	uint64_t ended[READY_MAX];
 	size_t count = 0;
+
 	pthread_mutex_lock(&preinit->lock);
 	for (size_t i = preinit->count; i-- > 0;)
 		if (preinit->ready[i].serial == serial)
 			ended[count++] = remove_locked(preinit, i);
 	pthread_mutex_unlock(&preinit->lock);
+
 	for (size_t i = 0; i < count; i++)
 		token_give_up(preinit->token, ended[i]);
 }
@@ -96,6 +104,7 @@ static void note_signature(struct preinit_last *last, const struct loaded_key *k
 	last->is_due = last->serial == key->serial && last->mechanism == mechanism;
 	if (last->is_due)
 		return;
+
 	last->serial = key->serial;
 	last->mechanism = mechanism;
 	id_from_bytes(&last->key, key->object->id.data, key->object->id.len);
@@ -115,13 +124,18 @@ static bool sign_prepared(struct preinit *preinit, const struct loaded_key *key,
                           CK_RV *rv)
 {
 	uint64_t ticket = take_ticket(preinit, key->serial, mechanism);
-	CK_SESSION_HANDLE session;
-	if (!ticket || token_take_up(preinit->token, ticket, &session) != CKR_OK)
+	if (!ticket)
 		return false;
+
+	CK_SESSION_HANDLE session;
+	if (token_take_up(preinit->token, ticket, &session) != CKR_OK)
+		return false;
+
 	*rv = operate_sign_begun(token_functions(preinit->token), session, data, out);
 	token_return(preinit->token, session, *rv);
 	if (has_lapsed(*rv))
 		return false;
+
 	atomic_fetch_add_explicit(&preinit->hits, 1, memory_order_relaxed);
 	return true;
 }
@@ -136,6 +150,7 @@ CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton
 		if (sign_prepared(preinit, key, mechanism->mechanism, data, out, &rv))
 			return rv;
 	}
+
 	return operate(preinit->token, kind, mechanism, key, data->data, data->size,
 	               signature->data, signature->size, out);
 }
@@ -157,9 +172,11 @@ static uint64_t prepare_signature(struct preinit *preinit, const struct loaded_k
 	CK_SESSION_HANDLE session;
 	if (token_borrow_for(preinit->token, &need, &session) != CKR_OK)
 		return 0;
+
 	CK_RV rv = token_functions(preinit->token)->C_SignInit(session, &mechanism, key->handle);
 	if (rv == CKR_OK)
 		return token_lay_ready(preinit->token, session);
+
 	token_return(preinit->token, session, rv);
 	return 0;
 }
@@ -167,19 +184,22 @@ static uint64_t prepare_signature(struct preinit *preinit, const struct loaded_k
 /* The key stays borrowed until its session is in the table, where forget_key looks for it. */
 void preinit_next(struct preinit *preinit, struct preinit_last *last)
 {
-	int64_t now_ms;
-	uint64_t ended;
 	if (!last->is_due)
 		return;
 	last->is_due = false;
-	if (!reserve_place(preinit, now_ms = clock_ms(), &ended))
+
+	int64_t now_ms = clock_ms();
+	uint64_t ended;
+	if (!reserve_place(preinit, now_ms, &ended))
 		return;
 	if (ended)
 		token_give_up(preinit->token, ended);
+
 	struct loaded_key *key = key_cache_borrow(preinit->key_cache, &last->key);
-	uint64_t ticket = key && key->serial == last->serial
-	                          ? prepare_signature(preinit, key, last->mechanism)
-	                          : 0;
+	uint64_t ticket = 0;
+	if (key && key->serial == last->serial)
+		ticket = prepare_signature(preinit, key, last->mechanism);
+
 	fill_place(preinit, &(struct ready){ last->serial, last->mechanism, ticket, now_ms });
 	key_cache_return(preinit->key_cache, key);
 }
@@ -191,10 +211,12 @@ struct preinit *preinit_create(struct key_cache *key_cache, size_t sessions_max)
 	struct preinit *preinit = calloc(1, sizeof *preinit);
 	if (!preinit)
 		return NULL;
+
 	preinit->key_cache = key_cache;
 	preinit->token = key_cache_token(key_cache);
 	preinit->count_max = sessions_max / 4 < READY_MAX ? sessions_max / 4 : READY_MAX;
 	pthread_mutex_init(&preinit->lock, NULL);
+
 	key_cache_watch(key_cache, forget_key, preinit);
 	return preinit;
 }
@@ -203,9 +225,11 @@ void preinit_destroy(struct preinit *preinit)
 {
 	if (!preinit)
 		return;
+
 	key_cache_watch(preinit->key_cache, NULL, NULL);
 	for (size_t i = 0; i < preinit->count; i++)
 		token_give_up(preinit->token, preinit->ready[i].ticket);
+
 	pthread_mutex_destroy(&preinit->lock);
 	free(preinit);
 }

@@ -15,14 +15,15 @@
 #define FIXED_SECRET_WRAPPED_SIZE_MAX 32 /* a DES3 key under RFC 5649 */
 #define DIGEST_SIZE 32
 
-/* Some tokens make a cipher's key of any bytes. Of a type with one length only the seal tells how
- * many they were; fewer may be a valid key of a related type. */
+/* Some tokens accept a cipher's key of any length. If the key type has only one length, only the
+ * size of the seal shows how long the key was. A shorter one may be valid for a related type. */
 static bool has_wrong_size(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	const struct key_type *type = key_type_of(&list);
 	if (object_class(object) != CKO_SECRET_KEY || !object->sealed || !type->sizes[0])
 		return false;
+
 	if (type->layout == KEY_LAYOUT_FIXED_SECRET)
 		return object->sealed->format == SEAL_KEY_WRAP &&
 		       object->sealed->wrapped.len > FIXED_SECRET_WRAPPED_SIZE_MAX;
@@ -35,6 +36,7 @@ static bool needs_trial(const Craton__Object *object, enum key_origin origin)
 {
 	struct attribute_list list = object_list(object);
 	uint64_t size = attribute_list_ulong(&list, CKA_VALUE_LEN, USUAL_SECRET_SIZE_MIN);
+
 	if (!object->sealed)
 		return false;
 	if (object_class(object) == CKO_SECRET_KEY)
@@ -49,12 +51,17 @@ static const struct mechanism_facts *find_signature(const Craton__Object *object
 {
 	struct attribute_list list = object_list(object);
 	const Craton__Attribute *params = attribute_list_get(&list, CKA_EC_PARAMS);
-	const char *algorithm =
-		params ? curve_algorithm((struct bytes){ params->value.data, params->value.len })
-		       : NULL;
+	const char *algorithm = NULL;
+	if (params)
+		algorithm =
+			curve_algorithm((struct bytes){ params->value.data, params->value.len });
+
 	size_t count;
 	const struct mechanism_facts *all = mechanism_facts_all(&count);
-	for (size_t i = 0; i < count && !(algorithm && algorithm[0] == 'X'); i++)
+	if (algorithm && algorithm[0] == 'X')
+		return NULL;
+
+	for (size_t i = 0; i < count; i++)
 		if (all[i].uses & CKF_SIGN && !all[i].hash &&
 		    all[i].key_type == object_key_type(object))
 			return &all[i];
@@ -69,6 +76,7 @@ static bool is_about_key(const Craton__Object *object, CK_RV rv)
 	struct attribute_list list = object_list(object);
 	if (rv == CKR_KEY_SIZE_RANGE)
 		return parameter_set_of(&list) != NULL;
+
 	return answer_classify(rv) != ANSWER_CALL || rv == CKR_ARGUMENTS_BAD ||
 	       rv == CKR_KEY_TYPE_INCONSISTENT || rv == CKR_TEMPLATE_INCOMPLETE;
 }
@@ -76,19 +84,23 @@ static bool is_about_key(const Craton__Object *object, CK_RV rv)
 static CK_RV try_signature(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                            const Craton__Object *object, CK_OBJECT_HANDLE key)
 {
-	const struct mechanism_facts *facts = object_flag(object, CKA_SIGN, false)
-	                                              ? find_signature(object)
-	                                              : NULL;
+	if (!object_flag(object, CKA_SIGN, false))
+		return CKR_OK;
+
+	const struct mechanism_facts *facts = find_signature(object);
 	if (!facts)
 		return CKR_OK;
+
 	struct attribute_list list = object_list(object);
 	const Craton__Attribute *order = attribute_list_get(&list, CKA_SUBPRIME);
-	CK_MECHANISM mechanism = { facts->type, NULL, 0 };
 	uint8_t digest[DIGEST_SIZE];
-	struct buf signature;
 	sha256(&(struct bytes){ object->id.data, object->id.len }, 1, digest);
-	struct bytes data = { digest, order && order->value.len < sizeof digest ? order->value.len
-		                                                                : sizeof digest };
+	struct bytes data = { digest, sizeof digest };
+	if (order && order->value.len < sizeof digest)
+		data.size = order->value.len;
+
+	CK_MECHANISM mechanism = { facts->type, NULL, 0 };
+	struct buf signature;
 	buf_init(&signature, ATTRIBUTE_SIZE_MAX);
 	CK_RV rv = operate_on(p11, session, CRATON__CRYPT_KIND__SIGN, &mechanism, key, &data, NULL,
 	                      &signature);
@@ -111,12 +123,14 @@ static CK_RV try_decapsulation(struct domain *domain, CK_SESSION_HANDLE session,
 	CK_OBJECT_HANDLE made = 0;
 	if (!set || !module->p11_3_2 || !attribute_is_true(&list, CKA_DECAPSULATE))
 		return CKR_OK;
+
 	physical_number(&physical, CKA_CLASS, CKO_SECRET_KEY);
 	physical_number(&physical, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
 	physical_number(&physical, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
 	physical_flag(&physical, CKA_TOKEN, false);
 	physical_flag(&physical, CKA_SENSITIVE, true);
 	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, physical.list, physical.count);
+
 	CK_RV rv = module->p11_3_2->C_DecapsulateKey(
 		session, &(CK_MECHANISM){ CKM_ML_KEM, NULL, 0 }, key, template_.list,
 		template_.count, ciphertext, set->ciphertext_size, &made);
@@ -132,6 +146,7 @@ CK_RV usable_check_type(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	CK_RV rv = p11->C_GetAttributeValue(session, key, &attribute, 1);
 	if (answer_is_transient(rv))
 		return rv;
+
 	return rv == CKR_OK && type != object_key_type(object) ? CKR_WRAPPED_KEY_INVALID : CKR_OK;
 }
 
@@ -144,15 +159,24 @@ CK_RV usable_check(struct domain *domain, const Craton__Object *object, enum key
 		return CKR_KEY_SIZE_RANGE;
 	if (!needs_trial(object, origin))
 		return CKR_OK;
-	CK_RV rv = token_borrow(token, &session), used_rv = CKR_OK;
+
+	CK_RV rv = token_borrow(token, &session);
 	if (rv != CKR_OK)
 		return rv;
+
+	CK_RV used_rv = CKR_OK;
 	rv = unseal_checked(domain, session, object, &key);
-	if (rv == CKR_OK && origin == ORIGIN_UNWRAPPED && object_class(object) == CKO_PRIVATE_KEY)
-		used_rv = object_key_type(object) == CKK_ML_KEM
-		                  ? try_decapsulation(domain, session, object, key, &secret)
-		                  : try_signature(token_functions(token), session, object, key);
+	if (rv == CKR_OK && origin == ORIGIN_UNWRAPPED && object_class(object) == CKO_PRIVATE_KEY) {
+		if (object_key_type(object) == CKK_ML_KEM)
+			used_rv = try_decapsulation(domain, session, object, key, &secret);
+		else
+			used_rv = try_signature(token_functions(token), session, object, key);
+	}
+
 	seal_session_return(domain, session, rv == CKR_OK ? used_rv : rv,
 	                    (const CK_OBJECT_HANDLE[]){ key, secret }, 2);
-	return rv == CKR_OK && is_about_key(object, used_rv) ? used_rv : rv;
+
+	if (rv == CKR_OK && is_about_key(object, used_rv))
+		return used_rv;
+	return rv;
 }
