@@ -23,11 +23,14 @@ static CK_RV encrypt_zeros(const struct checked_key *checked, CK_OBJECT_HANDLE k
 {
 	CK_BYTE zeros[RESULT_SIZE_MAX] = { 0 };
 	CK_ULONG size = mechanism_facts(type)->block_size, written = RESULT_SIZE_MAX;
+
 	CK_RV rv = checked->module->p11->C_EncryptInit(checked->session,
 	                                               &(CK_MECHANISM){ type, NULL, 0 }, key);
 	if (rv == CKR_OK)
 		rv = checked->module->p11->C_Encrypt(checked->session, zeros, size, out, &written);
-	return rv == CKR_OK && written != size ? CKR_FUNCTION_FAILED : rv;
+	if (rv == CKR_OK && written != size)
+		return CKR_FUNCTION_FAILED;
+	return rv;
 }
 
 static CK_RV compute_by_cipher(const struct checked_key *checked, CK_MECHANISM_TYPE type,
@@ -36,14 +39,16 @@ static CK_RV compute_by_cipher(const struct checked_key *checked, CK_MECHANISM_T
 	CK_OBJECT_HANDLE encrypting = 0;
 	if (object_flag(checked->object, CKA_ENCRYPT, false))
 		return encrypt_zeros(checked, checked->key, type, out);
+
 	CK_RV rv = unseal_for_encryption(checked->domain, checked->session, checked->object,
 	                                 &encrypting);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = encrypt_zeros(checked, encrypting, type, out);
-	return checked->module->p11->C_DestroyObject(checked->session, encrypting) == CKR_OK
-	               ? rv
-	               : CKR_DEVICE_ERROR;
+	if (checked->module->p11->C_DestroyObject(checked->session, encrypting) != CKR_OK)
+		return CKR_DEVICE_ERROR;
+	return rv;
 }
 
 /* C_DigestFinal also ends the operation on tokens that leave it open after a failure. */
@@ -54,6 +59,7 @@ static CK_RV compute_by_digest(const struct checked_key *checked, CK_BYTE out[RE
 	CK_RV rv = p11->C_DigestInit(checked->session, &(CK_MECHANISM){ CKM_SHA_1, NULL, 0 });
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = p11->C_DigestKey(checked->session, checked->key);
 	CK_RV ended = p11->C_DigestFinal(checked->session, out, &size);
 	return rv == CKR_OK ? ended : rv;
@@ -69,7 +75,9 @@ static CK_RV compute_check(const struct checked_key *checked, CK_BYTE out[RESULT
 	const struct key_type *type = key_type_find(object_key_type(checked->object));
 	if (type && type->check)
 		return compute_by_cipher(checked, type->check, out);
-	return is_generic(type) ? compute_by_digest(checked, out) : CKR_FUNCTION_NOT_SUPPORTED;
+	if (is_generic(type))
+		return compute_by_digest(checked, out);
+	return CKR_FUNCTION_NOT_SUPPORTED;
 }
 
 static bool is_told_by_token(const struct checked_key *checked, const Craton__Attribute *given)
@@ -86,15 +94,18 @@ static CK_RV set_check(const struct checked_key *checked, const CK_BYTE *check,
                        Craton__Object *object)
 {
 	const Craton__Attribute *given = object_get(object, CKA_CHECK_VALUE);
-	if (given)
-		return secret_equal(given->value.data, given->value.len, check, CHECK_VALUE_SIZE)
-		               ? CKR_OK
-		               : CKR_ATTRIBUTE_VALUE_INVALID;
+	if (given) {
+		if (!secret_equal(given->value.data, given->value.len, check, CHECK_VALUE_SIZE))
+			return CKR_ATTRIBUTE_VALUE_INVALID;
+		return CKR_OK;
+	}
+
 	CK_RV rv = object_set_value(object, CKA_CHECK_VALUE,
 	                            (struct bytes){ check, CHECK_VALUE_SIZE });
-	return rv == CKR_OK && object->sealed
-	               ? seal_set_mac(checked->domain, checked->session, object)
-	               : rv;
+	if (rv != CKR_OK || !object->sealed)
+		return rv;
+
+	return seal_set_mac(checked->domain, checked->session, object);
 }
 
 bool check_value_needs_seal(const Craton__Object *object)
@@ -110,15 +121,21 @@ CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_
 		                             key, object };
 	const Craton__Attribute *given = object_get(object, CKA_CHECK_VALUE);
 	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
+
 	object->defers_check_value = check_value_is_deferred(object);
-	if (object_class(object) != CKO_SECRET_KEY || object->defers_check_value ||
-	    (given && (given->value.len == 0 || is_told_by_token(&checked, given))))
+	if (object_class(object) != CKO_SECRET_KEY || object->defers_check_value)
 		return CKR_OK;
+	if (given && given->value.len == 0)
+		return CKR_OK;
+	if (given && is_told_by_token(&checked, given))
+		return CKR_OK;
+
 	CK_RV rv = compute_check(&checked, result);
 	if (rv == CKR_OK)
 		rv = set_check(&checked, result, object);
 	else if (!answer_is_transient(rv))
 		rv = CKR_OK;
+
 	secret_wipe(result, sizeof result);
 	return rv;
 }
@@ -156,9 +173,10 @@ static enum observation choose_observation(const Craton__Object *object)
 /* A token may tell the check value of a new key, and yet refuse AES-ECB or SHA-1. */
 struct check_plan check_value_plan(struct domain *domain, Craton__Object *object)
 {
-	bool is_given = object_get(object, CKA_CHECK_VALUE),
-	     is_wanted = object->defers_check_value && !is_given &&
+	bool is_given = object_get(object, CKA_CHECK_VALUE);
+	bool is_wanted = object->defers_check_value && !is_given &&
 	                 may_defer(object, DEFERRED_LENGTH_MIN);
+
 	object->defers_check_value = is_wanted &&
 	                             domain_has_observed(domain, choose_observation(object), true);
 	bool is_trial = is_wanted && !object->defers_check_value &&
@@ -171,13 +189,16 @@ static CK_RV compute_from_seal(struct domain *domain, CK_SESSION_HANDLE session,
                                uint8_t out[CHECK_VALUE_SIZE])
 {
 	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
-	CK_RV rv = check_value_needs_seal(object) ? CKR_OK
-	                                          : unseal_checked(domain, session, object, key);
-	if (rv == CKR_OK)
-		rv = compute_check(&(struct checked_key){ domain,
-		                                          token_module(domain_token(domain)),
-		                                          session, *key, object },
-		                   result);
+	CK_RV rv = CKR_OK;
+	if (!check_value_needs_seal(object))
+		rv = unseal_checked(domain, session, object, key);
+
+	if (rv == CKR_OK) {
+		const struct checked_key checked = { domain, token_module(domain_token(domain)),
+			                             session, *key, object };
+		rv = compute_check(&checked, result);
+	}
+
 	memcpy(out, result, CHECK_VALUE_SIZE);
 	secret_wipe(result, sizeof result);
 	return rv;
@@ -191,13 +212,16 @@ CK_RV check_value_try(struct domain *domain, CK_SESSION_HANDLE session,
 	CK_OBJECT_HANDLE key = 0;
 	if (!may_defer(object, 0))
 		return CKR_OK;
+
 	CK_RV rv = compute_from_seal(domain, session, object, &key, computed);
 	bool is_same = rv == CKR_OK && known &&
 	               secret_equal(computed, sizeof computed, known->value.data, known->value.len);
 	if (!answer_is_transient(rv))
 		domain_observe(domain, choose_observation(object), is_same);
-	CK_RV destroyed = key ? token_functions(domain_token(domain))->C_DestroyObject(session, key)
-	                      : CKR_OK;
+
+	CK_RV destroyed = CKR_OK;
+	if (key)
+		destroyed = token_functions(domain_token(domain))->C_DestroyObject(session, key);
 	return rv == CKR_OK ? destroyed : rv;
 }
 
@@ -209,7 +233,11 @@ CK_RV check_value_compute(struct domain *domain, const Craton__Object *object,
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = compute_from_seal(domain, session, object, &key, out);
 	seal_session_return(domain, session, rv, &key, 1);
-	return rv != CKR_OK && answer_classify(rv) == ANSWER_CALL ? CKR_FUNCTION_NOT_SUPPORTED : rv;
+
+	if (rv != CKR_OK && answer_classify(rv) == ANSWER_CALL)
+		return CKR_FUNCTION_NOT_SUPPORTED;
+	return rv;
 }

@@ -22,12 +22,14 @@ void physical_set_flag(struct physical *physical, CK_ATTRIBUTE_TYPE type, bool v
 			physical->list[i].pValue = value ? &yes : &no;
 			return;
 		}
+
 	physical_flag(physical, type, value);
 }
 
 void physical_number(struct physical *physical, CK_ATTRIBUTE_TYPE type, CK_ULONG value)
 {
 	assert(physical->number_count < sizeof physical->numbers / sizeof *physical->numbers);
+
 	CK_ULONG *number = &physical->numbers[physical->number_count++];
 	*number = value;
 	put(physical, type, number, sizeof *number);
@@ -36,7 +38,7 @@ void physical_number(struct physical *physical, CK_ATTRIBUTE_TYPE type, CK_ULONG
 void physical_bytes(struct physical *physical, CK_ATTRIBUTE_TYPE type, const void *value,
                     size_t size)
 {
-	/* PKCS#11 knows no const; a token does not write there */
+	/* PKCS#11's templates are not const, but a token does not write to them. */
 	put(physical, type, (void *)value, size);
 }
 
@@ -60,6 +62,7 @@ void physical_from(struct physical *physical, const Craton__Object *object, CK_A
 	const Craton__Attribute *attribute = object_get(object, type);
 	if (!attribute)
 		return;
+
 	if (attribute_shape(type) == SHAPE_ULONG)
 		physical_number(physical, type, object_number(object, type, 0));
 	else

@@ -8,14 +8,15 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 
-/* What the token must be told to make a key of the kind: from the template, of which everything
- * else is virtual. */
+/* Copies from the object the attributes that the token needs to generate the key's value, such as
+ * its size or curve. */
 static void add_parts(struct physical *physical, const Craton__Object *object)
 {
 	static const CK_ATTRIBUTE_TYPE parts[] = {
 		CKA_VALUE_LEN, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_PRIME,
 		CKA_SUBPRIME,  CKA_BASE,
 	};
+
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		physical_from(physical, object, parts[i]);
 	plan_parameter_set(physical, object);
@@ -33,10 +34,13 @@ static CK_RV call_generate(const struct made_key *key, CK_SESSION_HANDLE session
 	if (key->object->defers_check_value &&
 	    !domain_has_observed(key->domain, OBSERVED_EMPTY_CHECK, false))
 		physical_bytes(physical, CKA_CHECK_VALUE, "", 0);
+
 	CK_RV rv = module_generate_key(module, session, mechanism, physical->list, physical->count,
 	                               out);
 	if (rv == CKR_OK || physical->count == count || answer_is_transient(rv))
 		return rv;
+
+	/* The token may have refused the empty check value: retry without it. */
 	rv = module_generate_key(module, session, mechanism, physical->list, count, out);
 	if (rv == CKR_OK)
 		domain_observe(key->domain, OBSERVED_EMPTY_CHECK, false);
@@ -50,11 +54,13 @@ static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism,
 	CK_MECHANISM own = *mechanism;
 	struct physical physical = { .count = 0 };
 	CK_OBJECT_HANDLE handle;
+
 	if (key->keeping == KEEP_ITSELF)
 		plan_kept_key(&physical, &plan, key->object);
 	else
 		plan_new_key(&physical, &plan, key->object);
 	add_parts(&physical, key->object);
+
 	CK_RV rv = call_generate(key, session, &own, &physical, &handle);
 	key->handle = rv == CKR_OK ? handle : 0;
 	return rv;
@@ -69,14 +75,17 @@ static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
 	CK_RV rv = token_keeper_enter_any(token, &keeper);
 	if (rv != CKR_OK)
 		return rv;
+
 	uint64_t generation = token_generation(token);
 	rv = make_secret(key, mechanism, keeper);
 	token_keeper_leave(token);
+
 	if (rv == CKR_OK)
 		rv = token_borrow_for(token, &(struct token_need){ .generation = generation },
 		                      &key->session);
 	if (rv == CKR_OK)
 		return made_key_end(key, made_key_learn(key));
+
 	token_key_destroy(token, &(struct token_key){ key->handle, generation });
 	return rv;
 }
@@ -87,8 +96,11 @@ static CK_RV generate_copied(struct made_key *key, const CK_MECHANISM *mechanism
 	CK_RV rv = token_borrow(domain_token(key->domain), &key->session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = make_secret(key, mechanism, key->session);
-	return made_key_end(key, rv == CKR_OK ? made_key_learn(key) : rv);
+	if (rv == CKR_OK)
+		rv = made_key_learn(key);
+	return made_key_end(key, rv);
 }
 
 CK_RV generate_key(struct domain *domain, const CK_MECHANISM *mechanism, Craton__Object *object)
@@ -97,8 +109,10 @@ CK_RV generate_key(struct domain *domain, const CK_MECHANISM *mechanism, Craton_
 	struct made_key key;
 	made_key_begin(&key, domain, object,
 	               plan_is_sealed_as_used(&plan, object) ? KEEP_ITSELF : KEEP_COPY);
-	return key.keeping == KEEP_ITSELF ? generate_kept(&key, mechanism)
-	                                  : generate_copied(&key, mechanism);
+
+	if (key.keeping == KEEP_ITSELF)
+		return generate_kept(&key, mechanism);
+	return generate_copied(&key, mechanism);
 }
 
 struct made_pair {
@@ -106,18 +120,22 @@ struct made_pair {
 	Craton__Object *public_object;
 };
 
-/* The public half first: it usually tells all that the private half's object needs. */
+/* The public key is read first, because it usually has all the attributes that the private key's
+ * object needs. */
 static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
 {
 	struct made_pair *pair = context;
 	CK_FUNCTION_LIST *p11 = token_functions(domain_token(pair->key.domain));
 	*temporary = 0;
+
 	CK_RV rv = learn(p11, session, pair->key.public_handle, pair->public_object);
 	if (rv == CKR_OK)
 		rv = learn_parts_from_public(pair->public_object, pair->key.object);
 	if (rv == CKR_OK)
 		rv = learn(p11, session, pair->key.handle, pair->key.object);
-	return rv == CKR_OK ? learn_from_public(pair->public_object, pair->key.object) : rv;
+	if (rv == CKR_OK)
+		rv = learn_from_public(pair->public_object, pair->key.object);
+	return rv;
 }
 
 /* The token lends no spare session during long work. If it was suspended, the session is gone, and
@@ -125,7 +143,8 @@ static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 static CK_RV end_long_work(struct made_key *key)
 {
 	struct token *token = domain_token(key->domain);
-	CK_RV rv = token_take_up(token, token_lay_aside(token, key->session), &key->session);
+	uint64_t ticket = token_lay_aside(token, key->session);
+	CK_RV rv = token_take_up(token, ticket, &key->session);
 	if (rv != CKR_OK)
 		key->session = key->handle = key->public_handle = 0;
 	return rv;
@@ -147,30 +166,37 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	struct made_pair pair = { .public_object = public_object };
 	struct plan_token plan = seal_token(domain);
 	struct physical public_half = { .count = 0 }, private_half = { .count = 0 };
+
 	if (held_kind(public_object) & domain_held_made(domain))
 		return held_generate(domain, public_object, private_object);
+
 	plan_identity(&public_half, &plan, public_object);
 	physical_flag(&public_half, CKA_PRIVATE, false);
 	add_parts(&public_half, public_object);
+
 	plan_new_key(&private_half, &plan, private_object);
 	physical_from(&private_half, private_object, CKA_VALUE_BITS);
-	enum token_hold hold = is_quickly_generated(public_object) ? TOKEN_HOLD_CURVE_PAIR
-	                                                           : TOKEN_HOLD_GENERATION;
+
+	enum token_hold hold = TOKEN_HOLD_GENERATION;
+	if (is_quickly_generated(public_object))
+		hold = TOKEN_HOLD_CURVE_PAIR;
+
 	made_key_begin(&pair.key, domain, private_object, KEEP_COPY);
-	CK_RV rv = token_borrow_for(token,
-	                            &(struct token_need){ .work = TOKEN_WORK_LONG, .hold = hold },
-	                            &pair.key.session);
+	struct token_need need = { .work = TOKEN_WORK_LONG, .hold = hold };
+	CK_RV rv = token_borrow_for(token, &need, &pair.key.session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = module_generate_pair(token_module(token), pair.key.session, &own, public_half.list,
 	                          public_half.count, private_half.list, private_half.count,
 	                          &pair.key.public_handle, &pair.key.handle);
 	if (rv == CKR_OK && hold == TOKEN_HOLD_CURVE_PAIR)
 		rv = end_long_work(&pair.key);
-	if (rv == CKR_OK)
-		rv = made_key_wrap(
-			&pair.key,
-			&(struct overlap){ .run = learn_pair, .context = &pair, .timer = &timer });
+
+	if (rv == CKR_OK) {
+		struct overlap learning = { .run = learn_pair, .context = &pair, .timer = &timer };
+		rv = made_key_wrap(&pair.key, &learning);
+	}
 	return made_key_end(&pair.key, rv);
 }
 
@@ -182,19 +208,21 @@ static bool has_size(const Craton__Object *object, CK_ATTRIBUTE_TYPE number, CK_
 	                        object_number(object, bits, attribute_count_bits(made));
 }
 
-/* Some tokens take no CKA_SUB_PRIME_BITS and make what belongs to the prime, which may be the
- * same. */
+/* Some tokens do not accept CKA_SUB_PRIME_BITS. They derive the subprime's size from the prime's,
+ * which may give the requested size. */
 static CK_RV make_parameters(const struct module *module, CK_SESSION_HANDLE session,
                              CK_MECHANISM *mechanism, const Craton__Object *object,
                              bool names_subprime, CK_OBJECT_HANDLE *parameters)
 {
 	static const CK_ATTRIBUTE_TYPE wanted[] = { CKA_PRIME_BITS, CKA_PRIME, CKA_SUBPRIME };
 	struct physical physical = { .count = 0 };
+
 	plan_identity(&physical, &(struct plan_token){ .traits = module->traits }, object);
 	for (size_t i = 0; i < sizeof wanted / sizeof *wanted; i++)
 		physical_from(&physical, object, wanted[i]);
 	if (names_subprime)
 		physical_from(&physical, object, CKA_SUB_PRIME_BITS);
+
 	return module_generate_key(module, session, mechanism, physical.list, physical.count,
 	                           parameters);
 }
@@ -205,21 +233,23 @@ CK_RV generate_parameters(struct domain *domain, CK_MECHANISM *mechanism, Craton
 	CK_FUNCTION_LIST *p11 = token_functions(token);
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE parameters = 0;
-	CK_RV rv = token_borrow_for(
-		token,
-		&(struct token_need){ .work = TOKEN_WORK_LONG, .hold = TOKEN_HOLD_GENERATION },
-		&session);
+
+	struct token_need need = { .work = TOKEN_WORK_LONG, .hold = TOKEN_HOLD_GENERATION };
+	CK_RV rv = token_borrow_for(token, &need, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = make_parameters(token_module(token), session, mechanism, object, true, &parameters);
 	if (rv == CKR_ATTRIBUTE_TYPE_INVALID)
 		rv = make_parameters(token_module(token), session, mechanism, object, false,
 		                     &parameters);
+
 	if (rv == CKR_OK)
 		rv = learn(p11, session, parameters, object);
 	if (rv == CKR_OK && !(has_size(object, CKA_PRIME, CKA_PRIME_BITS) &&
 	                      has_size(object, CKA_SUBPRIME, CKA_SUB_PRIME_BITS)))
 		rv = CKR_ATTRIBUTE_VALUE_INVALID;
+
 	seal_session_return(domain, session, rv, &parameters, 1);
 	return rv;
 }

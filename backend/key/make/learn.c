@@ -37,24 +37,29 @@ static enum err set_learned(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
 {
 	if (attribute_shape(type) != SHAPE_ULONG)
 		return attribute_list_set(list, type, value->data, value->size);
+
 	CK_ULONG number;
 	if (value->size != sizeof number)
 		return ERR_MALFORMED;
 	memcpy(&number, value->data, sizeof number);
+
 	if (type == CKA_VALUE_LEN && number == 0)
-		return ERR_OK; /* there is no such secret: SoftHSM 2.6.1 does not know */
+		return ERR_OK; /* SoftHSM 2.6.1 reports 0 if it does not know the length */
 	return attribute_list_set_ulong(list, type, number);
 }
 
-/* What the token says of one attribute; size 0: nothing. */
+/* Stores the value that the token gave for one attribute. An empty value means that it gave none,
+ * which is the token's fault unless the attribute is optional. */
 static CK_RV take_fact(enum part_need need, CK_ATTRIBUTE_TYPE type, const struct bytes *value,
                        struct attribute_list *list)
 {
 	if (value->size == 0)
-		/* it does not say what every such key has */
 		return need == PART_OPTIONAL ? CKR_OK : CKR_DEVICE_ERROR;
+
 	enum err err = set_learned(list, type, value);
-	return err == ERR_OK ? CKR_OK : err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_DEVICE_ERROR;
+	if (err == ERR_OK)
+		return CKR_OK;
+	return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_DEVICE_ERROR;
 }
 
 /* "If a value is supplied in the application template (allowed but never necessary) then, if
@@ -69,11 +74,13 @@ static CK_RV compare_check(const Craton__Attribute *said, const struct bytes *va
 static CK_RV take_value(struct fact fact, const struct bytes *value, struct attribute_list *list)
 {
 	const Craton__Attribute *said = attribute_list_get(list, fact.type);
-	return said && fact.type == CKA_CHECK_VALUE ? compare_check(said, value)
-	                                            : take_fact(fact.need, fact.type, value, list);
+	if (said && fact.type == CKA_CHECK_VALUE)
+		return compare_check(said, value);
+	return take_fact(fact.need, fact.type, value, list);
 }
 
-/* Into an empty `out`, which stays empty if the token does not tell. */
+/* Reads one attribute. The caller passes an empty `out`, which stays empty if the token gives no
+ * value. */
 static CK_RV read_attribute(const struct learning *learning, CK_ATTRIBUTE_TYPE type,
                             struct buf *out)
 {
@@ -86,25 +93,33 @@ static CK_RV read_attribute(const struct learning *learning, CK_ATTRIBUTE_TYPE t
 		return CKR_ATTRIBUTE_VALUE_INVALID;
 	if (attribute.ulValueLen == 0)
 		return CKR_OK;
-	if (!(attribute.pValue = buf_extend(out, attribute.ulValueLen)))
+
+	attribute.pValue = buf_extend(out, attribute.ulValueLen);
+	if (!attribute.pValue)
 		return CKR_HOST_MEMORY;
+
 	rv = learning->p11->C_GetAttributeValue(learning->session, learning->key, &attribute, 1);
-	size_t read = rv == CKR_OK && attribute.ulValueLen <= out->size ? attribute.ulValueLen : 0;
+	size_t read = 0;
+	if (rv == CKR_OK && attribute.ulValueLen <= out->size)
+		read = attribute.ulValueLen;
+
 	secret_wipe(out->data + read, out->size - read);
 	out->size = read;
 	return rv;
 }
 
-/* A value that the call for all of them did not give: one that is longer, or that the token does
- * not have. */
+/* Reads one attribute that the call for all attributes did not return, because a value is too long
+ * or the token lacks an attribute. */
 static CK_RV read_fact(const struct learning *learning, struct fact fact,
                        struct attribute_list *list)
 {
 	struct buf value;
 	buf_init(&value, VALUE_SIZE_MAX);
+
 	CK_RV rv = read_attribute(learning, fact.type, &value);
 	if (rv == CKR_OK || (fact.need == PART_OPTIONAL && rv != CKR_HOST_MEMORY))
 		rv = take_value(fact, &(struct bytes){ value.data, value.size }, list);
+
 	buf_finish(&value);
 	return rv;
 }
@@ -116,6 +131,7 @@ static bool is_known(struct fact fact, CK_OBJECT_CLASS class, const struct attri
 	const Craton__Attribute *said = attribute_list_get(list, fact.type);
 	if (!said || (fact.type == CKA_PUBLIC_EXPONENT && class == CKO_PUBLIC_KEY))
 		return false;
+
 	return fact.type != CKA_CHECK_VALUE || said->value.len == 0;
 }
 
@@ -124,6 +140,7 @@ static size_t choose_facts(const Craton__Object *object, struct fact out[KEY_PAR
 	struct attribute_list list = object_list(object);
 	CK_OBJECT_CLASS class = object_class(object);
 	const struct key_part *parts = key_type_of(&list)->parts;
+
 	size_t count = 0;
 	for (size_t i = 0; i < KEY_PARTS_MAX; i++) {
 		struct fact fact = { parts[i].type, key_part_need(&parts[i], class) };
@@ -134,7 +151,7 @@ static size_t choose_facts(const Craton__Object *object, struct fact out[KEY_PAR
 	return count;
 }
 
-/* One call for all. */
+/* Reads all wanted attributes in one token call, or one by one if that call fails. */
 static CK_RV learn_facts(const struct learning *learning, const struct fact *wanted, size_t count,
                          struct attribute_list *list)
 {
@@ -142,17 +159,22 @@ static CK_RV learn_facts(const struct learning *learning, const struct fact *wan
 	CK_ATTRIBUTE attributes[KEY_PARTS_MAX];
 	for (size_t i = 0; i < count; i++)
 		attributes[i] = (CK_ATTRIBUTE){ wanted[i].type, values[i], sizeof values[i] };
-	CK_RV rv = count ? learning->p11->C_GetAttributeValue(learning->session, learning->key,
-	                                                      attributes, count)
-	                 : CKR_OK;
+
+	CK_RV rv = CKR_OK;
+	if (count)
+		rv = learning->p11->C_GetAttributeValue(learning->session, learning->key,
+		                                        attributes, count);
 	bool has_all = rv == CKR_OK;
+
 	rv = CKR_OK;
-	for (size_t i = 0; rv == CKR_OK && i < count; i++)
-		rv = has_all && attributes[i].ulValueLen <= FACT_SIZE
-		             ? take_value(wanted[i],
-		                          &(struct bytes){ values[i], attributes[i].ulValueLen },
-		                          list)
-		             : read_fact(learning, wanted[i], list);
+	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
+		if (has_all && attributes[i].ulValueLen <= FACT_SIZE) {
+			struct bytes value = { values[i], attributes[i].ulValueLen };
+			rv = take_value(wanted[i], &value, list);
+		} else {
+			rv = read_fact(learning, wanted[i], list);
+		}
+	}
 	return rv;
 }
 
@@ -165,10 +187,18 @@ static CK_RV set_forms(struct attribute_list *list)
 	buf_init(&explicit, CURVE_PARAMS_SIZE_MAX);
 	if (params && curve_explicit_order_size(attribute_bytes(params)))
 		buf_add(&explicit, params->value.data, params->value.len);
-	CK_RV rv = explicit.failed ? CKR_HOST_MEMORY : attributes_set_forms(list, list);
-	if (rv == CKR_OK && explicit.size &&
-	    attribute_list_set(list, CKA_EC_PARAMS, explicit.data, explicit.size) != ERR_OK)
-		rv = CKR_HOST_MEMORY;
+
+	CK_RV rv = CKR_HOST_MEMORY;
+	if (!explicit.failed)
+		rv = attributes_set_forms(list, list);
+
+	if (rv == CKR_OK && explicit.size) {
+		enum err err = attribute_list_set(list, CKA_EC_PARAMS, explicit.data,
+		                                  explicit.size);
+		if (err != ERR_OK)
+			rv = CKR_HOST_MEMORY;
+	}
+
 	buf_finish(&explicit);
 	return rv == CKR_OK || rv == CKR_HOST_MEMORY ? rv : CKR_DEVICE_ERROR;
 }
@@ -186,11 +216,13 @@ CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE k
 	struct attribute_list list = object_list(object);
 	struct fact wanted[KEY_PARTS_MAX];
 	size_t count = choose_facts(object, wanted);
+
 	CK_RV rv = learn_facts(&(struct learning){ p11, session, key }, wanted, count, &list);
 	if (rv == CKR_OK && count)
 		rv = set_forms(&list);
 	if (rv == CKR_OK && (class == CKO_PUBLIC_KEY || class == CKO_PRIVATE_KEY))
 		rv = key_info_set_learned(&list);
+
 	object_take_list(object, &list);
 	return rv;
 }
@@ -200,13 +232,19 @@ static CK_RV copy_public_parts(const Craton__Object *public_object, Craton__Obje
 {
 	struct attribute_list from = object_list(public_object);
 	const struct key_type *key_type = key_type_of(&from);
+
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < from.count; i++) {
 		const Craton__Attribute *attribute = from.items[i];
 		CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)attribute->type;
-		if (type == CKA_PUBLIC_KEY_INFO
-		            ? with_key_info && !object_get(private_object, type)
-		            : key_type_find_part(key_type, CKO_PRIVATE_KEY, type) != NULL)
+
+		bool is_copied;
+		if (type == CKA_PUBLIC_KEY_INFO)
+			is_copied = with_key_info && !object_get(private_object, type);
+		else
+			is_copied = key_type_find_part(key_type, CKO_PRIVATE_KEY, type) != NULL;
+
+		if (is_copied)
 			rv = object_set_value(private_object, type, attribute_bytes(attribute));
 	}
 	return rv;

@@ -35,17 +35,21 @@ static CK_RV copy_to_keeper(void *context, CK_SESSION_HANDLE session, CK_OBJECT_
 	struct token *token = domain_token(key->domain);
 	struct token_key copy = { .generation = token_generation(token) };
 	*temporary = 0;
+
 	if (token_keeper_enter_any(token, &session) != CKR_OK)
 		return CKR_OK;
-	if (module_copy_object(token_module(token), session, CKO_SECRET_KEY, key->handle,
-	                       key->copy_template.list, key->copy_template.count,
-	                       &copy.handle) == CKR_OK)
+
+	CK_RV rv = module_copy_object(token_module(token), session, CKO_SECRET_KEY, key->handle,
+	                              key->copy_template.list, key->copy_template.count,
+	                              &copy.handle);
+	if (rv == CKR_OK)
 		key->kept = copy;
 	token_keeper_leave(token);
 	return CKR_OK;
 }
 
-/* Before the length is known. The copy then has the time of two calls. */
+/* Starts the copy before the key's length is known, so that it runs in parallel with two token
+ * calls. */
 static void begin_copying(struct made_key *key, const struct traits *traits)
 {
 	static struct job_timer timer;
@@ -53,6 +57,7 @@ static void begin_copying(struct made_key *key, const struct traits *traits)
 	                 object_class(key->object) == CKO_SECRET_KEY;
 	if (key->keeping != KEEP_COPY || !traits->copies || !traits->shares_objects || !is_likely)
 		return;
+
 	key->copying = (struct overlap){ .run = copy_to_keeper, .context = key, .timer = &timer };
 	overlap_begin(domain_background(key->domain), &key->copying);
 }
@@ -64,10 +69,12 @@ static void begin_copying(struct made_key *key, const struct traits *traits)
 CK_RV made_key_wrap(struct made_key *key, struct overlap *learning)
 {
 	struct plan_token token = seal_token(key->domain);
-	key->is_wrapped = plan_seal(&token, key->object, &key->way) == CKR_OK &&
-	                  key->way.kind != SEAL_VALUE;
+	CK_RV plan_rv = plan_seal(&token, key->object, &key->way);
+	key->is_wrapped = plan_rv == CKR_OK && key->way.kind != SEAL_VALUE;
+
 	begin_copying(key, &token.traits);
 	overlap_begin(domain_background(key->domain), learning);
+
 	if (key->is_wrapped)
 		key->wrap_rv = seal_wrap(key->domain, key->session, key->way, key->handle,
 		                         &key->wrapped);
@@ -84,10 +91,10 @@ static CK_RV learn_key(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDL
 CK_RV made_key_learn(struct made_key *key)
 {
 	static struct job_timer timers[2];
-	return made_key_wrap(key,
-	                     &(struct overlap){ .run = learn_key,
-	                                        .context = key,
-	                                        .timer = &timers[learn_calls_token(key->object)] });
+	struct overlap learning = { .run = learn_key,
+		                    .context = key,
+		                    .timer = &timers[learn_calls_token(key->object)] };
+	return made_key_wrap(key, &learning);
 }
 
 /* ---- sealing */
@@ -95,24 +102,31 @@ CK_RV made_key_learn(struct made_key *key)
 static CK_RV complete_check_value(struct made_key *key)
 {
 	bool is_learned = !key->check.is_given && object_get(key->object, CKA_CHECK_VALUE);
-	return is_learned
-	               ? CKR_OK
-	               : check_value_complete(key->domain, key->session, key->handle, key->object);
+	if (is_learned)
+		return CKR_OK;
+
+	return check_value_complete(key->domain, key->session, key->handle, key->object);
 }
 
-/* A check value that is there before the MAC saves a second one. */
+/* The check value is set before the MAC where possible, because setting it later needs a second
+ * MAC. */
 static CK_RV seal_wrapped(struct made_key *key)
 {
 	bool is_check_first = !check_value_needs_seal(key->object);
-	CK_RV rv = key->wrap_rv == CKR_OK && is_check_first ? complete_check_value(key)
-	                                                    : key->wrap_rv;
+	CK_RV rv = key->wrap_rv;
+	if (rv == CKR_OK && is_check_first)
+		rv = complete_check_value(key);
+
 	if (rv == CKR_OK)
 		rv = seal_set_wrapped(key->domain, key->session, key->way,
 		                      (struct bytes){ key->wrapped.data, key->wrapped.size },
 		                      key->object);
 	if (rv == CKR_OK)
 		rv = seal_check_curve(key->domain, key->session, key->object);
-	return rv == CKR_OK && !is_check_first ? complete_check_value(key) : rv;
+
+	if (rv == CKR_OK && !is_check_first)
+		rv = complete_check_value(key);
+	return rv;
 }
 
 static CK_RV seal_made(struct made_key *key)
@@ -122,10 +136,12 @@ static CK_RV seal_made(struct made_key *key)
 	CK_RV rv = plan_seal(&token, key->object, &way);
 	if (rv != CKR_OK)
 		return rv;
+
 	bool is_wrapped = key->is_wrapped && way.kind == key->way.kind &&
 	                  way.format == key->way.format;
-	return is_wrapped ? seal_wrapped(key)
-	                  : seal_key(key->domain, key->session, key->handle, key->object);
+	if (is_wrapped)
+		return seal_wrapped(key);
+	return seal_key(key->domain, key->session, key->handle, key->object);
 }
 
 /* Returns whether `kept` is to stay in the token. */
@@ -137,8 +153,12 @@ static bool end_keeping(struct made_key *key, CK_RV rv)
 		key->handle = 0;
 		return rv == CKR_OK;
 	}
-	if (rv == CKR_OK && is_copy_kept(key))
-		return overlap_end(&key->copying, key->session) == CKR_OK && key->kept.handle;
+
+	if (rv == CKR_OK && is_copy_kept(key)) {
+		CK_RV copy_rv = overlap_end(&key->copying, key->session);
+		return copy_rv == CKR_OK && key->kept.handle;
+	}
+
 	overlap_cancel(&key->copying);
 	return false;
 }
@@ -148,12 +168,16 @@ CK_RV made_key_end(struct made_key *key, CK_RV rv)
 	if (rv == CKR_OK)
 		rv = seal_made(key);
 	bool is_kept = end_keeping(key, rv);
-	CK_RV last_rv = rv == CKR_OK && key->check.is_trial
-	                        ? check_value_try(key->domain, key->session, key->object)
-	                        : rv;
+
+	/* A failed trial does not fail the creation. Only the session's return uses its code. */
+	CK_RV last_rv = rv;
+	if (rv == CKR_OK && key->check.is_trial)
+		last_rv = check_value_try(key->domain, key->session, key->object);
+
 	seal_session_return(key->domain, key->session, last_rv,
 	                    (const CK_OBJECT_HANDLE[]){ key->handle, key->public_handle }, 2);
 	buf_finish(&key->wrapped);
+
 	if (is_kept)
 		new_keys_add(domain_new_keys(key->domain), key->object, &key->kept);
 	else

@@ -13,8 +13,9 @@ static CK_FLAGS type_uses(const struct plan_token *token, const Craton__Object *
 {
 	struct attribute_list list = object_list(object);
 	const struct key_type *type = key_type_of(&list);
-	return type->uses |
-	       (type->type == CKK_EC && token->traits.wraps_by_ec ? CKF_WRAP | CKF_UNWRAP : 0);
+	if (type->type == CKK_EC && token->traits.wraps_by_ec)
+		return type->uses | CKF_WRAP | CKF_UNWRAP;
+	return type->uses;
 }
 
 /* PKCS#11 3.2, 4.7 to 4.10. */
@@ -41,13 +42,15 @@ void plan_identity(struct physical *template_, const struct plan_token *token,
 	CK_KEY_TYPE type = object_key_type(object);
 	CK_FLAGS possible = class_uses(class) & type_uses(token, object);
 	struct attribute_list list = object_list(object);
+
 	physical_number(template_, CKA_CLASS, class);
 	physical_number(template_, CKA_KEY_TYPE, type);
 	physical_flag(template_, CKA_TOKEN, false);
+
 	for (const struct key_use_flag *flag = key_use_flags;
 	     flag < key_use_flags + KEY_USE_FLAG_COUNT; flag++) {
 		bool is_allowed = attribute_is_true(&list, flag->type);
-		/* not every token knows it */
+		/* Not every token knows the flags for signatures with recovery. */
 		bool is_told_if_true = flag->use & (CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER);
 		if ((possible & flag->use) && (is_allowed || !is_told_if_true))
 			physical_flag(template_, flag->type, is_allowed);
@@ -80,7 +83,7 @@ static bool may_change_length(const struct plan_token *token, const Craton__Obje
 	return !token->traits.keeps_length && object_class(object) == CKO_SECRET_KEY && !is_whole;
 }
 
-/* What the closed domain key demands of the keys that it wraps and unwraps. */
+/* Adds the attributes that the closed domain key demands of the keys that it wraps and unwraps. */
 static void guard_closed(struct physical *template_, const struct plan_token *token)
 {
 	physical_guard(template_, true, true);
@@ -110,6 +113,7 @@ void plan_kept_copy(struct physical *template_, const struct plan_token *token,
                     const Craton__Object *object)
 {
 	physical_flag(template_, CKA_TOKEN, false);
+
 	if (plan_is_made_readable(token, object) && !token->traits.hides_secrets &&
 	    object_flag(object, CKA_SENSITIVE, true))
 		physical_flag(template_, CKA_SENSITIVE, true);
@@ -141,9 +145,11 @@ static CK_RV add_public_value(struct physical *template_, const struct plan_toke
 	CK_ATTRIBUTE_TYPE type = token->traits.ec_public_value;
 	if (!type || object_class(object) != CKO_PRIVATE_KEY || object_key_type(object) != CKK_EC)
 		return CKR_OK;
+
 	struct bytes point = key_info_point(&list);
 	if (!point.size)
 		return CKR_TEMPLATE_INCOMPLETE;
+
 	physical_bytes(template_, type, point.data, point.size);
 	return CKR_OK;
 }
@@ -181,10 +187,10 @@ static enum seal_format choose_short_format(const struct plan_token *token,
 {
 	if (token->has_pair && token->cluster_level >= SEAL_KEY_WRAP_AND_OAEP_LEVEL)
 		return SEAL_KEY_WRAP_AND_OAEP;
-	return token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL &&
-	                       object_flag(object, CKA_DERIVE, false)
-	               ? SEAL_OAEP
-	               : SEAL_KEY_WRAP;
+	if (token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL &&
+	    object_flag(object, CKA_DERIVE, false))
+		return SEAL_OAEP;
+	return SEAL_KEY_WRAP;
 }
 
 CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, struct seal_way *way)
@@ -193,6 +199,7 @@ CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, st
 	*way = (struct seal_way){ .kind = seal_kind_for(object) };
 	if (size % 8 == 0 || !may_change_length(token, object))
 		return CKR_OK;
+
 	if (way->kind == SEAL_OPEN)
 		way->kind = SEAL_VALUE;
 	else if (size <= CLOSED_SIZE_ODD_MAX)
