@@ -17,6 +17,7 @@ struct mac_sessions *mac_sessions_create(struct domain *domain)
 	struct mac_sessions *sessions = calloc(1, sizeof *sessions);
 	if (!sessions)
 		return NULL;
+
 	sessions->domain = domain;
 	pthread_mutex_init(&sessions->lock, NULL);
 	return sessions;
@@ -26,6 +27,7 @@ void mac_sessions_destroy(struct mac_sessions *sessions)
 {
 	if (!sessions)
 		return;
+
 	for (size_t i = 0; i < sessions->count; i++)
 		token_give_up(domain_token(sessions->domain), sessions->tickets[i]);
 	pthread_mutex_destroy(&sessions->lock);
@@ -39,11 +41,13 @@ void mac_sessions_set_limit(struct mac_sessions *sessions, size_t count_max)
 	pthread_mutex_unlock(&sessions->lock);
 }
 
-/* 0: none. */
+/* Returns 0 if no session is ready. */
 static uint64_t take_ticket(struct mac_sessions *sessions)
 {
+	uint64_t ticket = 0;
 	pthread_mutex_lock(&sessions->lock);
-	uint64_t ticket = sessions->count ? sessions->tickets[--sessions->count] : 0;
+	if (sessions->count)
+		ticket = sessions->tickets[--sessions->count];
 	pthread_mutex_unlock(&sessions->lock);
 	return ticket;
 }
@@ -66,12 +70,14 @@ static uint64_t initialise_mac(struct domain *domain)
 	CK_OBJECT_HANDLE key;
 	if (token_borrow_for(token, &(struct token_need){ .is_spare = true }, &session) != CKR_OK)
 		return 0;
+
 	CK_RV rv = domain_key_handle(domain, session, DOMAIN_MAC, &key);
 	if (rv == CKR_OK)
 		rv = token_functions(token)->C_SignInit(
 			session, &(CK_MECHANISM){ CKM_SHA256_HMAC, NULL, 0 }, key);
 	if (rv == CKR_OK)
 		return token_lay_ready(token, session);
+
 	token_return(token, session, rv);
 	return 0;
 }
@@ -80,6 +86,7 @@ static void prepare_session(void *argument)
 {
 	struct mac_sessions *sessions = *(struct mac_sessions **)argument;
 	uint64_t ticket = initialise_mac(sessions->domain);
+
 	pthread_mutex_lock(&sessions->lock);
 	sessions->preparing--;
 	if (ticket)
@@ -92,13 +99,15 @@ void mac_sessions_refill(struct mac_sessions *sessions)
 	static struct job_timer timer;
 	if (!sessions->wanted)
 		return;
+
 	pthread_mutex_lock(&sessions->lock);
-	size_t wanted = atomic_exchange(&sessions->wanted, 0),
-	       taken = sessions->count + sessions->preparing;
-	size_t places = taken < sessions->count_max ? sessions->count_max - taken : 0,
-	       count = wanted < places ? wanted : places;
+	size_t wanted = atomic_exchange(&sessions->wanted, 0);
+	size_t taken = sessions->count + sessions->preparing;
+	size_t places = taken < sessions->count_max ? sessions->count_max - taken : 0;
+	size_t count = wanted < places ? wanted : places;
 	sessions->preparing += count;
 	pthread_mutex_unlock(&sessions->lock);
+
 	for (size_t i = 0; i < count; i++)
 		background_run(domain_background(sessions->domain), &timer, prepare_session,
 		               &sessions, sizeof(struct mac_sessions *));

@@ -46,7 +46,12 @@ void adapted_remove(struct adapted *template_, CK_ATTRIBUTE_TYPE type)
 static void set_flag(struct adapted *template_, CK_ATTRIBUTE_TYPE type, bool value)
 {
 	const CK_ATTRIBUTE *old = find_attribute(template_, type);
-	size_t place = old ? (size_t)(old - template_->list) : template_->count++;
+	size_t place;
+	if (old)
+		place = (size_t)(old - template_->list);
+	else
+		place = template_->count++;
+
 	template_->list[place] = (CK_ATTRIBUTE){ type, value ? &yes : &no, sizeof yes };
 }
 
@@ -57,8 +62,10 @@ void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_
 {
 	assert(count <= ADAPTED_MAX - ADDED_MAX);
 	adapt_count++;
+
 	for (out->count = 0; out->count < count; out->count++)
 		out->list[out->count] = list[out->count];
+
 	class = adapted_get_number(out, CKA_CLASS, class);
 	bool is_key = class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY;
 	if (is_key && !find_attribute(out, CKA_PRIVATE))
@@ -68,6 +75,7 @@ void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_
 		set_flag(out, CKA_SENSITIVE, true);
 	if (class == CKO_PUBLIC_KEY && traits->public_keys != PUBLIC_KEYS_EITHER)
 		set_flag(out, CKA_PRIVATE, traits->public_keys == PUBLIC_KEYS_PRIVATE);
+
 	if (traits->refuses_recovery) {
 		adapted_remove(out, CKA_SIGN_RECOVER);
 		adapted_remove(out, CKA_VERIFY_RECOVER);
@@ -87,6 +95,7 @@ static bool flip_private(struct adapted *public_half, const struct traits *trait
 	if (!is_refused || traits->public_keys != PUBLIC_KEYS_EITHER ||
 	    !find_attribute(public_half, CKA_PRIVATE))
 		return false;
+
 	set_flag(public_half, CKA_PRIVATE, adapted_has_flag(public_half, CKA_PRIVATE, false));
 	return true;
 }
@@ -97,9 +106,12 @@ CK_RV module_create_object(const struct module *module, CK_SESSION_HANDLE sessio
 	struct adapted template_;
 	adapt_template(&template_, &module->traits, CKO_DATA, list, count);
 	CK_RV rv = module->p11->C_CreateObject(session, template_.list, template_.count, out);
+
 	bool is_public = adapted_get_number(&template_, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY;
-	if (is_public && flip_private(&template_, &module->traits, rv) &&
-	    module->p11->C_CreateObject(session, template_.list, template_.count, out) == CKR_OK)
+	if (!is_public || !flip_private(&template_, &module->traits, rv))
+		return rv;
+
+	if (module->p11->C_CreateObject(session, template_.list, template_.count, out) == CKR_OK)
 		return CKR_OK;
 	return rv;
 }
@@ -125,11 +137,15 @@ CK_RV module_generate_pair(const struct module *module, CK_SESSION_HANDLE sessio
 	adapt_template(&private_half, &module->traits, CKO_PRIVATE_KEY, private_list,
 	               private_count);
 	set_flag(&private_half, CKA_SENSITIVE, true);
+
 	CK_RV rv = generate(session, mechanism, public_half.list, public_half.count,
 	                    private_half.list, private_half.count, public_key, private_key);
-	if (flip_private(&public_half, &module->traits, rv) &&
-	    generate(session, mechanism, public_half.list, public_half.count, private_half.list,
-	             private_half.count, public_key, private_key) == CKR_OK)
+	if (!flip_private(&public_half, &module->traits, rv))
+		return rv;
+
+	CK_RV retry_rv = generate(session, mechanism, public_half.list, public_half.count,
+	                          private_half.list, private_half.count, public_key, private_key);
+	if (retry_rv == CKR_OK)
 		return CKR_OK;
 	return rv;
 }
@@ -152,10 +168,14 @@ CK_RV module_copy_object(const struct module *module, CK_SESSION_HANDLE session,
 	bool is_public = class == CKO_PUBLIC_KEY;
 	/* another key has the flags that the token wants already */
 	adapt_template(&template_, &module->traits, is_public ? class : CKO_DATA, list, count);
+
 	CK_RV rv = module->p11->C_CopyObject(session, object, template_.list, template_.count, out);
-	if (is_public && flip_private(&template_, &module->traits, rv) &&
-	    module->p11->C_CopyObject(session, object, template_.list, template_.count, out) ==
-	            CKR_OK)
+	if (!is_public || !flip_private(&template_, &module->traits, rv))
+		return rv;
+
+	CK_RV retry_rv = module->p11->C_CopyObject(session, object, template_.list, template_.count,
+	                                           out);
+	if (retry_rv == CKR_OK)
 		return CKR_OK;
 	return rv;
 }

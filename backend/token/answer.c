@@ -183,6 +183,7 @@ struct answer_text answer_name(CK_RV rv)
 {
 	struct answer_text name;
 	const struct code *code = find_code(rv);
+
 	if (code)
 		snprintf(name.text, sizeof name.text, "%s", code->name);
 	else
@@ -194,12 +195,15 @@ struct answer_text answer_describe(CK_RV rv)
 {
 	struct answer_text description;
 	const struct code *code = find_code(rv);
-	if (code)
+	if (code) {
 		snprintf(description.text, sizeof description.text, "%s (%s)", code->name,
 		         code->meaning);
-	else
-		snprintf(description.text, sizeof description.text, "0x%lx (a code %s)", rv,
-		         rv & CKR_VENDOR_DEFINED ? "of the token's maker"
-		                                 : "that PKCS#11 does not define");
+		return description;
+	}
+
+	const char *origin = "that PKCS#11 does not define";
+	if (rv & CKR_VENDOR_DEFINED)
+		origin = "of the token's maker";
+	snprintf(description.text, sizeof description.text, "0x%lx (a code %s)", rv, origin);
 	return description;
 }

@@ -45,8 +45,8 @@ static bool is_slow(const struct job_timer *timer)
 /* Of two updates at the same time one may be lost. */
 static void record_time(struct job_timer *timer, int64_t begun_us)
 {
-	int score = atomic_load_explicit(&timer->score, memory_order_relaxed) +
-	            (clock_us() - begun_us > JOB_SLOW_US ? 1 : -1);
+	int score = atomic_load_explicit(&timer->score, memory_order_relaxed);
+	score += clock_us() - begun_us > JOB_SLOW_US ? 1 : -1;
 	if (score >= 0 && score <= SCORE_MAX)
 		atomic_store_explicit(&timer->score, score, memory_order_relaxed);
 }
@@ -64,14 +64,17 @@ static void run_job(struct job *job)
 static void *run_thread(void *context)
 {
 	thread_set_name("background");
-	struct job_thread *thread = current = context;
+	struct job_thread *thread = context;
+	current = thread;
 	struct background *background = thread->background;
+
 	pthread_mutex_lock(&background->lock);
 	while (thread->job.run || background->count_max) {
 		if (!thread->job.run) {
 			pthread_cond_wait(&thread->woken, &background->lock);
 			continue;
 		}
+
 		pthread_mutex_unlock(&background->lock);
 		run_job(&thread->job);
 		pthread_mutex_lock(&background->lock);
@@ -86,8 +89,10 @@ static struct job_thread *find_thread_locked(struct background *background)
 	for (size_t i = 0; i < background->count && i < background->count_max; i++)
 		if (!background->threads[i].job.run)
 			return &background->threads[i];
+
 	if (background->count >= background->count_max)
 		return NULL;
+
 	struct job_thread *thread = &background->threads[background->count];
 	if (pthread_create(&thread->id, NULL, run_thread, thread) != 0)
 		return NULL;
@@ -109,6 +114,7 @@ static struct job_thread *hand_over(struct background *background, const struct 
 	if (thread)
 		thread->job = *job;
 	pthread_mutex_unlock(&background->lock);
+
 	if (thread)
 		pthread_cond_signal(&thread->woken);
 	return thread;
@@ -127,8 +133,10 @@ void background_run(struct background *background, struct job_timer *timer,
                     void (*run)(void *argument), const void *argument, size_t size)
 {
 	struct job job = make_job(timer, run, argument, size);
-	if (!may_hand_over(background, timer) || !hand_over(background, &job))
-		run_job(&job);
+	if (may_hand_over(background, timer) && hand_over(background, &job))
+		return;
+
+	run_job(&job);
 }
 
 bool background_is_current(void)
@@ -141,6 +149,7 @@ struct background *background_create(struct token *token)
 	struct background *background = calloc(1, sizeof *background);
 	if (!background)
 		return NULL;
+
 	background->token = token;
 	pthread_mutex_init(&background->lock, NULL);
 	for (size_t i = 0; i < THREADS_MAX; i++) {
@@ -158,6 +167,7 @@ void background_set_limit(struct background *background, size_t threads_max)
 	background->count -= ending;
 	background->count_max = threads_max < THREADS_MAX ? threads_max : THREADS_MAX;
 	pthread_mutex_unlock(&background->lock);
+
 	for (size_t i = 0; i < ending; i++) {
 		pthread_cond_signal(&background->threads[i].woken);
 		pthread_join(background->threads[i].id, NULL);
@@ -168,7 +178,9 @@ void background_destroy(struct background *background)
 {
 	if (!background)
 		return;
+
 	background_set_limit(background, 0);
+
 	for (size_t i = 0; i < THREADS_MAX; i++) {
 		pthread_cond_destroy(&background->threads[i].woken);
 		pthread_cond_destroy(&background->threads[i].overlap_ended);
@@ -192,11 +204,16 @@ static void clear_session(struct used_session *used, CK_RV rv)
 {
 	if (used->ticket && token_take_up(used->token, used->ticket, &used->session) != CKR_OK)
 		return;
-	for (size_t i = 0; i < MADE_MAX; i++)
-		if (used->made[i] &&
-		    token_functions(used->token)->C_DestroyObject(used->session, used->made[i]) !=
-		            CKR_OK)
+
+	for (size_t i = 0; i < MADE_MAX; i++) {
+		if (!used->made[i])
+			continue;
+
+		CK_FUNCTION_LIST *p11 = token_functions(used->token);
+		if (p11->C_DestroyObject(used->session, used->made[i]) != CKR_OK)
 			rv = CKR_FUNCTION_FAILED;
+	}
+
 	token_return(used->token, used->session, rv);
 }
 
@@ -212,12 +229,15 @@ void background_return_session(struct background *background, CK_SESSION_HANDLE 
 	struct used_session used = { .token = background->token, .session = session };
 	assert(count <= MADE_MAX);
 	memcpy(used.made, made, count * sizeof *made);
+
 	if (rv != CKR_OK || (!used.made[0] && !used.made[1])) {
 		clear_session(&used, rv);
 		return;
 	}
+
 	if (may_hand_over(background, &timer))
 		used.ticket = token_lay_ready(used.token, session);
+
 	struct job job = make_job(&timer, run_clearing, &used, sizeof used);
 	if (!used.ticket || !hand_over(background, &job))
 		run_job(&job);
@@ -234,19 +254,24 @@ static CK_RV run_overlap(const struct overlap *overlap, CK_SESSION_HANDLE sessio
 	return rv;
 }
 
-/* The overlap is its owner's again, and may be gone, as soon as its state has changed. */
+/* The overlap's owner may free it as soon as its state has changed. */
 static void run_on_spare_session(void *argument)
 {
 	struct overlap *overlap = *(struct overlap **)argument;
 	struct background *background = overlap->background;
 	struct used_session used = { .token = background->token };
-	bool has_session = token_borrow_for(used.token, &(struct token_need){ .is_spare = true },
-	                                    &used.session) == CKR_OK;
-	CK_RV rv = has_session ? run_overlap(overlap, used.session, &used.made[0]) : CKR_OK;
+
+	struct token_need need = { .is_spare = true };
+	bool has_session = token_borrow_for(used.token, &need, &used.session) == CKR_OK;
+	CK_RV rv = CKR_OK;
+	if (has_session)
+		rv = run_overlap(overlap, used.session, &used.made[0]);
+
 	pthread_mutex_lock(&background->lock);
 	overlap->state = has_session && rv == CKR_OK ? OVERLAP_DONE : OVERLAP_DUE;
 	pthread_mutex_unlock(&background->lock);
 	pthread_cond_broadcast(&current->overlap_ended);
+
 	if (has_session)
 		clear_session(&used, rv);
 }
@@ -256,8 +281,11 @@ void overlap_begin(struct background *background, struct overlap *overlap)
 	struct job job = make_job(NULL, run_on_spare_session, &overlap, sizeof(struct overlap *));
 	overlap->background = background;
 	overlap->state = OVERLAP_RUNNING;
-	overlap->thread = may_hand_over(background, overlap->timer) ? hand_over(background, &job)
-	                                                            : NULL;
+
+	if (may_hand_over(background, overlap->timer))
+		overlap->thread = hand_over(background, &job);
+	else
+		overlap->thread = NULL;
 	if (!overlap->thread)
 		overlap->state = OVERLAP_DUE;
 }
@@ -266,10 +294,12 @@ void overlap_cancel(struct overlap *overlap)
 {
 	if (!overlap->thread)
 		return;
+
 	pthread_mutex_lock(&overlap->background->lock);
 	while (overlap->state == OVERLAP_RUNNING)
 		pthread_cond_wait(&overlap->thread->overlap_ended, &overlap->background->lock);
 	pthread_mutex_unlock(&overlap->background->lock);
+
 	overlap->thread = NULL;
 }
 
@@ -279,9 +309,12 @@ CK_RV overlap_end(struct overlap *overlap, CK_SESSION_HANDLE session)
 	overlap_cancel(overlap);
 	if (overlap->state == OVERLAP_DONE)
 		return CKR_OK;
+
 	CK_RV rv = run_overlap(overlap, session, &temporary);
-	CK_RV destroyed = temporary ? token_functions(overlap->background->token)
-	                                      ->C_DestroyObject(session, temporary)
-	                            : CKR_OK;
+	if (!temporary)
+		return rv;
+
+	CK_FUNCTION_LIST *p11 = token_functions(overlap->background->token);
+	CK_RV destroyed = p11->C_DestroyObject(session, temporary);
 	return rv == CKR_OK ? destroyed : rv;
 }

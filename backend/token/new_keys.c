@@ -29,26 +29,32 @@ struct new_keys {
 static bool destroy_on_spare_session(struct token *token, const struct token_key *key, CK_RV *out)
 {
 	CK_SESSION_HANDLE session;
-	if (token_borrow_for(
-		    token, &(struct token_need){ .generation = key->generation, .is_spare = true },
-		    &session) != CKR_OK)
+	struct token_need need = { .generation = key->generation, .is_spare = true };
+	if (token_borrow_for(token, &need, &session) != CKR_OK)
 		return false;
+
 	CK_RV rv = token_functions(token)->C_DestroyObject(session, key->handle);
 	token_return(token, session, rv);
 	if (rv == CKR_SESSION_HANDLE_INVALID || rv == CKR_SESSION_CLOSED)
 		return false;
+
 	*out = rv;
 	return true;
 }
 
 CK_RV token_key_destroy(struct token *token, const struct token_key *key)
 {
-	CK_SESSION_HANDLE keeper;
+	if (!key->handle)
+		return CKR_OK;
+
 	CK_RV rv = CKR_OK;
-	if (!key->handle || (background_is_current() && destroy_on_spare_session(token, key, &rv)))
+	if (background_is_current() && destroy_on_spare_session(token, key, &rv))
 		return rv;
+
+	CK_SESSION_HANDLE keeper;
 	if (token_keeper_enter_any(token, &keeper) != CKR_OK)
 		return CKR_OK;
+
 	if (key->generation == token_generation(token))
 		rv = token_functions(token)->C_DestroyObject(keeper, key->handle);
 	token_keeper_leave(token);
@@ -60,6 +66,7 @@ struct new_keys *new_keys_create(struct token *token, struct background *backgro
 	struct new_keys *keys = calloc(1, sizeof *keys);
 	if (!keys)
 		return NULL;
+
 	keys->token = token;
 	keys->background = background;
 	pthread_mutex_init(&keys->lock, NULL);
@@ -70,8 +77,10 @@ void new_keys_destroy(struct new_keys *keys)
 {
 	if (!keys)
 		return;
+
 	new_keys_remove(keys, NULL, NULL);
 	new_keys_clean(keys);
+
 	pthread_mutex_destroy(&keys->lock);
 	free(keys);
 }
@@ -102,12 +111,14 @@ void new_keys_add(struct new_keys *keys, const Craton__Object *object, const str
 	static struct job_timer timer;
 	struct new_key added = { .key = *key, .slot = object->slot };
 	struct superfluous_key superfluous = { keys->token, *key };
+
 	if (token_traits(keys->token).shares_objects &&
 	    object->sealed->mac.len == sizeof added.mac &&
 	    id_from_bytes(&added.id, object->id.data, object->id.len)) {
 		memcpy(added.mac, object->sealed->mac.data, sizeof added.mac);
 		superfluous.key = replace_oldest(keys, &added);
 	}
+
 	if (superfluous.key.handle)
 		background_run(keys->background, &timer, destroy_superfluous, &superfluous,
 		               sizeof superfluous);
@@ -133,6 +144,7 @@ bool new_keys_take(struct new_keys *keys, const Craton__Object *object, struct t
 	if (found)
 		found->key.handle = 0;
 	pthread_mutex_unlock(&keys->lock);
+
 	return out->handle && out->generation == token_generation(keys->token);
 }
 
@@ -151,6 +163,7 @@ void new_keys_remove(struct new_keys *keys, const struct id *id, const uint32_t 
 static size_t take_removed(struct new_keys *keys, struct token_key out[NEW_KEYS_MAX])
 {
 	size_t count = 0;
+
 	pthread_mutex_lock(&keys->lock);
 	for (size_t i = 0; i < NEW_KEYS_MAX; i++)
 		if (keys->list[i].is_removed) {
@@ -159,6 +172,7 @@ static size_t take_removed(struct new_keys *keys, struct token_key out[NEW_KEYS_
 		}
 	keys->has_removed = false;
 	pthread_mutex_unlock(&keys->lock);
+
 	return count;
 }
 

@@ -31,6 +31,7 @@ static void judge_least(struct pool_size *size, int64_t mean_us)
 	size->least_us = mean_us;
 	if (size->age <= size->rest || mean_us > POOL_SLOW_US)
 		return;
+
 	size->limit = clamp_size(size, 2 * size->least);
 	size->age = 0;
 }
@@ -47,25 +48,31 @@ static void end_trial(struct pool_size *size)
 static void judge_grown(struct pool_size *size, int64_t mean_us)
 {
 	size_t parallel = (size_t)((int64_t)size->limit * size->least_us / mean_us);
+
 	if (size->age >= POOL_AGE_MAX) {
 		pool_size_reset(size);
 	} else if (parallel > size->least + (size->least / 8)) {
 		size->limit = clamp_size(size, 3 * parallel);
 		size->misses = size->rest = 0;
-	} else if (++size->misses == MISSES_MAX) {
-		end_trial(size);
+	} else {
+		size->misses++;
+		if (size->misses == MISSES_MAX)
+			end_trial(size);
 	}
 }
 
 void pool_size_count(struct pool_size *size, int64_t call_us)
 {
 	size->sum_us += call_us;
-	if (++size->calls < POOL_ROUNDS * size->limit)
+	size->calls++;
+	if (size->calls < POOL_ROUNDS * size->limit)
 		return;
+
 	int64_t mean_us = (size->sum_us / (int64_t)size->calls) + 1;
 	size->sum_us = 0;
 	size->calls = 0;
 	size->age++;
+
 	if (size->limit == size->least)
 		judge_least(size, mean_us);
 	else

@@ -40,25 +40,33 @@ struct session_counts {
 static void add_lease(struct holdings *holdings, const struct pool_entry *lease)
 {
 	holdings->lent++;
-	holdings->held += lease->hold != TOKEN_HOLD_NONE;
+	if (lease->hold != TOKEN_HOLD_NONE)
+		holdings->held++;
 	holdings->kinds[lease->hold]++;
-	holdings->running += is_generation(lease->hold) &&
-	                     !(lease->stay.borrower && lease->stay.borrower->is_abandoned);
+
+	const struct token_borrower *borrower = lease->stay.borrower;
+	if (is_generation(lease->hold) && !(borrower && borrower->is_abandoned))
+		holdings->running++;
 }
 
 static struct session_counts count_leases_locked(const struct token *token, uint64_t client)
 {
 	struct session_counts census = { .sessions = 0 };
 	bool has_refused = false;
+
 	for (size_t i = 0; i < token->lease_count; i++) {
 		const struct pool_entry *lease = &token->leases[i];
-		has_refused |= lease->state == LEASE_ABSENT;
-		census.sessions += lease->state != LEASE_ABSENT && lease->state != LEASE_CLOSED;
+		if (lease->state == LEASE_ABSENT)
+			has_refused = true;
+		else if (lease->state != LEASE_CLOSED)
+			census.sessions++;
+
 		if (is_lent(lease))
 			add_lease(&census.all, lease);
 		if (is_lent(lease) && lease->stay.client == client)
 			add_lease(&census.own, lease);
 	}
+
 	if (!has_refused)
 		census.sessions = token->lease_count;
 	if (census.sessions > token->size.least) /* the pool grows for short calls only */
@@ -73,8 +81,10 @@ static enum share_turn judge_hold(const struct session_counts *census, enum toke
 	const struct holdings *all = &census->all, *own = &census->own;
 	if (hold == TOKEN_HOLD_NONE)
 		return SHARE_TAKE;
+
 	if (own->held >= census->sessions / 2 && own->kinds[hold])
 		return is_generation(hold) && own->running ? SHARE_WAIT : SHARE_FULL;
+
 	if (!all->held || all->held < census->sessions * 3 / 4)
 		return SHARE_TAKE;
 	if (is_generation(hold) && all->held == all->kinds[TOKEN_HOLD_PARTS])
@@ -94,9 +104,11 @@ static struct share_priority find_standing_locked(const struct token *token,
                                                   const struct pool_waiter *waiter)
 {
 	struct session_counts census = count_leases_locked(token, waiter->client);
-	return (struct share_priority){ judge_hold(&census, waiter->hold),
-		                        (2 * census.own.lent) +
-		                                (waiter->client == token->last_client) };
+	size_t rank = 2 * census.own.lent;
+	if (waiter->client == token->last_client)
+		rank++;
+
+	return (struct share_priority){ judge_hold(&census, waiter->hold), rank };
 }
 
 static bool is_alike(const struct pool_waiter *waiter, const struct pool_waiter *other)
@@ -111,12 +123,14 @@ static struct pool_waiter *find_next_locked(struct token *token, size_t *rank)
 	struct pool_waiter *next = NULL;
 	const struct pool_waiter *judged = NULL;
 	struct share_priority standing = { SHARE_WAIT, 0 };
+
 	for (struct pool_waiter *waiter = token->waiters; waiter; waiter = waiter->next) {
 		if (is_alike(waiter, next))
 			continue;
 		if (!is_alike(waiter, judged))
 			standing = find_standing_locked(token, waiter);
 		judged = waiter;
+
 		if (standing.turn == SHARE_FULL)
 			pthread_cond_signal(&waiter->woken);
 		if (standing.turn == SHARE_TAKE && (!next || standing.rank < *rank)) {
@@ -126,6 +140,7 @@ static struct pool_waiter *find_next_locked(struct token *token, size_t *rank)
 		if (standing.turn != SHARE_FULL && !token->has_unlike_waiters)
 			break;
 	}
+
 	return next;
 }
 
@@ -133,9 +148,12 @@ size_t share_count_free_locked(const struct token *token)
 {
 	size_t lent = 0, places = 0;
 	for (size_t i = 0; i < token->lease_count; i++) {
-		lent += is_lent(&token->leases[i]);
-		places += token->leases[i].state != LEASE_ABSENT;
+		if (is_lent(&token->leases[i]))
+			lent++;
+		if (token->leases[i].state != LEASE_ABSENT)
+			places++;
 	}
+
 	places = places < token->size.limit ? places : token->size.limit;
 	return places > lent ? places - lent : 0;
 }
@@ -169,36 +187,59 @@ enum share_turn share_judge_locked(struct token *token, const struct pool_waiter
 		return SHARE_TAKE;
 	if (is_generation(waiter->hold) && current && current->is_cancelled)
 		return SHARE_CANCELLED;
+
 	struct share_priority standing = find_standing_locked(token, waiter);
 	if (standing.turn != SHARE_TAKE)
 		return standing.turn;
-	return find_next_locked(token, &rank) && rank < standing.rank ? SHARE_YIELD : SHARE_TAKE;
+
+	const struct pool_waiter *next = find_next_locked(token, &rank);
+	if (next && rank < standing.rank)
+		return SHARE_YIELD;
+	return SHARE_TAKE;
 }
 
 static void add_waiter_locked(struct token *token, struct pool_waiter *waiter)
 {
-	struct pool_waiter *last = waiter->previous = token->last_waiter;
+	struct pool_waiter *last = token->last_waiter;
+	waiter->previous = last;
 	token->has_unlike_waiters = last && (token->has_unlike_waiters || !is_alike(waiter, last));
-	*(last ? &last->next : &token->waiters) = waiter;
+
+	if (last)
+		last->next = waiter;
+	else
+		token->waiters = waiter;
 	token->last_waiter = waiter;
-	token->short_waiters += waiter->hold == TOKEN_HOLD_NONE;
+
+	if (waiter->hold == TOKEN_HOLD_NONE)
+		token->short_waiters++;
 	waiter->is_listed = true;
 }
 
 static void remove_waiter_locked(struct token *token, const struct pool_waiter *waiter)
 {
-	*(waiter->previous ? &waiter->previous->next : &token->waiters) = waiter->next;
-	*(waiter->next ? &waiter->next->previous : &token->last_waiter) = waiter->previous;
-	token->short_waiters -= waiter->hold == TOKEN_HOLD_NONE;
+	if (waiter->previous)
+		waiter->previous->next = waiter->next;
+	else
+		token->waiters = waiter->next;
+
+	if (waiter->next)
+		waiter->next->previous = waiter->previous;
+	else
+		token->last_waiter = waiter->previous;
+
+	if (waiter->hold == TOKEN_HOLD_NONE)
+		token->short_waiters--;
 }
 
 void share_wait_locked(struct token *token, struct pool_waiter *waiter, enum share_turn turn)
 {
 	if (!waiter->is_listed)
 		add_waiter_locked(token, waiter);
-	if (current)
-		current->is_queued |= turn == SHARE_WAIT;
-	if (turn != SHARE_TAKE) /* it may have been woken for a session that it leaves to another */
+	if (current && turn == SHARE_WAIT)
+		current->is_queued = true;
+
+	/* This thread may have been woken for a session that it leaves to another waiter. */
+	if (turn != SHARE_TAKE)
 		share_wake_next_locked(token);
 	pthread_cond_wait(&waiter->woken, &token->lock);
 }
@@ -209,6 +250,7 @@ void share_leave_locked(struct token *token, struct pool_waiter *waiter)
 		remove_waiter_locked(token, waiter);
 		pthread_cond_destroy(&waiter->woken);
 	}
+
 	if (current)
 		current->is_queued = false;
 	share_wake_next_locked(token);
@@ -242,9 +284,12 @@ enum generation_state token_watch_generation(struct token *token, struct token_b
 {
 	pthread_mutex_lock(&token->lock);
 	const struct pool_entry *lease = find_generation_locked(token, borrower);
-	enum generation_state state = lease || borrower->is_queued ? GENERATION_ACTIVE
-	                                                           : GENERATION_NONE;
-	*left_ms = limit_ms + 1 - (lease ? clock_ms() - (lease->stay.since_us / 1000) : 0);
+	enum generation_state state = GENERATION_NONE;
+	if (lease || borrower->is_queued)
+		state = GENERATION_ACTIVE;
+
+	int64_t elapsed_ms = lease ? clock_ms() - (lease->stay.since_us / 1000) : 0;
+	*left_ms = limit_ms + 1 - elapsed_ms;
 	if (*left_ms <= 0) {
 		state = GENERATION_ABANDONED;
 		borrower->is_abandoned = true;
@@ -266,6 +311,7 @@ bool share_may_overrun_locked(const struct token *token, const struct pool_entry
 {
 	if (!is_generation(lease->hold) || !lease->stay.borrower || token_is_shut(token))
 		return false;
+
 	for (size_t i = 0; i < token->lease_count; i++) {
 		const struct pool_entry *other = &token->leases[i];
 		if (other->state != LEASE_ABSENT &&

@@ -1,9 +1,10 @@
-/* The sessions of an open token: who has one, who waits for one, and for how long they are in the
- * token's hands. */
+/* The session pool of an open token. It lends sessions to threads, makes threads wait for one, and
+ * measures how long each thread stays in the token. */
 #include "backend/token/token_private.h"
 #include <assert.h>
 
-/* opened before one is held for long: its share depends on how many the token gives */
+/* The pool tries to open this many sessions before one is held for long, because a client's share
+ * depends on how many sessions the token gives. */
 #define SESSIONS_TRIED 32
 
 static _Thread_local bool wants_fresh_sessions;
@@ -13,12 +14,13 @@ void token_want_fresh_sessions(bool is_wanted)
 	wants_fresh_sessions = is_wanted;
 }
 
-/* Its thread is in the token from here on. */
+/* Lends the session to the calling thread, which counts as being in the token from now on. */
 static void lease_enter_locked(struct pool_entry *lease, enum token_work work)
 {
 	struct token_borrower *borrower = share_get_borrower();
 	if (lease->state != LEASE_ASIDE)
 		lease->hold = TOKEN_HOLD_NONE;
+
 	lease->state = LEASE_OUT;
 	lease->stay = (struct stay){ .since_us = clock_us(),
 		                     .work = work,
@@ -52,9 +54,12 @@ static void leave_sessions_locked(struct token *token, CK_ULONG available)
 
 void pool_reset_locked(struct token *token)
 {
-	token->size = token->is_single ? pool_size_make(1, 1)
-	                               : pool_size_make(token->sessions_max, token->lease_max);
+	if (token->is_single)
+		token->size = pool_size_make(1, 1);
+	else
+		token->size = pool_size_make(token->sessions_max, token->lease_max);
 	token->lease_count = token->size.least;
+
 	leave_sessions_locked(token, token->module.info.ulMaxSessionCount);
 	leave_sessions_locked(token, token->module.info.ulMaxRwSessionCount);
 }
@@ -68,10 +73,12 @@ static void adapt_size_locked(struct token *token, const struct pool_entry *leas
 {
 	if (lease->stay.work != TOKEN_WORK_SHORT || lease->hold != TOKEN_HOLD_NONE)
 		return;
+
 	if (stay_us > POOL_STALL_US)
 		pool_size_reset(&token->size);
 	else if (token->short_waiters)
 		pool_size_count(&token->size, stay_us);
+
 	if (token->lease_count < token->size.limit)
 		token->lease_count = token->size.limit;
 }
@@ -80,8 +87,9 @@ static size_t count_open_locked(const struct token *token)
 {
 	size_t count = 0;
 	for (size_t i = 0; i < token->lease_count; i++)
-		count += token->leases[i].state != LEASE_CLOSED &&
-		         token->leases[i].state != LEASE_ABSENT;
+		if (token->leases[i].state != LEASE_CLOSED &&
+		    token->leases[i].state != LEASE_ABSENT)
+			count++;
 	return count;
 }
 
@@ -96,6 +104,7 @@ void token_shut(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
 	atomic_store(&token->is_shut, true);
+
 	share_wake_all_locked(token);
 	pthread_cond_broadcast(&token->returned);
 	pthread_cond_broadcast(&token->keeper_left);
@@ -124,22 +133,27 @@ static CK_RV may_enter_locked(const struct token *token, uint64_t generation)
 {
 	if (token_is_shut(token))
 		return CKR_TOKEN_NOT_PRESENT;
-	return generation && generation != token_generation(token) ? CKR_SESSION_CLOSED : CKR_OK;
+	if (generation && generation != token_generation(token))
+		return CKR_SESSION_CLOSED;
+	return CKR_OK;
 }
 
-/* An idle session before a place to open one in, a prepared one last. A borrower of a fresh session
- * takes the place first, and also tries (once) whether the token gives a session that it refused
- * before: other programs may have had it. */
+/* Prefers an idle session, then a place in which to open one, and a preinitialised session last. A
+ * borrower of a fresh session prefers the place. It also tries once whether the token gives a
+ * session that it refused before, because other programs may have held that session. */
 static struct pool_entry *lease_choose_locked(struct token *token, bool is_fresh, bool tries_absent)
 {
 	if (token->lease_count > token->size.limit && !share_count_free_locked(token))
 		return NULL;
+
 	struct pool_entry *lease = lease_find_locked(token, is_fresh ? LEASE_CLOSED : LEASE_IDLE);
 	if (!lease && is_fresh && tries_absent)
 		lease = lease_find_locked(token, LEASE_ABSENT);
 	if (!lease)
 		lease = lease_find_locked(token, is_fresh ? LEASE_IDLE : LEASE_CLOSED);
-	return lease ? lease : lease_find_locked(token, LEASE_READY);
+	if (!lease)
+		lease = lease_find_locked(token, LEASE_READY);
+	return lease;
 }
 
 /* A token may do one thing at a time: during a long call there is no spare session, for a call on
@@ -151,8 +165,10 @@ static bool has_spare_locked(const struct token *token)
 		const struct pool_entry *lease = &token->leases[i];
 		if (lease->state == LEASE_OUT && lease->stay.work == TOKEN_WORK_LONG)
 			return false;
-		left += lease->state == LEASE_IDLE || lease->state == LEASE_CLOSED;
+		if (lease->state == LEASE_IDLE || lease->state == LEASE_CLOSED)
+			left++;
 	}
+
 	return left >= 2 &&
 	       (token->lease_count == token->size.limit || share_count_free_locked(token) >= 2);
 }
@@ -172,16 +188,22 @@ static CK_RV await_lease_locked(struct token *token, const struct token_need *ne
 		CK_RV rv = may_enter_locked(token, need->generation);
 		if (rv != CKR_OK)
 			return rv;
+
 		enum share_turn turn = share_judge_locked(token, waiter);
 		if (turn == SHARE_CANCELLED)
 			return CKR_FUNCTION_CANCELED;
-		if (turn == SHARE_FULL ||
-		    (need->is_spare && (turn != SHARE_TAKE || !has_spare_locked(token))))
+		if (turn == SHARE_FULL)
 			return CKR_SESSION_COUNT;
-		*out = turn == SHARE_TAKE ? lease_choose_locked(token, need->is_fresh, tries_absent)
-		                          : NULL;
+		/* A borrower of a spare session does not wait for its turn. */
+		if (need->is_spare && (turn != SHARE_TAKE || !has_spare_locked(token)))
+			return CKR_SESSION_COUNT;
+
+		*out = NULL;
+		if (turn == SHARE_TAKE)
+			*out = lease_choose_locked(token, need->is_fresh, tries_absent);
 		if (*out)
 			return CKR_OK;
+
 		share_wait_locked(token, waiter, turn);
 	}
 }
@@ -190,17 +212,20 @@ static CK_RV lease_take_locked(struct token *token, const struct token_need *nee
                                struct pool_entry *lease, struct taken *out)
 {
 	bool has_session = lease->state == LEASE_IDLE || lease->state == LEASE_READY;
-	bool is_usable = lease->state == LEASE_IDLE &&
-	                 (!(need->is_fresh || wants_fresh_sessions) || token->is_single);
+	bool wants_fresh = need->is_fresh || wants_fresh_sessions;
+	bool is_usable = lease->state == LEASE_IDLE && (!wants_fresh || token->is_single);
 	if (!is_usable && token->is_single)
 		return CKR_OPERATION_ACTIVE;
+
 	*out = (struct taken){ lease, has_session ? lease->session : CK_INVALID_HANDLE, is_usable };
 	if (!is_usable)
-		/* once it is closed the token may give its number to another */
+		/* Once the session is closed, the token may reuse its handle. */
 		lease->session = CK_INVALID_HANDLE;
+
 	lease_enter_locked(lease, need->work);
 	lease->hold = need->hold;
-	token->has_used_growth |= is_further(token, lease) && !need->is_fresh;
+	if (is_further(token, lease) && !need->is_fresh)
+		token->has_used_growth = true;
 	token->last_client = lease->stay.client;
 	return CKR_OK;
 }
@@ -210,25 +235,29 @@ static CK_RV take_lease(struct token *token, const struct token_need *need, bool
 {
 	struct pool_waiter waiter = share_make_waiter(need->hold);
 	struct pool_entry *lease = NULL;
+
 	pthread_mutex_lock(&token->lock);
 	CK_RV rv = await_lease_locked(token, need, tries_absent, &waiter, &lease);
 	if (rv == CKR_OK)
 		rv = lease_take_locked(token, need, lease, out);
 	share_leave_locked(token, &waiter);
 	pthread_mutex_unlock(&token->lock);
+
 	return rv;
 }
 
-/* The place stays empty if the token has no more sessions, until it is found to have one again: the
- * borrower waits for another's. False if there is nobody to wait for. */
+/* Handles a session that could not be opened. If the token has no more sessions, the place stays
+ * empty until the token gives one again, and the borrower waits for another session. Returns false
+ * if the borrower must fail instead. */
 static bool lease_lost(struct token *token, struct pool_entry *lease, CK_RV rv)
 {
 	pthread_mutex_lock(&token->lock);
 	count_stay_locked(token, lease);
 	lease->session = CK_INVALID_HANDLE;
 	lease->state = LEASE_CLOSED;
+
 	bool wait = false;
-	/* no call fails because the pool has grown */
+	/* A call must not fail only because the pool has grown. */
 	if (rv == CKR_SESSION_COUNT || is_further(token, lease)) {
 		lease->state = LEASE_ABSENT;
 		leave_sessions_locked(token, count_open_locked(token));
@@ -239,6 +268,7 @@ static bool lease_lost(struct token *token, struct pool_entry *lease, CK_RV rv)
 		if (!wait)
 			lease->state = LEASE_CLOSED;
 	}
+
 	announce_free_locked(token);
 	pthread_cond_broadcast(&token->left);
 	pthread_mutex_unlock(&token->lock);
@@ -251,6 +281,7 @@ static CK_RV open_session(struct token *token, struct pool_entry *lease, CK_SESS
 		token->module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, session);
 	if (rv != CKR_OK)
 		return rv;
+
 	pthread_mutex_lock(&token->lock);
 	lease->session = *session;
 	pthread_mutex_unlock(&token->lock);
@@ -262,16 +293,22 @@ CK_RV token_borrow_for(struct token *token, const struct token_need *need,
 {
 	if (need->hold != TOKEN_HOLD_NONE && share_get_borrower())
 		token_sessions(token, SESSIONS_TRIED);
+
 	for (bool is_first = true;; is_first = false) {
 		struct taken taken = { .session = CK_INVALID_HANDLE };
 		CK_RV rv = take_lease(token, need, is_first, &taken);
 		*session = taken.session;
 		if (rv != CKR_OK || taken.is_usable)
 			return rv;
+
 		if (taken.session)
 			token->module.p11->C_CloseSession(taken.session);
 		rv = open_session(token, taken.lease, session);
-		if (rv == CKR_OK || !lease_lost(token, taken.lease, rv) || need->is_spare)
+		if (rv == CKR_OK)
+			return CKR_OK;
+
+		bool may_wait = lease_lost(token, taken.lease, rv);
+		if (!may_wait || need->is_spare)
 			return rv;
 	}
 }
@@ -281,20 +318,24 @@ CK_RV token_borrow(struct token *token, CK_SESSION_HANDLE *session)
 	return token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_SHORT }, session);
 }
 
-/* False if there is no place for one more, or the token gives none. */
+/* Opens one more session. Returns false if the pool is full or the token gives none. */
 static bool open_further(struct token *token)
 {
-	CK_SESSION_HANDLE session;
+	struct pool_entry *lease = NULL;
 	pthread_mutex_lock(&token->lock);
-	struct pool_entry *lease = token_is_shut(token) ? NULL
-	                                                : lease_find_locked(token, LEASE_CLOSED);
+	if (!token_is_shut(token))
+		lease = lease_find_locked(token, LEASE_CLOSED);
 	if (lease)
 		lease_enter_locked(lease, TOKEN_WORK_SHORT);
 	pthread_mutex_unlock(&token->lock);
-	CK_RV rv = lease ? open_session(token, lease, &session) : CKR_SESSION_COUNT;
+	if (!lease)
+		return false;
+
+	CK_SESSION_HANDLE session;
+	CK_RV rv = open_session(token, lease, &session);
 	if (rv == CKR_OK)
 		token_return(token, session, CKR_OK);
-	else if (lease)
+	else
 		lease_lost(token, lease, rv);
 	return rv == CKR_OK;
 }
@@ -312,9 +353,9 @@ size_t token_sessions(struct token *token, size_t wanted)
 
 /* ---- giving back */
 
-/* "A call to C_Verify always terminates the active verification operation", and success ends any.
- * Other errors may end it by the letter of the standard; tokens differ, a new session is cheap, and
- * a left-over operation would be somebody else's CKR_OPERATION_ACTIVE. */
+/* "A call to C_Verify always terminates the active verification operation", and success ends any
+ * operation. By the standard other errors end it too, but tokens differ. A new session is cheap,
+ * and a left-over operation would give the next borrower CKR_OPERATION_ACTIVE. */
 static bool leaves_session_clean(CK_RV rv)
 {
 	return rv == CKR_OK || rv == CKR_SIGNATURE_INVALID || rv == CKR_SIGNATURE_LEN_RANGE;
@@ -344,6 +385,7 @@ static void close_returned_locked(struct token *token, struct pool_entry *lease)
 {
 	CK_SESSION_HANDLE session = lease->session;
 	lease->session = CK_INVALID_HANDLE;
+
 	pthread_mutex_unlock(&token->lock);
 	if (!token_is_shut(token))
 		token->module.p11->C_CloseSession(session);
@@ -357,6 +399,7 @@ static enum lease_state give_back_locked(struct token *token, struct pool_entry 
 {
 	if (token->is_single)
 		return rv == CKR_OPERATION_ACTIVE ? LEASE_READY : LEASE_IDLE;
+
 	close_returned_locked(token, lease);
 	return LEASE_CLOSED;
 }
@@ -365,12 +408,16 @@ void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv)
 {
 	if (!session)
 		return;
+
 	pthread_mutex_lock(&token->lock);
 	struct pool_entry *lease = lease_out_locked(token, session);
 	assert(lease);
-	bool keep = leaves_session_clean(rv) && !token_is_shut(token);
-	int64_t stay_us = lease_leave_locked(
-		token, lease, keep ? LEASE_IDLE : give_back_locked(token, lease, rv));
+
+	enum lease_state state = LEASE_IDLE;
+	if (!leaves_session_clean(rv) || token_is_shut(token))
+		state = give_back_locked(token, lease, rv);
+
+	int64_t stay_us = lease_leave_locked(token, lease, state);
 	adapt_size_locked(token, lease, stay_us);
 	announce_free_locked(token);
 	pthread_mutex_unlock(&token->lock);
@@ -382,11 +429,13 @@ static bool drop_last_lease_locked(struct token *token)
 	struct pool_entry *lease = &token->leases[token->lease_count - 1];
 	if (lease->state == LEASE_OUT || lease->state == LEASE_ASIDE)
 		return false;
+
 	if (lease->state == LEASE_CLOSED || lease->state == LEASE_ABSENT) {
 		lease->state = LEASE_CLOSED;
 		token->lease_count--;
 		return true;
 	}
+
 	lease_enter_locked(lease, TOKEN_WORK_SHORT);
 	close_returned_locked(token, lease);
 	lease_leave_locked(token, lease, LEASE_CLOSED);
@@ -397,11 +446,14 @@ static bool drop_last_lease_locked(struct token *token)
 static void shrink_pool_locked(struct token *token)
 {
 	pool_size_reset(&token->size);
-	while (token->lease_count > token->size.limit && !token_is_shut(token) &&
-	       drop_last_lease_locked(token))
-		;
+	while (token->lease_count > token->size.limit && !token_is_shut(token)) {
+		if (!drop_last_lease_locked(token))
+			break;
+	}
+
 	for (struct pool_entry *lease; (lease = lease_find_locked(token, LEASE_ABSENT));)
 		lease->state = LEASE_CLOSED;
+
 	if (token->lease_count == token->size.least)
 		pool_reset_locked(token);
 	announce_free_locked(token);
@@ -433,7 +485,9 @@ static uint64_t lay_aside(struct token *token, CK_SESSION_HANDLE session, enum l
 	pthread_mutex_lock(&token->lock);
 	struct pool_entry *lease = lease_out_locked(token, session);
 	assert(lease);
-	uint64_t ticket = lease->ticket = ++token->last_ticket;
+
+	uint64_t ticket = ++token->last_ticket;
+	lease->ticket = ticket;
 	lease_leave_locked(token, lease, state);
 	if (state == LEASE_READY)
 		announce_free_locked(token);
@@ -456,6 +510,7 @@ CK_RV token_take_up(struct token *token, uint64_t ticket, CK_SESSION_HANDLE *ses
 	pthread_mutex_lock(&token->lock);
 	struct pool_entry *lease = lease_aside_locked(token, ticket);
 	CK_RV rv = lease ? may_enter_locked(token, 0) : CKR_SESSION_CLOSED;
+
 	if (rv == CKR_OK) {
 		lease_enter_locked(lease, TOKEN_WORK_SHORT);
 		*session = lease->session;
@@ -475,7 +530,8 @@ void token_give_up(struct token *token, uint64_t ticket)
 
 /* ---- the keeper, and the service */
 
-/* The thread has a single token's session already, and uses it as the keeper's for a while. */
+/* Whether the calling thread has already borrowed the token's only session. It then uses that
+ * session as the keeper's for a while. */
 static bool is_nested_locked(const struct token *token)
 {
 	return token->is_single && token->leases[0].state == LEASE_OUT &&
@@ -485,20 +541,24 @@ static bool is_nested_locked(const struct token *token)
 static CK_RV keeper_take_locked(struct token *token, size_t index, CK_SESSION_HANDLE *keeper)
 {
 	struct pool_entry *lease;
-	CK_RV rv;
-	while ((rv = may_enter_locked(token, 0)) == CKR_OK) {
+	for (;;) {
+		CK_RV rv = may_enter_locked(token, 0);
+		if (rv != CKR_OK)
+			return rv;
+
 		lease = token->is_single && !index ? &token->leases[0] : &token->keepers[index];
 		if (lease->state != LEASE_OUT)
 			break;
+
 		token->keeper_waiters[index]++;
 		pthread_cond_wait(token->is_single ? &token->returned : &token->keeper_left,
 		                  &token->lock);
 		token->keeper_waiters[index]--;
 	}
-	if (rv != CKR_OK)
-		return rv;
+
 	if (lease->state != LEASE_IDLE)
 		return index ? CKR_SESSION_COUNT : CKR_OPERATION_ACTIVE;
+
 	lease_enter_locked(lease, TOKEN_WORK_SHORT);
 	*keeper = lease->session;
 	return CKR_OK;
@@ -508,13 +568,17 @@ CK_RV token_keeper_enter_at(struct token *token, size_t index, CK_SESSION_HANDLE
 {
 	if (index >= TOKEN_KEEPERS_MAX)
 		return CKR_SESSION_COUNT;
+
+	CK_RV rv;
 	pthread_mutex_lock(&token->lock);
-	bool is_nested = !index && is_nested_locked(token);
-	CK_RV rv = is_nested ? may_enter_locked(token, 0)
-	                     : keeper_take_locked(token, index, keeper);
-	if (is_nested && rv == CKR_OK) {
-		token->leases[0].nested++;
-		*keeper = token->leases[0].session;
+	if (!index && is_nested_locked(token)) {
+		rv = may_enter_locked(token, 0);
+		if (rv == CKR_OK) {
+			token->leases[0].nested++;
+			*keeper = token->leases[0].session;
+		}
+	} else {
+		rv = keeper_take_locked(token, index, keeper);
 	}
 	pthread_mutex_unlock(&token->lock);
 	return rv;
@@ -535,7 +599,7 @@ static bool may_open_keeper_locked(const struct token *token, size_t index)
 	       count_open_locked(token) >= 2 * index;
 }
 
-/* An idle keeper, or the place for a further one. NULL: wait. */
+/* Returns an idle keeper, or the place for a further one. NULL means that the caller must wait. */
 static struct pool_entry *choose_keeper_locked(struct token *token)
 {
 	for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++) {
@@ -551,8 +615,9 @@ static struct pool_entry *choose_keeper_locked(struct token *token)
 static void leave_keeper_locked(struct token *token, struct pool_entry *lease,
                                 enum lease_state state)
 {
-	unsigned waiters = 0;
 	lease_leave_locked(token, lease, state);
+
+	unsigned waiters = 0;
 	for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++)
 		waiters += token->keeper_waiters[i];
 	if (waiters)
@@ -570,9 +635,11 @@ static bool enter_keeper_locked(struct token *token, struct pool_entry *lease)
 	lease_enter_locked(lease, TOKEN_WORK_SHORT);
 	if (is_open)
 		return true;
+
 	pthread_mutex_unlock(&token->lock);
 	is_open = open_session(token, lease, &session) == CKR_OK;
 	pthread_mutex_lock(&token->lock);
+
 	if (!is_open)
 		leave_keeper_locked(token, lease, LEASE_ABSENT);
 	return is_open;
@@ -582,16 +649,30 @@ CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper)
 {
 	CK_RV rv;
 	bool is_entered = false;
+
 	pthread_mutex_lock(&token->lock);
-	while (!is_entered && (rv = may_enter_locked(token, 0)) == CKR_OK && !token->is_single) {
+	while (!is_entered) {
+		rv = may_enter_locked(token, 0);
+		if (rv != CKR_OK || token->is_single)
+			break;
+
 		struct pool_entry *lease = choose_keeper_locked(token);
-		if (!lease)
+		if (!lease) {
 			pthread_cond_wait(&token->keeper_left, &token->lock);
-		else if ((is_entered = enter_keeper_locked(token, lease)))
+			continue;
+		}
+
+		is_entered = enter_keeper_locked(token, lease);
+		if (is_entered)
 			*keeper = lease->session;
 	}
 	pthread_mutex_unlock(&token->lock);
-	return is_entered || rv != CKR_OK ? rv : token_keeper_enter(token, keeper);
+
+	if (is_entered || rv != CKR_OK)
+		return rv;
+
+	/* The token has only one session. */
+	return token_keeper_enter(token, keeper);
 }
 
 static struct pool_entry *find_own_keeper_locked(struct token *token)

@@ -11,10 +11,12 @@ bool unwrap_adapt_template(struct adapted *out, const struct traits *traits,
                            const CK_ATTRIBUTE *list, CK_ULONG count)
 {
 	adapt_template(out, traits, CKO_SECRET_KEY, list, count);
+
 	if (!traits->unwraps_named_open && adapted_has_flag(out, CKA_EXTRACTABLE, true))
 		adapted_remove(out, CKA_EXTRACTABLE);
 	if (!traits->unwraps_named_open && adapted_has_flag(out, CKA_SENSITIVE, false))
 		adapted_remove(out, CKA_SENSITIVE);
+
 	return adapted_has_flag(out, CKA_SENSITIVE, true) && !traits->unwraps_sensitive;
 }
 
@@ -26,15 +28,17 @@ struct unwrapping {
 	CK_OBJECT_HANDLE key;
 };
 
-/* `length` 0: the template names none. */
+/* If `length` is 0, the template names no length. */
 static CK_RV call_unwrap(struct unwrapping *it, CK_ULONG length)
 {
 	struct adapted template_ = it->template_;
 	/* PKCS#11 knows no const */
 	CK_BYTE *wrapped = (CK_BYTE *)(uintptr_t)it->from->wrapped.data;
+
 	if (length)
 		template_.list[template_.count++] = (CK_ATTRIBUTE){ CKA_VALUE_LEN, &length,
 			                                            sizeof length };
+
 	return it->module->p11->C_UnwrapKey(it->session, it->from->mechanism, it->from->key,
 	                                    wrapped, it->from->wrapped.size, template_.list,
 	                                    template_.count, &it->key);
@@ -52,8 +56,11 @@ static CK_RV unwrap_with_length(struct unwrapping *it, CK_ULONG length)
 	CK_RV rv = call_unwrap(it, length);
 	if (!is_template_refused(rv))
 		return rv;
+
 	CK_RV without = call_unwrap(it, 0);
-	return it->module->traits.unwrap_needs_length && answer_is_refusal(without) ? rv : without;
+	if (it->module->traits.unwrap_needs_length && answer_is_refusal(without))
+		return rv;
+	return without;
 }
 
 /* The longest first, because a token may cut a secret to the length that it is given. A symmetric
@@ -63,8 +70,10 @@ static CK_RV guess_length(struct unwrapping *it, CK_RV rv)
 {
 	bool is_aes = adapted_get_number(&it->template_, CKA_KEY_TYPE, CKK_GENERIC_SECRET) ==
 	              CKK_AES;
-	CK_ULONG length = is_aes ? AES_LENGTH_MAX : it->from->wrapped.size,
-		 least = is_aes ? AES_LENGTH_MIN : 1, step = is_aes ? 8 : 1;
+	CK_ULONG length = is_aes ? AES_LENGTH_MAX : it->from->wrapped.size;
+	CK_ULONG least = is_aes ? AES_LENGTH_MIN : 1;
+	CK_ULONG step = is_aes ? 8 : 1;
+
 	for (unsigned i = 0; i < GUESSES_MAX && length >= least; i++, length -= step) {
 		CK_RV answer = call_unwrap(it, length);
 		bool blames_length = is_template_refused(answer) || answer == CKR_KEY_SIZE_RANGE ||
@@ -83,14 +92,23 @@ static CK_RV unwrap_secret(struct unwrapping *it)
 {
 	const struct traits *traits = &it->module->traits;
 	CK_ULONG length = it->from->length;
-	CK_RV rv = traits->unwrap_needs_length && length ? unwrap_with_length(it, length)
-	                                                 : call_unwrap(it, 0);
-	if (!traits->unwrap_needs_length)
-		return rv == CKR_TEMPLATE_INCOMPLETE && length ? call_unwrap(it, length) : rv;
+	CK_RV rv;
+	if (traits->unwrap_needs_length && length)
+		rv = unwrap_with_length(it, length);
+	else
+		rv = call_unwrap(it, 0);
+
+	if (!traits->unwrap_needs_length) {
+		if (rv == CKR_TEMPLATE_INCOMPLETE && length)
+			return call_unwrap(it, length);
+		return rv;
+	}
+
 	if (answer_is_refusal(rv) && length % 8)
 		return call_unwrap(it, (length + 7) / 8 * 8);
-	return answer_is_refusal(rv) && !length && !traits->extends_secrets ? guess_length(it, rv)
-	                                                                    : rv;
+	if (answer_is_refusal(rv) && !length && !traits->extends_secrets)
+		return guess_length(it, rv);
+	return rv;
 }
 
 /* DES keys have no CKA_VALUE_LEN in the standard. Some tokens refuse it for them, and others want
@@ -99,16 +117,20 @@ static CK_RV unwrap_without_demand(struct unwrapping *it)
 {
 	const struct key_type *type =
 		key_type_find(adapted_get_number(&it->template_, CKA_KEY_TYPE, CKK_GENERIC_SECRET));
-	CK_ULONG des_length = type && !key_type_find_part(type, CKO_SECRET_KEY, CKA_VALUE_LEN)
-	                              ? type->sizes[0]
-	                              : 0;
+	CK_ULONG des_length = 0;
+	if (type && !key_type_find_part(type, CKO_SECRET_KEY, CKA_VALUE_LEN))
+		des_length = type->sizes[0];
+
 	if (adapted_get_number(&it->template_, CKA_CLASS, CKO_SECRET_KEY) == CKO_SECRET_KEY &&
 	    !des_length)
 		return unwrap_secret(it);
+
 	CK_RV rv = call_unwrap(it, 0);
 	bool may_need_length = des_length && it->module->traits.unwrap_needs_length &&
 	                       (rv == CKR_TEMPLATE_INCOMPLETE || is_template_refused(rv));
-	return may_need_length ? call_unwrap(it, des_length) : rv;
+	if (may_need_length)
+		return call_unwrap(it, des_length);
+	return rv;
 }
 
 static CK_RV close_key(const struct unwrapping *it)
@@ -129,9 +151,15 @@ CK_RV unwrap_key_as(const struct module *module, CK_SESSION_HANDLE session,
 	bool closes_afterwards = unwrap_adapt_template(&it.template_, &module->traits, list, count);
 	CK_ULONG demanded = adapted_get_number(&it.template_, CKA_VALUE_LEN, 0);
 	adapted_remove(&it.template_, CKA_VALUE_LEN);
-	CK_RV rv = demanded ? unwrap_with_length(&it, demanded) : unwrap_without_demand(&it);
+
+	CK_RV rv;
+	if (demanded)
+		rv = unwrap_with_length(&it, demanded);
+	else
+		rv = unwrap_without_demand(&it);
 	if (rv == CKR_OK && closes_afterwards)
 		rv = close_key(&it);
+
 	*out = rv == CKR_OK ? it.key : 0;
 	return rv;
 }
