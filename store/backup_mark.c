@@ -15,10 +15,10 @@ static enum err write_mark(struct directory *directory, const struct backup_mark
 {
 	uint64_t numbers[] = { mark->first_index, mark->backup_index, mark->change_index,
 		               (uint64_t)mark->unsaved_ms };
-	return directory->level < BACKUP_MARK_LEVEL
-	               ? ERR_OK
-	               : table_setting_write_numbers(directory, SETTING_BACKUP_MARK, numbers,
-	                                             COUNT(numbers));
+	if (directory->level < BACKUP_MARK_LEVEL)
+		return ERR_OK;
+
+	return table_setting_write_numbers(directory, SETTING_BACKUP_MARK, numbers, COUNT(numbers));
 }
 
 enum err backup_mark_begin(struct directory *directory)
@@ -28,7 +28,10 @@ enum err backup_mark_begin(struct directory *directory)
 	enum err err = table_slot_last(directory, &last_slot);
 	mark.change_index = last_slot ? directory->index : 0;
 	mark.unsaved_ms = last_slot ? directory->now_ms : 0;
-	return err == ERR_OK ? write_mark(directory, &mark) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return write_mark(directory, &mark);
 }
 
 enum err backup_mark_note_restore(struct directory *directory)
@@ -45,7 +48,10 @@ static enum err note_change(struct directory *directory)
 	/* a time in the future is from a clock that was ahead */
 	if (!mark.unsaved_ms || mark.unsaved_ms > directory->now_ms)
 		mark.unsaved_ms = directory->now_ms;
-	return err == ERR_OK ? write_mark(directory, &mark) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return write_mark(directory, &mark);
 }
 
 /* Changes have raced with the backup. Each was a request, so none is older than the first request
@@ -60,6 +66,7 @@ static enum err advance_unsaved_time(struct directory *directory, struct backup_
 		                           DATABASE_BIND(&directory->writer, REQUEST_TIME_AFTER,
 		                                         SQL_INT(mark->backup_index)),
 		                           &time_ms);
+
 	if ((int64_t)time_ms > mark->unsaved_ms)
 		mark->unsaved_ms = (int64_t)time_ms;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -72,12 +79,16 @@ static enum err note_backup(struct directory *directory, uint64_t index)
 	if (err != ERR_OK || index <= mark.backup_index || index < mark.first_index ||
 	    index >= directory->index)
 		return err;
+
 	mark.backup_index = index;
 	if (mark.change_index <= index)
 		mark.unsaved_ms = 0;
 	else
 		err = advance_unsaved_time(directory, &mark);
-	return err == ERR_OK ? write_mark(directory, &mark) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return write_mark(directory, &mark);
 }
 
 /* A new kind of event counts as a change until it is listed here. */
@@ -94,12 +105,16 @@ enum err backup_mark_note_event(struct directory *directory, const Craton__Event
 		CRATON__EVENT__CHANGE_TICK,
 		CRATON__EVENT__CHANGE_RENEWAL_CHANGED,
 	};
+
 	if (directory->level < BACKUP_MARK_LEVEL)
 		return ERR_OK;
-	if (event->change_case == CRATON__EVENT__CHANGE_SETTING_CHANGED)
-		return strcmp(event->setting_changed->name, SETTING_BACKUP) == 0
-		               ? note_backup(directory, event->setting_changed->backup_index)
-		               : ERR_OK;
+
+	if (event->change_case == CRATON__EVENT__CHANGE_SETTING_CHANGED) {
+		if (strcmp(event->setting_changed->name, SETTING_BACKUP) != 0)
+			return ERR_OK;
+		return note_backup(directory, event->setting_changed->backup_index);
+	}
+
 	for (size_t i = 0; i < COUNT(without_keys); i++)
 		if (event->change_case == without_keys[i])
 			return ERR_OK;

@@ -38,7 +38,10 @@ enum err retention_read(struct database *database, struct retention_time *out)
 {
 	struct state_row state;
 	enum err err = state_read(database, &state);
-	return err == ERR_OK ? read_clock(database, state.time_ms, out) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return read_clock(database, state.time_ms, out);
 }
 
 enum err directory_retention(struct directory *directory, struct retention_time *out,
@@ -46,6 +49,7 @@ enum err directory_retention(struct directory *directory, struct retention_time 
 {
 	struct database *reader = NULL;
 	*due_ms = RETENTION_NEVER;
+
 	enum err err = readers_begin(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = retention_read(reader, out);
@@ -53,6 +57,7 @@ enum err directory_retention(struct directory *directory, struct retention_time 
 		err = audit_lower_due_time(reader, out->now_ms, due_ms);
 	if (err == ERR_OK)
 		err = destroyed_read_due(reader, out->now_ms, due_ms);
+
 	readers_return(directory->readers, reader);
 	return err;
 }
@@ -67,11 +72,13 @@ enum err retention_advance(struct directory *directory, int64_t log_ms)
 	if (directory->level < RETENTION_LEVEL ||
 	    (log_ms >= last_ms && log_ms - last_ms <= RETENTION_STEP_MS))
 		return ERR_OK;
+
 	enum err err = read_clock(&directory->writer, last_ms, &last);
 	uint64_t offset_ms = (uint64_t)retention_step(last, log_ms).now_ms - (uint64_t)log_ms;
-	return err == ERR_OK ? table_setting_write_numbers(directory, SETTING_RETENTION_OFFSET,
-	                                                   &offset_ms, 1)
-	                     : err;
+	if (err != ERR_OK)
+		return err;
+
+	return table_setting_write_numbers(directory, SETTING_RETENTION_OFFSET, &offset_ms, 1);
 }
 
 enum err retention_get_now(struct directory *directory, int64_t *now_ms)

@@ -44,12 +44,13 @@ static enum err measure_disk(struct directory *directory)
 	atomic_store(&directory->disk_unit,
 	             disk_budget_measure_unit(path_parent(directory->path).text));
 	directory->disk_look_ms = deadline_in(DISK_LOOK_MS);
+
 	uint64_t kept = get_wal_size_max(directory);
 	snprintf(pragma, sizeof pragma, "PRAGMA journal_size_limit = %" PRIu64,
 	         kept < WAL_KEPT_MAX ? kept : WAL_KEPT_MAX);
-	return database_exec(&directory->writer, pragma)
-	               ? ERR_OK
-	               : database_failure(&directory->writer, "size");
+	if (!database_exec(&directory->writer, pragma))
+		return database_failure(&directory->writer, "size");
+	return ERR_OK;
 }
 
 enum err size_measure(struct directory *directory)
@@ -60,8 +61,11 @@ enum err size_measure(struct directory *directory)
 		err = read_pages(&directory->writer, PAGES_FREE, &unused);
 	if (err != ERR_OK)
 		return err;
+
 	atomic_store(&directory->used, (all - unused) * DATABASE_PAGE_SIZE);
-	return deadline_passed(directory->disk_look_ms) ? measure_disk(directory) : ERR_OK;
+	if (deadline_passed(directory->disk_look_ms))
+		return measure_disk(directory);
+	return ERR_OK;
 }
 
 enum err size_commit(struct directory *directory)
@@ -74,9 +78,11 @@ enum err size_commit(struct directory *directory)
 		err = database_do(&directory->writer, COMMIT);
 	if (err != ERR_OK)
 		return err;
+
 	uint64_t all = sqlite_wal_get_page_count(directory->writer.db);
 	if (all <= unused)
 		return size_measure(directory);
+
 	atomic_store(&directory->used, (all - unused) * DATABASE_PAGE_SIZE);
 	return ERR_OK;
 }
@@ -90,10 +96,10 @@ bool size_is_wal_full(struct directory *directory, int pages)
 static int64_t read_oldest_ms(struct database *reader, enum statement which)
 {
 	sqlite3_stmt *statement = DATABASE_BIND(reader, which, SQL_INT(0));
-	int64_t time_ms = database_step(reader, statement) == ERR_OK
-	                          ? (int64_t)column_u64(statement,
-	                                                which == REQUEST_CARRYING ? 2 : 1)
-	                          : INT64_MAX;
+	int64_t time_ms = INT64_MAX;
+	if (database_step(reader, statement) == ERR_OK)
+		time_ms = (int64_t)column_u64(statement, which == REQUEST_CARRYING ? 2 : 1);
+
 	sqlite3_reset(statement);
 	return time_ms;
 }
@@ -104,20 +110,25 @@ bool directory_has_expired_records(struct directory *directory, int64_t now_ms)
 	struct state_row state;
 	if (readers_borrow(directory->readers, &reader) != ERR_OK)
 		return false;
+
 	bool has_many = state_read(reader, &state) == ERR_OK && state.requests > REQUESTS_MIN;
-	bool has_expired = (has_many &&
-	                    read_oldest_ms(reader, REQUEST_OLDEST) < now_ms - REQUEST_AGE_MS) ||
-	                   read_oldest_ms(reader, REQUEST_CARRYING) < now_ms - CARRIED_AGE_MS;
+	bool has_expired = false;
+	if (has_many)
+		has_expired = read_oldest_ms(reader, REQUEST_OLDEST) < now_ms - REQUEST_AGE_MS;
+	if (!has_expired)
+		has_expired = read_oldest_ms(reader, REQUEST_CARRYING) < now_ms - CARRIED_AGE_MS;
+
 	readers_return(directory->readers, reader);
 	return has_expired;
 }
 
 bool directory_is_full(struct directory *directory)
 {
-	uint64_t limit = directory->size_limits.now - directory->size_limits.now / 16,
-		 used = directory_used(directory);
+	uint64_t limit = directory->size_limits.now - directory->size_limits.now / 16;
+	uint64_t used = directory_used(directory);
 	if (used < limit)
 		return false;
+
 	log_warn("store", "directory is full size_mib=%" PRIu64 " limit_mib=%" PRIu64, used >> 20,
 	         limit >> 20);
 	return true;
@@ -126,10 +137,11 @@ bool directory_is_full(struct directory *directory)
 enum err size_check_copy(struct directory *directory)
 {
 	bool is_first = directory_level(directory) == LEVEL_FIRST;
-	uint64_t limit = is_first ? directory->size_limits.first : directory->size_limits.now,
-		 used = directory_used(directory);
+	uint64_t limit = is_first ? directory->size_limits.first : directory->size_limits.now;
+	uint64_t used = directory_used(directory);
 	if (used <= limit)
 		return ERR_OK;
+
 	log_error("store",
 	          "directory too large for snapshot size_mib=%" PRIu64 " limit_mib=%" PRIu64
 	          " do=\"%s\"",

@@ -12,8 +12,9 @@
 #include "common/messages/unpacking.h"
 #include <limits.h>
 
-/* NULL: no change, or one of a later release that this node may ignore (EVENT_LEVEL). The switch
- * has no default, so that a kind that the generated list lacks does not compile. */
+/* Returns NULL if the event has no change, or a change of a later release that this node may ignore
+ * (EVENT_LEVEL). The switch has no default, so that a kind that the generated list lacks does not
+ * compile. */
 static const struct event_kind *find_kind(const Craton__Event *event)
 {
 	switch (event->change_case) {
@@ -35,11 +36,17 @@ static enum err apply_and_record(struct directory *directory, const Craton__Even
 	const struct event_kind *kind = find_kind(event);
 	if (!kind || kind->revocation == EVENT_MAY_REVOKE)
 		directory->revoked = record->index;
+
 	audit_begin_entry(directory, record->index);
-	enum err err = kind ? approvals_apply_event(directory, kind, event, record) : ERR_OK;
+	enum err err = ERR_OK;
+	if (kind)
+		err = approvals_apply_event(directory, kind, event, record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = backup_mark_note_event(directory, event);
-	return err == ERR_OK ? audit_prune_chains(directory, event->disk) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return audit_prune_chains(directory, event->disk);
 }
 
 static enum err refuse_to_guess(const struct committed *entry, const Craton__Event *event)
@@ -51,24 +58,29 @@ static enum err refuse_to_guess(const struct committed *entry, const Craton__Eve
 	return ERR_REFUSED;
 }
 
-/* Whoever asked for it may have had it from another node long ago, and undone it since: once more
- * it would be undone by nobody. */
+/* Rejects the event if the record of its request id may have been pruned: it may have been applied
+ * and reverted already. Also rejects the event of a client that is revoked or may only read. */
 static enum err apply_in_time(struct directory *directory, const Craton__Event *event,
                               struct request_record *record)
 {
 	bool is_too_late = false, is_read_only = false;
-	enum err err = event->since ? table_request_forgotten(directory, event->since, &is_too_late)
-	                            : ERR_OK;
+	enum err err = ERR_OK;
+	if (event->since)
+		err = table_request_forgotten(directory, event->since, &is_too_late);
 	/* a node that was behind may have accepted a revoked certificate */
 	if (err == ERR_OK && !is_too_late)
 		err = certificates_judge_actor(directory, event->actor, &is_too_late);
 	if (err == ERR_OK && !is_too_late)
 		err = slot_judge_client(directory, event, &is_read_only);
-	if (is_too_late || is_read_only)
+
+	if (is_too_late || is_read_only) {
 		record->outcome = is_too_late ? OUTCOME_STALE : OUTCOME_READ_ONLY;
-	return err == ERR_OK && !is_too_late && !is_read_only
-	               ? apply_and_record(directory, event, record)
-	               : err;
+		return err;
+	}
+	if (err != ERR_OK)
+		return err;
+
+	return apply_and_record(directory, event, record);
 }
 
 static enum err apply_event(struct directory *directory, const struct committed *entry,
@@ -78,46 +90,59 @@ static enum err apply_event(struct directory *directory, const struct committed 
 	unpacking_begin(&unpacking, SIZE_MAX);
 	Craton__Event *event = craton__event__unpack(&unpacking.allocator, entry->size,
 	                                             entry->data);
+
 	/* An event that does not parse is ignored on all nodes. A lack of memory on this one must
 	 * not look the same. */
-	enum err err = !event && unpacking_failure(&unpacking) == ERR_NO_MEMORY ? ERR_NO_MEMORY
-	                                                                        : ERR_OK;
+	enum err err = ERR_OK;
+	if (!event && unpacking_failure(&unpacking) == ERR_NO_MEMORY)
+		err = ERR_NO_MEMORY;
+
 	directory->source = event ? event->source : NULL;
 	if (event && event->level > EVENT_LEVEL)
 		err = refuse_to_guess(entry, event);
 	else if (event)
 		err = apply_in_time(directory, event, record);
+
 	if (err == ERR_OK && record->outcome == OUTCOME_MALFORMED)
 		log_warn("store", "invalid log entry ignored index=%llu kind=%d",
 		         (unsigned long long)entry->index, event ? (int)event->change_case : -1);
+
 	directory->source = NULL;
 	craton__event__free_unpacked(event, NULL);
 	return err;
 }
 
-/* A request that was here before has had its effect, and its first outcome stands. */
+/* A request that was applied before is not applied again: its first outcome stands. */
 static enum err apply_once(struct directory *directory, const struct committed *entry)
 {
 	bool named = !id_is_zero(&entry->request);
-	enum err err = named ? table_request_known(directory, &entry->request) : ERR_NOT_FOUND;
-	if (err != ERR_NOT_FOUND)
-		return err;
+	if (named) {
+		enum err known = table_request_known(directory, &entry->request);
+		if (known != ERR_NOT_FOUND)
+			return known;
+	}
+
 	struct request_row row = { .id = entry->request,
 		                   .time_ms = directory->state.time_ms,
 		                   .record = { .outcome = OUTCOME_MALFORMED,
 		                               .index = entry->index } };
 	buf_init(&directory->carried, CARRIED_SIZE_MAX);
-	err = apply_event(directory, entry, &row.record);
+	enum err err = apply_event(directory, entry, &row.record);
+
 	row.carried = (struct bytes){ directory->carried.data, directory->carried.size };
 	if (err == ERR_OK && named)
 		err = table_request_add(directory, &row);
+
 	buf_finish(&directory->carried);
 	return err;
 }
 
 static enum err begin(struct directory *directory)
 {
-	enum err err = directory->in_batch ? ERR_OK : database_do(&directory->writer, BEGIN_WRITE);
+	if (directory->in_batch)
+		return ERR_OK;
+
+	enum err err = database_do(&directory->writer, BEGIN_WRITE);
 	directory->in_batch = err == ERR_OK;
 	return err;
 }
@@ -125,26 +150,29 @@ static enum err begin(struct directory *directory)
 enum err directory_apply(void *machine, const struct committed *entry)
 {
 	struct directory *directory = machine;
-	if (entry->index <= directory->state.applied) /* told again after a restart */
+	if (entry->index <= directory->state.applied) /* replayed after a restart */
 		return ERR_OK;
+
 	enum err err = begin(directory);
 	directory->index = entry->index;
 	directory->now_ms = entry->time_ms;
+
 	if (err == ERR_OK && (entry->time_ms > directory->state.time_ms ||
 	                      (directory->level >= TIME_LEVEL && entry->time_ms > 0)))
 		err = retention_advance(directory, entry->time_ms);
+
 	if (err == ERR_OK)
 		err = apply_once(directory, entry);
 	if (err == ERR_OK)
 		err = table_requests_prune(directory);
 	if (err == ERR_OK)
 		err = table_carried_prune(directory);
+
 	directory->state.applied = entry->index;
 	return err;
 }
 
-/* One transaction holds the batch and how far it goes: after a crash the one is there as far as the
- * other says. */
+/* One transaction holds the batch and its applied index, so the two agree after a crash. */
 enum err directory_flush(void *machine, uint64_t index)
 {
 	struct directory *directory = machine;
@@ -152,6 +180,7 @@ enum err directory_flush(void *machine, uint64_t index)
 		directory->state.applied = index;
 	else if (!directory->in_batch)
 		return ERR_OK;
+
 	enum err err = begin(directory);
 	if (err == ERR_OK)
 		err = state_write(&directory->writer, &directory->key, &directory->state);
@@ -159,12 +188,15 @@ enum err directory_flush(void *machine, uint64_t index)
 		err = size_commit(directory);
 	if (err != ERR_OK)
 		return err;
+
+	/* The batch is committed: publish it to the other threads. */
 	directory->in_batch = false;
 	slot_cache_resume(&directory->slot_cache);
 	atomic_store(&directory->open_level, directory->level);
 	atomic_store(&directory->open_members, directory->members);
 	atomic_store(&directory->open_revocations, directory->revocations);
 	atomic_store(&directory->applied, directory->state.applied);
+
 	news_tell(&directory->news, &directory->watch);
 	return ERR_OK;
 }

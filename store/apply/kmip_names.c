@@ -16,11 +16,16 @@ enum err kmip_name_check(struct directory *directory, const Craton__Object *obje
 	struct bytes name = kmip_name_get(directory, object);
 	if (!name.size)
 		return ERR_OK;
+
 	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SEARCH_FROM,
 	                                        SQL_INT(object->slot), SQL_INT(CKA_LABEL),
 	                                        SQL_INT(search_hash(name)), SQL_BLOB(NULL, 0));
 	enum err err = ERR_OK;
-	while (err == ERR_OK && (err = database_step(&directory->writer, statement)) == ERR_OK) {
+	while (err == ERR_OK) {
+		err = database_step(&directory->writer, statement);
+		if (err != ERR_OK)
+			break;
+
 		Craton__Object *other = column_unpack(statement, 1, &craton__object__descriptor);
 		if (!other)
 			err = ERR_NO_MEMORY;
@@ -29,6 +34,7 @@ enum err kmip_name_check(struct directory *directory, const Craton__Object *obje
 			record->outcome = OUTCOME_NAME_TAKEN;
 		craton__object__free_unpacked(other, NULL);
 	}
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }

@@ -1,4 +1,4 @@
-/* Objects come, change and go. */
+/* The events that create, change and destroy objects. */
 #include "store/event.h"
 #include "store/apply/kmip_names.h"
 #include "store/destroyed_private.h"
@@ -9,6 +9,7 @@ static bool attributes_make_sense(const Craton__Object *object)
 {
 	if (object->n_attributes > ATTRIBUTES_MAX)
 		return false;
+
 	for (size_t i = 0; i < object->n_attributes; i++) {
 		const Craton__Attribute *attribute = object->attributes[i];
 		if (attribute->value.len > ATTRIBUTE_SIZE_MAX ||
@@ -18,26 +19,33 @@ static bool attributes_make_sense(const Craton__Object *object)
 	return true;
 }
 
-/* The id in *id. An id of zeros is nobody's: searches start after it. */
+/* Also sets *id. An id of zeros is invalid, because searches start after it. */
 bool object_is_well_formed(const Craton__Object *object, struct id *id)
 {
-	return object && object->slot && id_from_bytes(id, object->id.data, object->id.len) &&
-	       !id_is_zero(id) && attributes_make_sense(object);
+	if (!object || !object->slot)
+		return false;
+	if (!id_from_bytes(id, object->id.data, object->id.len))
+		return false;
+
+	return !id_is_zero(id) && attributes_make_sense(object);
 }
 
-/* Before the first row is written, all of them are known to fit. */
+/* Checks all objects before the first row is written. ERR_REFUSED means that the event is
+ * malformed. */
 static enum err check_all(struct directory *directory, const Craton__ObjectCreated *event,
                           struct request_record *record)
 {
 	for (size_t i = 0; i < event->n_objects; i++) {
 		struct id *id = &record->objects[i];
-		uint64_t version;
 		if (!object_is_well_formed(event->objects[i], id) ||
 		    event->objects[i]->slot != event->objects[0]->slot)
 			return ERR_REFUSED;
+
 		for (size_t k = 0; k < i; k++)
 			if (id_equal(id, &record->objects[k]))
 				return ERR_REFUSED;
+
+		uint64_t version;
 		enum err err = table_object_find(directory, event->objects[i]->slot, id, &version);
 		if (err == ERR_OK)
 			record->outcome = OUTCOME_CONFLICT;
@@ -47,17 +55,20 @@ static enum err check_all(struct directory *directory, const Craton__ObjectCreat
 	return ERR_OK;
 }
 
-/* Is the slot there, in the life that the event speaks of? */
+/* Checks that the slot exists, and is still in the life that the event names. */
 static enum err check_slot(struct directory *directory, uint32_t slot, uint64_t life,
                            struct request_record *record)
 {
 	struct slot_record found;
 	enum err err = table_slot_read(directory, slot, &found);
+	if (err == ERR_NOT_FOUND) {
+		record->outcome = OUTCOME_NOT_FOUND;
+		return ERR_OK;
+	}
+
 	if (err == ERR_OK && life && life != found.life)
 		record->outcome = OUTCOME_STALE;
-	if (err == ERR_NOT_FOUND)
-		record->outcome = OUTCOME_NOT_FOUND;
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
+	return err;
 }
 
 static enum err add_all(struct directory *directory, uint64_t index,
@@ -73,9 +84,11 @@ static bool carried_makes_sense(const Craton__ObjectCreated *event)
 {
 	struct id id;
 	const Craton__Object *carried = event->carried;
-	return !carried ||
-	       (object_is_well_formed(carried, &id) && carried->slot == event->objects[0]->slot &&
-	        craton__object__get_packed_size(carried) <= CARRIED_SIZE_MAX);
+	if (!carried)
+		return true;
+
+	return object_is_well_formed(carried, &id) && carried->slot == event->objects[0]->slot &&
+	       craton__object__get_packed_size(carried) <= CARRIED_SIZE_MAX;
 }
 
 static enum err apply_object_created(struct directory *directory, const Craton__Event *event,
@@ -85,28 +98,36 @@ static enum err apply_object_created(struct directory *directory, const Craton__
 	if (change->n_objects == 0 || change->n_objects > OBJECTS_PER_EVENT_MAX ||
 	    !carried_makes_sense(change))
 		return ERR_OK;
+
+	/* Each check runs only while the outcome is still OUTCOME_DONE. */
 	record->outcome = OUTCOME_DONE;
 	enum err err = check_all(directory, change, record);
 	if (err == ERR_REFUSED)
 		record->outcome = OUTCOME_MALFORMED;
 	else if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = check_slot(directory, change->objects[0]->slot, change->life, record);
+
 	for (size_t i = 0;
 	     err == ERR_OK && record->outcome == OUTCOME_DONE && i < change->n_objects; i++)
 		err = kmip_name_check(directory, change->objects[i], record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = quota_charge(directory, change->objects[0]->slot, NULL,
 		                   quota_measure(change->objects, change->n_objects), record);
-	if (err == ERR_OK && record->outcome == OUTCOME_DONE) {
-		record->object_count = change->n_objects;
-		if (change->carried)
-			record->slot = change->carried->slot; /* whose beginning anew ends it */
-		if (change->carried && !wire_pack_into(&change->carried->base, &directory->carried))
-			return ERR_NO_MEMORY;
-		return add_all(directory, record->index, change);
+
+	if (err != ERR_OK || record->outcome != OUTCOME_DONE) {
+		memset(record->objects, 0, sizeof record->objects);
+		return err == ERR_REFUSED ? ERR_OK : err;
 	}
-	memset(record->objects, 0, sizeof record->objects);
-	return err == ERR_REFUSED ? ERR_OK : err;
+
+	record->object_count = change->n_objects;
+	if (change->carried) {
+		/* The carried object is dropped when this slot is initialised again. */
+		record->slot = change->carried->slot;
+		if (!wire_pack_into(&change->carried->base, &directory->carried))
+			return ERR_NO_MEMORY;
+	}
+
+	return add_all(directory, record->index, change);
 }
 
 const struct event_kind event_object_created = { apply_object_created, NULL, audit_record_creation,
@@ -129,11 +150,13 @@ static enum err apply_object_updated(struct directory *directory, const Craton__
 	uint64_t version;
 	if (!object_is_well_formed(change->object, &id))
 		return ERR_OK;
+
 	enum err err = find_object(directory, change->object->slot, &id, &version);
 	if (err == ERR_NOT_FOUND || (err == ERR_OK && version != change->version)) {
 		record->outcome = err == ERR_OK ? OUTCOME_CONFLICT : OUTCOME_NOT_FOUND;
 		return ERR_OK;
 	}
+
 	record->outcome = OUTCOME_DONE;
 	if (err == ERR_OK)
 		err = kmip_name_check(directory, change->object, record);
@@ -142,8 +165,12 @@ static enum err apply_object_updated(struct directory *directory, const Craton__
 		                   quota_measure(&change->object, 1), record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
+
 	err = table_object_change(directory, change->object, record->index);
-	return err == ERR_OK ? news_gone(&directory->news, &id) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return news_gone(&directory->news, &id);
 }
 
 static enum err read_before_update(struct event_record *record, const Craton__Event *event)
@@ -164,11 +191,13 @@ static enum err apply_object_destroyed(struct directory *directory, const Craton
 	bool is_kept = false;
 	if (!id_from_bytes(&id, change->id.data, change->id.len))
 		return ERR_OK;
+
 	enum err err = find_object(directory, change->slot, &id, &version);
 	if (err == ERR_OK && change->version && change->version != version) {
 		record->outcome = OUTCOME_CONFLICT;
 		return ERR_OK;
 	}
+
 	if (err == ERR_OK)
 		err = destroyed_keep_object(directory, record->index, change->slot, &id, &is_kept);
 	if (err == ERR_OK && !is_kept)
@@ -176,10 +205,14 @@ static enum err apply_object_destroyed(struct directory *directory, const Craton
 		                   record);
 	if (err == ERR_OK)
 		err = table_object_remove(directory, change->slot, &id);
+
 	record->outcome = err == ERR_NOT_FOUND ? OUTCOME_NOT_FOUND : OUTCOME_DONE;
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
-	return err == ERR_OK ? news_gone(&directory->news, &id) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return news_gone(&directory->news, &id);
 }
 
 static enum err read_before_destruction(struct event_record *record, const Craton__Event *event)
@@ -193,9 +226,10 @@ static enum err record_destruction(struct event_record *record, const Craton__Ev
 	Craton__Object missing = CRATON__OBJECT__INIT;
 	missing.slot = event->object_destroyed->slot;
 	missing.id = event->object_destroyed->id;
+
+	const Craton__Object *object = record->before.object ? record->before.object : &missing;
 	struct audit_change change = { .action = "object.destroy",
-		                       .object = record->before.object ? record->before.object
-		                                                       : &missing,
+		                       .object = object,
 		                       .outcome = record->outcome };
 	return audit_append_change(record->directory, &change);
 }

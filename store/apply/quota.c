@@ -37,14 +37,17 @@ struct slot_usage quota_subtract(struct slot_usage from, struct slot_usage usage
 		                    subtract_to_zero(from.bytes, usage.bytes) };
 }
 
-/* Of one object, or with `id` NULL of the whole slot. */
+/* Reads the usage of one object, or of the whole slot if `id` is NULL. */
 static enum err read_usage(struct directory *directory, uint32_t slot, const struct id *id,
                            struct slot_usage *out)
 {
 	struct database *writer = &directory->writer;
-	sqlite3_stmt *statement = id ? DATABASE_BIND(writer, OBJECT_USAGE, SQL_INT(slot),
-	                                             SQL_ID(id))
-	                             : DATABASE_BIND(writer, OBJECTS_USAGE, SQL_INT(slot));
+	sqlite3_stmt *statement;
+	if (id)
+		statement = DATABASE_BIND(writer, OBJECT_USAGE, SQL_INT(slot), SQL_ID(id));
+	else
+		statement = DATABASE_BIND(writer, OBJECTS_USAGE, SQL_INT(slot));
+
 	enum err err = database_step(writer, statement);
 	if (err == ERR_OK)
 		*out = (struct slot_usage){ column_u64(statement, 0), column_u64(statement, 1) };
@@ -56,16 +59,22 @@ enum err quota_charge(struct directory *directory, uint32_t slot_id, const struc
                       struct slot_usage stored, struct request_record *record)
 {
 	struct slot_record slot;
-	struct slot_usage freed = { 0, 0 };
 	enum err err = table_slot_read(directory, slot_id, &slot);
 	if (err != ERR_OK || !quota_is_set(&slot.limits))
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	if (replaced && (err = read_usage(directory, slot_id, replaced, &freed)) != ERR_OK)
-		return err;
+
+	struct slot_usage freed = { 0, 0 };
+	if (replaced) {
+		err = read_usage(directory, slot_id, replaced, &freed);
+		if (err != ERR_OK)
+			return err;
+	}
+
 	if (!quota_admits(&slot, quota_subtract(stored, freed))) {
 		record->outcome = OUTCOME_OVER_QUOTA;
 		return ERR_OK;
 	}
+
 	slot.usage = quota_subtract(slot.usage, freed);
 	slot.usage.objects += stored.objects;
 	slot.usage.bytes += stored.bytes;
@@ -78,6 +87,7 @@ enum err quota_release(struct directory *directory, uint32_t slot_id, struct slo
 	enum err err = table_slot_read(directory, slot_id, &slot);
 	if (err != ERR_OK || !quota_is_set(&slot.limits))
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
 	slot.usage = quota_subtract(slot.usage, freed);
 	return table_slot_change(directory, &slot, NULL);
 }
@@ -88,9 +98,11 @@ enum err quota_recount(struct directory *directory, struct slot_record *slot)
 	slot->usage = (struct slot_usage){ 0, 0 };
 	if (!quota_is_set(&slot->limits))
 		return ERR_OK;
+
 	enum err err = read_usage(directory, slot->slot, NULL, &slot->usage);
 	if (err == ERR_OK && directory->level >= DESTROYED_LEVEL)
 		err = destroyed_query(&directory->writer, &kept);
+
 	slot->usage.objects += kept.results[0];
 	slot->usage.bytes += kept.results[1];
 	return err;
@@ -103,9 +115,11 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 	struct slot_record slot;
 	if (directory->level < QUOTA_LEVEL)
 		return ERR_OK;
+
 	enum err err = slot_find(directory, change->slot, 0, &slot, record);
 	if (record->outcome != OUTCOME_DONE)
 		return err;
+
 	bool was_counted = quota_is_set(&slot.limits);
 	if (change->sets_objects_max)
 		slot.limits.objects_max = change->objects_max;
@@ -113,9 +127,13 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 		slot.limits.bytes_max = change->bytes_max;
 	if (change->sets_requires_login)
 		slot.limits.requires_login = change->requires_login;
+
 	if (!was_counted || !quota_is_set(&slot.limits))
 		err = quota_recount(directory, &slot);
-	return err == ERR_OK ? table_slot_change(directory, &slot, NULL) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return table_slot_change(directory, &slot, NULL);
 }
 
 static enum err record_limits(struct event_record *record, const Craton__Event *event)
@@ -128,6 +146,7 @@ static enum err record_limits(struct event_record *record, const Craton__Event *
 	if (change->sets_requires_login)
 		audit_detail_add(&record->detail, " requires-login=%s",
 		                 change->requires_login ? "yes" : "no");
+
 	return audit_record_slot(record, "slot.set");
 }
 

@@ -12,6 +12,7 @@ enum err audit_read_object(struct event_record *record, uint32_t slot,
 	struct id parsed;
 	if (!id_from_bytes(&parsed, id->data, id->len))
 		return ERR_OK;
+
 	enum err err = table_object_read(record->directory, slot, &parsed, &record->before.object);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -35,12 +36,14 @@ enum err audit_read_member(struct event_record *record, uint64_t id)
 	enum err err = members_load(&record->directory->writer, &members);
 	if (err != ERR_OK)
 		return err;
+
 	for (size_t i = 0; !record->before.member && i < members.count; i++) {
 		if (members.list[i]->member->id == id) {
 			record->before.member = members.list[i]->member;
 			members.list[i]->member = NULL;
 		}
 	}
+
 	members_finish(&members);
 	return ERR_OK;
 }
@@ -66,9 +69,11 @@ enum err audit_record_slot(struct event_record *record, const char *action)
 {
 	struct slot_record slot;
 	enum err err = read_slot(record->directory, record->result->slot, &slot);
-	return err == ERR_OK ? append_record(record, action, record->result->slot,
-	                                     slot.slot ? slot.label : record->before.slot.label)
-	                     : err;
+	if (err != ERR_OK)
+		return err;
+
+	const char *label = slot.slot ? slot.label : record->before.slot.label;
+	return append_record(record, action, record->result->slot, label);
 }
 
 /* NULL for the outcomes that are no refusal: a conflict or a stale event is retried, and a
@@ -96,17 +101,20 @@ enum err audit_apply_event(struct directory *directory, const struct event_kind 
 	struct event_record record = { .directory = directory,
 		                       .result = result,
 		                       .before.level = directory->level };
-	enum err err = kind->read_before && directory->level >= AUDIT_LEVEL
-	                       ? kind->read_before(&record, event)
-	                       : ERR_OK;
+
+	enum err err = ERR_OK;
+	if (kind->read_before && directory->level >= AUDIT_LEVEL)
+		err = kind->read_before(&record, event);
 	if (err == ERR_OK)
 		err = kind->apply(directory, event, result);
+
 	if (err == ERR_OK && kind->record && directory->level >= AUDIT_LEVEL &&
 	    audit_is_recorded(event->source, result->outcome)) {
 		record.outcome = name_refusal(result->outcome);
 		audit_detail_begin(&record.detail);
 		err = kind->record(&record, event);
 	}
+
 	craton__object__free_unpacked(record.before.object, NULL);
 	craton__member__free_unpacked(record.before.member, NULL);
 	return err;

@@ -60,9 +60,9 @@ static uint64_t get_class(const Craton__Object *object)
 enum err audit_record_creation(struct event_record *record, const Craton__Event *event)
 {
 	const Craton__EventSource *source = record->directory->source;
-	struct audit_change change = { .action = source && source->action[0] ? source->action
-		                                                             : "object.create",
-		                       .outcome = record->outcome };
+	const char *action = source && source->action[0] ? source->action : "object.create";
+	struct audit_change change = { .action = action, .outcome = record->outcome };
+
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < event->object_created->n_objects; i++) {
 		struct audit_detail detail;
@@ -73,6 +73,7 @@ enum err audit_record_creation(struct event_record *record, const Craton__Event 
 			audit_detail_add(&detail, "%s %s", change.detail, source->detail);
 			change.detail = detail.text;
 		}
+
 		err = audit_append_change(record->directory, &change);
 	}
 	return err;
@@ -88,6 +89,7 @@ static bool is_same_bytes(const ProtobufCBinaryData *a, const ProtobufCBinaryDat
 static void add_attribute_name(struct audit_detail *detail, uint64_t type)
 {
 	audit_detail_add(detail, "%s", detail->size ? "," : "attributes=");
+
 	for (size_t i = 0; i < COUNT(attribute_names); i++) {
 		if (attribute_names[i].type == type) {
 			audit_detail_add(detail, "%s", attribute_names[i].name);
@@ -100,21 +102,26 @@ static void add_attribute_name(struct audit_detail *detail, uint64_t type)
 static bool has_changed(const struct attribute_list *before, const struct attribute_list *after,
                         CK_ATTRIBUTE_TYPE type)
 {
-	const Craton__Attribute *old = attribute_list_get(before, type),
-				*now = attribute_list_get(after, type);
-	return old && now ? !is_same_bytes(&old->value, &now->value) : old != now;
+	const Craton__Attribute *old = attribute_list_get(before, type);
+	const Craton__Attribute *now = attribute_list_get(after, type);
+	if (!old || !now)
+		return old != now;
+	return !is_same_bytes(&old->value, &now->value);
 }
 
 static void add_changed_names(struct audit_detail *detail, const Craton__Object *before,
                               const Craton__Object *after)
 {
-	struct attribute_list old = object_list(before), now = object_list(after);
+	struct attribute_list old = object_list(before);
+	struct attribute_list now = object_list(after);
+
 	for (size_t i = 0; i < now.count; i++)
 		if (has_changed(&old, &now, now.items[i]->type))
 			add_attribute_name(detail, now.items[i]->type);
 	for (size_t i = 0; i < old.count; i++)
 		if (!attribute_list_get(&now, old.items[i]->type))
 			add_attribute_name(detail, old.items[i]->type);
+
 	if (get_class(after) == CKO_DATA && before->sealed && after->sealed &&
 	    !is_same_bytes(&before->sealed->wrapped, &after->sealed->wrapped))
 		add_attribute_name(detail, CKA_VALUE);
@@ -124,10 +131,16 @@ static void add_changed_names(struct audit_detail *detail, const Craton__Object 
 static void add_kmip_state(struct event_record *record, const Craton__Object *before,
                            const Craton__Object *after)
 {
-	struct attribute_list old = object_list(before), now = object_list(after);
+	struct attribute_list old = object_list(before);
+	struct attribute_list now = object_list(after);
+	if (record->directory->level < KMIP_LEVEL)
+		return;
+
 	struct kmip_head old_head, head;
-	if (record->directory->level >= KMIP_LEVEL && kmip_head_of_object(&old, &old_head) &&
-	    kmip_head_of_object(&now, &head) && head.state != old_head.state)
+	if (!kmip_head_of_object(&old, &old_head) || !kmip_head_of_object(&now, &head))
+		return;
+
+	if (head.state != old_head.state)
 		audit_detail_add(&record->detail, " kmip-state=%s", kmip_state_name(head.state));
 }
 
@@ -135,14 +148,17 @@ static void add_kmip_state(struct event_record *record, const Craton__Object *be
 static void add_old_names(struct audit_detail *detail, const Craton__Object *before,
                           const Craton__Object *after)
 {
-	struct attribute_list old = object_list(before), now = object_list(after);
-	const Craton__Attribute *id = attribute_list_get(&old, CKA_ID),
-				*label = attribute_list_get(&old, CKA_LABEL);
+	struct attribute_list old = object_list(before);
+	struct attribute_list now = object_list(after);
+	const Craton__Attribute *id = attribute_list_get(&old, CKA_ID);
+	const Craton__Attribute *label = attribute_list_get(&old, CKA_LABEL);
 	uint8_t bounded[AUDIT_KEY_ID_SIZE_MAX];
 	char text[AUDIT_NAME_SIZE];
+
 	if (id && has_changed(&old, &now, CKA_ID))
 		audit_detail_add_hex(detail, " old-id=", bounded,
 		                     audit_bound_key_id(bounded, id->value.data, id->value.len));
+
 	if (label && has_changed(&old, &now, CKA_LABEL)) {
 		audit_escape_text(text, sizeof text, label->value.data, label->value.len);
 		audit_detail_add(detail, " old-label=%s", text);
@@ -151,8 +167,8 @@ static void add_old_names(struct audit_detail *detail, const Craton__Object *bef
 
 enum err audit_record_update(struct event_record *record, const Craton__Event *event)
 {
-	const Craton__Object *before = record->before.object,
-			     *after = event->object_updated->object;
+	const Craton__Object *before = record->before.object;
+	const Craton__Object *after = event->object_updated->object;
 	if (before) {
 		add_changed_names(&record->detail, before, after);
 		if (!record->outcome) {
@@ -160,6 +176,7 @@ enum err audit_record_update(struct event_record *record, const Craton__Event *e
 			add_old_names(&record->detail, before, after);
 		}
 	}
+
 	struct audit_change change = { .action = "object.change",
 		                       .object = record->outcome && before ? before : after,
 		                       .detail = record->detail.text,
@@ -174,18 +191,26 @@ enum err audit_record_slot_objects(struct directory *directory, uint32_t slot, c
 {
 	if (directory->level < AUDIT_LEVEL)
 		return ERR_OK;
+
 	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, OBJECTS_FROM, SQL_INT(slot),
 	                                        SQL_BLOB(NULL, 0));
 	enum err err = ERR_OK;
-	while (err == ERR_OK && (err = database_step(&directory->writer, statement)) == ERR_OK) {
+	while (err == ERR_OK) {
+		err = database_step(&directory->writer, statement);
+		if (err != ERR_OK)
+			break;
+
 		Craton__Object *object = column_unpack(statement, 1, &craton__object__descriptor);
-		err = object ? audit_append_change(directory,
-		                                   &(struct audit_change){ .action = action,
-		                                                           .object = object,
-		                                                           .detail = detail })
-		             : ERR_NO_MEMORY;
+		struct audit_change change = { .action = action,
+			                       .object = object,
+			                       .detail = detail };
+		if (object)
+			err = audit_append_change(directory, &change);
+		else
+			err = ERR_NO_MEMORY;
 		craton__object__free_unpacked(object, NULL);
 	}
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }

@@ -27,9 +27,10 @@ void audit_begin_entry(struct directory *directory, uint64_t index)
 
 static enum err read_entry_clock(struct directory *directory, int64_t *now_ms)
 {
-	enum err err = directory->audit.clock_ms < 0
-	                       ? retention_get_now(directory, &directory->audit.clock_ms)
-	                       : ERR_OK;
+	enum err err = ERR_OK;
+	if (directory->audit.clock_ms < 0)
+		err = retention_get_now(directory, &directory->audit.clock_ms);
+
 	*now_ms = directory->audit.clock_ms;
 	return err;
 }
@@ -42,14 +43,21 @@ enum err audit_append(struct directory *directory, const Craton__AuditRecord *re
 		return ERR_MALFORMED;
 	if (directory->level < AUDIT_LEVEL)
 		return ERR_OK;
+
 	Craton__AuditRecord bounded = audit_bound_record(record, &fields);
 	bounded.index = directory->audit.index;
-	bounded.time_ms = bounded.time_ms ? bounded.time_ms : directory->state.time_ms;
-	bounded.count = bounded.count ? bounded.count : 1;
+	if (!bounded.time_ms)
+		bounded.time_ms = directory->state.time_ms;
+	if (!bounded.count)
+		bounded.count = 1;
 	if (!fields.outcome[0])
 		memcpy(fields.outcome, AUDIT_OUTCOME_OK, sizeof AUDIT_OUTCOME_OK);
+
 	enum err err = read_entry_clock(directory, &clock_ms);
-	return err == ERR_OK ? table_audit_add(directory, &bounded, clock_ms) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return table_audit_add(directory, &bounded, clock_ms);
 }
 
 /* protobuf-c's strings are not const; appending only reads them. */
@@ -66,9 +74,11 @@ static void name_object(Craton__AuditRecord *record, const Craton__Object *objec
 	audit_escape_text(label, AUDIT_NAME_SIZE, found ? found->value.data : NULL,
 	                  found ? found->value.len : 0);
 	record->label = label;
+
 	found = attribute_list_get(&attributes, CKA_ID);
 	if (found)
 		record->key_id = found->value;
+
 	record->slot = object->slot;
 	record->object = object->id;
 }
@@ -78,6 +88,7 @@ enum err audit_append_change(struct directory *directory, const struct audit_cha
 	const Craton__EventSource *source = change->is_automatic ? NULL : directory->source;
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
 	char label[AUDIT_NAME_SIZE];
+
 	record.action = as_field(change->action);
 	record.slot = change->slot;
 	record.label = as_field(change->label);
@@ -85,12 +96,14 @@ enum err audit_append_change(struct directory *directory, const struct audit_cha
 	record.outcome = as_field(change->outcome);
 	if (change->object)
 		name_object(&record, change->object, label);
+
 	if (source) {
 		record.client = source->client;
 		record.origin = source->origin;
 		record.program = source->program;
 		record.node = source->node;
 	}
+
 	return audit_append(directory, &record);
 }
 
@@ -110,6 +123,7 @@ static enum err read_held(struct database *database, struct audit_trail *out)
 {
 	uint64_t held[3];
 	enum err err = setting_read_numbers(database, SETTING_AUDIT_HELD, held, COUNT(held));
+
 	out->held.size = get_lower(held[0], QUANTITY_MAX);
 	out->held.retention_ms = get_lower(held[1], QUANTITY_MAX);
 	out->held_until_ms = (int64_t)get_lower(held[2], INT64_MAX / 2);
@@ -122,7 +136,9 @@ static enum err read_bounds(struct database *database, struct audit_trail *out)
 	if (err == ERR_OK)
 		err = cluster_setting_read(database, SETTING_AUDIT_RETENTION,
 		                           &out->bounds.retention_ms);
-	return err == ERR_OK ? read_held(database, out) : err;
+	if (err == ERR_OK)
+		err = read_held(database, out);
+	return err;
 }
 
 static enum err read_trail(struct database *database, struct audit_trail *out)
@@ -153,8 +169,9 @@ static int64_t get_due_time(const struct audit_chain *chain, struct audit_bounds
 {
 	if (chain->extent.size > bounds.size / AUDIT_CHAIN_COUNT)
 		return now_ms;
-	return chain->extent.size ? chain->first_clock_ms + (int64_t)bounds.retention_ms
-	                          : RETENTION_NEVER;
+	if (!chain->extent.size)
+		return RETENTION_NEVER;
+	return chain->first_clock_ms + (int64_t)bounds.retention_ms;
 }
 
 static int64_t get_first_due_time(const struct audit_trail *trail, struct audit_bounds bounds,
@@ -173,11 +190,13 @@ enum err audit_lower_due_time(struct database *database, int64_t now_ms, int64_t
 	enum err err = read_trail(database, &trail);
 	if (err != ERR_OK)
 		return err;
+
 	int64_t first_ms = get_first_due_time(&trail, get_bounds_in_force(&trail, now_ms), now_ms);
 	if (first_ms != now_ms && first_ms != RETENTION_NEVER)
 		first_ms += DUE_ROUNDING_MS - first_ms % DUE_ROUNDING_MS;
 	if (now_ms < trail.held_until_ms && trail.held_until_ms < first_ms)
 		first_ms = trail.held_until_ms;
+
 	*due_ms = first_ms < *due_ms ? first_ms : *due_ms;
 	return ERR_OK;
 }
@@ -187,12 +206,14 @@ enum err directory_audit_hold(struct directory *directory, int64_t *left_ms)
 	struct database *reader = NULL;
 	struct retention_time time = { 0, 0 };
 	struct audit_trail trail = { .held_until_ms = 0 };
+
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = read_held(reader, &trail);
 	if (err == ERR_OK)
 		err = retention_read(reader, &time);
 	readers_return(directory->readers, reader);
+
 	*left_ms = trail.held_until_ms > time.now_ms ? trail.held_until_ms - time.now_ms : 0;
 	return err;
 }
@@ -206,12 +227,16 @@ static enum err update_hold(struct directory *directory, bool is_of_size, struct
 {
 	const struct audit_trail *trail = &directory->audit;
 	bool is_local = directory->source && directory->source->is_local;
-	if (is_local)
-		*(is_of_size ? &held.size : &held.retention_ms) = 0;
+	if (is_local && is_of_size)
+		held.size = 0;
+	else if (is_local)
+		held.retention_ms = 0;
+
 	bool is_higher = held.size > trail->bounds.size ||
 	                 held.retention_ms > trail->bounds.retention_ms;
 	if (!is_higher)
 		return table_setting_remove(directory, SETTING_AUDIT_HELD);
+
 	int64_t until_ms = is_lower && !is_local ? now_ms + AUDIT_HOLD_MS : trail->held_until_ms;
 	uint64_t numbers[] = { held.size, held.retention_ms, (uint64_t)until_ms };
 	return table_setting_write_numbers(directory, SETTING_AUDIT_HELD, numbers, COUNT(numbers));
@@ -225,15 +250,20 @@ enum err audit_take_setting(struct directory *directory, const char *name)
 	if (directory->level < AUDIT_LEVEL ||
 	    (!is_of_size && strcmp(name, cluster_settings[SETTING_AUDIT_RETENTION].name) != 0))
 		return ERR_OK;
+
 	enum err err = read_entry_clock(directory, &now_ms);
-	struct audit_bounds in_force = get_bounds_in_force(trail, now_ms), before = trail->bounds;
+	struct audit_bounds in_force = get_bounds_in_force(trail, now_ms);
+	struct audit_bounds before = trail->bounds;
 	if (err == ERR_OK)
 		err = read_bounds(&directory->writer, trail);
+
 	bool is_lower = trail->bounds.size < before.size ||
 	                trail->bounds.retention_ms < before.retention_ms;
 	if (err == ERR_OK)
 		err = update_hold(directory, is_of_size, in_force, is_lower, now_ms);
-	return err == ERR_OK ? read_held(&directory->writer, trail) : err;
+	if (err == ERR_OK)
+		err = read_held(&directory->writer, trail);
+	return err;
 }
 
 /* ------------------------------------------------------------------ pruning */
@@ -244,10 +274,11 @@ static uint64_t get_disk_share(const struct audit_trail *trail, const Craton__Di
 {
 	if (!disk)
 		return UINT64_MAX;
+
 	uint64_t own = trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES].extent.size +
 	               trail->chains[CRATON__AUDIT_CHAIN__AUDIT_USES].extent.size;
-	uint64_t others = disk->used - get_lower(own, disk->used),
-		 room = disk->limit - get_lower(others, disk->limit);
+	uint64_t others = disk->used - get_lower(own, disk->used);
+	uint64_t room = disk->limit - get_lower(others, disk->limit);
 	return get_higher(room / 4, get_higher(disk->limit / 32, DISK_SHARE_MIN));
 }
 
@@ -260,10 +291,13 @@ static uint64_t get_size_to_prune(const struct audit_trail *trail, Craton__Audit
 	uint64_t size = state->extent.size, appended = state->appended;
 	if (chain != CRATON__AUDIT_CHAIN__AUDIT_CHANGES)
 		appended += trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES].appended;
-	uint64_t for_disk = size > disk_share
-	                            ? get_lower(size - disk_share, DISK_PRUNE_FACTOR * appended)
-	                            : 0;
-	return get_higher(for_disk, size > size_max ? size - size_max + PRUNE_SLACK : 0);
+
+	uint64_t for_disk = 0;
+	if (size > disk_share)
+		for_disk = get_lower(size - disk_share, DISK_PRUNE_FACTOR * appended);
+
+	uint64_t for_bound = size > size_max ? size - size_max + PRUNE_SLACK : 0;
+	return get_higher(for_disk, for_bound);
 }
 
 enum err audit_prune_chains(struct directory *directory, const Craton__DiskSpace *disk)
@@ -272,9 +306,11 @@ enum err audit_prune_chains(struct directory *directory, const Craton__DiskSpace
 	int64_t now_ms = 0;
 	if (directory->level < AUDIT_LEVEL)
 		return ERR_OK;
+
 	enum err err = read_entry_clock(directory, &now_ms);
 	struct audit_bounds bounds = get_bounds_in_force(trail, now_ms);
 	uint64_t disk_share = get_disk_share(trail, disk);
+
 	for (Craton__AuditChain chain = 0; err == ERR_OK && chain < AUDIT_CHAIN_COUNT; chain++) {
 		const struct audit_chain *state = &trail->chains[chain];
 		struct audit_pruning pruning = {
