@@ -1,4 +1,4 @@
-/* Questions with one answer. */
+/* Reads of the directory that return a single result. */
 #include "common/base/array.h"
 #include "store/destroyed_private.h"
 #include <stdlib.h>
@@ -17,22 +17,29 @@ enum err directory_object(struct directory *directory, uint32_t slot, const stru
 	struct slot_record record;
 	*out = NULL;
 	enum err err = directory_slot(directory, slot, &record);
-	if (err != ERR_OK || (err = readers_borrow(directory->readers, &reader)) != ERR_OK)
+	if (err != ERR_OK)
 		return err;
+
+	err = readers_borrow(directory->readers, &reader);
+	if (err != ERR_OK)
+		return err;
+
 	sqlite3_stmt *statement = DATABASE_BIND(reader, OBJECT_READ, SQL_INT(slot), SQL_ID(id));
 	err = database_step(reader, statement);
 	if (err == ERR_OK) {
 		if (version)
 			*version = column_u64(statement, 0);
 		*out = column_unpack(statement, 1, &craton__object__descriptor);
-		/* it was judged before it was stored, and when the file was opened */
+		/* The row was checked when it was stored and when the file was opened, so only
+		 * memory can be lacking. */
 		err = *out ? ERR_OK : ERR_NO_MEMORY;
 	}
+
 	readers_return(directory->readers, reader);
 	return err;
 }
 
-/* ERR_NOT_FOUND also if it was removed. */
+/* Returns ERR_NOT_FOUND also for a slot that was removed. */
 static enum err read_slot_row(struct directory *directory, uint32_t slot, struct slot_record *out,
                               struct slot_access *access)
 {
@@ -40,12 +47,16 @@ static enum err read_slot_row(struct directory *directory, uint32_t slot, struct
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err != ERR_OK)
 		return err;
+
 	sqlite3_stmt *statement = DATABASE_BIND(reader, SLOT_READ, SQL_INT(slot));
 	err = database_step(reader, statement);
 	if (err == ERR_OK && !slot_unpack_row(statement, out, access))
 		err = ERR_NO_MEMORY;
 	readers_return(directory->readers, reader);
-	return err == ERR_OK && SLOT_IS_REMOVED(out) ? ERR_NOT_FOUND : err;
+
+	if (err == ERR_OK && SLOT_IS_REMOVED(out))
+		return ERR_NOT_FOUND;
+	return err;
 }
 
 static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out,
@@ -55,9 +66,11 @@ static enum err read_slot(struct directory *directory, uint32_t slot, struct slo
 	uint64_t generation;
 	if (slot_cache_get(&directory->slot_cache, slot, out, access, &generation))
 		return ERR_OK;
+
 	enum err err = read_slot_row(directory, slot, out, &found);
 	if (err == ERR_OK)
 		slot_cache_put(&directory->slot_cache, generation, out, &found);
+
 	if (access)
 		*access = found;
 	else
@@ -83,24 +96,34 @@ enum err directory_slots(struct directory *directory, struct slot_record **out, 
 	struct slot_record slot;
 	*out = NULL;
 	*count = 0;
+
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err != ERR_OK)
 		return err;
+
 	sqlite3_stmt *statement = database_statement(reader, SLOTS_ALL);
-	while (err == ERR_OK && (err = database_step(reader, statement)) == ERR_OK)
-		if (!slot_unpack_row(statement, &slot, NULL) ||
-		    (!SLOT_IS_REMOVED(&slot) && !ARRAY_APPEND(*out, *count, slot)))
+	while (err == ERR_OK) {
+		err = database_step(reader, statement);
+		if (err != ERR_OK)
+			break;
+
+		if (!slot_unpack_row(statement, &slot, NULL))
 			err = ERR_NO_MEMORY;
+		else if (!SLOT_IS_REMOVED(&slot) && !ARRAY_APPEND(*out, *count, slot))
+			err = ERR_NO_MEMORY;
+	}
 	readers_return(directory->readers, reader);
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
+
 	free(*out);
 	*out = NULL;
 	*count = 0;
 	return err;
 }
 
-/* The request's row, on a borrowed connection. readers_return follows also after an error. */
+/* Borrows a connection and finds the request's row. The caller calls readers_return, also after an
+ * error. */
 static enum err find_request(struct directory *directory, enum statement which,
                              const struct id *request, struct database **reader,
                              sqlite3_stmt **statement)
@@ -108,6 +131,7 @@ static enum err find_request(struct directory *directory, enum statement which,
 	enum err err = readers_borrow(directory->readers, reader);
 	if (err != ERR_OK)
 		return err;
+
 	*statement = DATABASE_BIND(*reader, which, SQL_ID(request));
 	return database_step(*reader, *statement);
 }
@@ -118,10 +142,12 @@ enum err directory_request(struct directory *directory, const struct id *request
 	struct database *reader = NULL;
 	sqlite3_stmt *statement;
 	struct request_row row = { .time_ms = 0 };
+
 	enum err err = find_request(directory, REQUEST_FIND, request, &reader, &statement);
 	if (err == ERR_OK && !request_row_read(statement, &row))
 		err = ERR_DAMAGED;
 	readers_return(directory->readers, reader);
+
 	*out = row.record;
 	return err;
 }
@@ -132,6 +158,7 @@ enum err directory_carried(struct directory *directory, const struct id *request
 	struct database *reader = NULL;
 	sqlite3_stmt *statement;
 	*out = NULL;
+
 	enum err err = find_request(directory, REQUEST_CARRIED, request, &reader, &statement);
 	if (err == ERR_OK && sqlite3_column_bytes(statement, 0) == 0)
 		err = ERR_NOT_FOUND;
@@ -139,6 +166,7 @@ enum err directory_carried(struct directory *directory, const struct id *request
 		*out = column_unpack(statement, 0, &craton__object__descriptor);
 		err = *out ? ERR_OK : ERR_NO_MEMORY;
 	}
+
 	readers_return(directory->readers, reader);
 	return err;
 }
@@ -150,6 +178,7 @@ enum err directory_setting(struct directory *directory, const char *name, struct
 	if (err == ERR_OK)
 		err = setting_read(reader, name, out);
 	readers_return(directory->readers, reader);
+
 	return err == ERR_NO_MEMORY && out->failed ? ERR_TOO_BIG : err;
 }
 
@@ -170,6 +199,7 @@ enum err directory_digest(struct directory *directory, uint8_t digest[DIRECTORY_
 	struct database *reader = NULL;
 	struct state_row state;
 	uint64_t shelved;
+
 	enum err err = readers_begin(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = state_read(reader, &state);
@@ -180,6 +210,7 @@ enum err directory_digest(struct directory *directory, uint8_t digest[DIRECTORY_
 		*index = state.applied;
 		*object_count = state.objects - shelved;
 	}
+
 	readers_return(directory->readers, reader);
 	return err;
 }
@@ -189,7 +220,7 @@ static bool is_control(const unsigned char *at)
 	return *at < ' ' || *at == 0x7f || (*at == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0);
 }
 
-/* Events are judged by the length alone, as they always were. */
+/* Stricter than the check of a label in an event, which has always tested only the length. */
 bool slot_label_ok(const char *label)
 {
 	for (const unsigned char *at = (const unsigned char *)label; *at; at++)

@@ -47,6 +47,7 @@ static enum err insert_row(struct directory *directory, const struct chain_table
 	struct hash hash;
 	numbered_row_hash(&directory->key, table->letter, number, &body, &hash);
 	hash_add(&directory->state.digest, &hash);
+
 	return DATABASE_RUN(&directory->writer, table->add, SQL_INT(number),
 	                    SQL_BLOB(body.data, body.size), SQL_INT(get_tag(&hash)));
 }
@@ -56,6 +57,7 @@ static enum err remove_rows(struct directory *directory, const struct chain_tabl
 {
 	struct database *writer = &directory->writer;
 	sqlite3_stmt *statement = bind_range(writer, table->select, from, to);
+
 	enum err err;
 	while ((err = database_step(writer, statement)) == ERR_OK) {
 		struct bytes body = column_bytes(statement, 1);
@@ -65,9 +67,10 @@ static enum err remove_rows(struct directory *directory, const struct chain_tabl
 		hash_subtract(&directory->state.digest, &hash);
 	}
 	sqlite3_reset(statement);
-	return err == ERR_NOT_FOUND
-	               ? database_run(writer, bind_range(writer, table->remove, from, to))
-	               : err;
+	if (err != ERR_NOT_FOUND)
+		return err;
+
+	return database_run(writer, bind_range(writer, table->remove, from, to));
 }
 
 static const char *check_table(struct database *database, const struct chain_table *table,
@@ -75,6 +78,7 @@ static const char *check_table(struct database *database, const struct chain_tab
 {
 	sqlite3_stmt *statement = bind_range(database, table->select, (uint64_t)INT64_MIN,
 	                                     INT64_MAX);
+
 	enum err err;
 	while ((err = database_step(database, statement)) == ERR_OK) {
 		struct bytes body = column_bytes(statement, 1);
@@ -85,10 +89,12 @@ static const char *check_table(struct database *database, const struct chain_tab
 		hash_add(sum, &hash);
 	}
 	sqlite3_reset(statement);
+
 	if (err == ERR_NOT_FOUND)
 		return NULL;
-	return err == ERR_OK ? "has an audit record that was altered"
-	                     : "has an audit trail that can't be read to its end";
+	if (err == ERR_OK)
+		return "has an audit record that was altered";
+	return "has an audit trail that can't be read to its end";
 }
 
 const char *audit_rows_check(struct database *database, const struct row_key *key, struct hash *sum)
@@ -112,9 +118,11 @@ enum err audit_rows_step(struct database *database, sqlite3_stmt *statement, str
 	enum err err = database_step(database, statement);
 	if (err != ERR_OK)
 		return err;
+
 	struct bytes body = column_bytes(statement, 1);
 	if (body.size < ROW_HEAD_SIZE)
 		return ERR_DAMAGED;
+
 	struct cursor cursor = cursor_over(body.data, body.size);
 	row->number = column_u64(statement, 0);
 	memcpy(row->hash, cursor_bytes(&cursor, SHA256_SIZE), SHA256_SIZE);
@@ -146,6 +154,7 @@ static enum err read_head(struct database *database, Craton__AuditChain chain,
 		out->end = row.end;
 		memcpy(out->extent.hash, row.hash, SHA256_SIZE);
 	}
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -156,27 +165,31 @@ static enum err take_first_time(const struct audit_row *row, Craton__AuditChain 
 	Craton__AuditRecord *record = audit_row_unpack(row, chain);
 	if (!record)
 		return ERR_NO_MEMORY;
+
 	out->extent.first_ms = record->time_ms;
 	out->first_clock_ms = row->clock_ms;
 	craton__audit_record__free_unpacked(record, NULL);
 	return ERR_OK;
 }
 
-/* Sets all that depends on the oldest end. The head is known. */
+/* Sets the fields that depend on the chain's oldest record. The head must be read first. */
 static enum err read_oldest(struct database *database, Craton__AuditChain chain,
                             struct audit_chain *out)
 {
 	struct audit_row row;
 	sqlite3_stmt *statement = audit_rows_select(database, chain, 0, out->extent.last);
 	enum err err = audit_rows_step(database, statement, &row);
+
 	bool has_anchor = err == ERR_OK && !row.record.size;
 	out->extent.first = has_anchor ? row.number + 1 : 1;
 	out->extent.size = out->end - (has_anchor ? row.end : 0);
 	out->extent.first_ms = out->first_clock_ms = 0;
+
 	if (has_anchor)
 		err = audit_rows_step(database, statement, &row);
 	if (err == ERR_OK)
 		err = take_first_time(&row, chain, out);
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -186,12 +199,17 @@ enum err audit_chain_read(struct database *database, Craton__AuditChain chain,
 {
 	uint64_t has_tables;
 	*out = (struct audit_chain){ .extent.first = 1 };
+
 	enum err err = database_read_number(
 		database, database_statement(database, AUDIT_TABLES_FIND), &has_tables);
 	if (!has_tables)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
 	err = read_head(database, chain, out);
-	return err == ERR_OK ? read_oldest(database, chain, out) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return read_oldest(database, chain, out);
 }
 
 /* ------------------------------------------------------------------ appending */
@@ -210,9 +228,10 @@ static enum err insert_anchor(struct directory *directory, Craton__AuditChain ch
 	pack_row_head(row, body);
 	enum err err = insert_row(directory, &chain_tables[chain], row->number,
 	                          (struct bytes){ body, sizeof body });
-	return err == ERR_OK
-	               ? read_oldest(&directory->writer, chain, &directory->audit.chains[chain])
-	               : err;
+	if (err != ERR_OK)
+		return err;
+
+	return read_oldest(&directory->writer, chain, &directory->audit.chains[chain]);
 }
 
 enum err table_audit_anchor(struct directory *directory, const Craton__AuditHead *head)
@@ -220,6 +239,7 @@ enum err table_audit_anchor(struct directory *directory, const Craton__AuditHead
 	struct audit_extent *extent = &directory->audit.chains[head->chain].extent;
 	struct audit_row row = { .number = head->number };
 	memcpy(row.hash, head->hash.data, SHA256_SIZE);
+
 	memcpy(extent->hash, row.hash, SHA256_SIZE);
 	extent->last = row.number;
 	return insert_anchor(directory, head->chain, &row);
@@ -233,6 +253,7 @@ static enum err index_block(struct directory *directory, Craton__AuditChain chai
 	uint64_t from = extent->last - AUDIT_BLOCK_SIZE + 1;
 	struct audit_row row;
 	enum err err;
+
 	audit_block_begin(body);
 	sqlite3_stmt *statement = audit_rows_select(&directory->writer, chain,
 	                                            from > extent->first ? from : extent->first,
@@ -249,6 +270,7 @@ static enum err index_block(struct directory *directory, Craton__AuditChain chai
 	sqlite3_reset(statement);
 	if (err != ERR_NOT_FOUND)
 		return err;
+
 	return insert_row(directory, &block_table,
 	                  audit_block_get_id(chain, audit_block_of(extent->last)),
 	                  (struct bytes){ body, sizeof body });
@@ -261,21 +283,27 @@ static size_t link_record(struct audit_chain *state, Craton__AuditRecord record,
 {
 	struct audit_extent *extent = &state->extent;
 	struct audit_row row = { .clock_ms = clock_ms };
+
 	record.number = ++extent->last;
 	record.previous = (ProtobufCBinaryData){ SHA256_SIZE, extent->hash };
 	bool is_bounded = audit_hash_record(&record, row.hash);
 	assert(is_bounded);
+
 	memcpy(extent->hash, row.hash, SHA256_SIZE);
 	if (extent->first == extent->last) {
 		extent->first_ms = record.time_ms;
 		state->first_clock_ms = clock_ms;
 	}
+
 	record.chain = 0;
 	record.number = record.previous.len = record.hash.len = 0;
 	size_t size = ROW_HEAD_SIZE + craton__audit_record__pack(&record, body + ROW_HEAD_SIZE);
+
 	extent->size += size + ROW_OVERHEAD;
 	state->appended += size + ROW_OVERHEAD;
-	row.end = state->end += size + ROW_OVERHEAD;
+	state->end += size + ROW_OVERHEAD;
+
+	row.end = state->end;
 	pack_row_head(&row, body);
 	return size;
 }
@@ -288,9 +316,10 @@ enum err table_audit_add(struct directory *directory, const Craton__AuditRecord 
 	size_t size = link_record(state, *record, clock_ms, body);
 	enum err err = insert_row(directory, &chain_tables[record->chain], state->extent.last,
 	                          (struct bytes){ body, size });
-	return err == ERR_OK && state->extent.last % AUDIT_BLOCK_SIZE == 0
-	               ? index_block(directory, record->chain)
-	               : err;
+	if (err != ERR_OK || state->extent.last % AUDIT_BLOCK_SIZE != 0)
+		return err;
+
+	return index_block(directory, record->chain);
 }
 
 /* ------------------------------------------------------------------ pruning */
@@ -303,16 +332,21 @@ static enum err find_anchor(struct directory *directory, Craton__AuditChain chai
 	uint64_t start = state->end - state->extent.size, freed = 0;
 	sqlite3_stmt *statement = audit_rows_select(&directory->writer, chain, state->extent.first,
 	                                            state->extent.last);
+
 	struct audit_row row;
 	enum err err = ERR_OK;
 	*anchor = (struct audit_row){ .number = 0 };
-	while (freed < pruning->size_max &&
-	       (err = audit_rows_step(&directory->writer, statement, &row)) == ERR_OK) {
+	while (freed < pruning->size_max) {
+		err = audit_rows_step(&directory->writer, statement, &row);
+		if (err != ERR_OK)
+			break;
 		if (freed >= pruning->size_wanted && row.clock_ms > pruning->expired_ms)
 			break;
+
 		*anchor = row;
 		freed = row.end - start;
 	}
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -324,11 +358,15 @@ enum err table_audit_prune(struct directory *directory, Craton__AuditChain chain
 	enum err err = find_anchor(directory, chain, pruning, &anchor);
 	if (err != ERR_OK || !anchor.number)
 		return err;
+
 	for (uint64_t block = audit_block_of(directory->audit.chains[chain].extent.first);
 	     err == ERR_OK && block < audit_block_of(anchor.number + 1); block++)
 		err = remove_rows(directory, &block_table, audit_block_get_id(chain, block),
 		                  audit_block_get_id(chain, block));
 	if (err == ERR_OK)
 		err = remove_rows(directory, &chain_tables[chain], 0, anchor.number);
-	return err == ERR_OK ? insert_anchor(directory, chain, &anchor) : err;
+	if (err != ERR_OK)
+		return err;
+
+	return insert_anchor(directory, chain, &anchor);
 }

@@ -1,4 +1,4 @@
-/* What became of each request, so that one that is asked again is done once. */
+/* The outcome of each request, kept so that a retried request is applied only once. */
 #include "store/parts.h"
 #include <string.h>
 
@@ -6,11 +6,13 @@ bool request_row_read(sqlite3_stmt *statement, struct request_row *row)
 {
 	struct request_record *record = &row->record;
 	struct bytes objects = column_bytes(statement, 5);
+
 	*row = (struct request_row){ .time_ms = (int64_t)column_u64(statement, 2) };
 	record->index = column_u64(statement, 0);
 	record->slot = (uint32_t)column_u64(statement, 3);
 	record->outcome = (enum outcome)column_u64(statement, 4);
 	record->object_count = objects.size / ID_SIZE;
+
 	if (!column_id(statement, 1, &row->id) || objects.size > sizeof record->objects)
 		return false;
 	if (objects.size)
@@ -26,13 +28,14 @@ enum err table_request_known(struct directory *directory, const struct id *id)
 	                            &index);
 }
 
-/* They are forgotten in the order of their indexes, and none as long as there were few. */
+/* Records are pruned in index order, and only when there are more than REQUESTS_MIN. */
 enum err table_request_forgotten(struct directory *directory, uint64_t since, bool *may)
 {
 	uint64_t oldest;
 	*may = false;
 	if (directory->state.requests < REQUESTS_MIN)
 		return ERR_OK;
+
 	enum err err = database_read_number(&directory->writer,
 	                                    database_statement(&directory->writer, REQUEST_OLDEST),
 	                                    &oldest);
@@ -47,6 +50,7 @@ enum err table_request_add(struct directory *directory, const struct request_row
 	request_row_hash(&directory->key, row, &hash);
 	hash_add(&directory->state.digest, &hash);
 	directory->state.requests++;
+
 	return DATABASE_RUN(&directory->writer, REQUEST_ADD, SQL_INT(record->index),
 	                    SQL_ID(&row->id), SQL_INT(row->time_ms), SQL_INT(record->slot),
 	                    SQL_INT(record->outcome),
@@ -54,12 +58,13 @@ enum err table_request_add(struct directory *directory, const struct request_row
 	                    SQL_BLOB(row->carried.data, row->carried.size), SQL_HASH(&hash));
 }
 
-/* Is a row of that time due to be forgotten? The answer depends on nothing but the log. */
+/* Whether a record of this time is due to be pruned. The result depends only on the log. */
 static bool due(const struct state_row *state, int64_t time_ms)
 {
 	if (state->requests > REQUESTS_MAX)
 		return true;
-	/* A leader whose clock leapt ahead cannot make us forget the requests of just now. */
+
+	/* The newest records stay even if a leader's clock has leapt ahead. */
 	return state->requests > REQUESTS_MIN && state_age_ms(state, time_ms) > REQUEST_AGE_MS;
 }
 
@@ -68,10 +73,12 @@ static enum err remove_oldest(struct directory *directory, bool *removed)
 	struct hash hash;
 	uint64_t index = 0;
 	*removed = false;
+
 	sqlite3_stmt *statement = database_statement(&directory->writer, REQUEST_OLDEST);
 	enum err err = database_step(&directory->writer, statement);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
 	if (!column_exactly(statement, 2, hash.bytes, SHA256_SIZE))
 		err = ERR_DAMAGED;
 	else if (due(&directory->state, (int64_t)column_u64(statement, 1)))
@@ -79,13 +86,15 @@ static enum err remove_oldest(struct directory *directory, bool *removed)
 	sqlite3_reset(statement);
 	if (err != ERR_OK || index == 0)
 		return err;
+
 	hash_subtract(&directory->state.digest, &hash);
 	directory->state.requests--;
 	*removed = true;
 	return DATABASE_RUN(&directory->writer, REQUEST_REMOVE, SQL_INT(index));
 }
 
-/* At most two per entry: as many as come, and then some, but no entry pays for a thousand. */
+/* Prunes at most two records for each entry. That is more than an entry adds, and no entry has to
+ * prune a whole backlog. */
 enum err table_requests_prune(struct directory *directory)
 {
 	bool removed = directory->state.requests > REQUESTS_MIN;
@@ -95,21 +104,23 @@ enum err table_requests_prune(struct directory *directory)
 	return err;
 }
 
-/* What was made for an asker to keep is remembered with the request (ObjectCreated.carried), for as
- * long as it may be asked again: then, or when its slot begins anew, it is blanked, and the rest of
- * the row stays. When is decided by the log alone. */
+/* An object that was made for the client to keep (ObjectCreated.carried) is stored with the request
+ * for as long as the request may be retried. After that, or when its slot is initialised again, the
+ * object is blanked and the rest of the row stays. Only the log decides when. */
 
-/* The next row after this index that has something, without what it has; ERR_NOT_FOUND: there is
- * none. */
+/* Finds the next row after this index that carries an object, and reads it without the object.
+ * Returns ERR_NOT_FOUND if there is none. */
 static enum err find_next(struct directory *directory, uint64_t after, struct request_row *row,
                           struct hash *hash)
 {
 	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, REQUEST_CARRYING,
 	                                        SQL_INT(after));
 	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK && !(request_row_read(statement, row) &&
-	                       column_exactly(statement, 6, hash->bytes, SHA256_SIZE)))
+	if (err == ERR_OK && !request_row_read(statement, row))
 		err = ERR_DAMAGED;
+	if (err == ERR_OK && !column_exactly(statement, 6, hash->bytes, SHA256_SIZE))
+		err = ERR_DAMAGED;
+
 	sqlite3_reset(statement);
 	return err;
 }
@@ -121,15 +132,17 @@ static enum err blank(struct directory *directory, const struct request_row *row
 	request_row_hash(&directory->key, row, &hash);
 	hash_subtract(&directory->state.digest, before);
 	hash_add(&directory->state.digest, &hash);
+
 	return DATABASE_RUN(&directory->writer, REQUEST_BLANK, SQL_INT(row->record.index),
 	                    SQL_HASH(&hash));
 }
 
-/* At most two per entry: as many as come, and then some. The oldest is the first. */
+/* Blanks at most two objects for each entry, the oldest first. That is more than an entry adds. */
 enum err table_carried_prune(struct directory *directory)
 {
 	struct request_row row;
 	struct hash hash;
+
 	enum err err = ERR_OK;
 	for (int i = 0; err == ERR_OK && i < 2; i++) {
 		err = find_next(directory, 0, &row, &hash);
@@ -145,6 +158,7 @@ enum err table_carried_remove_all(struct directory *directory, uint32_t slot)
 {
 	struct request_row row = { .time_ms = 0 };
 	struct hash hash;
+
 	enum err err = ERR_OK;
 	while (err == ERR_OK) {
 		err = find_next(directory, row.record.index, &row, &hash);

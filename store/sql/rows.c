@@ -51,6 +51,7 @@ void object_row_hash(const struct row_key *key, const struct object_row *row, st
 	uint32_t slot = htobe32(row->slot);
 	uint8_t is_private = row->is_private;
 	uint64_t version = htobe64(row->version);
+
 	const struct bytes parts[] = {
 		{ "o", 1 },         { &slot, sizeof slot },       { row->id.bytes, ID_SIZE },
 		{ &is_private, 1 }, { &version, sizeof version }, row->body,
@@ -91,6 +92,7 @@ void request_row_hash(const struct row_key *key, const struct request_row *row, 
 	const uint64_t wide[] = { htobe64(record->index), htobe64((uint64_t)row->time_ms) };
 	const uint32_t narrow[] = { htobe32(record->slot), htobe32((uint32_t)record->outcome),
 		                    htobe32((uint32_t)objects.size) };
+
 	const struct bytes parts[] = { { "r", 1 },
 		                       { row->id.bytes, ID_SIZE },
 		                       { wide, sizeof wide },

@@ -17,6 +17,7 @@ uint64_t search_hash(struct bytes value)
 {
 	uint8_t digest[SHA256_SIZE];
 	sha256(&value, 1, digest);
+
 	uint64_t hash = 0;
 	for (size_t i = 0; i < 8; i++)
 		hash = hash << 8 | digest[i];
@@ -28,11 +29,11 @@ size_t search_keys(const struct attribute_list *attributes, struct search_key ke
 	size_t count = 0;
 	for (size_t i = 0; i < COUNT(searchable); i++) {
 		const Craton__Attribute *attribute = attribute_list_get(attributes, searchable[i]);
-		if (attribute && attribute->value.len)
-			keys[count++] = (struct search_key){
-				searchable[i], search_hash((struct bytes){ attribute->value.data,
-				                                           attribute->value.len })
-			};
+		if (!attribute || !attribute->value.len)
+			continue;
+
+		struct bytes value = { attribute->value.data, attribute->value.len };
+		keys[count++] = (struct search_key){ searchable[i], search_hash(value) };
 	}
 	return count;
 }
@@ -41,12 +42,13 @@ size_t search_keys(const struct attribute_list *attributes, struct search_key ke
  * page of their table, and a million objects would write all of it many times over. So they are put
  * aside, in a temporary file beside the directory, and written in order at the end. */
 
-/* Where SQLite puts the file, and what it sorts with: there is the space for it. */
+/* Makes SQLite keep its temporary files in the directory's folder, which has the space for them. */
 static enum err use_own_folder(const struct directory *directory)
 {
 	char *folder = sqlite3_mprintf("%s", path_parent(directory->path).text);
 	if (!folder)
 		return ERR_NO_MEMORY;
+
 	sqlite3_free(sqlite3_temp_directory);
 	sqlite3_temp_directory = folder;
 	return ERR_OK;
@@ -54,8 +56,9 @@ static enum err use_own_folder(const struct directory *directory)
 
 static enum err run(struct directory *directory, const char *sql)
 {
-	return database_exec(&directory->writer, sql) ? ERR_OK
-	                                              : database_failure(&directory->writer, sql);
+	if (!database_exec(&directory->writer, sql))
+		return database_failure(&directory->writer, sql);
+	return ERR_OK;
 }
 
 enum err table_search_defer(struct directory *directory)
@@ -78,7 +81,11 @@ enum err table_search_load(struct directory *directory)
 	if (err == ERR_OK)
 		err = run(directory, "INSERT INTO search SELECT slot, type, value, id FROM "
 		                     "search_later ORDER BY slot, type, value, id");
+
 	sqlite3_finalize(directory->writer.statements[SEARCH_DEFER]);
 	directory->writer.statements[SEARCH_DEFER] = NULL;
-	return err == ERR_OK ? run(directory, "DROP TABLE search_later") : err;
+	if (err != ERR_OK)
+		return err;
+
+	return run(directory, "DROP TABLE search_later");
 }

@@ -47,15 +47,18 @@ bool slot_cache_get(struct slot_cache *cache, uint32_t slot, struct slot_record 
                     struct slot_access *access, uint64_t *generation)
 {
 	const struct cached_slot *entry = &cache->slots[slot % SLOT_CACHE_SIZE];
+
 	pthread_mutex_lock(&cache->lock);
 	*generation = cache->generation;
 	bool is_found = slot && entry->record.slot == slot;
 	if (is_found)
 		*record = entry->record;
-	if (is_found && access)
-		is_found = slot_access_copy(access, entry->access.allowed, entry->access.count) ==
-		           ERR_OK;
+	if (is_found && access) {
+		enum err err = slot_access_copy(access, entry->access.allowed, entry->access.count);
+		is_found = err == ERR_OK;
+	}
 	pthread_mutex_unlock(&cache->lock);
+
 	return is_found;
 }
 
@@ -63,6 +66,7 @@ void slot_cache_put(struct slot_cache *cache, uint64_t generation, const struct 
                     const struct slot_access *access)
 {
 	struct cached_slot *entry = &cache->slots[record->slot % SLOT_CACHE_SIZE];
+
 	pthread_mutex_lock(&cache->lock);
 	if (is_on_locked(cache) && generation == cache->generation) {
 		clear_entry(entry);

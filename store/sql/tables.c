@@ -17,25 +17,32 @@ enum err table_subtract_rows(struct directory *directory, sqlite3_stmt *statemen
 {
 	struct hash hash;
 	enum err err;
-	while ((err = database_step(&directory->writer, statement)) == ERR_OK &&
-	       column_exactly(statement, column, hash.bytes, SHA256_SIZE)) {
+	for (;;) {
+		err = database_step(&directory->writer, statement);
+		if (err != ERR_OK)
+			break;
+		if (!column_exactly(statement, column, hash.bytes, SHA256_SIZE))
+			break;
+
 		hash_subtract(&directory->state.digest, &hash);
 		if (count)
 			--*count;
 	}
 	sqlite3_reset(statement);
+
 	if (err == ERR_OK)
 		return ERR_DAMAGED;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* The object as a row; `body` is allocated. */
+/* Packs the object into a row. The caller frees `row->body`. */
 static enum err object_to_row(const Craton__Object *object, uint64_t version,
                               struct object_row *row)
 {
 	ProtobufCBinaryData body;
 	if (!wire_pack(&object->base, &body))
 		return ERR_NO_MEMORY;
+
 	*row = (struct object_row){ .slot = object->slot,
 		                    .is_private = stored_object_is_private(object),
 		                    .version = version,
@@ -44,7 +51,7 @@ static enum err object_to_row(const Craton__Object *object, uint64_t version,
 	return ERR_OK;
 }
 
-/* `place` only for OBJECT_PUT. */
+/* Only OBJECT_PUT uses `place`. */
 static enum err write_object(struct directory *directory, enum statement which,
                              const struct object_row *row, const struct hash *hash, uint64_t place)
 {
@@ -60,6 +67,7 @@ static enum err write_search(struct directory *directory, enum statement which, 
 	struct attribute_list attributes = object_list(object);
 	struct search_key keys[SEARCH_KEYS_MAX];
 	size_t count = search_keys(&attributes, keys);
+
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
 		err = DATABASE_RUN(&directory->writer, which, SQL_INT(slot), SQL_INT(keys[i].type),
@@ -68,7 +76,7 @@ static enum err write_search(struct directory *directory, enum statement which, 
 	return err;
 }
 
-/* The stored row: its hash, and the object if it is asked for. */
+/* Reads a stored object's version and hash, and the object itself unless `object` is NULL. */
 static enum err read_object(struct directory *directory, uint32_t slot, const struct id *id,
                             uint64_t *version, struct hash *hash, Craton__Object **object)
 {
@@ -80,10 +88,12 @@ static enum err read_object(struct directory *directory, uint32_t slot, const st
 		if (!column_exactly(statement, 2, hash->bytes, SHA256_SIZE))
 			err = ERR_DAMAGED;
 	}
+
 	if (err == ERR_OK && object) {
 		*object = column_unpack(statement, 1, &craton__object__descriptor);
 		err = *object ? ERR_OK : ERR_DAMAGED;
 	}
+
 	sqlite3_reset(statement);
 	return err;
 }
@@ -111,6 +121,7 @@ static enum err add_object(struct directory *directory, enum statement which, ui
 	enum err err = object_to_row(object, version, &row);
 	if (err != ERR_OK)
 		return err;
+
 	row.slot = slot;
 	object_row_hash(&directory->key, &row, &hash);
 	err = write_object(directory, which, &row, &hash, place);
@@ -120,6 +131,7 @@ static enum err add_object(struct directory *directory, enum statement which, ui
 	if (err == ERR_OK)
 		err = write_search(directory, directory->defers_search ? SEARCH_DEFER : SEARCH_ADD,
 		                   slot, object);
+
 	hash_add(&directory->state.digest, &hash);
 	directory->state.objects++;
 	free((void *)(uintptr_t)row.body.data);
@@ -148,6 +160,7 @@ enum err table_object_change(struct directory *directory, const Craton__Object *
 	enum err err = object_to_row(object, version, &row);
 	if (err != ERR_OK)
 		return err;
+
 	object_row_hash(&directory->key, &row, &hash);
 	err = read_object(directory, row.slot, &row.id, &old_version, &old, &before);
 	if (err == ERR_OK)
@@ -162,6 +175,7 @@ enum err table_object_change(struct directory *directory, const Craton__Object *
 		hash_subtract(&directory->state.digest, &old);
 		hash_add(&directory->state.digest, &hash);
 	}
+
 	craton__object__free_unpacked(before, NULL);
 	free((void *)(uintptr_t)row.body.data);
 	return err;
@@ -172,6 +186,7 @@ enum err table_object_remove(struct directory *directory, uint32_t slot, const s
 	struct hash hash;
 	uint64_t version;
 	Craton__Object *before = NULL;
+
 	enum err err = read_object(directory, slot, id, &version, &hash, &before);
 	if (err == ERR_OK)
 		err = write_search(directory, SEARCH_REMOVE, slot, before);
@@ -180,6 +195,7 @@ enum err table_object_remove(struct directory *directory, uint32_t slot, const s
 	craton__object__free_unpacked(before, NULL);
 	if (err != ERR_OK)
 		return err;
+
 	hash_subtract(&directory->state.digest, &hash);
 	directory->state.objects--;
 	return DATABASE_RUN(&directory->writer, OBJECT_REMOVE, SQL_INT(slot), SQL_ID(id));
@@ -195,18 +211,23 @@ enum err table_objects_remove_all(struct directory *directory, uint32_t slot)
 		err = history_remove_all(directory, slot);
 	if (err == ERR_OK)
 		err = DATABASE_RUN(writer, SEARCH_REMOVE_OF_SLOT, SQL_INT(slot));
-	return err == ERR_OK ? DATABASE_RUN(writer, OBJECTS_REMOVE_OF_SLOT, SQL_INT(slot)) : err;
+	if (err == ERR_OK)
+		err = DATABASE_RUN(writer, OBJECTS_REMOVE_OF_SLOT, SQL_INT(slot));
+	return err;
 }
 
-/* The stored row; the hash is for taking it out of the digest; `access` may be NULL. */
+/* Reads a slot's row. The caller needs the hash to subtract the row from the digest. `access` may
+ * be NULL. */
 static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out,
                           struct slot_access *access, struct hash *hash)
 {
 	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SLOT_READ, SQL_INT(slot));
 	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK && !(column_exactly(statement, 1, hash->bytes, SHA256_SIZE) &&
-	                       slot_unpack_row(statement, out, access)))
+	if (err == ERR_OK && !column_exactly(statement, 1, hash->bytes, SHA256_SIZE))
 		err = ERR_DAMAGED;
+	if (err == ERR_OK && !slot_unpack_row(statement, out, access))
+		err = ERR_DAMAGED;
+
 	sqlite3_reset(statement);
 	return err;
 }
@@ -218,11 +239,13 @@ enum err table_slot_read(struct directory *directory, uint32_t slot, struct slot
 	uint64_t generation;
 	if (slot_cache_get(&directory->slot_cache, slot, out, NULL, &generation))
 		return ERR_OK;
+
 	enum err err = read_slot(directory, slot, out, &access, &hash);
 	if (err == ERR_OK && SLOT_IS_REMOVED(out))
 		err = ERR_NOT_FOUND;
 	if (err == ERR_OK)
 		slot_cache_put(&directory->slot_cache, generation, out, &access);
+
 	slot_access_finish(&access);
 	return err;
 }
@@ -233,18 +256,20 @@ enum err table_slot_access(struct directory *directory, uint32_t slot, struct sl
 	struct hash hash;
 	uint64_t generation;
 	*out = (struct slot_access){ NULL, 0 };
+
 	if (slot_cache_get(&directory->slot_cache, slot, &record, out, &generation))
 		return ERR_OK;
 	return read_slot(directory, slot, &record, out, &hash);
 }
 
-/* `before`: the hash of the row it replaces; NULL: there is none. */
+/* `before` is the hash of the row that is replaced, or NULL for a new row. */
 static enum err write_slot(struct directory *directory, const struct slot_record *slot,
                            const struct slot_access *access, const struct hash *before)
 {
 	struct hash hash;
 	struct buf body;
 	slot_cache_suspend(&directory->slot_cache);
+
 	buf_init(&body, SLOT_BODY_MAX);
 	enum err err = slot_pack(slot, access, &body);
 	if (err == ERR_OK) {
@@ -256,6 +281,7 @@ static enum err write_slot(struct directory *directory, const struct slot_record
 			hash_subtract(&directory->state.digest, before);
 		hash_add(&directory->state.digest, &hash);
 	}
+
 	buf_finish(&body);
 	return err;
 }
@@ -272,9 +298,11 @@ enum err table_slot_change(struct directory *directory, const struct slot_record
 	struct slot_record before;
 	struct slot_access access_before = { NULL, 0 };
 	struct hash hash;
+
 	enum err err = read_slot(directory, slot->slot, &before, &access_before, &hash);
 	if (err == ERR_OK)
 		err = write_slot(directory, slot, access ? access : &access_before, &hash);
+
 	slot_access_finish(&access_before);
 	return err;
 }
@@ -309,6 +337,7 @@ enum err state_read(struct database *database, struct state_row *row)
 		    !column_exactly(statement, 5, row->stored_seal.bytes, SHA256_SIZE))
 			err = ERR_DAMAGED;
 	}
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_DAMAGED : err;
 }
