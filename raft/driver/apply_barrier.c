@@ -9,10 +9,15 @@ void driver_apply_barrier_add(struct driver *d, uint64_t origin, uint64_t number
 {
 	for (const struct barrier_wait *wait = d->barrier_waits; wait; wait = wait->next)
 		if (wait->origin == origin && wait->number == number)
-			return; /* asked again; it is being waited for */
-	struct barrier_wait *wait = index <= memory_log_last(&d->log) ? malloc(sizeof *wait) : NULL;
+			return; /* a repeated request: the barrier exists already */
+
+	/* The origin repeats a request that is dropped here. */
+	if (index > memory_log_last(&d->log))
+		return;
+	struct barrier_wait *wait = malloc(sizeof *wait);
 	if (!wait)
-		return; /* it will ask again */
+		return;
+
 	*wait = (struct barrier_wait){ .next = d->barrier_waits,
 		                       .origin = origin,
 		                       .number = number,
@@ -30,17 +35,20 @@ void driver_apply_barrier_lost(struct driver *d)
 	}
 }
 
-/* From when on this node can't be in contact without having applied the index. */
+/* Returns the time from which the node can't be in contact without having applied the index. */
 static int64_t get_lease_end_ms(struct driver *d, const struct barrier_wait *wait, uint64_t id,
                                 int64_t earlier_ms)
 {
 	const struct contact *contact = driver_contact_of(d, id);
 	int64_t last = contact->granted_ms < wait->since_ms ? contact->granted_ms : wait->since_ms;
-	if (contact->applied >= wait->index ||
-	    ((wait->number & BARRIER_CONNECTED) && driver_heard(d, id)->gone_ms))
+
+	if (contact->applied >= wait->index)
+		return NEVER_MS;
+	if ((wait->number & BARRIER_CONNECTED) && driver_heard(d, id)->gone_ms)
 		return NEVER_MS;
 	if ((wait->number & BARRIER_NO_WITNESS) && driver_is_witness(d, id))
 		return NEVER_MS;
+
 	if (last < earlier_ms && !contact->has_no_earlier_lease)
 		last = earlier_ms;
 	return last + driver_contact_over_ms(d);
@@ -49,8 +57,9 @@ static int64_t get_lease_end_ms(struct driver *d, const struct barrier_wait *wai
 /* The time at which the barrier is complete even without further reports. */
 static int64_t get_completion_ms(struct driver *d, const struct barrier_wait *wait)
 {
-	int64_t by = d->removed_ms + driver_contact_over_ms(d),
-		earlier_ms = driver_contact_earlier_ms(d);
+	int64_t by = d->removed_ms + driver_contact_over_ms(d);
+	int64_t earlier_ms = driver_contact_earlier_ms(d);
+
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		int64_t from = get_lease_end_ms(d, wait, d->configuration.nodes[i].id, earlier_ms);
 		if (from > by)
@@ -64,27 +73,30 @@ static void send_result(struct driver *d, const struct barrier_wait *wait)
 	struct message m = { .kind = MESSAGE_SETTLE_RESULT, .term = d->raft.current_term };
 	m.read.number = wait->number;
 	m.read.index = wait->index;
+
 	if (wait->origin == d->raft.id)
 		driver_apply_barrier_done(d, wait->number, wait->index);
 	else
 		driver_send(d, wait->origin, &m);
 }
 
-/* Most entries have a client that waits until every node has applied them. Each node is asked for
- * word of that together with the entry: asked after the commit, its word would come a round trip
- * later, and unasked with its next heartbeat. */
+/* Most entries have a client that waits until every node has applied them. So the leader asks each
+ * node for its report together with the entry. If it asked after the commit, the report would come
+ * a round trip later; if it did not ask, only with the node's next heartbeat. */
 void driver_apply_barrier_ask(struct driver *d)
 {
 	struct message m = { .kind = MESSAGE_CONTACT_WANTED, .term = d->raft.current_term };
 	uint64_t index = memory_log_last(&d->log);
 	if (d->dead != ERR_OK || !driver_leads(d) || !driver_own_term_committed(d))
 		return;
+
 	m.contact_wanted.index = index;
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		struct contact *contact = driver_contact_of(d, d->configuration.nodes[i].id);
 		if (contact->id == d->raft.id || contact->applied >= index ||
 		    contact->wanted >= index)
 			continue;
+
 		contact->wanted = index;
 		driver_timing_begin(d, contact, index);
 		driver_send(d, contact->id, &m);
@@ -99,16 +111,18 @@ static void begin_waiting(struct driver *d)
 			wait->since_ms = d->now.ms;
 }
 
-/* True when it is over. */
+/* Sends the result and returns true if the barrier is complete. */
 static bool finish_if_complete(struct driver *d, const struct barrier_wait *wait)
 {
 	if (wait->since_ms < 0)
 		return false;
+
 	int64_t by = get_completion_ms(d, wait);
 	if (by <= d->now.ms) {
 		send_result(d, wait);
 		return true;
 	}
+
 	if (by < d->barrier_due_ms)
 		d->barrier_due_ms = by;
 	return false;
@@ -119,7 +133,9 @@ void driver_apply_barrier_chores(struct driver *d)
 	d->barrier_due_ms = INT64_MAX;
 	if (!driver_leads(d) || !driver_own_term_committed(d))
 		return;
+
 	begin_waiting(d);
+
 	for (struct barrier_wait **link = &d->barrier_waits; *link;) {
 		struct barrier_wait *wait = *link;
 		if (finish_if_complete(d, wait)) {

@@ -64,7 +64,9 @@ struct contact *driver_contact_of(struct driver *d, uint64_t id)
 		    (!contact->id || !configuration_find(&d->configuration, contact->id)))
 			free_one = contact;
 	}
-	/* there is one: who belongs is at most NODES_MAX, and we are only asked about those */
+
+	/* A free entry exists: a configuration has at most NODES_MAX nodes, and callers pass only
+	 * their ids. */
 	*free_one = (struct contact){ .id = id,
 		                      .heard_ms = -1,
 		                      .granted_ms = NEVER_MS,
@@ -76,7 +78,9 @@ struct contact *driver_contact_of(struct driver *d, uint64_t id)
 static int later_first(const void *a, const void *b)
 {
 	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-	return x < y ? 1 : x > y ? -1 : 0;
+	if (x < y)
+		return 1;
+	return x > y ? -1 : 0;
 }
 
 static int earlier_first(const void *a, const void *b)
@@ -94,13 +98,16 @@ int64_t driver_contact_earlier_ms(struct driver *d)
 				driver_contact_of(d, d->configuration.nodes[i].id)->parted_ms;
 	if (!voters)
 		return d->led_since_ms;
+
 	qsort(parted, voters, sizeof parted[0], earlier_first);
 /* a mistake for the simulator to find: one node's word is taken for all */
 #ifdef PLANT_PARTED_ALONE
 	return parted[0];
 #endif
-	int64_t bound = parted[voters / 2] > d->configured_ms ? parted[voters / 2]
-	                                                      : d->configured_ms;
+
+	int64_t bound = parted[voters / 2];
+	if (bound < d->configured_ms)
+		bound = d->configured_ms;
 	return bound < d->led_since_ms ? bound : d->led_since_ms;
 }
 
@@ -109,50 +116,59 @@ void driver_contact_parted(struct driver *d, const struct message *m)
 	if (!driver_leads(d) || m->term != d->raft.current_term ||
 	    !configuration_find(&d->configuration, m->from))
 		return;
+
 	struct contact *contact = driver_contact_of(d, m->from);
-	int64_t parted_ms = m->parted.since_ms < (uint64_t)d->now.ms
-	                            ? d->now.ms - (int64_t)m->parted.since_ms
-	                            : 0;
+	int64_t parted_ms = 0;
+	if (m->parted.since_ms < (uint64_t)d->now.ms)
+		parted_ms = d->now.ms - (int64_t)m->parted.since_ms;
+
 	if (parted_ms < contact->parted_ms)
 		contact->parted_ms = parted_ms;
 }
 
-/* A moment at which, or after which, a majority was in our term; -1: there was none. */
+/* Returns a time at or after which a majority was in this leader's term, or -1 if there is none. */
 static int64_t majority_ms(struct driver *d)
 {
 	int64_t heard[NODES_MAX];
 	size_t voters = 0;
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		const struct consensus_node *node = &d->configuration.nodes[i];
-		if (node->voter)
-			heard[voters++] = node->id == d->raft.id
-			                          ? d->now.ms
-			                          : driver_contact_of(d, node->id)->heard_ms;
+		if (!node->voter)
+			continue;
+
+		if (node->id == d->raft.id)
+			heard[voters] = d->now.ms;
+		else
+			heard[voters] = driver_contact_of(d, node->id)->heard_ms;
+		voters++;
 	}
+
 #ifdef PLANT_CONTACT_ALONE /* a mistake for the simulator to find */
 	return d->now.ms;
 #endif
 	if (!voters)
 		return -1;
+
 	qsort(heard, voters, sizeof heard[0], later_first);
 	return heard[voters / 2];
 }
 
-/* As of the committed configuration: one that is not may be forgotten again, and the next leader
- * never hear of the node. */
+/* Only the committed configuration counts. An uncommitted one may be discarded, and the next leader
+ * would then never learn of the node. */
 static bool is_committed_member(const struct driver *d, uint64_t id)
 {
-	const struct raft_configuration *committed = d->raft.configuration_uncommitted_index
-	                                                     ? &d->raft.configuration_committed
-	                                                     : &d->raft.configuration;
+	const struct raft_configuration *committed = &d->raft.configuration;
+	if (d->raft.configuration_uncommitted_index)
+		committed = &d->raft.configuration_committed;
+
 	for (unsigned i = 0; i < committed->n; i++)
 		if (committed->servers[i].id == id)
 			return true;
 	return false;
 }
 
-/* May it grant, and from when on? Before an entry of its own term is committed a leader doesn't
- * know all that was committed. */
+/* Whether the leader may grant the node a lease. *from_ms is the time from which the lease counts.
+ * Until an entry of its own term is committed, a leader does not know all that was committed. */
 static bool may_grant(struct driver *d, uint64_t id, int64_t *from_ms)
 {
 	*from_ms = majority_ms(d);
@@ -163,11 +179,13 @@ static bool may_grant(struct driver *d, uint64_t id, int64_t *from_ms)
 static void reply_to_contact(struct driver *d, struct contact *contact, uint64_t stamp)
 {
 	driver_learner_judge(d, contact);
+
 	struct message m = { .kind = MESSAGE_CONTACT_RESULT, .term = d->raft.current_term };
 	int64_t from_ms;
 	m.contact_result.stamp = stamp;
 	m.contact_result.at = (uint64_t)d->now.ms;
 	m.contact_result.commit = d->guard.commit;
+
 	bool has_majority = may_grant(d, contact->id, &from_ms);
 	m.contact_result.granted = has_majority && driver_waits_for(d, contact);
 	if (has_majority && !m.contact_result.granted) {
@@ -177,12 +195,13 @@ static void reply_to_contact(struct driver *d, struct contact *contact, uint64_t
 		d->lease.followed_ms = d->now.ms;
 		driver_note_grant(d, contact, stamp);
 	}
+
 	driver_send(d, contact->id, &m);
 }
 
-/* Who speaks to us of our term is alive, whatever of the log lies in the connection before a word
- * of the engine's: so the engine hears that the node has what it is known to have. A majority that
- * is heard of keeps the leader in its place. */
+/* A node that sends a message of this term is alive, even if its replies to the engine are delayed
+ * by log entries in the connection. So the engine gets a reply that repeats the node's known match
+ * index. A leader that hears from a majority does not step down. */
 static void node_lives(struct driver *d, uint64_t id)
 {
 	raft_index match = 0;
@@ -191,6 +210,7 @@ static void node_lives(struct driver *d, uint64_t id)
 		             .term = d->raft.current_term };
 	if (raft_match_index(&d->raft, id, &match))
 		return;
+
 	m.append_result.last_index = match;
 	m.append_result.features = 1;
 	driver_step_message(d, &m);
@@ -201,8 +221,9 @@ static void node_lives(struct driver *d, uint64_t id)
 static bool was_just_granted(const struct driver *d, const struct contact *contact)
 {
 	int64_t spare_ms = driver_contact_ms(d) - 2 * d->config.heartbeat_ms;
-	return d->now.ms - contact->granted_ms <
-	       (spare_ms < d->config.heartbeat_ms ? spare_ms : d->config.heartbeat_ms) / 4;
+	if (spare_ms > d->config.heartbeat_ms)
+		spare_ms = d->config.heartbeat_ms;
+	return d->now.ms - contact->granted_ms < spare_ms / 4;
 }
 
 void driver_contact_asked(struct driver *d, const struct message *m)
@@ -210,42 +231,52 @@ void driver_contact_asked(struct driver *d, const struct message *m)
 	if (!driver_leads(d) || m->term != d->raft.current_term ||
 	    !configuration_find(&d->configuration, m->from))
 		return;
+
 	struct contact *contact = driver_contact_of(d, m->from);
 	if (m->contact.heard && m->contact.heard <= (uint64_t)d->now.ms &&
 	    (int64_t)m->contact.heard > contact->heard_ms)
 		contact->heard_ms = (int64_t)m->contact.heard;
+
 	bool is_report = m->contact.applied > contact->applied;
 	if (is_report)
 		contact->applied = m->contact.applied;
 	driver_timing_end(d, contact, m->contact.heard);
+
 	struct heard *peer = driver_heard(d, m->from);
 	peer->declines = m->contact.declines;
-	/* it has heard us since: so there is a connection, even if we were not told */
+	/* The node has heard this leader since it was lost, so a connection exists, even if none
+	 * was reported. */
 	if (contact->heard_ms > peer->gone_ms)
 		peer->gone_ms = 0;
+
 	if (!is_report || !was_just_granted(d, contact))
 		reply_to_contact(d, contact, m->contact.stamp);
 	node_lives(d, m->from);
 }
 
-/* To itself, as to any other. */
+/* The leader grants itself a lease by the same rules as any other node. */
 void driver_grant_self(struct driver *d)
 {
 	int64_t from_ms;
 	struct contact *contact = driver_contact_of(d, d->raft.id);
 	contact->applied = driver_applied(d);
-	if (!may_grant(d, d->raft.id, &from_ms) || from_ms <= contact->heard_ms)
+
+	if (!may_grant(d, d->raft.id, &from_ms))
 		return;
+	if (from_ms <= contact->heard_ms)
+		return;
+
 	contact->heard_ms = from_ms;
 	contact->granted_ms = d->lease.followed_ms = d->now.ms;
 	driver_granted(d, from_ms, d->guard.commit);
 }
 
-/* What we knew of the others belonged to another term. */
+/* Forgets the contacts, because they belong to an earlier term. */
 void driver_contact_led(struct driver *d)
 {
 	for (size_t i = 0; i < NODES_MAX; i++)
 		d->contacts[i] = (struct contact){ .id = 0 };
+
 	d->led_since_ms = d->now.ms;
 	if (driver_leads(d))
 		driver_contact_of(d, d->raft.id)->parted_ms = d->lease.followed_ms;
@@ -265,6 +296,7 @@ void driver_contact_configured(struct driver *d, const struct configuration *nex
 	if (d->raft.configuration_committed_index <= 1 &&
 	    d->raft.configuration_uncommitted_index <= 1)
 		return;
+
 	d->configured_ms = d->now.ms;
 	if (!d->configuration.count || lacks_any_of(next, &d->configuration))
 		d->removed_ms = d->now.ms;

@@ -22,14 +22,18 @@
 static int64_t count_voters_ahead(struct driver *d)
 {
 	bool goes_last = d->declines || d->removed_ms + driver_contact_over_ms(d) > d->now.ms;
+
 	int64_t voters = 0, ahead = 0;
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		const struct consensus_node *node = &d->configuration.nodes[i];
 		if (!node->voter || node->id == d->raft.id || driver_heard(d, node->id)->gone_ms)
 			continue;
+
 		voters++;
-		ahead += node->id < d->raft.id;
+		if (node->id < d->raft.id)
+			ahead++;
 	}
+
 	return goes_last ? voters + 1 + ahead : ahead;
 }
 
@@ -39,8 +43,9 @@ static uint64_t find_awaited_leader(struct driver *d)
 {
 	if (d->guard.leader_seen_term == d->raft.current_term)
 		return d->leader;
-	return d->raft.voted_for && driver_heard(d, d->raft.voted_for)->ms >= 0 ? d->raft.voted_for
-	                                                                        : 0;
+	if (d->raft.voted_for && driver_heard(d, d->raft.voted_for)->ms >= 0)
+		return d->raft.voted_for;
+	return 0;
 }
 
 enum err driver_lost(struct driver *d, struct moment now, uint64_t id)
@@ -50,8 +55,10 @@ enum err driver_lost(struct driver *d, struct moment now, uint64_t id)
 		return d->dead;
 	if (d->guard.is_leader_lost && d->election.lost_term == d->raft.current_term)
 		return ERR_OK;
+
 	log_info("raft", "leader lost node=%llu leader=%llu term=%llu", d->raft.id,
 	         (unsigned long long)id, d->raft.current_term);
+
 	d->guard.is_leader_lost = true;
 	d->election = (struct early_election){
 		.is_on = true,
@@ -59,6 +66,7 @@ enum err driver_lost(struct driver *d, struct moment now, uint64_t id)
 		.next_ms = now.ms + FIRST_MS + count_voters_ahead(d) * STAGGER_MS,
 		.until_ms = now.ms + d->config.election_ms,
 	};
+
 	driver_note_leader(d);
 	return ERR_OK;
 }
@@ -89,17 +97,21 @@ static void postpone_round(struct driver *d, int64_t ms)
 		d->election.next_ms = d->now.ms + ms;
 }
 
-/* A candidate that has this node's vote repeats its own rounds. One that has its pre-vote gets time
- * to ask for the vote. One whose vote it has refused may win with the others': a round in the next
- * term would depose it. */
+/* Reacts to this node's own replies to candidates. A candidate that got the vote repeats its rounds
+ * itself. A candidate that got the pre-vote is given time to ask for the vote. A candidate that was
+ * refused the vote may still win with the other votes, and a round in the next term would depose
+ * it. */
 void driver_election_note_reply(struct driver *d, const struct raft_update *update)
 {
-	for (unsigned i = 0; (update->flags & (RAFT_UPDATE_MESSAGES)) && i < update->messages.n;
-	     i++) {
+	if (!(update->flags & (RAFT_UPDATE_MESSAGES)))
+		return;
+
+	for (unsigned i = 0; i < update->messages.n; i++) {
 		const struct raft_request_vote_result *reply =
 			&update->messages.batch[i].request_vote_result;
 		if (update->messages.batch[i].type != RAFT_REQUEST_VOTE_RESULT)
 			continue;
+
 		if (reply->vote_granted && !reply->pre_vote)
 			d->election.is_on = false;
 		else if (reply->vote_granted)
@@ -117,6 +129,7 @@ void driver_election_note_refusal(struct driver *d)
 	if (!election->is_on || !is_past_pre_vote(d) ||
 	    election->refused_term == d->raft.current_term)
 		return;
+
 	int64_t round_ms = election->round_ms ? d->now.ms - election->round_ms : 0;
 	election->refused_term = d->raft.current_term;
 	election->next_ms = d->now.ms + STAGGER_MS +
@@ -132,6 +145,7 @@ static bool is_ready_to_stand(const struct driver *d)
 		return false;
 	if (d->guard.installing || d->stored < memory_log_last(&d->log))
 		return false;
+
 	return !is_past_pre_vote(d) || d->election.refused_term == d->raft.current_term;
 }
 
@@ -145,9 +159,11 @@ void driver_election_chores(struct driver *d)
 	struct step step = { .event.type = RAFT_TIMEOUT };
 	if (d->dead != ERR_OK || d->now.ms < driver_election_timeout(d))
 		return;
+
 	d->election.is_on = d->now.ms < d->election.until_ms;
 	d->election.round_ms = d->now.ms;
 	d->election.next_ms = d->now.ms + RETRY_MS;
+
 	guard_expire_timer(&d->raft);
 	driver_step(d, &step);
 }
