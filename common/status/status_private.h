@@ -1,39 +1,77 @@
-/* Shared by the files of status/. The findings use the same thresholds as the lines and fields
- * about the same facts. */
+/* Helpers that the source files of common/status/ share. A "finding" is a problem or a notice that
+ * the status reports about the cluster or a member. The findings, the status text and the JSON
+ * output all use these functions, so they apply the same thresholds to the same facts. */
 #pragma once
 #include "common/status/findings.h"
 
-/* facts.c */
+/* ---- facts.c: formatting and thresholds */
+
+/* A short text that is returned by value, so that the caller frees nothing. */
 struct status_words {
 	char text[FINDING_SUBJECT_SIZE];
 };
+
+/* Returns `number` as decimal text. */
 struct status_words status_format_number(uint64_t number);
-/* "3 h", "9 days". */
+
+/* Returns a duration of `ms` milliseconds as text in one unit, such as "5 min", "3 h" or "9
+ * days". */
 struct status_words status_format_age(int64_t ms);
-/* With `separator` between them; cut where they do not fit. */
+
+/* Returns the `count` texts joined by `separator`. A result that is too long is truncated. */
 struct status_words status_join_texts(char *const *texts, size_t count, const char *separator);
 
-/* At least 0: the clock of the node that took it may be ahead. */
+/* Returns the age of the cluster's latest backup in milliseconds. The result is never negative,
+ * even if the clock of the node that took the backup was ahead. */
 int64_t status_measure_backup_age_ms(const struct cluster_view *view);
+
+/* Returns true if the cluster has objects, and has either no backup or only backups that are more
+ * than 8 days old. */
 bool status_is_backup_due(const struct cluster_view *view);
+
+/* Returns true if a change has waited too long to be included in a backup. The limit is 10 minutes
+ * if `craton backup follow` has been active in the last 3 days. Otherwise the limit is 2 days, and
+ * the result is false while status_is_backup_due reports the problem already. */
 bool status_is_backup_behind(const struct cluster_view *view);
+
+/* Returns true if the directory (the replicated database) has reached 80 % of the size at which new
+ * objects are refused. Returns false if that limit is not known. */
 bool status_is_nearly_full(const Craton__Status *facts);
+
+/* Returns true if the spare token has not passed a check in the 400 days before `wall_ms`. */
 bool status_is_check_due(const Craton__SpareToken *spare, int64_t wall_ms);
-/* The member that uses the token by now, as after a disaster; NULL: it is spare. */
+
+/* Returns the member whose token has the label and serial number of `spare`. That happens when a
+ * spare token has been put into service, for example after a disaster. Returns NULL if no member
+ * uses the token. */
 const struct view_member *status_find_spare_user(const struct cluster_view *view,
                                                  const Craton__SpareToken *spare);
-/* False for calls that a member merely leaves to others, or serves in another way. */
+
+/* Sets *out to the finding for `note`, which describes PKCS#11 calls that some tokens do not serve
+ * normally. Returns false if the note needs no finding, because a member merely leaves these calls
+ * to other members or serves them in another way. */
 bool status_find_call_finding(const Craton__CallNote *note, enum finding_id *out);
 
-/* judge.c */
+/* ---- judge.c: reporting findings */
+
+/* The state of one pass that derives the findings from a view of the cluster. */
 struct judging {
 	const struct cluster_view *view;
+
+	/* The callback that receives each finding, and its first argument. */
 	finding_visitor *visit;
 	void *context;
 };
+
+/* Builds the finding `id`, and passes it to the callback of `judging`. `subject` is the name of the
+ * member concerned, or "" for the whole cluster. `details` is a NULL-terminated list of the values
+ * for $1, $2 and $3 in the finding's texts. */
 void judge_report(const struct judging *judging, enum finding_id id, const char *subject,
                   const char *const *details);
 
+/* DETAILS and NO_DETAILS build the NULL-terminated list `details` for judge_report. */
 #define DETAILS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 #define NO_DETAILS DETAILS(NULL)
+
+/* Formats a number as decimal text, which is valid until the end of the statement. */
 #define NUMBER(number) (status_format_number((uint64_t)(number)).text)

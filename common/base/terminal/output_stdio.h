@@ -1,10 +1,12 @@
-/* Sends stdio's text functions through common/base/terminal/output.h. The build includes this file
- * before each source of `craton` and of the commands of `cratond`, so that no message can forget to
- * escape a label. Data that is not text is written with fwrite. */
+/* Replaces stdio's text functions with those of common/base/terminal/output.h, which escape control
+ * characters in their arguments. The build includes this file before each source file of `craton`
+ * and of the commands of `cratond`. So no message can print an untrusted value, such as a key's
+ * label, to the terminal unescaped. Write data that is not text with fwrite, which is not
+ * replaced. */
 #pragma once
 #include "common/base/terminal/output.h"
 
-/* _FORTIFY_SOURCE defines these two for clang. */
+/* With clang, _FORTIFY_SOURCE has already defined printf and fprintf as macros. */
 #undef printf
 #undef fprintf
 

@@ -1,4 +1,6 @@
-/* The channel, for the source files that implement it. */
+/* The fields of struct channel, for the source files that implement it. A channel is one
+ * connection, over TLS or a Unix socket, that carries frames. A frame is a header followed by one
+ * message. common/wire/transport/channel.h has the interface. */
 #pragma once
 #include "common/wire/transport/channel.h"
 #include "common/wire/transport/dial.h"
@@ -6,47 +8,111 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#define HEADER_SIZE 5          /* bytes: u32 size, u8 kind */
-#define INBOX_SIZE (16u << 10) /* bytes: the largest TLS record */
+/* The size of a frame's header in bytes. It has the frame's size as a u32, and its kind as a u8. */
+#define HEADER_SIZE 5
+
+/* The size of a channel's receive buffer in bytes. It holds the data of the largest TLS record. */
+#define INBOX_SIZE (16u << 10)
 
 struct channel {
+	/* The socket, or -1 if there is none. It is atomic because channel_interrupt reads it from
+	 * another thread. */
 	atomic_int fd;
-	/* identifies a client's socket (common/wire/transport/descriptors.h); 0: the socket is not
-	 * checked */
+
+	/* The identity of a client's socket (common/wire/transport/descriptors.h). It reveals if
+	 * the application has closed `fd` and reused its number. 0 means that the socket is not
+	 * checked. */
 	_Atomic uint64_t cookie;
+
+	/* True after channel_interrupt. It also stops a connection attempt that has just moved on
+	 * to another socket. */
 	atomic_bool is_interrupted;
-	SSL *ssl; /* NULL over a Unix socket */
+
+	/* The TLS connection, or NULL over a Unix socket. */
+	SSL *ssl;
+
+	/* The authenticated identity of the other end, from its certificate or its Unix user id. */
 	struct identity peer;
-	pthread_mutex_t ssl_lock; /* guards the SSL's state, never a wait */
-	/* revoked_keys.c */
-	struct tls *dialled_with; /* NULL: accepted, or over a Unix socket */
-	/* revoked keys in the list when the peer was last compared with them */
+
+	/* Guards the state of `ssl`. It is never held while a thread waits for the socket. */
+	pthread_mutex_t ssl_lock;
+
+	/* The TLS context with which this side connected. It holds the list of revoked keys that
+	 * revoked_keys.c checks the peer against. It is NULL for an accepted connection and over a
+	 * Unix socket. */
+	struct tls *dialled_with;
+
+	/* The value of dialled_with->revoked_count when the peer's key was last compared with the
+	 * revoked keys. The comparison is repeated only after that count has changed. */
 	size_t revoked_count;
+
+	/* True if the peer's key has been found among the revoked keys. */
 	bool is_peer_revoked;
-	/* Used while connecting. */
+
+	/* The state of the TCP connection attempts to the peer's addresses. */
 	struct dial dial;
-	bool is_dialing; /* `dial` owns the sockets, and `fd` is the one to poll */
+
+	/* True until a TCP connection is established. Until then `dial` owns the sockets, and `fd`
+	 * only names the socket to poll. */
+	bool is_dialing;
+
+	/* The TLS context for the handshake of an outgoing connection. It becomes NULL when the
+	 * handshake is complete. */
 	struct tls *tls;
+
+	/* The identity that the peer's certificate must have when this side connects. */
 	struct identity expected;
-	bool expects_anybody; /* any identity is accepted, and `expected` is not used */
-	/* A frame is sent as a whole, so sending threads take turns. */
+
+	/* True if the handshake accepts a peer of any identity. `expected` is then unused. */
+	bool expects_anybody;
+
+	/* Guards `is_sending` and `waiting`. Frames must not interleave, so threads that send take
+	 * turns. */
 	pthread_mutex_t turn_lock;
+
+	/* Signalled when a thread has finished sending, so that the next thread can begin. */
 	pthread_cond_t turn_ended;
-	bool is_sending;  /* under turn_lock */
-	unsigned waiting; /* threads that wait for their turn; under turn_lock */
-	/* Used by the thread whose turn it is. */
+
+	/* True while a thread has the turn to send. Guarded by `turn_lock`. */
+	bool is_sending;
+
+	/* The number of threads that wait for their turn to send. Guarded by `turn_lock`. */
+	unsigned waiting;
+
+	/* The frame that is being sent. Only the thread that has the turn to send uses `outbox`,
+	 * `sent` and `frames_sent`. */
 	struct buf outbox;
-	size_t sent; /* bytes of the outbox that are sent */
+
+	/* The number of bytes of `outbox` that have been sent. */
+	size_t sent;
+
+	/* The number of frames sent over TLS. It determines when the TLS traffic key is updated. */
 	uint64_t frames_sent;
-	/* Used by the receiving thread. */
-	size_t in_start, in_end; /* the unread part of the inbox */
+
+	/* The offsets at which the unread bytes in `inbox` begin and end. Only the receiving thread
+	 * uses these two fields and all that follow. */
+	size_t in_start, in_end;
+
 	uint8_t inbox[INBOX_SIZE];
-	size_t frame_size; /* from the header of the current frame; 0: no header received yet */
+
+	/* The size from the header of the frame that is being received. It counts the message and
+	 * the byte for the kind. It is 0 until a header has arrived. */
+	size_t frame_size;
+
+	/* The kind from the header of the frame that is being received. */
 	enum frame_kind frame_kind;
-	struct buf large; /* a message that does not fit into the inbox */
-	/* in this call, so the socket must be checked before it is used again
-	 * (channel_has_socket) */
+
+	/* The buffer for a received message that does not fit into `inbox`. */
+	struct buf large;
+
+	/* True if the current receive call has waited for data. The application may have closed the
+	 * socket during that wait, so channel_has_socket must check it before the next read. */
 	bool has_waited;
-	int64_t wait_ms;    /* receive timeout set on the socket; 0: none set yet */
-	bool has_timed_out; /* the last wait under that timeout ended without data */
+
+	/* The receive timeout that is set on the socket, in milliseconds, or 0 if none has been set
+	 * yet. */
+	int64_t wait_ms;
+
+	/* True if the last wait under the socket's receive timeout ended without data. */
+	bool has_timed_out;
 };

@@ -1,4 +1,5 @@
-/* What tls.c (files and checks) and tls_stream.c (bytes) share. */
+/* The fields of struct tls, and helpers that the TLS source files share. tls.c loads and checks the
+ * certificate files, and tls_stream.c runs the handshake and moves the bytes. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/wire/transport/tls.h"
@@ -6,30 +7,59 @@
 #include <openssl/ssl.h>
 #include <pthread.h>
 
+/* The number of revoked keys that a TLS context remembers. A further key replaces the oldest. */
 #define TLS_REVOKED_KEYS_MAX 512
 
 struct tls {
-	pthread_mutex_t lock; /* guards */
+	/* Guards `context`, `chain`, `authorities` and `revoked_keys`. */
+	pthread_mutex_t lock;
+
+	/* OpenSSL's context for new connections. tls_replace exchanges it when the files are
+	 * reloaded. */
 	SSL_CTX *context;
-	STACK_OF(X509) * chain, *authorities; /* as in struct tls_credentials */
+
+	/* This side's own certificate chain, and the certificates of the authorities that it
+	 * trusts, as in struct tls_credentials. */
+	STACK_OF(X509) * chain, *authorities;
+
+	/* The number of times that tls_replace has exchanged the credentials. */
 	_Atomic uint64_t generation;
+
+	/* The result of tls_bio_method, which all connections of this context use. */
 	BIO_METHOD *method;
+
+	/* The identity in this side's own certificate. */
 	struct identity self;
+
+	/* An optional callback that runs before each outgoing handshake, and its argument. */
 	void (*connect_hook)(void *context);
 	void *hook_context;
-	_Atomic size_t revoked_count; /* revoked_keys.c */
+
+	/* The number of keys that were ever added to `revoked_keys`. It may exceed the size of that
+	 * array. */
+	_Atomic size_t revoked_count;
+
+	/* A ring buffer with the SHA-256 hashes of the keys that nodes have reported as revoked.
+	 * revoked_keys.c maintains it. */
 	uint8_t revoked_keys[TLS_REVOKED_KEYS_MAX][SHA256_SIZE];
 };
 
-/* Makes our library context the thread's default one, and returns the one before, for
- * tls_leave_context. OpenSSL looks up a name in the default context for each certificate, and would
- * first fill that context's table of names. */
+/* Makes Craton's own OpenSSL library context the calling thread's default. Returns the previous
+ * default, which the caller passes to tls_leave_context. This saves time: OpenSSL looks up a name
+ * in the default context for each certificate, and would first have to fill the name table of a
+ * context that Craton does not otherwise use. */
 OSSL_LIB_CTX *tls_enter_context(void);
+
+/* Restores the thread's default OpenSSL library context to `outer`, which tls_enter_context
+ * returned. */
 void tls_leave_context(OSSL_LIB_CTX *outer);
 
-/* tls_refusal.c: logs why the peer is refused, or refuses us: `reason`, or what OpenSSL says
- * (NULL), which is in the thread's error queue still. Not more often than is useful. */
+/* Logs why a handshake was refused, by this side or by the peer. If `reason` is NULL, the reason
+ * comes from OpenSSL, so the caller must not have cleared the thread's error queue. The same
+ * refusal of the same host is logged once a minute, and at most five lines are logged in a
+ * second. */
 void tls_log_refusal(SSL *ssl, const char *reason);
 
-/* A socket as OpenSSL's own, but without SIGPIPE and without ever waiting; BIO_meth_free. */
+/* Returns a BIO method that works like OpenSSL's socket BIO, but never raises SIGPIPE and never
+ * blocks. The caller frees it with BIO_meth_free. Returns NULL if memory runs out. */
 BIO_METHOD *tls_bio_method(void);
