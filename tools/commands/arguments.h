@@ -1,37 +1,73 @@
-/* The command line of cratond (common/base/command/command.h, packaging/man/cratond.8). commands.c
- * has the tables. */
+/* Parses the command line of cratond, which packaging/man/cratond.8 documents. The parser is that
+ * of common/base/command/command.h, and commands.c has the tables of commands and options. */
 #pragma once
 #include "common/base/command/command.h"
 #include "tools/commands/domain/domain_command.h"
 #include "tools/setup/setup.h"
 
+/* The options of `cratond restore`. The commands `recover` and `found` use some of them too. */
 struct restore_options {
-	const char *backup; /* the file */
-	/* HOST:PORT where the other nodes will reach this one; NULL: as the settings have it */
+	/* The path of the backup file. */
+	const char *backup;
+
+	/* The HOST:PORT at which the other nodes will reach this node, or NULL to take the address
+	 * from the settings. */
 	const char *address;
-	bool is_copy;     /* for a rehearsal: the cluster gets an id of its own */
-	bool ends_logins; /* every application must log in again */
-	bool is_yes;      /* it is not asked whether to go on */
+
+	/* True for --copy. The restored cluster gets a new cluster id, so that a restore can be
+	 * rehearsed beside the original. */
+	bool is_copy;
+
+	/* True for --end-logins. Every application must then log in again. */
+	bool ends_logins;
+
+	/* True for --yes. The command then does not ask for confirmation. */
+	bool is_yes;
 };
 
-/* The texts point into argv. */
+/* The parsed command line of cratond. The strings point into argv, and are NULL if their option was
+ * not given. */
 struct options {
+	/* The command that was chosen, with its operands. */
 	struct command_line line;
+
+	/* The path of the settings file, from -c. */
 	const char *config_file;
+
+	/* The unparsed values of --so-pin-file, --so-pin-fd, --pin-fd, --new-pin-file and
+	 * --level. */
 	const char *so_pin_file, *so_pin_fd, *pin_fd, *new_pin_file, *level;
-	struct domain_options domain; /* its level is also that of init and join */
-	/* recover uses its address, ends_logins and is_yes, found is_yes */
+
+	/* The options of the `domain` commands. `init` and `join` also take their protection level
+	 * from domain.level. */
+	struct domain_options domain;
+
+	/* The options of `restore`. `recover` uses the fields `address`, `ends_logins` and
+	 * `is_yes`, and `found` uses `is_yes`. */
 	struct restore_options restore;
+
+	/* The options of the commands that set up a node or a spare token. */
 	struct setup_options setup;
+
+	/* `is_check` is true for --check, which only checks the settings. `is_background` is true
+	 * for --background, with which `init` and `join` start the node. */
 	bool is_check, is_background;
-	/* Set by main, before a command runs: */
-	struct node_config *config; /* NULL without -c */
+
+	/* The settings read from `config_file`, or NULL without -c. main sets this field before it
+	 * runs the command. */
+	struct node_config *config;
+
+	/* The source of the token's SO PIN. main sets this field before it runs the command. */
 	struct so_pin_source *so_pin;
 };
 
+/* The tables of cratond's commands and options. */
 extern const struct program cratond_program;
 
-/* False if the line is invalid, or has an option of another command that would have changed the
- * meaning of this one. Any other option of another command only causes a warning, because released
- * versions ignored it. Errors and warnings go to `messages`. */
+/* Parses cratond's command line into `out`, and prints errors and warnings to `messages`. Returns
+ * false if the line is invalid.
+ *
+ * An option that belongs to another command is an error if ignoring it would make this command do
+ * something that the user did not ask for. Some harmless options of other commands only cause a
+ * warning, because released versions ignored them. */
 bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out);

@@ -1,27 +1,42 @@
-/* Whether a backup is whole and genuine, and a token opens the keys in it. */
+/* Checks that a backup file is complete and authentic, and that a token can open the keys in it.
+ * The keys in a backup are sealed: wrapped under the domain keys. A "domain" is the set of tokens
+ * that hold the same domain keys. */
 #pragma once
 #include "backend/domain/domain.h"
 #include "common/backup/file.h"
 #include "node/config/config.h"
 
-/* Opens the file for backup_reader_begin: before the command goes on as a user who may not. The
- * caller closes *fd. ERR_CONFIG. */
+/* Opens the backup file at `path` for backup_reader_begin. Call it before the command switches to
+ * the service's user, who may not be allowed to read the file. The caller closes *fd. Returns
+ * ERR_CONFIG if the file cannot be opened. */
 enum err backup_open(const char *path, int *fd, struct complaint *complaint);
-/* Whether it is of this domain: known from its head. */
+
+/* Returns true if the backup's head names `domain` as the domain whose keys protect the backup.
+ * This does not verify the file. */
 bool backup_is_of(const struct backup_reader *reader, const struct domain *domain);
-/* Reads all of it, from its beginning, and has the token confirm what only a token of its domain
- * can have signed. Shows how far it is. The backup's SHA-256 goes to `hash`, the number of slots to
- * *slots. `name` is the file's. ERR_DAMAGED, ERR_REFUSED, ERR_IO, ERR_NO_MEMORY. */
+
+/* Reads the whole backup, and has the token verify its MAC, which only a token of the same domain
+ * can have computed. Shows the progress while it reads. `reader` must not have read a record yet.
+ * `name` is the file's name for messages. On success, `hash` holds the backup's SHA-256, and *slots
+ * the number of slots in it.
+ *
+ * Returns ERR_DAMAGED if the file is damaged or its MAC is wrong, and ERR_TOKEN if the token cannot
+ * verify the MAC. The other errors are those of backup_reader_next: ERR_REFUSED, ERR_IO and
+ * ERR_NO_MEMORY. */
 enum err backup_check(struct backup_reader *reader, struct domain *domain, const char *name,
                       uint8_t hash[SHA256_SIZE], uint64_t *slots, struct complaint *complaint);
 
-/* ---- backup_trial.c Whether a token opens the keys in a backup. The backup's MAC proves only the
- * domain's HMAC key: the token may lack the RSA pair, a curve or a key size. So one object of each
- * kind is unsealed. A kind is all that the token sees of an object: seal, class, key type, curve,
- * size and flags. */
+/* ---- backup_trial.c */
 
-/* Reads the backup `fd` in a child process, which the token's module may crash or block. The token
- * must not be open in this process. Prints a line to stdout for each kind that does not open.
- * ERR_CONFIG: there is such a kind; other errors: the trial could not be completed. */
+/* Tests whether `token` can unseal (unwrap) the keys in the backup that is open as `fd`. A correct
+ * MAC proves only that the token has the domain's HMAC key. The token may still lack the domain's
+ * RSA pair, a curve or a key size. So the test unseals one object of each kind. Two objects are of
+ * one kind if they agree in the form of sealing, class, key type, curve, size and flags.
+ *
+ * The test runs in a child process, because the token's module may crash or hang. The token must
+ * not be open in the calling process. `name` is the file's name for messages.
+ *
+ * Prints a line to stdout for each kind that the token cannot open, and returns ERR_CONFIG if there
+ * is such a kind. Any other error means that the test could not be completed. */
 enum err backup_trial_run(const struct node_config *config, const struct token_config *token,
                           int fd, const char *name, struct complaint *complaint);

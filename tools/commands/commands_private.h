@@ -1,36 +1,56 @@
-/* The commands that the table in commands.c names (packaging/man/cratond.8). Each `_run` returns
- * the exit status. */
+/* The functions behind the commands of cratond, which the table in commands.c lists and
+ * packaging/man/cratond.8 documents. Each function whose name ends in `_run` returns the command's
+ * exit status. */
 #pragma once
 #include "tools/commands/arguments.h"
 #include "node/daemon/daemon.h"
 
-/* Clears the token's record of an earlier cluster, so that [founder] founds a new one at the next
- * start. Asks for confirmation unless `is_yes`. */
+/* Runs `cratond found`. Clears the token's record of the cluster in which it has served, so that
+ * the node founds a new, empty cluster from its [founder] settings at its next start. Asks for
+ * confirmation unless --yes was given. */
 int found_run(const struct options *options);
-/* A cluster that has lost the majority of its nodes for good goes on from one that is left. Without
- * an address, the node has not moved. */
+
+/* Runs `cratond recover`. A cluster that has permanently lost the majority of its nodes continues
+ * with this node as its only member. Without --address, the node keeps its address. */
 int recover_run(const struct options *options);
-/* Founds a cluster from a backup, with one node that has a token of its domain. */
+
+/* Runs `cratond restore`. Founds a cluster from a backup, with this node as its only member. The
+ * node's token must hold the domain keys under which the backup's keys are wrapped. */
 int restore_run(const struct options *options);
 
-/* Makes this host a member of a running cluster.
- * Returns the exit status, 0 when the node serves. The node stays in the background until an
- * ordinary start takes over (daemon.h). A host that lacks its certificate, the authority's file or
- * the cluster secret shows a join code on stdout, and gets them for it. The command can be repeated
- * after a kill at any point. Call it after node_id_find, and before there are threads. `level`: at
- * which the token is to hold the domain keys. */
+/* Makes this host a member of a running cluster. Returns the exit status, which is 0 once the node
+ * serves. The node then stays in the background until an ordinary start of cratond takes over
+ * (node/daemon/daemon.h). `level` is the protection level at which the token is to hold the domain
+ * keys.
+ *
+ * If the host lacks its certificate, the authority's certificate or the cluster secret, the command
+ * prints a join code to stdout. The host receives these files when an administrator adds it with
+ * that code.
+ *
+ * The command can be repeated after it was killed at any point. Call this function after
+ * node_id_find, and before any thread starts. */
 int join_run(struct node_config *config, struct so_pin_source *so_pin, enum domain_level level);
 
-/* cratond reload, certificate request and certificate install. The last two renew a certificate on
- * the node's host, when `craton` cannot: it has expired or is revoked. They work whether the node
- * runs or not. */
+/* Runs `cratond reload`. Asks the running node, whose process id is the operand, to reload its TLS
+ * files, and waits for its confirmation. A missing confirmation only causes a warning. */
 int tls_reload_run(const struct options *options);
+
+/* Runs `cratond certificate request`. Creates a new key for the node, and prints a certificate
+ * signing request for it. Together with `certificate install`, this renews a certificate that
+ * `craton` cannot renew because it has expired or is revoked. The node may be running or
+ * stopped. */
 int tls_request_run(const struct options *options);
+
+/* Runs `cratond certificate install`. Installs the node's new certificate from the file that the
+ * operand names. The node may be running or stopped, and a running node loads the certificate by
+ * itself. */
 int tls_install_run(const struct options *options);
 
-/* `cratond --check`: node_config_review, and for a node that has run before, one login. A token
- * that cannot be opened is a warning. ERR_CONFIG. */
+/* Performs `cratond --check`. Checks the settings with node_config_review. If the node has run
+ * before, also tests the token's PIN with one login. Returns ERR_CONFIG if a check fails. A token
+ * that cannot be opened only causes a warning. */
 enum err token_pin_review(const struct node_config *config, struct complaint *complaint);
-/* `cratond pin`: gives the token and the PIN file a new PIN, from `new_pin_file` or the
- * terminal. */
+
+/* Runs `cratond pin`. Changes the token's user PIN, and writes the new PIN to the node's PIN file.
+ * The new PIN is read from options->new_pin_file, or else from the terminal. */
 int token_pin_run(const struct options *options);

@@ -1,4 +1,16 @@
-/* The state and the steps of one set-up. A step that fails writes setup->complaint. */
+/* The state and the steps of one set-up, which is a run of `cratond init`, `cratond join` or
+ * `cratond create-spare` (tools/setup/setup.h). A step that fails writes the reason to
+ * setup->complaint.
+ *
+ * The comments use these terms:
+ *
+ *   node's folder  The folder with the node's cratond.conf, certificates and secrets.
+ *   marker         A file NAME.unfinished in that folder. It shows that some work has begun and
+ *                  is not complete, so that a repeated command continues it.
+ *   founder        The first node of a new cluster.
+ *   domain keys    The keys that all tokens of a cluster share, and that wrap all other keys.
+ *   spare token    A token that holds the domain keys, but belongs to no node.
+ *   worker         A child process that runs the vendor's PKCS#11 module. */
 #pragma once
 #include "backend/survey/requirements.h"
 #include "backend/token/provision.h"
@@ -7,313 +19,619 @@
 #include "tools/setup/setup.h"
 #include "common/pki/authority.h"
 
+/* The size of the buffer for a token's PKCS#11 URI, in bytes. */
 #define SETUP_URI_SIZE 1024
+
+/* The length of the longest PIN that the set-up accepts, in bytes. */
 #define SETUP_PIN_SIZE_MAX 256
-#define SETUP_TRIES 3 /* for one question */
+
+/* The number of times that the operator may answer one question before the set-up gives up. */
+#define SETUP_TRIES 3
+
+/* The largest number of PKCS#11 modules that the set-up offers to choose from. */
 #define SETUP_MODULES_MAX 32
+
+/* The largest number of device files that the set-up records for a module. */
 #define SETUP_DEVICES_MAX 8
+
+/* The text that setup_compare_settings returns if only the addresses differ from cratond.conf. */
 #define SETUP_ADDRESS_OPTIONS "--address, --listen or port"
 
-/* Files in the node's folder, in which init notes what it has made: two ids in hex, and a path. */
+/* The file in the node's folder in which `init` notes the id, in hex, of the domain keys that it
+ * has created. */
 #define NOTE_DOMAIN "init.domain"
+
+/* The file in the node's folder in which `init` notes the id, in hex, of the cluster that it has
+ * founded. */
 #define NOTE_CLUSTER "init.cluster"
+
+/* The file in the node's folder in which `init` notes the path of the certificate authority's
+ * folder. */
 #define NOTE_AUTHORITY "init.authority"
 
-/* A certificate of a company's PKI and its key; NULL: not given. */
+/* A certificate chain from a company's own PKI and its private key, as the options name them. Both
+ * fields are NULL if no certificate was given. */
 struct given_certificate {
 	pki_certificates *chain;
 	EVP_PKEY *key;
 };
 
 struct setup_addresses {
-	struct address peer; /* for other nodes; an empty host: not known */
+	/* The address at which other nodes reach this node. Its host is empty if it is not
+	 * known. */
+	struct address peer;
+
+	/* The addresses on which the node listens for other nodes and for clients. */
 	struct address raft_listen, tls_listen;
 };
 
 struct setup {
 	const struct setup_options *options;
+
+	/* The source of the token's SO PIN. It also holds the PIN once that has been read. */
 	struct so_pin_source *so_pin;
+
+	/* The protection level of the domain keys. It starts as the level that was asked for, and
+	 * changes if the token has keys at another level or the operator accepts a lower one. */
 	enum domain_level level;
+
+	/* True if the command is `cratond init`. */
 	bool is_init;
-	bool is_founder;     /* is_init, without --settings-only */
-	bool is_spare;       /* for a spare token, which has no node */
-	const char *command; /* "init", "join" or "create-spare" */
+
+	/* True if this node founds a new cluster: the command is `init`, without
+	 * --settings-only. */
+	bool is_founder;
+
+	/* True if the command sets up a spare token, which has no node. */
+	bool is_spare;
+
+	/* The name of the command: "init", "join" or "create-spare". */
+	const char *command;
+
+	/* The name of the node or of the spare token. */
 	char name[IDENTITY_NAME_MAX + 1];
 
-	bool is_system;   /* no --dir: the node has the system's folders and the user craton */
-	bool has_systemd; /* is_system, and systemd runs */
-	uid_t uid;        /* the node's user */
+	/* True if --dir was not given. The node then uses the system's folders, such as
+	 * /etc/craton, and runs as the user craton. */
+	bool is_system;
+
+	/* True if the node will run as a systemd service: `is_system` is true, and systemd is
+	 * running. */
+	bool has_systemd;
+
+	/* The user and the group as which the node will run. */
+	uid_t uid;
 	gid_t gid;
+
+	/* The paths of the node's folder, its cratond.conf, its state folder, its Unix socket, and
+	 * the token folder for --softhsm. */
 	struct path folder, file, state, socket, softhsm_tokens;
-	int lock;         /* the file that marks the set-up as unfinished, or -1 */
-	bool is_resumed;  /* an earlier run has left that file */
-	bool is_moving;   /* its addresses are being corrected */
-	bool is_finished; /* an earlier run has left nothing to do */
 
-	/* The settings: from the options and answers, or from cratond.conf. */
+	/* The descriptor of the marker file that shows the set-up as unfinished, or -1 before
+	 * setup_begin. A lock on this file keeps other runs out. */
+	int lock;
+
+	/* True if this run continues an earlier run, which left its marker file behind. */
+	bool is_resumed;
+
+	/* True if this run changes the addresses of a node that is set up already. */
+	bool is_moving;
+
+	/* True if an earlier run has completed the set-up, so that its steps are skipped. */
+	bool is_finished;
+
+	/* The node's addresses. They come from the options and the operator's answers, or from
+	 * cratond.conf. */
 	struct setup_addresses addresses;
-	/* than cratond.conf; has_moved: the other nodes need another one */
-	bool has_other_addresses, has_moved;
-	bool is_softhsm, is_witness;
-	struct path module;
-	char uri[SETUP_URI_SIZE];
-	/* the further settings of [token] that options give; given.file is NULL until they are
-	 * parsed */
-	struct node_config given;
-	bool is_adopted;                               /* `config` has replaced them */
-	struct node_variable variables[VARIABLES_MAX]; /* allocated */
-	size_t variable_count;
-	struct node_config config; /* config.file is NULL until cratond.conf has been read */
 
+	/* `has_other_addresses` is true if the options change any address in cratond.conf.
+	 * `has_moved` is true if they change the address at which other nodes reach this node. */
+	bool has_other_addresses, has_moved;
+
+	/* `is_softhsm` is true if the token is the SoftHSM token that --softhsm creates.
+	 * `is_witness` is true if the node is a witness, which votes but has no token. */
+	bool is_softhsm, is_witness;
+
+	/* The path of the token's PKCS#11 module. */
+	struct path module;
+
+	/* The PKCS#11 URI that selects the token. */
+	char uri[SETUP_URI_SIZE];
+
+	/* The further [token] settings from the options --set and --init-arguments. given.file is
+	 * NULL until they have been parsed. */
+	struct node_config given;
+
+	/* True once the token's settings have been taken from cratond.conf. `config` then applies
+	 * instead of `given`. */
+	bool is_adopted;
+
+	/* The environment variables for the PKCS#11 module, and their number. setup_clear_variables
+	 * frees their names and values. */
+	struct node_variable variables[VARIABLES_MAX];
+	size_t variable_count;
+
+	/* The contents of the node's cratond.conf. config.file is NULL until that file has been
+	 * read. */
+	struct node_config config;
+
+	/* The token's user PIN, or NULL until it has been read. */
 	struct secret *pin;
+
+	/* True if setup_inspect_token found domain keys in the token. */
 	bool has_domain;
-	struct requirements_report report; /* the results of the trials so far */
-	/* devices that the module opens; unused ones are empty */
+
+	/* The results of the tests that have been run on the token so far. */
+	struct requirements_report report;
+
+	/* The paths of the device files that the PKCS#11 module opens, which the systemd unit must
+	 * allow. Unused entries are empty strings. */
 	char devices[SETUP_DEVICES_MAX][128];
 
-	struct authority_files authority_files; /* init only */
-	struct authority authority;
-	/* the authorities of a company's PKI; NULL: the cluster has its own */
-	pki_certificates *company;
-	struct given_certificate given_node, given_admin;
-	char admin[IDENTITY_NAME_MAX + 1];
-	uint64_t keep_destroyed_ms; /* init only; 0: off */
+	/* The paths of the certificate authority's files. They are set only for `init`, and when a
+	 * node's addresses change. */
+	struct authority_files authority_files;
 
+	/* The cluster's own certificate authority, once `init` has opened or created it. */
+	struct authority authority;
+
+	/* The authority certificates of a company's own PKI, or NULL if the cluster has its own
+	 * authority. */
+	pki_certificates *company;
+
+	/* The certificates from a company's PKI for the node and for the first administrator. */
+	struct given_certificate given_node, given_admin;
+
+	/* The name of the first administrator, for whom `init` writes admin.conf. */
+	char admin[IDENTITY_NAME_MAX + 1];
+
+	/* The time for which the new cluster keeps destroyed keys so that they can be undeleted, in
+	 * milliseconds. 0 turns that off. Only `init` sets it. */
+	uint64_t keep_destroyed_ms;
+
+	/* The error message of the step that has failed. */
 	struct complaint complaint;
 };
 
+/* One step of a set-up. On failure it returns an error, and writes the reason to
+ * setup->complaint. */
 typedef enum err setup_step(struct setup *setup);
+
+/* Frees all that `setup` owns, and releases its lock. The struct itself is not freed. */
 void setup_release(struct setup *setup);
+
+/* Returns true if the node has joined or founded a cluster, according to its state folder. Returns
+ * false while cratond.conf has not been read. */
 bool setup_is_member(const struct setup *setup);
 
-/* ---- again.c */
+/* ---- again.c: the wrong command on a host */
 
-/* Refuses join after init, and init after join. With --again it moves the mistaken node aside. */
+/* Handles a host on which the other command was run before: `init` before this `join`, or an
+ * unfinished `join` before this `init`. Normally it fails with advice. With --again it stops the
+ * node that was set up by mistake and moves its folders aside, so that the set-up continues as on a
+ * new host. */
 enum err setup_begin_again(struct setup *setup);
 
-/* ---- unused.c */
+/* ---- unused.c: the proof that a cluster was never used */
 
-/* The use of the cluster that the record shows, as words after "its cluster"; NULL: none. `number`:
- * the one that it has in a complete trail. */
+/* Checks whether the audit `record` shows that the cluster has been used, so that its domain keys
+ * must be kept. Returns NULL if it does not. Otherwise returns words that complete the sentence
+ * "its cluster ...", such as "has had a key". `number` is the number that the record must have if
+ * the audit trail has no gap. `node` is the name of the cluster's first node. */
 const char *unused_judge_record(const Craton__AuditRecord *record, uint64_t number,
                                 const char *node);
-/* Removes the domain keys if the stopped founder's cluster was never used; a token of --softhsm
- * keeps them. ERR_REFUSED: that is not proven. */
+
+/* Removes the domain keys from `token` if the cluster that `init` founded on this host was never
+ * used. The node must be stopped. A token made by --softhsm is checked, but keeps its keys. Returns
+ * ERR_REFUSED, with the reason in `why`, if it cannot be proven that the cluster was never used.
+ * This function runs in a worker process. */
 enum err unused_discard_domain(const struct setup *setup, const struct token_config *token,
                                struct complaint *why);
 
 /* ---- host.c: the node's name, user and folders */
 
+/* Returns the path of the file `name` in the node's folder. */
 struct path setup_file(const struct setup *setup, const char *name);
-/* Writes the file atomically. It belongs to the node's user if `is_nodes`, else to the caller. */
+
+/* Writes `data` to the file `path` atomically, with the permissions `mode`. The file belongs to the
+ * node's user if `is_nodes` is true, and otherwise to the user who runs the command. Returns ERR_IO
+ * on failure. */
 enum err setup_write(struct setup *setup, struct path path, const void *data, size_t size,
                      unsigned mode, bool is_nodes);
-/* Renames it if it exists. */
+
+/* Renames the file or folder `from` to `to`. It is not an error if `from` does not exist. Returns
+ * ERR_IO on failure. */
 enum err setup_rename(struct setup *setup, struct path from, struct path to);
-/* Renames it to *aside, which has the time in its name, and says so. Does nothing if it is
- * missing. */
+
+/* Renames the file or folder `path` to PATH.old-TIME, stores that new path in *aside, and tells the
+ * operator. Nothing is renamed if `path` does not exist. */
 enum err setup_set_aside(struct setup *setup, struct path path, struct path *aside);
-/* A short text in the node's folder; empty if there is none. */
+
+/* Returns the contents of the short file `name` in the node's folder, such as NOTE_DOMAIN. The text
+ * is empty if the file is missing or cannot be read. */
 struct path setup_read_note(const struct setup *setup, const char *name);
+
+/* Writes `text` to the file `name` in the node's folder, for setup_read_note. */
 enum err setup_write_note(struct setup *setup, const char *name, const char *text);
-/* "sudo " if the operator has run this command so, else empty. */
+
+/* Returns "sudo " if the operator started this command with sudo, and otherwise "". It is the
+ * prefix for commands that the set-up suggests. */
 const char *setup_format_sudo(void);
+
+/* Returns true if the process has a controlling terminal on which it can ask questions. */
 bool setup_has_terminal(void);
-/* Sets `answer` to the typed line, or to `preset` if that is empty or there is no terminal. */
+
+/* Asks `question` on the terminal, and writes the typed line to `answer`, which holds `size` bytes.
+ * The answer is `preset` if the line is empty or there is no terminal. */
 void setup_ask(const char *question, const char *preset, char *answer, size_t size);
+
+/* Returns true if `name` is valid as the name of a node. It must have 1 to IDENTITY_NAME_MAX
+ * letters, digits, '-', '_' or '.', and must not begin with '-' or '.'. */
 bool setup_is_name(const char *name);
+
+/* Determines the node's user, its name and the paths of its folders, and stores them in `setup`.
+ * Asks for the name if --name was not given. Writes no file. */
 enum err setup_find_host(struct setup *setup);
-/* Creates the node's folder, marks the set-up as unfinished, and excludes other runs. Does nothing
- * the second time. */
+
+/* Creates the node's folder and the marker file that shows the set-up as unfinished, and locks that
+ * file. Returns ERR_BUSY if another run holds the lock. A second call does nothing. */
 enum err setup_begin(struct setup *setup);
+
+/* Marks the set-up as complete, by removing its marker files. */
 enum err setup_finish(struct setup *setup);
+
+/* Returns the path of the marker file COMMAND.unfinished in the node's folder. That file exists
+ * while the command or step `command` is unfinished. */
 struct path setup_marker(const struct setup *setup, const char *command);
 
-/* ---- addresses.c */
+/* ---- addresses.c: where the node listens, and where other hosts reach it */
 
-/* Chooses the addresses of a new node, and checks them. */
+/* Sets setup->addresses for a new node from the options and the defaults, and checks them with
+ * setup_check_addresses. `init` asks for the host's address if --address was not given. */
 enum err setup_choose_addresses(struct setup *setup);
-/* The port for other nodes that the options choose. */
+
+/* Returns the port on which the options make the node listen for other nodes, or 0 if these options
+ * are invalid. */
 uint16_t setup_find_port(struct setup *setup);
-/* Sets `addresses` to those of setup->config with the options applied, and the two flags that
- * compare them. */
+
+/* Sets setup->addresses to the addresses in cratond.conf, as changed by the options. Records in
+ * setup->has_other_addresses and setup->has_moved whether the options change them. */
 enum err setup_compare_addresses(struct setup *setup);
-/* Refuses ports that are in use. Warns, and asks on a terminal, if the address does not seem to
- * lead to the node. */
+
+/* Checks setup->addresses. Returns ERR_CONFIG if the node could not listen on them, for example
+ * because a port is in use. If other hosts may be unable to reach the node at its address, prints a
+ * warning, and asks for confirmation if there is a terminal. */
 enum err setup_check_addresses(struct setup *setup);
 
-/* ---- move.c: other addresses for a node that is set up */
+/* ---- move.c: new addresses for a node that is set up already */
 
-/* Whether the options change only addresses, in a file of init or join; or such a change is
- * unfinished. */
+/* Returns true if the node's addresses are to be changed. That is so if the options differ from
+ * cratond.conf only in addresses, or if an earlier change of addresses is unfinished. Always
+ * returns false for a cratond.conf that `init` or `join` did not write. */
 bool setup_needs_move(const struct setup *setup);
-/* Changes the lines in cratond.conf and admin.conf, and stops the node. */
+
+/* Checks the new addresses, writes them to cratond.conf and admin.conf, and stops the node. The
+ * caller then starts the node, and calls setup_finish_move. Returns ERR_BUSY if the node was
+ * started by hand, and still runs with its old addresses. */
 enum err setup_begin_move(struct setup *setup);
-/* Gives the cluster the address, through the running node. Does nothing if no change is
- * unfinished. */
+
+/* Completes a change of addresses, by having the running node record its new address in the
+ * cluster. A witness may not do that, so the command for the administrator is printed instead. Does
+ * nothing if no change is unfinished. */
 enum err setup_finish_move(struct setup *setup);
 
-/* ---- settings.c: cratond.conf */
+/* ---- settings.c: the node's cratond.conf */
 
+/* Adds an environment variable for the PKCS#11 module to setup->variables. The first `name_size`
+ * bytes of `name`, and `value`, are copied. Returns ERR_CONFIG if there are too many variables, or
+ * ERR_NO_MEMORY. */
 enum err setup_add_variable(struct setup *setup, const char *name, size_t name_size,
                             const char *value);
+
+/* Returns the value of the module's environment variable `name` in setup->variables, or NULL if it
+ * is not there. */
 const char *setup_find_variable(const struct setup *setup, const char *name);
+
+/* Frees and removes all entries of setup->variables. */
 void setup_clear_variables(struct setup *setup);
-/* A path or word as the value of a setting. */
+
+/* Returns `value` as it must be written in a settings file. It is put in quotes if it contains a
+ * blank, a tab, '#' or ';'. */
 struct path setup_quote(const char *value);
+
+/* Writes to setup->complaint that `value` cannot be stored in cratond.conf, and returns
+ * ERR_CONFIG. */
 enum err setup_refuse_value(struct setup *setup, const char *value);
-/* Checks that the chosen settings can be written, and read back unchanged. */
+
+/* Checks that the chosen settings would form a valid cratond.conf, from which each value is read
+ * back unchanged. Writes no file. */
 enum err setup_check_settings(struct setup *setup);
-/* Writes and reads them. An earlier file is kept as cratond.conf.old. */
+
+/* Writes the chosen settings to cratond.conf, and then reads that file into setup->config and
+ * adopts it (setup_adopt_settings). An existing file is kept as cratond.conf.old. */
 enum err setup_write_settings(struct setup *setup);
+
+/* Reads cratond.conf into setup->config, replacing what was read before. Returns ERR_CONFIG if the
+ * file belongs to a node with another name. */
 enum err setup_read_settings(struct setup *setup);
-/* Takes the token and the addresses from setup->config. */
+
+/* Copies the choice of the token from setup->config into `setup`: the module, the URI, the module's
+ * environment variables, and whether the node is a witness. */
 enum err setup_adopt_settings(struct setup *setup);
-/* The first option that contradicts setup->config, or NULL. SETUP_ADDRESS_OPTIONS if only addresses
- * do. */
+
+/* Returns the name of the first command-line option that contradicts cratond.conf (setup->config),
+ * or NULL if none does. Returns SETUP_ADDRESS_OPTIONS if only the addresses differ, which
+ * setup_compare_addresses must have determined before. */
 const char *setup_compare_settings(const struct setup *setup);
-/* Whether init or join has written the file. */
+
+/* Returns true if `init` or `join` wrote the node's cratond.conf, as the comment that they put into
+ * the file shows. */
 bool setup_owns_settings(const struct setup *setup);
+
+/* Removes the [founder] section from cratond.conf, so that the node does not found a cluster again.
+ * Does nothing if there is no such section. */
 enum err setup_remove_founder(struct setup *setup);
 
-/* ---- token_settings.c */
+/* ---- token_settings.c: the [token] settings that options give */
 
-/* Checks the options, and sets `given`. */
+/* Checks the options --set and --init-arguments, and parses them into setup->given. */
 enum err setup_take_token_settings(struct setup *setup);
-/* Adds their lines, and that of a wrap mechanism that was found. */
+
+/* Appends the [token] lines for the options --init-arguments and --set to `out`. Adds a line for
+ * wrap_mechanism if the test of the token has found that it needs one. */
 void setup_print_token_settings(struct buf *out, const struct setup *setup);
-/* Whether cratond.conf has this KEY=VALUE. */
+
+/* Returns true if the [token] section of cratond.conf has the setting `pair`, which must have the
+ * form KEY=VALUE. */
 bool setup_has_token_setting(const struct setup *setup, const char *pair);
 
-/* ---- modules.c: the PKCS#11 modules of this host. None is loaded. */
+/* ---- modules.c: finding the PKCS#11 modules on this host, without loading them */
 
+/* The paths of the PKCS#11 modules that were found on this host. The list has no duplicates, and
+ * leaves out modules that cannot serve a node, such as Craton's own library. */
 struct module_list {
 	struct path paths[SETUP_MODULES_MAX];
 	size_t count;
 };
-/* Adds those that one module file of p11-kit names. */
+
+/* Adds the modules that the p11-kit configuration file at `path` names to `list`. A file that
+ * cannot be read is ignored. */
 void module_list_add_file(struct module_list *list, const char *path);
-/* Adds those that the p11-kit configuration in `folder` names. */
+
+/* Adds the modules that the p11-kit configuration files (*.module) in `folder` name to `list`. */
 void module_list_add_configured(struct module_list *list, const char *folder);
-/* From p11-kit's configuration and the makers' usual paths. NULL without memory; free(). */
+
+/* Returns the PKCS#11 modules that are found at the vendors' usual paths and in p11-kit's
+ * configuration. The caller frees the list with free(). Returns NULL if memory runs out. */
 struct module_list *module_list_find(void);
-/* The absolute path for --module, which may be the bare file name of a module in the list. */
+
+/* Returns the absolute path of the module that the option --module names. A `name` without a slash
+ * is looked up among the modules of module_list_find, and then in p11-kit's module folder.
+ * Otherwise it is taken as a path, which need not exist. */
 struct path module_list_resolve(const char *name);
 
-/* ---- token_jobs.c: all calls of the vendor's module, each in a worker that runs as the node's
- * user */
+/* ---- token_jobs.c: all calls to the vendor's PKCS#11 module
+ *
+ * Each job runs in a worker process, with the user and the environment that the node will have. It
+ * fails with ERR_TOKEN if the module crashes or hangs. */
 
-/* As provision_list_tokens. */
+/* Lists the initialised tokens of the chosen module in `out`. Returns ERR_TOO_BIG if there are more
+ * than PROVISION_TOKENS_MAX. */
 enum err setup_list_tokens(struct setup *setup, struct token_list *out);
-/* One login. *is_wrong: it failed, and another PIN may be tried. */
+
+/* Tries once to log in to the token as `user` with `pin`. Sets *is_wrong to true if the token
+ * rejected the PIN and another PIN may safely be tried. It stays false if the PIN is locked, is on
+ * its final try, or must be changed. */
 enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin,
                        bool *is_wrong);
-/* Adds findings to setup->report. `trials` has a bit for each enum requirement_id. */
+
+/* Tests whether the token meets some of a node's requirements, and adds the results to
+ * setup->report. `trials` selects the tests, with the bit 1 << id for each enum requirement_id. A
+ * requirement that is not met is recorded in the report, and is not an error. */
 enum err setup_try_requirements(struct setup *setup, unsigned trials);
-/* Checks that the token's domain keys are the cluster's. */
+
+/* Checks that the domain keys in a spare token are those of the cluster (options->spare_domain).
+ * Returns ERR_CONFIG if they belong to another cluster. */
 enum err setup_verify_spare(struct setup *setup);
-/* Sets has_domain, devices, report.token, and the level of a domain. ERR_REFUSED if a founder's
- * token or a spare has served in a cluster. */
+
+/* Examines the token, and sets setup->has_domain, setup->devices and setup->report.token. If the
+ * token has domain keys, sets setup->level to their protection level. Incomplete domain keys that
+ * an interrupted run has left are removed first.
+ *
+ * Returns ERR_REFUSED if the token is meant to found a cluster or to be a spare, but has served in
+ * a cluster before. */
 enum err setup_inspect_token(struct setup *setup);
-/* Records that the token has no domain keys, if so. After a kill, setup_inspect_token may then
- * remove incomplete ones. */
+
+/* Records in a marker file that the token has no domain keys yet. If the command is killed while it
+ * stores the keys, the next run knows from the marker that it may remove the incomplete keys. Does
+ * nothing if the token has domain keys, or with --settings-only. */
 enum err setup_note_empty_token(struct setup *setup);
-/* For a founder, unless the token has domain keys. */
+
+/* Creates the domain keys in the token, and notes their id in the file NOTE_DOMAIN. Does nothing
+ * unless this node founds a cluster and its token has no domain keys yet. */
 enum err setup_create_domain(struct setup *setup);
-/* As unused_discard_domain. */
+
+/* Removes the domain keys of a cluster that was never used, by running unused_discard_domain in a
+ * worker process. Returns ERR_REFUSED if the cluster may have been used. */
 enum err setup_discard_domain(struct setup *setup);
-/* Initialises SoftHSM's free token, or the one with this label that has no user PIN yet. */
+
+/* Initialises a SoftHSM token with `label`, `so_pin` and the user PIN setup->pin. It takes the
+ * first token that is uninitialised, or that has this label but no user PIN yet. */
 enum err setup_create_token(struct setup *setup, const char *label, const struct secret *so_pin);
+
+/* Creates setup->softhsm_tokens, the folder for SoftHSM's token files, as the node's user. */
 enum err setup_make_token_folder(struct setup *setup);
-/* Moves that folder aside unless it is empty, and makes a new one. */
+
+/* Replaces setup->softhsm_tokens, the folder for SoftHSM's token files, with an empty folder. If
+ * the old folder is not empty, it is kept under another name. */
 enum err setup_clear_token_folder(struct setup *setup);
 
-/* ---- token_choice.c */
+/* ---- token_choice.c: the choice of module and token, and the token's PINs */
 
-/* The URI for --token. False if it is too long. */
+/* Writes the PKCS#11 URI for `token`, the value of the option --token, to `uri`. That value is a
+ * token's label, or is a URI already. Returns false if the label or the URI is too long. */
 bool setup_format_uri(const char *token, char uri[SETUP_URI_SIZE]);
-/* Chooses the module, its variables and the token. */
+
+/* Chooses the PKCS#11 module, its environment variables and the token, and stores them in `setup`.
+ * Asks on the terminal for a module or token that the options do not name. */
 enum err setup_choose_token(struct setup *setup);
-/* Gets the PINs that are needed, and checks them and the token. */
+
+/* Gets the user PIN, and the SO PIN if it is needed, and verifies them. Then tests that the token
+ * can serve a node, and chooses the protection level of its domain keys. */
 enum err setup_check_token(struct setup *setup);
-/* Gets and tries the SO PIN. ERR_REFUSED: the token has no SO, or the operator says so. */
+
+/* Gets the SO PIN, verifies it with a login, and keeps it in setup->so_pin->held. Returns
+ * ERR_REFUSED if the token has no SO, or if the operator says so by entering an empty PIN. */
 enum err setup_check_so_pin(struct setup *setup);
-/* The label in a URI that was made from one, else the URI. */
+
+/* Returns a name for the token in messages. It is the token's label if the URI was made from a
+ * label, and otherwise the URI. */
 struct path setup_describe_token(const struct setup *setup);
-/* Stores the user PIN for the node. */
+
+/* Writes the token's user PIN to the file token.pin in the node's folder, with the mode 0600. */
 enum err setup_write_pin(struct setup *setup);
 
-/* ---- token_needs.c */
+/* ---- token_needs.c: the token's key wrap mechanism and protection level */
 
-/* Sets report.wrap_mechanism if the token needs one that its settings lack. */
+/* Tests that the token can wrap keys. If it needs a vendor's own mechanism number for that, and its
+ * settings lack the number, sets setup->report.wrap_mechanism. If the settings come from an
+ * existing cratond.conf, the function then fails, and tells the operator which line to add. Does
+ * nothing for --softhsm. */
 enum err setup_find_wrap_mechanism(struct setup *setup);
-/* Tests a token without domain keys. Lowers setup->level only if the operator agrees on the
- * terminal. */
+
+/* Tests whether the token can hold the domain keys at the protection level setup->level. If it
+ * reaches only the level "user", lowers setup->level, provided that the operator agrees on the
+ * terminal. A token that has domain keys already is not tested. */
 enum err setup_choose_level(struct setup *setup);
 
-/* ---- softhsm.c */
+/* ---- softhsm.c: tokens of SoftHSM */
 
-/* For --softhsm: chooses module and token, without creating anything. */
+/* Chooses the module, the token's URI and the variable SOFTHSM2_CONF for the option --softhsm. It
+ * does not create the token or any file. */
 enum err setup_choose_softhsm(struct setup *setup);
-/* Creates that token if it was chosen, unless it exists. */
+
+/* Creates the SoftHSM token for the option --softhsm, with its softhsm2.conf and its PINs. Does
+ * nothing without that option, and keeps a token that exists already. */
 enum err setup_create_softhsm(struct setup *setup);
+
+/* Returns true if the chosen module is SoftHSM, judging by its file name. The token need not come
+ * from --softhsm. */
 bool setup_uses_softhsm(const struct setup *setup);
-/* The token folder in the softhsm2.conf that the node reads; empty if it is not known. */
+
+/* Returns the token folder that is named in the softhsm2.conf that the node will read. The path is
+ * empty if the module is not SoftHSM, or if the folder is not known. */
 struct path setup_find_softhsm_tokens(const struct setup *setup);
-/* Prints the commands that give the node's user a token that another user has made. False if no
- * such token is in the way. */
+
+/* Prints the shell commands that give the node's user access to a SoftHSM token that another user
+ * has created. `label` selects the token, and NULL selects all tokens. Returns false, and prints
+ * nothing, if it finds no permission to correct. */
 bool setup_advise_softhsm(const struct setup *setup, const char *label);
 
-/* ---- certificates.c */
+/* ---- certificates.c: the node's certificate and the certificate authority */
 
+/* Returns true if `file` holds the same certificates as `list`, in any order. Returns false if
+ * `list` is NULL or the file cannot be read. */
 bool setup_is_same_list(const pki_certificates *list, const char *file);
-/* Sets authority_files for init. */
+
+/* Sets setup->authority_files to the files of the certificate authority. Their folder comes from
+ * --authority or $CRATON_AUTHORITY, or is ~/craton-authority. Returns ERR_CONFIG if it lies inside
+ * the node's folder. Does nothing unless the command is `init` or changes the node's addresses. */
 enum err setup_locate_authority(struct setup *setup);
-/* Reads what the options name, and refuses the authority of another cluster. Writes nothing. */
+
+/* Reads and verifies the certificates and keys that the options name. For `init`, also opens an
+ * existing certificate authority, and returns ERR_CONFIG if its folder belongs to another cluster.
+ * Writes no file. */
 enum err setup_check_certificates(struct setup *setup);
-/* Refuses the token of the authority's key as the node's. */
+
+/* Returns ERR_CONFIG if the token that was chosen for the node is the token that holds the
+ * certificate authority's key. No node may use that token. */
 enum err setup_check_authority_token(struct setup *setup);
-/* Writes the node's key, and what else is known by now. ERR_BUSY: a signing request has been
- * written, and its certificate is needed. */
+
+/* Writes the node's private key, and its certificate and the authority's certificate if they are
+ * available yet. `init` also creates the authority, the cluster secret and the administrator's
+ * files.
+ *
+ * Returns ERR_BUSY if a company's PKI must first issue the node's certificate. A signing request
+ * has then been written, and the operator must repeat the command with the certificate. */
 enum err setup_write_certificates(struct setup *setup);
 
-/* ---- sandbox.c: what the systemd unit lets the module reach */
+/* ---- sandbox.c: the devices and folders that the systemd unit lets the module reach */
 
-/* Refuses a module, its settings or an --allow path that the unit cannot show to the node. */
+/* Checks that the node's systemd service could see the PKCS#11 module, the files that the module's
+ * variables name, and the paths of --allow. Returns ERR_CONFIG for a path that the unit hides, such
+ * as one below /home or /tmp. Does nothing without systemd. */
 enum err setup_check_sandbox(struct setup *setup);
-/* Adds the node's user to the group that a known maker's module needs, if the host has that
- * group. */
+
+/* Adds the user craton to the Unix group that the chosen vendor's module is known to need, if the
+ * host has that group. Does nothing with --dir. A failure only prints a warning. */
 void setup_join_module_group(const struct setup *setup);
-/* Adds the module's devices and folders to a drop-in of the unit. */
+
+/* Lets the node's systemd service use the devices and folders that the PKCS#11 module needs, by
+ * adding them to the unit's drop-in file token.conf. Does nothing without systemd. */
 enum err setup_open_sandbox(struct setup *setup);
-/* Adds the lines for all that the module needs to the text of a drop-in. */
+
+/* Appends the lines that allow all devices and folders that the PKCS#11 module needs to `text`, the
+ * contents of a systemd drop-in file. Paths that do not exist are skipped. */
 void sandbox_allow_paths(const struct setup *setup, struct buf *text);
-/* Adds the lines for one path to the text of a drop-in, unless it has them. */
+
+/* Appends the lines that let the service read and write the device or folder `path` to `text`, the
+ * contents of a systemd drop-in file. Lines that `text` has already are not repeated. */
 void sandbox_add_path(struct buf *text, const char *path, bool is_device);
 
-/* ---- requests.c: to the node, over its socket */
+/* ---- requests.c: requests to the new node, over its Unix socket */
 
+/* The stages of a node's start. The node does not accept connections yet (SILENT), or it accepts
+ * them but is not ready (STARTING), or it is testing its token (SURVEYING), or it is ready
+ * (SERVING). */
 enum node_progress { NODE_IS_SILENT, NODE_IS_STARTING, NODE_IS_SURVEYING, NODE_IS_SERVING };
-/* `reason`: why it does not serve. */
+
+/* Asks the node for its status, and returns how far its start has come. If the node replies but
+ * does not serve yet, `reason` receives what it is waiting for. */
 enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason);
-/* Tells the new cluster of the node's and the administrator's certificate, for `craton certificate
- * list`. */
+
+/* Records the certificates of the node and of the first administrator in the new cluster, so that
+ * `craton certificate list` shows them. Does nothing unless the command is `init`. */
 enum err setup_record_certificates(struct setup *setup);
-/* Whether the node says that it has neither objects nor peers. */
+
+/* Returns true if the running node reports that its cluster has no objects and no other members.
+ * Returns false if the node does not reply. */
 bool setup_is_idle(const struct setup *setup);
+
+/* Asks the node for the id of the cluster that it has founded, and writes the id to the file
+ * NOTE_CLUSTER. Does nothing if that file exists, or if this node is not the founder. */
 enum err setup_note_cluster(struct setup *setup);
+
+/* Asks the running node to record `address` in the cluster as the address at which other nodes
+ * reach it. Returns ERR_CLOSED on failure. */
 enum err setup_record_address(struct setup *setup, const char *address);
+
+/* Asks the running node to set the cluster-wide setting `name` to `value`. Returns ERR_CLOSED on
+ * failure. */
 enum err setup_set_cluster(struct setup *setup, const char *name, const char *value);
 
-/* ---- service.c: the running node */
+/* ---- service.c: starting and stopping the node */
 
-/* Runs a program from $PATH, with its output on stderr. True if it succeeds. */
+/* Runs a program from $PATH, and waits for it to end. `arguments` is its NULL-terminated argv. Its
+ * standard output goes to stderr. Returns true if it exits with status 0. */
 bool setup_run_program(const char *const *arguments);
+
+/* Returns true if the node answers on its socket, runs in the background, or is an active systemd
+ * service. */
 bool setup_is_running(const struct setup *setup);
+
+/* Stops the node's systemd service, and a node that a set-up has left running in the background. A
+ * node that was started by hand keeps running. */
 void setup_stop_node(struct setup *setup);
-/* Also keeps it from starting at boot. */
+
+/* Stops the node as setup_stop_node does, and also disables its systemd service, so that it does
+ * not start at boot. */
 void setup_end_node(struct setup *setup);
-/* Starts the node, or restarts its service, and returns when it serves. */
+
+/* Starts the node, and waits until it serves. Under systemd, the service is restarted and then
+ * enabled. Otherwise the node is started in the background, unless it runs already. Returns
+ * ERR_CONFIG if the node fails to start, and ERR_TIMEOUT if it does not serve within 10 minutes.
+ * The node's test of its token does not count towards that limit. */
 enum err setup_start_node(struct setup *setup);
-/* The command that starts the node. */
+
+/* Returns the shell command with which the operator can start the node. */
 struct path setup_format_start(const struct setup *setup);

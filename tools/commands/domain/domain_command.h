@@ -1,48 +1,87 @@
-/* cratond domain check | create | adopt | enroll | admit | show: what is done once to a token, a
- * node's or a spare one. admit also works beside the running daemon. */
+/* The commands `cratond domain check`, `create`, `adopt`, `enroll`, `admit`, `renew` and `show`.
+ * Each acts on one token, which is a node's token or a spare token.
+ *
+ * A "domain" is the set of tokens that hold the same domain keys, under which all other keys are
+ * wrapped. A new token asks for these keys with `enroll`. A token that has them answers with
+ * `admit`, which wraps them under the new token's temporary RSA key, the "transport key". `admit`
+ * and `check` also work while the token's node is running. */
 #pragma once
 #include "common/base/text/json_result.h"
 #include "backend/domain/level.h"
 #include "node/config/so_pin.h"
 
 struct domain_options {
+	/* The source of the token's SO PIN. */
 	struct so_pin_source *so_pin;
-	/* enroll: the settings of a token that this host reaches, too, and that gives the keys;
-	 * NULL: a message brings them */
+
+	/* The settings file, from `enroll --from`, of the token or cluster that supplies the domain
+	 * keys. This host must be able to reach it. If this is NULL, the keys arrive in a
+	 * message. */
 	const char *from;
-	/* with its user PIN; NULL: as its settings say, or asked for on the terminal */
+
+	/* The file with the user PIN of the token that `from` names. If this is NULL, the PIN comes
+	 * from that token's settings or from the terminal. */
 	const char *from_pin_file;
-	const char *from_so_pin_file; /* with its SO PIN; NULL: asked for on the terminal */
-	/* if `from` names a cluster: the node that gives the keys; NULL: any */
+
+	/* The file with the SO PIN of the token that `from` names, or NULL to ask on the
+	 * terminal. */
+	const char *from_so_pin_file;
+
+	/* The node that is to supply the domain keys if `from` names a cluster, or NULL for any
+	 * node. */
 	const char *through;
-	/* admit: of the new token's transport key; NULL: asked for on the terminal where it is
-	 * needed */
+
+	/* The fingerprint that `admit` expects the new token's transport key to have. If this is
+	 * NULL and a fingerprint is needed, the command asks on the terminal. */
 	const char *fingerprint;
-	const char *pin_file; /* admit: the user PIN is read there; NULL: as the settings say */
-	/* admit: the user PIN is read there, for a program that starts the command; -1: it is that
-	 * of the settings */
+
+	/* The file from which `admit` reads the token's user PIN, or NULL to get the PIN as the
+	 * settings say. */
+	const char *pin_file;
+
+	/* The descriptor from which `admit` reads the token's user PIN when another program starts
+	 * the command, or -1. It takes precedence over `pin_file`. */
 	int pin_fd;
-	/* create, enroll: at which the token is to hold the keys; trusted or user */
+
+	/* The protection level at which `create` and `enroll` store the domain keys in the token.
+	 * It is DOMAIN_TRUSTED or DOMAIN_USER. */
 	enum domain_level level;
-	/* admit: of a token that protects the keys less; NULL: asked for on the terminal where it
-	 * is needed */
+
+	/* The name of a lower protection level that `admit` accepts for the new token. If this is
+	 * NULL and the new token protects the keys less, the command asks on the terminal. */
 	const char *accept_level;
-	const char *backup; /* show: a file that the token should open; NULL: none */
-	const char *report; /* check: the file for the token's answers; NULL: none */
-	bool is_json;       /* check: for programs */
-	/* enroll: waits for the cluster without a limit, also if stdin is /dev/null */
+
+	/* The backup file that `show` tests the token against, or NULL for none. */
+	const char *backup;
+
+	/* The file to which `check` writes its report of the token's answers, or NULL for none. */
+	const char *report;
+
+	/* True if `check` prints its result as JSON. */
+	bool is_json;
+
+	/* True for --wait. `enroll` then waits for the cluster without a time limit, even if stdin
+	 * is /dev/null. */
 	bool is_waiting;
-	bool is_paired; /* enroll: started by domain_pair_run, which stands for the answer */
+
+	/* True if domain_pair_run has started this `enroll`. The request then needs no signature,
+	 * because that function connects it directly to the side that supplies the keys. */
+	bool is_paired;
 };
 
-/* domain enroll --from: connects a process that enrolls with one that admits. A spare token's PINs
- * may be given in config->token_pin and so_pin->held. Returns the exit status. */
+/* Runs `cratond domain enroll --from`, and returns the exit status. Starts one process that enrolls
+ * the token of `config` and another that supplies the domain keys from options->from, and connects
+ * them by a socket. The caller may pass a spare token's PINs in config->token_pin and
+ * options->so_pin->held. */
 int domain_pair_run(struct node_config *config, const struct domain_options *options);
-/* Runs `craton spare add` with the settings of `from`. Returns its exit status. */
+
+/* Registers `token` as the cluster's spare token `name`, by running `craton spare add` with the
+ * settings file options->from. Returns the exit status of that command. */
 int domain_pair_register(const char *name, const CK_TOKEN_INFO *token,
                          const struct domain_options *options);
 
-/* `verb` as on the command line; `config` was read by node_config_load_token. Talks on stdin,
- * stdout and stderr; returns the exit status. */
+/* Runs `cratond domain VERB`, and returns the exit status. `verb` is the word from the command
+ * line, such as "create". `config` must have been read by node_config_load_token. The command uses
+ * stdin, stdout and stderr. */
 int domain_command(struct node_config *config, const char *verb,
                    const struct domain_options *options);

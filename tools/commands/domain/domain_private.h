@@ -1,5 +1,7 @@
-/* Shared by the commands on a token: cratond domain enroll and admit (domain_enrolment.c), and the
- * others (domain_command.c). */
+/* Declarations that the source files of the `cratond domain` commands share.
+ * tools/commands/domain/domain_command.h explains these commands and their terms.
+ * domain_enrolment.c has `enroll` and `admit`, domain_check.c has `check`, and domain_command.c has
+ * the others. */
 #pragma once
 #include "common/base/path.h"
 #include "backend/domain/domain.h"
@@ -9,48 +11,84 @@
 #include "node/config/config.h"
 #include <stdio.h>
 
-/* A field of CK_TOKEN_INFO without its padding, until the end of the statement. */
+/* Returns a text field of CK_TOKEN_INFO as a C string without its padding. The string is valid
+ * until the end of the statement. */
 #define TOKEN_TEXT(field) \
 	path_format("%.*s", (int)token_text_size(field, sizeof(field)), field).text
 
-/* One command on the token of the settings. */
+/* The state of one `cratond domain` command, which acts on the token that the settings name. */
 struct domain_invocation {
 	const struct node_config *config;
 	const struct domain_options *options;
-	uid_t caller; /* from before the command became the service's user */
+
+	/* The user who started the command, before it switched to the service's user. */
+	uid_t caller;
+
+	/* The lock on the node's state folder, which keeps the node from running. It is NULL for
+	 * `check`, for `admit`, and for a spare token. */
 	struct state_folder *folder;
-	int backup;   /* show: the file, open; -1: none */
-	FILE *report; /* check: open; NULL: none */
+
+	/* The descriptor of the backup file that `show` tests, or -1 if there is none. */
+	int backup;
+
+	/* The open file to which `check` writes its report, or NULL if there is none. */
+	FILE *report;
+
+	/* The token's user PIN, its SO PIN, and the cluster secret. Each is NULL until it is
+	 * loaded, and is destroyed when the command ends. */
 	struct secret *pin, *so_pin, *cluster_secret;
+
+	/* The node's TLS credentials, or NULL if the command has not loaded them. */
 	struct tls *tls;
+
+	/* The settings for opening the token, including its user PIN. */
 	struct token_config token;
-	/* create, enroll: at which the token is to hold the domain's keys; admit: at which it holds
-	 * them */
+
+	/* The protection level of the domain keys. For `create` and `enroll` it is the level at
+	 * which the token is to hold them. For `admit` it is the level at which the token holds
+	 * them already. */
 	enum domain_level level;
+
+	/* The error message if the command fails. */
 	struct complaint complaint;
 };
 
+/* Performs `cratond domain enroll`. Prints a request for the domain keys, waits for the answer, and
+ * stores the keys in the token. */
 enum err domain_enroll(struct domain_invocation *task);
+
+/* Performs `cratond domain admit`. Reads another token's request, and prints an answer with the
+ * domain keys wrapped for that token. */
 enum err domain_admit_other(struct domain_invocation *task);
-/* ERR_CONFIG: the token can't be a member. */
+
+/* Performs `cratond domain check`. Tests what the token can do, and prints the results. Returns
+ * ERR_CONFIG if the token is not fit to serve a node. */
 enum err domain_check_token(struct domain_invocation *task);
 
-/* Whether a backup is whole, genuine and of `domain`. `name` is the file's. ERR_CONFIG: it is of
- * another one; else as backup_reader_next. */
+/* Checks that the backup that is open as `fd` is complete and authentic, and was made with the keys
+ * of `domain`. `name` is the file's name for messages. Returns ERR_CONFIG if the backup belongs to
+ * another domain. The other errors are those of backup_reader_begin and backup_check. */
 enum err domain_check_backup(struct domain *domain, int fd, const char *name,
                              struct complaint *complaint);
-/* After that, with the token closed: says whether it opens each kind of key in the backup. Errors
- * as backup_trial_run. */
+
+/* Tests whether the token can open each kind of key in the backup task->backup, and prints the
+ * result. Call it after domain_check_backup has succeeded and the token is closed. For a spare
+ * token, also prints the command that records the test in the cluster, with the serial number from
+ * `token`. The errors are those of backup_trial_run. */
 enum err domain_try_backup(struct domain_invocation *task, const CK_TOKEN_INFO *token);
-/* None where `level` needs none. */
+
+/* Loads the SO PIN into task->so_pin if task->level is DOMAIN_TRUSTED. Does nothing at the other
+ * protection levels, which need no SO. */
 enum err domain_take_so_pin(struct domain_invocation *task);
 
-/* The calls that `cratond domain check` reports: those that the token refuses or answers otherwise
- * than the standard, and, if its node runs, those that the node leaves to other members. */
-
-/* Only call_notes is set. NULL without memory, which domain_calls_show accepts.
- * craton__status__free_unpacked. */
+/* Collects the PKCS#11 calls that `cratond domain check` reports. These are the calls that the
+ * token refuses or answers differently from the standard, according to `answers`. If the token's
+ * node is running, the calls that it leaves to other members are added.
+ *
+ * Only the field call_notes of the result is set. The caller frees the result with
+ * craton__status__free_unpacked. Returns NULL if memory runs out. */
 Craton__Status *domain_calls_find(const struct node_config *config,
                                   const struct question_answers *answers);
-/* To stdout. */
+
+/* Prints the result of domain_calls_find to stdout, one line for each note. Accepts NULL. */
 void domain_calls_show(const Craton__Status *calls);

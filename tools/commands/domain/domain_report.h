@@ -1,20 +1,26 @@
-/* The file of `cratond domain check --report`: a token's answers as lines of text, which its owner
- * can read before sending them, and which tests/standin replays. The first two lines give the
- * format and the version of cratond. Each further line begins with one of these words:
+/* Writes the file of `cratond domain check --report`, which records how a token answered the test
+ * calls. The file is plain text, so that the token's owner can read it before sending it.
+ * tests/standin can replay it to imitate the token.
  *
- *   library, token                    vendor, model, versions and flags
- *   requirement, level, sessions, key the results that the command prints
- *   trait                             a field of struct traits
- *   mechanism                         number, least and greatest key size, flags, name
- *   answer                            a question's name and id, outcome, return code, meaning
- *                                     (question_answers.h), and outcome and code in several parts
+ * The first two lines give the format and the version of cratond. Each further line begins with one
+ * of these words:
  *
- * It holds no PIN and no key, and nothing that names this one token or its host: no label, serial
- * number, URI or path. */
+ *   library, token                     the vendor, model, versions and flags
+ *   requirement, level, sessions, key  the results that the command prints
+ *   trait                              a field of struct traits
+ *   mechanism                          its number, least and greatest key size, flags and name
+ *   answer                             a test call's name and id, its outcome, return code and
+ *                                      meaning, and its outcome and return code as a multi-part
+ *                                      operation (backend/survey/question/question_answers.h)
+ *
+ * The file holds no PIN and no key. It also holds nothing that identifies the individual token or
+ * its host: no label, serial number, URI or path. */
 #pragma once
 #include "backend/survey/requirements.h"
 #include <stdio.h>
 
-/* `found`: the survey's findings, as far as it came. ERR_IO. */
+/* Writes the report file of `cratond domain check` to `out`, and flushes it. `found` holds the
+ * token's answers to the survey (the test of its mechanisms), which may be incomplete. Returns
+ * ERR_IO if writing fails. */
 enum err domain_report_write(FILE *out, const struct requirements_report *report,
                              const struct capabilities *found, struct complaint *complaint);
