@@ -1,4 +1,6 @@
-/* The parts of the program craton-kmip. */
+/* Declarations that the source files of craton-kmip share. This program is a KMIP server that keeps
+ * its objects in a slot of the cluster, which it uses through the PKCS#11 library. The parts here
+ * handle its settings, TLS and connections. tools/kmip/service/service.h answers the requests. */
 #pragma once
 #include "common/base/command/command.h"
 #include "common/base/file_stamp.h"
@@ -7,74 +9,128 @@
 #include "common/pki/certificate.h"
 #include "common/wire/transport/socket.h"
 
+/* The default folder of kmip.conf and of the server's TLS files. */
 #define KMIP_FOLDER "/etc/craton/kmip"
 
+/* The parsed command line of craton-kmip. */
 struct options {
+	/* The values of the options with these names, and the command's operand. Each is NULL if it
+	 * was not given, except `conf`, which has a default. */
 	const char *conf, *listen, *keys, *client, *user, *operand;
+
+	/* The values of the repeatable option --name: further host names or addresses for the
+	 * server's certificate. */
 	struct option_list names;
+
+	/* True if the result is to be printed as JSON. */
 	bool json;
 };
 
-/* ---- settings.c: kmip.conf, and the library that it names */
+/* ---- settings.c: kmip.conf, and the PKCS#11 library that it names */
 
+/* The contents of kmip.conf. */
 struct kmip_settings {
+	/* The settings of [server]: the listening address as written, and the files with the
+	 * server's certificate, its key, and the accepted client certificates. */
 	char *listen_text, *certificate_file, *key_file, *clients_file;
+
+	/* The parsed form of `listen_text`. */
 	struct address listen;
-	char *conf_file, *module, *pin_file; /* each may be NULL */
+
+	/* The settings of [slot]: the paths of craton.conf, of the PKCS#11 library, and of the file
+	 * with the user PIN. Each is NULL if it is not set. */
+	char *conf_file, *module, *pin_file;
+
+	/* 1 for the setting `keys = closed`, with which new keys are sensitive and not extractable.
+	 * 0 for `keys = readable`. */
 	int closes_keys;
+
+	/* The settings of [limits]: the largest number of connections, the time after which an idle
+	 * connection is closed, and the time allowed for a handshake or for transferring one
+	 * message. */
 	int64_t connections_max, idle_ms, transfer_ms;
 };
 
-/* Logs the file's warnings. `out` is zeroed, and is kept until the process ends. ERR_CONFIG. */
+/* Reads the settings `file` into `out`, and logs any warnings about it. The caller must have zeroed
+ * `out`. Its strings are never freed. Returns ERR_CONFIG if the file is missing or invalid. */
 enum err kmip_settings_load(const char *file, struct kmip_settings *out,
                             struct complaint *complaint);
-/* An IP address with an optional port. The complaint begins with the text. */
+
+/* Parses `text` as an IP address with an optional port, which defaults to 5696. Returns ERR_CONFIG
+ * for anything else, including a host name. The complaint then begins with `text`, so that the
+ * caller can put the setting's name before it. */
 enum err kmip_settings_parse_listen(const char *text, struct address *out,
                                     struct complaint *complaint);
-/* Loads and initialises it, also while the cluster is down. C_Finalize is the caller's. ERR_CONFIG,
- * ERR_NOT_YET. */
+
+/* Loads and initialises Craton's PKCS#11 library, and fills `out` for service_create. This works
+ * while the cluster is down. The caller calls C_Finalize. Returns ERR_CONFIG if craton.conf or the
+ * library is unusable, and ERR_NOT_YET if a TLS file is missing or a certificate is outside its
+ * validity period. A failure of C_Initialize gives ERR_REFUSED or ERR_CLOSED. */
 enum err kmip_settings_open_library(const struct kmip_settings *settings,
                                     struct service_settings *out, struct complaint *complaint);
 
-/* ---- trust.c: the server's side of mutual TLS 1.2 and 1.3. Any thread. */
+/* ---- trust.c: the server's side of mutual TLS 1.2 and 1.3 */
 
+/* The server's TLS context, and the client certificates that it accepts. Any thread may use it. */
 struct trust {
-	/* the app data of each SSL is a struct complaint, which gets the reason for a refused
-	 * certificate */
+	/* The context for new connections. The app data of each SSL made from it must point to a
+	 * struct complaint, which receives the reason if the client's certificate is refused. */
 	SSL_CTX *context;
+
+	/* The path of the file that lists the accepted client certificates. */
 	const char *clients_file;
-	pthread_mutex_t lock;      /* guards the fields below */
-	pki_certificates *clients; /* NULL while the file cannot be read */
+
+	/* Guards `clients` and `stamp`. */
+	pthread_mutex_t lock;
+
+	/* The certificates in `clients_file`, or NULL while that file cannot be read. */
+	pki_certificates *clients;
+
+	/* The state of `clients_file` when it was last read. The file is read again when its stamp
+	 * changes. */
 	struct file_stamp stamp;
 };
 
-/* ERR_CONFIG */
+/* Creates the TLS context, and loads the server's certificate and key and the accepted client
+ * certificates. `settings` must outlive `trust`. Returns ERR_CONFIG on any failure. */
 enum err trust_init(struct trust *trust, const struct kmip_settings *settings,
                     struct complaint *complaint);
-/* ERR_OK only if this very certificate is in the clients' file now, and within its dates. An
- * authority there admits none that it has issued. */
+
+/* Returns ERR_OK if `certificate` itself is listed in the clients' file and is within its validity
+ * period. Listing an authority there does not admit the certificates that it has issued. The file
+ * is read again if it has changed. Returns ERR_REFUSED for any other certificate, or the error from
+ * reading the file. */
 enum err kmip_trust_check_client(struct trust *trust, const X509 *certificate,
                                  struct complaint *complaint);
 
-/* ---- server.c, connection.c: the listening socket, and a thread for each connection */
+/* ---- server.c and connection.c: the listening socket, and a thread for each connection */
 
 struct kmip_server {
 	struct kmip_settings settings;
 	struct service *service;
 	struct trust trust;
+
+	/* The table of open connections. */
 	struct roster roster;
 };
 
-/* Sets up all but `settings`, and serves until SIGTERM or SIGINT. If a request then stays inside
- * the library, the process exits with 0. */
+/* Serves KMIP clients until SIGTERM or SIGINT arrives. The caller has filled server->settings, and
+ * this function sets up the other fields. Returns an error if the server cannot start. If a request
+ * is still inside the PKCS#11 library a second after the signal, the process exits with status 0
+ * instead of returning. */
 enum err kmip_server_run(struct kmip_server *server, const struct service_settings *library,
                          struct complaint *complaint);
-/* Starts the thread that serves the entry's socket, and then leaves the roster. */
+
+/* Starts the thread that serves the socket of `entry`. `peer` is the client's address, for the log.
+ * The thread removes `entry` from the server's roster when the connection ends. If no thread can be
+ * started, the connection is closed at once. */
 void kmip_connection_start(struct kmip_server *server, struct roster_entry *entry,
                            const struct address *peer);
 
-/* ---- init.c: makes what is missing and overwrites no key, so it can be repeated, also after a
- * kill */
+/* ---- init.c */
 
+/* Performs `craton-kmip init`. Writes the settings and the TLS files that are missing, and prints
+ * the settings for the client database. It never overwrites a key, so it can be repeated, even
+ * after it was killed. */
 enum err kmip_init(const struct options *options, struct kmip_settings *settings,
                    struct complaint *complaint);

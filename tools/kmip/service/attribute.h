@@ -1,11 +1,15 @@
-/* KMIP attributes (KMIP 1.4, 2.1.1 and 3): the rules for each, and lists of them. A list is a
- * buffer of Attribute structures. It may hold other fields, which these functions skip. */
+/* KMIP attributes (KMIP 1.4, sections 2.1.1 and 3): the service's rule for each attribute, and
+ * functions for attribute lists. A list is a buffer of Attribute structures in KMIP's TTLV
+ * encoding. It may also hold other fields, which these functions skip. An attribute may have
+ * several instances, which differ in their Attribute Index. */
 #pragma once
 #include "tools/kmip/service/protocol.h"
 #include "tools/kmip/service/ttlv.h"
 
-#define NAME_SIZE_MAX 1024 /* bytes */
+/* The length of the longest value of a Name attribute, in bytes. */
+#define NAME_SIZE_MAX 1024
 
+/* The KMIP attributes that the service itself reads or sets. */
 enum attribute_kind {
 	ATTRIBUTE_UNIQUE_IDENTIFIER,
 	ATTRIBUTE_OBJECT_TYPE,
@@ -34,59 +38,114 @@ enum attribute_kind {
 	ATTRIBUTE_SENSITIVE,
 	ATTRIBUTE_STATE,
 	ATTRIBUTE_USAGE_LIMITS,
-	ATTRIBUTE_OTHER, /* the service only keeps it */
+
+	/* Any other attribute. The service stores it without interpreting it. */
+	ATTRIBUTE_OTHER,
 };
 
+/* The bits of kmip_attribute_rule.flags. */
 enum attribute_flag {
-	RULE_INITIAL = 1, /* Create and Register may have it */
-	RULE_CHANGES = 2, /* a client may add and modify it */
+	/* A client may give the attribute in a Create or Register request. */
+	RULE_INITIAL = 1,
+
+	/* A client may add the attribute to an existing object, and modify it. */
+	RULE_CHANGES = 2,
+
+	/* A client may delete the attribute. */
 	RULE_DELETES = 4,
-	RULE_MULTIPLE = 8,  /* an object may have several instances */
-	RULE_COMPUTED = 16, /* it is not stored in the record */
-	/* GetAttributes returns it only by name, because PyKMIP cannot read a reply that has it */
+
+	/* An object may have several instances of the attribute. */
+	RULE_MULTIPLE = 8,
+
+	/* The service computes the attribute when it is read, and does not store it in the object's
+	 * attribute list. */
+	RULE_COMPUTED = 16,
+
+	/* GetAttributes returns the attribute only if the request names it, because PyKMIP cannot
+	 * parse a reply that contains it. */
 	RULE_BY_NAME = 32,
 };
 
+/* The description of one KMIP attribute: its name, its type, and what a client may do with it. */
 struct kmip_attribute_rule {
 	const char *name;
-	enum ttlv_type type; /* TTLV_NONE: any */
-	int since_minor;     /* the first version 1.x that has it */
+
+	/* The type that the attribute's value must have, or TTLV_NONE if any type is allowed. */
+	enum ttlv_type type;
+
+	/* The minor number x of the first KMIP version 1.x that has the attribute. */
+	int since_minor;
+
+	/* A combination of the bits of enum attribute_flag. */
 	unsigned flags;
 };
 
-/* The fields of an Attribute structure. `item.type` is TTLV_NONE for an absent one. */
+/* A view of one Attribute structure. `item` is the whole structure, and the other members are its
+ * fields. If the attribute is absent, item.type is TTLV_NONE. */
 struct attribute {
 	struct ttlv item, name, value;
 	int64_t index;
 };
 
-/* NULL for a name that is neither the standard's nor a client's own, which begins with "x-". */
+/* Returns the rule for the attribute called `name`. All custom attributes, whose names begin with
+ * "x-", share one rule. Returns NULL if `name` is neither custom nor a standard name that the
+ * service knows. */
 const struct kmip_attribute_rule *attribute_find_rule(struct ttlv name);
+
+/* Returns the kind of attribute that `rule` describes. Returns ATTRIBUTE_OTHER if the service does
+ * not interpret the attribute, or if `rule` is NULL. */
 enum attribute_kind attribute_get_kind(const struct kmip_attribute_rule *rule);
+
+/* Returns true if `name` begins with "x-", which marks an attribute that a client has defined. */
 bool attribute_is_custom(struct ttlv name);
 
-/* The attribute among the children of `parent` after `previous`, or the first if that is NULL. */
+/* Returns the next Attribute structure after `previous` among the children of `parent`, or the
+ * first if `previous` is NULL. After the last attribute, the result has item.type TTLV_NONE. */
 struct attribute attribute_find_next(struct ttlv parent, const struct attribute *previous);
+
+/* Loops over the Attribute structures among the children of `parent`. It declares the loop variable
+ * `each`. */
 #define ATTRIBUTE_FOR_EACH(each, parent) \
 	for (struct attribute each = attribute_find_next(parent, NULL); (each).item.type; \
 	     (each) = attribute_find_next(parent, &(each)))
+
+/* A value for an Attribute Index that stands for no particular instance. */
 #define ATTRIBUTE_ANY_INDEX INT64_MIN
-/* With ATTRIBUTE_ANY_INDEX it finds the first instance, which is that with the lowest index. */
+
+/* Returns the instance of the attribute `name` in `list` that has the given `index`. With
+ * ATTRIBUTE_ANY_INDEX, returns the instance with the lowest index. If there is no such instance,
+ * the result has item.type TTLV_NONE. */
 struct attribute attribute_find(const struct buf *list, struct ttlv name, int64_t index);
-/* The value of the first instance. */
+
+/* Returns the value of the attribute `kind` in `list`, from the instance with the lowest index. The
+ * result has the type TTLV_NONE if the list lacks the attribute. */
 struct ttlv attribute_get_value(const struct buf *list, enum attribute_kind kind);
+
+/* Returns the value of the attribute `kind` in `list` as a number. Returns `fallback` if the
+ * attribute is absent or is not numeric. */
 int64_t attribute_get_number(const struct buf *list, enum attribute_kind kind, int64_t fallback);
 
-/* Appends an Attribute structure. `value` must not point into `out`. */
+/* Appends an Attribute structure with this name, index and value to `out`. `value` must not point
+ * into `out`, because the buffer may move. */
 void attribute_add(struct buf *out, struct ttlv name, int64_t index, struct ttlv value);
-/* These replace the first instance, and give it the type of its rule. */
+
+/* Sets the attribute `kind` in `list` to the bytes `value`, with the type that the attribute's rule
+ * gives. If the list has the attribute already, the instance with the lowest index is replaced. */
 void attribute_set_value(struct buf *list, enum attribute_kind kind, struct bytes value);
+
+/* Works like attribute_set_value, for an attribute whose value is a number, a boolean or a date. */
 void attribute_set_number(struct buf *list, enum attribute_kind kind, int64_t number);
-/* Sets Usage Limits. */
+
+/* Sets the attribute Usage Limits in `list`. Its fields are the `total` use allowed, the `count`
+ * that remains, and their `unit` (enum limit_unit). */
 void attribute_set_limits(struct buf *list, int64_t total, int64_t count, int64_t unit);
 
-/* The text of a Name that must be unique; empty for the names that PyKMIP gives to unnamed
- * objects. */
+/* Returns the text in `value`, the value of a Name attribute, which must be unique in the slot.
+ * Returns an empty text for "Symmetric Key" and "Secret Data". PyKMIP gives these names to all
+ * unnamed objects, so they are exempt from uniqueness. */
 struct bytes attribute_get_unique_name(struct ttlv value);
-/* The same for the one such Name of a list. */
+
+/* Returns the text of the Name attribute in `list` that must be unique in the slot (see
+ * attribute_get_unique_name). An object has at most one such name. Returns an empty text if it has
+ * none. */
 struct bytes attribute_find_unique_name(struct ttlv list);

@@ -1,9 +1,11 @@
-/* The numbers of KMIP 1.4 (9.1.3) that the service uses. */
+/* The tags and enumeration values of KMIP 1.4 (section 9.1.3) that the service uses. */
 #pragma once
 
+/* The minor number of the latest KMIP version that the service speaks, which is 1.4. */
 #define VERSION_MINOR_MAX 4
 
-/* Each field's tag after 0x420000, and its type; NONE if it has several. */
+/* The table of the message fields that the service knows. Each row has a field's name, its tag
+ * minus TAG_BASE, and its TTLV type. The type is NONE if the field can have several types. */
 #define KMIP_FIELDS(FIELD) \
 	FIELD(ATTRIBUTE, 0x08, STRUCTURE) \
 	FIELD(ATTRIBUTE_INDEX, 0x09, INTEGER) \
@@ -78,10 +80,15 @@
 	FIELD(ADDITIONAL_DATA, 0xfe, BYTES) \
 	FIELD(AUTHENTICATION_TAG, 0xff, BYTES)
 
+/* The number from which the standard's tags count. */
 #define TAG_BASE 0x420000
+
 #define FIELD_TAG(name, number, type) TAG_##name = TAG_BASE + (number),
+
+/* The full tag of each field in KMIP_FIELDS, as a constant TAG_name. */
 enum tag { KMIP_FIELDS(FIELD_TAG) };
 
+/* The values of KMIP's Operation field for the operations that the service supports. */
 enum operation_number {
 	OPERATION_CREATE = 0x01,
 	OPERATION_REGISTER = 0x03,
@@ -101,10 +108,16 @@ enum operation_number {
 	OPERATION_DECRYPT,
 };
 
-/* Result Reason. The first two are the service's own. */
+/* The result of an operation. The positive values are those of KMIP's Result Reason. REASON_RETRY
+ * and REASON_NONE are internal, and are never sent to a client. */
 enum reason {
-	REASON_RETRY = -1, /* there is no reliable answer yet */
+	/* The cluster has given no reliable answer yet, so the operation must be attempted
+	 * again. */
+	REASON_RETRY = -1,
+
+	/* The operation has succeeded. */
 	REASON_NONE,
+
 	REASON_ITEM_NOT_FOUND,
 	REASON_RESPONSE_TOO_LARGE,
 	REASON_INVALID_MESSAGE = 0x04,
@@ -117,17 +130,29 @@ enum reason {
 	REASON_PERMISSION_DENIED,
 	REASON_INDEX_OUT_OF_BOUNDS = 0x0e,
 	REASON_KEY_FORMAT_NOT_SUPPORTED = 0x10,
-	REASON_NOT_EXTRACTABLE = 0x17, /* from 1.4 on */
+
+	/* The key may not leave the token. This reason exists only from KMIP 1.4 on. */
+	REASON_NOT_EXTRACTABLE = 0x17,
+
 	REASON_GENERAL_FAILURE = 0x100,
 };
 
+/* The values of KMIP's Object Type that the service supports. */
 enum object_type { OBJECT_SYMMETRIC_KEY = 2, OBJECT_SECRET_DATA = 7 };
+
+/* The values of KMIP's Key Format Type that the service supports. */
 enum key_format { KEY_FORMAT_RAW = 1, KEY_FORMAT_OPAQUE, KEY_FORMAT_TRANSPARENT = 7 };
+
+/* Values of KMIP's Cryptographic Algorithm. The two HMAC values are the ends of a range. */
 enum algorithm {
 	ALGORITHM_DES3 = 2,
 	ALGORITHM_AES,
 	ALGORITHM_HMAC_SHA1 = 7,
 	ALGORITHM_HMAC_SHA512 = 0x0b
 };
+
+/* The bits of KMIP's Cryptographic Usage Mask that the service interprets. */
 enum usage_bit { USAGE_BIT_ENCRYPT = 4, USAGE_BIT_DECRYPT = 8 };
+
+/* The values of KMIP's Usage Limits Unit. */
 enum limit_unit { LIMIT_UNIT_BYTE = 1, LIMIT_UNIT_OBJECT };

@@ -1,5 +1,12 @@
-/* The parts of the service. An operation is a function that makes one attempt. If it returns
- * REASON_RETRY, operation_run calls it again. */
+/* Declarations that the source files of the KMIP service share.
+ *
+ * A request consists of batch items, each with one operation. An operation is a function that makes
+ * one attempt. It returns REASON_NONE on success, or the reason for its failure. If it returns
+ * REASON_RETRY, operation_run calls it again.
+ *
+ * The PKCS#11 library's view of the slot is "current" if it includes every change that the cluster
+ * had completed when the attempt began. Only a current view proves that an object does not
+ * exist. */
 #pragma once
 #include "common/base/log/reminder.h"
 #include "tools/keys/slot.h"
@@ -7,116 +14,216 @@
 #include "tools/kmip/service/service.h"
 #include <stdatomic.h>
 
-#define REQUEST_ATTRIBUTES_MAX 64 /* filters of a Locate, and names in a GetAttributes */
+/* The largest number of attributes that a Locate may filter by, or that a GetAttributes may
+ * name. */
+#define REQUEST_ATTRIBUTES_MAX 64
 
-/* Result Messages of several operations. */
+/* The following four texts are Result Messages that several operations send when they fail. */
 #define TOO_MANY_ATTRIBUTES "Locate and GetAttributes name at most 64 attributes"
 #define ATTRIBUTES_TOO_LARGE "the attributes of an object take at most 30 KiB"
 #define REPLY_TOO_LARGE "the reply would exceed the Maximum Response Size, or 8 MiB"
 #define KEY_FORMATS "a key is Raw or transparent, and Secret Data is Raw or Opaque"
 
+/* The state that all connections share. It is mainly the login to the slot. */
 struct service {
 	const struct service_settings *settings;
-	atomic_ulong slot_id; /* valid once `keeper` is set */
-	/* a session that stays open, so that the login outlasts the connections */
+
+	/* The PKCS#11 id of the slot. It is valid once `keeper` is set. */
+	atomic_ulong slot_id;
+
+	/* A PKCS#11 session that stays open, so that the login does not end when the last
+	 * connection closes its session. It is CK_INVALID_HANDLE until it has been opened. */
 	atomic_ulong keeper;
-	atomic_uint login_count;   /* it rises before each login */
-	atomic_bool is_logging_in; /* the thread that has set it owns the next three fields */
-	/* refused at `pin_generation`; another try would only lock the slot */
+
+	/* A counter that is incremented before each C_Login. An attempt that sees it change knows
+	 * that the login was interrupted. */
+	atomic_uint login_count;
+
+	/* True while a thread logs in. Only the thread that has set it may use `wrong_pin`,
+	 * `pin_generation` and `next_login_ms`. */
+	atomic_bool is_logging_in;
+
+	/* The last PIN that the slot rejected, or NULL. It is not tried again until the slot's PINs
+	 * have changed, because further tries would only lock the PIN. */
 	struct secret *wrong_pin;
+
+	/* The slot's PIN generation when `wrong_pin` was rejected. That number changes when the
+	 * slot's PINs change. */
 	CK_ULONG pin_generation;
+
+	/* The earliest time for the next login after the slot has reported a locked PIN, on the
+	 * clock of clock_ms. */
 	int64_t next_login_ms;
+
+	/* The rate limiters for four log lines: a request waits for the cluster, the slot refuses a
+	 * request, a login fails, and an object's record is invalid. */
 	struct seldom wait_lines, refusal_lines, login_lines, record_lines;
 };
 
-/* The result of a connection's last Locate, for its next page. */
+/* The result of a connection's last Locate. It is kept so that a request for the next page needs no
+ * new search. */
 struct located {
+	/* A hash of the search criteria, which shows whether a later Locate continues the same
+	 * search. */
 	uint8_t filter[SHA256_SIZE];
+
+	/* The identifiers of all objects that matched. The session owns the array. */
 	struct id *ids;
+
+	/* The number of `ids`, and the offset at which the next page begins. */
 	size_t count, next;
-	size_t examined; /* objects, in all searches */
+
+	/* The number of objects that all searches of this connection have examined. It determines
+	 * when a long search checks that the client is still connected. */
+	size_t examined;
 };
 
-/* The handle of an object that a connection has read, which saves the search for it. */
+/* The number of entries in a connection's cache of object handles. */
 #define KNOWN_OBJECTS_MAX 1024
+
+/* The cached PKCS#11 handle of an object that the connection has read before. It saves a search
+ * when the client names the same identifier again. */
 struct known_object {
 	struct id id;
 	CK_OBJECT_HANDLE handle;
 };
 
+/* The service's state for one client connection. */
 struct service_session {
 	struct service *service;
 	struct service_peer peer;
+
+	/* The connection's own PKCS#11 session, which is opened when it is first needed. */
 	struct key_slot slot;
+
 	struct located located;
-	struct known_object known[KNOWN_OBJECTS_MAX]; /* by a hash of the id */
+
+	/* The cache of object handles, indexed by the last two bytes of an object's id. */
+	struct known_object known[KNOWN_OBJECTS_MAX];
 };
 
-/* One batch item. */
+/* The state of one operation in a KMIP request, over all of its attempts. Functions name it
+ * `call`. */
 struct batch_item {
 	struct service_session *session;
-	int minor;              /* the request's version 1.x */
-	struct ttlv payload;    /* its fields have the standard's types */
-	struct id *placeholder; /* the batch's ID Placeholder; zero: empty */
-	/* for the fields of the response payload, which begin at `reply_start` */
-	struct buf *reply;
-	size_t reply_start, reply_size_max;
-	const char *message; /* the Result Message of a failure */
-	struct id change;    /* marks the records that this call writes */
-	bool may_have_acted; /* an earlier attempt has sent a mutation */
-	bool needs_current;  /* each attempt begins with a barrier */
 
-	/* These belong to the present attempt. */
+	/* The minor number x of the request's KMIP version 1.x. */
+	int minor;
+
+	/* The Request Payload. Its known fields have been checked to have the types that the
+	 * standard gives them. */
+	struct ttlv payload;
+
+	/* The batch's ID Placeholder, which passes an object's identifier on to the following
+	 * items. An id of all zeros means that it is empty. */
+	struct id *placeholder;
+
+	/* The response message. The operation appends the fields of its Response Payload to it. */
+	struct buf *reply;
+
+	/* The offset in `reply` at which this item's payload begins, and the size in bytes that the
+	 * whole reply must not exceed. */
+	size_t reply_start, reply_size_max;
+
+	/* The Result Message for the client if the operation fails. call_fail sets it. */
+	const char *message;
+
+	/* A random id that is stored in each object record that this operation writes. A later
+	 * attempt recognises by it that the change has been made already. */
+	struct id change;
+
+	/* True once an attempt has sent a change to the cluster. The change may have been applied
+	 * even if that attempt failed. */
+	bool may_have_acted;
+
+	/* True if each attempt must begin by bringing the library's view of the slot up to date. */
+	bool needs_current;
+
+	/* The value of service->login_count at the start of the current attempt. */
 	unsigned login_count;
-	bool is_current; /* the library sees all earlier changes */
+
+	/* True if the current attempt has confirmed that the library sees all earlier changes to
+	 * the slot. */
+	bool is_current;
+
+	/* The time of the current attempt, in seconds since 1970. */
 	int64_t now_s;
 };
 
+/* Sets the Result Message of `call` to `message`, which is not copied, and returns `reason`. */
 static inline enum reason call_fail(struct batch_item *call, enum reason reason,
                                     const char *message)
 {
 	call->message = message;
+
 	return reason;
 }
 
-/* ---- slot.c */
+/* ---- slot.c: the login, the view of the slot, and PKCS#11 return codes */
 
-/* Begins an attempt: logs in if necessary, and with `needs_current` learns whether the view is
- * current. */
+/* Begins an attempt. Opens the connection's PKCS#11 session and logs in if necessary, and sets
+ * call->now_s. If call->needs_current is set, also calls slot_synchronize. Returns REASON_RETRY on
+ * any failure. */
 enum reason slot_begin(struct batch_item *call);
+
+/* Tries to bring the library's view of the slot up to date, and records in call->is_current whether
+ * that succeeded. Sets call->needs_current for later attempts. A view that stays outdated is not an
+ * error. Any other failure returns REASON_RETRY. */
 enum reason slot_synchronize(struct batch_item *call);
-/* REASON_RETRY unless the view is current. It sets `needs_current` for the next attempt. */
+
+/* Returns REASON_NONE if this attempt has confirmed that the library's view of the slot is up to
+ * date. Otherwise returns REASON_RETRY, and sets call->needs_current so that the next attempt
+ * updates the view first. */
 enum reason slot_require_current(struct batch_item *call);
-/* REASON_RETRY unless the attempt has seen every object: its view is current, and its login has
- * lasted. Without a login, a search finds nothing. */
+
+/* Returns REASON_NONE if this attempt could see every object in the slot, and otherwise
+ * REASON_RETRY. That requires an up-to-date view (slot_require_current) and a login that has lasted
+ * for the whole attempt, because a search without a login finds nothing. */
 enum reason slot_require_complete(struct batch_item *call);
-/* The reason for the result of a search or a read. Every error is REASON_RETRY, because some
- * clients take a failure for absence. */
+
+/* Translates the return code `rv` of a PKCS#11 search or read. CKR_OK becomes REASON_NONE. Every
+ * error becomes REASON_RETRY, because some KMIP clients take any failure to mean that the object
+ * does not exist. */
 enum reason slot_check_read(struct batch_item *call, CK_RV rv);
-/* The same for any other call. It is REASON_RETRY only for a failure of the cluster, or a
- * conflict. */
+
+/* Translates the return code `rv` of a PKCS#11 call that is not a search or a read. CKR_OK becomes
+ * REASON_NONE. A failure of the cluster, a lost login or an outdated handle becomes REASON_RETRY.
+ * Any other error becomes a KMIP Result Reason, and sets call->message. */
 enum reason slot_check_result(struct batch_item *call, CK_RV rv);
 
-/* ---- admission.c */
+/* ---- admission.c: the checks of attributes that a client sends */
 
-/* Finds the rule of a client's attribute, and checks its value. */
+/* Checks the name and the value of an `attribute` that a client has sent, and sets *rule to its
+ * rule. Returns REASON_INVALID_FIELD if the attribute is unknown, or if its value is missing or
+ * invalid. */
 enum reason admission_check(struct batch_item *call, struct attribute attribute,
                             const struct kmip_attribute_rule **rule);
-/* Adds a checked attribute to a list. ATTRIBUTE_ANY_INDEX becomes the next index. `exists` is the
- * reason if the list cannot have a further instance. */
+
+/* Adds `attribute`, which has passed admission_check, to `list`. If its index is
+ * ATTRIBUTE_ANY_INDEX, it gets the next free index. Returns the reason `exists` if the list has the
+ * attribute already and only one instance is allowed. Returns REASON_INDEX_OUT_OF_BOUNDS for a
+ * second unique Name, and REASON_INVALID_FIELD if the list becomes too large. */
 enum reason admission_add(struct batch_item *call, struct buf *list, struct attribute *attribute,
                           enum reason exists);
 
 /* ---- the operations */
 
-/* `object` is empty, and is finished after the attempt. */
 struct kmip_object;
+
+/* Makes one attempt at a KMIP operation, and appends the response's fields to call->reply. The
+ * caller passes an empty `object` for the operation to work in. It is freed after the attempt,
+ * whether that succeeds or not. */
 typedef enum reason operation_attempt(struct batch_item *call, struct kmip_object *object);
+
 operation_attempt operation_create, operation_register, operation_locate, operation_get,
 	operation_get_attributes, operation_get_attribute_list, operation_add_attribute,
 	operation_modify_attribute, operation_delete_attribute, operation_activate,
 	operation_revoke, operation_destroy, operation_encrypt, operation_decrypt;
 
-/* Makes attempts until one has an answer. REASON_RETRY if the peer has gone. */
+/* Performs the KMIP operation `number`, and repeats it with growing pauses until an attempt
+ * succeeds or fails for good. Returns REASON_RETRY only if the client has disconnected or the
+ * server is stopping. Returns REASON_OPERATION_NOT_SUPPORTED for an unknown `number`. */
 enum reason operation_run(struct batch_item *call, int64_t number);
+
+/* Appends a Protocol Version structure for KMIP 1.`minor` to `out`. */
 void operation_write_version(struct buf *out, int minor);
