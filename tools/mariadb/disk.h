@@ -1,15 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Whole files that survive a crash. Paths are absolute. Each function returns 0 or an errno. */
+/* Reads and writes whole files for the MariaDB plugin, so that a crash never leaves a file half
+ * written. All paths must be absolute. Each function returns 0 on success, or an errno value. */
 #pragma once
 #include <stddef.h>
 
-/* EFBIG: the file has `capacity` bytes or more. */
+/* Reads the file at `path` into `data`, and sets *size to its length. Returns 0 or an errno value,
+ * which is EFBIG if the file has `capacity` bytes or more. */
 int disk_read(const char *path, char *data, size_t capacity, size_t *size);
-/* Replaces or creates the file atomically, by way of PATH.new, and syncs it and its folder. It
- * keeps its mode. */
+
+/* Creates or replaces the file at `path` atomically, by writing PATH.new and renaming it. Syncs the
+ * file and its folder. An existing file keeps its mode, and a new file gets the mode 0600. Returns
+ * 0 or an errno value. */
 int disk_replace(const char *path, const char *data, size_t size);
-/* Syncs a file and its folder. */
+
+/* Syncs the file at `path` and its folder to disk. Returns 0 or an errno value. */
 int disk_sync_file(const char *path);
-/* Locks the file's folder, as `craton key rewrap` does, until *folder is closed. EWOULDBLOCK:
- * another process has the lock. */
+
+/* Locks the folder that contains `path`, with the same lock that `craton key rewrap` takes. The
+ * lock lasts until the caller closes the descriptor *folder. Returns 0 or an errno value, which is
+ * EWOULDBLOCK if another process holds the lock. */
 int disk_lock_folder(const char *path, int *folder);

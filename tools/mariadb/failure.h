@@ -1,25 +1,43 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The reason why a step has failed, for the error log and the status variable. */
+/* The description of a failure in the MariaDB plugin. Its text goes to the server's error log and
+ * to the status variable craton_last_error. */
 #pragma once
 #include <stdbool.h>
 
-/* The causes for which the earlier envelope is tried. */
+/* The class of a failure. If the key file cannot be unwrapped for any cause but CAUSE_OTHER, a
+ * starting server tries PATH.earlier, the copy under an earlier master key version. */
 enum failure_cause {
+	/* The failure has none of the causes below. */
 	CAUSE_OTHER,
-	CAUSE_VIEW_OUTDATED,  /* no member is in contact with a majority */
-	CAUSE_MASTER_LACKING, /* by a current view */
-	/* the file is damaged, or another key has the id of its master version */
+
+	/* No member is in contact with a majority, so the plugin may not see the latest master key
+	 * version. */
+	CAUSE_VIEW_OUTDATED,
+
+	/* The slot lacks the master key version that the file needs, or cannot decrypt with it. An
+	 * up-to-date view of the slot has confirmed this. */
+	CAUSE_MASTER_LACKING,
+
+	/* The file does not decrypt. Either it is damaged, or a different key has the CKA_ID of its
+	 * master key version. */
 	CAUSE_NOT_AUTHENTIC,
 };
 
 struct failure {
 	enum failure_cause cause;
-	bool is_transient; /* the step may succeed later without an administrator */
-	char text[480];    /* MariaDB cuts a message at 512 bytes */
+
+	/* True if the failed step may succeed later without an administrator's help. */
+	bool is_transient;
+
+	/* The message for the administrator. It is kept short because MariaDB truncates a message
+	 * at 512 bytes. */
+	char text[480];
 };
 
-/* Records a permanent failure. Control characters become `?`. */
+/* Fills `failure` with the formatted message, as a permanent failure with the cause CAUSE_OTHER.
+ * Control characters in the message are replaced by `?`. */
 void failure_set(struct failure *failure, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-/* The same as an expression, for `return FAIL(…)`. */
+
+/* Calls failure_set and evaluates to false, so that a function can end with `return FAIL(…)`. */
 #define FAIL(...) (failure_set(__VA_ARGS__), false)

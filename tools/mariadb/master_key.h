@@ -1,44 +1,74 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The master key in the slot: tools/keys/master.h with a login and the plugin's messages. The calls
- * log in when they need to, and may wait as long as craton.conf says, but never for a majority. One
- * thread at a time makes them.
- * A PIN that was rejected is not tried again until its file or the slot's PIN changes, and the last
- * try before a lock-out is never used. */
+/* The MariaDB plugin's access to the master key, the key in the slot that wraps the data keys. Each
+ * rotation adds a version of the master key. These functions add a login and the plugin's error
+ * messages to those of tools/keys/master.h.
+ *
+ * The functions log in when they need to. They may wait as long as craton.conf allows, but they
+ * never wait for the cluster to regain a majority. Only one thread at a time may call them, except
+ * for master_key_unload. A function with a parameter `failure` fills it when it returns false.
+ *
+ * A PIN that was rejected is not tried again until its file or the slot's PIN changes. The last try
+ * before the PIN would be locked is never used. */
 #pragma once
 #include "tools/mariadb/failure.h"
 #include "tools/keys/master.h"
 
-/* in place of CK_CRATON_BACKUP_*: the slot has no such version */
+/* The value that master_key_get_backup_state gives instead of a CK_CRATON_BACKUP_* state if the
+ * slot has no such version of the master key. */
 #define MASTER_KEY_ABSENT (~0UL)
 
 struct master_settings {
+	/* The path of the PKCS#11 module, the label of the master key, and the path of the file
+	 * with the slot's user PIN. */
 	const char *module, *label, *pin_file;
-	const char *conf, *slot; /* empty: the module's own choice */
+
+	/* The path of craton.conf, and the label of the slot. If either is an empty string, the
+	 * module makes its own choice. */
+	const char *conf, *slot;
 };
 
+/* The newest version of the master key, which is the one that wraps. */
 struct newest_master {
 	struct key_version version;
-	CK_ULONG backup_state; /* CK_CRATON_BACKUP_* */
+
+	/* A CK_CRATON_BACKUP_* value that says whether a backup of the cluster contains this
+	 * version. */
+	CK_ULONG backup_state;
 };
 
-/* Loads and initialises the module, without waiting for the slot. The settings' texts must outlive
- * the last call. */
+/* Loads and initialises the PKCS#11 module, without waiting for the slot to be available. The
+ * strings in `settings` are not copied, and must stay valid until master_key_unload. */
 bool master_key_load(const struct master_settings *settings, struct failure *failure);
-/* Finalises the module. A call that waits in another thread then fails. */
+
+/* Finalises the PKCS#11 module. A call that is waiting for the slot in another thread then
+ * fails. */
 void master_key_unload(void);
-/* False for a module that can never tell what a backup has. */
+
+/* Returns true if the module can report whether a backup contains a key. Only Craton's library
+ * can. */
 bool master_key_reports_backups(void);
-/* As login_check_start. */
+
+/* Checks that the server could log in again after a restart, with the settings and the PIN file as
+ * they are now. login_check_start in tools/mariadb/login.h has the details. */
 bool master_key_check_start(bool is_requested, struct failure *failure);
 
-/* The version that wraps. It succeeds only with a current view of the slot, which the later calls
- * then have too. */
+/* Finds the newest version of the master key, and whether a backup contains it. It succeeds only if
+ * the view of the slot can be brought up to date, so the calls that follow see that view too. */
 bool master_key_find_newest(struct newest_master *newest, struct failure *failure);
-/* CK_CRATON_BACKUP_*, or MASTER_KEY_ABSENT. */
+
+/* Finds out whether a backup of the cluster contains the master key version with the CKA_ID `id`.
+ * Sets *state to a CK_CRATON_BACKUP_* value, or to MASTER_KEY_ABSENT if the slot has no such
+ * version. */
 bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *failure);
-/* The result is known to unwrap. Finish `envelope` after a failure, too. */
+
+/* Wraps the `size` bytes at `clear` under the master key `version` into `envelope`, and verifies
+ * that the result unwraps again. The caller frees `envelope` with wrapped_file_finish, even after a
+ * failure. */
 bool master_key_wrap(const struct key_version *version, const char *clear, size_t size,
                      struct wrapped_file *envelope, struct failure *failure);
-/* `clear` has room for envelope->size bytes. */
+
+/* Unwraps `envelope` with the master key version that it names. Writes the plaintext to `clear`,
+ * which must hold envelope->size bytes, and its length to *size. If the slot lacks that version,
+ * the failure has the cause CAUSE_MASTER_LACKING. */
 bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t *size,
                        struct failure *failure);
