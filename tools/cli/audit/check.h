@@ -1,48 +1,112 @@
-/* Checks the lines of an export against a kept head, one by one and in constant memory. No I/O.
+/*
+ * Verifies an export of the audit trail, line by line, in constant memory and without I/O. The
+ * lines are compared with a head (head.h), which holds trusted hashes from outside the cluster.
  *
- * A record is proven if its hash leads, record by record, to a hash in the head. A notice proves
- * nothing: it counts only if the head has the same gap or fork. */
+ * A record is proven if the chain of hashes leads from it to a hash in the head. A notice is a line
+ * that reports a gap (pruned records) or a fork (records lost in a restore). It proves nothing by
+ * itself, and is confirmed only if the head has the same gap or fork.
+ */
 #pragma once
 #include "tools/cli/audit/head.h"
 
+/* The position of a line in the input, for error messages. */
 struct line_place {
-	const char *file; /* the caller's */
-	uint64_t line;    /* from 1 */
+	/* The file's name. The caller owns the string and keeps it until the check ends. */
+	const char *file;
+
+	/* The line number, counted from 1. */
+	uint64_t line;
 };
 
+/* The progress of the check in one hash chain of the audit trail. */
 struct chain_check {
-	struct head_span end;    /* `last` and `hash`: the next record continues here */
-	struct line_place place; /* the chain's last line; its file is NULL if there was none */
-	bool has_begun;          /* a record or the starting head has fixed `end` */
-	size_t span;             /* the head's span that the last notice has begun */
-	bool is_reached[HEAD_SPANS_MAX]; /* for each span of the head */
-	/* the line that has a span's last number, with another hash */
+	/* The number (`last`) and the hash of the record that the next record must follow. */
+	struct head_span end;
+
+	/* The position of the chain's latest line. Its `file` is NULL before the first line. */
+	struct line_place place;
+
+	/* True once a record, or the head at which the lines begin, has set `end`. */
+	bool has_begun;
+
+	/* The index of the head's span that the latest confirmed notice has begun. */
+	size_t span;
+
+	/* For each span of the head, true once the lines have reached its last record. */
+	bool is_reached[HEAD_SPANS_MAX];
+
+	/*
+	 * For each span of the head, the line that has the span's last record number but a
+	 * different hash. Its `file` is NULL if there is no such line.
+	 */
 	struct line_place mismatches[HEAD_SPANS_MAX];
-	uint64_t first;   /* the number of the first pending record */
-	uint64_t pending; /* records since the last hash of the head, or the last gap */
+
+	/* The record number of the first of the `pending` records. */
+	uint64_t first;
+
+	/* The number of records since the last notice or the last hash that matched the head. */
+	uint64_t pending;
+
+	/*
+	 * The number of proven records, and the record numbers of the first and the last of them.
+	 */
 	uint64_t proven, proven_first, proven_last;
-	uint64_t unproven;       /* records that a gap separates from the head */
-	uint64_t pruned, forked; /* records in the gaps and forks that the head has */
-	uint64_t missing;        /* records in the other gaps */
+
+	/* The number of records that cannot be proven, because a gap or a fork follows them. */
+	uint64_t unproven;
+
+	/*
+	 * The numbers of records in the gaps (`pruned`) and forks (`forked`) that the head
+	 * confirms.
+	 */
+	uint64_t pruned, forked;
+
+	/* The number of records in gaps that the head does not confirm. */
+	uint64_t missing;
+
+	/* The number of fork notices that the head does not confirm. */
 	uint64_t unconfirmed_forks;
 };
 
 struct export_check {
-	const struct audit_head *head; /* NULL: nothing is proven */
-	/* gaps, forks and a start that the head does not have are counted, and are no error */
+	/* The trusted head. If it is NULL, the hashes are checked but no record is proven. */
+	const struct audit_head *head;
+
+	/*
+	 * If true, gaps, forks and missing first records that the head does not confirm are only
+	 * counted. Otherwise they are errors.
+	 */
 	bool allows_gaps;
+
 	struct chain_check chains[AUDIT_CHAIN_COUNT];
-	struct line_place place; /* the last record's line */
-	uint64_t index;          /* the last record's log index */
+
+	/* The position of the latest record, for checking the order between the chains. */
+	struct line_place place;
+
+	/* The Raft log index of the latest record. */
+	uint64_t index;
+
+	/* The chain of the latest record. */
 	Craton__AuditChain chain;
 };
 
-/* `after` is the head at which the lines begin, or NULL. The check keeps `head`. */
+/*
+ * Initialises `check`. `head` is the trusted head, or NULL, and must stay valid until the check
+ * ends. `after` is the head at which the lines begin, or NULL if they begin with the first record.
+ */
 void check_begin(struct export_check *check, const struct audit_head *head,
                  const struct audit_head *after, bool allows_gaps);
-/* ERR_DAMAGED, with a complaint that begins with the file and the line. */
+
+/*
+ * Checks the next line of the export. Returns ERR_DAMAGED if the line was changed or does not
+ * continue its chain. The complaint then begins with the file name and line number of `place`.
+ */
 enum err check_line(struct export_check *check, const struct export_line *line,
                     struct line_place place, struct complaint *complaint);
-/* After the last line, which is at `end`. ERR_DAMAGED if the lines have not reached the head. */
+
+/*
+ * Completes the check after the last line, whose position is `end`. Returns ERR_DAMAGED if the
+ * lines have not reached the hashes in the head.
+ */
 enum err check_end(const struct export_check *check, struct line_place end,
                    struct complaint *complaint);

@@ -1,5 +1,8 @@
-/* The records that the options of `craton audit` select. Slots and keys are looked up in the trail
- * too, so they may be gone or renamed. */
+/*
+ * Turns the options of `craton audit` into a selection of audit records. The names of slots and
+ * keys are also looked up in the audit trail, so a slot or key that was removed or renamed can
+ * still be selected.
+ */
 #pragma once
 #include "common/audit/filter.h"
 #include "tools/cli/audit/reader.h"
@@ -10,28 +13,65 @@
 
 struct audit_selection {
 	const struct options *options;
-	Craton__AuditFilter filter; /* points into this struct */
+
+	/*
+	 * The conditions that the nodes apply. Its lists point into this struct, so do not copy the
+	 * struct.
+	 */
+	Craton__AuditFilter filter;
+
+	/* The parsed value of --key. */
 	struct key_name key;
+
+	/* The storage for the lists of labels, CKA_IDs and object ids in `filter`. */
 	ProtobufCBinaryData label, key_id, objects[SELECTION_OBJECTS_MAX + 1];
+
+	/* The bytes to which the entries of `objects` point. */
 	struct id object_ids[SELECTION_OBJECTS_MAX + 1];
-	/* objects that have the name of a URI, but not its type */
+
+	/*
+	 * The objects to leave out, because they have the name in the --key URI but another class
+	 * than its `type`.
+	 */
 	struct id other_class[SELECTION_OBJECTS_MAX];
+
 	size_t other_class_count;
-	uint8_t required_id[AUDIT_KEY_ID_SIZE_MAX]; /* the id in a URI that also has a label */
+
+	/* The CKA_ID that records must have too, if the --key URI gives both an id and a label. */
+	uint8_t required_id[AUDIT_KEY_ID_SIZE_MAX];
+
 	size_t required_id_size;
 	uint32_t slots[SELECTION_SLOTS_MAX];
-	size_t slot_count; /* 0: all */
+
+	/* The number of selected slot ids in `slots`. 0 selects all slots. */
+	size_t slot_count;
 };
 
-/* The value of --since or --until. With `text` NULL it leaves *out. ERR_CONFIG. */
+/*
+ * Parses `text`, the value of --since or --until, into milliseconds since 1970. `option` is the
+ * option's name for the complaint. Leaves `*out` unchanged if `text` is NULL. Returns ERR_CONFIG if
+ * the time is invalid.
+ */
 enum err selection_parse_time(const char *option, const char *text, int64_t *out,
                               struct complaint *complaint);
-/* Checks the options, and keeps them. ERR_CONFIG. */
+
+/*
+ * Initialises `selection` from `options`, which must outlive it. Returns ERR_CONFIG if an option is
+ * invalid.
+ */
 enum err selection_parse(struct audit_selection *selection, const struct options *options,
                          struct complaint *complaint);
-/* Looks up the names in the reader's pass, then restarts the reader with its filters.
- * ERR_NOT_FOUND: there never was such a slot. */
+
+/*
+ * Looks up the named slot and key within the reader's current pass. Then it restarts both chains of
+ * `reader` with the resulting filters. Returns ERR_NOT_FOUND if neither the cluster nor the audit
+ * trail knows the slot.
+ */
 enum err selection_resolve(struct audit_selection *selection, struct audit_reader *reader,
                            struct complaint *complaint);
-/* The conditions that a node's filter cannot express. */
+
+/*
+ * Returns true if `record`, which has passed the node's filter, also meets the conditions that such
+ * a filter cannot express.
+ */
 bool selection_accepts(const struct audit_selection *selection, const Craton__AuditRecord *record);

@@ -1,4 +1,7 @@
-/* Times in the audit trail and in options: milliseconds since 1970, written in UTC. */
+/*
+ * Formats and parses the times in the audit trail and in options. A time is a number of
+ * milliseconds since 1970, and is always written in UTC.
+ */
 #pragma once
 #include "common/base/err.h"
 #include <stdbool.h>
@@ -7,16 +10,23 @@
 #define TIME_TEXT_SIZE 40
 #define TIME_MINUTE_MS INT64_C(60000)
 
-/* RFC 3339 with milliseconds: 2026-03-02T09:14:07.512Z. */
+/* Writes the time as in RFC 3339, such as 2026-03-02T09:14:07.512Z, and returns `text`. */
 const char *time_format_exact(int64_t wall_ms, char text[TIME_TEXT_SIZE]);
-/* Only what time_format_exact writes. */
+
+/* Parses a time exactly as time_format_exact writes it. Returns false for any other text. */
 bool time_parse_exact(const char *text, int64_t *wall_ms);
-/* For people: 2026-03-02 09:14:07. */
+
+/* Writes the time for people to read, such as 2026-03-02 09:14:07, and returns `text`. */
 const char *time_format_short(int64_t wall_ms, char text[TIME_TEXT_SIZE]);
 
-/* A time as users write it, or as `date`, journalctl, PostgreSQL and craton print it; craton(1) has
- * the forms under --since. Without a zone it is UTC, except that a date with a month's name is in
- * the host's zone. Without a year it is the latest such time until a day after `now_ms`.
- * ERR_MALFORMED. ERR_NOT_FOUND: the host's zone has another abbreviation at that time, or has that
- * time twice or never. */
+/*
+ * Parses a time or an age as users write it, or as `date`, journalctl, PostgreSQL and craton print
+ * it. craton(1) lists the forms under --since.
+ *
+ * A time without a zone is in UTC, except that a date with a month's name is in the host's zone. A
+ * date without a year means its latest occurrence up to one day after `now_ms`.
+ *
+ * Returns ERR_MALFORMED if the text is not a time. Returns ERR_NOT_FOUND if the host's zone has
+ * another abbreviation at that time, or if a change of the clocks repeats or skips the time.
+ */
 enum err time_parse_option(const char *text, int64_t now_ms, int64_t *wall_ms);
