@@ -1,6 +1,9 @@
-/* The token objects that a command can read: the cluster's inventory for an administrator or
- * auditor, or one slot through the module. Only the inventory has histories and destroyed
- * objects. */
+/*
+ * A catalog gives the `craton key` commands one way to read token objects from either of two
+ * sources. The inventory is the nodes' list of all objects, which administrators and auditors may
+ * request. The module is libcraton-pkcs11.so, through which a client sees one slot. Only the
+ * inventory has the histories of objects, and destroyed objects.
+ */
 #pragma once
 #include "tools/cli/audit/flush.h"
 #include "common/pki/key_name.h"
@@ -8,64 +11,122 @@
 #include "tools/cli/key/module/session.h"
 
 struct catalog {
+	/* True if the source is the cluster's inventory, and false if it is the PKCS#11 module. */
 	bool is_inventory;
-	/* the inventory */
+
+	/* The administrator's or auditor's access to the cluster. Only the inventory uses it. */
 	struct admin admin;
-	struct admin_connection connection; /* stays with the member that replied last */
+
+	/* The inventory's connection, which stays open to the member that replied last. */
+	struct admin_connection connection;
+
+	/* The inventory's reply that lists the slots. */
 	Craton__Reply *slots;
+
+	/* The members whose latest key uses may be missing from the inventory's histories. */
 	struct audit_flush flush;
-	/* the module */
+
+	/* The PKCS#11 session on the slot. It is used only if `is_inventory` is false. */
 	struct key_session session;
 };
 
 enum catalog_source {
-	/* for a command that only reads: the inventory, or else the module; an outdated view is
-	 * reported on stderr */
+	/*
+	 * Use the inventory if the settings allow it, and otherwise the module. This is for
+	 * commands that only read. If the data may be out of date, a warning goes to stderr.
+	 */
 	CATALOG_ANY,
-	/* ERR_REFUSED: the settings are a client's, or no node knows the request */
+
+	/*
+	 * Use only the inventory. Opening fails with ERR_REFUSED if the settings are a client's, or
+	 * if the nodes are too old to have an inventory.
+	 */
 	CATALOG_INVENTORY,
-	CATALOG_CURRENT_INVENTORY, /* the same, and it never reads a stale page */
-	CATALOG_MODULE,            /* its view may be out of date */
+
+	/*
+	 * As CATALOG_INVENTORY, but never read from a member that has no contact with a majority.
+	 */
+	CATALOG_CURRENT_INVENTORY,
+
+	/* Use only the PKCS#11 module, and accept that its data may be out of date. */
+	CATALOG_MODULE,
+
+	/* Use only the PKCS#11 module, and first make sure that it sees all earlier changes. */
 	CATALOG_CURRENT_MODULE,
 };
-/* The inventory has all members propose their counts of uses, and the module logs in. `name` may be
- * NULL; a URI's slot and pin-source count as options. Close the catalog after an error, too, and do
- * not move it. */
+
+/*
+ * Opens a catalog on `source`. For the inventory, it has all members write their counts of key uses
+ * first. For the module, it logs in. `name` is the key's name, or NULL. If it is a URI, its slot
+ * and pin-source act like options.
+ *
+ * The caller calls catalog_close also after an error, and must not move or copy the open catalog.
+ */
 enum err catalog_open(const struct options *options, enum catalog_source source,
                       const struct key_name *name, struct catalog *out,
                       struct complaint *complaint);
-/* Says on stderr if a stale page was read. */
+
+/* Closes the catalog. It warns on stderr if a member without a majority has supplied data. */
 void catalog_close(struct catalog *catalog);
 
-/* The slot of --slot or the URI. Without either: 0 for all slots if `name` is NULL, else the slot
- * of the settings or the only one, else 0. */
+/*
+ * Sets `*slot` to the slot that --slot or the URI in `name` selects. If neither does and `name` is
+ * not NULL, it takes the slot of the settings or the only slot. Otherwise `*slot` is 0, which means
+ * all slots. A catalog on the module always gives the slot of its session.
+ */
 enum err catalog_choose_slot(struct catalog *catalog, const struct options *options,
                              const struct key_name *name, uint32_t *slot,
                              struct complaint *complaint);
-/* Empty for an unknown slot. */
+
+/* Returns the label of `slot`, or "" if the catalog does not know the slot. */
 const char *catalog_get_slot_label(const struct catalog *catalog, uint32_t slot);
-/* Says on stderr if the histories that were read may lack something. */
+
+/* Warns on stderr if recent key uses may be missing from the histories, and names the members. */
 void catalog_print_doubts(const struct catalog *catalog);
 
-/* The attributes by which a query finds the versions of master keys. */
+/*
+ * The attributes for a query's `match` that select possible versions of master keys, which are
+ * private AES keys.
+ */
 #define CATALOG_MASTER_KEYS \
 	KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), \
 		KEY_ATTRIBUTE_NUMBER(CKA_KEY_TYPE, CKK_AES), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true)
 
 struct catalog_query {
-	uint32_t slot; /* 0: all */
+	/* The id of the slot to search, or 0 for all slots. */
+	uint32_t slot;
+
+	/* The attributes that an object must have, as in C_FindObjectsInit. */
 	const CK_ATTRIBUTE *match;
-	size_t match_count; /* 0: all objects, in the order of creation */
-	bool is_destroyed;  /* the objects in their grace period instead */
-	size_t count_max;   /* for each slot; 0: no limit */
+
+	/* The number of attributes in `match`. 0 selects all objects, in the order of creation. */
+	size_t match_count;
+
+	/* If true, the query finds destroyed objects that can still be undeleted, and no others. */
+	bool is_destroyed;
+
+	/* The most objects to visit in each slot, or 0 for no limit. */
+	size_t count_max;
 };
-/* May take the object with key_object_move, and may begin another walk. An error ends the walk. */
+
+/*
+ * A callback that catalog_walk calls for each object. The object is freed afterwards, unless the
+ * callback takes it with key_object_move. The callback may start another walk. If it returns an
+ * error, the walk ends with that error.
+ */
 typedef enum err catalog_visitor(void *context, struct key_object *object,
                                  struct complaint *complaint);
-/* The inventory is read page by page, and goes on at another member after a failure. */
+
+/*
+ * Calls `visit` for each object that matches `query`. The inventory is read page by page, and
+ * another member takes over if one fails.
+ */
 enum err catalog_walk(struct catalog *catalog, const struct catalog_query *query,
                       catalog_visitor *visit, void *context, struct complaint *complaint);
-/* Visits the object, which may be from another catalog, as this one has it now; not at all if it is
- * destroyed. */
+
+/*
+ * Looks up `object` by its id, and calls `visit` with its current state in this catalog. `object`
+ * may come from another catalog. If it has been destroyed, `visit` is not called.
+ */
 enum err catalog_visit_object(struct catalog *catalog, const struct key_object *object,
                               catalog_visitor *visit, void *context, struct complaint *complaint);

@@ -1,4 +1,6 @@
-/* A key in words, as a row of a table, and as JSON. */
+/*
+ * Formats keys for the output of `craton key`: as words, as rows of a table, and as JSON.
+ */
 #pragma once
 #include "common/base/text/format.h"
 #include "common/base/text/json_output.h"
@@ -9,51 +11,93 @@ struct key_text {
 	char text[TABLE_CELL_SIZE];
 };
 
-/* A name for the key in hex digits: its CKA_ID, or the object's id if that is empty or too long for
- * a table, or `wants_object` is set. */
+/*
+ * Returns an id for the key in hex digits, normally its CKA_ID. It returns the cluster's object id
+ * instead if `wants_object` is true, or if the CKA_ID is empty or too long for a table.
+ */
 struct key_text key_describe_id(const struct key_object *object, bool wants_object);
-/* Its name (key_object_name): escaped, and cut if it is long. */
+
+/*
+ * Returns the key's name (key_object_name), escaped and cut to fit a table, or "-" if it has none.
+ */
 struct key_text key_describe_label(const struct key_object *object);
-/* "aes-256", "rsa-3072", "ec-p256": the words of `craton key create --type`, where it has one. */
+
+/*
+ * Returns the key's type, such as "aes-256", "rsa-3072" or "ec-p256". It uses the names of `craton
+ * key create --type` where they exist.
+ */
 struct key_text key_describe_type(const struct found_key *key);
-/* "secret key", "certificate". */
+
+/* Returns the object's class in words, such as "secret key" or "certificate". */
 const char *key_describe_class(const struct key_object *object);
-/* "active", "retired"; for a KMIP object "kmip:pre-active", "kmip:compromised". */
+
+/*
+ * Returns the key's state as a word, such as "active" or "retired". A KMIP object gets its KMIP
+ * state, such as "kmip:pre-active" or "kmip:compromised".
+ */
 struct key_text key_describe_state(const struct found_key *key);
-/* "saved", "older" (changed since the latest backup), "none" or "unknown". */
+
+/*
+ * Returns a word that says whether the latest backup has the object: "saved", "older" (the object
+ * has changed since), "none" or "unknown".
+ */
 const char *key_describe_backup(const struct key_object *object);
-/* In UTC, to the minute. */
+
+/* Formats a time, given in milliseconds since 1970, in UTC and to the minute. */
 struct date_text key_describe_time(int64_t wall_ms);
 
-/* Prints time, client and action on stdout, without a line end. */
+/*
+ * Prints the time, client and action of one event in a key's history on stdout, without a newline.
+ */
 void key_describe_print_step(const Craton__HistoryStep *step);
+
+/* Prints the key's last use on stdout, or "never" or "unknown", without a newline. */
 void key_describe_print_last_use(const struct found_key *key);
 
 void key_describe_begin_table(struct table *table);
+
+/*
+ * Adds a row for `key` to `table`. If `wants_object` is true, the row shows the cluster's object id
+ * instead of the CKA_ID.
+ */
 void key_describe_add_row(struct table *table, const struct catalog *catalog,
                           const struct found_key *key, bool wants_object);
+
 void key_describe_print_table(FILE *out, const struct catalog *catalog,
                               const struct found_key *keys, size_t count, bool wants_objects);
 json_t *key_describe_json(const struct catalog *catalog, const struct found_key *key);
-/* The result of a command that has brought the keys into this state, in the form of `craton key
- * list --json`. */
+
+/*
+ * Prints `keys` in the form of `craton key list --json`, but with `state` as the state of each. A
+ * command calls this after it has changed the keys to that state.
+ */
 void key_describe_print_json(const struct catalog *catalog, const struct found_keys *keys,
                              enum key_state state);
-/* A label as a JSON string. */
+
+/* Returns `label` as a new JSON string, in which a NUL byte is written as \x00. */
 json_t *key_describe_label_json(struct bytes label);
 
-/* ---- parts of `craton key show`, `retire` and `destroy` */
+/* The following functions are parts of `craton key show`, `retire` and `destroy`. */
 
-/* For --public and --ssh. Says on stderr if the result is not proven to belong to a private key of
- * the slot. */
+/*
+ * Prints the public key of `key`, for --public and --ssh. It warns on stderr unless the public key
+ * is proven to belong to a private key in the slot.
+ */
 enum err show_public(struct catalog *catalog, const struct options *options,
                      const struct key_name *name, const struct found_key *key,
                      struct complaint *complaint);
-/* Prints the latest records of changes, or puts them into `document` if that is not NULL. Does
- * nothing for a client, or while the version gate is closed. */
+
+/*
+ * Prints the latest audit records of changes to `keys`, or adds them to the JSON `document` if that
+ * is not NULL. It shows no records to a client, or before the cluster has been upgraded to keep
+ * them.
+ */
 enum err show_records(struct catalog *catalog, const struct found_keys *keys, json_t *document,
                       struct complaint *complaint);
-/* Names the clients that have made or lately used copies of these keys, and the command that ends
- * session copies; on stderr with --json. If the trail cannot be read, it says on stderr how to find
- * out. */
+
+/*
+ * Prints which clients have copied `keys` or have recently used copies, and the command that ends
+ * copies in sessions. With --json it prints on stderr. If the audit trail cannot be read, it says
+ * on stderr how an administrator can find the copies.
+ */
 void key_copies_report(const struct options *options, const struct found_keys *keys);

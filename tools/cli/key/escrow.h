@@ -1,5 +1,8 @@
-/* Escrow: a copy of a secret key, wrapped with RSA-OAEP for a key that is kept outside the cluster.
- * The file holds the ciphertext alone, as `openssl pkeyutl -decrypt` takes it. */
+/*
+ * An escrow file is a copy of a secret key, wrapped with RSA-OAEP for a recipient whose private key
+ * is kept outside the cluster. The file holds only the ciphertext, so `openssl pkeyutl -decrypt`
+ * can open it.
+ */
 #pragma once
 #include "tools/cli/key/module/session.h"
 #include "tools/keys/version.h"
@@ -8,40 +11,70 @@
 #define ESCROW_BITS_MIN 2048
 #define ESCROW_BITS_MAX 16384
 
+/* The RSA public key for which escrow files are wrapped. */
 struct escrow_recipient {
 	uint8_t modulus[ESCROW_BITS_MAX / 8], exponent[8];
+
 	size_t modulus_size, exponent_size;
-	uint8_t hash[SHA256_SIZE]; /* SHA-256 of the SubjectPublicKeyInfo */
-	char description[384]; /* for the operator: "CN=Escrow (RSA, 4096 bits, SHA-256 8f3a…)" */
-	/* a reason to doubt the choice, which escrow_open prints; or empty */
+
+	/* The SHA-256 hash of the key's SubjectPublicKeyInfo. */
+	uint8_t hash[SHA256_SIZE];
+
+	/* A description for the operator, such as "CN=Escrow (RSA, 4096 bits, SHA-256 8f3a…)". */
+	char description[384];
+
+	/* A reason why this may be the wrong recipient, or empty. escrow_open prints it. */
 	struct complaint warning;
 };
 
-/* An RSA public key, or the end of a chain in any order. `source` names it in the complaint.
- * ERR_CONFIG, also for a weak key, a private key, or several recipients. */
+/*
+ * Parses `content`, which is an RSA public key or a chain of certificates in any order. Of a chain,
+ * the leaf is the recipient. `source` names the file in the complaint. Returns ERR_CONFIG if the
+ * content is unusable, which includes a weak key, a private key, and several recipients.
+ */
 enum err escrow_parse_recipient(struct bytes content, const char *source,
                                 struct escrow_recipient *out, struct complaint *complaint);
 
 struct escrow {
 	struct escrow_recipient recipient;
-	char folder[PATH_MAX]; /* absolute */
+
+	/* The absolute path of the folder for the escrow files. */
+	char folder[PATH_MAX];
 };
 
-/* `folder` NULL: the current one. ERR_CONFIG. */
+/*
+ * Reads the recipient from `recipient_file`, and creates `folder` if it is missing. If `folder` is
+ * NULL, the current folder is used. Returns ERR_CONFIG if the recipient is unusable or the folder
+ * is not writable.
+ */
 enum err escrow_open(const char *recipient_file, const char *folder, struct escrow *out,
                      struct complaint *complaint);
 
 struct escrow_file {
-	char path[PATH_MAX + 128]; /* FOLDER/LABEL-ID-RECIPIENT.HASH.escrow */
-	const char *hash;          /* OAEP's hash, as OpenSSL names it */
+	/* The file's path, which has the form FOLDER/LABEL-ID-RECIPIENT.HASH.escrow. */
+	char path[PATH_MAX + 128];
+
+	/* The hash function that OAEP has used, by its name in OpenSSL. */
+	const char *hash;
 };
 
-/* Whether the folder has a file of this version for this recipient. */
+/*
+ * Returns true, and fills `out`, if the folder has an escrow file for this recipient and for the
+ * key version with this label and id.
+ */
 bool escrow_find_file(const struct escrow *escrow, const char *label, const struct key_id *id,
                       struct escrow_file *out);
-/* Wraps the extractable key. After ERR_OK the file survives a power failure. */
+
+/*
+ * Wraps `key`, which must be extractable, for the recipient, and writes the escrow file. When it
+ * returns ERR_OK, the file has been synced to the disk.
+ */
 enum err escrow_write_file(const struct escrow *escrow, const struct key_session *session,
                            CK_OBJECT_HANDLE key, const char *label, const struct key_id *id,
                            struct complaint *complaint);
-/* For a version that was never stored, or never switched on. */
+
+/*
+ * Deletes the escrow file of a key version, if it exists. Use it only for a version that was never
+ * stored in the slot, or never activated.
+ */
 void escrow_remove_file(const struct escrow *escrow, const char *label, const struct key_id *id);

@@ -1,4 +1,7 @@
-/* The kinds of keys that `craton key create` makes, and their attributes. */
+/*
+ * The kinds of keys that `craton key create` can generate, such as aes-256 or ec-p384, and the
+ * templates with which it generates them.
+ */
 #pragma once
 #include "tools/cli/key/module/session.h"
 #include "tools/keys/version_store.h"
@@ -7,44 +10,86 @@
 #define KEY_KIND_DEFAULT "aes-256"
 
 struct key_kind {
-	char name[24]; /* the value of --type */
+	/* The kind's name, as --type takes it. */
+	char name[24];
+
 	CK_KEY_TYPE type;
-	/* an example of that type in common/cryptoki/key_types.c: it has the curve, and members
-	 * report their tokens by this name */
+
+	/*
+	 * The name of the matching example key in common/cryptoki/key_types.c. The example gives
+	 * the curve, and members use its name to report that their token supports the kind.
+	 */
 	const char *example;
-	CK_ULONG size; /* bytes of a secret key, bits of an RSA key, or CKA_PARAMETER_SET */
+
+	/*
+	 * The length of a secret key in bytes, the size of an RSA key in bits, or the
+	 * CKA_PARAMETER_SET of a post-quantum key.
+	 */
+	CK_ULONG size;
 };
 
-/* ERR_CONFIG with a complaint that lists all names. */
+/*
+ * Finds the kind with this name, ignoring case. Returns ERR_CONFIG, with a complaint that lists all
+ * names, if there is none.
+ */
 enum err key_kind_find(const char *name, struct key_kind *out, struct complaint *complaint);
+
+/* Returns the kind of key that has the post-quantum parameter set `set`. */
 struct key_kind key_kind_from_set(const struct parameter_set *set);
-/* The kind of a further version of this master key: that of its longest version. */
+
+/*
+ * Returns the kind for the next version of a master key. That is AES with the length of the longest
+ * numbered version in `versions`, or KEY_KIND_DEFAULT if there is none.
+ */
 struct key_kind key_kind_continue(const struct key_versions *versions);
+
 bool key_kind_is_pair(const struct key_kind *kind);
 bool key_kind_is_post_quantum(const struct key_kind *kind);
 
-/* The value of --mechanisms: names such as aes-gcm or CKM_AES_GCM, between commas. NULL: no limit.
- * ERR_CONFIG, also for one that takes another type of key. */
+/*
+ * Parses `text`, the value of --mechanisms, which has names such as aes-gcm or CKM_AES_GCM
+ * separated by commas. If `text` is NULL, `out` is empty, which allows all mechanisms. Returns
+ * ERR_CONFIG for an unknown mechanism, or one that does not work with keys of this `kind`.
+ */
 enum err key_kind_parse_mechanisms(const struct key_kind *kind, const char *text,
                                    struct key_mechanisms *out, struct complaint *complaint);
 
-/* A version that is to be made. */
+/* The description of a key, or of a master key's version, that is to be generated. */
 struct key_order {
 	struct key_kind kind;
+
 	const char *label;
 	struct key_id id;
+
+	/* The key's CKA_ALLOWED_MECHANISMS. An empty list allows all. */
 	struct key_mechanisms mechanisms;
+
+	/*
+	 * True for a master key whose older versions are renamed (tools/keys/naming.h). The stored
+	 * key is marked with CKA_WRAP_WITH_TRUSTED.
+	 */
 	bool marks_renaming;
 };
 
-/* Generates a pending version; *out is its secret or private key. If `is_exportable`, it is an
- * extractable session object; only for a secret key. */
+/*
+ * Generates the key of `order` in the pending state, in which all its uses are disabled. `*out` is
+ * the secret or private key. If `is_exportable` is true, a secret key is generated as an
+ * extractable session object, for escrow. Key pairs ignore that flag.
+ */
 CK_RV key_kind_generate(const struct key_session *session, const struct key_order *order,
                         bool is_exportable, CK_OBJECT_HANDLE *out);
-/* Copies such a session object into the slot, as not extractable. */
+
+/*
+ * Copies `exportable`, a session object from key_kind_generate, to a token object that is not
+ * extractable. `*out` is the copy.
+ */
 CK_RV key_kind_store(const struct key_session *session, const struct key_order *order,
                      CK_OBJECT_HANDLE exportable, CK_OBJECT_HANDLE *out);
-/* Switches a pending pair on. Both halves get the id by which NSS finds a certificate's key. */
+
+/*
+ * Enables the uses of a pending key pair, whose private key is `version` in the list `versions`.
+ * Both halves get the CKA_ID by which NSS finds a certificate's key.
+ */
 CK_RV key_kind_switch_on_pair(const struct key_session *session,
                               const struct key_versions *versions,
                               const struct key_version *version);

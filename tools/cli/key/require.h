@@ -1,11 +1,21 @@
-/* --require all: the check before a key is made that every member can use it. */
+/*
+ * Implements --require all, which checks that every member can use a kind of key before such a key
+ * is generated.
+ */
 #pragma once
 #include "tools/cli/command.h"
 
-/* ERR_REFUSED, naming each member and its reason, unless all members serve, are in contact, and
- * open keys like `example` (common/cryptoki/key_types.h). Any identity may ask, but it must reach
- * every member. */
+/*
+ * Checks that every member serves, is in contact with a majority, and can load keys of the kind
+ * `example` (common/cryptoki/key_types.h). Otherwise it returns ERR_REFUSED, with a complaint that
+ * names each failing member and its reason. `client` may have any identity, but must be able to
+ * reach every member.
+ */
 enum err require_all_members(struct admin *client, const char *example,
                              struct complaint *complaint);
-/* Names on stderr the members that answer and cannot open such keys. */
+
+/*
+ * Warns on stderr about the reachable members that cannot load keys of the kind `example`, or whose
+ * release is too old to tell.
+ */
 void require_warn_of_members(struct admin *client, const char *example);

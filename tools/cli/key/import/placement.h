@@ -1,46 +1,90 @@
-/* The label and CKA_ID that an import uses, given the objects that the slot has already. Pure: no
- * session, no clock. */
+/*
+ * Decides which label and CKA_ID an imported key gets, given the objects that the slot already has.
+ * The decision is a pure function, which uses no session and no clock.
+ */
 #pragma once
 #include "common/cryptoki/attributes.h"
 
-/* Some private keys do not tell their public key. */
+/*
+ * Says whether an object belongs to the imported key. LIKENESS_UNKNOWN is for private keys that do
+ * not reveal their public key.
+ */
 enum likeness { LIKENESS_UNKNOWN, LIKENESS_SAME, LIKENESS_OTHER };
 
-/* An object that has the import's label, id or public key. Private and secret keys decide: a client
- * needs no PIN to create the others. */
+/*
+ * An object in the slot that has the imported key's label, id or public key. Only private and
+ * secret keys can block an import, because a client needs no PIN to create other objects.
+ */
 struct neighbour {
 	CK_OBJECT_CLASS class;
-	struct bytes label, id; /* they point into `attributes` */
+
+	/* The object's CKA_LABEL and CKA_ID. Both point into `attributes`. */
+	struct bytes label, id;
+
 	enum likeness likeness;
-	/* The placement does not read these. */
+
+	/*
+	 * The attributes that were read from the object. placement_decide uses neither this field
+	 * nor the following ones.
+	 */
 	struct attribute_list attributes;
+
 	CK_OBJECT_HANDLE handle;
-	X509 *certificate; /* NULL for a key, and for a damaged certificate */
+
+	/* The parsed certificate, or NULL if the object is a key or a damaged certificate. */
+	X509 *certificate;
 };
 
 struct placement_request {
 	struct bytes label, id;
-	/* otherwise they are defaults, and a key that is in the slot keeps its own */
+
+	/*
+	 * True if the user has given the label or the id. Otherwise the value is only a default,
+	 * and a key that is already in the slot keeps its own.
+	 */
 	bool is_label_given, is_id_given;
-	bool has_key; /* false: a certificate alone */
+
+	/* True if a key is imported, and false if only a certificate is. */
+	bool has_key;
 };
 
 enum placement_verdict {
-	PLACEMENT_NEW, /* the slot does not have the key under this name */
-	/* it has the private or secret key; for a certificate alone, at least the public key */
+	/* The slot does not have the key under this name, so the key can be created. */
+	PLACEMENT_NEW,
+
+	/*
+	 * The slot already has the private or secret key. If only a certificate is imported, its
+	 * public key is enough.
+	 */
 	PLACEMENT_KNOWN,
-	PLACEMENT_NO_KEY,    /* a certificate alone, without its key */
-	PLACEMENT_AMBIGUOUS, /* the key is there with several ids */
+
+	/* Only a certificate is imported, and the slot does not have its key. */
+	PLACEMENT_NO_KEY,
+
+	/* The slot has the key several times, with different ids. */
+	PLACEMENT_AMBIGUOUS,
+
 	PLACEMENT_LABEL_TAKEN,
 	PLACEMENT_ID_TAKEN,
 };
 
 struct placement {
 	enum placement_verdict verdict;
-	struct bytes label, id; /* point into the request or a neighbour */
-	/* the key itself with PLACEMENT_KNOWN, and the obstacle with the last three verdicts */
+
+	/* The label and CKA_ID to use. They point into the request or into a neighbour. */
+	struct bytes label, id;
+
+	/*
+	 * With PLACEMENT_KNOWN, this is the key in the slot. With PLACEMENT_AMBIGUOUS,
+	 * PLACEMENT_LABEL_TAKEN and PLACEMENT_ID_TAKEN, it is the conflicting object. Otherwise it
+	 * is NULL.
+	 */
 	const struct neighbour *key;
 };
 
+/*
+ * Decides whether the key of `request` is new, is already among `neighbours`, or conflicts with one
+ * of them, and which label and id it gets.
+ */
 struct placement placement_decide(const struct placement_request *request,
                                   const struct neighbour *neighbours, size_t count);

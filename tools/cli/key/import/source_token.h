@@ -1,33 +1,52 @@
-/* Another maker's token, from which an extractable key moves into the slot without appearing in the
- * clear.
+/*
+ * Moves an extractable key from another vendor's token into the slot, without exposing it in the
+ * clear (`craton key import --from-module`).
  *
- * The slot generates an RSA pair. The token generates an AES-256 transport key, wraps it for that
- * pair by RSA-OAEP, and wraps the moving key under it by AES key wrap with padding (RFC 5649). All
- * these are session objects, so the token stays as it was. */
+ * The slot generates an RSA key pair. The source token generates an AES-256 transport key, and
+ * wraps it for that pair with RSA-OAEP. It then wraps the key to import under the transport key,
+ * using AES key wrap with padding (RFC 5649). All these helper keys are session objects, so the
+ * source token stays unchanged.
+ */
 #pragma once
 #include "tools/cli/key/import/import.h"
 
 struct source_token {
 	struct key_session session;
-	struct attribute_list key;    /* the name and public parts of the moving key */
-	struct key_file certificates; /* those that may belong to it */
+
+	/* The label, id and public attributes of the key to import. */
+	struct attribute_list key;
+
+	/* The certificates in the source token that may belong to the key's chain. */
+	struct key_file certificates;
 };
 
-/* Loads --from-module, and logs in to --from-token with --from-pin-file or the terminal. Close the
- * token after an error, too. */
+/*
+ * Loads the module of --from-module, and logs in to the token of --from-token. The PIN comes from
+ * --from-pin-file or the terminal. The caller calls source_token_close also after an error.
+ */
 enum err source_token_open(const struct options *options, struct source_token *out,
                            struct complaint *complaint);
+
 void source_token_close(struct source_token *token);
-/* Fills `import` with the key of this name (common/pki/key_name.h), wrapped for the slot. Its name
- * is in token->key. */
+
+/*
+ * Finds the key `name` (common/pki/key_name.h) in the source token, wraps it for `slot`, and fills
+ * `import` with the result. The key's label and id are then in token->key.
+ */
 enum err source_token_export(struct source_token *token, const char *name,
                              const struct key_session *slot, struct import *import,
                              struct complaint *complaint);
 
-/* Like key_explain, for a code of the token. */
+/*
+ * Turns the source token's return code `rv` into an error and a complaint, or returns ERR_OK for
+ * CKR_OK. `what` completes the sentence "the other token ...".
+ */
 enum err source_token_explain(CK_RV rv, const char *what, struct complaint *complaint);
-/* Sets import->wrapped, and makes the key as a session object of the slot. import->key is its
- * template. */
+
+/*
+ * Wraps `key` in `token` for `slot`, and stores the result in import->wrapped. As a test it unwraps
+ * the key into a session object of the slot, `*trial`, with import->key as the template.
+ */
 enum err transport_wrap_key(const struct key_session *token, CK_OBJECT_HANDLE key,
                             const struct key_session *slot, struct import *import,
                             CK_OBJECT_HANDLE *trial, struct complaint *complaint);

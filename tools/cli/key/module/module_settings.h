@@ -1,31 +1,51 @@
-/* The slot of a `craton key` command, and the settings by which the library reaches it.
+/*
+ * Chooses the slot for a `craton key` command, and the settings with which the PKCS#11 library
+ * reaches that slot.
  *
- * An administrator's certificate cannot use a slot. With such settings the library gets the first
- * of these that sees the same slot: the application's craton.conf, the Unix sockets in the
- * administrator's file, the socket of a node on this host. */
+ * An administrator's certificate cannot use a slot. If the command has an administrator's settings,
+ * the library therefore gets the first of these that sees the same slot: the application's
+ * craton.conf, the Unix sockets in the administrator's file, or the socket of a node on this host.
+ */
 #pragma once
 #include "tools/cli/command.h"
 
 struct module_settings {
-	/* the members, and the identity by which the library reaches them; for a client's own
-	 * requests */
+	/*
+	 * The members and the identity that the library uses. The command also sends its own
+	 * requests as a client through this.
+	 */
 	struct admin client;
-	/* the settings that `client` stands in for; all zero if it is their own */
+
+	/*
+	 * The administrator's settings, if the command was given those and `client` had to be found
+	 * in their place. Otherwise all fields are zero.
+	 */
 	struct admin administrator;
-	uint32_t slot; /* 0: the one that the file names */
+
+	/* The id of the chosen slot, or 0 to use the slot that the settings file names. */
+	uint32_t slot;
 };
 
-/* `slot_name` is an id or a label. NULL: the slot that the settings name, the only one, or slot 1
- * as for any application. Close `out` after an error, too. */
+/*
+ * Finds the slot and the settings for the library. `slot_name` is a slot's id or label. If it is
+ * NULL, the slot is the one that the settings name, else the only one, else slot 1 as for any
+ * application. The caller calls module_settings_close also after an error.
+ */
 enum err module_settings_find(const struct options *options, const char *slot_name,
                               struct module_settings *out, struct complaint *complaint);
+
 void module_settings_close(struct module_settings *settings);
-/* Points $CRATON_CONF at these settings. For a chosen slot, that is a file in memory, which stays
- * open until the process ends. */
+
+/*
+ * Sets $CRATON_CONF so that the library reads `settings`. If a slot was chosen, the variable names
+ * a file in memory, which stays open until the process ends.
+ */
 enum err module_settings_export(const struct module_settings *settings,
                                 struct complaint *complaint);
 
-/* The same choice of a slot, for an administrator's request, but without the last resort of slot
- * 1. */
+/*
+ * Chooses the slot for an administrator's request, as module_settings_find does, except that it
+ * does not fall back to slot 1. Returns ERR_NOT_FOUND if no single slot results.
+ */
 enum err module_settings_choose_slot(struct admin *admin, const char *slot_name, uint32_t *slot,
                                      struct complaint *complaint);

@@ -1,50 +1,79 @@
-/* A read/write session on the slot of a `craton key` command, logged in as the user. Functions that
- * return CK_RV leave the message to key_explain. */
+/*
+ * The PKCS#11 session of a `craton key` command. It is a read/write session on the slot, logged in
+ * as the user. Functions that return a CK_RV write no complaint, so the caller passes their result
+ * to key_explain.
+ */
 #pragma once
 #include "tools/cli/key/module/module.h"
 #include "common/pki/key_name.h"
 #include "tools/keys/slot.h"
 #include "common/cryptoki/attributes.h"
 
-#define KEY_LABEL_SIZE_MAX 255 /* bytes, of a label that these commands give to a key */
+/* The length in bytes of the longest label that `craton key` gives to a key. */
+#define KEY_LABEL_SIZE_MAX 255
 
-/* The functions on objects need only `p11` and `handle`, so they also serve a session of another
- * module. */
+/*
+ * An open session and its slot. The functions that read objects need only `p11` and `handle`, so
+ * the struct can also hold a session of another vendor's module.
+ */
 struct key_session {
 	CK_FUNCTION_LIST *p11;
-	const struct craton_functions *craton; /* may be NULL */
+
+	/* Craton's vendor functions, or NULL if the module does not have them. */
+	const struct craton_functions *craton;
+
 	CK_SESSION_HANDLE handle;
 	CK_SLOT_ID slot;
 	char slot_label[33], serial[17];
 	struct module_settings settings;
 };
-/* The session as the module `keys` takes it. */
+
+/* Converts a key_session pointer to the struct key_slot pointer that tools/keys takes. */
 #define KEY_SLOT(session) \
 	(&(const struct key_slot){ (session)->p11, (session)->craton, (session)->handle })
 
-/* Uses --conf and --module. The slot is that of --slot, the URI or the settings; ERR_CONFIG if the
- * URI does not fit it. The PIN comes from --pin-file, the URI's pin-source, $CRATON_PIN or the
- * terminal. `name` may be NULL. Close the session after an error, too. */
+/*
+ * Loads the library (--module) with the settings (--conf), opens a session and logs in. The caller
+ * calls key_session_close also after an error.
+ *
+ * `name` is the key's name, or NULL. The slot comes from --slot, a URI in `name`, or the settings.
+ * Returns ERR_CONFIG if the URI names another slot. The PIN comes from options->pin, --pin-file,
+ * the URI's pin-source, $CRATON_PIN or the terminal.
+ */
 enum err key_session_open(const struct options *options, const struct key_name *name,
                           struct key_session *out, struct complaint *complaint);
+
 void key_session_close(struct key_session *session);
 
-/* For a command that acts on what it reads: waits for a majority, after which the session sees all
- * earlier changes. */
+/*
+ * Waits for a majority of the cluster, after which the session sees all earlier changes. A command
+ * calls this before it acts on what it reads.
+ */
 enum err key_session_require_current(const struct key_session *session,
                                      struct complaint *complaint);
-/* For a command that only reads: says on stderr if the session's view may be out of date. Call it
- * before reading. */
+
+/*
+ * Warns on stderr if the session's data may be out of date. A command that only reads calls this
+ * before it reads.
+ */
 void key_session_warn_if_stale(const struct key_session *session);
-/* For a command that the slot has answered with CKR_KEY_FUNCTION_NOT_PERMITTED: ERR_REFUSED if the
- * client's rights are the cause, else ERR_OK. */
+
+/*
+ * Checks whether the client's rights explain a CKR_KEY_FUNCTION_NOT_PERMITTED from the slot.
+ * Returns ERR_REFUSED with a complaint if the client may only sign, and ERR_OK otherwise.
+ */
 enum err key_session_explain_rights(const struct key_session *session, struct complaint *complaint);
 
-/* For a label that is about to be given to a key: not empty, not too long, no control characters,
- * and no URI. ERR_CONFIG. */
+/*
+ * Checks a label for a new key. Returns ERR_CONFIG if it is empty, is too long, has a control
+ * character, or is a PKCS#11 URI.
+ */
 enum err key_label_check(const char *label, struct complaint *complaint);
 
-/* Those of at most ATTRIBUTES_MAX `types` that the object has, shows and has not left empty. `out`
- * is empty after an error. */
+/*
+ * Reads the attributes `types` of `object` into `out`, skipping those that are missing, sensitive
+ * or empty. `count` must not exceed ATTRIBUTES_MAX. The caller frees `out` with
+ * attribute_list_finish. It is empty after an error.
+ */
 CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object,
                        const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out);

@@ -1,5 +1,8 @@
-/* A wrapped file that is being replaced. Its folder is locked (flock) from reading to renaming, as
- * the MariaDB plugin locks it to add a key. Complaints call the file "it". */
+/*
+ * Replaces a wrapped file (the output of `craton key wrap`) safely. The file's folder is locked
+ * with flock from reading until renaming. The MariaDB plugin takes the same lock when it adds a
+ * key. Complaints refer to the file as "it", so the caller adds the file's name.
+ */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
@@ -9,18 +12,34 @@
 
 struct locked_file {
 	char folder_path[PATH_MAX];
-	const char *name; /* within folder_path's bytes */
+
+	/* The file's name within its folder. It points into the buffer `folder_path`. */
+	const char *name;
+
+	/* The descriptors of the locked folder and of the file. Each is -1 if it is not open. */
 	int folder, fd;
+
 	struct stat status;
 };
 
-/* Follows symbolic links, and waits for the lock. Close the file after an error, too. */
+/*
+ * Opens the file at `path`, following symbolic links, and waits for the lock on its folder. The
+ * caller calls locked_file_close also after an error.
+ */
 enum err locked_file_open(const char *path, struct locked_file *file, struct complaint *complaint);
+
 void locked_file_close(struct locked_file *file);
-/* Appends a file of the same folder. ERR_NOT_FOUND if there is none of this name. */
+
+/*
+ * Appends the contents of the file `name` in the locked folder to `out`. Returns ERR_NOT_FOUND if
+ * there is no such file.
+ */
 enum err locked_file_read(const struct locked_file *file, const char *name, struct buf *out,
                           struct complaint *complaint);
-/* Replaces a file of the same folder atomically, with the owner and rights of `file`. The folder is
- * the caller's to sync. */
+
+/*
+ * Atomically replaces the file `name` in the locked folder with `text`. The new file gets the owner
+ * and the permissions of `file`. The caller must sync the folder afterwards.
+ */
 enum err locked_file_write(const struct locked_file *file, const char *name, struct bytes text,
                            struct complaint *complaint);
