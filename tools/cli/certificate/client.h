@@ -1,37 +1,80 @@
-/* The part that the commands of `craton client` share. */
+/*
+ * Collects what the cluster knows about its clients, for the `craton client` commands.
+ */
 #pragma once
 #include "tools/cli/slot/slots.h"
 
-/* the start of a client's identity, in access lists and in certificate records */
+/* The prefix of a client's identity in access lists and in certificate records. */
 #define CLIENT_PREFIX "client:"
 
-/* All that the cluster knows of its clients. */
+/* The replies from which the list of clients is built. */
 struct client_facts {
+	/* The cluster's lists of members, of slots and of recorded certificates. */
 	Craton__Reply *members, *slots, *records;
-	/* one for each admitted member; NULL: it did not tell */
+
+	/*
+	 * Each admitted member's table of the clients that have connected to it. An entry is NULL
+	 * if the member did not send its table.
+	 */
 	Craton__Reply *tables[MEMBERS_MAX];
-	const char *names[MEMBERS_MAX]; /* these members' names */
+
+	/* The name of the member for each entry of `tables`. */
+	const char *names[MEMBERS_MAX];
+
 	size_t table_count;
 };
-/* Also learns the members. A member that does not tell its clients is reported on stderr, and is no
- * error. client_facts_release follows in any case. */
+
+/*
+ * Fetches the facts, and adds the cluster's current members to `admin`. A member that does not send
+ * its table of clients is reported on stderr, which is not an error. The caller calls
+ * client_facts_release also after an error.
+ */
 enum err client_facts_fetch(struct admin *admin, struct client_facts *facts,
                             struct complaint *complaint);
+
 void client_facts_release(struct client_facts *facts);
 
-/* One client. Its pointers are into the facts. */
+/* All that is known about one client. The pointers point into a struct client_facts. */
 struct client_row {
 	const char *name;
-	const Craton__ClientInfo *last; /* the last connection to any member; NULL: none is known */
-	const Craton__ClientInfo *library; /* the last one of a library */
-	size_t last_table;                 /* the index of its table */
+
+	/* The client's latest connection to any member, or NULL if none is known. */
+	const Craton__ClientInfo *last;
+
+	/* The client's latest connection that came from the PKCS#11 library, or NULL. */
+	const Craton__ClientInfo *library;
+
+	/* The index in client_facts.tables of the member that reported `last`. */
+	size_t last_table;
+
+	/* The number of the client's open connections, summed over all members. */
 	uint32_t connections;
-	/* the end of its newest certificate that is not revoked; 0: none is known */
+
+	/*
+	 * The expiry of the client's newest certificate that is not revoked, in milliseconds since
+	 * 1970. It is 0 if no such certificate is known.
+	 */
 	int64_t expires_ms;
-	int64_t recorded_ms; /* when that certificate was recorded; 0: it is not recorded */
-	bool is_listed;      /* an access list names it */
+
+	/*
+	 * The time of the client's newest certificate record that is not revoked, or 0 if there is
+	 * none.
+	 */
+	int64_t recorded_ms;
+
+	/* True if the access list of a slot names the client. */
+	bool is_listed;
+
+	/*
+	 * These flags say, in order, that the client's name is revoked, that any of its keys is
+	 * revoked, that the certificate of its latest connection is revoked, and that the nodes do
+	 * not trust the authority of its newest certificate.
+	 */
 	bool is_identity_revoked, has_revoked_key, is_last_revoked, is_untrusted;
 };
-/* The clients in the order of their names, including removed ones. The caller frees *rows. Pure.
- * False without memory. */
+
+/*
+ * Merges `facts` into one row for each client, sorted by name and including removed clients. It
+ * does no I/O. The caller frees `*rows`. Returns false if memory runs out.
+ */
 bool client_rows_merge(const struct client_facts *facts, struct client_row **rows, size_t *count);

@@ -1,82 +1,165 @@
-/* The steps that `craton client add` and `craton certificate issue` share, in their order. The
- * cluster is changed before the files are written, so a command that was interrupted can be
- * repeated as it is. */
+/*
+ * The steps of issuing a certificate, which `craton client add` and `craton certificate issue`
+ * share. They are declared in the order in which they run. The cluster is changed before the files
+ * are written, so an interrupted command can be repeated unchanged.
+ */
 #pragma once
 #include "tools/cli/command.h"
 #include "tools/cli/credentials/issue_output.h"
 #include "common/pki/authority.h"
 
+/* The state of a command that issues one certificate. */
 struct issuance {
 	const struct options *options;
+
 	struct identity identity;
-	int64_t lifetime_s; /* 0: not given */
+
+	/* The requested lifetime of the certificate in seconds, or 0 if no option gives it. */
+	int64_t lifetime_s;
+
 	struct issue_output output;
 
 	struct admin admin;
-	bool is_open;           /* `admin` is open */
-	Craton__Reply *members; /* the cluster's list; NULL: no node answers */
-	Craton__Reply *records; /* its certificates; NULL: no node gives them */
-	/* the administrator's, if `admin` is not open; its file is NULL if there are none */
+
+	/* True if `admin` is open. */
+	bool is_open;
+
+	/* The reply with the cluster's members, or NULL if no node has answered. */
+	Craton__Reply *members;
+
+	/* The reply with the cluster's recorded certificates, or NULL if no node has sent it. */
+	Craton__Reply *records;
+
+	/*
+	 * The administrator's settings, read only if `admin` could not be opened. Their `file` is
+	 * NULL if none were read.
+	 */
 	struct client_config settings;
-	const struct client_config *config; /* those of `admin`, or else `settings` */
 
+	/*
+	 * The administrator's settings in use. This points to admin.config, or else to `settings`.
+	 */
+	const struct client_config *config;
+
+	/* The authorities that the cluster trusts, and the new certificate with its chain. */
 	pki_certificates *trusted, *chain;
-	struct pki_description description;
-	EVP_PKEY *key; /* NULL: it stays with the holder */
 
-	/* the settings in the output folder, if they use this identity's certificate; else its file
-	 * is NULL */
+	struct pki_description description;
+
+	/* The certificate's private key, or NULL if only the certificate's holder has it. */
+	EVP_PKEY *key;
+
+	/*
+	 * The settings file that is already in the output folder, if it uses this identity's
+	 * certificate. Otherwise its `file` is NULL.
+	 */
 	struct client_config previous;
-	bool keeps_previous; /* they are still right, and stay */
+
+	/*
+	 * True if the settings in `previous` are still correct, so that their file is not replaced.
+	 */
+	bool keeps_previous;
+
+	/*
+	 * The contents of the output files: the authorities, the certificate chain, the new
+	 * settings, and a copy of the settings that they replace.
+	 */
 	struct buf trusted_text, chain_text, settings_text, previous_text;
+
 	struct secret *key_text;
 };
 
-/* Checks the options, and asks for a missing --output. issue_finish follows in any case. */
+/*
+ * Initialises `issuance` and checks the options. If --output is missing, it asks for it on the
+ * terminal. The caller calls issue_finish also after an error.
+ */
 enum err issue_begin(struct issuance *issuance, const struct options *options,
                      const struct identity *identity, struct complaint *complaint);
-/* Opens `admin`, and fetches the members and the records. The later steps also work after a
- * failure, without the cluster. */
+
+/*
+ * Opens issuance->admin, and fetches the cluster's members and recorded certificates. If this
+ * fails, the certificate can still be issued and written without the cluster.
+ */
 enum err issue_connect(struct issuance *issuance, enum command_view view,
                        struct complaint *complaint);
-/* Issues the certificate, or checks the given one. Without either, it writes a key and a request,
- * and fails with the next step. */
+
+/*
+ * Sets issuance->chain, by signing a certificate with the authority's key or by checking the one
+ * from --certificate. If there is neither, it writes a key and a signing request, unless the
+ * options give them. It then returns ERR_NOT_YET, with a complaint that tells the user the next
+ * step.
+ */
 enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *complaint);
-/* Composes the files, and checks that they can be written. `slot` is for a client's settings, or
- * NULL. issue_write is left to the caller. */
+
+/*
+ * Builds the output files in memory and checks that they can be written. The caller writes them
+ * later with issue_write. `slot` is the slot to name in a client's settings, or NULL.
+ */
 enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot,
                        struct complaint *complaint);
-/* Whether the identity was ever revoked; with approvals on, its record then needs them. Only after
- * issue_connect has succeeded. */
+
+/*
+ * Returns true if the identity was ever revoked. While approvals are on, recording a certificate
+ * for such an identity needs the approvers' votes. Call it only after issue_connect has succeeded.
+ */
 bool issue_is_name_revoked(const struct issuance *issuance);
-/* Records the certificate in the cluster. Only after issue_connect has succeeded. If that waits for
- * approvals, a new key is kept in a hidden file beside the output: an approval holds for one key,
- * so the repeated command must bring the same. */
+
+/*
+ * Records the certificate in the cluster. Call it only after issue_connect has succeeded.
+ *
+ * If the record has to wait for approvals, this returns ERR_REFUSED and saves a newly generated key
+ * in a hidden file beside the output. An approval is valid for one key, so the repeated command
+ * must use the same key.
+ */
 enum err issue_record(struct issuance *issuance, struct complaint *complaint);
-/* Writes the output, and removes that hidden file. */
+
+/* Writes the output files, and removes the hidden key file that issue_record may have saved. */
 enum err issue_write(struct issuance *issuance, struct complaint *complaint);
-/* Warns if the cluster keeps no records yet. Only after issue_connect has succeeded. */
+
+/*
+ * Warns on stderr if the cluster does not record certificates yet, because it is not upgraded. Call
+ * it only after issue_connect has succeeded.
+ */
 void issue_warn_if_unrecorded(const struct issuance *issuance);
+
 void issue_finish(struct issuance *issuance);
-/* From --days or --lifetime; 0 without them. */
+
+/*
+ * Sets `*lifetime_s` to the seconds that --days or --lifetime gives, or to 0 without these options.
+ * Returns ERR_CONFIG if the value is invalid or the options conflict.
+ */
 enum err issue_parse_lifetime(const struct options *options, int64_t *lifetime_s,
                               struct complaint *complaint);
 
 /* issue_settings.c */
 
-/* "craton.conf", "admin.conf" or "backup.conf"; NULL for a node. */
+/*
+ * Returns the name of the settings file for this kind of identity: "craton.conf", "admin.conf",
+ * "backup.conf" or "auditor.conf". Returns NULL for a node.
+ */
 const char *issue_name_settings(enum identity_kind kind);
-/* Sets `previous`. */
+
+/*
+ * Reads the settings file in the output folder into issuance->previous, if that file exists and
+ * uses this identity's certificate.
+ */
 void issue_read_previous(struct issuance *issuance);
-/* Adds the settings file to the output, unless the identity has none or `previous` is still
- * right. */
+
+/*
+ * Adds a settings file to the output. It adds none for a node, if the file in issuance->previous is
+ * still correct, or if no member's address is known and no node has answered. `slot` is the slot to
+ * name in the settings, or NULL.
+ */
 enum err issue_add_settings(struct issuance *issuance, const Craton__SlotInfo *slot,
                             struct complaint *complaint);
 
 /* issue_advice.c */
 
-/* Prints what was written, and what to do with it. */
+/* Prints which files were written, and the commands that put them to use. */
 void issue_print_advice(const struct issuance *issuance);
 
-/* Asks on the terminal; an empty answer gives `preset`. False if standard input is no terminal. */
+/*
+ * Asks `question` on the terminal, and writes the reply to `answer`. An empty reply gives `preset`.
+ * Returns false if standard input is not a terminal or cannot be read.
+ */
 bool issue_ask(const char *question, const char *preset, char *answer, size_t size);

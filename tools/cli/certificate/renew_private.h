@@ -1,69 +1,139 @@
-/* The parts of `craton certificate renew` (renew.c) and `craton client renew` (client_renew.c). */
+/*
+ * Declarations shared by the files of `craton certificate renew` (renew.c) and `craton client
+ * renew` (client_renew.c).
+ */
 #pragma once
 #include "common/base/path.h"
 #include "tools/cli/certificate/changeover.h"
 #include "tools/cli/certificate/trust_view.h"
 
+/* The state of one run of `craton certificate renew`. */
 struct renew_job {
 	const struct options *options;
-	int64_t lifetime_s; /* 0: not given */
+
+	/* The requested lifetime of new certificates in seconds, or 0 if no option gives it. */
+	int64_t lifetime_s;
+
 	struct trust_view view;
-	struct changeover changeover; /* zeros with --output or --install */
-	struct authority authority;   /* zeros until renew_open_key */
-	enum err key_err; /* not ERR_OK: a key has failed to open, and no PIN is tried again */
+
+	/*
+	 * The state of the authority's folder. It is opened only with --due or --sign-command, and
+	 * is all zeros otherwise.
+	 */
+	struct changeover changeover;
+
+	/* The authority that signs the new certificates. It is all zeros until renew_open_key. */
+	struct authority authority;
+
+	/*
+	 * The error with which an authority's key failed to open, or ERR_OK. After a failure no key
+	 * is opened again, so that a wrong PIN is tried only once.
+	 */
+	enum err key_err;
+
+	/* The complaint that goes with `key_err`. */
 	struct complaint key_failure;
 };
 
-/* renew.c: the command, and the nodes */
+/* renew.c has the command itself, and renews the nodes' certificates. */
 
-/* Writes the signing request to the folder of --output. */
+/*
+ * Writes the signing request of `identity` to the folder that --output names, and prints its path.
+ */
 enum err renew_save_request(const struct renew_job *job, const struct identity *identity,
                             struct bytes request, struct complaint *complaint);
-/* Reads the certificate from the folder of --install, and verifies it under `authorities`.
- * ERR_NOT_FOUND: there is no such file. */
+
+/*
+ * Reads the new certificate of `identity` from the folder that --install names, and verifies it
+ * against `authorities`. The caller frees `*chain`. Returns ERR_NOT_FOUND if the folder has no such
+ * file.
+ */
 enum err renew_read_chain(const struct renew_job *job, const struct identity *identity,
                           const pki_certificates *authorities, pki_certificates **chain,
                           struct complaint *complaint);
+
+/* Prints a line that says whose certificate was renewed, and until when `chain` is valid. */
 void renew_print_line(const pki_certificates *chain);
-/* The same, and the facts for --json. */
+
+/* Calls renew_print_line, and also adds the certificate to the result for --json. */
 void renew_print_result(const pki_certificates *chain);
 
-/* renew_admin.c: does nothing, but says so, unless the administrator's certificate and key are in
- * the authority's folder. */
+/*
+ * Renews the certificate of the administrator who runs the command (renew_admin.c). If the
+ * certificate and its key are not two files in the authority's folder, it only prints a note.
+ */
 enum err renew_admin(struct renew_job *job, struct complaint *complaint);
-/* renew_requests.c: reports each request that fails, and goes on. */
+
+/*
+ * Signs the renewal requests that `craton client renew` has left in the cluster (renew_requests.c).
+ * It reports each request that fails, continues with the others, and then returns ERR_REFUSED.
+ */
 enum err renew_requests(struct renew_job *job, struct complaint *complaint);
 
 /* renew_signer.c */
 
-/* For --due. ERR_NOT_YET, without a complaint: it is not due. Another error: the folder's
- * authorities do not accept the chain for this identity, or it would cross a change of authority
- * that is not planned. */
+/*
+ * Decides whether --due renews the certificate `chain`, and returns ERR_OK if so. Returns
+ * ERR_NOT_YET, without a complaint, if the certificate is not due. Returns another error if the
+ * folder's authorities do not accept the chain for `identity`, or if the renewal would cross a
+ * change of authority that was not declared with --planned.
+ */
 enum err renew_check_due(const struct renew_job *job, pki_certificates *chain,
                          const struct identity *identity, struct complaint *complaint);
-/* Opens job->authority, or job->changeover.signer, the first time. */
+
+/*
+ * Opens the key of job->authority, or that of job->changeover.signer if `is_previous` is true. A
+ * key is opened only once. Returns ERR_CONFIG if this or an earlier attempt has failed.
+ */
 enum err renew_open_key(struct renew_job *job, bool is_previous, struct complaint *complaint);
+
+/* The description of one certificate that renew_sign is to issue. */
 struct renew_order {
 	const struct identity *identity;
-	/* with --due, it has passed renew_check_due, and gives the lifetime */
+
+	/*
+	 * The certificate to replace. With --due it must have passed renew_check_due, and it
+	 * determines the default lifetime of the new certificate.
+	 */
 	const pki_certificates *present;
+
+	/* The key to certify. */
 	EVP_PKEY *key;
-	/* the signing request of that key, for --sign-command; it asks for nothing but the
-	 * identity */
+
+	/*
+	 * The signing request for `key`, which is passed to --sign-command. It must ask for nothing
+	 * but `identity`.
+	 */
 	struct bytes request;
 };
+
+/*
+ * Issues the certificate of `order`, with the authority's key or through --sign-command. The caller
+ * frees `*chain`.
+ */
 enum err renew_sign(struct renew_job *job, const struct renew_order *order,
                     pki_certificates **chain, struct complaint *complaint);
 
 /* renew_holder.c */
 
+/* The paths of the TLS files of a client, an auditor or a backup host. */
 struct holder_files {
 	struct path authority, certificate, key;
 };
-/* `admin` has the holder's certificate, from these files. */
+
+/*
+ * Takes the next step in renewing the certificate of a client, an auditor or a backup host. It
+ * leaves a request in the cluster if the certificate is due, or installs the answer to an earlier
+ * request. `admin` must use the certificate in `files`.
+ */
 enum err renew_holder(struct admin *admin, const struct holder_files *files,
                       struct complaint *complaint);
-/* Puts `chain` in the place of `present`. `key` is its key; NULL: that stays. */
+
+/*
+ * Replaces the certificate `present` in `certificate_file` with `chain`, and writes its private key
+ * `key` to `key_file`. If `key` is NULL, the key stays as it is. An interruption at any point
+ * leaves a certificate and a key that work together.
+ */
 enum err renew_replace_files(const char *certificate_file, const char *key_file,
                              const pki_certificates *present, const pki_certificates *chain,
                              const EVP_PKEY *key, struct complaint *complaint);

@@ -1,4 +1,7 @@
-/* The place that --output names, and the files of one identity that go there. */
+/*
+ * Writes the files of a newly issued identity (certificate, key, authorities and settings) to the
+ * folder, archive or file that --output names.
+ */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/base/path.h"
@@ -10,8 +13,12 @@
 
 enum output_form {
 	OUTPUT_FOLDER,
-	OUTPUT_ARCHIVE,     /* FILE.tar, without folders in it */
-	OUTPUT_CERTIFICATE, /* FILE.pem or FILE.crt: the certificate and its chain alone */
+
+	/* The output is FILE.tar, an archive that holds the files without any folder. */
+	OUTPUT_ARCHIVE,
+
+	/* The output is FILE.pem or FILE.crt, which holds only the certificate and its chain. */
+	OUTPUT_CERTIFICATE,
 };
 
 enum output_role { OUTPUT_ROLE_KEY, OUTPUT_ROLE_CERTIFICATE, OUTPUT_ROLE_OTHER };
@@ -19,36 +26,68 @@ enum output_role { OUTPUT_ROLE_KEY, OUTPUT_ROLE_CERTIFICATE, OUTPUT_ROLE_OTHER }
 struct output_file {
 	char name[OUTPUT_NAME_SIZE];
 	enum output_role role;
-	struct bytes content; /* borrowed */
+
+	/* The file's contents. The caller keeps them valid until the output is written. */
+	struct bytes content;
 };
 
 struct issue_output {
 	enum output_form form;
 	char path[PATH_MAX];
-	char folder[PATH_MAX];         /* the path itself, or the folder that it is in */
-	char stem[IDENTITY_TEXT_SIZE]; /* "client-web" */
-	const char *user; /* the key's owner, a name or a number; NULL: see output_write */
-	/* its default in an archive and below SYSTEM_FOLDER; NULL: none */
+
+	/*
+	 * The folder that receives the output: `path` itself, or the folder that contains `path`.
+	 */
+	char folder[PATH_MAX];
+
+	/* The base of the names of the certificate and key files, such as "client-web". */
+	char stem[IDENTITY_TEXT_SIZE];
+
+	/*
+	 * The name or number of the user who is to own the key file. If it is NULL, output_write
+	 * chooses the owner.
+	 */
+	const char *user;
+
+	/*
+	 * The default owner of the key file in an archive and below SYSTEM_FOLDER, or NULL if this
+	 * kind of identity has none.
+	 */
 	const char *service_user;
+
+	/* True if existing files may be replaced (--force). */
 	bool may_replace;
+
 	struct output_file files[OUTPUT_FILES_MAX];
 	size_t count;
 };
 
-/* ERR_CONFIG for a path or a user that cannot be used. `user` may be NULL. */
+/*
+ * Initialises `output` without files, and chooses its form from `path`. `user` is the owner for the
+ * key file, or NULL. Returns ERR_CONFIG if the path or the user cannot be used.
+ */
 enum err output_init(struct issue_output *output, const char *path, const struct identity *identity,
                      const char *user, bool may_replace, struct complaint *complaint);
-/* The file's name is `name` followed by `suffix`. */
+
+/* Adds a file to the output, named `name` followed by `suffix`. `content` is not copied. */
 void output_add(struct issue_output *output, const char *name, const char *suffix,
                 enum output_role role, struct bytes content);
-/* `name` and `suffix` in output->folder. */
+
+/* Returns the path of the file in output->folder that is named `name` followed by `suffix`. */
 struct path output_locate(const struct issue_output *output, const char *name, const char *suffix);
-/* Creates output->folder with mode 0755, whatever the umask is. */
+
+/* Creates output->folder with mode 0755, regardless of the umask. */
 enum err output_make_folder(const struct issue_output *output, struct complaint *complaint);
 
-/* ERR_CONFIG if the folder cannot be written, or if a file with other contents would be replaced
- * without may_replace. Changes nothing. */
+/*
+ * Checks the destination without changing it. Returns ERR_CONFIG if the folder is not writable, or
+ * if a file with other contents would be replaced while `may_replace` is false.
+ */
 enum err output_check(const struct issue_output *output, struct complaint *complaint);
-/* Writes all files or none; signals wait until it is done. A key has mode 0600, and other files
- * 0644. Without `user`, a key that replaces another keeps its owner, group and mode. */
+
+/*
+ * Writes all files under temporary names and then renames them, so a failed write replaces no file.
+ * Signals are blocked until it is done. A key file gets mode 0600, and other files 0644. If root
+ * replaces a key file and output->user is NULL, the file keeps its owner, group and mode.
+ */
 enum err output_write(const struct issue_output *output, struct complaint *complaint);
