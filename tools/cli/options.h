@@ -1,5 +1,8 @@
-/* The options of `craton`. Each row is a field of struct options and a row of command_options:
- * field, name, any placeholder, summary. */
+/*
+ * The table of all options of `craton`. Each row of OPTIONS becomes a field of struct options and
+ * an entry of command_options. A row gives the field's name, the option's name, the placeholder for
+ * its value unless it is a flag, and the summary for the help.
+ */
 #pragma once
 #include "common/base/command/command.h"
 
@@ -160,12 +163,24 @@
 #define FIELD_OF_VALUE(field, ...) const char *field;
 #define FIELD_OF_LIST(field, ...) struct option_list field;
 
-/* The options of a command line; each command takes only those that it lists. */
+/*
+ * The parsed command line. Each command accepts only the options that its row in
+ * tools/cli/commands.c lists.
+ */
 struct options {
 	OPTIONS(FIELD_OF_FLAG, FIELD_OF_VALUE, FIELD_OF_LIST)
-	const char *operand;   /* NODE, SLOT or NAME; NULL if there was none */
-	const char *value;     /* the second operand: VALUE or DUTY */
-	char *const *operands; /* all of them, for FILE... */
+
+	/* The first operand, such as NODE, SLOT or NAME, or NULL if there is none. */
+	const char *operand;
+
+	/* The second operand, such as VALUE or DUTY, or NULL if there is none. */
+	const char *value;
+
+	/* All operands, for the commands that take a list such as FILE... */
+	char *const *operands;
+
 	size_t operand_count;
-	const struct secret *pin; /* the slot's user PIN, if the command has read it already */
+
+	/* The slot's user PIN if the command has already read it, and otherwise NULL. */
+	const struct secret *pin;
 };

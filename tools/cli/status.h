@@ -1,4 +1,6 @@
-/* The members' replies to a status request, and the view of the cluster that they give. */
+/*
+ * Fetches the status of all members, and combines the replies into one view of the cluster.
+ */
 #pragma once
 #include "tools/cli/command.h"
 #include "tools/cli/print.h"
@@ -7,22 +9,40 @@
 struct cluster_status {
 	struct member_status replies[MEMBERS_MAX];
 	size_t count;
-	/* the members, from a node whose Status has none; NULL: not needed, or not known */
+
+	/*
+	 * The list of members, fetched separately if a node's status does not include it. It is
+	 * NULL if it was not needed or could not be fetched.
+	 */
 	Craton__Reply *list;
-	struct cluster_view view; /* it begins with the members of `admin`, in their order */
+
+	/* The combined view. Its first members are those of the struct admin, in the same order. */
+	struct cluster_view view;
 };
 
-/* Asks the members of `admin`. ERR_NO_MEMORY. Release it in any case. */
+/*
+ * Fetches the status of each member of `admin`, and builds the view. A member that does not answer
+ * is not an error, so the only error is ERR_NO_MEMORY. The caller calls cluster_status_release also
+ * after an error.
+ */
 enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out,
                               struct complaint *complaint);
-/* The same, but first `admin` learns the members that its file does not list
- * (tools/admin/learned_members.h). */
+
+/*
+ * Does the same as cluster_status_fetch, but also covers the members that the settings file does
+ * not list. It adds them to `admin` (tools/admin/learned_members.h).
+ */
 enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out,
                                   struct complaint *complaint);
+
 void cluster_status_release(struct cluster_status *status);
-/* The status of one member, as admin_read chooses it, for all that concerns the whole cluster. */
+
+/*
+ * Fetches the status of one member, which admin_read chooses. Use it for facts about the whole
+ * cluster, such as its settings. The caller frees the reply.
+ */
 enum err cluster_facts_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 
-/* The cells under STATUS_TITLES. */
+/* Adds the status cells of `member` to `table`, one for each column of STATUS_TITLES. */
 void cluster_status_add_cells(struct table *table, const struct cluster_view *view,
                               const struct view_member *member);

@@ -1,50 +1,98 @@
-/* Brings a backup from a node to this disk. Goes on while members fail: where it was if its node
- * still has the backup, otherwise from the start with another node. */
+/*
+ * Has a node write a backup, and copies it to the local disk. After a failure the transfer resumes
+ * where it stopped, if the node still has the backup. Otherwise it starts again with another node.
+ */
 #pragma once
 #include "common/base/terminal/progress.h"
 #include "tools/cli/command.h"
 #include "tools/cli/backup/backup_contents.h"
 #include "tools/cli/backup/backup_file.h"
 
-/* The members, in the order in which they are asked: those that are in contact with a majority
- * first, the leader last of them. */
+/*
+ * The members to ask for a backup, in order of preference. Members that are in contact with a
+ * majority come first, with the leader as the last of them.
+ */
 struct backup_members {
 	const struct client_member *list[MEMBERS_MAX];
+
 	size_t count;
-	struct id cluster; /* zero: none has answered */
-	/* none is in contact, or not the one that takes the backup: it may not be the latest */
+
+	/* The id of the cluster, or zero if no member has replied. */
+	struct id cluster;
+
+	/*
+	 * True if the backup may lack the latest changes, because no member is in contact with a
+	 * majority, or the member that writes the backup is not.
+	 */
 	bool is_cut_off;
 };
-/* As they are now. Those of another cluster are left out. ERR_CLOSED: none answers. */
+
+/*
+ * Fetches the status of all members, and sorts them into `out`. Witnesses and nodes of another
+ * cluster are left out. Returns ERR_CLOSED if no member replies, and ERR_CONFIG if the settings
+ * list none.
+ */
 enum err backup_members_find(struct admin *admin, struct backup_members *out,
                              struct complaint *complaint);
 
+/* The state of one transfer of a backup from a node. */
 struct backup_fetch {
 	struct admin *admin;
+
 	struct backup_members *members;
 	struct backup_file *file;
 	struct progress *progress;
-	struct admin_connection connection; /* to the member that has it */
-	struct id id;                       /* of the backup */
-	size_t first;     /* place in members->list of the one that is asked first */
-	uint64_t size;    /* of the backup */
-	int64_t begun_ms; /* when a member has begun it; 0: none has */
-	bool is_follower; /* for `craton backup follow`, which also retries by itself */
+
+	/* The connection to the member that holds the backup. */
+	struct admin_connection connection;
+
+	/* The id by which the member knows the backup. */
+	struct id id;
+
+	/* The index in members->list of the member to ask first. */
+	size_t first;
+
+	/* The size of the complete backup in bytes, or 0 until the member has written it. */
+	uint64_t size;
+
+	/* The time (clock_ms) at which a member began the backup, or 0 if none has. */
+	int64_t begun_ms;
+
+	/* True for `craton backup follow`. It retries by itself, so backup_fetch_read does not. */
+	bool is_follower;
 };
-/* All of it is in the file then, and checked as by backup_contents_read. ERR_TOO_BIG: this disk has
- * no room; ERR_REFUSED; or the error of the last member after [timeouts] command without
- * progress. */
+
+/*
+ * Fetches the whole backup into fetch->file, and checks it with backup_contents_read, which fills
+ * `contents`.
+ *
+ * Returns ERR_TOO_BIG if the local disk is full, and ERR_REFUSED if the nodes refuse. After
+ * transient errors it retries until `[timeouts] command` has passed without progress, and then
+ * returns the last member's error.
+ */
 enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *contents,
                            struct complaint *complaint);
-/* The node may forget it; with a `head`, the cluster records it as a complete backup. */
+
+/*
+ * Tells the node that it may delete its copy of the backup. If `head` is not NULL, the cluster also
+ * records that the backup with this header was completed.
+ */
 enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *head,
                           struct complaint *complaint);
 
-/* ---- backup_follow.c: `craton backup follow` saves a backup after each change to a key, a slot or
- * a PIN. */
+/*
+ * backup_follow.c implements `craton backup follow`, which saves a backup after each change to a
+ * key, a slot or a PIN.
+ */
 
-/* `conf`: as for admin_conf_open. `days`: as for backup_plan_thinning. A signal may end the process
- * at any point. It returns only for unusable settings or folder at its start, or if the cluster's
- * version gate is closed. Any other error is printed, and retried. */
+/*
+ * Saves backups to `folder` until a signal ends the process, which is safe at any point. `conf` is
+ * the settings file as for admin_conf_open, and `days` is the retention as for
+ * backup_plan_thinning.
+ *
+ * The function returns only if the settings or the folder are unusable at the start, or with
+ * ERR_NOT_YET if the cluster still needs `craton cluster upgrade`. It prints any other error and
+ * retries.
+ */
 enum err backup_follow(const char *conf, const char *folder, uint64_t days,
                        struct complaint *complaint);

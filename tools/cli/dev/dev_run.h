@@ -1,33 +1,66 @@
-/* A dev cluster as it runs: its supervisor, and waiting for its nodes. */
+/*
+ * Starts, extends and stops a dev cluster, and waits for its nodes. A supervisor process runs the
+ * nodes, and takes commands on a control socket.
+ */
 #pragma once
 #include "tools/cli/command.h"
 #include "tools/cli/dev/control.h"
 #include "tools/cli/dev/dev.h"
 
-/* Starts the supervisor, which starts every node, and returns once it takes orders. */
+/*
+ * Starts the supervisor, which starts every node. On return the control socket accepts commands,
+ * but the nodes may not serve yet.
+ */
 enum err dev_launch(const struct dev *dev, const struct dev_programs *programs,
                     struct complaint *complaint);
-/* Its process has ended because the cluster removed the node, which is for good. */
+
+/*
+ * Returns true if the node's process has ended because the node was permanently removed from the
+ * cluster.
+ */
 bool dev_has_left(const struct dev *dev, const struct dev_node *node,
                   const struct process_status *process);
-/* Nodes with a token, or witnesses, that were not removed from the cluster. */
+
+/*
+ * Counts the witnesses if `are_witnesses` is true, and otherwise the nodes with a token. Nodes that
+ * were removed from the cluster do not count.
+ */
 size_t dev_count_members(const struct dev *dev, bool are_witnesses);
-/* A minute, and what nodes need to check their directories. */
+
+/*
+ * Returns how long to wait for the nodes to start, in milliseconds. That is a minute, plus time for
+ * the nodes to check their databases, which grows with their size.
+ */
 int64_t dev_patience_ms(const struct dev *dev);
-/* Until `only` (NULL: every one of them) is serving. ERR_IO with the reason once a node has failed
- * to start a few times over, ERR_REFUSED when it says that its token is in the way, or when `only`
- * runs and too few others do for a majority, ERR_TIMEOUT after dev_patience_ms. */
+
+/*
+ * Waits until the node `only` is serving, or until all nodes are if `only` is NULL. The errors are:
+ *
+ * - ERR_IO: a node has stopped, or has failed to start several times.
+ * - ERR_REFUSED: a node cannot serve because of its token, or `only` runs but too few other nodes
+ *   do for a majority.
+ * - ERR_TIMEOUT: dev_patience_ms has passed.
+ */
 enum err dev_wait(const struct dev *dev, const struct dev_node *only, struct complaint *complaint);
-/* ERR_OK also if there was none. Returns once all processes have ended. */
+
+/*
+ * Stops the supervisor and the nodes, and waits until all have ended. Returns ERR_OK also if no
+ * supervisor was running.
+ */
 enum err dev_halt(const struct dev *dev, struct complaint *complaint);
 
-/* Has one more node join the running cluster, and reports when it serves; `dev` has it at the end.
- * A run that was ended is gone on with. */
+/*
+ * Adds a node to the running cluster and to the end of dev->nodes, and waits until it serves. If an
+ * earlier `craton dev add` was interrupted, it completes that node instead.
+ */
 enum err dev_add(struct dev *dev, const struct options *options,
                  const struct dev_programs *programs, struct complaint *complaint);
 
-/* Sets up the KMIP server of the running cluster if it has none, starts it, and says where it
- * serves. */
+/*
+ * Starts the KMIP server of the running cluster, and prints its address. It sets the server up
+ * first if the cluster has none.
+ */
 enum err dev_kmip_start(struct dev *dev, const struct dev_programs *programs,
                         struct complaint *complaint);
+
 bool dev_kmip_is_serving(const struct dev *dev);

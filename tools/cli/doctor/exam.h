@@ -1,5 +1,7 @@
-/* The examination of one member by `craton doctor`, with a client's rights. Only exam_login changes
- * anything: a wrong PIN is counted. */
+/*
+ * An exam is the test of one member by `craton doctor`. It connects, and sends a few requests with
+ * a client's rights. Only exam_login can change anything, because the cluster counts a wrong PIN.
+ */
 #pragma once
 #include "common/base/secret.h"
 #include "tools/cli/doctor/reach.h"
@@ -7,29 +9,69 @@
 
 struct member_exam {
 	const struct client_config *config;
-	struct client_member member; /* its texts are borrowed */
-	bool is_learned;             /* from the cluster's list instead of craton.conf */
+
+	/* The member to examine. The exam does not own its strings. */
+	struct client_member member;
+
+	/*
+	 * True if the address comes from the cluster's list of members, and not from craton.conf.
+	 */
+	bool is_learned;
+
 	struct reach reach;
-	struct channel *channel; /* NULL: there is none, or it broke */
 
-	/* Each is NULL if its step failed or was not reached. */
+	/* The connection to the member, or NULL if it was never made or has broken. */
+	struct channel *channel;
+
+	/*
+	 * The member's replies to the hello, and to the requests for the members, the slots and the
+	 * application's slot. Each is NULL if its request failed or was not sent.
+	 */
 	Craton__Reply *greeting, *members, *slots, *slot;
-	const Craton__NodeHealth *health; /* within the greeting; NULL from 0.1.0 */
-	size_t slots_matching;            /* visible slots with the id or label of craton.conf */
-	/* the least by which its clock differs from ours; below 0: it is behind */
-	int64_t clock_ahead_ms;
-	int64_t round_trip_us; /* median time of a request to its token; 0: none succeeded */
 
-	bool is_foreign, is_left_behind; /* set by the caller, which compares all members */
+	/* The health report within `greeting`. It is NULL for a node of release 0.1.0. */
+	const Craton__NodeHealth *health;
+
+	/* The number of slots that the client sees and that have the id or label in craton.conf. */
+	size_t slots_matching;
+
+	/*
+	 * How far the node's clock is at least ahead of this host's. The value is negative if it is
+	 * behind.
+	 */
+	int64_t clock_ahead_ms;
+
+	/* The median time of a request that reaches the member's token, or 0 if none succeeded. */
+	int64_t round_trip_us;
+
+	/*
+	 * `is_foreign` is true if the node belongs to another cluster. `is_left_behind` is true if
+	 * it has missed a restore or recovery of this cluster. The caller sets both, by comparing
+	 * all members.
+	 */
+	bool is_foreign, is_left_behind;
 };
 
-/* `item` is a member_exam, which needs `config`, `member` and reach.tls. A failure is described in
- * reach.problem. Any thread. */
+/*
+ * Examines one member, and returns NULL. `item` is a struct member_exam in which `config`, `member`
+ * and reach.tls are set. A failure is described in reach.problem. The function may run in any
+ * thread.
+ */
 void *exam_run(void *item);
-/* Tries the user PIN once. False with reach.problem if there is no verdict. */
+
+/*
+ * Tries the user PIN once, and sets `*rv` to the PKCS#11 result of the login. Returns false if the
+ * member gave no result, and describes the reason in reach.problem.
+ */
 bool exam_login(struct member_exam *exam, const struct secret *pin, uint64_t *rv);
+
 void exam_finish(struct member_exam *exam);
-/* Whether it has greeted as a current member of the cluster. */
+
+/*
+ * Returns true if the node has answered the hello, belongs to this cluster, and has not missed a
+ * restore or recovery.
+ */
 bool exam_is_member(const struct member_exam *exam);
-/* Of cratond, once it has greeted. */
+
+/* Returns the version of cratond that the member runs. Call it only if exam->greeting is set. */
 const char *exam_version(const struct member_exam *exam);

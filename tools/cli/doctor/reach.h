@@ -1,5 +1,7 @@
-/* Connecting to a member step by step, to find the step that fails: name lookup, socket, TLS
- * handshake. Any thread. */
+/*
+ * Connects to a member step by step, so that `craton doctor` can say which step fails: the name
+ * lookup, the socket or the TLS handshake. The functions may run in any thread.
+ */
 #pragma once
 #include "tools/cli/doctor/findings.h"
 #include "common/wire/transport/channel.h"
@@ -11,17 +13,40 @@
 struct reach {
 	const struct client_member *member;
 	struct tls *tls;
-	int64_t timeout_ms; /* for each step */
+
+	/* The time limit for each step. */
+	int64_t timeout_ms;
+
+	/* The socket addresses to which the member's host name has resolved. */
 	struct resolved where;
-	int64_t certificate_seconds;   /* until the node's certificate expires; 0: not known */
-	struct doctor_finding problem; /* level, text and remedy, after a failure */
+
+	/* The seconds until the node's certificate expires, or 0 if that is not known. */
+	int64_t certificate_seconds;
+
+	/* The level, text and remedy of the failure, once a step has failed. */
+	struct doctor_finding problem;
 };
 
-/* Tries every step on a connection of its own, which it closes. False with `problem`. */
+/*
+ * Tries the name lookup, the socket and the TLS handshake on a temporary connection. Returns false,
+ * and sets reach->problem, if a step fails.
+ */
 bool reach_inspect(struct reach *reach);
-/* After reach_inspect: connects as the library does. NULL with `problem`. */
+
+/*
+ * Connects to the member in the same way as the library. Call reach_inspect first. The caller
+ * closes the channel. Returns NULL, and sets reach->problem, on failure.
+ */
 struct channel *reach_connect(struct reach *reach);
-/* Set `problem` for a peer that was silent or hung up, and for a node with another name. Both
- * return false. */
+
+/*
+ * Sets reach->problem for a peer that did not answer (`err` is ERR_TIMEOUT) or that hung up. Always
+ * returns false.
+ */
 bool reach_fail_silent(struct reach *reach, enum err err);
+
+/*
+ * Sets reach->problem for a node that is called `name` instead of the member's name. Always returns
+ * false.
+ */
 bool reach_fail_misnamed(struct reach *reach, const char *name);

@@ -1,123 +1,257 @@
-/* Nodes of a cluster, for `craton member`: what the cluster knows of them, and waiting until one is
- * as a command wants it. */
+/*
+ * The parts of the `craton member` commands. They read the cluster's list of members, admit a new
+ * node, and wait until a change has taken effect.
+ *
+ * A new node's token receives the domain keys from the token of a running node, its sponsor. The
+ * operator authenticates the new host with the join code that `cratond join` shows there, or with
+ * the fingerprint of its transport key.
+ */
 #pragma once
 #include "tools/cli/command.h"
 #include "tools/cli/print.h"
 #include "common/pki/certificate.h"
 
-/* The change of a member that a command asks for. */
+/* The change to a member that a command has requested and waits for. */
 enum member_wish {
-	MEMBER_JOINS,  /* it belongs, and votes unless it is to stay a learner */
-	MEMBER_MOVES,  /* it has the address of its record */
-	MEMBER_LEAVES, /* it is out of the cluster's configuration for good */
+	/* The member is to be part of the cluster, and to vote unless it stays a learner. */
+	MEMBER_JOINS,
+
+	/* The cluster is to reach the member at the new address in its record. */
+	MEMBER_MOVES,
+
+	/* The member is to be permanently out of the Raft configuration. */
+	MEMBER_LEAVES,
 };
 enum member_progress {
-	MEMBER_IS_READY,    /* as wanted */
-	MEMBER_IS_CHANGING, /* the cluster is at it */
-	MEMBER_NEEDS_KEYS,  /* its token has to be admitted to the domain first */
-	MEMBER_IS_GONE,     /* it was removed, so it can't become what is wanted */
+	/* The requested change is complete. */
+	MEMBER_IS_READY,
+
+	/* The cluster is still carrying out the change. */
+	MEMBER_IS_CHANGING,
+
+	/* The member's token must first receive the domain keys (member_admit). */
+	MEMBER_NEEDS_KEYS,
+
+	/* The member has been removed, so the change can never complete. */
+	MEMBER_IS_GONE,
 };
-/* Pure. `member` NULL: the cluster knows none. */
+
+/*
+ * Returns how far the change `wish` has come for `member`, which is NULL if the cluster does not
+ * list it. The function does no I/O.
+ */
 enum member_progress member_progress(enum member_wish wish, const Craton__Member *member);
 
-/* One command at work. */
+/* The state of one running `craton member` command. */
 struct member_task {
 	struct admin *admin;
+
 	const struct options *options;
-	deadline_ms show_after; /* progress is shown from then on */
-	char shown[768];        /* the last line of progress */
-	bool has_confirmed;     /* the operator, this transport key (SHA-256) */
+
+	/* The time from which member_task_show prints progress. */
+	deadline_ms show_after;
+
+	/* The last line of progress that was printed. */
+	char shown[768];
+
+	/* True if the operator has confirmed the fingerprint in `confirmed`. */
+	bool has_confirmed;
+
+	/* The SHA-256 hash of the new token's transport key, as the operator has confirmed it. */
 	uint8_t confirmed[32];
-	bool was_enrolled;   /* the token held the domain keys before member_admit */
-	Craton__Reply *list; /* the last reply to member_list_fetch, or NULL */
-	struct secret *code; /* the join code, once it has been read */
-	/* the certificate for the joining host, once it is issued or read */
+
+	/* True if the new node's token already held the domain keys before member_admit. */
+	bool was_enrolled;
+
+	/* The latest reply that member_list_fetch has received, or NULL. */
+	Craton__Reply *list;
+
+	/*
+	 * The join code that `cratond join` shows on the new host, or NULL until it has been read.
+	 */
+	struct secret *code;
+
+	/* The certificate for the joining host, or NULL until it has been issued or read. */
 	pki_certificates *chain;
 };
-/* A line on stderr, if the task has taken longer than a second and the line is a new one. */
+
+/*
+ * Prints "name: text" on stderr as a line of progress. It prints nothing before task->show_after,
+ * or if `text` is the same as last time.
+ */
 void member_task_show(struct member_task *task, const char *name, const char *text);
 
-/* Replaces task->list. Members of the earlier list are invalid afterwards. */
+/*
+ * Fetches the cluster's list of members into task->list. It frees the previous list, so pointers
+ * into that become invalid.
+ */
 enum err member_list_fetch(struct member_task *task, struct complaint *complaint);
-/* By name the present one, otherwise the last one that was removed. NULL: there is none. */
+
+/*
+ * Returns the current member with this name, or else the removed one that had the name last.
+ * Returns NULL if there is neither.
+ */
 const Craton__Member *member_find(const Craton__MemberListReply *list, const char *name);
+
 const Craton__Member *member_find_id(const Craton__MemberListReply *list, uint64_t id);
 
-/* Waits until the member with this id is as wanted. A member that needs keys is given them
- * (member_admit). */
+/*
+ * Waits, without a time limit, until the change `wish` is complete for the member with this `id`.
+ * If the member's token needs the domain keys, it calls member_admit. Returns ERR_REFUSED if a
+ * joining or moving member is removed during the wait.
+ */
 enum err member_await(struct member_task *task, enum member_wish wish, const char *name,
                       uint64_t id, struct complaint *complaint);
 
 /* ---- member_admission.c */
 
-/* One round of asking the members whether the member's host waits with a join code. ERR_REFUSED
- * with admin->codes.is_unknown_request from a node of release 0.2.0. */
+/*
+ * Asks the cluster once whether the host of the new member `name` is waiting with a join code, and
+ * sets `*needs_code`. A node of release 0.2.0 cannot tell, which gives ERR_REFUSED with
+ * admin->codes.is_unknown_request set.
+ */
 enum err member_probe(struct member_task *task, const char *name, bool *needs_code,
                       struct complaint *complaint);
-/* Waits until the member's host answers, has the operator give its code or confirm its fingerprint,
- * and has a node sponsor it. */
+
+/*
+ * Gives the domain keys to the token of the new member `name`. It waits until the member's host
+ * answers, and has the operator enter its join code or confirm its fingerprint. Then it asks a
+ * running node to hand over the keys.
+ */
 enum err member_admit(struct member_task *task, const char *name, struct complaint *complaint);
 
-/* The token that gives the domain keys. */
+/*
+ * The sponsor is the running node whose token hands the domain keys to a new token. This struct
+ * describes the sponsor's token and the transfer.
+ */
 struct sponsor_token {
+	/* The name of the sponsoring node, and the label of its token. */
 	const char *node, *label;
-	const char *level; /* empty: trusted */
+
+	/* The protection level of the sponsor's token. An empty string means "trusted". */
+	const char *level;
+
+	/* The name of the node or spare token that receives the keys. */
 	const char *applicant;
-	const char *lower_level; /* the applicant's, if it protects the keys less; else empty */
-	/* the host to which the node sends the keys, if that is over TLS without ML-KEM; else
-	 * NULL */
+
+	/*
+	 * The protection level of the receiving token if it is lower than the sponsor's, and
+	 * otherwise an empty string.
+	 */
+	const char *lower_level;
+
+	/*
+	 * The name of the receiving host if the keys travel to it over TLS without ML-KEM, and
+	 * otherwise NULL.
+	 */
 	const char *classical_peer;
-	/* the token's, and that of the node's settings; empty: not known */
+
+	/*
+	 * The serial number of the sponsor's token, and the folder of that node's settings. Each is
+	 * empty if it is not known.
+	 */
 	const char *serial, *folder;
-	bool is_pin_stored; /* result: the PIN is from a file that the operator did not name */
+
+	/*
+	 * sponsor_token_prepare sets this if it took the PIN from token-NODE.so-pin, a file that
+	 * the operator did not name.
+	 */
+	bool is_pin_stored;
 };
-/* Warns of a classical connection. Gets the operator's consent to a lower level, and the token's
- * PIN: the SO's, or the user's if its level is not trusted. The PIN comes from an option's file,
- * CRATON_TOKEN_SO_PIN, token-NODE.so-pin beside the settings unless token-NODE.serial names another
- * token, or the terminal. */
+
+/*
+ * Obtains the PIN that the sponsor's token needs to hand over the domain keys. That is the SO PIN,
+ * or the user PIN if the token's level is not "trusted". Before that it has the operator accept a
+ * lower protection level, and warns of a connection without ML-KEM.
+ *
+ * The PIN comes from the first of a file that an option names, $CRATON_TOKEN_SO_PIN,
+ * token-NODE.so-pin beside the settings, and the terminal. The stored file is skipped if
+ * token-NODE.serial names another token. The caller destroys `*pin`.
+ */
 enum err sponsor_token_prepare(struct admin *admin, const struct options *options,
                                struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint);
-/* After a request with `pin` has given *err: adds a wrong PIN's origin to the complaint. A wrong
- * stored PIN is set aside. True: another one was typed. */
+
+/*
+ * Handles a wrong PIN, after a request with `*pin` has returned `*err`. It adds the PIN's origin to
+ * the complaint. If the PIN came from the stored file, it renames that file and asks for the PIN on
+ * the terminal. Returns true if `*pin` is then a different PIN, with which the caller repeats the
+ * request.
+ */
 bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token,
                                struct secret **pin, enum err *err, struct complaint *complaint);
 
 /* ---- move_check.c */
 
-/* ERR_REFUSED if the node runs, and the address may be that of its clone; or if it does not answer
- * there, unless `is_forced`. Prints a warning where the address cannot be checked yet. Without a
- * majority, and with nodes of an earlier release, any address passes. */
+/*
+ * Checks `address` before the member `name` is moved to it, and warns if it cannot be checked yet.
+ * Without a majority, or with nodes of an earlier release, any address passes.
+ *
+ * Returns ERR_REFUSED if the node runs and the address may be that of its clone. Unless `is_forced`
+ * is true, it also refuses if another node answers there, or if the running node does not answer
+ * there and standard input is a terminal.
+ */
 enum err move_check(struct admin *admin, const char *name, const char *address, bool is_forced,
                     struct complaint *complaint);
-/* Tries the member's links to the other running nodes, in both directions, and its address for
- * clients. Prints a warning for each that fails. */
+
+/*
+ * Tests the connections between the member `name` and the other running nodes in both directions,
+ * and the member's address for clients. Prints a warning for each that fails.
+ */
 void links_check(struct admin *admin, const char *name);
 
 /* ---- member_code.c */
 
-/* Reads --code-file now if that cannot block, so that a typing error is reported before the cluster
- * is changed. */
+/*
+ * Reads the join code from --code-file if that cannot block, as a pipe could. A typing error is
+ * then reported before the cluster is changed.
+ */
 enum err member_code_read_early(struct member_task *task, struct complaint *complaint);
-/* Sets task->code from --code-file or the terminal, unless it is set. */
+
+/*
+ * Reads the join code of the new member `name` into task->code, from --code-file or the terminal.
+ * Does nothing if the code has been read already.
+ */
 enum err member_code_read(struct member_task *task, const char *name, struct complaint *complaint);
-/* Checks the node's description of the host against the code, without trusting the node. Then
- * records the host's certificate: that of --certificate, the host's own, or a new one from the
- * authority. Appends it to `out` in PEM form, unless it is the host's own. */
+
+/*
+ * Provides the certificate for a joining host. It first verifies the host's keys in `met` against
+ * the join code, because the node that reported them is not trusted.
+ *
+ * It then records a certificate in the cluster: the one from --certificate, else the host's own,
+ * else a new one from the authority. Unless it is the host's own, the certificate is appended to
+ * `out` in PEM.
+ */
 enum err member_code_certify(struct member_task *task, const char *name,
                              const Craton__MemberMeetReply *met, struct buf *out,
                              struct complaint *complaint);
 
-/* ---- member_settings.c: the members in the authority folder's admin.conf follow the cluster's, if
- * the command uses that file. A failure is only a warning. */
+/*
+ * member_settings.c keeps the members in admin.conf in step with the cluster, if the command uses
+ * the admin.conf in the certificate authority's folder. A failure only gives a warning.
+ */
 
+/*
+ * Adds the member `name` to admin.conf, with the address that it advertises for clients. A witness
+ * is not added.
+ */
 void member_settings_add(struct member_task *task, const char *name);
-/* `peer_address` is the new one for other nodes. The file takes its host, unless the member answers
- * at the address that the file has. */
+
+/*
+ * Updates the address of the member `name` in admin.conf after a move. The entry gets the host of
+ * `peer_address`, the member's new address for other nodes, and keeps its port. Nothing changes if
+ * the member still answers at the address in the file.
+ */
 void member_settings_move(struct member_task *task, const char *name, const char *peer_address);
+
+/* Removes the member `name` from admin.conf, unless it is the only member there. */
 void member_settings_remove(struct member_task *task, const char *name);
 
-/* "voter", "witness", "learner", "invited", "removed", or what it is about to be. */
+/*
+ * Returns the member's current role: "voter", "witness", "learner", "invited" or "removed". A
+ * member that does not vote yet is a "learner". An unknown stage gives "unknown".
+ */
 const char *member_role(const Craton__Member *member);
+
 json_t *member_to_json(const Craton__Member *member);
 json_t *member_list_to_json(const Craton__MemberListReply *list);

@@ -1,11 +1,19 @@
-/* Purging destroyed objects before their grace period ends. A node takes that only from root on its
- * Unix socket. */
+/*
+ * Purging removes destroyed objects permanently, before the grace period in which they could be
+ * undeleted has ended. A node accepts a purge only from root on its Unix socket.
+ */
 #pragma once
 #include "tools/cli/command.h"
 
-/* Says what will be lost, and asks unless --yes was given. ERR_REFUSED also if no member is on a
- * Unix socket. */
+/*
+ * Tells the user that `subject` will be lost permanently, and asks for confirmation unless --yes
+ * was given. Returns ERR_REFUSED if the user declines, is not root, or has no member on a Unix
+ * socket.
+ */
 enum err purge_confirm(struct admin *admin, const struct options *options, const char *subject,
                        struct complaint *complaint);
-/* Repeats the request until nothing that it names is left. */
+
+/*
+ * Sends the request `purge`, and repeats it until the node reports that nothing is left to purge.
+ */
 enum err purge_send(struct admin *admin, Craton__Purge *purge, struct complaint *complaint);

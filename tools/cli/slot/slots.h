@@ -1,116 +1,206 @@
-/* Virtual slots, for `craton slot` and `craton dev start`. */
+/*
+ * Creates, finds and describes the cluster's slots, for `craton slot` and `craton dev start`. These
+ * are the virtual slots that applications see, and not the slots of the nodes' tokens.
+ */
 #pragma once
 #include "common/base/text/json_output.h"
 #include "tools/cli/command.h"
 #include "common/wire/access_list.h"
 #include <stdio.h>
 
-#define WHO_MAX 64 /* names in a slot's list */
+/* The most entries in a slot's access list. */
+#define WHO_MAX 64
 
-/* "client:a=sign,user:b" as a list: its texts are within `copy`, which the caller frees. "everyone"
- * is the empty list. What a name may be the nodes judge. ERR_CONFIG. */
+/*
+ * A slot's access list, parsed from a text such as "client:a=sign,user:b". An empty list admits
+ * every client. The entries in `names` point into `copy`.
+ */
 struct who {
 	char *copy;
+
 	char *names[WHO_MAX];
 	size_t count;
 };
+
+/*
+ * Parses `text`, the value of --allow. NULL and "everyone" give the empty list. It leaves the check
+ * of the names to the nodes. Returns ERR_CONFIG for invalid rights or too many names. The caller
+ * frees who->copy, also after an error.
+ */
 enum err who_parse(const char *text, struct who *who, struct complaint *complaint);
 
-/* Who may see the slot, as --allow takes it; that there are more than fit shows. */
+/*
+ * Writes the slot's access list to `text`, in the form that --allow takes. If the list does not
+ * fit, the text ends with "...".
+ */
 void who_print(const Craton__SlotInfo *slot, char *text, size_t size);
 
-/* Whether the slot's access list has `identity`, such as "client:web". False for a slot that is
- * open to every client. */
+/*
+ * Returns true if the slot's access list names `identity`, such as "client:web". Returns false for
+ * a slot that is open to every client.
+ */
 bool slot_lists(const Craton__SlotInfo *slot, const char *identity);
-/* All in a slot that is open to every client. `entry` is an identity; rights that it names are
- * ignored. */
+
+/*
+ * Returns the rights that the identity in `entry` has in `slot`. That is RIGHTS_ALL in a slot that
+ * is open to every client, and RIGHTS_NONE if the access list lacks the identity. A suffix such as
+ * "=sign" in `entry` is ignored.
+ */
 enum rights slot_get_rights(const Craton__SlotInfo *slot, const char *entry);
 
-/* ERR_REFUSED, with advice, unless the version gate has reached `level` (common/wire/levels.h).
- * `subject` begins the complaint: "rights of clients". */
+/*
+ * Returns ERR_REFUSED, with advice to upgrade, unless the cluster has reached the format level
+ * `level` (common/wire/levels.h). `subject` names the feature at the start of the complaint, for
+ * example "rights of clients".
+ */
 enum err slots_require_level(struct admin *admin, uint32_t level, const char *subject,
                              struct complaint *complaint);
-/* The same for a list that names rights. */
+
+/*
+ * Returns ERR_REFUSED if the access list `who` names rights, such as "=sign", and the cluster has
+ * not been upgraded to support them.
+ */
 enum err who_require_level(struct admin *admin, const struct who *who, struct complaint *complaint);
 
-/* The limits that --max-objects, --max-bytes and --require-login name, without the slot.
- * ERR_CONFIG. */
+/*
+ * Parses --max-objects, --max-bytes and --require-login into `out`. The caller sets out->slot.
+ * Returns ERR_CONFIG for an invalid value.
+ */
 enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
                            struct complaint *complaint);
+
+/* Returns true if `limits` changes at least one limit. */
 bool slot_sets_limits(const Craton__SlotSet *limits);
 
-/* A slot that does not exist yet. */
+/* The description of a slot that is to be created. */
 struct new_slot {
 	const char *label;
-	const struct secret *so_pin, *pin; /* pin may be NULL */
+
+	/* The SO PIN and the user PIN. `pin` may be NULL, which leaves the user PIN unset. */
+	const struct secret *so_pin, *pin;
+
 	struct who who;
-	/* only for `craton slot create`, which sets them by a second request */
+
+	/*
+	 * The slot's limits. slot_create ignores them, and `craton slot create` sets them with a
+	 * second request.
+	 */
 	Craton__SlotSet limits;
 };
-/* Once, whichever member is asked and however often. */
+
+/*
+ * Creates a slot. All retries carry the same request id, so one call creates at most one slot. The
+ * caller frees the reply `*out`.
+ */
 enum err slot_create(struct admin *admin, const struct new_slot *slot, Craton__Reply **out,
                      struct complaint *complaint);
 
-/* All slots, the caller's. */
+/*
+ * Fetches the list of all slots that `admin` may see into (*out)->slot_list. The caller frees the
+ * reply.
+ */
 enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
+
 json_t *slots_to_json(const Craton__SlotListReply *list);
-/* Describes the slot in the command's result, as it is after a change. If no member answers any
- * more, only by its id. */
+
+/*
+ * Adds the current description of the slot `id` to the command's result for --json. Call it after a
+ * change. If no member answers, only the id is added.
+ */
 void slot_put_result(struct admin *admin, uint32_t id);
-/* NULL if the list has no slot with this id. */
+
+/* Returns the slot with this id, or NULL if `list` has none. */
 const Craton__SlotInfo *slot_with_id(const Craton__SlotListReply *list, uint64_t id);
-/* A name of digits alone is an id. */
+
+/*
+ * Returns true if `name` names the slot with this id and label. A name of only digits is compared
+ * with the id, and any other name with the label.
+ */
 bool slot_is_named(uint32_t slot, const char *label, const char *name);
-/* The one with this id (all digits) or label. ERR_NOT_FOUND with a line, also where several have
- * the label. */
+
+/*
+ * Returns the slot whose id (if `name` has only digits) or label is `name`. Returns NULL, and sets
+ * the complaint, if there is no such slot or several slots have the label.
+ */
 const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name,
                                    struct complaint *complaint);
 
 typedef enum err slot_action(struct admin *admin, const struct options *options,
                              const Craton__SlotInfo *slot, struct complaint *complaint);
-/* Runs `act` on the slot that the operand names, and puts its id and label into the command's
- * result. */
+
+/*
+ * Calls `act` for the slot that the command's operand names, and adds the slot's id and label to
+ * the result for --json. Returns ERR_NOT_FOUND if the operand does not name exactly one slot.
+ */
 enum err slot_run_action(struct admin *admin, const struct options *options, slot_action *act,
                          struct complaint *complaint);
 
-/* ---- removed.c: slots in their grace period: removed ones, and those that C_InitToken has
- * replaced */
+/*
+ * removed.c lists the slots that can still be undeleted. They were removed, or C_InitToken has
+ * replaced them, and their grace period has not ended.
+ */
 
 struct removed_slots {
-	Craton__Reply *reply;     /* the list of the slots that exist */
-	Craton__Destroyed **list; /* oldest first; empty unless an administrator asks */
+	/* The reply with the list of the slots that currently exist. */
+	Craton__Reply *reply;
+
+	/* The slots that can be undeleted, oldest first. Only an administrator gets any. */
+	Craton__Destroyed **list;
+
 	size_t count;
 };
 typedef enum err removed_slots_action(struct admin *admin, const struct options *options,
                                       const struct removed_slots *slots,
                                       struct complaint *complaint);
-/* Fetches both lists, and runs `act` on them. */
+
+/* Fetches the existing slots and those that can be undeleted, and calls `act` with both lists. */
 enum err removed_slots_run(struct admin *admin, const struct options *options,
                            removed_slots_action *act, struct complaint *complaint);
 
-/* Whether `name` is its id or its label. */
+/* Returns true if `name` is the id or the label of the removed slot. */
 bool removed_slot_is_named(const Craton__Destroyed *slot, const char *name);
-/* A table of those with this name, or of all if it is NULL. */
+
+/* Prints a table of the removed slots whose id or label is `name`, or of all if `name` is NULL. */
 void removed_slots_print(FILE *out, const struct removed_slots *slots, const char *name);
+
 json_t *removed_slots_to_json(const struct removed_slots *slots);
 
-/* ---- slot_pin.c: a slot's PINs, as an administrator gives them: in a file, in a variable or on
- * the terminal, in this order */
+/* slot_pin.c reads a slot's PINs from the administrator. */
 
+/* The sources of a PIN. They are tried in the order of the fields. */
 struct pin_origin {
-	const char *file; /* NULL: none */
+	/* The path of a file with the PIN, or NULL if none was given. */
+	const char *file;
+
+	/* The name of the environment variable that may hold the PIN. */
 	const char *variable;
+
+	/* The prompt with which the PIN is requested on the terminal. */
 	const char *question;
 };
 
+/* Returns true if the PIN has to be typed, because there is no file and the variable is not set. */
 bool slot_pin_is_typed(const struct pin_origin *origin);
-/* A PIN that the slot has, with any additions of an editor. ERR_CONFIG. */
+
+/*
+ * Reads an existing PIN of a slot. Bytes that an editor may have added, such as a byte order mark,
+ * are kept, because they may be part of the PIN. The caller destroys `*out`. Returns ERR_CONFIG if
+ * the PIN cannot be read.
+ */
 enum err slot_pin_read(const struct pin_origin *origin, struct secret **out,
                        struct complaint *complaint);
-/* A PIN that is being chosen: typed twice, or read without an editor's additions
- * (common/base/secret_text.h). ERR_CONFIG, ERR_REFUSED. */
+
+/*
+ * Reads a new PIN for a slot. On the terminal it must be typed twice. From a file or a variable it
+ * is read without the bytes that an editor may have added (common/base/secret_text.h). The caller
+ * destroys `*out`. The errors are ERR_CONFIG and ERR_REFUSED.
+ */
 enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out,
                            struct complaint *complaint);
-/* Whether the slot has this PIN. A wrong one is counted. ERR_REFUSED. */
+
+/*
+ * Asks the cluster whether `pin` is the slot's PIN for `role`. Returns ERR_REFUSED if the PIN is
+ * wrong or locked. A wrong PIN counts towards the lockout.
+ */
 enum err slot_pin_verify(struct admin *admin, const Craton__SlotInfo *slot, Craton__Role role,
                          const struct secret *pin, struct complaint *complaint);
