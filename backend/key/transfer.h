@@ -1,21 +1,27 @@
-/* Key values between the node and its token, also where the token takes and shows none in the
- * clear. There they travel wrapped: the token generates an AES session key, the node learns it by
- * RSA-OAEP under a key pair of its own, and that key wraps the value by RFC 5649. No domain key
- * takes part, so this reaches only keys that the token lets any key wrap. Nothing is left in the
- * session. */
+/* Moves key values between the node and its token, even if the token neither accepts nor reveals
+ * them in the clear.
+ *
+ * With such a token, a value travels wrapped. The token generates an AES session key, and wraps it
+ * with RSA-OAEP under a key pair that the node holds in software. That AES key then wraps the value
+ * (RFC 5649). No domain key takes part, so only keys that any key may wrap can be read. No helper
+ * key is left in the session. */
 #pragma once
 #include "backend/token/module.h"
 #include "common/base/secret.h"
 
-/* C_CreateObject of a secret or private key, with the same template. Besides the token's codes,
- * CKR_FUNCTION_NOT_SUPPORTED: the token takes this key in neither way. */
+/* Creates a secret or private key from the C_CreateObject template `list`. If the token refuses
+ * clear values, the key is unwrapped into the token instead. If neither way works, returns the
+ * token's refusal of C_CreateObject, or CKR_FUNCTION_NOT_SUPPORTED if the token is known to take no
+ * clear keys. Other errors are the token's codes. */
 CK_RV transfer_create_key(const struct module *module, CK_SESSION_HANDLE session,
                           const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out);
 
-/* A secret attribute (CKA_VALUE, CKA_PRIME_1 …) of a key with CKA_EXTRACTABLE true and
- * CKA_WRAP_WITH_TRUSTED false, sensitive or not. The caller has decided that the node may see it,
- * and destroys `*out`. A token without traits.keeps_length may add zeros to a sensitive secret of
- * more than 214 bytes. Of CKA_SEED and CKA_VALUE, one may be empty. CKR_FUNCTION_NOT_SUPPORTED: the
- * token gives it in neither way. */
+/* Reads a secret attribute of `key`, such as CKA_VALUE or CKA_PRIME_1. The key may be sensitive,
+ * but must have CKA_EXTRACTABLE true and CKA_WRAP_WITH_TRUSTED false. The caller must have checked
+ * that the node may see the value, and destroys *out on success.
+ *
+ * A token without traits.keeps_length may append zeros to a sensitive secret of more than 214
+ * bytes. For a post-quantum key, either CKA_SEED or CKA_VALUE may come back empty. Returns
+ * CKR_FUNCTION_NOT_SUPPORTED if the token gives the value neither in the clear nor wrapped. */
 CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session,
                           CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out);

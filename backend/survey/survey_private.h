@@ -1,57 +1,84 @@
-/* The parts of a survey: its order and its list of mechanisms (survey.c), one kind of key
- * (survey_key.c), and one key with one mechanism. */
+/* Declarations that the files of the survey share. The survey is the node's test of what its token
+ * accepts and computes. survey.c sets its order and lists the mechanisms, survey_key.c tests one
+ * kind of key, and question_run.c tests that key with each mechanism. The survey runs in a worker
+ * (a child process), which reports each step to its supervisor, the parent process. */
 #pragma once
 #include "backend/key/trial.h"
 #include "backend/survey/survey.h"
 
-/* The uses of a key that a slot offers for any mechanism. Others need the mechanism's row. */
+/* The operations that the slot can offer for any mechanism. Other operations are offered only for
+ * mechanisms that have an entry in the table of mechanisms. */
 #define SURVEY_USES \
 	(CKF_SIGN | CKF_VERIFY | CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER | CKF_ENCRYPT | \
 	 CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE)
 
+/* The state of a running survey of a token. */
 struct survey {
 	struct domain *domain;
 	const struct survey_settings *settings;
-	struct mechanism *offered; /* by the token */
+
+	/* The mechanisms that the token lists. */
+	struct mechanism *offered;
+
 	size_t offered_count;
+
+	/* The results of the survey so far. */
 	struct capabilities *out;
+
+	/* The part of the survey that is running, for progress reports. */
 	struct survey_part part;
-	bool is_abandoned; /* the supervisor no longer listens, so all further steps are left out */
+
+	/* True if the parent process has stopped listening. All further steps are then skipped. */
+	bool is_abandoned;
 };
 
-/* survey_worker.c: comes before each part. `key` is a row of trial_keys(), or NO_TRIAL_KEY. */
+/* Tells the parent process that the next part of the survey begins (survey_worker.c). `key` is the
+ * index in trial_keys() of the kind of key that the part tests, or NO_TRIAL_KEY. */
 void survey_begin_part(struct survey *survey, uint32_t key);
-/* survey_worker.c: comes before each call that the module may not survive. False: it did not
- * survive it earlier, so the step is left out. */
+
+/* Announces `step` to the parent process, before a token call that may crash or hang the module
+ * (survey_worker.c). `work` selects the time limit. Returns false if the caller must skip the step,
+ * because the module did not survive it earlier or the survey is abandoned. */
 bool survey_begin_step(struct survey *survey, const struct survey_step *step, enum token_work work);
-/* survey_worker.c: after a crash, the next worker continues from the findings as they are now. */
+
+/* Sends the results so far to the parent process (survey_worker.c). After a crash, the next worker
+ * continues from them. */
 void survey_save(struct survey *survey);
 
-/* The row of a key in trial_keys(). */
+/* Returns the index of `key` in trial_keys(). */
 uint32_t survey_key_place(const struct trial_key *key);
-/* As the token lists it; all zero if it does not. */
+
+/* Returns the token's own CK_MECHANISM_INFO for `type`, or all zeros if the token does not list the
+ * mechanism. */
 CK_MECHANISM_INFO survey_listed(const struct survey *survey, CK_MECHANISM_TYPE type);
-/* The uses of a mechanism that are to be tried with this kind of key. */
+
+/* Returns the operations (CKF_ flags) of the mechanism `type` that are to be tested with this kind
+ * of key, or 0 if there are none. */
 CK_FLAGS survey_uses(const struct survey *survey, CK_MECHANISM_TYPE type,
                      const struct trial_key *key);
-/* Adds these uses of a mechanism to the findings. `key` is the one that they worked with, or
- * NULL. */
+
+/* Adds the operations `flags` of the mechanism `type` to the survey's results. `key` is the kind of
+ * key with which they worked, or NULL. */
 void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags,
                   const struct trial_key *key);
-/* The findings become doubtful if this failure of a second try may be transient.
- * CKR_DEVICE_ERROR is then a refusal if the token is well, because some tokens (NSS) have no other
- * code for it. */
+
+/* Marks the survey's results as doubtful if `rv`, the error of a call's second try, may be
+ * transient. CKR_DEVICE_ERROR counts as a permanent refusal if the token still works, because some
+ * tokens (NSS) have no other code for a refusal. */
 void survey_note_repeated_failure(struct survey *survey, CK_RV rv);
 
-/* survey_key.c: adds the mechanisms, the samples or the shortfall of one kind of key. */
+/* Tests one kind of key (survey_key.c). Adds to the survey's results the mechanisms that work and
+ * sample keys, or the reason why the token cannot provide this kind. */
 void survey_key(struct survey *survey, const struct trial_key *key);
 
-/* question_run.c: asks the token the survey's questions (question.h) about one kind of key.
- * Adds the answers, and the mechanisms that work, to the survey's findings. `object` is the sample
- * that the token has generated and sealed with these uses; `public_object` is NULL for a secret
- * key. The sample is unsealed first, within the caller's step, and the token's code for that is
- * returned. *is_usable: at least one mechanism works with the sample. The caller holds no
- * session. */
+/* Runs the survey's test calls (backend/survey/question/question.h) for one kind of key, and adds
+ * the answers and the working mechanisms to the survey's results (question_run.c). `object` is the
+ * sample key that the token has generated and sealed with the operations `uses`. `public_object` is
+ * NULL for a secret key.
+ *
+ * The sample is unsealed first, within the caller's step, and the token's code for that is
+ * returned. Sets *is_usable if at least one mechanism works with the sample. The caller must hold
+ * no token session. */
 CK_RV question_run(struct survey *survey, const struct trial_key *kind, CK_FLAGS uses,
                    const Craton__Object *object, const Craton__Object *public_object,
                    bool *is_usable);

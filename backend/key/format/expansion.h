@@ -1,37 +1,43 @@
-/* The parts of a private key that follow from others, without a token.
+/* Computes the parts of a private key that follow from its other parts, in software and without a
+ * token.
  *
- * The values of an ML-DSA, ML-KEM or SLH-DSA key that follow from its seed or its private value.
- * ML-DSA's public key and all that follows from a seed need an OpenSSL that has the algorithm at
- * run time (3.5).
- *
- * Each expansion_ function returns CKR_FUNCTION_NOT_SUPPORTED if it lacks the algorithm,
- * CKR_ATTRIBUTE_VALUE_INVALID for bytes that are no key of the set, and CKR_HOST_MEMORY. */
+ * The expansion_ functions handle ML-DSA, ML-KEM and SLH-DSA keys. Expanding a seed, and computing
+ * an ML-DSA public key, need an OpenSSL that has the algorithm at run time (3.5 or later). Each of
+ * these functions returns CKR_FUNCTION_NOT_SUPPORTED if OpenSSL lacks the algorithm,
+ * CKR_ATTRIBUTE_VALUE_INVALID if the input is not a key of the parameter set, or
+ * CKR_HOST_MEMORY. */
 #pragma once
 #include "backend/key/physical.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/secret.h"
 #include "common/cryptoki/parameter_set.h"
 
+/* Returns the bytes of `secret` without copying them. */
 static inline struct bytes view_secret(const struct secret *secret)
 {
 	return (struct bytes){ secret->data, secret->size };
 }
 
-/* CKA_VALUE of the private key. The caller destroys `*out`. */
+/* Expands `seed` into the CKA_VALUE of the private key. On success the caller destroys *out. */
 CK_RV expansion_compute_private(const struct parameter_set *set, struct bytes seed,
                                 struct secret **out);
-/* CKA_VALUE of the public key, set->public_size bytes, from that of the private key. */
+
+/* Computes the CKA_VALUE of the public key from `private_value`, the CKA_VALUE of the private key.
+ * Writes set->public_size bytes to `out`. */
 CK_RV expansion_compute_public(const struct parameter_set *set, struct bytes private_value,
                                uint8_t out[PARAMETER_SET_PUBLIC_SIZE_MAX]);
 
-/* ---- rsa_parts.c: the numbers of an RSA private key that follow from others */
+/* ---- rsa_parts.c */
 
-/* Tokens sign with the primes and wrap no key without them; an application may have no more than
- * modulus and private exponent. Adds the public exponent to `object`, and puts all of `secret` and
- * the rest into `out` (attribute_list_finish, in any case). The CRT exponents and the coefficient
- * are always computed. CKR_ATTRIBUTE_VALUE_INVALID: modulus, exponents and primes do not fit each
- * other.
- * CKR_TEMPLATE_INCOMPLETE: no public exponent, no prime to compute it from, and it is none of 3 to
- * 65537. CKR_HOST_MEMORY. */
+/* Computes the missing numbers of an RSA private key. An application may give only the modulus and
+ * the private exponent, but tokens need the primes to sign with a key and to wrap it.
+ *
+ * Adds the public exponent to `object`. Fills `out` with the attributes of `secret` and the
+ * computed secret numbers. The CRT exponents and the coefficient are always computed. The caller
+ * calls attribute_list_finish on `out`, also after an error.
+ *
+ * Returns CKR_ATTRIBUTE_VALUE_INVALID if the modulus, exponents and primes do not fit together.
+ * Returns CKR_TEMPLATE_INCOMPLETE if the public exponent is missing, no prime is given to compute
+ * it from, and it is not between 3 and 65537. May also return CKR_HOST_MEMORY. */
 CK_RV rsa_parts_complete(Craton__Object *object, const struct attribute_list *secret,
                          struct attribute_list *out);

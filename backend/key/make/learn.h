@@ -1,28 +1,44 @@
-/* What only the token knows of a key, into its virtual attributes. Inside backend/ only. */
+/* Completes the object of a new key with the attributes that only the token knows, such as the
+ * modulus, the public point or the check value. The object holds the attributes that applications
+ * see. Only backend/ includes this file. */
 #pragma once
 #include "backend/key/physical.h"
 #include "backend/token/unwrap.h"
 
-/* By the standard's tables for the object's class and key type, with one call to the token. Never a
- * value that is secret. Attributes that the object has stay, except an RSA key's public exponent. A
- * check value that the owner gave is compared: CKR_ATTRIBUTE_VALUE_INVALID. */
+/* Reads from the token the attributes of `key` that the standard defines for its class and key
+ * type, and adds them to `object`. That usually takes one token call. Secret values are never read.
+ * Attributes that `object` already has are kept, except that the token's public exponent replaces
+ * that of an RSA public key.
+ *
+ * Returns CKR_ATTRIBUTE_VALUE_INVALID if `object` has a check value that differs from the token's,
+ * and CKR_DEVICE_ERROR if the token reports a required attribute as empty or malformed. Other
+ * errors are the token's codes and CKR_HOST_MEMORY. */
 CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
             Craton__Object *object);
+
+/* Returns true if learn() would have to read any attribute of `object` from the token. */
 bool learn_calls_token(const Craton__Object *object);
-/* DES and its kin: such a key has no CKA_VALUE_LEN. */
+
+/* Returns true for the secret key types that have a fixed length and no CKA_VALUE_LEN, such as DES.
+ */
 bool has_fixed_length(CK_KEY_TYPE type);
-/* Public parts that a private key's object has too, from its public half's. */
+
+/* Copies from `public_object` the attributes that the pair's private key also has, such as the
+ * modulus. Also copies CKA_PUBLIC_KEY_INFO, unless `private_object` already has it. */
 CK_RV learn_from_public(const Craton__Object *public_object, Craton__Object *private_object);
-/* The same without CKA_PUBLIC_KEY_INFO. */
+
+/* Works like learn_from_public, but does not copy CKA_PUBLIC_KEY_INFO. */
 CK_RV learn_parts_from_public(const Craton__Object *public_object, Craton__Object *private_object);
 
-/* public_point.c: the public point of an EC private key that is being unwrapped. No attribute of
- * such a key has it, and some tokens load no EC key without it (traits.ec_public_value). It is
- * recovered from two signatures (SEC 1, 4.1.6), so the private value stays in the token. Unwraps
- * the key once with this template, and puts the attributes of its public key, with
- * CKA_PUBLIC_KEY_INFO, into `out`, which the caller finishes. `out` has no CKA_PUBLIC_KEY_INFO if
- * the token refuses a step or OpenSSL does not know the curve; only transient codes are
- * returned. */
+/* Finds the public point of an EC private key that is being unwrapped (public_point.c). No
+ * attribute of a private key holds the point, but some tokens load no EC key without it
+ * (traits.ec_public_value). The point is recovered from two signatures (SEC 1, 4.1.6), so the
+ * private value stays in the token.
+ *
+ * Unwraps a temporary key from `from` with `template_`, and puts the attributes of its public key,
+ * including CKA_PUBLIC_KEY_INFO, into `out`. The caller finishes `out`. If the token refuses a step
+ * or OpenSSL does not know the curve, `out` lacks CKA_PUBLIC_KEY_INFO, which is not an error.
+ * Returns only transient token errors, and a failure to destroy the temporary key. */
 CK_RV public_point_recover(const struct module *module, CK_SESSION_HANDLE session,
                            const struct unwrap_source *from, const struct physical *template_,
                            struct attribute_list *out);

@@ -1,46 +1,86 @@
-/* A private or secret key from its making in the token to its seal, with few token calls in turn:
+/* Takes a new private or secret key from its creation in the token to its seal (the key wrapped
+ * under a domain key, with an HMAC), with few token calls in sequence. The steps are:
  *
- *   make the key → wrap it, read what only the token knows, copy it for its first use → MAC →
- *     destroy the original
+ *   1. The caller creates the key.
+ *   2. The key is wrapped, its attributes are read, and it is copied for its first use.
+ *   3. The HMAC is computed.
+ *   4. The original key is destroyed.
  *
- * On a slow token the calls of one step overlap, and the last step is not waited for
- * (backend/token/background.h). Inside backend/ only. */
+ * On a slow token the calls of one step run in parallel, and the caller does not wait for the last
+ * step (backend/token/background.h). Only backend/ includes this file. */
 #pragma once
 #include "backend/key/check_value.h"
 #include "backend/key/physical.h"
 #include "backend/token/new_keys.h"
 
-/* How the key stays in the token for its first use (new_keys.h). */
+/* The ways in which a new key can stay in the token, so that its first use does not have to unwrap
+ * it (backend/token/new_keys.h). */
 enum key_keeping {
+	/* The key does not stay in the token. */
 	KEEP_NOTHING,
-	KEEP_COPY,   /* the borrowed session owns the key */
-	KEEP_ITSELF, /* the keeper's session owns it, and it was made as it is used */
+
+	/* The key was created in the borrowed session. If possible, a copy of it stays in the
+	 * token's keeper session, the long-lived session that owns the loaded keys. */
+	KEEP_COPY,
+
+	/* The key itself stays. It was created in the session that owns the loaded keys, with the
+	 * attributes that it needs for use. */
+	KEEP_ITSELF,
 };
 
 struct made_key {
 	struct domain *domain;
+
+	/* The key's object, which receives the token's attributes and the seal. The caller owns
+	 * it. */
 	Craton__Object *object;
+
 	enum key_keeping keeping;
-	/* Set by the caller. made_key_end destroys the keys and returns the session. */
+
+	/* A borrowed token session. The caller sets it, and made_key_end returns it to the pool. */
 	CK_SESSION_HANDLE session;
+
+	/* The new key and, for a pair, its public key. The caller sets both. made_key_end destroys
+	 * them, except for a key that stays with KEEP_ITSELF. */
 	CK_OBJECT_HANDLE handle, public_handle;
-	/* the rest is private */
+
+	/* ---- The fields below are private to made_key.c. */
+
+	/* The plan for obtaining the key's check value. */
 	struct check_plan check;
+
+	/* The template with which C_CopyObject makes the copy that stays in the token. */
 	struct physical copy_template;
+
+	/* The background job that makes the copy for the key's first use. */
 	struct overlap copying;
+
+	/* The key that stays in the token for its first use. Its handle is 0 if there is none. */
 	struct token_key kept;
+
+	/* True if made_key_wrap has tried to wrap the key. `wrap_rv` then holds the result. */
 	bool is_wrapped;
-	struct seal_way way; /* the way in which `wrapped` was made */
+
+	/* The kind and format of seal for which `wrapped` was made. */
+	struct seal_way way;
+
 	CK_RV wrap_rv;
 	struct buf wrapped;
 };
 
-/* Call it with the object as plan_new_key will see it. */
+/* Initialises `key` before the key is created in the token. `object` must already have the
+ * attributes with which the caller will call plan_new_key. made_key_end releases the state. */
 void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object *object,
                     enum key_keeping keeping);
-/* Wraps the key beside `learning`, which completes the object. Returns the result of `learning`. */
+
+/* Wraps the new key while the job `learning`, which completes the key's object, runs in parallel.
+ * Returns the result of `learning`. A failure to wrap is reported later, by made_key_end. */
 CK_RV made_key_wrap(struct made_key *key, struct overlap *learning);
-/* The same beside learn(). */
+
+/* Calls made_key_wrap with a job that reads the key's attributes from the token with learn(). */
 CK_RV made_key_learn(struct made_key *key);
-/* Seals the complete object, unless `rv` is a failure. Errors as seal_key. */
+
+/* Seals the completed object if `rv`, the result so far, is CKR_OK. In any case it destroys the
+ * keys that do not stay in the token, and returns the session to the pool. Returns `rv` if that is
+ * a failure, and otherwise CKR_OK or an error of seal_key. */
 CK_RV made_key_end(struct made_key *key, CK_RV rv);

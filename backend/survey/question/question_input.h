@@ -1,28 +1,49 @@
-/* The call by which a question is asked: its parameter, its data, and the sizes of its keys. Pure,
- * and the inverse of question_classify. */
+/* Builds the test call for a question of the token survey (question.h): its mechanism parameter,
+ * its data and the sizes of its keys. This is the inverse of question_classify, which finds the
+ * questions for a call. No function here calls a token. */
 #pragma once
 #include "backend/survey/question/question_fixed.h"
 
-/* A key that a question needs. */
+/* The description of a key that a test call needs. */
 struct key_request {
 	CK_KEY_TYPE type;
+
+	/* The key's curve or parameter set, as question_curve_of numbers them, or 0 if it has
+	 * none. */
 	uint8_t curve;
-	size_t size; /* bytes of a secret, bits of an RSA modulus; 0: as the type's example */
+
+	/* The length of a secret in bytes, or of an RSA modulus in bits. 0 selects the size of the
+	 * key type's example key. */
+	size_t size;
 };
 
-/* It points into itself, so it is not copied. */
+/* The arguments of one test call. The struct contains pointers into itself, so it must not be
+ * copied. */
 struct question_input {
 	struct question question;
 	struct mechanism_row row;
-	const struct question_variant *variant;
-	Craton__Mechanism mechanism;
-	/* the input for signing or encrypting; for wrapping, the caller puts the key's value here;
-	 * an encapsulation, its secret */
-	struct blob data;
-	const struct fixed_peer *peer; /* of a key agreement */
-	CK_KEY_TYPE new_type;          /* of the derived key */
-	size_t new_size; /* CKA_VALUE_LEN of the derived or unwrapped key; 0: not stated */
 
+	/* The hash, KDF or pseudorandom function that the mechanism's parameter names. */
+	const struct question_variant *variant;
+
+	/* The mechanism with its parameter, in the form in which requests carry it. */
+	Craton__Mechanism mechanism;
+
+	/* The data to sign or encrypt. For wrapping, the caller stores the value of the wrapped key
+	 * here. For an encapsulation, it holds the shared secret. */
+	struct blob data;
+
+	/* The other party, if the call is a key agreement. */
+	const struct fixed_peer *peer;
+
+	/* The key type of the derived key. */
+	CK_KEY_TYPE new_type;
+
+	/* The CKA_VALUE_LEN of the derived or unwrapped key, or 0 if the template does not state
+	 * it. */
+	size_t new_size;
+
+	/* This union and the fields after it are the storage into which `mechanism` points. */
 	union {
 		Craton__PssParameter pss;
 		Craton__GcmParameter gcm;
@@ -45,17 +66,20 @@ struct question_input {
 	struct blob point;
 };
 
-/* The key that does the operation. */
+/* Describes the key that performs the operation of `question`. */
 struct key_request question_request_key(struct mechanism_row row, const struct question *question);
-/* The key that is wrapped. */
+
+/* Describes the key that is wrapped or unwrapped in the test call of `question`. */
 struct key_request question_request_target(const struct question *question);
 
-/* `row` describes the question's mechanism, or one that it stands for. `key`: the attributes of the
- * key that question_request_key asked for. `peers`: as in struct fixed_key. A key that the
- * parameter names (mechanism.n_keys) is that same key. */
+/* Fills `input` with the test call for `question`. `row` describes the question's mechanism, or the
+ * mechanism for which that one is a substitute. `key` holds the attributes of the key that
+ * question_request_key described, and `peers` comes from that key's struct fixed_key. If the
+ * parameter refers to a further key (mechanism.n_keys), the same key serves for that too. */
 void question_input_init(struct question_input *input, struct mechanism_row row,
                          const struct question *question, const struct attribute_list *key,
                          const struct fixed_peer peers[2]);
-/* Turns the input's data, or the result of the plain case (a signature, ciphertext or wrapped key),
- * into the question's wrong input. */
+
+/* Produces the wrong input that the question tests. Damages either input->data or `result`, a
+ * correct signature, ciphertext or wrapped key from the mechanism's usual call. */
 void question_input_spoil(struct question_input *input, struct blob *result);

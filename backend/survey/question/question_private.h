@@ -1,41 +1,65 @@
-/* The parts of a question, for the files that list, name, classify and ask questions. */
+/* Helpers for the files that list, name, classify and ask questions. A question is one test call of
+ * the token survey (question.h). */
 #pragma once
 #include "backend/survey/question/question.h"
 #include "common/cryptoki/key_types.h"
 #include "common/cryptoki/mechanism_form.h"
 
-/* ---- variants (question.c) */
+/* ---- Variants (question.c) */
 
-#define VARIANT_OTHER 31 /* of a real call; never asked */
+/* The variant number of an application's call whose hash or KDF the survey does not test. */
+#define VARIANT_OTHER 31
 
-/* The hash, KDF or pseudorandom function that a parameter names. */
+/* A variant of a mechanism: the hash, KDF or pseudorandom function that its parameter names. */
 struct question_variant {
-	uint8_t number; /* in ids */
+	/* The number that stands for this variant in the ids of questions. */
+	uint8_t number;
+
 	const char *name;
-	CK_ULONG value;         /* as it stands in the parameter */
-	CK_MECHANISM_TYPE hash; /* 0: it uses none */
-	CK_ULONG mgf;           /* of a hash: its MGF1 */
+
+	/* The PKCS#11 constant that selects this variant in the mechanism's parameter. */
+	CK_ULONG value;
+
+	/* The hash that this variant uses, or 0 if it uses none. */
+	CK_MECHANISM_TYPE hash;
+
+	/* The CKG_MGF1_ constant that belongs to the hash, if the variant is a hash. */
+	CK_ULONG mgf;
 };
-/* The variants that are asked for a mechanism. Without any, `count` is 1 and that variant's number
- * is 0. */
+
+/* Returns the static list of variants (hashes or KDFs) with which the mechanism is tested, and sets
+ * *count. A mechanism without variants has one entry, whose number is 0. */
 const struct question_variant *question_variants(struct mechanism_row row, size_t *count);
-/* The one that most tokens have. */
+
+/* Returns the number of the mechanism's variant (hash or KDF) that most tokens support. */
 uint8_t question_usual_variant(struct mechanism_row row);
-/* NULL if it is not one of them. */
+
+/* Returns the mechanism's variant with this `number`, or NULL if the survey tests no such
+ * variant. */
 const struct question_variant *question_find_variant(struct mechanism_row row, uint8_t number);
-/* The MGF1 of a hash; 0 if it has none. And the other way round. */
+
+/* Returns the CKG_MGF1_ constant for `hash`, or 0 if there is none. */
 CK_ULONG question_mgf_of_hash(CK_MECHANISM_TYPE hash);
+
+/* Returns the hash that the CKG_MGF1_ constant `mgf` uses, or 0 if `mgf` is unknown. */
 CK_MECHANISM_TYPE question_hash_of_mgf(CK_ULONG mgf);
 
-/* ---- keys (question.c) */
+/* ---- Keys (question.c) */
 
-/* The key type by which the mechanism is asked for a key of this type: a generic secret where any
- * secret will do. */
+/* Returns the key type with which the survey tests the mechanism for keys of `type`. That is
+ * CKK_GENERIC_SECRET if the mechanism takes any secret key, and otherwise `type`. */
 CK_KEY_TYPE question_key_type(struct mechanism_row row, CK_KEY_TYPE type);
+
+/* Returns the number by which questions identify the curve or parameter set of `key`. For a curve,
+ * that is the last byte of its CKA_EC_PARAMS. Returns 0 if the key has neither. */
 uint8_t question_curve_of(const struct key_example *key);
-/* The parameter set of the example that stands for this key; 0 if it has none. */
+
+/* Returns the parameter set that the survey tests on behalf of `key`, or 0 if `key` has none. All
+ * SLH-DSA sets with the same hash family are represented by one set. */
 uint8_t question_find_set(const struct attribute_list *key);
-/* The example of this type and curve, the largest of a secret; NULL if there is none. */
+
+/* Returns the example key of this type and curve (see question_curve_of), or NULL if there is none.
+ * For a secret key type, it returns the largest example. */
 const struct key_example *question_find_key(CK_KEY_TYPE type, uint8_t curve);
 
 static inline bool question_has_parity(CK_KEY_TYPE type)
@@ -43,26 +67,37 @@ static inline bool question_has_parity(CK_KEY_TYPE type)
 	return type == CKK_DES || type == CKK_DES2 || type == CKK_DES3;
 }
 
-/* ---- mechanisms, and their sizes in bytes (question_cases.c) */
+/* ---- Mechanisms, and their sizes in bytes (question_cases.c) */
 
-/* of the plain derived key, where the length of the whole result is not known */
+/* The length in bytes of the key that a test derives if the length of the mechanism's whole result
+ * is unknown. */
 #define SIZE_ANY_RESULT 16
 
+/* Returns the form of the mechanism's parameter, or FORM_NOTHING if the row describes none. */
 static inline enum form_kind question_form(struct mechanism_row row)
 {
 	return row.form ? row.form->kind : FORM_NOTHING;
 }
+
+/* Returns true if the mechanism works with post-quantum keys, which have a parameter set. */
 static inline bool question_has_set(struct mechanism_row row)
 {
 	return row.facts && row.facts->result == RESULT_PARAMETER_SET;
 }
-/* The question whose further cases also stand for this one's, or this one. A KDF does not depend on
- * the curve, nor a wrapped key on the parameter's hash. */
+
+/* Returns the question whose special cases are tested on behalf of `question` too, which may be
+ * `question` itself. This saves test calls, because a KDF does not depend on the curve, and the
+ * handling of a wrapped key does not depend on the hash in the parameter. */
 struct question question_find_general(struct mechanism_row row, const struct question *question);
+
+/* Returns true if the mechanism's signatures may differ for the same key and data. */
 bool question_signs_randomly(struct mechanism_row row);
-/* The input that ECDSA or DSA takes whole; 0 for other mechanisms. */
+
+/* Returns the size in bytes of the digest that raw ECDSA or DSA signs with `key` without truncating
+ * it, but at most 64. Returns 0 for other mechanisms. */
 size_t question_digest_size(struct mechanism_row row, const struct attribute_list *key);
-/* The whole result of a derivation, or one block of its KDF; 0 if it is not known. `data_size`: of
- * the data in the parameter. */
+
+/* Returns the size in bytes of a derivation's whole result, or of one block of its KDF. Returns 0
+ * if the size is unknown. `data_size` is the size of the data in the mechanism's parameter. */
 size_t question_derived_size(struct mechanism_row row, const struct question *question,
                              const struct attribute_list *key, size_t data_size);
