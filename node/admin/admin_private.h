@@ -1,44 +1,63 @@
-/* The functions that the handlers of administrators' requests share. */
+/* Functions that the handlers of administrators' requests share. A function that takes a `context`
+ * reports a fault by setting it in the request's reply. */
 #pragma once
 #include "node/reconcile/gate.h"
 #include "node/request/context.h"
 
-/* upgrade.c: administrators' requests and the version gate (node/reconcile/gate.h). */
+/* ---- upgrade.c: the version gate (node/reconcile/gate.h) */
 
-/* A fault that says what to do, unless the cluster works at this level. */
+/* Returns CKR_OK if the cluster has reached `level`, a version of its formats. Otherwise it fails
+ * the request with a fault whose text tells the administrator how to upgrade. */
 CK_RV gate_require(struct context *context, uint32_t level);
 
-/* member_list.c: the nodes of the cluster's configuration, by name. */
+/* ---- member_list.c: the nodes of the Raft configuration */
 
-/* "" if it is in no configuration that we know. */
+/* Returns the name of the node `id`, or "" if that is neither this node nor a peer in `status`. The
+ * string belongs to `node` or `status`. */
 const char *members_name(const struct node *node, const struct consensus_status *status,
                          uint64_t id);
+
+/* Sets *id to the id of the node called `name`. Returns false if that is neither this node nor a
+ * peer in `status`. */
 bool members_find(const struct node *node, const struct consensus_status *status, const char *name,
                   uint64_t *id);
-/* Adds the list of members, as an administrator gets it. False without memory, or if the directory
- * can't be read. */
+
+/* Adds the list of members to `status`, in the form that an administrator receives. Returns false
+ * if memory runs out or the directory cannot be read. */
 bool members_describe(struct node *node, Craton__Status *status);
 
-/* choice.c: `craton cluster choose`. An administrator decides whose results the cluster gives
- * (node/agreement/meanings.h). It comes as a ClusterSetting. */
+/* ---- choice.c: `craton cluster choose` */
 
+/* The prefix of the name in a ClusterSetting request that comes from `craton cluster choose`. */
 #define CHOICE_PREFIX "meaning "
-/* `subject`: a mechanism's name or number, or "all"; then perhaps " forced". Returns once every
- * member in contact serves by the choice. */
+
+/* Handles an administrator's choice that the cluster gives the results of `member`'s token where
+ * tokens differ (node/agreement/meanings.h). `subject` is a mechanism's name or number, or "all",
+ * optionally followed by " forced". Returns once every member that holds a lease has applied the
+ * choice, or with a fault. */
 CK_RV choice_answer(struct context *context, const char *subject, const char *member);
 
-/* Parts of a node's status. ERR_NO_MEMORY, ERR_IO. */
+/* ---- Parts of a node's status */
 
-/* Adds the spare tokens that the cluster knows. */
+/* Adds the spare tokens that the cluster knows to `status`. Returns ERR_NO_MEMORY or ERR_IO on
+ * failure. */
 enum err spares_describe(struct node *node, Craton__Status *status);
-/* Fills status->audit_chains and status->audit_hold_seconds. */
+
+/* Fills status->audit_chains and status->audit_hold_seconds, if the cluster keeps an audit trail.
+ * Returns ERR_NO_MEMORY or ERR_IO on failure. */
 enum err trail_describe(struct node *node, Craton__Status *status);
-/* Adds the protection level, and for each member the kinds of keys that it does not make. Needs
- * status->domain. */
+
+/* Adds to `status` the tokens' protection level, the kinds of keys that each member does not
+ * create, and the calls in which the tokens differ. status->domain must already be set. Returns
+ * ERR_NO_MEMORY or ERR_IO on failure. */
 enum err tokens_describe(struct node *node, Craton__Status *status);
+
 struct proof_view;
-/* The part of tokens_describe that follows from the tokens' records. Pure. False without memory. */
+
+/* Adds to `status` the part of tokens_describe that follows from `view`, the records that the
+ * members publish about their tokens. It reads nothing else. Returns false if memory runs out. */
 bool tokens_describe_view(const struct proof_view *view, Craton__Status *status);
-/* Adds the kinds of keys that this node's token shares with the members that make them. False
- * without memory. */
+
+/* Lists in health->key_kinds the kinds of keys that this node's token can exchange with the members
+ * that create them. Returns false if memory runs out. */
 bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health);

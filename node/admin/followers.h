@@ -1,15 +1,21 @@
-/* The audit records of `craton backup follow`. A *follower* is a client at one host. Its requests
- * leave no records of their own: a node serves them only while the trail has a `backup.follow` of
- * that follower from the last hour. So a stolen certificate that is used elsewhere gets a record of
- * its own. */
+/* Writes the audit records of `craton backup follow`. A follower is one client on one host that
+ * runs this command. Its requests leave no audit records of their own. Instead, a node serves them
+ * only while the audit trail has a `backup.follow` record of that follower from the last hour. A
+ * stolen certificate that is used on another host therefore gets a record of its own. */
 #pragma once
 #include "node/request/context.h"
 
+/* The time for which one audit record covers a follower's requests, in milliseconds. */
 #define FOLLOWER_RECORD_MS (INT64_C(60) * 60 * 1000)
-#define FOLLOWERS_MAX 16 /* with more of them in one hour, some are recorded more often */
 
-/* Commits the client's record, unless there is one of the last hour. After a fault, the request
- * must not be served. */
+/* The number of followers that the cluster remembers. If there are more within one hour, some get
+ * more than one audit record in that hour. */
+#define FOLLOWERS_MAX 16
+
+/* Commits a `backup.follow` audit record for the requesting client, unless there is one from the
+ * last hour. If this fails, the caller must not serve the request. */
 CK_RV followers_record(struct context *context);
-/* The wall clock time of the latest record; 0: there is none. */
+
+/* Returns the wall clock time of the latest `backup.follow` record of any follower, in
+ * milliseconds. Returns 0 if there is none or the directory cannot be read. */
 int64_t followers_get_last_ms(struct node *node);

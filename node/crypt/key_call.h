@@ -1,28 +1,41 @@
-/* Before and after the token's part in a call with keys: the same input gets the same code on every
- * member (docs/architecture.md, "When a token fails"). */
+/* Checks a call with keys before it goes to the token, and translates the token's return code
+ * afterwards. The aim is that the same input gets the same code on every member, whatever its
+ * token. See docs/architecture.md, "When a token fails". */
 #pragma once
 #include "backend/key/use/key_cache.h"
 #include "node/request/context.h"
 #include "node/rules/input.h"
 
-/* The borrowed keys of a call, its own first, and its mechanism in the native form. */
+/* The keys and the mechanism that a call passes to the token. */
 struct call_keys {
+	/* The keys that the call has borrowed from the key cache. The first one performs the
+	 * operation. */
 	struct loaded_key *const *list;
+
 	size_t count;
+
+	/* The call's mechanism, in the form in which the token receives it. */
 	CK_MECHANISM *mechanism;
 };
 
-/* For the request's mechanism. `key` and `other` may be NULL. The result has views of their
- * attributes. */
+/* Describes the operation `use` with the request's mechanism `wire`. `key` performs the operation,
+ * and `other` is a second object, such as the key to be wrapped. Both may be NULL. The result
+ * points to their attributes, so they must outlive it. */
 struct key_call key_call_make(const struct context *context, CK_FLAGS use,
                               const Craton__Mechanism *wire, const struct loaded_key *key,
                               const Craton__Object *other);
-/* Refuses a call that exceeds the client's rights and, among unlike tokens, a wrong input that some
- * of them would accept. */
+
+/* Checks a call before it goes to the token, and returns CKR_OK or the code for the application.
+ * Refuses a call that exceeds the client's rights. Also refuses a wrong input if the members have
+ * different token models, or if the input is of a kind that some tokens mishandle. */
 CK_RV key_call_admit(const struct context *context, const struct key_call *call);
-/* The result for the token's code, or a fault (node/request/token_failure.h). Keys that the token
- * has lost are removed from the cache. */
+
+/* Translates `rv`, the token's code for the call, into the code for the application. If the token
+ * itself may have failed, it sets a fault in the reply (node/request/token_failure.h). If the token
+ * has lost a key, the call's keys are removed from the key cache. */
 CK_RV key_call_judge(struct context *context, const struct key_call *call,
                      const struct call_keys *keys, CK_RV rv);
-/* Whether the survey has found that the token fails this call in parts, or gives another result. */
+
+/* Returns true if this call must go to the token in a single part. That is so if the survey found
+ * that the token refuses the multi-part form, or gives another result for it. */
 bool key_call_needs_whole(const struct context *context, const struct key_call *call);

@@ -1,23 +1,30 @@
-/* Leaves a call to other members, or gives the token another mechanism for it, as the cluster's
- * meanings demand (node/agreement/agreement.h).
+/* Decides whether this node serves a call, leaves it to other members, or gives its token another
+ * mechanism for it. Where tokens differ, the cluster records which result counts (the call's
+ * meaning), and a node serves only calls for which its token gives that result
+ * (node/agreement/agreement.h).
  *
- * The check follows that of the key's attributes. The fault is FAULT_UNABLE if other members serve
- * the call, and FAULT_BUSY while its meaning is not recorded yet. The request id of a change of the
- * meanings is derived from their version, so of several changes to one version only the first takes
- * effect. */
+ * This check comes after the check of the key's attributes. The fault is FAULT_UNABLE if other
+ * members serve the call, and FAULT_BUSY while its meaning is not yet recorded. A change of the
+ * meanings has a request id that is derived from their version. So if several nodes change the same
+ * version, only the first change takes effect. */
 #pragma once
 #include "node/agreement/judge.h"
 #include "node/request/context.h"
 #include "node/rules/input.h"
 
-/* CKR_OK if this node serves the call: `mechanism`, the native form, then has the type that the
- * token is to get. Otherwise a fault, or the code for a call that no member serves. `out` may be
- * NULL. */
+/* Returns CKR_OK if this node serves `call`, and then sets the type in `mechanism` to the one that
+ * the token must receive. Otherwise it sets a fault in the reply, so that the library retries, or
+ * returns the code for a call that no member serves. On success *out receives the route, unless
+ * `out` is NULL. */
 CK_RV routing_check(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism,
                     struct route *out);
-/* The request's unwrap_key, in each of the route's formats until one opens. The token's code. */
+
+/* Unwraps the key of the current unwrap_key request with `key` into `object`. Tries each mechanism
+ * of `route`, one for each wrapping format, until one succeeds. Returns the token's code. */
 CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECHANISM *mechanism,
                      const struct loaded_key *key, Craton__Object *object);
-/* After an unwrap that has failed with `rv` in each of the route's formats: FAULT_UNABLE if another
- * member knows a further one. */
+
+/* Sets FAULT_UNABLE if an unwrap has failed with `rv` in every format of `route`, and another
+ * member's token knows a further format. The library then tries the other members. Always returns
+ * `rv`. */
 CK_RV routing_pass_unwrap(struct context *context, const struct route *route, CK_RV rv);

@@ -1,29 +1,43 @@
-/* A node's life: its parts put together in the order in which they must be sound, started, stopped,
- * and taken apart. */
+/* Opens, starts, stops and closes a node. These functions create the node's parts in the order in
+ * which they depend on each other, and release them again. */
 #pragma once
 #include "node/node.h"
 
-/* Everything that can be refused before a peer or an application hears of us: secrets, certificate,
- * token, domain, directory. A node that has been a member before begins also without a token that
- * is at work: its vote counts, and the token may come back. ERR_NOT_YET: as node_load_tls. *out is
- * to be closed on an error, too (NULL if there is nothing). `config` must outlive the node. */
+/* Loads and checks everything that can fail before peers or applications see the node: secrets,
+ * certificate, token, domain keys and directory. A node that has been a member before also opens
+ * without a working token, because its vote counts and the token may recover.
+ *
+ * Returns ERR_NOT_YET if the problem may go away by itself, as node_load_tls does. The caller
+ * passes *out to node_close also after an error, when it may be NULL. `config` must outlive the
+ * node. */
 enum err node_open(const struct node_config *config, struct node **out,
                    struct complaint *complaint);
-/* Joins its peers, and is then ready to serve all that needs no token. Both give ERR_CLOSED, and
- * the life is NODE_STOPPING, where the process is told to end before that. */
+
+/* Starts consensus and the background threads, and catches up with the cluster. The node can then
+ * serve all requests that need no token. If a signal tells the process to stop first, this function
+ * returns ERR_CLOSED, as node_open does, and the node's state is NODE_STOPPING. */
 enum err node_start(struct node *node, struct complaint *complaint);
-/* Waits for the rest: until it is known what the token can do, or that it is out. As
- * health_await. */
+
+/* Waits until the token either serves or is known to be unavailable, and returns true. Returns
+ * false at the deadline, or if the node is told to stop. A witness has no token and returns true at
+ * once. */
 bool node_await_token(struct node *node, deadline_ms deadline);
-/* ERR_REFUSED with what to do where the cluster has removed this node for good. */
+
+/* Returns ERR_REFUSED, with advice in `complaint`, if this node may not take part in the cluster
+ * any more. That is so if it was removed, if its certificate is revoked, or if the cluster was
+ * restored or recovered without it. */
 enum err node_check_removed(struct node *node, struct complaint *complaint);
-/* Hands leadership over (until the deadline) and leaves its peers. No call of a client's may be in
- * progress. */
+
+/* Stops the background threads and consensus. A leader first tries until `deadline` to hand
+ * leadership over. No client request may be in progress. */
 void node_stop(struct node *node, deadline_ms deadline);
-/* Leadership alone, while calls that can't be waited for still run: the process ends right
- * after. */
+
+/* Saves the usage counts and hands leadership over, until `deadline`. It replaces node_stop when
+ * client requests are still running and cannot be waited for. The process must exit right
+ * afterwards. */
 void node_hand_over(struct node *node, deadline_ms deadline);
-/* Accepts NULL; stops first if need be. False where a call does not come back from the token: what
- * it may touch is left as it is, and the process is to end by _exit, for the module's own deeds at
- * exit may wait for that call. */
+
+/* Frees the node, after stopping it if necessary. Accepts NULL. Returns false if a call into the
+ * token does not return, and then frees nothing that the call may use. The process must then end
+ * with _exit, because the exit handlers of the vendor's module may wait for that call. */
 bool node_close(struct node *node);

@@ -1,59 +1,140 @@
-/* What the watch (health.c) and the care (health_care.c) share. */
+/* The state and functions that the two threads of node/health/ share. The watch thread (health.c)
+ * detects token calls that hang. The care thread (health_care.c) opens the token, checks its
+ * health, and reopens it after a failure. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/base/terminal/progress.h"
 #include "node/health/health.h"
 #include <pthread.h>
 
+/* The state of the two threads that look after a node's token. */
 struct health {
 	struct node *node;
+
+	/* The watch thread detects hanging token calls. The care thread opens, checks and reopens
+	 * the token. */
 	pthread_t watch_thread, care_thread;
-	bool is_watched, is_cared_for;            /* the threads run, or are to be joined */
-	int64_t hangs_since_ms, next_transfer_ms; /* the watch's own */
-	_Atomic bool is_probed;      /* what the token can do is known: it has served */
-	uint8_t probed[SHA256_SIZE]; /* the identity of the token that can do that, */
-	/* and of the one that was opened last; the care's own, both, */
+
+	/* `is_watched` is true while `watch_thread` is started and not yet joined. `is_cared_for`
+	 * says the same of `care_thread`. */
+	bool is_watched, is_cared_for;
+
+	/* The time at which the present hang was detected, and the earliest time for the next
+	 * attempt to hand leadership over. Only the watch thread uses them. */
+	int64_t hangs_since_ms, next_transfer_ms;
+
+	/* True once the token's survey has succeeded, so that its capabilities are known. */
+	_Atomic bool is_probed;
+
+	/* The identity (a digest) of the token that was surveyed last. Only the care thread writes
+	 * it, and it is constant once `is_probed` is set. */
+	uint8_t probed[SHA256_SIZE];
+
+	/* The identity (a digest) of the token that was opened last. Only the care thread uses
+	 * it. */
 	uint8_t identity[SHA256_SIZE];
-	deadline_ms next_probe_ms; /* and this: when a token that can do nothing is tried again */
-	struct progress_lines survey_lines; /* in the log; the care's own */
-	/* in the token at the start; constant after the first attempt */
+
+	/* The time at which a token that supports no kind of key is surveyed again. Only the care
+	 * thread uses it. */
+	deadline_ms next_probe_ms;
+
+	/* The state that limits the survey's progress lines in the log. Only the care thread uses
+	 * it. */
+	struct progress_lines survey_lines;
+
+	/* The id of the cluster that was recorded in the token when the node started, or zero. It
+	 * is constant after the first attempt to open the token. */
 	struct id recorded_cluster;
-	/* of the token, in which its record was brought up to date; the care's own */
+
+	/* The token generation (which changes with each reopening) in which the cluster's id was
+	 * last written to the token. Only the care thread uses it. */
 	uint64_t recorded_generation;
-	uint64_t reclaimed_count; /* adapt_count after the last reinitialisation; the care's own */
-	int64_t reclaim_attempts; /* since then; the care's own */
-	pthread_mutex_t lock;     /* guards all below */
+
+	/* The approximate count of objects created in the token (adapt_count) after the module was
+	 * last reinitialised to free leaked memory. Only the care thread uses it. */
+	uint64_t reclaimed_count;
+
+	/* The number of attempts to pause the token for a reinitialisation since the last
+	 * successful one. Only the care thread uses it. */
+	int64_t reclaim_attempts;
+
+	/* The lock that guards all fields below. */
+	pthread_mutex_t lock;
+
+	/* The condition that is broadcast when a flag below or the token's state changes. */
 	pthread_cond_t changed;
+
+	/* Flags by which the threads signal each other:
+	 *   is_told      Another thread has asked for a health check.
+	 *   is_tried     The first attempt to open the token has ended.
+	 *   may_go_on    The node is open, so the care thread may continue after that attempt.
+	 *   is_stopping  Both threads must end.
+	 *   has_ended    The care thread has ended. */
 	bool is_told, is_tried, may_go_on, is_stopping, has_ended;
-	bool is_asked_for, is_lent; /* the token, by another process (health_lend) */
-	enum err first;             /* how the first attempt ended, */
-	struct complaint first_why; /* and why */
+
+	/* `is_asked_for` is true while another process wants to use the token (health_lend).
+	 * `is_lent` is true once the node has closed the token for that process. */
+	bool is_asked_for, is_lent;
+
+	/* The result of the first attempt to open the token. */
+	enum err first;
+
+	/* The error text of the first attempt to open the token. */
+	struct complaint first_why;
 };
 
+/* Runs the care thread, which opens, checks and reopens the token. `context` is the struct
+ * health. */
 void *health_care(void *context);
-/* Waits at most so long for `*flag`, or for the end; false at the end. */
+
+/* Sleeps for `ms` milliseconds, or until *flag is true or the threads are told to stop. `flag`
+ * is a flag of `health`, or NULL. Returns false if the threads must stop. */
 bool health_rest(struct health *health, const bool *flag, int64_t ms);
-/* Sets one of the flags under the lock, and wakes all waiting threads. */
+
+/* Sets `flag`, one of the flags of `health`, under the lock, and wakes all waiting threads. */
 void health_set_flag(struct health *health, bool *flag, bool value);
-/* health_care.c: the token, shut and in a new generation. As token_reopen and domain_find. */
+
+/* Opens or reopens the token and finds the domain keys in it (health_care.c). Reinitialises the
+ * module if new sessions are not enough. The token then has a new generation, and does not accept
+ * calls yet. Returns the errors of token_reopen and domain_find. Restarts the process if the token
+ * is not the one that was surveyed. */
 enum err health_open_token(struct health *health, struct complaint *why);
-/* health_probe.c: learns what the admitted token can do, once a process. ERR_CLOSED: the node
- * stops. Else the token is not at work, or can do nothing, and `why` says so. */
+
+/* Finds out what the token can do, from the cache or by a survey (health_probe.c). The token must
+ * be open and accept calls. After one success, further calls do nothing. Returns ERR_CLOSED if the
+ * node is stopping. Any other error means that the token does not work or supports no kind of key,
+ * and `why` explains it. */
 enum err health_probe(struct health *health, struct complaint *why);
-/* health_record.c, for the care. The first is for the first attempt; ERR_REFUSED: the node would
- * found a second cluster. The other needs an admitted token. */
+
+/* Reads from the token the id of the cluster in which it has served (health_record.c). The care
+ * thread calls this during its first attempt to open the token. Returns ERR_REFUSED if the node
+ * would otherwise found a second cluster with that token. */
 enum err health_read_record(struct health *health, struct complaint *why);
+
+/* Writes the cluster's id to the token, once after each reopening (health_record.c). A failure is
+ * only logged. The care thread calls this while the token accepts calls. */
 void health_write_record(struct health *health);
-/* health_lend.c, for the care: whether the token is asked for; and lends it until it is not. */
+
+/* Returns true if another process wants to use the token and the node is not stopping
+ * (health_lend.c). */
 bool health_is_asked_for(struct health *health);
+
+/* Takes the token out of service and closes it, so that another process can use it (health_lend.c).
+ * Returns when that process is done or the node stops. Only the care thread calls this. */
 void health_lend_until_back(struct health *health);
-/* health_care.c: finalises and reopens the paused token, without a change of state unless that
- * fails. */
+
+/* Finalises the module of the paused token and opens the token again (health_care.c). The node
+ * keeps its serving state unless that fails. */
 void health_reinitialise(struct health *health);
-/* health_reclaim.c, for the care, after a health check: reinitialises a module that leaks, if that
- * is due. May wait for some seconds. */
+
+/* Reinitialises a module that leaks memory (SoftHSM), if that is due (health_reclaim.c). The care
+ * thread calls this after a health check. It may wait for some seconds. */
 void health_reclaim_memory(struct health *health);
-/* The token's state is this from now on. */
+
+/* Sets the token's state, with `why` as the explanation for operators, and wakes the threads that
+ * wait for a change of state. */
 void health_say(struct health *health, enum node_state state, const char *why);
-/* The same, and nobody gets in any more, and nobody waits. */
+
+/* Takes the token out of service, and sets its state as health_say does. New token calls are
+ * refused, and threads that wait for a session or a key are woken. */
 void health_take_out(struct health *health, enum node_state state, const char *why);

@@ -1,16 +1,18 @@
-/* A failure of the token during a request: the token's own, a passing one, or the operation's.
+/* Finds out what a token's error during a request means: a broken token, a transient failure, or an
+ * error of the operation itself.
  *
- * A code that may be about the token (backend/token/answer.h) is followed by a health check. If
- * that fails, the reply is FAULT_NOT_SERVING. If it passes, the handler runs again, on new sessions
- * and with lost keys loaded again. A code that comes again belongs to the operation: it is the
- * reply's result, and the library may try each other member once. Running a handler again is safe
- * because the library does the same after FAULT_NOT_SERVING.
+ * After a code that may concern the token (backend/token/answer.h), the node checks the token's
+ * health. If the check fails, the reply is FAULT_NOT_SERVING. If it passes, the request's handler
+ * runs again, on new sessions and with lost keys loaded again. If the same code comes again, it
+ * belongs to the operation and becomes the reply's result. The library may then try each other
+ * member once. Running a handler again is safe, because the library also repeats a request after
+ * FAULT_NOT_SERVING.
  *
- * The libraries 0.1.0 and 0.2.0 ignore Reply.may_differ. In place of CKR_DEVICE_ERROR, and of any
- * refusal among unlike tokens, they first get FAULT_NOT_SERVING, so that they try the other
- * members. They get the code when they repeat the request on the same connection: a mutation at any
- * time, another request within 200 ms. A code other than CKR_DEVICE_ERROR is held back at most six
- * times in a row. */
+ * The libraries 0.1.0 and 0.2.0 ignore Reply.may_differ. So that they try the other members, they
+ * first get FAULT_NOT_SERVING in place of CKR_DEVICE_ERROR, and in place of any refusal if the
+ * members have different token models. They get the real code when they repeat the request on the
+ * same connection: a mutation at any time, another request within 200 ms. A code other than
+ * CKR_DEVICE_ERROR is held back at most six times in a row. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/cryptoki/cryptoki.h"
@@ -19,33 +21,62 @@
 
 struct context;
 
-/* Of one request. */
+/* The state of the handling of token errors during one request. */
 struct token_failure {
-	unsigned repeats;    /* of the handler, so far */
-	CK_RV doubtful_rv;   /* the code that has caused the last repeat */
-	uint64_t generation; /* of the token at that time */
-	bool is_repeat_due;  /* the reply has a fault for now */
-	/* the handler's error comes from the token, so another token may succeed */
+	/* The number of times that the request's handler has been run again. */
+	unsigned repeats;
+
+	/* The token's code that caused the last repetition of the handler. */
+	CK_RV doubtful_rv;
+
+	/* The token's generation when it returned `doubtful_rv`. Another generation means that the
+	 * token has been reopened since. */
+	uint64_t generation;
+
+	/* True if the handler must run again. Until then the reply holds a provisional fault. */
+	bool is_repeat_due;
+
+	/* True if the handler's error comes from this token, so that another member's token may
+	 * succeed. */
 	bool is_refused;
-	/* set by a handler that has found the cause in the call: it is no token error */
+
+	/* Set by a handler that has found the cause of the failure in the call itself. The failure
+	 * is then not counted as a token error. */
 	bool is_explained;
-	bool is_last_try; /* set by a handler that can't run again */
-	bool is_bound;    /* set by a handler whose request no other member can take */
-	/* node/crypt/key_call.c */
+
+	/* Set by a handler that cannot be run again for this request. */
+	bool is_last_try;
+
+	/* Set by a handler whose request no other member can take over, such as a step of a
+	 * multi-part operation. */
+	bool is_bound;
+
+	/* The result of the control call, in which the node sends the token a correct input of its
+	 * own. If it passes, the token's error is blamed on the application's input
+	 * (node/crypt/key_call.c). */
 	enum { CONTROL_NOT_RUN, CONTROL_PASSED, CONTROL_FAILED } control;
 };
 
-/* Of one connection: the last request that an older library was told to take elsewhere. */
+/* The last request on a connection for which a library of release 0.1.0 or 0.2.0 got a fault
+ * instead of the token's code, so that it would try other members. */
 struct deferred_request {
+	/* The digest by which the node recognises the request when the library repeats it. */
 	uint8_t digest[SHA256_SIZE];
+
+	/* The monotonic time at which the fault was given, in milliseconds. */
 	int64_t at_ms;
-	unsigned count; /* in a row */
+
+	/* The number of times in a row that this request has got the fault. */
+	unsigned count;
 };
 
-/* Runs the handler, again if a failure is in doubt, and marks a refusal that other members may not
- * share. */
+/* Runs `handler`, and runs it again, at most twice, while the cause of a token error is in doubt.
+ * Returns the handler's last result. If that is a refusal by the token, the reply tells the library
+ * that other members may succeed. */
 CK_RV token_failure_run(struct context *context, CK_RV (*handler)(struct context *));
-/* Takes a code as doubtful, whatever its class. Sets a fault unless the code belongs to the
- * operation. The result is then `rv`, or CKR_DEVICE_ERROR for a code that an application would
- * relate to its own session, login or key. */
+
+/* Treats the token's code `rv` as a possible failure of the token, whatever its class. Sets a fault
+ * in the reply if the health check fails or the handler is to run again. Otherwise the error
+ * belongs to the operation, and the function returns `rv`. A code that an application would wrongly
+ * relate to its own session, login or key is returned as CKR_DEVICE_ERROR. */
 CK_RV token_failure_doubt(struct context *context, CK_RV rv);
