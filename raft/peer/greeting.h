@@ -1,13 +1,16 @@
-/* How two nodes begin a connection: TLS, then a hello each way, then a frame each way that shows
- * they hold the same secret. A node is who its certificate says, under the id that name is bound
- * to, with the memory it had before: one that comes back with another folder has forgotten its
- * votes and must not be listened to. One that was removed from the cluster is told so: to a program
- * of the first release that means that its memory is lost, and it stops, too.
+/* The greeting is the handshake with which two nodes begin a connection. After the TLS handshake,
+ * each side sends a hello, and then a frame that proves that it holds the cluster secret.
  *
- * Both sides tell the era of their state (store/transfer/refounding.h). A node of an earlier era
- * was left behind when the cluster was restored or recovered: it is told so, under whatever id it
- * looks for, and nothing that it says is believed, also not of this node. A cluster and a copy of
- * it refuse each other, and no node ends because of that. */
+ * A peer must have the name in its certificate, the id that is bound to that name, and the same
+ * incarnation (the random id of its state folder) as before. A node that returns with another state
+ * folder has forgotten its votes, and must be refused. A node that was removed from the cluster is
+ * told so. Release 0.1.0 takes that to mean that its state is lost, and stops too.
+ *
+ * Both sides also send the era of their state, which each restore or recovery raises
+ * (store/transfer/refounding.h). A node of an earlier era is told that it was left behind,
+ * whichever id it tried to reach. Nothing that it says is believed, including its verdict on this
+ * node. A cluster and a rehearsal copy of it refuse each other, but no node stops because of
+ * that. */
 #pragma once
 #include "common/base/clock.h"
 #include "common/base/id.h"
@@ -18,104 +21,223 @@
 #include "common/wire/transport/address.h"
 #include "common/wire/transport/tls.h"
 
-/* Of a node that says who it is. */
+/* The decision whether a node that has identified itself may connect. */
 enum access {
 	ACCESS_REFUSED,
 	ACCESS_GRANTED,
-	/* refused; once it has shown that it holds the cluster's secret it is told why */
+
+	/* The node is refused because it was removed from the cluster. It is told so once it has
+	 * proved that it holds the cluster secret. */
 	ACCESS_REMOVED,
-	ACCESS_REVOKED, /* the same, for its certificate */
+
+	/* The node is refused because its certificate is revoked. It is told so once it has proved
+	 * that it holds the cluster secret. */
+	ACCESS_REVOKED,
 };
 
-/* The rule (access.c): is the other in this node's configuration, did the cluster remove it, and is
- * this node in contact? */
+/* Decides whether another node may connect (access.c). A node that `belongs` to this node's Raft
+ * configuration may. Otherwise a removed node gets ACCESS_REMOVED. Any other node is admitted only
+ * while this node holds no lease (`is_in_contact` is false), because its configuration may then be
+ * out of date. */
 enum access access_decide(bool belongs, bool is_removed, bool is_in_contact);
 
-/* The other's era, compared with this node's. ERA_SAME also where one of them has no state of the
- * cluster yet (ERA_UNKNOWN). */
+/* The peer's era compared with this node's. An era is a cluster's life between two restores or
+ * recoveries. */
 enum era_order { ERA_SAME, ERA_EARLIER, ERA_LATER };
+
+/* Returns whether the era `theirs` is earlier or later than `ours`. Returns ERA_SAME if they are
+ * equal, or if either is ERA_UNKNOWN because that node has no state of the cluster yet. */
 enum era_order era_compare(uint64_t ours, uint64_t theirs);
 
-/* Of the process at the other end (clones.c). A clone is told that it is one, and ends. */
+/* The verdict on the process at the other end of a connection (clones.c). A refused process may try
+ * again. A clone, a second process that runs with a node's identity, is told so and exits. */
 enum instance_verdict { INSTANCE_ADMITTED, INSTANCE_REFUSED, INSTANCE_CLONE };
+
 struct greeted;
 
-/* Who we are, and whom we let in. */
+/* This node's identity for handshakes with peers, and the callbacks that decide which peers are
+ * admitted. */
 struct greeter {
+	/* The id of this node. */
 	uint64_t self;
+
+	/* The random id of this node's state folder. */
 	struct id incarnation;
-	struct id instance; /* of this process */
+
+	/* The random id of this process. */
+	struct id instance;
+
+	/* This node's [raft] listen setting. */
 	struct address listen;
+
 	struct tls *tls;
+
+	/* The cluster secret, from which the keys that authenticate frames are derived. */
 	const struct secret *secret;
+
+	/* The greatest allowed difference between a frame's timestamp and this node's clock, in
+	 * milliseconds. */
 	int64_t age_ms_max;
+
 	bool is_witness;
-	size_t payload_max;             /* of a frame, once greeted */
-	uint32_t level;                 /* what our program knows (consensus_config) */
-	uint64_t (*era)(void *context); /* of this node's state; ERA_UNKNOWN */
-	/* of a cluster, that this node's state is of; zero: it is of none. NULL: the same */
+
+	/* The greatest size of a frame's payload after the handshake, in bytes. */
+	size_t payload_max;
+
+	/* The highest version of the cluster's formats that this program knows
+	 * (consensus_config). */
+	uint32_t level;
+
+	/* Returns the era of this node's state, or ERA_UNKNOWN if it has no state of the cluster
+	 * yet. */
+	uint64_t (*era)(void *context);
+
+	/* Returns the cluster's id if this node belongs to a rehearsal copy of a cluster, and
+	 * otherwise zero. A NULL callback counts as zero. */
 	struct id (*copy)(void *context);
-	/* Where others reach us, as told to them. */
+
+	/* Returns the address that this node announces to its peers. */
 	struct address (*address)(void *context);
-	/* How much this node has of a snapshot that the other was sending. NULL: nothing. */
+
+	/* Returns how much this node has received of a snapshot that the node `id` was sending. A
+	 * NULL callback means that it has nothing. */
 	struct snapshot_place (*received)(void *context, uint64_t id);
-	/* `name` is its certificate's. */
+
+	/* Decides whether the node `id`, whose certificate bears `name`, may connect. */
 	enum access (*access)(void *context, uint64_t id, const char *name);
-	/* As in consensus_config. NULL: no certificate is revoked. */
+
+	/* Judges whether the certificate of the node `id` is revoked, as in consensus_config. If
+	 * the callback is NULL, every certificate is accepted. */
 	enum peer_standing (*judge_certificate)(void *context, uint64_t id,
 	                                        const struct certificate_summary *certificate);
+
+	/* Returns a counter of revocations. When it changes, the certificates of open connections
+	 * are judged again. The callback may be NULL. */
 	uint64_t (*revocations)(void *context);
-	/* Is this the incarnation we know of it (or the first we hear of)? */
+
+	/* Returns true if `incarnation` is the state folder id that is known for the node `id`, or
+	 * the first one seen for it. */
 	bool (*is_remembered)(void *context, uint64_t id, const struct id *incarnation);
-	/* For a node that has connected, and is welcome otherwise. NULL: every instance is
-	 * admitted. */
+
+	/* Judges whether a connecting process is a duplicate of a running node. It is called after
+	 * all other checks have passed. If the callback is NULL, every process is admitted. */
 	enum instance_verdict (*judge_instance)(void *context, const struct greeted *with);
+
+	/* The first argument of every callback. */
 	void *context;
 };
 
+/* A connection to a peer, with what the handshake revealed about the peer. After a failed
+ * handshake, the flags give the reason. */
 struct greeted {
-	struct snapshot_place received; /* theirs of ours */
+	/* The part of an interrupted snapshot transfer that the peer already has from this node. */
+	struct snapshot_place received;
+
 	struct stream stream;
-	struct link in, out; /* theirs to us, ours to them */
+
+	/* The authentication state of the frames from the peer (`in`) and to the peer (`out`). */
+	struct link in, out;
+
+	/* The peer's node id. */
 	uint64_t id;
+
+	/* The node name in the peer's certificate. */
 	char name[IDENTITY_NAME_MAX + 1];
-	struct address address; /* theirs, as they say; port 0: they don't */
-	struct id instance;     /* of their process; zero from 0.2.0 and before */
-	struct address listen;  /* their [raft] listen; `address` from those versions */
-	bool is_clone;  /* ERR_REFUSED because this process is a clone of the node that they know */
-	uint32_t level; /* what their program knows; 1 where it says nothing */
-	uint64_t era;   /* of their state; 0 where their program says nothing */
-	enum era_order era_order; /* theirs; ERR_REFUSED unless it is the same */
-	/* ERR_REFUSED because one of the two belongs to a copy of the other's cluster */
+
+	/* The address that the peer announces. Its port is 0 if the peer announces none. */
+	struct address address;
+
+	/* The random id of the peer's process. It is zero for release 0.2.0 and earlier. */
+	struct id instance;
+
+	/* The peer's [raft] listen setting. For release 0.2.0 and earlier it equals `address`. */
+	struct address listen;
+
+	/* True if the peer refused this process as a duplicate of a node that is already
+	 * running. */
+	bool is_clone;
+
+	/* The highest version of the cluster's formats that the peer's program knows, or 1 if it
+	 * does not say. */
+	uint32_t level;
+
+	/* The era of the peer's state, which each restore or recovery raises, or 0 if its program
+	 * does not say. */
+	uint64_t era;
+
+	/* The peer's era compared with this node's. The handshake fails with ERR_REFUSED unless it
+	 * is ERA_SAME. */
+	enum era_order era_order;
+
+	/* True if the handshake was refused because one of the two nodes belongs to a rehearsal
+	 * copy of the other's cluster. */
 	bool is_foreign;
-	bool has_other_secret; /* ERR_REFUSED because of that: one of the two has a wrong setting */
-	/* ERR_REFUSED because they don't know our incarnation: our memory is lost */
+
+	/* True if the handshake was refused because the two nodes have different cluster
+	 * secrets. */
+	bool has_other_secret;
+
+	/* True if the peer refused this node because it knows this node with another state folder.
+	 * This node has then lost its earlier state. */
 	bool is_forgetful;
-	bool is_expelled;   /* ERR_REFUSED because this node was removed from the cluster */
-	bool is_revoked;    /* ERR_REFUSED because this node's certificate is revoked */
-	enum access access; /* theirs here */
+
+	/* True if the peer refused this node because this node was removed from the cluster. */
+	bool is_expelled;
+
+	/* True if the peer refused this node because this node's certificate is revoked. */
+	bool is_revoked;
+
+	/* This node's decision whether the peer may connect. */
+	enum access access;
+
 	struct peer_certificate certificate;
-	enum peer_standing standing;          /* the verdict on that certificate */
-	uint64_t tls_generation, revocations; /* when it was last judged */
-	/* ERR_BUSY: it was a call to a host that waits to join, and was told that a node runs
-	 * here */
+
+	/* This node's verdict on the peer's certificate. */
+	enum peer_standing standing;
+
+	/* The generation of the TLS files and the count of revocations when the peer's certificate
+	 * was last judged. */
+	uint64_t tls_generation, revocations;
+
+	/* True if the handshake ended with ERR_BUSY because the caller wanted to enrol a host that
+	 * waits to join. A caller that is not refused is told that a node already runs here. */
 	bool is_introduction;
 };
 
-/* `fd` is a connected socket, taken in any case. ERR_REFUSED (certificate, id, secret,
- * incarnation), ERR_MALFORMED, ERR_CLOSED, ERR_TIMEOUT; then nothing has to be finished. */
+/* Runs the handshake on an outgoing connection to the node with the id `to` and this `name`. It
+ * takes over the connected socket `fd`, also on failure. On success the caller releases `out` with
+ * greeted_finish.
+ *
+ * Returns ERR_REFUSED if either side rejects the other's certificate, id, secret, state folder or
+ * era. Other errors include ERR_MALFORMED, ERR_CLOSED and ERR_TIMEOUT. After an error, `out` gives
+ * the reason and need not be finished. */
 enum err greeting_open(const struct greeter *greeter, int fd, uint64_t to, const char *name,
                        deadline_ms deadline, struct greeted *out);
+
+/* Runs the handshake on the accepted socket `fd`. Ownership and errors are as for greeting_open. It
+ * also returns ERR_BUSY if the caller wanted to enrol this host (out->is_introduction). */
 enum err greeting_accept(const struct greeter *greeter, int fd, deadline_ms deadline,
                          struct greeted *out);
+
+/* Closes the connection and frees what `greeted` holds. */
 void greeted_finish(struct greeted *greeted);
 
-/* standing.c */
+/* ---- standing.c */
+
+/* The reason that is logged when a peer is refused because its certificate is revoked. */
 #define STANDING_REVOKED_TEXT \
 	"its certificate is revoked, or is not recorded under a name that was; see craton " \
 	"certificate list"
+
+/* Checks the peer's certificate against the revocations, and stores the verdict in
+ * with->standing. */
 void standing_judge(const struct greeter *greeter, struct greeted *with);
+
+/* Returns true if a peer with this verdict on its certificate may be connected, even if only
+ * provisionally. */
 bool standing_is_good(enum peer_standing standing);
-/* Judges it again after a revocation or a reload of the TLS files. NULL if the connection may stay,
- * else a constant text for the log. */
+
+/* Judges the peer's certificate again after a revocation or a reload of the TLS files, and while it
+ * is accepted only provisionally. Returns NULL if the connection may stay open, and otherwise a
+ * constant text for the log. */
 const char *standing_review(const struct greeter *greeter, struct greeted *with);
