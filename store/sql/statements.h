@@ -1,13 +1,16 @@
-/* The statements of `enum statement`, in words. */
+/* The SQL text of each prepared statement of the directory's database (`enum statement`). */
 #pragma once
 #include "store/sql/database.h"
 
-/* id in (slot, id) and in the search rows gives every answer in the order of ids, whatever index
- * finds it, so that a search can go on where it stopped.
+/* The SQL text of each statement, indexed by `enum statement`.
  *
- * An object's place is its rowid: one more than the highest there was when it was created, kept
- * when it is changed, and by VACUUM INTO. Every node applies the same events, so it is the same on
- * all of them, and its order is that of creation. (+rowid: sorted, not walked.) */
+ * The keys of the object rows and of the search rows both end with the object's id. So every index
+ * gives its results in the order of ids, and a search can continue where it stopped.
+ *
+ * An object's "place" is its rowid, which is one more than the highest rowid at the object's
+ * creation. Changing the object and VACUUM INTO both keep it. Every node applies the same events,
+ * so the places are the same on all nodes, and they give the order of creation. Writing `+rowid`
+ * makes SQLite sort the matching rows instead of scanning the table in rowid order. */
 static const char *const statement_text[STATEMENT_COUNT] = {
 	[BEGIN_READ] = "BEGIN DEFERRED",
 	[BEGIN_WRITE] = "BEGIN IMMEDIATE",
@@ -134,12 +137,17 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 	[SETTING_REMOVE] = "DELETE FROM settings WHERE name = ?1",
 	[SETTINGS_ALL] = "SELECT name, value FROM settings ORDER BY name",
 	[SETTINGS_COUNT] = "SELECT count(*) FROM settings",
-	/* by id */
+
+	/* Sorting by length first puts the members in the numeric order of the ids in their
+	 * names. */
 	[MEMBERS_ALL] = "SELECT value FROM settings WHERE name >= 'member.' AND name < 'member/' "
 			"ORDER BY length(name), name",
-	/* their names are ASCII */
+
+	/* This selects the settings whose names begin with ?1. The names are ASCII, so a tilde
+	 * serves as the upper bound. */
 	[SETTINGS_FROM] = "SELECT name, value FROM settings WHERE name >= ?1 AND name < ?1 || '~' "
 			  "ORDER BY name",
+
 	[REQUEST_FIND] =
 		"SELECT applied, id, time, slot, outcome, objects FROM requests WHERE id = ?1",
 	[REQUEST_CARRIED] = "SELECT carried FROM requests WHERE id = ?1",
