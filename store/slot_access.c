@@ -1,18 +1,21 @@
-/* Who may see a slot. */
+/* A slot's access list: the clients and users that may see the slot, and their rights. */
 #include "store/slot_access.h"
 #include <stdlib.h>
 #include <string.h>
 
-/* Those of certificates' names (common/wire/transport/identity.c), and what names of users have
- * besides. */
+/* The characters of names in certificates (common/wire/transport/identity.c), and the further ones
+ * that user names may have. */
 static const char letters[] =
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@+$\\";
 
 bool slot_access_name_ok(const char *name)
 {
-	const char *who = !strncmp(name, "client:", 7) ? name + 7
-	                  : !strncmp(name, "user:", 5) ? name + 5
-	                                               : "";
+	const char *who = "";
+	if (!strncmp(name, "client:", 7))
+		who = name + 7;
+	else if (!strncmp(name, "user:", 5))
+		who = name + 5;
+
 	size_t size = access_entry_get_name_size(who);
 	return size && size <= SLOT_ACCESS_NAME_MAX && strspn(who, letters) == size &&
 	       (!who[size] || access_entry_get_rights(who) != RIGHTS_NONE);
@@ -20,7 +23,8 @@ bool slot_access_name_ok(const char *name)
 
 static int compare_names(const char *a, const char *b)
 {
-	size_t a_size = access_entry_get_name_size(a), b_size = access_entry_get_name_size(b);
+	size_t a_size = access_entry_get_name_size(a);
+	size_t b_size = access_entry_get_name_size(b);
 	int order = memcmp(a, b, a_size < b_size ? a_size : b_size);
 	return order ? order : (a_size > b_size) - (a_size < b_size);
 }
@@ -33,9 +37,11 @@ static int by_name(const void *a, const void *b)
 /* NULL if the list does not have the name. */
 static const char *find_entry(const struct slot_access *access, const char *name)
 {
-	char *const *found = access->count ? bsearch(&name, access->allowed, access->count,
-	                                             sizeof *access->allowed, by_name)
-	                                   : NULL;
+	if (!access->count)
+		return NULL;
+
+	char *const *found = bsearch(&name, access->allowed, access->count, sizeof *access->allowed,
+	                             by_name);
 	return found ? *found : NULL;
 }
 
@@ -58,8 +64,12 @@ enum err slot_access_copy(struct slot_access *out, char *const *names, size_t co
 			return ERR_MALFORMED;
 	if (count > SLOT_ACCESS_MAX)
 		return ERR_MALFORMED;
-	if (count && !(out->allowed = calloc(count, sizeof *out->allowed)))
-		return ERR_NO_MEMORY;
+
+	if (count) {
+		out->allowed = calloc(count, sizeof *out->allowed);
+		if (!out->allowed)
+			return ERR_NO_MEMORY;
+	}
 	for (size_t i = 0; i < count; i++) {
 		out->allowed[i] = strdup(names[i]);
 		if (!out->allowed[i]) {
@@ -68,14 +78,18 @@ enum err slot_access_copy(struct slot_access *out, char *const *names, size_t co
 		}
 		out->count = i + 1;
 	}
+
 	if (count)
 		qsort(out->allowed, out->count, sizeof *out->allowed, by_name);
+
+	/* A name may be repeated, but not with different rights. */
 	for (size_t i = 1; i < count; i++)
 		if (compare_names(out->allowed[i - 1], out->allowed[i]) == 0 &&
 		    strcmp(out->allowed[i - 1], out->allowed[i]) != 0) {
 			slot_access_finish(out);
 			return ERR_MALFORMED;
 		}
+
 	drop_repeated(out);
 	return ERR_OK;
 }
@@ -90,6 +104,7 @@ enum rights slot_access_get_rights(const struct slot_access *access, const char 
 	const char *entry = find_entry(access, name);
 	if (!entry)
 		return access->count ? RIGHTS_NONE : RIGHTS_ALL;
+
 	enum rights rights = access_entry_get_rights(entry);
 	return rights == RIGHTS_NONE ? RIGHTS_ALL : rights;
 }
@@ -102,6 +117,7 @@ bool slot_access_is_raised(const struct slot_access *before, const struct slot_a
 		    slot_access_get_rights(after, entry) > slot_access_get_rights(before, entry))
 			return true;
 	}
+
 	return before->count && !after->count;
 }
 
@@ -110,10 +126,13 @@ static enum err resolve_entry(const struct slot_access *before, char **entry)
 {
 	enum rights rights = access_entry_get_rights(*entry);
 	const char *present = rights == RIGHTS_NONE ? find_entry(before, *entry) : NULL;
+
 	if (rights == RIGHTS_ALL)
 		(*entry)[access_entry_get_name_size(*entry)] = '\0';
 	if (!present)
 		return ERR_OK;
+
+	/* An entry that names no rights keeps the rights that it had before. */
 	free(*entry);
 	*entry = strdup(present);
 	return *entry ? ERR_OK : ERR_NO_MEMORY;
@@ -125,6 +144,7 @@ enum err slot_access_replace(const struct slot_access *before, char *const *entr
 	enum err err = slot_access_copy(out, entries, count);
 	for (size_t i = 0; err == ERR_OK && i < out->count; i++)
 		err = resolve_entry(before, &out->allowed[i]);
+
 	if (err != ERR_OK)
 		slot_access_finish(out);
 	return err;
@@ -138,10 +158,12 @@ static size_t edit_entries(const struct slot_access *before, const Craton__SlotA
 	size_t count = 0;
 	if (!before->count)
 		return 0;
+
 	for (size_t i = 0; i < before->count; i++)
 		if (compare_names(before->allowed[i], event->name) != 0 &&
 		    compare_names(before->allowed[i], none) != 0)
 			out[count++] = before->allowed[i];
+
 	if (!event->is_removed)
 		out[count++] = event->name;
 	if (!count)
@@ -157,9 +179,12 @@ enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAc
 	*out = (struct slot_access){ NULL, 0 };
 	if (!before->count && !edit->is_removed && rights != RIGHTS_NONE && rights != RIGHTS_ALL)
 		return ERR_REFUSED;
+
 	size_t count = edit_entries(before, edit, entries);
-	return count > SLOT_ACCESS_MAX ? ERR_TOO_BIG
-	                               : slot_access_replace(before, entries, count, out);
+	if (count > SLOT_ACCESS_MAX)
+		return ERR_TOO_BIG;
+
+	return slot_access_replace(before, entries, count, out);
 }
 
 void slot_access_finish(struct slot_access *access)

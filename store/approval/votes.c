@@ -6,7 +6,7 @@
 
 #define DONE_BY_MAX 64 /* more than a cluster has members */
 
-/* One event, and the state that it meets. */
+/* An event that is being applied, and the state of the approvals before it. */
 struct approval_step {
 	struct directory *directory;
 	const Craton__Event *event;
@@ -21,6 +21,7 @@ static enum err record_act(const struct approval_step *step, const char *action,
 	struct setting_name label = setting_name_member("", act->id);
 	struct audit_detail detail;
 	size_t count = 0;
+
 	audit_detail_begin(&detail);
 	audit_detail_add(&detail, "votes=");
 	for (size_t i = 0; i < act->n_votes; i++) {
@@ -29,6 +30,7 @@ static enum err record_act(const struct approval_step *step, const char *action,
 			audit_detail_add(&detail, "%s%s", count++ ? "," : "", voter->name);
 	}
 	audit_detail_add(&detail, " required=%u act=%s", step->state->required, act->words);
+
 	return audit_append_change(step->directory,
 	                           &(struct audit_change){ .action = action,
 	                                                   .label = label.text,
@@ -42,8 +44,9 @@ bool event_is_from_root(const Craton__Event *event)
 
 static bool is_asker(const Craton__Event *event, const Craton__Act *act)
 {
-	return event->actor ? approval_key_equal(&event->actor->key, &act->asker->key)
-	                    : !act->asker->key.len;
+	if (!event->actor)
+		return !act->asker->key.len;
+	return approval_key_equal(&event->actor->key, &act->asker->key);
 }
 
 /* ---- using */
@@ -78,6 +81,7 @@ static enum err use_on_node(const struct approval_step *step, const Craton__Act 
 			err = table_act_write(step->directory, step->state->acts[i]->id, NULL);
 	if (err != ERR_OK || act->n_done_by >= DONE_BY_MAX)
 		return err;
+
 	for (size_t i = 0; i < act->n_done_by; i++)
 		done_by[i] = act->done_by[i];
 	done_by[rest.n_done_by++] = step->event->source->node;
@@ -91,28 +95,35 @@ static enum err pass_to_spare(const struct approval_step *step, const Craton__Ac
 {
 	Craton__Act rest = *act;
 	struct buf words;
+
 	buf_init(&words, ACT_WORDS_MAX);
 	act_describe_spare(token, &words);
 	buf_add_u8(&words, 0);
 	rest.words = (char *)words.data;
-	enum err err = words.failed ? ERR_NO_MEMORY
-	                            : table_act_write(step->directory, act->id, &rest);
+
+	enum err err = ERR_NO_MEMORY;
+	if (!words.failed)
+		err = table_act_write(step->directory, act->id, &rest);
+
 	buf_finish(&words);
 	return err;
 }
 
 static enum err use_act(const struct approval_step *step, const Craton__Act *act)
 {
-	const Craton__ActBegun *begun = step->event->change_case == CRATON__EVENT__CHANGE_ACT_BEGUN
-	                                        ? step->event->act_begun
-	                                        : NULL;
+	const Craton__ActBegun *begun = NULL;
+	if (step->event->change_case == CRATON__EVENT__CHANGE_ACT_BEGUN)
+		begun = step->event->act_begun;
+
 	enum err err = record_act(step, "approval.use", act);
 	if (err != ERR_OK)
 		return err;
+
 	if (begun && begun->is_for_each_node)
 		return use_on_node(step, act);
-	return begun && begun->spare ? pass_to_spare(step, act, begun->spare)
-	                             : table_act_write(step->directory, act->id, NULL);
+	if (begun && begun->spare)
+		return pass_to_spare(step, act, begun->spare);
+	return table_act_write(step->directory, act->id, NULL);
 }
 
 /* A change that fails keeps its approval. */
@@ -124,8 +135,12 @@ static enum err apply_if_approved(const struct approval_step *step, const struct
 		step->record->slot = act->id;
 		return ERR_OK;
 	}
+
 	enum err err = audit_apply_event(step->directory, kind, step->event, step->record);
-	return err == ERR_OK && step->record->outcome == OUTCOME_DONE ? use_act(step, act) : err;
+	if (err != ERR_OK || step->record->outcome != OUTCOME_DONE)
+		return err;
+
+	return use_act(step, act);
 }
 
 /* ---- asking */
@@ -135,9 +150,12 @@ static bool has_place(const struct approval_step *step)
 	size_t own = 0, others = 0;
 	for (size_t i = 0; i < step->state->n_acts; i++) {
 		const Craton__Act *act = step->state->acts[i];
-		own += is_asker(step->event, act);
-		others += act->asker->key.len && !approvals_find_actor(step->state, act->asker);
+		if (is_asker(step->event, act))
+			own++;
+		if (act->asker->key.len && !approvals_find_actor(step->state, act->asker))
+			others++;
 	}
+
 	bool is_other = step->event->actor &&
 	                !approvals_find_actor(step->state, step->event->actor);
 	return own < ACTS_OF_ASKER_MAX && !(is_other && others >= ACTS_OF_OTHERS_MAX);
@@ -148,9 +166,11 @@ static enum err set_times(const struct approval_step *step, const struct act_wor
 {
 	uint64_t wait_ms = 0;
 	bool is_rescue = event_is_from_root(step->event) && !words->required;
-	enum err err = is_rescue ? cluster_setting_read(&step->directory->writer,
-	                                                SETTING_APPROVALS_WAIT, &wait_ms)
-	                         : ERR_OK;
+	enum err err = ERR_OK;
+	if (is_rescue)
+		err = cluster_setting_read(&step->directory->writer, SETTING_APPROVALS_WAIT,
+		                           &wait_ms);
+
 	act->asked_ms = step->directory->now_ms;
 	act->due_ms = is_rescue ? act->asked_ms + (int64_t)wait_ms : 0;
 	act->expires_ms = act->asked_ms + (int64_t)wait_ms + ACT_LIFE_MS;
@@ -168,9 +188,11 @@ static enum err add_act(const struct approval_step *step, const struct event_kin
 		step->record->outcome = OUTCOME_TOO_MANY_ACTS;
 		return ERR_OK;
 	}
+
 	asker.identity = event->source->client;
 	if (event->actor)
 		asker = *event->actor;
+
 	enum err err = era_read(&step->directory->writer, &era);
 	act.index = step->record->index;
 	act.id = (uint32_t)(act.index - era);
@@ -178,6 +200,7 @@ static enum err add_act(const struct approval_step *step, const struct event_kin
 	act.asker = &asker;
 	act.votes = &asker.key;
 	act.n_votes = approvals_find_actor(step->state, event->actor) != NULL;
+
 	if (err == ERR_OK)
 		err = set_times(step, words, &act);
 	if (err == ERR_OK)
@@ -194,14 +217,20 @@ static enum err apply_described(const struct approval_step *step, const struct e
 		step->record->outcome = OUTCOME_TOO_FEW_APPROVERS;
 		return ERR_OK;
 	}
+
 	if (!words->text.size || !step->state->required)
 		return audit_apply_event(step->directory, kind, step->event, step->record);
-	if (!step->event->source) { /* from a node that had not seen the gate open */
+
+	/* An event has no source if its node had not yet seen the cluster reach AUDIT_LEVEL. */
+	if (!step->event->source) {
 		step->record->outcome = OUTCOME_STALE;
 		return ERR_OK;
 	}
+
 	const Craton__Act *act = find_act(step, (const char *)words->text.data);
-	return act ? apply_if_approved(step, kind, act) : add_act(step, kind, words);
+	if (act)
+		return apply_if_approved(step, kind, act);
+	return add_act(step, kind, words);
 }
 
 enum err approvals_apply_event(struct directory *directory, const struct event_kind *kind,
@@ -213,11 +242,13 @@ enum err approvals_apply_event(struct directory *directory, const struct event_k
 		return audit_apply_event(directory, kind, event, record);
 	if (event->actor && event->actor->key.len != SHA256_SIZE)
 		return ERR_OK;
+
 	enum err err = approvals_prune(directory, &step.state);
 	if (err == ERR_OK)
 		err = act_describe(directory, step.state, event, &words);
 	if (err == ERR_OK)
 		err = apply_described(&step, kind, &words);
+
 	buf_finish(&words.text);
 	craton__approvals__free_unpacked(step.state, NULL);
 	return err;
@@ -243,16 +274,19 @@ static enum err set_vote(const struct approval_step *step, const Craton__Act *ac
 	Craton__Act changed = *act;
 	changed.votes = votes;
 	changed.n_votes = 0;
+
 	for (size_t i = 0; i < act->n_votes && changed.n_votes < APPROVERS_MAX - 1; i++)
 		if (approvals_find_voter(step->state, &act->votes[i]) &&
 		    !approval_key_equal(&act->votes[i], &voter->certificate->key))
 			votes[changed.n_votes++] = act->votes[i];
 	if (is_given)
 		votes[changed.n_votes++] = voter->certificate->key;
+
 	enum err err = table_act_write(step->directory, act->id, &changed);
-	return err == ERR_OK
-	               ? record_act(step, is_given ? "approval.vote" : "approval.unvote", &changed)
-	               : err;
+	if (err != ERR_OK)
+		return err;
+
+	return record_act(step, is_given ? "approval.vote" : "approval.unvote", &changed);
 }
 
 /* No approver can remove another's act, or a thief could veto the revocation of the stolen key. */
@@ -262,9 +296,11 @@ static enum err vote_on(const struct approval_step *step, const Craton__Act *act
 	const Craton__Approver *voter = approvals_find_actor(step->state, event->actor);
 	bool is_withdrawn = event->approval_voted->is_withdrawn;
 	bool removes_act = is_withdrawn && (is_asker(event, act) || event_is_from_root(event));
+
 	step->record->outcome = voter || removes_act ? OUTCOME_DONE : OUTCOME_LOCKED;
 	if (!removes_act)
 		return voter ? set_vote(step, act, voter, !is_withdrawn) : ERR_OK;
+
 	enum err err = table_act_write(step->directory, act->id, NULL);
 	return err == ERR_OK ? record_act(step, "approval.withdraw", act) : err;
 }
@@ -277,12 +313,14 @@ static enum err apply_approval_voted(struct directory *directory, const Craton__
 	struct approval_step step = { directory, event, record, NULL };
 	if (directory->level < APPROVALS_LEVEL || !event->source)
 		return ERR_OK;
+
 	enum err err = approvals_prune(directory, &step.state);
 	record->outcome = OUTCOME_NOT_FOUND;
 	for (size_t i = 0; err == ERR_OK && i < step.state->n_acts; i++)
 		if (step.state->acts[i]->id == vote->id &&
 		    strcmp(step.state->acts[i]->words, vote->words) == 0)
 			err = vote_on(&step, step.state->acts[i]);
+
 	craton__approvals__free_unpacked(step.state, NULL);
 	return err;
 }

@@ -27,8 +27,8 @@ static uint64_t hash_key(enum audit_key_kind kind, struct bytes name)
 	return hash;
 }
 
-/* It depends on the block, so that a key does not share its fingerprint with a busy key throughout
- * the chain. Never 0. */
+/* The fingerprint depends on the block, so that a key does not share its fingerprint with a busy
+ * key throughout the chain. It is never 0, which stands for "no key". */
 static uint16_t make_fingerprint(uint64_t key_hash, uint64_t block)
 {
 	uint64_t mixed = (key_hash + block * FNV_PRIME) * GOLDEN_RATIO;
@@ -60,15 +60,19 @@ void audit_block_add(uint8_t body[AUDIT_BLOCK_BODY_SIZE], const Craton__AuditRec
 {
 	uint8_t *entry = body + AUDIT_BLOCK_TIMES_SIZE +
 	                 (record->number - 1) % AUDIT_BLOCK_SIZE * AUDIT_BLOCK_ENTRY_SIZE;
+
 	if (record->time_ms < get_time(body, EARLIEST))
 		set_time(body, EARLIEST, record->time_ms);
 	if (record->time_ms > get_time(body, LATEST))
 		set_time(body, LATEST, record->time_ms);
+
 	for (enum audit_key_kind kind = 0; kind < AUDIT_KEY_KIND_COUNT; kind++) {
 		struct bytes name = audit_get_key(record, kind);
-		uint16_t fingerprint = name.size ? make_fingerprint(hash_key(kind, name),
-		                                                    audit_block_of(record->number))
-		                                 : 0;
+		uint16_t fingerprint = 0;
+		if (name.size)
+			fingerprint = make_fingerprint(hash_key(kind, name),
+			                               audit_block_of(record->number));
+
 		*entry++ = (uint8_t)(fingerprint >> 8);
 		*entry++ = (uint8_t)fingerprint;
 	}
@@ -78,6 +82,7 @@ void audit_block_search_init(struct audit_block_search *search, const struct aud
 {
 	search->filter = filter;
 	memset(search->is_wanted, 0, sizeof search->is_wanted);
+
 	for (size_t i = 0; i < filter->key_count; i++)
 		search->key_hashes[i] =
 			hash_key(filter->keys[i].kind,
@@ -103,6 +108,7 @@ size_t audit_block_search_keys(struct audit_block_search *search, uint64_t block
 	const uint8_t *entry = body + AUDIT_BLOCK_TIMES_SIZE;
 	size_t count = 0;
 	mark_keys(search, block, true);
+
 	for (uint64_t i = 1; i <= AUDIT_BLOCK_SIZE; i++) {
 		bool is_wanted = false;
 		for (int kind = 0; kind < AUDIT_KEY_KIND_COUNT; kind++, entry += 2)
@@ -110,6 +116,7 @@ size_t audit_block_search_keys(struct audit_block_search *search, uint64_t block
 		if (is_wanted)
 			numbers[count++] = block * AUDIT_BLOCK_SIZE + i;
 	}
+
 	mark_keys(search, block, false);
 	return count;
 }

@@ -9,14 +9,17 @@
 enum err history_read_at(struct database *database, uint64_t place, struct packed_history *out)
 {
 	out->size = 0;
+
 	sqlite3_stmt *statement = DATABASE_BIND(database, HISTORY_READ, SQL_INT(place));
 	enum err err = database_step(database, statement);
-	size_t size = err == ERR_OK ? (size_t)sqlite3_column_bytes(statement, 0) : 0;
-	if (err == ERR_OK &&
-	    (size > sizeof out->data || !column_exactly(statement, 0, out->data, size)))
-		err = ERR_DAMAGED;
-	if (err == ERR_OK)
-		out->size = size;
+	if (err == ERR_OK) {
+		size_t size = (size_t)sqlite3_column_bytes(statement, 0);
+		if (size <= sizeof out->data && column_exactly(statement, 0, out->data, size))
+			out->size = size;
+		else
+			err = ERR_DAMAGED;
+	}
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -26,6 +29,7 @@ enum err history_add_at(struct directory *directory, uint64_t place, const struc
 	struct hash hash;
 	if (directory->level < HISTORY_LEVEL || packed->size == 0)
 		return ERR_OK;
+
 	numbered_row_hash(&directory->key, HISTORY_TABLE, place, packed, &hash);
 	hash_add(&directory->state.digest, &hash);
 	return DATABASE_RUN(&directory->writer, HISTORY_ADD, SQL_INT(place),
@@ -37,9 +41,12 @@ enum err history_add_at(struct directory *directory, uint64_t place, const struc
 static enum err remove_rows(struct directory *directory, enum statement hashes,
                             enum statement removal, uint64_t number)
 {
-	enum err err = table_subtract_rows(
-		directory, DATABASE_BIND(&directory->writer, hashes, SQL_INT(number)), 0, NULL);
-	return err == ERR_OK ? DATABASE_RUN(&directory->writer, removal, SQL_INT(number)) : err;
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, hashes, SQL_INT(number));
+	enum err err = table_subtract_rows(directory, statement, 0, NULL);
+	if (err != ERR_OK)
+		return err;
+
+	return DATABASE_RUN(&directory->writer, removal, SQL_INT(number));
 }
 
 static enum err replace_at(struct directory *directory, uint64_t place, const struct bytes *packed)
@@ -63,6 +70,7 @@ enum err history_read(struct directory *directory, uint32_t slot, const struct i
 	out->size = 0;
 	if (directory->level < HISTORY_LEVEL)
 		return ERR_OK;
+
 	enum err err = find_place(directory, slot, id, &place);
 	return err == ERR_OK ? history_read_at(&directory->writer, place, out) : err;
 }
@@ -73,6 +81,7 @@ enum err history_put(struct directory *directory, uint32_t slot, const struct id
 	uint64_t place;
 	if (directory->level < HISTORY_LEVEL)
 		return ERR_OK;
+
 	enum err err = find_place(directory, slot, id, &place);
 	return err == ERR_OK ? replace_at(directory, place, packed) : err;
 }
@@ -84,9 +93,9 @@ enum err history_remove(struct directory *directory, uint32_t slot, const struct
 
 enum err history_remove_all(struct directory *directory, uint32_t slot)
 {
-	return directory->level < HISTORY_LEVEL ? ERR_OK
-	                                        : remove_rows(directory, HISTORY_HASHES_OF_SLOT,
-	                                                      HISTORY_REMOVE_OF_SLOT, slot);
+	if (directory->level < HISTORY_LEVEL)
+		return ERR_OK;
+	return remove_rows(directory, HISTORY_HASHES_OF_SLOT, HISTORY_REMOVE_OF_SLOT, slot);
 }
 
 /* ---- contents */
@@ -101,12 +110,14 @@ static bool is_step_well_formed(const Craton__HistoryStep *step)
 /* With these limits, a history still fits HISTORY_SIZE_MAX after any of its steps is replaced. */
 bool history_is_well_formed(const struct bytes *packed)
 {
-	Craton__ObjectHistory *history =
-		packed->size <= HISTORY_SIZE_MAX
-			? craton__object_history__unpack(NULL, packed->size, packed->data)
-			: NULL;
+	if (packed->size > HISTORY_SIZE_MAX)
+		return false;
+
+	Craton__ObjectHistory *history = craton__object_history__unpack(NULL, packed->size,
+	                                                                packed->data);
 	if (!history)
 		return false;
+
 	bool is_good = history->base.n_unknown_fields == 0 &&
 	               is_step_well_formed(history->created) &&
 	               is_step_well_formed(history->used) && is_step_well_formed(history->retired);
@@ -125,6 +136,7 @@ static Craton__HistoryStep *fill_step(struct history_step_buffer *step, int64_t 
 	craton__history_step__init(&step->message);
 	snprintf(step->client, sizeof step->client, "%s", client);
 	snprintf(step->action, sizeof step->action, "%s", action);
+
 	step->message.time_ms = time_ms;
 	step->message.client = step->client;
 	step->message.action = step->action;
@@ -154,13 +166,15 @@ enum err history_note_creation(struct directory *directory, uint64_t place)
 	Craton__ObjectHistory history = CRATON__OBJECT_HISTORY__INIT;
 	history.created = fill_step_of_entry(&step, directory);
 	history.added_index = directory->level >= BACKUP_MARK_LEVEL ? directory->index : 0;
+
 	enum err err = pack_history(&history, &packed);
-	return err == ERR_OK ? history_add_at(directory, place,
-	                                      &(struct bytes){ packed.data, packed.size })
-	                     : err;
+	if (err != ERR_OK)
+		return err;
+
+	return history_add_at(directory, place, &(struct bytes){ packed.data, packed.size });
 }
 
-/* Changes a shallow copy of the stored history. False: it stays as it is. */
+/* Changes a shallow copy of the stored history. Returns false if there is nothing to change. */
 typedef bool history_edit(const struct directory *directory, Craton__ObjectHistory *history,
                           Craton__HistoryStep *step);
 
@@ -171,18 +185,26 @@ static enum err edit_history(struct directory *directory, uint32_t slot, const s
 	struct packed_history packed;
 	if (directory->level < HISTORY_LEVEL)
 		return ERR_OK;
+
 	enum err err = find_place(directory, slot, id, &place);
 	if (err == ERR_OK)
 		err = history_read_at(&directory->writer, place, &packed);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
 	Craton__ObjectHistory *stored = craton__object_history__unpack(NULL, packed.size,
 	                                                               packed.data);
 	if (!stored)
 		return ERR_NO_MEMORY;
+
 	Craton__ObjectHistory edited = *stored;
-	if (edit(directory, &edited, step) && (err = pack_history(&edited, &packed)) == ERR_OK)
-		err = replace_at(directory, place, &(struct bytes){ packed.data, packed.size });
+	if (edit(directory, &edited, step)) {
+		err = pack_history(&edited, &packed);
+		if (err == ERR_OK)
+			err = replace_at(directory, place,
+			                 &(struct bytes){ packed.data, packed.size });
+	}
+
 	craton__object_history__free_unpacked(stored, NULL);
 	return err;
 }
@@ -194,6 +216,7 @@ static bool edit_use(const struct directory *directory, Craton__ObjectHistory *h
 	if (history->used && history->used->time_ms > step->time_ms &&
 	    history->used->time_ms <= directory->now_ms)
 		return false;
+
 	history->used = step;
 	return true;
 }
@@ -219,11 +242,15 @@ enum err history_note_change(struct directory *directory, const Craton__Object *
 {
 	struct history_step_buffer step;
 	struct id id;
-	struct attribute_list old_attributes = object_list(before), attributes = object_list(after);
+	struct attribute_list old_attributes = object_list(before);
+	struct attribute_list attributes = object_list(after);
 	bool is_producing = key_is_producing(&attributes);
-	if (is_producing == key_is_producing(&old_attributes) ||
-	    !id_from_bytes(&id, after->id.data, after->id.len))
+	if (is_producing == key_is_producing(&old_attributes))
 		return ERR_OK;
-	return edit_history(directory, after->slot, &id, edit_retirement,
-	                    is_producing ? NULL : fill_step_of_entry(&step, directory));
+	if (!id_from_bytes(&id, after->id.data, after->id.len))
+		return ERR_OK;
+
+	/* A key that is put back into use loses its record of retirement. */
+	Craton__HistoryStep *retired = is_producing ? NULL : fill_step_of_entry(&step, directory);
+	return edit_history(directory, after->slot, &id, edit_retirement, retired);
 }
