@@ -35,6 +35,7 @@ static struct peer_service *find_service_locked(struct consensus *c, uint64_t id
 static void note_service(struct consensus *c, struct peer_service service, int64_t valid_ms)
 {
 	service.until_ms = clock_ms() + valid_ms;
+
 	pthread_mutex_lock(&c->service_lock);
 	*find_service_locked(c, service.id) = service;
 	pthread_mutex_unlock(&c->service_lock);
@@ -57,6 +58,7 @@ void deferral_note(struct consensus *c, const struct message *m)
 		note_contact(c, m->from);
 	if (!deferral_owns(m))
 		return;
+
 	struct peer_service service = {
 		.id = m->from,
 		.revoked = m->suspended.revoked,
@@ -76,9 +78,11 @@ bool consensus_defers(struct consensus *c)
 {
 	if (!c->may_defer)
 		return false;
+
 	bool defers = false;
 	int64_t now_ms = clock_ms();
 	uint64_t applied = c->applied;
+
 	pthread_mutex_lock(&c->service_lock);
 	for (size_t i = 0; i < NODES_MAX && !defers; i++) {
 		const struct peer_service *service = &c->services[i];
@@ -86,6 +90,7 @@ bool consensus_defers(struct consensus *c)
 		         (service->is_in_contact || service->revoked > applied);
 	}
 	pthread_mutex_unlock(&c->service_lock);
+
 	return defers;
 }
 
@@ -105,9 +110,10 @@ static uint64_t get_revoked(const struct consensus *c)
 {
 	if (c->config.is_witness)
 		return 0;
+
 	const struct machine_ops *ops = c->config.machine_ops;
-	uint64_t applied = c->applied,
-		 revoked = ops->revoked ? ops->revoked(c->config.machine) : applied;
+	uint64_t applied = c->applied;
+	uint64_t revoked = ops->revoked ? ops->revoked(c->config.machine) : applied;
 	return revoked < applied ? revoked : applied;
 }
 
@@ -123,9 +129,13 @@ void deferral_answer(struct consensus *c, uint64_t to)
 static void read_report(struct consensus *c, uint64_t id)
 {
 	struct peer_report report;
-	if (c->config.report_has_contact && peers_get_report(c->peers, id, &report) &&
-	    clock_ms() - report.received_ms < REPORT_AGE_MS_MAX &&
-	    c->config.report_has_contact(&report))
+	if (!c->config.report_has_contact)
+		return;
+	if (!peers_get_report(c->peers, id, &report))
+		return;
+
+	bool is_recent = clock_ms() - report.received_ms < REPORT_AGE_MS_MAX;
+	if (is_recent && c->config.report_has_contact(&report))
 		note_contact(c, id);
 }
 
@@ -133,6 +143,7 @@ void deferral_announce(struct consensus *c)
 {
 	const struct consensus_status *status = &c->suspension.status;
 	struct message m = { .kind = MESSAGE_SUSPENDED, .suspended.revoked = get_revoked(c) };
+
 	for (size_t i = 0; i < status->peer_count; i++) {
 		uint64_t id = status->peers[i].node.id;
 		struct peer_state peer = peers_state(c->peers, id);
@@ -141,5 +152,6 @@ void deferral_announce(struct consensus *c)
 		else if (peer.connected && peer.heard_ms_ago < SILENCE_MS_MAX)
 			read_report(c, id);
 	}
+
 	peers_send_now(c->peers);
 }

@@ -40,7 +40,7 @@
 #include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 
-/* in so many election timeouts a node without a leader stands at least once */
+/* A node without a leader stands for election at least once in this many election timeouts. */
 #define STANDING_ELECTIONS 4
 
 void driver_abstain_start(struct driver *d, bool has_forgotten)
@@ -59,7 +59,7 @@ static bool is_longer(uint64_t index, uint64_t term, uint64_t than_index, uint64
 	return term > than_term || (term == than_term && index > than_index);
 }
 
-/* Has no voter told of a log that goes further? */
+/* True if no voter has reported a log that goes further than `index` and `term`. */
 static bool is_longest(const struct driver *d, uint64_t index, uint64_t term)
 {
 	for (size_t i = 0; i < d->heard_count; i++) {
@@ -93,7 +93,8 @@ static void refuse_leader(struct driver *d, const struct message *m)
 		         "election requested to resume voting node=%llu leader=%llu term=%llu",
 		         d->raft.id, (unsigned long long)m->from, (unsigned long long)m->term);
 	}
-	reply.term = abstention->term + 1; /* a leader of that very term must go, too */
+
+	reply.term = abstention->term + 1; /* a leader of exactly that term must step down too */
 	reply.append_result.features = 1;
 	driver_send(d, m->from, &reply);
 }
@@ -113,17 +114,20 @@ bool driver_abstain_receive(struct driver *d, const struct message *m)
 		note_log(d, m->from, m->abstains.last_index, m->abstains.last_term);
 		return true;
 	}
+
 #ifdef PLANT_FORGET_AND_VOTE
 	return false;
 #endif
 	struct abstention *abstention = &d->abstention;
 	if (!abstention->is_on)
 		return false;
+
 	if (m->kind == MESSAGE_VOTE)
 		note_log(d, m->from, m->vote.last_index, m->vote.last_term);
 	if (abstention->has_majority_forgotten)
 		return m->kind == MESSAGE_VOTE &&
 		       !is_longest(d, m->vote.last_index, m->vote.last_term);
+
 	if (m->kind == MESSAGE_VOTE || m->kind == MESSAGE_TIMEOUT_NOW)
 		return true;
 	if (abstention->term && m->term > abstention->term)
@@ -133,12 +137,13 @@ bool driver_abstain_receive(struct driver *d, const struct message *m)
 	return true;
 }
 
-/* Known only while all voters are there. One that remembers and has no leader stands for election
- * again and again. */
+/* This can be known only while all voters report their logs. A voter that abstains does so in
+ * MESSAGE_ABSTAINS. Any other voter without a leader does so whenever it stands for election. */
 static bool has_majority_forgotten(struct driver *d, uint64_t *term)
 {
 	size_t remember = 0;
 	*term = d->raft.current_term;
+
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		const struct consensus_node *node = &d->configuration.nodes[i];
 		const struct heard *heard = driver_heard(d, node->id);
@@ -147,40 +152,45 @@ static bool has_majority_forgotten(struct driver *d, uint64_t *term)
 		if (!heard->log_told_ms ||
 		    d->now.ms - heard->log_told_ms > STANDING_ELECTIONS * d->config.election_ms)
 			return false;
-		remember += !heard->abstained_ms ||
-		            d->now.ms - heard->abstained_ms > d->config.election_ms;
+
+		if (!heard->abstained_ms || d->now.ms - heard->abstained_ms > d->config.election_ms)
+			remember++;
 		if (heard->last_term > *term)
 			*term = heard->last_term;
 	}
+
 	return remember <= configuration_voters(&d->configuration) / 2;
 }
 
-/* What a node said of itself counts for an election timeout. Only if it has looked like this for
- * twice as long did they all abstain at the same time, and not one after another. */
+/* A node's report that it abstains counts for one election timeout. The majority must therefore
+ * last for two, to prove that the nodes abstained at the same time and not one after another. */
 static void look_for_majority(struct driver *d)
 {
 	uint64_t term;
 	struct abstention *abstention = &d->abstention;
 	if (abstention->has_majority_forgotten)
 		return;
+
 	if (!has_majority_forgotten(d, &term)) {
 		abstention->forgotten_since_ms = d->now.ms;
 		return;
 	}
 	if (d->now.ms - abstention->forgotten_since_ms <= 2 * d->config.election_ms)
 		return;
+
 	abstention->has_majority_forgotten = true;
 	abstention->term = term;
 	log_warn("raft", "most state folders were replaced node=%llu last_index=%llu", d->raft.id,
 	         (unsigned long long)memory_log_last(&d->log));
 }
 
-/* Also after a majority is known to have forgotten: others may not know yet. */
+/* The reports go on after a majority is known to have forgotten: others may not know yet. */
 static void tell_others(struct driver *d)
 {
 	struct message m = { .kind = MESSAGE_ABSTAINS, .term = d->raft.current_term };
 	m.abstains.last_index = memory_log_last(&d->log);
 	m.abstains.last_term = driver_term_of(d, m.abstains.last_index);
+
 	d->abstention.next_ms = d->now.ms + d->config.heartbeat_ms;
 	for (size_t i = 0; i < d->configuration.count; i++)
 		if (d->configuration.nodes[i].id != d->raft.id)
@@ -192,6 +202,7 @@ void driver_abstain_chores(struct driver *d)
 	struct abstention *abstention = &d->abstention;
 	if (d->dead != ERR_OK || !abstention->is_on)
 		return;
+
 	if (abstention->term && !d->guard.installing &&
 	    driver_term_of(d, d->stored) > abstention->term) {
 		abstention->is_on = false;
@@ -199,6 +210,7 @@ void driver_abstain_chores(struct driver *d)
 		         d->raft.current_term, (unsigned long long)d->stored);
 		return;
 	}
+
 	look_for_majority(d);
 	if (d->now.ms >= abstention->next_ms)
 		tell_others(d);

@@ -16,10 +16,11 @@
 #include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 
-/* slower than the slowest voter by more than so much of a heartbeat */
+/* A late learner is slower than the slowest voter by more than this part of a heartbeat. */
 #define BOUNDS_PER_HEARTBEAT 4
-#define SMOOTHING 8 /* a single slow disk write is no distance */
-/* so many contact_ms without a lease, and twice as many if it is late again soon */
+#define SMOOTHING 8 /* so that a single slow disk write does not make a learner late */
+/* A late learner gets no lease for this many contact_ms. The pause doubles if it is soon late
+ * again. */
 #define PAUSE_CONTACTS 10
 #define DOUBLINGS_MAX 5
 
@@ -27,18 +28,23 @@ void driver_timing_begin(struct driver *d, struct contact *contact, uint64_t ind
 {
 	if (contact->timed)
 		return;
+
 	contact->timed = index;
 	contact->timed_ms = d->now.ms;
 }
 
-/* A node that was away for so long had no lease, and was not far. */
+/* A sample of contact_ms or more is ignored: the node was away, which says nothing about its
+ * distance. */
 static void add_sample(const struct driver *d, struct contact *contact, int64_t took_ms)
 {
 	if (took_ms >= driver_contact_ms(d))
 		return;
-	contact->smoothed_ms = contact->was_timed ? contact->smoothed_ms + took_ms -
-	                                                    contact->smoothed_ms / SMOOTHING
-	                                          : took_ms * SMOOTHING;
+
+	if (contact->was_timed)
+		contact->smoothed_ms = contact->smoothed_ms + took_ms -
+		                       contact->smoothed_ms / SMOOTHING;
+	else
+		contact->smoothed_ms = took_ms * SMOOTHING;
 	contact->was_timed = true;
 }
 
@@ -68,9 +74,10 @@ static int64_t slowest_voter_ms(struct driver *d)
 
 static bool is_late(struct driver *d, const struct contact *contact)
 {
-	int64_t bound_ms = d->config.heartbeat_ms / BOUNDS_PER_HEARTBEAT,
-		voter_ms = slowest_voter_ms(d);
+	int64_t bound_ms = d->config.heartbeat_ms / BOUNDS_PER_HEARTBEAT;
+	int64_t voter_ms = slowest_voter_ms(d);
 	int64_t waiting_ms = contact->timed ? d->now.ms - contact->timed_ms : 0;
+
 	return contact->smoothed_ms / SMOOTHING > voter_ms + bound_ms ||
 	       waiting_ms > voter_ms + SMOOTHING * bound_ms;
 }
@@ -81,11 +88,16 @@ void driver_learner_judge(struct driver *d, struct contact *contact)
 	if (driver_is_voter(d, contact->id) || d->now.ms < contact->late_until_ms ||
 	    !is_late(d, contact))
 		return;
+
 	bool again = contact->late_until_ms && d->now.ms - contact->late_until_ms < pause_ms;
-	contact->doublings = !again                               ? 0
-	                     : contact->doublings < DOUBLINGS_MAX ? contact->doublings + 1
-	                                                          : DOUBLINGS_MAX;
+	if (!again)
+		contact->doublings = 0;
+	else if (contact->doublings < DOUBLINGS_MAX)
+		contact->doublings++;
+	else
+		contact->doublings = DOUBLINGS_MAX;
 	contact->late_until_ms = d->now.ms + (pause_ms << contact->doublings);
+
 	log_info("raft", "slow learner not awaited node=%llu takes_ms=%lld voters_ms=%lld",
 	         (unsigned long long)contact->id, (long long)contact->smoothed_ms / SMOOTHING,
 	         (long long)slowest_voter_ms(d));

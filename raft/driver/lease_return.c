@@ -34,12 +34,15 @@ void driver_return_lease(struct driver *d, struct moment now, uint64_t ticket, i
 {
 	struct lease *lease = &d->lease;
 	int64_t until_ms = now.ms + RETURN_HEARTBEATS * d->config.heartbeat_ms;
+
 	d->now = now;
 	finish_return(d, ERR_TIMEOUT, "the lease is being returned again");
+
 	lease->is_returned = true;
 	lease->is_in = false;
 	lease->until_ms = lease->asks_until_ms = 0;
 	lease->grant_count = 0;
+
 	lease->next_ms = now.ms;
 	lease->return_ticket = ticket;
 	lease->return_deadline = deadline < until_ms ? deadline : until_ms;
@@ -57,9 +60,12 @@ static bool has_connected_majority(struct driver *d)
 	size_t connected = 0;
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		const struct consensus_node *node = &d->configuration.nodes[i];
-		connected += node->voter &&
-		             (node->id == d->raft.id || !driver_heard(d, node->id)->gone_ms);
+		if (!node->voter)
+			continue;
+		if (node->id == d->raft.id || !driver_heard(d, node->id)->gone_ms)
+			connected++;
 	}
+
 	return connected > configuration_voters(&d->configuration) / 2;
 }
 
@@ -67,6 +73,7 @@ void driver_lease_return_chores(struct driver *d)
 {
 	if (!d->lease.return_ticket)
 		return;
+
 	if (driver_may_submit(d)) /* it leads, and is not about to hand over */
 		finish_return(d, ERR_BUSY, "this node is the leader");
 	else if (!has_connected_majority(d))
@@ -100,10 +107,12 @@ static void receive_return(struct driver *d, const struct message *m)
 		                 .lease_return = m->lease_return };
 	if (!configuration_find(&d->configuration, m->from))
 		return;
+
 	struct contact *contact = driver_contact_of(d, m->from);
 	contact->has_no_earlier_lease = true;
 	if (get_life(m->lease_return.stamp) == contact->life)
 		contact->granted_ms = contact->others_granted_ms;
+
 	driver_heard(d, m->from)->declines = true;
 	driver_send(d, m->from, &reply);
 }
@@ -124,9 +133,11 @@ void driver_list_ended_leases(struct driver *d, uint64_t led_term)
 	bool has_committed = driver_term_of(d, d->guard.commit) == led_term;
 	int64_t ended_ms = d->now.ms - driver_contact_over_ms(d);
 	bool have_earlier_ended = has_committed && driver_contact_earlier_ms(d) <= ended_ms;
+
 	*ended = (struct ended_leases){ .led_term = led_term };
 	if (has_committed && d->removed_ms <= ended_ms)
 		ended->ids[ended->count++] = LEASE_OF_REMOVED;
+
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		const struct contact *contact = driver_contact_of(d, d->configuration.nodes[i].id);
 		if (contact->granted_ms <= ended_ms &&
@@ -140,6 +151,7 @@ void driver_send_ended_leases(struct driver *d)
 	struct message m = { .kind = MESSAGE_LEASE_ENDED, .term = d->raft.current_term };
 	if (m.term != d->ended_leases.led_term + 1)
 		return;
+
 	for (size_t i = 0; i < d->ended_leases.count; i++) {
 		m.lease_ended.id = d->ended_leases.ids[i];
 		driver_send(d, d->leader, &m);
@@ -150,6 +162,7 @@ void driver_lease_return_receive(struct driver *d, const struct message *m)
 {
 	if (m->term != d->raft.current_term)
 		return;
+
 	if (m->kind == MESSAGE_LEASE_RETURN && driver_leads(d))
 		receive_return(d, m);
 	else if (m->kind == MESSAGE_LEASE_ENDED && driver_leads(d))

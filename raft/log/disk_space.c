@@ -7,7 +7,7 @@
 #include <sys/statvfs.h>
 
 #define LOOK_EVERY_MS 5000
-/* proposals wait while a checkpoint runs, so they should be seldom */
+/* Proposals wait while a checkpoint runs, so checkpoints should be rare. */
 #define CHECKPOINT_BYTES_MAX (UINT64_C(16) << 20)
 #define PAGE_BYTES 4096
 
@@ -17,6 +17,7 @@ static void limit_wal(struct log_table *log, uint64_t unit)
 	char pragma[64];
 	uint64_t bytes = unit / 2 < CHECKPOINT_BYTES_MAX ? unit / 2 : CHECKPOINT_BYTES_MAX;
 	log->checkpoint_pages = (int)(bytes / PAGE_BYTES);
+
 	snprintf(pragma, sizeof pragma, "PRAGMA journal_size_limit = %" PRIu64, 4 * bytes);
 	sqlite3_exec(log->db, pragma, NULL, NULL, NULL);
 }
@@ -28,11 +29,14 @@ void disk_space_watch(struct disk_space *space, struct log_table *log)
 	if (now < space->next_look_ms)
 		return;
 	space->next_look_ms = now + LOOK_EVERY_MS;
+
 	limit_wal(log, disk_budget_measure_unit(space->folder));
+
 	if (statvfs(space->folder, &about) != 0)
 		return;
 	uint64_t free_bytes = (uint64_t)about.f_bavail * about.f_frsize;
 	bool is_low = free_bytes < DISK_SPACE_LOW;
+
 	if (is_low && !space->is_low)
 		log_warn("raft",
 		         "disk nearly full folder=%s free_mib=%" PRIu64

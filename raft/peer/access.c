@@ -17,7 +17,8 @@
  * to listen to those that came after them. */
 static bool contradicts(const struct peer *peer, uint64_t id, const char *name)
 {
-	bool same_id = peer->id == id, same_name = strcmp(peer->name, name) == 0;
+	bool same_id = peer->id == id;
+	bool same_name = strcmp(peer->name, name) == 0;
 	return same_id != same_name && (same_id || (peer->belongs && id < peer->id));
 }
 
@@ -35,6 +36,7 @@ static bool is_bound(struct peers *peers, uint64_t id, const char *name)
 {
 	bool is_right = id != peers->config.self &&
 	                strcmp(name, tls_identity(peers->config.tls)->name) != 0;
+
 	pthread_mutex_lock(&peers->lock);
 	for (size_t i = 0; i < peers->count && is_right; i++)
 		is_right = !contradicts(peers->all[i], id, name);
@@ -49,7 +51,9 @@ enum access access_decide(bool belongs, bool is_removed, bool is_in_contact)
 #endif
 	if (belongs)
 		return ACCESS_GRANTED;
-	return is_removed ? ACCESS_REMOVED : is_in_contact ? ACCESS_REFUSED : ACCESS_GRANTED;
+	if (is_removed)
+		return ACCESS_REMOVED;
+	return is_in_contact ? ACCESS_REFUSED : ACCESS_GRANTED;
 }
 
 enum era_order era_compare(uint64_t ours, uint64_t theirs)
@@ -67,9 +71,12 @@ enum access peers_access(void *context, uint64_t id, const char *name)
 	const struct peers_config *config = &((struct peers *)context)->config;
 	bool belongs = is_member(context, id);
 	bool is_removed = !belongs && id != config->self && config->is_removed(config->context, id);
-	enum access access = access_decide(belongs, is_removed,
-	                                   config->is_in_contact(config->context));
-	return access == ACCESS_GRANTED && !is_bound(context, id, name) ? ACCESS_REFUSED : access;
+	bool is_in_contact = config->is_in_contact(config->context);
+
+	enum access access = access_decide(belongs, is_removed, is_in_contact);
+	if (access == ACCESS_GRANTED && !is_bound(context, id, name))
+		return ACCESS_REFUSED;
+	return access;
 }
 
 bool peers_is_remembered(void *context, uint64_t id, const struct id *incarnation)
@@ -77,6 +84,7 @@ bool peers_is_remembered(void *context, uint64_t id, const struct id *incarnatio
 	struct peers *peers = context;
 	if (incarnations_confirm(peers->config.incarnations, id, incarnation))
 		return true;
+
 	log_error("raft",
 	          "peer has wrong state folder id=%" PRIu64
 	          " do=\"start it with the folder it had ([node] state), or " ADVICE_REPLACE_NODE
@@ -90,15 +98,18 @@ bool peers_is_remembered(void *context, uint64_t id, const struct id *incarnatio
 static void end_connections(struct peers *peers, struct peer *peer)
 {
 	peer->is_barred = true;
+
 	pthread_mutex_lock(&peers->lock);
 	for (const struct connection *connection = peers->connections; connection;
 	     connection = connection->next)
 		if (connection->peer == peer && !connection->has_ended)
 			shutdown(connection->fd, SHUT_RDWR);
 	pthread_mutex_unlock(&peers->lock);
+
 	pthread_mutex_lock(&peer->lock);
 	peer_drop_queue_locked(peer);
 	pthread_mutex_unlock(&peer->lock);
+
 	peer_interrupt(peer);
 }
 
@@ -116,16 +127,18 @@ static size_t list_guests(struct peers *peers, struct guest guests[PEERS_MAX])
 		struct peer *peer = peers->all[i];
 		if (peer->belongs || peer->is_barred)
 			continue;
+
 		guests[count].peer = peer;
 		guests[count].era = peer->era;
-		memcpy(guests[count++].name, peer->name, sizeof peer->name);
+		memcpy(guests[count].name, peer->name, sizeof peer->name);
+		count++;
 	}
 	pthread_mutex_unlock(&peers->lock);
 	return count;
 }
 
-/* A node that joins listens to all that hold the secret, until it has its cluster's state, and with
- * that an era. */
+/* A joining node admits every node that holds the secret. Once it has its cluster's state, and so
+ * an era, only nodes of that era stay. */
 static bool stays(struct peers *peers, const struct guest *guest)
 {
 	uint64_t era = peers->greeter.era(peers);
@@ -138,6 +151,7 @@ void peers_review(struct peers *peers)
 	struct guest guests[PEERS_MAX];
 	if (!atomic_exchange(&peers->has_guests, false))
 		return;
+
 	size_t count = list_guests(peers, guests);
 	for (size_t i = 0; i < count; i++) {
 		struct peer *peer = guests[i].peer;
@@ -145,6 +159,7 @@ void peers_review(struct peers *peers)
 			peers->has_guests = true;
 			continue;
 		}
+
 		log_info("raft", "peer is not a member id=%" PRIu64 " name=%s", peer->id,
 		         guests[i].name);
 		end_connections(peers, peer);

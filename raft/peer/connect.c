@@ -1,4 +1,4 @@
-/* One thread for each node we have something to say to: makes the connection, again and again. */
+/* Outgoing connections. One thread for each peer connects to it, and reconnects after a failure. */
 #include "common/base/thread_name.h"
 #include "raft/peer/peers_private.h"
 #include "common/base/log/log.h"
@@ -16,8 +16,8 @@
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
 #define CONNECT_MS 1000
-/* Data that nobody acknowledges so long means a host or a network that went away; TCP itself would
- * go on for a quarter of an hour, and try ever more seldom, long after the network is back. */
+/* If data stays unacknowledged for this long, the host or the network is down. TCP itself would
+ * retransmit for a quarter of an hour at growing intervals, and so notice a recovery late. */
 #define UNACKNOWLEDGED_MS 3000
 /* Bytes that wait in the kernel. On a slow line heartbeats would wait behind megabytes of a
  * snapshot, and frames would be too old when they come. */
@@ -35,6 +35,7 @@ enum err peer_create(struct peers *peers, uint64_t id, struct peer **out)
 	struct peer *peer = calloc(1, sizeof *peer);
 	if (!peer)
 		return ERR_NO_MEMORY;
+
 	peer->peers = peers;
 	peer->id = id;
 	peer->fd = -1;
@@ -44,10 +45,12 @@ enum err peer_create(struct peers *peers, uint64_t id, struct peer **out)
 	pthread_mutex_init(&peer->lock, NULL);
 	pthread_mutex_init(&peer->sink_lock, NULL);
 	snapshot_sink_init(&peer->sink, peers->config.snapshots);
+
 	if (peer->wake < 0) {
 		peer_destroy(peer);
 		return ERR_IO;
 	}
+
 	*out = peer;
 	return ERR_OK;
 }
@@ -103,9 +106,11 @@ static void note_no_socket(struct peer *peer)
 
 static struct address find_address_locked(const struct peer *peer)
 {
-	return peer->route == ROUTE_REDIRECT ? peer->redirect
-	       : peer->route == ROUTE_SAID   ? peer->said
-	                                     : peer->address;
+	if (peer->route == ROUTE_REDIRECT)
+		return peer->redirect;
+	if (peer->route == ROUTE_SAID)
+		return peer->said;
+	return peer->address;
 }
 
 /* A node that was away does not know which others have moved. They connect to it, and say where
@@ -119,15 +124,18 @@ static void try_other_address(struct peer *peer)
 	pthread_mutex_unlock(&peer->peers->lock);
 }
 
-/* Without the name server and the host's other addresses, which may be slow or silent. */
+/* Connects to one known IP address. This avoids the name server and the host's other addresses,
+ * which may be slow or silent. */
 static enum err connect_to_place(const struct place *place, deadline_ms deadline, int *fd)
 {
 	const struct resolved where = { .count = 1, .places = { *place } };
 	struct dial dial;
 	dial_init(&dial, &where);
+
 	enum err err = dial_wait(&dial, deadline);
 	if (err == ERR_OK)
 		*fd = dial_take(&dial).fd;
+
 	dial_finish(&dial);
 	return err;
 }
@@ -139,30 +147,40 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 	struct address address;
 	char name[IDENTITY_NAME_MAX + 1];
 	int fd, limit = UNACKNOWLEDGED_MS, unsent = UNSENT_MAX;
+
 	pthread_mutex_lock(&peers->lock);
 	address = find_address_locked(peer);
 	memcpy(name, peer->name, sizeof name);
 	bool is_reconnect = broken->place.size && peer_address_equal(&address, &peer->reached_at);
 	pthread_mutex_unlock(&peers->lock);
+
 	deadline_ms deadline = deadline_in(CONNECT_MS);
-	enum err err = is_reconnect ? connect_to_place(&broken->place, deadline, &fd)
-	                            : address_connect(&address, deadline, &fd);
+	enum err err;
+	if (is_reconnect)
+		err = connect_to_place(&broken->place, deadline, &fd);
+	else
+		err = address_connect(&address, deadline, &fd);
 	if (err != ERR_OK)
 		return err;
+
 	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit, sizeof limit);
 	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
 	note_socket(peer, fd, false);
-	/* greeting_open closes it on failure, and peer_interrupt may meet it closed or reused: so
-	 * it works on another descriptor of the same connection, and this one lives until we say
-	 * so. */
+
+	/* greeting_open closes `fd` on failure, so peer_interrupt could find it closed or reused.
+	 * peer_interrupt therefore gets a duplicate, which stays open until note_no_socket has
+	 * withdrawn it. */
 	int held = dup(fd);
 	note_socket(peer, held, false);
-	err = peers->is_stopping ? ERR_CLOSED : ERR_OK;
-	if (err == ERR_OK)
+
+	if (peers->is_stopping) {
+		err = ERR_CLOSED;
+		close(fd);
+	} else {
 		err = greeting_open(&peers->greeter, fd, peer->id, name, deadline_in(GREETING_MS),
 		                    with);
-	else
-		close(fd);
+	}
+
 	if (err == ERR_REFUSED && with->era_order == ERA_LATER)
 		peers_left_behind(peers, peer->id, name, with->era);
 	else if (err == ERR_REFUSED && with->is_forgetful)
@@ -175,20 +193,21 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 		peers_revoked(peers, peer->id, name);
 	else if (err == ERR_REFUSED && !standing_is_good(with->standing))
 		peers_judge(peers, STANDING_REVOKED_TEXT, peer->id, name, err);
+	else if (with->is_foreign)
+		peers_judge(peers, "node of another cluster", peer->id, name, err);
+	else if (with->era_order == ERA_EARLIER)
+		peers_judge(peers, "node of an earlier era", peer->id, name, err);
 	else
-		peers_judge(peers,
-		            with->is_foreign                 ? "node of another cluster"
-		            : with->era_order == ERA_EARLIER ? "node of an earlier era"
-		                                             : "handshake failed",
-		            peer->id, name, err);
-	if (err == ERR_OK)
+		peers_judge(peers, "handshake failed", peer->id, name, err);
+
+	if (err == ERR_OK) {
 		peer_note_reached(peer, with, &address);
-	if (err == ERR_OK)
 		note_socket(peer, held, true);
-	else
+	} else {
 		note_no_socket(peer);
-	if (err != ERR_OK && held >= 0)
-		close(held);
+		if (held >= 0)
+			close(held);
+	}
 	return err;
 }
 
@@ -208,10 +227,13 @@ static void note_attempt(struct peer *peer, const struct broken_connection *brok
 	const struct peers_config *config = &peer->peers->config;
 	peer->has_failed = err != ERR_OK;
 	peer->is_refusing = err == ERR_CLOSED;
+
+	/* This also reports a peer that had ended before this node started. */
 	if (peer->is_refusing && !peer->inbound && !peer->peers->is_stopping)
-		/* also if it has ended before this node's start */
 		config->connected(config->context, peer->id, false);
 	peer_report_if_lost(peer);
+
+	/* Another instance has answered, so the process of the broken connection has ended. */
 	if (err == ERR_OK && broken->place.size && !id_equal(&broken->instance, &with->instance))
 		config->lost(config->context, peer->id);
 }
@@ -221,16 +243,20 @@ static void serve_connection(struct peer *peer, struct greeted *with,
 {
 	struct buf out;
 	buf_init(&out, OUT_MAX);
+
 	peer->level = with->level;
 	peer_note_certificate(peer, with);
 	log_info("raft", "peer connected id=%llu name=%s group=%s", (unsigned long long)peer->id,
 	         with->name, tls_group_name(with->stream.ssl));
 	peer->peers->config.connected(peer->peers->config.context, peer->id, true);
+
 	enum err err = peer_serve(peer, with, &out);
+
 	broken->instance = with->instance;
-	if (err == ERR_OK || !peer_is_wanted(peer) ||
-	    !socket_get_peer(with->stream.fd, &broken->place))
+	bool should_reconnect = err != ERR_OK && peer_is_wanted(peer);
+	if (!should_reconnect || !socket_get_peer(with->stream.fd, &broken->place))
 		broken->place.size = 0;
+
 	peer_note_reached(peer, NULL, NULL);
 	pthread_mutex_lock(&peer->lock);
 	int held = peer->fd;
@@ -238,13 +264,15 @@ static void serve_connection(struct peer *peer, struct greeted *with,
 	note_no_socket(peer);
 	if (held >= 0)
 		close(held);
+
 	if (!peer->peers->is_stopping) {
 		log_info("raft", "peer connection ended id=%llu name=%s err=%s",
 		         (unsigned long long)peer->id, with->name, err_name(err));
 		peer->peers->config.connected(peer->peers->config.context, peer->id, false);
 	}
+
 	greeted_finish(with);
-	peer_break_snapshot(peer); /* it goes on when the leader asks again */
+	peer_break_snapshot(peer); /* the transfer resumes when the leader asks again */
 	buf_finish(&out);
 }
 
@@ -259,10 +287,12 @@ static void wait_until_wanted(struct peer *peer)
 {
 	while (!peer->peers->is_stopping && !peer_is_wanted(peer)) {
 		peer_forget_broken(peer, true);
+
 		pthread_mutex_lock(&peer->lock);
 		peer->sleeps = !peer->first && !peer->urgent && !peer->snapshot;
 		bool sleeps = peer->sleeps;
 		pthread_mutex_unlock(&peer->lock);
+
 		if (sleeps)
 			peer_sleep(peer, -1, -1);
 	}
@@ -274,30 +304,36 @@ static void *send_forever(void *context)
 	struct peer *peer = context;
 	struct broken_connection broken = { .place.size = 0 };
 	int64_t backoff = BACKOFF_MIN_MS;
+
 	for (;;) {
 		wait_until_wanted(peer);
 		if (peer->peers->is_stopping)
 			return NULL;
 		peer_forget_broken(peer, false);
-		/* greet() reads it also where the node stops before the greeting */
+
+		/* greet() reads `with` even if the node stops before the greeting. */
 		struct greeted with = { 0 };
 		enum err err = greet(peer, &broken, &with);
 		note_attempt(peer, &broken, err, &with);
+
 		if (err == ERR_OK) {
 			deadline_ms again = deadline_in(BACKOFF_MIN_MS);
 			backoff = BACKOFF_MIN_MS;
 			serve_connection(peer, &with, &broken);
+
+			/* Reconnect at once, unless connections end as fast as they are made. */
 			if (broken.place.size && deadline_passed(again))
-				/* at once, unless connections end as fast as they are made */
 				continue;
 		} else {
 			broken.place.size = 0;
 			try_other_address(peer);
+
 			pthread_mutex_lock(&peer->lock);
-			peer->sleeps = false; /* only the end wakes us here, by peer_interrupt */
+			peer->sleeps = false; /* new messages do not end the backoff */
 			pthread_mutex_unlock(&peer->lock);
 			backoff = backoff * 2 < BACKOFF_MAX_MS ? backoff * 2 : BACKOFF_MAX_MS;
 		}
+
 		if (!peer->peers->is_stopping)
 			peer_sleep(peer, -1, (int)with_jitter(backoff));
 	}

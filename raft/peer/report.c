@@ -15,6 +15,7 @@ bool peers_copy_new_report(struct peers *peers, uint64_t *number, struct peer_re
 {
 	if (*number == peers->report_number)
 		return false;
+
 	pthread_mutex_lock(&peers->lock);
 	*out = peers->report;
 	*number = peers->report_number;
@@ -22,7 +23,7 @@ bool peers_copy_new_report(struct peers *peers, uint64_t *number, struct peer_re
 	return true;
 }
 
-/* A later version may send more: it adds to the end. */
+/* A later version may append fields to its report. Bytes beyond PEER_REPORT_MAX are ignored. */
 void peer_take_report(struct peer *peer, const struct link_frame *frame)
 {
 	pthread_mutex_lock(&peer->lock);
@@ -37,6 +38,7 @@ bool peers_get_report(struct peers *peers, uint64_t id, struct peer_report *out)
 	struct peer *peer = peers_find(peers, id);
 	if (!peer)
 		return false;
+
 	pthread_mutex_lock(&peer->lock);
 	*out = peer->report;
 	pthread_mutex_unlock(&peer->lock);

@@ -14,10 +14,11 @@ static uint64_t count_revocations(const struct greeter *greeter)
 void standing_judge(const struct greeter *greeter, struct greeted *with)
 {
 	with->revocations = count_revocations(greeter);
-	with->standing = greeter->judge_certificate
-	                         ? greeter->judge_certificate(greeter->context, with->id,
-	                                                      &with->certificate.summary)
-	                         : PEER_ACCEPTED;
+	if (greeter->judge_certificate)
+		with->standing = greeter->judge_certificate(greeter->context, with->id,
+		                                            &with->certificate.summary);
+	else
+		with->standing = PEER_ACCEPTED;
 }
 
 bool standing_is_good(enum peer_standing standing)
@@ -28,12 +29,15 @@ bool standing_is_good(enum peer_standing standing)
 const char *standing_review(const struct greeter *greeter, struct greeted *with)
 {
 	uint64_t generation = tls_generation(greeter->tls);
-	int64_t expires_ms;
-	if (generation != with->tls_generation &&
-	    peer_certificate_verify(&with->certificate, greeter->tls, PEER_ANY_TIME, &expires_ms) !=
-	            X509_V_OK)
-		return "its certificate's authority was withdrawn";
+	if (generation != with->tls_generation) {
+		int64_t expires_ms;
+		int result = peer_certificate_verify(&with->certificate, greeter->tls,
+		                                     PEER_ANY_TIME, &expires_ms);
+		if (result != X509_V_OK)
+			return "its certificate's authority was withdrawn";
+	}
 	with->tls_generation = generation;
+
 	if (with->standing == PEER_PROVISIONAL || count_revocations(greeter) != with->revocations)
 		standing_judge(greeter, with);
 	return standing_is_good(with->standing) ? NULL : STANDING_REVOKED_TEXT;
