@@ -24,6 +24,7 @@ static enum err parse_unix(struct address *address, const char *path, const char
 		                "\"%.100s\": a socket's path has at most 107 characters; choose a "
 		                "shorter one",
 		                text);
+
 	address->is_unix = true;
 	memcpy(address->host, path, strlen(path) + 1);
 	return ERR_OK;
@@ -34,6 +35,7 @@ bool address_parse_port(const char *text, uint16_t *out)
 	size_t size = strspn(text, "0123456789");
 	if (!size || size > 5 || text[size])
 		return false;
+
 	unsigned long port = strtoul(text, NULL, 10);
 	*out = (uint16_t)port;
 	return port <= UINT16_MAX;
@@ -48,20 +50,36 @@ static enum err parse_tcp(struct address *address, const char *text, bool needs_
 	/* % begins a zone */
 	bool is_bare_ipv6 = strchr(text, ':') != strrchr(text, ':') &&
 	                    strchr("%", text[strspn(text, "0123456789abcdefABCDEF:.")]);
-	size_t size = strcspn(host, *text == '[' ? "]" : is_bare_ipv6 ? "" : ":");
+	const char *host_end = ":";
+	if (*text == '[')
+		host_end = "]";
+	else if (is_bare_ipv6)
+		host_end = "";
+	size_t size = strcspn(host, host_end);
 	const char *rest = host + size + (host[size] == ']');
+
 	if (strstr(text, "://"))
 		return wrong(text, complaint, "a URL is not an address");
-	if (*rest ? *rest != ':' || !address_parse_port(rest + 1, &address->port) : needs_port)
+
+	bool is_port_good = !needs_port;
+	if (*rest)
+		is_port_good = *rest == ':' && address_parse_port(rest + 1, &address->port);
+	if (!is_port_good)
 		return wrong(text, complaint, "not an address with a port");
-	/* other numbers, such as 0, are forms of an IPv4 address */
+
+	/* A number from 1 to 99999 is meant as a port. Others, such as 0, are forms of an IPv4
+	 * address. */
 	if (!text[strspn(text, "0123456789")] && strtoul(text, NULL, 10) - 1 < 99999)
 		return wrong(text, complaint, "a port needs a host");
-	if (!size || size >= sizeof address->host || memchr(host, '/', size) ||
-	    (!*rest && (strpbrk(host, " \t@,") || (*text == '[' && !host[size]))))
-		return wrong(text, complaint,
-		             *text == '/' ? "a socket's path needs unix: before it"
-		                          : "not a host name or IP address");
+
+	bool is_host_bad = !size || size >= sizeof address->host || memchr(host, '/', size);
+	if (!is_host_bad && !*rest)
+		is_host_bad = strpbrk(host, " \t@,") || (*text == '[' && !host[size]);
+	if (is_host_bad && *text == '/')
+		return wrong(text, complaint, "a socket's path needs unix: before it");
+	if (is_host_bad)
+		return wrong(text, complaint, "not a host name or IP address");
+
 	memcpy(address->host, host, size);
 	return ERR_OK;
 }
@@ -69,16 +87,18 @@ static enum err parse_tcp(struct address *address, const char *text, bool needs_
 enum err address_parse(struct address *address, const char *text, struct complaint *complaint)
 {
 	*address = (struct address){ 0 };
-	return strncmp(text, "unix:", 5) == 0 ? parse_unix(address, text + 5, text, complaint)
-	                                      : parse_tcp(address, text, true, complaint);
+	if (strncmp(text, "unix:", 5) == 0)
+		return parse_unix(address, text + 5, text, complaint);
+	return parse_tcp(address, text, true, complaint);
 }
 
 enum err address_parse_given(struct address *address, const char *text, uint16_t port,
                              struct complaint *complaint)
 {
 	*address = (struct address){ .port = port };
-	return strncmp(text, "unix:", 5) == 0 ? address_parse(address, text, complaint)
-	                                      : parse_tcp(address, text, false, complaint);
+	if (strncmp(text, "unix:", 5) == 0)
+		return address_parse(address, text, complaint);
+	return parse_tcp(address, text, false, complaint);
 }
 
 void address_text(const struct address *address, char text[ADDRESS_TEXT_SIZE])

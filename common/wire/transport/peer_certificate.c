@@ -9,9 +9,9 @@
 static int64_t read_expiry_ms(const X509 *certificate)
 {
 	struct tm date;
-	return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &date)
-	               ? (int64_t)timegm(&date) * 1000
-	               : 0;
+	if (!ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &date))
+		return 0;
+	return (int64_t)timegm(&date) * 1000;
 }
 
 static int64_t find_first_expiry_ms(const STACK_OF(X509) * chain)
@@ -30,10 +30,12 @@ bool certificate_summarise(const X509 *certificate, struct certificate_summary *
 	struct identity identity;
 	*out = (struct certificate_summary){ .expires_ms = read_expiry_ms(certificate),
 		                             .serial_size = (size_t)ASN1_STRING_length(serial) };
+
 	if (out->serial_size > CERTIFICATE_SERIAL_MAX)
 		out->serial_size = CERTIFICATE_SERIAL_MAX;
 	if (out->serial_size)
 		memcpy(out->serial, ASN1_STRING_get0_data(serial), out->serial_size);
+
 	if (identity_of_certificate(&identity, certificate))
 		identity_format_short(&identity, out->identity);
 	return key_forms_hash(X509_get_X509_PUBKEY(certificate), out->key, &out->forms);
@@ -44,16 +46,20 @@ bool certificate_summarise_own(struct tls *tls, struct certificate_summary *out)
 	struct tls_credentials credentials;
 	if (!tls)
 		return false;
-	bool is_known = tls_get_credentials(tls, &credentials) &&
-	                certificate_summarise(sk_X509_value(credentials.chain, 0), out);
+
+	bool is_known = tls_get_credentials(tls, &credentials);
+	if (is_known)
+		is_known = certificate_summarise(sk_X509_value(credentials.chain, 0), out);
+
 	tls_release_credentials(&credentials);
 	return is_known;
 }
 
 Craton__CertificateInfo certificate_summary_message(const struct certificate_summary *summary)
 {
-	/* packing only reads them */
+	/* The cast is safe: packing the message only reads the fields. */
 	struct certificate_summary *fields = (struct certificate_summary *)(uintptr_t)summary;
+
 	Craton__CertificateInfo message = CRATON__CERTIFICATE_INFO__INIT;
 	message.identity = fields->identity;
 	message.key = (ProtobufCBinaryData){ sizeof fields->key, fields->key };
@@ -69,6 +75,7 @@ struct key_forms certificate_get_forms(const Craton__CertificateInfo *message)
 	struct key_forms forms = { .count = 0 };
 	if (message->key.len != SHA256_SIZE)
 		return forms;
+
 	for (size_t i = 0; i < message->forms.len / SHA256_SIZE && i < KEY_FORMS_MAX; i++)
 		key_forms_add(&forms, message->forms.data + i * SHA256_SIZE);
 	key_forms_add(&forms, message->key.data);
@@ -86,11 +93,16 @@ Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *e
 		bool has_identity = strcmp(entries[i]->identity, identity) == 0;
 		if (has_key && entries[i]->revoked_ms)
 			return CRATON__REVOCATION__REVOKED_KEY;
-		is_identity_revoked |= has_identity && !entries[i]->key.len;
-		is_recorded |= has_identity && has_key;
+
+		if (has_identity && !entries[i]->key.len)
+			is_identity_revoked = true;
+		if (has_identity && has_key)
+			is_recorded = true;
 	}
-	return is_identity_revoked && !is_recorded ? CRATON__REVOCATION__REVOKED_IDENTITY
-	                                           : CRATON__REVOCATION__NOT_REVOKED;
+
+	if (is_identity_revoked && !is_recorded)
+		return CRATON__REVOCATION__REVOKED_IDENTITY;
+	return CRATON__REVOCATION__NOT_REVOKED;
 }
 
 bool certificate_is_to_forget(const Craton__CertificateInfo *entry,
@@ -102,10 +114,14 @@ bool certificate_is_to_forget(const Craton__CertificateInfo *entry,
 		return false;
 	if (!forget->author)
 		return true;
+
 	struct key_forms author = certificate_get_forms(forget->author);
-	bool is_about_author = entry->key.len == SHA256_SIZE
-	                               ? key_forms_has(&author, entry->key.data)
-	                               : strcmp(entry->identity, forget->author->identity) == 0;
+	bool is_about_author;
+	if (entry->key.len == SHA256_SIZE)
+		is_about_author = key_forms_has(&author, entry->key.data);
+	else
+		is_about_author = strcmp(entry->identity, forget->author->identity) == 0;
+
 	return !is_about_author && entry->author.len == SHA256_SIZE &&
 	       key_forms_has(&author, entry->author.data);
 }
@@ -116,8 +132,13 @@ static size_t select_renewals_of(const Craton__CertificateInfo *target, Craton__
 	struct key_forms key = certificate_get_forms(target);
 	for (size_t i = selected; i < count; i++) {
 		Craton__Renewal *renewal = renewals[i];
-		if (key.count ? key_forms_has(&key, renewal->holder->key.data)
-		              : strcmp(target->identity, renewal->holder->identity) == 0) {
+		bool is_of_target;
+		if (key.count)
+			is_of_target = key_forms_has(&key, renewal->holder->key.data);
+		else
+			is_of_target = strcmp(target->identity, renewal->holder->identity) == 0;
+
+		if (is_of_target) {
 			renewals[i] = renewals[selected];
 			renewals[selected++] = renewal;
 		}
@@ -131,6 +152,8 @@ size_t certificate_select_renewals(Craton__Renewal **renewals, size_t count,
 	size_t selected = 0;
 	for (size_t i = 0; i < target_count; i++)
 		selected = select_renewals_of(targets[i], renewals, selected, count);
+
+	/* `selected` grows in this loop, so chains of renewals are followed to their end. */
 	for (size_t i = 0; i < selected; i++)
 		selected = select_renewals_of(renewals[i]->successor, renewals, selected, count);
 	return selected;
@@ -145,10 +168,12 @@ enum err peer_certificate_take(const SSL *ssl, struct peer_certificate *out)
 		.is_of_server = !SSL_is_server(ssl),
 		.chain_expires_ms = find_first_expiry_ms(SSL_get0_verified_chain(ssl)),
 	};
-	return out->certificate && (out->sent || !sent) &&
-	                       certificate_summarise(out->certificate, &out->summary)
-	               ? ERR_OK
-	               : ERR_NO_MEMORY;
+	if (!out->certificate || (sent && !out->sent))
+		return ERR_NO_MEMORY;
+
+	if (!certificate_summarise(out->certificate, &out->summary))
+		return ERR_NO_MEMORY;
+	return ERR_OK;
 }
 
 enum err peer_certificate_take_of_channel(const struct channel *channel,
@@ -180,19 +205,23 @@ static int verify_chain(X509_STORE_CTX *check, SSL_CTX *context,
                         int64_t *chain_expires_ms)
 {
 	if (!X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context), peer->certificate,
-	                         peer->sent) ||
-	    !X509_STORE_CTX_set_default(check, peer->is_of_server ? "ssl_server" : "ssl_client"))
+	                         peer->sent))
 		return X509_V_ERR_OUT_OF_MEM;
+	if (!X509_STORE_CTX_set_default(check, peer->is_of_server ? "ssl_server" : "ssl_client"))
+		return X509_V_ERR_OUT_OF_MEM;
+
 	X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check),
 	                                 SSL_CTX_get_security_level(context));
 	if (now_ms == PEER_ANY_TIME)
 		X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
 	else
 		X509_STORE_CTX_set_time(check, 0, (time_t)(now_ms / 1000));
-	if (X509_verify_cert(check) != 1)
-		return X509_STORE_CTX_get_error(check) == X509_V_OK
-		               ? X509_V_ERR_UNSPECIFIED
-		               : X509_STORE_CTX_get_error(check);
+
+	if (X509_verify_cert(check) != 1) {
+		int error = X509_STORE_CTX_get_error(check);
+		return error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error;
+	}
+
 	*chain_expires_ms = find_first_expiry_ms(X509_STORE_CTX_get0_chain(check));
 	return X509_V_OK;
 }
@@ -203,9 +232,12 @@ int peer_certificate_verify(const struct peer_certificate *peer, struct tls *tls
 	SSL_CTX *context = hold_context(tls);
 	ERR_set_mark();
 	OSSL_LIB_CTX *outer = tls_enter_context();
+
 	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
-	int result = check ? verify_chain(check, context, peer, now_ms, chain_expires_ms)
-	                   : X509_V_ERR_OUT_OF_MEM;
+	int result = X509_V_ERR_OUT_OF_MEM;
+	if (check)
+		result = verify_chain(check, context, peer, now_ms, chain_expires_ms);
+
 	X509_STORE_CTX_free(check);
 	tls_leave_context(outer);
 	ERR_pop_to_mark();

@@ -16,10 +16,10 @@
 #include <time.h>
 #include <unistd.h>
 
-/* What tls_create is about. */
+/* The state of one call of tls_create_from. */
 struct loading {
 	const char *authority_file, *certificate_file, *key_file;
-	struct tls_texts texts; /* borrowed; a file that has none is opened */
+	struct tls_texts texts; /* borrowed; a file is read only if its text is missing here */
 	struct tls *tls;
 	X509 *certificate;
 	/* the certificates that are sent after ours; NULL: OpenSSL takes them from the authority's
@@ -28,11 +28,11 @@ struct loading {
 	EVP_PKEY *key;
 	struct complaint *complaint;
 	bool is_alone;           /* a node that has no others to connect to */
-	const char *faulty_file; /* if the current step fails */
+	const char *faulty_file; /* the file to blame if the current step fails */
 };
 
 #define CONFIG_ERROR(loading, ...) complain((loading)->complaint, ERR_CONFIG, __VA_ARGS__)
-/* It may come right by itself: the file is on a mount that is missing, or the clock is not set. */
+/* An error that may pass by itself: the file's mount is missing, or the clock is not set. */
 #define NOT_YET(loading, ...) complain((loading)->complaint, ERR_NOT_YET, __VA_ARGS__)
 
 /* Files */
@@ -42,8 +42,14 @@ static enum err read_certificates(struct loading *l, const char *path, const str
 {
 	struct buf read;
 	buf_init(&read, TLS_PEM_SIZE_MAX);
-	enum err err = given->size ? ERR_OK : file_read(path ? path : "", &read);
-	const struct buf *text = given->size ? given : &read;
+
+	enum err err = ERR_OK;
+	const struct buf *text = given;
+	if (!given->size) {
+		err = file_read(path ? path : "", &read);
+		text = &read;
+	}
+
 	if (err == ERR_TOO_BIG)
 		err = CONFIG_ERROR(l, "%s: larger than %u MiB, which no file of certificates is",
 		                   path, TLS_PEM_SIZE_MAX >> 20);
@@ -52,6 +58,7 @@ static enum err read_certificates(struct loading *l, const char *path, const str
 	else
 		err = pem_read_certificates((struct bytes){ text->data, text->size }, path,
 		                            digest_context(), out, l->complaint);
+
 	buf_finish(&read);
 	return err;
 }
@@ -62,13 +69,17 @@ static enum err load_authority(struct loading *l)
 	                                 "the authority's certificate", &l->tls->authorities);
 	if (err != ERR_OK)
 		return err;
+
 	bool has_only_roots = true;
 	for (int i = 0; i < sk_X509_num(l->tls->authorities); i++)
-		has_only_roots &= X509_self_signed(sk_X509_value(l->tls->authorities, i), 0) == 1;
+		if (X509_self_signed(sk_X509_value(l->tls->authorities, i), 0) != 1)
+			has_only_roots = false;
+
 	/* OpenSSL would verify our certificate in each handshake, only to send a root that the peer
 	 * must have already, and would decode again. */
 	if (has_only_roots)
 		SSL_CTX_set_mode(l->tls->context, SSL_MODE_NO_AUTO_CHAIN);
+
 	if (!tls_trust_add(SSL_CTX_get_cert_store(l->tls->context), l->tls->authorities))
 		return complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
 	return ERR_OK;
@@ -77,29 +88,33 @@ static enum err load_authority(struct loading *l)
 static enum err load_key(struct loading *l)
 {
 	struct secret *loaded = NULL;
-	enum err err = l->texts.key ? ERR_OK
-	                            : secret_load(l->key_file, NULL, NULL, 1, TLS_KEY_SIZE_MAX,
-	                                          &loaded, l->complaint);
-	if (err != ERR_OK)
-		return err == ERR_CONFIG && l->key_file && access(l->key_file, F_OK) != 0
-		               ? ERR_NOT_YET
-		               : err;
+	if (!l->texts.key) {
+		enum err err = secret_load(l->key_file, NULL, NULL, 1, TLS_KEY_SIZE_MAX, &loaded,
+		                           l->complaint);
+		if (err == ERR_CONFIG && l->key_file && access(l->key_file, F_OK) != 0)
+			return ERR_NOT_YET;
+		if (err != ERR_OK)
+			return err;
+	}
+
 	const struct secret *text = l->texts.key ? l->texts.key : loaded;
 	const EVP_PKEY *public_key = X509_get0_pubkey(sk_X509_value(l->chain, 0));
 	const char *type = public_key ? EVP_PKEY_get0_type_name(public_key) : NULL;
-	err = pem_read_key((struct bytes){ text->data, text->size }, l->key_file, type,
-	                   digest_context(), &l->key, l->complaint);
+	enum err err = pem_read_key((struct bytes){ text->data, text->size }, l->key_file, type,
+	                            digest_context(), &l->key, l->complaint);
+
 	secret_destroy(loaded);
 	return err;
 }
 
-/* The first certificate of the key. Without one, the likeliest, so that the complaint is about the
- * right certificate. */
+/* Returns the index of the first certificate that matches the key. If none does, it returns the
+ * likeliest one, so that the error message is about the right certificate. */
 static int find_own_certificate(const struct loading *l)
 {
 	for (int i = 0; i < sk_X509_num(l->chain); i++)
 		if (X509_check_private_key(sk_X509_value(l->chain, i), l->key))
 			return i;
+
 	for (int i = 0; i < sk_X509_num(l->chain); i++)
 		if (!X509_check_ca(sk_X509_value(l->chain, i)))
 			return i;
@@ -111,9 +126,11 @@ static int find_own_certificate(const struct loading *l)
 static void separate_own_certificate(struct loading *l)
 {
 	l->certificate = sk_X509_delete(l->chain, find_own_certificate(l));
+
 	for (int i = sk_X509_num(l->chain); i-- > 0;)
 		if (!X509_check_ca(sk_X509_value(l->chain, i)))
 			X509_free(sk_X509_delete(l->chain, i));
+
 	if (sk_X509_num(l->chain) == 0) {
 		sk_X509_free(l->chain);
 		l->chain = NULL;
@@ -150,6 +167,7 @@ static enum err check_identity(struct loading *l, const struct identity *expecte
 		                    l->certificate_file);
 	if (!expected || identity_is(self, expected))
 		return ERR_OK;
+
 	identity_text(self, is);
 	identity_text(expected, should);
 	return CONFIG_ERROR(l, "%s: the certificate says %s, but %s%s is wanted here",
@@ -184,6 +202,7 @@ static enum err explain(struct loading *l, const struct purpose *purpose, int er
 		                    purpose->role,
 		                    l->tls->self.kind == IDENTITY_NODE ? "serverAuth, clientAuth"
 		                                                       : purpose->usage);
+
 	bool is_dated = error == X509_V_ERR_CERT_NOT_YET_VALID ||
 	                error == X509_V_ERR_CERT_HAS_EXPIRED;
 	return complain(l->complaint, is_dated ? ERR_NOT_YET : ERR_CONFIG,
@@ -194,28 +213,42 @@ static enum err explain(struct loading *l, const struct purpose *purpose, int er
 static enum err check_purpose(struct loading *l, const struct purpose *purpose)
 {
 	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
-	bool good = check &&
-	            X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(l->tls->context),
-	                                l->certificate, l->chain) &&
-	            X509_STORE_CTX_set_default(check, purpose->name) &&
-	            X509_verify_cert(check) == 1;
-	enum err err = good ? ERR_OK
-	                    : explain(l, purpose,
-	                              check ? X509_STORE_CTX_get_error(check)
-	                                    : X509_V_ERR_OUT_OF_MEM,
-	                              check ? X509_STORE_CTX_get_error_depth(check) : 0);
-	if (good && !l->tls->chain && !(l->tls->chain = X509_STORE_CTX_get1_chain(check)))
-		err = complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
+	if (!check)
+		return explain(l, purpose, X509_V_ERR_OUT_OF_MEM, 0);
+
+	bool good = X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(l->tls->context),
+	                                l->certificate, l->chain);
+	if (good)
+		good = X509_STORE_CTX_set_default(check, purpose->name);
+	if (good)
+		good = X509_verify_cert(check) == 1;
+
+	enum err err = ERR_OK;
+	if (!good)
+		err = explain(l, purpose, X509_STORE_CTX_get_error(check),
+		              X509_STORE_CTX_get_error_depth(check));
+
+	if (good && !l->tls->chain) {
+		l->tls->chain = X509_STORE_CTX_get1_chain(check);
+		if (!l->tls->chain)
+			err = complain(l->complaint, ERR_NO_MEMORY,
+			               "TLS cannot be set up: no memory");
+	}
 	if (good && l->chain)
 		complete_chain(l->chain, X509_STORE_CTX_get0_chain(check));
+
 	X509_STORE_CTX_free(check);
 	return err;
 }
 
 static enum err check_issuer(struct loading *l)
 {
-	enum err err = l->tls->self.kind == IDENTITY_NODE ? check_purpose(l, &as_server) : ERR_OK;
-	return err == ERR_OK && !l->is_alone ? check_purpose(l, &as_client) : err;
+	enum err err = ERR_OK;
+	if (l->tls->self.kind == IDENTITY_NODE)
+		err = check_purpose(l, &as_server);
+	if (err == ERR_OK && !l->is_alone)
+		err = check_purpose(l, &as_client);
+	return err;
 }
 
 static enum err check_key(struct loading *l)
@@ -225,13 +258,17 @@ static enum err check_key(struct loading *l)
 		return CONFIG_ERROR(l, "%s: the key does not belong to the certificate %s",
 		                    l->key_file, l->certificate_file);
 	}
-	if (!SSL_CTX_use_certificate(l->tls->context, l->certificate) ||
-	    !SSL_CTX_use_PrivateKey(l->tls->context, l->key))
+
+	bool is_usable = SSL_CTX_use_certificate(l->tls->context, l->certificate);
+	if (is_usable)
+		is_usable = SSL_CTX_use_PrivateKey(l->tls->context, l->key);
+	if (!is_usable)
 		return CONFIG_ERROR(
 			l, "%s: too weak or of a kind that TLS 1.3 can't use; use an EC P-256 key",
 			l->certificate_file);
-	/* Only now: OpenSSL has a chain for each kind of key, and adds to that of the certificate
-	 * set last. It leaves out weak certificates. */
+
+	/* The chain is added last: OpenSSL has a chain for each kind of key, and adds to the chain
+	 * of the certificate that was set last. It leaves out weak certificates. */
 	for (int i = 0; i < sk_X509_num(l->chain); i++)
 		SSL_CTX_add1_chain_cert(l->tls->context, sk_X509_value(l->chain, i));
 	return ERR_OK;
@@ -254,6 +291,7 @@ static SSL_CTX *context_create(void)
 	SSL_CTX *context = SSL_CTX_new_ex(digest_context(), NULL, TLS_method());
 	if (!context)
 		return NULL;
+
 	SSL_CTX_clear_options(
 		context, SSL_OP_ALLOW_CLIENT_RENEGOTIATION | SSL_OP_LEGACY_SERVER_CONNECT |
 				 SSL_OP_PRIORITIZE_CHACHA | SSL_OP_NO_TLSv1_3 | SSL_OP_ENABLE_KTLS);
@@ -261,17 +299,20 @@ static SSL_CTX *context_create(void)
 	 * overwrite it. */
 	SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION |
 	                                     SSL_OP_NO_RENEGOTIATION | SSL_OP_CLEANSE_PLAINTEXT);
+
 	SSL_CTX_set_num_tickets(context, 0);
 	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_mode(context,
 	                 SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 	SSL_CTX_set_read_ahead(context, 1); /* a record's header and body in one recv() */
 	SSL_CTX_set_max_early_data(context, 0);
+
 	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
 	SSL_CTX_set_security_level(context, 2);
 	if (SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) &&
 	    SSL_CTX_set_max_proto_version(context, TLS1_3_VERSION))
 		return context;
+
 	SSL_CTX_free(context);
 	return NULL;
 }
@@ -282,13 +323,19 @@ static enum err load_files(struct loading *l, const struct identity *expected)
 	enum err err = load_authority(l);
 	if (err != ERR_OK)
 		return err;
+
 	l->faulty_file = l->certificate_file;
 	err = read_certificates(l, l->certificate_file, &l->texts.certificate, "the certificate",
 	                        &l->chain);
-	if (err == ERR_OK && (err = load_key(l)) != ERR_OK)
-		l->faulty_file = l->key_file;
 	if (err != ERR_OK)
 		return err;
+
+	err = load_key(l);
+	if (err != ERR_OK) {
+		l->faulty_file = l->key_file;
+		return err;
+	}
+
 	separate_own_certificate(l);
 	err = check_dates(l);
 	if (err == ERR_OK)
@@ -300,15 +347,21 @@ static enum err load_files(struct loading *l, const struct identity *expected)
 
 static enum err load_all(struct loading *l, const struct identity *expected)
 {
-	if (!(l->tls->context = context_create()) || !(l->tls->method = tls_bio_method()))
+	l->tls->context = context_create();
+	if (l->tls->context)
+		l->tls->method = tls_bio_method();
+	if (!l->tls->context || !l->tls->method)
 		return complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
+
 	const char *refused = tls_set_algorithms(l->tls->context);
 	if (refused)
 		return CONFIG_ERROR(l,
 		                    "TLS cannot be set up: OpenSSL's providers have none of the "
 		                    "%s, or openssl.cnf names one that they lack",
 		                    refused);
-	/* not sooner: the first SSL_CTX loads the process's openssl.cnf into the default context */
+
+	/* Enter our context only now: the first SSL_CTX loads the process's openssl.cnf into the
+	 * default context. */
 	OSSL_LIB_CTX *outer = tls_enter_context();
 	enum err err = load_files(l, expected);
 	tls_leave_context(outer);
@@ -322,18 +375,21 @@ enum err tls_create_from(const struct tls_source *source, const struct identity 
 		             .complaint = complaint, .is_alone = source->is_alone };
 	if (source->texts)
 		l.texts = *source->texts;
+
 	l.tls = calloc(1, sizeof *l.tls);
 	if (!l.tls) {
 		complain(complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
 		return ERR_NO_MEMORY;
 	}
 	pthread_mutex_init(&l.tls->lock, NULL);
+
 	ERR_set_mark();
 	enum err err = load_all(&l, expected);
 	X509_free(l.certificate);
 	sk_X509_pop_free(l.chain, X509_free);
 	EVP_PKEY_free(l.key);
 	ERR_pop_to_mark();
+
 	if (source->faulty_file)
 		*source->faulty_file = l.faulty_file;
 	if (err != ERR_OK) {
@@ -362,6 +418,8 @@ void tls_replace(struct tls *tls, struct tls *fresh)
 	tls->authorities = fresh->authorities;
 	tls->generation++;
 	pthread_mutex_unlock(&tls->lock);
+
+	/* The old context and certificates are freed together with `fresh`. */
 	fresh->context = context;
 	fresh->chain = chain;
 	fresh->authorities = authorities;
@@ -415,6 +473,7 @@ void tls_destroy(struct tls *tls)
 {
 	if (!tls)
 		return;
+
 	SSL_CTX_free(tls->context);
 	pem_free_certificates(tls->chain);
 	pem_free_certificates(tls->authorities);
@@ -455,7 +514,8 @@ int64_t tls_lifetime_seconds(struct tls *tls)
 	return (int64_t)days * DAY_S + seconds;
 }
 
-/* Our own is the first of the chain; the only one, if it is its own authority. */
+/* The chain begins with our own certificate. It is skipped, unless it is its own authority and so
+ * the only one. */
 int64_t tls_issuer_seconds_left(struct tls *tls)
 {
 	pthread_mutex_lock(&tls->lock);
