@@ -27,6 +27,7 @@ struct names *names_create(const struct address *address, bool may_start_threads
 	struct names *names = calloc(1, sizeof *names);
 	if (!names)
 		return NULL;
+
 	names->address = *address;
 	names->may_start_threads = may_start_threads;
 	names->is_number = socket_resolve_number(address, &names->known) == ERR_OK;
@@ -35,13 +36,14 @@ struct names *names_create(const struct address *address, bool may_start_threads
 	return names;
 }
 
-/* Unlocks. */
+/* Drops a reference and releases the lock. The last reference frees `names`. */
 static void release_locked(struct names *names)
 {
 	bool is_last = --names->references == 0;
 	pthread_mutex_unlock(&names->lock);
 	if (!is_last)
 		return;
+
 	wake_close(&names->wake);
 	pthread_mutex_destroy(&names->lock);
 	free(names);
@@ -72,6 +74,7 @@ static void look_up(struct names *names)
 		names_keep_result(&names->address, &found);
 	else if (names_find_inherited(&names->address, &found))
 		err = ERR_OK;
+
 	pthread_mutex_lock(&names->lock);
 	names->err = err;
 	if (err == ERR_OK)
@@ -93,8 +96,11 @@ static void *look_up_in_thread(void *argument)
 static bool start_thread_locked(struct names *names)
 {
 	pthread_t thread;
-	if (!names->may_start_threads || !quiet_thread_start(&thread, look_up_in_thread, names))
+	if (!names->may_start_threads)
 		return false;
+	if (!quiet_thread_start(&thread, look_up_in_thread, names))
+		return false;
+
 	pthread_detach(thread);
 	names->references++;
 	return true;
@@ -106,9 +112,12 @@ static void start_look_up_locked(struct names *names)
 	names->err = names->is_looking_up ? ERR_OK : ERR_IO;
 	if (!names->is_looking_up)
 		return;
+
 	wake_drain(&names->wake);
 	if (start_thread_locked(names))
 		return;
+
+	/* Without a thread, the caller does the look-up itself. look_up takes the lock again. */
 	pthread_mutex_unlock(&names->lock);
 	look_up(names);
 }
@@ -123,11 +132,13 @@ static enum err result_locked(struct names *names, struct resolved *out)
 {
 	*out = names->known;
 	resolved_prefer(out, &names->preferred);
+
 	if (names->is_interrupted)
 		return ERR_CLOSED;
-	/* the application may have closed it */
+	/* The application may have closed the descriptor of `wake`. */
 	if (names->is_looking_up && !wake_open(&names->wake))
 		return ERR_IO;
+
 	return names->known.count || names->is_looking_up ? ERR_OK : names->err;
 }
 

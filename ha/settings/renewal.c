@@ -55,9 +55,11 @@ static void read_file_names_locked(struct renewal *renewal)
 	struct client_config config;
 	struct config_warnings warnings = { .count = 0 };
 	struct complaint ignored = { "" };
-	if (client_config_read(renewal->settings_file, &config, &warnings, &ignored) == ERR_OK &&
-	    config.authority_file)
+
+	enum err err = client_config_read(renewal->settings_file, &config, &warnings, &ignored);
+	if (err == ERR_OK && config.authority_file)
 		set_files_locked(renewal, &config);
+
 	client_config_release(&config);
 }
 
@@ -69,15 +71,18 @@ static void reload_locked(struct renewal *renewal)
 	struct complaint why = { "" };
 	bool is_reloaded;
 	enum err err = inheritance_reload_tls(&files, renewal->tls, &is_reloaded, &why);
+
 	if (is_reloaded)
 		report_line(LOG_INFO_LINE, "ha", NULL, "client certificates reloaded file=%s",
 		            files.certificate_file);
-	if (err != ERR_OK && strcmp(why.text, renewal->reported.text) != 0)
+	if (err != ERR_OK && strcmp(why.text, renewal->reported.text) != 0) {
+		const char *hint = "";
+		if (access(files.key_file, R_OK) != 0)
+			hint = "; this process cannot read the key file";
 		report_line(LOG_WARN_LINE, "ha", NULL,
-		            "client certificates not reloaded reason=\"%s%s\"", why.text,
-		            access(files.key_file, R_OK) == 0
-		                    ? ""
-		                    : "; this process cannot read the key file");
+		            "client certificates not reloaded reason=\"%s%s\"", why.text, hint);
+	}
+
 	renewal->reported = why;
 	renewal->is_early = err == ERR_NOT_YET;
 }
@@ -99,9 +104,10 @@ static void renew_certificates(void *context)
 {
 	struct renewal *renewal = context;
 	pthread_mutex_lock(&renewal->lock);
-	int64_t own_s = tls_seconds_left(renewal->tls),
-		issuer_s = tls_issuer_seconds_left(renewal->tls);
+	int64_t own_s = tls_seconds_left(renewal->tls);
+	int64_t issuer_s = tls_issuer_seconds_left(renewal->tls);
 	int64_t left_s = own_s < issuer_s ? own_s : issuer_s;
+
 	struct stamps now = take_stamps_locked(renewal, left_s < LAST_DAY_S);
 	if (left_s <= 0 || renewal->is_early || stamps_differ(&renewal->stamps, &now)) {
 		renewal->stamps = now;
@@ -115,9 +121,14 @@ static void renew_certificates(void *context)
 bool renewal_poll(struct renewal *renewal, int64_t now_ms)
 {
 	int64_t due_ms = atomic_load_explicit(&renewal->poll_at_ms, memory_order_relaxed);
-	if (now_ms < due_ms || !atomic_compare_exchange_strong(&renewal->poll_at_ms, &due_ms,
-	                                                       now_ms + RENEWAL_POLL_MS))
+	if (now_ms < due_ms)
 		return false;
+
+	/* Only the thread that advances the time of the next poll does this one. */
+	if (!atomic_compare_exchange_strong(&renewal->poll_at_ms, &due_ms,
+	                                    now_ms + RENEWAL_POLL_MS))
+		return false;
+
 	renew_certificates(renewal);
 	uint64_t generation = tls_generation(renewal->tls);
 	return atomic_exchange(&renewal->polled_generation, generation) != generation;
@@ -135,13 +146,16 @@ struct renewal *renewal_create(const struct client_config *config, struct tls *t
 	struct renewal *renewal = calloc(1, sizeof *renewal);
 	if (!renewal)
 		return NULL;
+
 	renewal->tls = tls;
 	renewal->poll_at_ms = deadline_in(RENEWAL_POLL_MS);
 	renewal->polled_generation = tls_generation(tls);
 	pthread_mutex_init(&renewal->lock, NULL);
+
 	snprintf(renewal->settings_file, PATH_MAX, "%s", config->file);
 	set_files_locked(renewal, config);
 	renewal->stamps = take_stamps_locked(renewal, false);
+
 	tls_set_connect_hook(tls, renew_certificates, renewal);
 	return renewal;
 }
@@ -150,6 +164,7 @@ void renewal_destroy(struct renewal *renewal)
 {
 	if (!renewal)
 		return;
+
 	tls_set_connect_hook(renewal->tls, NULL, NULL);
 	pthread_mutex_destroy(&renewal->lock);
 	free(renewal);

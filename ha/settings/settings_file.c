@@ -13,40 +13,46 @@ struct settings_file {
 	struct stamps stamps;
 };
 
-/* ---- what it says now */
+/* ---- following changes of the file */
 
-/* Where that fails, connections go on with what was read before. */
+/* If the new certificates cannot be loaded, connections go on with the previous ones. */
 static void follow_tls(struct settings_file *file, const struct client_config *config)
 {
 	struct complaint why = { "" };
 	if (!config->authority_file)
 		return;
-	if (!file->source.tls && client_config_tls(config, &file->tls, &why) != ERR_OK) {
-		report_line(LOG_WARN_LINE, "ha", NULL,
-		            "client certificates not reloaded reason=\"%s\"", why.text);
-		return;
-	}
-	if (!file->source.tls)
+
+	if (!file->source.tls) {
+		if (client_config_tls(config, &file->tls, &why) != ERR_OK) {
+			report_line(LOG_WARN_LINE, "ha", NULL,
+			            "client certificates not reloaded reason=\"%s\"", why.text);
+			return;
+		}
 		file->source.tls = file->tls;
+	}
+
 	if (file->renewal)
 		renewal_set_files(file->renewal, config);
 	else
 		file->renewal = renewal_create(config, file->source.tls);
 }
 
-/* The new ones first: the last member is never dropped. */
+/* Adds the new members before it drops the old ones, because the last member is never dropped. */
 static void follow_members(struct settings_file *file, struct group *group,
                            const struct client_config *config)
 {
 	struct member *before[MEMBERS_MAX];
-	size_t count = group->count; /* which no other thread changes */
-	bool has_one = false;
+	size_t count = group->count; /* no other thread changes the count */
 	for (size_t i = 0; i < count; i++)
 		before[i] = group->members[i];
+
+	bool has_one = false;
 	for (size_t i = 0; i < config->member_count; i++) {
 		struct member *member = file->source.create(&file->source, &config->members[i]);
-		has_one |= member && group_add(group, member) == ERR_OK;
+		if (member && group_add(group, member) == ERR_OK)
+			has_one = true;
 	}
+
 	for (size_t i = 0; i < count && has_one; i++)
 		group_drop(group, before[i]);
 }
@@ -58,19 +64,23 @@ bool settings_file_follow(struct settings_file *file, struct group *group)
 	struct stamps now = stamps_take(file->config);
 	if (!stamps_differ(&file->stamps, &now))
 		return false;
+
 	file->stamps = now;
 	if (client_config_load(file->config->file, &config, &why) != ERR_OK) {
 		report_line(LOG_WARN_LINE, "ha", NULL, "client settings not reloaded reason=\"%s\"",
 		            why.text);
 		return false;
 	}
-	/* it may name other files; each is looked at before it is read, so no later change is
-	 * missed */
+
+	/* The new settings may name other files. Each file is stamped before it is read, so that no
+	 * later change is missed. */
 	struct stamps next = stamps_take(&config);
 	next.of[0] = now.of[0];
+
 	report_line(LOG_INFO_LINE, "ha", NULL, "client settings reloaded file=%s", config.file);
 	follow_tls(file, &config);
 	follow_members(file, group, &config);
+
 	client_config_release(&file->own);
 	file->own = config;
 	file->config = &file->own;
@@ -81,11 +91,14 @@ bool settings_file_follow(struct settings_file *file, struct group *group)
 void settings_file_renew(struct settings_file *file, struct group *group, int64_t now_ms)
 {
 	struct renewal *renewal = file ? file->renewal : NULL;
-	if (renewal && renewal_poll(renewal, now_ms))
+	if (!renewal)
+		return;
+
+	if (renewal_poll(renewal, now_ms))
 		group_close_free(group, INT64_MAX);
 }
 
-/* ---- its life */
+/* ---- creation and destruction */
 
 struct settings_file *settings_file_create(const struct client_config *config,
                                            const struct member_source *source)
@@ -93,6 +106,7 @@ struct settings_file *settings_file_create(const struct client_config *config,
 	struct settings_file *file = calloc(1, sizeof *file);
 	if (!file)
 		return NULL;
+
 	file->config = config;
 	file->source = *source;
 	file->stamps = stamps_take(config);
@@ -105,6 +119,7 @@ void settings_file_destroy(struct settings_file *file)
 {
 	if (!file)
 		return;
+
 	client_config_release(&file->own);
 	renewal_destroy(file->renewal);
 	tls_destroy(file->tls);
