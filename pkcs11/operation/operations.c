@@ -25,6 +25,7 @@ static struct shared_operations *create_shared(void)
 	struct shared_operations *shared = calloc(1, sizeof *shared);
 	if (!shared)
 		return NULL;
+
 	states_init(&shared->states);
 	fitness_init(&shared->fitness);
 	return shared;
@@ -34,6 +35,7 @@ static void destroy_shared(struct shared_operations *shared)
 {
 	if (!shared)
 		return;
+
 	states_finish(&shared->states);
 	fitness_finish(&shared->fitness);
 	free(shared);
@@ -53,10 +55,14 @@ bool operations_need_login(const struct session *session)
 {
 	const struct operations *operations = session->operations;
 	bool is_needed = false;
+
 	for (size_t i = 0; i < OPERATION_KINDS; i++)
-		is_needed |= operations->crypt[i].is_active && operations->crypt[i].needs_pin;
+		if (operations->crypt[i].is_active && operations->crypt[i].needs_pin)
+			is_needed = true;
 	for (size_t i = 0; i < MESSAGE_KINDS; i++)
-		is_needed |= operations->messages[i] && message_needs_pin(operations->messages[i]);
+		if (operations->messages[i] && message_needs_pin(operations->messages[i]))
+			is_needed = true;
+
 	return is_needed;
 }
 
@@ -64,10 +70,12 @@ CK_RV operations_store_pin(struct session *session, const void *pin, size_t size
 {
 	struct operations *operations = session->operations;
 	CK_RV rv = CKR_OK;
+
 	for (size_t i = 0; rv == CKR_OK && i < OPERATION_KINDS; i++)
 		rv = operation_store_pin(&operations->crypt[i], pin, size);
 	for (size_t i = 0; rv == CKR_OK && i < MESSAGE_KINDS; i++)
 		if (operations->messages[i])
 			rv = message_store_pin(operations->messages[i], pin, size);
+
 	return rv;
 }

@@ -13,6 +13,7 @@ enum err library_create(const struct operation_functions *functions, bool may_st
 	struct library *library = calloc(1, sizeof *library);
 	if (!library)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	login_init(&library->login);
 	offer_init(&library->offer);
 	seed_init(&library->seed);
@@ -20,18 +21,22 @@ enum err library_create(const struct operation_functions *functions, bool may_st
 	pthread_mutex_init(&library->slot_lock, NULL);
 	library->operation_functions = functions;
 	library->shared_operations = functions->create_shared();
+
 	enum err err = inheritance_load(&library->config, &library->tls, complaint);
 	library->slot = (CK_SLOT_ID)library->config.slot;
-	if (err == ERR_OK &&
-	    (!library->shared_operations || !(library->objects = objects_create())))
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && !(library->group = group_create_configured(
-				       &library->config, library->tls, may_start_threads)))
+
+	if (err == ERR_OK && library->shared_operations)
+		library->objects = objects_create();
+	if (library->objects)
+		library->group = group_create_configured(&library->config, library->tls,
+		                                         may_start_threads);
+	if (err == ERR_OK && !library->group)
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err != ERR_OK) {
 		library_destroy(library);
 		return err;
 	}
+
 	*out = library;
 	return ERR_OK;
 }
@@ -40,13 +45,16 @@ void library_destroy(struct library *library)
 {
 	if (!library)
 		return;
+
 	sessions_close_all(library);
 	pthread_mutex_destroy(&library->sessions_lock);
 	pthread_mutex_destroy(&library->slot_lock);
+
 	group_destroy(library->group);
 	objects_destroy(library->objects);
 	tls_destroy(library->tls);
 	library->operation_functions->destroy_shared(library->shared_operations);
+
 	seed_finish(&library->seed);
 	offer_finish(&library->offer);
 	login_finish(&library->login);
