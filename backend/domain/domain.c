@@ -18,14 +18,14 @@ struct domain {
 	pthread_mutex_t lock;
 	_Atomic enum domain_level level;
 	_Atomic bool is_trusted;
-	struct domain_keys keys;  /* guarded by lock; of this generation of the token */
-	struct domain_pair pair;  /* likewise */
-	struct exposure exposure; /* likewise */
+	struct domain_keys keys;  /* guarded by lock; valid in `generation` of the token */
+	struct domain_pair pair;  /* guarded by lock; valid in `generation` of the token */
+	struct exposure exposure; /* guarded by lock */
 	_Atomic bool has_pair, is_pair_refused, is_pair_unique;
 	_Atomic int64_t pair_id;
 	uint64_t generation;
-	uint8_t id[DOMAIN_ID_SIZE]; /* written once */
-	struct secret *ticket_key;  /* this, too; both before is_known */
+	uint8_t id[DOMAIN_ID_SIZE]; /* written only before is_known is set */
+	struct secret *ticket_key;  /* written only before is_known is set */
 	_Atomic bool is_known;
 	_Atomic unsigned held_allowed, held_made;
 	_Atomic uint32_t cluster_level;
@@ -115,21 +115,24 @@ const struct secret *domain_ticket_key(const struct domain *domain)
 	return domain->is_known ? domain->ticket_key : NULL;
 }
 
-/* Purpose and parts are hashed apart and the hashes, all of one length, set side by side: no two
- * lists of parts look alike, whatever is in them, and what goes into the token is short, however
- * long the parts. */
+/* Hashes the purpose and each part separately, and concatenates the hashes. All hashes have the
+ * same length, so different lists of parts give different results. The token's input is short
+ * however long the parts are. */
 static void frame(const char *purpose, const struct bytes *parts, size_t count, struct buf *out)
 {
 	struct bytes name = { purpose, strlen(purpose) };
 	uint8_t *hash = buf_extend(out, SHA256_SIZE);
 	if (hash)
 		sha256(&name, 1, hash);
-	for (size_t i = 0; i < count; i++)
-		if ((hash = buf_extend(out, SHA256_SIZE)))
+
+	for (size_t i = 0; i < count; i++) {
+		hash = buf_extend(out, SHA256_SIZE);
+		if (hash)
 			sha256(&parts[i], 1, hash);
+	}
 }
 
-/* `key` 0: C_SignInit has been done on the session. */
+/* If `key` is 0, C_SignInit has already been done on the session. */
 static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                       const char *purpose, const struct bytes *parts, size_t count,
                       uint8_t out[SHA256_SIZE])
@@ -139,13 +142,17 @@ static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJEC
 	struct buf framed;
 	buf_init(&framed, (count + 1) * SHA256_SIZE);
 	frame(purpose, parts, count, &framed);
-	CK_RV rv = framed.failed ? CKR_HOST_MEMORY
-	           : key         ? p11->C_SignInit(session, &mechanism, key)
-	                         : CKR_OK;
+
+	CK_RV rv = CKR_OK;
+	if (framed.failed)
+		rv = CKR_HOST_MEMORY;
+	else if (key)
+		rv = p11->C_SignInit(session, &mechanism, key);
 	if (rv == CKR_OK)
 		rv = p11->C_Sign(session, framed.data, framed.size, out, &size);
 	if (rv == CKR_OK && size != SHA256_SIZE)
 		rv = CKR_DEVICE_ERROR;
+
 	buf_finish(&framed);
 	return rv;
 }
@@ -181,15 +188,19 @@ static CK_RV find_handles(struct domain *domain, CK_SESSION_HANDLE session)
 	const struct module *module = token_module(domain->token);
 	struct domain_keys keys;
 	struct domain_pair pair;
+
 	pthread_mutex_lock(&domain->lock);
 	uint64_t generation = token_generation(domain->token);
 	bool is_known = domain->generation == generation;
 	pthread_mutex_unlock(&domain->lock);
 	if (is_known)
 		return CKR_OK;
-	if (domain_keys_find_at(module, session, domain->level, &keys, NULL) != ERR_OK ||
-	    domain_pair_find(module, session, domain->level, &pair) != CKR_OK)
+
+	if (domain_keys_find_at(module, session, domain->level, &keys, NULL) != ERR_OK)
 		return CKR_DEVICE_ERROR;
+	if (domain_pair_find(module, session, domain->level, &pair) != CKR_OK)
+		return CKR_DEVICE_ERROR;
+
 	set_handles(domain, &keys, &pair, generation);
 	return CKR_OK;
 }
@@ -198,6 +209,7 @@ CK_RV domain_key_handle(struct domain *domain, CK_SESSION_HANDLE session, enum d
                         CK_OBJECT_HANDLE *out)
 {
 	CK_RV rv = find_handles(domain, session);
+
 	pthread_mutex_lock(&domain->lock);
 	*out = domain->keys.key[which];
 	pthread_mutex_unlock(&domain->lock);
@@ -207,6 +219,7 @@ CK_RV domain_key_handle(struct domain *domain, CK_SESSION_HANDLE session, enum d
 CK_RV domain_pair_handles(struct domain *domain, CK_SESSION_HANDLE session, struct domain_pair *out)
 {
 	CK_RV rv = find_handles(domain, session);
+
 	pthread_mutex_lock(&domain->lock);
 	*out = domain->pair;
 	pthread_mutex_unlock(&domain->lock);
@@ -255,6 +268,7 @@ static bool mac_on_prepared(struct domain *domain, const char *purpose, const st
 	CK_SESSION_HANDLE session;
 	if (!mac_sessions_take(domain->mac_sessions, &session))
 		return false;
+
 	CK_RV rv = mac_with(token_functions(domain->token), session, 0, purpose, parts, count, out);
 	token_return(domain->token, session, rv);
 	return rv == CKR_OK;
@@ -266,10 +280,11 @@ CK_RV domain_mac_on(struct domain *domain, CK_SESSION_HANDLE session, const char
 	CK_OBJECT_HANDLE key;
 	if (mac_on_prepared(domain, purpose, parts, count, out))
 		return CKR_OK;
+
 	CK_RV rv = domain_key_handle(domain, session, DOMAIN_MAC, &key);
-	return rv == CKR_OK ? mac_with(token_functions(domain->token), session, key, purpose, parts,
-	                               count, out)
-	                    : rv;
+	if (rv != CKR_OK)
+		return rv;
+	return mac_with(token_functions(domain->token), session, key, purpose, parts, count, out);
 }
 
 CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes *parts,
@@ -279,6 +294,7 @@ CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes 
 	CK_RV rv = token_borrow(domain->token, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = domain_mac_on(domain, session, purpose, parts, count, out);
 	token_return(domain->token, session, rv);
 	return rv;
@@ -291,6 +307,7 @@ CK_RV domain_mac_check(struct domain *domain, const char *purpose, const struct 
 	CK_RV rv = domain_mac(domain, purpose, parts, count, expected);
 	if (rv == CKR_OK && !secret_equal(expected, sizeof expected, mac, SHA256_SIZE))
 		rv = CKR_SIGNATURE_INVALID;
+
 	secret_wipe(expected, sizeof expected);
 	return rv;
 }
@@ -305,19 +322,22 @@ struct domain *domain_new(struct token *token)
 	struct domain *domain = calloc(1, sizeof *domain);
 	if (!domain)
 		return NULL;
+
 	pthread_mutex_init(&domain->lock, NULL);
 	domain->token = token;
 	domain->level = DOMAIN_TRUSTED;
+
 	domain->background = background_create(token);
 	domain->new_keys = new_keys_create(token, domain->background);
 	domain->mac_sessions = mac_sessions_create(domain);
 	if (domain->background && domain->new_keys && domain->mac_sessions)
 		return domain;
+
 	domain_close(domain);
 	return NULL;
 }
 
-/* A domain once known is not given up for another: objects were sealed in it. */
+/* A known domain is never replaced by another, because objects were sealed in it. */
 static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
                         struct complaint *complaint)
 {
@@ -326,6 +346,7 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
 		                "the token is in another domain now: initialise it again, then "
 		                "enrol it in this cluster's "
 		                "domain with `cratond -c FILE domain enroll`");
+
 	if (!domain->is_known)
 		memcpy(domain->id, id, DOMAIN_ID_SIZE);
 	domain->is_known = true;
@@ -335,32 +356,38 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
 static CK_RV make_ticket_key(struct domain *domain, CK_SESSION_HANDLE session,
                              const struct domain_keys *keys)
 {
-	struct secret *key = domain->is_known ? NULL : secret_create(NULL, SHA256_SIZE);
 	if (domain->is_known)
 		return CKR_OK;
-	CK_RV rv = key ? mac_with(token_module(domain->token)->p11, session, keys->key[DOMAIN_MAC],
-	                          "ticket", NULL, 0, key->data)
-	               : CKR_HOST_MEMORY;
-	secret_destroy(domain->ticket_key); /* of an earlier attempt that failed later */
+
+	struct secret *key = secret_create(NULL, SHA256_SIZE);
+	CK_RV rv = CKR_HOST_MEMORY;
+	if (key)
+		rv = mac_with(token_module(domain->token)->p11, session, keys->key[DOMAIN_MAC],
+		              "ticket", NULL, 0, key->data);
+
+	secret_destroy(domain->ticket_key); /* an earlier, failed attempt may have left one */
 	domain->ticket_key = key;
 	return rv;
 }
 
-/* Keys that were checked. */
+/* The caller has checked the keys with domain_keys_check. */
 static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session,
                           const struct domain_keys *keys, struct complaint *complaint)
 {
 	const struct module *module = token_module(domain->token);
 	struct domain_pair pair;
 	uint8_t id[DOMAIN_ID_SIZE];
+
 	CK_RV rv = domain_keys_id(module, session, keys, id);
 	if (rv == CKR_OK)
 		rv = make_ticket_key(domain, session, keys);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its domain key can't sign", rv);
+
 	rv = domain_pair_find(module, session, keys->level, &pair);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its objects can't be listed", rv);
+
 	domain->pair_id = domain_pair_read_id(module, session, &pair);
 	domain->level = keys->level;
 	domain->is_trusted = keys->is_trusted;
@@ -376,10 +403,12 @@ static enum err find_with(struct domain *domain, CK_SESSION_HANDLE session,
 	enum err err = domain_keys_find(module, session, &keys, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_check(module, session, &keys, false, complaint);
-	return err == ERR_OK ? take_keys(domain, session, &keys, complaint) : err;
+	if (err == ERR_OK)
+		err = take_keys(domain, session, &keys, complaint);
+	return err;
 }
 
-/* `note_progress` may be NULL. It gets the token. */
+/* `note_progress` may be NULL. Its argument is the token. */
 static enum err search_exposure(struct domain *domain, CK_SESSION_HANDLE session,
                                 void (*note_progress)(void *), struct complaint *complaint)
 {
@@ -390,8 +419,9 @@ static enum err search_exposure(struct domain *domain, CK_SESSION_HANDLE session
 	const struct exposure_search search = { token_module(domain->token), session, &keys,
 		                                note_progress, domain->token };
 	struct exposure exposure = { { "" }, { "" } };
-	CK_RV rv = keys.level == DOMAIN_TRUSTED ? exposure_search_token(&search, &exposure)
-	                                        : CKR_OK;
+	CK_RV rv = CKR_OK;
+	if (keys.level == DOMAIN_TRUSTED)
+		rv = exposure_search_token(&search, &exposure);
 	if (rv != CKR_OK)
 		return module_complain(search.module, complaint,
 		                       "its other keys can't be tested against the domain keys",
@@ -434,12 +464,14 @@ static void restart_hang_timer(void *token)
 enum err domain_find(struct domain *domain, struct complaint *complaint)
 {
 	assert(token_is_shut(domain->token));
+
 	token_service_begin(domain->token, TOKEN_WORK_SHORT);
 	enum err err = find_with(domain, token_keeper(domain->token), complaint);
 	if (err == ERR_OK)
 		err = search_exposure(domain, token_keeper(domain->token), restart_hang_timer,
 		                      complaint);
 	token_service_end(domain->token);
+
 	return err == ERR_CONFIG ? ERR_REFUSED : err;
 }
 
@@ -449,12 +481,17 @@ enum err domain_open(struct token *token, struct domain **out, struct complaint 
 	struct domain *domain = domain_new(token);
 	if (!domain)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	enum err err;
 	CK_RV rv = token_borrow(token, &session);
-	enum err err = rv == CKR_OK ? find_with(domain, session, complaint)
-	                            : module_complain(token_module(token), complaint,
-	                                              "no session can be opened", rv);
-	if (rv == CKR_OK)
+	if (rv == CKR_OK) {
+		err = find_with(domain, session, complaint);
 		token_return(token, session, err == ERR_OK ? CKR_OK : CKR_FUNCTION_FAILED);
+	} else {
+		err = module_complain(token_module(token), complaint, "no session can be opened",
+		                      rv);
+	}
+
 	if (err == ERR_OK)
 		*out = domain;
 	else
@@ -470,22 +507,29 @@ static enum err make_trial_keys(struct domain *domain, CK_SESSION_HANDLE session
 	enum err err = domain_keys_generate(module, session, &keys, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_check(module, session, &keys, true, complaint);
-	return err == ERR_OK ? take_keys(domain, session, &keys, complaint) : err;
+	if (err == ERR_OK)
+		err = take_keys(domain, session, &keys, complaint);
+	return err;
 }
 
-/* In the keeper's session, which lives as long as the token is open. */
+/* The trial keys are made in the keeper session, which lives as long as the token is open. */
 enum err domain_open_trial(struct token *token, struct domain **out, struct complaint *complaint)
 {
 	CK_SESSION_HANDLE keeper;
 	struct domain *domain = domain_new(token);
 	if (!domain)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	enum err err;
 	CK_RV rv = token_keeper_enter(token, &keeper);
-	enum err err = rv == CKR_OK ? make_trial_keys(domain, keeper, complaint)
-	                            : module_complain(token_module(token), complaint,
-	                                              "no session can be opened", rv);
-	if (rv == CKR_OK)
+	if (rv == CKR_OK) {
+		err = make_trial_keys(domain, keeper, complaint);
 		token_keeper_leave(token);
+	} else {
+		err = module_complain(token_module(token), complaint, "no session can be opened",
+		                      rv);
+	}
+
 	if (err == ERR_OK)
 		*out = domain;
 	else
@@ -493,21 +537,24 @@ enum err domain_open_trial(struct token *token, struct domain **out, struct comp
 	return err;
 }
 
-/* ---- is it well? */
+/* ---- health check */
 
-/* Found anew: a handle may still work in a token that has lost what it stood for. */
+/* Searches for the keys again, because a handle may still work in a token that has lost the key. */
 static CK_RV probe_keys(struct domain *domain, CK_SESSION_HANDLE session)
 {
 	const struct module *module = token_module(domain->token);
 	struct complaint why = { "" };
 	struct domain_keys keys;
 	uint8_t id[DOMAIN_ID_SIZE];
+
 	enum err err = domain_keys_find_at(module, session, domain->level, &keys, &why);
 	if (err != ERR_OK)
 		return err == ERR_TOKEN ? CKR_DEVICE_ERROR : CKR_TOKEN_NOT_RECOGNIZED;
+
 	CK_RV rv = domain_keys_id(module, session, &keys, id);
-	return rv == CKR_OK && memcmp(id, domain->id, sizeof id) != 0 ? CKR_TOKEN_NOT_RECOGNIZED
-	                                                              : rv;
+	if (rv == CKR_OK && memcmp(id, domain->id, sizeof id) != 0)
+		return CKR_TOKEN_NOT_RECOGNIZED;
+	return rv;
 }
 
 static CK_RV probe_keeper(struct token *token, size_t index)
@@ -517,9 +564,13 @@ static CK_RV probe_keeper(struct token *token, size_t index)
 	CK_RV rv = token_keeper_enter_at(token, index, &keeper);
 	if (rv != CKR_OK)
 		return rv == CKR_SESSION_COUNT ? CKR_OK : rv;
+
 	rv = token_functions(token)->C_GetSessionInfo(keeper, &info);
 	token_keeper_leave(token);
-	return rv == CKR_OK && info.state != CKS_RW_USER_FUNCTIONS ? CKR_USER_NOT_LOGGED_IN : rv;
+
+	if (rv == CKR_OK && info.state != CKS_RW_USER_FUNCTIONS)
+		return CKR_USER_NOT_LOGGED_IN;
+	return rv;
 }
 
 CK_RV domain_probe(struct domain *domain)
@@ -529,10 +580,12 @@ CK_RV domain_probe(struct domain *domain)
 	                            &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = token_recognize(domain->token);
 	if (rv == CKR_OK)
 		rv = probe_keys(domain, session);
 	token_return(domain->token, session, rv);
+
 	for (size_t i = 0; rv == CKR_OK && i < TOKEN_KEEPERS_MAX; i++)
 		rv = probe_keeper(domain->token, i);
 	return rv;
@@ -542,6 +595,7 @@ void domain_close(struct domain *domain)
 {
 	if (!domain)
 		return;
+
 	background_destroy(domain->background);
 	mac_sessions_destroy(domain->mac_sessions);
 	new_keys_destroy(domain->new_keys);

@@ -20,8 +20,10 @@ static int width(const unsigned char *text, size_t size_max)
 	return (int)p11_kit_space_strlen(text, size_max);
 }
 
-/* What is on the disk afterwards need not be what was loaded. By another name than its path p11-kit
- * finds it in a folder of its own: then only what is there afterwards is known. */
+/* Computes a digest of the module's files. If the file has changed since `before` was taken, it is
+ * unknown which version was loaded, so random bytes make the digest match no other. If the module
+ * is not named by its path, p11-kit finds it in a folder of its own, and only the file's state
+ * after loading is known. */
 static void identify_files(struct module *module, const uint8_t before[SHA256_SIZE])
 {
 	uint8_t now[SHA256_SIZE], found[SHA256_SIZE], objects[SHA256_SIZE];
@@ -30,6 +32,7 @@ static void identify_files(struct module *module, const uint8_t before[SHA256_SI
 	file_identify(module->path, now);
 	file_identify(path ? path : module->path, found);
 	objects_identify(objects);
+
 	const char *entry_point = module->entry_point ? module->entry_point : "";
 	bool is_same = memcmp(before, now, sizeof now) == 0;
 	struct bytes parts[] = { { found, sizeof found },
@@ -46,6 +49,7 @@ static void *find_symbol(const struct module *module, const char *name)
 	char *path = p11_kit_module_get_filename(module->standard ? module->standard : module->p11);
 	void *file = dlopen(path ? path : module->path, RTLD_NOW | RTLD_NOLOAD);
 	void *symbol = file ? dlsym(file, name) : NULL;
+
 	free(path);
 	if (file)
 		dlclose(file);
@@ -55,21 +59,28 @@ static void *find_symbol(const struct module *module, const char *name)
 static bool are_in_one_file(const void *symbol, const void *other)
 {
 	Dl_info first, second;
-	return symbol && other && dladdr(symbol, &first) && dladdr(other, &second) &&
-	       first.dli_fbase == second.dli_fbase;
+	if (!symbol || !other)
+		return false;
+	if (!dladdr(symbol, &first) || !dladdr(other, &second))
+		return false;
+
+	return first.dli_fbase == second.dli_fbase;
 }
 
 /* The C_GetInterface that belongs to the module's function list: FC_GetInterface for
  * FC_GetFunctionList. A module that wraps another may link one, which would bypass the wrapper. */
 static CK_C_GetInterface find_get_interface(const struct module *module)
 {
-	const char *entry_point = module->standard && module->entry_point ? module->entry_point
-	                                                                  : "C_" GET_LIST;
+	const char *entry_point = "C_" GET_LIST;
+	if (module->standard && module->entry_point)
+		entry_point = module->entry_point;
+
 	const char *ending = strstr(entry_point, GET_LIST);
 	char name[NAMES_SIZE];
 	CK_C_GetInterface get_interface = NULL;
 	if (!ending)
 		return NULL;
+
 	snprintf(name, sizeof name, "%.*sGetInterface%s", (int)(ending - entry_point), entry_point,
 	         ending + strlen(GET_LIST));
 	void *symbol = find_symbol(module, name);
@@ -85,30 +96,38 @@ static const CK_FUNCTION_LIST_3_2 *find_3_2_functions(const struct module *modul
 	CK_UTF8CHAR name[] = "PKCS 11";
 	CK_VERSION version = { 3, 2 };
 	CK_INTERFACE *found = NULL;
-	if (!get_interface || get_interface(name, &version, &found, 0) != CKR_OK || !found ||
-	    !found->pFunctionList)
+	if (!get_interface)
 		return NULL;
+
+	CK_RV rv = get_interface(name, &version, &found, 0);
+	if (rv != CKR_OK || !found || !found->pFunctionList)
+		return NULL;
+
 	const CK_VERSION *given = found->pFunctionList;
-	const CK_FUNCTION_LIST_3_2 *list = given->major == 3 && given->minor >= 2
-	                                           ? found->pFunctionList
-	                                           : NULL;
-	return list && list->C_GetInfo && list->C_EncapsulateKey && list->C_DecapsulateKey ? list
-	                                                                                   : NULL;
+	if (given->major != 3 || given->minor < 2)
+		return NULL;
+
+	const CK_FUNCTION_LIST_3_2 *list = found->pFunctionList;
+	if (!list->C_GetInfo || !list->C_EncapsulateKey || !list->C_DecapsulateKey)
+		return NULL;
+	return list;
 }
 
-/* p11-kit knows C_GetFunctionList only. Another list of the same file is not managed by it, so one
- * process can start that only once at a time. */
+/* p11-kit knows only C_GetFunctionList. It does not manage another function list of the same file,
+ * so a process can have such a list initialised only once at a time. */
 static enum err use_entry_point(struct module *module, struct complaint *complaint)
 {
 	CK_FUNCTION_LIST *list = NULL;
 	CK_C_GetFunctionList get_list = NULL;
 	void *symbol = find_symbol(module, module->entry_point);
 	memcpy((void *)&get_list, (const void *)&symbol, sizeof get_list);
+
 	if (get_list && get_list(&list) == CKR_OK && list) {
 		module->standard = module->p11;
 		module->p11 = list;
 		return ERR_OK;
 	}
+
 	module_close(module);
 	complain(complaint, ERR_CONFIG,
 	         "the PKCS#11 module %s has no function %s that gives a function list; check "
@@ -124,10 +143,11 @@ enum err module_load_file(struct module *module, struct complaint *complaint)
 		return complain(complaint, ERR_CONFIG,
 		                "no PKCS#11 module is named: set module in [token], for example "
 		                "module = /usr/lib/softhsm/libsofthsm2.so");
+
 	p11_kit_be_quiet();
 	file_identify(module->path, before);
-	/* Managed by p11-kit: initialised with CKF_OS_LOCKING_OK, once for all who load it in this
-	 * process. */
+	/* p11-kit manages the module. It initialises it with CKF_OS_LOCKING_OK, once for all its
+	 * users in this process. */
 	module->p11 = p11_kit_module_load(module->path, P11_KIT_MODULE_CRITICAL);
 	if (!module->p11) {
 		const char *why = p11_kit_message();
@@ -136,24 +156,25 @@ enum err module_load_file(struct module *module, struct complaint *complaint)
 			"the PKCS#11 module %s can't be loaded: %s; check module in [token]",
 			module->path, why ? why : "it is not a PKCS#11 module");
 	}
+
 	identify_files(module, before);
-	enum err err = module->entry_point && *module->entry_point
-	                       ? use_entry_point(module, complaint)
-	                       : ERR_OK;
+	enum err err = ERR_OK;
+	if (module->entry_point && *module->entry_point)
+		err = use_entry_point(module, complaint);
 	if (err == ERR_OK)
 		module->p11_3_2 = find_3_2_functions(module);
 	return err;
 }
 
-/* A module may find out here already that its device is away; if it never started, all else is how
- * it was set up. */
+/* A module may report in C_Initialize that its device is unavailable. Any other failure of a module
+ * that has never started is taken for an error in its configuration. */
 static bool is_device(CK_RV rv)
 {
 	return rv == CKR_DEVICE_ERROR || rv == CKR_DEVICE_REMOVED || rv == CKR_TOKEN_NOT_PRESENT;
 }
 
-/* The standard's arguments with a text in place of pReserved. NSS's softokn, for which that was
- * invented, has a field more, which is NULL. */
+/* The standard's arguments, with a text in pReserved. This convention comes from NSS's softokn,
+ * whose structure has one more field. That field is NULL. */
 struct init_arguments {
 	CK_C_INITIALIZE_ARGS standard;
 	void *reserved;
@@ -168,9 +189,10 @@ static CK_RV initialize(const struct module *module)
 		                                          .pReserved = (void *)(uintptr_t)text } };
 	if (text && !*text)
 		arguments.standard.pReserved = NULL;
-	return arguments.standard.pReserved || module->standard
-	               ? module->p11->C_Initialize(&arguments)
-	               : p11_kit_module_initialize(module->p11);
+
+	if (arguments.standard.pReserved || module->standard)
+		return module->p11->C_Initialize(&arguments);
+	return p11_kit_module_initialize(module->p11);
 }
 
 /* A proxy may give each function list a state of its own. Sessions of the started list mean nothing
@@ -187,6 +209,7 @@ static enum err parse_uri(const struct module *module, P11KitUri **out, struct c
 	P11KitUri *uri = p11_kit_uri_new();
 	if (!uri)
 		return ERR_NO_MEMORY;
+
 	int result = p11_kit_uri_parse(text, P11_KIT_URI_FOR_ANY, uri);
 	const char *wrong = NULL;
 	if (result != P11_KIT_URI_OK)
@@ -199,6 +222,7 @@ static enum err parse_uri(const struct module *module, P11KitUri **out, struct c
 		*out = uri;
 		return ERR_OK;
 	}
+
 	p11_kit_uri_free(uri);
 	/* The URI itself is not repeated: it may hold a PIN. */
 	return complain(complaint, ERR_CONFIG,
@@ -230,14 +254,20 @@ static CK_RV list_slots(const struct module *module, CK_SLOT_ID **slots, CK_ULON
 {
 	CK_RV rv;
 	*slots = NULL;
-	do { /* a token may be plugged in between the question and the answer */
+
+	do { /* a token may be plugged in between the two calls */
 		rv = module->p11->C_GetSlotList(CK_TRUE, NULL, count);
 		if (rv != CKR_OK)
 			break;
+
 		free(*slots);
 		*slots = calloc(*count + 1, sizeof **slots);
-		rv = *slots ? module->p11->C_GetSlotList(CK_TRUE, *slots, count) : CKR_HOST_MEMORY;
+		if (*slots)
+			rv = module->p11->C_GetSlotList(CK_TRUE, *slots, count);
+		else
+			rv = CKR_HOST_MEMORY;
 	} while (rv == CKR_BUFFER_TOO_SMALL);
+
 	if (rv != CKR_OK) {
 		free(*slots);
 		*slots = NULL;
@@ -249,13 +279,16 @@ static bool slot_matches(const struct module *module, P11KitUri *uri, CK_SLOT_ID
                          CK_TOKEN_INFO *info, CK_SLOT_INFO *slot_info)
 {
 	CK_SLOT_ID wanted = p11_kit_uri_get_slot_id(uri);
-	return module->p11->C_GetSlotInfo(slot, slot_info) == CKR_OK &&
-	       (wanted == (CK_SLOT_ID)-1 || wanted == slot) &&
-	       p11_kit_uri_match_slot_info(uri, slot_info) == 1 &&
+	if (module->p11->C_GetSlotInfo(slot, slot_info) != CKR_OK)
+		return false;
+	if (wanted != (CK_SLOT_ID)-1 && wanted != slot)
+		return false;
+
+	return p11_kit_uri_match_slot_info(uri, slot_info) == 1 &&
 	       p11_kit_uri_match_token_info(uri, info) == 1;
 }
 
-/* For the line that says what there is instead. */
+/* Appends the token's label and serial number to a list for an error text. */
 static void name_token(char names[NAMES_SIZE], const CK_TOKEN_INFO *info)
 {
 	size_t used = strlen(names);
@@ -273,9 +306,11 @@ enum err module_choose(struct module *module, struct complaint *complaint)
 	CK_SLOT_ID *slots = NULL;
 	CK_ULONG count = 0;
 	P11KitUri *uri = NULL;
+
 	enum err err = parse_uri(module, &uri, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	const char *text = module->uri && *module->uri ? module->uri : "pkcs11:";
 	CK_RV rv = list_slots(module, &slots, &count);
 	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++) {
@@ -285,19 +320,23 @@ enum err module_choose(struct module *module, struct complaint *complaint)
 		is_silent = is_silent || !answers;
 		if (!answers || !(info.flags & CKF_TOKEN_INITIALIZED))
 			continue;
+
 		name_token(present, &info);
 		if (!slot_matches(module, uri, slots[i], &info, &slot_info))
 			continue;
+
 		name_token(matching, &info);
 		module->slot = slots[i];
 		module->info = info;
 		module->is_hardware = slot_info.flags & CKF_HW_SLOT;
 		found++;
 	}
+
 	free(slots);
 	p11_kit_uri_free(uri);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its slots can't be listed", rv);
+
 	module->is_known = module->is_known || found == 1;
 	if (found == 1)
 		return ERR_OK;
@@ -307,7 +346,8 @@ enum err module_choose(struct module *module, struct complaint *complaint)
 			"more than one token of %s matches %s: %s; make uri in [token] say which, "
 			"for example with ;serial=",
 			module->path, text, matching);
-	/* One that does not answer may be ours. */
+
+	/* A token that does not answer may be the configured one. */
 	return complain(complaint, count && !is_silent ? ERR_NOT_FOUND : ERR_CLOSED,
 	                "no token of %s matches %s; %s%s", module->path, text,
 	                *present ? "set uri in [token]; there is "
@@ -346,9 +386,12 @@ bool module_is_loaded(const struct module *module)
 
 void module_stop(struct module *module)
 {
-	if (module->is_started && module->standard)
+	if (!module->is_started)
+		return;
+
+	if (module->standard)
 		module->p11->C_Finalize(NULL);
-	else if (module->is_started)
+	else
 		p11_kit_module_finalize(module->p11);
 	module->is_started = false;
 }
@@ -362,9 +405,9 @@ enum err module_restart(struct module *module, struct complaint *complaint)
 		module->p11_3_2 = NULL;
 	if (module->is_started)
 		return ERR_OK;
-	return complain(complaint,
-	                is_device(rv) || module->is_known || module->has_worked ? ERR_TOKEN
-	                                                                        : ERR_CONFIG,
+
+	bool is_token_failure = is_device(rv) || module->is_known || module->has_worked;
+	return complain(complaint, is_token_failure ? ERR_TOKEN : ERR_CONFIG,
 	                "the PKCS#11 module %s does not start: %s; check its own configuration%s",
 	                module->path, answer_describe(rv).text,
 	                rv == CKR_ARGUMENTS_BAD ? ", and init_arguments in [token]" : "");
@@ -378,6 +421,7 @@ enum err module_open(const struct token_config *config, struct module *out,
 		err = module_restart(out, complaint);
 	if (err == ERR_OK)
 		err = module_choose(out, complaint);
+
 	if (err != ERR_OK)
 		module_close(out);
 	return err;
@@ -387,6 +431,7 @@ void module_close(struct module *module)
 {
 	if (!module->p11)
 		return;
+
 	module_stop(module);
 	p11_kit_module_release(module->standard ? module->standard : module->p11);
 	module->p11 = module->standard = NULL;
@@ -408,10 +453,11 @@ enum err module_complain(const struct module *module, struct complaint *complain
 enum err module_complain_unfit(const struct module *module, struct complaint *complaint,
                                const char *what, CK_RV rv)
 {
-	/* right after the login: this user may not do it */
+	/* Right after a login, CKR_USER_NOT_LOGGED_IN means that this user may not do it. */
 	bool is_permanent = answer_classify(rv) == ANSWER_CALL || rv == CKR_USER_NOT_LOGGED_IN;
 	if (module->has_worked || !is_permanent)
 		return module_complain(module, complaint, what, rv);
+
 	if (module->is_brief)
 		return complain(complaint, ERR_CONFIG, "%s: %s", what, answer_describe(rv).text);
 	return complain(complaint, ERR_CONFIG,
@@ -428,8 +474,9 @@ enum err module_session(const struct module *module, CK_SESSION_HANDLE *out,
 {
 	CK_RV rv = module->p11->C_OpenSession(module->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
 	                                      NULL, NULL, out);
-	return rv == CKR_OK ? ERR_OK
-	                    : module_complain(module, complaint, "no session can be opened", rv);
+	if (rv != CKR_OK)
+		return module_complain(module, complaint, "no session can be opened", rv);
+	return ERR_OK;
 }
 
 CK_ULONG module_read_length(const struct module *module, CK_SESSION_HANDLE session,
@@ -452,6 +499,7 @@ static const char *hopeless(const CK_TOKEN_INFO *info, CK_USER_TYPE user)
 			       "tool, then try again";
 		return NULL;
 	}
+
 	if (info->flags & CKF_USER_PIN_LOCKED)
 		return "its user PIN is locked: unlock it with its SO PIN";
 	if (info->flags & CKF_USER_PIN_FINAL_TRY)
@@ -485,6 +533,7 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 	int label_width = width(module->info.label, sizeof module->info.label);
 	const char *label = (const char *)module->info.label;
 	const char *whose = user == CKU_SO ? "SO" : "user";
+
 	switch (rv) {
 	case CKR_PIN_INCORRECT:
 	case CKR_PIN_INVALID:
@@ -529,9 +578,11 @@ static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, C
                        const struct secret *pin, CK_RV *answer, struct complaint *complaint)
 {
 	CK_TOKEN_INFO info;
-	CK_RV rv = *answer = module->p11->C_GetTokenInfo(module->slot, &info);
+	CK_RV rv = module->p11->C_GetTokenInfo(module->slot, &info);
+	*answer = rv;
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "it does not answer", rv);
+
 	const char *why = hopeless(&info, user);
 	*answer = why ? CKR_PIN_LOCKED : CKR_ARGUMENTS_BAD;
 	bool is_blank = user == CKU_USER && !(info.flags & CKF_USER_PIN_INITIALIZED);
@@ -542,10 +593,12 @@ static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, C
 		return complain(complaint, is_blank ? ERR_NOT_FOUND : ERR_CONFIG,
 		                "token \"%.*s\": %s", width(info.label, sizeof info.label),
 		                (const char *)info.label, why);
-	rv = *answer = module->p11->C_Login(session, user, pin ? pin->data : NULL,
-	                                    pin ? pin->size : 0);
+
+	rv = module->p11->C_Login(session, user, pin ? pin->data : NULL, pin ? pin->size : 0);
+	*answer = rv;
 	if (rv == CKR_OK || (rv == CKR_USER_ALREADY_LOGGED_IN && user == CKU_USER))
 		return ERR_OK;
+
 	if (pin && is_wrong_pin(rv) && secret_text_find_addition(pin))
 		return complain_of_addition(module, user, rv, pin, complaint);
 	return login_failed(module, user, rv, pin, complaint);
@@ -562,9 +615,11 @@ enum err module_login(const struct module *module, CK_SESSION_HANDLE session, CK
 static bool has_counted_wrong_pin(const struct module *module)
 {
 	CK_TOKEN_INFO now;
-	return module_recognize(module, &now) == CKR_OK &&
-	       (now.flags & ~module->info.flags &
-	        (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY));
+	if (module_recognize(module, &now) != CKR_OK)
+		return false;
+
+	CK_FLAGS new_flags = now.flags & ~module->info.flags;
+	return new_flags & (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY);
 }
 
 enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session,
@@ -576,8 +631,11 @@ enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDL
 		return PIN_ACCEPTED;
 	if (rv == CKR_PIN_LOCKED || rv == CKR_PIN_EXPIRED)
 		return PIN_BLOCKED;
+
 	if (rv == CKR_USER_ALREADY_LOGGED_IN)
 		module_complain(module, complaint,
 		                "it shares the login of another process; stop the node first", rv);
-	return is_wrong_pin(rv) || has_counted_wrong_pin(module) ? PIN_REFUSED : PIN_UNCHECKED;
+	if (is_wrong_pin(rv) || has_counted_wrong_pin(module))
+		return PIN_REFUSED;
+	return PIN_UNCHECKED;
 }

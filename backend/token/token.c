@@ -60,26 +60,31 @@ static struct token *token_create(const struct token_config *config)
 	struct token *token = calloc(1, sizeof *token);
 	if (!token)
 		return NULL;
+
 	pthread_mutex_init(&token->lock, NULL);
 	pthread_cond_init(&token->returned, NULL);
 	pthread_cond_init(&token->keeper_left, NULL);
 	pthread_cond_init(&token->left, NULL);
 	pthread_cond_init(&token->pause_changed, NULL);
+
 	token->is_shut = true;
 	token->sessions_max = config->sessions_max ? config->sessions_max : TOKEN_SESSIONS_DEFAULT;
-	token->lease_max = config->may_grow && token->sessions_max < TOKEN_SESSIONS_GROWN
-	                           ? TOKEN_SESSIONS_GROWN
-	                           : token->sessions_max;
+	token->lease_max = token->sessions_max;
+	if (config->may_grow && token->sessions_max < TOKEN_SESSIONS_GROWN)
+		token->lease_max = TOKEN_SESSIONS_GROWN;
 	token->leases = calloc(token->lease_max, sizeof *token->leases);
 	pool_reset_locked(token);
+
 	token->path = strdup(config->module ? config->module : "");
 	token->entry_point = strdup(config->entry_point ? config->entry_point : "");
 	token->uri = strdup(config->uri ? config->uri : "");
 	token->init_arguments = strdup(config->init_arguments ? config->init_arguments : "");
 	token->pin = config->pin ? secret_copy(config->pin) : NULL;
+
 	if (token->leases && token->path && token->entry_point && token->uri &&
 	    token->init_arguments && (token->pin || !config->pin))
 		return token;
+
 	token_close(token);
 	return NULL;
 }
@@ -92,6 +97,7 @@ enum err token_load(const struct token_config *config, struct token **out,
 		complain(complaint, ERR_NO_MEMORY, "no memory to open a token");
 		return ERR_NO_MEMORY;
 	}
+
 	token->module = (struct module){
 		.path = token->path,
 		.entry_point = token->entry_point,
@@ -100,7 +106,10 @@ enum err token_load(const struct token_config *config, struct token **out,
 		.wrap_mechanism = config->wrap_mechanism,
 		.has_worked = config->has_worked,
 	};
-	enum err err = config->has_worked ? ERR_OK : module_load_file(&token->module, complaint);
+
+	enum err err = ERR_OK;
+	if (!config->has_worked)
+		err = module_load_file(&token->module, complaint);
 	if (err == ERR_OK)
 		*out = token;
 	else
@@ -115,11 +124,13 @@ enum err token_open(const struct token_config *config, struct token **out,
 	enum err err = token_load(config, &token, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	err = token_reopen(token, true, complaint);
 	if (err != ERR_OK) {
 		token_close(token);
 		return err;
 	}
+
 	token_admit(token);
 	*out = token;
 	return ERR_OK;
@@ -131,6 +142,7 @@ enum err token_set_pin(struct token *token, const struct secret *pin)
 	struct secret *copy = secret_copy(pin);
 	if (!copy)
 		return ERR_NO_MEMORY;
+
 	secret_destroy(token->pin);
 	token->pin = copy;
 	token->is_pin_refused = false;
@@ -145,28 +157,31 @@ bool token_has_refused_pin(const struct token *token)
 static void close_lease(struct token *token, struct pool_entry *lease)
 {
 	assert(lease->state != LEASE_OUT);
-	if ((lease->state == LEASE_IDLE || lease->state == LEASE_ASIDE ||
-	     lease->state == LEASE_READY) &&
-	    !token_is_shut(token))
+	bool is_open = lease->state == LEASE_IDLE || lease->state == LEASE_ASIDE ||
+	               lease->state == LEASE_READY;
+	if (is_open && !token_is_shut(token))
 		token->module.p11->C_CloseSession(lease->session);
 }
 
-/* A token that is shut may be one that hangs: it is not called any more, the module's end ends its
- * sessions. */
+/* A token that is shut may hang, so its sessions are not closed one by one. They end when the
+ * module is finalised. */
 void token_close(struct token *token)
 {
 	if (!token)
 		return;
+
 	for (size_t i = 0; token->leases && !token->is_single && i < token->lease_count; i++)
 		close_lease(token, &token->leases[i]);
 	for (size_t i = TOKEN_KEEPERS_MAX; i-- > 0;)
 		close_lease(token, &token->keepers[i]);
 	module_close(&token->module);
+
 	pthread_cond_destroy(&token->returned);
 	pthread_cond_destroy(&token->keeper_left);
 	pthread_cond_destroy(&token->left);
 	pthread_cond_destroy(&token->pause_changed);
 	pthread_mutex_destroy(&token->lock);
+
 	secret_destroy(token->pin);
 	free(token->leases);
 	free(token->path);
@@ -176,7 +191,7 @@ void token_close(struct token *token)
 	free(token);
 }
 
-/* ---- afresh */
+/* ---- reopening */
 
 CK_SESSION_HANDLE token_keeper(struct token *token)
 {
@@ -197,26 +212,32 @@ bool token_is_left(struct token *token, deadline_ms deadline)
 {
 	bool is_left;
 	pthread_mutex_lock(&token->lock);
-	while (!(is_left = is_left_locked(token) && token->service.state != LEASE_OUT) &&
-	       !deadline_passed(deadline))
+	for (;;) {
+		is_left = is_left_locked(token) && token->service.state != LEASE_OUT;
+		if (is_left || deadline_passed(deadline))
+			break;
 		wait_until(&token->left, &token->lock, deadline);
+	}
 	pthread_mutex_unlock(&token->lock);
 	return is_left;
 }
 
-/* a token that takes longer is slow or hangs, which must not stop the login */
+/* A token that takes longer is slow or hangs, and that must not stop the login. */
 #define INFO_READER_WAIT_MS 1000
 
 CK_RV token_recognize(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
 	bool may_read = token->outside_logins == 0;
-	token->info_readers += may_read;
+	if (may_read)
+		token->info_readers++;
 	pthread_mutex_unlock(&token->lock);
 	if (!may_read)
 		return CKR_OK;
+
 	CK_TOKEN_INFO now;
 	CK_RV rv = module_recognize(&token->module, &now);
+
 	pthread_mutex_lock(&token->lock);
 	if (--token->info_readers == 0)
 		pthread_cond_broadcast(&token->left);
@@ -227,11 +248,14 @@ CK_RV token_recognize(struct token *token)
 void token_begin_outside_login(struct token *token)
 {
 	token_begin_use(token, TOKEN_USE_LONG, 0);
+
 	deadline_ms deadline = deadline_in(INFO_READER_WAIT_MS);
 	pthread_mutex_lock(&token->lock);
 	token->outside_logins++;
-	while (token->info_readers && wait_until(&token->left, &token->lock, deadline))
-		continue;
+	while (token->info_readers) {
+		if (!wait_until(&token->left, &token->lock, deadline))
+			break;
+	}
 	pthread_mutex_unlock(&token->lock);
 }
 
@@ -243,7 +267,8 @@ void token_end_outside_login(struct token *token)
 	token_end_use(token, TOKEN_USE_LONG);
 }
 
-/* Whatever is laid aside is void: its ticket is known to nobody any more. */
+/* Starts a new generation with an empty pool, so the tickets of sessions that were set aside become
+ * invalid. Returns false, and changes nothing, while a session is borrowed. */
 static bool forget_sessions(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
@@ -259,8 +284,8 @@ static bool forget_sessions(struct token *token)
 	return is_left;
 }
 
-/* The pool is empty: its sessions are opened when they are needed, but for that of a single
- * token. */
+/* Sets up an empty pool, whose sessions are opened on demand. If the token is used through a single
+ * session, the keeper is also the pool's only session. */
 static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struct traits *traits)
 {
 	pthread_mutex_lock(&token->lock);
@@ -268,9 +293,11 @@ static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struc
 	token->keepers[0] = (struct pool_entry){ .state = LEASE_IDLE, .session = keeper };
 	token->is_single = !token->module.traits.shares_objects;
 	pool_reset_locked(token);
+
 	if (token->is_single)
 		token->leases[0] = token->keepers[0];
 	pthread_mutex_unlock(&token->lock);
+
 	if (token->is_single)
 		log_info("backend", "using a single token session reason=\"the token allows only "
 		                    "one, or its sessions do not share session objects\"");
@@ -285,9 +312,11 @@ static enum err open_keeper(struct token *token, struct complaint *complaint)
 		                "the token's user PIN was refused%s, and won't be tried again "
 		                "before the node is restarted",
 		                secret_name_origin(token->pin).text);
+
 	enum err err = module_session(&token->module, &keeper, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	err = module_login(&token->module, keeper, CKU_USER, token->pin, complaint);
 	token->is_pin_refused = err == ERR_CONFIG;
 	if (err == ERR_OK)
@@ -297,11 +326,13 @@ static enum err open_keeper(struct token *token, struct complaint *complaint)
 		token->module.p11->C_CloseSession(keeper);
 		return err;
 	}
+
 	share_out(token, keeper, &traits);
 	return ERR_OK;
 }
 
-/* A module that was loaded stays. No thread is in the token now; others look under the lock. */
+/* Copies the module's new state into the token. A module that was loaded stays loaded. No thread is
+ * inside the token now, but other threads read these fields under the lock. */
 static void take_over(struct token *token, const struct module *now)
 {
 	pthread_mutex_lock(&token->lock);
@@ -321,23 +352,28 @@ static void take_over(struct token *token, const struct module *now)
 static enum err restart(struct token *token, struct complaint *complaint)
 {
 	struct module module = token->module;
+
 	token_service_begin(token, TOKEN_WORK_LONG); /* C_Initialize may look for devices */
-	enum err err = module_is_loaded(&module) ? ERR_OK : module_load_file(&module, complaint);
+	enum err err = ERR_OK;
+	if (!module_is_loaded(&module))
+		err = module_load_file(&module, complaint);
 	if (err == ERR_OK)
 		err = module_restart(&module, complaint);
 	token_service_end(token);
+
 	token_service_begin(token, TOKEN_WORK_SHORT);
 	if (err == ERR_OK)
 		err = module_choose(&module, complaint);
 	token_service_end(token);
+
 	if (err != ERR_OK)
 		module.info = token->module.info;
 	take_over(token, &module);
 	return err;
 }
 
-/* The sessions alone, of the token that is in the slot still. Whatever it answers, those of before
- * are not used again. */
+/* Closes all sessions without restarting the module, if the same token is still in the slot. The
+ * result of C_CloseAllSessions is ignored, because the old sessions are never used again. */
 static enum err close_sessions(struct token *token, struct complaint *complaint)
 {
 	CK_TOKEN_INFO now;
@@ -345,9 +381,11 @@ static enum err close_sessions(struct token *token, struct complaint *complaint)
 	if (rv != CKR_OK)
 		return module_complain(&token->module, complaint, "it is not in its slot any more",
 		                       rv);
+
 	pthread_mutex_lock(&token->lock);
 	token->module.info = now;
 	pthread_mutex_unlock(&token->lock);
+
 	token->module.p11->C_CloseAllSessions(token->module.slot);
 	return ERR_OK;
 }
@@ -357,10 +395,12 @@ enum err token_stop(struct token *token)
 	assert(token_is_shut(token));
 	if (!forget_sessions(token))
 		return ERR_BUSY;
+
 	struct module module = token->module;
 	token_service_begin(token, TOKEN_WORK_LONG);
 	module_stop(&module);
 	token_service_end(token);
+
 	take_over(token, &module);
 	return ERR_OK;
 }
@@ -370,9 +410,13 @@ enum err token_reopen(struct token *token, bool anew, struct complaint *complain
 	assert(token_is_shut(token));
 	if (!forget_sessions(token))
 		return complain(complaint, ERR_BUSY, "calls into the token are still running");
-	enum err err = anew || !token->module.is_started ? restart(token, complaint) : ERR_OK;
+
+	enum err err = ERR_OK;
+	if (anew || !token->module.is_started)
+		err = restart(token, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	token_service_begin(token, TOKEN_WORK_SHORT);
 	if (!anew)
 		err = close_sessions(token, complaint);
