@@ -18,7 +18,7 @@
 
 static const struct held_row {
 	enum held kind;
-	const char *name; /* the operator's, and of a curve also OpenSSL's */
+	const char *name; /* the name in the configuration; for a curve also OpenSSL's name */
 	uint8_t oid[5];   /* RFC 8410: a curve's object identifier */
 	size_t size;      /* bytes of the private and of the public value on a curve; 0: no curve */
 	CK_KEY_TYPE set_type; /* one kind covers all parameter sets of this key type */
@@ -35,9 +35,12 @@ static const struct held_row {
 unsigned held_named(const char *name)
 {
 	const struct parameter_set *set = parameter_set_find_name(name);
-	for (size_t i = 0; i < COUNT(rows); i++)
-		if (set ? set->key_type == rows[i].set_type : strcasecmp(rows[i].name, name) == 0)
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		if (set && set->key_type == rows[i].set_type)
 			return rows[i].kind;
+		if (!set && strcasecmp(rows[i].name, name) == 0)
+			return rows[i].kind;
+	}
 	return 0;
 }
 
@@ -56,9 +59,11 @@ unsigned held_find_lacking(unsigned kinds)
 	for (size_t i = 0; i < COUNT(rows); i++) {
 		if (!(kinds & rows[i].kind) || rows[i].size)
 			continue;
+
 		EVP_KEYMGMT *algorithm = EVP_KEYMGMT_fetch(
 			digest_context(), parameter_set_find(rows[i].set_type, 1)->name, NULL);
-		lacking |= algorithm ? 0 : rows[i].kind;
+		if (!algorithm)
+			lacking |= rows[i].kind;
 		EVP_KEYMGMT_free(algorithm);
 	}
 	ERR_pop_to_mark();
@@ -70,9 +75,11 @@ static const struct held_row *curve_of(const Craton__Object *object)
 	CK_OBJECT_CLASS class = object_class(object);
 	CK_KEY_TYPE type = object_key_type(object);
 	const Craton__Attribute *parameters = object_get(object, CKA_EC_PARAMS);
-	if ((class != CKO_PRIVATE_KEY && class != CKO_PUBLIC_KEY) ||
-	    (type != CKK_EC_EDWARDS && type != CKK_EC_MONTGOMERY) || !parameters)
+	if (class != CKO_PRIVATE_KEY && class != CKO_PUBLIC_KEY)
 		return NULL;
+	if ((type != CKK_EC_EDWARDS && type != CKK_EC_MONTGOMERY) || !parameters)
+		return NULL;
+
 	for (size_t i = 0; i < COUNT(rows); i++)
 		if (rows[i].size && bytes_equal(curve_named(attribute_bytes(parameters)),
 		                                (struct bytes){ rows[i].oid, sizeof rows[i].oid }))
@@ -84,27 +91,32 @@ static const struct parameter_set *find_set(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	CK_OBJECT_CLASS class = object_class(object);
-	return class == CKO_PRIVATE_KEY || class == CKO_PUBLIC_KEY ? parameter_set_of(&list) : NULL;
+	if (class != CKO_PRIVATE_KEY && class != CKO_PUBLIC_KEY)
+		return NULL;
+	return parameter_set_of(&list);
 }
 
 unsigned held_kind(const Craton__Object *object)
 {
 	const struct held_row *curve = curve_of(object);
 	const struct parameter_set *set = find_set(object);
-	return curve ? curve->kind : set ? held_named(set->name) : 0;
+	if (curve)
+		return curve->kind;
+	return set ? held_named(set->name) : 0;
 }
 
 /* ---- keys with a parameter set. Their sealed value is the seed if there is one, else CKA_VALUE;
  * the size tells which. */
 
-/* These two fill in the value to seal, and the public key's CKA_VALUE. CKR_FUNCTION_NOT_SUPPORTED:
- * OpenSSL lacks the algorithm. */
+/* generate_seed and generate_value fill in the value to seal and the public key's CKA_VALUE. They
+ * return CKR_FUNCTION_NOT_SUPPORTED if OpenSSL lacks the algorithm. */
 static CK_RV generate_seed(const struct parameter_set *set, struct secret *seed,
                            uint8_t *public_value)
 {
 	struct secret *value = NULL;
 	if (RAND_priv_bytes_ex(digest_context(), seed->data, seed->size, 0) != 1)
 		return CKR_DEVICE_ERROR;
+
 	CK_RV rv = expansion_compute_private(set, view_secret(seed), &value);
 	if (rv == CKR_OK)
 		rv = expansion_compute_public(set, view_secret(value), public_value);
@@ -116,34 +128,39 @@ static CK_RV generate_value(const struct parameter_set *set, struct secret *valu
                             uint8_t *public_value)
 {
 	size_t size = value->size, public_size = set->public_size;
+
 	ERR_set_mark();
 	EVP_PKEY *key = EVP_PKEY_Q_keygen(digest_context(), NULL, set->name);
 	bool is_made = key && EVP_PKEY_get_raw_private_key(key, value->data, &size) == 1 &&
 	               EVP_PKEY_get_raw_public_key(key, public_value, &public_size) == 1;
 	EVP_PKEY_free(key);
 	ERR_pop_to_mark();
-	return is_made && size == value->size && public_size == set->public_size
-	               ? CKR_OK
-	               : CKR_FUNCTION_NOT_SUPPORTED;
+
+	if (!is_made || size != value->size || public_size != set->public_size)
+		return CKR_FUNCTION_NOT_SUPPORTED;
+	return CKR_OK;
 }
 
 /* ---- making and importing */
 
-/* A private value of these curves is any string of its length. OpenSSL copies it to compute the
- * public half, and wipes the copy; its secure heap would be locked too, but is the whole process's,
- * the token's module included, and fails when it is full. */
+/* On these curves any string of the right length is a private value. OpenSSL copies it to compute
+ * the public value, and wipes the copy. OpenSSL's secure heap would also lock the copy, but the
+ * whole process shares that heap, including the token's module, and allocations fail when it is
+ * full. */
 static CK_RV make_values(const struct held_row *curve, struct secret *private,
                          uint8_t public[POINT_SIZE_MAX])
 {
 	size_t size = curve->size;
 	if (RAND_priv_bytes_ex(digest_context(), private->data, private->size, 0) != 1)
 		return CKR_DEVICE_ERROR;
+
 	EVP_PKEY *key = EVP_PKEY_new_raw_private_key_ex(digest_context(), curve->name, NULL,
 	                                                private->data, private->size);
 	bool done = key && EVP_PKEY_get_raw_public_key(key, public, &size) == 1 &&
 	            size == curve->size;
 	EVP_PKEY_free(key);
-	return done ? CKR_OK : CKR_CURVE_NOT_SUPPORTED; /* by the host's policy */
+
+	return done ? CKR_OK : CKR_CURVE_NOT_SUPPORTED; /* the host's policy forbids the curve */
 }
 
 static CK_RV mark(Craton__Object *object, bool private)
@@ -153,19 +170,28 @@ static CK_RV mark(Craton__Object *object, bool private)
 		rv = object_set_number(object, CKA_KEY_GEN_MECHANISM, CK_UNAVAILABLE_INFORMATION);
 	if (rv == CKR_OK && private)
 		rv = object_set_flag(object, CKA_ALWAYS_SENSITIVE, false);
-	return rv == CKR_OK && private ? object_set_flag(object, CKA_NEVER_EXTRACTABLE, false) : rv;
+	if (rv == CKR_OK && private)
+		rv = object_set_flag(object, CKA_NEVER_EXTRACTABLE, false);
+	return rv;
 }
 
 static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Object *public_object,
                       Craton__Object *private_object)
 {
-	if (object_set_value(public_object, type, public) != CKR_OK ||
-	    mark(public_object, false) != CKR_OK || mark(private_object, true) != CKR_OK)
+	if (object_set_value(public_object, type, public) != CKR_OK)
 		return CKR_HOST_MEMORY;
+	if (mark(public_object, false) != CKR_OK)
+		return CKR_HOST_MEMORY;
+	if (mark(private_object, true) != CKR_OK)
+		return CKR_HOST_MEMORY;
+
 	struct attribute_list public_list = object_list(public_object);
 	CK_RV rv = key_info_set(&public_list);
 	object_take_list(public_object, &public_list);
-	return rv == CKR_OK ? learn_from_public(public_object, private_object) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return learn_from_public(public_object, private_object);
 }
 
 /* Sets object->sealed. A key with a parameter set is loaded once: the survey has not tried every
@@ -179,10 +205,14 @@ static CK_RV seal_held(struct domain *domain, struct bytes value, Craton__Object
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = has_set ? seal_data(domain, session, &value, object)
-	             : seal_value(domain, session, SEAL_VALUE, &value, object);
+
+	if (has_set)
+		rv = seal_data(domain, session, &value, object);
+	else
+		rv = seal_value(domain, session, SEAL_VALUE, &value, object);
 	if (rv == CKR_OK && has_set)
 		rv = unseal_checked(domain, session, object, &key);
+
 	seal_session_return(domain, session, rv, &key, 1);
 	return rv;
 }
@@ -193,12 +223,16 @@ static CK_RV generate_on_curve(struct domain *domain, const struct held_row *cur
 	/* "CKA_EC_POINT: the DER-encoding of the public value", an OCTET STRING */
 	uint8_t point[2 + POINT_SIZE_MAX] = { 0x04, (uint8_t)curve->size };
 	struct secret *private = secret_create(NULL, curve->size);
-	CK_RV rv = private ? make_values(curve, private, point + 2) : CKR_HOST_MEMORY;
+
+	CK_RV rv = CKR_HOST_MEMORY;
+	if (private)
+		rv = make_values(curve, private, point + 2);
 	if (rv == CKR_OK)
 		rv = describe(CKA_EC_POINT, (struct bytes){ point, 2 + curve->size }, public_object,
 		              private_object);
 	if (rv == CKR_OK)
 		rv = seal_held(domain, view_secret(private), private_object);
+
 	secret_destroy(private);
 	return rv;
 }
@@ -209,13 +243,21 @@ static CK_RV generate_of_set(struct domain *domain, const struct parameter_set *
 	uint8_t public[PARAMETER_SET_PUBLIC_SIZE_MAX];
 	struct secret *private = secret_create(NULL,
 	                                       set->seed_size ? set->seed_size : set->private_size);
-	CK_RV rv = private ? (set->seed_size ? generate_seed : generate_value)(set, private, public)
-	                   : CKR_HOST_MEMORY;
+
+	CK_RV rv;
+	if (!private)
+		rv = CKR_HOST_MEMORY;
+	else if (set->seed_size)
+		rv = generate_seed(set, private, public);
+	else
+		rv = generate_value(set, private, public);
+
 	if (rv == CKR_OK)
 		rv = describe(CKA_VALUE, (struct bytes){ public, set->public_size }, public_object,
 		              private_object);
 	if (rv == CKR_OK)
 		rv = seal_held(domain, view_secret(private), private_object);
+
 	secret_destroy(private);
 	return rv;
 }
@@ -227,22 +269,28 @@ CK_RV held_generate(struct domain *domain, Craton__Object *public_object,
 	const struct parameter_set *set = find_set(public_object);
 	if ((!curve && !set) || object_key_type(private_object) != object_key_type(public_object))
 		return CKR_TEMPLATE_INCONSISTENT;
-	return curve ? generate_on_curve(domain, curve, public_object, private_object)
-	             : generate_of_set(domain, set, public_object, private_object);
+
+	if (curve)
+		return generate_on_curve(domain, curve, public_object, private_object);
+	return generate_of_set(domain, set, public_object, private_object);
 }
 
 static CK_RV import_of_set(struct domain *domain, const struct parameter_set *set,
                            const struct attribute_list *secret, Craton__Object *object)
 {
-	const Craton__Attribute *seed = set->seed_size ? attribute_list_get(secret, CKA_SEED)
-	                                               : NULL;
+	const Craton__Attribute *seed = NULL;
+	if (set->seed_size)
+		seed = attribute_list_get(secret, CKA_SEED);
 	const Craton__Attribute *part = seed ? seed : attribute_list_get(secret, CKA_VALUE);
 	if (!part)
 		return CKR_TEMPLATE_INCOMPLETE;
 	if (part->value.len != (seed ? set->seed_size : set->private_size))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
+
 	CK_RV rv = mark(object, true);
-	return rv == CKR_OK ? seal_held(domain, attribute_bytes(part), object) : rv;
+	if (rv != CKR_OK)
+		return rv;
+	return seal_held(domain, attribute_bytes(part), object);
 }
 
 CK_RV held_import(struct domain *domain, const struct attribute_list *secret,
@@ -251,12 +299,18 @@ CK_RV held_import(struct domain *domain, const struct attribute_list *secret,
 	const struct parameter_set *set = find_set(object);
 	if (set)
 		return import_of_set(domain, set, secret, object);
+
 	const struct held_row *curve = curve_of(object);
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
-	if (!value || secret->count != 1)
-		return value ? CKR_TEMPLATE_INCONSISTENT : CKR_TEMPLATE_INCOMPLETE;
+	if (!value)
+		return CKR_TEMPLATE_INCOMPLETE;
+	if (secret->count != 1)
+		return CKR_TEMPLATE_INCONSISTENT;
 	if (!curve || value->value.len != curve->size)
 		return CKR_ATTRIBUTE_VALUE_INVALID;
+
 	CK_RV rv = mark(object, true);
-	return rv == CKR_OK ? seal_held(domain, attribute_bytes(value), object) : rv;
+	if (rv != CKR_OK)
+		return rv;
+	return seal_held(domain, attribute_bytes(value), object);
 }

@@ -24,15 +24,18 @@ struct cutting {
 	CK_ULONG length;
 };
 
-/* Drops a key that the token has made as it was asked to, but with another length. */
+/* Checks the result of an attempt to make the key. A key with another length is destroyed. With
+ * `must_tell`, so is a key whose length the token does not report. */
 static CK_RV check_made(const struct cutting *cutting, CK_RV rv, CK_OBJECT_HANDLE key,
                         bool must_tell)
 {
 	if (rv != CKR_OK)
 		return answer_is_transient(rv) ? rv : CKR_FUNCTION_NOT_SUPPORTED;
+
 	CK_ULONG told = module_read_length(cutting->module, cutting->session, key);
 	if (told == cutting->length || (!told && !must_tell))
 		return CKR_OK;
+
 	rv = cutting->module->p11->C_DestroyObject(cutting->session, key);
 	return rv == CKR_OK ? CKR_FUNCTION_NOT_SUPPORTED : rv;
 }
@@ -54,14 +57,17 @@ static CK_RV cut_by_deriving(const struct cutting *cutting, CK_MECHANISM *mechan
 	CK_OBJECT_HANDLE base = 0;
 	if (module->p11->C_GetMechanismInfo(module->slot, mechanism->mechanism, &info) != CKR_OK)
 		return CKR_FUNCTION_NOT_SUPPORTED;
+
 	physical_set_flag(&derivable, CKA_DERIVE, true);
 	CK_RV rv = unwrap_key_as(module, cutting->session, cutting->from, derivable.list,
 	                         derivable.count, &base);
 	if (rv != CKR_OK)
 		return check_made(cutting, rv, 0, false);
+
 	rv = module_derive_key(module, cutting->session, mechanism, base, cutting->sized.list,
 	                       cutting->sized.count, out);
 	rv = check_made(cutting, rv, *out, false);
+
 	CK_RV destroyed = module->p11->C_DestroyObject(cutting->session, base);
 	if (rv == CKR_OK && destroyed != CKR_OK)
 		module->p11->C_DestroyObject(cutting->session, *out);
@@ -90,9 +96,14 @@ CK_RV length_cut(const struct module *module, CK_SESSION_HANDLE session,
 		                       { CKM_CONCATENATE_BASE_AND_DATA, &suffix, sizeof suffix } };
 	CK_OBJECT_HANDLE exact = 0;
 	physical_number(&cutting.sized, CKA_VALUE_LEN, length);
-	CK_RV rv = module_read_length(module, session, *key) ? cut_by_unwrapping(&cutting, &exact)
-	                                                     : CKR_FUNCTION_NOT_SUPPORTED;
+
+	CK_RV rv = CKR_FUNCTION_NOT_SUPPORTED;
+	if (module_read_length(module, session, *key))
+		rv = cut_by_unwrapping(&cutting, &exact);
 	for (size_t i = 0; rv == CKR_FUNCTION_NOT_SUPPORTED && i < COUNT(derivations); i++)
 		rv = cut_by_deriving(&cutting, &derivations[i], &exact);
-	return rv == CKR_OK ? length_replace_key(module, session, exact, key) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return length_replace_key(module, session, exact, key);
 }

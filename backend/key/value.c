@@ -1,5 +1,5 @@
-/* A value by itself: a generic secret under the open key, with its length before it, for a secret
- * of no length is none, and not every token gives back the length it was given
+/* Seals a plain value as a generic secret under the open domain key. The value is prefixed with its
+ * length, because a secret cannot be empty and not every token returns the length that it was given
  * (traits.keeps_length). */
 #include "backend/domain/domain_private.h"
 #include "backend/key/format/expansion.h"
@@ -15,21 +15,21 @@
 
 #define LENGTH_SIZE 8
 
-/* A token that refuses a value, mostly for its length, leaves it to other members. */
+/* If the token refuses a value, mostly for its length, the request is left to other members. */
 static CK_RV decline_refused(CK_RV rv)
 {
-	return rv != CKR_OK && rv != CKR_ENCRYPTED_DATA_INVALID &&
-	                       answer_classify(rv) == ANSWER_CALL
-	               ? CKR_FUNCTION_NOT_SUPPORTED
-	               : rv;
+	if (rv == CKR_OK || rv == CKR_ENCRYPTED_DATA_INVALID)
+		return rv;
+	return answer_classify(rv) == ANSWER_CALL ? CKR_FUNCTION_NOT_SUPPORTED : rv;
 }
 
-/* A value with its length before it. NULL without memory. */
+/* Returns the value prefixed with its length, or NULL if there is no memory. */
 static struct secret *value_frame(const struct bytes *value)
 {
 	struct secret *framed = secret_create(NULL, LENGTH_SIZE + value->size);
 	if (!framed)
 		return NULL;
+
 	for (size_t i = 0; i < LENGTH_SIZE; i++)
 		framed->data[i] = (uint8_t)((uint64_t)value->size >> (8 * (LENGTH_SIZE - 1 - i)));
 	if (value->size)
@@ -44,6 +44,7 @@ static CK_RV create_readable(const struct module *module, CK_SESSION_HANDLE sess
 	struct secret *framed = value_frame(value);
 	if (!framed)
 		return CKR_HOST_MEMORY;
+
 	physical_secret(&physical, CKK_GENERIC_SECRET, false);
 	physical_bytes(&physical, CKA_VALUE, framed->data, framed->size);
 	CK_RV rv = transfer_create_key(module, session, physical.list, physical.count, out);
@@ -59,14 +60,16 @@ CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kin
 	CK_RV rv = create_readable(module, session, value, &framed);
 	if (rv != CKR_OK)
 		return decline_refused(rv);
-	rv = decline_refused(
-		seal_as(domain, session, (struct seal_way){ .kind = kind }, framed, object));
+
+	rv = seal_as(domain, session, (struct seal_way){ .kind = kind }, framed, object);
+	rv = decline_refused(rv);
+
 	CK_RV destroyed = module->p11->C_DestroyObject(session, framed);
 	return rv == CKR_OK ? destroyed : rv;
 }
 
-/* Its owner asked for a key that may leave, and what is about to be sealed is extractable
- * (plan_new_key). */
+/* The value can be read: the application asked for a key that may leave the token, and the token's
+ * key was made extractable (plan_new_key). */
 CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                     Craton__Object *object)
 {
@@ -75,6 +78,7 @@ CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_
 	                               &secret);
 	if (rv != CKR_OK)
 		return rv;
+
 	uint64_t length = object_number(object, CKA_VALUE_LEN, secret->size);
 	struct bytes value = { secret->data, length < secret->size ? length : secret->size };
 	rv = seal_value(domain, session, SEAL_VALUE, &value, object);
@@ -82,13 +86,14 @@ CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_
 	return rv;
 }
 
-/* The value without its length. CKR_ENCRYPTED_DATA_INVALID. */
+/* Removes the length prefix. Returns CKR_ENCRYPTED_DATA_INVALID if that is malformed. */
 static CK_RV value_unframe(const struct secret *framed, struct secret **out)
 {
 	struct cursor cursor = cursor_over(framed->data, framed->size);
 	uint64_t size = cursor_u64(&cursor);
 	if (cursor.failed || size > cursor.size)
 		return CKR_ENCRYPTED_DATA_INVALID;
+
 	*out = secret_create(cursor.data, (size_t)size);
 	return *out ? CKR_OK : CKR_HOST_MEMORY;
 }
@@ -99,22 +104,26 @@ CK_RV unseal_bare(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 	const struct module *module = token_module(domain_token(domain));
 	CK_OBJECT_HANDLE key;
 	struct secret *framed = NULL;
+
 	struct physical physical = { .count = 0 };
 	physical_secret(&physical, CKK_GENERIC_SECRET, false);
 	CK_RV rv = seal_unwrap(domain, session, sealed, &physical, &key);
 	if (rv != CKR_OK)
 		return decline_refused(rv);
+
 	rv = decline_refused(transfer_read_value(module, session, key, CKA_VALUE, &framed));
 	CK_RV destroyed = module->p11->C_DestroyObject(session, key);
 	if (rv == CKR_OK)
 		rv = destroyed;
 	if (rv == CKR_OK)
 		rv = value_unframe(framed, out);
+
 	secret_destroy(framed);
 	return rv;
 }
 
-/* Not every token knows the name that the application gave. */
+/* Adds the curve as an object identifier, because not every token knows the name that the
+ * application gave. */
 static void add_curve(struct physical *physical, const Craton__Object *object)
 {
 	struct bytes oid = curve_named(attribute_bytes(object_get(object, CKA_EC_PARAMS)));
@@ -132,9 +141,12 @@ static CK_RV create_from_value(struct domain *domain, CK_SESSION_HANDLE session,
 	const struct parameter_set *set = parameter_set_of(&list);
 	struct secret *expanded = NULL;
 	bool is_seed = set && value->size == set->seed_size;
-	if (is_seed &&
-	    expansion_compute_private(set, view_secret(value), &expanded) == CKR_HOST_MEMORY)
-		return CKR_HOST_MEMORY;
+	if (is_seed) {
+		CK_RV expansion_rv = expansion_compute_private(set, view_secret(value), &expanded);
+		if (expansion_rv == CKR_HOST_MEMORY)
+			return CKR_HOST_MEMORY;
+	}
+
 	if (set)
 		plan_parameter_set(physical, object);
 	else
@@ -142,6 +154,7 @@ static CK_RV create_from_value(struct domain *domain, CK_SESSION_HANDLE session,
 	physical_bytes(physical, is_seed ? CKA_SEED : CKA_VALUE, value->data, value->size);
 	if (expanded)
 		physical_bytes(physical, CKA_VALUE, expanded->data, expanded->size);
+
 	CK_RV rv = transfer_create_key(token_module(domain_token(domain)), session, physical->list,
 	                               physical->count, out);
 	secret_destroy(expanded);
@@ -154,8 +167,9 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 	struct secret *value = NULL;
 	if (object_class(object) == CKO_PRIVATE_KEY &&
 	    !(held_kind(object) & domain_held_allowed(domain)))
-		/* this node's operator does not want to see it */
+		/* This node's configuration does not allow such a key in its memory. */
 		return CKR_KEY_FUNCTION_NOT_PERMITTED;
+
 	CK_RV rv = unseal_data(domain, session, object->sealed, &value);
 	if (rv == CKR_OK)
 		rv = create_from_value(domain, session, object, value, physical, out);
@@ -176,23 +190,28 @@ static CK_RV derive_data_key(struct domain *domain, CK_SESSION_HANDLE session, c
                              struct secret **out)
 {
 	*out = secret_create(NULL, RFC5649_KEY_SIZE);
-	return *out ? domain_mac_on(domain, session, "data key", &(struct bytes){ salt, SALT_SIZE },
-	                            1, (*out)->data)
-	            : CKR_HOST_MEMORY;
+	if (!*out)
+		return CKR_HOST_MEMORY;
+
+	return domain_mac_on(domain, session, "data key", &(struct bytes){ salt, SALT_SIZE }, 1,
+	                     (*out)->data);
 }
 
 static CK_RV encrypt_data(struct domain *domain, CK_SESSION_HANDLE session,
                           const struct bytes *value, struct buf *out)
 {
-	struct secret *key = NULL, *framed = value_frame(value);
+	struct secret *key = NULL;
+	struct secret *framed = value_frame(value);
 	uint8_t *salt = buf_extend(out, SALT_SIZE);
 	CK_RV rv = framed && salt ? CKR_OK : CKR_HOST_MEMORY;
+
 	if (rv == CKR_OK && RAND_bytes_ex(digest_context(), salt, SALT_SIZE, 0) != 1)
 		rv = CKR_DEVICE_ERROR;
 	if (rv == CKR_OK)
 		rv = derive_data_key(domain, session, salt, &key);
 	if (rv == CKR_OK)
 		rv = rfc5649_wrap(key, (struct bytes){ framed->data, framed->size }, out);
+
 	secret_destroy(key);
 	secret_destroy(framed);
 	return rv;
@@ -208,11 +227,13 @@ static CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session,
 {
 	struct buf encrypted;
 	buf_init(&encrypted, ENCRYPTED_SIZE_MAX);
+
 	CK_RV rv = encrypt_data(domain, session, value, &encrypted);
 	if (rv == CKR_OK)
 		rv = seal_set_wrapped(domain, session,
 		                      (struct seal_way){ choose_kind(object), SEAL_ENCRYPTED },
 		                      (struct bytes){ encrypted.data, encrypted.size }, object);
+
 	buf_finish(&encrypted);
 	return rv;
 }
@@ -233,9 +254,9 @@ CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct b
                 Craton__Object *object)
 {
 	struct plan_token token = seal_token(domain);
-	return plan_data_format(&token) == SEAL_ENCRYPTED
-	               ? seal_encrypted(domain, session, value, object)
-	               : seal_as_secret(domain, session, value, object);
+	if (plan_data_format(&token) == SEAL_ENCRYPTED)
+		return seal_encrypted(domain, session, value, object);
+	return seal_as_secret(domain, session, value, object);
 }
 
 CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
@@ -243,14 +264,19 @@ CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 {
 	if (sealed->format != SEAL_ENCRYPTED)
 		return unseal_bare(domain, session, sealed, out);
+
 	struct cursor wrapped = cursor_over(sealed->wrapped.data, sealed->wrapped.len);
 	const uint8_t *salt = cursor_bytes(&wrapped, SALT_SIZE);
 	struct secret *key = NULL, *framed = NULL;
-	CK_RV rv = salt ? derive_data_key(domain, session, salt, &key) : CKR_ENCRYPTED_DATA_INVALID;
+
+	CK_RV rv = CKR_ENCRYPTED_DATA_INVALID;
+	if (salt)
+		rv = derive_data_key(domain, session, salt, &key);
 	if (rv == CKR_OK)
 		rv = rfc5649_unwrap(key, (struct bytes){ wrapped.data, wrapped.size }, &framed);
 	if (rv == CKR_OK)
 		rv = value_unframe(framed, out);
+
 	secret_destroy(key);
 	secret_destroy(framed);
 	return rv;

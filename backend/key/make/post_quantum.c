@@ -38,12 +38,14 @@ bool post_quantum_is_private_key(const Craton__Object *object)
 
 /* ---- secret values */
 
-/* Tokens give a part that a key lacks as empty, or deny that it has the attribute. */
+/* For a part that the key lacks, a token returns either an empty value or
+ * CKR_ATTRIBUTE_TYPE_INVALID. This function returns an empty value in both cases. */
 static CK_RV read_part(const struct key_inquiry *it, CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
 	CK_RV rv = transfer_read_value(it->module, it->session, it->key, type, out);
 	if (rv != CKR_ATTRIBUTE_TYPE_INVALID)
 		return rv;
+
 	*out = secret_create(NULL, 0);
 	return *out ? CKR_OK : CKR_HOST_MEMORY;
 }
@@ -54,13 +56,16 @@ static CK_RV read_private_value(const struct key_inquiry *it, struct secret **ou
 	CK_RV rv = read_part(it, CKA_VALUE, out);
 	if (rv != CKR_OK || (*out)->size || !it->set)
 		return rv;
+
+	/* The key has no CKA_VALUE, so compute it from the seed. */
 	secret_destroy(*out);
 	*out = NULL;
 	rv = read_part(it, CKA_SEED, &seed);
+	if (rv == CKR_OK && seed->size != it->set->seed_size)
+		rv = CKR_FUNCTION_NOT_SUPPORTED;
 	if (rv == CKR_OK)
-		rv = seed->size == it->set->seed_size
-		             ? expansion_compute_private(it->set, view_secret(seed), out)
-		             : CKR_FUNCTION_NOT_SUPPORTED;
+		rv = expansion_compute_private(it->set, view_secret(seed), out);
+
 	secret_destroy(seed);
 	return rv;
 }
@@ -73,7 +78,10 @@ CK_RV post_quantum_read_value(const struct module *module, CK_SESSION_HANDLE ses
 	const struct key_inquiry it = {
 		.module = module, .session = session, .key = key, .set = parameter_set_of(&list)
 	};
-	return type == CKA_VALUE ? read_private_value(&it, out) : read_part(&it, type, out);
+
+	if (type == CKA_VALUE)
+		return read_private_value(&it, out);
+	return read_part(&it, type, out);
 }
 
 /* ---- the public key */
@@ -85,6 +93,7 @@ static CK_RV read_key_info(struct key_inquiry *it)
 	CK_RV rv = it->module->p11->C_GetAttributeValue(it->session, it->key, &attribute, 1);
 	if (rv != CKR_OK || attribute.ulValueLen > sizeof info)
 		return answer_ignore_refusal(rv);
+
 	struct bytes value =
 		key_info_find_public_value(it->set, (struct bytes){ info, attribute.ulValueLen });
 	it->has_public = value.size > 0;
@@ -99,17 +108,21 @@ static CK_RV derive_public_key(struct key_inquiry *it, const struct public_deriv
 	CK_MECHANISM_INFO info;
 	CK_OBJECT_CLASS class = CKO_PUBLIC_KEY;
 	CK_OBJECT_HANDLE public_key;
+
 	CK_RV rv = p11->C_GetMechanismInfo(it->module->slot, derivation->listed, &info);
 	if (rv != CKR_OK)
 		return answer_ignore_refusal(rv);
+
 	rv = p11->C_DeriveKey(it->session, &(CK_MECHANISM){ derivation->type, NULL, 0 }, it->key,
 	                      &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1, &public_key);
 	if (rv != CKR_OK)
 		/* NSS's code for an ML-DSA key without a seed */
 		return rv == CKR_DEVICE_ERROR ? CKR_OK : answer_ignore_refusal(rv);
+
 	CK_ATTRIBUTE value = { CKA_VALUE, it->public_value, sizeof it->public_value };
-	it->has_public = p11->C_GetAttributeValue(it->session, public_key, &value, 1) == CKR_OK &&
-	                 value.ulValueLen == it->set->public_size;
+	rv = p11->C_GetAttributeValue(it->session, public_key, &value, 1);
+	it->has_public = rv == CKR_OK && value.ulValueLen == it->set->public_size;
+
 	return p11->C_DestroyObject(it->session, public_key);
 }
 
@@ -140,7 +153,8 @@ static CK_RV set_key_info(const struct key_inquiry *it, Craton__Object *object)
 
 /* ---- import */
 
-/* A readable session key of this one part. It holds nothing that the node does not have already. */
+/* Creates a readable session key from this one part. The key holds nothing that the node does not
+ * have already. */
 static CK_RV create_twin(struct key_inquiry *it, const Craton__Object *object,
                          const Craton__Attribute *part)
 {
@@ -149,6 +163,7 @@ static CK_RV create_twin(struct key_inquiry *it, const Craton__Object *object,
 	plan_parameter_set(&physical, object);
 	physical_guard(&physical, false, true);
 	physical_bytes(&physical, (CK_ATTRIBUTE_TYPE)part->type, part->value.data, part->value.len);
+
 	return transfer_create_key(it->module, it->session, physical.list, physical.count,
 	                           &it->key);
 }
@@ -161,9 +176,11 @@ static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object,
 	CK_RV rv = create_twin(it, object, part);
 	if (rv != CKR_OK)
 		return answer_ignore_refusal(rv);
+
 	rv = ask_public_value(it);
 	if (rv == CKR_OK && expanded)
 		rv = answer_ignore_refusal(read_private_value(it, expanded));
+
 	CK_RV destroyed = it->module->p11->C_DestroyObject(it->session, it->key);
 	return rv == CKR_OK ? destroyed : rv;
 }
@@ -177,11 +194,13 @@ static CK_RV inspect_seed(struct key_inquiry *it, const Craton__Object *object,
 	CK_RV rv = expansion_compute_private(it->set, attribute_bytes(seed), &expanded);
 	if (rv == CKR_FUNCTION_NOT_SUPPORTED)
 		rv = ask_twin(it, object, seed, &expanded);
+
 	if (rv == CKR_OK && expanded && value &&
 	    !secret_equal(expanded->data, expanded->size, value->value.data, value->value.len))
 		rv = CKR_ATTRIBUTE_VALUE_INVALID;
 	if (rv == CKR_OK && expanded && !it->has_public)
 		rv = compute_public_value(it, view_secret(expanded));
+
 	secret_destroy(expanded);
 	return rv;
 }
@@ -193,16 +212,22 @@ CK_RV post_quantum_check_import(const struct module *module, CK_SESSION_HANDLE s
 	struct key_inquiry it = { .module = module,
 		                  .session = session,
 		                  .set = parameter_set_of(&list) };
-	const Craton__Attribute *seed = attribute_list_get(secret, CKA_SEED),
-				*value = attribute_list_get(secret, CKA_VALUE);
+	const Craton__Attribute *seed = attribute_list_get(secret, CKA_SEED);
+	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
 	if (!it.set || (!seed && !value))
 		return CKR_TEMPLATE_INCOMPLETE;
-	CK_RV rv = seed ? inspect_seed(&it, object, seed, value) : CKR_OK;
+
+	CK_RV rv = CKR_OK;
+	if (seed)
+		rv = inspect_seed(&it, object, seed, value);
 	if (rv == CKR_OK && value && !it.has_public)
 		rv = compute_public_value(&it, attribute_bytes(value));
 	if (rv == CKR_OK && !seed && !it.has_public)
 		rv = ask_twin(&it, object, value, NULL);
-	return rv == CKR_OK ? set_key_info(&it, object) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return set_key_info(&it, object);
 }
 
 /* ---- unwrapping */
@@ -212,15 +237,21 @@ static CK_RV learn_parameter_set(struct key_inquiry *it, Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	const struct parameter_set *named = parameter_set_of(&list);
+
 	CK_ULONG value = 0;
 	CK_RV rv = it->module->p11->C_GetAttributeValue(
 		it->session, it->key, &(CK_ATTRIBUTE){ CKA_PARAMETER_SET, &value, sizeof value },
 		1);
 	if (rv != CKR_OK && answer_is_transient(rv))
 		return rv;
-	it->set = rv == CKR_OK ? parameter_set_find(object_key_type(object), value) : named;
+
+	if (rv == CKR_OK)
+		it->set = parameter_set_find(object_key_type(object), value);
+	else
+		it->set = named;
 	if (!it->set)
 		return rv == CKR_OK ? CKR_PARAMETER_SET_NOT_SUPPORTED : CKR_TEMPLATE_INCOMPLETE;
+
 	if (named)
 		return named == it->set ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
 	return object_set_number(object, CKA_PARAMETER_SET, value);
@@ -230,8 +261,11 @@ static CK_RV compute_from_readable(struct key_inquiry *it)
 {
 	struct secret *value = NULL;
 	CK_RV rv = read_private_value(it, &value);
-	rv = rv == CKR_OK ? compute_public_value(it, view_secret(value))
-	                  : answer_ignore_refusal(rv);
+	if (rv == CKR_OK)
+		rv = compute_public_value(it, view_secret(value));
+	else
+		rv = answer_ignore_refusal(rv);
+
 	secret_destroy(value);
 	return rv == CKR_ATTRIBUTE_VALUE_INVALID ? CKR_WRAPPED_KEY_INVALID : rv;
 }
@@ -242,10 +276,14 @@ CK_RV post_quantum_learn_unwrapped(const struct module *module, CK_SESSION_HANDL
 	struct key_inquiry it = { .module = module, .session = session, .key = key };
 	bool is_readable = !object_flag(object, CKA_SENSITIVE, true) &&
 	                   object_flag(object, CKA_EXTRACTABLE, false);
+
 	CK_RV rv = learn_parameter_set(&it, object);
 	if (rv == CKR_OK)
 		rv = ask_public_value(&it);
 	if (rv == CKR_OK && !it.has_public && is_readable)
 		rv = compute_from_readable(&it);
-	return rv == CKR_OK ? set_key_info(&it, object) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	return set_key_info(&it, object);
 }
