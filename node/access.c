@@ -8,12 +8,13 @@
 #include <string.h>
 #include <unistd.h>
 
-/* "uid:1000", as the channel took it from the kernel. */
+/* Parses the name of a local user, such as "uid:1000". The channel took it from the kernel. */
 static bool uid_of(const struct identity *identity, uid_t *uid)
 {
 	char *end;
 	if (identity->kind != IDENTITY_LOCAL_USER || strncmp(identity->name, "uid:", 4) != 0)
 		return false;
+
 	*uid = (uid_t)strtoul(identity->name + 4, &end, 10);
 	return end != identity->name + 4 && !*end;
 }
@@ -23,38 +24,45 @@ static bool is_own(uid_t uid)
 	return uid == 0 || uid == geteuid();
 }
 
-/* Directories keep long lists of a group's members, so the buffer grows. -1: there is none; *error
- * is not 0 if that is not certain. */
 #define LOOKUP_SIZE_MAX (1u << 20)
+
+/* Returns the id of the user or group, or -1 if none was found. *error is not 0 if the lookup
+ * itself failed. The buffer grows because a group's list of members can be long. */
 static int64_t look_up(const struct node_visitor *visitor, int *error)
 {
 	int64_t id = -1;
 	*error = ERANGE;
+
 	for (size_t size = 4096; *error == ERANGE && size <= LOOKUP_SIZE_MAX; size *= 4) {
 		struct passwd user, *found_user = NULL;
 		struct group group, *found_group = NULL;
 		char *text = malloc(size);
 		if (!text)
 			return -1;
-		*error = visitor->is_group
-		                 ? getgrnam_r(visitor->name, &group, text, size, &found_group)
-		                 : getpwnam_r(visitor->name, &user, text, size, &found_user);
+
+		if (visitor->is_group)
+			*error = getgrnam_r(visitor->name, &group, text, size, &found_group);
+		else
+			*error = getpwnam_r(visitor->name, &user, text, size, &found_user);
+
 		if (found_group)
 			id = found_group->gr_gid;
 		if (found_user)
 			id = found_user->pw_uid;
 		free(text);
 	}
+
 	return id;
 }
 
-/* Once found, it stays so for the life of the process. */
+/* An id that was found is cached for the life of the process. */
 static int64_t find(struct node_visitor *visitor, int *error)
 {
 	int64_t id = atomic_load(&visitor->id);
 	*error = 0;
 	if (id >= 0)
 		return id;
+
 	id = look_up(visitor, error);
 	if (id >= 0)
 		atomic_store(&visitor->id, id);
@@ -69,6 +77,7 @@ enum err access_find_users(const struct node_config *config, struct complaint *c
 		int error;
 		if (find(visitor, &error) >= 0)
 			continue;
+
 		if (error)
 			return complain(complaint, ERR_NOT_YET,
 			                "%s: the %s \"%s\" can't be looked up: %s",
@@ -79,6 +88,7 @@ enum err access_find_users(const struct node_config *config, struct complaint *c
 		                node_config_locate(config, "[listen] users").text, kind,
 		                visitor->name);
 	}
+
 	return ERR_OK;
 }
 
@@ -90,13 +100,18 @@ static int groups_of(uid_t uid, gid_t groups[GROUPS_MAX])
 	int count = GROUPS_MAX;
 	if (getpwuid_r(uid, &entry, text, sizeof text, &user) != 0 || !user)
 		return 0;
-	return getgrouplist(user->pw_name, user->pw_gid, groups, &count) < 0 ? GROUPS_MAX : count;
+
+	if (getgrouplist(user->pw_name, user->pw_gid, groups, &count) < 0)
+		return GROUPS_MAX; /* the user has more groups than fit */
+	return count;
 }
 
 static bool is_listed(const struct node_config *config, uid_t uid)
 {
 	gid_t groups[GROUPS_MAX];
-	int count = -1, error; /* of its groups, once they are needed */
+	int count = -1; /* the number of the user's groups; -1 until they are needed */
+	int error;
+
 	for (size_t i = 0; i < config->visitor_count; i++) {
 		struct node_visitor *visitor = &config->visitors[i];
 		int64_t id = find(visitor, &error);
@@ -104,12 +119,14 @@ static bool is_listed(const struct node_config *config, uid_t uid)
 			return true;
 		if (!visitor->is_group || id < 0)
 			continue;
+
 		if (count < 0)
 			count = groups_of(uid, groups);
 		for (int j = 0; j < count; j++)
 			if ((int64_t)groups[j] == id)
 				return true;
 	}
+
 	return false;
 }
 
@@ -147,9 +164,12 @@ static bool user_name(const struct identity *identity, char name[ACCESS_NAME_SIZ
 	struct passwd entry, *user = NULL;
 	char text[4096];
 	uid_t uid;
-	return uid_of(identity, &uid) && getpwuid_r(uid, &entry, text, sizeof text, &user) == 0 &&
-	       user &&
-	       snprintf(name, ACCESS_NAME_SIZE, "user:%s", user->pw_name) < ACCESS_NAME_SIZE;
+	if (!uid_of(identity, &uid))
+		return false;
+	if (getpwuid_r(uid, &entry, text, sizeof text, &user) != 0 || !user)
+		return false;
+
+	return snprintf(name, ACCESS_NAME_SIZE, "user:%s", user->pw_name) < ACCESS_NAME_SIZE;
 }
 
 void access_name(const struct identity *identity, char name[ACCESS_NAME_SIZE])
@@ -166,8 +186,10 @@ bool access_sees(const struct identity *identity, const char *name,
 	uid_t uid;
 	if (identity->kind != IDENTITY_CLIENT && identity->kind != IDENTITY_LOCAL_USER)
 		return false;
-	return access->count == 0 || slot_access_has(access, name) ||
-	       (uid_of(identity, &uid) && is_own(uid));
+
+	if (access->count == 0 || slot_access_has(access, name))
+		return true;
+	return uid_of(identity, &uid) && is_own(uid);
 }
 
 enum rights access_get_rights(const struct identity *identity, const char *name,
@@ -175,6 +197,7 @@ enum rights access_get_rights(const struct identity *identity, const char *name,
 {
 	if (!access_sees(identity, name, access))
 		return RIGHTS_NONE;
+
 	enum rights rights = slot_access_get_rights(access, name);
 	return rights == RIGHTS_NONE ? RIGHTS_ALL : rights;
 }

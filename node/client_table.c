@@ -30,7 +30,7 @@ struct client_entry {
 struct client_table {
 	char *path;
 	struct routine *routine;
-	/* the thread's */
+	/* used only by the table's thread */
 	deadline_ms pause_end, open_due;
 	struct reminder failure;
 	/* under `lock` */
@@ -42,7 +42,8 @@ struct client_table {
 
 /* Entries */
 
-/* The entry of that name, an unused one, or the one to replace. */
+/* Returns the entry of that name, or else an unused one, or else the oldest one without
+ * connections. NULL if there is none. */
 static struct client_entry *claim_entry_locked(struct client_table *table, const char *name)
 {
 	struct client_entry *oldest = NULL;
@@ -53,9 +54,10 @@ static struct client_entry *claim_entry_locked(struct client_table *table, const
 		if (!entry->connections && (!oldest || entry->last_ms < oldest->last_ms))
 			oldest = entry;
 	}
-	struct client_entry *entry = table->count < CLIENT_TABLE_MAX
-	                                     ? &table->entries[table->count++]
-	                                     : oldest;
+
+	struct client_entry *entry = oldest;
+	if (table->count < CLIENT_TABLE_MAX)
+		entry = &table->entries[table->count++];
 	if (entry) {
 		*entry = (struct client_entry){ .connections = 0 };
 		snprintf(entry->name, sizeof entry->name, "%s", name);
@@ -69,9 +71,9 @@ static Craton__Library classify_library(const Craton__Hello *hello, Craton__Libr
 {
 	if (*hello->version)
 		return CRATON__LIBRARY__LIBRARY_VERSIONED;
-	return hello->era || before == CRATON__LIBRARY__LIBRARY_0_2_0
-	               ? CRATON__LIBRARY__LIBRARY_0_2_0
-	               : CRATON__LIBRARY__LIBRARY_UNVERSIONED;
+	if (hello->era || before == CRATON__LIBRARY__LIBRARY_0_2_0)
+		return CRATON__LIBRARY__LIBRARY_0_2_0;
+	return CRATON__LIBRARY__LIBRARY_UNVERSIONED;
 }
 
 /* Returns whether the library has changed. `craton doctor` uses a client's certificate too, and is
@@ -80,9 +82,11 @@ static bool note_library(struct client_entry *entry, const Craton__Hello *hello)
 {
 	if (strncmp(hello->program, LIBRARY_PROGRAM, strlen(LIBRARY_PROGRAM)) != 0)
 		return false;
+
 	Craton__Library library = classify_library(hello, entry->library);
 	bool is_changed = library != entry->library ||
 	                  strncmp(entry->version, hello->version, sizeof entry->version - 1) != 0;
+
 	entry->library = library;
 	snprintf(entry->version, sizeof entry->version, "%s", hello->version);
 	snprintf(entry->program, sizeof entry->program, "%s", hello->program);
@@ -95,22 +99,26 @@ struct client_entry *client_table_connect(struct client_table *table,
 {
 	if (!table || strncmp(certificate->identity, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) != 0)
 		return NULL;
+
 	bool is_urgent = false;
 	pthread_mutex_lock(&table->lock);
 	struct client_entry *entry =
 		claim_entry_locked(table, certificate->identity + strlen(CLIENT_PREFIX));
 	if (entry) {
-		is_urgent = note_library(entry, hello) ||
-		            entry->expires_ms != certificate->expires_ms;
+		bool is_library_changed = note_library(entry, hello);
+		is_urgent = is_library_changed || entry->expires_ms != certificate->expires_ms;
+
 		snprintf(entry->origin, sizeof entry->origin, "%s", origin);
 		memcpy(entry->key, certificate->key, sizeof entry->key);
 		entry->expires_ms = certificate->expires_ms;
 		entry->last_ms = clock_wall_ms();
 		entry->connections++;
+
 		table->connections++;
 		table->is_changed = true;
 	}
 	pthread_mutex_unlock(&table->lock);
+
 	if (is_urgent)
 		routine_wake(table->routine);
 	return entry;
@@ -120,6 +128,7 @@ void client_table_note_member_list(struct client_table *table, struct client_ent
 {
 	if (!entry)
 		return;
+
 	pthread_mutex_lock(&table->lock);
 	if (entry->library == CRATON__LIBRARY__LIBRARY_UNVERSIONED) {
 		entry->library = CRATON__LIBRARY__LIBRARY_0_2_0;
@@ -132,6 +141,7 @@ void client_table_disconnect(struct client_table *table, struct client_entry *en
 {
 	if (!entry)
 		return;
+
 	pthread_mutex_lock(&table->lock);
 	entry->last_ms = clock_wall_ms();
 	entry->connections--;
@@ -148,6 +158,7 @@ static bool append_entry(Craton__ClientListReply *list, const struct client_entr
 	Craton__ClientInfo *info = MESSAGE_APPEND(list, clients);
 	if (!info)
 		return false;
+
 	info->name = strdup(entry->name);
 	info->origin = strdup(entry->origin);
 	info->library = entry->library;
@@ -156,14 +167,17 @@ static bool append_entry(Craton__ClientListReply *list, const struct client_entr
 	info->expires_ms = entry->expires_ms;
 	info->last_ms = entry->connections ? now_ms : entry->last_ms;
 	info->connections = entry->connections;
-	return info->name && info->origin && info->version && info->program &&
-	       wire_set_bytes(&info->key, entry->key, sizeof entry->key);
+	if (!info->name || !info->origin || !info->version || !info->program)
+		return false;
+
+	return wire_set_bytes(&info->key, entry->key, sizeof entry->key);
 }
 
 bool client_table_list(struct client_table *table, Craton__ClientListReply *out)
 {
 	if (!table)
 		return true;
+
 	int64_t now_ms = clock_wall_ms();
 	pthread_mutex_lock(&table->lock);
 	bool has_memory = true;
@@ -177,9 +191,13 @@ static void restore_entry_locked(struct client_table *table, const Craton__Clien
 {
 	bool is_valid = *info->name && strlen(info->name) <= IDENTITY_NAME_MAX &&
 	                info->key.len == SHA256_SIZE;
-	struct client_entry *entry = is_valid ? claim_entry_locked(table, info->name) : NULL;
+	if (!is_valid)
+		return;
+
+	struct client_entry *entry = claim_entry_locked(table, info->name);
 	if (!entry)
 		return;
+
 	snprintf(entry->origin, sizeof entry->origin, "%s", info->origin);
 	entry->library = info->library;
 	snprintf(entry->version, sizeof entry->version, "%s", info->version);
@@ -191,14 +209,19 @@ static void restore_entry_locked(struct client_table *table, const Craton__Clien
 
 bool client_table_parse(struct client_table *table, struct bytes file)
 {
-	Craton__ClientListReply *list =
-		table ? craton__client_list_reply__unpack(NULL, file.size, file.data) : NULL;
+	if (!table)
+		return false;
+
+	Craton__ClientListReply *list = craton__client_list_reply__unpack(NULL, file.size,
+	                                                                  file.data);
 	if (!list)
 		return false;
+
 	pthread_mutex_lock(&table->lock);
 	for (size_t i = 0; i < list->n_clients && i < CLIENT_TABLE_MAX; i++)
 		restore_entry_locked(table, list->clients[i]);
 	pthread_mutex_unlock(&table->lock);
+
 	craton__client_list_reply__free_unpacked(list, NULL);
 	return true;
 }
@@ -210,12 +233,14 @@ static void read_file(struct client_table *table)
 	struct buf file;
 	buf_init(&file, FILE_SIZE_MAX);
 	file_sweep(table->path);
+
 	enum err err = file_read(table->path, &file);
 	if (err == ERR_OK && !client_table_parse(table, (struct bytes){ file.data, file.size }))
 		err = ERR_DAMAGED;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		log_warn("node", "client history not read file=\"%s\" err=%s", table->path,
 		         err_name(err));
+
 	buf_finish(&file);
 }
 
@@ -225,12 +250,14 @@ static enum err write_file(struct client_table *table)
 	ProtobufCBinaryData packed = { 0, NULL };
 	if (!list)
 		return ERR_NO_MEMORY;
-	bool is_packed = client_table_list(table, list) && wire_pack(&list->base, &packed);
-	enum err err = is_packed ? file_write(table->path, packed.data, packed.len, 0600)
-	                         : ERR_NO_MEMORY;
+
+	enum err err = ERR_NO_MEMORY;
+	if (client_table_list(table, list) && wire_pack(&list->base, &packed))
+		err = file_write(table->path, packed.data, packed.len, 0600);
 	if (err != ERR_OK && reminder_is_due(&table->failure, err_name(err)))
 		log_warn("node", "client history not saved file=\"%s\" reason=\"%s\"", table->path,
 		         strerror(errno));
+
 	free(packed.data);
 	craton__client_list_reply__free_unpacked(list, NULL);
 	return err;
@@ -244,11 +271,14 @@ static void save_changes(struct client_table *table)
 	pthread_mutex_unlock(&table->lock);
 	if (!is_due)
 		return;
+
 	bool has_failed = write_file(table) != ERR_OK;
 	table->pause_end = deadline_in(SAVE_PAUSE_MS);
 	table->open_due = deadline_in(SAVE_OPEN_MS);
+
 	pthread_mutex_lock(&table->lock);
-	table->is_changed |= has_failed;
+	if (has_failed)
+		table->is_changed = true;
 	pthread_mutex_unlock(&table->lock);
 }
 
@@ -257,6 +287,7 @@ static int64_t run_turn(void *context)
 	struct client_table *table = context;
 	if (!deadline_passed(table->pause_end))
 		return deadline_left(table->pause_end);
+
 	save_changes(table);
 	return SAVE_INTERVAL_MS;
 }
@@ -266,11 +297,13 @@ struct client_table *client_table_create(const char *state_folder)
 	struct client_table *table = calloc(1, sizeof *table);
 	if (!table)
 		return NULL;
+
 	pthread_mutex_init(&table->lock, NULL);
 	table->path = file_path(state_folder, FILE_NAME);
 	table->routine = routine_create("clients", run_turn, table);
 	if (table->path && table->routine)
 		return table;
+
 	client_table_destroy(table);
 	return NULL;
 }
@@ -279,6 +312,7 @@ bool client_table_start(struct client_table *table)
 {
 	if (!table)
 		return false;
+
 	read_file(table);
 	return routine_start(table->routine);
 }
@@ -287,9 +321,11 @@ void client_table_destroy(struct client_table *table)
 {
 	if (!table)
 		return;
+
 	routine_stop(table->routine);
 	routine_destroy(table->routine);
 	save_changes(table);
+
 	pthread_mutex_destroy(&table->lock);
 	free(table->path);
 	free(table);

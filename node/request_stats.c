@@ -69,11 +69,13 @@ static void count_error(struct request_stats *stats, enum stats_kind kind,
 {
 	uint64_t key = (uint64_t)(kind + 1) << KIND_SHIFT | (uint64_t)reply->fault << FAULT_SHIFT |
 	               (uint32_t)reply->rv;
+
 	for (size_t i = 0; i < STATS_ERRORS_MAX; i++) {
 		uint64_t found = atomic_load(&stats->errors[i].key);
-		if ((!found &&
-		     atomic_compare_exchange_strong(&stats->errors[i].key, &found, key)) ||
-		    found == key) {
+		/* A failed exchange sets `found` to the key that another thread has stored. */
+		if (!found && atomic_compare_exchange_strong(&stats->errors[i].key, &found, key))
+			found = key;
+		if (found == key) {
 			atomic_fetch_add_explicit(&stats->errors[i].count, 1, memory_order_relaxed);
 			return;
 		}
@@ -85,14 +87,17 @@ void stats_record(struct request_stats *stats, const Craton__Request *request,
 {
 	enum stats_kind kind = request_get_metric(request);
 	enum stats_result result = classify_reply(reply);
+
 	size_t bucket = 0;
 	while (bucket < STATS_BUCKETS - 1 && duration_us > stats_bounds_us[bucket])
 		bucket++;
+
 	atomic_fetch_add_explicit(&stats->kinds[kind].total_us,
 	                          duration_us > 0 ? (uint64_t)duration_us : 0,
 	                          memory_order_relaxed);
 	atomic_fetch_add_explicit(&stats->kinds[kind].results[result], 1, memory_order_relaxed);
 	atomic_fetch_add_explicit(&stats->kinds[kind].buckets[bucket], 1, memory_order_relaxed);
+
 	if (result != STATS_OK)
 		count_error(stats, kind, reply);
 	if (result == STATS_FAILED && kind != STATS_ADMIN)
@@ -104,14 +109,17 @@ bool stats_get_error(struct request_stats *stats, size_t index, struct stats_err
 	uint64_t key = index < STATS_ERRORS_MAX ? atomic_load(&stats->errors[index].key) : 0;
 	if (!key)
 		return false;
+
 	uint8_t fault = (uint8_t)(key >> FAULT_SHIFT);
 	struct answer_text rv = answer_name((uint32_t)key);
 	*out = (struct stats_error){ .kind = (enum stats_kind)((key >> KIND_SHIFT) - 1),
 		                     .count = stats->errors[index].count };
-	snprintf(out->code, sizeof out->code, "%.47s",
-	         fault ? protobuf_c_enum_descriptor_get_value(&craton__fault__descriptor, fault)
-	                         ->name
-	               : rv.text);
+
+	const char *code = rv.text;
+	if (fault)
+		code = protobuf_c_enum_descriptor_get_value(&craton__fault__descriptor, fault)
+		               ->name;
+	snprintf(out->code, sizeof out->code, "%.47s", code);
 	return true;
 }
 
@@ -135,6 +143,7 @@ int64_t stats_percentile_us(const struct stats_totals *before, const struct stat
 		count += after->buckets[i] - before->buckets[i];
 	if (!count)
 		return 0;
+
 	double rank = (double)count * percent / 100;
 	for (size_t i = 0; i < STATS_BUCKETS - 1; i++) {
 		double within = (double)(after->buckets[i] - before->buckets[i]);
@@ -144,5 +153,6 @@ int64_t stats_percentile_us(const struct stats_totals *before, const struct stat
 			       (int64_t)((double)(stats_bounds_us[i] - from_us) * rank / within);
 		rank -= within;
 	}
+
 	return stats_bounds_us[STATS_BUCKETS - 2];
 }

@@ -6,7 +6,8 @@
 #include "node/request/contact.h"
 #include <string.h>
 
-/* how long a PIN waits for the majority; others of its slot wait behind a wrong one */
+/* How long a login waits for a majority. Other logins to the slot wait while a wrong PIN is
+ * counted. */
 #define MAJORITY_MS 5000
 
 static void client_digest(const struct identity *client, uint8_t out[GUESSER_SIZE])
@@ -45,6 +46,7 @@ static enum err count(const struct guess *guess, const struct pending_guess *pen
 	change.client = (ProtobufCBinaryData){ GUESSER_SIZE,
 		                               (uint8_t *)(uintptr_t)pending->client };
 	event.level = LOGINS_LEVEL;
+
 	enum err err = node_propose(guess->context->node, &pending->request, &event,
 	                            context_deadline_in(guess->context, MAJORITY_MS));
 	if (err == ERR_OK)
@@ -53,23 +55,30 @@ static enum err count(const struct guess *guess, const struct pending_guess *pen
 	return err;
 }
 
-/* Without a majority one wrong PIN is all that this node lets pass, so several that are cut off
- * from each other don't multiply guesses. */
+/* Has the cluster count this node's pending wrong PINs, then reads the client's state. Without a
+ * majority the node thus answers only one wrong PIN, so nodes that are cut off from each other do
+ * not multiply the guesses. */
 static CK_RV read_counted_state(struct guess *guess)
 {
 	struct context *context = guess->context;
 	struct node *node = context->node;
 	struct pending_guess pending;
+
 	enum err err = read_state(node, guess->client, guess->slot, guess->role, &guess->state);
 	while (err == ERR_OK && attempts_pending(node->attempts, guess->slot, guess->role,
 	                                         guess->client, guess->state.is_known, &pending)) {
-		if (!consensus_has_majority(node->consensus) || count(guess, &pending) != ERR_OK)
+		bool is_counted = false;
+		if (consensus_has_majority(node->consensus))
+			is_counted = count(guess, &pending) == ERR_OK;
+		if (!is_counted)
 			return context_fail(
 				context, CRATON__FAULT__FAULT_NO_MAJORITY,
 				"logins wait until a majority of the nodes has recorded an "
 				"earlier wrong PIN; see craton status");
+
 		err = read_state(node, guess->client, guess->slot, guess->role, &guess->state);
 	}
+
 	return context_fail_err(context, err, "reading the slot");
 }
 
@@ -77,8 +86,11 @@ CK_RV guess_begin(struct guess *guess, struct context *context, uint32_t slot, C
 {
 	*guess = (struct guess){ .context = context, .slot = slot, .role = role };
 	client_digest(&context->client->identity, guess->client);
+
 	CK_RV rv = read_counted_state(guess);
-	return rv == CKR_OK && guess->state.is_locked ? CKR_PIN_LOCKED : rv;
+	if (rv == CKR_OK && guess->state.is_locked)
+		return CKR_PIN_LOCKED;
+	return rv;
 }
 
 CK_RV guess_failed(struct guess *guess, const struct shown_pin *shown,
@@ -90,11 +102,13 @@ CK_RV guess_failed(struct guess *guess, const struct shown_pin *shown,
 	memcpy(pending.client, guess->client, GUESSER_SIZE);
 	if (login_guess_key(context, shown, slot, &pending.request) != CKR_OK)
 		pending.request = id_random(); /* a retry of the request is then counted again */
+
 	attempts_add_pending(node->attempts, guess->slot, guess->role, &pending);
 	enum err err = count(guess, &pending);
 	struct guess_state now = guess->state;
 	if (err == ERR_OK)
 		read_state(node, guess->client, guess->slot, guess->role, &now);
+
 	count_one(&node->counters, COUNTER_LOGIN_FAILED);
 	log_warn("node", "login failed slot=%u role=%s client=%s origin=%s failures=%u locked=%s",
 	         guess->slot, guess->role == CRATON__ROLE__ROLE_SO ? "so" : "user",
@@ -110,11 +124,13 @@ void guess_end(struct guess *guess)
 	struct node *node = guess->context->node;
 	if (!guess->state.needs_login || contact_is_lost(node))
 		return;
+
 	change.slot = guess->slot;
 	change.role = guess->role;
 	change.client = (ProtobufCBinaryData){ GUESSER_SIZE, guess->client };
 	event.level = LOGINS_LEVEL;
-	if (node_propose(node, NULL, &event, context_deadline_in(guess->context, MAJORITY_MS)) !=
-	    ERR_OK)
+
+	deadline_ms deadline = context_deadline_in(guess->context, MAJORITY_MS);
+	if (node_propose(node, NULL, &event, deadline) != ERR_OK)
 		contact_note_timeout(node);
 }

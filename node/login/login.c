@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* How long a PIN waits for the majority: others of its slot wait behind it, whatever the patience
- * of who showed it. */
-#define COUNT_MS 5000 /* a wrong one, to be counted; until it is, we remember it */
-#define CLEAR_MS 2000 /* a right one, for its count to be cleared */
+/* The longest wait of a login for a majority, even if its client's deadline is later. The wait is
+ * limited because other logins to the slot wait behind it. */
+#define COUNT_MS 5000 /* to count a wrong PIN; this node remembers it until it is counted */
+#define CLEAR_MS 2000 /* to clear the count after a right PIN */
 
 static const struct pin_record *record_of(const struct slot_record *slot, Craton__Role role)
 {
@@ -26,6 +26,7 @@ CK_RV login_guess_key(struct context *context, const struct shown_pin *shown,
 	uint8_t mac[SHA256_SIZE];
 	uint8_t role = (uint8_t)shown->role;
 	struct id request = change_key(slot->slot, &context->request->request_id, 0);
+
 	CK_RV rv = domain_mac(context->node->domain, "guess",
 	                      (struct bytes[]){ { request.bytes, ID_SIZE },
 	                                        { &slot->generation, sizeof slot->generation },
@@ -36,11 +37,11 @@ CK_RV login_guess_key(struct context *context, const struct shown_pin *shown,
 	return rv;
 }
 
-/* ---- as long as the gate is closed: one count for all clients, which locks for good (guess.h has
- * what comes after) */
+/* ---- below LOGINS_LEVEL: all clients share one count, and its lock does not expire. guess.h
+ * describes the counts from that level on. */
 
-/* Counted before it is answered. Where no majority counts it, this node remembers it and counts it
- * in. */
+/* A wrong PIN is counted before the reply is sent. If no majority records it, this node remembers
+ * it and adds it to the recorded count. */
 static CK_RV count_failure(struct context *context, const struct shown_pin *shown,
                            const struct slot_record *slot)
 {
@@ -49,19 +50,23 @@ static CK_RV count_failure(struct context *context, const struct shown_pin *show
 	Craton__Event event = EVENT_OF(LOGIN_FAILED, login_failed, &change);
 	struct slot_record now;
 	struct id key;
+
 	CK_RV rv = login_guess_key(context, shown, slot, &key);
 	if (rv != CKR_OK)
 		return rv;
+
 	change.slot = slot->slot;
 	change.role = shown->role;
 	change.generation = slot->generation;
 	attempts_remember(node->attempts, slot->slot, shown->role, &key);
 	node_propose(node, &key, &event, context_deadline_in(context, COUNT_MS));
+
 	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot,
 	                                        shown->role);
 	if (directory_slot(node->directory, slot->slot, &now) != ERR_OK)
 		return CKR_PIN_INCORRECT;
 	unsigned failures = record_of(&now, shown->role)->failures + uncounted;
+
 	count_one(&node->counters, COUNTER_LOGIN_FAILED);
 	log_warn("node", "login failed slot=%u role=%s client=%s origin=%s failures=%u", slot->slot,
 	         shown->role == CRATON__ROLE__ROLE_SO ? "so" : "user", context->client->name,
@@ -69,15 +74,17 @@ static CK_RV count_failure(struct context *context, const struct shown_pin *show
 	return failures >= LOGIN_FAILURES_MAX ? CKR_PIN_LOCKED : CKR_PIN_INCORRECT;
 }
 
-/* Good manners, not a condition: a right PIN is right also where no majority can be told. */
+/* A failure to clear the count is ignored: a right PIN is accepted even without a majority. */
 static void clear_failures(struct context *context, const struct shown_pin *shown,
                            const struct slot_record *slot)
 {
 	Craton__LoginSucceeded change = CRATON__LOGIN_SUCCEEDED__INIT;
 	Craton__Event event = EVENT_OF(LOGIN_SUCCEEDED, login_succeeded, &change);
+
 	attempts_forget(context->node->attempts, slot->slot, shown->role);
 	if (record_of(slot, shown->role)->failures == 0)
 		return;
+
 	change.slot = slot->slot;
 	change.role = shown->role;
 	change.generation = slot->generation;
@@ -94,6 +101,7 @@ static CK_RV check_with_count_of_all(struct context *context, const struct shown
 	                                        shown->role);
 	if (record->failures + uncounted >= LOGIN_FAILURES_MAX)
 		return CKR_PIN_LOCKED;
+
 	CK_RV rv = pin_check(node->domain, &about, record, shown->pin->data, shown->pin->len);
 	if (rv == CKR_PIN_INCORRECT)
 		return count_failure(context, shown, slot);
@@ -102,7 +110,7 @@ static CK_RV check_with_count_of_all(struct context *context, const struct shown
 	return context_check_rv(context, rv);
 }
 
-/* ---- */
+/* ---- from LOGINS_LEVEL on: a count for each client */
 
 static CK_RV check_with_count_of_client(struct context *context, const struct shown_pin *shown,
                                         const struct slot_record *slot, struct guess *guess)
@@ -111,10 +119,12 @@ static CK_RV check_with_count_of_client(struct context *context, const struct sh
 	CK_RV rv = guess_begin(guess, context, slot->slot, shown->role);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = pin_check(context->node->domain, &about, record_of(slot, shown->role),
 	               shown->pin->data, shown->pin->len);
-	return rv == CKR_PIN_INCORRECT ? guess_failed(guess, shown, slot)
-	                               : context_check_rv(context, rv);
+	if (rv == CKR_PIN_INCORRECT)
+		return guess_failed(guess, shown, slot);
+	return context_check_rv(context, rv);
 }
 
 static CK_RV check(struct context *context, const struct shown_pin *shown, struct slot_record *slot,
@@ -124,15 +134,21 @@ static CK_RV check(struct context *context, const struct shown_pin *shown, struc
 	struct request_record done;
 	if (directory_slot(node->directory, context->request->slot, slot) != ERR_OK)
 		return CKR_SLOT_ID_INVALID;
-	/* after the slot was read: it was right, and is the old one now */
+
+	/* If the request's change is already applied, the PIN was right and has been replaced
+	 * since. This test must come after the slot was read. */
 	if (shown->change && change_is_known(context, shown->change, &done))
 		return CKR_OK;
-	if (!record_of(slot, shown->role)->is_set)
-		return shown->role == CRATON__ROLE__ROLE_USER ? CKR_USER_PIN_NOT_INITIALIZED
-		                                              : CKR_PIN_INCORRECT;
-	return directory_level(node->directory) < LOGINS_LEVEL
-	               ? check_with_count_of_all(context, shown, slot)
-	               : check_with_count_of_client(context, shown, slot, guess);
+
+	if (!record_of(slot, shown->role)->is_set) {
+		if (shown->role == CRATON__ROLE__ROLE_USER)
+			return CKR_USER_PIN_NOT_INITIALIZED;
+		return CKR_PIN_INCORRECT;
+	}
+
+	if (directory_level(node->directory) < LOGINS_LEVEL)
+		return check_with_count_of_all(context, shown, slot);
+	return check_with_count_of_client(context, shown, slot, guess);
 }
 
 CK_RV login_check(struct context *context, const struct shown_pin *shown, struct slot_record *slot)
@@ -141,14 +157,17 @@ CK_RV login_check(struct context *context, const struct shown_pin *shown, struct
 	struct guess guess = { .context = NULL };
 	if (shown->role != CRATON__ROLE__ROLE_USER && shown->role != CRATON__ROLE__ROLE_SO)
 		return CKR_USER_TYPE_INVALID;
+
 	enum err err = attempts_enter(context->node->attempts, id, context->deadline);
 	if (err == ERR_TIMEOUT)
 		return context_fail(context, CRATON__FAULT__FAULT_BUSY,
 		                    "too many logins to this slot are in progress; try again");
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "login");
+
 	CK_RV rv = check(context, shown, slot, &guess);
 	attempts_leave(context->node->attempts, id);
+
 	if (rv == CKR_OK && guess.context)
 		guess_end(&guess);
 	return rv;
@@ -156,19 +175,21 @@ CK_RV login_check(struct context *context, const struct shown_pin *shown, struct
 
 CK_RV login_ticket(struct context *context, Craton__Role role, const struct slot_record *slot)
 {
-	struct ticket ticket = { .role = role,
-		                 .slot = slot->slot,
-		                 .logins = role == CRATON__ROLE__ROLE_SO ? slot->so_logins
-		                                                         : slot->user_logins };
+	struct ticket ticket = { .role = role, .slot = slot->slot, .logins = slot->user_logins };
+	if (role == CRATON__ROLE__ROLE_SO)
+		ticket.logins = slot->so_logins;
+
 	const struct secret *key = ticket_keys_choose(context->node);
 	if (!key)
 		return context_fail(
 			context, CRATON__FAULT__FAULT_NOT_SERVING,
 			"the node's token has not provided the key for login tickets yet");
+
 	Craton__LoginReply *body = REPLY_BODY(context->reply, LOGIN, login);
 	uint8_t *bytes = body ? malloc(TICKET_SIZE) : NULL;
 	if (!bytes)
 		return CKR_HOST_MEMORY;
+
 	ticket_make(key, &context->client->identity, &ticket, bytes);
 	body->ticket = (ProtobufCBinaryData){ TICKET_SIZE, bytes };
 	return CKR_OK;
@@ -181,9 +202,11 @@ CK_RV answer_login(struct context *context)
 	struct slot_record slot;
 	if (login->role == CRATON__ROLE__ROLE_SO && context->asker.read_only)
 		return CKR_SESSION_READ_ONLY_EXISTS;
+
 	CK_RV rv = login_check(context, &shown, &slot);
 	if (rv != CKR_OK)
 		return rv;
+
 	count_one(&context->node->counters, COUNTER_LOGIN);
 	return login_ticket(context, login->role, &slot);
 }

@@ -22,15 +22,19 @@ bool audit_claim_line(struct audit *audit)
 		int64_t second;
 		unsigned logged, suppressed;
 	} quotas[QUOTAS];
+
 	size_t hash = 0;
 	for (const char *at = audit->client->identity.name; *at; at++)
 		hash = (hash * 31 + (uint8_t)*at) % QUOTAS;
 	struct audit_quota *quota = &quotas[hash];
+
 	pthread_mutex_lock(&lock);
 	int64_t second = clock_ms() / 1000;
 	if (quota->second != second)
 		*quota = (struct audit_quota){ .second = second, .suppressed = quota->suppressed };
-	bool is_due = quota->logged++ < REFUSALS_MAX;
+
+	bool is_due = quota->logged < REFUSALS_MAX;
+	quota->logged++;
 	audit->suppressed = quota->suppressed;
 	quota->suppressed = is_due ? 0 : quota->suppressed + 1;
 	pthread_mutex_unlock(&lock);
@@ -46,6 +50,7 @@ void audit_note_change(const struct audit *audit, const char *action, const char
 		                   .program = client->program,
 		                   .action = action,
 		                   .detail = detail };
+
 	if (audit->result == AUDIT_OK)
 		usage_record_change(audit->node->usage, &call, label);
 }
@@ -59,10 +64,12 @@ CK_RV audit_record_first(struct context *context, Craton__Fault fault, const cha
 		                   .program = client->program,
 		                   .action = action,
 		                   .detail = detail };
+
 	enum err err = usage_spool_change(context->node->usage, &call, label,
 	                                  client->identity.kind != IDENTITY_LOCAL_USER);
 	if (err == ERR_OK)
 		return CKR_OK;
+
 	return context_fail(context, fault,
 	                    "the audit record cannot be written to %s/" SPOOL_FOLDER
 	                    " (%s), so the request was not carried out; "
@@ -105,6 +112,7 @@ static void format_label(char *text, size_t size, const ProtobufCBinaryData *byt
 	for (; used < bytes->len && used + 1 < size; used++)
 		text[used] = (char)(bytes->data[used] ? bytes->data[used] : '?');
 	text[used] = '\0';
+
 	if (used < bytes->len)
 		mark_cut(text, size);
 }
@@ -129,17 +137,21 @@ static void read_object(struct directory *directory, const ProtobufCBinaryData *
 	uint64_t version;
 	struct id key;
 	audit_format_hex(out->object, sizeof out->object, object_id);
-	if (!id_from_bytes(&key, object_id->data, object_id->len) ||
-	    directory_object(directory, out->slot, &key, &object, &version) != ERR_OK)
+
+	if (!id_from_bytes(&key, object_id->data, object_id->len))
 		return;
+	if (directory_object(directory, out->slot, &key, &object, &version) != ERR_OK)
+		return;
+
 	struct attribute_list view = object_list(object);
-	const Craton__Attribute *label = attribute_list_get(&view, CKA_LABEL),
-				*id = attribute_list_get(&view, CKA_ID);
+	const Craton__Attribute *label = attribute_list_get(&view, CKA_LABEL);
+	const Craton__Attribute *id = attribute_list_get(&view, CKA_ID);
 	if (label)
 		format_label(out->label, sizeof out->label, &label->value);
 	if (id)
 		audit_format_hex(out->id, sizeof out->id, &id->value);
 	out->class = name_class(attribute_list_ulong(&view, CKA_CLASS, CKO_VENDOR_DEFINED));
+
 	craton__object__free_unpacked(object, NULL);
 }
 
@@ -149,6 +161,7 @@ void audit_target_read(const struct context *context, struct audit_target *out)
 	struct directory *directory = context->node->directory;
 	struct slot_record slot;
 	*out = (struct audit_target){ .slot = request_get_slot(request), .class = "" };
+
 	if (request->body_case == BODY(DESTROY_OBJECT))
 		read_object(directory, &request->destroy_object->id, out);
 	else if (request->body_case == BODY(SET_ATTRIBUTES) && request->set_attributes->object)

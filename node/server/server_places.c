@@ -7,19 +7,21 @@
 #include "node/server/server_private.h"
 #include "common/wire/eviction.h"
 
-#define UNKNOWN_MAX 128 /* connections of one listener that have not said yet who they are */
-/* those of them that were told to go, and whose threads have not ended; beyond it newcomers
- * wait, */
+#define UNKNOWN_MAX 128 /* unauthenticated connections of one listener */
+/* The most unauthenticated connections that were told to close and whose threads still run. At this
+ * limit a new connection waits. */
 #define ENDING_MAX 128
-#define ENDING_MS 1000 /* so long, and are closed then */
+#define ENDING_MS 1000 /* the longest such wait; then the new connection is closed */
 #define ADMINS_MAX 128 /* administrators beyond [limits] connections */
 
 static void end_displaced(struct server *server, struct connection *connection)
 {
 	static struct seldom seldom;
 	unsigned untold;
+
 	connection_end(connection, !connection->idle_since_ms);
 	count_one(&server->node->counters, COUNTER_CONNECTIONS_GAVE_WAY);
+
 	if (seldom_may_tell(&seldom, &untold))
 		log_warn("node", "connection limit reached limit=%lld suppressed=%u",
 		         (long long)server->config->connections, untold);
@@ -33,7 +35,7 @@ static bool is_staying(const struct connection *connection)
 /* The connections of one client, or of all. */
 struct places {
 	size_t count;
-	struct connection *idle; /* for the longest time; NULL if all are at work */
+	struct connection *idle; /* the one that has been idle longest; NULL if all are busy */
 	struct connection *newest;
 };
 
@@ -41,18 +43,23 @@ static struct places count_places_locked(struct server *server, uint64_t client)
 {
 	struct places places = { 0 };
 	int64_t longest_ms = INT64_MAX;
+
 	for (struct connection *connection = LIST_FIRST(&server->connections); connection;
 	     connection = LIST_NEXT(connection, link)) {
 		int64_t since_ms = connection->idle_since_ms;
 		if (!is_staying(connection) || (client && connection->borrower.client != client))
 			continue;
-		if (!places.count++)
+
+		if (!places.count)
 			places.newest = connection;
+		places.count++;
+
 		if (!since_ms || since_ms >= longest_ms)
 			continue;
 		longest_ms = since_ms;
 		places.idle = connection;
 	}
+
 	return places;
 }
 
@@ -62,20 +69,26 @@ static uint64_t find_majority_locked(const struct server *server)
 {
 	uint64_t client = 0;
 	size_t lead = 0;
+
 	for (const struct connection *connection = LIST_FIRST(&server->connections); connection;
 	     connection = LIST_NEXT(connection, link)) {
 		if (!is_staying(connection))
 			continue;
+
 		if (!lead)
 			client = connection->borrower.client;
-		lead = connection->borrower.client == client ? lead + 1 : lead - 1;
+		if (connection->borrower.client == client)
+			lead++;
+		else
+			lead--;
 	}
+
 	return client;
 }
 
-/* The connection that gives way to a newcomer, or NULL. A client that has half of the places
- * displaces only itself, and one that has more loses even a connection that is at work; but not to
- * an administrator, who has further places. */
+/* Returns the connection to close in favour of a new one, or NULL. A client that has half of the
+ * places displaces only its own connections. A client that has more loses even a busy connection,
+ * but not to an administrator, for whom there are further places. */
 static struct connection *choose_displaced_locked(struct server *server,
                                                   const struct connection *newcomer,
                                                   bool may_administer)
@@ -84,28 +97,31 @@ static struct connection *choose_displaced_locked(struct server *server,
 	struct places own = count_places_locked(server, newcomer->borrower.client);
 	if (own.count >= half)
 		return own.idle;
+
 	struct places most = count_places_locked(server, find_majority_locked(server));
 	if (most.count > half && (most.idle || !may_administer))
 		return most.idle ? most.idle : most.newest;
+
 	return count_places_locked(server, 0).idle;
 }
 
 bool server_accept_client(struct server *server, struct connection *connection, bool may_administer)
 {
 	size_t limit = (size_t)server->config->connections;
+
 	pthread_mutex_lock(&server->lock);
 	bool has_room = server->known < limit;
 	if (!has_room) {
 		size_t staying = count_places_locked(server, 0).count;
-		struct connection *displaced = staying >= limit
-		                                       ? choose_displaced_locked(server, connection,
-		                                                                 may_administer)
-		                                       : NULL;
+		struct connection *displaced = NULL;
+		if (staying >= limit)
+			displaced = choose_displaced_locked(server, connection, may_administer);
 		if (displaced)
 			end_displaced(server, displaced);
 		has_room = staying < limit || displaced ||
 		           (may_administer && staying < limit + ADMINS_MAX);
 	}
+
 	connection->is_known = has_room;
 	server->known += has_room;
 	pthread_mutex_unlock(&server->lock);
@@ -116,8 +132,10 @@ static void end_unknown(struct server *server, struct connection *connection)
 {
 	static struct seldom seldom;
 	unsigned untold;
+
 	connection_end(connection, true);
 	count_one(&server->node->counters, COUNTER_CONNECTIONS_DROPPED);
+
 	if (seldom_may_tell(&seldom, &untold))
 		log_warn("node", "too many unauthenticated connections limit=%d suppressed=%u",
 		         UNKNOWN_MAX, untold);
@@ -125,7 +143,7 @@ static void end_unknown(struct server *server, struct connection *connection)
 
 struct unknown {
 	size_t staying, ending;
-	struct eviction_candidate candidates[UNKNOWN_MAX]; /* those that stay */
+	struct eviction_candidate candidates[UNKNOWN_MAX]; /* the staying connections */
 };
 
 static struct unknown count_unknown_locked(const struct server *server, bool has_tls)
@@ -133,30 +151,36 @@ static struct unknown count_unknown_locked(const struct server *server, bool has
 	struct unknown unknown = { 0 };
 	if (server->count - server->known < UNKNOWN_MAX)
 		return unknown; /* below the limit in any case: no need to count */
+
 	for (struct connection *connection = LIST_FIRST(&server->connections); connection;
 	     connection = LIST_NEXT(connection, link)) {
 		if (connection->is_known || (connection->tls != NULL) != has_tls)
 			continue;
+
 		if (connection->is_closing)
 			unknown.ending++;
 		else if (unknown.staying < UNKNOWN_MAX)
 			unknown.candidates[unknown.staying++] =
 				(struct eviction_candidate){ connection->source, connection };
 	}
+
 	return unknown;
 }
 
-/* They have places of their own, so they take none from clients. Threads that were told to end do
- * so at once, or are in the user database's hands. */
+/* Unauthenticated connections have places of their own, so they take none from clients. A thread
+ * that was told to end does so at once, unless it is blocked in the user database. */
 bool server_expect_locked(struct server *server, bool has_tls, uint64_t source)
 {
 	deadline_ms deadline = deadline_in(ENDING_MS);
 	struct unknown unknown = count_unknown_locked(server, has_tls);
-	while (unknown.ending >= ENDING_MAX && !server->is_stopping &&
-	       wait_until(&server->changed, &server->lock, deadline))
+	while (unknown.ending >= ENDING_MAX && !server->is_stopping) {
+		if (!wait_until(&server->changed, &server->lock, deadline))
+			break;
 		unknown = count_unknown_locked(server, has_tls);
+	}
 	if (unknown.ending >= ENDING_MAX || server->is_stopping)
 		return false;
+
 	if (unknown.staying >= UNKNOWN_MAX)
 		end_unknown(server, eviction_choose(unknown.candidates, unknown.staying, source));
 	return true;
