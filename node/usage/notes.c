@@ -21,12 +21,17 @@ void usage_object_init(struct usage_object *out, const ProtobufCBinaryData *id,
 	out->is_token = id_from_bytes(&out->id, id->data, id->len) &&
 	                attribute_list_bool(attributes, CKA_TOKEN, false);
 	out->own_id = out->id;
-	const Craton__Attribute *source =
-		out->is_token ? NULL : attribute_list_get(attributes, CKA_CRATON_COPY_SOURCE);
+
+	/* A session copy of a token object is counted as that object. */
+	const Craton__Attribute *source = NULL;
+	if (!out->is_token)
+		source = attribute_list_get(attributes, CKA_CRATON_COPY_SOURCE);
 	out->is_copy = source && id_from_bytes(&out->id, source->value.data, source->value.len);
-	out->is_token |= out->is_copy;
+	if (out->is_copy)
+		out->is_token = true;
 	if (!out->is_token)
 		return;
+
 	const Craton__Attribute *label =
 		attribute_list_get(attributes, out->is_copy ? CKA_CRATON_SOURCE_LABEL : CKA_LABEL);
 	const Craton__Attribute *key_id =
@@ -45,6 +50,7 @@ void usage_note_object(struct usage_notes *notes, const Craton__Object *object)
 	for (size_t i = 0; i < notes->count; i++)
 		if (memcmp(notes->objects[i].own_id.bytes, object->id.data, ID_SIZE) == 0)
 			return;
+
 	usage_object_init(&notes->objects[notes->count++], &object->id,
 	                  &(struct attribute_list){ object->attributes, object->n_attributes });
 }
@@ -54,16 +60,21 @@ enum err usage_set_copy_source(struct attribute_list *copy, const Craton__Object
 	struct attribute_list attributes = object_list(original);
 	struct usage_object source = { .is_token = false };
 	usage_object_init(&source, &original->id, &attributes);
-	for (CK_ATTRIBUTE_TYPE type = CKA_CRATON_COPY_SOURCE;
-	     source.is_copy && type <= CKA_CRATON_SOURCE_ID; type++)
-		attribute_list_remove(copy, type);
+
+	if (source.is_copy) {
+		for (CK_ATTRIBUTE_TYPE type = CKA_CRATON_COPY_SOURCE; type <= CKA_CRATON_SOURCE_ID;
+		     type++)
+			attribute_list_remove(copy, type);
+	}
 	if (!source.is_token || attribute_list_bool(copy, CKA_TOKEN, false))
 		return ERR_OK;
+
 	enum err err = attribute_list_set(copy, CKA_CRATON_COPY_SOURCE, source.id.bytes, ID_SIZE);
 	if (err == ERR_OK)
 		err = attribute_list_set(copy, CKA_CRATON_SOURCE_LABEL, source.label,
 		                         source.label_size);
-	return err == ERR_OK ? attribute_list_set(copy, CKA_CRATON_SOURCE_ID, source.key_id,
-	                                          source.key_id_size)
-	                     : err;
+	if (err == ERR_OK)
+		err = attribute_list_set(copy, CKA_CRATON_SOURCE_ID, source.key_id,
+		                         source.key_id_size);
+	return err;
 }

@@ -41,6 +41,7 @@ struct sums *sums_create(void)
 	struct sums *sums = calloc(1, sizeof *sums);
 	if (!sums)
 		return NULL;
+
 	random_bytes(&sums->seed, sizeof sums->seed);
 	for (size_t i = 0; i < STRIPE_COUNT; i++)
 		pthread_mutex_init(&sums->stripes[i].lock, NULL);
@@ -51,10 +52,12 @@ void sums_destroy(struct sums *sums)
 {
 	if (!sums)
 		return;
+
 	for (struct sum *sum = sums_take(sums, 0), *next; sum; sum = next) {
 		next = sum->next;
 		free(sum);
 	}
+
 	for (size_t i = 0; i < STRIPE_COUNT; i++)
 		pthread_mutex_destroy(&sums->stripes[i].lock);
 	free(sums);
@@ -82,16 +85,19 @@ static void reduce_call(struct usage_call *call, enum sum_kind kind)
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		if (!*texts[i])
 			*texts[i] = "";
+
 	if (kind == SUM_LAST_USE)
 		call->origin = call->program = call->detail = "";
 	if (kind == SUM_FULL || kind == SUM_LAST_USE)
 		return;
+
 	call->object = NULL;
-	call->detail = kind == SUM_NO_OBJECT ? "merged: any object"
-	               : kind == SUM_NO_SLOT ? "merged: any slot"
-	                                     : "merged: any client";
-	if (kind == SUM_NO_OBJECT)
+	if (kind == SUM_NO_OBJECT) {
+		call->detail = "merged: any object";
 		return;
+	}
+
+	call->detail = kind == SUM_NO_SLOT ? "merged: any slot" : "merged: any client";
 	call->slot = 0;
 	call->failure = *call->failure ? "failed" : "";
 	if (kind == SUM_NO_CLIENT)
@@ -106,10 +112,13 @@ static struct sum_key make_key(const struct sums *sums, const struct usage_call 
 	reduce_call(&key.call, kind);
 	if (key.call.object)
 		memcpy(&object, key.call.object->id.bytes, sizeof object);
+
 	uint64_t hash = hash_text(sums->seed, key.call.client);
 	key.share = hash_number(hash, *key.call.failure != '\0');
-	hash = hash_text(hash_text(hash_text(hash, key.call.action), key.call.detail),
-	                 key.call.failure);
+
+	hash = hash_text(hash, key.call.action);
+	hash = hash_text(hash, key.call.detail);
+	hash = hash_text(hash, key.call.failure);
 	key.hash = hash_number(hash_number(hash, object), key.call.slot);
 	return key;
 }
@@ -120,9 +129,12 @@ static bool has_key(const struct sum *sum, const struct sum_key *key)
 	if (sum->hash != key->hash || sum->slot != call->slot ||
 	    sum->is_use_only != (key->kind == SUM_LAST_USE))
 		return false;
-	if (call->object ? !sum->has_object || !id_equal(&sum->object, &call->object->id)
-	                 : sum->has_object)
+
+	if (!call->object && sum->has_object)
 		return false;
+	if (call->object && (!sum->has_object || !id_equal(&sum->object, &call->object->id)))
+		return false;
+
 	return strcmp(sum->client, call->client) == 0 && strcmp(sum->action, call->action) == 0 &&
 	       strcmp(sum->detail, call->detail) == 0 && strcmp(sum->failure, call->failure) == 0;
 }
@@ -146,8 +158,10 @@ static size_t count_share(struct sums *sums, uint64_t share)
 
 static bool has_room(struct sums *sums, const struct sum_key *key, enum sum_kind kind)
 {
-	size_t count = atomic_load(&sums->count), room = count < SUMS_MAX ? SUMS_MAX - count : 0;
+	size_t count = atomic_load(&sums->count);
+	size_t room = count < SUMS_MAX ? SUMS_MAX - count : 0;
 	size_t taken = count_share(sums, key->share) * (*key->call.failure ? REFUSAL_WEIGHT : 1);
+
 	switch (kind) {
 	case SUM_FULL:
 		return taken < room;
@@ -187,16 +201,19 @@ static struct sum *allocate_sum(const struct usage_call *call, const char *label
 	size_t size = sizeof(struct sum) + key_id.size;
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		size += strlen(texts[i]) + 1;
+
 	struct sum *sum = calloc(1, size);
 	if (!sum)
 		return NULL;
-	char *end = sum->texts,
-	     **copies[] = { &sum->client, &sum->action, &sum->detail, &sum->failure,
+
+	char *end = sum->texts;
+	char **copies[] = { &sum->client, &sum->action, &sum->detail, &sum->failure,
 		            &sum->label,  &sum->origin, &sum->program };
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
 		*copies[i] = end;
 		end = stpcpy(end, texts[i]) + 1;
 	}
+
 	sum->key_id = memcpy(end, key_id.data, key_id.size);
 	sum->key_id_size = key_id.size;
 	return sum;
@@ -211,9 +228,11 @@ static struct sum *create_sum(const struct sum_key *key, int64_t now_ms)
 		audit_escape_text(label, sizeof label, object->label, object->label_size);
 		key_id = (struct bytes){ object->key_id, object->key_id_size };
 	}
+
 	struct sum *sum = allocate_sum(&key->call, label, key_id);
 	if (!sum)
 		return NULL;
+
 	sum->hash = key->hash;
 	sum->share = key->share;
 	sum->first_ms = sum->last_ms = now_ms;
@@ -227,11 +246,13 @@ static struct sum *create_sum(const struct sum_key *key, int64_t now_ms)
 	return sum;
 }
 
-/* Connections of one host have the host in common; processes on the Unix socket have nothing. */
+/* Shortens `common` to the part that it shares with `origin`: the host for two connections of one
+ * host, and nothing for two processes on the Unix socket. */
 static void merge_origin(char *common, const char *origin)
 {
 	if (!*common || strcmp(common, origin) == 0)
 		return;
+
 	const char *port = strncmp(origin, "pid:", 4) == 0 ? NULL : strrchr(origin, ':');
 	size_t size = port ? (size_t)(port - origin) : 0;
 	bool is_same_host = strncmp(common, origin, size) == 0 &&
@@ -244,6 +265,7 @@ static void extend_sum(struct sum *sum, const struct usage_call *call, int64_t n
 	sum->count++;
 	if (now_ms > sum->last_ms)
 		sum->last_ms = now_ms;
+
 	merge_origin(sum->origin, call->origin);
 	if (strcmp(sum->program, call->program) != 0)
 		*sum->program = '\0';
@@ -264,9 +286,11 @@ static struct sum *find_sum(struct sum *list, const struct sum_key *key, int64_t
 	for (struct sum *sum = list; sum; sum = sum->next) {
 		if (!has_key(sum, key))
 			continue;
+
 		if (sum->first_ms / MINUTE_MS <= now_ms / MINUTE_MS)
 			return sum;
-		newest = newest ? newest : sum;
+		if (!newest)
+			newest = sum;
 	}
 	return newest;
 }
@@ -276,15 +300,17 @@ static enum add_result add_locked(struct sums *sums, struct sum **bucket, const 
 {
 	struct sum *found = find_sum(*bucket, key, now_ms);
 	bool is_exact = found && (found->is_use_only || is_same_minute(found->first_ms, now_ms));
-	struct sum *sum = !is_exact && has_room(sums, key, found ? SUM_FULL : key->kind)
-	                          ? create_sum(key, now_ms)
-	                          : NULL;
+
+	struct sum *sum = NULL;
+	if (!is_exact && has_room(sums, key, found ? SUM_FULL : key->kind))
+		sum = create_sum(key, now_ms);
 	if (sum) {
 		sum->next = *bucket;
 		*bucket = sum;
 		take_room(sums, sum);
 		return ADD_EXACT;
 	}
+
 	if (!found)
 		return ADD_NO_ROOM;
 	extend_sum(found, &key->call, now_ms);
@@ -296,6 +322,7 @@ static enum add_result add_as(struct sums *sums, const struct usage_call *call, 
 {
 	struct sum_key key = make_key(sums, call, kind);
 	struct stripe *stripe = &sums->stripes[key.hash % STRIPE_COUNT];
+
 	pthread_mutex_lock(&stripe->lock);
 	enum add_result result = add_locked(
 		sums, &stripe->buckets[key.hash / STRIPE_COUNT % STRIPE_BUCKETS], &key, now_ms);
@@ -310,14 +337,20 @@ bool sums_add(struct sums *sums, const struct usage_call *call, int64_t now_ms)
 		atomic_fetch_add_explicit(&sums->merged, 1, memory_order_relaxed);
 	if (result != ADD_NO_ROOM)
 		return false;
+
+	/* There is no room for the full sum, so count the call with fewer and fewer details. */
 	for (enum sum_kind kind = SUM_NO_OBJECT; result == ADD_NO_ROOM && kind <= SUM_NO_CLIENT;
 	     kind++)
 		result = add_as(sums, call, kind, now_ms);
+
 	if (!call->object || !call->is_use || (call->failure && *call->failure))
 		return false;
 	add_as(sums, call, SUM_LAST_USE, now_ms);
-	return atomic_load(&sums->last_use_count) >= LAST_USES_MAX / 2 &&
-	       !atomic_exchange(&sums->is_crowded, true);
+
+	if (atomic_load(&sums->last_use_count) < LAST_USES_MAX / 2)
+		return false;
+	bool was_crowded = atomic_exchange(&sums->is_crowded, true);
+	return !was_crowded;
 }
 
 static void take_bucket_locked(struct sums *sums, struct sum **place, int64_t keep_ms,
@@ -329,6 +362,7 @@ static void take_bucket_locked(struct sums *sums, struct sum **place, int64_t ke
 			place = &sum->next;
 			continue;
 		}
+
 		*place = sum->next;
 		sum->next = *taken;
 		*taken = sum;
@@ -346,6 +380,7 @@ struct sum *sums_take(struct sums *sums, int64_t keep_ms)
 			take_bucket_locked(sums, &stripe->buckets[i], keep_ms, &taken);
 		pthread_mutex_unlock(&stripe->lock);
 	}
+
 	atomic_store(&sums->is_crowded, false);
 	return taken;
 }

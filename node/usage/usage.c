@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* the longest wait of the thread for a majority, which a stop may have to sit out */
+/* The thread's longest wait for a majority. Stopping the node may have to wait as long. */
 #define TURN_MS 1000
 #define RETRY_MS 2000
 #define STOP_MS 200
@@ -27,7 +27,7 @@ struct usage {
 	struct routine *routine;
 	deadline_ms first_turn;
 	atomic_bool is_urgent;
-	atomic_size_t batch_sums; /* in the batch, unless it is a file's */
+	atomic_size_t batch_sums; /* the sums in the batch; 0 if it was read from a file */
 	pthread_mutex_t lock;
 	pthread_cond_t released;
 	bool is_claimed; /* under the lock; the fields below belong to the thread that has set it */
@@ -44,8 +44,11 @@ static bool is_gate_open(const struct usage *usage)
 static bool claim_batch(struct usage *usage, deadline_ms deadline)
 {
 	pthread_mutex_lock(&usage->lock);
-	while (usage->is_claimed && wait_until(&usage->released, &usage->lock, deadline))
-		;
+	while (usage->is_claimed) {
+		if (!wait_until(&usage->released, &usage->lock, deadline))
+			break;
+	}
+
 	bool is_free = !usage->is_claimed;
 	usage->is_claimed = true;
 	pthread_mutex_unlock(&usage->lock);
@@ -77,8 +80,11 @@ static enum err check_cluster(struct node *node)
 {
 	if (!node->consensus || !(consensus_has_majority(node->consensus) || node_has_leader(node)))
 		return ERR_TIMEOUT;
+
 	struct space_disk least = space_measure_least(node);
-	return *least.name && least.free < DISK_FREE_MIN ? ERR_BUSY : ERR_OK;
+	if (*least.name && least.free < DISK_FREE_MIN)
+		return ERR_BUSY;
+	return ERR_OK;
 }
 
 static enum err propose_event(struct node *node, const Craton__UsageCounted *counted,
@@ -87,16 +93,24 @@ static enum err propose_event(struct node *node, const Craton__UsageCounted *cou
 	Craton__UsageCounted own = *counted;
 	Craton__Event event = EVENT_OF(USAGE_COUNTED, usage_counted, &own);
 	struct request_record record;
+
 	struct id request;
 	memcpy(request.bytes, &own.run, sizeof own.run);
 	memcpy(request.bytes + sizeof own.run, &own.number, sizeof own.number);
 	if (directory_request(node->directory, &request, &record) == ERR_OK)
 		return ERR_OK;
+
 	own.node = node->config->name;
 	own.node_id = (uint64_t)node->config->id;
 	event.level = AUDIT_LEVEL;
-	enum err err = deadline_passed(deadline) ? ERR_TIMEOUT : check_cluster(node);
-	return err == ERR_OK ? node_propose(node, &request, &event, deadline) : err;
+
+	if (deadline_passed(deadline))
+		return ERR_TIMEOUT;
+	enum err err = check_cluster(node);
+	if (err != ERR_OK)
+		return err;
+
+	return node_propose(node, &request, &event, deadline);
 }
 
 static enum err propose_next_event(struct usage *usage, deadline_ms deadline)
@@ -105,10 +119,13 @@ static enum err propose_next_event(struct usage *usage, deadline_ms deadline)
 	                                   usage->batch.size - usage->applied_size);
 	size_t size;
 	const uint8_t *packed = cursor_block(&cursor, &size);
-	Craton__UsageCounted *counted = packed ? craton__usage_counted__unpack(NULL, size, packed)
-	                                       : NULL;
+
+	Craton__UsageCounted *counted = NULL;
+	if (packed)
+		counted = craton__usage_counted__unpack(NULL, size, packed);
 	if (!counted)
 		return usage->file ? ERR_DAMAGED : ERR_NO_MEMORY;
+
 	enum err err = propose_event(usage->node, counted, deadline);
 	craton__usage_counted__free_unpacked(counted, NULL);
 	if (err == ERR_OK)
@@ -129,10 +146,12 @@ static enum err finish_batch(struct usage *usage, deadline_ms deadline)
 	enum err err = ERR_OK;
 	while (err == ERR_OK && usage->applied_size < usage->batch.size)
 		err = propose_next_event(usage, deadline);
+
 	if (usage->file && (err == ERR_DAMAGED || err == ERR_TOO_BIG))
 		err = drop_file(usage, err);
 	else if (usage->file && err == ERR_OK)
 		err = file_unlink(usage->file);
+
 	if (err == ERR_OK)
 		clear_batch(usage);
 	return err;
@@ -147,9 +166,11 @@ static enum err propose_first_file(struct usage *usage, deadline_ms deadline)
 		         usage->node->config->state_folder);
 	if (err != ERR_OK)
 		return err == ERR_IO ? ERR_NOT_FOUND : err;
+
 	err = file_read(usage->file, &usage->batch);
 	if (err == ERR_OK)
 		return finish_batch(usage, deadline);
+
 	if (err != ERR_NO_MEMORY)
 		err = drop_file(usage, err);
 	clear_batch(usage);
@@ -162,6 +183,7 @@ static void pack_sums(struct usage *usage, int64_t keep_ms)
 	atomic_store(&usage->batch_sums, count);
 	if (!usage->batch.failed)
 		return;
+
 	log_warn("node", "audit sums lost sums=%zu err=%s", count, err_name(ERR_NO_MEMORY));
 	clear_batch(usage);
 }
@@ -174,10 +196,13 @@ static enum err propose_waiting(struct usage *usage, int64_t keep_ms, deadline_m
 		err = propose_first_file(usage, deadline);
 	if (err != ERR_NOT_FOUND)
 		return err;
+
 	if (!sums_get_totals(usage->sums).waiting)
 		return ERR_OK;
-	if ((err = check_cluster(usage->node)) != ERR_OK)
+	err = check_cluster(usage->node);
+	if (err != ERR_OK)
 		return err;
+
 	pack_sums(usage, keep_ms);
 	return finish_batch(usage, deadline);
 }
@@ -188,6 +213,7 @@ static enum err claim_and_propose(struct usage *usage, int64_t keep_ms, deadline
 		return ERR_OK;
 	if (!claim_batch(usage, deadline))
 		return ERR_TIMEOUT;
+
 	enum err err = propose_waiting(usage, keep_ms, deadline);
 	release_batch(usage);
 	return err;
@@ -202,11 +228,14 @@ enum err usage_flush(struct usage *usage, deadline_ms deadline)
 static int64_t run_turn(void *context)
 {
 	struct usage *usage = context;
-	if (!atomic_exchange(&usage->is_urgent, false) && !deadline_passed(usage->first_turn))
+	bool is_urgent = atomic_exchange(&usage->is_urgent, false);
+	if (!is_urgent && !deadline_passed(usage->first_turn))
 		return deadline_left(usage->first_turn);
+
 	int64_t now_ms = clock_wall_ms();
 	if (claim_and_propose(usage, now_ms, deadline_in(TURN_MS)) == ERR_OK)
 		return MINUTE_MS - now_ms % MINUTE_MS;
+
 	atomic_store(&usage->is_urgent, true);
 	return RETRY_MS;
 }
@@ -218,16 +247,19 @@ struct usage *usage_create(struct node *node)
 	struct usage *usage = calloc(1, sizeof *usage);
 	if (!usage)
 		return NULL;
+
 	usage->node = node;
 	usage->first_turn = deadline_in(MINUTE_MS);
 	pthread_mutex_init(&usage->lock, NULL);
 	pthread_cond_init(&usage->released, NULL);
 	buf_init(&usage->batch, BATCH_SIZE_MAX);
+
 	spool_sweep(node->config->state_folder);
 	usage->sums = sums_create();
 	usage->routine = routine_create("usage", run_turn, usage);
 	if (usage->sums && usage->routine)
 		return usage;
+
 	usage_destroy(usage);
 	return NULL;
 }
@@ -239,13 +271,13 @@ bool usage_start(struct usage *usage)
 
 static void save_batch(struct usage *usage, int64_t order_us)
 {
-	enum err err = usage->batch.size && !usage->file
-	                       ? spool_add(usage->node->config->state_folder, order_us,
-	                                   &usage->batch)
-	                       : ERR_OK;
+	enum err err = ERR_OK;
+	if (usage->batch.size && !usage->file)
+		err = spool_add(usage->node->config->state_folder, order_us, &usage->batch);
 	if (err != ERR_OK)
 		log_warn("node", "audit sums lost sums=%zu err=%s", atomic_load(&usage->batch_sums),
 		         err_name(err));
+
 	clear_batch(usage);
 }
 
@@ -253,10 +285,15 @@ void usage_stop(struct usage *usage, deadline_ms deadline)
 {
 	if (!usage)
 		return;
+
 	routine_stop(usage->routine);
 	deadline_ms soon = deadline_in(STOP_MS);
-	deadline = soon < deadline ? soon : deadline;
-	if (usage_flush(usage, deadline) == ERR_OK || !claim_batch(usage, deadline))
+	if (soon < deadline)
+		deadline = soon;
+	if (usage_flush(usage, deadline) == ERR_OK)
+		return;
+
+	if (!claim_batch(usage, deadline))
 		return;
 	save_batch(usage, 0); /* it may have been applied, so it comes first */
 	pack_sums(usage, 0);
@@ -268,6 +305,7 @@ void usage_destroy(struct usage *usage)
 {
 	if (!usage)
 		return;
+
 	routine_destroy(usage->routine);
 	sums_destroy(usage->sums);
 	clear_batch(usage);
@@ -286,7 +324,11 @@ static void request_turn(struct usage *usage)
 
 void usage_count(struct usage *usage, const struct usage_call *call)
 {
-	if (is_gate_open(usage) && sums_add(usage->sums, call, clock_wall_ms()))
+	if (!is_gate_open(usage))
+		return;
+
+	bool is_crowded = sums_add(usage->sums, call, clock_wall_ms());
+	if (is_crowded)
 		request_turn(usage);
 }
 
@@ -301,6 +343,7 @@ enum err usage_spool_change(struct usage *usage, const struct usage_call *call, 
 	record.detail = wire_text(call->detail);
 	record.outcome = wire_text(call->failure);
 	record.label = wire_text(label);
+
 	enum err err = spool_add_change(usage->node->config->state_folder, &record, is_limited);
 	if (err == ERR_OK)
 		request_turn(usage);
@@ -309,7 +352,10 @@ enum err usage_spool_change(struct usage *usage, const struct usage_call *call, 
 
 void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label)
 {
-	if (is_gate_open(usage) && usage_spool_change(usage, call, label, true) != ERR_OK)
+	if (!is_gate_open(usage))
+		return;
+
+	if (usage_spool_change(usage, call, label, true) != ERR_OK)
 		usage_count(usage, call);
 }
 
