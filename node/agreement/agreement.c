@@ -39,9 +39,12 @@ static enum err fill_judgement(const struct node *node, struct judgement *judgem
 {
 	struct member_answers own;
 	enum err err = agreement_view_read(node->directory, &judgement->view);
-	if (err == ERR_OK && judgement->has_self &&
-	    (err = agreement_take_own(node, &own)) == ERR_OK)
-		judgement->self = agreement_view_set(judgement->view, &own);
+	if (err == ERR_OK && judgement->has_self) {
+		err = agreement_take_own(node, &own);
+		if (err == ERR_OK)
+			judgement->self = agreement_view_set(judgement->view, &own);
+	}
+
 	if (err == ERR_OK)
 		err = rulings_judge(judgement->view, &judgement->rulings);
 	judgement->is_direct = err == ERR_OK && judgement->has_self &&
@@ -53,13 +56,19 @@ static enum err fill_judgement(const struct node *node, struct judgement *judgem
 static void return_judgement(struct agreement *agreement, struct judgement *judgement)
 {
 	pthread_mutex_lock(&agreement->lock);
-	bool is_last = judgement && --judgement->users == 0;
+	bool is_last = false;
+	if (judgement) {
+		judgement->users--;
+		is_last = judgement->users == 0;
+	}
 	pthread_mutex_unlock(&agreement->lock);
+
 	if (is_last)
 		free_judgement(judgement);
 }
 
-/* A judgement that a change has overtaken serves only the request for which it was made. */
+/* Caches the judgement, unless a setting has changed since it was begun. In that case it serves
+ * only the request for which it was made. */
 static void keep_judgement(struct agreement *agreement, struct judgement *judgement,
                            uint64_t changes)
 {
@@ -73,6 +82,7 @@ static void keep_judgement(struct agreement *agreement, struct judgement *judgem
 		atomic_store(&agreement->is_direct, judgement->is_direct);
 	}
 	pthread_mutex_unlock(&agreement->lock);
+
 	return_judgement(agreement, before);
 }
 
@@ -81,17 +91,21 @@ static enum err renew_judgement(struct agreement *agreement, struct judgement **
 {
 	struct judgement made = { .has_self = agreement_is_surveyed(agreement), .users = 1 };
 	enum err err = agreement_view_digest(agreement->node->directory, made.digest);
-	if (err != ERR_OK ||
-	    (*judgement && memcmp((*judgement)->digest, made.digest, sizeof made.digest) == 0))
+	if (err != ERR_OK)
 		return err;
+	if (*judgement && memcmp((*judgement)->digest, made.digest, sizeof made.digest) == 0)
+		return ERR_OK;
+
 	struct judgement *renewed = malloc(sizeof *renewed);
 	if (!renewed)
 		return ERR_NO_MEMORY;
 	*renewed = made;
-	if ((err = fill_judgement(agreement->node, renewed)) != ERR_OK) {
+	err = fill_judgement(agreement->node, renewed);
+	if (err != ERR_OK) {
 		free_judgement(renewed);
 		return err;
 	}
+
 	return_judgement(agreement, *judgement);
 	*judgement = renewed;
 	return ERR_OK;
@@ -103,11 +117,13 @@ static enum err borrow_judgement(struct agreement *agreement, struct judgement *
 	pthread_mutex_lock(&agreement->lock);
 	uint64_t changes = agreement->changes;
 	bool is_current = agreement->is_current;
-	if ((*out = agreement->judgement))
+	*out = agreement->judgement;
+	if (*out)
 		(*out)->users++;
 	pthread_mutex_unlock(&agreement->lock);
 	if (is_current && *out)
 		return ERR_OK;
+
 	enum err err = renew_judgement(agreement, out);
 	if (err == ERR_OK && *out)
 		keep_judgement(agreement, *out, changes);
@@ -120,6 +136,7 @@ static struct judgement *borrow_for_request(struct agreement *agreement, enum er
 	struct judgement *judgement;
 	if (!atomic_load(&agreement->is_surveyed))
 		atomic_store(&agreement->is_surveyed, true);
+
 	*err = borrow_judgement(agreement, &judgement);
 	return judgement;
 }
@@ -128,11 +145,13 @@ void agreement_wake(struct agreement *agreement)
 {
 	if (!agreement)
 		return;
+
 	pthread_mutex_lock(&agreement->lock);
 	agreement->changes++;
 	agreement->is_current = false;
 	atomic_store(&agreement->is_direct, false);
 	pthread_mutex_unlock(&agreement->lock);
+
 	routine_wake(agreement->routine);
 }
 
@@ -157,9 +176,10 @@ enum err agreement_route(struct agreement *agreement, const struct route_call *c
 bool agreement_translates(struct agreement *agreement, CK_MECHANISM_TYPE mechanism, CK_FLAGS use)
 {
 	enum err err;
-	struct judgement *judgement = way_is_translated(mechanism)
-	                                      ? borrow_for_request(agreement, &err)
-	                                      : NULL;
+	struct judgement *judgement = NULL;
+	if (way_is_translated(mechanism))
+		judgement = borrow_for_request(agreement, &err);
+
 	bool translates = judgement &&
 	                  (rulings_find_uses(&judgement->rulings, mechanism).translated & use);
 	return_judgement(agreement, judgement);
@@ -179,6 +199,7 @@ static size_t add_translated(Craton__MechanismInfo *list, size_t count)
 		if (!bsearch(&info, list, count, sizeof *list, capabilities_compare_types))
 			list[total++] = info;
 	}
+
 	qsort(list, total, sizeof *list, capabilities_compare_types);
 	return total;
 }
@@ -187,10 +208,17 @@ Craton__MechanismInfo *agreement_list_served(struct agreement *agreement,
                                              Craton__MechanismInfo *offered, size_t *count)
 {
 	enum err err;
-	struct judgement *judgement = offered ? borrow_for_request(agreement, &err) : NULL;
-	Craton__MechanismInfo *list =
-		judgement ? reallocarray(offered, *count + WAY_COUNT, sizeof *list) : NULL;
-	size_t total = list ? add_translated(list, *count) : 0;
+	struct judgement *judgement = NULL;
+	if (offered)
+		judgement = borrow_for_request(agreement, &err);
+
+	Craton__MechanismInfo *list = NULL;
+	if (judgement)
+		list = reallocarray(offered, *count + WAY_COUNT, sizeof *list);
+	size_t total = 0;
+	if (list)
+		total = add_translated(list, *count);
+
 	*count = 0;
 	for (size_t i = 0; i < total; i++) {
 		struct ruled_uses uses = rulings_find_uses(&judgement->rulings, list[i].type);
@@ -198,6 +226,7 @@ Craton__MechanismInfo *agreement_list_served(struct agreement *agreement,
 		if (list[i].flags & (uses.unserved ? QUESTION_USES | GENERATIONS : UINT64_MAX))
 			list[(*count)++] = list[i];
 	}
+
 	if (!list)
 		free(offered);
 	return_judgement(agreement, judgement);
@@ -221,11 +250,13 @@ struct agreement *agreement_create(struct node *node)
 	struct agreement *agreement = calloc(1, sizeof *agreement);
 	if (!agreement)
 		return NULL;
+
 	agreement->node = node;
 	pthread_mutex_init(&agreement->lock, NULL);
 	agreement->routine = routine_create("agreement", agreement_take_turn, agreement);
 	if (agreement->routine)
 		return agreement;
+
 	agreement_destroy(agreement);
 	return NULL;
 }
@@ -245,6 +276,7 @@ void agreement_destroy(struct agreement *agreement)
 {
 	if (!agreement)
 		return;
+
 	routine_destroy(agreement->routine);
 	free_judgement(agreement->judgement);
 	pthread_mutex_destroy(&agreement->lock);

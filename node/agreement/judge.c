@@ -19,8 +19,9 @@ uint32_t ruling_find_servers(const struct ruling *ruling)
 const struct ruling *rulings_find(const struct rulings *rulings, uint64_t id)
 {
 	size_t index = array_find_key(rulings->list, rulings->count, sizeof *rulings->list, id);
-	return index < rulings->count && rulings->list[index].id == id ? &rulings->list[index]
-	                                                               : NULL;
+	if (index < rulings->count && rulings->list[index].id == id)
+		return &rulings->list[index];
+	return NULL;
 }
 
 void rulings_finish(struct rulings *rulings)
@@ -35,15 +36,14 @@ static void find_givers(const struct agreement_view *view, struct ruling *ruling
 {
 	const struct question_answer *meanings[MEANINGS_MAX];
 	ruling->meaning_count = meanings_find(&view->meanings, ruling->id, meanings);
+
 	for (size_t i = 0; i < view->count; i++)
 		for (size_t way = 0; way < WAY_COUNT; way++)
 			for (size_t j = 0; j < ruling->meaning_count; j++) {
-				uint32_t bit = way_gives_meaning(&view->members[i], meanings[j],
-				                                 way)
-				                       ? 1u << i
-				                       : 0;
-				ruling->servers[way] |= bit;
-				ruling->givers[j] |= bit;
+				if (!way_gives_meaning(&view->members[i], meanings[j], way))
+					continue;
+				ruling->servers[way] |= 1u << i;
+				ruling->givers[j] |= 1u << i;
 			}
 }
 
@@ -52,7 +52,8 @@ static uint32_t find_answering(const struct agreement_view *view, uint64_t id, s
 	struct question_answer answer;
 	uint32_t members = 0;
 	for (size_t i = 0; i < view->count; i++)
-		members |= way_find_answer(&view->members[i], id, way, &answer) ? 1u << i : 0;
+		if (way_find_answer(&view->members[i], id, way, &answer))
+			members |= 1u << i;
 	return members;
 }
 
@@ -81,13 +82,15 @@ static bool judge_wrong_input(const struct agreement_view *view, const struct ru
 	return plain && ruling->meaning_count && ruling_find_servers(ruling);
 }
 
-/* False if the question needs no ruling. `plain`: of its plain case, if it is another. */
+/* Returns false if the question needs no ruling. `plain` is the ruling of the question's plain
+ * case, or NULL if there is none or the question is that case itself. */
 static bool judge_question(const struct agreement_view *view, const struct ruling *plain,
                            struct ruling *ruling)
 {
 	find_givers(view, ruling);
 	if (way_is_wrong_input(ruling->id))
 		return judge_wrong_input(view, plain, ruling);
+
 	/* each format is tried in every case */
 	if (plain && plain->meaning_count > 1 && question_from_id(ruling->id).use == CKF_UNWRAP) {
 		for (size_t way = 0; way < WAY_COUNT; way++)
@@ -95,8 +98,10 @@ static bool judge_question(const struct agreement_view *view, const struct rulin
 			                       find_answering(view, ruling->id, way);
 		return ruling_find_servers(ruling);
 	}
+
 	if (ruling->meaning_count)
 		return true;
+
 	ruling->is_pending = !view->meanings.is_full && meanings_is_pending(view, ruling->id);
 	if (view->meanings.is_full)
 		ruling->servers[WAY_DIRECT] = find_answering(view, ruling->id, WAY_DIRECT);
@@ -109,6 +114,7 @@ enum err rulings_judge(const struct agreement_view *view, struct rulings *out)
 	*out = (struct rulings){ 0 };
 	if (view->is_upgraded && !view->meanings.version)
 		return ERR_OK;
+
 	uint64_t *ids = agreement_view_list_questions(view, &count);
 	out->list = ids ? calloc(count + 1, sizeof *out->list) : NULL;
 	for (size_t i = 0; out->list && i < count; i++) {
@@ -116,13 +122,15 @@ enum err rulings_judge(const struct agreement_view *view, struct rulings *out)
 		if (judge_question(view, rulings_find(out, way_find_plain(ids[i])), &ruling))
 			out->list[out->count++] = ruling;
 	}
+
 	free(ids);
 	return out->list ? ERR_OK : ERR_NO_MEMORY;
 }
 
 /* ---- all questions */
 
-/* A member that has served under an older release goes on so until its answers are recorded. */
+/* A member that has served under an older release serves all calls directly until its answers are
+ * recorded. */
 static bool is_awaited(const struct agreement_view *view, size_t member)
 {
 	return member_ids_have(&view->meanings.awaited, view->members[member].id);
@@ -152,10 +160,14 @@ struct ruled_uses rulings_find_uses(const struct rulings *rulings, CK_MECHANISM_
 			break;
 		if (question.kind != CASE_PLAIN)
 			continue;
-		served |= servers || ruling->is_pending ? question.use : 0;
-		uses.translated |= servers & ~ruling->servers[WAY_DIRECT] ? question.use : 0;
+
+		if (servers || ruling->is_pending)
+			served |= question.use;
+		if (servers & ~ruling->servers[WAY_DIRECT])
+			uses.translated |= question.use;
 		uses.unserved |= question.use;
 	}
+
 	uses.unserved &= ~served;
 	return uses;
 }
@@ -180,16 +192,21 @@ void route_classify(const struct question_call *call, bool is_trial, struct rout
 	*out = (struct route_call){ .mechanism = call->row.type };
 	out->has_parameter = call->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_RAW &&
 	                     call->mechanism->raw.len;
+
 	question_classify(call, &shown);
 	if (shown.count)
 		add_question(&out->questions, way_find_plain(shown.ids[0]));
 	for (size_t i = 0; i < shown.count; i++) {
 		enum question_case kind = question_from_id(shown.ids[i]).kind;
-		if (kind != CASE_PLAIN && !(is_trial && is_about_input(kind)))
-			add_question(kind >= CASE_WRONG_LENGTH ? &out->wrong_inputs
-			                                       : &out->questions,
-			             shown.ids[i]);
+		if (kind == CASE_PLAIN || (is_trial && is_about_input(kind)))
+			continue;
+
+		if (kind >= CASE_WRONG_LENGTH)
+			add_question(&out->wrong_inputs, shown.ids[i]);
+		else
+			add_question(&out->questions, shown.ids[i]);
 	}
+
 	if (!is_trial)
 		question_list_wrong_inputs(call, &possible);
 	for (size_t i = 0; i < possible.count; i++) {
@@ -235,8 +252,10 @@ static bool narrow_servers(struct narrowing *narrowing, const struct ruling *rul
 	uint32_t left[WAY_COUNT];
 	for (size_t way = 0; way < WAY_COUNT; way++)
 		left[way] = narrowing->servers[way] & ruling->servers[way];
+
 	if (!join_ways(left))
 		return false;
+
 	for (size_t way = 0; way < WAY_COUNT; way++)
 		narrowing->servers[way] = left[way];
 	if (!narrowing->route.question && !(join_ways(left) & narrowing->self))
@@ -248,10 +267,11 @@ static void note_formats(struct narrowing *narrowing, const struct ruling *rulin
 {
 	if (ruling->meaning_count < 2 || question_from_id(ruling->id).use != CKF_UNWRAP)
 		return;
+
 	narrowing->tries_all = true;
 	for (size_t i = 0; i < ruling->meaning_count; i++)
-		narrowing->route.others_unwrap_more |= ruling->givers[i] &&
-		                                       !(ruling->givers[i] & narrowing->self);
+		if (ruling->givers[i] && !(ruling->givers[i] & narrowing->self))
+			narrowing->route.others_unwrap_more = true;
 }
 
 static void list_mechanisms(struct narrowing *narrowing, const struct member_answers *member,
@@ -263,6 +283,7 @@ static void list_mechanisms(struct narrowing *narrowing, const struct member_ans
 		if (narrowing->servers[way] & narrowing->self)
 			route->mechanisms[route->mechanism_count++] = way_find_mechanism(member, id,
 			                                                                 way);
+
 	route->action = route->mechanism_count ? ROUTE_SERVE : ROUTE_LEAVE;
 }
 
@@ -275,10 +296,12 @@ struct route route_find(const struct rulings *rulings, const struct agreement_vi
 	bool is_ruled = false;
 	for (size_t way = 0; way < (call->has_parameter ? 1 : WAY_COUNT); way++)
 		narrowing.servers[way] = UINT32_MAX;
+
 	for (size_t i = 0; !is_awaited(view, member) && i < call->questions.count; i++) {
 		const struct ruling *ruling = rulings_find(rulings, call->questions.ids[i]);
 		if (!ruling)
 			continue;
+
 		if (ruling->is_pending)
 			return (struct route){ .action = ROUTE_WAIT, .question = ruling->id };
 		if (!narrow_servers(&narrowing, ruling))
@@ -290,11 +313,13 @@ struct route route_find(const struct rulings *rulings, const struct agreement_vi
 	}
 	if (!is_ruled)
 		return route_direct(call->mechanism);
+
 	for (size_t i = 0; i < call->wrong_inputs.count; i++) {
 		const struct ruling *ruling = rulings_find(rulings, call->wrong_inputs.ids[i]);
 		if (ruling && !narrowing.tries_all)
 			narrow_servers(&narrowing, ruling);
 	}
+
 	list_mechanisms(&narrowing, &view->members[member], call->questions.ids[0]);
 	return narrowing.route;
 }

@@ -59,11 +59,14 @@ static struct question_answer reduce_answer(const struct question_answer *answer
 	struct question question = question_from_id(answer->id);
 	if (out.outcome == OUTCOME_OTHER && is_corrected_by_node(&question))
 		out.outcome = OUTCOME_STANDARD;
-	bool is_odd = out.outcome == OUTCOME_OTHER || out.outcome == OUTCOME_CRASHED;
-	if (way_is_wrong_input(answer->id))
+
+	if (way_is_wrong_input(answer->id)) {
+		bool is_odd = out.outcome == OUTCOME_OTHER || out.outcome == OUTCOME_CRASHED;
 		return (struct question_answer){ .id = answer->id,
 			                         .outcome = is_odd ? OUTCOME_OTHER
 			                                           : OUTCOME_STANDARD };
+	}
+
 	if (out.outcome == OUTCOME_OWN_KEY &&
 	    (question.mechanism == key_wrap || question.mechanism == CKM_AES_KEY_WRAP_PAD))
 		out.outcome = question.mechanism == key_wrap ? OUTCOME_STANDARD : OUTCOME_OTHER;
@@ -85,6 +88,7 @@ static void spread_implicit_rejection(struct question_answers *answers)
 		                   .use = CKF_UNWRAP,
 		                   .key_type = CKK_RSA,
 		                   .kind = CASE_DAMAGED_KEY };
+
 	const struct question_answer *decrypted = question_answers_find(answers,
 	                                                                question_id(&decrypt));
 	const struct question_answer *unwrapped = question_answers_find(answers,
@@ -109,9 +113,11 @@ enum err member_answers_init(struct member_answers *out, const struct question_a
 	struct question_answers *answers = &out->answers;
 	out->key_wrap = key_wrap;
 	enum err err = question_answers_copy(survey, answers);
+
 	for (size_t i = 0; i < answers->count; i++)
 		answers->list[i] = reduce_answer(&answers->list[i], key_wrap);
 	spread_implicit_rejection(answers);
+
 	while (answers->count && !answers_fit(answers))
 		answers->count -= answers->count / 16 + 1;
 	return err;
@@ -124,8 +130,10 @@ static enum err pack_message(const ProtobufCMessage *message, struct buf *out)
 	buf_reset(out);
 	if (wire_pack_into(message, out))
 		return ERR_OK;
-	return protobuf_c_message_get_packed_size(message) > out->size_max ? ERR_TOO_BIG
-	                                                                   : ERR_NO_MEMORY;
+
+	if (protobuf_c_message_get_packed_size(message) > out->size_max)
+		return ERR_TOO_BIG;
+	return ERR_NO_MEMORY;
 }
 
 /* `packed` owns the bytes. */
@@ -143,7 +151,10 @@ enum err member_answers_pack(const struct member_answers *member, struct buf *ou
 	record.name = (char *)(uintptr_t)member->name; /* packing only reads it */
 	record.key_wrap = member->key_wrap;
 	record.answers = pack_list(&member->answers, &list);
-	enum err err = list.failed ? ERR_NO_MEMORY : pack_message(&record.base, out);
+
+	enum err err = ERR_NO_MEMORY;
+	if (!list.failed)
+		err = pack_message(&record.base, out);
 	buf_finish(&list);
 	return err;
 }
@@ -155,11 +166,14 @@ enum err meanings_pack(const struct meanings *meanings, struct buf *out)
 	ProtobufCBinaryData fields[MEANINGS_MAX];
 	struct buf lists[MEANINGS_MAX];
 	bool has_failed = false;
+
 	for (size_t i = 0; i < MEANINGS_MAX; i++) {
 		fields[i] = pack_list(&meanings->lists[i], &lists[i]);
-		record.n_lists += fields[i].len > 0;
+		if (fields[i].len > 0)
+			record.n_lists++;
 		has_failed = has_failed || lists[i].failed;
 	}
+
 	record.version = copy.version;
 	record.lists = fields;
 	record.awaited = copy.awaited.list;
@@ -168,7 +182,11 @@ enum err meanings_pack(const struct meanings *meanings, struct buf *out)
 	record.n_heard = copy.heard.count;
 	record.is_full = copy.is_full;
 	record.chosen_by = (ProtobufCBinaryData){ ID_SIZE, copy.chosen_by.bytes };
-	enum err err = has_failed ? ERR_NO_MEMORY : pack_message(&record.base, out);
+
+	enum err err = ERR_NO_MEMORY;
+	if (!has_failed)
+		err = pack_message(&record.base, out);
+
 	for (size_t i = 0; i < MEANINGS_MAX; i++)
 		buf_finish(&lists[i]);
 	return err;
@@ -189,11 +207,16 @@ size_t agreement_view_set(struct agreement_view *view, const struct member_answe
 	size_t index = agreement_view_find(view, member->id);
 	if (index == NODES_MAX)
 		index--;
-	if (index < view->count)
+
+	if (index < view->count) {
 		question_answers_finish(&view->members[index].answers);
-	else
-		for (view->count++; index > 0 && view->members[index - 1].id > member->id; index--)
+	} else {
+		/* The members stay sorted by id. */
+		view->count++;
+		for (; index > 0 && view->members[index - 1].id > member->id; index--)
 			view->members[index] = view->members[index - 1];
+	}
+
 	view->members[index] = *member;
 	return index;
 }
@@ -217,12 +240,14 @@ uint64_t *agreement_view_list_questions(const struct agreement_view *view, size_
 	*count = 0;
 	if (!ids)
 		return NULL;
+
 	for (size_t i = 0; i < recorded->count; i++)
 		ids[filled++] = recorded->list[i].id;
 	for (size_t i = 0; i < view->count; i++)
 		for (size_t j = 0; j < view->members[i].answers.count; j++)
 			if (!question_answers_find(recorded, view->members[i].answers.list[j].id))
 				ids[filled++] = view->members[i].answers.list[j].id;
+
 	qsort(ids, filled, sizeof *ids, array_compare_keys);
 	for (size_t i = 0; i < filled; i++)
 		if (!*count || ids[*count - 1] != ids[i])
@@ -238,10 +263,12 @@ static enum err take_answers(void *context, const char *key, void *message)
 	Craton__MemberAnswers *record = message;
 	snprintf(member.name, sizeof member.name, "%s", record->name);
 	member.key_wrap = record->key_wrap;
+
 	enum err err = question_answers_unpack(record->answers.data, record->answers.len,
 	                                       &member.answers);
 	if (err == ERR_OK)
 		agreement_view_set(context, &member);
+
 	craton__member_answers__free_unpacked(record, NULL);
 	return err;
 }
@@ -252,9 +279,11 @@ static enum err take_meanings(void *context, const char *key, void *message)
 	struct meanings *out = context;
 	Craton__Meanings *record = message;
 	enum err err = ERR_OK;
+
 	out->version = record->version;
 	out->is_full = record->is_full;
 	id_from_bytes(&out->chosen_by, record->chosen_by.data, record->chosen_by.len);
+
 	for (size_t i = 0; i < record->n_awaited; i++)
 		member_ids_add(&out->awaited, record->awaited[i]);
 	for (size_t i = 0; i < record->n_heard; i++)
@@ -262,6 +291,7 @@ static enum err take_meanings(void *context, const char *key, void *message)
 	for (size_t i = 0; err == ERR_OK && i < record->n_lists && i < MEANINGS_MAX; i++)
 		err = question_answers_unpack(record->lists[i].data, record->lists[i].len,
 		                              &out->lists[i]);
+
 	craton__meanings__free_unpacked(record, NULL);
 	return err;
 }
@@ -272,6 +302,7 @@ static void drop_removed(struct directory *directory, struct agreement_view *vie
 	for (size_t i = 0; i < view->meanings.awaited.count; i++)
 		if (directory_has_removed(directory, view->meanings.awaited.list[i]))
 			member_ids_add(&view->removed, view->meanings.awaited.list[i]);
+
 	for (size_t i = 0; i < view->count; i++) {
 		struct member_answers member = view->members[i];
 		if (!directory_has_removed(directory, member.id)) {
@@ -290,12 +321,17 @@ static enum err read_origin(struct directory *directory, struct agreement_view *
 	uint32_t founded = LEVEL_FIRST;
 	struct buf value;
 	buf_init(&value, 1024);
+
 	enum err err = directory_setting(directory, SETTING_CLUSTER, &value);
 	bool is_founded = err == ERR_OK;
 	buf_reset(&value);
-	if (is_founded && (err = directory_setting(directory, SETTING_FOUNDED, &value)) == ERR_OK)
-		level_parse(&(struct bytes){ value.data, value.size }, &founded);
+	if (is_founded) {
+		err = directory_setting(directory, SETTING_FOUNDED, &value);
+		if (err == ERR_OK)
+			level_parse(&(struct bytes){ value.data, value.size }, &founded);
+	}
 	buf_finish(&value);
+
 	view->is_upgraded = is_founded && founded < AGREEMENT_LEVEL;
 	view->is_kept = is_founded &&
 	                (!view->is_upgraded || directory_level(directory) >= AGREEMENT_LEVEL);
@@ -305,18 +341,24 @@ static enum err read_origin(struct directory *directory, struct agreement_view *
 enum err agreement_view_read(struct directory *directory, struct agreement_view **out)
 {
 	struct agreement_view *view = calloc(1, sizeof *view);
-	enum err err = view ? read_origin(directory, view) : ERR_NO_MEMORY;
+	enum err err = ERR_NO_MEMORY;
+	if (view)
+		err = read_origin(directory, view);
 	if (err == ERR_OK && view->is_kept)
 		err = directory_records(directory, SETTING_MEANINGS, take_meanings,
 		                        &view->meanings);
 	if (err == ERR_OK && view->is_kept)
 		err = directory_records(directory, SETTING_ANSWERS, take_answers, view);
-	if (err == ERR_OK)
-		drop_removed(directory, view);
-	else
+
+	if (err != ERR_OK) {
 		agreement_view_free(view);
-	*out = err == ERR_OK ? view : NULL;
-	return err;
+		*out = NULL;
+		return err;
+	}
+
+	drop_removed(directory, view);
+	*out = view;
+	return ERR_OK;
 }
 
 enum err agreement_view_digest(struct directory *directory, uint8_t out[SHA256_SIZE])

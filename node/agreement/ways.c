@@ -29,11 +29,13 @@ CK_MECHANISM_TYPE way_find_mechanism(const struct member_answers *member, uint64
 	struct question question = question_from_id(id);
 	if (way == WAY_DIRECT)
 		return question.mechanism;
+
 	/* Tokens pad CKM_AES_KEY_WRAP_PKCS7 to 8 or to 16 bytes, and one that opens the first need
 	 * not open the second. */
 	if (!way_is_translated(question.mechanism) ||
 	    question.mechanism == CKM_AES_KEY_WRAP_PKCS7 || question.kind == CASE_GIVEN_IV)
 		return 0;
+
 	if (way == WAY_VENDOR)
 		return member->key_wrap >= CKM_VENDOR_DEFINED ? member->key_wrap : 0;
 	return padded_wraps[way - 1] == question.mechanism ? 0 : padded_wraps[way - 1];
@@ -43,14 +45,16 @@ CK_MECHANISM_TYPE way_find_mechanism(const struct member_answers *member, uint64
 bool way_find_answer(const struct member_answers *member, uint64_t id, size_t way,
                      struct question_answer *out)
 {
-	CK_MECHANISM_TYPE mechanism = way_find_mechanism(member, id, way),
-			  asked = question_from_id(id).mechanism;
+	CK_MECHANISM_TYPE mechanism = way_find_mechanism(member, id, way);
+	CK_MECHANISM_TYPE asked = question_from_id(id).mechanism;
+	if (!mechanism)
+		return false;
+
 	const struct question_answer *answer =
-		mechanism ? question_answers_find(&member->answers,
-	                                          question_with_mechanism(id, mechanism))
-			  : NULL;
+		question_answers_find(&member->answers, question_with_mechanism(id, mechanism));
 	if (!answer || !question_is_answered(answer))
 		return false;
+
 	*out = *answer;
 	out->id = id;
 	if (mechanism == CKM_AES_KEY_WRAP_PKCS7 && asked != mechanism && !way_is_wrong_input(id))
@@ -65,7 +69,7 @@ bool way_results_match(const struct question_answer *a, const struct question_an
 	return !question_meanings_differ(a, b);
 }
 
-/* A translation needs proof. */
+/* A translated mechanism counts only if the survey has shown that the results are equal. */
 bool way_gives_meaning(const struct member_answers *member, const struct question_answer *meaning,
                        size_t way)
 {
@@ -74,6 +78,7 @@ bool way_gives_meaning(const struct member_answers *member, const struct questio
 		return false;
 	if (way == WAY_DIRECT || way_is_wrong_input(meaning->id))
 		return way_results_match(&answer, meaning);
+
 	bool are_standard = answer.outcome == OUTCOME_STANDARD &&
 	                    meaning->outcome == OUTCOME_STANDARD;
 	return are_standard ||

@@ -46,6 +46,7 @@ void proofs_stop(struct proofs *proofs)
 {
 	if (!proofs)
 		return;
+
 	pthread_mutex_lock(&proofs->lock);
 	proofs->is_stopping = true;
 	while (proofs->is_at_work && !proofs->is_in_token)
@@ -59,7 +60,7 @@ void proofs_wake(struct proofs *proofs)
 		routine_wake(proofs->routine);
 }
 
-/* ---- what follows */
+/* ---- conclusions from the records */
 
 static void log_kinds(uint64_t before, uint64_t now, const char *what)
 {
@@ -69,18 +70,24 @@ static void log_kinds(uint64_t before, uint64_t now, const char *what)
 			         sample_kind_name(kind), what);
 }
 
-/* Others make keys that are sealed so, and this token does not open them, or can't make any. */
+/* Returns true if other members make keys of this kind that are sealed in this way, and this token
+ * cannot open them or cannot make any itself. */
 static bool is_foreign(const struct proof_view *view, const struct proof_member *self, size_t kind,
                        enum sample_way way)
 {
 	bool has_others = false, is_refused = !self->samples[kind][way];
 	for (size_t i = 0; i < view->count; i++) {
-		const Craton__KeySample *sample = &view->members[i] == self
-		                                          ? NULL
-		                                          : view->members[i].samples[kind][way];
-		has_others = has_others || sample;
-		is_refused = is_refused || (sample && proof_refusal(self, sample) != CKR_OK);
+		if (&view->members[i] == self)
+			continue;
+		const Craton__KeySample *sample = view->members[i].samples[kind][way];
+		if (!sample)
+			continue;
+
+		has_others = true;
+		if (!is_refused)
+			is_refused = proof_refusal(self, sample) != CKR_OK;
 	}
+
 	return has_others && is_refused;
 }
 
@@ -96,8 +103,9 @@ static void note_foreign(struct proofs *proofs, const struct proof_view *view,
 	}
 }
 
-/* The token makes keys of this kind and does not open them again. Other kinds have the same
- * mechanism, so it alone does not tell. Nor does a failure that may have been transient. */
+/* Returns true if the token makes keys of this kind but cannot open them again. That the token has
+ * the mechanism does not prove this, because other kinds use the same mechanism. Nor does a failure
+ * that may have been transient. */
 static bool is_never_opened(const struct proofs *proofs, const struct proof_kind *judged,
                             uint32_t ours, size_t kind)
 {
@@ -107,15 +115,20 @@ static bool is_never_opened(const struct proofs *proofs, const struct proof_kind
 	       !answer_is_transient(own->shortfalls[kind].why);
 }
 
-/* A member that has told nothing yet is taken for one like this. */
+/* A member that has no record yet is assumed to have the domain's key pair. */
 static bool is_pair_shared(const struct proof_view *view, const struct proof_member *self)
 {
 	size_t others = 0, lacking = 0;
 	for (size_t i = 0; i < view->count; i++) {
 		const struct proof_member *member = &view->members[i];
-		others += member != self;
-		lacking += member != self && member->record && !member->record->has_pair;
+		if (member == self)
+			continue;
+
+		others++;
+		if (member->record && !member->record->has_pair)
+			lacking++;
 	}
+
 	return !others || lacking < others;
 }
 
@@ -137,21 +150,26 @@ static void take_judgement(struct proofs *proofs, const struct proof_view *view,
 	uint32_t ours = 1u << (self - view->members);
 	uint64_t here = 0, elsewhere = 0, nowhere = 0;
 	unsigned held = 0;
+
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++) {
 		struct proof_kind judged = proof_judge(view, kind);
-		bool is_known = judged.makers || judged.others, is_ours = judged.makers & ours;
+		bool is_known = judged.makers || judged.others;
+		bool is_ours = judged.makers & ours;
 		if ((is_known && !judged.is_made) || is_never_opened(proofs, &judged, ours, kind))
 			nowhere |= 1ull << kind;
 		else if (is_known && !is_ours)
 			elsewhere |= 1ull << kind;
 		else if (is_ours)
 			here |= 1ull << kind;
+
 		if (self->samples[kind][SAMPLE_HELD] &&
 		    (!self->samples[kind][SAMPLE_CLOSED] || (is_ours && judged.way == SAMPLE_HELD)))
 			held |= sample_kind_held(kind);
 	}
+
 	samples_choose_held(proofs->node->domain, held);
 	domain_allow_pair(proofs->node->domain, is_pair_shared(view, self));
+
 	note_foreign(proofs, view, self);
 	atomic_store(&proofs->are_unlike, are_tokens_unlike(view, self));
 	atomic_store(&proofs->here, here);
@@ -171,18 +189,20 @@ static void take_offers(struct proofs *proofs, const struct proof_view *view)
 	                                                    atomic_load(&proofs->nowhere), &count);
 	if (!list)
 		return;
+
 	pthread_mutex_lock(&proofs->lock);
 	Craton__MechanismInfo *before = proofs->offered;
 	proofs->offered = list;
 	proofs->offered_count = count;
 	pthread_mutex_unlock(&proofs->lock);
+
 	free(before);
 }
 
 /* ---- one turn */
 
-/* First what a kind of key depends on, then the domain's keys in each single token, which takes
- * longer where members are many. */
+/* The first round tests the samples on which the kinds of keys depend. The second also tests the
+ * domain keys of each single token, which takes longer in a large cluster. */
 static enum err prove(struct proofs *proofs, const struct proof_view *view,
                       struct proof_member *self, struct buf *packed)
 {
@@ -196,6 +216,7 @@ static enum err prove(struct proofs *proofs, const struct proof_view *view,
 	}
 	if (err == ERR_OK)
 		take_offers(proofs, view);
+
 	proofs_enter_token(proofs);
 	survey_cache_save_verdicts(proofs->node->survey_cache, &proofs->node->capabilities);
 	return proofs_leave_token(proofs) ? err : ERR_CLOSED;
@@ -208,16 +229,21 @@ static enum err look(struct proofs *proofs)
 	struct buf packed;
 	uint8_t digest[SHA256_SIZE];
 	bool has_changed = false;
+
 	enum err err = directory_settings_digest(node->directory, &(const char *){ SETTING_TOKEN },
 	                                         1, digest);
 	if (err != ERR_OK || memcmp(digest, proofs->seen, sizeof digest) == 0)
 		return err; /* other settings change often */
+
 	err = proof_view_read(node->directory, domain_id(node->domain), &view);
 	if (err != ERR_OK)
 		return err;
+
 	struct proof_member *self = proof_view_find(view, (uint64_t)node->config->id);
 	buf_init(&packed, RECORD_SIZE_MAX);
-	err = self ? prove(proofs, view, self, &packed) : ERR_NOT_FOUND;
+	err = ERR_NOT_FOUND;
+	if (self)
+		err = prove(proofs, view, self, &packed);
 	if (err == ERR_OK)
 		err = node_publish_record(node, SETTING_TOKEN, (uint64_t)node->config->id, &packed,
 		                          &has_changed);
@@ -226,6 +252,7 @@ static enum err look(struct proofs *proofs)
 		                         &has_changed);
 	if (err == ERR_OK)
 		memcpy(proofs->seen, digest, sizeof digest);
+
 	buf_finish(&packed);
 	proof_view_free(view);
 	return err;
@@ -236,6 +263,7 @@ static int64_t take_turn(void *context)
 	struct proofs *proofs = context;
 	struct node *node = proofs->node;
 	int64_t next_ms = LOOK_MS;
+
 	set_flag(proofs, &proofs->is_at_work, true);
 	bool is_due = !is_told_to_stop(proofs) && health_token_identity(node->health) &&
 	              node_token_state(node) == NODE_SERVING &&
@@ -253,12 +281,14 @@ struct proofs *proofs_create(struct node *node)
 	struct proofs *proofs = calloc(1, sizeof *proofs);
 	if (!proofs)
 		return NULL;
+
 	proofs->node = node;
 	pthread_mutex_init(&proofs->lock, NULL);
 	pthread_cond_init(&proofs->changed, NULL);
 	proofs->routine = routine_create("proofs", take_turn, proofs);
 	if (proofs->routine)
 		return proofs;
+
 	proofs_destroy(proofs);
 	return NULL;
 }
@@ -272,6 +302,7 @@ void proofs_destroy(struct proofs *proofs)
 {
 	if (!proofs)
 		return;
+
 	routine_stop(proofs->routine);
 	routine_destroy(proofs->routine);
 	free(proofs->offered);
@@ -280,16 +311,17 @@ void proofs_destroy(struct proofs *proofs)
 	free(proofs);
 }
 
-/* ---- what requests ask */
+/* ---- functions for requests */
 
 /* For requests that arrive before the thread's first result. *out is NULL while the cluster keeps
  * no records. */
 static enum err read_records(const struct node *node, struct proof_view **out)
 {
 	*out = NULL;
-	enum err err = directory_level(node->directory) < PROOF_LEVEL
-	                       ? ERR_OK
-	                       : proof_view_read(node->directory, domain_id(node->domain), out);
+	if (directory_level(node->directory) < PROOF_LEVEL)
+		return ERR_OK;
+
+	enum err err = proof_view_read(node->directory, domain_id(node->domain), out);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -298,9 +330,12 @@ static bool has_samples_to_test(const struct node *node)
 {
 	struct proof_view *view;
 	bool has = read_records(node, &view) != ERR_OK;
-	for (size_t i = 0; view && i < view->count; i++)
-		has = has || (view->members[i].id != (uint64_t)node->config->id &&
-		              view->members[i].record);
+	for (size_t i = 0; view && i < view->count; i++) {
+		const struct proof_member *member = &view->members[i];
+		if (member->id != (uint64_t)node->config->id && member->record)
+			has = true;
+	}
+
 	proof_view_free(view);
 	return has;
 }
@@ -320,8 +355,8 @@ static uint64_t find_unmade(const struct proofs *proofs, const struct proof_view
 static enum proof confirm_refusal(const struct node *node, uint64_t kinds)
 {
 	struct proof_view *view;
-	bool is_confirmed = read_records(node, &view) == ERR_OK &&
-	                    find_unmade(node->proofs, view) & kinds;
+	enum err err = read_records(node, &view);
+	bool is_confirmed = err == ERR_OK && (find_unmade(node->proofs, view) & kinds);
 	proof_view_free(view);
 	return is_confirmed ? PROOF_NOT_MADE : PROOF_PENDING;
 }
@@ -334,14 +369,17 @@ enum proof proofs_look(struct node *node, const Craton__Object *object)
 	uint64_t kinds = proofs && is_sealed ? sample_possible_kinds(object) : 0;
 	if (!kinds)
 		return PROOF_MADE_HERE;
+
 	if (!atomic_load(&proofs->has_judged))
 		return has_samples_to_test(node) ? PROOF_PENDING : PROOF_MADE_HERE;
+
 	if (atomic_load(&proofs->here) & kinds)
 		return PROOF_MADE_HERE;
 	if (atomic_load(&proofs->elsewhere) & kinds)
 		return PROOF_MADE_ELSEWHERE;
-	return atomic_load(&proofs->nowhere) & kinds ? confirm_refusal(node, kinds)
-	                                             : PROOF_MADE_HERE;
+	if (atomic_load(&proofs->nowhere) & kinds)
+		return confirm_refusal(node, kinds);
+	return PROOF_MADE_HERE;
 }
 
 bool proofs_are_tokens_unlike(const struct node *node)
@@ -353,8 +391,8 @@ bool proofs_open_elsewhere(const struct node *node, const Craton__Object *object
 {
 	const struct proofs *proofs = node->proofs;
 	size_t kind = proofs ? sample_kind(object) : SAMPLE_KIND_NONE;
-	enum sample_way way = object->sealed && object->sealed->kind == SEAL_VALUE ? SAMPLE_HELD
-	                                                                           : SAMPLE_CLOSED;
+	bool is_held = object->sealed && object->sealed->kind == SEAL_VALUE;
+	enum sample_way way = is_held ? SAMPLE_HELD : SAMPLE_CLOSED;
 	return kind != SAMPLE_KIND_NONE && (atomic_load(&proofs->foreign[way]) & 1ull << kind);
 }
 
@@ -375,6 +413,7 @@ static Craton__MechanismInfo *read_offers(struct node *node, size_t *count)
 	struct proof_view *view;
 	if (read_records(node, &view) != ERR_OK)
 		return NULL;
+
 	Craton__MechanismInfo *list = proof_list_mechanisms(view, (uint64_t)node->config->id,
 	                                                    &node->capabilities,
 	                                                    find_unmade(node->proofs, view), count);
@@ -398,6 +437,7 @@ static bool is_offered_by(offer_source *source, struct node *node, CK_MECHANISM_
 	Craton__MechanismInfo *list = source(node, &count);
 	for (size_t i = 0; list && i < count && !offers; i++)
 		offers = list[i].type == type && (list[i].flags & uses);
+
 	free(list);
 	return offers;
 }

@@ -9,14 +9,17 @@ void proof_member_set(struct proof_member *member, Craton__TokenRecord *record)
 {
 	craton__token_record__free_unpacked(member->record, NULL);
 	member->record = record;
+
 	memset(member->samples, 0, sizeof member->samples);
 	member->open_kind = 0;
 	for (size_t i = 0; record && i < record->n_samples; i++) {
 		const Craton__KeySample *sample = record->samples[i];
-		size_t kind = sample->object && sample->object->sealed ? sample_kind(sample->object)
-		                                                       : SAMPLE_KIND_NONE;
+		if (!sample->object || !sample->object->sealed)
+			continue;
+		size_t kind = sample_kind(sample->object);
 		if (kind == SAMPLE_KIND_NONE)
 			continue;
+
 		member->samples[kind][sample_way(sample->object)] = sample;
 		if (sample_way(sample->object) == SAMPLE_OPEN)
 			member->open_kind = kind;
@@ -52,6 +55,7 @@ static enum err take_record(void *context, const char *key, void *message)
 	struct proof_member *member = proof_view_find(view, id);
 	if (!member && view->gone_count < NODES_MAX)
 		view->gone[view->gone_count++] = id;
+
 	if (member && record->domain.len == DOMAIN_ID_SIZE &&
 	    memcmp(record->domain.data, reading->domain, DOMAIN_ID_SIZE) == 0)
 		proof_member_set(member, record);
@@ -65,6 +69,7 @@ static void add_member(struct proof_view *view, const Craton__Member *member)
 	if (!member_has_token(member) || view->count == NODES_MAX ||
 	    strlen(member->name) > IDENTITY_NAME_MAX)
 		return;
+
 	struct proof_member *at = &view->members[view->count++];
 	at->id = member->id;
 	memcpy(at->name, member->name, strlen(member->name) + 1);
@@ -77,16 +82,22 @@ enum err proof_view_read(struct directory *directory, const uint8_t domain[DOMAI
 	struct proof_view *view = calloc(1, sizeof *view);
 	struct reading reading = { view, domain };
 	*out = NULL;
-	enum err err = view ? members_read(directory, &members) : ERR_NO_MEMORY;
+
+	enum err err = ERR_NO_MEMORY;
+	if (view)
+		err = members_read(directory, &members);
 	if (err != ERR_OK) {
 		free(view);
 		return err;
 	}
+
 	for (size_t i = 0; i < members.count; i++)
 		add_member(view, members.list[i]->member);
 	members_finish(&members);
-	err = view->count ? directory_records(directory, SETTING_TOKEN, take_record, &reading)
-	                  : ERR_NOT_FOUND;
+
+	err = ERR_NOT_FOUND;
+	if (view->count)
+		err = directory_records(directory, SETTING_TOKEN, take_record, &reading);
 	if (err == ERR_OK)
 		*out = view;
 	else
@@ -114,8 +125,8 @@ static bool opens(const struct proof_member *member, const struct proof_member *
 	return member == maker || !sample || proof_refusal(member, sample) == CKR_OK;
 }
 
-/* Tokens that disagree about a domain key open nothing of each other's. An AES key under each shows
- * it. */
+/* Tokens that disagree about a domain key cannot open each other's keys. One sample AES key under
+ * each domain key shows whether they agree. */
 static bool shares_domain_keys(const struct proof_member *member, const struct proof_member *maker)
 {
 	size_t kind = maker->open_kind;
@@ -129,7 +140,8 @@ static bool agree(const struct proof_member *a, const struct proof_member *b, si
 	       shares_domain_keys(b, a);
 }
 
-/* The first member and all that agree with those before them. */
+/* Returns a group that starts with the member `first`. Each further member joins it if it agrees
+ * with all members that are in the group already. */
 static uint32_t gather(const struct proof_view *view, size_t first, size_t kind,
                        enum sample_way way)
 {
@@ -150,7 +162,8 @@ static int size_of(uint32_t group)
 	return __builtin_popcount(group);
 }
 
-/* Of two that are as large the one with the oldest member: keys of its kind exist already. */
+/* Returns the largest group. Of two groups of equal size, the one with the oldest member wins,
+ * because keys of its kind exist already. */
 static uint32_t find_group(const struct proof_view *view, size_t kind, enum sample_way way)
 {
 	uint32_t best = 0;
@@ -165,48 +178,55 @@ static uint32_t find_group(const struct proof_view *view, size_t kind, enum samp
 
 struct proof_kind proof_judge(const struct proof_view *view, size_t kind)
 {
-	uint32_t closed = find_group(view, kind, SAMPLE_CLOSED),
-		 held = find_group(view, kind, SAMPLE_HELD);
-	struct proof_kind out = { .way = size_of(held) > size_of(closed) ? SAMPLE_HELD
-		                                                         : SAMPLE_CLOSED };
-	int silent = 0;
-	out.makers = out.way == SAMPLE_HELD ? held : closed;
+	uint32_t closed = find_group(view, kind, SAMPLE_CLOSED);
+	uint32_t held = find_group(view, kind, SAMPLE_HELD);
+	struct proof_kind out = { .way = SAMPLE_CLOSED, .makers = closed };
+	if (size_of(held) > size_of(closed)) {
+		out.way = SAMPLE_HELD;
+		out.makers = held;
+	}
+
+	int silent = 0; /* members without a record */
 	for (size_t i = 0; i < view->count; i++) {
 		const struct proof_member *member = &view->members[i];
 		bool has_kind = member->samples[kind][SAMPLE_CLOSED] ||
 		                member->samples[kind][SAMPLE_HELD];
-		silent += !member->record;
-		if (member->record && !has_kind)
+		if (!member->record)
+			silent++;
+		else if (!has_kind)
 			out.lacking |= 1u << i;
-		else if (member->record && !(out.makers & 1u << i))
+		else if (!(out.makers & 1u << i))
 			out.others |= 1u << i;
 	}
+
 	out.is_made = out.makers && (view->count == 1 || size_of(out.makers) + silent >= 2);
 	return out;
 }
 
 /* ---- mechanisms */
 
-/* Sorted by type, one for each type with the uses and sizes of all. */
+/* Sorts the list by type, and merges the entries of each type into one that has all their uses and
+ * key sizes. Returns the new count. */
 static size_t merge_mechanisms(Craton__MechanismInfo *list, size_t count)
 {
 	size_t kept = 0;
 	qsort(list, count, sizeof *list, capabilities_compare_types);
+
 	for (size_t i = 0; i < count; i++) {
 		Craton__MechanismInfo *last = kept ? &list[kept - 1] : NULL;
 		if (!last || last->type != list[i].type) {
 			list[kept++] = list[i];
 			continue;
 		}
+
 		last->flags |= list[i].flags;
 		last->takes_bytes |= list[i].takes_bytes;
-		last->key_size_min = list[i].key_size_min < last->key_size_min
-		                             ? list[i].key_size_min
-		                             : last->key_size_min;
-		last->key_size_max = list[i].key_size_max > last->key_size_max
-		                             ? list[i].key_size_max
-		                             : last->key_size_max;
+		if (list[i].key_size_min < last->key_size_min)
+			last->key_size_min = list[i].key_size_min;
+		if (list[i].key_size_max > last->key_size_max)
+			last->key_size_max = list[i].key_size_max;
 	}
+
 	return kept;
 }
 
@@ -217,11 +237,12 @@ static void drop_generation(uint64_t unmade, Craton__MechanismInfo *info)
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
 		if (sample_kind_generation(kind) == info->type)
 			kinds |= 1ull << kind;
+
 	if (kinds & unmade && !(kinds & ~unmade))
 		info->flags &= ~(uint64_t)(CKF_GENERATE | CKF_GENERATE_KEY_PAIR);
 }
 
-/* Without what only a later version knows of it. */
+/* The copy omits fields that only a later version knows. */
 static Craton__MechanismInfo copy_mechanism(const Craton__MechanismInfo *from)
 {
 	Craton__MechanismInfo info = CRATON__MECHANISM_INFO__INIT;
@@ -248,11 +269,13 @@ Craton__MechanismInfo *proof_list_mechanisms(const struct proof_view *view, uint
 	Craton__MechanismInfo *list = calloc(total + 1, sizeof *list);
 	if (!list)
 		return NULL;
+
 	for (size_t i = 0; i < own->count; i++)
 		list[filled++] = copy_mechanism(&own->list[i]);
 	for (size_t i = 0; i < members; i++)
 		for (size_t j = 0; j < count_mechanisms(&view->members[i], self); j++)
 			list[filled++] = copy_mechanism(view->members[i].record->mechanisms[j]);
+
 	*count = merge_mechanisms(list, filled);
 	for (size_t i = 0; i < *count; i++)
 		drop_generation(unmade, &list[i]);
