@@ -169,7 +169,7 @@ static CK_ULONG read_pin_stamp(const struct slot_login *login)
 static bool send_pin(struct slot_login *login, const struct scan *pin, const struct stat *file,
                      bool is_logged_in, struct failure *failure)
 {
-	struct pin_rejection *last = &login->verdict;
+	struct checked_pin *last = &login->verdict;
 	CK_ULONG stamp = read_pin_stamp(login), size = (CK_ULONG)(pin->end - pin->next);
 	bool is_known = stamp == last->stamp && is_same_file(file, &last->file);
 	if (!is_known || (!is_logged_in && !last->is_rejected)) {
@@ -182,9 +182,9 @@ static bool send_pin(struct slot_login *login, const struct scan *pin, const str
 		    rv != CKR_PIN_INVALID)
 			return rv == CKR_USER_ALREADY_LOGGED_IN ||
 			       login_check_result(login, "C_Login", rv, failure);
-		*last = (struct pin_rejection){ .file = *file,
-			                        .stamp = stamp,
-			                        .is_rejected = rv != CKR_OK };
+		*last = (struct checked_pin){ .file = *file,
+			                      .stamp = stamp,
+			                      .is_rejected = rv != CKR_OK };
 	}
 	return !last->is_rejected ||
 	       FAIL(failure, "the slot rejects the PIN in %s; write its user PIN into that file",

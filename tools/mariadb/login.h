@@ -8,7 +8,7 @@
 
 /* The slot's last answer to the PIN in the PIN file. The plugin remembers it so that a wrong PIN is
  * not tried twice, and so that periodic checks do not fill the audit trail with logins. */
-struct pin_rejection {
+struct checked_pin {
 	/* The status of the PIN file when its PIN was tried. It reveals whether the file has
 	 * changed since. */
 	struct stat file;
@@ -29,7 +29,7 @@ struct slot_login {
 	struct key_slot slot;
 
 	/* The result of the last time that the PIN was tried. */
-	struct pin_rejection verdict;
+	struct checked_pin verdict;
 };
 
 /* Loads the PKCS#11 module that login->settings names, and calls C_Initialize. On failure, returns
