@@ -373,7 +373,7 @@ static void abandon_all(struct run *run)
 	while (run->call.count) {
 		struct attempt *last = &run->call.attempts[run->call.count - 1];
 		struct attempt ended = *last;
-		/* A node ends a multi-part operation only when its connection closes. */
+		/* Closing the connection makes the node end a multi-part operation. */
 		bool is_open = !ended.is_forgotten && !ended.is_idle && !run->request->multipart;
 
 		pthread_mutex_lock(&run->group->lock);

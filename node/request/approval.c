@@ -5,8 +5,8 @@
 #include "store/cluster_setting.h"
 #include <string.h>
 
-/* A node without a lease uses its local copy of the setting. Each attempt has a request key of its
- * own, so a replayed request id cannot use one approval twice. */
+/* A node that cannot reach the majority uses its local copy of the setting. Each attempt has a
+ * request key of its own, so a replayed request id cannot use one approval twice. */
 CK_RV approval_take(struct context *context, const char *words, bool is_for_each_node,
                     Craton__SpareToken *spare)
 {
