@@ -16,9 +16,9 @@ struct module;
  * false. */
 enum public_keys { PUBLIC_KEYS_EITHER, PUBLIC_KEYS_PRIVATE, PUBLIC_KEYS_PUBLIC };
 
-/* The behaviour of one token. A new field also needs a line in
- * tools/commands/domain/domain_report.c, and a simulated behaviour (a "habit") in
- * tests/standin/replay_report.c. */
+/* The behaviour of one token in the points where PKCS#11 tokens differ, as found by experiment. If
+ * you add a field, also add it to the token report in tools/commands/domain/domain_report.c, and
+ * make the test token simulate it in tests/standin/replay_report.c. */
 struct traits {
 	/* The token's mechanism number for AES key wrap with padding (RFC 5649). All members wrap
 	 * stored keys with this algorithm. */
@@ -78,11 +78,14 @@ struct traits {
 	enum public_keys public_keys;
 };
 
-/* Finds the token's traits by experiment. `session` is a read/write session in which the user is
- * logged in, and no object is left in it. `named` is the mechanism number that the operator has
- * configured for RFC 5649, or 0 to try the standard's numbers.
+/* Finds out by experiment how the token behaves in the points where PKCS#11 tokens differ, and
+ * stores the results in `out`. `session` is a read/write session in which the user is logged in.
+ * The call leaves no object behind in it. `named` is the mechanism number that the operator has
+ * configured for AES key wrap with padding (RFC 5649), or 0 to try the standard's numbers.
  *
- * Returns ERR_CONFIG if the token lacks something that a member needs, and names it in `complaint`.
- * Returns ERR_TOKEN instead if the token fails, or if it has worked before (module.has_worked). */
+ * Returns ERR_CONFIG if the token lacks a feature that a node needs, and writes an error message
+ * that names the feature to `complaint`. Returns ERR_TOKEN, a transient error, if the token fails.
+ * A missing feature also gives ERR_TOKEN if the token has worked with these settings before
+ * (module.has_worked). */
 enum err traits_find(const struct module *module, CK_SESSION_HANDLE session,
                      CK_MECHANISM_TYPE named, struct traits *out, struct complaint *complaint);

@@ -3,9 +3,10 @@
 #pragma once
 #include "backend/token/adapt.h"
 
-/* Copies the template `list` to `out`, and fits it to the token's `traits` for C_UnwrapKey. It
- * makes no token call. Returns true if the caller must set CKA_SENSITIVE on the unwrapped key
- * before doing anything else with it. */
+/* Copies the template `list` to `out`, and adapts the copy so that the token accepts it in
+ * C_UnwrapKey. `traits` describes how that token behaves. The function makes no token call. Returns
+ * true if the caller must set CKA_SENSITIVE on the unwrapped key before doing anything else with
+ * it. */
 bool unwrap_adapt_template(struct adapted *out, const struct traits *traits,
                            const CK_ATTRIBUTE *list, CK_ULONG count);
 
@@ -24,8 +25,8 @@ struct unwrap_source {
 };
 
 /* Unwraps `from` into a key with the template `list`, adapted to the token, and returns the token's
- * code. If the template has CKA_SENSITIVE true, the call either makes an unreadable key or fails.
- * `*out` is 0 after a failure.
+ * return code. If the template has CKA_SENSITIVE true, the call either makes an unreadable key or
+ * fails. `*out` is 0 after a failure.
  *
  * A CKA_VALUE_LEN in the template is left out if the token refuses it, so the caller must check the
  * length afterwards. If the template has none, a token that needs a length is given `from->length`,

@@ -9,8 +9,8 @@
 #include "backend/token/token.h"
 #include "common/base/buf.h"
 
-/* The maximum size in bytes of a message between a worker and its supervisor. It fits into one
- * packet on a Unix socket with the default buffer. */
+/* The maximum size in bytes of a message between a worker process and its parent. Such a message
+ * fits into one packet on a Unix socket with the default buffer. */
 #define WORKER_MESSAGE_SIZE_MAX (192u << 10)
 
 /* The way in which a worker process has ended. */
@@ -26,10 +26,12 @@ enum worker_outcome {
 	/* The worker was killed from outside, which says nothing about the module. */
 	WORKER_KILLED,
 
-	/* The supervisor killed the worker because a step had missed its deadline. */
+	/* The parent process killed the worker because one step of its work had exceeded the time
+	 * limit. */
 	WORKER_HUNG,
 
-	/* The supervisor stopped the worker because the job's `is_wanted` returned false. */
+	/* The parent process stopped the worker because the callback worker_job.is_wanted returned
+	 * false. */
 	WORKER_CANCELLED,
 };
 
@@ -45,22 +47,24 @@ struct worker_end {
 	char text[24];
 };
 
-/* The description of a worker for worker_run. Exactly one of `run` and `arguments` is set. The
- * other callbacks may be NULL, and run in the supervisor's thread. */
+/* The description of a worker (a child process that runs a vendor's PKCS#11 module) for worker_run.
+ * Exactly one of `run` and `arguments` is set. The other callbacks may be NULL, and run in the
+ * parent's thread that calls worker_run. */
 struct worker_job {
 	/* The function that a forked worker runs, with its stdout redirected to stderr. If the
-	 * supervisor ends first, the worker has 10 s to finish its step. */
+	 * parent process ends first, the worker has 10 s to finish its current work. */
 	void (*run)(void *context);
 
 	/* The argv with which the worker executes this same program, with its stdout redirected to
-	 * stderr. Such a worker is killed when the supervisor's thread ends, unless it calls
-	 * worker_outlive_supervisor. */
+	 * stderr. Such a worker is killed when the parent's thread that started it ends, unless it
+	 * calls worker_outlive_supervisor. */
 	char *const *arguments;
 
 	/* The callback that writes the request which the worker receives from worker_attach. */
 	void (*write_request)(void *context, struct buf *out);
 
-	/* The time limit of one step, for each kind of work. The worker's startup counts as
+	/* The time limits for one step of the worker, indexed by the kind of work (short or long).
+	 * A step lasts from one message of the worker to the next. The worker's startup counts as
 	 * TOKEN_WORK_LONG. A value of 0 means no limit. */
 	int64_t limits_ms[TOKEN_WORK_COUNT];
 
@@ -80,29 +84,33 @@ struct worker_job {
 	void *context;
 };
 
-/* Runs a worker and waits for its end, and repeats that for as long as `job->resume` returns true.
- * `*end` describes how the last worker ended. Returns ERR_IO if a process could not be started, and
- * otherwise ERR_OK, even after a crash. */
+/* Starts a worker (a child process that runs a vendor's PKCS#11 module) and waits for its end.
+ * Repeats that for as long as `job->resume` returns true. `*end` describes how the last worker
+ * ended. Returns ERR_IO if a process could not be started, and otherwise ERR_OK, even after a
+ * crash. */
 enum err worker_run(const struct worker_job *job, struct worker_end *end,
                     struct complaint *complaint);
 
-/* Connects a worker that was started with worker_job.arguments to its supervisor, and appends the
- * supervisor's request to `request`. Returns ERR_CLOSED if the supervisor has ended, or ERR_IO. */
+/* Connects a worker that was started with worker_job.arguments to its parent process, and appends
+ * the parent's request to `request`. The worker calls this function. Returns ERR_CLOSED if the
+ * parent has ended, or ERR_IO. */
 enum err worker_attach(struct buf *request);
 
-/* Tells the supervisor that this worker begins a step, whose time limit `work` selects. `message`
- * goes to the job's `receive` callback, and may be empty. The process exits if the supervisor has
- * stopped listening. The call does nothing in a process that is not a worker. */
+/* Tells the parent process that this worker process begins the next step of its work. The parent
+ * kills the worker if the step exceeds the time limit that `work` selects. `message` goes to the
+ * job's `receive` callback, and may be empty. The worker exits if the parent has stopped listening.
+ * The call does nothing in a process that is not a worker. */
 void worker_send(enum token_work work, const void *message, size_t size);
 
-/* Begins a step as worker_send does, but returns false instead of exiting if the supervisor has
- * stopped listening. The worker must then close its token and exit. Closing matters because a
- * network HSM keeps the sessions and objects of a vanished process for a while. */
+/* Tells the parent process that this worker process begins the next step of its work, as
+ * worker_send does. Returns false, instead of exiting, if the parent has stopped listening. The
+ * worker must then close its token and exit. Closing matters because a network HSM keeps the
+ * sessions and objects of a vanished process for a while. */
 bool worker_try_send(enum token_work work, const void *message, size_t size);
 
-/* Gives this worker 10 s to finish when the supervisor's thread ends, instead of being killed at
- * once. A worker that was started with worker_job.arguments may call this. A forked worker has that
- * time anyway. */
+/* Gives this worker process 10 s to finish when the parent's thread that started it ends. Without
+ * this call, the worker is killed at once. A worker that was started with worker_job.arguments may
+ * call this. A forked worker has that time anyway. */
 void worker_outlive_supervisor(void);
 
 /* Appends `text`, which may be NULL, to a request for a worker. */
@@ -116,6 +124,7 @@ const char *worker_read_text(struct cursor *cursor);
 void worker_write_token(const struct token_config *token, struct buf *out);
 
 /* Reads the settings that worker_write_token has written into `*out`, whose strings point into the
- * request. `out->has_worked` is always set. Returns `out->pin`, which may be NULL, and which the
- * caller frees with secret_destroy. */
+ * request. The call always sets `out->has_worked` to true, so that a failure to load the module
+ * counts as transient. Returns `out->pin`, which may be NULL, and which the caller frees with
+ * secret_destroy. */
 struct secret *worker_read_token(struct cursor *cursor, struct token_config *out);

@@ -11,7 +11,8 @@
 /* The ways in which a record names a key: by its object id, its CKA_LABEL or its CKA_ID. */
 enum audit_key_kind { AUDIT_KEY_OBJECT, AUDIT_KEY_LABEL, AUDIT_KEY_ID, AUDIT_KEY_KIND_COUNT };
 
-/* One label, CKA_ID or object id to search for. It is escaped and shortened as in a record. */
+/* One label, CKA_ID or object id to search for. It is escaped and shortened in the same way as in
+ * an audit record, so that the two can be compared. */
 struct audit_key {
 	enum audit_key_kind kind;
 	size_t size;

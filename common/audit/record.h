@@ -16,8 +16,8 @@
 #define AUDIT_CHAIN_COUNT 2
 #define AUDIT_OUTCOME_OK "ok"
 
-/* The `detail` of a record about the use of a session object that was copied from another key. Such
- * a use is counted under the original key. */
+/* The text of an audit record's `detail` field if the key that was used is a session object that
+ * was copied from another key. The record counts such a use as a use of the original key. */
 #define AUDIT_DETAIL_COPY "session copy"
 
 /* The size of a record's `program`, `action` and `outcome`, in bytes with the NUL. */
@@ -32,7 +32,8 @@
 /* The most bytes of a CKA_ID that a record holds. */
 #define AUDIT_KEY_ID_SIZE_MAX 128
 
-/* Returns the name of a hash chain, "changes" or "uses". Returns NULL for an unknown chain. */
+/* Returns the name of one of the audit trail's two hash chains, "changes" or "uses". Returns NULL
+ * for an unknown chain. */
 const char *audit_chain_name(Craton__AuditChain chain);
 
 /* Writes arbitrary bytes to `out` as printable UTF-8. Control characters and invalid UTF-8 become

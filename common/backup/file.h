@@ -7,7 +7,8 @@
  *
  * The file ends with three values: the SHA-256 of everything before, a MAC over that hash, and a
  * checksum of both. With the hash and the checksum, any program can detect a damaged file. Only a
- * token that holds the domain keys can compute the MAC, so a restore can also detect a forged file.
+ * token that holds the domain keys (the keys that all tokens of the cluster share) can compute the
+ * MAC, so a restore can also detect a forged file.
  *
  * Error messages name the file and say what to do. */
 #pragma once
@@ -25,8 +26,8 @@
  * must fit into a Raft log entry (ENTRY_SIZE_MAX). */
 #define BACKUP_RECORD_MAX (17u << 20)
 
-/* The purpose string of the file's MAC. The MAC is domain_mac(domain, BACKUP_PURPOSE, hash), where
- * `hash` is the file's SHA-256. */
+/* The fixed text that keeps the MAC of a backup file apart from other MACs under the same key. A
+ * token computes the MAC over this text and the file's SHA-256 (domain_mac). */
 #define BACKUP_PURPOSE "backup"
 
 /* Returns the time of the last change that the backup contains, in Unix milliseconds. The result is
@@ -36,7 +37,8 @@ static inline int64_t backup_head_changed_ms(const Craton__BackupHead *head)
 	return head->time_ms < head->taken_ms ? head->time_ms : head->taken_ms;
 }
 
-/* Returns the number of objects in the backup, without those that belong to destroyed slots. */
+/* Returns the number of objects in the backup, without the objects of slots that were destroyed and
+ * are kept only so that they can be brought back. */
 static inline uint64_t backup_head_count_objects(const Craton__BackupHead *head)
 {
 	return head->objects > head->shelved ? head->objects - head->shelved : 0;
@@ -54,9 +56,11 @@ struct backup_writer;
 enum err backup_writer_begin(int fd, const char *name, const Craton__BackupHead *head,
                              struct backup_writer **out, struct complaint *complaint);
 
-/* Adds one record to the file. The caller adds settings, slots, destroyed items and objects in this
- * order, and as many of each as the head announces. Any other record gives ERR_MALFORMED. The other
- * errors are ERR_TOO_BIG (beyond BACKUP_RECORD_MAX), ERR_NO_MEMORY and ERR_IO. */
+/* Adds one record to the file. The caller adds the records in this order: settings, slots,
+ * destroyed objects and slots that can still be brought back, and objects. The file's head states
+ * how many there are of each kind. A record that is out of order or exceeds that number gives
+ * ERR_MALFORMED. The other errors are ERR_TOO_BIG (beyond BACKUP_RECORD_MAX), ERR_NO_MEMORY and
+ * ERR_IO. */
 enum err backup_writer_add(struct backup_writer *writer, const Craton__BackupRecord *record,
                            struct complaint *complaint);
 
@@ -104,7 +108,8 @@ const Craton__BackupHead *backup_reader_head(const struct backup_reader *reader)
 enum err backup_reader_next(struct backup_reader *reader, const Craton__BackupRecord **out,
                             struct complaint *complaint);
 
-/* Unpacks the content of a record of the kind `destroyed`. The caller frees *out with
+/* Unpacks a backup record of the kind `destroyed`, which describes an object or a slot that was
+ * destroyed but can still be brought back. The caller frees *out with
  * craton__destroyed__free_unpacked. Returns ERR_MALFORMED or ERR_NO_MEMORY on failure. */
 enum err backup_unpack_destroyed(const Craton__BackupRecord *record, Craton__Destroyed **out);
 

@@ -11,9 +11,9 @@ struct routine;
  * until its next call. It may block, but routine_stop then waits until it returns. */
 typedef int64_t routine_work(void *context);
 
-/* Creates a routine without starting its thread. `name` becomes the thread's name
- * (common/base/thread_name.h), and must be a string literal because it is not copied. Returns NULL
- * if memory runs out. */
+/* Creates a routine, which is a background thread that calls `work` repeatedly, but does not start
+ * the thread yet. `name` becomes the thread's name (common/base/thread_name.h), and must be a
+ * string literal because it is not copied. Returns NULL if memory runs out. */
 struct routine *routine_create(const char *name, routine_work *work, void *context);
 
 /* Starts the thread, which calls the work function at once. Returns false if the thread cannot be

@@ -13,8 +13,10 @@ const char *secret_text_find_addition(const struct secret *raw);
  * unchanged. The caller frees the copy with secret_destroy. Returns NULL if memory runs out. */
 struct secret *secret_text_trim(const struct secret *raw);
 
-/* Loads a secret as secret_load does, and cleans it with secret_text_trim. `size_min` and
- * `size_max` limit the size of the cleaned secret, in bytes. */
+/* Loads a secret from `file`, from the environment variable `variable` or from the systemd
+ * credential `credential`, as secret_load does. Then removes what an editor may have added, such as
+ * a byte-order mark or line ends (secret_text_trim). `size_min` and `size_max` limit the size of
+ * the cleaned secret, in bytes. */
 enum err secret_text_load(const char *file, const char *variable, const char *credential,
                           size_t size_min, size_t size_max, struct secret **out,
                           struct complaint *complaint);

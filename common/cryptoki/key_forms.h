@@ -20,8 +20,8 @@
 struct key_forms {
 	size_t count;
 
-	/* The `count` hashes. The first is the hash of the key's usual encoding, and identifies the
-	 * key. */
+	/* The `count` hashes. The first is the hash of the key's most common encoding (for an EC
+	 * key, a named curve and an uncompressed point), and identifies the key. */
 	uint8_t hashes[KEY_FORMS_MAX][SHA256_SIZE];
 };
 
@@ -30,8 +30,9 @@ struct key_forms {
  * out. */
 bool key_forms_hash(const X509_PUBKEY *info, uint8_t written[SHA256_SIZE], struct key_forms *out);
 
-/* Parses `der` as a SubjectPublicKeyInfo, and fills `written` and `out` as key_forms_hash does.
- * Returns false if `der` is malformed or memory runs out. */
+/* Parses `der` as a SubjectPublicKeyInfo, and hashes it as key_forms_hash does. `written` gets the
+ * SHA-256 of the given encoding, and `out` also gets the hashes of the key's other common
+ * encodings. Returns false if `der` is malformed or memory runs out. */
 bool key_forms_parse(struct bytes der, uint8_t written[SHA256_SIZE], struct key_forms *out);
 
 /* Adds `hash` to `forms`, unless the list already has it or is full. */

@@ -12,9 +12,10 @@ extern const struct key_use_flag {
 	CK_ATTRIBUTE_TYPE type;
 } key_use_flags[KEY_USE_FLAG_COUNT];
 
-/* The object id of the token object from which a session object was copied. Only a node sets this
- * attribute and the next two, from COPY_SOURCE_LEVEL on. The HMAC over the sealed (wrapped) key
- * covers them, so a client cannot change them. */
+/* The vendor attribute of a session object that holds the object id of the token object from which
+ * it was copied. Only a node sets this attribute, CKA_CRATON_SOURCE_LABEL and CKA_CRATON_SOURCE_ID,
+ * and only once the cluster's format version has reached COPY_SOURCE_LEVEL. A client cannot change
+ * them, because an HMAC covers the wrapped key and these attributes. */
 #define CKA_CRATON_COPY_SOURCE (CKA_VENDOR_DEFINED | 0x03720001UL)
 
 /* The CKA_LABEL of the token object from which a session object was copied. */
@@ -52,11 +53,12 @@ const Craton__Attribute *key_find_link(const struct attribute_list *key);
  *
  * A key has some attributes of PKCS#11 3.2 without storing them, so that keys from earlier releases
  * have them too. CKA_ENCAPSULATE of a public key and CKA_DECAPSULATE of a private key are true if
- * the key type has that use. CKA_OBJECT_VALIDATION_FLAGS is 0. A key of a type with
- * KEY_LAYOUT_OPAQUE has only the attributes that it stores. */
+ * the key type has that use. CKA_OBJECT_VALIDATION_FLAGS is 0. A key of a type whose attributes
+ * only the token knows (KEY_LAYOUT_OPAQUE) has only the attributes that it stores. */
 
 /* Returns the attribute `type` that `object` stores. If it stores none, the function returns the
- * value that the key type implies, in static memory. Returns NULL if there is neither. */
+ * value that the key type implies, in static memory, such as CKA_ENCAPSULATE true for an ML-KEM
+ * public key. Returns NULL if there is neither. */
 const Craton__Attribute *attribute_get_or_implied(const struct attribute_list *object,
                                                   CK_ATTRIBUTE_TYPE type);
 

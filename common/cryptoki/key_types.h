@@ -54,8 +54,8 @@ struct key_part {
 };
 #define KEY_PARTS_MAX 4
 
-/* A key that a node generates during the survey (its test of the token), to find out whether the
- * token supports the key type. */
+/* The description of a test key that a node generates to find out whether its token supports the
+ * key type. */
 struct key_example {
 	/* The name that operators see, also in `craton status --json`, such as "EC P-256". */
 	const char *name;
@@ -99,19 +99,20 @@ struct key_type {
 	CK_MECHANISM_TYPE check;
 
 	/* The keys with which a node tests whether its token supports this type. Elements without a
-	 * name are unused. If the type has no example, `generation`, `main_uses` and `repeatable`
-	 * are unused too. */
+	 * name are unused. If the type has no such test key, the fields `generation`, `main_uses`
+	 * and `repeatable` are unused too. */
 	struct key_example examples[KEY_EXAMPLES_MAX];
 
 	/* The mechanism that generates a key or a key pair of this type. */
 	CK_MECHANISM_TYPE generation;
 
-	/* The uses, as CKF_ flags, that a sample key of this type gets when a node tests its
-	 * token. */
+	/* The uses, as CKF_ flags, that a node permits for a key of this type which it generates to
+	 * test its token. */
 	CK_FLAGS main_uses;
 
-	/* A mechanism for one of `main_uses` that takes no parameter and always gives the same
-	 * result for the same input, or 0 if there is none. */
+	/* A mechanism with which a node can test a key of this type, or 0 if there is none. It
+	 * performs one of the operations in `main_uses`, takes no parameter, and always gives the
+	 * same result for the same input. */
 	CK_MECHANISM_TYPE repeatable;
 };
 
@@ -128,16 +129,18 @@ const struct key_type *key_type_of(const struct attribute_list *object);
 const struct key_type *key_types_all(size_t *count);
 
 /* Returns true if keys of this type come as a public and a private key. Returns false for secret
- * key types, and for types with KEY_LAYOUT_OPAQUE, whose keys may be of any class. */
+ * key types, and for types that only the token knows (KEY_LAYOUT_OPAQUE), whose keys may be of any
+ * class. */
 bool key_type_is_pair(const struct key_type *type);
 
 /* Returns true if a secret key of this type may be `size` bytes long. A size of 0 is never
  * valid. */
 bool key_type_takes_size(const struct key_type *type, uint64_t size);
 
-/* Returns the description of `attribute` if it is one of the `parts` that objects of this `type`
- * and `class` have, and otherwise NULL. A type with KEY_LAYOUT_OPAQUE may have the parts of any
- * other type, except for CKA_PARAMETER_SET. */
+/* Returns the description of `attribute` if it is a non-secret attribute that the node reads from
+ * the token after creating an object of this `type` and `class`, such as CKA_MODULUS. Otherwise
+ * returns NULL. A type that only the token knows (KEY_LAYOUT_OPAQUE) may have such attributes of
+ * any other type, except for CKA_PARAMETER_SET. */
 const struct key_part *key_type_find_part(const struct key_type *type, CK_OBJECT_CLASS class,
                                           CK_ATTRIBUTE_TYPE attribute);
 

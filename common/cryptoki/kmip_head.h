@@ -8,11 +8,12 @@
 #include "common/base/id.h"
 #include "common/cryptoki/attributes.h"
 
-/* The vendor attribute that holds an object's KMIP record. */
+/* The vendor attribute that holds an object's KMIP record: its KMIP state, dates and attributes. */
 #define CKA_CRATON_KMIP (CKA_VENDOR_DEFINED | 0x03720010UL)
 
-/* The size of an encoded head, in bytes. The head begins with the format number 1 as a u32. The
- * fields of struct kmip_head follow in their order, big endian. */
+/* The size in bytes of the fixed header (the head) at the start of an object's CKA_CRATON_KMIP
+ * value. The head begins with the format number 1 as a u32. The fields of struct kmip_head follow
+ * in their order, big endian. */
 #define KMIP_HEAD_SIZE 48
 
 /* The size of the largest KMIP record, including its head, in bytes. */
@@ -46,10 +47,10 @@ struct kmip_head {
  * with a valid head. The function does not check KMIP_RECORD_SIZE_MAX. */
 bool kmip_head_parse(struct bytes record, struct kmip_head *out);
 
-/* Returns true if `object` is a KMIP object, and decodes its head into `out` unless that is NULL. A
- * KMIP object is a private token object with a valid record. It must be a data object, or a secret
- * key whose type does not have KEY_LAYOUT_OPAQUE. Opaque types are excluded because earlier
- * releases let their keys store any attribute. */
+/* Returns true if `object` is a KMIP object, and decodes the header of its CKA_CRATON_KMIP value
+ * into `out` unless that is NULL. A KMIP object is a token object with CKA_PRIVATE true and a valid
+ * CKA_CRATON_KMIP. It must be a data object or a secret key. Key types that only the token knows
+ * (KEY_LAYOUT_OPAQUE) are excluded, because earlier releases let such keys store any attribute. */
 bool kmip_head_of_object(const struct attribute_list *object, struct kmip_head *out);
 
 /* Appends the KMIP_HEAD_SIZE bytes of the encoded `head` to `out`. */

@@ -34,8 +34,9 @@ CK_RV mechanism_check_use(const Craton__Mechanism *mechanism, CK_FLAGS use);
  * `mechanism_find(mechanism->type)`. `keys` has the token's handles for `mechanism->keys` in the
  * same order, and is NULL if there are none.
  *
- * `takes_bytes` and the errors are as for mechanism_to_wire. The function also returns
- * CKR_MECHANISM_PARAM_INVALID if the number of keys is not the number that the parameter needs. */
+ * If `takes_bytes` is true, an unknown mechanism may have a plain byte string as its parameter. The
+ * errors are as for mechanism_to_wire. The function also returns CKR_MECHANISM_PARAM_INVALID if the
+ * number of keys is not the number that the parameter needs. */
 CK_RV mechanism_from_wire(struct mechanism_row row, const Craton__Mechanism *mechanism,
                           bool takes_bytes, const CK_OBJECT_HANDLE *keys, CK_MECHANISM **out);
 

@@ -58,13 +58,14 @@ struct block {
 	/* The number of bytes that the current pass has reserved so far. */
 	size_t size;
 
-	/* True if a pass could not lay out everything. The two passes may then have differed, so
-	 * the block must not be used. */
+	/* True if the pass that counts the bytes, or the pass that fills them, could not lay out
+	 * everything. The two passes may then have differed, so the block must not be used. */
 	bool failed;
 };
 
-/* Reserves `size` bytes in `block`, aligned for any type, and returns their address. Returns NULL
- * during the pass that only counts. */
+/* Reserves `size` bytes in `block`, aligned for any type, and returns their address. A block is
+ * laid out twice, and the first pass only counts the bytes to allocate. During that pass, the
+ * function returns NULL. */
 static inline void *block_take(struct block *block, size_t size)
 {
 	void *at = block->data ? block->data + block->size : NULL;
@@ -74,5 +75,6 @@ static inline void *block_take(struct block *block, size_t size)
 }
 
 /* Copies the bytes of `from` into `block` and returns the address of the copy. Returns NULL if
- * `from` is empty, and during the pass that only counts. */
+ * `from` is empty, and during the first pass over a block, which only counts the bytes to
+ * allocate. */
 void *block_copy(struct block *block, const ProtobufCBinaryData *from);

@@ -9,13 +9,14 @@
 #pragma once
 #include "common/messages/craton.pb-c.h"
 
-/* A message that envelope_init has split into head and body, and measured for packing. */
+/* A protobuf message that envelope_init has split and measured for packing. The body is the member
+ * that is set in the oneof of a Request or a Reply, and the head is all other fields. */
 struct message_envelope {
 	/* The fields outside the body. This points to `copy`, or to the message itself if that has
 	 * no body. */
 	const ProtobufCMessage *head;
 
-	/* The message's body, or NULL if it has none. */
+	/* The message's body (the member of its oneof that is set), or NULL if it has none. */
 	const ProtobufCMessage *body;
 
 	/* The protobuf field number of the body. */
@@ -39,8 +40,8 @@ void envelope_init(struct message_envelope *envelope, const ProtobufCMessage *me
 /* Writes the packed message to `out`, which must have room for `envelope->size` bytes. */
 void envelope_pack(const struct message_envelope *envelope, uint8_t *out);
 
-/* Gives the same result as protobuf_c_message_unpack for any input. It is faster if `data` has
- * exactly one body, as its last field. */
+/* Gives the same result as protobuf_c_message_unpack for any input. It is faster if `data` is a
+ * Request or a Reply that has exactly one member of its oneof, as its last field. */
 ProtobufCMessage *envelope_unpack(const ProtobufCMessageDescriptor *descriptor,
                                   ProtobufCAllocator *allocator, size_t size, const uint8_t *data);
 

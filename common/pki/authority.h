@@ -87,9 +87,10 @@ enum err authority_create_after(const struct authority *present,
                                 const struct authority_files *files, const char *passphrase_file,
                                 struct authority *out, struct complaint *complaint);
 
-/* Opens only the authority's key from the file at `path`, without choosing an issuer certificate. A
- * key in a token must belong to one of the certificates in authority->trusted. If `other` is not
- * NULL, its passphrase is tried first. The caller calls authority_close, also after an error. */
+/* Opens only the certificate authority's private key from the file at `path`, without choosing an
+ * issuer certificate. A key in a token must belong to one of the certificates in
+ * authority->trusted. If `other` is not NULL, the passphrase of that open authority is tried first.
+ * The caller calls authority_close, also after an error. */
 enum err authority_open_key(struct authority *authority, const char *path,
                             const char *passphrase_file, const struct authority *other,
                             struct complaint *complaint);

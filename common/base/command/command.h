@@ -13,7 +13,8 @@
 /* The most rows in a program's table of options. */
 #define COMMAND_OPTIONS_MAX 128
 
-/* The most arguments that are not options: two words of a command's name, and its operands. */
+/* The largest number of arguments on a command line, without the options. It covers a command's
+ * name of up to two words, and the operands. */
 #define COMMAND_WORDS_MAX 4098
 
 /* The most times that a repeatable option may be given. */
@@ -121,13 +122,14 @@ struct program {
 	/* Help texts of options that differ in certain commands. May be NULL. */
 	const struct option_text *option_texts;
 
-	/* Keeps the command lines of releases that used getopt_long working. It is NULL for a
-	 * program without such releases. Otherwise it has one string of option names, separated by
-	 * spaces, for each such release. The oldest comes first, and NULL ends the list.
+	/* The options of earlier releases that parsed their command line with getopt_long, so that
+	 * command lines written for those releases still work. It is NULL for a program without
+	 * such releases. Otherwise it has one string of option names, separated by spaces, for each
+	 * such release. The oldest comes first, and NULL ends the list.
 	 *
-	 * The listed options may be abbreviated, a short option may be joined to its value, and
-	 * parsing stops at --help or --version. The parser then does not refuse an option that
-	 * belongs to another command, so the program must check that itself. */
+	 * If the field is set, the listed options may be abbreviated, a short option may be joined
+	 * to its value, and parsing stops at --help or --version. The parser also does not refuse
+	 * an option that belongs to another command, so the program must check that itself. */
 	const char *const *getopt_releases;
 };
 

@@ -129,12 +129,14 @@ bool parser_in_section(const struct parser *p, const struct config_key *key);
  * NULL, returns true if `key` belongs to any section that is not repeatable. */
 bool key_belongs_to(const struct config_key *key, const struct config_group *group);
 
-/* Returns a pointer to the field of the output struct that counts the sections of `group`. */
+/* Returns a pointer to the field of the caller's settings struct that counts the sections of the
+ * repeatable kind `group`, such as [member a] and [member b]. */
 size_t *parser_item_count(const struct parser *p, const struct config_group *group);
 
-/* Stores default values in the struct at `base`. In a repeatable section, `base` is that section's
- * new array item. Otherwise `base` is the output struct, and gets the defaults of all sections that
- * are not repeatable. Returns false if memory runs out. */
+/* Stores default values in the struct at `base`. If the parser is in a repeatable section, such as
+ * [member a], `base` is the new array item for that section. Otherwise `base` is the caller's whole
+ * settings struct, and gets the defaults of all sections that are not repeatable. Returns false if
+ * memory runs out. */
 bool parser_set_presets(struct parser *p, uint8_t *base);
 
 /* Ends the current section. If it is a repeatable section and lacks a required key, records an

@@ -8,14 +8,16 @@
  * in requests, a code is only secret ‖ commitment.
  *
  * The commitment is the start of an HMAC-SHA256 whose key is the secret. Its input is
- * "craton join code 1\0", followed by the SHA-256 of each field of struct join_offer: the name, the
- * level, the hash of the TLS key, and the hash of the transport key. The checksum is the start of
- * the SHA-256 of the bytes before it. */
+ * "craton join code 1\0", followed by the SHA-256 of each field of struct join_offer: the node's
+ * name, its token's protection level, the hash of the TLS key, and the hash of the transport key
+ * (the temporary RSA key under which the token receives the cluster's shared keys). The checksum is
+ * the start of the SHA-256 of the bytes before it. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/base/secret.h"
 
-/* The size of a join code in memory, in bytes: the secret and the commitment. */
+/* The size in memory of a join code (the code with which an operator admits a new host), in bytes.
+ * The code consists of a random secret and a shortened HMAC over the host's name and keys. */
 #define JOIN_CODE_SIZE 36
 
 #define JOIN_CODE_DIGITS 64
@@ -26,28 +28,34 @@
 /* The value of join_offer.level for a witness, which is a node without a token. */
 #define JOIN_OFFER_WITNESS "witness"
 
-/* The properties of a joining host that its join code commits to. */
+/* The properties of a host that asks to join the cluster. The join code, which the operator copies
+ * from that host, contains an HMAC over them, so that they cannot be replaced on the way. */
 struct join_offer {
 	/* The name of the new node. */
 	const char *name;
 
-	/* The protection level of the host's token (docs/security.md). It is empty if the token
-	 * already holds the domain keys, and JOIN_OFFER_WITNESS if the host has no token. */
+	/* The name of the protection level, such as "trusted", which says how well the host's token
+	 * will protect the domain keys (docs/security.md). These are the keys that all tokens of
+	 * the cluster share to wrap the stored keys. The text is empty if the token already holds
+	 * them, and is JOIN_OFFER_WITNESS if the host has no token. */
 	const char *level;
 
 	/* The SHA-256 of the SubjectPublicKeyInfo of the host's TLS key. */
 	struct bytes tls_key;
 
-	/* The SHA-256 of the SubjectPublicKeyInfo of the transport key, under which the token
-	 * receives the domain keys. It is empty if the token already holds them. */
+	/* The SHA-256 of the SubjectPublicKeyInfo of a temporary RSA key in the host's token. The
+	 * token receives the domain keys (the keys that all tokens of the cluster share) wrapped
+	 * under this RSA key. The field is empty if the token already holds the domain keys. */
 	struct bytes transport_key;
 };
 
-/* Creates a join code for `offer`, with a new random secret. The caller frees it with
- * secret_destroy. Returns NULL if memory or random numbers are not available. */
+/* Creates the join code with which an operator admits the host that `offer` describes to the
+ * cluster. The code consists of a new random secret and an HMAC over `offer`. The caller frees the
+ * code with secret_destroy. Returns NULL if memory or random numbers are not available. */
 struct secret *join_code_create(const struct join_offer *offer);
 
-/* Returns true if `code` was created for exactly this offer. */
+/* Returns true if the join code `code` was created for a host with exactly the name, keys and other
+ * properties in `offer`. */
 bool join_code_matches(const struct secret *code, const struct join_offer *offer);
 
 /* Writes the code as text for the operator. The text is secret, so the caller must wipe it. */

@@ -42,8 +42,8 @@ uint64_t log_dropped(void);
 #define LOG_GAP_FORMAT "log lines dropped count=%llu"
 
 /* Sets up the log of the PKCS#11 library. If CRATON_DEBUG is set, lines of all levels go to stderr
- * or to the file that it names. Lines are dropped as after log_drop_when_stuck. It is safe to call
- * this function again. */
+ * or to the file that it names. This call also makes logging drop lines, instead of blocking, when
+ * the log's reader does not keep up. It is safe to call this function again. */
 void log_as_environment_says(void);
 
 /* Returns "error", "warn", "info" or "debug". */

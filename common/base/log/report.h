@@ -10,8 +10,8 @@
 #include "common/base/log/log.h"
 #include <stdbool.h>
 
-/* Turns the copying of reports to syslog on or off. It is off at first. The PKCS#11 library turns
- * it on, because its own log is usually off. */
+/* Sets whether report_line also sends its lines to syslog. That is off at first. The PKCS#11
+ * library turns it on, because its own log is usually off. */
 void report_to_syslog(bool yes);
 
 /* Logs a line as log_line does, and also sends it to syslog if report_to_syslog has turned that on.

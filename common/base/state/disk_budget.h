@@ -30,9 +30,10 @@ struct disk_usage {
  * the file system does not report its size. */
 bool disk_usage_measure(const char *folder, struct disk_usage *out);
 
-/* Returns the unit in which the size of the logs is limited, in bytes. It is 1/32 of the free space
- * plus the node's files, and at least 256 KiB. Each log may grow to one or two units, so that all
- * logs together take about a quarter of that total. */
+/* Returns the number of bytes that serves as the unit for the size limits of the Raft log and of
+ * SQLite's write-ahead logs. The unit is 1/32 of the sum of the free space and the node's files,
+ * and at least 256 KiB. Each log may grow to one or two units, so that all logs together take about
+ * a quarter of that sum. */
 uint64_t disk_budget_unit(const struct disk_usage *usage);
 
 /* Returns how many bytes the database of objects may hold. The limit leaves enough disk space for
@@ -43,6 +44,7 @@ uint64_t disk_budget_directory(const struct disk_usage *usage);
  * limits nothing. */
 #define DISK_UNIT_UNKNOWN (UINT64_C(1) << 30)
 
-/* Measures the state folder, and returns its disk_budget_unit. Returns DISK_UNIT_UNKNOWN if the
+/* Measures the state folder and its free space, and returns the unit for the size limits of the
+ * Raft log and the write-ahead logs, in bytes (disk_budget_unit). Returns DISK_UNIT_UNKNOWN if the
  * folder cannot be measured. */
 uint64_t disk_budget_measure_unit(const char *folder);

@@ -7,10 +7,12 @@
  * incarnation id, protected by an HMAC. Its phase is "making" until the log has been created, and
  * then "ready".
  *
- * If a file is missing although its step was completed, the folder is damaged. An interrupted step
- * is simply repeated, because the node has not yet promised anything to another node.
+ * If a file is missing although the setup step that creates it was completed, the folder is
+ * damaged. An interrupted setup step is simply repeated, because the node has not yet promised
+ * anything to another node.
  *
- * When a function fails, its `complaint` tells the operator what to do. */
+ * When a function fails, it writes an error message to `complaint` that tells the operator what to
+ * do. */
 #pragma once
 #include "common/base/path.h"
 #include "common/base/err.h"
@@ -36,8 +38,8 @@ enum state_folder_step {
 	 * state_folder_claim. */
 	STATE_FOLDER_EMPTY,
 
-	/* The folder has its owner. The caller creates the Raft log, and then calls
-	 * state_folder_complete. */
+	/* The folder records which node owns it, but has no Raft log yet. The caller creates the
+	 * Raft log, and then calls state_folder_complete. */
 	STATE_FOLDER_CLAIMED,
 
 	/* The database of objects and the Raft log have both been created. */
@@ -58,7 +60,8 @@ struct state_folder {
 	enum state_folder_step step;
 
 	/* A random id that changes when the folder is wiped and set up again. Peers refuse a node
-	 * that returns with a different incarnation. It is valid from STATE_FOLDER_CLAIMED on. */
+	 * that returns with a different incarnation. The field is valid once the folder records its
+	 * owner (STATE_FOLDER_CLAIMED). */
 	struct id incarnation;
 };
 
@@ -75,8 +78,8 @@ enum err state_folder_lock(const char *path, struct state_folder **out,
 void state_folder_unlock(struct state_folder *folder);
 
 /* Checks that the folder belongs to `owner`, and sets folder->step to the next step of its setup.
- * Removes the files of a step that was interrupted. The name and the secret in `owner` are not
- * copied, so they must outlive `folder`.
+ * If an earlier setup was interrupted, this call also removes the files of the unfinished step. The
+ * name and the secret in `owner` are not copied, so they must outlive `folder`.
  *
  * Returns ERR_CONFIG if the folder belongs to another node or cluster, ERR_DAMAGED if a file is
  * missing or altered, and ERR_IO if a file cannot be read or written. */
@@ -98,8 +101,9 @@ enum err state_folder_claim(struct state_folder *folder, struct complaint *compl
 enum err state_folder_complete(struct state_folder *folder, struct complaint *complaint);
 
 /* Marks the folder at `path` as fully set up and as belonging to `owner`, in one call. A command
- * uses this after it has built both the database of objects and the Raft log itself. The owner's id
- * is recorded as assigned by the cluster. Returns ERR_IO or ERR_NO_MEMORY on failure. */
+ * uses this after it has built both the database of objects and the Raft log itself. This call also
+ * records owner->id as the node id that the cluster has assigned, as state_folder_give_id does.
+ * Returns ERR_IO or ERR_NO_MEMORY on failure. */
 enum err state_folder_own(const char *path, const struct state_owner *owner,
                           struct complaint *complaint);
 

@@ -19,8 +19,9 @@ enum err state_next_begin(const char *folder, char **path, struct complaint *com
  * already committed them. */
 void state_next_drop(const char *folder);
 
-/* Commits the new contents, and moves them over the state folder's old files. The new contents must
- * be complete, and none of their files may be open.
+/* Commits the files that the caller has built since state_next_begin as the state folder's new
+ * contents, and moves them over the old files. The new contents must be complete, and none of their
+ * files may be open.
  *
  * Returns ERR_IO on failure. The error message then says whether the new contents were committed
  * nevertheless. If so, the node's next start completes the move. */
@@ -31,7 +32,8 @@ enum err state_next_adopt(const char *folder, struct complaint *complaint);
  * folder is used. Returns ERR_IO on failure. */
 enum err state_next_finish(const char *folder, struct complaint *complaint);
 
-/* Returns the path from which to read the state folder's file `name`. After an interrupted
- * replacement, the current file may still be in the subfolder `adopted`. Readers that do not hold
- * the folder's lock need this function. */
+/* Returns the path from which to read the state folder's file `name`. If a replacement of the
+ * folder's contents was interrupted, the current version of the file may still be in the subfolder
+ * `adopted`, from which the new files are moved into place. Readers that do not hold the folder's
+ * lock need this function. */
 struct path state_next_find_file(const char *folder, const char *name);

@@ -26,21 +26,27 @@ enum err prompt_yes(const char *question, struct complaint *complaint);
  * `size` bytes is cut. Returns ERR_CONFIG if there is no terminal. */
 enum err prompt_line(const char *question, char *out, size_t size, struct complaint *complaint);
 
-/* Describes a token that asks for the domain keys, but would protect them less well than the token
- * that gives them. docs/security.md explains the protection levels. */
+/* Describes a new token that is to receive a copy of the domain keys (the keys that all tokens of
+ * the cluster share to wrap the stored keys), but would protect them less well than the token that
+ * exports them. docs/security.md explains the protection levels. */
 struct lower_level {
-	/* The name of the node or spare token that asks for the domain keys. */
+	/* The name of the new node, or of the spare token (kept offline for recovery), that is to
+	 * receive a copy of the cluster's shared wrapping keys. */
 	const char *applicant;
 
-	/* The name of the protection level of the token that asks for the keys. */
+	/* The name of the receiving token's protection level, such as "user". The level says how
+	 * well that token would keep the cluster's shared wrapping keys secret. */
 	const char *level;
 
-	/* The name of the protection level of the token that gives the keys. */
+	/* The name of the exporting token's protection level, such as "trusted". The level says how
+	 * well that token keeps the cluster's shared wrapping keys secret. */
 	const char *giver;
 };
 
-/* Obtains the operator's consent to give the domain keys to a token with a lower protection level.
- * `accepted` is the value of --accept-level. If it is NULL, the operator is asked at the terminal.
+/* Obtains the operator's consent to copy the domain keys (the keys that all tokens of the cluster
+ * share to wrap the stored keys) to a token that would protect them less well than the exporting
+ * token does. `lower` names the protection levels of both tokens. `accepted` is the value of
+ * --accept-level. If it is NULL, the operator is asked at the terminal.
  *
  * Returns ERR_REFUSED if `accepted` is not lower->level or the operator declines, and ERR_CONFIG if
  * there is no terminal. The error message names both levels and the option. */

@@ -6,8 +6,9 @@
 #pragma once
 #include "common/base/text/json_output.h"
 
-/* Starts a command's result. If `wants_json` is true, the stdio variable `stdout` points to stderr
- * until json_result_print or json_result_drop. File descriptor 1 is not changed. */
+/* Starts to collect the JSON result of a command. If `wants_json` is true, this call also points
+ * the stdio variable `stdout` to stderr until json_result_print or json_result_drop, so that text
+ * for people does not mix with the JSON. File descriptor 1 is not changed. */
 void json_result_begin(bool wants_json);
 
 bool json_result_is_wanted(void);
