@@ -9,7 +9,7 @@
 #include "common/pki/authority.h"
 
 struct authority_change {
-	/* The name of the node that is to make the change. */
+	/* The name of the node that is to change its list of trusted certificate authorities. */
 	const char *node;
 
 	/* The challenge that the node has issued for this change, which prevents a replay. */
@@ -20,7 +20,8 @@ struct authority_change {
 	struct bytes added, removed;
 };
 
-/* Signs the change with the key of `signer`, and appends the signature to `out`. */
+/* Signs `change`, a change to the certificate authorities that a node trusts, with the key of the
+ * authority `signer`, and appends the signature to `out`. */
 enum err authority_change_sign(const struct authority_change *change,
                                const struct authority *signer, struct buf *out,
                                struct complaint *complaint);

@@ -20,24 +20,27 @@
 typedef STACK_OF(X509) pki_certificates;
 
 /* Parses all certificates in a PEM text from a message (see pem_read_certificates). The first
- * certificate with a Craton identity is moved to the front. `source` names the text in error
- * messages. Returns ERR_CONFIG if the text has no certificate, so the list is never empty. */
+ * certificate with a Craton identity (a subjectAltName URI:craton:KIND:NAME) is moved to the front.
+ * `source` names the text in error messages. Returns ERR_CONFIG if the text has no certificate, so
+ * the list is never empty. */
 enum err pki_certificates_parse(const void *data, size_t size, const char *source,
                                 pki_certificates **out, struct complaint *complaint);
 
-/* Reads all certificates from a user's file, in any format that key_file_read accepts. The result
- * is ordered as by pki_certificates_parse. `passphrase_file` is for PKCS #12, and may be NULL.
- * Returns ERR_NOT_FOUND if the file does not exist, and ERR_CONFIG if it has no certificate. */
+/* Reads all certificates from a user's file, in any format that key_file_read accepts. The first
+ * certificate of a node or client is moved to the front of the list. `passphrase_file` is for PKCS
+ * #12, and may be NULL. Returns ERR_NOT_FOUND if the file does not exist, and ERR_CONFIG if it has
+ * no certificate. */
 enum err pki_certificates_load(const char *path, const char *passphrase_file,
                                pki_certificates **out, struct complaint *complaint);
 
-/* Works like pki_certificates_load, for another person's certificate. Returns ERR_CONFIG if the
- * file also contains a private key, which only its owner should have. */
+/* Reads all certificates from a file that another person has supplied, as pki_certificates_load
+ * does. Returns ERR_CONFIG if the file also contains a private key, which only its owner should
+ * have. */
 enum err pki_certificates_load_public(const char *path, pki_certificates **out,
                                       struct complaint *complaint);
 
-/* Works like pki_certificates_load without a passphrase file. Use it for a file that a Craton
- * command has written. */
+/* Reads all certificates from the file at `path`, as pki_certificates_load does without a
+ * passphrase file. Use it for a file that a Craton command has written. */
 enum err pki_certificates_read(const char *path, pki_certificates **out,
                                struct complaint *complaint);
 
@@ -79,8 +82,8 @@ struct pki_description {
 bool pki_is_valid_now(const X509 *certificate);
 
 /* Fills `out` from the first certificate of `chain`, without verifying the chain. Returns
- * ERR_CONFIG if that certificate does not have exactly one Craton identity, or if its key or dates
- * cannot be read. */
+ * ERR_CONFIG if that certificate does not have exactly one Craton identity (a subjectAltName
+ * URI:craton:KIND:NAME), or if its key or dates cannot be read. */
 enum err pki_chain_describe(const pki_certificates *chain, const char *source,
                             struct pki_description *out, struct complaint *complaint);
 
@@ -90,8 +93,8 @@ bool pki_chain_has_key(const pki_certificates *chain, const EVP_PKEY *key);
 
 /* Checks a chain as a TLS peer will, and returns ERR_CONFIG if the peer would refuse it. The chain
  * must lead to one of `authorities` (common/wire/transport/tls_trust.h), be valid now, and have
- * strong keys. Its identity must match `expected` (identity_is). It must be usable by a TLS client,
- * and a node's chain also by a TLS server.
+ * strong keys. The role and name in its first certificate must match `expected` (identity_is). It
+ * must be usable by a TLS client, and a node's chain also by a TLS server.
  *
  * On success, `chain` is changed: it gets the missing intermediates from `authorities`, is put in
  * order, and loses the root. A peer then needs only the root to verify it. */

@@ -17,8 +17,9 @@ struct issuer_marks {
 /* Returns a short hash of the issuer of each certificate in `chain`, for as many as fit. */
 struct issuer_marks issuers_mark_chain(const pki_certificates *chain);
 
-/* Returns the two short hashes that issuers_mark_chain may give for a certificate from this
- * authority. One is computed from the authority's key identifier, and the other from its name. */
+/* Returns the two short hashes that identify `authority` as an issuer, for comparison with the
+ * result of issuers_mark_chain. One is computed from the authority's key identifier, and the other
+ * from its name. */
 struct issuer_marks issuers_mark_authority(X509 *authority);
 
 /* Returns true if two lists of issuer hashes (the bytes of a struct issuer_marks) have a hash in

@@ -21,7 +21,8 @@ struct key_forms;
 enum err pki_key_create(EVP_PKEY **out, struct complaint *complaint);
 
 /* Generates a new key of the same type and size as `model`, because a company's PKI may accept only
- * that kind. If `model` fails pki_key_check, the new key is on P-256 instead. */
+ * that kind. If `model` is too weak or unusable for TLS (pki_key_check), the new key is on P-256
+ * instead. */
 enum err pki_key_create_like(EVP_PKEY *model, EVP_PKEY **out, struct complaint *complaint);
 
 /* Encodes the private key as unencrypted PKCS #8 in PEM form. The caller frees *out with
@@ -44,9 +45,10 @@ enum err pki_key_save_encrypted(const EVP_PKEY *key, const struct secret *passph
 enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **out,
                       struct complaint *complaint);
 
-/* Works like pki_key_load, for a struct key_file that the caller has prepared. The caller can
- * inspect `file` afterwards, and must call key_file_finish on it. *out is a separate reference to
- * the key. */
+/* Reads a private key as pki_key_load does, but takes the path and the passphrase from `file`,
+ * which the caller has filled in. The caller can inspect `file` afterwards, and must call
+ * key_file_finish on it. *out stays valid after that, and the caller frees it with
+ * EVP_PKEY_free. */
 enum err pki_key_take(struct key_file *file, EVP_PKEY **out, struct complaint *complaint);
 
 /* Loads the private key at `path`. If the file does not exist, generates a key and saves it there.
@@ -58,7 +60,8 @@ typedef bool pki_decrypter(void *context, const struct secret *passphrase);
 
 /* Calls `decrypt` until a passphrase works. It first tries file->passphrase, if that is set. It
  * then reads a passphrase from file->passphrase_file or the terminal, and tries it both unchanged
- * and cleaned by secret_text_trim. Returns ERR_CONFIG if none of them works. */
+ * and without its line ends and byte-order mark (secret_text_trim). Returns ERR_CONFIG if none of
+ * them works. */
 enum err pki_passphrase_try(struct key_file *file, pki_decrypter *decrypt, void *context,
                             struct complaint *complaint);
 

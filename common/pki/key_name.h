@@ -34,14 +34,16 @@ struct key_filter {
 	struct id object;
 };
 
-/* A parsed key name. Only a URI sets the fields from `class` on. */
+/* A key's name from a command line, after parsing: a label, an id in hex digits or a PKCS#11 URI.
+ * Only a URI sets `class` and the fields after it. */
 struct key_name {
 	/* The name as it was given. The string is not copied, and belongs to the caller. */
 	const char *text;
 
-	/* The possible meanings of the name. An object has the name if it matches any of them. A
-	 * URI gives one filter. A word such as "cafe" is read both as a label and as a CKA_ID in
-	 * hex digits, and with 32 digits also as an object's id. */
+	/* The search filters, one for each way in which the name can be read. The name refers to
+	 * every object that matches at least one filter. A URI gives one filter. A word such as
+	 * "cafe" is read both as a label and as a CKA_ID in hex digits, and with 32 digits also as
+	 * an object's id. */
 	struct key_filter filters[KEY_FILTERS_MAX];
 
 	size_t filter_count;
@@ -49,7 +51,8 @@ struct key_name {
 	/* The object class from the URI's attribute `type`, or KEY_CLASS_ANY if there is none. */
 	CK_OBJECT_CLASS class;
 
-	/* The token label and the serial number that the URI demands of the slot. */
+	/* The label and the serial number that the token must have, from the PKCS#11 URI's
+	 * attributes `token` and `serial`. */
 	struct name_part token, serial;
 
 	bool has_slot_id;

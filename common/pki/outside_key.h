@@ -13,9 +13,10 @@
 
 struct outside_key;
 
-/* Parses `uri` and loads its PKCS#11 module, without using the token yet. `path` is the file that
- * the URI was read from. `pin_file` holds the token's PIN, and may be NULL. The caller frees *out
- * with outside_key_destroy, also after an error. */
+/* Prepares to sign with a certificate authority's key that is kept in a token. Parses the key's
+ * PKCS#11 `uri` and loads the module that it names, without using the token yet. `path` is the file
+ * that the URI was read from. `pin_file` holds the token's PIN, and may be NULL. The caller frees
+ * *out with outside_key_destroy, also after an error. */
 enum err outside_key_open(const char *uri, const char *path, const char *pin_file,
                           struct outside_key **out, struct complaint *complaint);
 

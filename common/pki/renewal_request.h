@@ -44,23 +44,24 @@ struct renewal_claim {
  * renewal_claim_finish on `out`, also after an error.
  *
  * Returns ERR_CONFIG unless all of these hold: the present and the new key have both signed the
- * request, the two keys differ, renewal_has_role accepts the certificate's role, and the signing
- * request asks only for the present identity. */
+ * request, the two keys differ, the certificate belongs to a client, an auditor or a backup job
+ * (renewal_has_role), and the signing request asks only for the present identity. */
 enum err renewal_request_verify(const Craton__RenewalRequest *request, struct renewal_claim *out,
                                 struct complaint *complaint);
 
 void renewal_claim_finish(struct renewal_claim *claim);
 
-/* Returns the data that the requester's present authority signs in the answer to a renewal:
- * `identity`, the new chain and the list of authorities to trust. They are arranged as a struct
- * authority_change, for authority_change_sign and authority_change_is_signed. The result points
- * into both arguments. */
+/* Returns the signed part of `answer`, which is a certificate authority's answer to a request to
+ * renew a certificate. That part consists of the requester's `identity`, its new certificate chain
+ * and the list of authorities that it is to trust. The three are put into a struct authority_change
+ * only so that authority_change_sign can sign them and authority_change_is_signed can verify them.
+ * The signer is the requester's present authority. The result points into both arguments. */
 struct authority_change renewal_describe_answer(const char *identity,
                                                 const Craton__RenewalAnswer *answer);
 
-/* Returns true for the roles whose certificates are renewed by such a request: clients, auditors
- * and backups. Certificates of nodes and administrators are renewed directly, by a command that has
- * the authority. */
+/* Returns true for the roles whose certificates are renewed by sending a RenewalRequest through the
+ * cluster: clients, auditors and backup jobs. Certificates of nodes and administrators are renewed
+ * directly, by a command that can sign with the certificate authority's key. */
 bool renewal_has_role(enum identity_kind kind);
 
 /* Returns the time at which the certificate is due for renewal, in Unix seconds. That is when two

@@ -11,11 +11,14 @@ struct call_note_text {
 	char text[1024];
 };
 
-/* Describes `note` in a sentence that lacks its subject, for example "leaves 2 kinds of calls to
- * other members (CKM_AES_CTR): …". The caller puts the note's nodes, or the cluster, in front. The
- * sentence names at most the first six mechanisms. */
+/* Describes `note`, which reports a group of PKCS#11 calls for which the nodes' tests of their
+ * tokens found something special. The result is a sentence that lacks its subject, for example
+ * "leaves 2 kinds of calls to other members (CKM_AES_CTR): …". The caller supplies the subject: the
+ * names of the note's nodes, or the cluster. The sentence names at most the first six
+ * mechanisms. */
 struct call_note_text call_note_describe(const Craton__CallNote *note);
 
-/* Returns a JSON array with one object for each note. Unlike the text, an object lists all calls of
- * its note. The caller owns the array. */
+/* Returns a JSON array with one object for each note. A note reports a group of PKCS#11 calls for
+ * which the nodes' tests of their tokens found something special. The object lists all these calls,
+ * whereas call_note_describe shortens the list. The caller owns the array. */
 json_t *call_notes_to_json(Craton__CallNote *const *notes, size_t count);

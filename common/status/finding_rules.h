@@ -197,7 +197,8 @@ RULE(FINDING_PIN_OLD, "token_pin_changed", WARNING, 0,
 	"still runs with its token's old PIN",
 	"$R")
 
-/* Findings about a token that may allow the domain keys to be exported. */
+/* Findings about a token that may allow the export of the domain keys (the keys that all tokens
+ * share to protect stored keys). */
 RULE(FINDING_PAIR_EXPOSES, "token_exposes_keys", WARNING, TRAIT_CLAUSE,
 	"root on its host can export the domain keys and read every key, because an older release "
 	"set up its token",
@@ -266,7 +267,8 @@ RULE(FINDING_ACT_WAITS, "act_waits", NOTE, TRAIT_CLAUSE,
 	"act $1 of $2 waits $3",
 	"`craton approve $1` shows it")
 
-/* Findings about backups, and about spare tokens, which hold the domain keys for a recovery. */
+/* Findings about backups, and about spare tokens. A spare token belongs to no node, and keeps a
+ * copy of the cluster's shared wrapping keys (the domain keys) for a recovery. */
 RULE(FINDING_BACKUP_MISSING, "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"no backup was taken yet",
 	SAVE_BACKUP)

@@ -32,13 +32,15 @@ enum severity {
 /* Returns "note", "warning" or "critical". */
 const char *severity_name(enum severity severity);
 
-/* Flags that say what a kind of finding implies and where it is shown (finding_rule.traits). */
+/* Flags that say what a kind of finding (a problem or note in the cluster's status) implies and
+ * where it is shown (finding_rule.traits). */
 enum finding_trait {
-	/* The finding makes `craton status` exit with status 1. */
+	/* `craton status` exits with status 1 if it reports a problem with this flag. */
 	TRAIT_FAILS = 1 << 0,
 
-	/* The finding means that the member counts as out of service: it serves no applications, or
-	 * cannot serve them fully. A rule with this flag always has TRAIT_FAILS too. */
+	/* A member that has a problem with this flag counts as out of service: it serves no
+	 * applications, or cannot serve them fully. A rule with this flag always has TRAIT_FAILS
+	 * too. */
 	TRAIT_OUT = 1 << 1,
 
 	/* The text output of `craton status` prints no line for the finding, because it shows the
@@ -49,12 +51,13 @@ enum finding_trait {
 	 * use. */
 	TRAIT_NOT_DEV = 1 << 3,
 
-	/* The text has its own grammatical subject ("its certificate has expired"). Without this
-	 * flag the text continues "Node NAME" or "The cluster" ("is starting"). */
+	/* The message text has its own grammatical subject ("its certificate has expired"). Without
+	 * this flag the text continues "Node NAME" or "The cluster" ("is starting"). */
 	TRAIT_CLAUSE = 1 << 4,
 };
 
-/* The kinds of finding, one for each row of common/status/finding_rules.h. */
+/* The kinds of finding (a problem or note in the cluster's status), one for each row of
+ * common/status/finding_rules.h. */
 enum finding_id {
 #define RULE(id, ...) id,
 #include "common/status/finding_rules.h"
@@ -62,8 +65,9 @@ enum finding_id {
 	FINDING_ID_COUNT
 };
 
-/* The fixed description of one kind of finding. `text` and `remedy` are templates, in which
- * commands stand in `backticks`. finding_init replaces these placeholders:
+/* The fixed description of one kind of finding (a problem or note in the cluster's status). `text`
+ * and `remedy` are templates, in which commands stand in `backticks`. finding_init replaces these
+ * placeholders:
  *
  *   $N        the finding's subject, usually a member's name
  *   $F        the path of craton.conf
@@ -89,13 +93,15 @@ struct finding_rule {
 	const char *text, *remedy;
 };
 
-/* Returns the rule of the kind `id`. The rule is static. */
+/* Returns the code, severity and message templates for status problems of the kind `id`. The result
+ * is static. */
 const struct finding_rule *finding_get_rule(enum finding_id id);
 
 #define FINDING_SUBJECT_SIZE 272
 #define FINDING_DETAILS_MAX 3
 
-/* One reported finding, with the placeholders of its rule filled in. */
+/* One problem or note in the cluster's status, with the $ placeholders of its message templates
+ * filled in. */
 struct cluster_finding {
 	enum finding_id id;
 	const struct finding_rule *rule;
@@ -109,10 +115,12 @@ struct cluster_finding {
 	char text[1280], remedy[1024];
 };
 
-/* Fills `finding` from the rule `id`. `runner` is an enum node_runner
- * (common/base/terminal/advice.h) that tells how the subject node is run. `file` is the path of
- * craton.conf, or NULL for just that name. `details` has the values of $1 to $3, and ends with
- * NULL. A text that does not fit is truncated. */
+/* Fills `finding`, a problem or note for the cluster's status, from the message templates of the
+ * kind `id`. `subject` names the member that it is about, and is empty for the whole cluster.
+ * `runner` is an enum node_runner (common/base/terminal/advice.h) that tells how the subject node
+ * is run. `file` is the path of craton.conf, or NULL to print just "craton.conf". `details` has the
+ * values of the templates' placeholders $1 to $3, and ends with NULL. A text that does not fit is
+ * truncated. */
 void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject,
                   int64_t runner, const char *file, const char *const *details);
 
@@ -132,32 +140,34 @@ struct finding_words finding_state_remedy(const struct cluster_finding *finding)
 /* A callback that receives one finding. `finding` is valid only during the call. */
 typedef void finding_visitor(void *context, const struct cluster_finding *finding);
 
-/* Calls `visit` for every finding of `view`: first for the findings of each member, then for the
- * findings of the cluster as a whole. */
+/* Works out the problems and notes (findings) that `view` shows, and calls `visit` for each: first
+ * for the findings of each member, then for the findings of the cluster as a whole. */
 void status_judge(const struct cluster_view *view, finding_visitor *visit, void *context);
 
-/* Calls `visit` for every finding about `member`. If the member does not serve applications, the
- * finding that gives the reason comes first. */
+/* Calls `visit` for every problem or note (finding) that `view` shows about `member`. If the member
+ * does not serve applications, the finding that gives the reason comes first. */
 void status_judge_member(const struct cluster_view *view, const struct view_member *member,
                          finding_visitor *visit, void *context);
 
-/* Stores in `out` the first finding that explains why `member` is out of service (a finding with
+/* Stores in `out` the first problem that explains why `member` is out of service (a finding with
  * TRAIT_OUT), and returns true. Returns false if the member has no such finding. */
 bool status_find_trouble(const struct cluster_view *view, const struct view_member *member,
                          struct cluster_finding *out);
 
-/* Sets counts[id] to the number of findings of the kind `id` in `view`, for every kind. */
+/* Sets counts[id] to the number of problems or notes (findings) of the kind `id` in `view`, for
+ * every kind. */
 void status_count_findings(const struct cluster_view *view, size_t counts[FINDING_ID_COUNT]);
 
-/* Returns true if `view` has a finding with TRAIT_FAILS, so that `craton status` exits with 1. */
+/* Returns true if `view` shows a problem that makes `craton status` exit with status 1 (a finding
+ * with TRAIT_FAILS). */
 bool status_has_failure(const struct cluster_view *view);
 
 /* Returns the number of members whose tokens disagree with other members' tokens about a type of
- * key, so that one token cannot open keys that another token makes. */
+ * key, so that one token cannot load keys of that type that another token has made. */
 size_t status_count_odd_tokens(const Craton__Status *facts);
 
-/* Returns how long before `wall_ms` the oldest change was made that no backup contains yet. Returns
- * 0 if there is no such change. */
+/* Returns the age in milliseconds, at the time `wall_ms`, of the oldest change that no backup
+ * contains yet. Returns 0 if there is no such change. */
 int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_ms);
 
 /* ---- Finding the certificates that need renewal. The cluster records the certificates of clients,
@@ -175,8 +185,9 @@ bool expiry_is_entry_overdue(const Craton__CertificateInfo *entry, int64_t wall_
 /* Reduces list->entries to the certificates that need renewal, sorted by earliest expiry, and frees
  * all other entries.
  *
- * Only an identity's current certificate counts. That is the one recorded last, apart from revoked
- * certificates and from successors in list->renewals that their holder does not use yet. It is kept
- * if it is overdue, or has less than STATUS_NOTICE_S left. Certificates of nodes are dropped,
- * because each node itself reports the certificate that it uses. */
+ * Only the current certificate of each identity (such as "client:web") counts. That is the one
+ * recorded last, ignoring revoked certificates and renewed certificates that are not in use yet
+ * (list->renewals). It is kept if it is in the last quarter of its lifetime, or has less than
+ * STATUS_NOTICE_S left. Certificates of nodes are dropped, because each node itself reports the
+ * certificate that it uses. */
 void expiry_keep_due(Craton__CertificateListReply *list, int64_t wall_ms);

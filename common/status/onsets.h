@@ -4,10 +4,12 @@
 #pragma once
 #include "common/status/findings.h"
 
-/* The number of findings that are remembered. Any further finding looks new at every update. */
+/* The most status problems and notes (findings) for which a node remembers when it first saw them.
+ * Any further finding looks new at every call of onsets_update. */
 #define ONSETS_MAX 256
 
-/* The onset of one finding, which is identified by its kind and its subject. */
+/* The record of when the node first saw one problem or note (finding) in the cluster's status. The
+ * finding is identified by its kind and by the member that it is about. */
 struct onset {
 	enum finding_id id;
 	char subject[FINDING_SUBJECT_SIZE];
@@ -15,19 +17,20 @@ struct onset {
 	/* The monotonic time of the update that first saw the finding. */
 	int64_t since_ms;
 
-	/* True if the latest view has the finding. onsets_update uses this to find ended
-	 * findings. */
+	/* True if the problem is still present in the latest status of the cluster. onsets_update
+	 * uses this to remove the records of problems that have ended. */
 	bool is_current;
 };
 
-/* The onsets of all current findings. The caller initialises the struct to zero. */
+/* The times at which the node first saw each current problem or note in the cluster's status. The
+ * caller initialises the struct to zero. */
 struct onsets {
 	size_t count;
 	struct onset list[ONSETS_MAX];
 };
 
-/* Computes the findings of `view`. Records `now_ms` as the onset of each new finding, and forgets
- * the findings that `view` does not have. */
+/* Works out the problems and notes (findings) that `view` shows. Records `now_ms` as the time at
+ * which each new finding was first seen, and forgets the findings that `view` does not have. */
 void onsets_update(struct onsets *onsets, const struct cluster_view *view, int64_t now_ms);
 
 /* Returns the monotonic time at which `finding` was first seen. Returns `now_ms` if the last call

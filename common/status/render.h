@@ -44,8 +44,8 @@ struct status_row status_format_row(const struct cluster_view *view,
 
 /* Prints the lines that `craton status` shows below its table: first the problems, then facts about
  * the cluster, then notes. Each line begins with a name and a colon, so that a script cannot
- * mistake it for a table row. `is_dev` is for a development cluster. It omits the findings with
- * TRAIT_NOT_DEV, and the lines about backups and spare tokens. */
+ * mistake it for a table row. `is_dev` is for a development cluster. It omits the problems and
+ * notes that are of no use there (TRAIT_NOT_DEV), and the lines about backups and spare tokens. */
 void status_print_lines(FILE *out, const struct cluster_view *view, bool is_dev);
 
 /* Returns the whole document that `craton status --json` prints. */
@@ -60,10 +60,11 @@ void status_add_member_json(json_t *object, const struct cluster_view *view,
 json_t *status_settings_to_json(const Craton__Status *facts);
 
 /* Returns a JSON object with the approvers and the acts (changes that wait for votes). `approvals`
- * must have passed status_are_approvals_well_formed. An act that came in a Status reply lacks its
- * description, so its field "words" is omitted. */
+ * must have passed status_are_approvals_well_formed. If `approvals` comes from a Status reply, the
+ * changes have no description, and the JSON field "words" is omitted. */
 json_t *status_approvals_to_json(const Craton__Approvals *approvals);
 
-/* Returns a JSON array of the spare tokens, which hold the domain keys but belong to no node.
- * `wall_ms` is the current time, which decides whether a token's check is due. */
+/* Returns a JSON array of the spare tokens. A spare token belongs to no node, and keeps a copy of
+ * the cluster's shared wrapping keys for a recovery. `wall_ms` is the current time, which decides
+ * whether it is time to test again that a token can open a backup. */
 json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms);

@@ -19,8 +19,8 @@ struct view_answer {
 	/* The name and the address under which the caller asked the member. */
 	const char *name, *address;
 
-	/* True if craton.conf lists the member. In a view that a node builds, only that node itself
-	 * counts as listed. */
+	/* True if craton.conf lists the member. If a node collects the status for its own status
+	 * page or metrics, this is true only for that node itself. */
 	bool is_listed;
 
 	/* `is_foreign` is true if the member belongs to another cluster than most members do.
@@ -52,9 +52,9 @@ struct view_member {
 	 * not asked. */
 	struct view_answer answer;
 
-	/* This member's entry in the list of peers that the informed member (cluster_view.informed)
-	 * reported. NULL for the informed member itself, and for a node that is not in the Raft
-	 * configuration. */
+	/* This member's entry in the list of peers from the one member whose reply is used for
+	 * facts about the whole cluster (cluster_view.informed). NULL for that reporting member
+	 * itself, and for a node that is not in the Raft configuration. */
 	const Craton__PeerStatus *peer;
 
 	/* This member's entry in the cluster's list of members, or NULL if none is known. */
@@ -63,8 +63,8 @@ struct view_member {
 	/* True if the member itself replied, with a Status or a NodeHealth. */
 	bool has_answered;
 
-	/* True if the member replied, or if the informed member (cluster_view.informed) has
-	 * recently received a message from it. */
+	/* True if the member replied, or if the member whose reply is used for facts about the
+	 * whole cluster (cluster_view.informed) has recently received a message from it. */
 	bool is_running;
 
 	/* True if the member votes in Raft. False for a learner. */
@@ -76,8 +76,9 @@ struct view_member {
 	/* True if the member has suspended consensus because it cannot write to its disk. */
 	bool is_suspended;
 
-	/* True if the member has no contact with a leader that has a majority. A distant learner
-	 * never holds a lease, but is not isolated while it is connected to the leader. */
+	/* True if the member has no contact with a leader that has a majority. A learner does not
+	 * count as isolated while it is connected to the leader, even if it is too far away to get
+	 * a lease (the leader's time-limited confirmation of contact). */
 	bool is_isolated;
 
 	/* True if `vitals` holds recent measurements of the member. */
@@ -112,8 +113,9 @@ struct cluster_view {
 	 * this cluster replied. */
 	const struct view_member *informed;
 
-	/* The Status reply of `informed`, which supplies all facts about the whole cluster. NULL if
-	 * no member replied, or if the members were asked with a client's rights. */
+	/* The Status reply that supplies all facts about the whole cluster. It comes from the
+	 * member `informed`. NULL if no member replied, or if the members were asked with a
+	 * client's rights. */
 	const Craton__Status *facts;
 
 	/* The cluster's list of members, including invited and removed members. It has
@@ -154,9 +156,9 @@ bool view_init(struct cluster_view *view, const struct view_answer *answers, siz
 /* Frees the view's array of members. The replies that the view borrowed are not freed. */
 void view_finish(struct cluster_view *view);
 
-/* Returns the Status reply whose field post_quantum_keys tells which members can open each type of
- * post-quantum key. This is view->facts, unless its list is empty, as it is from a leader of
- * release 0.2.0. Another member's reply is then used. view->facts must not be NULL. */
+/* Returns the Status reply whose field post_quantum_keys tells which members' tokens can load each
+ * type of post-quantum key. This is view->facts, unless its list is empty, as it is from a leader
+ * of release 0.2.0. Another member's reply is then used. view->facts must not be NULL. */
 const Craton__Status *view_find_key_openers(const struct cluster_view *view);
 
 /* Returns true if a peer counts as running: it is connected, and its last message came less than
@@ -164,9 +166,10 @@ const Craton__Status *view_find_key_openers(const struct cluster_view *view);
  * stay open. */
 bool view_is_heard(bool is_connected, int64_t heard_ms_ago);
 
-/* Returns true if the node that sent `status` is in contact (holds a lease from the leader), or is
- * a learner that is connected to the leader. A learner far from the other nodes never holds a
- * lease. It asks the leader before each reply instead. */
+/* Returns true if the node that sent `status` holds a lease (a time-limited confirmation that it is
+ * in contact with a leader that has a majority), or is a learner that is connected to the leader.
+ * The second case is for a learner that is too far away to get a lease, and asks the leader before
+ * each reply instead. */
 bool view_hears_leader(const Craton__Status *status);
 
 /* Returns `version`, or "0.1.0" if `version` is empty. Release 0.1.0 does not send its version. */
@@ -187,8 +190,8 @@ bool view_is_removed(const struct view_member *member);
  * token counts as serving if it has reported no state. */
 bool view_may_serve(const struct view_member *member);
 
-/* Returns the name of `state` as node_state_name does, except that a witness is called "running"
- * instead of "serving". */
+/* Returns the name of `state` as node_state_name does, except that a witness (a node without a
+ * token) is called "running" instead of "serving". */
 const char *view_name_own_state(enum node_state state, bool is_witness);
 
 /* Returns the word for the STATE column of `craton status`. This is the state that the member
@@ -200,12 +203,16 @@ const char *view_name_state(const struct view_member *member);
  * run is called "voter". */
 const char *view_name_role(const struct cluster_view *view, const struct view_member *member);
 
-/* Returns "active", "standby" or "draining", or "unknown" for a duty of a later release. */
+/* Returns the name of `duty`, which tells whether libraries use a member first ("active"), in
+ * reserve ("standby") or last ("draining"). Returns "unknown" for a value that only a later release
+ * defines. */
 const char *view_name_duty(Craton__Duty duty);
 
-/* Returns "witness" for a witness, and otherwise the name of the member's duty (view_name_duty). */
+/* Returns "witness" for a member that votes but has no token. For any other member, returns how
+ * libraries use it: "active", "standby" or "draining" (view_name_duty). */
 const char *view_name_member_duty(const struct view_member *member);
 
 /* Returns the protection level of the member's token, such as "trusted". The level tells how well
- * the token protects the domain keys. Returns an empty string if it is not known. */
+ * the token protects the domain keys (the keys that all tokens share to protect stored keys)
+ * against export. Returns an empty string if it is not known. */
 const char *view_find_protection(const struct cluster_view *view, const struct view_member *member);

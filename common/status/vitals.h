@@ -21,8 +21,8 @@ enum node_state {
 	/* A call into the token has exceeded its time limit and has not returned. */
 	NODE_TOKEN_HANGS,
 
-	/* The node finds no usable token with the cluster's domain keys, for example because the
-	 * token was wiped or replaced. */
+	/* The node finds no usable token with the domain keys (the keys that all tokens share to
+	 * protect stored keys), for example because the token was wiped or replaced. */
 	NODE_NEEDS_ENROLMENT,
 
 	NODE_STATE_COUNT
@@ -58,15 +58,16 @@ enum vital {
 	/* The seconds since the node started. */
 	VITAL_UPTIME_S,
 
-	/* The node's requests per second, multiplied by 1000, in its last monitoring sample. */
+	/* The node's requests per second, multiplied by 1000, over the last measuring interval of
+	 * about two seconds. */
 	VITAL_REQUESTS_MILLI,
 
-	/* The 99th percentile of the time that a request took in the last monitoring sample, in
-	 * microseconds. 0 if the sample had no request. */
+	/* The 99th percentile of the time that a request took, in microseconds, over the last
+	 * measuring interval of about two seconds. 0 if that interval had no request. */
 	VITAL_LATENCY_US,
 
-	/* The share of time for which the token's sessions were in use in the last monitoring
-	 * sample, in thousandths. */
+	/* The share of time for which the token's sessions were in use, in thousandths, over the
+	 * last measuring interval of about two seconds. */
 	VITAL_TOKEN_PERMILLE,
 
 	/* The seconds since an application's request last ended with a token or device error
@@ -124,23 +125,26 @@ enum vital {
 	 * node. Only the leader reports such a peer. 0 if there is none. */
 	VITAL_UNHEARD,
 
-	/* 1 if the domain's RSA key pair in the node's token can be misused to export the domain
-	 * keys (backend/domain/exposure.h). */
+	/* 1 if the RSA key pair that Craton keeps in the node's token for wrapping keys can be
+	 * misused to export the domain keys, which all tokens share to protect stored keys
+	 * (backend/domain/exposure.h). */
 	VITAL_PAIR_EXPOSES,
 
-	/* 1 if something in the node's token other than the domain's RSA key pair may allow the
-	 * domain keys to be exported (backend/domain/exposure.h). */
+	/* 1 if the node's token may allow the export of the domain keys, which all tokens share to
+	 * protect stored keys (backend/domain/exposure.h). An export through Craton's own RSA key
+	 * pair is reported by VITAL_PAIR_EXPOSES instead. */
 	VITAL_TOKEN_EXPOSES,
 
-	/* A number that identifies the domain's RSA key pair in the node's token
-	 * (backend/domain/domain.h). 0 if the token has no such pair, or has not been opened
-	 * yet. */
+	/* A number that identifies the RSA key pair that Craton keeps in the node's token for
+	 * wrapping keys (backend/domain/domain.h). Nodes compare it to see whether their tokens
+	 * have the same pair. 0 if the token has no such pair, or has not been opened yet. */
 	VITAL_PAIR_ID,
 
 	VITAL_COUNT
 };
 
-/* The count of numbers that release 0.2.0 sends. vitals_unpack rejects a report with fewer. */
+/* The count of numeric values in the report that a node of release 0.2.0 sends about its state.
+ * vitals_unpack rejects a report with fewer. */
 #define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX
 
 /* The indexes into vitals.texts. A text is empty if the sender's release does not report it. */
@@ -168,7 +172,8 @@ enum vital_text {
 	VITAL_TEXT_COUNT
 };
 
-/* The count of texts that release 0.2.0 sends. vitals_unpack rejects a report with fewer. */
+/* The count of texts in the report that a node of release 0.2.0 sends about its state.
+ * vitals_unpack rejects a report with fewer. */
 #define VITAL_TEXT_COUNT_MIN VITAL_WRITE_FAILURE
 
 /* The size in bytes of the buffer for one text, including the terminating NUL. */
@@ -189,8 +194,8 @@ struct vitals {
  * at the first zero byte, and is truncated if it does not fit. */
 void vitals_set_text(struct vitals *vitals, enum vital_text which, const void *text, size_t size);
 
-/* Serialises `vitals` into `out` and returns the size, or 0 if memory runs out. The integers of the
- * format are big endian:
+/* Serialises `vitals`, a node's report of its state and load, into `out` and returns the size, or 0
+ * if memory runs out. The integers of the format are big endian:
  *
  *   u8 count ‖ count × i64 number ‖ u8 count ‖ count × (u32 size ‖ text)
  *

@@ -11,8 +11,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* A placeholder that is the only entry of a list that admits no client, since an empty list would
- * admit all. Every release accepts this name in a list, and no certificate can have it. */
+/* A placeholder entry for a slot's access list. A list that is to admit no client has only this
+ * entry, because an empty list would admit all clients. Every release accepts this name in a list,
+ * and no certificate can have it. */
 #define ACCESS_LIST_NONE "client:@none"
 
 /* The rights of a client in a slot (docs/security.md). With RIGHTS_SIGN it may use stored keys only
@@ -29,7 +30,8 @@ const char *rights_name(enum rights rights);
  * text. */
 enum rights rights_parse(const char *text);
 
-/* Returns the length of the client's name in `entry`, which is the part before any "=". */
+/* Returns the length of the client's name in the access list entry `entry`, such as
+ * "client:web=sign". The name is the part before any "=". */
 size_t access_entry_get_name_size(const char *entry);
 
 /* Returns the rights that follow the "=" in `entry`. Returns RIGHTS_NONE if the entry names no

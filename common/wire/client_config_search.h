@@ -24,8 +24,9 @@ struct config_candidate {
 	bool is_foreign;
 };
 
-/* Checks whether there is a craton.conf at the search place `number`, which is below CONFIG_PLACES,
- * and fills in `place`. Returns:
+/* Checks whether there is a craton.conf at one of the standard paths, and fills in `place`.
+ * `number` is 0 for the path under $XDG_CONFIG_HOME, 1 for the path under $HOME/.config, and 2 for
+ * the system-wide file. Returns:
  *
  *   ERR_OK         The file exists and can be read.
  *   ERR_NOT_FOUND  There is no such file, or this user may not look into its folder.

@@ -25,9 +25,10 @@ uint64_t eviction_source_of_address(const struct sockaddr_storage *address);
  * eviction_source_of_address of the peer's address. For a Unix socket, it is the peer's user id. */
 uint64_t eviction_source_of_socket(int fd);
 
-/* Returns the connection to close: the oldest connection of the source that has the most.
- * `newcomer` is the source of the connection that needs room, and that connection is counted too.
- * If several sources have equally many, the source with the oldest connection is chosen. `count`
- * must be at least 1. The function has no side effects. */
+/* Returns the connection that a full listener closes to make room: the oldest connection of the
+ * source (remote host or local user) that has the most connections. `newcomer` is the source of the
+ * connection that needs room, and that connection is counted too. If several sources have equally
+ * many, the source with the oldest connection is chosen. `count` must be at least 1. The function
+ * has no side effects. */
 void *eviction_choose(const struct eviction_candidate *newest_first, size_t count,
                       uint64_t newcomer);

@@ -9,152 +9,168 @@
 
 /* ---- Features of release 0.2.0 */
 
-/* From this level on, the cluster records the time of its last backup. */
+/* From this cluster level (format version) on, the cluster records the time of its last backup. */
 #define BACKUP_LEVEL 2
 
-/* From this level on, wrong PINs are counted separately for each client, and a login stays valid
- * when its PIN is changed. */
+/* From this cluster level (format version) on, wrong PINs are counted separately for each client,
+ * and a login stays valid when its PIN is changed. */
 #define LOGINS_LEVEL 2
 
-/* From this level on, the directory has a record for each member (store/members.h). */
+/* From this cluster level (format version) on, the directory has a record for each member
+ * (store/members.h). */
 #define MEMBERS_LEVEL 2
 
-/* From this level on, every node can continue an object search after a given place, which is an
- * object's position in the order of creation. */
+/* From this cluster level (format version) on, every node can continue an object search from a
+ * given position in the order in which the objects were created. */
 #define PLACES_LEVEL 2
 
-/* From this level on, members publish records of their tokens, which show whether the tokens can
- * load each other's keys (node/proof/proof_view.h). */
+/* From this cluster level (format version) on, members publish records of their tokens, which show
+ * whether the tokens can load each other's keys (node/proof/proof_view.h). */
 #define PROOF_LEVEL 2
 
-/* From this level on, keys may be sealed (wrapped under a domain key) in the format SEAL_OAEP. */
+/* From this cluster level (format version) on, a secret key may be stored wrapped with RSA-OAEP,
+ * under the cluster's RSA key pair (the format SEAL_OAEP). */
 #define SEAL_OAEP_LEVEL 2
 
-/* From this level on, the cluster keeps records of its spare tokens. */
+/* From this cluster level (format version) on, the cluster keeps records of its spare tokens, which
+ * belong to no node and hold the cluster's shared wrapping keys for a recovery. */
 #define SPARE_LEVEL 2
 
-/* From this level on, tickets (proofs of a login) are authenticated with a key from the token
- * instead of the cluster secret (node/request/ticket.h). */
+/* From this cluster level (format version) on, tickets (proofs of a login) are authenticated with a
+ * key from the token instead of the secret that all nodes keep outside their tokens
+ * (node/request/ticket.h). */
 #define TICKET_LEVEL 2
 
-/* From this level on, nodes report their state, load and resources to each other
- * (common/status/vitals.h). */
+/* From this cluster level (format version) on, nodes report their state, load and resources to each
+ * other (common/status/vitals.h). */
 #define VITALS_LEVEL 2
 
 /* ---- Features of release 0.3.0 */
 
-/* From this level on, a single name can be added to a slot's access list or removed from it. */
+/* From this cluster level (format version) on, a single client can be added to a slot's access list
+ * or removed from it. */
 #define ACCESS_EDIT_LEVEL 3
 
-/* From this level on, the directory has the tables for the audit trail, for destroyed objects and
- * for the history of objects. */
+/* From this cluster level (format version) on, the directory has the tables for the audit trail,
+ * for destroyed objects and for the history of objects. */
 #define ADDED_TABLES_LEVEL 3
 
-/* From this level on, members publish the results of the survey, which tests what their tokens can
- * do (node/agreement/view.h). */
+/* From this cluster level (format version) on, members publish the results of their tests of what
+ * their tokens can do (node/agreement/view.h). */
 #define AGREEMENT_LEVEL 3
 
-/* From this level on, the cluster keeps an audit trail (store/audit.h). */
+/* From this cluster level (format version) on, the cluster keeps an audit trail (store/audit.h). */
 #define AUDIT_LEVEL 3
 
-/* From this level on, every node can restore a backup in the format BACKUP_FORMAT
- * (common/backup/file.h). */
+/* From this cluster level (format version) on, every node can restore a backup in the format
+ * BACKUP_FORMAT (common/backup/file.h). */
 #define BACKUP_FORMAT_LEVEL 3
 
-/* From this level on, the cluster can record and revoke certificates (store/certificates.h). */
+/* From this cluster level (format version) on, the cluster can record and revoke certificates
+ * (store/certificates.h). */
 #define CERTIFICATES_LEVEL 3
 
-/* From this level on, a secret session key may be created without its CKA_CHECK_VALUE, because
- * every node can compute that value when it is needed. */
+/* From this cluster level (format version) on, a secret session key may be created without its
+ * CKA_CHECK_VALUE, because every node can compute that value when it is needed. */
 #define DEFERRED_CHECK_LEVEL 3
 
-/* From this level on, destroyed objects can be kept for a while, so that an administrator can
- * undelete them (store/destroyed.h). */
+/* From this cluster level (format version) on, destroyed objects can be kept for a while, so that
+ * an administrator can undelete them (store/destroyed.h). */
 #define DESTROYED_LEVEL 3
 
-/* From this level on, every node can load a key whatever form its CKA_EC_PARAMS has, so the
- * attribute is always stored as the application gave it. */
+/* From this cluster level (format version) on, every node can load a key whatever form its
+ * CKA_EC_PARAMS has, so the attribute is always stored as the application gave it. */
 #define GIVEN_CURVE_LEVEL 3
 
-/* From this level on, nodes record whether their token is hardware (TokenRecord.is_hardware). */
+/* From this cluster level (format version) on, nodes record whether their token is hardware
+ * (TokenRecord.is_hardware). */
 #define HARDWARE_LEVEL 3
 
-/* From this level on, the directory records each object's creation, last use and retirement
- * (store/history.h). */
+/* From this cluster level (format version) on, the directory records each object's creation, last
+ * use and retirement (store/history.h). A key is retired when it loses its last permission to
+ * encrypt, wrap, sign or encapsulate. */
 #define HISTORY_LEVEL 3
 
-/* From this level on, C_InitToken cannot give a slot the label of another slot. Such a
- * TokenInitialised event has the result OUTCOME_CONFLICT. */
+/* From this cluster level (format version) on, C_InitToken cannot give a slot the label of another
+ * slot. Such a TokenInitialised event has the result OUTCOME_CONFLICT. */
 #define LABELS_LEVEL 3
 
-/* From this level on, a restored or recovered cluster skips all slot ids and login counter values
- * that the lost part of its history may have used. */
+/* From this cluster level (format version) on, a restored or recovered cluster avoids the slot ids
+ * and login counter values that it may have given out in the log entries that were lost, such as
+ * those after the backup. */
 #define NUMBERS_LEVEL 3
 
-/* From this level on, every node obeys the setting that refuses login tickets of release 0.1.0, so
- * an administrator may turn it on. */
+/* From this cluster level (format version) on, every node obeys the setting that refuses tickets
+ * (proofs of a login) in the format of release 0.1.0, so an administrator may turn that setting
+ * on. */
 #define OLD_TICKETS_LEVEL 3
 
-/* From this level on, the cluster stores the settings that are durations or sizes, such as
- * `keep-destroyed` (store/cluster_setting.h). */
+/* From this cluster level (format version) on, the cluster stores the settings that are durations
+ * or sizes, such as `keep-destroyed` (store/cluster_setting.h). */
 #define QUANTITY_SETTINGS_LEVEL 3
 
-/* From this level on, an administrator can set limits for a slot (store/quota.h). */
+/* From this cluster level (format version) on, an administrator can set limits for a slot
+ * (store/quota.h). */
 #define QUOTA_LEVEL 3
 
-/* From this level on, the cluster runs the clock by which destroyed objects and audit records
- * expire (store/retention.h). */
+/* From this cluster level (format version) on, the cluster runs the clock by which destroyed
+ * objects and audit records expire (store/retention.h). */
 #define RETENTION_LEVEL 3
 
-/* From this level on, the value of a private data object may be stored in the format
- * SEAL_ENCRYPTED. */
+/* From this cluster level (format version) on, the value of a private data object may be stored
+ * encrypted by the node, instead of wrapped by the token (the format SEAL_ENCRYPTED). */
 #define SEAL_ENCRYPTED_LEVEL 3
 
-/* From this level on, keys may be sealed (wrapped under a domain key) in the format
- * SEAL_KEY_WRAP_AND_OAEP. */
+/* From this cluster level (format version) on, a short secret key may be stored as two wrapped
+ * copies, one made with AES key wrap and one with RSA-OAEP (the format SEAL_KEY_WRAP_AND_OAEP). */
 #define SEAL_KEY_WRAP_AND_OAEP_LEVEL 3
 
-/* From this level on, the record of a spare token keeps the day on which that token last opened a
- * backup (SpareToken.passed_ms). */
+/* From this cluster level (format version) on, the record of a spare token (a token that is kept
+ * for recovery and belongs to no node) has the day on which that token last passed the test of
+ * opening a backup (SpareToken.passed_ms). */
 #define SPARE_PASSED_LEVEL 3
 
-/* From this level on, the directory's time follows the leader's clock even if that clock is set
- * back. Below this level, the directory's time only advances. */
+/* From this cluster level (format version) on, the time that the directory takes from log entries
+ * follows the leader's clock even if that clock is set back. Below this level, that time never goes
+ * back. */
 #define TIME_LEVEL 3
 
 /* ---- Features of the release after 0.3.0 */
 
-/* From this level on, an administrative change can require the votes of several administrators
- * (store/approvals.h). */
+/* From this cluster level (format version) on, an administrative change can require the votes of
+ * several administrators (store/approvals.h). */
 #define APPROVALS_LEVEL 4
 
-/* From this level on, the directory records which changes the latest backup contains
- * (store/backup_mark.h). */
+/* From this cluster level (format version) on, the directory records which changes the latest
+ * backup contains (store/backup_mark.h). */
 #define BACKUP_MARK_LEVEL 4
 
-/* From this level on, each certificate entry names the administrator who made it, and root can
- * delete entries (store/certificates.h). */
+/* From this cluster level (format version) on, each entry in the cluster's list of certificates
+ * names the administrator who made it, and root on a node can delete entries
+ * (store/certificates.h). */
 #define CERTIFICATE_AUTHORS_LEVEL 4
 
-/* From this level on, events and certificate entries also carry the hashes of a public key's other
- * encodings (common/cryptoki/key_forms.h). */
+/* From this cluster level (format version) on, log entries and certificate records identify a
+ * public key by the hashes of all its common encodings, instead of by one hash
+ * (common/cryptoki/key_forms.h). */
 #define KEY_FORMS_LEVEL 4
 
-/* From this level on, objects can have a KMIP record, and their KMIP names must be unique
- * (common/cryptoki/kmip_head.h). */
+/* From this cluster level (format version) on, objects can have a KMIP record, and their KMIP names
+ * must be unique (common/cryptoki/kmip_head.h). */
 #define KMIP_LEVEL 4
 
-/* From this level on, a session object that is a copy of a token object names its source
- * (common/cryptoki/key_state.h). */
+/* From this cluster level (format version) on, a session object that is a copy of a token object
+ * records which token object it was copied from (common/cryptoki/key_state.h). */
 #define COPY_SOURCE_LEVEL 4
 
-/* From this level on, certificates can be renewed through the cluster (store/renewals.h), and
- * certificate entries name their issuers. */
+/* From this cluster level (format version) on, certificates can be renewed through the cluster
+ * (store/renewals.h), and certificate entries name their issuers. */
 #define RENEWALS_LEVEL 4
 
-/* From this level on, an entry of a slot's access list can name the client's rights
- * (common/wire/access_list.h). */
+/* From this cluster level (format version) on, an entry of a slot's access list can name the
+ * client's rights (common/wire/access_list.h). */
 #define RIGHTS_LEVEL 4
 
-/* From this level on, a member can be a witness, which votes but has no token (node/witness.h). */
+/* From this cluster level (format version) on, a member can be a witness, which votes but has no
+ * token (node/witness.h). */
 #define WITNESS_LEVEL 4

@@ -180,8 +180,8 @@ enum request_need {
 	/* The request uses the token, so the node must be in the state NODE_SERVING. */
 	NEEDS_SERVING = 2,
 
-	/* The client must be an administrator. SERVES_BACKUP and SERVES_AUDITOR admit further
-	 * roles. */
+	/* The client must be an administrator. If the request also has the flag SERVES_BACKUP or
+	 * SERVES_AUDITOR, a backup job or an auditor may send it too. */
 	NEEDS_ADMIN = 4,
 
 	/* The request changes something, so it must carry a request id by which a retry is
@@ -191,12 +191,14 @@ enum request_need {
 	/* If the request carries a ticket (the proof of a login), the ticket must be valid. */
 	TAKES_TICKET = 16,
 
-	/* The request is answered from the node's copy of the directory. That copy must first reach
-	 * the log index Request.index_min, and be as current as the cluster's settings demand. */
+	/* The request is answered from the node's copy of the directory. Before the node answers,
+	 * that copy must reach the highest log index that the client has seen (Request.index_min),
+	 * and be as current as the cluster's settings demand. */
 	CATCHES_UP = 32,
 
-	/* The request changes a PIN. Below LOGINS_LEVEL this also invalidates the client's own
-	 * login ticket, so the node accepts that ticket in a retry of the same request. */
+	/* The request changes a PIN. While the cluster's format version is below LOGINS_LEVEL, the
+	 * change also invalidates the client's own ticket (its proof of login). With this flag, the
+	 * node still accepts that ticket in a retry of the same request. */
 	VOIDS_TICKET = 64,
 
 	/* The client must be logged in if the slot is set to require a login for changes. */
@@ -305,23 +307,24 @@ enum request_demand {
 	DEMAND_BY_PAIR,
 
 	/* The request imports or unwraps a key, and needs PKCS#11 3.2 if its template uses that
-	 * version. An older node never gets a post-quantum private key. */
+	 * version. The library never sends a post-quantum private key to a node whose release lacks
+	 * PKCS#11 3.2. */
 	DEMAND_BY_IMPORT,
 
 	/* The request needs PKCS#11 3.2 if its template uses that version, or if the object that it
 	 * concerns is a post-quantum key. */
 	DEMAND_BY_TEMPLATE,
 
-	/* A newer node is preferred if the request reads a post-quantum key, or an attribute of
-	 * PKCS#11 3.2. */
+	/* The library prefers a node that supports PKCS#11 3.2 if the request reads a post-quantum
+	 * key, or an attribute of PKCS#11 3.2. */
 	DEMAND_BY_READ,
 
-	/* A newer node is preferred if the search template has an attribute or a key type of
-	 * PKCS#11 3.2. */
+	/* The library prefers a node that supports PKCS#11 3.2 if the search template has an
+	 * attribute or a key type of PKCS#11 3.2. */
 	DEMAND_BY_SEARCH,
 
-	/* A newer node is always preferred, because the reply lists mechanisms and should include
-	 * those of PKCS#11 3.2. */
+	/* The library always prefers a node that supports PKCS#11 3.2, because the reply lists
+	 * mechanisms and should include those of PKCS#11 3.2. */
 	DEMAND_BY_OFFER,
 };
 
@@ -340,8 +343,9 @@ struct request_type {
 	/* The preconditions that the node checks, as flags of enum request_need. */
 	unsigned needs;
 
-	/* The lowest cluster level (common/wire/levels.h) at which the node accepts the request, or
-	 * 0 for any level. The event that the request adds to the log gets at least this level. */
+	/* The lowest cluster level (the format version that all nodes support,
+	 * common/wire/levels.h) at which the node accepts the request, or 0 for any level. The log
+	 * entry that the request produces is marked as needing at least this level. */
 	uint32_t level;
 
 	/* True if the PKCS#11 library sends this request. Otherwise `kind` and `metric` are not
@@ -358,8 +362,9 @@ struct request_type {
 	 * of underscores. */
 	const char *action;
 
-	/* The name under which the audit trail counts a use of the request's existing objects, such
-	 * as "derive" for the base key. It is NULL if no use is counted in this way. */
+	/* The operation name under which the audit trail counts that the request has used an
+	 * existing object. For example, C_DeriveKey counts one "derive" for its base key. It is
+	 * NULL if the request counts no use, or has its own code for counting, as wrapping does. */
 	const char *use;
 
 	/* The byte offsets of three fields in the request's body: the slot id, the mechanism, and
@@ -379,8 +384,9 @@ struct request_type {
 
 extern const struct request_type request_types[REQUEST_NUMBERS];
 
-/* Returns the index of the request's row in `request_types`. The row is all zeros for Hello, for a
- * request without a body, and for a request that only a later release knows. */
+/* Returns the index of the request's row in `request_types`. The row is all zeros for Hello (the
+ * first request of a connection), for a request without a body, and for a request that only a later
+ * release knows. */
 static inline size_t request_number(const Craton__Request *request)
 {
 	return request->body_case < REQUEST_NUMBERS ? request->body_case : 0;

@@ -41,8 +41,8 @@ enum key_file_use {
 	/* Reads the first certificate signing request. */
 	KEY_FILE_FOR_REQUEST,
 
-	/* Reads certificates and one public key, to encrypt for their owner. The user is never
-	 * asked for a passphrase. */
+	/* Reads certificates and one public key, so that the caller can encrypt data for their
+	 * owner. The user is never asked for a passphrase. */
 	KEY_FILE_FOR_RECIPIENT,
 };
 
@@ -101,7 +101,8 @@ struct key_file {
 	 * is empty if there is no warning. */
 	struct complaint warning;
 
-	/* The iterations of key derivation that the file has demanded so far. */
+	/* The total iteration count of the passphrase-based key derivations (such as PBKDF2) in the
+	 * parts of the file that were read so far. */
 	uint64_t iterations;
 };
 
@@ -136,8 +137,10 @@ enum key_file_part {
 	KEY_FILE_PUBLIC_KEY
 };
 
-/* Returns true if file->use asks for this kind of item. Otherwise notes the item in file->others
- * and returns false. A private key sets file->has_private_part in both cases. */
+/* Returns true if an item of the kind `part` is wanted for the purpose for which the file is read
+ * (file->use). Otherwise adds the item to the list of skipped items (file->others) and returns
+ * false. If `part` is a private key, this call also sets file->has_private_part, whether the key is
+ * wanted or not. */
 bool key_file_admit(struct key_file *file, enum key_file_part part);
 
 /* Adds the description of an item that was not taken to file->others, unless the same text is

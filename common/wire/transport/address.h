@@ -21,7 +21,7 @@ struct address {
 };
 
 /* Parses `text`, which must be "unix:/path", "host:port" or "[::1]:port". For any other text it
- * returns ERR_CONFIG, with a complaint that shows the valid forms. */
+ * returns ERR_CONFIG, and writes a message to `complaint` that shows the valid forms. */
 enum err address_parse(struct address *address, const char *text, struct complaint *complaint);
 
 /* Parses an address that a user gave in an option or a setting. It accepts the forms of

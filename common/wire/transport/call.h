@@ -45,12 +45,14 @@ enum received { RECEIVED_NOTHING, RECEIVED_HEARTBEAT, RECEIVED_REPLY };
 enum err call_receive_reply(struct channel *channel, size_t size_max, int64_t wait_ms,
                             enum received *received, Craton__Reply **reply, short *events);
 
-/* Sends Hello without waiting, as call_send_request does. The caller receives the reply with
- * call_receive_reply and the limit FRAME_SIZE_MAX_EARLY. `era` is the latest era of the cluster
- * that the client has seen, or 0. Each restore or recovery of the cluster begins a new era. */
+/* Sends Hello, the first request of a connection, without waiting, as call_send_request does. The
+ * caller receives the reply with call_receive_reply and the limit FRAME_SIZE_MAX_EARLY. `era` is a
+ * number that grows with each restore or recovery of the cluster. The caller passes the highest
+ * that it has seen, or 0. */
 enum err call_send_hello(struct channel *channel, const char *program, uint64_t era);
 
-/* Works like call_send_hello with an era of 0, and also asks the node to report its health. */
+/* Sends Hello, the first request of a connection, without waiting, and asks the node to report its
+ * health in the reply. Otherwise it works like call_send_hello with `era` set to 0. */
 enum err call_send_hello_for_health(struct channel *channel, const char *program);
 
 /* Returns ERR_OK if `reply`, the node's reply to Hello, accepts the client. Returns ERR_REFUSED if

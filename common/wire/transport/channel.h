@@ -16,10 +16,12 @@
 #include "common/wire/transport/tls.h"
 #include <protobuf-c/protobuf-c.h>
 
-/* The size of the largest frame once Hello has been answered, in bytes. */
+/* The size of the largest frame once Hello (the first request of a connection) has been answered,
+ * in bytes. */
 #define FRAME_SIZE_MAX (68u << 20)
 
-/* The size of the largest frame until Hello has been answered, in bytes. */
+/* The size of the largest frame until Hello (the first request of a connection) has been answered,
+ * in bytes. */
 #define FRAME_SIZE_MAX_EARLY (64u << 10)
 
 enum frame_kind { FRAME_REQUEST = 1, FRAME_REPLY = 2, FRAME_HEARTBEAT = 3 };
@@ -45,10 +47,11 @@ enum err channel_accept(int fd, struct tls *tls, deadline_ms deadline, struct ch
 /* Closes the connection, and wipes and frees the channel. Accepts NULL. */
 void channel_close(struct channel *channel);
 
-/* Returns false if the application has closed the socket of a channel that channel_dial made. The
- * descriptor's number may then refer to one of the application's own files. Call this function
- * before each use of the channel that follows a wait. channel_dial_on, channel_interrupt and
- * channel_close make this check themselves. */
+/* Returns false if the application that has loaded the library has closed the socket of this
+ * outgoing channel (one from channel_dial), for example with closefrom. The descriptor's number may
+ * then refer to one of the application's own files. Call this function before each use of the
+ * channel that follows a wait. channel_dial_on, channel_interrupt and channel_close make this check
+ * themselves. */
 bool channel_has_socket(const struct channel *channel);
 
 /* Shuts the connection down, so that a thread that waits on the channel or is connecting it gets
@@ -133,7 +136,8 @@ enum err channel_dial(const struct address *address, const struct resolved *wher
 /* Continues the connection and the TLS handshake as far as possible without blocking. The channel
  * is ready if the function returns ERR_OK and `*events` is 0. If `*events` is not 0, the caller
  * polls the descriptor for those events and calls again. Poll only after such a result, because TLS
- * reads ahead. channel_interrupt ends the poll. */
+ * may already have read bytes that poll() cannot see. Another thread can end the poll with
+ * channel_interrupt. */
 enum err channel_dial_on(struct channel *channel, short *events);
 
 /* Returns the time at which the caller must call channel_dial_on again even without an event,

@@ -22,17 +22,19 @@
  * or -1 on failure, in which case `fd` is closed. */
 int descriptor_move_up(int fd);
 
-/* Registers the socket `fd`. The library calls this once for each socket that it opens. Returns the
- * socket's cookie, an id that no other socket gets before the next boot. Returns 0 if `fd` is not
- * an open socket. */
+/* Registers `fd` as one of the library's own sockets, which descriptors_close_inherited closes in a
+ * forked child. The library calls this once for each socket that it opens. Returns the socket's
+ * cookie, an id that no other socket gets before the next boot. Returns 0 if `fd` is not an open
+ * socket. */
 uint64_t descriptor_opened(int fd);
 
 /* Returns true if `fd` still refers to the socket for which descriptor_opened returned `cookie`. */
 bool descriptor_is_ours(int fd, uint64_t cookie);
 
-/* Unregisters the socket `fd`. Call this before close(), because another thread may get the same
- * number right afterwards. Returns false if `fd` has been closed or reused by the application, in
- * which case the caller must not close it. */
+/* Removes `fd` from the list of the library's own sockets. `cookie` is the socket's id from
+ * descriptor_opened. Call this before close(), because another thread may get the same number right
+ * afterwards. Returns false if `fd` has been closed or reused by the application, in which case the
+ * caller must not close it. */
 bool descriptor_closing(int fd, uint64_t cookie);
 
 /* Closes, in a forked child, the library's sockets that were inherited from the parent. The

@@ -5,8 +5,9 @@
 #pragma once
 #include "common/wire/transport/socket.h"
 
-/* The time after which the next address is tried. It is the minimum that RFC 8305 recommends, so
- * that all PLACES_MAX addresses are tried within a second. */
+/* The time for which a connection attempt may stay unanswered before the host's next IP address is
+ * tried as well. It is the minimum that RFC 8305 recommends, so that all PLACES_MAX addresses are
+ * tried within a second. */
 #define DIAL_DELAY_MS 100
 
 /* The socket of one connection attempt. */

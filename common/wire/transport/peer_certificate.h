@@ -47,27 +47,30 @@ bool certificate_summarise_own(struct tls *tls, struct certificate_summary *out)
  * it. */
 Craton__CertificateInfo certificate_summary_message(const struct certificate_summary *summary);
 
-/* Returns all hashes of the public key that `message` carries. The list is empty if `message` is
- * about an identity and names no key. */
+/* Returns all hashes of the public key that `message` carries. There is one hash for each encoding
+ * of the key. The list is empty if `message` names only an identity, such as "client:web", and no
+ * key. */
 struct key_forms certificate_get_forms(const Craton__CertificateInfo *message);
 
 /* Looks up a certificate, given by its `identity` and the hashes of its `key`, in the cluster's
  * certificate `entries` (store/certificates.h). Returns REVOKED_KEY if an entry revokes the key.
- * Returns REVOKED_IDENTITY if an entry revokes the identity and this key is not recorded for it.
- * Otherwise it returns NOT_REVOKED. */
+ * Returns REVOKED_IDENTITY if an entry revokes the whole identity (such as "client:web"), and this
+ * key has not been recorded for that identity since. Otherwise it returns NOT_REVOKED. */
 Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries,
                                                size_t count, const char *identity,
                                                const struct key_forms *key);
 
-/* Returns true if the request `forget` deletes the certificate entry `entry`. The entry must have
- * been made and last changed in the request's period. If the request names an author, the entry
- * must also have been made by that author, and must not be about the author itself. */
+/* Returns true if `forget`, a request to delete entries from the cluster's list of certificates,
+ * selects `entry`. The entry must have been made and last changed between forget->since_ms and
+ * forget->until_ms. If forget->author names an administrator, the entry must also have been made by
+ * that administrator, and must not be about that administrator's own key or identity. */
 bool certificate_is_to_forget(const Craton__CertificateInfo *entry,
                               const Craton__CertificateForget *forget);
 
-/* Finds the certificate renewals that end when `targets` are revoked, moves them to the front of
- * `renewals`, and returns their number. A renewal ends if its holder has a revoked key or identity.
- * It also ends if its holder is the successor certificate of another renewal that ends. */
+/* Finds the certificate renewals that are affected when `targets` are revoked, moves them to the
+ * front of `renewals`, and returns their number. A renewal links an old certificate to the new one
+ * that replaces it. It is affected if the old certificate's key or identity is among `targets`.
+ * Chains are followed: if A was renewed to B and B to C, revoking A affects both renewals. */
 size_t certificate_select_renewals(Craton__Renewal **renewals, size_t count,
                                    Craton__CertificateInfo *const *targets, size_t target_count);
 

@@ -4,12 +4,14 @@
 #pragma once
 #include "common/wire/transport/channel.h"
 
-/* The most revoked keys that one reply carries. A node sends those that were revoked last. */
+/* The greatest number of revoked certificate keys that a node reports to a client in one reply. A
+ * node sends those that were revoked last. */
 #define REVOKED_KEYS_MAX 256
 
-/* Adds the `keys` from a reply on `channel` to the client's list of revoked keys. `keys` is a
- * sequence of SHA-256 hashes. The function does nothing on a Unix socket, or if the node that sent
- * the reply is itself known to be revoked. */
+/* Adds the `keys` from a reply on `channel` to the client's list of revoked certificate keys, by
+ * which it recognises a revoked node. `keys` is a sequence of SHA-256 hashes of public keys. The
+ * function does nothing on a Unix socket, or if the node that sent the reply is itself known to be
+ * revoked. */
 void revoked_keys_learn(struct channel *channel, const ProtobufCBinaryData *keys);
 
 /* Returns true if the certificate of the node at the other end of `channel` has a key that is known

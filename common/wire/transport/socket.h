@@ -107,7 +107,7 @@ enum err socket_dial(const struct place *place, int *fd, uint64_t *cookie);
 int socket_dialled(int fd);
 
 /* Closes a socket from socket_dial or socket_dial_unix. The descriptor is left alone if `cookie`
- * shows that the application has closed or reused it. */
+ * (the kernel's id of the socket) shows that the application has closed or reused it. */
 void socket_close_dialled(int fd, uint64_t cookie);
 
 /* Connects to the Unix socket at `address` without blocking, and sets `*fd` and `*cookie` as
