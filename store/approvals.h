@@ -23,11 +23,13 @@
 /* The maximum length of an approver's name, in bytes. */
 #define APPROVER_NAME_MAX 32
 
-/* The time after which an act (a change that waits for votes) expires. Root's request to switch
- * approvals off lasts longer, by the setting approvals-wait. */
+/* The time after which an act (a change that waits for votes) expires. A request by root to switch
+ * the voting off must first wait for the time in the setting approvals-wait, and expires that much
+ * later. */
 #define ACT_LIFE_MS QUANTITY_DAY_MS
 
-/* The size in bytes of a buffer for the text that describes an act. */
+/* The size in bytes of a buffer for the text that describes an act (a change that waits for
+ * administrators' votes). */
 #define ACT_WORDS_MAX (16u << 10)
 
 /* The number of acts (changes that wait for votes) that one administrator, or root, may have
@@ -35,20 +37,22 @@
  * certificate cannot keep the approvers or root from asking. */
 #define ACTS_OF_ASKER_MAX 16
 
-/* The number of pending acts that all administrators who are not approvers may have together. */
+/* The maximum number of acts (changes that wait for votes) that all administrators without the
+ * right to vote may have pending together. */
 #define ACTS_OF_OTHERS_MAX 64
 
-/* Reads the approvers, and the acts (changes that wait for votes) that have not ended at `wall_ms`.
- * Also fills in the fields that only replies have: Act.voters and Act.is_approved. Any thread may
- * call this. After ERR_OK the caller frees *out with craton__approvals__free_unpacked. After an
- * error *out is NULL. */
+/* Reads the approvers (administrators who may vote), and the acts (changes that wait for votes)
+ * that have not ended at `wall_ms`. Also fills in the fields that only replies have: Act.voters and
+ * Act.is_approved. Any thread may call this. After ERR_OK the caller frees *out with
+ * craton__approvals__free_unpacked. After an error *out is NULL. */
 enum err approvals_read(struct directory *directory, int64_t wall_ms, Craton__Approvals **out);
 
-/* Appends `value` to `text`, the description of an act that approvers will read. The value is
- * escaped and put in double quotes, so that text from a user cannot pose as part of the
- * description. */
+/* Appends `value` to `text`, the description of a change that administrators will read before they
+ * vote on it. The value is escaped and put in double quotes, so that text from a user cannot pose
+ * as part of the description. */
 void act_add_quoted(struct buf *text, const char *value);
 
-/* Returns true if `set`, an event that adds, removes or renews an approver, has the fields that its
- * kind of change needs. A new approver must have an administrator's identity. */
+/* Returns true if `set`, an event that adds, removes or renews an approver (an administrator who
+ * may vote on changes), has the fields that its kind of change needs. A new approver must have an
+ * administrator's identity. */
 bool approver_set_is_well_formed(const Craton__ApproverSet *set);

@@ -8,8 +8,9 @@
 #include "store/directory.h"
 
 /* The delay before a lower value of the setting audit-size or audit-retention takes effect. It
- * keeps a stolen administrator's certificate from wiping the trail. The delay runs on the retention
- * clock (store/retention.h). A change made on a node's Unix socket is not delayed. */
+ * keeps a stolen administrator's certificate from wiping the trail. Only time during which the
+ * cluster runs counts towards the delay (store/retention.h). A change made on a node's Unix socket
+ * is not delayed. */
 #define AUDIT_HOLD_MS (7 * QUANTITY_DAY_MS)
 
 /* Returns true if an event from `source` that ends with `outcome` is written to the audit trail. A
@@ -21,10 +22,11 @@ bool audit_is_recorded(const Craton__EventSource *source, enum outcome outcome);
  * transaction as the log entry. Unless stated otherwise, an error means that the disk or the memory
  * has failed. */
 
-/* Appends a copy of `record` to the chain record->chain. The copy's fields are escaped and cut to
- * their limits, and its `number`, `index`, `previous` and `hash` are set here. A time_ms of 0
- * becomes the time of the log entry, a count of 0 becomes 1, and an empty outcome becomes "ok".
- * Returns ERR_MALFORMED if the chain does not exist. */
+/* Appends a copy of `record` to the audit trail's hash chain record->chain, which is either that of
+ * changes or that of key uses. The copy's fields are escaped and cut to their limits, and its
+ * `number`, `index`, `previous` and `hash` are set here. A time_ms of 0 becomes the time of the log
+ * entry, a count of 0 becomes 1, and an empty outcome becomes "ok". Returns ERR_MALFORMED if the
+ * chain does not exist. */
 enum err audit_append(struct directory *directory, const Craton__AuditRecord *record);
 
 /* The contents of one record for the audit trail's chain of changes (audit_append_change). */
@@ -54,8 +56,8 @@ struct audit_change {
 	bool is_automatic;
 };
 
-/* Appends a record to the chain of changes. The record's client, origin, program and node are taken
- * from the event that is being applied. */
+/* Appends a record to the audit trail's hash chain of changes. The record's client, origin, program
+ * and node are taken from the event that is being applied. */
 enum err audit_append_change(struct directory *directory, const struct audit_change *change);
 
 /* ---- Reading. Any thread may call these functions. */
@@ -77,8 +79,9 @@ struct audit_extent {
 	int64_t first_ms;
 };
 
-/* Reads the extents of both chains in one transaction. `out` is indexed by Craton__AuditChain.
- * Unless `index` is NULL, *index gets the index of the last log entry applied at that moment. */
+/* Reads which records the audit trail's two hash chains (of changes and of key uses) hold, in one
+ * transaction. `out` is indexed by Craton__AuditChain. Unless `index` is NULL, *index gets the
+ * index of the last log entry applied at that moment. */
 enum err directory_audit_extents(struct directory *directory,
                                  struct audit_extent out[AUDIT_CHAIN_COUNT], uint64_t *index);
 

@@ -14,18 +14,18 @@
 #include "store/directory.h"
 
 struct backup_mark {
-	/* The log index from which the mark is kept: where the cluster reached BACKUP_MARK_LEVEL,
-	 * or was last restored. A backup with a lower index is not recorded. Objects from before
-	 * that level do not have the index of their creation, so they could not be compared with
-	 * it. */
+	/* The log index from which the cluster keeps track of its backups. At this index it was
+	 * upgraded to the format version BACKUP_MARK_LEVEL, or was last restored. A backup with a
+	 * lower index is not recorded. Objects from before the upgrade do not store the index of
+	 * their creation, so there would be no way to tell whether such a backup contains them. */
 	uint64_t first_index;
 
 	/* The log index (BackupHead.index) of the latest complete backup. It never decreases. 0 if
 	 * no backup is recorded. */
 	uint64_t backup_index;
 
-	/* The log index of the last change to an object, a slot or a PIN. Reaching
-	 * BACKUP_MARK_LEVEL counts as a change if the cluster has ever had a slot. */
+	/* The log index of the last change to an object, a slot or a PIN. The upgrade to the format
+	 * version BACKUP_MARK_LEVEL counts as a change if the cluster has ever had a slot. */
 	uint64_t change_index;
 
 	/* The time of the oldest change that the latest backup lacks, by the leader's wall clock.
@@ -34,19 +34,23 @@ struct backup_mark {
 	int64_t unsaved_ms;
 };
 
-/* Reads the current backup mark into `out`. Any thread may call this. */
+/* Reads the backup mark into `out`. The mark tells how far the latest backup goes in the log, and
+ * whether changes came after it. Any thread may call this. */
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out);
 
 /* ---- Updating the mark. Only the Raft thread calls these functions, inside the transaction that
  * applies log entries. Below BACKUP_MARK_LEVEL they write nothing. */
 
-/* Writes the first backup mark, when the cluster reaches BACKUP_MARK_LEVEL. */
+/* Writes the first backup mark (the record of how far the latest backup goes in the log). It is
+ * called when the cluster is upgraded to the format version BACKUP_MARK_LEVEL. */
 enum err backup_mark_begin(struct directory *directory);
 
-/* Updates the mark after `event` was applied with OUTCOME_DONE. A change to an object, a slot or a
- * PIN advances `change_index`. The report of a finished backup advances `backup_index`. */
+/* Updates the backup mark (the record of how far the latest backup goes in the log) after `event`
+ * was applied with OUTCOME_DONE. A change to an object, a slot or a PIN advances `change_index`.
+ * The report of a finished backup advances `backup_index`. */
 enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event);
 
-/* Resets the mark after the directory was restored from a backup. The mark then says that the
- * backup contains every change. */
+/* Resets the backup mark (the record of how far the latest backup goes in the log) after the
+ * directory was restored from a backup. The mark then says that the backup contains every
+ * change. */
 enum err backup_mark_note_restore(struct directory *directory);

@@ -18,22 +18,25 @@
 #include "store/directory.h"
 #include "common/wire/transport/peer_certificate.h"
 
-/* When the list has this many entries, recording a certificate first drops the expired entries. If
- * the list is still full, the new entry needs the reserve (CERTIFICATES_SHARE). */
+/* When the cluster's list of certificates has this many entries, recording a certificate first
+ * drops the expired entries. If the list is still full, the new entry counts against the small
+ * allowance that each administrator has for a full list (CERTIFICATES_SHARE). */
 #define CERTIFICATES_RECORDED_MAX 10000
 
-/* When the list has this many entries, only certificates that already have an entry can be revoked.
- * Any other revocation needs the reserve (CERTIFICATES_SHARE). */
+/* When the cluster's list of certificates has this many entries, a revocation that needs a new
+ * entry counts against the small allowance that each administrator has for a full list
+ * (CERTIFICATES_SHARE). A certificate that already has an entry can still be revoked. */
 #define CERTIFICATES_MAX 12000
 
 /* The number of entries that each administrator's key may add, in total, while the list of
  * certificates is full. */
 #define CERTIFICATES_SHARE 100
 
-/* When the list has this many entries, only root on a node can add more. */
+/* When the cluster's list of certificates has this many entries, only root on a node can add
+ * more. */
 #define CERTIFICATES_SHARED_MAX 14000
 
-/* When the list has this many entries, not even root can add more. */
+/* When the cluster's list of certificates has this many entries, not even root can add more. */
 #define CERTIFICATES_ROOT_MAX 15000
 
 /* The advice at the end of an error message about a full list of certificates. */
@@ -44,9 +47,9 @@
 /* The maximum number of keys and identities that one event can revoke. */
 #define REVOCATION_TARGETS_MAX 32
 
-/* Returns the number of events so far that have revoked certificates or made the list forget
- * entries. While this number stays the same, an accepted certificate stays accepted, so a caller
- * need not check it again. The call only reads an atomic variable. */
+/* Returns the number of events so far that have revoked certificates or removed entries from the
+ * cluster's list of certificates. While this number stays the same, an accepted certificate stays
+ * accepted, so a caller need not check it again. The call only reads an atomic variable. */
 uint64_t directory_revocations(struct directory *directory);
 
 /* Checks whether the certificate with this `identity` (such as "client:web") and public `key` is
@@ -55,14 +58,15 @@ uint64_t directory_revocations(struct directory *directory);
 enum err certificates_judge(struct directory *directory, const char *identity,
                             const struct key_forms *key, Craton__Revocation *out);
 
-/* Appends all entries of the list to out->entries. The caller frees them with certificates_release,
- * also after an error. Returns ERR_NO_MEMORY or ERR_IO on failure. */
+/* Appends all entries of the cluster's list of recorded and revoked certificates to out->entries.
+ * The caller frees them with certificates_release, also after an error. Returns ERR_NO_MEMORY or
+ * ERR_IO on failure. */
 enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out);
 
-/* Appends to out->entries the entries of the directory file in the state folder `folder`, which no
- * running node uses. Appends nothing unless the directory belongs to the cluster with the id
- * `cluster`. The file's integrity is not checked, and an error silently ends the list. The caller
- * frees the entries with certificates_release. */
+/* Appends to out->entries the recorded and revoked certificates from the directory file in the
+ * state folder `folder`. No running node may be using that folder. Appends nothing unless the
+ * directory belongs to the cluster with the id `cluster`. The file's integrity is not checked, and
+ * an error silently ends the list. The caller frees the entries with certificates_release. */
 void certificates_read_folder(const char *folder, const struct bytes *cluster,
                               Craton__CertificateListReply *out);
 

@@ -30,22 +30,25 @@ enum minority { MINORITY_SERVE, MINORITY_REFUSE };
  * seen, or every change that the cluster has completed. */
 enum reads { READS_SESSION, READS_LINEARIZABLE };
 
-/* The changes of a setting that need the approvers' votes while approvals are on (approvals.h).
- * A row that names no rule gets the strictest one. */
+/* Says which changes of a setting need several administrators' votes, in a cluster that requires
+ * such votes (approvals.h): every change, only a lower value, or none. A row of cluster_settings
+ * that names no rule gets the strictest one. */
 enum setting_votes { VOTES_TO_CHANGE, VOTES_TO_LOWER, VOTES_NEVER };
 
 struct cluster_setting {
 	const char *name;
 	enum setting_votes votes;
 
-	/* The lowest level of the version gate (level.h) at which the setting can be set. */
+	/* The lowest format version (level.h) that the cluster must have reached before the setting
+	 * can be set. */
 	uint32_t level;
 
-	/* The value that holds while none is stored. If a quantity's preset is 0, the setting can
-	 * be switched off. */
+	/* The default value, which holds while none is stored. A duration, size or count whose
+	 * default is 0 also accepts the value "off". */
 	uint64_t preset;
 
-	/* The words for the values 0 and 1. They are NULL if the setting is a quantity. */
+	/* The words for the values 0 and 1. They are NULL if the setting is a duration, a size or a
+	 * count. */
 	const char *words[2];
 
 	/* A quantity's unit, and its lowest and highest value apart from "off". */
@@ -58,8 +61,8 @@ extern const struct cluster_setting cluster_settings[CLUSTER_SETTING_COUNT];
 /* Finds the row of the setting `name`. Returns false if there is no such setting. */
 bool cluster_setting_find(const char *name, enum cluster_setting_id *out);
 
-/* Converts `text` to a value. Returns false if the text is not one of the setting's words, or not
- * a quantity within its limits. */
+/* Converts `text` to a value. Returns false unless the text is one of the two words that the
+ * setting allows, or a duration, size or count within the setting's limits. */
 bool cluster_setting_parse(const struct cluster_setting *setting, const char *text, uint64_t *out);
 
 /* Works like cluster_setting_parse, for a text that a user has typed. For an invalid text it
@@ -67,8 +70,8 @@ bool cluster_setting_parse(const struct cluster_setting *setting, const char *te
 enum err cluster_setting_check(const struct cluster_setting *setting, const char *text,
                                uint64_t *out, struct complaint *complaint);
 
-/* Converts a setting's stored bytes, which have no terminator, to its value. Returns the preset if
- * they are not a valid value. */
+/* Converts a setting's stored bytes, which have no terminator, to its value. Returns the setting's
+ * default value if they are not a valid value. */
 uint64_t cluster_setting_decode(const struct cluster_setting *setting, const void *data,
                                 size_t size);
 
@@ -79,8 +82,9 @@ const char *cluster_setting_format(const struct cluster_setting *setting, uint64
 struct database;
 struct directory;
 
-/* Reads a setting's value through the caller's database connection. The result is the preset if no
- * value or an invalid one is stored. It is also the preset after an error of the database. */
+/* Reads a setting's value through the caller's database connection. The result is the setting's
+ * default if no value or an invalid one is stored. It is also the default after an error of the
+ * database. */
 enum err cluster_setting_read(struct database *database, enum cluster_setting_id id, uint64_t *out);
 
 /* Works like cluster_setting_read, but borrows a connection from the directory, so any thread may

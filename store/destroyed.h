@@ -22,16 +22,17 @@
 /* The maximum number of objects that one Undelete event can bring back. */
 #define UNDELETE_NUMBERS_MAX 256
 
-/* The maximum number of kept objects that one log entry removes for good, whether they have expired
- * or are purged. */
+/* Destroyed objects are kept for a while, so that they can be undeleted. This is the maximum number
+ * of them that one log entry removes for good, whether they have expired or an administrator purges
+ * them. */
 #define DESTROYED_PRUNE_MAX 256
 
 /* Returns true if `undelete` names exactly one slot, or 1 to UNDELETE_NUMBERS_MAX objects, and its
  * label is empty or a valid slot label. */
 bool undelete_is_well_formed(const Craton__Undelete *undelete);
 
-/* ---- Reading. Any thread may call these functions. While the cluster's level is below
- * DESTROYED_LEVEL, nothing is kept and they find nothing. */
+/* ---- Reading. Any thread may call these functions. While the cluster's level (the version of its
+ * formats) is below DESTROYED_LEVEL, nothing is kept and they find nothing. */
 
 /* A callback that receives one destroyed object or slot. `destroyed` is valid only during the call,
  * and its expires_ms has been converted to wall clock time. The callback must not use the
@@ -54,10 +55,12 @@ enum err directory_destroyed_slots(struct directory *directory, uint64_t after,
 enum err directory_has_destroyed(struct directory *directory, const Craton__Purge *purge,
                                  bool *has_any);
 
-/* Sets *period_ms to the time for which an object would be kept if it were destroyed at this
- * moment. 0 means that it would not be kept. */
+/* Sets *period_ms to the time for which an object could still be undeleted if it were destroyed at
+ * this moment. 0 means that it would not be kept. */
 enum err directory_grace_period(struct directory *directory, uint64_t *period_ms);
 
-/* Initialises *out, and fills it with the grace period in force, any shorter period that waits to
- * take effect, and the numbers of kept objects and slots. */
+/* Initialises *out, and fills it with the grace period, which is the time for which destroyed
+ * objects and slots can be undeleted. *out also gets the numbers of such objects and slots. If an
+ * administrator has shortened the period and the delay for that change has not passed, *out gets
+ * the new period too. */
 enum err directory_grace_status(struct directory *directory, Craton__GraceStatus *out);

@@ -16,8 +16,8 @@
 /* The letter that stands for the table `history` in the hashes of its rows (numbered_row_hash). */
 #define HISTORY_TABLE 'h'
 
-/* The maximum length in bytes of a client's name or an action in a history. A longer text is
- * truncated. */
+/* The maximum length in bytes of a client's name or an action in an object's history (the record of
+ * its creation, last use and retirement). A longer text is truncated. */
 #define HISTORY_TEXT_MAX 128
 
 /* The maximum size in bytes of a packed ObjectHistory. */
@@ -35,8 +35,9 @@ struct packed_history {
 enum err history_note_use(struct directory *directory, uint32_t slot, const struct id *id,
                           int64_t time_ms, const char *client, const char *action);
 
-/* Reads the history of the object `id` into `out`. To keep the history of a destroyed object, call
- * this before table_object_remove. Returns ERR_NOT_FOUND if the object does not exist. */
+/* Reads the history of the object `id` (the record of its creation, last use and retirement) into
+ * `out`. To keep the history of a destroyed object, call this before table_object_remove. Returns
+ * ERR_NOT_FOUND if the object does not exist. */
 enum err history_read(struct directory *directory, uint32_t slot, const struct id *id,
                       struct packed_history *out);
 
@@ -81,7 +82,8 @@ enum err history_remove_all(struct directory *directory, uint32_t slot);
  * attributes KEY_INVENTORY_ATTRIBUTES (common/cryptoki/key_state.h) and the head of its KMIP
  * record. Any thread may read it. */
 
-/* The maximum number of entries on one page of the inventory. */
+/* The maximum number of entries on one page of the inventory, the listing of objects that
+ * directory_inventory reads. */
 #define INVENTORY_ENTRIES_MAX 1000
 
 /* Reads the next page of the list of objects or slots that `request` asks for (InventoryRequest in

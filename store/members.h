@@ -6,8 +6,9 @@
  * Ids count upwards and are never reused. The record of a removed member (MEMBER_REMOVED) stays and
  * never changes again. It keeps that node from coming back.
  *
- * The records exist once the cluster's level has reached MEMBERS_LEVEL (store/level.h). At that
- * point the leader writes the records of the nodes that founded the cluster. */
+ * The records exist once the cluster's level (the version of its formats) has reached MEMBERS_LEVEL
+ * (store/level.h). At that point the leader writes the records of the nodes that founded the
+ * cluster. */
 #pragma once
 #include "store/directory.h"
 
@@ -45,12 +46,14 @@ const Craton__MemberRecord *members_find_name(const struct members *members, con
 /* Returns true if `member` was removed from the cluster (MEMBER_REMOVED). */
 bool member_is_removed(const Craton__Member *member);
 
-/* Returns true if `member` is admitted to the cluster and is not a witness. Such a member has a
- * token that holds the domain keys. */
+/* Returns true if `member` is admitted to the cluster and is not a witness (a voter without a
+ * token). Such a member has a token that holds the domain keys, under which the cluster wraps all
+ * other keys. */
 bool member_has_token(const Craton__Member *member);
 
-/* Returns true if `member` is the only member whose token holds the domain keys. Its removal is
- * then refused, because no member could unwrap the cluster's keys afterwards. */
+/* Returns true if `member` is the only member whose token holds the domain keys, under which the
+ * cluster wraps all other keys. The cluster refuses to remove such a member, because no member
+ * could unwrap those keys afterwards. */
 bool members_is_last_token(const struct members *members, const Craton__Member *member);
 
 /* Returns true if the member `id` was removed from the cluster, according to the log entries that
@@ -84,6 +87,6 @@ struct member_event {
  * - The stored record has another version, or its member was removed.
  * - Another member has the same name or address.
  * - Fewer than MEMBER_VOTERS_MIN voters would be left.
- * - The last member with a token would be removed (from WITNESS_LEVEL on). */
+ * - The last member with a token would be removed (from the format version WITNESS_LEVEL on). */
 void member_event_init(struct member_event *out, const Craton__Member *member, uint64_t version,
                        uint64_t above);

@@ -7,9 +7,10 @@
 #include "store/directory.h"
 
 /* The value that the setting SETTING_OLD_TICKETS gets when the cluster stops accepting the login
- * tickets of release 0.1.0. */
+ * tickets (proofs of a login) of release 0.1.0. */
 #define OLD_TICKETS_REFUSED "refuse"
 
-/* Returns true if the cluster still accepts login tickets in the format of release 0.1.0. Returns
- * false if the settings cannot be read. Any thread may call this. */
+/* Returns true if the cluster still accepts login tickets in the format of release 0.1.0. A ticket
+ * is the proof of a login that the library sends with its requests. Returns false if the settings
+ * cannot be read. Any thread may call this. */
 bool directory_has_old_tickets(struct directory *directory);

@@ -12,16 +12,19 @@
 #pragma once
 #include "store/directory.h"
 
-/* The maximum number of unfinished renewals of one identity. A renewal is unfinished while it waits
- * for the authority or for the holder, and the old certificate has not expired. */
+/* The maximum number of unfinished certificate renewals of one identity, such as "client:web". A
+ * renewal is unfinished while it waits for the certificate authority's answer or for the first
+ * connection with the new key, and the old certificate has not expired. */
 #define RENEWALS_OPEN_MAX 32
 
-/* The maximum number of renewals that are stored for one identity. At this limit a new renewal
- * replaces the one whose old certificate expired first, and is refused if none has expired. */
+/* The maximum number of certificate renewals that are stored for one identity, such as
+ * "client:web". At this limit a new renewal replaces the one whose old certificate expired first,
+ * and is refused if none has expired. */
 #define RENEWALS_KEPT_MAX 256
 
-/* Appends the renewals of `identity` to out->renewals, or all renewals if `identity` is NULL. The
- * caller frees them with certificates_release, also after an error. */
+/* Appends the certificate renewals of `identity` (such as "client:web") to out->renewals, or all
+ * renewals if `identity` is NULL. The caller frees them with certificates_release, also after an
+ * error. */
 enum err renewals_read(struct directory *directory, const char *identity,
                        Craton__CertificateListReply *out);
 
@@ -30,11 +33,12 @@ enum err renewals_read(struct directory *directory, const char *identity,
  * result. */
 Craton__Renewal *renewals_find(const Craton__CertificateListReply *list, const uint8_t *key);
 
-/* Returns the outcome that the event `change` would have at `now_ms`. `list` must hold all renewals
- * of the event's identity. The function is pure. A node proposes the event only if the result is
- * OUTCOME_DONE, so that a client cannot fill the log. The other results are:
+/* Returns the outcome that the event `change`, a step in the renewal of a certificate, would have
+ * at `now_ms`. `list` must hold all renewals of the event's identity. The function is pure. A node
+ * proposes the event only if the result is OUTCOME_DONE, so that a client cannot fill the log. The
+ * other results are:
  *
- * - OUTCOME_CONFLICT: the key already has another successor.
+ * - OUTCOME_CONFLICT: the old key is already being replaced by another new key.
  * - OUTCOME_OVER_QUOTA: the identity has too many renewals.
  * - OUTCOME_NOT_FOUND: the change was made already, or does not fit the renewal's stage. */
 enum outcome renewals_judge(const Craton__CertificateListReply *list, const Craton__Renewal *change,

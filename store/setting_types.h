@@ -31,8 +31,8 @@
  * cluster stop. */
 #define SETTING_COPY "copy"
 
-/* The 32-byte id of the domain, which identifies the domain keys that all tokens of the cluster
- * hold. */
+/* The 32-byte id of the domain, which identifies the domain keys. All tokens of the cluster hold
+ * these keys, and wrap the applications' keys under them. */
 #define SETTING_DOMAIN "domain"
 
 /* The cluster's era in decimal. Each restore or recovery begins a new era
@@ -48,7 +48,8 @@
 #define SETTING_BACKUP_MARK "backup-mark"
 
 /* The clients that recently ran `craton backup follow` (node/admin/followers.h), newest first. Each
- * has a u64 hash of the client and its host ‖ the u64 time of its last audit record. */
+ * entry is a u64 hash of the client and its host, followed by the u64 time of the last audit record
+ * about that client's use of the command. */
 #define SETTING_FOLLOWERS "followers"
 
 /* The cluster's level, the version of its formats (store/level.h), in decimal. Without this setting
@@ -59,17 +60,19 @@
  * founded lacks this setting, which means LEVEL_FIRST. */
 #define SETTING_FOUNDED "founded"
 
-/* Exists once the cluster refuses the login tickets of release 0.1.0 (store/old_tickets.h). The
- * value is OLD_TICKETS_REFUSED, and never changes. */
+/* Exists once the cluster refuses the login tickets (proofs of a login) of release 0.1.0
+ * (store/old_tickets.h). The value is OLD_TICKETS_REFUSED, and never changes. */
 #define SETTING_OLD_TICKETS "old-tickets"
 
-/* A Meanings message: the results that the cluster has agreed to give for the calls on which the
- * nodes test their tokens. This setting and SETTING_ANSWERS can exist before the cluster reaches
- * AGREEMENT_LEVEL, if a program of that level founded the cluster. */
+/* Each node tests its token with a fixed set of PKCS#11 calls, and different tokens may give
+ * different results. The value is a Meanings message with the results that the cluster has agreed
+ * to give. This setting and SETTING_ANSWERS can exist before the cluster reaches the format version
+ * AGREEMENT_LEVEL, if a program that knows this version founded the cluster. */
 #define SETTING_MEANINGS "meanings"
 
-/* A prefix, followed by the name of a spare token (a token with the domain keys that no node uses).
- * The value is a SpareToken message, or empty after the spare token was removed. */
+/* A prefix, followed by the name of a spare token (a token that holds the cluster's wrapping keys,
+ * but belongs to no node). The value is a SpareToken message, or empty after the spare token was
+ * removed. */
 #define SETTING_SPARE "spare."
 
 /* ---- Records about each member */
@@ -78,8 +81,8 @@
  * (store/members.h). */
 #define SETTING_MEMBER "member."
 
-/* A prefix, followed by a member's id in decimal. The value is the name of its duty: "active",
- * "standby" or "draining". */
+/* A prefix, followed by a member's id in decimal. The value says whether libraries use the member
+ * first ("active"), in reserve ("standby") or last ("draining"). */
 #define SETTING_DUTY "duty."
 
 /* A prefix, followed by a member's id in decimal. The value is a TokenRecord that describes its
@@ -91,7 +94,8 @@
 #define SETTING_ANSWERS "answers."
 
 /* A prefix, followed by a member's id in decimal. The value identifies the member's last applied
- * UsageCounted event, so that no use of a key is counted twice: u64 run ‖ u64 number. */
+ * UsageCounted event, so that no use of a key is counted twice. It consists of two u64: the random
+ * id of the event's series, and the event's number in that series. */
 #define SETTING_USAGE "usage."
 
 /* A prefix, followed by a member's id in decimal. The value describes the program that the member
@@ -140,7 +144,8 @@
 /* ---- Records about expiry. Times are in milliseconds on the retention clock
  * (store/retention.h). */
 
-/* The retention clock minus the time of the last log entry, as a u64 modulo 2^64. */
+/* The time on the retention clock (by which destroyed objects and audit records expire) minus the
+ * leader's wall clock time in the last log entry. The value is a u64 modulo 2^64. */
 #define SETTING_RETENTION_OFFSET "retention-offset"
 
 /* The state that delays the expiry of destroyed objects (struct grace), as three u64. They are the
@@ -190,7 +195,7 @@ struct setting_type {
 	/* The setting's name, or the prefix, which ends in a dot. */
 	const char *name;
 
-	/* The cluster level (format version) from which on the cluster keeps this setting. */
+	/* The lowest cluster level (format version) at which the cluster keeps this setting. */
 	uint32_t level;
 
 	/* The protobuf type of the value, or NULL if the value is not a protobuf message. */

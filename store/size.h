@@ -12,11 +12,12 @@ struct size_limits {
 	/* The limit while the cluster uses the formats of release 0.1.0 (LEVEL_FIRST). */
 	uint64_t first;
 
-	/* The limit at every later level. */
+	/* The limit once the cluster uses newer formats than those of release 0.1.0. */
 	uint64_t now;
 };
 
-/* The limits that every directory is opened with: 1 GiB at LEVEL_FIRST, and 64 GiB later. */
+/* The limits that every directory is opened with: a snapshot may have 1 GiB while the cluster uses
+ * the formats of release 0.1.0, and 64 GiB afterwards. */
 #define SIZE_LIMITS ((struct size_limits){ .first = 1ull << 30, .now = 64ull << 30 })
 
 struct directory;
@@ -30,13 +31,15 @@ uint64_t directory_size(struct directory *directory);
  * reads an atomic variable. */
 uint64_t directory_used(struct directory *directory);
 
-/* Returns the unit in bytes by which the node limits the sizes of its logs. It is a fixed share of
- * the disk's space (common/base/state/disk_budget.h), and was measured at most a second before the
- * last commit. The call only reads an atomic variable. */
+/* Returns a fixed share of the disk's space, in bytes (common/base/state/disk_budget.h). The node
+ * derives the size limits of its Raft log and of SQLite's write-ahead log from this number. The
+ * space was measured at most a second before the last commit. The call only reads an atomic
+ * variable. */
 uint64_t directory_disk_unit(struct directory *directory);
 
 /* Returns true if applying a log entry with the wall clock time `now_ms` would free space, because
- * the stored result of an old request would be pruned. Returns false after an error. */
+ * the result of an old request, which the directory stores to answer retries, would be pruned.
+ * Returns false after an error. */
 bool directory_has_expired_records(struct directory *directory, int64_t now_ms);
 
 /* Returns true, and logs a warning, if the directory is so large that no object may be created.

@@ -5,9 +5,9 @@
 #include "store/directory.h"
 #include "common/wire/access_list.h"
 
-/* Returns the rights that the list `access` gives to `name`. An empty list gives RIGHTS_ALL to
- * every name. Any other list gives RIGHTS_NONE to a name that it lacks. `name` may be a whole
- * entry, in which case the rights in that entry are ignored. */
+/* Returns the rights that a slot's access list gives to the client `name`. An empty list gives
+ * RIGHTS_ALL to every name. Any other list gives RIGHTS_NONE to a name that it lacks. `name` may
+ * have the form NAME=RIGHTS, in which case only NAME is used. */
 enum rights slot_access_get_rights(const struct slot_access *access, const char *name);
 
 /* Returns true if the list `after` admits a client that the list `before` does not, or gives a

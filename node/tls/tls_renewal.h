@@ -6,22 +6,23 @@
 #include "node/config/config.h"
 #include "common/pki/authority_change.h"
 
-/* Appends to `out` a certificate signing request in PEM for the node's next key. The first call
- * generates that key, of the same type as the present key. It is kept until its certificate is
- * installed, so an earlier request stays valid when another is made. */
+/* Appends to `out` a certificate signing request in PEM for the TLS key that is to replace the
+ * node's present one. The first call generates the new key, of the same type as the present key.
+ * The new key is kept until its certificate is installed, so an earlier request stays valid when
+ * another is made. */
 enum err tls_renewal_make_request(const struct node_config *config, struct buf *out,
                                   struct complaint *complaint);
 
 /* Installs `chain`, a certificate with any intermediate certificates, as the node's certificate. It
  * must be for the key of the last signing request or for the present key. `name` says where the
- * chain came from, for complaints. */
+ * chain came from, and appears in error messages. */
 enum err tls_renewal_install(const struct node_config *config, struct bytes chain, const char *name,
                              struct complaint *complaint);
 
-/* Adds and removes trusted authorities as `change` says. Returns ERR_REFUSED unless `signature` is
- * a signature of the change by an authority that the node trusts at present. If `would_differ` is
- * not NULL, the call is a dry run. It then saves nothing, and sets *would_differ to whether the
- * list would change. */
+/* Adds and removes the certificate authorities that the node trusts, as `change` says. Returns
+ * ERR_REFUSED unless `signature` is a signature of the change by an authority that the node trusts
+ * at present. If `would_differ` is not NULL, the call is a dry run. It then saves nothing, and sets
+ * *would_differ to whether the list would change. */
 enum err tls_renewal_change_authorities(const struct node_config *config,
                                         const struct authority_change *change,
                                         struct bytes signature, bool *would_differ,

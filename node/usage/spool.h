@@ -13,20 +13,24 @@
 #define SPOOL_FOLDER "audit"
 #define SPOOL_FILES_MAX 1024
 
-/* Writes `batch` to a new file in the spool, which is durable when the function returns. The node
- * proposes the files in the order of their `order_us`. Returns ERR_TOO_BIG if the spool has
- * SPOOL_FILES_MAX files already, or ERR_IO or ERR_NO_MEMORY. */
+/* Writes `batch`, a sequence of packed audit records, to a new file in the spool (the queue on disk
+ * for records that are not in the Raft log yet). The file is durable when the function returns. The
+ * node later proposes the files to Raft in the order of their `order_us`. Returns ERR_TOO_BIG if
+ * the spool has SPOOL_FILES_MAX files already, or ERR_IO or ERR_NO_MEMORY. */
 enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch);
 
-/* Writes the audit `record` of one change to the spool, as spool_add does, dated with the present
- * time. If `is_limited` is false, the record is written even if the spool is full. That is meant
- * for root's records, so that a client which has filled the spool cannot block a recovery. */
+/* Writes the audit `record` of one change to the spool (the queue on disk for records that are not
+ * in the Raft log yet). The record is dated with the present time. The errors are those of
+ * spool_add. If `is_limited` is false, the record is written even if the spool is full. That is
+ * meant for root's records, so that a client which has filled the spool cannot block a recovery. */
 enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record,
                           bool is_limited);
 
-/* Sets *path to the path of the spool's file that must be proposed next. The caller frees it with
- * free(). Returns ERR_NOT_FOUND if the spool is empty, or ERR_IO or ERR_NO_MEMORY. */
+/* Sets *path to the path of the first file in the spool, the queue on disk for audit records that
+ * the node must still propose to Raft. The caller frees it with free(). Returns ERR_NOT_FOUND if
+ * the spool is empty, or ERR_IO or ERR_NO_MEMORY. */
 enum err spool_find_first(const char *state_folder, char **path);
 
-/* Removes the temporary files that interrupted writes have left in the spool. */
+/* Removes the temporary files that interrupted writes have left in the spool, the folder of audit
+ * records that are not in the Raft log yet. */
 void spool_sweep(const char *state_folder);

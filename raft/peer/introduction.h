@@ -26,13 +26,15 @@
 /* The size of the largest message that either side may send, in bytes. */
 #define INTRODUCTION_SIZE_MAX (128u << 10)
 
-/* The common name in the self-signed certificate of a host that waits with a join code. */
+/* The common name in the self-signed certificate of a host that waits to join the cluster, and that
+ * authenticates itself with a join code (a secret that it shows to the administrator). */
 #define INTRODUCTION_CODE_SUBJECT "craton join"
 
-/* The identity and credentials of the local end of the connection. Both the calling node and the
- * waiting host use this structure. */
+/* The identity and credentials of the local end of the connection. Both ends use this structure:
+ * the cluster's node that connects, and the host that waits to join. */
 struct introducer {
-	/* The node id of the calling node. The waiting host does not use this field. */
+	/* The node id of the cluster's node that opens the connection. The host that waits to join
+	 * does not use this field. */
 	uint64_t self;
 
 	struct tls *tls;
@@ -44,18 +46,20 @@ struct introducer {
 	 * limits the difference between the clocks of the two hosts. */
 	int64_t age_ms_max;
 
-	/* True if a join code authenticates the connection, instead of certificates and the cluster
-	 * secret. */
+	/* True if a join code (a secret that the joining host shows to the administrator)
+	 * authenticates the connection, instead of certificates and the cluster secret. */
 	bool has_code;
 };
 
-/* The role of a sender in an introduction. It is the first byte of the frame with which the sender
- * proves that it knows the secret. */
+/* The role of a sender on a connection from a node of the cluster to a host that is to join. The
+ * role is the first byte of the frame with which the sender proves that it knows the cluster secret
+ * or the join code. */
 enum introduction_side {
 	/* The sender is the cluster's node that opened the connection. */
 	INTRODUCTION_CALLS = 1,
 
-	/* The sender is a host that waits to join the cluster or to be enrolled. */
+	/* The sender is a host that waits to join the cluster, or to receive the cluster's wrapping
+	 * keys for its token. */
 	INTRODUCTION_WAITS = 2,
 
 	/* The sender is a node that is already running, so it takes no further messages. */
@@ -89,13 +93,14 @@ struct introduction {
 	enum introduction_side side;
 };
 
-/* Connects to the host at `address`, and sets `*needs_code` to whether that host waits with a join
- * code. Returns ERR_CLOSED or ERR_TIMEOUT if the host does not answer yet. */
+/* Connects to the host at `address`, and sets `*needs_code` to whether that host must be
+ * authenticated with a join code (a secret that it shows to the administrator) instead of a
+ * certificate. Returns ERR_CLOSED or ERR_TIMEOUT if the host does not answer yet. */
 enum err introduction_probe(struct tls *tls, const struct address *address, deadline_ms deadline,
                             bool *needs_code, struct complaint *complaint);
 
-/* Connects, as the calling node, to the waiting host at `address`, which is to be the member with
- * this `id` and `name`. After success, the caller closes `out` with introduction_end. After an
+/* Connects from a node of the cluster to the host at `address`, which waits to become the member
+ * with this `id` and `name`. After success, the caller closes `out` with introduction_end. After an
  * error, `out` needs no cleanup.
  *
  * Returns ERR_CLOSED or ERR_TIMEOUT if the host does not answer yet, so that the caller should try
@@ -105,10 +110,10 @@ enum err introduction_open(const struct introducer *introducer, const struct add
                            uint64_t id, const char *name, deadline_ms deadline,
                            struct introduction *out, struct complaint *complaint);
 
-/* Performs the waiting host's part of the handshake on the connected socket `fd`. The function
- * takes ownership of `fd`, even if it fails. Returns ERR_BUSY if the connection is no introduction,
- * but comes from a node that takes this host for the running member `out->id`. The other errors are
- * those of introduction_open. */
+/* Performs the handshake on the connected socket `fd`, on a host that waits to join the cluster.
+ * The function takes ownership of `fd`, even if it fails. Returns ERR_BUSY if the other side has
+ * opened an ordinary Raft connection, because it believes that the member `out->id` already runs on
+ * this host. The other errors are those of introduction_open. */
 enum err introduction_accept(const struct introducer *introducer, int fd, deadline_ms deadline,
                              struct introduction *out, struct complaint *complaint);
 

@@ -61,8 +61,9 @@ enum peer_standing {
 	/* The certificate is not revoked. */
 	PEER_ACCEPTED,
 
-	/* The certificate's name is revoked, but this node may be out of date, and the peer may be
-	 * a new node with that name. The peer is accepted for the time being, and checked again. */
+	/* The certificate's name is revoked, but this node's list of revocations may be out of
+	 * date, and the peer may be a new node that has since joined under that name. The peer is
+	 * accepted for the time being, and checked again. */
 	PEER_PROVISIONAL,
 
 	/* The peer is refused, but is not told to stop, because this node is not certain that the
@@ -96,15 +97,16 @@ struct consensus_peer {
 	 * All fields are zero if there was none. */
 	struct consensus_clone clone;
 
-	/* The additional address that consensus_redirect has set for the peer. Its port is 0 if
-	 * there is none. */
+	/* A second address at which this node also tries to reach the peer, as set by
+	 * consensus_redirect. Its port is 0 if there is none. */
 	struct address redirect;
 
 	/* The time since the peer last sent anything, or -1 if it never has. */
 	int64_t heard_ms_ago;
 
-	/* The highest format level (store/level.h) that the peer's program knew when it last
-	 * connected. It is 0 if there has been no connection since this process started. */
+	/* The highest version of the cluster's data formats (store/level.h) that the peer's program
+	 * knew when it last connected. It is 0 if there has been no connection since this process
+	 * started. */
 	uint32_t level;
 
 	/* The certificate that the peer showed on its latest connection. Its `identity` is empty if

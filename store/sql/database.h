@@ -143,9 +143,10 @@ enum database_mode {
 	DATABASE_FOREIGN,
 };
 
-/* Opens the SQLite file `path`. On failure `database` is left closed, and `complaint` says why.
- * `complaint` may be NULL, and later failures of the connection are then logged. Otherwise they are
- * logged only after the caller has set `is_trusted`. */
+/* Opens the SQLite file `path`. On failure `database` is left closed, and `complaint` says why. If
+ * `complaint` is NULL, all later failures of the connection are logged. Otherwise they are logged
+ * only after the caller has set database->is_trusted, so that the caller can first check the file
+ * and report a failure itself. */
 enum err database_open(struct database *database, const char *path, enum database_mode mode,
                        struct complaint *complaint);
 

@@ -33,18 +33,19 @@ struct directory_place {
 /* The parameters for restarting a cluster from one node. refounding_begin sets `era` and `now_ms`,
  * and the caller sets the other fields. */
 struct refounding {
-	/* The number of the new era. It is also the index at which the log continues. */
+	/* The number of the new era, the period of the cluster's life that this restart begins. It
+	 * is also the index at which the log continues. */
 	uint64_t era;
 
-	/* The current wall clock time. If the directory's log time or `backup_ms` is later, it is
-	 * set back to this time. */
+	/* The current wall clock time. If the time of the directory's last log entry or `backup_ms`
+	 * is in the future, the directory stores this time in its place. */
 	int64_t now_ms;
 
 	/* The Unix user id of the operator who runs the command, for the audit trail. */
 	uint32_t caller;
 
 	/* True to end all logins to all slots. The cluster then also stops accepting the login
-	 * tickets of release 0.1.0 (store/old_tickets.h). */
+	 * tickets (proofs of a login) of release 0.1.0 (store/old_tickets.h). */
 	bool ends_logins;
 
 	/* A new id for the cluster, if it is to be a separate copy of the original. NULL if the
@@ -66,18 +67,20 @@ struct refounding {
 	size_t other_count;
 };
 
-/* Initialises `out`, and chooses the number of the new era. Normally that is `now_us`, the wall
- * clock time in microseconds. If the clock is not past last->era and last->index, a number well
- * above both is chosen. last->time_ms is not used. */
+/* Initialises `out`, and chooses the number of the new era, the period of the cluster's life that a
+ * restore or recovery begins. `last` is the position at which the old log ends. Normally the number
+ * is `now_us`, the wall clock time in microseconds. If the clock is not past last->era and
+ * last->index, a number well above both is chosen. last->time_ms is not used. */
 void refounding_begin(struct refounding *out, const struct directory_place *last, int64_t now_us);
 
-/* Moves `directory` into the new era, in one transaction. The applied index becomes
- * refounding->era, and the cluster's level (format version) becomes LEVEL_KNOWN. refounding->self
- * becomes the only member, and *id gets its id. All other members are removed for good.
+/* Prepares `directory` for restarting the cluster from this node alone, after a restore or
+ * recovery. All changes are made in one transaction. The applied index becomes refounding->era, and
+ * the cluster's level (format version) becomes LEVEL_KNOWN. refounding->self becomes the only
+ * member, and *id gets its id. All other members are removed for good.
  *
  * No running node may use the directory, and after an error the caller can only close it. Returns
- * ERR_CONFIG if the member is invalid or the era is not above the applied index. It can also return
- * ERR_IO, ERR_NO_MEMORY and ERR_DAMAGED. */
+ * ERR_CONFIG if refounding->self is invalid or refounding->era is not above the applied index. It
+ * can also return ERR_IO, ERR_NO_MEMORY and ERR_DAMAGED. */
 enum err directory_refound(struct directory *directory, const struct refounding *refounding,
                            uint64_t *id, struct complaint *complaint);
 
@@ -86,10 +89,10 @@ enum err directory_refound(struct directory *directory, const struct refounding 
  * or ERR_NO_MEMORY on failure. */
 enum err directory_copy(const char *from, const char *to, struct complaint *complaint);
 
-/* Returns the era, index and time of the last log entry applied to `directory`. No other thread may
- * write the directory during the call. */
+/* Returns the index and time of the last log entry applied to `directory`, and its era (which
+ * restore or recovery it follows). No other thread may write the directory during the call. */
 struct directory_place directory_last_place(const struct directory *directory);
 
-/* Returns the cluster's era, which is 0 until its first restore or recovery. Any thread may call
- * this. It only reads an atomic variable. */
+/* Returns the cluster's era, a number that grows with each restore or recovery. It is 0 until the
+ * first of them. Any thread may call this. It only reads an atomic variable. */
 uint64_t directory_era(struct directory *directory);

@@ -14,10 +14,11 @@ struct directory_export;
 enum err directory_export_begin(struct directory *directory, struct directory_export **out,
                                 struct complaint *complaint);
 
-/* Returns the header for the backup, with the fields that the directory knows: cluster, domain,
- * era, index, time, level, members, the last hashes of the audit trail, and the numbers of records.
- * The caller copies the struct and sets the rest (version, node, taken_ms). The export owns the
- * header and all that it points to. */
+/* Returns the header for the backup, with the fields that the directory knows: the ids of the
+ * cluster and of its wrapping keys (domain), the era (which restore or recovery the state follows),
+ * the log index and time, the format version (level), the members, the last hashes of the audit
+ * trail, and the numbers of records. The caller copies the struct and sets the rest (version, node,
+ * taken_ms). The export owns the header and all that it points to. */
 const Craton__BackupHead *directory_export_head(const struct directory_export *export);
 
 /* Sets *out to the next record, or to NULL after the last. The record is valid until the next call.
@@ -53,7 +54,7 @@ enum err directory_import_add(struct directory_import *import, const Craton__Bac
                               struct complaint *complaint);
 
 /* Commits the import, syncs the file, and gives it the name directory.db. The caller can then open
- * it with directory_open, and must begin a new era with directory_refound
+ * it with directory_open, and must prepare it for the cluster's restart with directory_refound
  * (store/transfer/refounding.h). */
 enum err directory_import_finish(struct directory_import *import, struct complaint *complaint);
 

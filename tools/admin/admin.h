@@ -57,7 +57,8 @@ struct member_standing {
 	 * about it from being printed twice. */
 	bool is_foreign;
 
-	/* The error that made the member lost or suspect. `complaint` has its message. */
+	/* The reason why the member is STANDING_LOST or STANDING_SUSPECT. `complaint` has its
+	 * message. */
 	enum err err;
 
 	struct complaint complaint;
@@ -87,8 +88,9 @@ struct reply_codes {
 /* The state of one command's calls to the cluster. admin_open fills it. A caller may instead zero
  * it and set only `config` and `tls`. */
 struct admin {
-	/* The settings from craton.conf. The members of that file come first, followed by those
-	 * learned from the cluster. Any call may append further members. */
+	/* The settings from craton.conf. In config.members, the members that this file lists come
+	 * first, followed by those learned from the cluster's own member list. Any call to the
+	 * cluster may append further members. */
 	struct client_config config;
 
 	/* The command's TLS credentials. It may be NULL if every member is on a Unix socket. */
@@ -100,9 +102,8 @@ struct admin {
 	 * the setting `[timeouts] command`, and then fails with ERR_BUSY. */
 	bool needs_current;
 
-	/* If true, a read prefers a quick reply. It does not wait for a leader, and does not wait
-	 * again for a member that failed to reply to the previous round of connections (the
-	 * census). */
+	/* If true, a read prefers a quick reply. It does not wait for a leader, or for a member
+	 * that already failed to reply when the command last connected to all members. */
 	bool is_hasty;
 
 	/* The one member to which all calls must go, or NULL if any member will do. */
@@ -111,8 +112,8 @@ struct admin {
 	/* If true, member_status_fetch also fetches each node's latest log lines. */
 	bool wants_events;
 
-	/* If true, member_status_fetch makes each node check its token's PIN. Commands that poll
-	 * must not set it. */
+	/* If true, member_status_fetch makes each node check that its stored PIN still logs in to
+	 * its token. Commands that poll must not set it. */
 	bool checks_pin;
 
 	/* ---- results, which the calls set and the command may change */
@@ -185,21 +186,21 @@ size_t admin_count_listed(const struct admin *admin);
  * must point into admin->config.members. */
 bool admin_is_learned(const struct admin *admin, const struct client_member *member);
 
-/* Fetches the cluster's member list, and replaces the members that were learned earlier with it.
- * Pointers to those members become invalid. If `out` is not NULL, it receives the reply with the
- * list, which the caller frees. After an error, the members that earlier commands have saved
- * remain. */
+/* Fetches the cluster's member list. In admin->config, the members that craton.conf does not list
+ * are replaced with those of the fetched list, so pointers to them become invalid. If `out` is not
+ * NULL, it receives the reply with the list, which the caller frees. After an error, admin->config
+ * still has the members that earlier commands have saved beside craton.conf. */
 enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 
 /* Connects to all members in parallel, and records their states in admin->standings. Only a command
- * that chooses members itself needs to call this. If the known members that are in contact do not
- * form a majority, the function fetches the cluster's member list, and tries the new members
- * too. */
+ * that chooses members itself needs to call this. If fewer than a majority of the known members
+ * hold a lease from a leader, the function also fetches the cluster's member list, and tries the
+ * new members too. */
 void admin_take_census(struct admin *admin);
 
-/* Copies `is_hasty` from another struct admin of the same command. If that flag is set, the members
- * that are suspect in `from` become suspect in `admin` too, so the command does not wait for them a
- * second time. */
+/* Copies the option `is_hasty` (prefer a quick reply) from another struct admin of the same
+ * command. If the option is set, the members that did not reply to `from` in time become
+ * STANDING_SUSPECT in `admin` too, so the command does not wait for them a second time. */
 void admin_inherit_haste(struct admin *admin, const struct admin *from);
 
 /* Prints a warning on stderr if a call has returned a reply that may be out of date. */
@@ -208,8 +209,8 @@ void admin_warn_if_stale(const struct admin *admin);
 /* ---- calls to any member
  *
  * These functions try one member after another, until one succeeds or gives a refusal that the
- * others would repeat. Members that are in contact come first. A request without a timeout gets the
- * time in the setting `[timeouts] command`. */
+ * others would repeat. Members that are in contact with the majority come first. A request without
+ * a timeout gets the time in the setting `[timeouts] command`. */
 
 /* Sends a request that changes nothing to the best available member, and to the others if that
  * fails. If only an out-of-date reply is available, returns it and sets admin->is_stale, unless
@@ -233,7 +234,7 @@ enum err admin_read_retrying(struct admin *admin, const Craton__Request *request
 enum err admin_mutate_retrying(struct admin *admin, const Craton__Request *request,
                                Craton__Reply **out, struct complaint *complaint);
 
-/* ---- calls to one chosen member, whether it is in contact or not */
+/* ---- calls to one chosen member, whether it is in contact with the majority or not */
 
 /* A command's connection to one member. */
 struct admin_connection {
@@ -301,8 +302,8 @@ enum err admin_call_member(struct admin *admin, const struct client_member *memb
  * disconnects it after the last. `has_replied` says whether an earlier page has arrived.
  *
  * The first page is read with admin_read, so that a wrong address fails at once. Later pages reuse
- * `connection` while its member replies and stays in contact. Otherwise they are read with
- * admin_read_retrying, so that a listing survives the restart of a node. */
+ * `connection` while its member replies and stays in contact with the majority. Otherwise they are
+ * read with admin_read_retrying, so that a listing survives the restart of a node. */
 enum err admin_read_page(struct admin *admin, struct admin_connection *connection, bool has_replied,
                          Craton__Request *request, Craton__Reply **out,
                          struct complaint *complaint);
@@ -329,7 +330,7 @@ struct member_reply {
 void admin_call_all(struct admin *admin, const Craton__Request *request, int64_t patience_ms,
                     bool is_checked, struct member_reply *out);
 
-/* Calls `work` on each item of the array in a separate thread, and waits for all of them. Members
- * that do not reply therefore cost one timeout together. `count` must be at most 2 *
- * MEMBERS_MAX. */
+/* Calls `work` on each item of the array in a separate thread, and waits for all of them. If each
+ * item calls one member, the timeouts of members that do not reply therefore overlap. `count` must
+ * be at most 2 * MEMBERS_MAX. */
 void admin_run_parallel(void *(*work)(void *item), void *items, size_t count, size_t item_size);

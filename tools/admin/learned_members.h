@@ -8,22 +8,23 @@
 #pragma once
 #include "tools/admin/admin.h"
 
-/* Appends the members from the saved list, FILE.members, to admin->config, and sets
- * admin->can_learn. Does nothing if the settings do not allow learning members. The list is ignored
- * if it is damaged, has an untrusted owner, or was saved while craton.conf listed other members. */
+/* Appends the members from the copy of the cluster's member list that is saved beside craton.conf
+ * (FILE.members) to admin->config, and sets admin->can_learn. Does nothing if the settings restrict
+ * the command to the members in craton.conf. The list is ignored if it is damaged, has an untrusted
+ * owner, or was saved while craton.conf listed other members. */
 void learned_members_load(struct admin *admin);
 
 /* Appends the members of `list` that admin->config lacks, up to MEMBERS_MAX in total. A member
  * without an address for clients is skipped. Existing pointers to members stay valid. */
 void learned_members_append(struct admin *admin, const Craton__MemberListReply *list);
 
-/* Removes the members that were learned earlier from admin->config, and then appends those of
+/* Removes the members that craton.conf does not list from admin->config, and then appends those of
  * `list` as learned_members_append does. Pointers to the removed members become invalid. */
 void learned_members_replace(struct admin *admin, const Craton__MemberListReply *list);
 
 /* Returns true if the caller should fetch the cluster's member list and save it. That is the case
- * if the saved list has another `cluster` or `version`, and its folder is writable. `version` comes
- * from the field `members` of a reply. */
+ * if the copy that is saved beside craton.conf has another `cluster` or `version`, and that folder
+ * is writable. `version` comes from the field `members` of a reply. */
 bool learned_members_are_stale(const struct admin *admin, const struct id *cluster,
                                uint64_t version);
 

@@ -17,8 +17,8 @@ struct member_status {
 	 * another cluster, or was left behind by a restore or recovery. */
 	bool is_excluded;
 
-	/* True if the cluster was restored or recovered without this member, so that the member is
-	 * in an earlier era. `is_excluded` is then set too. */
+	/* True if the cluster was restored or recovered without this member, so that the member
+	 * still has the state from before. `is_excluded` is then set too. */
 	bool is_left_behind;
 
 	/* True if the member has refused this command's certificate because it is revoked. */
@@ -47,9 +47,11 @@ const Craton__Status *member_status(const struct member_status *status);
 bool member_is_serving(const struct member_status *status);
 
 /* Returns true if the member reports a state that waiting alone will not end: its token hangs, or
- * the token must first be enrolled in the cluster. */
+ * the token must first be enrolled, that is, receive the cluster's wrapping keys. */
 bool member_is_stuck(const struct member_status *status);
 
-/* Decides from the replies which cluster is meant, and sets `is_excluded` and `is_left_behind` in
- * each status. member_status_fetch already calls this function. */
+/* Decides which cluster the command talks to, by counting the cluster ids that the members have
+ * reported. Sets `is_excluded` for each member of another cluster. Sets both `is_excluded` and
+ * `is_left_behind` for each member without which the cluster was restored or recovered.
+ * member_status_fetch already calls this function. */
 void member_status_mark_excluded(struct member_status *statuses, size_t count);

@@ -55,8 +55,9 @@ struct retry_step {
 struct retry_step retry_next(const struct retry *retry, int64_t now_ms);
 
 /* Records the result of the attempt that retry_next has asked for. Returns true if this result has
- * become retry->result, the one to report. A final result is preferred, then ERR_BUSY, then a
- * permanent error, and last a failure to reach the member. */
+ * become retry->result, the one to report. Of a round's results, one that ends the loop (ERR_OK or
+ * `is_final`) is preferred, then ERR_BUSY, then an error that is not transient, and last a failure
+ * to reach the member. */
 bool retry_note_result(struct retry *retry, struct retry_result result, int64_t now_ms);
 
 /* Returns true if the same request may succeed later after this error. Those errors are ERR_BUSY,

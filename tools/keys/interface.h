@@ -33,7 +33,8 @@ struct craton_functions {
 
 	/* Brings this process up to date. After CKR_OK, all its calls see every change that any
 	 * process had completed before this call began. If `waits` is true, the function waits for
-	 * a majority as long as a change would. Otherwise it tries each member once.
+	 * a majority of the cluster, with the same timeout as a call that changes an object.
+	 * Otherwise it tries each member once.
 	 *
 	 * Returns CKR_CRATON_NOT_CURRENT if no member is in contact with a majority. The other
 	 * errors are those of C_FindObjectsInit. */
@@ -62,9 +63,9 @@ struct craton_functions {
 	 * would refuse them. It sends no request to the cluster. */
 	CK_RV (*check_settings)(void);
 
-	/* Works like C_DestroyObject, but only if the object's KMIP record still has this
-	 * `revision`. Otherwise returns CKR_ATTRIBUTE_VALUE_INVALID. A `revision` of 0 destroys any
-	 * object without this check. */
+	/* Works like C_DestroyObject, but only if the object's KMIP record (its state in the KMIP
+	 * server, stored in an attribute) still has this `revision`. Otherwise returns
+	 * CKR_ATTRIBUTE_VALUE_INVALID. A `revision` of 0 destroys any object without this check. */
 	CK_RV (*destroy_kmip_object)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
 	                             CK_ULONG revision);
 };

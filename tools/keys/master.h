@@ -9,14 +9,16 @@
 #include "tools/keys/version_store.h"
 #include "tools/keys/wrapped_file.h"
 
-/* No version of the master key can encrypt, or no key has the CKA_ID that a wrapped file names. */
+/* The return code if no version of the master key can encrypt, or no key has the CKA_ID that a
+ * wrapped file names. */
 #define MASTER_NO_KEY (CKR_VENDOR_DEFINED | 0x43720101UL)
 
-/* Several keys with the master key's name can encrypt, and no rotation has established which of
- * them is the newest version. */
+/* The return code if several keys with the master key's name can encrypt, and no rotation has
+ * established which of them is the newest version. */
 #define MASTER_AMBIGUOUS (CKR_VENDOR_DEFINED | 0x43720102UL)
 
-/* The key has no CKA_ID, so a wrapped file could not refer to it. */
+/* The return code if the master key has no CKA_ID. A file with a wrapped secret names its key by
+ * that attribute. */
 #define MASTER_NO_ID (CKR_VENDOR_DEFINED | 0x43720103UL)
 
 /* The file was wrapped with a key whose name is not the one that the caller asked for. */
@@ -25,7 +27,8 @@
 /* The check after wrapping has failed: the new file does not unwrap to the original secret. */
 #define MASTER_GARBLED (CKR_VENDOR_DEFINED | 0x43720105UL)
 
-/* The suffix of a wrapped file's copy under an earlier key version (see enum earlier_action). */
+/* The file name suffix for a second copy of a wrapped secret, which is encrypted under an earlier
+ * version of the master key (see enum earlier_action). */
 #define EARLIER_SUFFIX ".earlier"
 
 /* Finds the version of the master key `name` that wraps new secrets. Call key_slot_synchronize
@@ -60,8 +63,9 @@ struct master_unwrapped {
 };
 
 /* Decrypts `file` into `plain`, which must have file->size bytes. The key is found by the file's
- * CKA_ID. It must belong to the master key `name`, unless `name` is NULL. If the file is in the
- * format of slot-secret, the caller must verify the checksum inside the plaintext.
+ * CKA_ID. It must belong to the master key `name`, unless `name` is NULL. If the file has the older
+ * format of the script slot-secret (file->is_slot_secret), the caller must verify the checksum
+ * inside the plaintext.
  *
  * Unwrapping works without a majority of the cluster. But if the key seems to be missing, the
  * function waits for a current view of the slot, and searches again. It returns MASTER_NO_KEY only
@@ -74,18 +78,21 @@ CK_RV master_unwrap(const struct key_slot *slot, const char *name, const struct 
  * secret under an older key version, which the cluster's latest backup contains. It is kept until a
  * backup contains the file's own version, so that the secret survives a restore. */
 enum earlier_action {
-	/* Leave FILE.earlier as it is, and do not create it if it is absent. */
+	/* Leave FILE.earlier (the secret's copy under an older key version) as it is, and do not
+	 * create it if it is absent. */
 	EARLIER_KEEP,
 
 	/* Copy the file's present content to FILE.earlier, and sync it, before replacing the
 	 * file. */
 	EARLIER_SAVE,
 
-	/* Remove FILE.earlier, once the file is on disk under the newest key version. */
+	/* Remove FILE.earlier (the secret's copy under an older key version), once FILE is on disk
+	 * under the newest key version. */
 	EARLIER_REMOVE,
 };
 
-/* The facts from which master_plan_earlier decides what to do with FILE.earlier. */
+/* The facts from which master_plan_earlier decides what to do with FILE.earlier, the copy of a
+ * wrapped secret under an older version of the master key. */
 struct earlier_facts {
 	/* The backup states (CK_CRATON_BACKUP_*) of two key versions. `newest` is that of the
 	 * newest version, and `present` is that of the version that wraps the file at present. */
@@ -94,11 +101,13 @@ struct earlier_facts {
 	/* True if the file is about to be rewrapped under the newest key version. */
 	bool is_replaced;
 
-	/* `exists` is true if FILE.earlier exists. `opens` is true if it can be unwrapped at
-	 * present, and holds the same secret as the file. */
+	/* `exists` is true if FILE.earlier, the secret's copy under an older key version, exists.
+	 * `opens` is true if it can be unwrapped at present, and holds the same secret as the
+	 * file. */
 	bool exists, opens;
 };
 
-/* Decides whether to keep, write or remove FILE.earlier. The function is pure, so the caller
- * performs the action. */
+/* Decides whether to keep, write or remove FILE.earlier. That file holds a wrapped secret under an
+ * older version of the master key, until a backup of the cluster contains the newest version. The
+ * function is pure, so the caller performs the action. */
 enum earlier_action master_plan_earlier(const struct earlier_facts *facts);

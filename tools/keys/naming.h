@@ -16,7 +16,7 @@
  * bytes (big endian), and 10 random bytes. */
 #define VERSION_ID_SIZE 16
 
-/* The largest CKA_ID that a key may have if it wraps a file, in bytes. */
+/* The largest CKA_ID that a key may have if it wraps a secret for a file, in bytes. */
 #define KEY_ID_SIZE_MAX 128
 
 /* The largest size of a version's label, in bytes. It allows for a name of 1024 bytes and the

@@ -39,8 +39,8 @@ struct key_slot {
 const struct craton_functions *key_slot_find_interface(void *library);
 
 /* Brings this process's view of the slot up to date, by calling `synchronize` of
- * tools/keys/interface.h. A module without Craton's vendor interface counts as always up to date,
- * and gives CKR_OK. */
+ * tools/keys/interface.h. If `waits` is true, the call waits for a majority of the cluster. A
+ * module without Craton's vendor interface counts as always up to date, and gives CKR_OK. */
 CK_RV key_slot_synchronize(const struct key_slot *slot, bool waits);
 
 /* Tells whether the cluster's latest backup contains `object`, by calling `get_backup_state` of

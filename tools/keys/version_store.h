@@ -34,13 +34,15 @@ CK_RV version_read_name(const struct key_slot *slot, CK_OBJECT_HANDLE key,
 /* Returns today's date in UTC, as a value for CKA_START_DATE or CKA_END_DATE. */
 CK_DATE version_format_today(void);
 
-/* Puts a pending version into use: sets its CKA_START_DATE, and the usage attributes that suit its
- * key type. If `id` is not NULL, the same call of C_SetAttributeValue also sets its CKA_ID. */
+/* Puts a newly created key version, whose usage attributes are all false, into use: sets its
+ * CKA_START_DATE, and the usage attributes that suit its key type. If `id` is not NULL, the same
+ * call of C_SetAttributeValue also sets its CKA_ID. */
 CK_RV version_switch_on(const struct key_slot *slot, const struct key_version *version,
                         const struct key_id *id);
 
-/* Gives a pending version a CKA_START_DATE, so that it stops counting as pending. Its usage
- * attributes are not changed, because another command may just have switched it on. */
+/* Gives up a newly created key version that is not yet in use. The call only sets its
+ * CKA_START_DATE, so that later commands do not put it into use. Its usage attributes are not
+ * changed, because another command may just have enabled them. */
 CK_RV version_abandon(const struct key_slot *slot, const struct key_version *version);
 
 /* Stops a version from encrypting, wrapping and signing. It can still decrypt. If versions->renames
@@ -48,11 +50,12 @@ CK_RV version_abandon(const struct key_slot *slot, const struct key_version *ver
 CK_RV version_switch_off(const struct key_slot *slot, const char *name,
                          const struct key_versions *versions, const struct key_version *version);
 
-/* Marks a version so that the key's older versions are renamed to "NAME (version N)" when they are
- * switched off. The mark is CKA_WRAP_WITH_TRUSTED, and cannot be removed. */
+/* Marks a version so that the key's older versions are renamed to "NAME (version N)" when a
+ * rotation replaces them. The mark is CKA_WRAP_WITH_TRUSTED, and cannot be removed. */
 CK_RV version_mark_renaming(const struct key_slot *slot, const struct key_version *version);
 
-/* Destroys a version's object. For a pending key pair, the public key is destroyed first. */
+/* Destroys a version's object. For a new key pair that is not yet in use, the public key is
+ * destroyed first. */
 CK_RV version_destroy(const struct key_slot *slot, const struct key_version *version);
 
 /* ---- the last version number

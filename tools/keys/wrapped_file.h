@@ -50,8 +50,9 @@ void wrapped_file_finish(struct wrapped_file *file);
  * "it is empty; ...". */
 const char *wrapped_file_parse(const void *text, size_t size, struct wrapped_file *out);
 
-/* Returns the text of the wrapped file, as one line with its newline. It never writes the older
- * format of slot-secret. The caller frees the text. Returns NULL if memory runs out. */
+/* Returns the text of the wrapped file, as one line with its newline. The text always has the
+ * current format, never that of the older script slot-secret. The caller frees the text. Returns
+ * NULL if memory runs out. */
 char *wrapped_file_format(const struct wrapped_file *file);
 
 struct wrapped_header {

@@ -18,11 +18,12 @@ struct setup_options {
 	/* The values of the repeatable options --environment, --allow and --set. */
 	struct option_list environment, allow, settings;
 
-	/* The id of the cluster's domain in hex. It is set only when a spare token is set up. */
+	/* The id of the cluster's wrapping keys (the domain keys), in hex. It is set only when
+	 * setting up a spare token, which holds these keys but belongs to no node. */
 	const char *spare_domain;
 
-	/* The serial number that the cluster has recorded for a spare token of this `name`, or NULL
-	 * if it has no such record. */
+	/* The serial number that the cluster has recorded for the spare token (a reserve token that
+	 * belongs to no node) called `name`, or NULL if it has no such record. */
 	const char *spare_serial;
 
 	/* True if the option --level was given. */
@@ -33,9 +34,10 @@ struct setup_options {
 	bool is_softhsm, is_witness, is_again, is_settings_only;
 };
 
-/* A callback for the part of `cratond join` that talks to the cluster and gets the domain keys at
- * the protection `level`. It returns an exit status. On success it leaves the node running in the
- * background. */
+/* A callback for the part of `cratond join` that talks to the cluster and copies the domain keys,
+ * under which the cluster wraps all other keys, into the new node's token. `level` says how well
+ * the token is to protect them. It returns an exit status. On success it leaves the node running in
+ * the background. */
 typedef int setup_enrol(struct node_config *config, struct so_pin_source *so_pin,
                         enum domain_level level);
 
@@ -48,15 +50,17 @@ typedef int setup_enrol(struct node_config *config, struct so_pin_source *so_pin
 int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
               enum domain_level level, setup_enrol *enrol, char **settings_file);
 
-/* A callback for the part of `cratond create-spare` that talks to the cluster. `enrolled` describes
- * the spare token if it holds the domain keys already, and is otherwise NULL. The callback returns
- * an exit status. */
+/* A callback for the part of `cratond create-spare` that talks to the cluster. It gets the
+ * cluster's wrapping keys for a spare token, which belongs to no node. `level` says how well the
+ * token is to protect them. `enrolled` describes the token if it holds these keys already, and is
+ * otherwise NULL. The callback returns an exit status. */
 typedef int setup_enrol_spare(const struct options *context, struct node_config *config,
                               enum domain_level level, const CK_TOKEN_INFO *enrolled);
 
-/* Sets up a spare token, which holds the domain keys but belongs to no node. Writes its settings,
- * and calls `enrol` with `context` to get the keys. options->authority must be the administrator's
- * folder. Returns the command's exit status. Call this before any thread starts. */
+/* Sets up a spare token, which belongs to no node but holds the domain keys, under which the
+ * cluster wraps all other keys. Writes the token's settings, and calls `enrol` with `context` to
+ * get the domain keys. options->authority must be the folder with the administrator's files.
+ * Returns the command's exit status. Call this before any thread starts. */
 int setup_run_spare(const struct setup_options *options, struct so_pin_source *so_pin,
                     enum domain_level level, setup_enrol_spare *enrol,
                     const struct options *context);
