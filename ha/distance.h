@@ -25,14 +25,16 @@ struct distance {
 	/* The shortest round-trip time measured to the member, or 0 if none was measured yet. */
 	int64_t least_us;
 
-	/* The estimated time that each request in flight adds to `least_us`. One fast reply lowers
-	 * the estimate at once, but one slow reply can only roughly double it. */
+	/* The estimated time that each request in flight adds to the member's reply time, on top of
+	 * the network's round trip. One fast reply lowers the estimate at once, but one slow reply
+	 * can only roughly double it. */
 	int64_t each_us;
 
 	/* The time of the reply that last updated `each_us`, or 0 if there was no such reply. */
 	int64_t replied_at_us;
 
-	/* True if the recovery thread should probe the member to measure `least_us` again. */
+	/* True if the library's background thread should probe the member to measure its round-trip
+	 * time again. */
 	bool is_probe_due;
 };
 
@@ -41,8 +43,9 @@ struct distance {
  * because a measurement that is too short is never corrected. */
 void distance_note_round_trip(struct distance *distance, int64_t round_trip_us);
 
-/* Updates distance->each_us from a reply that took `latency_us`. `depth` is the number of requests
- * that the member had in flight when the request was sent, including the request itself. */
+/* Updates distance->each_us, the estimated delay that each request in flight adds, from a reply
+ * that took `latency_us`. `depth` is the number of requests that the member had in flight when the
+ * request was sent, including the request itself. */
 void distance_note_reply(struct distance *distance, int64_t latency_us, unsigned depth,
                          int64_t now_us);
 
@@ -50,20 +53,22 @@ void distance_note_reply(struct distance *distance, int64_t latency_us, unsigned
  * either has not been measured. */
 bool distance_is_same_site(const struct distance *a, const struct distance *b);
 
-/* Finds the best site for a call, and returns the members at all other sites as a bit mask. The
- * best site is that of the member with the best rank (duty and health). Among members of equal
- * rank, the one that is expected to reply first decides. A member whose round-trip time is not
- * measured is never in the result. */
+/* Finds the best site for a call, and returns the members at all other sites as a bit mask. A site
+ * is a set of members with about the same round-trip time. The best site is that of the member with
+ * the best rank (member_rank), which puts active members before standby members, and healthy
+ * members before those that timed out. Among members of equal rank, the one that is expected to
+ * reply first decides. A member whose round-trip time is not measured is never in the result. */
 uint32_t distance_find_elsewhere(struct member *const *members, size_t count,
                                  const struct picking *picking);
 
 /* Returns the shortest round-trip time, in microseconds, among the members that are neither lost
- * nor suspect. Returns 0 if none of them has been measured. */
+ * (unreachable) nor suspect (timed out, or just added). Returns 0 if none of them has been
+ * measured. */
 int64_t distance_find_least(const struct group *group);
 
-/* Asks the recovery thread to measure the distant members again, and schedules the next measurement
- * after a longer pause. A nearby member may have seemed distant only because its host was busy. It
- * then gets no calls that could correct the mistake.
+/* Asks the library's background thread to measure the round-trip times of the distant members
+ * again, and schedules the next measurement after a longer pause. A nearby member may have seemed
+ * distant only because its host was busy. It then gets no calls that could correct the mistake.
  *
  * The caller calls this function when a reply arrives and group->measure_at_ms has passed. */
 void distance_plan_probes(struct group *group, int64_t now_ms);

@@ -13,7 +13,8 @@
 
 struct group;
 
-/* A call ends after this many times group_settings.command_ms, even if a member is still sending
+/* The upper limit of a call's duration, as a multiple of the call timeout
+ * (group_settings.command_ms). The call ends at this limit, even if a member is still sending
  * heartbeats. */
 #define COMMANDS_MAX 30
 
@@ -37,8 +38,8 @@ struct group_settings {
 	 * latency. */
 	int64_t hedge_least_ms, hedge_most_ms;
 
-	/* The number of failed probes after which a lost member is probed only when a call needs
-	 * it. -1 means that probing never stops. */
+	/* The number of failed probes after which a lost (unreachable) member is probed only when a
+	 * call needs it. -1 means that probing never stops. */
 	int64_t recovery_retries;
 
 	/* The pause between two probes of a member while all members are lost. While another member
@@ -46,11 +47,12 @@ struct group_settings {
 	 * this time. */
 	int64_t recovery_interval_ms;
 
-	/* How long calls keep waiting for a recovery, counted from the moment at which all members
-	 * were found lost. */
+	/* How long calls keep waiting for a member to come back, counted from the moment at which
+	 * all members were found unreachable. */
 	int64_t recovery_wait_ms;
 
-	/* Extra time that is added, once, to the deadline of a call that finds all members lost. */
+	/* Extra time that is added, once, to the deadline of a call that finds all members
+	 * unreachable. */
 	int64_t outage_ms;
 
 	/* True if the library may start background threads. If it is false, the application's own
@@ -68,8 +70,9 @@ struct group *group_create(const struct group_settings *settings, struct member 
                            size_t count);
 
 /* Makes the group take a census before it sends its first request. In a census, the group asks the
- * members which cluster they belong to, and keeps to the most common answer. Without a census, the
- * first member to reply decides. This function must be called before the first group_call. */
+ * members which cluster they belong to, and then uses only members of the cluster that is named
+ * most often. Without a census, the first member to reply decides. This function must be called
+ * before the first group_call. */
 void group_take_census(struct group *group);
 
 /* Adds `member` to the group. Calls may be in progress, but only one thread at a time may add or
@@ -114,8 +117,9 @@ void group_destroy(struct group *group);
  * ERR_TIMEOUT if the members are silent. */
 enum err group_call(struct group *group, struct request *request, Craton__Reply **reply);
 
-/* Returns how many times the group has lost all its members at once. Such an outage counts only
- * when every member has failed a probe that began after the last member was lost. */
+/* Returns how many times all members of the group have been lost (unreachable) at the same time.
+ * Such an outage counts only when every member has failed a probe that began after the last member
+ * was lost. */
 uint64_t group_total_losses(struct group *group);
 
 /* Returns true once group_stop has been called. */

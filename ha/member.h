@@ -168,7 +168,8 @@ struct member_ops {
  * until the node has answered Hello. */
 enum member_release { MEMBER_UNKNOWN, MEMBER_OUTDATED, MEMBER_CURRENT };
 
-/* The most kinds of request for which the library remembers that a member's token is unable. */
+/* The size of each member's list of the kinds of request that its token recently could not
+ * perform. */
 #define INABILITIES_MAX 16
 
 /* A record that a member's token could not perform one kind of post-quantum request. */
@@ -192,15 +193,17 @@ struct member {
 	 * freed until they have all ended. */
 	atomic_uint multiparts;
 
-	/* A copy of the cluster's latest known era, which rises with each restore or recovery. A
-	 * connection on which the node reported an earlier era is treated as broken. Only the group
-	 * writes this field. */
+	/* The cluster's latest era that the group knows. The era is a number that rises each time
+	 * the cluster is restored or recovered. A connection on which the node reported an earlier
+	 * era is treated as broken, because that node has missed the restore or recovery. Only the
+	 * group writes this field. */
 	_Atomic uint64_t era;
 
 	/* The single bit that stands for this member in bit masks of members. */
 	uint32_t bit;
 
-	/* The member's duty (active, standby or draining), according to its last reply. */
+	/* The member's duty according to its last reply. It tells the library to use the member
+	 * first (active), in reserve (standby) or last (draining). */
 	Craton__Duty duty;
 
 	/* True if the member's last reply to Hello named another cluster. The error is logged only
@@ -238,25 +241,29 @@ struct member {
 	/* The time at which the latency was last measured, or 0 if it never was. */
 	int64_t latency_at_ms;
 
-	/* The member's reports of whether its requests only use the processor (ha/window.h). */
+	/* A summary of the member's reports of whether it serves requests with the processor alone,
+	 * as with a software token, or waits for a device (ha/window.h). */
 	struct member_pace pace;
 
-	/* The member's round-trip time, which determines its site (ha/distance.h). */
+	/* The member's round-trip time, by which the library tells near members from distant ones
+	 * (ha/distance.h). */
 	struct distance distance;
 
-	/* The kind of object creation that this member, as the leader, last performed quickly. The
-	 * value comes from leader_route_classify. */
+	/* The kind of request (its type and mechanism, as numbered by leader_route_classify) with
+	 * which this member, as the Raft leader, last created objects quickly. For a short time,
+	 * further requests of that kind go to this member first. */
 	uint64_t quick_creation;
 
-	/* The time until which creations of the kind in `quick_creation` go to this member
-	 * first. */
+	/* The time until which this member is preferred for one kind of request that creates
+	 * objects (`quick_creation`), because it is the Raft leader and has served such a request
+	 * quickly. */
 	int64_t quick_until_ms;
 
 	/* Tells whether the node's software is new enough for PKCS#11 3.2 (ha/demand.h). */
 	enum member_release release;
 
-	/* The time from which a call may connect to an outdated member again, to check whether it
-	 * has been upgraded. */
+	/* The time from which a call may connect again to a member whose software was too old for
+	 * PKCS#11 3.2, to check whether it has been upgraded. */
 	int64_t release_check_at_ms;
 
 	/* The kinds of post-quantum request that the member's token recently could not perform. */
@@ -269,9 +276,9 @@ struct member {
 	 * until a probe or a reply shows that this member works. */
 	bool is_suspect;
 
-	/* True if the member is suspect because it did not answer the census (the group's first
-	 * contact with its members). A call that already has a possibly stale reply does not wait
-	 * for this member again. */
+	/* True if the member did not answer in time when the library first asked all members which
+	 * cluster they belong to. A call that has a possibly stale reply from another member does
+	 * not wait for this member to give a newer one. */
 	bool is_absent;
 
 	/* True while a probe of the member is in progress. */
@@ -298,18 +305,20 @@ struct member {
 	int64_t failed_at_ms;
 
 	/* The time at which an ordinary call last served as a probe of this member. Calls do that
-	 * only if the group has no recovery thread. */
+	 * only if the group has no background thread that probes unreachable members. */
 	int64_t sought_at_ms;
 
-	/* The value that group->losses had when the member's last failed probe began. If the two
-	 * are still equal, the member has been probed since the group's latest loss. */
+	/* The value that group->losses, which counts how often any member has become unreachable,
+	 * had when this member's last failed probe began. If the two are still equal, this member
+	 * has failed a probe since the latest such event. */
 	uint64_t loss_seen;
 
 	/* True once group_drop has removed the member from the group. */
 	bool is_dropped;
 
-	/* The number of times that group->phase must still flip before this dropped member can be
-	 * freed. At 0, every call that began before the member was dropped has ended. */
+	/* A countdown that delays freeing a member which was removed from the group. It starts at
+	 * 2, and falls each time an older generation of calls has ended (group->phase flips). At 0,
+	 * every call that began before the removal has ended. */
 	unsigned phases_left;
 
 	/* The next member in the list group->dropped. */
@@ -353,13 +362,15 @@ void member_index_heard(struct member *member, uint64_t index, int64_t now_ms);
 bool member_is_behind(const struct member *member, uint64_t index_min, int64_t now_ms);
 
 /* Returns the member's rank for a request. Lower ranks are tried first, and 0 is the best. Active
- * members come first, then standby members, then draining members. Within each duty, a member that
- * is behind `index_min` comes after the others. Suspect members, and members that recently replied
- * that they cannot serve, come last of all. */
+ * members come first, then standby members, then draining members. Within each of these classes, a
+ * member that has not applied the log up to `index_min` comes after the others. Members that timed
+ * out or were just added, and members that recently replied that they cannot serve, come last of
+ * all. */
 unsigned member_rank(const struct member *member, uint64_t index_min, int64_t now_ms);
 
-/* Each duty (active, standby, draining) spans two ranks. The first is for members that are up to
- * date with the log, and the second for members that are behind. */
+/* Members are tried in the order of their ranks (member_rank). Each class of members (active,
+ * standby, draining) spans two ranks. The first is for members that are up to date with the log,
+ * and the second for members that are behind. */
 #define RANKS_PER_DUTY 2
 
 /* The value of picking.rank_end that admits members of every rank. */
@@ -387,8 +398,9 @@ struct picking {
 	uint32_t preferred;
 };
 
-/* Returns the least busy member among those with the best rank, or NULL if no member meets the
- * criteria in `picking`. A lost member is never chosen. The function ignores sites, so the caller
- * adds the result of distance_find_elsewhere to picking->tried. */
+/* Returns the least busy member among those with the best rank (member_rank), or NULL if no member
+ * meets the criteria in `picking`. An unreachable member is never chosen. The function does not
+ * consider how far away a member is. To exclude distant members, the caller adds the result of
+ * distance_find_elsewhere to picking->tried. */
 struct member *members_pick(struct member *const *members, size_t count,
                             const struct picking *picking);

@@ -84,7 +84,9 @@ struct request {
 	/* The multi-part operation that the request begins or continues, or NULL. */
 	struct multipart *multipart;
 
-	/* The earlier output that the reply to a Crypt request must reproduce, or NULL. */
+	/* Output that the application has already received from this operation, or NULL. The reply
+	 * to a Crypt request must reproduce it, which shows that the member's token computes the
+	 * same as the token that served before. */
 	struct continuation *continuation;
 
 	/* The id of a request that changes the cluster's state. If it is zero, group_call chooses a
@@ -100,8 +102,8 @@ struct request {
 	 * call. */
 	int64_t most_ms;
 
-	/* True if the call should fail as soon as all members are known to be lost. It then does
-	 * not wait for a recovery, even if the settings make other calls wait. */
+	/* True if the call should fail as soon as all members are known to be unreachable. It then
+	 * does not wait for a member to come back, even if the settings make other calls wait. */
 	bool is_look;
 
 	/* The name of the last member that replied with a fault or an error code. group_call sets
@@ -129,12 +131,13 @@ bool request_is_mutation(enum request_kind kind);
 
 /* Returns true if `request` searches for objects, lists slots, or reads the state of a KMIP object
  * (its first attribute is CKA_CRATON_KMIP). Such a request looks for things that this process may
- * not know yet. So `index_min` cannot reveal that a member's answer is out of date. */
+ * not know yet. So the highest log index that this process has seen cannot reveal that a member's
+ * answer is out of date. */
 bool request_is_search(const Craton__Request *request);
 
 /* Returns true if `request` is a barrier: a SlotInfo request that a member may answer only if it is
- * in contact with the majority. If request.is_look is set, the call tries each member once instead
- * of retrying until its deadline. */
+ * in contact with the majority. If the caller has asked the call to fail fast (request.is_look),
+ * the call tries each member once instead of retrying until its deadline. */
 static inline bool request_is_barrier(const Craton__Request *request)
 {
 	return request->body_case == BODY(SLOT_INFO) && request->slot_info &&

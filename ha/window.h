@@ -26,15 +26,17 @@
 #define WINDOW_SEATS_MAX 64
 
 /* Threads begin to wait only when the number of calls in flight reaches this multiple of the
- * window's size. With fewer calls, making threads take turns would cost more than it saves. */
+ * window's size, which is the number of calls that are meant to be in flight at once. With fewer
+ * calls, making threads take turns would cost more than it saves. */
 #define WINDOW_CROWD 3
 
-/* The longest time for which one call occupies a seat in the window. After this time another call
- * may take the seat, even if the first call is still running. */
+/* The longest time for which one call counts against the limit on calls in flight. After this time
+ * another call may take its place, even if the first call is still running. */
 #define WINDOW_SEAT_US 2000
 
 /* A gap of this length between two calls of a thread counts as a pause. After a pause, the thread
- * makes its next WINDOW_TURN_CALLS calls without waiting. */
+ * makes its next WINDOW_TURN_CALLS calls without waiting, even if the limit on calls in flight is
+ * reached. */
 #define WINDOW_PAUSE_US 1000
 
 /* Threads take turns while the number of calls in flight is limited. After this many calls have
@@ -46,19 +48,21 @@
 #define WINDOW_TURN_US 500
 
 /* A member counts as limited by the processors, and not by a device, once its member_pace.score has
- * reached this value. */
+ * reached this value. The score rises with each request that the member reports to have served
+ * without sleeping. */
 #define WINDOW_SCORE_MIN 4
 
-/* A member's reports of whether its requests sleep (struct member_pace) expire after this long
- * without a new report. */
+/* A member reports whether it serves requests with the processor alone or waits for a device. The
+ * summary of these reports (struct member_pace) expires after this long without a new report. */
 #define WINDOW_PACE_US 1000000
 
 struct group;
 
-/* A thread that waits for a seat. */
+/* A thread that waits to make its call, because too many calls are in flight. */
 struct window_waiter;
 
-/* A summary of a member's reports of whether its requests sleep or only use the processor. */
+/* A summary of a member's reports of whether it serves requests with the processor alone, as with a
+ * software token, or sleeps while it waits for a device. */
 struct member_pace {
 	/* The number of processors that the node may use. */
 	unsigned processors;
@@ -71,33 +75,39 @@ struct member_pace {
 	int64_t until_us;
 };
 
-/* The seats of a group, and the queue of threads that wait for a seat. */
+/* The state that limits a group's calls in flight. It has a fixed number of seats, each of which
+ * admits one call, and a queue of the threads that wait for a seat. */
 struct window {
-	/* The time until which each seat is occupied. A seat is free if its time has passed. */
+	/* The time until which each seat (a place for one call in flight) is occupied. A seat is
+	 * free if its time has passed. */
 	int64_t taken_until_us[WINDOW_SEATS_MAX];
 
 	/* The head and the tail of the queue of waiting threads. */
 	struct window_waiter *oldest, *newest;
 
 	/* The only waiting thread that waits with a timeout. When the timeout expires, this thread
-	 * gives the seats that slow calls have held too long to the waiting threads. */
+	 * admits waiting threads in place of the slow calls that have counted against the limit on
+	 * calls in flight for too long. */
 	struct window_waiter *watcher;
 
-	/* The number of calls that have ended since a waiting thread last got a seat. */
+	/* The number of calls that have ended since a waiting thread was last allowed to make its
+	 * call. */
 	unsigned turn_calls;
 
-	/* The time after which the next call that ends hands a seat to the thread that has waited
-	 * longest. */
+	/* The time after which the next call that ends lets the thread that has waited longest make
+	 * its call. */
 	int64_t turn_until_us;
 };
 
-/* The seat that one call occupies, from window_enter until window_leave. */
+/* The seat (one of the limited places for calls in flight) that one call occupies, from
+ * window_enter until window_leave. */
 struct window_seat {
-	/* The seat's position in window.taken_until_us. */
+	/* The number of the seat (the place for one call in flight), as an index into
+	 * window.taken_until_us. */
 	size_t index;
 
-	/* The time at which the call's claim to the seat expires. It is 0 if the call runs without
-	 * a seat. */
+	/* The time at which the call stops counting against the limit on calls in flight. It is 0
+	 * if the call was admitted without being counted. */
 	int64_t until_us;
 };
 
@@ -105,8 +115,9 @@ struct window_seat {
  * replies on a Unix socket carry such a report. */
 void window_note_reply(struct member_pace *pace, const Craton__Reply *reply, int64_t now_us);
 
-/* Admits a call to the window, and returns its seat for window_leave. If too many calls are in
- * flight, the function waits for a seat. It releases the group's lock during the wait, and updates
+/* Admits a call under the limit on calls in flight, and returns the call's seat (its place among
+ * these calls), which the caller later passes to window_leave. If too many calls are in flight, the
+ * function waits for a free seat. It releases the group's lock during the wait, and updates
  * `*now_us` afterwards. */
 struct window_seat window_enter(struct group *group, int64_t *now_us);
 

@@ -52,19 +52,22 @@ enum err last_run_open(const char *folder, const struct secret *secret, bool is_
 /* Frees `last_run` without changing its file. Accepts NULL. */
 void last_run_close(struct last_run *last_run);
 
-/* Begins a new run of the node. Decides whether the state folder is an outdated copy, logs a
- * warning if so, and saves the new run number. `count` is the run counter from the token, or NULL
- * if the token cannot be read. Only the first call has an effect. Returns an error if the file
- * cannot be written. */
+/* Counts a new start (run) of the node. Decides whether the state folder is an outdated copy, logs
+ * a warning if so, and saves the new run number in the folder. `count` is the number of runs as
+ * stored in the token, which reveals a folder that has missed later runs. It is NULL if the token
+ * cannot be read. Only the first call has an effect. Returns an error if the file cannot be
+ * written. */
 enum err last_run_begin(struct last_run *last_run, const struct run_count *count,
                         struct complaint *complaint);
 
-/* Returns the state folder's id and the current run number, which the caller stores in the
- * token. */
+/* Returns the state folder's id and the current run number, which counts the node's starts. The
+ * caller stores both in the token, so that a later start can recognise an outdated copy of the
+ * folder. */
 struct run_count last_run_count(struct last_run *last_run);
 
-/* Saves the identity of the Raft log's file. Call this after consensus has started, because a
- * node's first start creates that file only then. */
+/* Saves the inode and birth time of the Raft log's file, by which the next start can tell whether
+ * the state folder was copied. Call this after consensus has started, because a node's first start
+ * creates that file only then. */
 void last_run_note_log(struct last_run *last_run);
 
 /* Returns true if the state folder may be an outdated copy, so that the node must not vote. Call
@@ -75,8 +78,9 @@ bool last_run_has_forgotten(struct last_run *last_run);
  * folder was copied or moved. Call this after last_run_begin. */
 bool last_run_is_copied(struct last_run *last_run);
 
-/* Records that the node has stopped abstaining, because the votes and entries that its state folder
- * may have lost no longer matter. */
+/* Records that the node votes again. It had abstained because its state folder might be an outdated
+ * copy. Call this once the votes and log entries that such a copy may lack have ceased to
+ * matter. */
 void last_run_votes_again(struct last_run *last_run);
 
 /* Records a clean stop, after which the state folder may safely be moved. The node must not vote or

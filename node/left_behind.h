@@ -4,25 +4,30 @@
 #pragma once
 #include "node/node.h"
 
-/* Sets *era to the later era that left_behind_note has saved in the state folder `folder`, or to 0
- * if none is saved. Returns ERR_IO if the file cannot be read. */
+/* Reads from the state folder `folder` whether the node has learned that the cluster was restored
+ * or recovered without it. If so, sets *era to the cluster's era (a number that rises with each
+ * restore or recovery), as left_behind_note has saved it. Otherwise sets *era to 0. Returns ERR_IO
+ * if the file cannot be read. */
 enum err left_behind_read(const char *folder, uint64_t *era, struct complaint *complaint);
 
-/* Calls left_behind_read for the node's own state folder, and stores the result in
- * node->later_era. */
+/* Reads from the node's state folder whether an earlier run has learned that the cluster was
+ * restored or recovered without this node. Stores the result of left_behind_read in
+ * node->later_era, which is 0 if not. */
 enum err left_behind_open(struct node *node, struct complaint *complaint);
 
-/* Stops the node because a peer is in the later `era`, which means that the cluster was restored or
- * recovered without this node. Saves the era in the state folder first, so that the next start
- * fails too. Any thread may call this. */
+/* Stops the node because the cluster was restored or recovered without it. The proof is a peer's
+ * `era`, a number that rises with each restore or recovery, and that is higher than this node's.
+ * Saves the era in the state folder first, so that the next start fails too. Any thread may call
+ * this. */
 void left_behind_note(struct node *node, uint64_t era);
 
 /* Returns ERR_REFUSED if the node has learned that the cluster was restored or recovered without
- * it. The complaint then tells the operator what to do. The node's directory must be open. */
+ * it. The message in `complaint` then tells the operator what to do. The node's directory must be
+ * open. */
 enum err left_behind_check(struct node *node, struct complaint *complaint);
 
-/* Returns true if the `era` that a client reports is later than this node's, so that the client
- * knows of a restore or recovery which the node has missed. The caller then refuses the client. The
- * function logs this at a limited rate. It does not stop the node, because a client's claim is no
- * proof. */
+/* Returns true if a client knows of a restore or recovery of the cluster which this node has
+ * missed. That is so if the client's `era`, a number that rises with each restore or recovery, is
+ * higher than the node's. The caller then refuses the client. The function logs this at a limited
+ * rate. It does not stop the node, because a client's claim is no proof. */
 bool left_behind_is_known_to(struct node *node, uint64_t era);

@@ -17,7 +17,9 @@
 /* Copies of the cluster settings that requests need. They are updated whenever a setting in the
  * directory changes. */
 struct settings {
-	/* The cluster settings `minority` and `reads`, as an enum minority and an enum reads. */
+	/* Two cluster settings. `minority` (an enum minority) says whether a node that is cut off
+	 * from the majority still uses its keys. `reads` (an enum reads) says whether reads are
+	 * linearizable. */
 	_Atomic int minority, reads;
 
 	/* This node's Craton__Duty, which tells libraries to use it first, in reserve or last. */
@@ -48,7 +50,7 @@ struct node {
 	struct last_run *last_run;
 
 	/* The cluster secret, the user PIN of the node's token, and the key for the login tickets
-	 * of release 0.1.0 (node/request/ticket_keys.h). */
+	 * (a client's proofs of its login) of release 0.1.0 (node/request/ticket_keys.h). */
 	struct secret *cluster_secret, *token_pin, *ticket_key;
 
 	struct tls *tls;
@@ -70,30 +72,32 @@ struct node {
 	/* The multi-part operations that are open on this node. */
 	struct multiparts *multiparts;
 
-	/* The mechanisms and keys that the token supports, as the node's survey has found them. */
+	/* The mechanisms and keys that the token supports, as the node has found by testing the
+	 * token. */
 	struct capabilities capabilities;
 
-	/* The saved results of the token's survey. The health thread owns this cache until the
-	 * token first serves. After that, the thread of `proofs` owns it. */
+	/* The saved results of the node's tests of what its token supports (the survey). The health
+	 * thread owns this cache until the token first serves. After that, its owner is the thread
+	 * that tests whether the members can unwrap each other's keys (`proofs`). */
 	struct survey_cache *survey_cache;
 
 	struct directory *directory;
 	struct consensus *consensus;
 
-	/* The PIN guesses that are being checked, or that could not be counted in the directory
-	 * (node/login/attempts.h). */
+	/* The login attempts whose PIN is being checked, and the wrong PINs that could not be added
+	 * to the replicated count of failed logins (node/login/attempts.h). */
 	struct attempts *attempts;
 
-	/* The thread that makes the changes which no request asks for
-	 * (node/reconcile/reconciler.h). */
+	/* The background thread that proposes the changes to the cluster's state which no client
+	 * requests, such as the first entries of a new cluster (node/reconcile/reconciler.h). */
 	struct routine *reconciler;
 
-	/* The thread by which a witness hands leadership on (node/witness.h). It is NULL on a node
-	 * with a token. */
+	/* The thread by which a witness (a node that votes but has no token) transfers the Raft
+	 * leadership to another node (node/witness.h). It is NULL on a node with a token. */
 	struct routine *witness;
 
-	/* True once the cluster has agreed on its id and its domain. Only the reconciler's thread
-	 * uses this field. */
+	/* True once the cluster has agreed on its id and on its domain (the set of wrapping keys
+	 * that its tokens share). Only the background thread in `reconciler` uses this field. */
 	bool is_founded;
 
 	struct membership_task *membership;
@@ -112,8 +116,8 @@ struct node {
 	/* The clients that have connected to this node (node/client_table.h). */
 	struct client_table *clients;
 
-	/* This node's counts and records that wait to enter the audit trail
-	 * (node/usage/usage.h). */
+	/* This node's per-minute counts of calls and its records of changes, while they wait to
+	 * enter the audit trail (node/usage/usage.h). */
 	struct usage *usage;
 
 	struct counters counters;
@@ -125,8 +129,9 @@ struct node {
 	 * enum certificate. Only the main thread uses these fields. */
 	int certificate, authority;
 
-	/* True if a request has waited in vain for the majority, and contact has not returned
-	 * since. Later requests then skip that wait (node/request/contact.c). */
+	/* True if a request has waited in vain for the majority, and the node has not regained
+	 * contact with the majority since. Later requests then skip that wait
+	 * (node/request/contact.c). */
 	_Atomic bool is_cut_off;
 
 	/* The ids of peers whose link to this node works in only one direction, or 0 for none. This
@@ -134,8 +139,9 @@ struct node {
 	 * `unheard_id` but does not hear from it (node/monitor/addresses.c). */
 	_Atomic uint64_t misaddressed_id, unheard_id;
 
-	/* The cached result of hardware_read_flags, combined with the log index at which it was
-	 * computed (node/health/hardware.c). */
+	/* The cached result of hardware_read_flags, which says whether the cluster's slots report
+	 * themselves as hardware. It is combined with the log index at which it was computed
+	 * (node/health/hardware.c). */
 	_Atomic uint64_t hardware_verdict;
 
 	struct health *health;
@@ -171,12 +177,13 @@ struct node {
 	/* True if the node is stopping because its certificate is revoked. */
 	_Atomic bool is_revoked;
 
-	/* The later era that a peer has reported, or 0 if none has. A later era means that the
-	 * cluster was restored or recovered without this node (node/left_behind.h). */
+	/* The era that a peer has reported, if it is higher than this node's, or else 0. The era is
+	 * a number that rises with each restore or recovery of the cluster. So a higher era means
+	 * that the cluster was restored or recovered without this node (node/left_behind.h). */
 	_Atomic uint64_t later_era;
 
-	/* The rate limit for the log line that a client knows a later era, that is, a restore or
-	 * recovery which this node has missed. `state_lock` guards it. */
+	/* The rate limit for the log line which says that a client knows of a restore or recovery
+	 * of the cluster that this node has missed. `state_lock` guards it. */
 	struct reminder left_behind;
 
 	/* The callbacks of the command that waits until this node serves, or NULL if none waits. */
@@ -213,8 +220,8 @@ void node_expel(struct node *node);
  * have looked at the token before the hang began. */
 void node_set_token(struct node *node, enum node_state state, const char *why);
 
-/* Sets the text that node_token_why returns, for example to show the progress of the token's
- * survey. Does not change the token's state, and logs nothing. */
+/* Sets the text that node_token_why returns, for example to show the progress of the node's tests
+ * of its token. Does not change the token's state, and logs nothing. */
 void node_explain_token(struct node *node, const char *why);
 
 /* Returns the state that node_set_token has last set, or NODE_STARTING before the first call. */

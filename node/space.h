@@ -61,10 +61,10 @@ void space_init(struct space *space);
 void space_finish(struct space *space);
 void space_set_view(struct space *space, const struct space_view *view);
 
-/* Returns the voter's disk that limits the directory's size, or NULL if no disk does. `own` is this
- * node's disk, or NULL if that is unknown. A voter whose disk is already full is treated as if it
- * were down, so its disk is ignored as long as the other voters are a majority. The function is
- * pure. */
+/* Returns the disk, among those of the voters, that allows the smallest size for the directory (the
+ * replicated database), or NULL if no disk does. `own` is this node's disk, or NULL if that is
+ * unknown. A voter whose disk is already full is treated as if it were down, so its disk is ignored
+ * as long as the other voters are a majority. The function is pure. */
 const struct space_disk *space_find_least(const struct space_view *view,
                                           const struct space_disk *own);
 

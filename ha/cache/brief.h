@@ -9,8 +9,8 @@
 #include "common/cryptoki/attributes.h"
 #include <stdatomic.h>
 
-/* The fields after `attributes` are extracted from that list once, because every use of a key needs
- * them. */
+/* The attributes that the library caches for an object. The fields after `attributes` are extracted
+ * from that list once, because every use of a key needs them. */
 struct brief {
 	atomic_uint references;
 	struct attribute_list attributes;
@@ -34,29 +34,31 @@ struct brief {
 	bool is_private, needs_pin;
 };
 
-/* Creates a brief from a copy of the attributes in `items`. The caller releases it with
- * brief_release. Returns NULL if memory runs out, or if a value is malformed for its attribute
- * type. */
+/* Creates a brief (an object's cached attributes, reference-counted) from a copy of the attributes
+ * in `items`. The caller releases it with brief_release. Returns NULL if memory runs out, or if a
+ * value is malformed for its attribute type. */
 struct brief *brief_create(Craton__Attribute *const *items, size_t count);
 
 /* Drops one reference, and frees the brief with the last reference. `brief` may be NULL. */
 void brief_release(struct brief *brief);
 
-/* A table of the briefs that new objects can share. It holds one reference to each brief. The table
- * has no lock of its own, so the caller must serialise all access. */
+/* A table of briefs (sets of cached attributes), through which objects with equal attributes share
+ * one brief. It holds one reference to each brief. The table has no lock of its own, so the caller
+ * must serialise all access. */
 struct briefs {
 	struct table by_hash;
 };
 
-/* Releases all briefs in the table and leaves it empty. Briefs that objects still use stay
- * valid. */
+/* Drops the table's reference to each brief (a shared set of cached attributes), and leaves the
+ * table empty. Briefs that objects still use stay valid. */
 void briefs_finish(struct briefs *briefs);
 
 /* Returns the hash of the attributes in `items`, for briefs_share. The hash is never 0. */
 uint64_t brief_hash(Craton__Attribute *const *items, size_t count);
 
-/* Returns the shared brief that has exactly the attributes in `items`, and creates it if the table
- * has none. `hash` is the result of brief_hash for these attributes. The caller releases the brief
- * with brief_release. Returns NULL if memory runs out, or if a value is malformed. */
+/* Returns the shared brief (a set of cached attributes) that has exactly the attributes in `items`,
+ * and creates it if the table has none. `hash` is the result of brief_hash for these attributes.
+ * The caller releases the brief with brief_release. Returns NULL if memory runs out, or if a value
+ * is malformed. */
 struct brief *briefs_share(struct briefs *briefs, uint64_t hash, Craton__Attribute *const *items,
                            size_t count);

@@ -34,7 +34,8 @@ struct object {
 
 	union {
 		/* The members that have already received this session object, as a bit mask. A
-		 * request to use the key at these members leaves `carried` out. */
+		 * request that uses the key at one of these members only names the key, and does
+		 * not include the whole object again. */
 		atomic_uint shown;
 
 		/* Nonzero if this snapshot of a token object is out of date. The cache has replaced
@@ -54,8 +55,8 @@ struct object {
 		 * longer exists. It is 0 if no member has reported that. */
 		atomic_uint_fast64_t gone_by;
 
-		/* The number of further requests for this new session key that prefer the members
-		 * in `shown`, which have the key loaded already. */
+		/* A countdown for a new session key. This many further requests go preferably to
+		 * the members that have the key in their tokens already (the bit mask `shown`). */
 		atomic_uint early_uses;
 	};
 
@@ -105,16 +106,18 @@ struct objects *objects_create(void);
 /* Frees the cache and drops its references to the objects. `objects` may be NULL. */
 void objects_destroy(struct objects *objects);
 
-/* Adds the token object that `brief` describes to the cache, and returns its handle. `index` is the
- * log index of the reply that contained `brief`. An object that is cached already keeps its handle,
- * and is updated unless `index` is lower than the cached index. Returns CK_INVALID_HANDLE if memory
- * runs out, or if the id or an attribute is malformed. */
+/* Adds a token object to the cache, and returns its handle. `brief` holds the object's id and main
+ * attributes, as a node has sent them. `index` is the log index of the reply that contained
+ * `brief`. An object that is cached already keeps its handle, and is updated unless `index` is
+ * lower than the cached index. Returns CK_INVALID_HANDLE if memory runs out, or if the id or an
+ * attribute is malformed. */
 CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrief *brief,
                                uint64_t index);
 
-/* Adds a session object that belongs to `session`, and returns its new handle. The function takes
- * ownership of `carried`, even if it fails. Returns CK_INVALID_HANDLE if memory runs out, or if the
- * id or an attribute is malformed. */
+/* Adds a session object that belongs to `session`, and returns its new handle. `carried` is the
+ * whole object, in the form in which it is sent to members. The function takes ownership of
+ * `carried`, even if it fails. Returns CK_INVALID_HANDLE if memory runs out, or if the id or an
+ * attribute is malformed. */
 CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE session,
                                Craton__Object *carried, uint64_t index);
 
@@ -134,8 +137,9 @@ struct object *objects_look_up(struct objects *objects, CK_OBJECT_HANDLE handle)
 /* Removes an object from the cache, which makes `handle` invalid. An unknown handle is ignored. */
 void objects_forget(struct objects *objects, CK_OBJECT_HANDLE handle);
 
-/* Removes an object that this process has destroyed from the cache. Every open watch records a
- * destroyed token object, so that a search in progress does not add it again. */
+/* Removes `object` from the cache, after this process has destroyed it. For a token object, this
+ * call also notes the destruction for every search in progress (see objects_watch_begin), so that a
+ * late search reply does not put the object back into the cache. */
 void objects_forget_destroyed(struct objects *objects, struct object *object);
 
 /* A watch records the token objects that this process destroys while a search is in progress. The
@@ -143,15 +147,18 @@ void objects_forget_destroyed(struct objects *objects, struct object *object);
  * must not get a new handle. */
 struct objects_watch;
 
-/* Begins a watch. The caller does this before it sends a search request. Returns NULL if memory
- * runs out. */
+/* Begins a watch, which records the token objects that this process destroys from then on, so that
+ * a late search reply cannot put them back into the cache. The caller does this before it sends a
+ * search request. Returns NULL if memory runs out. */
 struct objects_watch *objects_watch_begin(struct objects *objects);
 
-/* Ends and frees `watch`. The caller does this after it has processed the search's reply. */
+/* Stops recording destroyed objects for a search, and frees `watch`. The caller does this after it
+ * has processed the search's reply. */
 void objects_watch_end(struct objects *objects, struct objects_watch *watch);
 
-/* Adds a token object that a search has found, as objects_learn does. In addition, it returns
- * CK_INVALID_HANDLE if this process has destroyed the object since `watch` began. */
+/* Adds a token object that a search has found to the cache and returns its handle, as objects_learn
+ * does. `watch` records the objects that this process has destroyed since the search began. Such an
+ * object is not added, and the result is CK_INVALID_HANDLE. */
 CK_OBJECT_HANDLE objects_learn_found(struct objects *objects, const struct objects_watch *watch,
                                      const Craton__ObjectBrief *brief, uint64_t index);
 

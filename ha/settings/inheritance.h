@@ -12,7 +12,8 @@
 #include "common/wire/client_config.h"
 
 /* Loads craton.conf and its TLS files for C_Initialize. A process that was forked or has changed
- * its user falls back on the copies from the previous load. On failure, `complaint` says why.
+ * its user may be unable to read a file, and then uses the copy in memory from the previous load.
+ * On failure, `complaint` holds the error message.
  *
  * `*config` is borrowed. It stays valid until the next call of this function, and the caller must
  * not release it. The caller owns `*tls`, which is NULL if the file has no [tls] section. */

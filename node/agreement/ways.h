@@ -8,7 +8,8 @@
 #pragma once
 #include "node/agreement/view.h"
 
-/* The way in which the token gets the mechanism that the application names. */
+/* The number of the direct way to serve a call, in which the token gets the very mechanism that the
+ * application names. The other ways substitute an equivalent mechanism. */
 #define WAY_DIRECT 0
 
 /* The number of ways to serve a call: the named mechanism, the three standard mechanisms for AES
@@ -19,30 +20,33 @@
  * mechanisms that can stand in for one another. */
 bool way_is_translated(CK_MECHANISM_TYPE mechanism);
 
-/* Returns true if the survey question `id` tests how a token treats a wrong input, such as a
- * damaged signature. */
+/* Returns true if the survey question (test call) with this `id` tests how a token treats a wrong
+ * input, such as a damaged signature. */
 bool way_is_wrong_input(uint64_t id);
 
-/* Returns the id of the survey question that has the same mechanism, use and key type as `id`, but
- * tests the usual call (CASE_PLAIN). */
+/* Returns the id of the survey question (test call to a token) that has the same mechanism, use and
+ * key type as `id`, but tests an ordinary call (CASE_PLAIN) instead of a special case. */
 uint64_t way_find_plain(uint64_t id);
 
-/* Returns the mechanism that the member's token gets if the member serves the survey question `id`
- * in this `way`. Returns 0 if the question cannot be served in that way. */
+/* Returns the mechanism that the member's token gets for calls like the test call (survey question)
+ * `id`. `way` selects either the test call's own mechanism (WAY_DIRECT) or one of the mechanisms
+ * that may stand in for it. Returns 0 if `way` selects no mechanism for this call. */
 CK_MECHANISM_TYPE way_find_mechanism(const struct member_answers *member, uint64_t id, size_t way);
 
-/* Stores in `out` the result that the member's token gives for the survey question `id` when it
- * uses the mechanism of `way`. Sets out->id to `id`. Returns false if the token gives no result in
- * that way. */
+/* Stores in `out` the result that the member's token gave for the test call (survey question) `id`.
+ * `way` selects either the test call's own mechanism (WAY_DIRECT) or one that may stand in for it.
+ * Sets out->id to `id`. Returns false if the token gave no result with the selected mechanism. */
 bool way_find_answer(const struct member_answers *member, uint64_t id, size_t way,
                      struct question_answer *out);
 
-/* Returns true if two survey results of the same mechanism count as equal. A result that cannot be
- * compared is taken to be the standard's, unless it is known to differ from that. */
+/* Returns true if two results of a test call to a token, both with the same mechanism, count as
+ * equal. If either result has no value that can be compared, they count as equal when both are
+ * known to differ from the standard's result, or when neither is. */
 bool way_results_match(const struct question_answer *a, const struct question_answer *b);
 
-/* Returns true if the member's token gives the recorded result `meaning` when it uses the mechanism
- * of `way`. For a translated mechanism the survey must have shown that the results are equal. It is
+/* Returns true if the member's token gives `meaning`, the result that the cluster has recorded as
+ * right for a test call. `way` selects either the test call's own mechanism (WAY_DIRECT) or a
+ * substitute. For a substitute, the token's test must have shown that the results are equal. It is
  * not enough that no difference is known. */
 bool way_gives_meaning(const struct member_answers *member, const struct question_answer *meaning,
                        size_t way);

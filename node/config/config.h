@@ -86,8 +86,9 @@ struct node_config {
 	 * or from a systemd credential. */
 	char *secret_file;
 
-	/* The election timeout, the time between the leader's heartbeats, the length of a lease,
-	 * and the largest accepted difference between the nodes' clocks. */
+	/* The election timeout, the time between the leader's heartbeats, the time for which a
+	 * confirmation by the leader stays valid (the lease), and the largest accepted difference
+	 * between the nodes' clocks. */
 	int64_t election_ms, heartbeat_ms, contact_ms, message_age_ms_max;
 
 	/* The number of log entries between two snapshots, and the number of entries that stay in
@@ -139,7 +140,8 @@ struct node_config {
 	struct node_mechanism *mechanisms;
 	size_t mechanism_count;
 
-	/* [token] node_generated and the declared mechanisms, parsed for the test of the token. */
+	/* The settings that the node's test of its token (the survey) needs. They are the parsed
+	 * forms of [token] node_generated and of the [mechanism NUMBER] sections. */
 	struct survey_settings wishes;
 
 	/* The variables that [environment NAME] sections set for the token's module. */
@@ -200,8 +202,8 @@ struct node_config {
 
 /* Reads the settings file at `path` and checks its values. Does not open the files that the
  * settings name, which node_config_try does. After ERR_OK the caller frees `out` with
- * node_config_release. On failure, returns ERR_CONFIG, ERR_NOT_FOUND or ERR_IO with a complaint for
- * the operator, and there is nothing to free. */
+ * node_config_release. On failure, returns ERR_CONFIG, ERR_NOT_FOUND or ERR_IO with a message for
+ * the operator in `complaint`, and there is nothing to free. */
 enum err node_config_load(const char *path, struct node_config *out, struct complaint *complaint);
 
 /* Works like node_config_load, for commands that need only the token. If the file has neither
@@ -210,13 +212,14 @@ enum err node_config_load(const char *path, struct node_config *out, struct comp
 enum err node_config_load_token(const char *path, struct node_config *out,
                                 struct complaint *complaint);
 
-/* Works like node_config_load, but parses `text` instead of a file. Complaints use `name` as the
- * file's name. Tests and the fuzzer use this function. */
+/* Works like node_config_load, but parses `text` instead of a file. Error messages use `name` as
+ * the file's name. Tests and the fuzzer use this function. */
 enum err node_config_parse(const char *name, const char *text, size_t size, struct node_config *out,
                            struct complaint *complaint);
 
-/* Works like node_config_parse, for the settings of a spare token, which need only [node] name and
- * [token]. Complaints name no file, and warnings are not logged. */
+/* Works like node_config_parse, for the settings of a spare token (a token that belongs to no
+ * node), which need only [node] name and [token]. Error messages name no file, and warnings are not
+ * logged. */
 enum err node_config_parse_token(const char *text, size_t size, struct node_config *out,
                                  struct complaint *complaint);
 
@@ -247,12 +250,12 @@ enum err node_config_check(struct node_config *config, struct complaint *complai
  * module in a child process, because a vendor's code may crash. It opens neither the token nor a
  * network connection.
  *
- * Returns ERR_CONFIG, ERR_NOT_YET or ERR_IO on failure. The complaint gives the file, the line, the
- * key and what to do. */
+ * Returns ERR_CONFIG, ERR_NOT_YET or ERR_IO on failure. The message in `complaint` gives the file,
+ * the line, the key and what to do. */
 enum err node_config_try(const struct node_config *config, struct complaint *complaint);
 
-/* Works like node_config_try, but skips the certificates and the cluster secret. A host that joins
- * with a join code does not have these yet. */
+/* Works like node_config_try, but skips the certificates and the cluster secret. A new host may not
+ * have these yet, because it receives them from the cluster when it joins with a join code. */
 enum err node_config_try_host(const struct node_config *config, struct complaint *complaint);
 
 /* Checks the settings for `cratond --check`. Besides the checks of node_config_try, it finds
@@ -261,7 +264,8 @@ enum err node_config_try_host(const struct node_config *config, struct complaint
  * node's files. */
 enum err node_config_review(const struct node_config *config, struct complaint *complaint);
 
-/* The place of a setting, as the text with which a complaint about it begins. */
+/* The place of a setting in the settings file, as the text with which an error message about that
+ * setting begins. */
 struct config_place {
 	char text[sizeof(struct complaint)];
 };

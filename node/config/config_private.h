@@ -5,17 +5,18 @@
 #include <limits.h>
 #include <sys/stat.h>
 
-/* Prints the complaint to stderr as a warning, clears it and returns ERR_OK. `cratond --check` uses
- * this for a doubtful setting with which a node can still run well. */
+/* Prints the message in `complaint` to stderr as a warning, clears the message and returns ERR_OK.
+ * `cratond --check` uses this for a doubtful setting with which a node can still run well. */
 enum err config_warn(struct complaint *complaint);
 
 /* Returns ERR_CONFIG if two of [raft] listen, [listen] tls and [http] listen would need the same
  * socket. Only compares the settings, and looks up no host name. */
 enum err config_try_addresses(const struct node_config *config, struct complaint *complaint);
 
-/* Checks that clients and other nodes could find this node, and that the founders could find one
- * another. Returns ERR_CONFIG for mistakes such as port 0 or two founders with the same address. A
- * mistake that may be harmless is only printed as a warning. Looks up no host name. */
+/* Checks that clients and other nodes could find this node, and that the founders (the nodes that
+ * start the cluster) could find one another. Returns ERR_CONFIG for mistakes such as port 0 or two
+ * founders with the same address. A mistake that may be harmless is only printed as a warning.
+ * Looks up no host name. */
 enum err config_review_addresses(const struct node_config *config, struct complaint *complaint);
 
 /* Writes to `text` the address at which the other nodes will reach this node. It is the first of
@@ -33,10 +34,10 @@ enum err config_find_address(const struct node_config *config, const char *wish,
  * RuntimeDirectory= in the unit). Returns false if `path` is NULL. */
 bool config_is_made_later(const char *path, const char *above);
 
-/* Switches a process of root for good to the node's user, who owns the state folder or else the
- * certificate's key. Checks as root would be misleading, because root may read every file and is
- * not the owner of the node's files. Does nothing for other users, or if root owns the files.
- * Returns ERR_IO if the switch fails. */
+/* Permanently switches a process that runs as root to the node's user, who owns the state folder or
+ * else the certificate's key. Checks as root would be misleading, because root may read every file
+ * and is not the owner of the node's files. Does nothing for other users, or if root owns the
+ * files. Returns ERR_IO if the switch fails. */
 enum err config_become_owner(const struct node_config *config, struct complaint *complaint);
 
 /* Calls stat() on the state folder, and returns false if that fails. If the folder is a volume that

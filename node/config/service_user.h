@@ -12,7 +12,7 @@
  * no key file. */
 bool service_user_find(const struct node_config *config, struct stat *owner);
 
-/* Turns a process of root into a process of the node's service user, and prepares what the systemd
+/* Switches a process that runs as root to the node's service user, and prepares what the systemd
  * unit would prepare. While it is still root, it reads the cluster secret and the token's PIN into
  * `config` and the SO PIN into `so_pin`, and creates the node's folders. Then it switches the user
  * and sets HOME, USER and LOGNAME.
@@ -27,8 +27,8 @@ enum err service_user_become(struct node_config *config, struct so_pin_source *s
  * that the systemd unit passes as a credential. A secret that cannot be read stays NULL. */
 void service_user_hold_secrets(struct node_config *config);
 
-/* Switches a process of root to the node's service user, as the last step of service_user_become
- * does. Sets HOME, USER and LOGNAME, unless the process then runs as the user `caller`. Creates no
- * folder. Returns ERR_IO or ERR_NO_MEMORY on failure. */
+/* Switches a process that runs as root to the node's service user, as the last step of
+ * service_user_become does. Sets HOME, USER and LOGNAME, unless the process then runs as the user
+ * `caller`. Creates no folder. Returns ERR_IO or ERR_NO_MEMORY on failure. */
 enum err service_user_assume(const struct node_config *config, uid_t caller,
                              struct complaint *complaint);

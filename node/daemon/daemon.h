@@ -32,7 +32,8 @@ int daemon_run(const struct node_config *config, const struct daemon_events *eve
  * - 71 for all other errors. */
 int exit_status(enum err err);
 
-/* Prints the complaint to stderr unless `err` is ERR_OK, and returns exit_status(err). */
+/* Prints the error message in `complaint` to stderr unless `err` is ERR_OK, and returns
+ * exit_status(err). */
 int exit_report(enum err err, const struct complaint *complaint);
 
 /* Signals the running node with the pid `node` to reload its TLS files, and waits for its reply.
@@ -58,10 +59,11 @@ bool takeover_redirect_output(const struct node_config *config);
  * the file cannot be locked. */
 enum err takeover_offer(const struct node_config *config, struct complaint *complaint);
 
-/* Returns the pid of the background node that has called takeover_offer for this state folder, or 0
- * if there is none. */
+/* Returns the pid of the node that runs in the background on this state folder and has allowed a
+ * later start to end it (takeover_offer). Returns 0 if there is none. */
 pid_t takeover_find(const struct node_config *config);
 
-/* Sends SIGTERM to the background node of this state folder, if there is one, and waits until it
- * has exited. Waits for at most twice [limits] stop plus 5 s. */
+/* Sends SIGTERM to the node that `cratond join` has left running in the background on this state
+ * folder, if there is one, and waits until it has exited. Waits for at most twice [limits] stop
+ * plus 5 s. */
 void takeover_take(const struct node_config *config);

@@ -30,16 +30,18 @@
 #include "backend/domain/domain.h"
 #include "common/pki/certificate.h"
 
-/* The largest size in bytes of a request's text, an answer's text or a list of certificates. */
+/* The largest size in bytes of a token's request for the cluster's shared wrapping keys, of the
+ * answer to that request, or of a list of certificates. */
 #define ENROL_TEXT_SIZE_MAX (64u << 10)
 
 #define ENROL_TRANSPORT_KEY_SIZE_MAX 4096
 #define ENROL_FINGERPRINT_TEXT_SIZE 80
 
-/* A token's request for the domain keys. */
+/* A token's request for the domain keys, the keys that all the cluster's tokens share to wrap
+ * applications' keys. */
 struct enrol_request {
-	/* The applicant's name. In a signed request it comes from the signer's certificate. In an
-	 * unsigned request it is only the applicant's own claim. */
+	/* The name of the host that sends this request. In a signed request it comes from the
+	 * signer's certificate. In an unsigned request it is only that host's own claim. */
 	char name[IDENTITY_NAME_MAX + 1];
 
 	/* The label and serial number of the token. Only an unsigned request carries them. */
@@ -48,13 +50,17 @@ struct enrol_request {
 	/* True if the token is a spare token, which belongs to no node. */
 	bool is_spare;
 
-	/* True if the applicant accepts an answer that also holds the domain's RSA key pair. */
+	/* True if the requesting host's release can also import the RSA key pair that the cluster's
+	 * tokens share, besides their shared AES and HMAC keys. The answer may then include that
+	 * pair. */
 	bool takes_pair;
 
-	/* The protection level at which the applicant's token will hold the domain keys. */
+	/* How strongly the requesting token will protect the cluster's shared wrapping keys once it
+	 * has them. The levels are user, adopted and trusted, from the weakest to the strongest. */
 	enum domain_level level;
 
-	/* The public key under which the sponsor wraps the domain keys (SubjectPublicKeyInfo). */
+	/* The requesting token's temporary RSA public key, as a SubjectPublicKeyInfo. The cluster's
+	 * shared wrapping keys are sent to that token wrapped under this key. */
 	uint8_t transport_key[ENROL_TRANSPORT_KEY_SIZE_MAX];
 	size_t transport_key_size;
 
@@ -68,12 +74,13 @@ struct enrol_request {
 	struct pki_description signer;
 };
 
-/* Copies `transport_key` into the request and computes its fingerprint. Returns false if the key is
- * longer than ENROL_TRANSPORT_KEY_SIZE_MAX. */
+/* Copies `transport_key`, the RSA public key under which the requested keys are to be wrapped, into
+ * the request and computes its fingerprint. Returns false if the key is longer than
+ * ENROL_TRANSPORT_KEY_SIZE_MAX. */
 bool enrol_request_set_key(struct enrol_request *request, const struct bytes *transport_key);
 
-/* Writes the request's fingerprint as 64 hex digits in groups of eight, for operators to
- * compare. */
+/* Writes the request's fingerprint (the SHA-256 hash of the public key in it) as 64 hex digits in
+ * groups of eight, for operators to compare. */
 void enrol_format_fingerprint(const struct enrol_request *request,
                               char text[ENROL_FINGERPRINT_TEXT_SIZE]);
 
@@ -84,21 +91,24 @@ enum err enrol_request_write(struct tls *tls, const struct enrol_request *reques
 
 /* Parses the text of a request. If the request is signed and `tls` is not NULL, verifies the
  * signature against the authorities of `tls`. An unsigned request is accepted too, so unless
- * out->is_signed is true, the caller must confirm the fingerprint. Returns ERR_MALFORMED for a
- * damaged text, and ERR_REFUSED for a signature that is not from a trusted node. */
+ * out->is_signed is true, the caller must have the operator confirm out->fingerprint, the hash of
+ * the public key in the request. Returns ERR_MALFORMED for a damaged text, and ERR_REFUSED for a
+ * signature that is not from a trusted node. */
 enum err enrol_request_read(struct tls *tls, const struct bytes *text, struct enrol_request *out,
                             struct complaint *complaint);
 
-/* Appends the text of the answer to `request` to `out`. The answer carries the `wrapped` domain
- * keys. It is signed with the key of `tls`, or is unsigned if `tls` is NULL. Returns ERR_IO if it
- * cannot be signed or written. */
+/* Appends the text of the answer to `request` to `out`. The answer carries `wrapped`, the cluster's
+ * shared wrapping keys (domain keys) wrapped under the request's public key. The answer is signed
+ * with the key of `tls`, or is unsigned if `tls` is NULL. Returns ERR_IO if it cannot be signed or
+ * written. */
 enum err enrol_answer_write(struct tls *tls, const struct enrol_request *request,
                             const struct bytes *wrapped, struct buf *out,
                             struct complaint *complaint);
 
-/* Parses the text of an answer, and appends its wrapped domain keys to `out`. Unless `tls` is NULL,
- * the answer must be signed by a node that `tls` trusts, and `signer` gets that node's identity.
- * Otherwise signer->name is empty.
+/* Parses the answer to a token's request for the domain keys (the cluster's shared wrapping keys),
+ * and appends these keys, still wrapped, to `out`. Unless `tls` is NULL, the answer must be signed
+ * by a node that `tls` trusts, and `signer` gets that node's identity. Otherwise signer->name is
+ * empty.
  *
  * Returns ERR_MALFORMED for a damaged text. Returns ERR_REFUSED if the answer is for another
  * request than `request`, or if the required signature is missing or wrong. */
@@ -106,7 +116,8 @@ enum err enrol_answer_read(struct tls *tls, const struct enrol_request *request,
                            const struct bytes *text, struct identity *signer, struct buf *out,
                            struct complaint *complaint);
 
-/* The sponsor's first message on a connection to the applicant's host. */
+/* The first message that a cluster node sends when it connects to a host which joins the cluster,
+ * or whose token needs the cluster's shared wrapping keys. */
 struct enrol_call {
 	/* The id that the cluster has assigned to the member which it expects at this host. */
 	uint64_t id;
@@ -115,17 +126,21 @@ struct enrol_call {
 	 * state folder. */
 	bool is_member;
 
-	/* The id of the cluster's domain. */
+	/* The id of the cluster's domain, that is, of the set of wrapping keys that its tokens
+	 * share. */
 	uint8_t domain[DOMAIN_ID_SIZE];
 
-	/* True if the sponsor's release supports witnesses. An older sponsor would mistake a
-	 * witness for a node with a token. */
+	/* True if the release of the node that sends this message supports witnesses (nodes that
+	 * vote but have no token). An older node would mistake a witness for a node with a
+	 * token. */
 	bool knows_witnesses;
 };
 
-/* The applicant's reply to each message of the sponsor. */
+/* The reply of a joining host to each message of the cluster node that admits it and brings it the
+ * cluster's shared wrapping keys. */
 struct enrol_reply {
-	/* True if the token holds the domain keys, or if the host is a witness and needs none. */
+	/* True if the host's token holds the domain keys (the cluster's shared wrapping keys), or
+	 * if the host is a witness, which has no token and needs no keys. */
 	bool is_enrolled;
 
 	bool is_witness;
@@ -133,7 +148,8 @@ struct enrol_reply {
 	/* The reason why the host cannot go on, or an empty text if it can. */
 	struct complaint complaint;
 
-	/* The text of the request for the domain keys. It is empty if the host needs no keys. */
+	/* The text of the host's request for the domain keys (the cluster's shared wrapping keys).
+	 * It is empty if the host's token has them already, or if the host has no token. */
 	struct bytes request;
 
 	/* The host's certificate and its signing request, in PEM. Only a host with a join code
@@ -143,7 +159,9 @@ struct enrol_reply {
 
 /* The message with everything that a host receives when it joins with a join code. */
 struct enrol_grant {
-	/* The answer with the wrapped domain keys. It is empty if the host needs no keys. */
+	/* The text that carries the domain keys (the cluster's shared wrapping keys), wrapped for
+	 * the host's token. It is empty if that token has them already, or if the host has no
+	 * token. */
 	struct bytes answer;
 
 	/* The certificates of the authorities that the cluster trusts, in PEM. */
@@ -155,7 +173,7 @@ struct enrol_grant {
 	/* The cluster secret, which has ENROL_SECRET_SIZE bytes. */
 	struct bytes secret;
 
-	/* The host name or address at which the sponsor reached the joining host. */
+	/* The host name or address at which the cluster's node reached the joining host. */
 	char host[256];
 };
 

@@ -9,43 +9,50 @@
 #include "node/node.h"
 #include "raft/peer/introduction.h"
 
-/* Requires the operator's consent if the applicant's token would protect the domain keys at a lower
- * level than `own`, the level of the sponsor's token. `accepted` is the level that the operator has
- * accepted on the command line. If it is NULL, the function asks on the terminal
- * (common/base/terminal/prompt.h). Returns ERR_REFUSED without consent, and ERR_CONFIG if there is
- * no terminal to ask on. */
+/* Requires the operator's consent before the cluster's shared wrapping keys are copied to a token
+ * that would protect them less well. That is the case if request->level, the protection level of
+ * the receiving token, is lower than `own`, the level of the token that gives the keys. `accepted`
+ * is the level that the operator has accepted on the command line. If it is NULL, the function asks
+ * on the terminal (common/base/terminal/prompt.h). Returns ERR_REFUSED without consent, and
+ * ERR_CONFIG if there is no terminal to ask on. */
 enum err sponsor_confirm_level(const struct enrol_request *request, enum domain_level own,
                                const char *accepted, struct complaint *complaint);
 
 /* Returns ERR_REFUSED if `revocation` says that the certificate of the node `name` is revoked. The
- * complaint then tells the operator what to do. Otherwise returns ERR_OK. */
+ * message in `complaint` then tells the operator what to do. Otherwise returns ERR_OK. */
 enum err sponsor_refuse_revoked(const char *name, Craton__Revocation revocation,
                                 struct complaint *complaint);
 
-/* Wraps the domain keys under the transport key of `request`, in this process, and appends the text
- * of the answer to `out`. The answer is signed with the key of `tls`, or is unsigned if `tls` is
- * NULL. */
+/* Answers another token's `request` for the domain keys (the cluster's shared wrapping keys). Opens
+ * `token` in this process, wraps these keys under the RSA public key in the request, and appends
+ * the text of the answer to `out`. The answer is signed with the key of `tls`, or is unsigned if
+ * `tls` is NULL. */
 enum err sponsor_answer(const struct token_config *token, const struct secret *so_pin,
                         struct tls *tls, const struct enrol_request *request, struct buf *out,
                         struct complaint *complaint);
 
-/* The values that the administrator supplies when a node gives the domain keys to a new token. */
+/* The values that the administrator supplies when a node copies the domain keys (the cluster's
+ * shared wrapping keys) to a new token. */
 struct sponsor_terms {
-	/* A PIN of the sponsor's token. It is the SO PIN if that token's protection level is
-	 * DOMAIN_TRUSTED, and otherwise the user PIN. */
+	/* A PIN of the token from which the cluster's shared wrapping keys are copied. It is the SO
+	 * PIN if the SO has created these keys there (protection level DOMAIN_TRUSTED), and
+	 * otherwise the user PIN. */
 	struct bytes pin;
 
-	/* The name of the lower protection level that the administrator accepts for the new token.
-	 * It is empty if no lower level is accepted. */
+	/* The administrator's consent that the new token protects the cluster's shared wrapping
+	 * keys less well than this node's token does. It is the name of the accepted protection
+	 * level, such as "user", or is empty if there is no such consent. */
 	const char *accept_level;
 
-	/* The time by which the sponsor's token must have wrapped the keys. */
+	/* The time by which this node's token must have wrapped the cluster's shared keys for the
+	 * new token. */
 	deadline_ms deadline;
 };
 
-/* Does the work of sponsor_answer for a running node, in a worker process. If `request` is NULL, it
- * only verifies the PIN. A wrong PIN is tried only once. If the token allows only one process at a
- * time, the node lends it to the worker, and calls go to other nodes for that time.
+/* Answers another token's `request` for the cluster's shared wrapping keys, as sponsor_answer does,
+ * but for a running node and in a worker process. If `request` is NULL, it only verifies the PIN. A
+ * wrong PIN is tried only once. If the token allows only one process at a time, the node lends it
+ * to the worker, and calls go to other nodes for that time.
  *
  * Returns ERR_CONFIG or ERR_REFUSED if the PIN or the request was refused, and ERR_BUSY if the
  * token could not be used. Returns ERR_TIMEOUT if the worker misses the deadline, and ERR_IO if it
@@ -58,7 +65,8 @@ enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request 
  * process as its worker. main() must then call sponsor_worker_main. */
 bool sponsor_is_worker(int argc, char *const argv[]);
 
-/* Runs the worker process that wraps the domain keys, and returns its exit status. */
+/* Runs the worker process that exports the domain keys (the cluster's shared wrapping keys) for a
+ * new token, and returns its exit status. */
 int sponsor_worker_main(void);
 
 /* ---- A node's connection to the host of a member that needs the domain keys (sponsor_call.c).
@@ -72,8 +80,8 @@ struct sponsor_call {
 	struct node *node;
 	const Craton__Member *member;
 
-	/* The join code that the host has shown. It is NULL if the host has a certificate and the
-	 * cluster secret already. */
+	/* The join code that the joining host has shown, and that the administrator has passed to
+	 * the cluster. It is NULL if the host has a certificate and the cluster secret already. */
 	const struct secret *code;
 
 	/* The parsed address of `member`. */
@@ -83,7 +91,8 @@ struct sponsor_call {
 	bool is_open;
 	struct introduction introduction;
 
-	/* True if the member's node is already running at the address, and waits for no keys. */
+	/* True if the member's node is already running at the address, instead of waiting there to
+	 * receive the cluster's shared wrapping keys. */
 	bool is_running;
 
 	/* True if the host has said that it is a witness, a node without a token. */
@@ -92,21 +101,23 @@ struct sponsor_call {
 	/* The host's first reply. It is valid until sponsor_call_send, which overwrites it. */
 	struct enrol_reply reply;
 
-	/* The host's request for the keys. It is unset if `is_running` or reply.is_enrolled is
-	 * true. */
+	/* The host's request for the cluster's shared wrapping keys. It is unset if the host needs
+	 * none, that is, if `is_running` or reply.is_enrolled is true. */
 	struct enrol_request request;
 
 	/* The message that sponsor_call_prepare has built for sponsor_call_send. */
 	struct buf message;
 };
 
-/* Connects to the member's host, and sets *needs_code if the host waits with a join code. */
+/* Connects to the member's host, and sets *needs_code if the host admits only a node that knows its
+ * join code, which the administrator must then supply. */
 enum err sponsor_probe_host(struct node *node, const Craton__Member *member, bool *needs_code,
                             struct complaint *complaint);
 
-/* Connects to the member's host and receives its request for the domain keys. The host is
- * authenticated by its certificate or, with a join code, by the keys to which that code is bound.
- * The caller calls sponsor_call_close afterwards, also after a failure. */
+/* Connects to the member's host and receives its request for the domain keys (the cluster's shared
+ * wrapping keys). The host is authenticated by its certificate or by the join code in call->code,
+ * which is bound to the host's public keys. The caller calls sponsor_call_close afterwards, also
+ * after a failure. */
 enum err sponsor_call_open(struct sponsor_call *call, struct complaint *complaint);
 
 /* Checks the PEM chain `certificate` for a host that joins with a join code, and appends the
@@ -116,9 +127,10 @@ enum err sponsor_call_check_certificate(const struct sponsor_call *call,
                                         const struct bytes *certificate, struct buf *out,
                                         struct complaint *complaint);
 
-/* Builds the message with the wrapped domain keys in call->message, but sends nothing yet. With a
- * join code, the message also holds the authorities' certificates, the cluster secret and
- * `certificate`. If `certificate` is empty, the host keeps its own. */
+/* Builds in call->message the message that carries the domain keys (the cluster's shared wrapping
+ * keys), wrapped for the joining host's token, but sends nothing yet. If the host joins with a join
+ * code, the message also holds the authorities' certificates, the cluster secret and `certificate`.
+ * If `certificate` is empty, the host keeps its own. */
 enum err sponsor_call_prepare(struct sponsor_call *call, const struct sponsor_terms *terms,
                               const struct bytes *certificate, struct complaint *complaint);
 

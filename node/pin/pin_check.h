@@ -47,12 +47,13 @@ struct pin_check {
 	const struct secret *pin;
 
 	/* True if the node has logged in with `pin` before. A refusal then means that the token has
-	 * a new PIN, which may be one that it refused earlier. So the list of refused PINs is
-	 * cleared. */
+	 * a new PIN, which may be one that it refused earlier. So in that case the check clears its
+	 * saved list of refused PINs, which it would otherwise never try again. */
 	bool has_logged_in;
 
-	/* The pin_file_stamp of the file that holds the PIN. The check's result is recorded for
-	 * this version of the file. If the stamp is all zeros, no result is recorded. */
+	/* The version of the file that holds the PIN, as a hash of its inode, size and modification
+	 * time (pin_file_stamp). The check's result is recorded for this version of the file. If
+	 * the hash is all zeros, no result is recorded. */
 	struct id file_stamp;
 
 	/* A PIN to set on the token, unless the token has it already, or NULL. The result and
@@ -69,12 +70,13 @@ struct pin_check {
 };
 
 /* Checks or changes the PIN in a forked worker, and returns the result. The calling process must
- * have no other threads. Every result except PIN_ACCEPTED comes with a complaint. */
+ * have no other threads. For every result except PIN_ACCEPTED, `complaint` holds a message for the
+ * operator. */
 enum pin_verdict pin_check_run(const struct pin_check *check, struct complaint *complaint);
 
 /* Checks the PIN for a running node, in a worker that is a new process of cratond. The worker is
- * cancelled when `*is_wanted` becomes false. Every result except PIN_ACCEPTED comes with a
- * complaint. */
+ * cancelled when `*is_wanted` becomes false. For every result except PIN_ACCEPTED, `complaint`
+ * holds a message for the operator. */
 enum pin_verdict pin_check_run_in_node(const struct pin_check *check, const _Atomic bool *is_wanted,
                                        struct complaint *complaint);
 

@@ -20,7 +20,8 @@ struct pin_history {
 	 * (node/pin/pin_check.h). */
 	struct id file_stamp;
 
-	/* The result of checking the PIN file with `file_stamp`, as an enum pin_verdict. */
+	/* The result of the last check of the PIN in the PIN file, for the version of that file
+	 * which `file_stamp` identifies, as an enum pin_verdict. */
 	uint8_t file_verdict;
 
 	/* Nonzero if the token showed a flag such as CKF_USER_PIN_COUNT_LOW after the last refusal,
@@ -43,14 +44,15 @@ void pin_history_note_login(struct pin_history *history, const struct id *digest
 /* Clears the list of refused PINs and history->is_count_low. Changes only the copy in memory. */
 void pin_history_forget_refusals(struct pin_history *history);
 
-/* Opens the file, or creates it, waits for its lock and reads it into `out`. Also writes it once,
- * to be sure that a refusal can be recorded later. Returns the descriptor, which the caller closes
- * to release the lock. Returns -1 with errno set on failure. */
+/* Opens or creates the file in `state_folder` that records the PINs which the token has refused,
+ * waits for its lock and reads it into `out`. Also writes it once, to be sure that a refusal can be
+ * recorded later. Returns the descriptor, which the caller closes to release the lock. Returns -1
+ * with errno set on failure. */
 int pin_history_open(const char *state_folder, struct pin_history *out);
 
-/* Opens and locks the file, and reads it into `out`. Returns the descriptor, which the caller
- * closes to release the lock. Returns -1 with errno set on failure, also if the file does not exist
- * or is locked already. */
+/* Opens and locks the file in `state_folder` that records the PINs which the token has refused, and
+ * reads it into `out`. Returns the descriptor, which the caller closes to release the lock. Returns
+ * -1 with errno set on failure, also if the file does not exist or is locked already. */
 int pin_history_open_existing(const char *state_folder, struct pin_history *out);
 
 /* Writes `history` to the open file and syncs it. The write is in place, so it also works on a full

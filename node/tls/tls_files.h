@@ -53,20 +53,22 @@ enum err tls_files_check(const struct node_config *config, const char **setting,
                          struct complaint *complaint);
 
 /* Stores new TLS files in the state folder, atomically and durably, if node_load_tls would accept
- * them. `file` selects either the certificate and key of `texts` or its authorities. Complaints
- * refer to the texts as `name`. Returns the errors of node_load_tls, ERR_IO or ERR_NO_MEMORY. */
+ * them. `file` selects either the certificate and key of `texts` or its authorities. Error messages
+ * use `name` in place of a file name. Returns the errors of node_load_tls, ERR_IO or
+ * ERR_NO_MEMORY. */
 enum err tls_files_save(const struct node_config *config, enum tls_file file,
                         const struct tls_texts *texts, const char *name,
                         struct complaint *complaint);
 
 /* Checks that the node could load its TLS files with `texts` in place of the present ones, and
- * saves nothing. Complaints refer to the texts as `name`. */
+ * saves nothing. Error messages use `name` in place of a file name. */
 enum err tls_files_try(const struct node_config *config, const struct tls_texts *texts,
                        const char *name, struct complaint *complaint);
 
-/* Removes the certificate or authority file from the state folder if the operator has since put
- * other certificates into the file that [tls] names. Call this only after the present files have
- * loaded successfully. */
+/* Removes a renewed certificate, or a changed list of authorities, that the node has stored in its
+ * state folder, if the operator has since put other certificates into the file that [tls] names.
+ * The operator's file then takes precedence. Call this only after the present files have loaded
+ * successfully. */
 void tls_files_remove_superseded(const struct node_config *config);
 
 /* Reads the private TLS key that the node uses at present. The caller frees *out with

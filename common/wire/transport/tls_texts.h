@@ -20,9 +20,9 @@ struct tls_texts {
 	struct secret *key;
 };
 
-/* Reads the three files into memory. If a path is NULL or its file cannot be read, that text is
- * copied from `earlier`, which may be NULL. Returns NULL if memory runs out. The caller frees the
- * result with tls_texts_destroy. */
+/* Reads the three files into memory. If a path is NULL or its file cannot be read, that file's
+ * contents are copied from `earlier`, the result of a previous call, which may be NULL. Returns
+ * NULL if memory runs out. The caller frees the result with tls_texts_destroy. */
 struct tls_texts *tls_texts_read(const char *authority_file, const char *certificate_file,
                                  const char *key_file, const struct tls_texts *earlier);
 
