@@ -30,21 +30,24 @@
 #include "backend/domain/level.h"
 #include "backend/token/module.h"
 
-/* The three secret domain keys. DOMAIN_CLOSED wraps the keys that are sensitive and not
- * extractable, DOMAIN_OPEN wraps all others, and DOMAIN_MAC is the HMAC key. */
+/* The three secret keys that all tokens of a cluster share, called the domain keys. DOMAIN_CLOSED
+ * wraps the keys that are sensitive and not extractable, DOMAIN_OPEN wraps all others, and
+ * DOMAIN_MAC is the HMAC key. */
 enum domain_key { DOMAIN_CLOSED, DOMAIN_OPEN, DOMAIN_MAC, DOMAIN_KEY_COUNT };
 
-/* The handles of the secret domain keys in one token. */
+/* One token's handles of the domain keys: the two AES wrapping keys and the HMAC key that all
+ * tokens of a cluster share. */
 struct domain_keys {
-	/* The protection level of the keys, which selects their labels and templates. */
+	/* The way in which the token protects these keys (user, adopted or trusted), which selects
+	 * their labels and templates. */
 	enum domain_level level;
 
 	/* True if the keys are created only for a test. They are then session objects, which
 	 * domain_keys_find does not find. */
 	bool is_trial;
 
-	/* A label for test keys that are token objects, so that domain_keys_find does not find
-	 * them. NULL selects the normal labels of `level`. */
+	/* The CKA_LABEL for keys that are stored as token objects only for a test. It keeps
+	 * domain_keys_find from taking them for the real keys. NULL selects the normal labels. */
 	const char *trial_label;
 
 	/* True if the key DOMAIN_CLOSED can wrap keys that have CKA_WRAP_WITH_TRUSTED.
@@ -67,9 +70,10 @@ const char *domain_key_labels(enum domain_level level);
  * "craton domain ". */
 const char *domain_label_prefix(enum domain_level level);
 
-/* Finds the token's domain keys by their labels, at whichever protection level they have. The user
- * must be logged in. Returns ERR_NOT_FOUND if there are none, ERR_CONFIG if a key is missing or
- * exists twice, and ERR_TOKEN if the token fails. */
+/* Finds the token's domain keys (the cluster's shared wrapping and HMAC keys) by their labels. It
+ * tries the labels of each protection level: user, adopted and trusted. The user must be logged in.
+ * Returns ERR_NOT_FOUND if there are none, ERR_CONFIG if a key is missing or exists twice, and
+ * ERR_TOKEN if the token fails. */
 enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session,
                           struct domain_keys *out, struct complaint *complaint);
 
@@ -94,26 +98,30 @@ struct domain_key_origin {
 	struct bytes wrapped;
 };
 
-/* Creates the domain key `which` from `origin`, with all protective attributes that the token
- * accepts, and puts its handle into `keys`. At level trusted the SO must be logged in, and the key
- * is a public session object. At level user the user must be logged in, and the key is a private
- * token object, unless `keys->is_trial` is set. */
+/* Creates `which`, one of the cluster's shared wrapping and HMAC keys, from `origin`, and puts its
+ * handle into `keys`. The key gets all protective attributes that the token accepts. If
+ * `keys->level` is DOMAIN_TRUSTED, the SO must be logged in, and the key is a public session
+ * object. For DOMAIN_USER the user must be logged in, and the key is a private token object, or a
+ * session object if `keys->is_trial` is set. */
 CK_RV domain_key_make(const struct module *module, CK_SESSION_HANDLE session, enum domain_key which,
                       const struct domain_key_origin *origin, struct domain_keys *keys);
 
-/* Generates all three domain keys at the protection level `made->level`. The SO must be logged in
- * for level trusted, and the user for level user. After a failure, `made` holds the keys generated
- * so far, and the caller destroys them. */
+/* Generates the three domain keys: the two wrapping keys and the HMAC key that a cluster's tokens
+ * share. The SO must be logged in if `made->level` is DOMAIN_TRUSTED, and the user if it is
+ * DOMAIN_USER. After a failure, `made` holds the keys generated so far, and the caller destroys
+ * them. */
 enum err domain_keys_generate(const struct module *module, CK_SESSION_HANDLE session,
                               struct domain_keys *made, struct complaint *complaint);
 
-/* Makes the newly created domain keys in `made` permanent, and checks them with domain_keys_check.
- * At level trusted it replaces the SO's session objects with private token objects. The user must
- * be logged in. After a failure all of the keys are destroyed. */
+/* Makes the newly created domain keys (the cluster's shared wrapping and HMAC keys) in `made`
+ * permanent, and checks them with domain_keys_check. If the SO has created them as session objects
+ * (DOMAIN_TRUSTED), this call replaces them with private token objects. The user must be logged in.
+ * After a failure all of the keys are destroyed. */
 enum err domain_keys_keep(const struct module *module, CK_SESSION_HANDLE session,
                           struct domain_keys *made, struct complaint *complaint);
 
-/* Destroys the keys in the token, ignoring failures, and sets their handles in `keys` to 0. */
+/* Calls C_DestroyObject for each key whose handle is in `keys`, ignoring failures, and sets the
+ * handles to 0. */
 void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session,
                          struct domain_keys *keys);
 
@@ -122,19 +130,23 @@ void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session,
  * These functions test whether a token protects its domain keys as their level promises. They do
  * not rely on the attributes that the token reports, but try each operation that it must refuse. */
 
-/* Tests that the domain keys work and are protected as their level promises, and sets
+/* Tests that the domain keys (the cluster's shared wrapping and HMAC keys) work, and that the token
+ * refuses each operation that their protection level, `keys->level`, forbids. It also sets
  * `keys->is_trusted`. The user must be logged in, and no object is left in `session`. `is_new` says
- * that the keys were just created or adopted. The token's other keys are then tested too
- * (exposure.h).
+ * that the keys were just set up. Unless the level is DOMAIN_USER, the call then also tests whether
+ * another key in the token can be used to extract them (exposure.h).
  *
- * Returns ERR_CONFIG if a protection is missing, and names it in `complaint`. Keys of level adopted
- * only have to work. Returns ERR_TOKEN if the token fails. */
+ * Returns ERR_CONFIG if a protection is missing, and names it in `complaint`. Keys that the
+ * operator has created with the vendor's tool (DOMAIN_ADOPTED) only have to work. Returns ERR_TOKEN
+ * if the token fails. */
 enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE session,
                            struct domain_keys *keys, bool is_new, struct complaint *complaint);
 
-/* Makes the tests of domain_keys_check, but a missing protection is no error. `lack` receives the
- * first protection that is missing, or is empty. Keys of level adopted are measured against level
- * trusted. Returns ERR_CONFIG if a key does not work at all, and ERR_TOKEN if the token fails. */
+/* Tests how well the token protects the domain keys (the cluster's shared wrapping and HMAC keys),
+ * as domain_keys_check does, but a missing protection is no error. `lack` receives a message on the
+ * first one that is missing, or is empty. If `is_new` is true, keys from the vendor's tool
+ * (DOMAIN_ADOPTED) get the same tests as keys that the SO has created (DOMAIN_TRUSTED). Returns
+ * ERR_CONFIG if a key does not work at all, and ERR_TOKEN if the token fails. */
 enum err domain_keys_judge(const struct module *module, CK_SESSION_HANDLE session,
                            struct domain_keys *keys, bool is_new, struct complaint *lack,
                            struct complaint *complaint);

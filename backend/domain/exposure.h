@@ -14,7 +14,8 @@
 #include "backend/domain/domain_keys.h"
 
 /* A text for messages that states the worst consequence if a token fails to protect the domain
- * keys. The RSA pair that releases 0.2.0 to 0.4.0 created allows all of it. */
+ * keys, under which the cluster wraps all other keys. The RSA wrapping pair that releases 0.2.0 to
+ * 0.4.0 created has this consequence. */
 #define EXPOSURE_RISK \
 	"root on the token's host, or any holder of its user PIN, can export the domain keys and " \
 	"read every key"
@@ -23,17 +24,18 @@
  * describes the first such way for one cause, as a clause that names the keys. Its text is empty if
  * there is none. */
 struct exposure {
-	/* A description of the first way to extract protected keys that the domain's RSA pair
-	 * opens. domain_renew can repair it. */
+	/* A message on the first way found in which a holder of the user PIN can extract protected
+	 * keys by using the cluster's RSA wrapping pair. domain_renew can repair the pair. */
 	struct complaint by_pair;
 
-	/* A description of the first way to extract protected keys that has another cause than the
-	 * domain's RSA pair: another key, or the token itself. */
+	/* A message on the first way found in which a holder of the user PIN can extract protected
+	 * keys without the cluster's RSA wrapping pair. The cause is another key, or the token
+	 * itself. */
 	struct complaint by_other;
 };
 
 /* Returns the text of `exposure->by_pair`, or that of `exposure->by_other` if the first is empty.
- * Returns NULL if no exposure was found. */
+ * Returns NULL if both are empty, which means that no way to extract protected keys was found. */
 const char *exposure_describe(const struct exposure *exposure);
 
 /* The arguments of a search for ways to extract protected keys from a token. */
@@ -43,7 +45,7 @@ struct exposure_search {
 	/* A session in which the user is logged in. The search leaves no object in it. */
 	CK_SESSION_HANDLE session;
 
-	/* The token's domain keys. */
+	/* The handles of the token's domain keys (the cluster's shared wrapping and HMAC keys). */
 	const struct domain_keys *keys;
 
 	/* An optional callback that is called before each key is tested. A token may hold thousands
@@ -55,12 +57,12 @@ struct exposure_search {
 };
 
 /* Tests all keys in the token for ways to extract protected keys, and describes what it finds in
- * `*out`. It changes none of the token owner's keys. An error means that the token's keys could not
- * be listed, or that no test key could be generated. */
+ * `*out`. It changes none of the keys that other programs keep in the token. An error means that
+ * the token's keys could not be listed, or that no test key could be generated. */
 CK_RV exposure_search_token(const struct exposure_search *search, struct exposure *out);
 
 /* Tests whether one RSA pair, `public_half` and `private_half`, allows protected keys to be
- * extracted, and describes what it finds in `*out`. It tries the pair against the domain keys only,
- * and ignores the token's other keys. */
+ * extracted, and describes what it finds in `*out`. It tries the pair only against the cluster's
+ * shared wrapping and HMAC keys (`search->keys`), and ignores the token's other keys. */
 CK_RV exposure_search_pair(const struct exposure_search *search, CK_OBJECT_HANDLE public_half,
                            CK_OBJECT_HANDLE private_half, struct exposure *out);

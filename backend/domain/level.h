@@ -4,7 +4,8 @@
 #pragma once
 #include <stdbool.h>
 
-/* The protection levels of the domain keys, from the weakest to the strongest. */
+/* The ways in which a token can protect the domain keys, under which the cluster wraps all other
+ * keys. They are listed from the weakest to the strongest. */
 enum domain_level {
 	/* The token's user has created the domain keys. A holder of the user PIN can read the
 	 * applications' keys. */

@@ -16,8 +16,9 @@ struct check_plan {
 	/* True if the application's template contains CKA_CHECK_VALUE. */
 	bool is_given;
 
-	/* True if the caller must call check_value_try once the key is sealed, because it is not
-	 * yet known whether the token can compute such a check value later. */
+	/* True if the caller must call check_value_try once the new key has been wrapped for
+	 * storage. It is not yet known whether this token can compute the check value of such a key
+	 * later, from its wrapped form. */
 	bool is_trial;
 };
 
@@ -28,30 +29,31 @@ struct check_plan check_value_plan(struct domain *domain, Craton__Object *object
 
 /* Tests whether the token can compute the check value of `object` from the sealed (wrapped) key, by
  * comparing the result with the object's CKA_CHECK_VALUE. The outcome is remembered for
- * check_value_plan. The return code only says whether `session` can be reused, and is meant for
- * token_return. */
+ * check_value_plan. The return code is not the outcome of the test. The caller passes it to
+ * token_return, which decides by it whether `session` can be reused. */
 CK_RV check_value_try(struct domain *domain, CK_SESSION_HANDLE session,
                       const Craton__Object *object);
 
-/* Returns true if `object` must be sealed before check_value_complete is called. That holds for a
- * cipher's key without CKA_ENCRYPT. Its check value needs an encryption, so a temporary copy that
- * may encrypt is unwrapped from the sealed key. */
+/* Returns true if the key `object` must be sealed (wrapped for storage) before check_value_complete
+ * is called. That holds for a cipher's key without CKA_ENCRYPT. Its check value needs an
+ * encryption, so a temporary copy that may encrypt is unwrapped from the sealed key. */
 bool check_value_needs_seal(const Craton__Object *object);
 
-/* Computes the check value of the secret key `key`, and adds it to the key's `object`, unless it is
- * deferred. A sealed object also gets a new MAC. If the object has a check value from the template,
- * a mismatch returns CKR_ATTRIBUTE_VALUE_INVALID, and an empty value stays empty. Returns CKR_OK if
+/* Computes the check value of the secret key `key`, and adds it to the key's `object`, unless
+ * `object->defers_check_value` postpones that. If the object already holds the wrapped key, this
+ * call also renews the MAC over the object. If the object has a check value from the template, a
+ * mismatch returns CKR_ATTRIBUTE_VALUE_INVALID, and an empty value stays empty. Returns CKR_OK if
  * the token refuses the computation. */
 CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                            Craton__Object *object);
 
-/* Returns true if `object` lacks CKA_CHECK_VALUE because its computation was deferred. The flag
- * defers_check_value comes from the client, so it counts only on a kind of key for which the node
- * could have set it. */
+/* Returns true if `object` lacks CKA_CHECK_VALUE because its computation was deferred. A client can
+ * forge `object->defers_check_value`, so that flag is believed only for AES and generic secret keys
+ * of the lengths for which a node defers the computation. */
 bool check_value_is_deferred(const Craton__Object *object);
 
-/* Computes the deferred check value of the sealed key `object` on a borrowed session. The caller
- * must have verified the object's MAC (seal_check). Returns CKR_FUNCTION_NOT_SUPPORTED if the token
- * refuses the computation. */
+/* Computes the CKA_CHECK_VALUE that was left out when the key `object` was created, from the key's
+ * wrapped value. The call borrows a token session. The caller must have verified the object's MAC
+ * (seal_check). Returns CKR_FUNCTION_NOT_SUPPORTED if the token refuses the computation. */
 CK_RV check_value_compute(struct domain *domain, const Craton__Object *object,
                           uint8_t out[CHECK_VALUE_SIZE]);

@@ -42,8 +42,8 @@ void physical_bytes(struct physical *physical, CK_ATTRIBUTE_TYPE type, const voi
  * values. */
 void physical_guard(struct physical *physical, bool is_sensitive, bool is_extractable);
 
-/* Appends the attributes of a secret key of this `type` that is a private, extractable session
- * object. The key's value can be read unless `is_sensitive` is true. */
+/* Appends to the template the attributes of a secret key of this `type` that is a private,
+ * extractable session object. The key's value can be read unless `is_sensitive` is true. */
 void physical_secret(struct physical *physical, CK_KEY_TYPE type, bool is_sensitive);
 
 /* Appends the attribute `type` of `object` to the template, if the object has it. The template

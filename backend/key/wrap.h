@@ -17,31 +17,33 @@ CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct load
 
 /* Unwraps `wrapped` with C_UnwrapKey, and seals the new key (wraps it under a domain key) into
  * `object`. The caller has set the object's id, slot and other attributes. This function adds the
- * attributes that only the token knows, such as the key's length. A copy of the key may stay in the
- * token for its first use. */
+ * attributes that only the token knows, such as the key's length. It may also leave the new key in
+ * the token, so that the key's first use need not unwrap it again. */
 CK_RV unwrap_key(struct domain *domain, CK_MECHANISM *mechanism,
                  const struct loaded_key *unwrapping, const void *wrapped, size_t size,
                  Craton__Object *object);
 
-/* Derives a key from `base` with C_DeriveKey, and seals it into `object` as unwrap_key does. Any
- * other key whose handle is in `mechanism` must have the same loaded_key.generation as `base`. */
+/* Derives a key from `base` with C_DeriveKey, wraps it for storage, and puts it into `object` as
+ * unwrap_key does. If `mechanism` holds the handle of another key, the token must not have been
+ * restarted between loading that key and `base` (loaded_key.generation). */
 CK_RV derive_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *base,
                  Craton__Object *object);
 
 /* Generates domain parameters with a mechanism such as CKM_DSA_PARAMETER_GEN, and adds them to the
- * attributes of `object`. They are not secret, so nothing is sealed. */
+ * attributes of `object`. They are not secret, so they are stored without wrapping. */
 CK_RV generate_parameters(struct domain *domain, CK_MECHANISM *mechanism, Craton__Object *object);
 
-/* Stores the key of `before` in `after`, which is a copy or a changed version with other
- * attributes. It verifies the MAC of `before` first. If `after` has become sensitive and
- * unextractable, the key is wrapped again under the domain key for such keys. The opposite change
- * returns CKR_ATTRIBUTE_READ_ONLY. */
+/* Copies the wrapped key value from `before` to `after`, which is the same key with other
+ * attributes, as after C_CopyObject or C_SetAttributeValue. It verifies the MAC of `before` first.
+ * If `after` has become sensitive and unextractable, the value is wrapped again, under the separate
+ * wrapping key that the cluster has for such keys. The opposite change returns
+ * CKR_ATTRIBUTE_READ_ONLY. */
 CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Object *after);
 
-/* Gives a new, extractable DES key odd parity in each byte (FIPS 46-3), and seals it again in
- * `object`. Some tokens generate DES keys without parity, and others set it when they load a key.
- * With the parity set, every member reveals and wraps the same bytes. The call does nothing for
- * other keys, or if the token cannot export or import the value. */
+/* Gives a new, extractable DES key odd parity in each byte (FIPS 46-3), and replaces the wrapped
+ * value in `object`. Some tokens generate DES keys without parity, and others set it when they load
+ * a key. With the parity set, every member reveals and wraps the same bytes. The call does nothing
+ * for other keys, or if the token cannot export or import the value. */
 CK_RV parity_set(struct domain *domain, Craton__Object *object);
 
 /* ---- Key encapsulation (PKCS#11 3.2, 5.18)
@@ -57,8 +59,8 @@ CK_RV encapsulate_key(struct domain *domain, CK_MECHANISM *mechanism,
                       const struct loaded_key *public_key, Craton__Object *object,
                       struct buf *ciphertext);
 
-/* Calls C_DecapsulateKey on `ciphertext`, and seals the new secret key into `object`. The contents
- * of `object` and the errors are as for encapsulate_key. */
+/* Calls C_DecapsulateKey on `ciphertext`, wraps the new secret key for storage, and puts it into
+ * `object`. The contents of `object` and the errors are as for encapsulate_key. */
 CK_RV decapsulate_key(struct domain *domain, CK_MECHANISM *mechanism,
                       const struct loaded_key *private_key, struct bytes ciphertext,
                       Craton__Object *object);

@@ -17,9 +17,9 @@
 /* The file in which a node saves what it has found out about its token's abilities. */
 struct survey_cache;
 
-/* Creates a cache for the file of survey results in `folder`, without reading it yet. `identity`
- * comes from token_identify, and saved results count only for the same identity and `settings`.
- * Returns NULL if memory runs out. */
+/* Creates a cache for the file in `folder` that saves the results of the survey, the slow test of
+ * what the token can do. The file is not read yet. `identity` comes from token_identify, and saved
+ * results count only for the same identity and `settings`. Returns NULL if memory runs out. */
 struct survey_cache *survey_cache_create(struct domain *domain, const uint8_t identity[SHA256_SIZE],
                                          const struct survey_settings *settings,
                                          const char *folder);
@@ -27,15 +27,15 @@ struct survey_cache *survey_cache_create(struct domain *domain, const uint8_t id
 /* Frees `cache`, without saving it. Accepts NULL. */
 void survey_cache_destroy(struct survey_cache *cache);
 
-/* Reads the saved survey results into `*out`, which the caller frees with capabilities_finish even
- * after a failure. Returns ERR_NOT_FOUND if there are no complete and valid results. The caller
- * then runs a survey, which continues from `*out`. Returns ERR_IO if the token fails, or
- * ERR_NO_MEMORY. */
+/* Reads the saved results of the survey, the slow test of what the token can do, into `*out`, which
+ * the caller frees with capabilities_finish even after a failure. Returns ERR_NOT_FOUND if there
+ * are no complete and valid results. The caller then runs a survey, which continues from `*out`.
+ * Returns ERR_IO if the token fails, or ERR_NO_MEMORY. */
 enum err survey_cache_load(struct survey_cache *cache, struct capabilities *out);
 
-/* Writes the survey results `found` to the file. If they may be incomplete (`is_doubtful`), or if
- * no kind of key works, it saves only the steps in which the module crashed or hung. A failure is
- * only logged. */
+/* Writes `found`, the results of testing what the token can do, to the cache file. If they may be
+ * incomplete (`is_doubtful`), or if no kind of key works, it saves only the list of test calls in
+ * which the module crashed or hung. A failure is only logged. */
 void survey_cache_save(struct survey_cache *cache, const struct capabilities *found);
 
 /* Looks up whether this token could load `sample`, another member's test key. Returns false if that
@@ -49,12 +49,14 @@ bool survey_cache_find_verdict(const struct survey_cache *cache, const Craton__K
 enum err survey_cache_add_verdict(struct survey_cache *cache, const Craton__KeySample *sample,
                                   uint64_t rv);
 
-/* Writes the file, with the survey results `found`, if survey_cache_add_verdict has been called
- * since the last write. A failure is only logged. */
+/* Writes the cache file if survey_cache_add_verdict has recorded a result for another member's test
+ * key since the last write. The file also gets `found`, the results of testing what this token can
+ * do. A failure is only logged. */
 void survey_cache_save_verdicts(struct survey_cache *cache, const struct capabilities *found);
 
 /* Notes in the file that the token is about to load `sample`, another member's test key, in case
- * the module crashes on it. If the process has ended twice at that point, survey_cache_find_verdict
- * reports CKR_FUNCTION_FAILED for the sample. */
+ * the module crashes on it. After two such notes without a result, survey_cache_find_verdict
+ * reports CKR_FUNCTION_FAILED for that key, so that it is not tried again. `found`, the results of
+ * testing this token, is written to the file too. */
 void survey_cache_begin_verdict(struct survey_cache *cache, const struct capabilities *found,
                                 const Craton__KeySample *sample);

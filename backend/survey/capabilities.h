@@ -12,21 +12,23 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The maximum number of kinds of keys that a survey tests. Each kind is an entry of
- * trial_keys(). */
+/* The maximum number of kinds of keys that the survey, the test of what a token can do, tries. Each
+ * kind is an entry of trial_keys(). */
 #define SAMPLE_KINDS_MAX 64
 
-/* The maximum number of sealed test keys that a survey keeps for one token. */
+/* The maximum number of wrapped test keys that a node keeps from testing its token, for other
+ * members to try on theirs. */
 #define SAMPLES_MAX (2 * SAMPLE_KINDS_MAX)
 
-/* The maximum number of steps that a survey can skip because the module crashed or hung in them. */
+/* The maximum number of steps (groups of token calls) that the test of a token can skip because the
+ * module crashed or hung in them. */
 #define EXCLUSIONS_MAX 256
 
-/* The value in place of an index into trial_keys(), for a step or part of the survey that uses no
- * key. */
+/* The value that means "no key" in place of an index into trial_keys(), the table of the kinds of
+ * keys with which a token is tested. */
 #define NO_TRIAL_KEY UINT32_MAX
 
-/* The value of capabilities.keys_tried when the survey is complete. */
+/* The value of capabilities.keys_tried when all tests of the token are complete. */
 #define TRIED_ALL UINT32_MAX
 
 /* The stages in the test of one kind of key: generating and sealing (wrapping) the key, unsealing
@@ -46,20 +48,21 @@ struct shortfall {
 	CK_RV why;
 };
 
-/* One step of a survey: a group of token calls. If the module crashes or hangs in one of the calls,
- * later attempts skip the whole step. */
+/* One step of the survey, which tests what a token can do. A step is a group of token calls. If the
+ * module crashes or hangs in one of the calls, later attempts skip the whole step. */
 struct survey_step {
 	CK_MECHANISM_TYPE mechanism;
 
-	/* The uses that the step tests, such as CKF_SIGN | CKF_VERIFY. For a generation mechanism,
-	 * sample_make_step and sample_unseal_step choose the flags. */
+	/* The uses that the step tests, such as CKF_SIGN | CKF_VERIFY. In a step that generates or
+	 * unwraps a test key, the flags only serve to tell such steps apart (sample.h). */
 	CK_FLAGS uses;
 
 	/* The index in trial_keys() of the kind of key that the step uses, or NO_TRIAL_KEY. */
 	uint64_t key;
 
-	/* A number that distinguishes steps with the same mechanism, uses and key. It is 0 for the
-	 * mechanism's usual call, and is not a question_id. */
+	/* A number that distinguishes several tests of the same mechanism, uses and key. It is 0
+	 * for the test with a typical parameter and input. Despite the field's name, it is not a
+	 * value of question_id(). */
 	uint64_t question;
 };
 
@@ -71,7 +74,8 @@ struct capabilities {
 
 	size_t count;
 
-	/* The token's results for the survey's detailed test calls. */
+	/* The token's results for test calls with fixed keys and inputs, which show the parameters
+	 * that it accepts and the outputs that it computes. */
 	struct question_answers answers;
 
 	/* The test keys that the token has generated and sealed (wrapped under a domain key). Other
@@ -83,7 +87,8 @@ struct capabilities {
 	/* The reason why each kind of key in trial_keys() is not offered, if there is one. */
 	struct shortfall shortfalls[SAMPLE_KINDS_MAX];
 
-	/* The steps in which the module has crashed or hung, and which are therefore skipped. */
+	/* The steps of the test (groups of token calls) in which the module has crashed or hung.
+	 * Later attempts skip them. */
 	struct survey_step exclusions[EXCLUSIONS_MAX];
 
 	size_t exclusion_count;
@@ -96,8 +101,8 @@ struct capabilities {
 	 * able to do more than these results say. */
 	bool is_doubtful;
 
-	/* The number of entries of trial_keys() that the survey has finished, or TRIED_ALL if the
-	 * whole survey is complete. */
+	/* The number of kinds of keys (entries of trial_keys()) that have been tested so far, or
+	 * TRIED_ALL if all tests of the token are complete. */
 	uint32_t keys_tried;
 };
 
@@ -116,17 +121,18 @@ bool capabilities_take_bytes(const struct capabilities *capabilities, CK_MECHANI
 /* Returns true if at least one kind of key works on the token. */
 bool capabilities_have_keys(const struct capabilities *capabilities);
 
-/* Returns true if `step` must be skipped because the module has crashed or hung in it. A step that
- * generates no key is also skipped if the same step has crashed or hung with two other kinds of
- * keys. This function changes nothing. */
+/* Returns true if `step`, a group of calls in the test of a token, must be skipped because the
+ * module has crashed or hung in it. A step that generates no key is also skipped if the same step
+ * has crashed or hung with two other kinds of keys. This function changes nothing. */
 bool capabilities_exclude(const struct capabilities *capabilities, const struct survey_step *step);
 
 /* Adds the mechanism `info` to the list, or replaces the entry of the same type. If memory runs
  * out, it sets `is_doubtful` instead. */
 void capabilities_set(struct capabilities *capabilities, const Craton__MechanismInfo *info);
 
-/* Serialises `capabilities` and appends the bytes to `out`, for a worker's message or for the cache
- * file. The format is not stable, so only the same program may read it. */
+/* Serialises `capabilities` and appends the bytes to `out`, for a message from the child process
+ * that tests the token, or for the file that saves its results. The format is not stable, so only
+ * the same program may read it. */
 void capabilities_write(const struct capabilities *capabilities, struct buf *out);
 
 /* Parses the bytes of capabilities_write into `*out`, which the caller frees with

@@ -35,18 +35,20 @@ enum requirement_id {
 	/* All sessions of a process see its session objects. */
 	REQUIREMENT_SHARING,
 
-	/* The token stores a private AES key and the node's records as token objects. */
+	/* The token can store token objects: a private AES key, and the small records that a node
+	 * keeps there, such as its count of starts. */
 	REQUIREMENT_STORAGE,
 
-	/* The token exports and imports the domain keys by RSA-OAEP with 4096 bits, as enrolment
-	 * requires. */
+	/* The token can wrap and unwrap the cluster's shared keys by RSA-OAEP with 4096 bits. These
+	 * keys are copied to a new member's token in that way. */
 	REQUIREMENT_TRANSPORT,
 
-	/* The token's user can create working domain keys (protection level user). */
+	/* The token's user can create working domain keys, under which the cluster wraps all other
+	 * keys (protection level DOMAIN_USER). */
 	REQUIREMENT_USER_LEVEL,
 
-	/* The SO can create trusted domain keys, and the token enforces their restrictions
-	 * (protection level trusted). */
+	/* The SO can create the cluster's wrapping keys with CKA_TRUSTED, and the token enforces
+	 * the attributes that restrict their use (protection level DOMAIN_TRUSTED). */
 	REQUIREMENT_TRUSTED_LEVEL,
 
 	/* The token can generate, wrap, unwrap and use at least one kind of application key. */
@@ -67,15 +69,16 @@ struct requirement {
 	 * it only with a limitation. */
 	const char *consequence;
 
-	/* A sentence on what the operator can do if the requirement is not met, or NULL. A
-	 * finding's own advice replaces it. */
+	/* A sentence on what the operator can do if the requirement is not met, or NULL. If the
+	 * test's result has advice of its own (finding.advice), that is shown instead. */
 	const char *advice;
 
 	/* The requirement that must be met before this one can be tested. A requirement without a
 	 * precondition names itself. */
 	enum requirement_id needs;
 
-	/* True if a token must meet this requirement at every protection level. */
+	/* True if a token must meet this requirement to be a member, however the operator chooses
+	 * to protect the cluster's wrapping keys. */
 	bool is_needed;
 };
 
@@ -170,11 +173,12 @@ struct requirements_report {
 
 	struct token_description description;
 
-	/* True if the token already holds the keys of a domain. */
+	/* True if the token already holds domain keys, the wrapping and HMAC keys that a cluster's
+	 * tokens share. */
 	bool has_domain;
 
-	/* The protection level of the token's domain keys. It is valid only if `has_domain` is
-	 * true. */
+	/* The way in which the token protects the cluster's wrapping keys: user, adopted or
+	 * trusted. It is valid only if `has_domain` is true. */
 	enum domain_level level;
 
 	/* The number of sessions that could be open at once, up to the configured number. */
@@ -199,14 +203,14 @@ struct requirements_report {
 struct requirements_task {
 	const struct token_config *token;
 
-	/* The token's SO PIN, or NULL if the operator has not given it. Testing the creation of
-	 * trusted domain keys needs it. */
+	/* The token's SO PIN, or NULL if the operator has not given it. It is needed to test
+	 * whether the SO can create wrapping keys with CKA_TRUSTED. */
 	const struct secret *so_pin;
 
 	const struct survey_settings *settings;
 
-	/* The results so far of the survey, which tests each kind of key. The survey continues from
-	 * them, and adds to them. */
+	/* The results so far of testing each kind of key on the token. requirements_try continues
+	 * from them, and adds to them. */
 	struct capabilities *found;
 };
 
@@ -220,12 +224,13 @@ void requirements_try(const struct requirements_task *task, struct requirements_
  * module …", and `advice` must be a static text. */
 void requirements_note_end(struct requirements_report *report, const char *how, const char *advice);
 
-/* Judges from `report` whether the token can hold the domain keys at the protection level `level`.
- * Returns FINDING_MET, FINDING_MISSED or FINDING_UNKNOWN. */
+/* Judges from `report` whether the token can hold the cluster's wrapping keys with the protection
+ * `level` (user, adopted or trusted). Returns FINDING_MET, FINDING_MISSED or FINDING_UNKNOWN. */
 enum finding_result requirements_level(const struct requirements_report *report,
                                        enum domain_level level);
 
 /* Looks for a serious limitation of a token that can be a member. Returns true, and describes it in
- * `text`, if the token lists RSA or EC keys that do not work. It does the same if the token cannot
- * take part in an enrolment, unless its domain keys are of level adopted. */
+ * `text`, if the token lists RSA or EC keys that do not work. It does the same if the cluster's
+ * shared keys cannot be copied to or from the token by RSA-OAEP, unless the operator has installed
+ * them with the vendor's tool (DOMAIN_ADOPTED). */
 bool requirements_find_gap(const struct requirements_report *report, char *text, size_t size);

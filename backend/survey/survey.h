@@ -28,7 +28,7 @@
  * survey_settings.bytes. */
 #define DECLARED_MAX 64
 
-/* The operator's settings that affect the survey of a token. */
+/* The operator's settings that affect the survey, the test of what a token can do. */
 struct survey_settings {
 	/* The vendor-defined mechanisms whose parameter the operator has declared to be a plain
 	 * byte string. They are offered without a test. */
@@ -40,13 +40,15 @@ struct survey_settings {
 	 * a mask of enum held (backend/key/held.h). */
 	unsigned node_generated;
 
-	/* The time limit of one step of the survey, for each kind of work. A step that takes longer
-	 * counts as a hang of the module. A value of 0 means no limit. */
+	/* The time limits for one step (a group of token calls) in the test of a token, for short
+	 * and for long work (enum token_work). A step that takes longer counts as a hang of the
+	 * module. A value of 0 means no limit. */
 	int64_t limits_ms[TOKEN_WORK_COUNT];
 };
 
-/* The position of a running survey, for progress messages. Each kind of key that the token lists is
- * one part of the survey, and domain parameters are the last part. */
+/* The position of a running survey (the test of what a token can do), for progress messages. Each
+ * kind of key that the token lists is one part of the survey, and domain parameters are the last
+ * part. */
 struct survey_part {
 	/* `number` is the current part, counted from 1, and `count` is the total number of parts.
 	 * Both are 0 while the token is being opened. */
@@ -62,15 +64,17 @@ struct survey_part {
  * from the results in `*found`, which is zeroed at first. The caller frees `*found` with
  * capabilities_finish, even after a failure.
  *
- * `settings` may be NULL. Its `node_generated` stays in effect in `domain` afterwards. Returns
+ * `settings` may be NULL. This call also stores `settings->node_generated`, the kinds of keys that
+ * the node may generate in place of the token, in `domain`, and does not undo that. Returns
  * ERR_TOKEN or ERR_NO_MEMORY on failure, or ERR_CLOSED if the worker's parent process has stopped
  * listening. */
 enum err survey_token(struct domain *domain, const struct survey_settings *settings,
                       struct capabilities *found);
 
-/* Opens the token that `config` names, runs survey_token on it, and closes it again. If
- * `has_domain` is false, the survey uses temporary domain keys (domain_open_trial). If the token or
- * its domain cannot be opened, `why` receives the reason. */
+/* Opens the token that `config` names, tests what it can do (survey_token), and closes it again.
+ * `has_domain` says that the token holds a cluster's wrapping keys. If it is false, the test
+ * generates temporary ones (domain_open_trial). If the token cannot be opened, or these keys cannot
+ * be used, `why` receives the reason. */
 enum err survey_open_and_run(const struct token_config *config, bool has_domain,
                              const struct survey_settings *settings, struct capabilities *found,
                              struct complaint *why);

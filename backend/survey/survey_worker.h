@@ -6,14 +6,15 @@
 #pragma once
 #include "backend/survey/survey.h"
 
-/* The state of a survey that runs in a worker process, as the parent knows it from the worker's
- * messages. */
+/* The state of a survey (the test of what a token can do) that runs in a worker process, as the
+ * parent knows it from the worker's messages. */
 struct survey_progress {
 	/* The latest results that the worker has sent. The parent frees them with
 	 * capabilities_finish. */
 	struct capabilities found;
 
-	/* The part of the survey that the worker has last begun. */
+	/* The part of the token's test that the worker process has last begun: one kind of key, or
+	 * domain parameters. */
 	struct survey_part part;
 
 	/* The step, a group of token calls, that the worker has last announced. */
@@ -24,8 +25,10 @@ struct survey_progress {
 	bool is_in_step;
 };
 
-/* Updates `progress` from a `message` of a worker process that may be running survey_token. Any
- * message that does not announce a step clears `is_in_step`, even if it is not from the survey. */
+/* Updates `progress` from a `message` of a worker process that may be running survey_token. The
+ * worker announces each group of token calls before it makes them, and such a message sets
+ * `progress->is_in_step`. Any other message clears that flag, even one that survey_token has not
+ * sent. */
 void survey_progress_update(struct survey_progress *progress, struct cursor message);
 
 /* A message about the progress of a survey. It is returned by value, so there is nothing to
@@ -38,13 +41,14 @@ struct survey_text {
  * The text stays the same throughout a part. */
 struct survey_text survey_describe_part(const struct survey_part *part);
 
-/* Adds the step in which the worker process has crashed or hung to the steps that the survey skips.
- * Call it after the worker has ended. Returns false if the worker was not in a step, or if
- * EXCLUSIONS_MAX steps are skipped already. */
+/* Adds the step (group of token calls) in which the worker process has crashed or hung to the steps
+ * that the next test of the token skips. Call it after the worker has ended. Returns false if the
+ * worker was not in a step, or if EXCLUSIONS_MAX steps are skipped already. */
 bool survey_progress_exclude(struct survey_progress *progress);
 
-/* The arguments of survey_run, which surveys a token on behalf of a process with threads. The
- * worker is a new instance of this program, so main must begin by checking survey_is_worker. */
+/* The arguments of survey_run, which tests what a token can do in a child process. The child
+ * executes a new instance of this program, so the caller may have threads. The program's main
+ * function must begin by checking survey_is_worker. */
 struct survey_job {
 	/* The settings of the token to test. This process must not have the token open. */
 	const struct token_config *token;
@@ -55,18 +59,19 @@ struct survey_job {
 	 * second. */
 	bool (*is_wanted)(void *context);
 
-	/* The callback that receives the survey's progress at the beginning of each step. */
+	/* The callback that receives the survey's progress before each group of test calls to the
+	 * token. */
 	void (*tell)(void *context, const struct survey_progress *progress);
 
 	/* The first argument of both callbacks. */
 	void *context;
 };
 
-/* Surveys a token in a worker process, and starts another worker after each step in which the
- * module crashes or hangs. It logs each such step. It continues from the results in `*found`, which
- * the caller frees with capabilities_finish even after a failure. Returns ERR_CLOSED if
- * `job->is_wanted` has cancelled the survey. Any other error means that the token cannot be
- * surveyed at present, and `why` has the reason. */
+/* Runs the survey, the test of what a token can do, in a worker process. If the module crashes or
+ * hangs in a test call, this function logs that and starts another worker, which skips the call. It
+ * continues from the results in `*found`, which the caller frees with capabilities_finish even
+ * after a failure. Returns ERR_CLOSED if `job->is_wanted` has cancelled the survey. Any other error
+ * means that the token cannot be surveyed at present, and `why` has the reason. */
 enum err survey_run(const struct survey_job *job, struct capabilities *found,
                     struct complaint *why);
 

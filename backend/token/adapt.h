@@ -25,7 +25,8 @@ struct adapted {
 extern _Atomic uint64_t adapt_count;
 
 /* Copies the template `list` to `out`, and adds, changes or removes the attributes that the token's
- * `traits` require. `class` is the object's class if the template has no CKA_CLASS. */
+ * known peculiarities (`traits`) require. `class` is the object's class if the template has no
+ * CKA_CLASS. */
 void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_CLASS class,
                     const CK_ATTRIBUTE *list, CK_ULONG count);
 

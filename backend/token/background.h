@@ -40,8 +40,9 @@ void background_set_limit(struct background *background, size_t threads_max);
 bool background_is_current(void);
 
 /* Calls `run` with a copy of the `size` bytes at `argument`. The job runs on a background thread if
- * `timer` shows it to be slow and a thread is free, and otherwise in the calling thread. The
- * sessions that a background thread borrows count for the node, not for the caller's client. */
+ * `timer` shows it to be slow and a thread is free, and otherwise in the calling thread. Token
+ * sessions that a background thread borrows do not count against the session quota of the client
+ * that the caller serves (share.h). */
 void background_run(struct background *background, struct job_timer *timer,
                     void (*run)(void *argument), const void *argument, size_t size);
 
@@ -77,14 +78,15 @@ struct overlap {
 	enum { OVERLAP_DUE, OVERLAP_RUNNING, OVERLAP_DONE } state;
 };
 
-/* Starts `overlap->run` on a background thread and a spare session, if the job is slow and both are
- * available. The caller must hold a session until overlap_end or overlap_cancel, so that the token
- * is not restarted in between. Until then the caller must not touch the data that `run` writes. */
+/* Starts `overlap->run` on a background thread with a free token session of its own, if the job is
+ * slow and both are available. The caller must hold a session until overlap_end or overlap_cancel,
+ * so that the token is not restarted in between. Until then the caller must not touch the data that
+ * `run` writes. */
 void overlap_begin(struct background *background, struct overlap *overlap);
 
 /* Waits for `overlap->run`, and returns its result. If `run` was not started or has failed, this
- * function calls it on the caller's `session`. So a returned failure is never caused by the spare
- * session. */
+ * function calls it on the caller's `session`. So a returned failure is never caused by the
+ * background thread's session. */
 CK_RV overlap_end(struct overlap *overlap, CK_SESSION_HANDLE session);
 
 /* Waits for `overlap->run` if a background thread has started it, and never calls `run` itself.

@@ -102,8 +102,8 @@ enum err module_load_file(struct module *module, struct complaint *complaint);
 bool module_is_loaded(const struct module *module);
 
 /* Calls C_Initialize, after C_Finalize if the module was initialised. This ends all sessions in the
- * module. Returns ERR_TOKEN if the device fails or the token has worked before, and ERR_CONFIG for
- * any other failure. */
+ * module. If C_Initialize fails, the result is ERR_TOKEN if it reports a device failure, or if the
+ * token has worked with these settings before. Otherwise the result is ERR_CONFIG. */
 enum err module_restart(struct module *module, struct complaint *complaint);
 
 /* Finalises the module, which stays loaded. Another process may use the token until module_restart
@@ -175,6 +175,7 @@ enum err module_complain_unfit(const struct module *module, struct complaint *co
  * read it only while it holds one of the token's sessions, or is opening the token. */
 const struct module *token_module(const struct token *token);
 
-/* Returns a copy of the token's traits (traits.h) from the last time that it was opened
- * successfully. Any thread may call this, even while the token is being reopened. */
+/* Returns a copy of the token's traits: its behaviour in the points where tokens differ (traits.h),
+ * as found when it was last opened successfully. Any thread may call this, even while the token is
+ * being reopened. */
 struct traits token_traits(struct token *token);

@@ -33,14 +33,15 @@ enum err run_count_write(struct token *token, const struct run_count *count,
  * second cluster. Only the thread that opens the token may call this, between token_reopen and
  * token_admit, and before run_count_write.
  *
- * `is_fresh` says that the state folder is new. A token without a record then gets one. Release
- * 0.2.0 counted starts but recorded no cluster, so a token that has only a count is recorded as
- * belonging to a cluster of unknown id. */
+ * `is_fresh` says that the state folder is new. This call then also writes a record with an id of
+ * zero, if the token has none. But if such a token holds a count of the node's starts, it has
+ * served under release 0.2.0, which recorded no cluster. The record then gets a special id that
+ * means "unknown cluster". */
 enum err cluster_record_open(struct token *token, bool is_fresh, struct id *cluster,
                              struct complaint *complaint);
 
 /* Records in the token that it serves in `cluster`, unless it has that record already. An id of
- * zero allows the token to found a new cluster. The token must not be suspended. */
+ * zero allows the token to found a new cluster. The token must be in service (token_admit). */
 enum err cluster_record_write(struct token *token, const struct id *cluster,
                               struct complaint *complaint);
 
@@ -51,9 +52,9 @@ void cluster_record_text(const struct id *cluster, char text[ID_TEXT_SIZE]);
 /* Sets `*era` to the highest era in which the token has served, or to 0 if it has no record. A
  * cluster begins a new era at each restore or recovery (store/transfer/refounding.h). The token
  * keeps the number because applications refuse a lower era, and an old backup does not know the
- * latest one. The token must not be suspended. */
+ * latest one. The token must be in service (token_admit). */
 enum err era_record_read(struct token *token, uint64_t *era, struct complaint *complaint);
 
-/* Records `era` in the token if it is higher than the recorded era (see era_record_read). The token
- * must not be suspended. */
+/* Records `era`, a number that rises with each restore or recovery of the cluster, in the token if
+ * it is higher than the number recorded there. The token must be in service (token_admit). */
 enum err era_record_raise(struct token *token, uint64_t era, struct complaint *complaint);

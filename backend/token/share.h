@@ -31,8 +31,8 @@ struct token_borrower {
 	bool is_abandoned;
 };
 
-/* Charges the sessions that the calling thread borrows from here on to `borrower`. With NULL they
- * are charged to the node itself. */
+/* Names the client for which the calling thread borrows token sessions from here on, so that they
+ * count against that client's share of the pool. With NULL they count as the node's own. */
 void token_set_borrower(struct token_borrower *borrower);
 
 /* Notes that the client of `borrower` has disconnected. If the borrower's key generation still
@@ -53,11 +53,12 @@ enum generation_state {
 };
 
 /* Returns the state of the call in which `borrower` generates a key pair or domain parameters.
- * Marks the call as abandoned if it has run for more than `limit_ms`. For an active call,
- * `*left_ms` is the shortest time after which that can happen. Any thread may call this. */
+ * Marks the call as abandoned if it has run for more than `limit_ms`. For GENERATION_ACTIVE,
+ * `*left_ms` receives the time until the call can exceed that limit at the earliest. Any thread may
+ * call this. */
 enum generation_state token_watch_generation(struct token *token, struct token_borrower *borrower,
                                              int64_t limit_ms, int64_t *left_ms);
 
-/* Returns true if token_watch_generation has abandoned a key generation of the calling thread. The
- * caller must then discard the result of that generation. */
+/* Returns true if token_watch_generation has found that the calling thread's key generation
+ * exceeded its time limit. The caller must then discard the result of that generation. */
 bool token_is_generation_abandoned(struct token *token);

@@ -23,7 +23,8 @@
 /* The number of sessions up to which the pool may grow by itself (token_config.may_grow). */
 #define TOKEN_SESSIONS_GROWN 64
 
-/* The maximum number of keeper sessions, which own the keys that are loaded into the token. */
+/* The maximum number of keeper sessions. These sessions stay open permanently, because they own the
+ * session objects of the keys that the node has loaded into the token. */
 #define TOKEN_KEEPERS_MAX 8
 
 struct token;
@@ -76,10 +77,10 @@ struct token_config {
 enum err token_open(const struct token_config *config, struct token **out,
                     struct complaint *complaint);
 
-/* Creates a suspended token and only loads its module. token_reopen and token_admit then put the
- * token into service. Returns ERR_CONFIG or ERR_NO_MEMORY on failure. If `config->has_worked` is
- * set, loading is left to token_reopen, which returns ERR_TOKEN while the module cannot be loaded
- * or initialised. */
+/* Creates a token that is suspended (it lends no sessions), and only loads its module. token_reopen
+ * and token_admit then put the token into service. Returns ERR_CONFIG or ERR_NO_MEMORY on failure.
+ * If `config->has_worked` is set, loading is left to token_reopen, which returns ERR_TOKEN while
+ * the module cannot be loaded or initialised. */
 enum err token_load(const struct token_config *config, struct token **out,
                     struct complaint *complaint);
 
@@ -93,7 +94,7 @@ enum err token_check_module(const char *path, struct complaint *complaint);
 
 /* Stores a copy of `pin` as the user PIN for the next token_reopen, which tries it even if the
  * previous PIN was refused. Use it if the PIN was unknown at token_load, or has changed. The token
- * must be suspended. Returns ERR_NO_MEMORY on failure. */
+ * must be out of service (token_shut). Returns ERR_NO_MEMORY on failure. */
 enum err token_set_pin(struct token *token, const struct secret *pin);
 
 /* Returns true if the user PIN was refused, so that token_reopen does not try it again. Only the
@@ -160,20 +161,22 @@ struct token_need {
 	/* The expected duration of the work on the session. */
 	enum token_work work;
 
-	/* The reason for keeping the session for long, if any. If the quota for such sessions
-	 * (share.h) is used up, borrowing fails with CKR_SESSION_COUNT. A key generation waits
-	 * instead, if another one is running. */
+	/* The reason for keeping the session for a long time, if any. If the quota for such
+	 * sessions (share.h) is used up, borrowing fails with CKR_SESSION_COUNT. A borrower that
+	 * wants to generate a key pair waits instead, if another key generation is running. */
 	enum token_hold hold;
 
-	/* The value of token_generation when the caller's key handle was created, or 0 if the
-	 * caller uses no handle. Borrowing fails if the token has been restarted since. */
+	/* The token's restart counter (token_generation) when the caller's key handle was created,
+	 * or 0 if the caller uses no handle. Borrowing fails if the token has been restarted
+	 * since. */
 	uint64_t generation;
 
 	/* True if the caller needs a newly opened session, not a reused one. */
 	bool is_fresh;
 
 	/* True for optional work that must not delay other calls. Borrowing then fails at once with
-	 * CKR_SESSION_COUNT, unless another session remains free and no long call is running. */
+	 * CKR_SESSION_COUNT, if it would take the last free session, or if a long call such as a
+	 * key generation is running. */
 	bool is_spare;
 };
 
@@ -181,8 +184,9 @@ struct token_need {
  * while all sessions of the pool are in use. Borrow one session at a time: a thread that holds one
  * and waits for a second can deadlock.
  *
- * Returns CKR_TOKEN_NOT_PRESENT as soon as the token is suspended, even to a waiting caller.
- * Returns CKR_SESSION_CLOSED if the token has been restarted since `need->generation`. */
+ * Returns CKR_TOKEN_NOT_PRESENT as soon as the token is taken out of service (token_shut), even to
+ * a waiting caller. Returns CKR_SESSION_CLOSED if the token has been restarted since the caller got
+ * its key handle (`need->generation`). */
 CK_RV token_borrow_for(struct token *token, const struct token_need *need,
                        CK_SESSION_HANDLE *session);
 
@@ -197,9 +201,9 @@ void token_want_fresh_sessions(bool is_wanted);
  * Returns the number of open sessions in the pool. */
 size_t token_sessions(struct token *token, size_t wanted);
 
-/* Shrinks a pool that has grown back to its configured size, unless the extra sessions were used
- * since the previous call. The extra sessions are closed, so that other users of the token can have
- * them. */
+/* Shrinks the session pool to its configured size if it has grown beyond that, unless the extra
+ * sessions were used since the previous call. The extra sessions are closed, so that other users of
+ * the token can have them. */
 void token_trim_pool(struct token *token);
 
 /* Gives a borrowed session back to the pool. `rv` is the result of the last call on the session. If
@@ -212,33 +216,35 @@ void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv);
  * operation by passing the ticket to token_take_up. */
 uint64_t token_lay_aside(struct token *token, CK_SESSION_HANDLE session);
 
-/* Sets a borrowed session aside whose operation has only been initialised, and returns a ticket for
- * token_take_up. Unlike with token_lay_aside, the pool may close the session when a borrower finds
- * no other. */
+/* Sets a borrowed session aside on which only an Init function, such as C_SignInit, has been
+ * called. Returns a ticket: a number with which token_take_up finds the session again. Unlike with
+ * token_lay_aside, the pool may close this session if another thread needs one and none is free. */
 uint64_t token_lay_ready(struct token *token, CK_SESSION_HANDLE session);
 
-/* Borrows the session again that token_lay_aside or token_lay_ready has set aside under `ticket`.
- * Returns CKR_SESSION_CLOSED if a restart or the pool has closed the session, and
- * CKR_TOKEN_NOT_PRESENT while the token is suspended. After a failure the ticket is invalid, and
- * there is no session to return. */
+/* Borrows a session again that was set aside with an unfinished operation. `ticket` is the number
+ * that token_lay_aside or token_lay_ready has returned for it. Returns CKR_SESSION_CLOSED if a
+ * restart or the pool has closed the session, and CKR_TOKEN_NOT_PRESENT while the token is
+ * suspended. After a failure the ticket is invalid, and there is no session to return. */
 CK_RV token_take_up(struct token *token, uint64_t ticket, CK_SESSION_HANDLE *session);
 
-/* Abandons the operation of the session that was set aside under `ticket`, and gives the session
- * back to the pool. */
+/* Abandons the unfinished operation of a session that was set aside, and gives the session back to
+ * the pool. `ticket` is the number that token_lay_aside or token_lay_ready has returned for it. */
 void token_give_up(struct token *token, uint64_t ticket);
 
 /* Takes the first keeper session for the calling thread alone, and waits if another thread has it.
- * A keeper session stays open until the token is restarted, and owns the loaded keys. The caller
- * releases it with token_keeper_leave. Returns CKR_TOKEN_NOT_PRESENT while the token is suspended.
+ * A keeper session is outside the pool and stays open until the token is restarted, because it owns
+ * the session objects of the keys that the node has loaded. The caller releases it with
+ * token_keeper_leave. Returns CKR_TOKEN_NOT_PRESENT while the token is suspended.
  *
- * If the token has only one session, or does not share session objects between sessions, all
- * borrowers use the keeper session in turn. So a thread that has borrowed a session may take the
- * keeper session, but a thread that has the keeper session must not borrow. */
+ * If the token has only one session, or does not share session objects between sessions,
+ * token_borrow lends this same session. To avoid a deadlock, a thread that has the keeper session
+ * must therefore not borrow. A thread that has borrowed a session may call this function. */
 CK_RV token_keeper_enter(struct token *token, CK_SESSION_HANDLE *keeper);
 
 /* Takes any free keeper session (a permanent session that owns loaded keys), for a call that
- * creates or destroys a loaded key. If all are busy and the pool may grow, it opens another one,
- * unless the token has few sessions. Otherwise it behaves like token_keeper_enter. */
+ * creates or destroys a loaded key. If all are busy, it opens another one, provided that
+ * token_config.may_grow is set and the token allows enough sessions. The errors and the release
+ * with token_keeper_leave are as for token_keeper_enter. */
 CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper);
 
 /* Takes the keeper session (a permanent session that owns loaded keys) with this `index`, so that
@@ -263,10 +269,10 @@ struct token_call {
  * describes it in `*out`. Returns false if no call is overdue. One watching thread calls this
  * periodically to detect a hanging token.
  *
- * A short call may have to wait inside the token for a long one. So the time until a long call was
- * last seen within its own limit is not counted, up to twice the short call's limit. A client's key
- * generation is never overdue while the token is in service and has a session for other calls,
- * because those calls show whether it hangs. */
+ * A short call may have to wait inside the token for a long one. So the time during which a long
+ * call was running within its own limit is subtracted from the short call's age, up to twice the
+ * short call's limit. A client's key generation is never reported while the token is in service and
+ * has a session for other calls, because those calls would reveal a hang. */
 bool token_overdue(struct token *token, const int64_t limits_ms[TOKEN_WORK_COUNT],
                    struct token_call *out);
 
@@ -298,21 +304,22 @@ struct token_usage token_get_usage(struct token *token);
  * only when no use is running, and new uses wait for its end, so a pause makes no request fail.
  * Optional work needs no use: it finds the token suspended, and is skipped. */
 
-/* The expected duration of a piece of work that a pause of the token must not interrupt. A long use
- * may last for seconds. */
+/* The expected duration of a piece of work during which the token must not be paused to
+ * reinitialise its module. Long work may last for seconds. */
 enum token_use { TOKEN_USE_SHORT, TOKEN_USE_LONG };
 
 /* The state of a pause, in which a healthy token's module is reinitialised. TOKEN_PAUSE_ANNOUNCED
  * delays new long work in token_begin_use, and TOKEN_PAUSE_BEGUN blocks all new work there. */
 enum token_pause { TOKEN_PAUSE_NONE, TOKEN_PAUSE_ANNOUNCED, TOKEN_PAUSE_BEGUN };
 
-/* Begins a piece of work that a pause of the token must not interrupt. The call waits for the end
- * of a pause that has begun. For a long use it also waits while a pause is announced, but for at
- * most `patience_ms`. Uses may nest. */
+/* Marks the beginning of work, such as a request, during which the token must not be paused to
+ * reinitialise its module. If the token is paused, the call waits for the end of the pause. With
+ * TOKEN_USE_LONG it also waits while a pause is only announced, but for at most `patience_ms`. The
+ * caller ends the work with token_end_use. Such pairs of calls may nest. */
 void token_begin_use(struct token *token, enum token_use use, int64_t patience_ms);
 
-/* Ends a piece of work that token_begin_use has begun with the same `use`. Another thread may have
- * begun it. */
+/* Marks the end of work during which the token must not be paused to reinitialise its module. `use`
+ * must be the value given to token_begin_use. Another thread may have made that call. */
 void token_end_use(struct token *token, enum token_use use);
 
 /* Pauses the token so that its module can be reinitialised. It blocks new work in token_begin_use,
@@ -321,7 +328,8 @@ void token_end_use(struct token *token, enum token_use use);
  * the pause with token_set_pause and TOKEN_PAUSE_NONE. */
 bool token_pause(struct token *token, deadline_ms deadline);
 
-/* Announces or ends a pause of the token, and wakes the threads that wait in token_begin_use. */
+/* Announces or ends a pause, in which the token's module is reinitialised while new work waits.
+ * This call also wakes the threads that wait in token_begin_use. */
 void token_set_pause(struct token *token, enum token_pause state);
 
 /* ---- Suspending and restarting */
@@ -355,17 +363,18 @@ void token_begin_outside_login(struct token *token);
 /* Announces the end of the other process's login that token_begin_outside_login has announced. */
 void token_end_outside_login(struct token *token);
 
-/* Restarts a suspended token and logs in again. All earlier sessions and loaded keys are lost. The
- * token stays suspended until token_admit. The PIN is tried once, and a refused PIN is not tried
- * again until token_set_pin is called.
+/* Restarts a token that is suspended (taken out of service by token_shut), and logs in again. All
+ * earlier sessions and loaded keys are lost. The token stays suspended until token_admit. The PIN
+ * is tried once, and a refused PIN is not tried again until token_set_pin is called.
  *
  * If `anew` is true, the module is reinitialised too, and the token is found again in whichever
  * slot it is. Otherwise the result is ERR_TOKEN if its slot holds another token. Returns ERR_BUSY
  * while a thread is using the token. The other errors are those of token_open. */
 enum err token_reopen(struct token *token, bool anew, struct complaint *complaint);
 
-/* Finalises the module of a suspended token, so that another process may use the token.
- * token_reopen initialises the module again. Returns ERR_BUSY while a thread is using the token. */
+/* Finalises the module of a token that token_shut has taken out of service, so that another process
+ * may use the token. token_reopen initialises the module again. Returns ERR_BUSY while a thread is
+ * using the token. */
 enum err token_stop(struct token *token);
 
 /* Returns a number that increases each time the token is restarted or stopped. Session and object

@@ -11,12 +11,13 @@
 
 /* The result of testing a token function with a correct input (control_run). */
 struct control_result {
-	/* The token's code for the correct input. It is also CKR_OK if the token refuses to create
-	 * the key or the input for the test. */
+	/* The token's return code for the test call with a correct input. It is also CKR_OK if the
+	 * test could not be made, because the token refuses to create the key or the input for the
+	 * test. */
 	CK_RV rv;
 
-	/* The code that the token returns for a wrong MAC at this moment, if CKF_VERIFY was tested.
-	 * On some tokens that code depends on the thread's earlier errors. */
+	/* The return code that the token gave for a deliberately wrong MAC, if C_Verify was the
+	 * function under test. On some tokens that code depends on the thread's earlier errors. */
 	CK_RV wrong_mac_rv;
 };
 

@@ -20,8 +20,9 @@ struct loaded_key {
 
 	CK_OBJECT_HANDLE handle;
 
-	/* The value of token_generation when the key was loaded. A caller that uses `handle` passes
-	 * it in token_need, so that borrowing a session fails after a restart of the token. */
+	/* The token's restart counter (token_generation) when the key was loaded. A caller that
+	 * uses `handle` puts this value in token_need.generation, so that borrowing a session fails
+	 * if the token has been restarted since. */
 	uint64_t generation;
 
 	/* A number that identifies this loading of the key. Unlike a handle, it is never reused for
@@ -45,12 +46,13 @@ void key_cache_destroy(struct key_cache *cache);
  * back with key_cache_return. This takes only a short lock, and makes no token call. */
 struct loaded_key *key_cache_borrow(struct key_cache *cache, const struct id *id);
 
-/* Verifies the key `object`, loads it into the token, and borrows it as `*out`. The cache takes
- * ownership of `object`, even after a failure. Threads that load the same key at the same time
- * share one loading.
+/* Verifies the MAC of the stored key `object`, loads the key into the token, and borrows it as
+ * `*out`. The cache takes ownership of `object`, even after a failure. Threads that load the same
+ * key at the same time share one loading.
  *
- * `epoch` is the value of key_cache_epoch from before the caller read `object`. If any key has been
- * removed since, this one may have been destroyed, so it is dropped as soon as it is returned. */
+ * `epoch` is the cache's count of removals (key_cache_epoch) from before the caller read `object`.
+ * If the count has changed, an application may have deleted this key in between. The key then stays
+ * loaded only until the caller gives it back with key_cache_return. */
 CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
                      struct loaded_key **out);
 
@@ -59,19 +61,22 @@ CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *ob
 CK_RV key_cache_load_checked(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
                              struct loaded_key **out);
 
-/* Adds a session key that this node has just created to the cache, using the key that is still in
- * the token (backend/token/new_keys.h). The cache copies `object`. Returns false if the key is not
- * in the token any more, or if memory runs out. The key is then loaded when it is first used. */
+/* Adds a session key that this node has just created to the cache. The cache takes over the session
+ * object that the creation has left in the token (backend/token/new_keys.h), which saves unwrapping
+ * the key. The cache copies `object`. Returns false if the key is not in the token any more, or if
+ * memory runs out. The key is then loaded when it is first used. */
 bool key_cache_add_new(struct key_cache *cache, const Craton__Object *object);
 
 /* Returns a counter that increases with each call of a key_cache_remove function. A caller reads it
- * before it reads a key's object, and passes it to key_cache_load. */
+ * before it reads a key's object, and passes it to key_cache_load, which can then tell whether a
+ * key was removed in between. */
 uint64_t key_cache_epoch(struct key_cache *cache);
 
-/* Frees memory in the token if `rv` says that it is full. It destroys the new keys that wait for
- * their first use, and evicts a quarter of the loaded keys. The code for a full token is
- * CKR_DEVICE_MEMORY, or also CKR_FUNCTION_FAILED on a token with a single session. Returns true if
- * keys were destroyed, so that a retry may succeed. */
+/* Frees memory in the token if the return code `rv` means that the token is out of memory. That is
+ * CKR_DEVICE_MEMORY, or also CKR_FUNCTION_FAILED on a token that the node uses through a single
+ * session. This call then evicts a quarter of the cached keys. It also destroys the copies of newly
+ * created keys that were left in the token to speed up their first use. Returns true if keys were
+ * destroyed, so that a retry may succeed. */
 bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv);
 
 /* Gives a borrowed key back to the cache. Accepts a `key` of NULL. */
@@ -88,21 +93,23 @@ void key_cache_remove_slot(struct key_cache *cache, uint32_t slot);
 /* Removes all keys from the cache, as key_cache_remove does for one key. */
 void key_cache_remove_all(struct key_cache *cache);
 
-/* Evicts session keys of `slot` that their client has destroyed, unless they are borrowed. `ids`
- * holds their ids of ID_SIZE bytes each, of which at most 64 are read. It makes no token call. */
+/* Removes keys from the cache because the application has destroyed them. `ids` holds their ids of
+ * ID_SIZE bytes each, of which at most 64 are read. Only session keys of `slot` that no thread has
+ * borrowed are removed. The function makes no token call. */
 void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids);
 
-/* Destroys the keys in the token that were evicted or removed from the cache. It returns quickly if
- * there are none. */
+/* Calls C_DestroyObject for the keys that have left the cache, by eviction or removal, but still
+ * exist in the token. It returns quickly if there are none. */
 void key_cache_clean(struct key_cache *cache);
 
-/* Does the work that can wait until a reply has been sent. It initialises sessions for the domain's
- * next HMACs, and calls key_cache_clean. On a slow token both run on background threads, in
- * parallel with the caller's next request. */
+/* Does the work that can wait until a reply has been sent. It calls C_SignInit in advance for the
+ * node's next HMACs, and destroys the token's copies of keys that have left the cache
+ * (key_cache_clean). On a slow token both run on background threads, in parallel with the caller's
+ * next request. */
 void key_cache_tidy(struct key_cache *cache);
 
-/* Wakes the threads that wait for another thread to load a key. Call it after suspending the token,
- * so that they fail with CKR_TOKEN_NOT_PRESENT. */
+/* Wakes the threads that wait for another thread to load a key. Call it after token_shut has taken
+ * the token out of service, so that these threads fail with CKR_TOKEN_NOT_PRESENT. */
 void key_cache_wake(struct key_cache *cache);
 
 /* Registers the callback `gone`, which gets a loaded key's `serial` just before the key is

@@ -10,8 +10,8 @@
  * verification.
  *
  * The output buffer is sized in advance, so the token does not perform a private-key operation
- * twice. Empty data works even on tokens that refuse a NULL pointer. Returns the token's code, or
- * CKR_SESSION_CLOSED if the token was restarted after the key was loaded. */
+ * twice. Empty data works even on tokens that refuse a NULL pointer. Returns the token's return
+ * code, or CKR_SESSION_CLOSED if the token was restarted after the key was loaded. */
 CK_RV operate(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
               const struct loaded_key *key, const void *data, size_t size, const void *signature,
               size_t signature_size, struct buf *out);

@@ -53,8 +53,9 @@ struct parts {
 	 * bytes. */
 	struct buf first_output;
 
-	/* True if a buffered AES-GCM encryption still returns ciphertext with each part. The
-	 * ciphertext is computed with CKM_AES_CTR. */
+	/* True if an AES-GCM encryption returns ciphertext with each part, although its input is
+	 * buffered for one C_Encrypt at the end. That early ciphertext is computed with
+	 * CKM_AES_CTR. */
 	bool streams_gcm;
 
 	/* The sizes of the input and the output at the last call of parts_mark. */
@@ -63,8 +64,8 @@ struct parts {
 
 /* Begins a multi-part operation with `key`. `mechanism` and `key` still belong to the caller, and
  * must stay valid until parts_end. Returns CKR_FUNCTION_NOT_SUPPORTED unless `kind` is SIGN,
- * VERIFY, ENCRYPT or DECRYPT. Returns CKR_SESSION_COUNT if too many sessions are held for long
- * (backend/token/share.h). */
+ * VERIFY, ENCRYPT or DECRYPT. Returns CKR_SESSION_COUNT if multi-part operations and key
+ * generations already occupy their quota of the token's sessions (backend/token/share.h). */
 CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind kind,
                   CK_MECHANISM *mechanism, const struct loaded_key *key);
 
@@ -78,8 +79,8 @@ CK_RV parts_update(struct parts *parts, const struct bytes *data, struct buf *ou
  * is used only for verification. The caller then calls parts_end. */
 CK_RV parts_final(struct parts *parts, const struct bytes *signature, struct buf *out);
 
-/* Records the current position in the input and output, to which parts_rewind and parts_keep_whole
- * go back. */
+/* Records how much input and output the operation has processed so far. If a later call fails,
+ * parts_rewind or parts_keep_whole can go back to this position. */
 void parts_mark(struct parts *parts);
 
 /* Returns true if all input so far is still in memory, which parts_rewind and parts_keep_whole
@@ -91,10 +92,11 @@ bool parts_can_rewind(const struct parts *parts);
  * the operation cannot continue. */
 CK_RV parts_rewind(struct parts *parts);
 
-/* Goes back to the position of parts_mark, gives up the session, and buffers all input for one
- * single-part call in parts_final. Output that was already returned is not returned again.
- * `has_own_iv` says that the token replaces the caller's IV, so that no ciphertext can be computed
- * in advance. */
+/* Turns a multi-part operation into a single-part one. It goes back to the position that parts_mark
+ * has recorded, and gives up the token session. All input is buffered from then on, and parts_final
+ * passes it to the token in one call. Output that was already returned is not returned again.
+ * `has_own_iv` says that the token replaces the caller's IV, in which case an AES-GCM encryption
+ * returns its ciphertext only in parts_final. */
 void parts_keep_whole(struct parts *parts, bool has_own_iv);
 
 /* Gives the operation's session back to the pool, and frees its buffers. `rv` is the result of the
@@ -103,7 +105,7 @@ void parts_keep_whole(struct parts *parts, bool has_own_iv);
 void parts_end(struct parts *parts, CK_RV rv);
 
 /* Tests whether the token accepts `mechanism` with `key`, by beginning an operation and ending it
- * at once. Unlike parts_begin, it does not count against the quota of sessions that are held for
- * long (backend/token/share.h). */
+ * at once. Unlike parts_begin, it does not count against the quota of token sessions for multi-part
+ * operations (backend/token/share.h). */
 CK_RV parts_try(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
                 const struct loaded_key *key);

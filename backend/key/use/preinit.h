@@ -31,8 +31,9 @@ struct preinit_last {
 	bool is_due;
 };
 
-/* Creates an empty set of preinitialised sessions, which will use at most a quarter of a pool of
- * `sessions_max` sessions. Destroy it before `key_cache`. Returns NULL if memory runs out. */
+/* Creates an empty set of sessions on which C_SignInit is called before a request arrives. The set
+ * will use at most a quarter of a pool of `sessions_max` sessions. Destroy it before `key_cache`.
+ * Returns NULL if memory runs out. */
 struct preinit *preinit_create(struct key_cache *key_cache, size_t sessions_max);
 
 /* Closes the preinitialised sessions, and frees `preinit`. Accepts NULL. */
@@ -45,9 +46,10 @@ CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton
                       CK_MECHANISM *mechanism, const struct loaded_key *key,
                       const struct bytes *data, const struct bytes *signature, struct buf *out);
 
-/* Calls C_SignInit in advance on a spare session, if the connection's last two signatures used the
- * same key and mechanism. Call it after the reply has been sent. */
+/* Calls C_SignInit in advance on an otherwise unused token session, if the connection's last two
+ * signatures used the same key and mechanism. Call it after the reply has been sent. */
 void preinit_next(struct preinit *preinit, struct preinit_last *last);
 
-/* Returns the number of signatures that have used a preinitialised session. */
+/* Returns the number of signatures that have used a session on which C_SignInit had been called in
+ * advance. */
 uint64_t preinit_hits(struct preinit *preinit);

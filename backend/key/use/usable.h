@@ -8,12 +8,13 @@
  * C_DeriveKey. */
 enum key_origin { ORIGIN_GENERATED, ORIGIN_IMPORTED, ORIGIN_UNWRAPPED, ORIGIN_DERIVED };
 
-/* Tests that the token can load the new key `object` from its sealed (wrapped) form, unless the
- * survey has tested such keys already. An unwrapped private key, whose value the node has never
- * seen, must also sign or decapsulate once.
+/* Tests that the token can load the new key `object` from its sealed (wrapped) form, unless such
+ * keys are known to load from the node's general test of the token (backend/survey/survey.h). An
+ * unwrapped private key, whose value the node has never seen, must also sign or decapsulate once.
  *
- * Returns the token's code, or CKR_KEY_SIZE_RANGE for an unwrapped secret key whose length is
- * invalid for its type. Returns CKR_OK for an object without a sealed key. */
+ * Returns the token's return code, or CKR_KEY_SIZE_RANGE for an unwrapped secret key whose length
+ * is invalid for its type. Returns CKR_OK for an object that holds no wrapped key, such as a public
+ * key. */
 CK_RV usable_check(struct domain *domain, const Craton__Object *object, enum key_origin origin);
 
 /* Checks that the unwrapped private key `key` has the CKA_KEY_TYPE of `object`, and returns

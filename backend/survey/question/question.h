@@ -163,7 +163,8 @@ enum question_case {
 	CASE_DES_KEY = 42,
 
 	/* The shared secret of a key agreement begins with a zero byte. The arguments of a call do
-	 * not show this, so every call that it could affect depends on this case. */
+	 * not show this, so the result of this test is consulted for every application's call that
+	 * such a secret could affect. */
 	CASE_LEADING_ZERO = 43,
 
 	/* ---- Variations of the key that is wrapped or unwrapped. The usual call wraps an AES-128
@@ -238,13 +239,16 @@ enum question_case {
 	CASE_COUNT
 };
 
-/* The bit that stands for the case `kind` in a 64-bit set of cases. */
+/* The bit that stands for `kind`, a variation of a test call (enum question_case), in a 64-bit set
+ * of such variations. */
 #define CASE_BIT(kind) (UINT64_C(1) << (kind))
 
-/* The set of all cases that give the token a wrong input, as a mask of CASE_BIT values. */
+/* The set of all variations of a test call that give the token a deliberately wrong input, as a
+ * mask of CASE_BIT values. */
 #define CASES_WRONG (~(CASE_BIT(CASE_WRONG_LENGTH) - 1))
 
-/* The description of one test call that the survey makes to a token. */
+/* The description of one test call, with fixed keys and inputs, by which a node finds out what its
+ * token accepts and computes. */
 struct question {
 	uint32_t mechanism;
 
@@ -266,12 +270,13 @@ struct question {
 	enum question_case kind;
 };
 
-/* The uses of a mechanism for which the survey has test calls. */
+/* The uses of a mechanism that a node tries on its token with test calls. */
 #define QUESTION_USES \
 	(CKF_SIGN | CKF_VERIFY | CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER | CKF_ENCRYPT | \
 	 CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE | CKF_ENCAPSULATE | CKF_DECAPSULATE)
 
-/* Packs `question` into a 64-bit id, which is never 0. Ids sort by mechanism first. */
+/* Packs `question`, the description of a test call to a token, into a 64-bit id, which is never 0.
+ * Ids sort by mechanism first. */
 uint64_t question_id(const struct question *question);
 
 /* Unpacks an id that question_id has made. */
@@ -294,14 +299,16 @@ struct question_name {
 /* Returns the readable name of the test call `id`. The name is empty if the id is unknown. */
 struct question_name question_name(uint64_t id);
 
-/* Returns the code that the standard prescribes (PKCS#11 3.1, 5.1.6) for the wrong input of the
- * test call `id`. Returns CKR_OK if that call has a correct input. */
+/* Returns the error code that the standard prescribes (PKCS#11 3.1, 5.1.6) for the test call `id`,
+ * if that call gives the token a deliberately wrong input. Returns CKR_OK for a test call with a
+ * correct input. */
 CK_RV question_standard_rv(uint64_t id);
 
 /* ---- The list of questions */
 
-/* Returns the cases that the survey tests for the mechanism, use, key and variant of `question`, as
- * a mask of CASE_BIT values. `row` is the mechanism's entry in the table of mechanisms. */
+/* Returns the variations of a call, such as an empty input or a short IV, that are tested on a
+ * token for the mechanism, use, key type and hash or KDF of `question`. The result is a mask of
+ * CASE_BIT values. `row` is the mechanism's entry in the table of mechanisms. */
 uint64_t question_cases(struct mechanism_row row, const struct question *question);
 
 /* ---- Applications' calls */
@@ -310,8 +317,8 @@ uint64_t question_cases(struct mechanism_row row, const struct question *questio
  * in advance. */
 #define QUESTION_SIZE_UNKNOWN SIZE_MAX
 
-/* The description of an application's call, for finding the survey's test calls that resemble
- * it. */
+/* The description of an application's call, for finding similar calls among those with which the
+ * node has tested its token. */
 struct question_call {
 	/* The mechanism's entry in the table of mechanisms, from mechanism_find. */
 	struct mechanism_row row;
@@ -335,24 +342,27 @@ struct question_call {
 	size_t input_size;
 };
 
-/* The maximum number of the survey's test calls that one application's call is matched with. */
+/* The maximum number of test calls whose results are consulted to predict how a token handles one
+ * call of an application. */
 #define QUESTIONS_PER_CALL_MAX 12
 
-/* The ids of the survey's test calls that resemble one application's call. */
+/* The ids of the test calls that resemble one call of an application. A token's results for them
+ * predict how it handles that call. */
 struct question_set {
 	uint64_t ids[QUESTIONS_PER_CALL_MAX];
 	size_t count;
 };
 
-/* Lists in `*out` the survey's test calls whose answers predict how a token handles the
- * application's `call`. There is at least one for each use in QUESTION_USES. CASE_WRONG_LENGTH is
- * included if the input's length is visibly wrong.
+/* Lists in `*out` the ids of the test calls whose recorded results predict how a token handles the
+ * application's `call`. The list is not empty if `call->use` is in QUESTION_USES. If the mechanism
+ * does not allow the input's length, the list includes the test with a wrong length
+ * (CASE_WRONG_LENGTH).
  *
- * A curve that the survey does not test counts as the first curve of its key type. An SLH-DSA
- * parameter set counts as the tested set with the same hash. */
+ * A key on a curve without tests is matched with the tests of the first curve that is listed for
+ * its key type. An SLH-DSA key is matched with the tested parameter set that has the same hash. */
 void question_classify(const struct question_call *call, struct question_set *out);
 
-/* Lists in `*out` the survey's test calls with a wrong input, such as a damaged signature, that
- * apply to the mechanism, use and key of `call`. Their answers show which codes a token returns if
- * the input of `call` turns out to be wrong. */
+/* Lists in `*out` the ids of the test calls with a deliberately wrong input, such as a damaged
+ * signature, that apply to the mechanism, use and key of `call`. A token's results for them show
+ * which error codes it returns if the input of `call` turns out to be wrong. */
 void question_list_wrong_inputs(const struct question_call *call, struct question_set *out);

@@ -11,7 +11,7 @@
 
 /* The way in which a token has responded to one test call. */
 enum question_outcome {
-	/* The token refused the call. question_answer.rv has its code. */
+	/* The token refused the call. question_answer.rv has its return code. */
 	OUTCOME_REFUSED = 0,
 
 	/* OpenSSL confirms that the token's result is the standard's. For CKM_AES_KEY_WRAP_PAD the
@@ -72,7 +72,8 @@ enum question_parts {
  * greater. */
 #define MEANING_NAMED_MAX 15
 
-/* A token's response to one test call of the survey. */
+/* A token's response to one of the test calls, with fixed keys and inputs, that show what the token
+ * accepts and computes. */
 struct question_answer {
 	/* The question_id of the test call. */
 	uint64_t id;
@@ -98,8 +99,8 @@ struct question_answer {
  * Returns false if `answer` is NULL. */
 bool question_is_answered(const struct question_answer *answer);
 
-/* Returns true if the answers `a` and `b` are known to have different results. Returns false if
- * either result cannot be compared. question_is_answered must be true for both. */
+/* Returns true if `a` and `b`, two responses to a test call, are known to have different outputs.
+ * Returns false if either result cannot be compared. question_is_answered must be true for both. */
 bool question_meanings_differ(const struct question_answer *a, const struct question_answer *b);
 
 /* A token's answers to all test calls, sorted by id. A zeroed structure is an empty list. */
@@ -108,7 +109,7 @@ struct question_answers {
 	size_t count;
 };
 
-/* The maximum number of answers in one list. */
+/* The maximum number of a token's responses to test calls in one struct question_answers. */
 #define QUESTION_ANSWERS_MAX 16384
 
 /* Frees the list, and leaves `answers` empty. */
@@ -128,7 +129,8 @@ enum err question_answers_set(struct question_answers *answers,
 enum err question_answers_copy(const struct question_answers *answers,
                                struct question_answers *out);
 
-/* The maximum size in bytes of a list of answers in its packed form. */
+/* The maximum size in bytes of a token's responses to all test calls, as question_answers_pack
+ * encodes them. */
 #define QUESTION_ANSWERS_SIZE_MAX (128u << 10)
 
 /* Appends `answers` to `out` in a packed form, for a protobuf `bytes` field. Equal lists give equal
@@ -142,6 +144,6 @@ enum err question_answers_copy(const struct question_answers *answers,
 void question_answers_pack(const struct question_answers *answers, struct buf *out);
 
 /* Parses the output of question_answers_pack into `*out`, which the caller frees with
- * question_answers_finish. It skips answers whose question or outcome only a later release knows.
- * Returns ERR_DAMAGED or ERR_NO_MEMORY on failure, and `*out` is then empty. */
+ * question_answers_finish. It skips the entries whose test call or outcome only a later release
+ * knows. Returns ERR_DAMAGED or ERR_NO_MEMORY on failure, and `*out` is then empty. */
 enum err question_answers_unpack(const void *data, size_t size, struct question_answers *out);
