@@ -301,15 +301,11 @@ static void forget_silent_connections(struct call *call, int64_t now_ms)
 static struct call_step wait_step(const struct call *call, const struct alive *alive,
                                   int64_t now_ms)
 {
-	int64_t until;
-	if (call->bound && call->is_repeatable)
-		until = alive->until_ms;
-	else if (call->bound)
+	int64_t until = alive->until_ms;
+	if (call->bound && !call->is_repeatable)
 		until = max_of(call->deadline_ms, alive->until_ms);
-	else if (now_ms < call->deadline_ms)
+	else if (!call->bound && now_ms < call->deadline_ms)
 		until = min_of(call->next_at_ms, call->deadline_ms);
-	else
-		until = alive->until_ms;
 
 	return (struct call_step){ .action = CALL_WAIT, .until = min_of(until, call->end_ms) };
 }

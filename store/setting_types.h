@@ -107,8 +107,9 @@
 /* ---- Records about certificates and PINs */
 
 /* The prefix of "certificate.KEY.IDENTITY", whose value is a CertificateInfo
- * (store/certificates.h). KEY and IDENTITY are the first 24 hex digits of the SHA-256 of the public
- * key and of the identity. KEY is empty in the entry that revokes a whole identity. */
+ * (store/certificates.h). KEY is the first 24 hex digits of the public key's SHA-256. IDENTITY is
+ * made in the same way from the holder's role and name, such as "client:web". KEY is empty in the
+ * entry that revokes a whole identity. */
 #define SETTING_CERTIFICATE "certificate."
 
 /* The totals of the list of certificates: u64 number of SETTING_CERTIFICATE entries ‖ u64 number of

@@ -69,7 +69,8 @@ bool sponsor_is_worker(int argc, char *const argv[]);
  * new token, and returns its exit status. */
 int sponsor_worker_main(void);
 
-/* ---- A node's connection to the host of a member that needs the domain keys (sponsor_call.c).
+/* ---- This node's connection to a joining host, whose token needs the wrapping keys that all
+ * tokens of the cluster share (sponsor_call.c).
  *
  * The functions below return ERR_CLOSED, ERR_TIMEOUT or ERR_BUSY for a failure that may be
  * transient. Every other error is a refusal. */

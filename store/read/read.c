@@ -107,9 +107,10 @@ enum err directory_slots(struct directory *directory, struct slot_record **out, 
 		if (err != ERR_OK)
 			break;
 
-		if (!slot_unpack_row(statement, &slot, NULL))
-			err = ERR_NO_MEMORY;
-		else if (!SLOT_IS_REMOVED(&slot) && !ARRAY_APPEND(*out, *count, slot))
+		bool has_memory = slot_unpack_row(statement, &slot, NULL);
+		if (has_memory && !SLOT_IS_REMOVED(&slot))
+			has_memory = ARRAY_APPEND(*out, *count, slot);
+		if (!has_memory)
 			err = ERR_NO_MEMORY;
 	}
 	readers_return(directory->readers, reader);

@@ -1,4 +1,4 @@
-/* Checks that help the node to interpret a vague error code from a token, such as
+/* The functions in this header help the node to interpret a vague error code from a token, such as
  * CKR_GENERAL_ERROR. The application's input may have been wrong, or the token may be failing.
  *
  * A control is a call of the same PKCS#11 function with a correct input and a temporary key. It
