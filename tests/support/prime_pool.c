@@ -2,15 +2,16 @@
  * RSA-2048 pairs for its survey. Searching for their primes costs more processor time than most
  * tests do. With this library SoftHSM takes them from files in the build folder instead: each pair
  * is another combination of two primes, so n primes give n(n-1)/2 different keys. Such keys work
- * like any other, and protect nothing.
+ * like any other, and protect nothing. The survey also generates a DH group, and gets a fixed one.
  *
- * A running node still generates RSA-4096 itself: tests use that as a slow call. The unit tests of
- * the gcc build and tests/package run without the pool. It takes no lock, because tests stop and
- * kill the processes that share it. */
+ * A running node still generates RSA-4096 and DH groups itself: tests use them as slow calls.
+ * `scripts/soak matrices` and tests/package run without the pool. It takes no lock, because tests
+ * stop and kill the processes that share it. */
 #define OPENSSL_SUPPRESS_DEPRECATED /* SoftHSM 2.6 calls the old interface */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/dh.h>
 #include <openssl/rsa.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -19,16 +20,22 @@
 #include <unistd.h>
 
 #define PRIME_DIGITS_MAX 512 /* hexadecimal */
+#define SURVEY_GROUP_BITS 512
 
-static bool pools_4096;
+/* From `openssl dhparam 512`, for the generator 2. */
+static const char survey_group_prime[] =
+	"FDCBE8044CB909142C105B0285626CA3F0452E3F6A25DA2694E3CDC7434FBFB3"
+	"1856D9FF3AC01934C940EF6F68B265762EF7EE27C0E0185F72492136079D029F";
+
+static bool pools_slow_calls;
 
 __attribute__((constructor)) static void read_arguments(int count, char **arguments)
 {
-	pools_4096 = strncmp(program_invocation_short_name, "test-", strlen("test-")) == 0;
+	pools_slow_calls = strncmp(program_invocation_short_name, "test-", strlen("test-")) == 0;
 	for (int i = 1; i < count; i++)
-		pools_4096 |= strcmp(arguments[i], "domain") == 0 ||
-		              strcmp(arguments[i], "join") == 0 ||
-		              strcmp(arguments[i], "probe") == 0;
+		pools_slow_calls |= strcmp(arguments[i], "domain") == 0 ||
+		                    strcmp(arguments[i], "join") == 0 ||
+		                    strcmp(arguments[i], "probe") == 0;
 }
 
 static void require(bool holds)
@@ -87,7 +94,8 @@ static void assemble_key(RSA *rsa, const BIGNUM *e, BIGNUM *p, BIGNUM *q)
 __attribute__((visibility("default"))) int RSA_generate_key_ex(RSA *rsa, int bits, BIGNUM *e,
                                                                BN_GENCB *cb)
 {
-	bool is_pooled = (bits == 2048 || (bits == 4096 && pools_4096)) && BN_is_word(e, RSA_F4);
+	bool is_pooled = (bits == 2048 || (bits == 4096 && pools_slow_calls)) &&
+	                 BN_is_word(e, RSA_F4);
 	long low = is_pooled ? take_key_number(bits) : -1, high = 1;
 	if (low < 0)
 		return ((typeof(RSA_generate_key_ex) *)dlsym(RTLD_NEXT, "RSA_generate_key_ex"))(
@@ -96,4 +104,18 @@ __attribute__((visibility("default"))) int RSA_generate_key_ex(RSA *rsa, int bit
 		low -= high++;
 	assemble_key(rsa, e, get_prime(bits, low), get_prime(bits, high));
 	return 1;
+}
+
+__attribute__((visibility("default"))) int DH_generate_parameters_ex(DH *dh, int bits,
+                                                                     int generator, BN_GENCB *cb)
+{
+	if (!pools_slow_calls || bits != SURVEY_GROUP_BITS || generator != DH_GENERATOR_2) {
+		typeof(DH_generate_parameters_ex) *generate = dlsym(RTLD_NEXT,
+		                                                    "DH_generate_parameters_ex");
+		return generate(dh, bits, generator, cb);
+	}
+
+	BIGNUM *p = NULL, *g = BN_new();
+	require(g && BN_set_word(g, DH_GENERATOR_2) && BN_hex2bn(&p, survey_group_prime));
+	return DH_set0_pqg(dh, p, NULL, g);
 }
