@@ -5,8 +5,10 @@ processes=$(($(nproc) * 2 + 2)) # many tests wait, mostly for elections
 prime_pool=$PWD/build/tests/support/libprime-pool.so
 # The sanitizers guess the size of a loaded library's thread-local block from its address, and crash if that is 16 bytes into a page.
 export {ASAN,TSAN}_OPTIONS=intercept_tls_get_addr=0
-# The tests start Python hundreds of times, and a version manager's wrapper takes longer than Python itself.
-python=$(python3 -ISc 'import sys; print(sys.executable)' 2>/dev/null) && [[ ${python%/*} != /usr/bin ]] && PATH=${python%/*}:$PATH
+# The tests start Python thousands of times. The system's starts more than twice as fast as a version manager's.
+if [[ -x /usr/bin/python3 && ! $(command -v python3) -ef /usr/bin/python3 ]]; then
+	mkdir -p build/python && ln -sf /usr/bin/python3 build/python/ && PATH=$PWD/build/python:$PATH
+fi
 scratch=$(mktemp -d)
 memory=
 trap 'rm -rf "$scratch" $memory' EXIT
