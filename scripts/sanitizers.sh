@@ -24,6 +24,7 @@ keep_files_in_memory() {
 prepare_sanitizers() {
 	mkdir "$scratch/reports"
 	keep_files_in_memory
+	share_surveyed_token
 	export PATIENCE_FACTOR=4 SURVEY_PROGRAM=$PWD/build/cratond # tests/unit/node/house.c
 	export ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=1:quarantine_size_mb=32:exitcode=99:log_path=$scratch/reports/address
 	export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1:log_path=$scratch/reports/undefined

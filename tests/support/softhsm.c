@@ -1,10 +1,12 @@
 #include "tests/support/softhsm.h"
 #include <ftw.h>
 #include <p11-kit/p11-kit.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #ifndef SOFTHSM_MODULE
@@ -117,6 +119,19 @@ void softhsm_start(struct softhsm *softhsm, const char *const *labels, size_t co
 		snprintf(softhsm->uris[i], sizeof softhsm->uris[i], "pkcs11:token=%s", labels[i]);
 		softhsm_add(labels[i]);
 	}
+}
+
+void softhsm_copy_tokens(const char *from, const char *to)
+{
+	char tokens[256], target[256];
+	char *arguments[] = { "cp", "-R", tokens, target, NULL }, *no_environment[] = { NULL };
+	snprintf(tokens, sizeof tokens, "%s/tokens", from);
+	snprintf(target, sizeof target, "%s", to);
+
+	pid_t child;
+	int status;
+	must(posix_spawnp(&child, "cp", NULL, NULL, arguments, no_environment) == 0, "cp");
+	must(waitpid(child, &status, 0) == child && status == 0, tokens);
 }
 
 static int remove_one(const char *path, const struct stat *info, int kind, struct FTW *at)

@@ -19,6 +19,8 @@ const char *softhsm_module(void);
 void softhsm_start(struct softhsm *softhsm, const char *const *labels, size_t count);
 /* One token more, while others may be in use. */
 void softhsm_add(const char *label);
+/* Copies all tokens from one such folder into another. None of them is open. */
+void softhsm_copy_tokens(const char *from, const char *to);
 /* Removes everything. All tokens are closed by now. */
 void softhsm_stop(struct softhsm *softhsm);
 /* How to open the `i`th token; with $TOKEN_INIT_ARGUMENTS and $TOKEN_WRAP_MECHANISM, where the module is a stand-in for another maker's. */

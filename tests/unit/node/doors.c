@@ -14,7 +14,7 @@ static void start_node(void)
 	char more[64];
 	tls_port = reserve_port();
 	snprintf(more, sizeof more, "tls = 127.0.0.1:%u\n", tls_port);
-	house_prepare(&house);
+	house_prepare_surveyed(&house);
 	house_settings(&house, more);
 	house_start(&house, false);
 }

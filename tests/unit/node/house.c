@@ -12,6 +12,7 @@
 #include "node/server/dispatch.h"
 #include "store/members.h"
 #include "tests/support/reserved_port.h"
+#include "tests/unit/node/surveyed_token.h"
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdlib.h>
@@ -147,19 +148,35 @@ void house_mend(struct node_house *house)
 	house_settings(house, "");
 }
 
-void house_prepare(struct node_house *house)
+static void create_token(struct softhsm *softhsm)
 {
 	static const char *const labels[] = { "a" };
 	struct complaint complaint = { "" };
+	softhsm_start(softhsm, labels, 1);
+	struct token_config token = softhsm_config(softhsm, 0);
+	must(domain_create(&token, softhsm->so_pin, &complaint), &complaint, "domain");
+}
+
+static void prepare_house(struct node_house *house, bool may_copy_token)
+{
 	*house = (struct node_house){ .folder = "/tmp/craton-node-XXXXXX", .raft_port = reserve_port() };
 	log_to_stderr(getenv("CRATON_TEST_LOG") ? LOG_DEBUG_LINE : LOG_ERROR_LINE);
 	if (!mkdtemp(house->folder))
 		abort();
-	softhsm_start(&house->softhsm, labels, 1);
-	struct token_config token = softhsm_config(&house->softhsm, 0);
-	must(domain_create(&token, house->softhsm.so_pin, &complaint), &complaint, "domain");
+	if (!may_copy_token || !surveyed_token_copy(&house->softhsm))
+		create_token(&house->softhsm);
 	house->authority = test_authority_create();
 	house_mend(house);
+}
+
+void house_prepare(struct node_house *house)
+{
+	prepare_house(house, false);
+}
+
+void house_prepare_surveyed(struct node_house *house)
+{
+	prepare_house(house, true);
 }
 
 static bool gate_stays_closed;
@@ -220,7 +237,7 @@ void house_clear(struct node_house *house)
 void house_renew(struct node_house *house)
 {
 	if (!house->authority)
-		house_prepare(house);
+		house_prepare_surveyed(house);
 	house_stop(house);
 	house_forget_cluster(house);
 	house_start(house, false);
@@ -228,7 +245,7 @@ void house_renew(struct node_house *house)
 
 void house_open(struct node_house *house, bool serves)
 {
-	house_prepare(house);
+	house_prepare_surveyed(house);
 	house_start(house, serves);
 }
 

@@ -26,6 +26,8 @@ struct node_house {
 
 /* Token, domain, certificates, secrets and settings; no node yet. */
 void house_prepare(struct node_house *house);
+/* The same for a test that is not about the survey: the token may be a copy (surveyed_token.h). */
+void house_prepare_surveyed(struct node_house *house);
 /* What an operator keeps for the node as it was at first: certificate, secrets, settings. */
 void house_mend(struct node_house *house);
 /* The node begins anew, as if it had never been a member. */
@@ -44,7 +46,7 @@ void house_clear(struct node_house *house); /* accepts a house that was not prep
 void house_renew(struct node_house *house);
 /* A node is then not waited for until its version gate is open: fake_keep_gate_closed. */
 void house_keep_gate_closed(void);
-/* house_prepare and house_start. */
+/* house_prepare_surveyed and house_start. */
 void house_open(struct node_house *house, bool serves);
 /* house_stop and house_clear. */
 void house_close(struct node_house *house);

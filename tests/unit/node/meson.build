@@ -13,14 +13,17 @@ unit_programs += { 'node-rules': { 'needs': rules_dep, 'files': [
 test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [cratond_dep, manual_support_dep, cunit]),
   args: [meson.project_source_root()], suite: ['unit', 'node'], timeout: 300)
 
+# Makes the token that most nodes below copy (surveyed_token.h).
+executable('test-node-surveyed-token', 'surveyed_token_main.c', dependencies: [backend_dep, softhsm_support_dep, unoptimised, quick_link])
+
 # A whole node on a SoftHSM token.
-node_house_lib = static_library('node-house', 'house.c', 'routines.c', include_directories: top,
+node_house_lib = static_library('node-house', 'house.c', 'routines.c', 'surveyed_token.c', include_directories: top,
   dependencies: [cratond_dep, certificates_support_dep, softhsm_support_dep, cunit])
 node_house_dep = declare_dependency(link_whole: node_house_lib, include_directories: top,
-  link_args: '-Wl,--wrap=routine_create,--wrap=routine_start,--wrap=routine_destroy',
+  link_args: '-Wl,--wrap=routine_create,--wrap=routine_start,--wrap=routine_destroy,--wrap=survey_run',
   dependencies: [cratond_dep, certificates_support_dep, softhsm_support_dep, cunit])
 # The same, with consensus of one in memory: what is linked whole comes before the real one is looked for.
-fake_consensus_lib = static_library('fake-consensus', 'fake_consensus.c', include_directories: top, dependencies: [cratond_dep])
+fake_consensus_lib = static_library('fake-consensus', 'fake_consensus.c', include_directories: top, dependencies: [cratond_dep, unoptimised])
 node_house_fake_dep = declare_dependency(link_whole: fake_consensus_lib, dependencies: node_house_dep)
 # The same, with a clock that the test steps.
 node_house_stepped_dep = declare_dependency(dependencies: [node_house_fake_dep, stepped_clock_dep])

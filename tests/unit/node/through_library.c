@@ -124,7 +124,7 @@ CK_SESSION_HANDLE library_open_session(void)
 void library_open(void)
 {
 	CK_C_GetFunctionList get_functions;
-	house_prepare(&house);
+	house_prepare_surveyed(&house);
 	house.config.keys = CACHED_KEYS;
 	house_start(&house, true);
 	begin();
