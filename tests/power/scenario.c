@@ -1,6 +1,7 @@
 #include "tests/power/scenario.h"
 #include "tests/check.h"
 #include "tests/fault/disk/power_private.h"
+#include "tests/support/memory_folder.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -45,7 +46,10 @@ void scenario_require(enum err err, const char *what, const char *file, int line
 
 void scenario_set_up(void)
 {
-	char pattern[] = "/tmp/craton-power-XXXXXX";
+	const char *folder = memory_folder_choose();
+	char pattern[PATH_MAX];
+	power_format_path(pattern, "%s/craton-power-XXXXXX",
+	                  power_is_supported(folder) ? folder : "/tmp");
 	REQUIRE(mkdtemp(pattern) && realpath(pattern, parent));
 	power_format_path(scenario_root, "%s/disk", parent);
 	acknowledged = mmap(NULL, sizeof *acknowledged, PROT_READ | PROT_WRITE,
