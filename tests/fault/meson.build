@@ -3,7 +3,7 @@
 fault_apart = '-fno-sanitize=all'
 # A PKCS#11 module around SoftHSM that is slow, narrow, hung or broken on command (token/module.c).
 fault_token = shared_module('fault-token', 'token/module.c', 'token/faults.c', 'token/turn.c', 'control.c', name_prefix: '',
-  include_directories: top, dependencies: [p11kit_header, inih, threads, cc.find_library('dl')],
+  include_directories: top, dependencies: [p11kit_header, inih, threads, unoptimised, cc.find_library('dl')],
   c_args: ['-DSOFTHSM_MODULE="' + softhsm + '"', fault_apart], link_args: fault_apart)
 test('fault: token', executable('test-fault-token', 'token_test.c', include_directories: top,
   dependencies: [softhsm_support_dep, cunit, threads, cc.find_library('dl')]), suite: ['soak', 'fault'], depends: fault_token,
@@ -18,7 +18,7 @@ test('fault: disk', executable('test-fault-disk', 'disk_test.c', include_directo
 # The application under load that writes down all it asks and is told (client.c).
 fault_client = executable('fault-client', 'client.c', 'client_board.c', 'client_loads.c', 'client_objects.c', 'client_parts.c',
   'client_reference.c', 'client_use.c', 'history.c', '../conformance/names.c', link_with: bench_module_lib, include_directories: top,
-  dependencies: [p11kit_header, crypto, threads, cunit.partial_dependency(includes: true, compile_args: true), cc.find_library('dl')])
+  dependencies: [p11kit_header, crypto, threads, unoptimised, cunit.partial_dependency(includes: true, compile_args: true), cc.find_library('dl')])
 # A client without a PIN that takes as much as it gets.
 fault_greedy = executable('fault-greedy', 'greedy.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, crypto, threads, cc.find_library('dl')])

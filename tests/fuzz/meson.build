@@ -51,7 +51,7 @@ foreach name, needs : fuzzers
     fuzzer = executable('fuzz-' + name, name + '.c', include_directories: top, dependencies: needs,
       c_args: '-fsanitize=fuzzer', link_args: '-fsanitize=fuzzer')
   else
-    fuzzer = executable('fuzz-' + name, name + '.c', include_directories: top, link_whole: replay_main, dependencies: [needs, quick_link])
+    fuzzer = executable('fuzz-' + name, name + '.c', include_directories: top, link_whole: replay_main, dependencies: [needs, unoptimised, quick_link])
   endif
   # -runs=0: each file of the folder once, and nothing more
   test('fuzz: ' + name, fuzzer, args: is_fuzzing ? ['-runs=0', corpus] : [corpus], suite: 'fuzz', timeout: 300)

@@ -39,5 +39,6 @@ foreach name, part : {
   'cli-dev': [cli_dev_lib, cli_dev_deps],
   'cli-debug': [cli_debug_lib, cli_debug_deps],
 }
-  executable('part-' + name, link_whole: [part_main, part[0]], dependencies: [part[1], quick_link])
+  executable('part-' + name, link_whole: [part_main, part[0]], dependencies: [part[1], quick_link],
+    link_args: '-Wl,--strip-debug', build_by_default: get_option('b_sanitize') == 'none')
 endforeach
