@@ -19,6 +19,7 @@ static uint64_t committed_last;
 
 static uint64_t leader_of[SIM_TERM_MAX];
 static uint64_t vote_of[SIM_TERM_MAX][SIM_NODES_MAX + 1];
+static uint64_t voted_term_max; /* the later rows of vote_of are untouched */
 static uint64_t acked[SIM_REQUESTS_MAX], acked_last;
 static uint64_t settled_last;
 static uint64_t witness_settled_last; /* without the barriers of objects */
@@ -69,6 +70,8 @@ void oracle_voted(struct sim_node *node, uint64_t term, uint64_t candidate)
 	if (*vote && *vote != candidate)
 		violation("TWO VOTES: node %llu votes for %llu and %llu in term %llu", u(node->id), u(*vote), u(candidate), u(term));
 	*vote = candidate;
+	if (term > voted_term_max)
+		voted_term_max = term;
 }
 
 /* Leader completeness: whoever leads a term has all that was committed in earlier ones. */
@@ -256,7 +259,7 @@ void oracle_begin_era(const struct sim_node *survivor)
 	memset(logged, 0, sizeof logged);
 	memset(committed, 0, sizeof committed);
 	memset(leader_of, 0, sizeof leader_of);
-	memset(vote_of, 0, sizeof vote_of);
+	memset(vote_of, 0, (voted_term_max + 1) * sizeof *vote_of);
 	committed_last = 0;
 	for (size_t request = 0; request < SIM_REQUESTS_MAX; request++)
 		if (acked[request])
