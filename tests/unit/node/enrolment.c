@@ -193,8 +193,8 @@ static void other_text_is_malformed(void)
 		"",
 		"hello",
 		"-----BEGIN CRATON ENROLMENT REQUEST-----\n",
-		"-----BEGIN CRATON ENROLMENT REQUEST-----\nAAAA\n-----END CRATON ENROLMENT "
-		"REQUEST-----\n",
+		("-----BEGIN CRATON ENROLMENT REQUEST-----\nAAAA\n"
+		 "-----END CRATON ENROLMENT REQUEST-----\n"),
 	};
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		CHECK_EQUAL(enrol_request_read(a, &(struct bytes){ texts[i], strlen(texts[i]) },

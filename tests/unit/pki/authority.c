@@ -124,10 +124,12 @@ static void new_authority_issues_for_the_longest_name(void)
 static void repeated_creation_keeps_key_and_certificate(void)
 {
 	struct authority_files files = enter_new_folder();
-	static const char *const steps[] = { "cp ca/authority.key first.key && rm ca/authority.pem",
-		                             "cp ca/authority.pem second.pem",
-		                             "cmp first.key ca/authority.key && cmp second.pem "
-		                             "ca/authority.pem && rm ca/authority.key" };
+	static const char *const steps[] = {
+		"cp ca/authority.key first.key && rm ca/authority.pem",
+		"cp ca/authority.pem second.pem",
+		("cmp first.key ca/authority.key && cmp second.pem ca/authority.pem && "
+		 "rm ca/authority.key"),
+	};
 	struct authority authority;
 	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
 		CHECK_EQUAL(authority_create(&files, NULL, &authority, &complaint), ERR_OK);
