@@ -32,6 +32,14 @@ prepare_sanitizers() {
 	export TSAN_OPTIONS=$TSAN_OPTIONS:exitcode=66:log_path=$scratch/reports/thread:suppressions=$PWD/tests/support/tsan.supp
 }
 
+# run_asan SUITE-OPTIONS...: needs build-clang/.
+run_asan() {
+	# SoftHSM throws exceptions, so AddressSanitizer must find the C++ library at its start.
+	LD_PRELOAD="$(gcc -print-file-name=libstdc++.so.6) $prime_pool" \
+		run_tests address build-clang --timeout-multiplier "$PATIENCE_FACTOR" "$@" --no-suite no-asan
+	check_reports "no report of AddressSanitizer or UndefinedBehaviorSanitizer"
+}
+
 # build_tsan SUITE-OPTIONS...: builds only what these tests need, and runs none.
 build_tsan() {
 	configure_clang build-tsan -Db_sanitize=thread -Dc_args=-gline-tables-only &&

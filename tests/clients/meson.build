@@ -9,7 +9,7 @@ foreach name, families : clients
   test('clients: ' + name, find_program('with-slot'), args: ['3', '--each', files(families)], suite: ['clients'] + clients_tiers.get(name, []),
     timeout: 600, priority: 40, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
-test('clients: nodes dying', find_program('with-slot'), args: ['3', '--killing', files('pkcs11-tool')], suite: 'clients',
+test('clients: nodes dying', find_program('with-slot'), args: ['3', '--killing', files('pkcs11-tool')], suite: ['clients', 'integration', 'servers'],
   timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 # Not in .ci/run, where a skip fails: Debian 13 has no OpenDNSSEC.
 test('clients: opendnssec', find_program('with-slot'), args: ['3', files('opendnssec')], suite: ['clients', 'integration', 'opendnssec'],

@@ -7,7 +7,7 @@ conformance_suite = executable('conformance-suite',
     'states_keys.c', 'states_messages.c', 'states_objects.c', 'states_signatures.c', 'suite.c', 'token.c') + files('../support/inventory.c'),
   include_directories: top, dependencies: [p11kit_header, cunit, crypto, threads, cc.find_library('dl')])
 
-foreach layer, tiers : { 'three': ['quick', 'tsan'], 'three-dying': ['soak', 'asan'], 'one': ['soak'] }
+foreach layer, tiers : { 'three': ['quick', 'long-tsan'], 'three-dying': ['soak', 'long-asan'], 'one': ['soak', 'asan'] }
   test('conformance: ' + layer, find_program('run'), args: [layer], suite: ['conformance'] + tiers,
     depends: [conformance_suite, prime_pool, craton, cratond, craton_pkcs11],
     env: ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_SOFTHSM=' + softhsm], priority: 50, timeout: 600)

@@ -9,13 +9,13 @@ power_programs = {
 }
 foreach name, modules : power_programs
   test('power: ' + name, executable('test-power-' + name, name + '.c', include_directories: top, link_whole: power_scenario,
-    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name in ['commands', 'directory'] ? ['no-asan'] : []), timeout: 300)
+    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name in ['commands', 'directory'] ? ['long', 'no-asan'] : []), timeout: 300)
 endforeach
 
 power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'restore', 'recovery', 'founding']
 # Name: suites, arguments.
 power_runs = {
-  'three nodes': [[], ['--stride', '7', 'creation', 'installation']],
+  'three nodes': [['integration'], ['--stride', '7', 'creation', 'installation']],
   'joining node': [['integration'], ['--stride', '37', 'join']],
   'one node': [['integration'], ['--stride', '19', 'snapshot', 'backup', 'restore', 'recovery', 'founding']],
 }

@@ -1,6 +1,8 @@
-# What earlier releases wrote is read by this one: a folder each. The first tier has the latest.
+# What earlier releases wrote is read by this one: a folder each. The first tier starts the latest.
 port_map = shared_library('port-map', 'port_map.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all', dependencies: cc.find_library('dl'))
-foreach number, tier : { '1': ['upgrade', 'integration'], '2': ['upgrade', 'integration'], '3': ['upgrade', 'integration'], '4': ['quick'] }
-  test('released: ' + number, find_program('check'), args: number, suite: ['released'] + tier, timeout: 900, priority: 50,
+# Name: arguments.
+foreach name, arguments : { '1': ['1'], '2': ['2'], '3': ['3'], '4': ['4', 'start'], '4, growth, recovery and its backup': ['4', 'others'] }
+  tier = 'start' in arguments ? ['quick'] : ['upgrade', 'integration']
+  test('released: ' + name, find_program('check'), args: arguments, suite: ['released'] + tier, timeout: 900, priority: 50,
     depends: [port_map, craton, cratond, craton_kmip, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_SOFTHSM=' + softhsm])
 endforeach

@@ -8,7 +8,7 @@ sim_environment = ['UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1']
 foreach plan : [
   ['1 nodes', ['--nodes', '1'], 60, 240],
   ['2 nodes', ['--nodes', '2'], 60, 240],
-  ['3 nodes', ['--nodes', '3'], 300, 600],
+  ['3 nodes', ['--nodes', '3'], 100, 800],
   ['5 nodes', ['--nodes', '5'], 50, 200],
   ['7 nodes', ['--nodes', '7'], 20, 60],
   ['15 nodes', ['--nodes', '15'], 10, 30],

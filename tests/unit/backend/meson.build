@@ -9,13 +9,14 @@ on_softhsm = [
   'unwrap', 'wrap',
 ]
 on_standin = ['exposure', 'held_set', 'level', 'question_run', 'single', 'strict', 'values']
+long_tests = ['answer', 'held', 'question_run', 'survey_worker', 'values']
 sources = ['post_quantum.c']
 foreach name : on_softhsm + on_standin
   sources += name + '.c'
 endforeach
 backend_test = executable('test-backend', sources, include_directories: top, dependencies: [backend_needs, cunit])
 foreach name : on_softhsm + on_standin
-  test('backend: ' + name, backend_test, args: name, suite: ['unit', 'backend'], timeout: 600, depends: standin_token,
+  test('backend: ' + name, backend_test, args: name, suite: ['unit', 'backend'] + (name in long_tests ? ['long'] : []), timeout: 600, depends: standin_token,
     env: backend_env + (name in on_standin ? ['SOFTHSM_MODULE=' + standin_token.full_path()] : []))
 endforeach
 unit_programs += { 'backend-clock': { 'needs': [backend_needs, stepped_clock_dep], 'env': backend_env, 'files': [
@@ -26,7 +27,7 @@ foreach name, wrapped : {
   'survey_worker': declare_dependency(link_args: '-Wl,--wrap=p11_kit_module_load', dependencies: stepped_clock_dep),
 }
   test('backend: ' + name, executable('test-backend-' + name, name + '.c', include_directories: top, dependencies: [backend_needs, wrapped, cunit]),
-    suite: ['unit', 'backend'], timeout: 600, env: backend_env)
+    suite: ['unit', 'backend'] + (name in long_tests ? ['long'] : []), timeout: 600, env: backend_env)
 endforeach
 # With tokens like those of other makers (tests/standin/profiles.h), to the level that each can reach. Luna's wraps no private keys here, and wolfPKCS11's no EC
 # keys. The three that differ most are in no tier, so .ci/run has them; the others are for scripts/soak. The sanitizers see this code with SoftHSM.
@@ -49,7 +50,7 @@ foreach name, entry_point : {'NSS': 'C_GetFunctionList', 'NSS FIPS': 'FC_GetFunc
   test('standin: values beside ' + name, find_program('../../support/with-token'), args: ['nss', backend_test, 'values'], timeout: 600,
     suite: ['standin', 'integration'], env: ['ENTRY_POINT=' + entry_point, 'CRATON_BUILD=' + meson.project_build_root()])
 endforeach
-test('backend: import_keys without plaintext keys', backend_test, args: 'import_keys', suite: ['unit', 'backend'], timeout: 600, depends: standin_token,
+test('backend: import_keys without plaintext keys', backend_test, args: 'import_keys', suite: ['unit', 'backend', 'long'], timeout: 600, depends: standin_token,
   env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=no-clear-secrets,only-true=sensitive', 'TOKEN_LEVEL=user'])
 test('backend: run_count without data objects', backend_test, args: 'run_count', suite: ['unit', 'backend'], timeout: 300, depends: standin_token,
   env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=no-data'])

@@ -111,9 +111,9 @@ test('node: old_tickets', executable('test-node-old_tickets', 'old_tickets.c', i
 # With a token that is faulty on command. `trial` is about the survey, so its worker keeps the sanitizer.
 foreach file, house : {'start': node_house_stepped_dep, 'trial': node_house_fake_dep}
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: house),
-    suite: ['unit', 'node'] + (file == 'trial' ? ['no-tsan'] : []), timeout: 300, depends: fault_token, env: ['FAULT_TOKEN=' + fault_token.full_path()] + (file == 'trial' ? ['SURVEY_PROGRAM='] : []))
+    suite: ['unit', 'node'] + (file == 'trial' ? ['long', 'no-tsan'] : []), timeout: 300, depends: fault_token, env: ['FAULT_TOKEN=' + fault_token.full_path()] + (file == 'trial' ? ['SURVEY_PROGRAM='] : []))
 endforeach
 test('node: program', executable('test-node-program', 'program.c', include_directories: top, dependencies: node_house_dep),
-  suite: ['unit', 'node'], timeout: 300, depends: [cratond, fault_token], env: ['CRATOND=' + cratond.full_path(), 'FAULT_TOKEN=' + fault_token.full_path()])
+  suite: ['unit', 'node', 'long'], timeout: 300, depends: [cratond, fault_token], env: ['CRATOND=' + cratond.full_path(), 'FAULT_TOKEN=' + fault_token.full_path()])
 test('node: membership_simulation', executable('test-node-membership_simulation', 'membership_simulation.c', include_directories: top,
   link_with: store_world, dependencies: [cratond_dep, threads, lines_only, quick_link]), suite: ['unit', 'node', 'no-tsan'], timeout: 300)
