@@ -181,7 +181,8 @@ def start_node(layers: Layers, stack: contextlib.ExitStack) -> CountedProcess:
     node = stack.enter_context(contextlib.closing(CountedProcess(layers, "node", command, {})))
     end = time.monotonic() + PATIENCE_SECONDS
     environment = os.environ | layers.environment("one")
-    while subprocess.run([layers.build + "/scripts/benchmarks/bench", "repeat"], env=environment, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode:
+    command = [os.path.join(layers.build, HARNESS[0]), "repeat"]
+    while subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode:
         if node.process.poll() is not None or time.monotonic() > end:
             raise node.fail("does not start")
         time.sleep(POLL_SECONDS)
