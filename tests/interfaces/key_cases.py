@@ -30,6 +30,8 @@ def run_master_keys_0_3_0(w):
     w.fail(f"craton key rewrap master secret --json {SLOT}")
     w.record("the unwrapped file", {"has the text " + pipe_file(w, f"craton key unwrap master {SLOT}", "wrapped")})
     pipe_file(w, f"craton key unwrap {SLOT}", "secret", is_success=False)
+    # This makes the nodes record the uses so far. They also do that each minute, so last_use would otherwise depend on the clock.
+    w.prepare(f"craton key list {ADMIN}")
     w.succeed(f"craton key show master --version 1 --json {SLOT}")
     w.succeed(f"craton key retire master --version 1 --json {SLOT}")
     w.fail(f"craton key destroy master --version 1 {SLOT}", "no terminal")
