@@ -33,11 +33,13 @@ struct client_chains;
 struct client_table;
 struct daemon_events;
 struct health;
+struct holders;
 struct pin_watch;
 struct last_run;
 struct membership_task;
 struct multiparts;
 struct proofs;
+struct residents;
 struct routine;
 struct tls_watch;
 struct usage;
@@ -105,6 +107,13 @@ struct node {
 	/* The tests of whether the members' tokens can unwrap each other's keys
 	 * (node/proof/proof.h). */
 	struct proofs *proofs;
+
+	/* The resident keys that this node offers and serves (node/resident/residents.h). */
+	struct residents *residents;
+
+	/* The directory's lists of the members that serve each resident key (node/holders.h). A
+	 * witness has them too. */
+	struct holders *holders;
 
 	/* The decisions about which member serves a call when the tokens' results differ
 	 * (node/agreement/agreement.h). */

@@ -31,7 +31,7 @@
 #define LEVEL_FIRST 1
 
 /* The highest level (format version) that this program can read and write. */
-#define LEVEL_KNOWN 4
+#define LEVEL_KNOWN 5
 
 struct directory;
 

@@ -21,6 +21,7 @@ static const struct setting_type types[] = {
 	  &cluster_set },
 	{ SETTING_DUTY, LEVEL_FIRST, NULL, &member_set },
 	{ SETTING_GUESSES, LOGINS_LEVEL, &craton__guesses__descriptor, &cluster_set },
+	{ SETTING_HOLDINGS, RESIDENT_LEVEL, &craton__holdings__descriptor, &cluster_set },
 	{ SETTING_MEANINGS, AGREEMENT_LEVEL, &craton__meanings__descriptor, &cluster_set },
 	{ SETTING_MEMBER, MEMBERS_LEVEL, &craton__member_record__descriptor, &cluster_set },
 	{ SETTING_RENEWAL, RENEWALS_LEVEL, &craton__renewal__descriptor, &cluster_set },

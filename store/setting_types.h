@@ -93,6 +93,10 @@
  * results of testing its token (the survey), or empty after the member was removed. */
 #define SETTING_ANSWERS "answers."
 
+/* A prefix, followed by a member's id in decimal. The value is a Holdings message with the resident
+ * keys that the member serves, or empty if it has neither offers nor a second token. */
+#define SETTING_HOLDINGS "holdings."
+
 /* A prefix, followed by a member's id in decimal. The value identifies the member's last applied
  * UsageCounted event, so that no use of a key is counted twice. It consists of two u64: the random
  * id of the event's series, and the event's number in that series. */

@@ -4,12 +4,14 @@
 #pragma once
 #include "backend/domain/domain.h"
 #include "common/cryptoki/attributes.h"
+#include "common/cryptoki/resident_key.h"
 #include "common/messages/craton.pb-c.h"
 
 enum seal_kind {
 	SEAL_CLOSED = 1, /* a key under the closed key */
 	SEAL_OPEN = 2,   /* a key (or a private data object's value) under the open key */
 	SEAL_VALUE = 3,  /* a key's bare value under the open key: of keys that a token can't wrap, or not without changing them */
+	SEAL_RESIDENT = RESIDENT_SEAL_KIND, /* no key at all, but the record of one that stays in its owner's tokens */
 };
 
 /* How `wrapped` was made (Sealed.format). A further format is chosen in plan.c, from the cluster's level on that it names there, and made and opened

@@ -135,7 +135,7 @@
  * back. */
 #define TIME_LEVEL 3
 
-/* ---- Features of the release after 0.3.0 */
+/* ---- Features of release 0.4.0 */
 
 /* From this cluster level (format version) on, an administrative change can require the votes of
  * several administrators (store/approvals.h). */
@@ -174,3 +174,9 @@
 /* From this cluster level (format version) on, a member can be a witness, which votes but has no
  * token (node/witness.h). */
 #define WITNESS_LEVEL 4
+
+/* ---- Features of the release after 0.4.0 */
+
+/* From this cluster level (format version) on, a slot can have resident keys, which stay in their
+ * owner's tokens, and members publish which of them they hold (store/resident.h). */
+#define RESIDENT_LEVEL 5

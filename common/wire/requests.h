@@ -112,6 +112,11 @@
 	X(PURGE, answer_purge, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_purge, \
 	  SLOT_IN(purge)) \
 	X(INVENTORY, answer_inventory, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED) \
+	X(OFFER_LIST, answer_offer_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED)                    \
+	X(KEY_ATTACH, answer_key_attach, CHANGES_SLOTS | CATCHES_UP, audit_key_attach,             \
+	  SLOT_IN(key_attach), .level = RESIDENT_LEVEL, .action = "key.attach")                    \
+	X(KEY_DETACH, answer_key_detach, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP,                 \
+	  audit_key_detach, SLOT_IN(key_detach), .level = RESIDENT_LEVEL, .action = "key.detach")  \
 	/* Requests of administrators about the cluster, its members and its spare tokens. */ \
 	X(STATUS, answer_status, NEEDS_ADMIN | SERVES_BACKUP | SERVES_WITNESS, NOT_AUDITED) \
 	X(CLIENT_LIST, answer_client_list, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \

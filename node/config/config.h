@@ -11,6 +11,7 @@
 
 #define FOUNDERS_MAX 32
 #define LISTEN_USERS_MAX 64
+#define OFFERS_MAX 1000
 #define VARIABLES_MAX 64
 #define HTTP_PORT 9740
 #define HTTP_LISTEN_PRESET "127.0.0.1:9740"
@@ -29,6 +30,29 @@ struct node_founder {
 struct node_variable {
 	char *name;
 	char *value;
+};
+
+/* One section [offer NAME], by which root lets the cluster use keys that are in the node's token
+ * already (docs/resident.md). */
+struct node_offer {
+	char *name;
+
+	/* The PKCS#11 URI that selects the keys. */
+	char *uri;
+
+	/* The serial number of the only slot to which the keys may be attached. */
+	char *slot;
+};
+
+/* The section [resident], which names a second token that is only searched and used. */
+struct node_second_token {
+	/* As in [token]. `module` is NULL if the node has no second token. */
+	char *module, *entry_point, *uri, *init_arguments, *pin_file;
+	int64_t sessions, answer_limit_ms;
+
+	/* The variables that [resident-environment NAME] sections set for this module alone. */
+	struct node_variable *variables;
+	size_t variable_count;
 };
 
 /* A local user or group that [listen] users allows on the Unix socket. The name is looked up only
@@ -147,6 +171,15 @@ struct node_config {
 	/* The variables that [environment NAME] sections set for the token's module. */
 	struct node_variable *variables;
 	size_t variable_count;
+
+	/* ---- The sections [resident], [resident-environment NAME] and [offer NAME]. */
+
+	struct node_second_token resident;
+
+	/* The offers as they were when the node started. A running node follows the file
+	 * (node/resident/offers.h). */
+	struct node_offer *offers;
+	size_t offer_count;
 
 	/* ---- The section [listen]. */
 

@@ -14,6 +14,7 @@
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
 #include "node/health/health.h"
+#include "node/holders.h"
 #include "node/proof/proof.h"
 #include "node/last_run.h"
 #include "node/left_behind.h"
@@ -72,6 +73,7 @@ static void setting_changed(void *context)
 	if (trust_is_own_key_revoked(node))
 		end_as_revoked(node);
 	settings_learn(node);
+	holders_invalidate(node->holders);
 	routine_wake(node->reconciler);
 	if (!node->token)
 		return;
@@ -223,6 +225,7 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 	node_learn_domain(node);
 	settings_learn(node);
 	if (!(node->membership = membership_create(node)) ||
+	    !(node->holders = holders_create(node->directory)) ||
 	    !(node->reconciler = routine_create("reconciler", reconciler_take_turn, node)) ||
 	    !(node->usage = usage_create(node)) || !create_role_parts(node))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -565,6 +568,7 @@ bool node_close(struct node *node)
 	routine_destroy(node->reconciler);
 	routine_destroy(node->witness);
 	membership_destroy(node->membership);
+	holders_destroy(node->holders);
 	agreement_destroy(node->agreement);
 	usage_destroy(node->usage);
 	close_token(node);

@@ -1,0 +1,213 @@
+#include "backend/token/key_source.h"
+#include "backend/token/answer.h"
+#include "common/base/array.h"
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The number of handles that one C_FindObjects asks for. */
+#define FIND_BATCH 256
+
+/* The size in bytes of the buffer for an attribute other than CKA_VALUE. It holds the public key of
+ * RSA-16384. Small buffers matter, because a network HSM may transfer them. */
+#define USUAL_VALUE_SIZE 2304
+
+static CK_RV collect_handles(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                             CK_OBJECT_HANDLE **out, size_t *count)
+{
+	for (;;) {
+		if (!ARRAY_RESERVE(*out, *count + FIND_BATCH))
+			return CKR_HOST_MEMORY;
+
+		CK_ULONG found = 0;
+		CK_RV rv = p11->C_FindObjects(session, *out + *count, FIND_BATCH, &found);
+		if (rv != CKR_OK || found == 0)
+			return rv;
+		if (found > FIND_BATCH)
+			return CKR_DEVICE_ERROR;
+
+		*count += found;
+		if (*count > KEY_SOURCE_FOUND_MAX)
+			return CKR_DEVICE_MEMORY;
+	}
+}
+
+CK_RV session_find_objects(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                           const struct attribute_list *match, CK_OBJECT_HANDLE **out,
+                           size_t *count)
+{
+	CK_ATTRIBUTE *template_;
+	CK_ULONG template_count;
+
+	*out = NULL;
+	*count = 0;
+	CK_RV rv = attributes_to_template(match, &template_, &template_count);
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = p11->C_FindObjectsInit(session, template_, template_count);
+	if (rv == CKR_OK) {
+		rv = collect_handles(p11, session, out, count);
+		CK_RV final_rv = p11->C_FindObjectsFinal(session);
+		if (rv == CKR_OK)
+			rv = final_rv;
+	}
+	free(template_);
+
+	if (rv != CKR_OK) {
+		free(*out);
+		*out = NULL;
+		*count = 0;
+	}
+	return rv;
+}
+
+/* ---- Reading attributes */
+
+/* Every size is a multiple of eight, so that the buffers stay aligned. */
+static size_t choose_buffer_size(CK_ATTRIBUTE_TYPE type)
+{
+	enum attribute_shape shape = attribute_shape(type);
+	if (shape == SHAPE_BOOL || shape == SHAPE_ULONG)
+		return sizeof(uint64_t);
+	return type == CKA_VALUE ? KEY_SOURCE_VALUE_SIZE_MAX : USUAL_VALUE_SIZE;
+}
+
+/* These codes concern single attributes. The standard demands that the others are filled in all the
+ * same (PKCS#11 3.1, 5.7.5), but not every token does that. */
+static bool is_partial_result(CK_RV rv)
+{
+	return rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE ||
+	       rv == CKR_BUFFER_TOO_SMALL;
+}
+
+/* A value of the wrong form is left out like a missing one. */
+static CK_RV keep_attribute(const CK_ATTRIBUTE *attribute, struct attribute_list *out)
+{
+	if (attribute->ulValueLen > choose_buffer_size(attribute->type))
+		return CKR_OK;
+
+	struct attribute_list one = { NULL, 0 };
+	CK_RV rv = attributes_from_template(attribute, 1, &one);
+	if (rv == CKR_OK)
+		rv = attribute_list_rv(attribute_list_set_all(out, &one));
+	attribute_list_finish(&one);
+	return rv == CKR_HOST_MEMORY ? rv : CKR_OK;
+}
+
+/* Returns true if the token has not touched this attribute. A number or a boolean then still has
+ * the buffer's filling, and any other attribute still has the buffer's length. */
+static bool was_skipped(const CK_ATTRIBUTE *attribute)
+{
+	static const uint8_t filling[sizeof(uint64_t)] = { 0xa5, 0xa5, 0xa5, 0xa5,
+		                                           0xa5, 0xa5, 0xa5, 0xa5 };
+
+	if (attribute->ulValueLen == CK_UNAVAILABLE_INFORMATION)
+		return false;
+
+	enum attribute_shape shape = attribute_shape(attribute->type);
+	if (shape == SHAPE_BOOL)
+		return memcmp(attribute->pValue, filling, sizeof(CK_BBOOL)) == 0;
+	if (shape == SHAPE_ULONG)
+		return memcmp(attribute->pValue, filling, sizeof(CK_ULONG)) == 0;
+	return attribute->ulValueLen == choose_buffer_size(attribute->type);
+}
+
+/* Gives each attribute its buffer in one allocation, which the caller frees. */
+static uint8_t *prepare_template(const CK_ATTRIBUTE_TYPE *types, size_t count, CK_ATTRIBUTE *out)
+{
+	size_t total = 1;
+	for (size_t i = 0; i < count; i++)
+		total += choose_buffer_size(types[i]);
+
+	uint8_t *memory = malloc(total);
+	if (!memory)
+		return NULL;
+	memset(memory, 0xa5, total);
+
+	uint8_t *next = memory;
+	for (size_t i = 0; i < count; i++) {
+		out[i] = (CK_ATTRIBUTE){ types[i], next, choose_buffer_size(types[i]) };
+		next += out[i].ulValueLen;
+
+		/* Some tokens insist on the exact size of these. */
+		if (attribute_shape(types[i]) == SHAPE_BOOL)
+			out[i].ulValueLen = sizeof(CK_BBOOL);
+		else if (attribute_shape(types[i]) == SHAPE_ULONG)
+			out[i].ulValueLen = sizeof(CK_ULONG);
+	}
+	return memory;
+}
+
+static CK_RV read_alone(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
+                        CK_ATTRIBUTE *attribute, struct attribute_list *out)
+{
+	CK_RV rv = p11->C_GetAttributeValue(session, object, attribute, 1);
+	if (is_partial_result(rv))
+		return CKR_OK;
+	return rv == CKR_OK ? keep_attribute(attribute, out) : rv;
+}
+
+CK_RV session_read_attributes(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                              CK_OBJECT_HANDLE object, const CK_ATTRIBUTE_TYPE *types, size_t count,
+                              struct attribute_list *out)
+{
+	CK_ATTRIBUTE template_[KEY_SOURCE_TYPES_MAX];
+
+	assert(count <= KEY_SOURCE_TYPES_MAX);
+	uint8_t *memory = prepare_template(types, count, template_);
+	if (!memory)
+		return CKR_HOST_MEMORY;
+
+	CK_RV rv = p11->C_GetAttributeValue(session, object, template_, count);
+	bool is_partial = is_partial_result(rv);
+	if (is_partial)
+		rv = CKR_OK;
+
+	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
+		if (is_partial && was_skipped(&template_[i]))
+			rv = read_alone(p11, session, object, &template_[i], out);
+		else
+			rv = keep_attribute(&template_[i], out);
+	}
+
+	free(memory);
+	if (rv != CKR_OK)
+		attribute_list_finish(out);
+	return rv;
+}
+
+/* ---- Mechanisms */
+
+static int compare_mechanisms(const void *first, const void *second)
+{
+	CK_MECHANISM_TYPE left = ((const struct mechanism *)first)->type;
+	CK_MECHANISM_TYPE right = ((const struct mechanism *)second)->type;
+	return (left > right) - (left < right);
+}
+
+CK_RV slot_list_mechanisms(CK_FUNCTION_LIST *p11, CK_SLOT_ID slot, struct source_description *out)
+{
+	CK_MECHANISM_TYPE types[MECHANISMS_MAX];
+	CK_ULONG listed = MECHANISMS_MAX;
+
+	CK_RV rv = p11->C_GetMechanismList(slot, types, &listed);
+	if (answer_is_transient(rv))
+		return rv;
+	if (rv != CKR_OK || listed > MECHANISMS_MAX)
+		listed = 0;
+
+	out->mechanism_count = 0;
+	out->mechanisms = calloc(listed + 1, sizeof *out->mechanisms);
+	if (!out->mechanisms)
+		return CKR_HOST_MEMORY;
+
+	for (CK_ULONG i = 0; i < listed; i++) {
+		struct mechanism mechanism = { .type = types[i] };
+		if (p11->C_GetMechanismInfo(slot, types[i], &mechanism.info) == CKR_OK)
+			out->mechanisms[out->mechanism_count++] = mechanism;
+	}
+
+	qsort(out->mechanisms, out->mechanism_count, sizeof *out->mechanisms, compare_mechanisms);
+	return CKR_OK;
+}

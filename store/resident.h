@@ -1,0 +1,18 @@
+/* The directory's records of resident keys, which stay in their owner's tokens
+ * (common/cryptoki/resident_key.h). The event KeysAttached adds such records, and KeyDetach removes
+ * them. Both tell the node through directory_watch.setting_changed, as does any other event that
+ * brings such a record back. */
+#pragma once
+#include "common/cryptoki/resident_key.h"
+#include "store/directory.h"
+
+/* The place of one resident key's record in the directory. */
+struct resident_entry {
+	struct id id;
+	uint32_t slot;
+};
+
+/* Lists the resident keys of all slots, in ascending order of their ids. The time does not depend
+ * on the number of other objects. Any thread may call this. The caller frees *out with free(). */
+enum err directory_resident_keys(struct directory *directory, struct resident_entry **out,
+                                 size_t *count);
