@@ -41,7 +41,7 @@ store_approval_dep = declare_dependency(link_with: store_approval_lib,
 # The state machine: it applies events, and writes and reads snapshots and backups.
 store_lib = static_library('store',
   'directory.c', 'suspend.c', 'apply/apply.c', 'apply/destroyed.c', 'apply/destroyed_prune.c',
-  'apply/kmip_names.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/settings.c',
+  'apply/kmip_names.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/resident.c', 'apply/settings.c',
   'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c', 'transfer/audit_heads.c',
   'transfer/export.c', 'transfer/import.c', 'transfer/refounding.c', 'transfer/snapshot.c',
   dependencies: store_approval_dep)

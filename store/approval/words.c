@@ -472,6 +472,8 @@ static describer *find_describer(const Craton__Event *event)
 	case CRATON__EVENT__CHANGE_LOGIN_FAILED:
 	case CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED:
 	case CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT:
+	case CRATON__EVENT__CHANGE_KEYS_ATTACHED:
+	case CRATON__EVENT__CHANGE_KEY_DETACH:
 	case CRATON__EVENT__CHANGE_TICK:
 	case CRATON__EVENT__CHANGE_PURGE: /* only root can send it, and the next */
 	case CRATON__EVENT__CHANGE_CERTIFICATE_FORGET:
