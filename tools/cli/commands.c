@@ -424,7 +424,7 @@ const struct option_text command_option_texts[] = {
 	    "write a snapshot and shorten the Raft log, on NODE or on every member", NULL) \
 	ROW(transfer_run, CURRENT_VIEW, "transfer", "NODE", "conf", "make NODE the leader", NULL) \
 	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", \
-	    "dir nodes module token transport witness kmip", \
+	    "dir nodes module resident token transport witness kmip", \
 	    "create a cluster on this machine, or start an existing one (or one node of it)", \
 	    "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, " \
 	    "so\n" \
@@ -508,6 +508,7 @@ const struct command_choice command_choices[] = {
 	{ "authority remove", "FILE" },
 	{ "--max-bytes", "none" },
 	{ "--max-objects", "none" },
+	{ "--resident", "tpm|softhsm" },
 	{ "--token", "softhsm|nss|nss-fips" },
 	{ "--type", "aes-128|aes-192|aes-256|hmac-sha256|hmac-sha384|hmac-sha512|rsa-2048|rsa-3072|"
 	            "rsa-4096|ec-p256|ec-p384|ec-p521|ec-secp256k1|ed25519|ed448|"

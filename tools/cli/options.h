@@ -121,6 +121,8 @@
 	VALUE(require_login, "require-login", "yes|no", \
 	      "whether creating, generating, changing and destroying any object needs a login") \
 	FLAG(reset, "reset", "set a new user PIN with the security officer's PIN") \
+	VALUE(resident, "resident", "KIND", \
+	      "give each node a second token, with a key that stays in it; tpm or softhsm") \
 	VALUE(rights, "rights", "all|use|sign", \
 	      "the client's rights in the slots; use changes no stored object, sign only signs " \
 	      "and verifies; default: as before, or all") \
