@@ -3,13 +3,19 @@
  *
  * Its module runs in a child process with an environment of its own. If that process crashes, a
  * call hangs or the token vanishes, the source is out of service until a new process has opened the
- * token, which begins a new generation. Nothing else in the node is affected, and no function of
- * the source blocks for much longer than `answer_limit_ms` once the token has its call.
+ * token, which begins a new generation. Nothing else in the node is affected. The calls in progress
+ * return CKR_TOKEN_NOT_PRESENT, as they do if the token has lost its sessions or its login.
+ *
+ * Callers wait in a queue for the token's sessions (channel_pool.h). CKR_SESSION_COUNT means that
+ * this queue is full or too slow. The token is then busy, but in good order.
  *
  * A thread of this module starts the process, and starts it again with a growing pause. A PIN that
  * the token has refused is never sent again, not even by a later run of the node. */
 #pragma once
 #include "backend/token/key_source.h"
+
+/* The name of second_token_config.refusal_file in a node's state folder. */
+#define SECOND_TOKEN_REFUSAL_FILE "resident-login"
 
 struct second_token;
 
@@ -18,17 +24,22 @@ struct second_token_config {
 	/* The module, the token's URI, its PIN and the number of sessions. */
 	struct token_config token;
 
-	/* The variables to set for the module, as "NAME=value", with NULL at the end. */
+	/* The file with the PIN, or NULL. It takes the place of `token.pin`, and is read before
+	 * each login. After a refusal, the next login waits until this file has changed. */
+	const char *pin_file;
+
+	/* The variables to set for the module, as "NAME=value", with NULL at the end. It may be
+	 * NULL. Of this process's variables, the module gets only a few, such as PATH and HOME. */
 	const char *const *environment;
 
 	/* The time after which a call counts as hung. */
 	int64_t answer_limit_ms;
 
-	/* The file in which a refused PIN is remembered. */
+	/* The file in which a refused PIN is remembered. Only second_token_open accepts NULL. */
 	const char *refusal_file;
 
 	/* The callback that is called when the token has come into service or gone out of it. It
-	 * must not block. */
+	 * must not block, and may be NULL. */
 	void (*changed)(void *context);
 	void *context;
 };
@@ -36,6 +47,12 @@ struct second_token_config {
 /* Creates the token and starts its thread, without waiting for the token. Returns NULL if memory
  * runs out or the thread cannot be started. */
 struct second_token *second_token_create(const struct second_token_config *config);
+
+/* Opens the token once, for a command, and waits until it has logged in. The token is not reopened
+ * after a failure. The caller frees `*out` with second_token_destroy, which also ends the thread.
+ * Returns ERR_CONFIG for a wrong setting or PIN, and otherwise the errors of module_open. */
+enum err second_token_open(const struct second_token_config *config, struct second_token **out,
+                           struct complaint *complaint);
 
 /* Takes the token out of service for good, ends the child process, and makes all calls in progress
  * return. Accepts NULL. */
@@ -51,12 +68,18 @@ struct key_source *second_token_source(struct second_token *token);
  * already. `why` is the reason for the log. It does not block. */
 void second_token_restart(struct second_token *token, uint64_t generation, const char *why);
 
-/* Makes sure that later searches show the token as it is now. Some modules, such as tpm2-pkcs11,
- * read the token's objects only when they are initialised, and answer searches from memory even
- * after the device has vanished. If the token has changed in that way, this call restarts it. It
- * blocks until that is done or has failed. */
+/* Makes sure that later searches show the token as it is now. A module may answer searches from
+ * memory even after its device has vanished, and tpm2-pkcs11 reads its store only when it is
+ * initialised. So this call checks the login, the device and that store, and restarts the token if
+ * necessary. If the token is out of service then, it waits for one attempt to open it, but no
+ * longer than `answer_limit_ms`. */
 void second_token_refresh(struct second_token *token);
 
 /* Copies to `out` why the token is out of service, and what to do. The text is empty while the
  * token serves. */
 void second_token_explain(struct second_token *token, struct complaint *out);
+
+/* Returns true if the arguments of main() show that this process is a second token's child. main()
+ * must then return the result of second_token_serve. */
+bool second_token_is_worker(int argc, char *const argv[]);
+int second_token_serve(void);

@@ -39,6 +39,9 @@ struct source_operation {
 	 * there afterwards. */
 	CK_MECHANISM *mechanism;
 
+	/* The message from which mechanism_from_wire has made `mechanism`, with the same type. */
+	const Craton__Mechanism *wire;
+
 	/* `signature` is used only for verification. */
 	struct bytes data, signature;
 };

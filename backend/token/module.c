@@ -20,6 +20,12 @@ static int width(const unsigned char *text, size_t size_max)
 	return (int)p11_kit_space_strlen(text, size_max);
 }
 
+/* Returns the section of the settings that describes the module. */
+static const char *name_section(const struct module *module)
+{
+	return module->is_second ? "[resident]" : "[token]";
+}
+
 /* Computes a digest of the module's files. If the file has changed since `before` was taken, it is
  * unknown which version was loaded, so random bytes make the digest match no other. If the module
  * is not named by its path, p11-kit finds it in a folder of its own, and only the file's state
@@ -131,8 +137,8 @@ static enum err use_entry_point(struct module *module, struct complaint *complai
 	module_close(module);
 	complain(complaint, ERR_CONFIG,
 	         "the PKCS#11 module %s has no function %s that gives a function list; check "
-	         "entry_point in [token]",
-	         module->path, module->entry_point);
+	         "entry_point in %s",
+	         module->path, module->entry_point, name_section(module));
 	return ERR_CONFIG;
 }
 
@@ -151,10 +157,10 @@ enum err module_load_file(struct module *module, struct complaint *complaint)
 	module->p11 = p11_kit_module_load(module->path, P11_KIT_MODULE_CRITICAL);
 	if (!module->p11) {
 		const char *why = p11_kit_message();
-		return complain(
-			complaint, module->has_worked ? ERR_TOKEN : ERR_CONFIG,
-			"the PKCS#11 module %s can't be loaded: %s; check module in [token]",
-			module->path, why ? why : "it is not a PKCS#11 module");
+		return complain(complaint, module->has_worked ? ERR_TOKEN : ERR_CONFIG,
+		                "the PKCS#11 module %s can't be loaded: %s; check module in %s",
+		                module->path, why ? why : "it is not a PKCS#11 module",
+		                name_section(module));
 	}
 
 	identify_files(module, before);
@@ -182,15 +188,15 @@ struct init_arguments {
 
 /* Without a text p11-kit gives its own arguments. It hands ours on as they are, and still calls the
  * module once per process. */
-static CK_RV initialize(const struct module *module)
+static CK_RV initialize(const struct module *module, CK_FLAGS flags)
 {
 	const char *text = module->init_arguments;
-	struct init_arguments arguments = { .standard = { .flags = CKF_OS_LOCKING_OK,
+	struct init_arguments arguments = { .standard = { .flags = flags,
 		                                          .pReserved = (void *)(uintptr_t)text } };
 	if (text && !*text)
 		arguments.standard.pReserved = NULL;
 
-	if (arguments.standard.pReserved || module->standard)
+	if (arguments.standard.pReserved || module->standard || !flags)
 		return module->p11->C_Initialize(&arguments);
 	return p11_kit_module_initialize(module->p11);
 }
@@ -226,9 +232,9 @@ static enum err parse_uri(const struct module *module, P11KitUri **out, struct c
 	p11_kit_uri_free(uri);
 	/* The URI itself is not repeated: it may hold a PIN. */
 	return complain(complaint, ERR_CONFIG,
-	                "uri in [token] is not a valid PKCS#11 URI: %s; write for example uri = "
+	                "uri in %s is not a valid PKCS#11 URI: %s; write for example uri = "
 	                "pkcs11:token=NAME",
-	                wrong);
+	                name_section(module), wrong);
 }
 
 enum err token_check_uri(const char *text, struct complaint *complaint)
@@ -343,13 +349,18 @@ enum err module_choose(struct module *module, struct complaint *complaint)
 	if (found > 1)
 		return complain(
 			complaint, ERR_CONFIG,
-			"more than one token of %s matches %s: %s; make uri in [token] say which, "
+			"more than one token of %s matches %s: %s; make uri in %s say which, "
 			"for example with ;serial=",
-			module->path, text, matching);
+			module->path, text, matching, name_section(module));
 
 	/* A token that does not answer may be the configured one. */
-	return complain(complaint, count && !is_silent ? ERR_NOT_FOUND : ERR_CLOSED,
-	                "no token of %s matches %s; %s%s", module->path, text,
+	err = count && !is_silent ? ERR_NOT_FOUND : ERR_CLOSED;
+	if (module->is_second)
+		return complain(complaint, err,
+		                "no token of %s matches %s; check the device, the module's own "
+		                "configuration and uri in [resident]; there is %s",
+		                module->path, text, *present ? present : "no token");
+	return complain(complaint, err, "no token of %s matches %s; %s%s", module->path, text,
 	                *present ? "set uri in [token]; there is "
 	                         : "it has no initialised token: initialise one, or check the "
 	                           "module's own configuration",
@@ -399,7 +410,11 @@ void module_stop(struct module *module)
 enum err module_restart(struct module *module, struct complaint *complaint)
 {
 	module_stop(module);
-	CK_RV rv = initialize(module);
+	CK_RV rv = initialize(module, CKF_OS_LOCKING_OK);
+	module->lacks_locking = rv == CKR_CANT_LOCK && module->is_second;
+	if (module->lacks_locking)
+		rv = initialize(module, 0);
+
 	module->is_started = rv == CKR_OK;
 	if (module->is_started && has_separate_3_2_state(module))
 		module->p11_3_2 = NULL;
@@ -408,9 +423,10 @@ enum err module_restart(struct module *module, struct complaint *complaint)
 
 	bool is_token_failure = is_device(rv) || module->is_known || module->has_worked;
 	return complain(complaint, is_token_failure ? ERR_TOKEN : ERR_CONFIG,
-	                "the PKCS#11 module %s does not start: %s; check its own configuration%s",
+	                "the PKCS#11 module %s does not start: %s; check its own configuration%s%s",
 	                module->path, answer_describe(rv).text,
-	                rv == CKR_ARGUMENTS_BAD ? ", and init_arguments in [token]" : "");
+	                rv == CKR_ARGUMENTS_BAD ? ", and init_arguments in " : "",
+	                rv == CKR_ARGUMENTS_BAD ? name_section(module) : "");
 }
 
 enum err module_open(const struct token_config *config, struct module *out,
@@ -488,8 +504,7 @@ CK_ULONG module_read_length(const struct module *module, CK_SESSION_HANDLE sessi
 	return rv == CKR_OK ? length : 0;
 }
 
-/* A reason not to try the PIN at all, or NULL. */
-static const char *hopeless(const CK_TOKEN_INFO *info, CK_USER_TYPE user)
+const char *module_find_pin_obstacle(const CK_TOKEN_INFO *info, CK_USER_TYPE user)
 {
 	if (user == CKU_SO) {
 		if (info->flags & CKF_SO_PIN_LOCKED)
@@ -583,7 +598,7 @@ static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, C
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "it does not answer", rv);
 
-	const char *why = hopeless(&info, user);
+	const char *why = module_find_pin_obstacle(&info, user);
 	*answer = why ? CKR_PIN_LOCKED : CKR_ARGUMENTS_BAD;
 	bool is_blank = user == CKU_USER && !(info.flags & CKF_USER_PIN_INITIALIZED);
 	if (!why && !pin && !(info.flags & CKF_PROTECTED_AUTHENTICATION_PATH))
@@ -625,8 +640,16 @@ static bool has_counted_wrong_pin(const struct module *module)
 enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session,
                                    const struct secret *pin, struct complaint *complaint)
 {
-	CK_RV rv;
-	log_in(module, session, CKU_USER, pin, &rv, complaint);
+	CK_RV answer;
+	return module_try_pin(module, session, pin, &answer, complaint);
+}
+
+enum pin_verdict module_try_pin(const struct module *module, CK_SESSION_HANDLE session,
+                                const struct secret *pin, CK_RV *answer,
+                                struct complaint *complaint)
+{
+	log_in(module, session, CKU_USER, pin, answer, complaint);
+	CK_RV rv = *answer;
 	if (rv == CKR_OK)
 		return PIN_ACCEPTED;
 	if (rv == CKR_PIN_LOCKED || rv == CKR_PIN_EXPIRED)

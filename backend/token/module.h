@@ -64,6 +64,13 @@ struct module {
 	 * neither the token nor commands to run. */
 	bool is_brief;
 
+	/* True for a node's second token, whose settings are in [resident] instead of [token]. Its
+	 * module need not support threads. */
+	bool is_second;
+
+	/* True if the module was initialised without locking, so only one thread may call it. */
+	bool lacks_locking;
+
 	/* True if this structure's C_Initialize has succeeded, and C_Finalize is still due. */
 	bool is_started;
 
@@ -150,6 +157,14 @@ enum pin_verdict {
  * but PIN_ACCEPTED, `complaint` receives the reason. */
 enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session,
                                    const struct secret *pin, struct complaint *complaint);
+
+/* Works like module_verify_pin, and stores the token's code in `*answer`. */
+enum pin_verdict module_try_pin(const struct module *module, CK_SESSION_HANDLE session,
+                                const struct secret *pin, CK_RV *answer,
+                                struct complaint *complaint);
+
+/* Returns the reason why the flags in `info` forbid trying a PIN of `user`, or NULL. */
+const char *module_find_pin_obstacle(const CK_TOKEN_INFO *info, CK_USER_TYPE user);
 
 /* Opens a read/write session on the token. Returns ERR_TOKEN or ERR_NO_MEMORY on failure. */
 enum err module_session(const struct module *module, CK_SESSION_HANDLE *out,

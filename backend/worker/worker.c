@@ -139,16 +139,22 @@ __attribute__((noreturn)) static void run_function(const struct worker_job *job,
 __attribute__((noreturn)) static void run_program(const struct worker_job *job, int link,
                                                   pid_t supervisor)
 {
-	static const int fds[LINK_FD] = { STDIN_FILENO, STDERR_FILENO, STDERR_FILENO };
-	int moved[LINK_FD + 1];
+	int fds[WORKER_FIRST_FD + WORKER_FDS_MAX] = { STDIN_FILENO, STDERR_FILENO, STDERR_FILENO,
+		                                      link };
+	int count = WORKER_FIRST_FD + job->fd_count;
+	for (int i = 0; i < job->fd_count; i++)
+		fds[WORKER_FIRST_FD + i] = job->fds[i];
+
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	for (int i = 0; i <= LINK_FD; i++)
-		moved[i] = fcntl(i == LINK_FD ? link : fds[i], F_DUPFD_CLOEXEC, LINK_FD + 1);
-	for (int i = 0; i <= LINK_FD; i++)
-		dup2(moved[i], i);
-	close_range(LINK_FD + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+	for (int i = 0; i < count; i++)
+		fds[i] = fcntl(fds[i], F_DUPFD_CLOEXEC, count);
+	for (int i = 0; i < count; i++)
+		dup2(fds[i], i);
+	close_range((unsigned)count, ~0u, CLOSE_RANGE_CLOEXEC);
+
 	if (getppid() == supervisor)
-		execv("/proc/self/exe", job->arguments);
+		execve("/proc/self/exe", job->arguments,
+		       job->environment ? job->environment : environ);
 	_exit(EX_OSERR);
 }
 

@@ -13,6 +13,10 @@
  * fits into one packet on a Unix socket with the default buffer. */
 #define WORKER_MESSAGE_SIZE_MAX (192u << 10)
 
+/* The number that the first of worker_job.fds has in the worker, and their maximum count. */
+#define WORKER_FIRST_FD 4
+#define WORKER_FDS_MAX 64
+
 /* The way in which a worker process has ended. */
 enum worker_outcome {
 	/* The worker exited with status 0. Its work may still be unfinished, because a module can
@@ -59,6 +63,13 @@ struct worker_job {
 	 * stderr. Such a worker is killed when the parent's thread that started it ends, unless it
 	 * calls worker_outlive_supervisor. */
 	char *const *arguments;
+
+	/* The whole environment of a worker with `arguments`, or NULL for that of this process. */
+	char *const *environment;
+
+	/* The descriptors that a worker with `arguments` gets, from WORKER_FIRST_FD on. */
+	const int *fds;
+	int fd_count;
 
 	/* The callback that writes the request which the worker receives from worker_attach. */
 	void (*write_request)(void *context, struct buf *out);
