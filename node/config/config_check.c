@@ -3,11 +3,15 @@
 #include "node/config/config.h"
 #include "backend/key/held.h"
 #include "common/wire/transport/socket.h"
+#include "node/config/offer_uri.h"
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* The number of hex digits in the serial of a slot. */
+#define SERIAL_DIGITS 16
 
 #define WRONG(complaint, ...) complain(complaint, ERR_CONFIG, __VA_ARGS__)
 
@@ -292,11 +296,63 @@ static enum err check_token(struct node_config *config, struct complaint *compla
 	return err;
 }
 
+static enum err check_second_token(const struct node_config *config, struct complaint *complaint)
+{
+	const struct node_second_token *token = &config->resident;
+	bool is_named = token->module || token->uri || token->pin_file || token->entry_point ||
+	                token->init_arguments || token->variable_count;
+	const char *missing = NULL;
+
+	if (!token->module)
+		missing = "module";
+	else if (!token->uri)
+		missing = "uri";
+	else if (!token->pin_file)
+		missing = "pin_file";
+
+	if (!is_named || !missing)
+		return ERR_OK;
+	return WRONG(complaint,
+	             "%s: [resident] %s: missing; a second token needs module, uri and pin_file",
+	             config->file, missing);
+}
+
+static enum err check_offer(const struct node_config *config, const struct node_offer *offer,
+                            struct complaint *complaint)
+{
+	struct complaint why = { "" };
+	enum err err = offer_uri_check(offer->uri, &why);
+	if (err != ERR_OK)
+		return complain(complaint, err, "%s: %s",
+		                node_config_locate(config, "[offer %s] uri", offer->name).text,
+		                why.text);
+
+	if (strspn(offer->slot, "0123456789abcdef") == SERIAL_DIGITS && !offer->slot[SERIAL_DIGITS])
+		return ERR_OK;
+	return WRONG(complaint,
+	             "%s: \"%.100s\" is not the serial of a slot; write its %d digits as `craton slot "
+	             "list` shows them",
+	             node_config_locate(config, "[offer %s] slot", offer->name).text, offer->slot,
+	             SERIAL_DIGITS);
+}
+
+static enum err check_resident(const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = check_second_token(config, complaint);
+	for (size_t i = 0; err == ERR_OK && i < config->offer_count; i++)
+		err = check_offer(config, &config->offers[i], complaint);
+	return err;
+}
+
 static enum err check_witness(const struct node_config *config, struct complaint *complaint)
 {
 	if (config->module || config->uri || config->pin_file)
 		return WRONG(complaint,
 		             "%s: a witness has no token; remove this line or the section [token]",
+		             node_config_locate(config, "[node] witness").text);
+	if (config->resident.module || config->offer_count)
+		return WRONG(complaint,
+		             "%s: a witness serves no keys; remove [resident] and each [offer]",
 		             node_config_locate(config, "[node] witness").text);
 	if (config->id || config->founder_count)
 		return WRONG(complaint,
@@ -329,6 +385,8 @@ enum err node_config_check(struct node_config *config, struct complaint *complai
 		err = check_raft(config, complaint);
 	if (err == ERR_OK)
 		err = check_token(config, complaint);
+	if (err == ERR_OK)
+		err = check_resident(config, complaint);
 	if (err == ERR_OK)
 		err = check_http(config, complaint);
 	return err == ERR_OK ? check_listen(config, complaint) : err;

@@ -1,6 +1,9 @@
 /* The rules of cratond's command line that its tables cannot express. */
 #include "tools/commands/arguments.h"
 #include "common/base/array.h"
+#include "node/config/offer_uri.h"
+#include <glob.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,6 +12,8 @@
 #define FROM_OPTIONS "from-pin-file from-so-pin-file accept-level"
 /* the options of join -c; its others write the settings */
 #define JOIN_WITH_SETTINGS "config json so-pin-file so-pin-fd level"
+/* The first words of the commands that need no -c on a host with one node. */
+#define FINDS_SETTINGS "offer offers withdraw token"
 #define TOKEN_OPTIONS \
 	"module token softhsm pin-file so-pin-file level environment init-arguments set allow"
 
@@ -120,6 +125,39 @@ static bool check_option(const struct options *options, const char *option, cons
 	return !is_refused;
 }
 
+/* Returns the settings of this host's only node, or NULL if it has none or several. */
+static const char *find_only_settings(void)
+{
+	static char file[PATH_MAX];
+	glob_t found = { 0 };
+
+	bool is_only = glob("/etc/craton/*/cratond.conf", 0, NULL, &found) == 0 &&
+	               found.gl_pathc == 1;
+	if (is_only)
+		snprintf(file, sizeof file, "%s", found.gl_pathv[0]);
+	globfree(&found);
+	return is_only ? file : NULL;
+}
+
+/* The URI is checked this early because a command's operand is logged, and may contain a PIN. */
+static bool check_offer(const struct options *options, FILE *messages)
+{
+	const char *operand = options->line.operands[0];
+	bool is_offer = is_command(options, "offer");
+	bool has_uri = is_offer || (is_command(options, "withdraw") && strchr(operand, '='));
+	struct complaint why = { "" };
+
+	if (has_uri && offer_uri_check(operand, &why) != ERR_OK) {
+		fprintf(messages, "cratond: %s\n", why.text);
+		return false;
+	}
+	if (is_offer && !options->slot) {
+		fprintf(messages, "cratond: an offer is for one slot; add --slot LABEL\n");
+		return false;
+	}
+	return true;
+}
+
 static bool check_command(const struct options *options, FILE *messages)
 {
 	const struct command *command = options->line.command;
@@ -166,7 +204,10 @@ bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out)
 		return false;
 	if (out->line.wants_help || out->line.wants_version)
 		return true;
-	bool is_valid = check_command(out, messages) &&
+	if (!out->config_file && out->line.word_count &&
+	    command_lists(FINDS_SETTINGS, out->line.words[0]))
+		out->config_file = find_only_settings();
+	bool is_valid = check_command(out, messages) && check_offer(out, messages) &&
 	                (!out->level || parse_level(out->level, messages, &out->domain.level));
 	for (size_t i = 0; is_valid && rows[i].name; i++)
 		is_valid = check_option(out, rows[i].name, out->line.given[i], messages);

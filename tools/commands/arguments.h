@@ -38,12 +38,15 @@ struct options {
 	 * --level. */
 	const char *so_pin_file, *so_pin_fd, *pin_fd, *new_pin_file, *level;
 
+	/* The label and the serial of the slot, for `offer`. */
+	const char *slot, *serial;
+
 	/* The options of the `domain` commands. `init` and `join` also take their protection level
 	 * from domain.level. */
 	struct domain_options domain;
 
 	/* The options of `restore`. `recover` uses the fields `address`, `ends_logins` and
-	 * `is_yes`, and `found` uses `is_yes`. */
+	 * `is_yes`, and `found`, `offer` and `withdraw` use `is_yes`. */
 	struct restore_options restore;
 
 	/* The options of the commands that set up a node or a spare token. */

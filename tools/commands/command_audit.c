@@ -1,5 +1,6 @@
 #include "tools/commands/command_audit.h"
 #include "common/audit/record.h"
+#include "common/base/command/command.h"
 #include "common/base/log/report.h"
 #include "common/base/state/state_folder.h"
 #include "common/base/text/format.h"
@@ -13,7 +14,7 @@
 
 static bool is_read_only(const char *command, const char *argument)
 {
-	return strcmp(command, "reload") == 0 ||
+	return strcmp(command, "reload") == 0 || strcmp(command, "offers") == 0 ||
 	       (strcmp(command, "domain") == 0 &&
 	        (strcmp(argument, "check") == 0 || strcmp(argument, "show") == 0));
 }
@@ -38,8 +39,7 @@ void command_audit_log(char *const *words, int word_count, const char *config_fi
 static bool changes_member(const char *command, const char *argument)
 {
 	return !is_read_only(command, argument) &&
-	       (strcmp(command, "domain") == 0 || strcmp(command, "certificate") == 0 ||
-	        strcmp(command, "pin") == 0);
+	       command_lists("domain certificate pin offer withdraw token", command);
 }
 
 static enum err spool_record(const struct node_config *config, uid_t uid, char *action, char *label,
@@ -89,7 +89,7 @@ void command_audit_record(char *const *words, int word_count, const struct node_
                           uid_t uid)
 {
 	const char *argument = word_count > 1 ? words[1] : "";
-	char detail[64];
+	char detail[AUDIT_DETAIL_SIZE];
 	if (word_count == 0 || !changes_member(words[0], argument) || !config->state_folder ||
 	    !state_folder_is_claimed(config->state_folder))
 		return;

@@ -17,7 +17,7 @@ struct node_config;
 void command_audit_log(char *const *words, int word_count, const char *config_file, uid_t uid,
                        int status);
 
-/* Records a successful `domain`, `certificate` or `pin` command in the node's state folder, from
+/* Records a successful command that changes the token, the certificate or the offers in the node's state folder, from
  * where the node adds it to the audit trail. `words` is the command line without its options, and
  * `uid` is the user who started the command. Does nothing for other commands, for commands that
  * only read, or if no node has used the folder yet. A failure only prints a warning.

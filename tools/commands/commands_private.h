@@ -54,3 +54,14 @@ enum err token_pin_review(const struct node_config *config, struct complaint *co
 /* Runs `cratond pin`. Changes the token's user PIN, and writes the new PIN to the node's PIN file.
  * The new PIN is read from options->new_pin_file, or else from the terminal. */
 int token_pin_run(const struct options *options);
+
+/* Runs `cratond offer`. Adds a section [offer NAME] to the settings, makes the running node search
+ * its token, and shows the keys that it has found. */
+int offer_run(const struct options *options);
+
+/* Runs `cratond offers`. Lists the node's offers, with their keys if the node runs. */
+int offers_run(const struct options *options);
+
+/* Runs `cratond withdraw`. Removes the offers that have the operand as their name or URI. Asks for
+ * confirmation if the node may stop serving an attached key, unless --yes was given. */
+int withdraw_run(const struct options *options);

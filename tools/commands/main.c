@@ -30,7 +30,7 @@ static enum err check_witness(const struct node_config *config, const struct com
                               struct complaint *complaint)
 {
 	if (!config->is_witness || !line->word_count ||
-	    !command_lists("domain pin found recover restore", line->words[0]))
+	    !command_lists("domain pin found recover restore offer token", line->words[0]))
 		return ERR_OK;
 	return complain(
 		complaint, ERR_CONFIG,

@@ -1,5 +1,5 @@
 #include "common/base/config/config_edit.h"
-#include "common/base/config/config.h"
+#include "common/base/config/config_inside.h"
 #include "common/base/file.h"
 #include "common/base/text/format.h"
 #include <ctype.h>
@@ -8,77 +8,108 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #define FILE_SIZE_MAX (1u << 20)
 
 /* Lines count from 1; 0 means none. */
 struct edit {
 	int dropped_line;
-	bool drops_header; /* the section header above dropped_line, too */
-	int insert_after;  /* 0: at the end */
+
+	/* The section whose header and settings are dropped, or NULL. Its comments stay. */
+	const char *dropped_section;
+
+	int insert_after; /* 0: at the end */
 	const char *inserted;
 };
 
-static bool is_header(const char *line)
+static const char *find_line_end(const char *text)
 {
-	line += bom_size(line, strlen(line));
-	return line[strspn(line, " \t")] == '[';
+	const char *newline = strchr(text, '\n');
+	if (!newline)
+		return strchr(text, '\r') ? "\r" : "\n";
+	return newline > text && newline[-1] == '\r' ? "\r\n" : "\n";
 }
 
-static const char *skip_line(const char *line)
+static void add_lines(struct buf *out, const char *text, const char *line_end)
 {
-	line += strcspn(line, "\n");
-	return line + (*line == '\n');
-}
+	if (*text && out->size && !strchr("\r\n", out->data[out->size - 1]))
+		buf_add(out, line_end, strlen(line_end));
 
-static int find_header(const char *text, int below)
-{
-	int found = 0;
-	for (int number = 1; *text && number < below; text = skip_line(text), number++)
-		if (is_header(text))
-			found = number;
-	return found;
+	for (; *text; text++) {
+		if (*text == '\n')
+			buf_add(out, line_end, strlen(line_end));
+		else
+			buf_add(out, text, 1);
+	}
 }
 
 static void apply_edit(const char *text, const struct edit *edit, struct buf *out)
 {
-	int header = edit->drops_header ? find_header(text, edit->dropped_line) : 0;
-	for (int number = 1; *text; text = skip_line(text), number++) {
-		if (number != edit->dropped_line && number != header) {
-			buf_add(out, text, strcspn(text, "\n"));
-			buf_add_u8(out, '\n');
-		}
-		if (number == edit->insert_after)
-			buf_add(out, edit->inserted, strlen(edit->inserted));
+	const char *line_end = find_line_end(text);
+	size_t mark_size = bom_size(text, strlen(text));
+	struct lines lines;
+	struct line line;
+	bool is_in_dropped = false;
+
+	if (lines_open(&lines, text, strlen(text)))
+		out->failed = true;
+	buf_add(out, text, mark_size);
+	text += mark_size;
+
+	/* The iterator changes its own copy of each line, so the bytes are taken from `text`. */
+	for (const char *start = lines.at; lines_next(&lines, &line); start = lines.at) {
+		size_t size = (size_t)(lines.at - start);
+		if (line.kind == LINE_SECTION && edit->dropped_section)
+			is_in_dropped = strcmp(line.name, edit->dropped_section) == 0;
+
+		if (line.number != edit->dropped_line && (!is_in_dropped || line.kind == LINE_EMPTY))
+			buf_add(out, text, size);
+		if (line.number == edit->insert_after)
+			add_lines(out, edit->inserted, line_end);
+		text += size;
 	}
+
 	if (!edit->insert_after)
-		buf_add(out, edit->inserted, strlen(edit->inserted));
+		add_lines(out, edit->inserted, line_end);
+	lines_close(&lines);
+}
+
+/* `text` is the file's content, and has `size` bytes before its final NUL. */
+static enum err rewrite_file(const char *path, const char *text, size_t size, const struct edit *edit)
+{
+	if (strlen(text) != size)
+		return ERR_CONFIG;
+
+	struct buf after;
+	buf_init(&after, FILE_SIZE_MAX);
+	apply_edit(text, edit, &after);
+
+	enum err err = after.failed ? ERR_TOO_BIG : ERR_OK;
+	if (err == ERR_OK && (after.size != size || (size && memcmp(after.data, text, size) != 0)))
+		err = file_replace(path, after.data, after.size);
+	buf_finish(&after);
+	return err;
 }
 
 static enum err edit_file(const char *path, const struct edit *edit, struct complaint *complaint)
 {
 	char target[PATH_MAX];
-	struct stat owner;
-	struct buf before, after;
+	struct buf before;
+
 	buf_init(&before, FILE_SIZE_MAX);
-	buf_init(&after, FILE_SIZE_MAX);
-	enum err err = realpath(path, target) && stat(target, &owner) == 0
-	                       ? file_read(target, &before)
-	                       : ERR_IO;
+	enum err err = realpath(path, target) ? file_read(target, &before) : ERR_IO;
 	buf_add_u8(&before, 0);
-	if (err == ERR_OK && !before.failed)
-		apply_edit((const char *)before.data, edit, &after);
-	if (err == ERR_OK && (before.failed || after.failed))
+	if (err == ERR_OK && before.failed)
 		err = ERR_NO_MEMORY;
 	if (err == ERR_OK)
-		err = file_write_owned(target, after.data, after.size, owner.st_mode & ACCESSPERMS,
-		                       owner.st_uid, owner.st_gid);
-	if (err != ERR_OK)
+		err = rewrite_file(target, (const char *)before.data, before.size - 1, edit);
+
+	if (err == ERR_CONFIG)
+		complain(complaint, err, "%s: cannot be changed; save it as UTF-8 first", path);
+	else if (err != ERR_OK)
 		complain(complaint, err, "%s: cannot be changed: %s", path,
 		         err == ERR_IO ? strerror(errno) : err_name(err));
 	buf_finish(&before);
-	buf_finish(&after);
 	return err;
 }
 
@@ -103,11 +134,14 @@ enum err config_set(const char *path, const char *section, const char *key, cons
 	return err;
 }
 
-enum err config_remove_section(const char *path, const char *section, const char *key,
-                               struct complaint *complaint)
+enum err config_append(const char *path, const char *text, struct complaint *complaint)
 {
-	const struct edit edit = { .dropped_line = config_find(path, section, key, NULL, 0),
-		                   .drops_header = true,
-		                   .inserted = "" };
-	return edit.dropped_line ? edit_file(path, &edit, complaint) : ERR_OK;
+	const struct edit edit = { .inserted = text };
+	return edit_file(path, &edit, complaint);
+}
+
+enum err config_remove_section(const char *path, const char *section, struct complaint *complaint)
+{
+	const struct edit edit = { .dropped_section = section, .inserted = "" };
+	return edit_file(path, &edit, complaint);
 }

@@ -1,8 +1,9 @@
 /* Edits single lines of a settings file. The file is replaced atomically, and keeps its other
- * lines, its owner and its mode.
+ * lines, its line ends, its owner and its mode.
  *
- * `section` is the text between the brackets of a section header, such as "member a". Both
- * functions can fail with ERR_IO or ERR_NO_MEMORY, and then write the reason to `complaint`. */
+ * `section` is the text between the brackets of a section header, such as "member a". The
+ * functions can fail with ERR_IO, ERR_TOO_BIG, ERR_NO_MEMORY, or ERR_CONFIG for a file in UTF-16.
+ * They then write the reason to `complaint`. */
 #pragma once
 #include "common/base/err.h"
 
@@ -13,8 +14,9 @@
 enum err config_set(const char *path, const char *section, const char *key, const char *value,
                     const char *neighbour, struct complaint *complaint);
 
-/* Removes the line of `key`, and the section header above it, from the settings file at `path`. The
- * caller must know that `key` is the section's only setting. Returns ERR_OK also if the file has no
- * such setting. */
-enum err config_remove_section(const char *path, const char *section, const char *key,
-                               struct complaint *complaint);
+/* Adds `text`, whose lines end with a newline, at the end of the settings file at `path`. */
+enum err config_append(const char *path, const char *text, struct complaint *complaint);
+
+/* Removes a section's header and settings from the settings file at `path`. Returns ERR_OK also if
+ * the file has no such section. */
+enum err config_remove_section(const char *path, const char *section, struct complaint *complaint);

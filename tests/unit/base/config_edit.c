@@ -48,8 +48,8 @@ static void section_is_added_changed_and_removed(void)
 	write_text("\xef\xbb\xbf[member a]\n# first\naddress = a:1");
 	CHECK_EQUAL(config_set(path, "member b", "address", "b:1", "address", NULL), ERR_OK);
 	CHECK_EQUAL(config_set(path, "member b", "address", "b:2", "address", NULL), ERR_OK);
-	CHECK_EQUAL(config_remove_section(path, "member a", "address", NULL), ERR_OK);
-	CHECK_EQUAL(config_remove_section(path, "member c", "address", NULL), ERR_OK);
+	CHECK_EQUAL(config_remove_section(path, "member a", NULL), ERR_OK);
+	CHECK_EQUAL(config_remove_section(path, "member c", NULL), ERR_OK);
 	check_text("# first\n\n[member b]\naddress = b:2\n");
 }
 

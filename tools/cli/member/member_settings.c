@@ -48,7 +48,7 @@ static void write_member(const struct member_task *task, const char *name, const
 	struct complaint why = { "" };
 	snprintf(section, sizeof section, "member %s", name);
 	enum err err = address ? config_set(file, section, "address", address, "address", &why)
-	                       : config_remove_section(file, section, "address", &why);
+	                       : config_remove_section(file, section, &why);
 	if (err != ERR_OK)
 		fprintf(stderr, "craton: warning: %s; update [%s] there\n", why.text, section);
 }

@@ -1,0 +1,10 @@
+/* The PKCS#11 URI (RFC 7512) by which a section [offer NAME] selects keys. */
+#pragma once
+#include "common/base/err.h"
+
+/* The maximum length in bytes of such a URI. */
+#define OFFER_URI_SIZE_MAX 900
+
+/* Returns ERR_CONFIG if `text` is malformed, has a PIN, cannot match a key, or has a part that a
+ * search would ignore. The complaint never repeats the text, which may contain a PIN. */
+enum err offer_uri_check(const char *text, struct complaint *complaint);
