@@ -21,6 +21,11 @@
 /* The maximum number of public keys and certificates that are copied with one resident key. */
 #define ATTACH_COPIES_MAX 16
 
+/* An attribute that only a resident key has, by which `craton key` describes such a key to a
+ * client. A node computes it for each reading, and never stores it. The value is the key's
+ * identity, followed by the names of its holders with commas between them. */
+#define CKA_CRATON_RESIDENT (CKA_VENDOR_DEFINED | 0x03720020UL)
+
 static inline bool object_is_resident(const Craton__Object *object)
 {
 	return object->sealed && object->sealed->kind == RESIDENT_SEAL_KIND;
