@@ -316,6 +316,10 @@ struct member_reply {
 	 * cluster and the reply's codes. */
 	struct admin_connection connection;
 
+	/* The name that the node has reported, or else its name in the settings. The two can differ
+	 * for a Unix socket. */
+	char node[IDENTITY_NAME_MAX + 1];
+
 	enum err err;
 
 	/* The member's reply, which the caller frees with reply_free. It is NULL after an error. */

@@ -260,6 +260,11 @@ static void *run_member_job(void *item)
 	if (result->err == ERR_OK)
 		result->err = admin_exchange(&result->connection, job->request, job->patience_ms,
 		                             &result->reply, &result->complaint);
+
+	const char *node = result->connection.member->name;
+	if (result->connection.hello)
+		node = result->connection.hello->hello->node;
+	snprintf(result->node, sizeof result->node, "%s", node);
 	return NULL;
 }
 

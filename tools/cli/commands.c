@@ -18,6 +18,9 @@ const struct option_text command_option_texts[] = {
 	  "read the slot's user PIN from this file; mode 0600, default: $CRATON_PIN, then ask" },
 	{ "key", "slot", "SLOT",
 	  "the slot, by id or label; default: that of the URI or the settings, or the only one" },
+	{ "key offered", "slot", "SLOT", "only the keys that are offered to this slot" },
+	{ "key attach", "id", "HEX", "only the key with this CKA_ID" },
+	{ "key detach", "all", NULL, "all resident keys of the slot" },
 	{ "key wrap", "force", NULL,
 	  "wrap without a majority, perhaps under a version that was replaced or destroyed" },
 	{ "key import", "certificate", "FILE", "the key's certificate, its authorities, or both" },
@@ -91,7 +94,8 @@ const struct option_text command_option_texts[] = {
 	    "The nodes' status and latest events need an administrator's rights. It lists what " \
 	    "it could not include.") \
 	ROW(slot_create_run, CURRENT_VIEW, "slot create", NULL, \
-	    "allow conf label max-bytes max-objects pin-file require-login so-pin-file", \
+	    "allow conf label max-bytes max-objects pin-file require-login so-pin-file " \
+	    "software-keys", \
 	    "create a virtual slot", \
 	    "Prints the slot's id and serial number. Without --allow every client of the cluster " \
 	    "may use the slot.\n" \
@@ -108,8 +112,8 @@ const struct option_text command_option_texts[] = {
 	    "logins of the slot end.\n" \
 	    "A name without =all, =use or =sign keeps its present rights; a new one gets all.") \
 	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", \
-	    "conf max-bytes max-objects require-login", \
-	    "set the quota of SLOT (an id or a label), or require a login for changes", \
+	    "conf max-bytes max-objects require-login software-keys", \
+	    "set the quota of SLOT (an id or a label), require a login, or allow software keys", \
 	    "Limits that are not named stay as they are. Beyond the quota applications get " \
 	    "CKR_DEVICE_MEMORY; no object is removed.") \
 	ROW(slot_pin_run, CURRENT_VIEW, "slot pin", "SLOT", \
@@ -181,6 +185,22 @@ const struct option_text command_option_texts[] = {
 	    "joins its key in the slot, and replaces an earlier one.\n" \
 	    "With --type, FILE is an AES or HMAC key. The key is sensitive and not extractable. " \
 	    "If the command is interrupted, run it again.") \
+	ROW(key_offered_run, PLAIN, "key offered", NULL, "conf slot", \
+	    "list the keys that the members offer from their tokens", \
+	    "Root offers a key with `cratond offer`, on each node that holds it. For " \
+	    "administrators; it needs no PIN.") \
+	ROW(key_attach_run, PLAIN, "key attach", "[KEY]", "all conf id identity member slot", \
+	    "let a slot use an offered key, which stays in the members' tokens", \
+	    KEY_NAMES " For administrators; it needs no PIN.\n" \
+	              "The label, id and certificates come from the first member by name that " \
+	              "offers the key.\n" \
+	              "Exits with 1 unless all chosen keys are attached. If the command is " \
+	              "interrupted, run it again.") \
+	ROW(key_detach_run, PLAIN, "key detach", "[KEY]", "all conf slot yes", \
+	    "take a resident key out of its slot; it stays in the members' tokens", \
+	    KEY_NAMES " For administrators; it needs no PIN.\n" \
+	              "Applications lose the key at once. On a terminal it asks for " \
+	              "confirmation.") \
 	ROW(key_list_run, PLAIN, "key list", NULL, KEY_OPTIONS, \
 	    "list the keys with their state, creation and last use", \
 	    "An administrator or auditor needs no PIN, and sees all slots. A client sees its " \
@@ -332,7 +352,7 @@ const struct option_text command_option_texts[] = {
 	ROW(member_remove_run, CURRENT_VIEW, "member remove", "NAME", "conf yes", \
 	    "remove a member permanently, whether it runs or not", \
 	    "Asks for confirmation on the terminal. Its host may join again as a new member.") \
-	ROW(member_set_run, CURRENT_VIEW, "member set", "NODE DUTY", "conf", \
+	ROW(member_set_run, CURRENT_VIEW, "member set", "NODE DUTY", "conf yes", \
 	    "make NODE active, standby or draining", \
 	    "active      serves\n" \
 	    "standby     serves when no active member is left\n" \

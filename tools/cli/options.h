@@ -14,6 +14,7 @@
 	VALUE(after, "after", "FILE", \
 	      "the head from before the first file; if the files do not begin where the export " \
 	      "began") \
+	FLAG(all, "all", "all keys that are offered to the slot") \
 	VALUE(allow, "allow", "WHO[,WHO...]", \
 	      "the clients that may use the slot; client:NAME (a certificate), user:NAME (a " \
 	      "local user), everyone or none; " \
@@ -78,6 +79,8 @@
 	VALUE(id, "id", "HEX", \
 	      "the CKA_ID of the key and its certificate; default: a hash of the public key, or " \
 	      "the id in the other token") \
+	VALUE(identity, "identity", "TEXT", \
+	      "only the key with this identity; as `craton key offered` shows it") \
 	VALUE(install, "install", "DIR", \
 	      "install the certificates that a company's PKI has signed; DIR/node-NAME.pem") \
 	FLAG(json, "json", "print JSON; other text goes to stderr") \
@@ -99,6 +102,8 @@
 	      "the most objects that the slot may hold; a number or none") \
 	VALUE(mechanisms, "mechanisms", "NAME[,NAME...]", \
 	      "limit the key and its later versions to these mechanisms, such as aes-gcm") \
+	VALUE(member, "member", "NODE", \
+	      "only the keys that this member offers; labels and certificates come from it") \
 	VALUE(module, "module", "FILE", \
 	      "the PKCS#11 module for the nodes' tokens; default: SoftHSM; with --token nss, " \
 	      "another libsoftokn3.so") \
@@ -144,6 +149,8 @@
 	      "the Unix socket of a node on this host; default: that of --conf or the " \
 	      "environment's settings, or /run/craton/NAME/socket") \
 	FLAG(softhsm, "softhsm", "create a SoftHSM token; it keeps its keys in files") \
+	VALUE(software_keys, "software-keys", "allow|refuse", \
+	      "whether the slot stores new private and secret keys that are not resident") \
 	FLAG(ssh, "ssh", "print only the public key, as a line for authorized_keys") \
 	VALUE(through, "through", "NODE", \
 	      "the node whose token hands over the domain keys; default: the first that answers") \

@@ -40,6 +40,15 @@ void table_add(struct table *table, const char *format, ...)
 	va_end(arguments);
 }
 
+void table_add_rare(struct table *table, const char *title, const char *text)
+{
+	assert(table->filled == table->columns && table->columns < TABLE_COLUMNS_MAX);
+	table->has_rare_column = true;
+	snprintf(table->cells[table->rows - 1][table->columns], TABLE_CELL_SIZE, "%s", text);
+	if (!table->has_printed)
+		snprintf(table->cells[0][table->columns], TABLE_CELL_SIZE, "%s", title);
+}
+
 /* The columns that a cell takes on a terminal. Without the locale C.UTF-8, each character counts as
  * one. */
 static int measure_width(const char *text)
@@ -64,10 +73,13 @@ static void widen_column(struct table *table, size_t column)
 
 static void print_row(const struct table *table, size_t row, FILE *out)
 {
-	for (size_t column = 0; column < table->columns; column++) {
+	size_t columns = table->columns + table->has_rare_column;
+	for (size_t column = 0; column < columns; column++) {
 		const char *cell = table->cells[row][column];
+		if (column == table->columns && !*cell)
+			cell = "-";
 		escape_write(out, cell, strlen(cell), "");
-		if (column + 1 < table->columns)
+		if (column + 1 < columns)
 			fprintf(out, "%*s  ", table->widths[column] - measure_width(cell), "");
 	}
 	fputc('\n', out);
@@ -81,6 +93,7 @@ void table_flush(struct table *table, FILE *out)
 	for (size_t row = 0; row < table->rows; row++)
 		print_row(table, row, out);
 	table->rows = 0;
+	table->has_printed = true;
 	uselocale(before);
 	if (utf8)
 		freelocale(utf8);

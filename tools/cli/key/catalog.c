@@ -1,4 +1,5 @@
 #include "tools/cli/key/catalog.h"
+#include "common/cryptoki/resident_key.h"
 #include "tools/cli/slot/slots.h"
 #include <stdlib.h>
 #include <string.h>
@@ -60,6 +61,30 @@ static struct key_object take_entry(Craton__InventoryEntry *entry, bool is_destr
 	return object;
 }
 
+/* Gives a resident key the attribute that a client would read through the module. */
+static enum err add_holders(const Craton__InventoryEntry *entry, struct key_object *object,
+                            struct complaint *complaint)
+{
+	if (entry->resident_identity.len != RESIDENT_IDENTITY_SIZE)
+		return ERR_OK;
+
+	struct buf value;
+	buf_init(&value, ATTRIBUTE_SIZE_MAX);
+	buf_add(&value, entry->resident_identity.data, RESIDENT_IDENTITY_SIZE);
+	for (size_t i = 0; entry->holders && i < entry->holders->n_nodes; i++) {
+		if (i > 0)
+			buf_add_u8(&value, ',');
+		buf_add(&value, entry->holders->nodes[i], strlen(entry->holders->nodes[i]));
+	}
+
+	enum err err = ERR_NO_MEMORY;
+	if (!value.failed)
+		err = attribute_list_set(&object->attributes, CKA_CRATON_RESIDENT, value.data,
+		                         value.size);
+	buf_finish(&value);
+	return err == ERR_OK ? ERR_OK : complain(complaint, err, "out of memory");
+}
+
 static enum err walk_slot(struct catalog *catalog, uint32_t slot, const struct catalog_query *query,
                           catalog_visitor *visit, void *context, struct complaint *complaint)
 {
@@ -86,7 +111,9 @@ static enum err walk_slot(struct catalog *catalog, uint32_t slot, const struct c
 		for (size_t i = 0; err == ERR_OK && left && i < page->n_entries; i++, left--) {
 			struct key_object object = take_entry(page->entries[i],
 			                                      query->is_destroyed);
-			err = visit(context, &object, complaint);
+			err = add_holders(page->entries[i], &object, complaint);
+			if (err == ERR_OK)
+				err = visit(context, &object, complaint);
 			key_object_finish(&object);
 		}
 		has_more = page->more;
@@ -115,7 +142,7 @@ static enum err walk_inventory(struct catalog *catalog, const struct catalog_que
 static CK_RV read_object(const struct key_session *session, struct key_object *object)
 {
 	static const CK_ATTRIBUTE_TYPE types[] = { KEY_INVENTORY_ATTRIBUTES, CKA_TOKEN,
-		                                   CKA_CRATON_KMIP };
+		                                   CKA_CRATON_KMIP, CKA_CRATON_RESIDENT };
 	char text[ID_TEXT_SIZE] = "";
 	CK_RV rv = CKR_BUFFER_TOO_SMALL;
 	/* a value has grown since its size was read, as the label does in a rotation */

@@ -92,6 +92,10 @@ void catalog_print_doubts(const struct catalog *catalog);
 	KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), \
 		KEY_ATTRIBUTE_NUMBER(CKA_KEY_TYPE, CKK_AES), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true)
 
+/* The attributes for a query's `match` that select all resident keys, and few other objects. */
+#define CATALOG_RESIDENT_KEYS \
+	KEY_ATTRIBUTE_BOOL(CKA_DESTROYABLE, false), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true)
+
 struct catalog_query {
 	/* The id of the slot to search, or 0 for all slots. */
 	uint32_t slot;

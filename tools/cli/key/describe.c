@@ -69,13 +69,12 @@ static const struct {
 	{ CKK_SLH_DSA, "slh-dsa", false },
 };
 
-static bool name_curve(const struct found_key *key, struct key_text *out)
+static bool name_curve(struct bytes curve, struct key_text *out)
 {
-	int nid = NID_undef;
-	for (size_t i = 0; i < key->count && nid == NID_undef; i++)
-		if (key_object_bytes(&key->parts[i].object, CKA_EC_PARAMS).size)
-			nid = openssl_key_find_curve(
-				key_object_bytes(&key->parts[i].object, CKA_EC_PARAMS));
+	if (!curve.size)
+		return false;
+
+	int nid = openssl_key_find_curve(curve);
 	ERR_clear_error();
 	if (nid == NID_undef)
 		return false;
@@ -107,6 +106,23 @@ static bool is_secret_data(const struct key_object *object)
 	return key_object_class(object) == CKO_DATA && key_object_is_kmip(object);
 }
 
+struct key_text key_describe_bare_type(uint64_t type, uint64_t bits, struct bytes curve)
+{
+	struct key_text out;
+	if (name_curve(curve, &out))
+		return out;
+
+	snprintf(out.text, sizeof out.text, "0x%" PRIx64, type);
+	for (size_t i = 0; i < COUNT(type_names); i++) {
+		if (type_names[i].type == type && type_names[i].has_size && bits)
+			snprintf(out.text, sizeof out.text, "%s-%" PRIu64, type_names[i].name,
+			         bits);
+		else if (type_names[i].type == type)
+			snprintf(out.text, sizeof out.text, "%s", type_names[i].name);
+	}
+	return out;
+}
+
 struct key_text key_describe_type(const struct found_key *key)
 {
 	const struct attribute_list *attributes = &key->parts[0].object.attributes;
@@ -116,10 +132,13 @@ struct key_text key_describe_type(const struct found_key *key)
 	struct key_text out = { "-" };
 	if (is_secret_data(&key->parts[0].object))
 		return (struct key_text){ "secret-data" };
-	if (!key_object_is_key(&key->parts[0].object) || name_curve(key, &out) ||
-	    name_parameter_set(attributes, &out))
+	if (!key_object_is_key(&key->parts[0].object))
 		return out;
-	snprintf(out.text, sizeof out.text, "0x%" PRIx64, type);
+	for (size_t i = 0; i < key->count; i++)
+		if (name_curve(key_object_bytes(&key->parts[i].object, CKA_EC_PARAMS), &out))
+			return out;
+	if (name_parameter_set(attributes, &out))
+		return out;
 	/* an imported key may have any */
 	bool has_hash_size = size == 32 || size == 48 || size == 64;
 	/* from `craton key create --type hmac-…` */
@@ -128,14 +147,7 @@ struct key_text key_describe_type(const struct found_key *key)
 		snprintf(out.text, sizeof out.text, "hmac-sha%" PRIu64, size * 8);
 		return out;
 	}
-	for (size_t i = 0; i < COUNT(type_names); i++) {
-		if (type_names[i].type == type && type_names[i].has_size && size)
-			snprintf(out.text, sizeof out.text, "%s-%" PRIu64, type_names[i].name,
-			         size * 8);
-		else if (type_names[i].type == type)
-			snprintf(out.text, sizeof out.text, "%s", type_names[i].name);
-	}
-	return out;
+	return key_describe_bare_type(type, size * 8, (struct bytes){ "", 0 });
 }
 
 const char *key_describe_class(const struct key_object *object)
@@ -179,6 +191,11 @@ const char *key_describe_backup(const struct key_object *object)
 		[CK_CRATON_BACKUP_OLDER] = "older",
 		[CK_CRATON_BACKUP_HAS] = "saved",
 	};
+	bool is_saved = object->backup_state == CK_CRATON_BACKUP_HAS ||
+	                object->backup_state == CK_CRATON_BACKUP_OLDER;
+	if (is_saved && key_object_is_resident(object))
+		return "record-only";
+
 	return words[object->backup_state < COUNT(words) ? object->backup_state
 	                                                 : CK_CRATON_BACKUP_UNKNOWN];
 }
@@ -248,6 +265,16 @@ void key_describe_begin_table(struct table *table)
 	table_init(table, "SLOT LABEL ID TYPE VERSION STATE CREATED BY LAST-USE BACKUP");
 }
 
+static void add_holders_cell(struct table *table, struct bytes holders)
+{
+	char text[TABLE_CELL_SIZE] = "none";
+	if (holders.size)
+		snprintf(text, sizeof text, "%.*s", (int)holders.size, (const char *)holders.data);
+	if (holders.size >= sizeof text)
+		memcpy(text + sizeof text - sizeof "...", "...", sizeof "...");
+	table_add_rare(table, "HOLDERS", text);
+}
+
 void key_describe_add_row(struct table *table, const struct catalog *catalog,
                           const struct found_key *key, bool wants_object)
 {
@@ -275,6 +302,8 @@ void key_describe_add_row(struct table *table, const struct catalog *catalog,
 	          : key_has_whole_history(key) ? "never"
 	                                       : "unknown");
 	table_add(table, "%s", owner->is_destroyed ? "-" : key_describe_backup(owner));
+	if (key_object_is_resident(owner))
+		add_holders_cell(table, key_object_holders(owner));
 }
 
 void key_describe_print_table(FILE *out, const struct catalog *catalog,
@@ -321,6 +350,27 @@ static bool is_in_backup(const struct found_key *key)
 	        !(key_object_version(owner) && key->state == KEY_ACTIVE));
 }
 
+/* No backup has a resident key itself, so a script that trusts "in_backup" must read false. */
+static void put_resident_facts(json_t *object, const struct key_object *owner)
+{
+	struct bytes identity = key_object_identity(owner);
+	json_put_bool(object, "resident", true);
+	json_put(object, "identity", json_from_bytes(identity.data, identity.size));
+	json_put_bool(object, "record_in_backup",
+	              json_is_true(json_object_get(object, "in_backup")));
+	json_put_bool(object, "in_backup", false);
+
+	json_t *holders = json_put(object, "holders", json_array());
+	struct bytes names = key_object_holders(owner);
+	const char *text = names.data;
+	for (size_t start = 0, end = 0; start < names.size; start = ++end) {
+		while (end < names.size && text[end] != ',')
+			end++;
+		json_append(holders,
+		            key_describe_label_json((struct bytes){ text + start, end - start }));
+	}
+}
+
 json_t *key_describe_json(const struct catalog *catalog, const struct found_key *key)
 {
 	const struct key_object *owner = &key->parts[0].object;
@@ -351,6 +401,8 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 		json_put(object, "in_backup",
 		         owner->backup_state ? json_boolean(is_in_backup(key)) : json_null());
 	}
+	if (key_object_is_resident(owner))
+		put_resident_facts(object, owner);
 	return object;
 }
 

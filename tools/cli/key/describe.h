@@ -28,6 +28,12 @@ struct key_text key_describe_label(const struct key_object *object);
  */
 struct key_text key_describe_type(const struct found_key *key);
 
+/*
+ * Works like key_describe_type for a key of which only the CKA_KEY_TYPE, the size and the
+ * CKA_EC_PARAMS are known. `bits` may be 0, and `curve` may be empty.
+ */
+struct key_text key_describe_bare_type(uint64_t type, uint64_t bits, struct bytes curve);
+
 /* Returns the object's class in words, such as "secret key" or "certificate". */
 const char *key_describe_class(const struct key_object *object);
 
@@ -39,7 +45,7 @@ struct key_text key_describe_state(const struct found_key *key);
 
 /*
  * Returns a word that says whether the latest backup has the object: "saved", "older" (the object
- * has changed since), "none" or "unknown".
+ * has changed since), "none" or "unknown". A saved resident key gets "record-only".
  */
 const char *key_describe_backup(const struct key_object *object);
 

@@ -17,6 +17,13 @@ static bool is_destroyable(const struct key_object *object)
 static enum err check_key(const struct found_key *key, struct complaint *complaint)
 {
 	const struct key_object *owner = &key->parts[0].object;
+	if (key_object_is_resident(owner))
+		return complain(complaint, ERR_REFUSED,
+		                "the key %s is resident, and Craton never destroys a key in its "
+		                "owner's tokens; an administrator takes it out of the slot with "
+		                "`craton key detach %s --slot %" PRIu32 "`",
+		                key_describe_label(owner).text, key_describe_id(owner, true).text,
+		                owner->slot);
 	if (!is_destroyable(owner))
 		return complain(complaint, ERR_REFUSED,
 		                "the %s %s (id %s) cannot be destroyed (CKA_DESTROYABLE is false); "

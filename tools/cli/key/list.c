@@ -11,6 +11,7 @@
 struct listing {
 	struct catalog *catalog;
 	bool is_json;
+	bool has_resident_keys;
 	struct table table;
 	FILE *entry; /* one key's JSON */
 	char *entry_text;
@@ -57,6 +58,7 @@ static enum err print_key(struct listing *listing, struct key_member *parts, siz
 		err = print_json_entry(listing, &key, complaint);
 	else if (err == ERR_OK)
 		key_describe_add_row(&listing->table, listing->catalog, &key, false);
+	listing->has_resident_keys |= key_object_is_resident(&parts->object);
 	if (++listing->count % BLOCK_ROWS == 0 && !listing->is_json)
 		table_flush(&listing->table, stdout);
 	return err == ERR_OK ? check_output(listing, complaint) : err;
@@ -160,6 +162,9 @@ static enum err print_list(struct listing *listing, uint32_t slot, struct compla
 	if (err == ERR_OK && listing->is_json)
 		fputs(listing->count ? "\n]}\n" : "{\"keys\":[]}\n", stdout);
 	fflush(stdout);
+	if (err == ERR_OK && listing->has_resident_keys && !listing->is_json)
+		fprintf(stderr, "craton: a key with HOLDERS is resident: it is only in these "
+		                "members' tokens, and a backup has its record but not the key\n");
 	return err == ERR_OK ? check_output(listing, complaint) : err;
 }
 

@@ -2,6 +2,7 @@
 #include "common/base/clock.h"
 #include "tools/keys/version_store.h"
 #include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/resident_key.h"
 #include "common/messages/bytes.h"
 #include <string.h>
 
@@ -50,6 +51,30 @@ struct bytes key_object_bytes(const struct key_object *object, CK_ATTRIBUTE_TYPE
 	return attribute && attribute->value.len
 	               ? (struct bytes){ attribute->value.data, attribute->value.len }
 	               : (struct bytes){ "", 0 };
+}
+
+bool key_object_is_resident(const struct key_object *object)
+{
+	return key_object_bytes(object, CKA_CRATON_RESIDENT).size >= RESIDENT_IDENTITY_SIZE;
+}
+
+struct bytes key_object_identity(const struct key_object *object)
+{
+	if (!key_object_is_resident(object))
+		return (struct bytes){ "", 0 };
+
+	struct bytes value = key_object_bytes(object, CKA_CRATON_RESIDENT);
+	return (struct bytes){ value.data, RESIDENT_IDENTITY_SIZE };
+}
+
+struct bytes key_object_holders(const struct key_object *object)
+{
+	if (!key_object_is_resident(object))
+		return (struct bytes){ "", 0 };
+
+	struct bytes value = key_object_bytes(object, CKA_CRATON_RESIDENT);
+	return (struct bytes){ (const char *)value.data + RESIDENT_IDENTITY_SIZE,
+		               value.size - RESIDENT_IDENTITY_SIZE };
 }
 
 static bool is_same(const struct key_object *a, const struct key_object *b, CK_ATTRIBUTE_TYPE type)

@@ -23,7 +23,7 @@ struct key_object {
 
 	/*
 	 * The attributes in KEY_INVENTORY_ATTRIBUTES. A KMIP object also has at least the head of
-	 * its KMIP record here.
+	 * its KMIP record here, and a resident key has CKA_CRATON_RESIDENT.
 	 */
 	struct attribute_list attributes;
 
@@ -64,6 +64,15 @@ CK_OBJECT_CLASS key_object_class(const struct key_object *object);
 bool key_object_is_key(const struct key_object *object);
 
 bool key_object_is_kmip(const struct key_object *object);
+
+/* Returns true for a key that stays in its owner's tokens (docs/resident.md). */
+bool key_object_is_resident(const struct key_object *object);
+
+/* Returns the identity of a resident key. It is empty for any other object. */
+struct bytes key_object_identity(const struct key_object *object);
+
+/* Returns the names of a resident key's holders, with commas between them. A holder may be down. */
+struct bytes key_object_holders(const struct key_object *object);
 
 /*
  * Returns the object's current KMIP state, by this host's clock, or 0 if it is not a KMIP object.

@@ -165,6 +165,22 @@ static void print_part(const struct key_object *object)
 	print_flags("  flags:", object, other_flags, COUNT(other_flags));
 }
 
+static void print_resident_facts(const struct key_object *owner)
+{
+	struct bytes identity = key_object_identity(owner);
+	struct bytes holders = key_object_holders(owner);
+
+	printf("%-12s%s\n", "identity:", hex_format(identity.data, identity.size).text);
+	if (holders.size)
+		print_label("holders:", holders);
+	else
+		printf("%-12snone, so its calls fail; see `craton key offered`\n", "holders:");
+
+	printf("%-12s%s; the key is resident in its holders' tokens, and a backup has its record "
+	       "but not the key\n",
+	       "backup:", key_describe_backup(owner));
+}
+
 static void print_key(const struct catalog *catalog, const struct found_key *key)
 {
 	const struct key_object *owner = &key->parts[0].object;
@@ -174,7 +190,9 @@ static void print_key(const struct catalog *catalog, const struct found_key *key
 	if (key_object_version(owner))
 		printf("%-12s%" PRIu32 "\n", "version:", key_object_version(owner));
 	printf("%-12s%s\n", "state:", key_describe_state(key).text);
-	if (!owner->is_destroyed)
+	if (key_object_is_resident(owner))
+		print_resident_facts(owner);
+	else if (!owner->is_destroyed)
 		printf("%-12s%s%s\n", "backup:", key_describe_backup(owner),
 		       owner->backup_state == CK_CRATON_BACKUP_LACKS
 		               ? "; the key is in no backup until `craton backup save` or `follow` "

@@ -16,7 +16,8 @@ static enum err find_destroyed(struct catalog *catalog, struct key_search *searc
 		         "no destroyed key %s is kept. `craton status` shows the grace period. The "
 		         "keys of a slot that was removed or "
 		         "initialised come back with `craton slot undelete`; a restore loses those "
-		         "that are newer than its backup",
+		         "that are newer than its backup. A detached key comes back with `craton "
+		         "key attach`",
 		         search->name->text);
 	return err;
 }

@@ -1,6 +1,7 @@
 /* craton slot access | set | remove | unlock | logout. */
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/quantity.h"
+#include "common/wire/levels.h"
 #include "tools/cli/slot/slots.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -74,6 +75,13 @@ enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
 		                "64KiB, 10MiB or 1GiB, or none");
 	if (login && strcmp(login, "yes") != 0 && strcmp(login, "no") != 0)
 		return complain(complaint, ERR_CONFIG, "--require-login: write yes or no");
+
+	const char *software = options->software_keys;
+	if (software && strcmp(software, "allow") != 0 && strcmp(software, "refuse") != 0)
+		return complain(complaint, ERR_CONFIG, "--software-keys: write allow or refuse");
+
+	out->sets_refuses_software_keys = software != NULL;
+	out->refuses_software_keys = software && strcmp(software, "refuse") == 0;
 	out->sets_objects_max = options->max_objects != NULL;
 	out->sets_bytes_max = options->max_bytes != NULL;
 	out->sets_requires_login = login != NULL;
@@ -83,7 +91,16 @@ enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
 
 bool slot_sets_limits(const Craton__SlotSet *limits)
 {
-	return limits->sets_objects_max || limits->sets_bytes_max || limits->sets_requires_login;
+	return limits->sets_objects_max || limits->sets_bytes_max || limits->sets_requires_login ||
+	       limits->sets_refuses_software_keys;
+}
+
+enum err slot_require_software_level(struct admin *admin, const Craton__SlotSet *limits,
+                                     struct complaint *complaint)
+{
+	if (!limits->sets_refuses_software_keys)
+		return ERR_OK;
+	return slots_require_level(admin, RESIDENT_LEVEL, "rules for software keys", complaint);
 }
 
 static enum err set_limits(struct admin *admin, const struct options *options,
@@ -93,8 +110,10 @@ static enum err set_limits(struct admin *admin, const struct options *options,
 	enum err err = slot_parse_limits(options, &body, complaint);
 	if (err == ERR_OK && !slot_sets_limits(&body))
 		return complain(complaint, ERR_CONFIG,
-		                "slot set: nothing to set; use --max-objects, --max-bytes or "
-		                "--require-login");
+		                "slot set: nothing to set; use --max-objects, --max-bytes, "
+		                "--require-login or --software-keys");
+	if (err == ERR_OK)
+		err = slot_require_software_level(admin, &body, complaint);
 	body.slot = slot->slot;
 	if (err == ERR_OK &&
 	    (err = admin_mutate(admin, REQUEST_FOR(slot_set, &body), NULL, complaint)) == ERR_OK)

@@ -175,6 +175,8 @@ static enum err complete_slot(struct admin *admin, const struct new_slot *slot, 
 			id, cause.text);
 	printf("slot %" PRIu32 " serial %s\n", id, serial);
 	fflush(stdout);
+	if (!body.sets_refuses_software_keys && slot_fetch_software_refusal(admin, id))
+		fprintf(stderr, "craton: %s\n", slot_explain_software_refusal(id).text);
 	slot_put_result(admin, id);
 	json_put_text(json_result(), "label", slot->label);
 	json_put_text(json_result(), "serial", serial);
@@ -327,6 +329,8 @@ ADMIN_COMMAND(slot_create_run)(struct admin *admin, const struct options *option
 		err = who_require_level(admin, &slot.who, complaint);
 	if (err == ERR_OK && slot_sets_limits(&slot.limits))
 		err = slots_require_level(admin, QUOTA_LEVEL, "limits of slots", complaint);
+	if (err == ERR_OK)
+		err = slot_require_software_level(admin, &slot.limits, complaint);
 	if (err == ERR_OK && !options->label)
 		err = prompt_label(typed, sizeof typed, complaint);
 	if (err == ERR_OK)

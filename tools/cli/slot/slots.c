@@ -67,6 +67,29 @@ const Craton__SlotInfo *slot_with_id(const Craton__SlotListReply *list, uint64_t
 	return NULL;
 }
 
+struct complaint slot_explain_software_refusal(uint32_t id)
+{
+	struct complaint out;
+	complain(&out, ERR_REFUSED,
+	         "slot %" PRIu32 " refuses software keys: it stores no new private or secret key. "
+	         "An administrator attaches a key of the members' tokens with `craton key attach`, "
+	         "or runs `craton slot set %" PRIu32 " --software-keys allow`",
+	         id, id);
+	return out;
+}
+
+bool slot_fetch_software_refusal(struct admin *admin, uint32_t id)
+{
+	Craton__Reply *reply = NULL;
+	if (slots_fetch(admin, &reply, NULL) != ERR_OK)
+		return false;
+
+	const Craton__SlotInfo *slot = slot_with_id(reply->slot_list, id);
+	bool refuses = slot && slot->refuses_software_keys;
+	reply_free(reply);
+	return refuses;
+}
+
 bool slot_is_named(uint32_t slot, const char *label, const char *name)
 {
 	char id[16];
@@ -156,6 +179,8 @@ static void put_limits(json_t *object, const Craton__SlotInfo *slot)
 		json_put_unsigned(object, "max_bytes", slot->bytes_max);
 	if (slot->requires_login)
 		json_put_bool(object, "require_login", true);
+	if (slot->refuses_software_keys)
+		json_put_text(object, "software_keys", "refuse");
 }
 
 static void put_rights(json_t *object, const Craton__SlotInfo *slot)
@@ -189,11 +214,13 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 		          : slot->token_flags & CKF_USER_PIN_INITIALIZED ? "set"
 		                                                         : "not set");
 		table_add(&table, "%s", who);
-		if (!has_limits)
-			continue;
-		add_usage_cell(&table, slot->objects, slot->objects_max);
-		add_usage_cell(&table, slot->bytes, slot->bytes_max);
-		table_add(&table, "%s", slot->requires_login ? "required" : "-");
+		if (has_limits) {
+			add_usage_cell(&table, slot->objects, slot->objects_max);
+			add_usage_cell(&table, slot->bytes, slot->bytes_max);
+			table_add(&table, "%s", slot->requires_login ? "required" : "-");
+		}
+		if (slot->refuses_software_keys)
+			table_add_rare(&table, "SOFTWARE-KEYS", "refused");
 	}
 	table_print(&table, out);
 }

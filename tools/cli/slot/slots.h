@@ -63,14 +63,27 @@ enum err slots_require_level(struct admin *admin, uint32_t level, const char *su
 enum err who_require_level(struct admin *admin, const struct who *who, struct complaint *complaint);
 
 /*
- * Parses --max-objects, --max-bytes and --require-login into `out`. The caller sets out->slot.
- * Returns ERR_CONFIG for an invalid value.
+ * Parses --max-objects, --max-bytes, --require-login and --software-keys into `out`. The caller
+ * sets out->slot. Returns ERR_CONFIG for an invalid value.
  */
 enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
                            struct complaint *complaint);
 
 /* Returns true if `limits` changes at least one limit. */
 bool slot_sets_limits(const Craton__SlotSet *limits);
+
+/*
+ * Returns ERR_REFUSED if `limits` allows or refuses software keys, and the cluster has not been
+ * upgraded for that. An older node would ignore the setting.
+ */
+enum err slot_require_software_level(struct admin *admin, const Craton__SlotSet *limits,
+                                     struct complaint *complaint);
+
+/* Returns a sentence which says that the slot `id` refuses software keys, and what to do. */
+struct complaint slot_explain_software_refusal(uint32_t id);
+
+/* Returns true if the slot `id` refuses software keys, and false also if no member answers. */
+bool slot_fetch_software_refusal(struct admin *admin, uint32_t id);
 
 /* The description of a slot that is to be created. */
 struct new_slot {

@@ -1,0 +1,259 @@
+/* craton key attach: the command line, and the choice among the offered keys. */
+#include "tools/cli/resident/attach.h"
+#include "common/messages/bytes.h"
+#include "common/wire/levels.h"
+#include "tools/cli/slot/slots.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A shorter beginning of an identity could fit another key by chance. */
+#define IDENTITY_GIVEN_SIZE_MIN 12
+
+/* The parsed command line. `filter` points to the other fields. */
+struct attach_choice {
+	struct key_name name, id;
+	struct offer_filter filter;
+	bool wants_all;
+};
+
+static enum err parse_id(const char *text, struct attach_choice *choice,
+                         struct complaint *complaint)
+{
+	if (key_name_parse(text, &choice->id, NULL) == ERR_OK)
+		for (size_t i = 0; i < choice->id.filter_count; i++)
+			if (choice->id.filters[i].id.is_set)
+				choice->filter.id = &choice->id.filters[i].id;
+
+	if (!choice->filter.id)
+		return complain(complaint, ERR_USAGE,
+		                "key attach: --id takes pairs of hex digits, such as 0a1b");
+	return ERR_OK;
+}
+
+static enum err parse_choice(const struct options *options, struct attach_choice *out,
+                             struct complaint *complaint)
+{
+	*out = (struct attach_choice){ .wants_all = options->all };
+	out->filter.identity = options->identity;
+	out->filter.member = options->member;
+
+	bool names_key = options->operand || options->id || options->identity;
+	if (names_key == options->all)
+		return complain(complaint, ERR_USAGE,
+		                "key attach: either name a key or say --all; `craton key offered` "
+		                "lists the keys");
+	if (options->identity && strlen(options->identity) < IDENTITY_GIVEN_SIZE_MIN)
+		return complain(complaint, ERR_USAGE,
+		                "key attach: --identity takes at least the first %d characters "
+		                "that `craton key offered` shows",
+		                IDENTITY_GIVEN_SIZE_MIN);
+
+	enum err err = ERR_OK;
+	if (options->operand) {
+		err = key_name_parse(options->operand, &out->name, complaint);
+		out->filter.name = &out->name;
+	}
+	if (err == ERR_OK && options->id)
+		err = parse_id(options->id, out, complaint);
+	return err;
+}
+
+/* ---- Choosing */
+
+static enum err check_member(const struct offer_lists *lists, const char *name,
+                             struct complaint *complaint)
+{
+	for (size_t i = 0; i < lists->count; i++) {
+		const struct member_offers *member = &lists->members[i];
+		if (strcmp(member->name, name) != 0)
+			continue;
+		if (!member->reply)
+			return complain(complaint, ERR_CLOSED, "%s", member->complaint.text);
+		return ERR_OK;
+	}
+
+	return complain(complaint, ERR_NOT_FOUND,
+	                "the cluster has no member %s with a token; `craton member list` shows all",
+	                name);
+}
+
+static enum err refuse_missing_key(const struct attachment *job, const struct attach_choice *choice,
+                                   struct complaint *complaint)
+{
+	struct offer_filter any_slot = choice->filter;
+	any_slot.slot = 0;
+
+	struct merged_keys others;
+	const char *remark = "";
+	if (merged_keys_init(&others, &job->lists, &any_slot, NULL) == ERR_OK && others.count)
+		remark = ", only to another slot";
+	merged_keys_finish(&others);
+
+	offer_lists_warn_of_gaps(&job->lists);
+	return complain(complaint, ERR_NOT_FOUND,
+	                "no %s is offered to slot %" PRIu32 " \"%s\"%s; see `craton key offered`. "
+	                "Root offers a key with `cratond offer URI --slot %" PRIu32
+	                "`, on each node that holds it",
+	                choice->wants_all ? "key" : "such key", job->slot,
+	                catalog_get_slot_label(&job->catalog, job->slot), remark, job->slot);
+}
+
+static enum err check_one_key(const struct attachment *job, struct complaint *complaint)
+{
+	size_t different = 0;
+	for (size_t i = 0; i < job->keys.count; i++)
+		different += !job->keys.list[i].is_lookalike;
+	if (different <= 1)
+		return ERR_OK;
+
+	merged_keys_print(stderr, &job->catalog, &job->keys);
+	return complain(complaint, ERR_CONFIG,
+	                "the name fits %zu different keys, so none was attached; choose one with "
+	                "--id, --identity or --member",
+	                different);
+}
+
+static enum err choose_keys(struct attachment *job, const struct attach_choice *choice,
+                            struct complaint *complaint)
+{
+	enum err err = offer_lists_fetch(&job->catalog.admin, &job->lists, complaint);
+	if (err == ERR_OK && choice->filter.member)
+		err = check_member(&job->lists, choice->filter.member, complaint);
+	if (err == ERR_OK)
+		err = merged_keys_init(&job->keys, &job->lists, &choice->filter, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	if (!job->keys.count)
+		return refuse_missing_key(job, choice, complaint);
+	if (choice->wants_all)
+		return ERR_OK;
+	return check_one_key(job, complaint);
+}
+
+/* ---- Planning */
+
+static ProtobufCBinaryData get_field(const struct key_object *object, CK_ATTRIBUTE_TYPE type)
+{
+	struct bytes value = key_object_bytes(object, type);
+	return (ProtobufCBinaryData){ value.size, (uint8_t *)(uintptr_t)value.data };
+}
+
+/* The members' lists lack an attached key whose holders are down, or have lost it. */
+static enum err note_attached_key(void *context, struct key_object *object,
+                                  struct complaint *complaint)
+{
+	struct attachment *job = context;
+	struct bytes identity = key_object_identity(object);
+	(void)complaint;
+	if (!identity.size)
+		return ERR_OK;
+
+	const Craton__OfferedKey wanted = { .slot = object->slot,
+		                            .label = get_field(object, CKA_LABEL),
+		                            .key_id = get_field(object, CKA_ID),
+		                            .object_class = key_object_class(object) };
+	size_t count;
+	struct key_instance **named = merged_keys_find_name(&job->keys, &wanted, &count);
+	for (size_t i = 0; i < count; i++)
+		if (!bytes_equal(identity, bytes_of_field(named[i]->facts->identity)))
+			job->items[named[i]->key - job->keys.list].has_attached_namesake = true;
+	return ERR_OK;
+}
+
+static void plan_item(const struct merged_key *key, bool wants_all, struct attach_item *item)
+{
+	item->instance = key->instances;
+	item->identity = offered_format_identity(key->instances->facts);
+
+	for (size_t i = 0; i < key->count; i++) {
+		const Craton__OfferedKey *facts = key->instances[i].facts;
+		if (facts->object.len)
+			id_from_bytes(&item->object, facts->object.data, facts->object.len);
+		if (*facts->refusal && !*item->failure.text)
+			complain(&item->failure, ERR_REFUSED, "%s: %s",
+			         key->instances[i].member->name, facts->refusal);
+	}
+
+	if (key->is_attached)
+		item->state = ATTACH_DONE_EARLIER;
+	else if (key->is_lookalike)
+		item->state = ATTACH_SKIPPED;
+	else if (wants_all && (key->has_namesake || item->has_attached_namesake))
+		item->state = ATTACH_AMBIGUOUS;
+}
+
+static enum err plan_items(struct attachment *job, bool wants_all, struct complaint *complaint)
+{
+	job->items = calloc(job->keys.count + 1, sizeof *job->items);
+	if (!job->items)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	const CK_ATTRIBUTE match[] = { CATALOG_RESIDENT_KEYS };
+	const struct catalog_query query = { job->slot, KEY_TEMPLATE(match), false, 0 };
+	enum err err = catalog_walk(&job->catalog, &query, note_attached_key, job, complaint);
+
+	for (size_t i = 0; i < job->keys.count; i++)
+		plan_item(&job->keys.list[i], wants_all, &job->items[i]);
+	return err;
+}
+
+/* ---- The command */
+
+static enum err open_slot(struct attachment *job, const struct options *options,
+                          const struct key_name *name, struct complaint *complaint)
+{
+	struct catalog *catalog = &job->catalog;
+
+	enum err err = catalog_open(options, CATALOG_CURRENT_INVENTORY, NULL, catalog, complaint);
+	if (err == ERR_OK)
+		err = slots_require_level(&catalog->admin, RESIDENT_LEVEL, "resident keys",
+		                          complaint);
+	if (err == ERR_OK)
+		err = catalog_choose_slot(catalog, options, name, &job->slot, complaint);
+
+	if (err == ERR_OK && !job->slot)
+		return complain(complaint, ERR_USAGE,
+		                "key attach: --slot is missing; `craton key offered` shows the "
+		                "slot to which each key is offered");
+	return err;
+}
+
+/* The keys before a refused request are attached, so they are reported in any case. */
+static enum err attach_keys(struct attachment *job, struct complaint *complaint)
+{
+	struct complaint refusal = { "" };
+	if (attachment_send(job, &refusal) != ERR_OK)
+		command_failed(&refusal);
+
+	enum err err = attachment_report(job, complaint);
+	if (err != ERR_OK)
+		json_result_print();
+	return err;
+}
+
+COMMAND(key_attach_run)(const struct options *options, struct complaint *complaint)
+{
+	struct attach_choice choice;
+	enum err err = parse_choice(options, &choice, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct attachment job = { .slot = 0 };
+	err = open_slot(&job, options, &choice.name, complaint);
+	choice.filter.slot = job.slot;
+	if (err == ERR_OK)
+		err = choose_keys(&job, &choice, complaint);
+	if (err == ERR_OK)
+		err = plan_items(&job, choice.wants_all, complaint);
+	if (err == ERR_OK)
+		err = attach_keys(&job, complaint);
+
+	free(job.acts);
+	free(job.items);
+	merged_keys_finish(&job.keys);
+	offer_lists_finish(&job.lists);
+	catalog_close(&job.catalog);
+	return err;
+}

@@ -1,0 +1,60 @@
+/* The state of one `craton key attach`. attach.c chooses the keys, attach_send.c has the members
+ * attach them, and attach_report.c prints the result. */
+#pragma once
+#include "tools/cli/resident/offered_keys.h"
+
+enum attach_state {
+	/* The key is still to be attached. If it stays so, every attempt has failed. */
+	ATTACH_OPEN,
+
+	/* The key is a lookalike of another chosen key, and is neither sent nor reported. */
+	ATTACH_SKIPPED,
+
+	/* The key has a namesake, so it is attached only if the command names it. */
+	ATTACH_AMBIGUOUS,
+
+	ATTACH_WAITS_FOR_VOTES,
+	ATTACH_DONE,
+	ATTACH_DONE_EARLIER,
+};
+
+/* The progress of one chosen key. */
+struct attach_item {
+	enum attach_state state;
+
+	/* The instance that was sent last, or else the first one. */
+	const struct key_instance *instance;
+
+	/* True if the slot has another resident key with the same label and id. */
+	bool has_attached_namesake;
+
+	/* The attached key's object id and identity. */
+	struct id object;
+	struct hex_text identity;
+
+	/* The reason why the last attempt failed. It is empty if there was none. */
+	struct complaint failure;
+};
+
+struct attachment {
+	struct catalog catalog;
+	uint32_t slot;
+	struct offer_lists lists;
+
+	/* The chosen keys, and an item for each of them. */
+	struct merged_keys keys;
+	struct attach_item *items;
+
+	/* The ids of the acts that wait for approval. */
+	uint32_t *acts;
+	size_t act_count;
+};
+
+/* Sends each open key to the first member by name that offers it, and to the next one if that
+ * fails. Returns an error only if the cluster has refused a request, so that further ones would be
+ * of no use. */
+enum err attachment_send(struct attachment *job, struct complaint *complaint);
+
+/* Makes all members prove the attached keys, and prints the result for each key. Returns an error
+ * unless all keys are attached. */
+enum err attachment_report(struct attachment *job, struct complaint *complaint);
