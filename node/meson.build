@@ -42,7 +42,7 @@ subdir('login')
 subdir('crypt')
 # Checks of all that the settings name, and the user that the node's files belong to.
 node_config_lib = static_library('node-config',
-  'config/config_addresses.c', 'config/config_files.c', 'config/service_user.c', 'config/so_pin.c',
+  'config/config_addresses.c', 'config/config_files.c', 'config/service_user.c', 'config/so_pin.c', 'config/so_pin_guard.c',
   include_directories: top, dependencies: node_state_dep, c_args: escaped_output)
 node_config_dep = declare_dependency(link_with: node_config_lib, include_directories: top, dependencies: node_state_dep)
 # The domain keys for a further token, and joining by a code.

@@ -153,6 +153,9 @@ struct node {
 	 * (node/health/hardware.c). */
 	_Atomic uint64_t hardware_verdict;
 
+	/* True while the token checks an administrator's PIN (node/config/so_pin_guard.h). */
+	_Atomic bool is_trying_so_pin;
+
 	struct health *health;
 
 	/* The periodic check that the token still accepts its PIN (node/pin/pin_watch.h). */

@@ -39,6 +39,8 @@ enum outcome {
 	OUTCOME_TOO_MANY_ACTS,
 	OUTCOME_TOO_FEW_APPROVERS,
 	OUTCOME_NAME_TAKEN,  /* another KMIP object of the slot has the label */
+	OUTCOME_SOFTWARE_KEY, /* the slot refuses new stored keys (slot_limits.refuses_software_keys) */
+	OUTCOME_NEEDS_ROOT,  /* it would bring an administrator closer to resident keys (store/apply/holdings.h) */
 };
 
 struct request_record {
@@ -131,7 +133,7 @@ enum err directory_find_in_order(struct directory *directory, uint32_t slot, con
                                  bool with_private, uint64_t place, uint32_t count_max, Craton__FindReply *out);
 void directory_find_release(Craton__FindReply *reply);
 /* The attributes that an ObjectBrief carries: class, key type, what C_*Init has to check, sizes (CKA_MODULUS_BITS
- * also of a private key, though it has no such attribute). NULL without memory. */
+ * also of a private key, though it has no such attribute). A resident key gets an empty list of holders. NULL without memory. */
 void object_brief(const Craton__Object *object, Craton__ObjectBrief **out);
 enum err directory_slot(struct directory *directory, uint32_t slot, struct slot_record *out);
 /* Has a slot other than `except` an equal label? */

@@ -173,6 +173,9 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	record.version = index;
 	enum err err = table_setting_write_message(
 		directory, setting_name_member(SETTING_MEMBER, kept.id).text, &record.base);
+	if (err == ERR_OK && member_is_removed(member) && directory->level >= RESIDENT_LEVEL)
+		err = table_setting_remove(directory,
+		                           setting_name_member(SETTING_HOLDINGS, kept.id).text);
 	directory->members = index;
 	directory->news.has_setting = true;
 	return err;

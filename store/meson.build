@@ -20,7 +20,8 @@ store_records_deps = [audit_dep, backup_dep, events_pb_dep, sqlite_wal_dep,
   declare_dependency(sources: event_kinds)]
 store_records_lib = static_library('store-records',
   'backup_mark.c', 'certificates.c', 'era.c', 'grace.c', 'guesses.c', 'level.c', 'members.c',
-  'cluster_setting.c', 'renewals.c', 'retention.c', 'setting_types.c', 'size.c', 'slot_access.c',
+  'cluster_setting.c', 'renewals.c', 'resident.c', 'retention.c', 'setting_types.c', 'size.c',
+  'slot_access.c', 'read/resident.c',
   'audit/audit_event.c', 'audit/audit_objects.c', 'audit/audit_trail.c', 'read/audit_query.c',
   'read/brief.c', 'read/destroyed.c', 'read/find.c', 'read/find_keys.c', 'read/inventory.c',
   'read/read.c', 'read/settings.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'sql/check.c',
@@ -33,7 +34,8 @@ store_records_dep = declare_dependency(link_with: store_records_lib,
 
 # Which events need votes, and the votes themselves.
 store_approval_lib = static_library('store-approval',
-  'approval/approvers.c', 'approval/state.c', 'approval/votes.c', 'approval/words.c',
+  'approval/approvers.c', 'approval/key_words.c', 'approval/state.c', 'approval/votes.c',
+  'approval/words.c',
   dependencies: store_records_dep)
 store_approval_dep = declare_dependency(link_with: store_approval_lib,
   dependencies: store_records_dep)
@@ -41,7 +43,8 @@ store_approval_dep = declare_dependency(link_with: store_approval_lib,
 # The state machine: it applies events, and writes and reads snapshots and backups.
 store_lib = static_library('store',
   'directory.c', 'suspend.c', 'apply/apply.c', 'apply/destroyed.c', 'apply/destroyed_prune.c',
-  'apply/kmip_names.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/resident.c', 'apply/settings.c',
+  'apply/holdings.c', 'apply/kmip_names.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c',
+  'apply/resident.c', 'apply/settings.c',
   'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c', 'transfer/audit_heads.c',
   'transfer/export.c', 'transfer/import.c', 'transfer/refounding.c', 'transfer/snapshot.c',
   dependencies: store_approval_dep)

@@ -14,6 +14,10 @@ struct slot_limits {
 
 	/* True if every request that creates, changes or destroys an object needs a login. */
 	bool requires_login;
+
+	/* True if no new private or secret token key is stored in the slot. Resident keys can still
+	 * be attached (store/resident.h). */
+	bool refuses_software_keys;
 };
 
 /* An amount that counts against a quota: a number of token objects, and the sum of their packed

@@ -16,3 +16,16 @@ struct resident_entry {
  * on the number of other objects. Any thread may call this. The caller frees *out with free(). */
 enum err directory_resident_keys(struct directory *directory, struct resident_entry **out,
                                  size_t *count);
+
+/* Sets *has to true if `slot` has a private or secret key that is not resident. The time does not
+ * depend on the number of such keys. Any thread may call this. */
+enum err directory_has_sealed_keys(struct directory *directory, uint32_t slot, bool *has);
+
+/* Returns true if `attributes` are permitted for the resident key with this `record`. They must be
+ * those of a private, sensitive token key that cannot be extracted, copied or destroyed. The key
+ * must not wrap, nor have a use that the record lacks. */
+bool resident_attributes_fit(const Craton__ResidentRecord *record,
+                             const struct attribute_list *attributes);
+
+/* Returns true if `detach` names 1 to ATTACH_KEYS_MAX object ids, each once. */
+bool key_detach_is_well_formed(const Craton__KeyDetach *detach);

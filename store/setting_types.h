@@ -136,6 +136,10 @@
  * which counts the wrong PINs of each client (store/guesses.h). */
 #define SETTING_GUESSES "guesses."
 
+/* A prefix, followed by the decimal id of a slot to which keys are offered. The value is a u64, the
+ * log's time at which an administrator last ended the slot's lockouts. */
+#define SETTING_UNLOCKED "unlocked."
+
 /* ---- Records about approvals (store/approvals.h) */
 
 /* A prefix, followed by the name of an administrator who may vote on changes. The value is an

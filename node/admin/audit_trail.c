@@ -1,5 +1,6 @@
 /* The requests that read the audit trail and the list of keys, and the trail in a node's status. */
 #include "node/admin/admin_private.h"
+#include "node/holders.h"
 #include "node/request/contact.h"
 #include "node/usage/usage.h"
 #include "store/audit.h"
@@ -112,6 +113,22 @@ CK_RV answer_usage_flush(struct context *context)
 	                     : context_fail_err(context, err, "proposing the counts of uses");
 }
 
+static CK_RV name_holders(struct node *node, Craton__InventoryPage *page)
+{
+	for (size_t i = 0; i < page->n_entries; i++) {
+		Craton__InventoryEntry *entry = page->entries[i];
+		struct id id;
+		if (!entry->resident_identity.len ||
+		    !id_from_bytes(&id, entry->id.data, entry->id.len))
+			continue;
+
+		entry->holders = holders_describe(node->holders, &id);
+		if (!entry->holders)
+			return CKR_HOST_MEMORY;
+	}
+	return CKR_OK;
+}
+
 /* The request of `craton key list`. */
 CK_RV answer_inventory(struct context *context)
 {
@@ -128,5 +145,5 @@ CK_RV answer_inventory(struct context *context)
 		return context_fail_err(context, err, "reading the inventory");
 	context->reply->body_case = CRATON__REPLY__BODY_INVENTORY;
 	context->reply->inventory = page;
-	return CKR_OK;
+	return name_holders(context->node, page);
 }

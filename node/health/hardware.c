@@ -1,5 +1,7 @@
 #include "node/health/health.h"
+#include "node/holders.h"
 #include "node/proof/proof_view.h"
+#include "store/resident.h"
 
 /* node->hardware_verdict is one of these plus VERDICT_COUNT times the directory's index at which it
  * was found. */
@@ -51,6 +53,48 @@ enum err hardware_read_flags(struct node *node, CK_FLAGS *out)
 	enum err err = read_verdict(node, &verdict);
 	if (err == ERR_OK && (verdict == VERDICT_HARDWARE ||
 	                      (verdict == VERDICT_NO_RECORD && token_is_hardware(node->token))))
+		*out = CKF_HW_SLOT;
+	return err;
+}
+
+static bool has_second_token(const struct holder_view *view)
+{
+	for (size_t i = 0; i < view->count; i++)
+		if (view->members[i].holdings->has_second_token)
+			return true;
+	return false;
+}
+
+/* A token that is out of service may not have been asked for its flags, and serves no key. */
+static bool are_sources_hardware(const struct holder_view *view)
+{
+	bool has_hardware = false;
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__Holdings *holdings = view->members[i].holdings;
+		if (holdings->is_hardware)
+			has_hardware = true;
+		else if (!holdings->trouble[0])
+			return false;
+	}
+	return has_hardware;
+}
+
+enum err hardware_read_slot_flags(struct node *node, const struct slot_record *slot, CK_FLAGS *out)
+{
+	const struct holder_view *view = holders_borrow(node->holders);
+	bool seals_in_software = has_second_token(view);
+	bool is_hardware = are_sources_hardware(view);
+	holders_return(node->holders, view);
+	if (!seals_in_software)
+		return hardware_read_flags(node, out);
+
+	*out = 0;
+	if (!is_hardware || !slot->limits.refuses_software_keys)
+		return ERR_OK;
+
+	bool has_sealed_keys;
+	enum err err = directory_has_sealed_keys(node->directory, slot->slot, &has_sealed_keys);
+	if (err == ERR_OK && !has_sealed_keys)
 		*out = CKF_HW_SLOT;
 	return err;
 }

@@ -80,9 +80,14 @@ enum err node_check_domain(struct node *node, struct complaint *complaint);
 bool node_learn_domain(struct node *node);
 
 /* Sets *out to CKF_HW_SLOT if the slots of all members' tokens have that flag, and otherwise to 0.
- * The cluster's slots report this value. It comes from the members' records in the directory, so
+ * The value comes from the members' records in the directory, so
  * every member gives the same. It is 0 until the version gate opens.
  *
  * The function reads all records, unless the directory is unchanged since the last call. Returns
  * ERR_NO_MEMORY or ERR_IO on failure. */
 enum err hardware_read_flags(struct node *node, CK_FLAGS *out);
+
+/* Sets *out to the flags that `slot` reports. They are those of hardware_read_flags, unless a
+ * member has a second token. In such a cluster a slot has CKF_HW_SLOT only if it refuses software
+ * keys and has none, and all tokens with resident keys are hardware. */
+enum err hardware_read_slot_flags(struct node *node, const struct slot_record *slot, CK_FLAGS *out);

@@ -69,6 +69,12 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	change.allowed = context->request->slot_create->allowed;
 	change.n_allowed = context->request->slot_create->n_allowed;
 	event.level = get_list_level(change.allowed, change.n_allowed);
+
+	/* The directory knows of a second token only when its member has published that. */
+	change.refuses_software_keys = context->node->config->resident.module != NULL;
+	if (change.refuses_software_keys)
+		event.level = RESIDENT_LEVEL;
+
 	if (rv == CKR_OK)
 		rv = change_commit(context, key, &event, context->deadline, &record);
 	pin_verifier_finish(&so);
@@ -109,6 +115,15 @@ CK_RV answer_slot_create(struct context *context)
 		return CKR_PIN_LEN_RANGE;
 	if (!names_ok(context, body->allowed, body->n_allowed))
 		return CKR_FUNCTION_FAILED;
+
+	/* The slot could not refuse software keys yet. A new cluster opens its gate in a moment,
+	 * and craton repeats the request. */
+	if (context->node->config->resident.module &&
+	    directory_level(context->node->directory) < RESIDENT_LEVEL)
+		return context_fail(
+			context, CRATON__FAULT__FAULT_NOT_SERVING,
+			"this node has a second token, so new slots need " UPGRADE_ADVICE);
+
 	return change_is_known(context, &key, &record) ? created_slot(context, &record)
 	                                               : create_slot(context, &key);
 }
@@ -172,8 +187,16 @@ CK_RV answer_slot_unlock(struct context *context)
 {
 	Craton__SlotUnlocked change = CRATON__SLOT_UNLOCKED__INIT;
 	Craton__Event event = EVENT_OF(SLOT_UNLOCKED, slot_unlocked, &change);
+	struct request_record record;
 	change.slot = context->request->slot_unlock->slot;
-	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
+
+	CK_RV rv = change_once(context, &event, CKR_SLOT_ID_INVALID, &record);
+	if (record.outcome == OUTCOME_NEEDS_ROOT)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		                    "resident keys are offered to this slot, so administrators can "
+		                    "unlock it only once a day; wait for the lockout to end, or "
+		                    "run the command as root on a node's Unix socket");
+	return rv;
 }
 
 void audit_slot_unlock(struct audit *audit)
@@ -196,14 +219,19 @@ void audit_slot_logout(struct audit *audit)
 	          audit->target->slot_label);
 }
 
-/* A slot's quota, and whether its changes need a login. */
+/* A slot's quota, whether its changes need a login, and whether it stores software keys. */
 CK_RV answer_slot_set(struct context *context)
 {
 	Craton__Event event = EVENT_OF(SLOT_SET, slot_set, context->request->slot_set);
 	if (directory_level(context->node->directory) < QUOTA_LEVEL)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
 		                    "limits of slots need " UPGRADE_ADVICE);
-	event.level = QUOTA_LEVEL;
+
+	event.level = event.slot_set->sets_refuses_software_keys ? RESIDENT_LEVEL : QUOTA_LEVEL;
+	if (directory_level(context->node->directory) < event.level)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		                    "--software-keys needs " UPGRADE_ADVICE);
+
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 
@@ -213,17 +241,23 @@ static const char *format_limit(char out[24], bool is_set, uint64_t limit)
 	return !is_set ? "-" : limit ? out : "none";
 }
 
+static const char *format_switch(bool is_set, bool is_on)
+{
+	if (!is_set)
+		return "-";
+	return is_on ? "yes" : "no";
+}
+
 void audit_slot_set(struct audit *audit)
 {
 	const Craton__SlotSet *body = audit->request->slot_set;
 	char objects[24], bytes[24];
 	log_audit(audit,
 	          "change slot limits slot=%u label=\"%s\" max_objects=%s max_bytes=%s "
-	          "require_login=%s",
+	          "require_login=%s software_keys=%s",
 	          audit->target->slot, audit->target->slot_label,
 	          format_limit(objects, body->sets_objects_max, body->objects_max),
 	          format_limit(bytes, body->sets_bytes_max, body->bytes_max),
-	          !body->sets_requires_login ? "-"
-	          : body->requires_login     ? "yes"
-	                                     : "no");
+	          format_switch(body->sets_requires_login, body->requires_login),
+	          format_switch(body->sets_refuses_software_keys, !body->refuses_software_keys));
 }

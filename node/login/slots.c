@@ -89,6 +89,7 @@ static bool describe_slot(Craton__SlotInfo *info, const struct slot_record *slot
 	info->objects_max = slot->limits.objects_max;
 	info->bytes_max = slot->limits.bytes_max;
 	info->requires_login = slot->limits.requires_login;
+	info->refuses_software_keys = slot->limits.refuses_software_keys;
 	info->objects = slot->usage.objects;
 	info->bytes = slot->usage.bytes;
 	return info->label && info->serial && info->manufacturer && info->model;
@@ -128,7 +129,7 @@ CK_RV answer_slot_info(struct context *context)
 	err = token_flags(context, &slot, false, &flags);
 	if (err == ERR_OK && context->request->slot_info &&
 	    context->request->slot_info->wants_slot_flags)
-		err = hardware_read_flags(context->node, &slot_flags);
+		err = hardware_read_slot_flags(context->node, &slot, &slot_flags);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
 	Craton__SlotInfo *info = REPLY_BODY(context->reply, SLOT_INFO, slot_info);

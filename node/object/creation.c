@@ -1,7 +1,10 @@
 #include "node/object/creation.h"
+#include "backend/key/physical.h"
 #include "backend/key/use/usable.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
 #include "node/proof/proof.h"
 #include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/parameter_set.h"
@@ -132,6 +135,45 @@ static CK_RV check_kind(struct context *context, const Craton__Object *object)
 	return creation == CREATION_GENERATE ? CKR_MECHANISM_INVALID : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
+static bool is_stored(const Craton__Object *object)
+{
+	struct attribute_list view = object_list(object);
+	return attribute_list_bool(&view, CKA_TOKEN, false);
+}
+
+static bool is_stored_key(const Craton__Object *object)
+{
+	CK_OBJECT_CLASS class = object_class(object);
+	return is_stored(object) && (class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY);
+}
+
+/* The directory refuses such a key too, but only when it is in the log on every disk. The node
+ * first catches up, because an earlier attempt of the request may have stored the key, or the slot
+ * may allow it by now. */
+static CK_RV refuse_software_key(struct context *context)
+{
+	static struct seldom seldom;
+	struct slot_record slot;
+	unsigned untold;
+
+	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
+	if (err == ERR_OK)
+		err = directory_slot(context->node->directory, context->request->slot, &slot);
+	if (err == ERR_NOT_FOUND)
+		return CKR_SLOT_ID_INVALID;
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "refusing a key");
+	if (!slot.limits.refuses_software_keys)
+		return CKR_OK;
+
+	if (seldom_may_tell(&seldom, &untold))
+		log_warn("node",
+		         "software key refused slot=%u client=%s do=\"to allow such keys, run "
+		         "`craton slot set %u --software-keys yes`\" suppressed=%u",
+		         slot.slot, context->client->name, slot.slot, untold);
+	return CKR_TOKEN_WRITE_PROTECTED;
+}
+
 CK_RV creation_add(struct creation *creation, const struct id *id,
                    struct attribute_list *attributes)
 {
@@ -141,7 +183,11 @@ CK_RV creation_add(struct creation *creation, const struct id *id,
 
 	creation->objects[creation->count++] = object;
 	object->defers_check_value = deferred_check_is_allowed(creation->context, object);
-	return check_kind(creation->context, object);
+
+	CK_RV rv = CKR_OK;
+	if (creation->refuses_software_keys && is_stored_key(object))
+		rv = refuse_software_key(creation->context);
+	return rv == CKR_OK ? check_kind(creation->context, object) : rv;
 }
 
 /* The curve of an unwrapped key is known only now. */
@@ -173,12 +219,6 @@ static void destroy_objects(struct creation *creation)
 	for (size_t i = 0; i < creation->count; i++)
 		object_destroy(creation->objects[i]);
 	creation->count = 0;
-}
-
-static bool is_stored(const Craton__Object *object)
-{
-	struct attribute_list view = object_list(object);
-	return attribute_list_bool(&view, CKA_TOKEN, false);
 }
 
 static CK_RV seal_session_objects(struct creation *creation)
@@ -346,6 +386,7 @@ static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done
 		return context_fail_err(context, err, "reading the slot");
 
 	creation->life = slot.life;
+	creation->refuses_software_keys = slot.limits.refuses_software_keys;
 	return CKR_OK;
 }
 

@@ -31,6 +31,9 @@ struct creation {
 	 * The event carries it, so that the directory notices a C_InitToken in between. */
 	uint64_t life;
 
+	/* True if the slot refused new stored keys when the request began. */
+	bool refuses_software_keys;
+
 	/* The value of clock_us() when the request began. */
 	int64_t begun_us;
 
@@ -81,7 +84,8 @@ struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_
  *
  * Also checks that this node may create such a key (node/proof/proof.h). Sets FAULT_UNABLE if only
  * other members create this kind of key, and FAULT_BUSY if that is not known yet. Returns
- * CKR_MECHANISM_INVALID or CKR_ATTRIBUTE_VALUE_INVALID if no member creates it. */
+ * CKR_MECHANISM_INVALID or CKR_ATTRIBUTE_VALUE_INVALID if no member creates it, and
+ * CKR_TOKEN_WRITE_PROTECTED if the slot refuses to store it. */
 CK_RV creation_add(struct creation *creation, const struct id *id,
                    struct attribute_list *attributes);
 

@@ -1,6 +1,7 @@
 #include "node/object/object.h"
 #include "backend/key/physical.h"
 #include "common/cryptoki/kmip_head.h"
+#include "node/holders.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -194,5 +195,21 @@ CK_RV object_bare_brief(const struct id *id, Craton__ObjectBrief **out)
 	}
 
 	*out = brief;
+	return CKR_OK;
+}
+
+CK_RV object_name_holders(struct node *node, Craton__ObjectBrief *const *briefs, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		Craton__ObjectBrief *brief = briefs[i];
+		struct id id;
+		if (!brief->holders || !id_from_bytes(&id, brief->id.data, brief->id.len))
+			continue;
+
+		craton__key_holders__free_unpacked(brief->holders, NULL);
+		brief->holders = holders_describe(node->holders, &id);
+		if (!brief->holders)
+			return CKR_HOST_MEMORY;
+	}
 	return CKR_OK;
 }

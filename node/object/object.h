@@ -52,6 +52,10 @@ CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct 
  * CKR_HOST_MEMORY on failure. */
 CK_RV object_bare_brief(const struct id *id, Craton__ObjectBrief **out);
 
+/* Fills in the holders in each of the `count` object summaries that stands for a resident key.
+ * Returns CKR_HOST_MEMORY on failure. */
+CK_RV object_name_holders(struct node *node, Craton__ObjectBrief *const *briefs, size_t count);
+
 /* The value of Sealed.kind for an object without key material, whose seal is only a MAC. */
 #define SEALED_NO_KEY 0
 

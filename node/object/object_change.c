@@ -2,6 +2,7 @@
 #include "common/base/log/log_text.h"
 #include "node/object/creation.h"
 #include "node/request/audit.h"
+#include "store/resident.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -30,6 +31,18 @@ CK_RV object_check_key_info(const struct attribute_list *before,
 	return was.size ? CKR_ATTRIBUTE_VALUE_INVALID : key_info_set(after);
 }
 
+/* The standard's rules keep a resident key's other restrictions, but let any use be switched on. */
+static CK_RV check_resident_uses(const Craton__Object *before, const struct attribute_list *after)
+{
+	Craton__ResidentRecord *record = resident_record_unpack(before);
+	if (!record)
+		return CKR_HOST_MEMORY;
+
+	bool is_permitted = resident_attributes_fit(record, after);
+	craton__resident_record__free_unpacked(record, NULL);
+	return is_permitted ? CKR_OK : CKR_ATTRIBUTE_READ_ONLY;
+}
+
 static CK_RV changed_object(struct context *context, const struct found_object *found,
                             const struct id *id, const struct attribute_list *changes,
                             Craton__Object **out)
@@ -41,6 +54,8 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 			      attributes = { NULL, 0 }, secret = { NULL, 0 };
 	if (rv == CKR_OK)
 		rv = rules_change(&context->asker, &view, changes, &attributes);
+	if (rv == CKR_OK && object_is_resident(found->object))
+		rv = check_resident_uses(found->object, &attributes);
 	if (rv == CKR_OK)
 		rv = object_check_key_info(&view, changes, &attributes);
 	if (rv == CKR_OK)
@@ -86,7 +101,7 @@ static CK_RV answer_brief(struct context *context)
 	body->list = calloc(1, sizeof(Craton__ObjectBrief *));
 	CK_RV rv = body->list ? read_brief(context, &body->list[0]) : CKR_HOST_MEMORY;
 	body->n_list = rv == CKR_OK;
-	return rv;
+	return rv == CKR_OK ? object_name_holders(context->node, body->list, 1) : rv;
 }
 
 static CK_RV store_change(struct context *context, const struct id *key, Craton__Object *object,

@@ -275,7 +275,7 @@ CK_RV answer_find(struct context *context)
 	context->reply->body_case = CRATON__REPLY__BODY_FIND;
 	context->reply->find = body;
 	count_one(&context->node->counters, COUNTER_FIND);
-	return CKR_OK;
+	return object_name_holders(context->node, body->list, body->n_list);
 }
 
 /* 5.7: "The size is given in bytes and is a measure of how much token memory the object takes up."

@@ -213,6 +213,9 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 		return CKR_SESSION_READ_ONLY;
 	case OUTCOME_NAME_TAKEN:
 		return CKR_CRATON_NAME_TAKEN;
+	case OUTCOME_SOFTWARE_KEY:
+		return CKR_TOKEN_WRITE_PROTECTED;
+	case OUTCOME_NEEDS_ROOT:
 	case OUTCOME_STALE:
 	case OUTCOME_CONFLICT:
 	case OUTCOME_MALFORMED:

@@ -27,6 +27,8 @@ Craton__EventSource *source_describe(const struct context *context, struct reque
 
 	if (request_type(context->request)->creation)
 		describe_creation(context->request, out);
+	else if (context->request->body_case == BODY(KEY_ATTACH))
+		source->action = wire_text(request_type(context->request)->action);
 	return source;
 }
 

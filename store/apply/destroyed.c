@@ -1,10 +1,12 @@
 /* Destroyed objects and slots are kept, and undeleted. Both count towards their slot's quota all
  * the time. */
 #include "store/audit/audit_trail.h"
+#include "store/apply/holdings.h"
 #include "store/event.h"
 #include "store/apply/kmip_names.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
+#include "store/resident_private.h"
 #include "store/sql/search.h"
 #include <stdio.h>
 #include <string.h>
@@ -252,6 +254,8 @@ static enum err restore_slot(struct directory *directory, uint64_t index,
 	if (err == ERR_OK && destroyed->shelf >= SHELF_FIRST)
 		err = shelf_move(directory, destroyed->shelf, slot->slot);
 	if (err == ERR_OK)
+		err = resident_note_slot(directory, slot->slot);
+	if (err == ERR_OK)
 		err = quota_recount(directory, slot);
 	if (err == ERR_OK)
 		err = table_slot_change(directory, slot, access);
@@ -262,14 +266,18 @@ static enum err restore_slot(struct directory *directory, uint64_t index,
 }
 
 /* The slot's id must be vacant. So no session of a later life can see the objects of an earlier
- * one, not even for a moment. */
+ * one, not even for a moment.
+ *
+ * A life that C_InitToken has ended comes back with PINs that may have been replaced since, and the
+ * offers to the slot would hold for it. */
 static enum err undelete_slot(struct directory *directory, uint64_t index,
-                              const Craton__Destroyed *destroyed, const char *label,
+                              const Craton__Destroyed *destroyed, const Craton__Event *event,
                               struct request_record *record)
 {
+	const char *label = event->undelete->label;
 	struct slot_record slot;
 	struct slot_access access = { NULL, 0 };
-	bool is_taken = false;
+	bool is_taken = false, is_restricted = false;
 	enum err err = table_slot_read(directory, destroyed->slot, &slot);
 	if (err != ERR_NOT_FOUND) {
 		record->outcome = OUTCOME_STALE;
@@ -282,7 +290,11 @@ static enum err undelete_slot(struct directory *directory, uint64_t index,
 		snprintf(slot.label, sizeof slot.label, "%s", label);
 	if (err == ERR_OK)
 		err = slot_label_find(&directory->writer, slot.slot, slot.label, &is_taken);
-	if (is_taken)
+	if (err == ERR_OK && !destroyed->is_removed)
+		err = holdings_judge_sender(directory, event, &slot, &is_restricted);
+	if (is_restricted)
+		record->outcome = OUTCOME_NEEDS_ROOT;
+	else if (is_taken)
 		record->outcome = OUTCOME_CONFLICT;
 	else if (err == ERR_OK)
 		err = restore_slot(directory, index, destroyed, &slot, &access);
@@ -295,6 +307,7 @@ static enum err record_refusal(struct directory *directory, const Craton__Undele
 {
 	const char *word = outcome == OUTCOME_NOT_FOUND    ? "not-found"
 	                   : outcome == OUTCOME_NAME_TAKEN ? "name-taken"
+	                   : outcome == OUTCOME_NEEDS_ROOT ? "needs-root"
 	                                                   : "conflict";
 	return audit_append_change(
 		directory, &(struct audit_change){ .action = event->is_slot ? "slot.undelete"
@@ -305,7 +318,7 @@ static enum err record_refusal(struct directory *directory, const Craton__Undele
 
 /* OUTCOME_NOT_FOUND: not kept any more. OUTCOME_STALE: the slot of an object is gone, or in another
  * life; the id of a slot is in use. OUTCOME_CONFLICT: the id of an object, or the label of a slot,
- * is taken. OUTCOME_NAME_TAKEN. */
+ * is taken. OUTCOME_NAME_TAKEN. OUTCOME_NEEDS_ROOT. */
 static enum err apply_undelete(struct directory *directory, const Craton__Event *event,
                                struct request_record *record)
 {
@@ -321,7 +334,7 @@ static enum err apply_undelete(struct directory *directory, const Craton__Event 
 	if (destroyed && destroyed->object)
 		record->outcome = OUTCOME_NOT_FOUND;
 	else if (destroyed)
-		err = undelete_slot(directory, record->index, destroyed, change->label, record);
+		err = undelete_slot(directory, record->index, destroyed, event, record);
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err == ERR_OK && record->outcome != OUTCOME_DONE
 	               ? record_refusal(directory, change, record->outcome)

@@ -1,5 +1,7 @@
 /* Logins as the log has them: wrong PINs and right ones, locks undone, logins ended. */
 #include "common/base/array.h"
+#include "common/base/text/quantity.h"
+#include "store/apply/holdings.h"
 #include "store/event.h"
 #include "store/parts.h"
 #include <inttypes.h>
@@ -146,12 +148,38 @@ const struct event_kind event_login_failed = { apply_login_failed, NULL, NULL, E
 const struct event_kind event_login_succeeded = { apply_login_succeeded, NULL, NULL,
 	                                          EVENT_REVOKES_NOTHING };
 
+/* An administrator who could end lockouts at will could guess a PIN without limit. Once a day adds
+ * about as many guesses as the lockouts allow anyway. */
+static enum err limit_unlocks(struct directory *directory, const Craton__Event *event,
+                              const struct slot_record *slot, struct request_record *record)
+{
+	bool is_restricted;
+	enum err err = holdings_judge_sender(directory, event, slot, &is_restricted);
+	if (err != ERR_OK || !is_restricted)
+		return err;
+
+	struct setting_name name = setting_name_member(SETTING_UNLOCKED, slot->slot);
+	uint64_t last_ms, now_ms = (uint64_t)directory->state.time_ms;
+	err = setting_read_numbers(&directory->writer, name.text, &last_ms, 1);
+	if (err != ERR_OK)
+		return err;
+
+	uint64_t distance_ms = now_ms > last_ms ? now_ms - last_ms : last_ms - now_ms;
+	if (last_ms && distance_ms < QUANTITY_DAY_MS) {
+		record->outcome = OUTCOME_NEEDS_ROOT;
+		return ERR_OK;
+	}
+	return table_setting_write_numbers(directory, name.text, &now_ms, 1);
+}
+
 static enum err apply_slot_unlocked(struct directory *directory, const Craton__Event *event,
                                     struct request_record *record)
 {
 	struct slot_record slot;
 	enum err err = slot_find(directory, event->slot_unlocked->slot, 0, &slot, record);
-	if (record->outcome != OUTCOME_DONE)
+	if (record->outcome == OUTCOME_DONE)
+		err = limit_unlocks(directory, event, &slot, record);
+	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
 	err = table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_USER);
 	return err == ERR_OK ? table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_SO)

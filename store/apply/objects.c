@@ -3,32 +3,8 @@
 #include "store/apply/kmip_names.h"
 #include "store/destroyed_private.h"
 #include "common/messages/bytes.h"
+#include "store/resident_private.h"
 #include <string.h>
-
-static bool attributes_make_sense(const Craton__Object *object)
-{
-	if (object->n_attributes > ATTRIBUTES_MAX)
-		return false;
-
-	for (size_t i = 0; i < object->n_attributes; i++) {
-		const Craton__Attribute *attribute = object->attributes[i];
-		if (attribute->value.len > ATTRIBUTE_SIZE_MAX ||
-		    (i && object->attributes[i - 1]->type >= attribute->type))
-			return false;
-	}
-	return true;
-}
-
-/* Also sets *id. An id of zeros is invalid, because searches start after it. */
-bool object_is_well_formed(const Craton__Object *object, struct id *id)
-{
-	if (!object || !object->slot)
-		return false;
-	if (!id_from_bytes(id, object->id.data, object->id.len))
-		return false;
-
-	return !id_is_zero(id) && attributes_make_sense(object);
-}
 
 /* Checks all objects before the first row is written. ERR_REFUSED means that the event is
  * malformed. */
@@ -39,6 +15,8 @@ static enum err check_all(struct directory *directory, const Craton__ObjectCreat
 		struct id *id = &record->objects[i];
 		if (!object_is_well_formed(event->objects[i], id) ||
 		    event->objects[i]->slot != event->objects[0]->slot)
+			return ERR_REFUSED;
+		if (object_is_resident(event->objects[i]))
 			return ERR_REFUSED;
 
 		for (size_t k = 0; k < i; k++)
@@ -55,19 +33,33 @@ static enum err check_all(struct directory *directory, const Craton__ObjectCreat
 	return ERR_OK;
 }
 
-/* Checks that the slot exists, and is still in the life that the event names. */
-static enum err check_slot(struct directory *directory, uint32_t slot, uint64_t life,
+static bool has_key_to_seal(const Craton__ObjectCreated *event)
+{
+	for (size_t i = 0; i < event->n_objects; i++) {
+		struct attribute_list attributes = object_list(event->objects[i]);
+		CK_OBJECT_CLASS class = attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA);
+		if (class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY)
+			return true;
+	}
+	return false;
+}
+
+/* Checks that the slot exists, is still in the life that the event names, and takes such objects.
+ */
+static enum err check_slot(struct directory *directory, const Craton__ObjectCreated *event,
                            struct request_record *record)
 {
 	struct slot_record found;
-	enum err err = table_slot_read(directory, slot, &found);
+	enum err err = table_slot_read(directory, event->objects[0]->slot, &found);
 	if (err == ERR_NOT_FOUND) {
 		record->outcome = OUTCOME_NOT_FOUND;
 		return ERR_OK;
 	}
 
-	if (err == ERR_OK && life && life != found.life)
+	if (err == ERR_OK && event->life && event->life != found.life)
 		record->outcome = OUTCOME_STALE;
+	else if (err == ERR_OK && found.limits.refuses_software_keys && has_key_to_seal(event))
+		record->outcome = OUTCOME_SOFTWARE_KEY;
 	return err;
 }
 
@@ -105,7 +97,7 @@ static enum err apply_object_created(struct directory *directory, const Craton__
 	if (err == ERR_REFUSED)
 		record->outcome = OUTCOME_MALFORMED;
 	else if (err == ERR_OK && record->outcome == OUTCOME_DONE)
-		err = check_slot(directory, change->objects[0]->slot, change->life, record);
+		err = check_slot(directory, change, record);
 
 	for (size_t i = 0;
 	     err == ERR_OK && record->outcome == OUTCOME_DONE && i < change->n_objects; i++)
@@ -159,6 +151,8 @@ static enum err apply_object_updated(struct directory *directory, const Craton__
 
 	record->outcome = OUTCOME_DONE;
 	if (err == ERR_OK)
+		err = resident_judge_update(directory, &id, change->object, &record->outcome);
+	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = kmip_name_check(directory, change->object, record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = quota_charge(directory, change->object->slot, &id,
@@ -197,6 +191,13 @@ static enum err apply_object_destroyed(struct directory *directory, const Craton
 		record->outcome = OUTCOME_CONFLICT;
 		return ERR_OK;
 	}
+
+	/* Only KeyDetach removes a resident key. */
+	bool is_resident = false;
+	if (err == ERR_OK)
+		err = resident_find_key(directory, change->slot, &id, &is_resident);
+	if (is_resident)
+		return err;
 
 	if (err == ERR_OK)
 		err = destroyed_keep_object(directory, record->index, change->slot, &id, &is_kept);

@@ -128,6 +128,10 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 	if (change->sets_requires_login)
 		slot.limits.requires_login = change->requires_login;
 
+	/* A node of an earlier release passes this field on, but ignores it. */
+	if (change->sets_refuses_software_keys && directory->level >= RESIDENT_LEVEL)
+		slot.limits.refuses_software_keys = change->refuses_software_keys;
+
 	if (!was_counted || !quota_is_set(&slot.limits))
 		err = quota_recount(directory, &slot);
 	if (err != ERR_OK)
@@ -146,6 +150,9 @@ static enum err record_limits(struct event_record *record, const Craton__Event *
 	if (change->sets_requires_login)
 		audit_detail_add(&record->detail, " requires-login=%s",
 		                 change->requires_login ? "yes" : "no");
+	if (change->sets_refuses_software_keys && record->directory->level >= RESIDENT_LEVEL)
+		audit_detail_add(&record->detail, " software-keys=%s",
+		                 change->refuses_software_keys ? "no" : "yes");
 
 	return audit_record_slot(record, "slot.set");
 }

@@ -1,5 +1,6 @@
 /* A setting changes. Its audit record follows from its type (store/setting_types.h). */
 #include "store/audit/audit_trail.h"
+#include "store/apply/holdings.h"
 #include "store/event.h"
 #include "store/destroyed_private.h"
 #include <stdlib.h>
@@ -29,6 +30,8 @@ static enum err apply_setting(struct directory *directory, const Craton__Event *
 	if (setting_is_of_type(change->name, SETTING_MEMBER))
 		return ERR_OK;
 	enum err err = is_ruled_out(directory, change, &is_out);
+	if (err == ERR_OK && !is_out)
+		err = holdings_judge_setting(directory, change->name, &is_out);
 	record->outcome = is_out ? OUTCOME_CONFLICT : OUTCOME_DONE;
 	if (err != ERR_OK || is_out)
 		return err;

@@ -1,7 +1,9 @@
 /* Slots and their PINs. */
 #include "store/audit/audit_trail.h"
+#include "store/apply/holdings.h"
 #include "store/event.h"
 #include "store/destroyed_private.h"
+#include "store/resident_private.h"
 #include "store/slot_access.h"
 #include <stdio.h>
 #include <string.h>
@@ -108,8 +110,12 @@ static enum err apply_slot_created(struct directory *directory, const Craton__Ev
 	    (change->user_pin && !pin_makes_sense(change->user_pin)))
 		return ERR_OK;
 	enum err err = table_slot_next(directory, &slot.slot);
+	if (err == ERR_OK)
+		err = holdings_find_second_token(directory, &slot.limits.refuses_software_keys);
 	if (err != ERR_OK || slot.slot == 0)
 		return err;
+	if (change->refuses_software_keys && directory->level >= RESIDENT_LEVEL)
+		slot.limits.refuses_software_keys = true;
 	snprintf(slot.label, sizeof slot.label, "%s", change->label);
 	snprintf(slot.serial, sizeof slot.serial, "%s", change->serial);
 	set_pin(&slot.so, change->so_pin);
@@ -243,10 +249,23 @@ static enum err destroy_contents(struct directory *directory, uint64_t index, ui
 	                                         is_removed ? "with=slot.remove"
 	                                                    : "with=slot.init");
 	if (err == ERR_OK)
+		err = resident_note_slot(directory, slot);
+	if (err == ERR_OK)
 		err = destroyed_keep_slot(directory, index, slot, is_removed, &is_kept);
 	if (err == ERR_OK && !is_kept)
 		err = table_objects_remove_all(directory, slot);
 	return err == ERR_OK ? table_carried_remove_all(directory, slot) : err;
+}
+
+/* A slot with offers keeps its counts, or removing and undeleting it would end its lockouts. */
+static enum err forget_guesses(struct directory *directory, const struct slot_record *slot)
+{
+	bool is_offered;
+	enum err err = holdings_find_offer(directory, slot, &is_offered);
+	if (err != ERR_OK || is_offered)
+		return err;
+
+	return table_guesses_remove(directory, slot->slot);
 }
 
 static enum err apply_slot_removed(struct directory *directory, const Craton__Event *event,
@@ -258,7 +277,7 @@ static enum err apply_slot_removed(struct directory *directory, const Craton__Ev
 		return err;
 	err = destroy_contents(directory, record->index, slot.slot, true);
 	if (err == ERR_OK && directory->level >= LOGINS_LEVEL)
-		err = table_guesses_remove(directory, slot.slot);
+		err = forget_guesses(directory, &slot);
 	if (err == ERR_OK)
 		err = table_slot_remove(directory, slot.slot);
 	return err == ERR_OK ? news_reset(&directory->news, slot.slot) : err;

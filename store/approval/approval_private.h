@@ -78,6 +78,12 @@ enum err act_describe(struct directory *directory, const Craton__Approvals *stat
 /* Appends to `text` the description of the act that records `token` as a spare token. */
 void act_describe_spare(const Craton__SpareToken *token, struct buf *text);
 
+/* ---- store/approval/key_words.c */
+
+/* Appends to `text` the label and the identity of each key in `change`, which must have passed
+ * resident_judge_attachment. The order of the keys in the event does not matter. */
+enum err act_describe_keys(const Craton__KeysAttached *change, struct buf *text);
+
 /* ---- store/approval/votes.c */
 
 /* Returns true if `event` comes from an administrator on a node's Unix socket, who has no

@@ -11,6 +11,7 @@
 #include "store/members.h"
 #include "store/parts.h"
 #include "store/cluster_setting.h"
+#include "store/resident_private.h"
 #include "store/slot_access.h"
 #include <limits.h>
 #include <stdio.h>
@@ -107,10 +108,23 @@ static enum err describe_limits(const struct description *description)
 	const Craton__SlotSet *set = description->event->slot_set;
 	struct slot_record slot;
 	enum err err = table_slot_read(description->directory, set->slot, &slot);
-	if (err != ERR_OK || !slot.limits.requires_login || !set->sets_requires_login ||
-	    set->requires_login)
+	if (err != ERR_OK)
 		return err;
-	err = add_slot(description, "let clients without a login change objects of", set->slot);
+
+	bool drops_login = slot.limits.requires_login && set->sets_requires_login &&
+	                   !set->requires_login;
+	bool allows_software = slot.limits.refuses_software_keys &&
+	                       set->sets_refuses_software_keys && !set->refuses_software_keys;
+	if (drops_login)
+		err = add_slot(description, "let clients without a login change objects of",
+		               set->slot);
+	else if (allows_software)
+		err = add_slot(description, "allow software keys in", set->slot);
+	else
+		return ERR_OK;
+
+	if (drops_login && allows_software)
+		buf_add_format(description->text, ", and allow software keys in it");
 	if (set->sets_objects_max)
 		buf_add_format(description->text, ", with max-objects %" PRIu64, set->objects_max);
 	if (set->sets_bytes_max)
@@ -169,6 +183,18 @@ static enum err describe_undelete(const struct description *description)
 	slot_access_finish(&access);
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err;
+}
+
+static enum err describe_attachment(const struct description *description)
+{
+	const Craton__KeysAttached *change = description->event->keys_attached;
+	enum outcome outcome;
+	enum err err = resident_judge_attachment(description->directory, change, &outcome);
+	if (err != ERR_OK || outcome != OUTCOME_DONE)
+		return err;
+
+	err = add_slot(description, "attach resident keys to", change->slot);
+	return err == ERR_OK ? act_describe_keys(change, description->text) : err;
 }
 
 /* ---- settings and members */
@@ -452,6 +478,8 @@ static describer *find_describer(const Craton__Event *event)
 		return describe_pin;
 	case CRATON__EVENT__CHANGE_UNDELETE:
 		return describe_undelete;
+	case CRATON__EVENT__CHANGE_KEYS_ATTACHED:
+		return describe_attachment;
 	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
 		return describe_setting;
 	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
@@ -472,8 +500,7 @@ static describer *find_describer(const Craton__Event *event)
 	case CRATON__EVENT__CHANGE_LOGIN_FAILED:
 	case CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED:
 	case CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT:
-	case CRATON__EVENT__CHANGE_KEYS_ATTACHED:
-	case CRATON__EVENT__CHANGE_KEY_DETACH:
+	case CRATON__EVENT__CHANGE_KEY_DETACH: /* the key stays in its tokens */
 	case CRATON__EVENT__CHANGE_TICK:
 	case CRATON__EVENT__CHANGE_PURGE: /* only root can send it, and the next */
 	case CRATON__EVENT__CHANGE_CERTIFICATE_FORGET:

@@ -86,6 +86,10 @@ static const char *name_refusal(enum outcome outcome)
 		return "locked";
 	if (outcome == OUTCOME_NAME_TAKEN)
 		return "name-taken";
+	if (outcome == OUTCOME_SOFTWARE_KEY)
+		return "software-key";
+	if (outcome == OUTCOME_NEEDS_ROOT)
+		return "needs-root";
 	return outcome == OUTCOME_OVER_QUOTA ? "over-quota" : NULL;
 }
 

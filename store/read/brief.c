@@ -1,5 +1,6 @@
 /* What a library keeps of an object, so that C_*Init and a question for a length need no round trip. */
 #include "common/base/array.h"
+#include "common/cryptoki/resident_key.h"
 #include "store/directory.h"
 #include "common/messages/bytes.h"
 #include "common/cryptoki/mechanism_table.h"
@@ -32,6 +33,15 @@ static enum err fill(const Craton__Object *object, struct attribute_list *brief)
 	return err;
 }
 
+/* The empty list marks a resident key. The node fills it in. */
+static bool mark_resident(Craton__ObjectBrief *brief)
+{
+	brief->holders = malloc(sizeof *brief->holders);
+	if (brief->holders)
+		craton__key_holders__init(brief->holders);
+	return brief->holders != NULL;
+}
+
 void object_brief(const Craton__Object *object, Craton__ObjectBrief **out)
 {
 	struct attribute_list attributes = { 0 };
@@ -43,6 +53,8 @@ void object_brief(const Craton__Object *object, Craton__ObjectBrief **out)
 	bool is_filled = wire_set_bytes(&brief->id, object->id.data, object->id.len) && fill(object, &attributes) == ERR_OK;
 	brief->attributes = attributes.items;
 	brief->n_attributes = attributes.count;
+	if (is_filled && object_is_resident(object))
+		is_filled = mark_resident(brief);
 	if (is_filled)
 		*out = brief;
 	else

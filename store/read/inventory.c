@@ -3,6 +3,7 @@
 #include "store/destroyed.h"
 #include "store/history.h"
 #include "store/parts.h"
+#include "store/resident_private.h"
 #include "store/sql/search.h"
 #include "common/cryptoki/attribute_match.h"
 #include "common/messages/bytes.h"
@@ -68,6 +69,19 @@ static enum err copy_shown(const Craton__Object *object, Craton__InventoryEntry 
 	return err;
 }
 
+static enum err copy_identity(const Craton__Object *object, Craton__InventoryEntry *entry)
+{
+	Craton__ResidentRecord *record;
+	enum err err = resident_read_record(object, &record);
+	if (err != ERR_OK)
+		return err == ERR_MALFORMED ? ERR_OK : err;
+
+	if (!wire_set_bytes(&entry->resident_identity, record->identity.data, record->identity.len))
+		err = ERR_NO_MEMORY;
+	craton__resident_record__free_unpacked(record, NULL);
+	return err;
+}
+
 /* The entry belongs to the page at once. ERR_BUSY: it does not fit, and begins the next page. */
 static enum err add_entry(struct inventory_query *inventory, const Craton__Object *object,
                           const struct bytes *history, Craton__InventoryEntry **out)
@@ -82,6 +96,8 @@ static enum err add_entry(struct inventory_query *inventory, const Craton__Objec
 	enum err err = entry->history && wire_set_bytes(&entry->id, object->id.data, object->id.len)
 	                       ? copy_shown(object, entry)
 	                       : ERR_NO_MEMORY;
+	if (err == ERR_OK && object_is_resident(object))
+		err = copy_identity(object, entry);
 	inventory->size += craton__inventory_entry__get_packed_size(entry);
 	if (err == ERR_OK && page->n_entries && inventory->size > PAGE_SIZE_MAX)
 		err = ERR_BUSY;

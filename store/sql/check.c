@@ -61,8 +61,7 @@ static bool expect_search(struct check *check, const struct object_row *row)
 	Craton__Object *object = craton__object__unpack(NULL, row->body.size, row->body.data);
 	if (!object)
 		return false;
-	struct attribute_list attributes = object_list(object);
-	size_t count = search_keys(&attributes, keys);
+	size_t count = search_object_keys(object, keys);
 	for (size_t i = 0; i < count; i++)
 		add_search(check, row->slot, keys[i].type, keys[i].value, &row->id);
 	craton__object__free_unpacked(object, NULL);

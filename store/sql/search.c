@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/path.h"
+#include "common/cryptoki/resident_key.h"
 #include "store/parts.h"
 
 static const CK_ATTRIBUTE_TYPE searchable[] = {
@@ -11,7 +12,9 @@ static const CK_ATTRIBUTE_TYPE searchable[] = {
 	CKA_OBJECT_ID, CKA_ISSUER,   CKA_APPLICATION,
 	CKA_KEY_TYPE,  CKA_CLASS,
 };
-_Static_assert(COUNT(searchable) <= SEARCH_KEYS_MAX, "room for every key");
+_Static_assert(COUNT(searchable) < SEARCH_KEYS_MAX, "room for these and search_resident_key");
+
+const struct search_key search_resident_key = { CKA_VENDOR_DEFINED, RESIDENT_SEAL_KIND };
 
 uint64_t search_hash(struct bytes value)
 {
@@ -35,6 +38,15 @@ size_t search_keys(const struct attribute_list *attributes, struct search_key ke
 		struct bytes value = { attribute->value.data, attribute->value.len };
 		keys[count++] = (struct search_key){ searchable[i], search_hash(value) };
 	}
+	return count;
+}
+
+size_t search_object_keys(const Craton__Object *object, struct search_key keys[SEARCH_KEYS_MAX])
+{
+	struct attribute_list attributes = object_list(object);
+	size_t count = search_keys(&attributes, keys);
+	if (object_is_resident(object))
+		keys[count++] = search_resident_key;
 	return count;
 }
 

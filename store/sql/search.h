@@ -23,6 +23,13 @@ struct search_key {
 size_t search_keys(const struct attribute_list *attributes,
                    struct search_key keys[SEARCH_KEYS_MAX]);
 
+/* The key under which the index lists all resident keys of a slot. Its type is that of no
+ * searchable attribute, so no template leads to it. */
+extern const struct search_key search_resident_key;
+
+/* Fills `keys` with all keys under which the index lists `object`, and returns their number. */
+size_t search_object_keys(const Craton__Object *object, struct search_key keys[SEARCH_KEYS_MAX]);
+
 /* Returns the first 8 bytes of the SHA-256 of `value`, as a big-endian number. */
 uint64_t search_hash(struct bytes value);
 

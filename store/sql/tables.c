@@ -12,6 +12,31 @@ bool stored_object_is_private(const Craton__Object *object)
 	return attribute_list_bool(&attributes, CKA_PRIVATE, false);
 }
 
+static bool attributes_make_sense(const Craton__Object *object)
+{
+	if (object->n_attributes > ATTRIBUTES_MAX)
+		return false;
+
+	for (size_t i = 0; i < object->n_attributes; i++) {
+		const Craton__Attribute *attribute = object->attributes[i];
+		if (attribute->value.len > ATTRIBUTE_SIZE_MAX ||
+		    (i && object->attributes[i - 1]->type >= attribute->type))
+			return false;
+	}
+	return true;
+}
+
+/* Also sets *id. An id of zeros is invalid, because searches start after it. */
+bool object_is_well_formed(const Craton__Object *object, struct id *id)
+{
+	if (!object || !object->slot)
+		return false;
+	if (!id_from_bytes(id, object->id.data, object->id.len))
+		return false;
+
+	return !id_is_zero(id) && attributes_make_sense(object);
+}
+
 enum err table_subtract_rows(struct directory *directory, sqlite3_stmt *statement, int column,
                              uint64_t *count)
 {
@@ -64,9 +89,8 @@ static enum err write_object(struct directory *directory, enum statement which,
 static enum err write_search(struct directory *directory, enum statement which, uint32_t slot,
                              const Craton__Object *object)
 {
-	struct attribute_list attributes = object_list(object);
 	struct search_key keys[SEARCH_KEYS_MAX];
-	size_t count = search_keys(&attributes, keys);
+	size_t count = search_object_keys(object, keys);
 
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < count; i++)

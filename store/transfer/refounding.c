@@ -82,6 +82,12 @@ static enum err write_members(struct directory *directory, const struct members 
 	self.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	self.learner = false;
 	enum err err = remove_others(directory, members, refounding, self.id);
+
+	/* A backup may be restored on another token than the one that this member had. */
+	if (err == ERR_OK && refounding->backup_ms)
+		err = table_setting_remove(directory,
+		                           setting_name_member(SETTING_HOLDINGS, self.id).text);
+
 	return err == ERR_OK ? table_member_write(directory, &self, refounding->era) : err;
 }
 
