@@ -48,6 +48,8 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	}
 	call->creation = leader_route_classify(&request->message);
 	call->demand = demand_of(request);
+	if (request->hint)
+		holder_route_begin(call, request);
 
 	call->next_at_ms = now_ms;
 	call->pause_ms = PAUSE_FIRST_MS;
@@ -111,8 +113,21 @@ static void fall_back_on_refusal(struct call *call)
 	call->refusal = NULL;
 }
 
+/* A call whose key no member could serve ends as if all members were lost. */
+static void drop_redirect(struct call *call)
+{
+	if (!call->reply || !holder_route_is_redirect(call, call->reply))
+		return;
+
+	reply_free(call->reply);
+	call->reply = NULL;
+	call->err = ERR_CLOSED;
+}
+
 struct call_step call_finish(struct call *call, int64_t now_ms)
 {
+	if (call->hint)
+		drop_redirect(call);
 	if (is_refusal_in_doubt(call))
 		call_forget_refusals(call);
 	if (call->refusal)
@@ -135,7 +150,8 @@ struct call_step call_finish(struct call *call, int64_t now_ms)
 
 	Craton__Reply *reply = call->reply;
 	if (reply && reply->fault == CRATON__FAULT__FAULT_UNABLE) {
-		if (!call_is_beyond_all(call)) {
+		bool is_beyond_holders = call->hint && holder_route_is_beyond_holders(call);
+		if (!is_beyond_holders && !call_is_beyond_all(call)) {
 			/* A member that may be able did not reply. */
 			reply->fault = CRATON__FAULT__FAULT_NOT_SERVING;
 		} else if (reply->may_differ) {

@@ -16,6 +16,7 @@
 #pragma once
 #include "ha/demand.h"
 #include "ha/group_private.h"
+#include "ha/holder_route.h"
 #include "ha/member.h"
 
 /* A node sends its first heartbeat this long after it has received a request. */
@@ -163,6 +164,13 @@ struct call {
 	 * application. They are tried last. It is a copy of continuation.unlike. */
 	uint32_t unlike;
 
+	/* The holders of the request's resident key, or NULL if it uses no such key. */
+	struct holder_hint *hint;
+
+	/* The members that are not known to hold the request's resident key. They are tried last.
+	 * It is 0 if the request uses no such key. */
+	uint32_t unlisted;
+
 	/* The request's need for a member that supports PKCS#11 3.2. */
 	struct demand demand;
 
@@ -252,6 +260,9 @@ struct call {
 
 	/* The attempts that are in flight, oldest first. */
 	struct attempt attempts[ATTEMPTS_MAX];
+
+	/* The state of the search for a holder. It is initialised only if `hint` is set. */
+	struct holder_route route;
 };
 
 /* The next step of a call, as call_next decides it. */

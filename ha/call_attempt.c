@@ -2,10 +2,6 @@
 #include "ha/call_private.h"
 #include <assert.h>
 
-/* An attempt is slow after this multiple of its member's latency, which includes recent peaks. When
- * many calls wait for one token, earlier hedges would only make the queue longer. */
-#define HEDGE_TIMES 3
-
 static int64_t hedge_ms(const struct call *call, const struct member *member)
 {
 	const struct group_settings *settings = &call->group->settings;
@@ -67,17 +63,22 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 	if (step->is_hedge)
 		group->hedge_credit -= HEDGE_PRICE;
 
-	member->outstanding++;
-	attempt->depth = member->outstanding;
 	attempt->is_unmeasured = !member->distance.least_us;
 	if (attempt->is_unmeasured)
 		attempt->trial_end_ms = plan_trial(call, member, now_us / 1000);
+
+	if (call->hint) {
+		holder_route_take(call, attempt);
+	} else {
+		member->outstanding++;
+		member->outstanding_since_us += now_us;
+		attempt->depth = member->outstanding;
+	}
 
 	call->checked |= member->bit;
 	if (call->outdated & member->bit)
 		/* Only this call checks whether the member has been upgraded. */
 		member->release_check_at_ms = now_us / 1000 + RELEASE_CHECK_MS;
-	member->outstanding_since_us += now_us;
 	if (member->rest_ms)
 		/* Only this call tests whether the member can serve again. */
 		member->rests_until_ms = now_us / 1000 + member->rest_ms;

@@ -1,5 +1,6 @@
 /* The next step of a call: whether it sends, waits or ends, and which member gets the request. */
 #include "ha/call_private.h"
+#include "common/wire/transport/call.h"
 
 /* ---- how long a member may take */
 
@@ -55,12 +56,8 @@ static void renew_deadline_for_silent(struct call *call, int64_t now_ms)
 
 static void extend_deadline_for_outage(struct call *call)
 {
-	if (call->group->lost_count < call->group->count)
-		return;
-
-	call->deadline_ms += call->outage_ms;
-	call->end_ms += call->outage_ms;
-	call->outage_ms = 0;
+	if (call->group->lost_count == call->group->count)
+		add_outage_time(call);
 }
 
 /* ---- outdated members (ha/demand.h) */
@@ -132,15 +129,15 @@ bool call_is_all_outdated(const struct call *call, int64_t now_ms)
 /* ---- the next member */
 
 /* Returns a lost or suspect member whose probe is due, or NULL. If the group has no recovery
- * thread, calls serve as the probes. */
-static struct member *pick_probe(const struct call *call, int64_t now_ms)
+ * thread, calls serve as the probes. The members in `excluded` are not considered. */
+static struct member *pick_probe(const struct call *call, uint32_t excluded, int64_t now_ms)
 {
 	const struct group *group = call->group;
 	for (size_t i = 0; i < group->count && !group->has_thread; i++) {
 		struct member *member = group->members[i];
 		bool is_due = (member->is_lost || member->is_suspect) && !member->is_probed &&
 		              member->probe_at_ms <= now_ms;
-		if (is_due && !((call->tried | call->barred) & member->bit))
+		if (is_due && !((call->tried | call->barred | excluded) & member->bit))
 			return member;
 	}
 	return NULL;
@@ -194,6 +191,39 @@ static struct member *pick_able(const struct call *call, const struct picking *p
 	return pick_best(call, picking);
 }
 
+/* Chooses a member outside `excluded` for a call with a resident key. */
+static struct member *pick_for_resident(const struct call *call, struct picking picking,
+                                        uint32_t excluded, bool is_hedge)
+{
+	struct member *probed = pick_probe(call, excluded, picking.now_us / 1000);
+	if (probed && !call->count)
+		return probed;
+
+	picking.tried |= excluded;
+	struct member *member = resident_load_pick(call->group, &picking);
+	if (member || is_hedge)
+		return member;
+	return probed;
+}
+
+/* The listed holders come first. The other members are tried when those have failed, or have kept
+ * the call waiting for so long that their tokens may hang. */
+static struct member *pick_holder(const struct call *call, const struct alive *alive,
+                                  struct picking picking, bool is_hedge)
+{
+	if (is_hedge && picking.now_us / 1000 < call->route.hedge_at_ms)
+		return NULL;
+
+	uint32_t tried_last = call->unlisted | call->unlike;
+	struct member *member = pick_for_resident(call, picking, tried_last, is_hedge);
+	if (member)
+		return member;
+
+	if (alive->until_ms && (picking.now_us - call->attempts[0].taken_us) / 1000 < SILENCE_MS)
+		return NULL;
+	return pick_for_resident(call, picking, 0, is_hedge);
+}
+
 /* Returns the member for the next attempt, or NULL if no attempt should begin now. */
 static struct member *pick_member(const struct call *call, const struct alive *alive,
                                   int64_t now_us)
@@ -213,16 +243,18 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 		return call->has_sent ? NULL : call->bound;
 	if (is_hedge && (!call->is_hedged || group->hedge_credit < HEDGE_PRICE))
 		return NULL;
+	if (call->hint)
+		return pick_holder(call, alive, picking, is_hedge);
 	if (call->stale)
 		picking.tried |= find_absent(call);
 
 	struct member *member = NULL;
 	if (!call->count)
-		member = pick_probe(call, now_us / 1000);
+		member = pick_probe(call, 0, now_us / 1000);
 	if (!member)
 		member = pick_able(call, &picking, is_hedge);
 	if (!member && !is_hedge)
-		member = pick_probe(call, now_us / 1000);
+		member = pick_probe(call, 0, now_us / 1000);
 	return member;
 }
 
@@ -232,7 +264,7 @@ static uint32_t share_ms(const struct call *call, const struct member *member, i
 {
 	const struct group *group = call->group;
 	struct picking others = {
-		.tried = call->tried | call->outdated | member->bit,
+		.tried = call->tried | call->outdated | call->unlisted | member->bit,
 		.rank_end = RANK_ANY,
 		.now_us = now_us,
 	};
@@ -335,6 +367,8 @@ static struct call_step wait_for_member(struct call *call, const struct alive *a
 		return pause_before_round(call, alive, now_ms);
 
 	call->next_at_ms = alive->until_ms;
+	if (call->hint && now_ms < call->route.hedge_at_ms)
+		call->next_at_ms = min_of(call->next_at_ms, call->route.hedge_at_ms);
 	return wait_step(call, alive, now_ms);
 }
 
@@ -397,6 +431,16 @@ static struct call_step trial_step(struct call *call, int64_t now_ms)
 	return (struct call_step){ .action = CALL_ABANDON };
 }
 
+/* Ends a call whose resident key has no holder left. A fault that another member has reported is
+ * not the reason, and is dropped. */
+static struct call_step finish_without_holder(struct call *call, int64_t now_ms)
+{
+	reply_free(call->reply);
+	call->reply = NULL;
+	call->err = ERR_CLOSED;
+	return call_finish(call, now_ms);
+}
+
 struct call_step call_next(struct call *call, int64_t now_us)
 {
 	int64_t now_ms = now_us / 1000;
@@ -423,6 +467,11 @@ struct call_step call_next(struct call *call, int64_t now_us)
 			call_forget_refusals(call);
 		if (call->stale || call->refusal)
 			return call_finish(call, now_ms);
+
+		if (call->hint && holder_route_is_beyond_holders(call))
+			return call_finish(call, now_ms);
+		if (call->hint && holder_route_is_wait_over(call, now_ms))
+			return finish_without_holder(call, now_ms);
 	}
 	return wait_for_member(call, &alive, now_ms);
 }
@@ -436,7 +485,7 @@ static bool has_proved_far(const struct call *call, const struct attempt *attemp
 		return false;
 
 	struct picking picking = {
-		.tried = call->tried & ~attempt->member->bit,
+		.tried = (call->tried | call->unlisted) & ~attempt->member->bit,
 		.rank_end = RANK_ANY,
 		.now_us = now_ms * 1000,
 	};
@@ -454,7 +503,7 @@ bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 	/* If the member's duty is worse than was known, look for a member with a better duty. */
 	struct picking picking = {
 		.index_min = call->index_min,
-		.tried = call->tried | call->outdated,
+		.tried = call->tried | call->outdated | call->unlisted,
 		.rank_end = rank / RANKS_PER_DUTY * RANKS_PER_DUTY,
 		.now_us = now_ms * 1000,
 	};

@@ -48,8 +48,10 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 	else if (reply->fault == CRATON__FAULT__FAULT_NONE)
 		member->rests_until_ms = member->rest_ms = 0;
 
-	if (!rest_ms && !request_is_mutation(call->kind) &&
-	    reply->fault != CRATON__FAULT__FAULT_UNABLE)
+	if (call->hint)
+		holder_route_learn(call, attempt, reply, now_us);
+	else if (!rest_ms && !request_is_mutation(call->kind) &&
+	         reply->fault != CRATON__FAULT__FAULT_UNABLE)
 		measure_attempt(attempt, now_us);
 	if (member->distance.least_us)
 		distance_note_round_trip(&member->distance, now_us - attempt->taken_us);
@@ -123,10 +125,34 @@ static struct member_change keep_refusal(struct call *call, const struct attempt
 	return change;
 }
 
+/* Lets the call try another member, after this one could not serve its resident key. The member is
+ * tried again in the next round, because it may gain the key. */
+static struct member_change keep_redirect(struct call *call, const struct attempt *ended,
+                                          Craton__Reply *reply, int64_t now_us)
+{
+	/* The node has chosen the fault for older libraries. This one keeps the member in use for
+	 * other keys. */
+	reply->fault = CRATON__FAULT__FAULT_UNABLE;
+	struct member_change change = learn_from_reply(call, ended, reply, false, now_us);
+
+	/* A holder's fault says more than a redirect. */
+	if (call->reply)
+		reply_free(reply);
+	else
+		call->reply = reply;
+
+	call_renew_deadline(call, ended, now_us / 1000);
+	plan_replacement(call, now_us / 1000);
+	return change;
+}
+
 struct member_change call_replied(struct call *call, struct attempt *attempt, Craton__Reply *reply,
                                   bool is_refused, int64_t now_us)
 {
 	struct attempt ended = end_attempt(call, attempt);
+
+	if (call->hint && holder_route_is_redirect(call, reply))
+		return keep_redirect(call, &ended, reply, now_us);
 
 	if (call->is_barrier &&
 	    (reply->may_be_stale || reply->fault == CRATON__FAULT__FAULT_BEHIND))
@@ -226,9 +252,15 @@ struct member_change call_abandon(struct call *call, struct attempt *attempt, in
 
 	/* The time that a slow attempt has taken is a lower bound on the member's latency. */
 	bool is_measurable = !ended.is_idle && (ended.is_sent || !ended.trial_end_ms);
-	if (is_slow && is_measurable && !request_is_mutation(call->kind) &&
-	    took_us > member->latency_us)
+	if (is_slow && call->hint)
+		resident_load_note_delay(member, took_us, ended.depth, now_us);
+	else if (is_slow && is_measurable && !request_is_mutation(call->kind) &&
+	         took_us > member->latency_us)
 		measure_attempt(&ended, now_us);
+
+	/* Until a heartbeat is overdue, the delay may concern only the resident key's token. */
+	if (call->hint && ended.is_sent)
+		is_slow = now_us / 1000 >= ended.heard_ms + silence_ms(call, &ended);
 
 	struct member_change change = { .what = CHANGE_NONE };
 	if (is_slow && !ended.is_working && !group->is_stopping)

@@ -5,7 +5,8 @@
  *   call_attempt.c  begins an attempt, and records its progress
  *   call_outcome.c  judges the reply or the failure that ends an attempt
  *
- * The helpers that every call passes through are inline. */
+ * ha/holder_route.c adds the rules for resident keys. The helpers that every call passes through
+ * are inline. */
 #pragma once
 #include "ha/call.h"
 #include "common/cryptoki/cryptoki.h"
@@ -14,6 +15,10 @@
 /* The length of the first pause between two rounds, and the limit up to which it doubles. */
 #define PAUSE_FIRST_MS 10
 #define PAUSE_LAST_MS 250
+
+/* An attempt is slow after this multiple of its member's latency, which includes recent peaks. When
+ * many calls wait for one token, earlier hedges would only make the queue longer. */
+#define HEDGE_TIMES 3
 
 /* The conditions under which a second member gets the request, for each kind of request. */
 static const struct {
@@ -76,8 +81,13 @@ static inline struct attempt end_attempt(struct call *call, struct attempt *atte
 	call->count--;
 	memmove(attempt, attempt + 1, (call->count - i) * sizeof *attempt);
 
-	ended.member->outstanding--;
-	ended.member->outstanding_since_us -= ended.taken_us;
+	if (call->hint) {
+		ended.member->resident.outstanding--;
+		ended.member->resident.outstanding_since_us -= ended.taken_us;
+	} else {
+		ended.member->outstanding--;
+		ended.member->outstanding_since_us -= ended.taken_us;
+	}
 	return ended;
 }
 
@@ -86,6 +96,14 @@ static inline void plan_replacement(struct call *call, int64_t now_ms)
 {
 	call->is_replacement = true;
 	call->next_at_ms = now_ms;
+}
+
+/* Gives the call its extra time for an outage, unless it has had it. */
+static inline void add_outage_time(struct call *call)
+{
+	call->deadline_ms += call->outage_ms;
+	call->end_ms += call->outage_ms;
+	call->outage_ms = 0;
 }
 
 /* Gives the call its whole time again after a member has worked on the request and then failed.

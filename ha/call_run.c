@@ -269,7 +269,8 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 
 	pthread_mutex_lock(&run->group->lock);
 	int64_t now_us = clock_us();
-	window_note_reply(&ended.member->pace, reply, now_us);
+	if (!request->hint)
+		window_note_reply(&ended.member->pace, reply, now_us);
 	struct member_change change = call_replied(&run->call, attempt, reply, is_refused, now_us);
 	pthread_mutex_unlock(&run->group->lock);
 
@@ -529,7 +530,7 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 
 	pthread_mutex_lock(&group->lock);
 	struct window_seat seat = { 0, 0 };
-	if (!request->multipart)
+	if (!request->multipart && !request->hint)
 		seat = window_enter(group, &now_us);
 	run.phase = members_hold(group);
 	call_begin(&run.call, group, request, now_us / 1000);

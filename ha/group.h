@@ -114,8 +114,14 @@ void group_destroy(struct group *group);
  *
  * Returns ERR_TOO_BIG or ERR_NO_MEMORY if the request cannot be sent. Any other error means that no
  * member replied. It is usually ERR_CLOSED if all members are lost or the group is stopping, and
- * ERR_TIMEOUT if the members are silent. */
+ * ERR_TIMEOUT if the members are silent. The same errors mean that no member could serve the
+ * request's resident key. */
 enum err group_call(struct group *group, struct request *request, Craton__Reply **reply);
+
+/* Stores in `hint` the members that a node has named as the holders of a resident key. Names that
+ * the group does not know are left out. */
+void group_note_holders(struct group *group, struct holder_hint *hint,
+                        const Craton__KeyHolders *holders);
 
 /* Returns how many times all members of the group have been lost (unreachable) at the same time.
  * Such an outage counts only when every member has failed a probe that began after the last member

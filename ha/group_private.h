@@ -134,6 +134,9 @@ struct group {
 	/* A counter of attempts. It rotates the choice among equally good members. */
 	unsigned turn;
 
+	/* A counter of the mutations that have used a resident key (ha/holder_route.h). */
+	unsigned resident_mutations;
+
 	/* The credit that is available for hedges. Each call adds 1, and each hedge costs
 	 * HEDGE_PRICE. */
 	unsigned hedge_credit;
@@ -311,6 +314,10 @@ struct member *cluster_choice_pick_member(const struct group *group, const struc
  * release the group's lock and call membership_update. It returns false if another thread is
  * changing the members, or if no update is possible at present. */
 bool membership_claim_update(struct group *group);
+
+/* Brings the next request for the cluster's member list forward, because a call needs a member that
+ * the group lacks. Returns false if no newer list exists, or the group does not follow the list. */
+bool membership_hurry(struct group *group, int64_t now_ms);
 
 /* Fetches the cluster's member list, and adds and drops members to match it. The work runs in a new
  * thread if that is possible, and otherwise in the calling thread. The caller has claimed the

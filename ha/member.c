@@ -97,6 +97,7 @@ struct member_change member_probe_failed(struct group *group, struct member *mem
 {
 	member->probes++;
 	member->loss_seen = losses;
+	member->missed_at_ms = member->sought_at_ms;
 	plan_probe(group, member, now_ms);
 	if (group->lost_count == group->count && losses != group->losses)
 		member->probe_at_ms = 0; /* a probe from before the last loss proves nothing */

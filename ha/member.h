@@ -12,6 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/err.h"
 #include "ha/distance.h"
+#include "ha/resident_load.h"
 #include "ha/window.h"
 #include "common/wire/transport/address.h"
 #include "common/messages/craton.pb-c.h"
@@ -223,7 +224,8 @@ struct member {
 	/* The time at which the member last reported `index`. */
 	int64_t index_at_ms;
 
-	/* The number of requests in flight from this process to the member. */
+	/* The number of requests in flight from this process to the member. This field and the
+	 * latencies below leave out the requests with resident keys. */
 	unsigned outstanding;
 
 	/* The sum of the start times of the requests in flight. Together with `outstanding`, it
@@ -240,6 +242,9 @@ struct member {
 
 	/* The time at which the latency was last measured, or 0 if it never was. */
 	int64_t latency_at_ms;
+
+	/* The requests with resident keys that are in flight, and how long they take. */
+	struct resident_load resident;
 
 	/* A summary of the member's reports of whether it serves requests with the processor alone,
 	 * as with a software token, or waits for a device (ha/window.h). */
@@ -305,8 +310,13 @@ struct member {
 	int64_t failed_at_ms;
 
 	/* The time at which an ordinary call last served as a probe of this member. Calls do that
-	 * only if the group has no background thread that probes unreachable members. */
+	 * only if the group has no background thread that probes unreachable members. It is also
+	 * set when a call asks for a probe, because it needs the member's resident key. */
 	int64_t sought_at_ms;
+
+	/* The value that `sought_at_ms` had when a probe last failed. So the member is known to
+	 * have been unreachable at this time or later. */
+	int64_t missed_at_ms;
 
 	/* The value that group->losses, which counts how often any member has become unreachable,
 	 * had when this member's last failed probe began. If the two are still equal, this member

@@ -205,6 +205,21 @@ bool membership_claim_update(struct group *group)
 	return true;
 }
 
+bool membership_hurry(struct group *group, int64_t now_ms)
+{
+	struct membership *membership = &group->membership;
+	if (!membership->source.create || membership->told <= membership->known)
+		return false;
+
+	/* The longer pause after a failed request is kept. */
+	int64_t left_ms = membership->ask_at_ms - now_ms;
+	if (left_ms > 0 && left_ms <= ASK_PAUSE_MS) {
+		membership->ask_at_ms = now_ms;
+		pthread_cond_broadcast(&group->changed);
+	}
+	return true;
+}
+
 bool membership_read_settings(struct group *group)
 {
 	struct membership *membership = &group->membership;

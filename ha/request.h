@@ -77,6 +77,10 @@ struct request {
 	 * to it during the call. */
 	struct object *about;
 
+	/* The holders of the resident key that a token has to use for the request (object.hint), or
+	 * NULL if it uses no such key. The caller holds a reference to the key during the call. */
+	struct holder_hint *hint;
+
 	/* The application's object cache, or NULL. If it is set, the request also tells the member
 	 * which session keys have been destroyed, so that the member can unload them. */
 	struct objects *objects;

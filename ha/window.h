@@ -9,7 +9,8 @@
  * The limit applies only while every reachable member reports that its requests do not sleep, that
  * is, do not wait for a device (node/server/pace.h). A call keeps its seat for WINDOW_SEAT_US at
  * most, so slow calls and silent members do not hold up other calls. After a pause, a thread makes
- * its first WINDOW_TURN_CALLS calls without waiting for a seat.
+ * its first WINDOW_TURN_CALLS calls without waiting for a seat. A call with a resident key takes no
+ * seat and reports no pace, because its token may be another one.
  *
  * The caller holds the group's lock for every function except window_wake. */
 #pragma once

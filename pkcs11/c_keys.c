@@ -159,6 +159,7 @@ static CK_RV derive_key(struct session *session, const struct new_key_request *n
 	Craton__ObjectRef ref;
 
 	request_set_object(&request, new_key->source, &ref);
+	request.hint = new_key->source->hint;
 	body.base_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
 	body.attributes = new_key->wanted.items;
@@ -205,6 +206,7 @@ static CK_RV unwrap_key(struct session *session, const struct new_key_request *n
 	Craton__ObjectRef ref;
 
 	request_set_object(&request, new_key->source, &ref);
+	request.hint = new_key->source->hint;
 	body.unwrapping_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
 	/* read only */

@@ -49,6 +49,8 @@ void object_release(struct object *object)
 		return;
 
 	brief_release(object->brief);
+	if (object->hint && atomic_fetch_sub(&object->hint->references, 1) == 1)
+		free(object->hint);
 	if (object->carried)
 		/* The memory is wiped, because a data object's value is not sealed. */
 		craton__object__free_unpacked(object->carried, &unpack_wiping);
@@ -131,6 +133,19 @@ static bool set_brief(struct object *object, struct brief *brief)
 	if (brief)
 		object->attributes = brief->attributes;
 	return brief != NULL;
+}
+
+/* Gives a resident key the hint of its earlier version `known`, or a new one. Without memory the
+ * key gets none, and its calls search for a holder each time. */
+static void set_hint(struct object *object, const struct object *known, bool is_resident)
+{
+	if (known && known->hint)
+		object->hint = known->hint;
+	else if (is_resident)
+		object->hint = calloc(1, sizeof *object->hint);
+
+	if (object->hint)
+		atomic_fetch_add(&object->hint->references, 1);
 }
 
 /* Returns the table that holds the object besides `by_handle`, and sets *key to its key there. */
@@ -243,7 +258,7 @@ static CK_OBJECT_HANDLE renew_locked(struct objects *objects, struct object *kno
 
 /* Takes over the caller's reference. */
 static CK_OBJECT_HANDLE learn_locked(struct objects *objects, const struct objects_watch *watch,
-                                     struct object *object, struct brief *brief)
+                                     struct object *object, struct brief *brief, bool is_resident)
 {
 	struct object *known = find_by_id(&objects->by_id, &object->id);
 	bool is_destroyed = watch && find_by_id(&watch->destroyed, &object->id);
@@ -253,6 +268,7 @@ static CK_OBJECT_HANDLE learn_locked(struct objects *objects, const struct objec
 		return CK_INVALID_HANDLE;
 	}
 
+	set_hint(object, known, is_resident);
 	if (known)
 		return renew_locked(objects, known, object);
 	return put_new_locked(objects, object);
@@ -269,7 +285,8 @@ CK_OBJECT_HANDLE objects_learn_found(struct objects *objects, const struct objec
 	pthread_mutex_lock(&objects->lock);
 	struct brief *shared = briefs_share(&objects->briefs, hash, brief->attributes,
 	                                    brief->n_attributes);
-	CK_OBJECT_HANDLE handle = learn_locked(objects, watch, object, shared);
+	CK_OBJECT_HANDLE handle = learn_locked(objects, watch, object, shared,
+	                                       brief->holders != NULL);
 	pthread_mutex_unlock(&objects->lock);
 	return handle;
 }

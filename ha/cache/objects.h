@@ -27,6 +27,22 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The library's knowledge of the members that hold a resident key (ha/holder_route.h). All versions
+ * of the key share it. The group's lock guards the fields after `references`. */
+struct holder_hint {
+	atomic_uint references;
+
+	/* The members that were last named as holders, as a bit mask. It may be outdated. */
+	uint32_t members;
+
+	/* The time at which a call first found that no holder is left. It is 0 if a member has
+	 * served the key since. */
+	int64_t outage_since_ms;
+
+	/* The time at which a call last found that no holder is left. */
+	int64_t outage_seen_ms;
+};
+
 /* A reference-counted snapshot of one version of an object. Only its atomic fields change while it
  * is in the cache. */
 struct object {
@@ -77,6 +93,9 @@ struct object {
 	/* The whole session object, in the form in which it is sent to members. It is NULL for a
 	 * token object. */
 	Craton__Object *carried;
+
+	/* The holders of a resident key. It is NULL for any other object. */
+	struct holder_hint *hint;
 };
 
 /* Drops one reference, and frees the object with the last reference. `object` may be NULL. */
@@ -110,7 +129,9 @@ void objects_destroy(struct objects *objects);
  * attributes, as a node has sent them. `index` is the log index of the reply that contained
  * `brief`. An object that is cached already keeps its handle, and is updated unless `index` is
  * lower than the cached index. Returns CK_INVALID_HANDLE if memory runs out, or if the id or an
- * attribute is malformed. */
+ * attribute is malformed.
+ *
+ * A resident key gets a `hint`, which is empty until the caller passes it to group_note_holders. */
 CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrief *brief,
                                uint64_t index);
 

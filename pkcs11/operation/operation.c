@@ -458,6 +458,7 @@ CK_RV operation_request(struct session *session, struct operation *operation,
 
 	request.multipart = is_whole ? NULL : &operation->parts.multipart;
 	request.is_look = is_trial;
+	request.hint = operation->key->hint;
 	request.continuation = crypt->continuation;
 	request.index_min = operation->key->index;
 	request.message.body_case = CRATON__REQUEST__BODY_CRYPT;

@@ -38,6 +38,15 @@ static uint32_t page_size(const struct search *search)
 	                                  : (uint32_t)search->total;
 }
 
+static void note_holders(struct library *library, CK_OBJECT_HANDLE handle,
+                         const Craton__KeyHolders *holders)
+{
+	struct object *key = objects_look_up(library->objects, handle);
+	if (key && key->hint)
+		group_note_holders(library->group, key->hint, holders);
+	object_release(key);
+}
+
 /* `is_logged_out`: the login has ended since the request was sent. Private objects are skipped
  * then, because their handles must not outlive the login. */
 static CK_RV take_page(struct session *session, struct search *search, const Craton__Reply *reply,
@@ -53,6 +62,8 @@ static CK_RV take_page(struct session *session, struct search *search, const Cra
 		                                              page->list[i], reply->index);
 		if (handle != CK_INVALID_HANDLE)
 			search->handles[search->count++] = handle;
+		if (page->list[i]->holders)
+			note_holders(session->library, handle, page->list[i]->holders);
 	}
 	const Craton__ObjectBrief *last = page->n_list ? page->list[page->n_list - 1] : NULL;
 	search->total += page->n_list;

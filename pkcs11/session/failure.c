@@ -59,7 +59,7 @@ static const char *explain_fault(Craton__Fault fault)
 	}
 }
 
-static const char *explain_silence(enum err err)
+static const char *explain_silence(const struct request *request, enum err err)
 {
 	switch (err) {
 	case ERR_TOO_BIG:
@@ -68,6 +68,8 @@ static const char *explain_silence(enum err err)
 	case ERR_TIMEOUT:
 		return "no member replied in time";
 	default:
+		if (request->hint)
+			return "no reachable member serves the resident key";
 		return "no member is reachable";
 	}
 }
@@ -94,7 +96,7 @@ void failure_report(const struct request *request, enum err err, const Craton__R
 	const ProtobufCFieldDescriptor *body = protobuf_c_message_descriptor_get_field(
 		&craton__request__descriptor, request->message.body_case);
 	const struct failure_code *code = find_code(rv);
-	const char *reason = reply ? explain_reply(request, reply) : explain_silence(err);
+	const char *reason = reply ? explain_reply(request, reply) : explain_silence(request, err);
 	const char *member = reply && request->failed_at[0] ? request->failed_at : "none";
 	const char *detail = reply ? reply->complaint : "";
 

@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define CALL_NUMBER_FIRST 1000 /* above the CK_RVs that the library makes up */
+#define CALL_NUMBER_FIRST 1000 /* a reply that the library makes up has the number 0 */
 #define FIRST_US (1000 * SECOND_US)
 #define PROBED_US (5 * SECOND_US) /* within which lost members are probed */
 #define MISTAKE_SEEDS 20000
@@ -76,9 +76,11 @@ static void check_answer(enum err err, const Craton__Reply *reply)
 		violation("NO ANSWER, OR TWO: err=%s", err_name(err));
 	bool is_ambiguous = reply && current.kind == REQUEST_ONCE && current.may_be_done &&
 	                    reply->rv == CKR_DEVICE_ERROR;
-	if (reply && reply->rv != current.number && !is_ambiguous)
+	if (reply && reply->members != current.number && !is_ambiguous)
 		violation("NOT ITS ANSWER: call %u got that of %llu", current.number,
-		          (unsigned long long)reply->rv);
+		          (unsigned long long)reply->members);
+	if (reply && reply->body_case == CRATON__REPLY__BODY_HOLDERS)
+		violation("REDIRECT as the result of a call");
 }
 
 static void check_attempts(void)
@@ -87,7 +89,9 @@ static void check_attempts(void)
 		violation("LEFT BEHIND: %u connections", cluster_lent());
 	for (unsigned i = 0; i < simulation.count; i++)
 		if (simulation.nodes[i].member.outstanding ||
-		    simulation.nodes[i].member.outstanding_since_us)
+		    simulation.nodes[i].member.outstanding_since_us ||
+		    simulation.nodes[i].member.resident.outstanding ||
+		    simulation.nodes[i].member.resident.outstanding_since_us)
 			violation("LEFT BEHIND: %u requests at %s",
 			          simulation.nodes[i].member.outstanding,
 			          simulation.nodes[i].member.name);
@@ -119,6 +123,8 @@ static bool was_good(const struct simulated_node *node)
 	                                                                      : 0);
 	if (node->belonging != MEMBER || node->joined_us > since_us)
 		return false;
+	if (current.request.hint && !node->is_holder)
+		return false;
 	bool is_judged_late = current.was_all_lost || current.kind == REQUEST_ONCE;
 	if ((was_lost && simulation.group->settings.recovery_retries >= 0) ||
 	    (is_judged_late && simulation.disturbed_at_us > since_us) ||
@@ -145,10 +151,27 @@ static void check_use_of_good_member(int64_t took_us, const Craton__Reply *reply
 	int64_t most_us = current.work_us + (5 + 3 * simulation.count) * SECOND_US;
 	if (simulation.disturbed_us != current.disturbed_us || !was_one_good())
 		return;
-	if (!reply || reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != current.number)
+	if (!reply || reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK)
 		violation("FAILED although a member was good all the time");
 	if (took_us > most_us)
 		violation("SLOW although a member was good all the time: %lld ms",
+		          (long long)took_us / 1000);
+}
+
+/* If all nodes work but none holds the key, a call ends when [recovery] wait is over. */
+static void check_end_without_holder(int64_t took_us, enum err err)
+{
+	if (!current.request.hint || !simulation.is_calm || simulation.firewall_us != NEVER_US)
+		return;
+	for (unsigned i = 0; i < simulation.count; i++)
+		if (simulation.nodes[i].is_holder)
+			return;
+
+	int64_t wait_us = simulation.group->settings.recovery_wait_ms * 1000;
+	if (err == ERR_OK && current.kind != REQUEST_ONCE)
+		violation("A REPLY although no node holds the key");
+	if (took_us > wait_us + (1 + simulation.count) * SECOND_US)
+		violation("SLOW although no node holds the key: %lld ms",
 		          (long long)took_us / 1000);
 }
 
@@ -158,7 +181,10 @@ static struct request choose_request(void)
 {
 	static struct request (*const kinds[])(void) = { a_read, a_short_mutation, a_long_mutation,
 		                                         a_stateful_signature };
-	return kinds[roll(4)]();
+	struct request request = kinds[roll(4)]();
+	if (chance(350))
+		request.hint = &simulation.hint;
+	return request;
 }
 
 static void call_once(void)
@@ -178,7 +204,10 @@ static void call_once(void)
 	for (unsigned i = 0; i < simulation.count; i++)
 		current.lost |= simulation.nodes[i].member.is_lost ? simulation.nodes[i].member.bit
 		                                                   : 0;
-	trace("call %u begins: %s", number, names[current.kind]);
+	if (current.request.hint && simulation.hint.outage_since_ms)
+		current.was_all_lost = true;
+	trace("call %u begins: %s%s", number, names[current.kind],
+	      current.request.hint ? " with the resident key" : "");
 	enum err err = group_call(simulation.group, &current.request, &reply);
 	int64_t took_us = client_us() - current.clock_began_us;
 	current.ended_us = simulation.now_us;
@@ -188,6 +217,7 @@ static void call_once(void)
 	check_attempts();
 	check_time(took_us - (simulation.disturbed_us - current.disturbed_us));
 	check_use_of_good_member(took_us, reply);
+	check_end_without_holder(took_us, err);
 	reply_free(reply);
 }
 
@@ -238,6 +268,7 @@ static void run_seed(bool is_traced)
 	cluster_create();
 	members_create();
 	simulation.group = create_group();
+	simulation.hint.members = roll(1u << NODES_MAX_SIMULATED);
 	for (unsigned calls = 1 + roll(8); calls; calls--) {
 		call_once();
 		pause_between_calls();

@@ -1,5 +1,6 @@
 #include "tests/unit/ha/call_simulation.h"
 #include "common/wire/transport/call.h"
+#include "tests/unit/ha/holder_replies.h"
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +32,7 @@ struct member_connection {
 	int64_t end_us;      /* of the work; 0: the request has not arrived */
 	Craton__Fault fault; /* in which it ends */
 	enum request_kind kind;
+	bool is_resident;
 	uint32_t timeout_ms;
 	unsigned call;
 	/* on the way to the client */
@@ -131,6 +133,9 @@ static void begin_work(struct member_connection *connection)
 	const struct simulated_node *node = connection->node;
 	int64_t work_us = 0;
 	connection->fault = choose_fault(node, connection->kind);
+	if (connection->is_resident && !node->is_holder &&
+	    connection->fault == CRATON__FAULT__FAULT_NONE)
+		connection->fault = CRATON__FAULT__FAULT_UNABLE;
 	if (connection->fault == CRATON__FAULT__FAULT_NONE)
 		work_us = choose_work(node, connection->kind);
 	else if (connection->fault == CRATON__FAULT__FAULT_NO_MAJORITY)
@@ -226,6 +231,10 @@ static void node_change(struct simulated_node *node, enum condition condition)
 	node->until_us = simulation.now_us + choose_duration_us(condition);
 	trace("%s is %s for %lld ms", node->member.name, condition_names[condition],
 	      (long long)(node->until_us - simulation.now_us) / 1000);
+	if (chance(400)) {
+		node->is_holder = !node->is_holder;
+		trace("%s %s the key", node->member.name, node->is_holder ? "gains" : "loses");
+	}
 	if (condition == KILLED || condition == UNPOWERED)
 		end_connections(node);
 	note_majority();
@@ -372,6 +381,7 @@ static void request_send(struct member_connection *connection, const Craton__Req
 	connection->stage = STAGE_SENT;
 	connection->sent_us = client_us();
 	connection->kind = request_kind(request);
+	connection->is_resident = current.request.hint != NULL;
 	connection->timeout_ms = request->timeout_ms;
 	connection->call = current.number;
 	connection->end_us = 0;
@@ -400,6 +410,20 @@ static enum err simulated_send(struct member *member, struct member_connection *
 	return ERR_OK;
 }
 
+static void add_holders(Craton__Reply *reply, enum request_kind kind)
+{
+	char letters[NODES_MAX_SIMULATED + 1] = "";
+	size_t count = 0;
+	for (unsigned i = 0; i < simulation.count; i++)
+		if (simulation.nodes[i].is_holder)
+			letters[count++] = simulation.nodes[i].member.name[0];
+
+	if (reply->fault == CRATON__FAULT__FAULT_UNABLE)
+		set_redirect_body(reply, letters);
+	else if (reply->fault == CRATON__FAULT__FAULT_NONE && !request_is_mutation(kind))
+		set_served_body(reply, letters);
+}
+
 static Craton__Reply *reply_create(const struct member_connection *connection,
                                    const struct packet *packet)
 {
@@ -407,7 +431,9 @@ static Craton__Reply *reply_create(const struct member_connection *connection,
 	craton__reply__init(reply);
 	reply->fault = packet->fault;
 	reply->duty = connection->node->duty;
-	reply->rv = connection->call;
+	reply->members = connection->call;
+	if (packet->event == CONNECTION_REPLY && connection->is_resident)
+		add_holders(reply, connection->kind);
 	if (packet->event != CONNECTION_WELCOME)
 		return reply;
 	reply->body_case = CRATON__REPLY__BODY_HELLO;

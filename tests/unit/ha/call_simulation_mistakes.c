@@ -10,7 +10,9 @@ enum {
 	IGNORES_HEARTBEATS,
 	FORGETS_ATTEMPT,
 	FREES_TOO_SOON,
-	ASKS_DROPPED
+	ASKS_DROPPED,
+	TRUSTS_HOLDERS,
+	IGNORES_OUTAGE
 };
 const char *const mistake_names[] = {
 	[SENDS_ONCE_AGAIN] = "sends-once-again",
@@ -22,6 +24,8 @@ const char *const mistake_names[] = {
 	[FORGETS_ATTEMPT] = "forgets-attempt",
 	[FREES_TOO_SOON] = "frees-member-too-soon",
 	[ASKS_DROPPED] = "asks-dropped-member",
+	[TRUSTS_HOLDERS] = "asks-only-listed-holders",
+	[IGNORES_OUTAGE] = "ignores-outage-of-key",
 	NULL,
 };
 int mistake = -1;
@@ -47,6 +51,10 @@ struct call_step __wrap_call_next(struct call *call, int64_t now_us)
 		call->end_ms = call->deadline_ms = now_us / 1000 + 1000;
 	if (mistake == FREES_TOO_SOON)
 		call->group->running[0] = call->group->running[1] = 0;
+	if (mistake == TRUSTS_HOLDERS)
+		call->tried |= call->unlisted;
+	if (mistake == IGNORES_OUTAGE)
+		call->route.outage_since_ms = 0;
 	struct call_step step = __real_call_next(call, now_us);
 	if (mistake == ASKS_DROPPED && step.action == CALL_SEND && call->group->dropped)
 		step.member = call->group->dropped;
