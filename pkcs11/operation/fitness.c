@@ -127,6 +127,9 @@ static uint64_t hash_combination(const struct operation *operation,
 		memcpy(&fields[4], (uint64_t[]){ mechanism->gcm->tag_bits, mechanism->gcm->iv.len },
 		       2 * sizeof fields[0]);
 
+	/* A resident key may be in a second token, which accepts other parameters. */
+	fields[7] = operation->key->hint != NULL;
+
 	sha256(&(struct bytes){ fields, sizeof fields }, 1, digest);
 	memcpy(&hash, digest, sizeof hash);
 	return hash ? hash : 1;
