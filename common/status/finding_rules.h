@@ -215,6 +215,23 @@ RULE(FINDING_TOKEN_UNTESTED, "token_untested", NOTE, 0,
 	"upgrade it. Root can do that if release 0.2.0 to 0.4.0 set up its token, unless `cratond "
 	"domain renew` of a later release has repaired it")
 
+/* Findings about resident keys, which stay in their owner's tokens. */
+RULE(FINDING_NO_HOLDER, "key_without_holder", CRITICAL, TRAIT_FAILS,
+	"has no working holder for $1",
+	"bring back a member whose token has such a key; `craton key list` and `craton key "
+	"offered` name them. `craton key detach` gives a key up")
+RULE(FINDING_LAST_HOLDER, "last_holder", WARNING, 0,
+	"is the only working holder of $1",
+	"bring back another holder, or put each key into another member's token and run `cratond "
+	"offer` there. No backup has a resident key")
+RULE(FINDING_SECOND_TOKEN_OUT, "second_token_out", WARNING, TRAIT_FAILS,
+	"cannot use its second token: $1",
+	"check that token, and " SEE_LOG ". The node serves its other keys")
+RULE(FINDING_SO_PINS_HELD_BACK, "so_pins_held_back", WARNING, 0,
+	"passes no more SO PINs to its token, because one may have been wrong",
+	"see in `craton audit` who sent it. Log in once as SO with the token's own tool, which "
+	"resets its count of wrong PINs, then run `cratond -c FILE token allow-so-pin` as root")
+
 /* Findings about the whole cluster: redundancy, differences between tokens, size and upgrades. */
 RULE(FINDING_NONE_SERVES, "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"no reachable node serves applications",

@@ -1,5 +1,6 @@
 #include "common/status/call_note.h"
 #include "common/status/render.h"
+#include "common/status/resident.h"
 #include "common/status/status_private.h"
 #include <string.h>
 
@@ -69,6 +70,8 @@ static void add_resources(json_t *object, const Craton__Status *status)
 	json_put_signed(object, "started_ms_ago", status->started_ms_ago);
 	json_put_text(object, "token_label", status->token_label);
 	json_put_text(object, "token_serial", status->token_serial);
+	if (status->holds_back_so_pins)
+		json_put_bool(object, "holds_back_so_pins", true);
 	if (status->certificate_seconds)
 		json_put_signed(object, "certificate_seconds", status->certificate_seconds);
 	if (status->authority_seconds)
@@ -281,6 +284,8 @@ static void add_facts(json_t *document, const struct cluster_view *view,
 	const Craton__Status *openers = view_find_key_openers(view);
 	for (size_t i = 0; i < openers->n_post_quantum_keys; i++)
 		add_openers(json_append(kinds, json_object()), openers->post_quantum_keys[i]);
+	if (facts->resident)
+		json_put(document, "resident", status_resident_to_json(view));
 	if (facts->level >= BACKUP_LEVEL)
 		add_backup(json_put(document, "backup", json_object()), view);
 	if (facts->level >= BACKUP_MARK_LEVEL)

@@ -3,6 +3,7 @@
 #include "common/base/text/format.h"
 #include "common/status/call_note.h"
 #include "common/status/render.h"
+#include "common/status/resident.h"
 #include "common/status/status_private.h"
 #include <string.h>
 
@@ -222,8 +223,17 @@ static void judge_act(const struct judging *judging, const Craton__Act *act, uin
 		                     act->is_approved ? "to be repeated" : votes));
 }
 
+static void judge_unheld_keys(const struct judging *judging)
+{
+	struct key_tally unheld = view_count_resident_keys(judging->view).without_holder;
+	if (unheld.keys)
+		judge_report(judging, FINDING_NO_HOLDER, CLUSTER,
+		             DETAILS(key_tally_format(&unheld).text));
+}
+
 static void judge_facts(const struct judging *judging, const Craton__Status *facts)
 {
+	judge_unheld_keys(judging);
 	judge_invitations(judging);
 	judge_due_certificates(judging, facts);
 	judge_contested_keys(judging, facts);

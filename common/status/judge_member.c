@@ -1,5 +1,6 @@
 /* The conditions of the findings about one member. */
 #include "common/base/array.h"
+#include "common/status/resident.h"
 #include "common/status/status_private.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -314,6 +315,25 @@ static void judge_witness(const struct judging *judging, const struct view_membe
 		}
 }
 
+static void judge_resident_keys(const struct judging *judging, const struct view_member *member)
+{
+	const struct cluster_view *view = judging->view;
+	const char *name = member->answer.name;
+	const char *node = view_get_node(member);
+
+	const Craton__MemberHoldings *holdings = view_find_holdings(view, node);
+	if (holdings && holdings->has_second_token && *holdings->trouble)
+		judge_report(judging, FINDING_SECOND_TOKEN_OUT, name, DETAILS(holdings->trouble));
+
+	struct key_tally sole = view_find_sole_keys(view, node, false);
+	if (sole.keys && view_is_working_holder(view, node))
+		judge_report(judging, FINDING_LAST_HOLDER, name,
+		             DETAILS(key_tally_format(&sole).text));
+
+	if (member->answer.status && member->answer.status->holds_back_so_pins)
+		judge_report(judging, FINDING_SO_PINS_HELD_BACK, name, NO_DETAILS);
+}
+
 static void judge_running(const struct judging *judging, const struct view_member *member)
 {
 	const char *name = member->answer.name;
@@ -327,6 +347,7 @@ static void judge_running(const struct judging *judging, const struct view_membe
 		judge_report(judging, FINDING_BEHIND, name, DETAILS(NUMBER(member->lag)));
 	judge_digest(judging, member);
 	judge_resources(judging, member);
+	judge_resident_keys(judging, member);
 	if (member->is_witness)
 		judge_witness(judging, member);
 	else if (member->duty == CRATON__DUTY__DUTY_DRAINING)

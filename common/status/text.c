@@ -1,5 +1,6 @@
 #include "common/status/call_note.h"
 #include "common/status/render.h"
+#include "common/status/resident.h"
 #include "common/status/status_private.h"
 #include <string.h>
 
@@ -124,6 +125,7 @@ static void print_tokens(FILE *out, const struct cluster_view *view)
 	print_openers(out, openers->post_quantum_keys, openers->n_post_quantum_keys);
 	if (*facts->protection_level)
 		print_protection(out, facts);
+	status_print_holdings(out, view);
 }
 
 static void print_spare(FILE *out, const struct cluster_view *view, const Craton__SpareToken *spare)

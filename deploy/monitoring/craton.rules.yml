@@ -27,6 +27,41 @@ groups:
           summary: "One more token failure stops all keys of {{ $labels.job }}"
           description: "A witness keeps the majority, but has no token. `craton status` names the missing token; bring it back or replace it."
 
+      # A node that is cut off takes the other holders for lost, so its view counts only if no node has a majority.
+      - alert: CratonKeyWithoutHolder
+        expr: >-
+          (max by (job) (craton_resident_keys_without_holder and on (job, instance) craton_raft_contact == 1)
+          or min by (job) (craton_resident_keys_without_holder)) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Resident keys of {{ $labels.job }} have no working holder: {{ $value }}"
+          description: "Calls with these keys fail. `craton status` names them; bring back a member whose token has them."
+
+      - alert: CratonLastHolder
+        expr: max by (job) (craton_resident_keys_with_one_holder and on (job, instance) craton_raft_contact == 1) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Resident keys of {{ $labels.job }} have only one working holder: {{ $value }}"
+          description: "No backup has these keys. `craton status` names them; bring back another holder, or add one."
+
+      - alert: CratonSecondTokenDown
+        expr: craton_second_token_up == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The second token of {{ $labels.instance }} does not work"
+          description: "`craton status` says why. The node serves its other keys."
+
+      - alert: CratonSoPinsHeldBack
+        expr: craton_findings{code="so_pins_held_back"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} passes no more SO PINs to its token"
+          description: "One may have been wrong, and a few more could erase the token. `craton audit` shows who sent it, and `craton status` what to do."
+
       - alert: CratonWitnessLeads
         expr: max by (job) (craton_findings{code="witness_leads"}) > 0
         for: 10m

@@ -52,6 +52,11 @@ enum err trail_describe(struct node *node, Craton__Status *status);
  * ERR_NO_MEMORY or ERR_IO on failure. */
 enum err tokens_describe(struct node *node, Craton__Status *status);
 
+/* Sets status->resident, if the cluster has resident keys, offers or second tokens. With
+ * `names_keys` it includes the labels of a few keys. Returns false if memory runs out or the
+ * directory cannot be read. */
+bool resident_keys_describe(struct node *node, bool names_keys, Craton__Status *status);
+
 struct proof_view;
 
 /* Adds to `status` the part of tokens_describe that follows from `view`, the records that the

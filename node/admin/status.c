@@ -8,6 +8,7 @@
 #include "node/admin/followers.h"
 #include "node/reconcile/gate.h"
 #include "node/admin/settings.h"
+#include "node/config/so_pin_guard.h"
 #include "node/pin/pin_watch.h"
 #include "node/request/audit.h"
 #include "node/request/context.h"
@@ -190,6 +191,7 @@ static bool add_own_token(struct node *node, Craton__Status *body)
 {
 	if (node->config->is_witness)
 		return true;
+	body->holds_back_so_pins = so_pin_guard_holds_back(node);
 	CK_TOKEN_INFO token = token_info(node->token);
 	body->token_label = copy_text(token.label, sizeof token.label);
 	body->token_serial = copy_text(token.serialNumber, sizeof token.serialNumber);
@@ -329,7 +331,8 @@ static bool add_domain(struct node *node, Craton__Status *body)
 	return ok;
 }
 
-Craton__Status *node_describe(struct node *node, const struct consensus_status *consensus)
+static Craton__Status *build_status(struct node *node, const struct consensus_status *consensus,
+                                    bool names_keys)
 {
 	Craton__Status *body = message_create(&craton__status__descriptor);
 	if (!body)
@@ -341,10 +344,16 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	    trail_describe(node, body) == ERR_OK && add_domain(node, body) &&
 	    tokens_describe(node, body) == ERR_OK && add_space(node, body) &&
 	    members_describe(node, body) && add_due_certificates(node, body) &&
-	    add_grace(node, body) && add_approvals(node, body))
+	    add_grace(node, body) && add_approvals(node, body) &&
+	    resident_keys_describe(node, names_keys, body))
 		return body;
 	craton__status__free_unpacked(body, NULL);
 	return NULL;
+}
+
+Craton__Status *node_describe(struct node *node, const struct consensus_status *consensus)
+{
+	return build_status(node, consensus, false);
 }
 
 static CK_RV answer_full_status(struct context *context)
@@ -353,7 +362,7 @@ static CK_RV answer_full_status(struct context *context)
 	if (context->request->status->checks_pin)
 		pin_watch_refresh(context->node->pin_watch, deadline_in(context->patience_ms / 2));
 	consensus_status(context->node->consensus, &consensus);
-	Craton__Status *body = node_describe(context->node, &consensus);
+	Craton__Status *body = build_status(context->node, &consensus, true);
 	if (!body)
 		return CKR_HOST_MEMORY;
 	context->reply->body_case = CRATON__REPLY__BODY_STATUS;

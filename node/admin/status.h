@@ -6,8 +6,9 @@
 #include "node/request/context.h"
 #include "common/messages/craton.pb-c.h"
 
-/* Returns the node's full status, which the caller frees with craton__status__free_unpacked.
- * Returns NULL if memory runs out or the directory cannot be read. */
+/* Returns the node's full status, which the caller frees with craton__status__free_unpacked. It
+ * names no key, because the status page needs no login. Returns NULL if memory runs out or the
+ * directory cannot be read. */
 Craton__Status *node_describe(struct node *node, const struct consensus_status *consensus);
 
 /* Fills `out` with the node's vitals, the health figures that it reports to its peers. The figures

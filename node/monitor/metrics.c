@@ -6,6 +6,7 @@
 #include "common/base/log/log.h"
 #include "node/monitor/monitor_private.h"
 #include "node/usage/usage.h"
+#include "common/status/resident.h"
 #include "common/wire/duty.h"
 #include <string.h>
 
@@ -251,6 +252,25 @@ static void write_counts(struct exposition *to, const struct cluster_view *view)
 	            "Voters that count towards the majority, as this node sees them.");
 }
 
+static void write_resident_keys(struct exposition *to, const struct overview *overview)
+{
+	struct resident_counts counts = view_count_resident_keys(&overview->view);
+	write_gauge(to, "resident_keys", (int64_t)counts.all.keys, "Resident keys in all slots.");
+	write_gauge(to, "resident_keys_with_one_holder", (int64_t)counts.with_one_holder.keys,
+	            "Resident keys with one working holder, as this node sees them.");
+	write_gauge(to, "resident_keys_without_holder", (int64_t)counts.without_holder.keys,
+	            "Resident keys without a working holder, as this node sees them.");
+
+	const Craton__MemberHoldings *own = view_find_holdings(&overview->view,
+	                                                       overview->status->node);
+	write_gauge(to, "resident_keys_held", own ? own->keys : 0,
+	            "Resident keys that this node holds.");
+	begin_family(to, "gauge", "second_token_up",
+	             "1 while the node's second token works; absent if it has none.");
+	if (own && own->has_second_token)
+		write_sample(to, NULL, !*own->trouble);
+}
+
 static void write_resources(struct exposition *to, const struct overview *overview)
 {
 	const int64_t *numbers = overview->view.members[0].vitals.numbers;
@@ -330,6 +350,7 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
 	write_raft(&to, overview);
 	write_peers(&to, overview);
 	write_counts(&to, &overview->view);
+	write_resident_keys(&to, overview);
 	write_resources(&to, overview);
 	write_usage(&to, node);
 	write_findings(&to, &overview->view);

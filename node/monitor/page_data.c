@@ -4,6 +4,7 @@
 #include "common/base/log/log_history.h"
 #include "node/monitor/monitor_private.h"
 #include "common/status/render.h"
+#include "common/status/resident.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -85,6 +86,7 @@ static void add_member(json_t *object, const struct sampler *sampler,
 	put_shown(object, "duty", view_name_member_duty(member));
 	put_shown(object, "version", member->version);
 	put_shown(object, "protection", view_find_protection(view, member));
+	put_shown(object, "resident", status_describe_holdings(view, member).text);
 	json_put_signed(object, "heard_ms_ago", member->peer ? member->peer->heard_ms_ago : 0);
 	if (member->has_vitals)
 		add_vitals(json_put(object, "vitals", json_object()), &member->vitals);
@@ -187,6 +189,7 @@ bool page_write_data(FILE *out, const struct sampler *sampler, const struct over
 	json_put_signed(document, "wall_ms", view->wall_ms);
 	json_put_signed(document, "backup_ms", overview->status->backup_ms);
 	json_put_unsigned(document, "objects", overview->status->objects);
+	json_put_unsigned(document, "resident_keys", view_count_resident_keys(view).all.keys);
 	json_put_text(document, "grace", status_describe_grace(overview->status).text);
 	json_put_unsigned(document, "term", overview->status->term);
 	json_put_unsigned(document, "voters", view->voters);

@@ -1,4 +1,6 @@
 /* craton cluster show | set, and craton member set. */
+#include "common/base/terminal/prompt.h"
+#include "tools/cli/member/member.h"
 #include "tools/cli/status.h"
 #include "common/wire/duty.h"
 #include <inttypes.h>
@@ -113,6 +115,22 @@ ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *op
 	return err;
 }
 
+static enum err confirm_draining(struct admin *admin, const struct options *options,
+                                 struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = admin_read(admin, REQUEST_FOR(status, NULL), &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	bool is_last_holder = member_warn_of_sole_keys(reply->status, options->operand,
+	                                               MEMBER_IS_DRAINED);
+	reply_free(reply);
+	if (!is_last_holder || options->yes)
+		return ERR_OK;
+	return prompt_yes("Drain it? (yes/no)", complaint);
+}
+
 ADMIN_COMMAND(member_set_run)(struct admin *admin, const struct options *options,
                               struct complaint *complaint)
 {
@@ -122,6 +140,13 @@ ADMIN_COMMAND(member_set_run)(struct admin *admin, const struct options *options
 			complaint, ERR_CONFIG,
 			"member set: the duty must be active, standby or draining, not \"%s\"",
 			options->value);
+
+	if (body.duty == CRATON__DUTY__DUTY_DRAINING) {
+		enum err err = confirm_draining(admin, options, complaint);
+		if (err != ERR_OK)
+			return err;
+	}
+
 	body.node = (char *)(uintptr_t)options->operand;
 	json_put_text(json_result(), "name", options->operand);
 	json_put_text(json_result(), "duty", options->value);

@@ -133,7 +133,8 @@ const struct option_text command_option_texts[] = {
 	ROW(slot_remove_run, CURRENT_VIEW, "slot remove", "SLOT", "conf yes", \
 	    "remove SLOT (an id or a label) and destroy all its keys", \
 	    "Asks for confirmation on the terminal. This can be undone only during the period of " \
-	    "`craton cluster set keep-destroyed`.") \
+	    "`craton cluster set keep-destroyed`.\n" \
+	    "Resident keys only leave the slot, and stay in their tokens.") \
 	ROW(slot_undelete_run, CURRENT_VIEW, "slot undelete", "SLOT", "conf label number", \
 	    "bring back a removed SLOT (an id or a label) with its keys, PINs and access list", \
 	    "Works during the period of `craton cluster set keep-destroyed`, also for a slot as " \
@@ -356,7 +357,8 @@ const struct option_text command_option_texts[] = {
 	    "make NODE active, standby or draining", \
 	    "active      serves\n" \
 	    "standby     serves when no active member is left\n" \
-	    "draining    finishes its current operations and gets no new ones") \
+	    "draining    finishes its current operations and gets no new ones\n" \
+	    "Draining the last working holder of a resident key needs confirmation.") \
 	ROW(certificate_list_run, ANY_VIEW, "certificate list", NULL, "conf", \
 	    "list the authorities, the nodes' certificates, and the recorded and revoked ones", \
 	    NULL) \

@@ -118,11 +118,11 @@ function drawInvited({ name, address }) {
 
 // ---- tables and lists
 
-function tokenCells({ name, protection, vitals }) {
+function tokenCells({ name, protection, resident, vitals }) {
 	if (!vitals?.token_serial && !vitals?.token_label)
 		return [name, NONE, protection || NONE, NONE];
-	return [name, [vitals.token_label, element('small', `${vitals.token_model} · ${vitals.token_serial}`)], protection || NONE,
-		`${Math.min(100, Math.round(vitals.token_permille / 10))}%`];
+	return [name, [vitals.token_label, element('small', `${vitals.token_model} · ${vitals.token_serial}`), resident && element('small', `Holds ${resident}`)],
+		protection || NONE, `${Math.min(100, Math.round(vitals.token_permille / 10))}%`];
 }
 
 function drawSpares(spares) {
@@ -168,7 +168,7 @@ function showVerdict(tone, headline, ...details) {
 	document.title = `${headline} · Craton HA`;
 }
 
-function summarize({ members, voters, voters_working, objects, backup_ms, wall_ms, grace }) {
+function summarize({ members, voters, voters_working, objects, resident_keys, backup_ms, wall_ms, grace }) {
 	const servers = members.filter(member => !isWitness(member));
 	const [serving, isolated, unknown] = ['serving', 'isolated', 'connected'].map(state => servers.filter(member => member.state === state).length);
 	const hasWitness = servers.length < members.length;
@@ -176,7 +176,7 @@ function summarize({ members, voters, voters_working, objects, backup_ms, wall_m
 	return [`${serving + isolated} of ${counted(servers.length, hasWitness ? 'token' : 'member')} serving`, isolated && `${isolated} isolated`,
 		unknown && `${unknown} not reporting`, hasWitness && `${voters_working} of ${counted(voters, 'voter')} working`,
 		leader ? `leader ${leader.name}` : 'no leader', counted(objects, 'object'), backup_ms && `last backup ${formatSpan((wall_ms - backup_ms) / 1000)} ago`,
-		grace,
+		resident_keys && counted(resident_keys, 'resident key'), grace,
 	].filter(Boolean).join(' · ');
 }
 

@@ -2,6 +2,8 @@
 #include "common/base/array.h"
 #include "common/base/escape.h"
 #include "common/base/text/format.h"
+#include "common/cryptoki/resident_key.h"
+#include "common/wire/levels.h"
 #include "tools/cli/member/member.h"
 #include "tools/cli/print.h"
 #include <inttypes.h>
@@ -28,6 +30,20 @@ static enum err add_slot(struct backup_contents *contents, const Craton__BackupS
 	return ERR_OK;
 }
 
+static bool is_resident_key(ProtobufCBinaryData packed)
+{
+	/* A backup can have millions of objects, so only those are unpacked that contain the packed
+	 * field Sealed.kind with this value. */
+	static const uint8_t kind_field[] = { 0x08, RESIDENT_SEAL_KIND };
+	if (!packed.len || !memmem(packed.data, packed.len, kind_field, sizeof kind_field))
+		return false;
+
+	Craton__Object *object = craton__object__unpack(NULL, packed.len, packed.data);
+	bool is_resident = object && object_is_resident(object);
+	craton__object__free_unpacked(object, NULL);
+	return is_resident;
+}
+
 static enum err add_object(struct backup_contents *contents, const Craton__BackupObject *object,
                            struct complaint *complaint)
 {
@@ -47,6 +63,8 @@ static enum err add_object(struct backup_contents *contents, const Craton__Backu
 		                object->slot);
 	slot->objects++;
 	contents->objects++;
+	if (contents->head->level >= RESIDENT_LEVEL)
+		contents->resident_keys += is_resident_key(object->object);
 	return ERR_OK;
 }
 
@@ -146,9 +164,13 @@ static const char *counts_text(const struct backup_contents *contents, char out[
 void backup_contents_print_line(FILE *out, const char *name, const struct backup_contents *contents)
 {
 	char counts[TEXT_SIZE], size[SIZE_TEXT_SIZE], node[TEXT_SIZE];
-	fprintf(out, "%s: %s, %s, taken %s from %s\n", name, counts_text(contents, counts),
+	fprintf(out, "%s: %s, %s, taken %s from %s", name, counts_text(contents, counts),
 	        size_text(contents->size, size), format_time(contents->head->taken_ms).text,
 	        plain(contents->head->node, node));
+	if (contents->resident_keys)
+		fprintf(out, "; of resident keys (%" PRIu64 ") it has only the records",
+		        contents->resident_keys);
+	fprintf(out, "\n");
 }
 
 /* As the cluster wants it. */
@@ -235,6 +257,11 @@ void backup_contents_print(FILE *out, const char *name, const struct backup_cont
 	fprintf(out, "domain    %s\n", digits(&head->domain, text));
 	fprintf(out, "holds     %s, %s\n", counts_text(contents, text),
 	        size_text(contents->size, size));
+	if (contents->resident_keys)
+		fprintf(out,
+		        "resident  %" PRIu64 " key%s: the backup has the record but not the key, "
+		        "which is only in its holders' tokens\n",
+		        contents->resident_keys, contents->resident_keys == 1 ? "" : "s");
 	if (head->destroyed)
 		fprintf(out,
 		        "destroyed %" PRIu64 " object%s and %" PRIu64
@@ -263,6 +290,8 @@ json_t *backup_contents_to_json(const char *name, const struct backup_contents *
 	json_put_unsigned(document, "level", head->level);
 	json_put_text(document, "domain", digits(&head->domain, text));
 	json_put_unsigned(document, "objects", contents->objects);
+	if (contents->resident_keys)
+		json_put_unsigned(document, "resident_keys", contents->resident_keys);
 	if (head->destroyed) {
 		json_put_unsigned(document, "destroyed_objects", contents->destroyed_objects);
 		json_put_unsigned(document, "destroyed_slots", contents->destroyed_slots);

@@ -34,6 +34,9 @@ struct backup_contents {
 	 */
 	uint64_t destroyed_objects, destroyed_slots;
 
+	/* The number of `objects` that are only the records of resident keys. */
+	uint64_t resident_keys;
+
 	/* The number of objects read so far that belong to destroyed slots. */
 	uint64_t shelved;
 };

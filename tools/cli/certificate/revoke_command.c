@@ -169,6 +169,15 @@ static enum err confirm_successors(const struct certificate_task *task,
 	               : ERR_OK;
 }
 
+/* A revocation is the answer to a theft, so it goes on if the status cannot be read. */
+static void warn_of_sole_keys(struct admin *admin, const char *member)
+{
+	Craton__Reply *reply = NULL;
+	if (admin_read(admin, REQUEST_FOR(status, NULL), &reply, NULL) == ERR_OK)
+		member_warn_of_sole_keys(reply->status, member, MEMBER_IS_EXCLUDED);
+	reply_free(reply);
+}
+
 static enum err revoke_certificate(struct certificate_task *task, struct complaint *complaint)
 {
 	struct revocation_target target;
@@ -186,6 +195,8 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 		revocation_assess(&task->inventory, &target,
 	                          certificate_summarise_own(task->admin->tls, &own) ? &own : NULL,
 	                          has_member(task, &identity), clock_wall_ms());
+	if (risk == REVOCATION_OF_MEMBER)
+		warn_of_sole_keys(task->admin, identity.name);
 	if (risk != REVOCATION_ROUTINE && !task->options->yes &&
 	    (err = confirm_risk(risk, target.certificate.identity, complaint)) != ERR_OK)
 		return err;

@@ -180,8 +180,12 @@ void doctor_check_slot(struct doctor *doctor, const struct secret *pin)
 			: slot->own_rights == RIGHTS_USE
 				? "; with the rights `use`, this client changes no stored object"
 				: "";
-		finding_set(finding, FINDING_OK, "id %" PRIu32 ", label \"%s\", serial %s%s",
-		            slot->slot, slot->label, slot->serial, rights);
+		const char *software = "";
+		if (slot->refuses_software_keys)
+			software = "; it refuses software keys, so storing a private or secret key "
+				   "gives CKR_TOKEN_WRITE_PROTECTED";
+		finding_set(finding, FINDING_OK, "id %" PRIu32 ", label \"%s\", serial %s%s%s",
+		            slot->slot, slot->label, slot->serial, rights, software);
 		finding = findings_add(&doctor->findings, "pin", "");
 		check_pin(exam, pin, finding);
 		doctor->is_usable = exam->round_trip_us && finding->level != FINDING_ERROR;

@@ -37,9 +37,12 @@ static enum err make_escrowed(struct key_create_task *creation, struct complaint
 		                   order->kind.name);
 	enum err err = escrow_write_file(&creation->escrow, session, key, order->label, &order->id,
 	                                 complaint);
-	if (err == ERR_OK)
-		err = key_explain(key_kind_store(session, order, key, &creation->own), complaint,
-		                  "the key cannot be stored");
+	if (err == ERR_OK) {
+		rv = key_kind_store(session, order, key, &creation->own);
+		err = key_explain(rv, complaint, "the key cannot be stored");
+	}
+	if (rv == CKR_TOKEN_WRITE_PROTECTED)
+		escrow_remove_file(&creation->escrow, order->label, &order->id);
 	session->p11->C_DestroyObject(session->handle, key);
 	return err;
 }
@@ -59,7 +62,7 @@ static enum err make_version(struct key_create_task *creation, uint32_t number,
 			"the %s key cannot be generated: too few members have this algorithm (a "
 			"cluster of several nodes needs two); " KEY_POST_QUANTUM_REMEDY,
 			kind->name);
-	if (rv != CKR_OK && kind->type == CKK_EC_EDWARDS)
+	if (rv != CKR_OK && rv != CKR_TOKEN_WRITE_PROTECTED && kind->type == CKK_EC_EDWARDS)
 		return key_explain(rv, complaint,
 		                   "the %s key cannot be generated (SoftHSM needs node_generated "
 		                   "in cratond.conf)",
@@ -208,6 +211,21 @@ static void warn_of_doubtful_keys(const struct key_versions *versions)
 			        key_id_format(&version->id).text, key_id_format(&version->id).text);
 }
 
+/* A resident key has no number, since Craton has not created it. */
+static void warn_of_resident_version(const struct key_create_task *creation,
+                                     const struct key_versions *versions)
+{
+	for (size_t i = 0; creation->run.is_rotation && i < versions->count; i++) {
+		const struct key_version *version = &versions->list[i];
+		if (!version->number &&
+		    key_session_is_resident(&creation->session, version->handle))
+			fprintf(stderr,
+			        "craton: warning: version 0 is a resident key, but the new version "
+			        "is "
+			        "not: the nodes' own tokens protect it, and backups have it\n");
+	}
+}
+
 /* A master key's URI has no id, and so stays valid after a rotation. */
 static enum err print_result(struct key_create_task *creation, const struct key_versions *versions,
                              const struct key_version *version, struct complaint *complaint)
@@ -228,6 +246,7 @@ static enum err print_result(struct key_create_task *creation, const struct key_
 	if (!creation->options->json)
 		print_advice(creation, versions, version);
 	warn_of_doubtful_keys(versions);
+	warn_of_resident_version(creation, versions);
 	if (key_kind_is_post_quantum(&order->kind) && !creation->are_members_checked)
 		require_warn_of_members(choose_identity(creation), order->kind.example);
 	return ERR_OK;

@@ -101,6 +101,10 @@ static void print_result(const struct found_keys *keys, bool has_changed)
 	bool is_kem = attribute_list_ulong(&owner->attributes, CKA_KEY_TYPE, CKK_RSA) == CKK_ML_KEM;
 	printf(" %s retired. It %s as before.\n", has_changed ? "is" : "was already",
 	       is_kem ? "decapsulates" : "decrypts, unwraps and verifies");
+	if (key_object_is_resident(owner))
+		printf("That holds only in this slot, and until the key is detached. In its "
+		       "holders' "
+		       "tokens it is unchanged.\n");
 }
 
 /* The oldest version comes first, so that none is the newest again after an interruption. */

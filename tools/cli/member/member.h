@@ -247,6 +247,15 @@ void member_settings_move(struct member_task *task, const char *name, const char
 /* Removes the member `name` from admin.conf, unless it is the only member there. */
 void member_settings_remove(struct member_task *task, const char *name);
 
+enum member_loss { MEMBER_IS_DRAINED, MEMBER_IS_EXCLUDED };
+
+/*
+ * Warns on stderr, and returns true, if the member `name` holds resident keys that no other working
+ * member holds. `status` is the reply of any member.
+ */
+bool member_warn_of_sole_keys(const Craton__Status *status, const char *name,
+                              enum member_loss loss);
+
 /*
  * Returns the member's current role: "voter", "witness", "learner", "invited" or "removed". A
  * member that does not vote yet is a "learner". An unknown stage gives "unknown".

@@ -255,7 +255,8 @@ ADMIN_COMMAND(member_move_run)(struct admin *admin, const struct options *option
 	                options->operand);
 }
 
-/* Warns if no other member's token opens some kind of key that this member's token opens. */
+/* Warns if no other member's token opens some kind of key that this member's token opens, or if
+ * no other member holds one of its resident keys. */
 static void member_removal_check(struct member_task *task, const char *name)
 {
 	Craton__Reply *reply = NULL;
@@ -267,6 +268,7 @@ static void member_removal_check(struct member_task *task, const char *name)
 		        name, why.text);
 		return;
 	}
+	member_warn_of_sole_keys(reply->status, name, MEMBER_IS_EXCLUDED);
 	for (size_t i = 0; i < reply->status->n_tokens; i++) {
 		const Craton__MemberToken *token = reply->status->tokens[i];
 		if (strcmp(token->node, name) != 0 || !token->n_sole_kinds)
@@ -289,7 +291,8 @@ static void member_removal_advise(const Craton__Member *member)
 	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !member->is_witness)
 		fprintf(stderr,
 		        "craton: the token of %s keeps the domain keys, and with its PIN opens "
-		        "every backup: erase it, unless it joins again or becomes a spare\n",
+		        "every backup: remove them (see \"Clearing a token\" in tokens.md), unless "
+		        "it joins again or becomes a spare\n",
 		        name);
 	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED && !member->is_revoked)
 		fprintf(stderr,

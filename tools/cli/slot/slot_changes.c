@@ -127,6 +127,19 @@ ADMIN_COMMAND(slot_set_run)(struct admin *admin, const struct options *options,
 	return slot_run_action(admin, options, set_limits, complaint);
 }
 
+static void mention_resident_keys(struct admin *admin)
+{
+	Craton__Reply *reply = NULL;
+	if (admin_read(admin, REQUEST_FOR(status, NULL), &reply, NULL) != ERR_OK)
+		return;
+
+	if (reply->status->resident)
+		fprintf(stderr,
+		        "craton: resident keys only leave the slot, and stay in their tokens. "
+		        "For another slot, root must offer them again on each node\n");
+	reply_free(reply);
+}
+
 static enum err remove_slot(struct admin *admin, const struct options *options,
                             const Craton__SlotInfo *slot, struct complaint *complaint)
 {
@@ -139,6 +152,7 @@ static enum err remove_slot(struct admin *admin, const struct options *options,
 	         "Slot %" PRIu32
 	         " \"%s\" and all keys in it will be destroyed%s. Remove it? (yes/no)",
 	         slot->slot, slot->label, outlook);
+	mention_resident_keys(admin);
 	enum err err = options->yes ? ERR_OK : prompt_yes(question, complaint);
 	body.slot = slot->slot;
 	json_put_text(json_result(), "serial", slot->serial);

@@ -231,6 +231,17 @@ static enum err store_keys(struct import_round *round, struct complaint *complai
 		rv = import_create_public_key(import, round->session, &import->own_public);
 	if (rv == CKR_OK && !present)
 		rv = import_create_key(import, round->session, &round->is_beaten);
+	if (rv == CKR_TOKEN_WRITE_PROTECTED) {
+		if (import->own_public)
+			round->session->p11->C_DestroyObject(round->session->handle,
+			                                     import->own_public);
+		return key_explain(rv, complaint, "%s: the key cannot be stored", import->source);
+	}
+
+	if (present && key_session_is_resident(round->session, present->handle))
+		import_say(import->notes,
+		           "the slot has this key as a resident key, and has stored no "
+		           "copy, so no backup has it");
 	import_add_step(import,
 	                attribute_list_ulong(&import->key, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY
 	                        ? "secret key"

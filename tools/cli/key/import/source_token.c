@@ -8,6 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define USE_IN_PLACE \
+	"use it there as a resident key (`cratond offer`, see resident.md), import its original " \
+	"file, or create a new key"
+
 #define TOKENS_MAX 256
 #define PIN_SIZE_MAX 255
 
@@ -22,8 +26,8 @@ enum err source_token_explain(CK_RV rv, const char *what, struct complaint *comp
 		                what);
 	if (rv == CKR_KEY_NOT_WRAPPABLE || rv == CKR_KEY_UNEXTRACTABLE)
 		return complain(complaint, ERR_REFUSED,
-		                "the other token does not let this key out, so it cannot move; "
-		                "import its original file, or create a new key");
+		                "the other token does not let this key out, so it cannot "
+		                "move; " USE_IN_PLACE);
 	return complain(complaint, ERR_TOKEN,
 	                "the other token %s: PKCS#11 code 0x%lx; see its maker's log and manual",
 	                what, rv);
@@ -298,10 +302,9 @@ enum err source_token_export(struct source_token *token, const char *name,
 	struct attribute_list arrived = { 0 };
 	enum err err = find_key(token, name, &key, complaint);
 	if (err == ERR_OK && !attribute_list_bool(&token->key, CKA_EXTRACTABLE, true))
-		return complain(complaint, ERR_REFUSED,
-		                "%s is not extractable, so it cannot leave its token; import its "
-		                "original file, or create a new key",
-		                name);
+		return complain(
+			complaint, ERR_REFUSED,
+			"%s is not extractable, so it cannot leave its token; " USE_IN_PLACE, name);
 	if (err == ERR_OK)
 		err = source_token_explain(read_template(token, key, &import->key),
 		                           "does not show the key's attributes", complaint);

@@ -1,6 +1,7 @@
 #include "tools/cli/key/module/session.h"
 #include "common/base/path.h"
 #include "common/base/secret_text.h"
+#include "common/cryptoki/resident_key.h"
 #include "tools/cli/slot/slots.h"
 #include <stdlib.h>
 #include <string.h>
@@ -199,4 +200,10 @@ CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE objec
 	for (size_t i = 0; i < kept; i++)
 		free(template[i].pValue);
 	return rv;
+}
+
+bool key_session_is_resident(const struct key_session *session, CK_OBJECT_HANDLE key)
+{
+	CK_ATTRIBUTE attribute = { CKA_CRATON_RESIDENT, NULL, 0 };
+	return session->p11->C_GetAttributeValue(session->handle, key, &attribute, 1) == CKR_OK;
 }

@@ -64,6 +64,9 @@ void key_session_warn_if_stale(const struct key_session *session);
  */
 enum err key_session_explain_rights(const struct key_session *session, struct complaint *complaint);
 
+/* Returns true if `key` stays in its owner's tokens, and false also if that cannot be read. */
+bool key_session_is_resident(const struct key_session *session, CK_OBJECT_HANDLE key);
+
 /*
  * Checks a label for a new key. Returns ERR_CONFIG if it is empty, is too long, has a control
  * character, or is a PKCS#11 URI.
