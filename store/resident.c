@@ -61,9 +61,8 @@ bool resident_attributes_fit(const Craton__ResidentRecord *record,
 			return false;
 	}
 
-	uint64_t uses = record->uses & ~(uint64_t)CKF_WRAP;
 	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++)
-		if (!(uses & key_use_flags[i].use) &&
+		if (!(record->uses & key_use_flags[i].use) &&
 		    attribute_is_true(attributes, key_use_flags[i].type))
 			return false;
 

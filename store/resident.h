@@ -23,7 +23,7 @@ enum err directory_has_sealed_keys(struct directory *directory, uint32_t slot, b
 
 /* Returns true if `attributes` are permitted for the resident key with this `record`. They must be
  * those of a private, sensitive token key that cannot be extracted, copied or destroyed. The key
- * must not wrap, nor have a use that the record lacks. */
+ * must have no use that the record lacks. */
 bool resident_attributes_fit(const Craton__ResidentRecord *record,
                              const struct attribute_list *attributes);
 

@@ -241,11 +241,11 @@ static const char *format_limit(char out[24], bool is_set, uint64_t limit)
 	return !is_set ? "-" : limit ? out : "none";
 }
 
-static const char *format_switch(bool is_set, bool is_on)
+static const char *format_switch(bool is_set, bool is_on, const char *on, const char *off)
 {
 	if (!is_set)
 		return "-";
-	return is_on ? "yes" : "no";
+	return is_on ? on : off;
 }
 
 void audit_slot_set(struct audit *audit)
@@ -258,6 +258,7 @@ void audit_slot_set(struct audit *audit)
 	          audit->target->slot, audit->target->slot_label,
 	          format_limit(objects, body->sets_objects_max, body->objects_max),
 	          format_limit(bytes, body->sets_bytes_max, body->bytes_max),
-	          format_switch(body->sets_requires_login, body->requires_login),
-	          format_switch(body->sets_refuses_software_keys, !body->refuses_software_keys));
+	          format_switch(body->sets_requires_login, body->requires_login, "yes", "no"),
+	          format_switch(body->sets_refuses_software_keys, body->refuses_software_keys,
+	                        "refuse", "allow"));
 }

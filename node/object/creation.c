@@ -169,7 +169,7 @@ static CK_RV refuse_software_key(struct context *context)
 	if (seldom_may_tell(&seldom, &untold))
 		log_warn("node",
 		         "software key refused slot=%u client=%s do=\"to allow such keys, run "
-		         "`craton slot set %u --software-keys yes`\" suppressed=%u",
+		         "`craton slot set %u --software-keys allow`\" suppressed=%u",
 		         slot.slot, context->client->name, slot.slot, untold);
 	return CKR_TOKEN_WRITE_PROTECTED;
 }

@@ -1,6 +1,8 @@
 /* Objects as such: destroyed, read, measured, found. */
 #include "backend/key/physical.h"
 #include "backend/key/use/operate.h"
+#include "common/cryptoki/resident_key.h"
+#include "node/holders.h"
 #include "node/object/object.h"
 #include "node/request/audit.h"
 #include "store/history.h"
@@ -103,12 +105,41 @@ static bool read_cached_value(struct context *context, const Craton__Object *obj
 	return is_read;
 }
 
+/* Gives `answer` the value of CKA_CRATON_RESIDENT, which no object stores. */
+static CK_RV answer_residence(struct context *context, const Craton__Object *object,
+                              Craton__AttributeAnswer *answer)
+{
+	struct id id;
+	struct buf value;
+	if (!object_is_resident(object) || !id_from_bytes(&id, object->id.data, object->id.len))
+		return CKR_ATTRIBUTE_TYPE_INVALID;
+
+	Craton__ResidentRecord *record = resident_record_unpack(object);
+	Craton__KeyHolders *holders = holders_describe(context->node->holders, &id);
+	bool is_set = false;
+	buf_init(&value, ATTRIBUTE_SIZE_MAX);
+	if (record && holders) {
+		buf_add(&value, record->identity.data, record->identity.len);
+		for (size_t i = 0; i < holders->n_nodes; i++)
+			buf_add_format(&value, "%s%s", i ? "," : "", holders->nodes[i]);
+		is_set = !value.failed && wire_set_bytes(&answer->value, value.data, value.size);
+	}
+
+	buf_finish(&value);
+	craton__key_holders__free_unpacked(holders, NULL);
+	craton__resident_record__free_unpacked(record, NULL);
+	return is_set ? CKR_OK : CKR_HOST_MEMORY;
+}
+
 static CK_RV answer_value(struct context *context, const Craton__Object *object,
                           CK_ATTRIBUTE_TYPE type, Craton__AttributeAnswer *answer)
 {
 	struct attribute_list view = object_list(object);
 	const Craton__Attribute *found = NULL;
 	struct buf value;
+	if (type == CKA_CRATON_RESIDENT)
+		return answer_residence(context, object, answer);
+
 	CK_RV rv = rights_read(context->client->rights, &view, type, &found);
 	context->client->usage.was_denied_secret |= rv == CKR_ATTRIBUTE_SENSITIVE;
 	context->client->usage.has_read_secret |= rv == CKR_OK && !found;

@@ -152,7 +152,7 @@ static enum err record_limits(struct event_record *record, const Craton__Event *
 		                 change->requires_login ? "yes" : "no");
 	if (change->sets_refuses_software_keys && record->directory->level >= RESIDENT_LEVEL)
 		audit_detail_add(&record->detail, " software-keys=%s",
-		                 change->refuses_software_keys ? "no" : "yes");
+		                 change->refuses_software_keys ? "refuse" : "allow");
 
 	return audit_record_slot(record, "slot.set");
 }

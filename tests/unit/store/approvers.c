@@ -112,7 +112,7 @@ enum outcome cluster_record(struct holder sender, struct holder holder)
 
 const char *cluster_get_words(uint32_t id)
 {
-	static char words[ACT_WORDS_MAX];
+	static char words[SETTING_SIZE_MAX];
 	Craton__Approvals *approvals = NULL;
 	enum err err = approvals_read(cluster.directory, cluster.time_ms, &approvals);
 	assert(err == ERR_OK);

@@ -9,3 +9,8 @@ foreach name : ['import', 'readers', 'slot_cache', 'snapshot', 'suspend']
     dependencies: [store_dep, cunit, threads])
   test('store: ' + name, exe, suite: ['unit', 'store'], timeout: 300)
 endforeach
+foreach name : ['holdings', 'resident']
+  exe = executable('test-store-' + name, name + '.c', include_directories: top, link_with: store_world,
+    dependencies: [store_dep, cunit, threads])
+  test('store: ' + name, exe, suite: ['unit', 'store', 'resident'], timeout: 300)
+endforeach
