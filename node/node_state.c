@@ -30,7 +30,7 @@ static void say_state(enum node_state before, enum node_state now, const char *w
 		log_error("node",
 		          "state changed state=\"%s\" was=\"%s\" reason=\"%s\" do=\"correct what "
 		          "reason names; only if the token was wiped "
-		          "or replaced: initialise it, stop the node, and run cratond -c FILE "
+		          "or replaced: stop the node, and run cratond -c FILE "
 		          "domain enroll\"",
 		          node_state_name(now), node_state_name(before), why);
 	else if (*why)

@@ -264,8 +264,7 @@ static CK_RV begin_admission(struct admission *admission, struct context *contex
 		return context_fail(
 			context, CRATON__FAULT__FAULT_REFUSED,
 			"%s runs, and a running node takes no keys. If its token was replaced: "
-			"stop it, initialise the token, and run there: cratond -c FILE domain "
-			"enroll",
+			"stop it, and run there: cratond -c FILE domain enroll",
 			admission->member->name);
 	return CKR_OK;
 }

@@ -216,8 +216,7 @@ static enum err check_call(const struct applicant *applicant, const struct enrol
 			complaint, ERR_CONFIG,
 			"the token of %s (%s) holds the keys of another domain: repeat the command "
 			"there with another token "
-			"(--token). Or, if no cluster or backup needs them, initialise it, or "
-			"remove its domain keys "
+			"(--token). Or, if no cluster or backup needs them, remove its domain keys "
 			"(labelled \"craton domain …\", \"craton-user-…\" or \"craton-adopted-…\")",
 			config->name, config->uri);
 	return ERR_OK;

@@ -74,10 +74,12 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 	else if (err == ERR_OK &&
 	         (agreed.size != DOMAIN_ID_SIZE ||
 	          memcmp(agreed.data, domain_id(node->domain), DOMAIN_ID_SIZE) != 0))
-		err = complain(complaint, ERR_CONFIG,
-		               "%s: this token belongs to another domain than the cluster; "
-		               "initialise it and enrol it: cratond -c FILE domain enroll",
-		               node->config->uri);
+		err = complain(
+			complaint, ERR_CONFIG,
+			"%s: this token belongs to another domain than the cluster; "
+			"if that domain is not needed, remove its keys (see \"Clearing a token\" "
+		        "in tokens.md) and enrol the token: cratond -c FILE domain enroll",
+			node->config->uri);
 	buf_finish(&agreed);
 	return err;
 }
