@@ -2,6 +2,7 @@
 #
 #	survey → key → domain → token
 #	       → worker
+#	second → key, worker
 
 # A vendor's module, one token of it, and sessions on that.
 backend_token_deps = [wire_dep, craton_pb_dep, p11kit, crypto, threads]
@@ -28,6 +29,14 @@ backend_key_dep = declare_dependency(link_with: backend_key_lib, include_directo
 # A child process that runs a vendor's module.
 backend_worker_lib = static_library('backend-worker', 'worker/worker.c', include_directories: top, dependencies: backend_token_deps)
 backend_worker_dep = declare_dependency(link_with: backend_worker_lib, include_directories: top, dependencies: backend_token_deps)
+# A second token, whose module runs in a child process.
+backend_second_deps = [backend_key_dep, backend_worker_dep]
+backend_second_lib = static_library('backend-second',
+  'second/channel.c', 'second/channel_pool.c', 'second/child.c', 'second/child_session.c',
+  'second/environment.c', 'second/login_record.c', 'second/protocol.c', 'second/second_token.c',
+  'second/source.c', 'second/supervision.c', 'second/tpm_store.c',
+  include_directories: top, dependencies: backend_second_deps)
+backend_second_dep = declare_dependency(link_with: backend_second_lib, dependencies: backend_second_deps)
 # What a token can do, found out by trying.
 backend_lib = static_library('backend',
   'survey/cache.c', 'survey/capabilities.c', 'survey/requirements.c', 'survey/requirements_try.c', 'survey/sample.c', 'survey/survey.c',
@@ -36,4 +45,4 @@ backend_lib = static_library('backend',
   'survey/question/question_calls.c', 'survey/question/question_exchange.c', 'survey/question/question_fixed.c', 'survey/question/question_input.c', 'survey/question/question_judge.c', 'survey/question/question_keys.c',
   'survey/question/question_reference.c', 'survey/question/question_run.c', 'survey/question/question_set_keys.c',
   include_directories: top, dependencies: [backend_key_dep, backend_worker_dep])
-backend_dep = declare_dependency(link_with: backend_lib, include_directories: top, dependencies: [backend_key_dep, backend_worker_dep])
+backend_dep = declare_dependency(link_with: backend_lib, include_directories: top, dependencies: [backend_key_dep, backend_worker_dep, backend_second_dep])

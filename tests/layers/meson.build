@@ -5,6 +5,7 @@ part_main = static_library('part-main', 'part.c')
 foreach name, part : {
   'messages': [messages_lib, messages_deps],
   'cryptoki': [cryptoki_lib, cryptoki_deps],
+  'backend-second': [backend_second_lib, backend_second_deps],
   'store-records': [store_records_lib, store_records_deps],
   'store-approval': [store_approval_lib, store_records_dep],
   'node-state': [node_state_lib, node_state_deps],

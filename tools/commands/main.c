@@ -1,4 +1,5 @@
 /* cratond: one node of a Craton cluster. packaging/man/cratond.8 */
+#include "backend/second/second_token.h"
 #include "backend/survey/survey_worker.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/log/log.h"
@@ -79,6 +80,8 @@ int main(int argc, char **argv)
 		return sponsor_worker_main();
 	if (pin_check_is_worker(argc, argv))
 		return pin_check_serve();
+	if (second_token_is_worker(argc, argv))
+		return second_token_serve();
 	restart_prepare(argv);
 	if (!arguments_parse(argc, argv, stderr, &options))
 		return EX_USAGE;

@@ -1,0 +1,252 @@
+#include "backend/second/child_session.h"
+#include "backend/key/use/operate_private.h"
+#include "backend/second/protocol.h"
+#include "backend/token/answer.h"
+#include "common/cryptoki/mechanism.h"
+#include "common/cryptoki/mechanism_table.h"
+#include "common/messages/bytes.h"
+#include "common/messages/unpacking.h"
+#include <stdlib.h>
+#include <sys/socket.h>
+
+CK_RV child_session_open(const struct child_token *token, CK_SESSION_HANDLE *out)
+{
+	return token->module.p11->C_OpenSession(token->module.slot, CKF_SERIAL_SESSION, NULL, NULL,
+	                                        out);
+}
+
+/* Gets rid of an operation that the token has kept after an error. The last session stays open,
+ * because closing it would end the login. */
+static bool replace_session(struct child_session *session)
+{
+	CK_SESSION_HANDLE fresh;
+	CK_RV rv = child_session_open(session->token, &fresh);
+	if (rv != CKR_OK && session->token->session_count == 1)
+		return false;
+
+	session->token->module.p11->C_CloseSession(session->handle);
+	if (rv != CKR_OK)
+		rv = child_session_open(session->token, &fresh);
+
+	session->handle = rv == CKR_OK ? fresh : CK_INVALID_HANDLE;
+	return rv == CKR_OK;
+}
+
+/* ---- Health checks */
+
+static CK_RV check_login(const struct child_token *token, CK_SESSION_HANDLE session)
+{
+	CK_SESSION_INFO info;
+	CK_RV rv = token->module.p11->C_GetSessionInfo(session, &info);
+	if (rv != CKR_OK)
+		return rv;
+
+	bool is_user = info.state == CKS_RO_USER_FUNCTIONS || info.state == CKS_RW_USER_FUNCTIONS;
+	return is_user ? CKR_OK : CKR_USER_NOT_LOGGED_IN;
+}
+
+/* A module can answer most calls from memory, but it takes random bytes from the device. */
+static CK_RV draw_random(const struct child_token *token, CK_SESSION_HANDLE session)
+{
+	CK_BYTE bytes[8];
+	return token->module.p11->C_GenerateRandom(session, bytes, sizeof bytes);
+}
+
+void child_session_choose_checks(struct child_token *token, CK_SESSION_HANDLE session)
+{
+	token->shows_login = check_login(token, session) == CKR_OK;
+	token->has_random = (token->module.info.flags & CKF_RNG) &&
+	                    draw_random(token, session) == CKR_OK;
+}
+
+static CK_RV check_session(const struct child_session *session)
+{
+	if (!session->token->shows_login)
+		return CKR_OK;
+	return check_login(session->token, session->handle);
+}
+
+static CK_RV check_token(const struct child_session *session)
+{
+	CK_RV rv = check_session(session);
+	if (rv != CKR_OK)
+		return rv;
+
+	CK_TOKEN_INFO info;
+	if (!session->token->has_random)
+		return module_recognize(&session->token->module, &info);
+
+	rv = draw_random(session->token, session->handle);
+	return rv == CKR_OPERATION_ACTIVE ? CKR_OK : rv;
+}
+
+/* Finds out whether `rv` concerns only the call that has returned it. */
+static struct child_status diagnose_failure(const struct child_session *session, CK_RV rv)
+{
+	enum answer_class class = answer_classify(rv);
+	if (class == ANSWER_CALL || class == ANSWER_MEMORY)
+		return (struct child_status){ CHILD_HEALTHY, rv };
+
+	bool is_session_lost = rv == CKR_SESSION_HANDLE_INVALID || rv == CKR_SESSION_CLOSED ||
+	                       rv == CKR_OPERATION_ACTIVE;
+	CK_RV token_rv = is_session_lost ? rv : check_token(session);
+	if (token_rv != CKR_OK)
+		return (struct child_status){ CHILD_TOKEN_LOST, token_rv };
+	return (struct child_status){ CHILD_HEALTHY, rv };
+}
+
+static struct child_status check_health(const struct child_session *session)
+{
+	CK_RV rv = check_token(session);
+	if (rv != CKR_OK)
+		return (struct child_status){ CHILD_TOKEN_LOST, rv };
+	if (tpm_store_has_changed(&session->token->store))
+		return (struct child_status){ CHILD_OUTDATED, CKR_OK };
+	return (struct child_status){ CHILD_HEALTHY, CKR_OK };
+}
+
+/* ---- Requests. Each function adds to `reply` only if it succeeds. */
+
+static CK_RV serve_find(const struct child_session *session, struct cursor request,
+                        struct buf *reply)
+{
+	struct attribute_list match = { NULL, 0 };
+	CK_OBJECT_HANDLE *handles;
+	size_t count;
+	if (child_read_attributes(request, NULL, 0, &match) != ERR_OK)
+		return CKR_HOST_MEMORY;
+
+	CK_RV rv = session_find_objects(session->token->module.p11, session->handle, &match,
+	                                &handles, &count);
+
+	/* Without the login a search succeeds, but misses the private objects. */
+	if (rv == CKR_OK)
+		rv = check_session(session);
+	if (rv == CKR_OK)
+		child_write_handles(handles, count, reply);
+
+	free(handles);
+	attribute_list_finish(&match);
+	return rv;
+}
+
+static CK_RV serve_read(const struct child_session *session, struct cursor request,
+                        struct buf *reply)
+{
+	CK_ATTRIBUTE_TYPE types[KEY_SOURCE_TYPES_MAX] = { 0 };
+	size_t count = 0;
+	CK_OBJECT_HANDLE object = (CK_OBJECT_HANDLE)cursor_u64(&request);
+	while (request.size && count < KEY_SOURCE_TYPES_MAX)
+		types[count++] = (CK_ATTRIBUTE_TYPE)cursor_u64(&request);
+
+	struct attribute_list list = { NULL, 0 };
+	CK_RV rv = session_read_attributes(session->token->module.p11, session->handle, object,
+	                                   types, count, &list);
+	if (rv == CKR_OK)
+		child_write_attributes(&list, reply);
+
+	attribute_list_finish(&list);
+	return rv;
+}
+
+/* The node has already decided whether a vendor's mechanism may have a parameter. */
+static CK_RV read_mechanism(struct cursor request, CK_MECHANISM **out)
+{
+	Craton__Mechanism *wire = craton__mechanism__unpack(&unpack_wiping, request.size,
+	                                                    request.data);
+	if (!wire)
+		return CKR_HOST_MEMORY;
+
+	bool takes_bytes = wire->parameter_case == CRATON__MECHANISM__PARAMETER_RAW;
+	CK_RV rv = mechanism_from_wire(mechanism_find(wire->type), wire, takes_bytes, NULL, out);
+	craton__mechanism__free_unpacked(wire, &unpack_wiping);
+	return rv;
+}
+
+static CK_RV serve_operation(const struct child_session *session, struct cursor request,
+                             struct buf *reply)
+{
+	CK_OBJECT_HANDLE key = (CK_OBJECT_HANDLE)cursor_u64(&request);
+	Craton__CryptKind kind = (Craton__CryptKind)cursor_u8(&request);
+	struct bytes data = child_read_block(&request);
+	struct bytes signature = child_read_block(&request);
+	CK_MECHANISM *mechanism;
+	CK_RV rv = read_mechanism(request, &mechanism);
+	if (rv != CKR_OK)
+		return rv;
+
+	struct buf output;
+	buf_init(&output, data.size + (CHILD_REPLY_SIZE_MAX / 2));
+	rv = operate_on(session->token->module.p11, session->handle, kind, mechanism, key, &data,
+	                &signature, &output);
+	if (rv == CKR_OK) {
+		struct bytes iv;
+		if (!mechanism_new_iv(mechanism, &iv))
+			iv.size = 0;
+		child_write_output(bytes_of_buf(&output), iv, reply);
+	}
+
+	buf_finish(&output);
+	free(mechanism);
+	return rv;
+}
+
+static CK_RV call_token(const struct child_session *session, uint8_t kind, struct cursor request,
+                        struct buf *reply)
+{
+	switch (kind) {
+	case CHILD_FIND:
+		return serve_find(session, request, reply);
+	case CHILD_READ:
+		return serve_read(session, request, reply);
+	case CHILD_OPERATE:
+		return serve_operation(session, request, reply);
+	default:
+		return CKR_FUNCTION_NOT_SUPPORTED;
+	}
+}
+
+static void answer_request(struct child_session *session, struct cursor request, struct buf *reply)
+{
+	uint8_t kind = cursor_u8(&request);
+	if (kind == CHILD_CHECK) {
+		child_write_status(check_health(session), reply);
+		return;
+	}
+
+	child_write_status((struct child_status){ CHILD_HEALTHY, CKR_OK }, reply);
+	CK_RV rv = call_token(session, kind, request, reply);
+	if (rv == CKR_OPERATION_ACTIVE && replace_session(session))
+		rv = call_token(session, kind, request, reply);
+	if (reply->failed)
+		rv = CKR_HOST_MEMORY;
+
+	if (rv != CKR_OK) {
+		buf_reset(reply);
+		child_write_status(diagnose_failure(session, rv), reply);
+	}
+}
+
+void *child_session_serve(void *argument)
+{
+	struct child_session *session = argument;
+	enum err err = ERR_OK;
+
+	while (err == ERR_OK) {
+		struct buf request, reply;
+		buf_init(&request, CHILD_REQUEST_SIZE_MAX);
+		buf_init(&reply, KEY_SOURCE_INPUT_SIZE_MAX + CHILD_REPLY_SIZE_MAX);
+
+		err = token_channel_receive(&session->channel, &request);
+		if (err == ERR_OK) {
+			answer_request(session, cursor_over(request.data, request.size), &reply);
+			err = token_channel_send(&session->channel, &reply);
+		}
+
+		buf_finish(&request);
+		buf_finish(&reply);
+	}
+
+	shutdown(session->channel.fd, SHUT_RDWR);
+	return NULL;
+}

@@ -1,0 +1,185 @@
+#include "backend/second/login_record.h"
+#include "common/base/file.h"
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* The contents of the file, in big-endian order. The file is empty before the first login. */
+struct stored_login {
+	uint64_t inode, modified_ns, state;
+};
+
+struct pin_version pin_version_take(const char *pin_file)
+{
+	struct stat facts;
+	if (!pin_file || stat(pin_file, &facts) != 0)
+		return (struct pin_version){ 0, 0 };
+
+	uint64_t seconds = (uint64_t)facts.st_mtim.tv_sec;
+	return (struct pin_version){ facts.st_ino,
+		                     (seconds * 1000000000) + (uint64_t)facts.st_mtim.tv_nsec };
+}
+
+/* The node must be able to use a file that a command of root has created. */
+static bool give_to_folder_owner(int fd, const char *path)
+{
+	char copy[PATH_MAX];
+	struct stat folder;
+	if (geteuid() != 0)
+		return true;
+
+	snprintf(copy, sizeof copy, "%s", path);
+	if (stat(dirname(copy), &folder) != 0)
+		return false;
+	return folder.st_uid == 0 || fchown(fd, folder.st_uid, folder.st_gid) == 0;
+}
+
+static bool open_record(struct login_record *record)
+{
+	const int flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW;
+	record->fd = open(record->path, flags | O_CREAT | O_EXCL, 0600);
+	if (record->fd >= 0 && !give_to_folder_owner(record->fd, record->path))
+		return false;
+	if (record->fd < 0 && errno == EEXIST)
+		record->fd = open(record->path, flags);
+
+	return record->fd >= 0 && flock(record->fd, LOCK_EX) == 0;
+}
+
+static void close_record(struct login_record *record)
+{
+	if (record->fd >= 0)
+		close(record->fd);
+	record->fd = -1;
+}
+
+static bool read_state(struct login_record *record)
+{
+	struct stored_login stored;
+	ssize_t size = pread(record->fd, &stored, sizeof stored, 0);
+	record->state = LOGIN_STATE_UNPROVEN;
+	if (size <= 0)
+		return size == 0;
+
+	if (size != sizeof stored || be64toh(stored.state) > LOGIN_STATE_REFUSED) {
+		errno = EBADMSG;
+		return false;
+	}
+
+	if (be64toh(stored.inode) == record->version.inode &&
+	    be64toh(stored.modified_ns) == record->version.modified_ns)
+		record->state = (enum login_state)be64toh(stored.state);
+	return true;
+}
+
+/* The write is in place, so after the first one it also works on a full disk. */
+static bool write_state(const struct login_record *record, enum login_state state)
+{
+	const struct stored_login stored = {
+		.inode = htobe64(record->version.inode),
+		.modified_ns = htobe64(record->version.modified_ns),
+		.state = htobe64(state),
+	};
+	return pwrite(record->fd, &stored, sizeof stored, 0) == sizeof stored &&
+	       fdatasync(record->fd) == 0;
+}
+
+static enum err complain_of_file(const struct login_record *record, struct complaint *complaint)
+{
+	if (errno == EBADMSG)
+		return complain(complaint, ERR_IO,
+		                "the record of the second token's logins is damaged; make sure "
+		                "that the PIN is right, then remove %s",
+		                record->path);
+	return complain(complaint, ERR_IO,
+	                "the second token is not given its PIN, because a refusal could not be "
+	                "recorded: %s: %s; check the disk and the file's owner",
+	                record->path, strerror(errno));
+}
+
+static enum err complain_of_pin(const struct login_record *record, struct complaint *complaint)
+{
+	const char *event = "has refused its PIN";
+	if (record->state == LOGIN_STATE_UNANSWERED)
+		event = "gave no clear answer to its PIN";
+
+	if (!record->pin_file)
+		return complain(complaint, ERR_CONFIG,
+		                "the second token %s, which is not sent again so that the token "
+		                "does not lock; correct the PIN, then remove %s",
+		                event, record->path);
+	return complain(complaint, ERR_CONFIG,
+	                "the second token %s, which is not sent again so that the token does not "
+	                "lock; write the right PIN to %s, or touch that file if its PIN is right",
+	                event, record->pin_file);
+}
+
+/* The caller closes the record, even after a failure. */
+static enum err consult_record(struct login_record *record, struct complaint *complaint)
+{
+	record->fd = -1;
+	if (!record->path)
+		return ERR_OK;
+
+	if (!open_record(record) || !read_state(record))
+		return complain_of_file(record, complaint);
+	if (record->state == LOGIN_STATE_UNANSWERED || record->state == LOGIN_STATE_REFUSED)
+		return complain_of_pin(record, complaint);
+	return ERR_OK;
+}
+
+enum err login_record_check(struct login_record *record, struct complaint *complaint)
+{
+	enum err err = consult_record(record, complaint);
+	close_record(record);
+	return err;
+}
+
+static bool write_beginning(const struct login_record *record)
+{
+	if (record->state == LOGIN_STATE_ACCEPTED)
+		return write_state(record, LOGIN_STATE_UNPROVEN);
+
+	/* The file may be new. */
+	return file_sync_folder_of(record->path) && write_state(record, LOGIN_STATE_UNANSWERED);
+}
+
+enum err login_record_begin(struct login_record *record, struct complaint *complaint)
+{
+	enum err err = consult_record(record, complaint);
+	if (err == ERR_OK && record->path && !write_beginning(record))
+		err = complain_of_file(record, complaint);
+
+	if (err != ERR_OK)
+		close_record(record);
+	return err;
+}
+
+/* If the write fails, the login stays unanswered in the record. */
+void login_record_end(struct login_record *record, enum login_outcome outcome)
+{
+	if (!record->path)
+		return;
+
+	switch (outcome) {
+	case LOGIN_OUTCOME_ACCEPTED:
+		write_state(record, LOGIN_STATE_ACCEPTED);
+		break;
+	case LOGIN_OUTCOME_REFUSED:
+		write_state(record, LOGIN_STATE_REFUSED);
+		break;
+	case LOGIN_OUTCOME_NOT_TRIED:
+		write_state(record, record->state);
+		break;
+	case LOGIN_OUTCOME_UNKNOWN:
+		break;
+	}
+	close_record(record);
+}

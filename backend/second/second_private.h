@@ -1,0 +1,66 @@
+/* The node's side of a second token. second_token.c has its state and its thread, supervision.c
+ * runs one child process, and source.c makes the calls. */
+#pragma once
+#include "backend/second/channel_pool.h"
+#include "backend/second/second_token.h"
+
+/* The argument with which this program runs as the child process. */
+#define SECOND_WORKER_VERB "second-token-worker"
+
+struct second_token {
+	struct key_source source;
+	struct channel_pool pool;
+
+	/* The settings point into `texts`, and to `pin`. The child gets `environment`. */
+	struct second_token_config config;
+	struct buf texts;
+	struct secret *pin;
+	char **environment;
+
+	/* True for a command's token, which is opened only once and logs nothing. */
+	bool is_for_command;
+
+	pthread_t thread;
+	bool has_thread;
+	_Atomic bool is_stopping;
+
+	/* The trouble that the thread has last reported, or an empty text. Only it uses this. */
+	struct complaint reported;
+
+	/* The lock guards all that follows, and the opening and closing of the pool. */
+	pthread_mutex_t lock;
+	pthread_cond_t changed;
+	struct source_description description;
+
+	/* The reason why the token is out of service. */
+	struct complaint trouble;
+
+	/* The number of finished attempts to open the token, and the result of the last one. */
+	uint64_t attempts;
+	enum err attempt_err;
+
+	/* True if the next attempt is to begin without a pause. */
+	bool is_awaited;
+};
+
+extern const struct key_source_ops second_source_ops;
+
+/* Has the child check the token, and restarts the token if that fails. */
+void second_source_check(struct second_token *token);
+
+/* Starts a child process, opens the token in it, and returns when that process has ended. Returns
+ * ERR_OK if the token has been in service. `complaint` is then empty, unless the process has
+ * crashed or was killed from outside. */
+enum err second_supervise_child(struct second_token *token, struct complaint *complaint);
+
+/* Puts the token into service on these channels, unless it is stopping. It takes over the
+ * mechanisms of `description`. */
+void second_token_begin_service(struct second_token *token, const int *fds, size_t count,
+                                const struct source_description *description);
+
+/* Logs why the token is out of service and calls the callback, if the reason is new. Only the
+ * token's thread calls this. */
+void second_token_report(struct second_token *token);
+
+/* Returns the reason for giving up a child process after the failure `err` of a channel. */
+const char *second_describe_failure(enum err err);

@@ -1,0 +1,274 @@
+#include "backend/second/environment.h"
+#include "backend/second/second_private.h"
+#include "common/base/log/log.h"
+#include "common/base/thread_name.h"
+#include "common/base/wait.h"
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The pause before a new process doubles between these bounds. It starts again from the lower one
+ * if a process has served for the longer time. */
+#define PAUSE_MIN_MS 100
+#define PAUSE_MAX_MS 10000
+
+/* ---- In service or out of it */
+
+void second_token_explain(struct second_token *token, struct complaint *out)
+{
+	pthread_mutex_lock(&token->lock);
+	*out = token->trouble;
+	pthread_mutex_unlock(&token->lock);
+}
+
+static void notify_owner(const struct second_token *token)
+{
+	if (token->config.changed)
+		token->config.changed(token->config.context);
+}
+
+void second_token_report(struct second_token *token)
+{
+	struct complaint trouble;
+	second_token_explain(token, &trouble);
+	if (token->is_stopping || strcmp(trouble.text, token->reported.text) == 0)
+		return;
+
+	token->reported = trouble;
+	if (!token->is_for_command)
+		log_warn("backend", "second token out of service reason=\"%s\"", trouble.text);
+	notify_owner(token);
+}
+
+static void count_attempt_locked(struct second_token *token, enum err err)
+{
+	token->attempts++;
+	token->attempt_err = err;
+	token->is_awaited = false;
+	pthread_cond_broadcast(&token->changed);
+}
+
+void second_token_begin_service(struct second_token *token, const int *fds, size_t count,
+                                const struct source_description *description)
+{
+	pthread_mutex_lock(&token->lock);
+	free(token->description.mechanisms);
+	token->description = *description;
+
+	channel_pool_open(&token->pool, fds, count);
+	bool is_stopping = token->is_stopping;
+	if (is_stopping)
+		channel_pool_close(&token->pool);
+	else
+		*token->trouble.text = '\0';
+	count_attempt_locked(token, ERR_OK);
+	pthread_mutex_unlock(&token->lock);
+	if (is_stopping)
+		return;
+
+	*token->reported.text = '\0';
+	if (!token->is_for_command)
+		log_info("backend", "second token in service sessions=%zu", count);
+	notify_owner(token);
+}
+
+void second_token_restart(struct second_token *token, uint64_t generation, const char *why)
+{
+	pthread_mutex_lock(&token->lock);
+	if (channel_pool_check(&token->pool, generation) == CKR_OK) {
+		complain(&token->trouble, ERR_TOKEN, "%s", why);
+		channel_pool_close(&token->pool);
+	}
+	pthread_mutex_unlock(&token->lock);
+}
+
+void second_token_refresh(struct second_token *token)
+{
+	second_source_check(token);
+
+	deadline_ms deadline = deadline_in(token->config.answer_limit_ms);
+	pthread_mutex_lock(&token->lock);
+	if (!token->pool.generation && !token->is_for_command) {
+		uint64_t attempts = token->attempts;
+		token->is_awaited = true;
+		pthread_cond_broadcast(&token->changed);
+
+		while (token->attempts == attempts && !token->is_stopping &&
+		       !deadline_passed(deadline))
+			wait_until(&token->changed, &token->lock, deadline);
+	}
+	pthread_mutex_unlock(&token->lock);
+}
+
+/* ---- The thread */
+
+static enum err run_attempt(struct second_token *token)
+{
+	struct complaint why = { "" };
+	enum err err = second_supervise_child(token, &why);
+
+	pthread_mutex_lock(&token->lock);
+	if (*why.text)
+		token->trouble = why;
+	if (err != ERR_OK)
+		count_attempt_locked(token, err);
+	pthread_mutex_unlock(&token->lock);
+
+	second_token_report(token);
+	return err;
+}
+
+static void await_next_attempt(struct second_token *token, deadline_ms deadline)
+{
+	pthread_mutex_lock(&token->lock);
+	while (!token->is_stopping && !token->is_awaited && !deadline_passed(deadline))
+		wait_until(&token->changed, &token->lock, deadline);
+	pthread_mutex_unlock(&token->lock);
+}
+
+/* The kernel kills a child when this thread ends, which it also does in an execve of the node. */
+static void *keep_token_open(void *argument)
+{
+	struct second_token *token = argument;
+	int64_t pause_ms = PAUSE_MIN_MS;
+	thread_set_name("second-token");
+
+	while (!token->is_stopping) {
+		deadline_ms steady = deadline_in(PAUSE_MAX_MS);
+		enum err err = run_attempt(token);
+		if (token->is_for_command)
+			break;
+
+		if (err == ERR_OK && deadline_passed(steady))
+			pause_ms = PAUSE_MIN_MS;
+		await_next_attempt(token, deadline_in(pause_ms));
+
+		pause_ms *= 2;
+		if (pause_ms > PAUSE_MAX_MS)
+			pause_ms = PAUSE_MAX_MS;
+	}
+	return NULL;
+}
+
+/* ---- Creating and destroying */
+
+/* The PIN is copied separately, into locked memory. */
+static bool copy_config(struct second_token *token, const struct second_token_config *config)
+{
+	struct token_config settings = config->token;
+	settings.pin = NULL;
+	if (settings.sessions_max == 0)
+		settings.sessions_max = 1;
+	assert(settings.sessions_max <= WORKER_FDS_MAX);
+
+	buf_init(&token->texts, WORKER_MESSAGE_SIZE_MAX);
+	worker_write_token(&settings, &token->texts);
+	worker_write_text(config->pin_file, &token->texts);
+	worker_write_text(config->refusal_file, &token->texts);
+	token->environment = second_environment_create(config->environment);
+	if (token->texts.failed || !token->environment)
+		return false;
+
+	struct cursor texts = cursor_over(token->texts.data, token->texts.size);
+	token->config = *config;
+	token->config.environment = NULL;
+	worker_read_token(&texts, &token->config.token);
+	token->config.pin_file = worker_read_text(&texts);
+	token->config.refusal_file = worker_read_text(&texts);
+	if (!config->token.pin)
+		return true;
+
+	token->pin = secret_copy(config->token.pin);
+	token->config.token.pin = token->pin;
+	return token->pin != NULL;
+}
+
+static struct second_token *start_token(const struct second_token_config *config,
+                                        bool is_for_command)
+{
+	struct second_token *token = calloc(1, sizeof *token);
+	if (!token)
+		return NULL;
+
+	token->source.ops = &second_source_ops;
+	token->is_for_command = is_for_command;
+	channel_pool_init(&token->pool, config->answer_limit_ms);
+	pthread_mutex_init(&token->lock, NULL);
+	pthread_cond_init(&token->changed, NULL);
+	complain(&token->trouble, ERR_NOT_YET, "the second token is being opened");
+
+	if (copy_config(token, config))
+		token->has_thread = pthread_create(&token->thread, NULL, keep_token_open, token) ==
+		                    0;
+	if (token->has_thread)
+		return token;
+
+	second_token_destroy(token);
+	return NULL;
+}
+
+struct second_token *second_token_create(const struct second_token_config *config)
+{
+	assert(config->refusal_file);
+	return start_token(config, false);
+}
+
+enum err second_token_open(const struct second_token_config *config, struct second_token **out,
+                           struct complaint *complaint)
+{
+	struct second_token *token = start_token(config, true);
+	if (!token)
+		return complain(complaint, ERR_NO_MEMORY, "no memory to open the second token");
+
+	pthread_mutex_lock(&token->lock);
+	while (!token->attempts)
+		pthread_cond_wait(&token->changed, &token->lock);
+	enum err err = token->attempt_err;
+	if (err != ERR_OK)
+		complain(complaint, err, "%s", token->trouble.text);
+	pthread_mutex_unlock(&token->lock);
+
+	if (err == ERR_OK)
+		*out = token;
+	else
+		second_token_destroy(token);
+	return err;
+}
+
+struct key_source *second_token_source(struct second_token *token)
+{
+	return &token->source;
+}
+
+void second_token_stop(struct second_token *token)
+{
+	if (!token || !token->has_thread)
+		return;
+
+	pthread_mutex_lock(&token->lock);
+	token->is_stopping = true;
+	complain(&token->trouble, ERR_CLOSED, "the node is stopping");
+	channel_pool_close(&token->pool);
+	pthread_cond_broadcast(&token->changed);
+	pthread_mutex_unlock(&token->lock);
+
+	pthread_join(token->thread, NULL);
+	token->has_thread = false;
+}
+
+void second_token_destroy(struct second_token *token)
+{
+	if (!token)
+		return;
+
+	second_token_stop(token);
+	pthread_cond_destroy(&token->changed);
+	pthread_mutex_destroy(&token->lock);
+	channel_pool_finish(&token->pool);
+
+	free(token->description.mechanisms);
+	second_environment_destroy(token->environment);
+	secret_destroy(token->pin);
+	buf_finish(&token->texts);
+	free(token);
+}

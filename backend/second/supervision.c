@@ -1,0 +1,272 @@
+/* The life of one child process of the second token, as the token's thread sees it. */
+#include "backend/second/channel.h"
+#include "backend/second/login_record.h"
+#include "backend/second/second_private.h"
+#include "common/messages/bytes.h"
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define SECOND_PIN_SIZE_MAX 1024
+
+/* A step of opening makes many calls, so it has this multiple of the limit for one call. */
+#define STEP_LIMIT_FACTOR 6
+
+/* The time for which a stopping node waits for the answer to a login, in order to record it. */
+#define LOGIN_GRACE_MS 5000
+
+struct supervision {
+	struct second_token *token;
+	struct secret *pin;
+	struct login_record record;
+
+	/* The node's and the child's ends of the channels. */
+	int fds[WORKER_FDS_MAX], child_fds[WORKER_FDS_MAX];
+	size_t count;
+
+	/* True once the child has announced itself. */
+	bool has_started;
+
+	/* The current step of opening. */
+	enum child_request step;
+	deadline_ms deadline;
+
+	/* The result of opening. */
+	enum err err;
+	struct complaint *complaint;
+};
+
+/* The file's version is taken before and after reading, so that it belongs to the PIN. */
+static enum err load_pin(struct supervision *run)
+{
+	const struct second_token_config *config = &run->token->config;
+	run->record = (struct login_record){
+		.path = config->refusal_file,
+		.pin_file = config->pin_file,
+		.version = pin_version_take(config->pin_file),
+	};
+	if (!config->pin_file)
+		return ERR_OK;
+
+	struct complaint why = { "" };
+	enum err err = secret_load(config->pin_file, NULL, NULL, 1, SECOND_PIN_SIZE_MAX, &run->pin,
+	                           &why);
+	if (err != ERR_OK)
+		return complain(run->complaint, err, "pin_file in [resident]: %s", why.text);
+
+	struct pin_version after = pin_version_take(config->pin_file);
+	if (memcmp(&after, &run->record.version, sizeof after) != 0)
+		return complain(run->complaint, ERR_BUSY, "%s has changed while it was read",
+		                config->pin_file);
+	return ERR_OK;
+}
+
+static enum err create_channels(struct supervision *run)
+{
+	for (; run->count < run->token->config.token.sessions_max; run->count++) {
+		int ends[2];
+		if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+			return complain(
+				run->complaint, ERR_IO,
+				"no process for the second token can be started: socketpair: %s",
+				strerror(errno));
+
+		run->fds[run->count] = ends[0];
+		run->child_fds[run->count] = ends[1];
+	}
+	return ERR_OK;
+}
+
+static void close_sockets(const int *fds, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		close(fds[i]);
+}
+
+/* ---- Opening the token */
+
+static bool keep_waiting_for_step(void *context)
+{
+	struct supervision *run = context;
+	if (run->token->is_stopping) {
+		deadline_ms latest = deadline_in(run->step == CHILD_LOGIN ? LOGIN_GRACE_MS : 0);
+		if (latest < run->deadline)
+			run->deadline = latest;
+	}
+	return !deadline_passed(run->deadline);
+}
+
+/* Only the login's request has the PIN. */
+static enum err call_step(struct supervision *run, struct buf *reply)
+{
+	struct token_config settings = run->token->config.token;
+	if (run->step != CHILD_LOGIN)
+		settings.pin = NULL;
+	else if (run->pin)
+		settings.pin = run->pin;
+
+	struct buf request;
+	buf_init(&request, WORKER_MESSAGE_SIZE_MAX);
+	buf_add_u8(&request, (uint8_t)run->step);
+	worker_write_token(&settings, &request);
+
+	const struct token_channel channel = { run->fds[0], keep_waiting_for_step, run };
+	enum err err = request.failed ? ERR_NO_MEMORY
+	                              : token_channel_call(&channel, &request, reply);
+	buf_finish(&request);
+	return err;
+}
+
+static enum err accept_description(struct supervision *run, struct cursor body)
+{
+	struct source_description description;
+	size_t sessions = run->count;
+
+	enum err err = child_read_description(body, &description, &sessions);
+	if (err == ERR_OK)
+		second_token_begin_service(run->token, run->fds, sessions, &description);
+	return err;
+}
+
+static struct child_step perform_step(struct supervision *run, enum child_request kind)
+{
+	struct child_step step = { .login = LOGIN_OUTCOME_UNKNOWN };
+	struct buf reply;
+	buf_init(&reply, CHILD_REPLY_SIZE_MAX);
+	run->step = kind;
+	run->deadline = deadline_in(STEP_LIMIT_FACTOR * run->token->config.answer_limit_ms);
+
+	enum err err = call_step(run, &reply);
+	struct cursor body = cursor_over(reply.data, reply.size);
+	if (err == ERR_OK)
+		err = child_read_step(&body, &step);
+	if (err == ERR_OK && step.err == ERR_OK && kind == CHILD_DESCRIBE)
+		err = accept_description(run, body);
+	buf_finish(&reply);
+
+	if (err != ERR_OK)
+		step.err = complain(&step.complaint, ERR_TOKEN, "%s", second_describe_failure(err));
+	if (step.err != ERR_OK)
+		*run->complaint = step.complaint;
+	return step;
+}
+
+static enum err log_in(struct supervision *run)
+{
+	enum err err = login_record_begin(&run->record, run->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct child_step step = perform_step(run, CHILD_LOGIN);
+	login_record_end(&run->record, step.login);
+
+	secret_destroy(run->pin);
+	run->pin = NULL;
+	return step.err;
+}
+
+/* ---- The worker's callbacks */
+
+static void write_channel_count(void *context, struct buf *out)
+{
+	const struct supervision *run = context;
+	buf_add_u8(out, (uint8_t)run->count);
+}
+
+/* The child sends its only message of this kind before it loads the module. */
+static void open_token(void *context, struct cursor message)
+{
+	struct supervision *run = context;
+	(void)message;
+	if (run->has_started)
+		return;
+
+	run->has_started = true;
+	close_sockets(run->child_fds, run->count);
+
+	run->err = perform_step(run, CHILD_OPEN).err;
+	if (run->err == ERR_OK)
+		run->err = log_in(run);
+	if (run->err == ERR_OK)
+		run->err = perform_step(run, CHILD_DESCRIBE).err;
+
+	if (run->err != ERR_OK)
+		shutdown(run->fds[0], SHUT_RDWR);
+}
+
+/* A failure is reported before the child has ended, because a process that is stuck in a device's
+ * driver may take long to die. */
+static bool follow_service(void *context)
+{
+	struct supervision *run = context;
+	if (!run->has_started)
+		return !run->token->is_stopping;
+	if (run->token->pool.generation)
+		return true;
+
+	if (run->err == ERR_OK)
+		second_token_report(run->token);
+	return false;
+}
+
+/* Returns true unless the child has exited in good order, or the node has killed it. */
+static bool has_crashed(const struct worker_end *end)
+{
+	if (end->outcome == WORKER_CANCELLED && end->signal == SIGKILL)
+		return false;
+	return end->signal || end->status;
+}
+
+static enum err run_child(struct supervision *run)
+{
+	struct second_token *token = run->token;
+	char *const arguments[] = { wire_text("cratond"), wire_text(SECOND_WORKER_VERB), NULL };
+	const struct worker_job job = {
+		.arguments = arguments,
+		.environment = token->environment,
+		.fds = run->child_fds,
+		.fd_count = (int)run->count,
+		.write_request = write_channel_count,
+		.limits_ms[TOKEN_WORK_LONG] = STEP_LIMIT_FACTOR * token->config.answer_limit_ms,
+		.receive = open_token,
+		.is_wanted = follow_service,
+		.context = run,
+	};
+
+	struct worker_end end;
+	enum err err = worker_run(&job, &end, run->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	second_token_restart(token, token->pool.generation, second_describe_failure(ERR_CLOSED));
+	channel_pool_drain(&token->pool);
+
+	/* A wrong setting or PIN matters more than a crash in the module's shutdown. */
+	if (!run->has_started || (has_crashed(&end) && run->err != ERR_CONFIG))
+		complain(run->complaint, ERR_TOKEN,
+		         "the second token's process has ended with %s; check the device and the "
+		         "module %s",
+		         end.text, token->config.token.module);
+	return run->err;
+}
+
+enum err second_supervise_child(struct second_token *token, struct complaint *complaint)
+{
+	struct supervision run = { .token = token, .err = ERR_TOKEN, .complaint = complaint };
+
+	enum err err = load_pin(&run);
+	if (err == ERR_OK)
+		err = login_record_check(&run.record, complaint);
+	if (err == ERR_OK)
+		err = create_channels(&run);
+	if (err == ERR_OK)
+		err = run_child(&run);
+
+	if (!run.has_started)
+		close_sockets(run.child_fds, run.count);
+	close_sockets(run.fds, run.count);
+	secret_destroy(run.pin);
+	return err;
+}
