@@ -1,0 +1,5 @@
+foreach part : ['keys', 'holders', 'approvals', 'second', 'release']
+  test('resident commands: ' + part, find_program('run'), args: part, timeout: 600, env: pooled_env,
+    suite: part == 'keys' ? ['resident'] : ['resident', 'integration'],
+    depends: [prime_pool, craton, cratond, craton_pkcs11])
+endforeach

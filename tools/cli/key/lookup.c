@@ -437,6 +437,24 @@ static enum err report_missing(const struct lookup *lookup, struct complaint *co
 	                search->version ? search->version : "", where);
 }
 
+static void prefer_resident_keys(struct found_keys *keys)
+{
+	bool has_resident = false;
+	for (size_t i = 0; i < keys->count; i++)
+		has_resident |= key_object_is_resident(&keys->list[i].parts[0].object);
+	if (!has_resident)
+		return;
+
+	size_t kept = 0;
+	for (size_t i = 0; i < keys->count; i++) {
+		if (key_object_is_resident(&keys->list[i].parts[0].object))
+			keys->list[kept++] = keys->list[i];
+		else
+			finish_key(&keys->list[i]);
+	}
+	keys->count = kept;
+}
+
 static enum err find_keys(struct lookup *lookup, struct complaint *complaint)
 {
 	const char *version = lookup->search->version;
@@ -447,6 +465,8 @@ static enum err find_keys(struct lookup *lookup, struct complaint *complaint)
 		err = adopt_others(lookup, false, complaint);
 	if (err == ERR_OK && version && !wants_all_versions(lookup->search))
 		err = keep_version(lookup->keys, version, complaint);
+	if (err == ERR_OK && lookup->search->prefers_resident)
+		prefer_resident_keys(lookup->keys);
 	found_keys_finish(&lookup->others);
 	return err;
 }

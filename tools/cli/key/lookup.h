@@ -92,6 +92,9 @@ struct key_search {
 
 	/* If true, the label of a master key selects all its versions when --version is absent. */
 	bool takes_versions;
+
+	/* If true, and the name fits a resident key, the keys that are not resident are ignored. */
+	bool prefers_resident;
 };
 
 /*

@@ -79,6 +79,7 @@ static enum err detach_named_key(const struct options *options, struct catalog *
                                  struct key_search *search, struct found_keys *keys,
                                  struct complaint *complaint)
 {
+	search->prefers_resident = true;
 	enum err err = key_lookup(catalog, search, keys, complaint);
 	if (err != ERR_OK)
 		return err;
