@@ -544,6 +544,13 @@ enum err node_config_load(const char *path, struct node_config *out, struct comp
 	return load(path, node_config_keys, out, complaint);
 }
 
+enum err node_config_reread(const char *path, struct node_config *out, struct complaint *complaint)
+{
+	struct config_warnings warnings = { .count = 0 };
+	memset(out, 0, sizeof *out);
+	return config_load(path, node_config_keys, groups, out, &warnings, complaint);
+}
+
 static void begin_spare(struct config_key keys[COUNT(node_config_keys)], struct node_config *out)
 {
 	memcpy(keys, node_config_keys, sizeof node_config_keys);

@@ -239,6 +239,10 @@ struct node_config {
  * the operator in `complaint`, and there is nothing to free. */
 enum err node_config_load(const char *path, struct node_config *out, struct complaint *complaint);
 
+/* Works like node_config_load, for a running node that follows the [offer] sections of its file. It
+ * neither logs warnings nor calls node_config_check. */
+enum err node_config_reread(const char *path, struct node_config *out, struct complaint *complaint);
+
 /* Works like node_config_load, for commands that need only the token. If the file has neither
  * [node] state nor [raft] listen, then [node] name and [token] are enough, and out->is_spare is
  * set. */

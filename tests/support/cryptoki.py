@@ -1,5 +1,4 @@
-"""A PKCS#11 3.2 application's view of a module. Numbers and layouts are the standard's, and independent of the product's headers.
-CRATON_MODULE, CRATON_SLOT_LABEL and CRATON_PIN name the module, the token and the PIN."""
+"""A PKCS#11 application's view of a module. Numbers and layouts are the standard's, and independent of the product's headers."""
 import ctypes
 import os
 from ctypes import POINTER, byref, c_char_p, c_ulong, c_void_p, create_string_buffer
@@ -9,12 +8,20 @@ FUNCTIONS = {"Initialize": 0, "Finalize": 1, "GetSlotList": 4, "GetTokenInfo": 6
              "GetAttributeValue": 24, "FindObjectsInit": 26, "FindObjects": 27, "FindObjectsFinal": 28, "EncryptInit": 29, "Encrypt": 30,
              "SignInit": 42, "Sign": 43, "SignUpdate": 44, "SignFinal": 45, "VerifyInit": 48, "Verify": 49, "VerifyUpdate": 50, "VerifyFinal": 51,
              "GenerateKeyPair": 59, "WrapKey": 60, "UnwrapKey": 61, "EncapsulateKey": 92, "DecapsulateKey": 93,
-             "VerifySignatureInit": 94, "VerifySignature": 95, "VerifySignatureUpdate": 96, "VerifySignatureFinal": 97}
+             "VerifySignatureInit": 94, "VerifySignature": 95, "VerifySignatureUpdate": 96, "VerifySignatureFinal": 97,
+             "InitToken": 9, "CloseAllSessions": 14,
+             "CopyObject": 21, "SetAttributeValue": 25, "EncryptUpdate": 31, "EncryptFinal": 32, "DecryptInit": 33, "Decrypt": 34, "DeriveKey": 62}
 # A template is a dictionary with these names.
 ATTRIBUTES = {"object_class": 0x0, "token": 0x1, "private": 0x2, "label": 0x3, "value": 0x11, "key_type": 0x100, "sensitive": 0x103, "encrypt": 0x104,
               "wrap": 0x106, "unwrap": 0x107, "sign": 0x108, "verify": 0x10a, "public_key_info": 0x129, "value_len": 0x161, "extractable": 0x162,
-              "parameter_set": 0x61d, "encapsulate": 0x633, "decapsulate": 0x634, "seed": 0x637}
-CKO_PUBLIC_KEY, CKO_PRIVATE_KEY, CKO_SECRET_KEY = 2, 3, 4
+              "parameter_set": 0x61d, "encapsulate": 0x633, "decapsulate": 0x634, "seed": 0x637,
+              "certificate_type": 0x80, "issuer": 0x81, "trusted": 0x86, "check_value": 0x90, "subject": 0x101, "id": 0x102, "decrypt": 0x105,
+              "derive": 0x10c, "modulus": 0x120, "public_exponent": 0x122, "private_exponent": 0x123, "prime_1": 0x124, "prime_2": 0x125,
+              "exponent_1": 0x126, "exponent_2": 0x127, "coefficient": 0x128, "local": 0x163, "never_extractable": 0x164, "modifiable": 0x170,
+              "copyable": 0x171, "destroyable": 0x172, "ec_params": 0x180, "ec_point": 0x181, "always_authenticate": 0x202,
+              "allowed_mechanisms": 0x40000600}
+CKO_CERTIFICATE, CKO_PUBLIC_KEY, CKO_PRIVATE_KEY, CKO_SECRET_KEY = 1, 2, 3, 4
+CKK_RSA, CKK_EC, CKK_EC_EDWARDS = 0, 3, 0x40
 CKK_GENERIC_SECRET, CKK_AES, CKK_ML_KEM, CKK_ML_DSA = 0x10, 0x1f, 0x49, 0x4a
 CKM_ML_KEM_KEY_PAIR_GEN, CKM_ML_KEM, CKM_ML_DSA_KEY_PAIR_GEN, CKM_ML_DSA, CKM_HASH_ML_DSA = 0xf, 0x17, 0x1c, 0x1d, 0x1f
 CKM_AES_ECB, CKM_AES_KEY_WRAP_KWP = 0x1081, 0x210b
@@ -63,16 +70,26 @@ def encode_template(template):
 
 
 class Module:
+    """A module that is initialised and logged in to, inside `with`. The defaults come from CRATON_MODULE, CRATON_SLOT_LABEL and CRATON_PIN.
+    With `is_3_2` false, only the functions of PKCS#11 2.40 may be called."""
+
+    def __init__(self, path=None, label=None, pin=None, is_3_2=True):
+        self.label, self.pin = label or os.environ["CRATON_SLOT_LABEL"], pin or os.environ["CRATON_PIN"]
+        library = ctypes.CDLL(path or os.environ["CRATON_MODULE"])
+        if is_3_2:
+            interface = POINTER(c_void_p * 3)()
+            if code := library.C_GetInterface(b"PKCS 11", bytes([3, 2]), byref(interface), c_ulong(0)):
+                raise Refusal("GetInterface", code)
+            table = ctypes.cast(interface.contents[1], POINTER(c_void_p))
+        else:
+            table = POINTER(c_void_p)()
+            library.C_GetFunctionList(byref(table))
+        self.functions = {name: ctypes.CFUNCTYPE(c_ulong)(table[1 + position]) for name, position in FUNCTIONS.items() if is_3_2 or position < 68}
+
     def __enter__(self):
-        interface = POINTER(c_void_p * 3)()
-        get_interface = ctypes.CDLL(os.environ["CRATON_MODULE"]).C_GetInterface
-        if code := get_interface(b"PKCS 11", bytes([3, 2]), byref(interface), c_ulong(0)):
-            raise Refusal("GetInterface", code)
-        table = ctypes.cast(interface.contents[1], POINTER(c_void_p))
-        self.functions = {name: ctypes.CFUNCTYPE(c_ulong)(table[1 + position]) for name, position in FUNCTIONS.items()}
         self.call("Initialize", (c_ulong * 6)(0, 0, 0, 0, CKF_OS_LOCKING_OK, 0))
-        self.slot = self.find_slot(os.environ["CRATON_SLOT_LABEL"].encode())
-        pin = os.environ["CRATON_PIN"].encode()
+        self.slot = self.find_slot(self.label.encode())
+        pin = self.pin.encode()
         Session(self).call("Login", CKU_USER, pin, len(pin))
         return self
 
