@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define POLICY_WARNING " On some HSMs, that change erases every key."
+
 static const struct requirement requirements[REQUIREMENT_COUNT] = {
 	[REQUIREMENT_MODULE] = {
 		.name = "module", .needs = REQUIREMENT_MODULE, .is_needed = true,
@@ -25,7 +27,8 @@ static const struct requirement requirements[REQUIREMENT_COUNT] = {
 		.name = "key-wrap", .needs = REQUIREMENT_LOGIN, .is_needed = true,
 		.text = "Wraps keys by AES key wrap with padding (RFC 5649)",
 		.consequence = "It can't be a member: no token could open another one's keys.",
-		.advice = "If the policy of the token or partition forbids wrapping, allow it.",
+		.advice = "If the policy of the token or partition forbids wrapping, allow "
+		          "it." POLICY_WARNING,
 	},
 	[REQUIREMENT_LENGTH] = {
 		.name = "length", .needs = REQUIREMENT_KEY_WRAP,
@@ -56,14 +59,14 @@ static const struct requirement requirements[REQUIREMENT_COUNT] = {
 		.consequence = "`domain enroll` and `domain admit` don't work with it: only level "
 		               "adopted is left.",
 		.advice = "If the policy of the token or partition forbids wrapping or unwrapping "
-		          "by RSA keys, allow it.",
+		          "by RSA keys, allow it." POLICY_WARNING,
 	},
 	[REQUIREMENT_USER_LEVEL] = {
 		.name = "level-user", .needs = REQUIREMENT_KEY_WRAP,
 		.text = "The user makes domain keys, and they work (level user)",
 		.consequence = "Level user is not available.",
 		.advice = "If the policy of the token or partition forbids extractable keys, allow "
-		          "them.",
+		          "them." POLICY_WARNING,
 	},
 	[REQUIREMENT_TRUSTED_LEVEL] = {
 		.name = "level-trusted", .needs = REQUIREMENT_KEY_WRAP,
@@ -148,6 +151,12 @@ static CK_RV find_failure(const struct requirements_report *report, CK_MECHANISM
 			return report->why[i];
 		}
 	return CKR_OK;
+}
+
+bool requirements_lack_pairs(const struct requirements_report *report)
+{
+	const char *name;
+	return find_failure(report, CKM_RSA_PKCS_KEY_PAIR_GEN, &name) != CKR_OK || find_failure(report, CKM_EC_KEY_PAIR_GEN, &name) != CKR_OK;
 }
 
 bool requirements_find_gap(const struct requirements_report *report, char *text, size_t size)

@@ -229,6 +229,9 @@ void requirements_note_end(struct requirements_report *report, const char *how, 
 enum finding_result requirements_level(const struct requirements_report *report,
                                        enum domain_level level);
 
+/* Returns true if the token lists RSA or EC keys, and fails with sealed ones. */
+bool requirements_lack_pairs(const struct requirements_report *report);
+
 /* Looks for a serious limitation of a token that can be a member. Returns true, and describes it in
  * `text`, if the token lists RSA or EC keys that do not work. It does the same if the cluster's
  * shared keys cannot be copied to or from the token by RSA-OAEP, unless the operator has installed

@@ -362,7 +362,7 @@ enum err module_choose(struct module *module, struct complaint *complaint)
 		                module->path, text, *present ? present : "no token");
 	return complain(complaint, err, "no token of %s matches %s; %s%s", module->path, text,
 	                *present ? "set uri in [token]; there is "
-	                         : "it has no initialised token: initialise one, or check the "
+	                         : "it has no initialised token: check the device and the "
 	                           "module's own configuration",
 	                present);
 }

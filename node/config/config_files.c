@@ -106,6 +106,14 @@ static enum err try_cluster_secret(const struct node_config *config, const char 
 	return say_where(config, "[raft] secret_file", err, &why, complaint);
 }
 
+static enum err check_pin_end(const struct secret *pin, struct complaint *why)
+{
+	if (pin->data[pin->size - 1] != '\r' && pin->data[pin->size - 1] != '\n')
+		return ERR_OK;
+	return complain(why, ERR_CONFIG, "ends with %s, which would be part of the PIN; write it with printf %%s",
+			memchr(pin->data, '\r', pin->size) ? "a carriage return (CRLF line end)" : "a blank line (more than one line end)");
+}
+
 static enum err try_token_pin(const struct node_config *config, const char *file,
                               struct complaint *complaint)
 {
@@ -113,14 +121,8 @@ static enum err try_token_pin(const struct node_config *config, const char *file
 	struct secret *read = NULL;
 	enum err err = config->token_pin ? ERR_OK : node_read_token_pin(file, &read, &why);
 	const struct secret *pin = read ? read : config->token_pin;
-	if (err == ERR_OK && pin &&
-	    (pin->data[pin->size - 1] == '\r' || pin->data[pin->size - 1] == '\n'))
-		err = complain(
-			&why, ERR_CONFIG,
-			"ends with %s, which would be part of the PIN; write it with printf %%s",
-			memchr(pin->data, '\r', pin->size)
-				? "a carriage return (CRLF line end)"
-				: "a blank line (more than one line end)");
+	if (err == ERR_OK && pin)
+		err = check_pin_end(pin, &why);
 	secret_destroy(read);
 	return say_where(config, "[token] pin_file", err, &why, complaint);
 }
@@ -196,7 +198,7 @@ static enum err try_tls(const struct node_config *config, struct complaint *comp
 #define LOAD_MS 20000
 
 struct module_check {
-	const char *module;
+	const struct token_config *token;
 	struct complaint why; /* empty: it was loaded */
 };
 
@@ -208,7 +210,7 @@ static void load_module(void *context)
 	dup2(nowhere, STDIN_FILENO);
 	dup2(nowhere, STDOUT_FILENO);
 	dup2(nowhere, STDERR_FILENO);
-	if (token_check_module(check->module, &check->why) != ERR_OK)
+	if (token_check_module(check->token, &check->why) != ERR_OK)
 		worker_send(TOKEN_WORK_LONG, check->why.text, strlen(check->why.text));
 }
 
@@ -220,9 +222,10 @@ static void receive_complaint(void *context, struct cursor message)
 }
 
 /* The module may crash or block the worker. ERR_CONFIG. */
-static enum err try_module(const char *module, struct complaint *complaint)
+static enum err try_module(const struct token_config *token, struct complaint *complaint)
 {
-	struct module_check check = { module, { "" } };
+	const char *module = token->module;
+	struct module_check check = { token, { "" } };
 	const struct worker_job job = { .run = load_module,
 		                        .limits_ms[TOKEN_WORK_LONG] = LOAD_MS,
 		                        .receive = receive_complaint,
@@ -251,8 +254,31 @@ static enum err try_token(const struct node_config *config, struct complaint *co
 	enum err err = token_check_uri(config->uri, &why);
 	if (err != ERR_OK)
 		return say_where(config, "[token] uri", err, &why, complaint);
-	err = try_module(config->module, &why);
+	err = try_module(&(struct token_config){ .module = config->module }, &why);
 	return say_where(config, "[token] module", err, &why, complaint);
+}
+
+/* Only `cratond --check` makes this test, because a second token never keeps its node from starting. */
+static enum err review_second_token(const struct node_config *config, struct complaint *complaint)
+{
+	const struct node_second_token *token = &config->resident;
+	struct complaint why = { "" };
+	struct secret *pin = NULL;
+	if (!token->module)
+		return ERR_OK;
+
+	if (token_check_uri(token->uri, &why) != ERR_OK)
+		return complain(complaint, ERR_CONFIG, "%s: is not a valid PKCS#11 URI, or has a PIN; write %s", node_config_locate(config, "[resident] uri").text, find_hint("[resident] uri"));
+
+	enum err err = node_read_token_pin(token->pin_file, &pin, &why);
+	if (err == ERR_OK)
+		err = check_pin_end(pin, &why);
+	secret_destroy(pin);
+	if (err != ERR_OK)
+		return say_where(config, "[resident] pin_file", err, &why, complaint);
+
+	err = try_module(&(struct token_config){ .module = token->module, .is_second = true }, &why);
+	return say_where(config, "[resident] module", err, &why, complaint);
 }
 
 static bool names_settings(const char *variable)
@@ -441,6 +467,7 @@ enum err node_config_review(const struct node_config *config, struct complaint *
 		config_try_addresses,
 		config_review_addresses,
 		try_token,
+		review_second_token,
 		review_variables,
 		review_folders,
 		review_users,

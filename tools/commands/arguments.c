@@ -110,7 +110,7 @@ static bool check_option(const struct options *options, const char *option, cons
 {
 	char owners[OWNERS_SIZE];
 	if (value && options->setup.is_witness && is_taken(options, "witness") &&
-	    command_lists(TOKEN_OPTIONS, option)) {
+	    command_lists(TOKEN_OPTIONS " " RESIDENT_OPTIONS, option)) {
 		fprintf(messages, "cratond: a witness has no token; leave out --%s or --witness\n",
 		        option);
 		return false;

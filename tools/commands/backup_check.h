@@ -33,6 +33,8 @@ enum err backup_check(struct backup_reader *reader, struct domain *domain, const
  * RSA pair, a curve or a key size. So the test unseals one object of each kind. Two objects are of
  * one kind if they agree in the form of sealing, class, key type, curve, size and flags.
  *
+ * Of a resident key the backup has only a record, whose MAC is verified. A line on stdout says so.
+ *
  * The test runs in a child process, because the token's module may crash or hang. The token must
  * not be open in the calling process. `name` is the file's name for messages.
  *

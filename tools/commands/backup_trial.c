@@ -5,6 +5,7 @@
 #include "backend/token/answer.h"
 #include "backend/worker/worker.h"
 #include "common/backup/file.h"
+#include "common/base/text/json_result.h"
 #include "common/cryptoki/parameter_set.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -29,7 +30,7 @@ struct trial_report {
 	const struct token_config *token;
 	int fd;
 	const char *name;
-	uint64_t records;
+	uint64_t records, resident_keys;
 	int crashes;
 	bool is_complete;
 	enum err err;
@@ -91,7 +92,9 @@ static void name_kind(const Craton__Object *object, char *out, size_t size)
 	                           ? ", sealed under the domain's RSA pair"
 	                   : object->sealed->kind == SEAL_VALUE ? ", sealed as a value"
 	                                                        : "";
-	if (object_class(object) == CKO_DATA)
+	if (object_is_resident(object))
+		snprintf(out, size, "resident key");
+	else if (object_class(object) == CKO_DATA)
 		snprintf(out, size, "private data");
 	else if (row != SAMPLE_KIND_NONE)
 		snprintf(out, size, "%s%s", set ? set->name : sample_kind_name(row), seal);
@@ -103,6 +106,8 @@ static void name_kind(const Craton__Object *object, char *out, size_t size)
 
 static CK_RV unseal_object(struct domain *domain, const Craton__Object *object)
 {
+	if (object_is_resident(object))
+		return seal_check(domain, object);
 	if (object_class(object) != CKO_DATA)
 		return sample_unseal(domain, object);
 	struct buf value;
@@ -164,6 +169,7 @@ static enum err try_record(struct trial_report *report, struct domain *domain,
 	                                                record->object->object.data);
 	if (!object)
 		return complain(&report->complaint, ERR_DAMAGED, "an object in it can't be read");
+	report->resident_keys += object_is_resident(object);
 	enum err err = object->sealed ? try_object(report, domain, object) : ERR_OK;
 	craton__object__free_unpacked(object, NULL);
 	return err;
@@ -190,6 +196,7 @@ static void open_and_try(void *context)
 	struct domain *domain = NULL;
 	for (size_t i = 0; i < report->count; i++)
 		report->kinds[i].objects = 0;
+	report->resident_keys = 0;
 	enum err err = token_open(report->token, &token, &report->complaint);
 	if (err == ERR_OK)
 		err = domain_open(token, &domain, &report->complaint);
@@ -257,6 +264,15 @@ static uint64_t print_refusals(const struct trial_report *report)
 	return objects;
 }
 
+static void print_resident_keys(uint64_t count)
+{
+	if (!count)
+		return;
+
+	json_put_unsigned(json_result(), "resident_keys", count);
+	printf("resident: %" PRIu64 " key%s. The backup has the record but not the key, which works only on a node whose token has it and that offers it\n", count, count == 1 ? "" : "s");
+}
+
 enum err backup_trial_run(const struct node_config *config, const struct token_config *token,
                           int fd, const char *name, struct complaint *complaint)
 {
@@ -269,6 +285,7 @@ enum err backup_trial_run(const struct node_config *config, const struct token_c
 	report->fd = fd;
 	report->name = name;
 	enum err err = run_workers(report);
+	print_resident_keys(report->resident_keys);
 	uint64_t refused = print_refusals(report);
 	if (err != ERR_OK)
 		complain(complaint, err, "not all kinds of keys in %s could be tried: %s", name,

@@ -118,7 +118,7 @@ static const struct option option_rows[] = {
 	ROW(setup.token, "token", "LABEL",
 	    "the token's label; or a pkcs11: URI; default: choose from a list"),
 	ROW(setup.is_softhsm, "softhsm", NULL,
-	    "create a SoftHSM token with random PINs; for evaluation"),
+	    "create a SoftHSM token with random PINs; for evaluation, or beside a second token"),
 	ROW(setup.is_witness, "witness", NULL,
 	    "join without a token; the node only votes and stores the log"),
 	ROW(setup.pin_file, "pin-file", "FILE",
@@ -137,6 +137,10 @@ static const struct option option_rows[] = {
 	     "without it"),
 	LIST(setup.allow, "allow", "FILE",
 	     "let the service use this device, or write to this folder; may be repeated"),
+	ROW(setup.resident_module, "resident-module", "FILE", "the module of a second token whose keys stay in it; for a TPM or a smart card"),
+	ROW(setup.resident_token, "resident-token", "LABEL", "the second token's label; or a pkcs11: URI; default: choose from a list"),
+	ROW(setup.resident_pin_file, "resident-pin-file", "FILE", "read the second token's user PIN from this file; default: ask"),
+	LIST(setup.resident_environment, "resident-environment", "NAME=VALUE", "a variable for the second token's module; may be repeated"),
 	ROW(setup.listen, "listen", "HOST[:PORT]", "the address to listen on; default: all"),
 	ROW(setup.port, "port", "PORT",
 	    "the port for other nodes; default: that of --address, or 7410"),
@@ -210,7 +214,7 @@ static const struct option option_rows[] = {
 #define SETUP \
 	"name address module token softhsm pin-file so-pin-file level environment init-arguments " \
 	"set allow listen port client-port http-port dir " \
-	"authority-file certificate key passphrase-file"
+	"authority-file certificate key passphrase-file " RESIDENT_OPTIONS
 #define REPEATABLE \
 	"Asks on the terminal for what is missing. If the command is interrupted, run it again " \
 	"to continue."
@@ -280,6 +284,8 @@ static const struct command command_rows[] = {
 	  false, tls_request_run },
 	{ "certificate install", "FILE", "config passphrase-file",
 	  "adopt the certificate for that request", NULL, false, tls_install_run },
+	{ "token allow-so-pin", NULL, "config", "let the node pass SO PINs to its token again, after a wrong one",
+	  "A node that offers keys stops after one wrong SO PIN, because some tokens erase themselves after a few.", false, token_allow_so_pin_run },
 	{ "reload", "PID", "config",
 	  "make the node with this process id load its TLS files, and report the result", NULL,
 	  false, tls_reload_run },
@@ -295,6 +301,7 @@ static const struct command command_rows[] = {
 
 static const struct command_group groups[] = {
 	{ "domain", "check a token, and manage its domain keys" },
+	{ "token", "guard the node's token against wrong SO PINs" },
 	{ "certificate", "renew the node's certificate on its host" },
 	{ NULL, NULL },
 };

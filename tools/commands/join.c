@@ -83,6 +83,9 @@ static enum err prepare_token(struct join *join)
 	detach_show_wait(join->link, "");
 	if (err != ERR_OK || join->applicant.is_enrolled)
 		return err;
+	err = domain_warn_of_pairs(join->config, &token, &join->complaint);
+	if (err != ERR_OK)
+		return err;
 	err = join->level == DOMAIN_TRUSTED ? so_pin_load(join->config, join->so_pin_source,
 	                                                  &join->so_pin, &join->complaint)
 	                                    : ERR_OK;

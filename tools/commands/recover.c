@@ -7,6 +7,7 @@
 #include "tools/commands/refound.h"
 #include "node/left_behind.h"
 #include "raft/refounding.h"
+#include "store/resident.h"
 #include "store/members.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -208,6 +209,16 @@ static enum err refuse_running(struct recovery *recovery)
 	                running->name, running->address, running->name);
 }
 
+static void show_resident_keys(struct directory *directory)
+{
+	struct resident_entry *keys = NULL;
+	size_t count = 0;
+
+	if (directory_resident_keys(directory, &keys, &count) == ERR_OK && count)
+		refound_show("resident", "%zu: each works only on a node whose token has the key and that offers it", count);
+	free(keys);
+}
+
 static void show_cluster(struct recovery *recovery)
 {
 	struct directory *directory = recovery->refound.directory;
@@ -231,6 +242,7 @@ static void show_cluster(struct recovery *recovery)
 	refound_show("entry", "%" PRIu64 ": what was changed after it is lost", last.index);
 	refound_show_time("time", last.time_ms);
 	refound_show("objects", "%" PRIu64, objects);
+	show_resident_keys(directory);
 	if (*recovery->directory_damage.text)
 		printf("\nThe directory is damaged, and was made again from the log: %s.\n",
 		       recovery->directory_damage.text);

@@ -6,6 +6,7 @@
 #include "common/base/text/shell_word.h"
 #include "common/base/state/state_folder.h"
 #include "node/config/service_user.h"
+#include "node/config/so_pin_guard.h"
 #include "node/pin/pin_check.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -242,4 +243,25 @@ int token_pin_run(const struct options *options)
 	secret_destroy(new_pin);
 	release_secrets(&held);
 	return exit_report(err, &complaint);
+}
+
+/* ---- token allow-so-pin */
+
+int token_allow_so_pin_run(const struct options *options)
+{
+	const struct node_config *config = options->config;
+	struct complaint complaint = { "" };
+	bool was_set = so_pin_guard_is_set(config->state_folder);
+
+	enum err err = was_set ? so_pin_guard_allow(config->state_folder, &complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return exit_report(err, &complaint);
+
+	json_put_bool(json_result(), "changed", was_set);
+	if (was_set)
+		printf("Node %s passes SO PINs to its token again, until one is wrong.\n"
+		       "The token still counts the wrong one. Only a login with the right SO PIN resets that count.\n", config->name);
+	else
+		printf("Node %s holds back no SO PINs; nothing was changed.\n", config->name);
+	return exit_status(ERR_OK);
 }

@@ -21,6 +21,7 @@ static const struct {
 	{ "libprimusP11.so", "primus" },
 	{ "libCryptoki2_64.so", "hsmusers" },
 	{ "libopencryptoki.so", "pkcs11" },
+	{ TPM_MODULE, "tss" },
 };
 
 static bool is_below(const char *path, const char *folder)
@@ -45,6 +46,17 @@ static enum err check_visible(struct setup *setup, const char *path)
 	return ERR_OK;
 }
 
+/* D-Bus, p11-kit and a TPM name their sockets as "unix:path=/run/bus,guid=1". The service can connect to any socket that it sees. */
+static enum err check_variable(struct setup *setup, const char *value)
+{
+	const char *socket = setup->is_second ? strstr(value, "path=/") : NULL;
+	if (!socket)
+		return check_visible(setup, value);
+
+	socket += strlen("path=");
+	return check_visible(setup, path_format("%.*s", (int)strcspn(socket, ",;"), socket).text);
+}
+
 static enum err check_allowed(struct setup *setup, const char *path)
 {
 	if (*path != '/' || strpbrk(path, "\r\n") || !path_exists(path_format("%s", path)))
@@ -62,7 +74,7 @@ enum err setup_check_sandbox(struct setup *setup)
 		return ERR_OK;
 	enum err err = check_visible(setup, setup->module.text);
 	for (size_t i = 0; err == ERR_OK && i < setup->variable_count; i++)
-		err = check_visible(setup, setup->variables[i].value);
+		err = check_variable(setup, setup->variables[i].value);
 	for (size_t i = 0; err == ERR_OK && i < allowed->count; i++)
 		err = check_allowed(setup, allowed->values[i]);
 	return err == ERR_OK ? check_visible(setup, setup_find_softhsm_tokens(setup).text) : err;
@@ -73,7 +85,7 @@ static const char *find_missing_group(const struct setup *setup)
 {
 	size_t row = 0;
 	while (row < COUNT(module_groups) &&
-	       strcmp(basename(setup->module.text), module_groups[row].module) != 0)
+	       !setup_has_module(setup, module_groups[row].module))
 		row++;
 	const struct group *group = row < COUNT(module_groups) ? getgrnam(module_groups[row].group)
 	                                                       : NULL;
@@ -143,6 +155,12 @@ static void allow_kmdata(const struct setup *setup, struct buf *text)
 		allow_path(text, keys);
 }
 
+const char *sandbox_find_tpm_store(const struct setup *setup)
+{
+	const char *store = setup_find_variable(setup, "TPM2_PKCS11_STORE");
+	return store ? store : "/etc/tpm2_pkcs11";
+}
+
 void sandbox_allow_paths(const struct setup *setup, struct buf *text)
 {
 	struct path tokens = setup_find_softhsm_tokens(setup);
@@ -150,6 +168,8 @@ void sandbox_allow_paths(const struct setup *setup, struct buf *text)
 		allow_path(text, tokens.text);
 	if (strcmp(basename(setup->module.text), NSHIELD_MODULE) == 0)
 		allow_kmdata(setup, text);
+	if (setup_has_module(setup, TPM_MODULE))
+		allow_path(text, sandbox_find_tpm_store(setup));
 	for (size_t i = 0; i < SETUP_DEVICES_MAX; i++)
 		allow_path(text, setup->devices[i]);
 	for (size_t i = 0; i < setup->options->allow.count; i++)
@@ -168,6 +188,8 @@ enum err setup_open_sandbox(struct setup *setup)
 	err = file_read(file.text, &text);
 	size_t size = text.size;
 	sandbox_allow_paths(setup, &text);
+	if (setup->second)
+		sandbox_allow_paths(setup->second, &text);
 	if ((err != ERR_OK && err != ERR_NOT_FOUND) || text.failed ||
 	    (text.size != size && file_make_folder(folder.text, 0755) != ERR_OK))
 		err = complain(&setup->complaint, ERR_IO, "%s: cannot be written: %s", file.text,

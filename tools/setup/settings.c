@@ -1,6 +1,7 @@
 /* The node's cratond.conf. Once it exists it decides, so that an operator may edit it between two
  * runs. */
 #include "common/base/file.h"
+#include "node/config/offer_uri.h"
 #include "node/daemon/node_id.h"
 #include "tools/setup/setup_private.h"
 #include <errno.h>
@@ -48,6 +49,15 @@ void setup_clear_variables(struct setup *setup)
 	setup->variable_count = 0;
 }
 
+enum err setup_copy_variables(struct setup *setup, const struct node_variable *variables, size_t count)
+{
+	enum err err = ERR_OK;
+	setup_clear_variables(setup);
+	for (size_t i = 0; err == ERR_OK && i < count; i++)
+		err = setup_add_variable(setup, variables[i].name, strlen(variables[i].name), variables[i].value);
+	return err;
+}
+
 /* ---- writing */
 
 static void print_address(struct buf *out, const char *key, struct address address, uint16_t port)
@@ -79,6 +89,12 @@ static void print_listeners(struct buf *out, const struct setup *setup)
 		buf_add_format(out, "\n[http]\nlisten = %s\n", setup->options->http_port);
 }
 
+static void print_variables(struct buf *out, const char *kind, const struct node_variable *variables, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		buf_add_format(out, "\n[%s %s]\nvalue = %s\n", kind, variables[i].name, variables[i].value);
+}
+
 static void print_token(struct buf *out, const struct setup *setup)
 {
 	buf_add_format(out, "\n[token]\nmodule = %s\nuri = %s\n",
@@ -86,9 +102,42 @@ static void print_token(struct buf *out, const struct setup *setup)
 	setup_print_token_settings(out, setup);
 	if (!setup->has_systemd && !setup->is_spare)
 		buf_add_format(out, "pin_file = token.pin\n");
-	for (size_t i = 0; i < setup->variable_count; i++)
-		buf_add_format(out, "\n[environment %s]\nvalue = %s\n", setup->variables[i].name,
-		               setup->variables[i].value);
+	print_variables(out, "environment", setup->variables, setup->variable_count);
+}
+
+static void print_second_head(struct buf *out, const char *module, const char *uri, const char *pin_file)
+{
+	buf_add_format(out, "\n[resident]\nmodule = %s\nuri = %s\npin_file = %s\n", setup_quote(module).text, setup_quote(uri).text, setup_quote(pin_file).text);
+}
+
+static void print_kept_second(struct buf *out, const struct node_second_token *token)
+{
+	print_second_head(out, token->module, token->uri, token->pin_file);
+	if (token->entry_point)
+		buf_add_format(out, "entry_point = %s\n", token->entry_point);
+	if (token->init_arguments)
+		buf_add_format(out, "init_arguments = %s\n", token->init_arguments);
+	buf_add_format(out, "sessions = %lld\nanswer_limit = %lldms\n", (long long)token->sessions, (long long)token->answer_limit_ms);
+	print_variables(out, "resident-environment", token->variables, token->variable_count);
+}
+
+/* New settings keep the offers of the old ones, and their second token unless the options name another. */
+static void print_resident(struct buf *out, const struct setup *setup)
+{
+	const struct node_config *config = &setup->config;
+	const struct setup *second = setup->second;
+
+	if (setup_keeps_second(setup)) {
+		print_kept_second(out, &config->resident);
+	} else if (second) {
+		print_second_head(out, second->module.text, second->uri, RESIDENT_PIN_FILE);
+		print_variables(out, "resident-environment", second->variables, second->variable_count);
+	}
+
+	for (size_t i = 0; i < config->offer_count; i++) {
+		const struct node_offer *offer = &config->offers[i];
+		buf_add_format(out, OFFER_SECTION_FORMAT, offer->name, offer->uri, offer->slot);
+	}
 }
 
 /* Under systemd the secrets are root's, and the unit hands them over as credentials. */
@@ -107,8 +156,10 @@ static void print_settings(struct buf *out, const struct setup *setup)
 	               "\n[tls]\nauthority = authority.pem\ncertificate = node-%s.pem\nkey = "
 	               "node-%s.key\n",
 	               name, name);
-	if (!setup->is_witness)
+	if (!setup->is_witness) {
 		print_token(out, setup);
+		print_resident(out, setup);
+	}
 	if (!setup->is_init || setup->options->is_settings_only)
 		return;
 	buf_add_format(out, "\n[founder %s]\nid = 1\n", name);
@@ -155,6 +206,19 @@ static const char *find_changed_value(const struct setup *setup, const struct no
 	return NULL;
 }
 
+/* Applies find_changed_value to both tokens. */
+static const char *find_changed_setting(const struct setup *setup, const struct node_config *parsed)
+{
+	const char *changed = find_changed_value(setup, parsed);
+	if (changed || !setup->second)
+		return changed;
+	if (!parsed)
+		return find_changed_value(setup->second, NULL);
+
+	const struct node_config second = { .module = parsed->resident.module, .uri = parsed->resident.uri, .variables = parsed->resident.variables, .variable_count = parsed->resident.variable_count };
+	return find_changed_value(setup->second, &second);
+}
+
 enum err setup_refuse_value(struct setup *setup, const char *value)
 {
 	return complain(&setup->complaint, ERR_CONFIG,
@@ -178,10 +242,10 @@ enum err setup_check_settings(struct setup *setup)
 {
 	struct node_config parsed;
 	struct buf text;
-	const char *changed = find_changed_value(setup, NULL);
+	const char *changed = find_changed_setting(setup, NULL);
 	enum err err = format_settings(setup, &text);
 	if (err == ERR_OK && !changed && (err = parse_settings(setup, &text, &parsed)) == ERR_OK) {
-		changed = find_changed_value(setup, &parsed);
+		changed = find_changed_setting(setup, &parsed);
 		node_config_release(&parsed);
 	}
 	buf_finish(&text);
@@ -234,7 +298,6 @@ static bool has_own_softhsm(const struct setup *setup)
 enum err setup_adopt_settings(struct setup *setup)
 {
 	const struct node_config *config = &setup->config;
-	enum err err = ERR_OK;
 	setup->is_witness = config->is_witness;
 	if (setup->is_witness)
 		return ERR_OK;
@@ -242,31 +305,48 @@ enum err setup_adopt_settings(struct setup *setup)
 	snprintf(setup->uri, sizeof setup->uri, "%s", config->uri);
 	setup->is_adopted = true;
 	setup->is_softhsm = has_own_softhsm(setup);
-	setup_clear_variables(setup);
-	for (size_t i = 0; err == ERR_OK && i < config->variable_count; i++)
-		err = setup_add_variable(setup, config->variables[i].name,
-		                         strlen(config->variables[i].name),
-		                         config->variables[i].value);
-	return err;
+	return setup_copy_variables(setup, config->variables, config->variable_count);
 }
 
-static bool has_variable(const struct node_config *config, const char *pair)
+static bool has_variable(const struct node_variable *variables, size_t count, const char *pair)
 {
-	for (size_t i = 0; i < config->variable_count; i++)
-		if (strcmp(path_format("%s=%s", config->variables[i].name,
-		                       config->variables[i].value)
-		                   .text,
-		           pair) == 0)
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(path_format("%s=%s", variables[i].name, variables[i].value).text, pair) == 0)
 			return true;
 	return false;
 }
 
 /* A token that was chosen from the list may have its serial number behind the label. */
-static bool has_token(const struct node_config *config, const char *token)
+static bool has_token(const char *written, const char *token)
 {
 	char uri[SETUP_URI_SIZE];
-	return setup_format_uri(token, uri) && strncmp(config->uri, uri, strlen(uri)) == 0 &&
-	       strchr(";", config->uri[strlen(uri)]);
+	return written && setup_format_uri(token, uri) && strncmp(written, uri, strlen(uri)) == 0 &&
+	       strchr(";", written[strlen(uri)]);
+}
+
+/* Returns the first option that contradicts [resident], or NULL. */
+static const char *compare_second(const struct setup *setup)
+{
+	const struct setup_options *options = setup->options;
+	const struct node_second_token *token = &setup->config.resident;
+	const struct option_list *pairs = &options->resident_environment;
+
+	if (options->resident_module && !is_same_text(module_list_resolve(options->resident_module).text, token->module))
+		return "--resident-module";
+	if (options->resident_token && !has_token(token->uri, options->resident_token))
+		return "--resident-token";
+	if (options->resident_pin_file && !token->module)
+		return "--resident-pin-file";
+
+	for (size_t i = 0; i < pairs->count; i++)
+		if (!has_variable(token->variables, token->variable_count, pairs->values[i]))
+			return "--resident-environment";
+	return NULL;
+}
+
+bool setup_keeps_second(const struct setup *setup)
+{
+	return setup->config.resident.module && !compare_second(setup);
 }
 
 const char *setup_compare_settings(const struct setup *setup)
@@ -281,17 +361,19 @@ const char *setup_compare_settings(const struct setup *setup)
 	if (options->module &&
 	    strcmp(module_list_resolve(options->module).text, config->module) != 0)
 		return "--module";
-	if (options->token && !has_token(config, options->token))
+	if (options->token && !has_token(config->uri, options->token))
 		return "--token";
 	if (options->init_arguments &&
 	    !is_same_text(options->init_arguments, config->init_arguments))
 		return "--init-arguments";
 	for (size_t i = 0; i < options->environment.count; i++)
-		if (!has_variable(config, options->environment.values[i]))
+		if (!has_variable(config->variables, config->variable_count, options->environment.values[i]))
 			return "--environment";
 	for (size_t i = 0; i < options->settings.count; i++)
 		if (!setup_has_token_setting(setup, options->settings.values[i]))
 			return "--set";
+	if (compare_second(setup))
+		return compare_second(setup);
 	if (options->is_settings_only && config->founder_count)
 		return "--settings-only";
 	uint16_t page = 0;

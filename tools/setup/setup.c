@@ -242,26 +242,34 @@ static enum err prepare_witness(struct setup *setup, bool keeps_settings)
 	return err == ERR_OK ? run_steps(setup, write) : err;
 }
 
+static enum err choose_tokens(struct setup *setup)
+{
+	static setup_step *const steps[] = {
+		setup_choose_token, setup_check_authority_token, setup_check_second, setup_check_settings, setup_create_softhsm, setup_check_token, NULL,
+	};
+
+	enum err err = run_steps(setup, steps);
+	if (err != ERR_OK && setup_propose_second(setup))
+		err = run_steps(setup, steps);
+	return err;
+}
+
 /* Until the node is a member, other options replace the settings of an unfinished run. */
 static enum err prepare_node(struct setup *setup)
 {
 	static setup_step *const choose[] = {
 		setup_choose_addresses,
-		setup_choose_token,
-		setup_check_authority_token,
-		setup_check_settings,
-		setup_create_softhsm,
-		setup_check_token,
-		setup_begin,
+choose_tokens, setup_begin, setup_retire_second_pin,
 		setup_write_settings,
 		NULL,
 	};
-	static setup_step *const resume[] = { setup_adopt_settings, setup_check_authority_token,
+	static setup_step *const resume[] = { setup_adopt_settings, setup_check_authority_token, setup_check_second,
 		                              setup_create_softhsm, setup_check_token, NULL };
 	static setup_step *const write[] = {
 		ask_grace,
 		setup_write_pin,
 		setup_open_sandbox,
+		setup_write_second_pin,
 		setup_write_certificates,
 		setup_note_empty_token,
 		setup_create_domain,
@@ -344,6 +352,20 @@ static void print_next_steps(const struct setup *setup)
 		       setup->authority_files.folder);
 }
 
+static void print_resident_steps(const struct setup *setup)
+{
+	if (setup->config.offer_count) {
+		printf("\nThe node has kept its offers; `cratond -c %s offers` shows their keys.\n", shell_word_quote(setup->file.text).text);
+		return;
+	}
+	if (!setup->config.resident.module && !*setup->pair_warning.text)
+		return;
+
+	printf("\nTo let a slot use a key that is in the token, run this on each node that holds it:\n");
+	printf("    %scratond -c %s offer 'pkcs11:object=KEY' --slot LABEL\n", setup_format_sudo(), shell_word_quote(setup->file.text).text);
+	printf("Then, as an administrator:\n    craton key attach KEY --slot LABEL\n");
+}
+
 /* docs/recovery.md needs nothing else. */
 static void print_disaster_list(const struct setup *setup)
 {
@@ -363,6 +385,8 @@ static void print_disaster_list(const struct setup *setup)
 		printf("  * the PINs of this node's token, and a copy of %s, which says how to "
 		       "reach it\n",
 		       setup->file.text);
+	if (setup->config.resident.module || *setup->pair_warning.text)
+		printf("  * your own copy of each resident key, because a backup has only its record\n");
 	if (!setup->is_founder)
 		return;
 	printf("  * the folder %s, and the passphrase or token of its key if that has one\n",
@@ -391,6 +415,7 @@ static void print_result(const struct setup *setup)
 		       setup->config.state_folder, setup_format_start(setup).text);
 	if (setup->is_init)
 		print_next_steps(setup);
+	print_resident_steps(setup);
 }
 
 static int set_up_node(struct setup *setup, setup_enrol *enrol)
@@ -435,6 +460,7 @@ void setup_release(struct setup *setup)
 	if (setup->lock >= 0)
 		close(setup->lock);
 	setup_clear_variables(setup);
+	setup_release_second(setup);
 	secret_destroy(setup->pin);
 	authority_close(&setup->authority);
 	pki_certificates_free(setup->company);

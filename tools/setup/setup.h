@@ -18,6 +18,10 @@ struct setup_options {
 	/* The values of the repeatable options --environment, --allow and --set. */
 	struct option_list environment, allow, settings;
 
+	/* The options that name the node's second token. */
+	const char *resident_module, *resident_token, *resident_pin_file;
+	struct option_list resident_environment;
+
 	/* The id of the cluster's wrapping keys (the domain keys), in hex. It is set only when
 	 * setting up a spare token, which holds these keys but belongs to no node. */
 	const char *spare_domain;

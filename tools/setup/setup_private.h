@@ -49,6 +49,12 @@
  * folder. */
 #define NOTE_AUTHORITY "init.authority"
 
+/* The file in the node's folder with the user PIN of its second token. */
+#define RESIDENT_PIN_FILE "resident.pin"
+
+/* The beginning of the file name of tpm2-pkcs11. */
+#define TPM_MODULE "libtpm2_pkcs11.so"
+
 /* A certificate chain from a company's own PKI and its private key, as the options name them. Both
  * fields are NULL if no certificate was given. */
 struct given_certificate {
@@ -167,6 +173,22 @@ struct setup {
 	/* The paths of the device files that the PKCS#11 module opens, which the systemd unit must
 	 * allow. Unused entries are empty strings. */
 	char devices[SETUP_DEVICES_MAX][128];
+
+	/* The node's second token if this run has tried it, and otherwise NULL. That structure has
+	 * `is_second` set, and describes only the token and the host. */
+	struct setup *second;
+	bool is_second;
+
+	/* True if the token that the options name cannot be a member. If the operator then makes it
+	 * the second token, its module and its URI are kept here. */
+	bool is_unfit;
+	struct path unfit_module, unfit_uri;
+
+	/* The options to which `options` points if they are not those of the command line. */
+	struct setup_options derived_options;
+
+	/* The warning that the token seals no key pairs, or an empty text. */
+	struct complaint pair_warning;
 
 	/* The paths of the certificate authority's files. They are set only for `init`, and when a
 	 * node's addresses change. */
@@ -332,6 +354,9 @@ enum err setup_add_variable(struct setup *setup, const char *name, size_t name_s
  * is not there. */
 const char *setup_find_variable(const struct setup *setup, const char *name);
 
+/* Replaces setup->variables by copies of `variables`. */
+enum err setup_copy_variables(struct setup *setup, const struct node_variable *variables, size_t count);
+
 /* Frees and removes all entries of setup->variables. */
 void setup_clear_variables(struct setup *setup);
 
@@ -363,6 +388,9 @@ enum err setup_adopt_settings(struct setup *setup);
  * or NULL if none does. Returns SETUP_ADDRESS_OPTIONS if only the addresses differ, which
  * setup_compare_addresses must have determined before. */
 const char *setup_compare_settings(const struct setup *setup);
+
+/* Returns true if cratond.conf has a second token, and no option contradicts it. */
+bool setup_keeps_second(const struct setup *setup);
 
 /* Returns true if `init` or `join` wrote the node's cratond.conf, as the comment that they put into
  * the file shows. */
@@ -430,6 +458,13 @@ enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secr
  * requirement that is not met is recorded in the report, and is not an error. */
 enum err setup_try_requirements(struct setup *setup, unsigned trials);
 
+/* Tests whether the token seals key pairs, and sets setup->pair_warning. */
+void setup_try_pairs(struct setup *setup);
+
+/* Opens a second token as the node will, and notes in second->report whether it is
+ * hardware. */
+enum err setup_try_second(struct setup *second);
+
 /* Checks that the domain keys in a spare token are those of the cluster (options->spare_domain).
  * Returns ERR_CONFIG if they belong to another cluster. */
 enum err setup_verify_spare(struct setup *setup);
@@ -484,6 +519,18 @@ enum err setup_check_token(struct setup *setup);
  * ERR_REFUSED if the token has no SO, or if the operator says so by entering an empty PIN. */
 enum err setup_check_so_pin(struct setup *setup);
 
+/* Gets the user PIN of a second token, and verifies it with a login. */
+enum err setup_check_second_pin(struct setup *second);
+
+/* Returns true if the token's PIN is typed, which shows that no script runs the command. */
+bool setup_is_attended(const struct setup *setup);
+
+/* Returns the beginning of the options that name this token: "--" or "--resident-". */
+const char *setup_get_option_prefix(const struct setup *setup);
+
+/* Returns true if the file name of the chosen module begins with `name`. */
+bool setup_has_module(const struct setup *setup, const char *name);
+
 /* Returns a name for the token in messages. It is the token's label if the URI was made from a
  * label, and otherwise the URI. */
 struct path setup_describe_token(const struct setup *setup);
@@ -503,6 +550,29 @@ enum err setup_find_wrap_mechanism(struct setup *setup);
  * reaches only the level "user", lowers setup->level, provided that the operator agrees on the
  * terminal. A token that has domain keys already is not tested. */
 enum err setup_choose_level(struct setup *setup);
+
+/* Warns the operator of `init` if the token seals no key pairs. Returns ERR_REFUSED if an operator
+ * at the terminal then chooses to stop. */
+enum err setup_check_pairs(struct setup *setup);
+
+/* ---- resident.c: the node's second token */
+
+/* Chooses and tries the second token, sets setup->second, and tells the operator what it protects.
+ * Does nothing without such a token, or if an earlier run has set it up. */
+enum err setup_check_second(struct setup *setup);
+
+/* After a failure that has set setup->is_unfit, shows the options that make the token the node's
+ * second one. Returns true if the operator wants that now. setup->options has been replaced then,
+ * and the caller chooses the tokens again. */
+bool setup_propose_second(struct setup *setup);
+
+/* Moves the PIN of an earlier second token aside, so that the new one is never sent that PIN. */
+enum err setup_retire_second_pin(struct setup *setup);
+
+/* Stores the PIN of setup->second, if that is set. This completes the second token's set-up. */
+enum err setup_write_second_pin(struct setup *setup);
+
+void setup_release_second(struct setup *setup);
 
 /* ---- softhsm.c: tokens of SoftHSM */
 
@@ -569,6 +639,9 @@ void setup_join_module_group(const struct setup *setup);
 /* Lets the node's systemd service use the devices and folders that the PKCS#11 module needs, by
  * adding them to the unit's drop-in file token.conf. Does nothing without systemd. */
 enum err setup_open_sandbox(struct setup *setup);
+
+/* Returns the folder in which tpm2-pkcs11 keeps its tokens. */
+const char *sandbox_find_tpm_store(const struct setup *setup);
 
 /* Appends the lines that allow all devices and folders that the PKCS#11 module needs to `text`, the
  * contents of a systemd drop-in file. Paths that do not exist are skipped. */

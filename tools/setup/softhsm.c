@@ -84,6 +84,7 @@ static enum err create_token(struct setup *setup, const char *label)
 	struct path so_file = setup_file(setup, "token.so-pin");
 	struct secret **so_pin = &setup->so_pin->held;
 	bool is_given = false;
+	bool has_second = setup->second || setup->config.resident.module;
 	enum err err = choose_pin(setup, setup->options->pin_file, "CRATON_TOKEN_PIN",
 	                          setup_file(setup, "token.pin"), &setup->pin, NULL);
 	if (err == ERR_OK)
@@ -99,9 +100,7 @@ static enum err create_token(struct setup *setup, const char *label)
 		err = setup_create_token(setup, label, *so_pin);
 	if (err == ERR_OK)
 		fprintf(stderr,
-		        "Created the SoftHSM token %s in %s. It keeps its keys in files, and is "
-		        "meant for evaluation.\n",
-		        label, setup->softhsm_tokens.text);
+		        "Created the SoftHSM token %s in %s. It keeps its keys in files%s.\n", label, setup->softhsm_tokens.text, has_second ? "" : ", and is meant for evaluation");
 	if (err == ERR_OK && !is_given)
 		fprintf(stderr, "Its SO PIN is in %s.\n", so_file.text);
 	return err;

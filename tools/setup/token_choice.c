@@ -1,4 +1,6 @@
 /* The choice of the node's module and token, and the token's PINs. */
+#include "common/base/array.h"
+#include "common/base/text/format.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/secret_text.h"
 #include "tools/setup/setup_private.h"
@@ -38,6 +40,17 @@ bool setup_format_uri(const char *token, char uri[SETUP_URI_SIZE])
 
 /* ---- the module */
 
+const char *setup_get_option_prefix(const struct setup *setup)
+{
+	return setup->is_second ? "--resident-" : "--";
+}
+
+bool setup_has_module(const struct setup *setup, const char *name)
+{
+	const char *file = basename(setup->module.text);
+	return text_has_prefix(file, strlen(file), name);
+}
+
 static enum err add_variables(struct setup *setup)
 {
 	const struct option_list *pairs = &setup->options->environment;
@@ -49,7 +62,7 @@ static enum err add_variables(struct setup *setup)
 		if (!size || pair[size] != '=' ||
 		    setup_find_variable(setup, path_format("%.*s", (int)size, pair).text))
 			return complain(&setup->complaint, ERR_CONFIG,
-			                "--environment %.*s: write NAME=VALUE, once for each NAME",
+			                "%senvironment %.*s: write NAME=VALUE, once for each NAME", setup_get_option_prefix(setup),
 			                (int)strcspn(pair, "="), pair);
 		err = setup_add_variable(setup, pair, size, pair + size + 1);
 	}
@@ -87,10 +100,45 @@ static enum err ask_module(struct setup *setup)
 			fprintf(stderr, "Type a number of the list, or the path of a module.\n");
 	}
 	free(list);
+	if (setup->is_second && !*setup->module.text)
+		return complain(&setup->complaint, ERR_CONFIG, "the second token has no module; give --resident-module FILE");
 	return *setup->module.text ? ERR_OK
 	                           : complain(&setup->complaint, ERR_CONFIG,
 	                                      "no module is chosen; give --module FILE --token "
 	                                      "LABEL, or --softhsm");
+}
+
+static enum err inherit_variable(struct setup *second, const char *name)
+{
+	const char *value = getenv(name);
+	if (!value || !*value || setup_find_variable(second, name))
+		return ERR_OK;
+
+	fprintf(stderr, "The second token's module gets %s from this shell.\n", name);
+	return setup_add_variable(second, name, strlen(name), value);
+}
+
+/* Takes over the variables of this shell by which a second token's module finds that token. */
+static enum err inherit_variables(struct setup *second)
+{
+	static const struct {
+		const char *module, *name;
+	} inherited[] = {
+		{ TPM_MODULE, "TPM2_PKCS11_STORE" },
+		{ TPM_MODULE, "TPM2_PKCS11_TCTI" },
+		{ TPM_MODULE, "TPM2_PKCS11_BACKEND" },
+		{ "p11-kit-client.so", "P11_KIT_SERVER_ADDRESS" },
+	};
+	enum err err = ERR_OK;
+
+	for (size_t i = 0; err == ERR_OK && i < COUNT(inherited); i++)
+		if (setup_has_module(second, inherited[i].module))
+			err = inherit_variable(second, inherited[i].name);
+
+	const char *tcti = setup_find_variable(second, "TPM2_PKCS11_TCTI");
+	if (err == ERR_OK && tcti && strstr(tcti, "bus_type=session"))
+		err = inherit_variable(second, "DBUS_SESSION_BUS_ADDRESS");
+	return err;
 }
 
 /* The service does not get the variables of this shell. */
@@ -105,8 +153,7 @@ static enum err choose_module(struct setup *setup)
 		return err;
 	if (!realpath(setup->module.text, real))
 		return complain(&setup->complaint, ERR_CONFIG,
-		                "%s: there is no such module; leave out --module for a list",
-		                setup->module.text);
+		                "%s: there is no such module; leave out %smodule for a list", setup->module.text, setup_get_option_prefix(setup));
 	if (strstr(real, "/libcraton-pkcs11.so"))
 		return complain(
 			&setup->complaint, ERR_CONFIG,
@@ -150,23 +197,27 @@ static enum err ask_token(struct setup *setup, const struct token_list *list)
 	}
 	return complain(
 		&setup->complaint, ERR_CONFIG,
-		"no token is chosen; give --token LABEL, or --token 'pkcs11:serial=NUMBER'");
+		"no token is chosen; give %stoken LABEL, or %stoken 'pkcs11:serial=NUMBER'", setup_get_option_prefix(setup), setup_get_option_prefix(setup));
 }
 
 /* The usual cause of a token that root sees and the node does not. */
 static enum err advise_access(struct setup *setup, enum err err, const char *label)
 {
+	if (!setup->is_system && setup->is_second)
+		return complain(&setup->complaint, err, "%s. The module runs without this shell's variables; if it needs one, add --resident-environment NAME=VALUE", setup->complaint.text);
 	if (!setup->is_system)
 		return err;
 	fprintf(stderr, "cratond: %s\n", setup->complaint.text);
 	if (setup_uses_softhsm(setup) && setup_advise_softhsm(setup, label))
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "run these commands, and then this one again");
+	if (setup_has_module(setup, TPM_MODULE))
+		fprintf(stderr, "The user craton must be able to write to the module's store: chown -R craton %s\n", shell_word_quote(sandbox_find_tpm_store(setup)).text);
 	return complain(&setup->complaint, err,
 	                "the module ran as the service does: as the user craton, without this "
 	                "shell's variables. If it needs a "
 	                "group, run `usermod -aG GROUP craton`; if it needs a variable, add "
-	                "--environment NAME=VALUE");
+	                "%senvironment NAME=VALUE", setup_get_option_prefix(setup));
 }
 
 static enum err complain_of_label(struct setup *setup, const struct token_list *list,
@@ -179,7 +230,7 @@ static enum err complain_of_label(struct setup *setup, const struct token_list *
 	if (!list->count)
 		return complain(
 			&setup->complaint, ERR_CONFIG,
-			"%s shows no initialised token; initialise one with its maker's tool",
+			"%s shows no initialised token; check with its maker's tool that the token is attached and set up",
 			setup->module.text);
 	return complain(&setup->complaint, ERR_CONFIG, "%s has no token \"%s\"; it has %s",
 	                setup->module.text, label, labels.text);
@@ -206,13 +257,15 @@ enum err setup_choose_token(struct setup *setup)
 	setup->is_softhsm = setup->options->is_softhsm;
 	if (token && (!*token || !setup_format_uri(token, setup->uri)))
 		return complain(&setup->complaint, ERR_CONFIG,
-		                "--token takes a label of 1 to %d bytes, or a pkcs11: URI",
+		                "%stoken takes a label of 1 to %d bytes, or a pkcs11: URI", setup_get_option_prefix(setup),
 		                LABEL_SIZE_MAX);
 	enum err err = add_variables(setup);
 	if (err == ERR_OK && setup->is_softhsm)
 		return setup_choose_softhsm(setup);
 	if (err == ERR_OK)
 		err = choose_module(setup);
+	if (err == ERR_OK && setup->is_second)
+		err = inherit_variables(setup);
 	if (err == ERR_OK)
 		err = setup_check_sandbox(setup);
 	if (err == ERR_OK)
@@ -363,6 +416,18 @@ enum err setup_check_so_pin(struct setup *setup)
 	return check_pin(setup, so, &setup->so_pin->held);
 }
 
+/* $CRATON_TOKEN_PIN is for the node's own token, and would count as a wrong PIN here. */
+enum err setup_check_second_pin(struct setup *second)
+{
+	const struct pin_source user = { .user = CKU_USER, .title = "user PIN", .option = "--resident-pin-file", .file = second->options->pin_file };
+	return check_pin(second, user, &second->pin);
+}
+
+bool setup_is_attended(const struct setup *setup)
+{
+	return setup_has_terminal() && !setup->options->pin_file && !getenv("CRATON_TOKEN_PIN") && !getenv("CREDENTIALS_DIRECTORY") && !*find_stored_pin(setup, CKU_USER).text;
+}
+
 enum err setup_check_token(struct setup *setup)
 {
 	const struct pin_source user = {
@@ -374,7 +439,9 @@ enum err setup_check_token(struct setup *setup)
 		err = setup_find_wrap_mechanism(setup);
 	if (err == ERR_OK)
 		err = setup_inspect_token(setup);
-	return err == ERR_OK ? setup_choose_level(setup) : err;
+	if (err == ERR_OK)
+		err = setup_choose_level(setup);
+	return err == ERR_OK ? setup_check_pairs(setup) : err;
 }
 
 enum err setup_write_pin(struct setup *setup)

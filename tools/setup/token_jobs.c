@@ -1,6 +1,9 @@
 /* The set-up's calls of the vendor's module. Each runs in a worker, with the user and the
  * environment that the node will have. */
 #include "backend/domain/domain.h"
+#include "backend/second/second_token.h"
+#include "backend/survey/pair_trial.h"
+#include "backend/token/answer.h"
 #include "backend/token/records.h"
 #include "backend/token/module.h"
 #include "backend/worker/worker.h"
@@ -25,7 +28,7 @@
 /* The worker sends it as it is: both sides are the same program. */
 struct job_result {
 	enum err err;
-	struct complaint complaint;
+	struct complaint complaint, warning;
 	bool is_pin_wrong, has_domain;
 	enum domain_level level;
 	struct hex_text domain;
@@ -57,6 +60,15 @@ static bool become_node_user(const struct setup *setup)
 	       setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", 1) == 0;
 }
 
+/* A second token's module must not find another token by this shell's variables. */
+static bool restrict_environment(void)
+{
+	char **kept = second_token_list_environment(NULL);
+	if (kept)
+		environ = kept;
+	return kept != NULL;
+}
+
 /* The worker of a command that was killed finishes its step, and holds the marker's second byte
  * until then. */
 static bool prepare_worker(const struct setup *setup)
@@ -65,7 +77,7 @@ static bool prepare_worker(const struct setup *setup)
 		.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = 1, .l_len = 1
 	};
 	bool is_ready = (setup->lock < 0 || fcntl(setup->lock, F_SETLKW, &second_byte) == 0) &&
-	                (!setup->is_system || become_node_user(setup));
+	                (!setup->is_system || become_node_user(setup)) && (!setup->is_second || restrict_environment());
 	umask(0077);
 	return is_ready && node_config_export(setup->variables, setup->variable_count);
 }
@@ -122,6 +134,7 @@ static enum err run_job(struct setup *setup, struct token_job *job, int64_t leas
 		                                         : setup->report.wrap_mechanism,
 		.pin = setup->pin,
 		.sessions_max = 1,
+		.is_second = setup->is_second,
 	};
 	enum err err = worker_run(&worker, &end, &setup->complaint);
 	if (err != ERR_OK)
@@ -153,63 +166,7 @@ enum err setup_list_tokens(struct setup *setup, struct token_list *out)
 	return err;
 }
 
-/* ---- PINs */
-
-static enum err try_login(struct token_job *job)
-{
-	const CK_FLAGS hopeless =
-		job->user == CKU_SO
-			? CKF_SO_PIN_LOCKED | CKF_SO_PIN_FINAL_TRY | CKF_SO_PIN_TO_BE_CHANGED
-			: CKF_USER_PIN_LOCKED | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_TO_BE_CHANGED;
-	struct complaint *complaint = &job->result.complaint;
-	struct module module;
-	CK_SESSION_HANDLE session;
-	enum err err = module_open(&job->token, &module, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = module_session(&module, &session, complaint);
-	if (err == ERR_OK)
-		err = module_login(&module, session, job->user, job->pin, complaint);
-	job->result.is_pin_wrong = err == ERR_CONFIG && !(module.info.flags & hopeless);
-	module_close(&module);
-	return err;
-}
-
-enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin,
-                       bool *is_wrong)
-{
-	struct token_job job = { .run = try_login, .user = user, .pin = pin };
-	enum err err = run_job(setup, &job, CALLS_MS);
-	*is_wrong = job.result.is_pin_wrong;
-	return err;
-}
-
-/* ---- what the token can do */
-
-static enum err try_requirements(struct token_job *job)
-{
-	const struct requirements_task task = { .token = &job->token, .so_pin = job->pin };
-	requirements_try(&task, &job->result.report);
-	return ERR_OK;
-}
-
-enum err setup_try_requirements(struct setup *setup, unsigned trials)
-{
-	struct token_job job = { .run = try_requirements,
-		                 .pin = setup->so_pin->held,
-		                 .result.report = setup->report };
-	for (unsigned id = 0; id < REQUIREMENT_COUNT; id++) {
-		enum finding_result *result = &job.result.report.findings[id].result;
-		*result = trials & (1u << id)       ? FINDING_NONE
-		          : *result == FINDING_NONE ? FINDING_SKIPPED
-		                                    : *result;
-	}
-	enum err err = run_job(setup, &job, GENERATION_MS);
-	setup->report = job.result.report;
-	return err;
-}
-
-/* ---- what the token holds */
+/* ---- devices */
 
 /* systemd's private /dev has these. */
 static bool is_common_device(const char *path)
@@ -243,6 +200,107 @@ static void note_devices(struct job_result *result)
 	if (descriptors)
 		closedir(descriptors);
 }
+
+/* ---- PINs */
+
+static enum err try_login(struct token_job *job)
+{
+	const CK_FLAGS hopeless =
+		job->user == CKU_SO
+			? CKF_SO_PIN_LOCKED | CKF_SO_PIN_FINAL_TRY | CKF_SO_PIN_TO_BE_CHANGED
+			: CKF_USER_PIN_LOCKED | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_TO_BE_CHANGED;
+	struct complaint *complaint = &job->result.complaint;
+	struct module module;
+	CK_SESSION_HANDLE session;
+	enum err err = module_open(&job->token, &module, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = module_session(&module, &session, complaint);
+	if (err == ERR_OK)
+		err = module_login(&module, session, job->user, job->pin, complaint);
+	note_devices(&job->result);
+	job->result.is_pin_wrong = err == ERR_CONFIG && !(module.info.flags & hopeless);
+	module_close(&module);
+	return err;
+}
+
+enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin,
+                       bool *is_wrong)
+{
+	struct token_job job = { .run = try_login, .user = user, .pin = pin };
+	enum err err = run_job(setup, &job, CALLS_MS);
+	*is_wrong = job.result.is_pin_wrong;
+	memcpy(setup->devices, job.result.devices, sizeof setup->devices);
+	return err;
+}
+
+/* ---- what the token can do */
+
+static enum err try_requirements(struct token_job *job)
+{
+	const struct requirements_task task = { .token = &job->token, .so_pin = job->pin };
+	requirements_try(&task, &job->result.report);
+	return ERR_OK;
+}
+
+enum err setup_try_requirements(struct setup *setup, unsigned trials)
+{
+	struct token_job job = { .run = try_requirements,
+		                 .pin = setup->so_pin->held,
+		                 .result.report = setup->report };
+	for (unsigned id = 0; id < REQUIREMENT_COUNT; id++) {
+		enum finding_result *result = &job.result.report.findings[id].result;
+		*result = trials & (1u << id)       ? FINDING_NONE
+		          : *result == FINDING_NONE ? FINDING_SKIPPED
+		                                    : *result;
+	}
+	enum err err = run_job(setup, &job, GENERATION_MS);
+	setup->report = job.result.report;
+	return err;
+}
+
+static enum err try_pairs(struct token_job *job)
+{
+	return pair_trial_run(&job->token, &job->result.warning, &job->result.complaint);
+}
+
+/* A node copes with a module that crashes at some keys, so a failure here stops nothing. */
+void setup_try_pairs(struct setup *setup)
+{
+	struct token_job job = { .run = try_pairs };
+	run_job(setup, &job, CALLS_MS);
+	setup->pair_warning = job.result.warning;
+}
+
+static enum err try_second(struct token_job *job)
+{
+	const struct second_token_config config = { .token = job->token, .environment = (const char *const *)environ, .answer_limit_ms = CALLS_MS };
+	struct second_token *token = NULL;
+	enum err err = second_token_open(&config, &token, &job->result.complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct key_source *source = second_token_source(token);
+	struct source_description description = { .mechanisms = NULL };
+	CK_RV rv = source->ops->describe(source, source->ops->get_generation(source), &description);
+	job->result.report.description.is_hardware = description.is_hardware;
+	free(description.mechanisms);
+	second_token_destroy(token);
+
+	if (rv == CKR_OK)
+		return ERR_OK;
+	return complain(&job->result.complaint, ERR_TOKEN, "the token %s fails after the login: %s; check it with its maker's tool", job->token.uri, answer_describe(rv).text);
+}
+
+enum err setup_try_second(struct setup *second)
+{
+	struct token_job job = { .run = try_second };
+	enum err err = run_job(second, &job, CALLS_MS);
+	second->report = job.result.report;
+	return err;
+}
+
+/* ---- what the token holds */
 
 static enum err read_cluster_record(struct token_job *job, struct id *cluster)
 {

@@ -19,6 +19,8 @@ static enum err check_finding(struct setup *setup, enum requirement_id id)
 		                finding->err == ERR_OK ? ERR_CONFIG : finding->err,
 		                "token %s cannot be tested now: %s; run this command again",
 		                setup_describe_token(setup).text, finding->text);
+
+	setup->is_unfit = id != REQUIREMENT_MODULE && id != REQUIREMENT_LOGIN;
 	return complain(&setup->complaint, ERR_CONFIG, "token %s lacks \"%s\": %s. %s %s",
 	                setup_describe_token(setup).text, requirement->text, finding->text,
 	                requirement->consequence, requirement->advice ? requirement->advice : "");
@@ -58,10 +60,12 @@ static enum err check_transport(struct setup *setup)
 	if (findings[REQUIREMENT_TRANSPORT].result != FINDING_MISSED ||
 	    !finding_is_met(findings[REQUIREMENT_USER_LEVEL].result))
 		return ERR_OK;
+
+	setup->is_unfit = !setup->is_founder;
 	if (!setup->is_founder)
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "token %s cannot get the domain keys by RSA-OAEP: %s. Allow "
-		                "wrapping by RSA keys in its policy, or "
+		                "wrapping by RSA keys in its policy (on some HSMs that erases every key), or "
 		                "see \"Adopting keys\" in security.md",
 		                setup_describe_token(setup).text,
 		                findings[REQUIREMENT_TRANSPORT].text);
@@ -79,7 +83,8 @@ static enum err offer_user_level(struct setup *setup, const char *reason)
 		path_format("token %s cannot hold the domain keys at level trusted: %.300s",
 	                    setup_describe_token(setup).text, reason);
 	const struct finding *user = &setup->report.findings[REQUIREMENT_USER_LEVEL];
-	if (user->result == FINDING_MISSED)
+	setup->is_unfit = user->result == FINDING_MISSED;
+	if (setup->is_unfit)
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "%s; nor at level user: %.200s. Make them with its maker's tool "
 		                "(\"Adopting keys\" in security.md), "
@@ -145,4 +150,22 @@ enum err setup_choose_level(struct setup *setup)
 			"%s. A token without an SO needs --level user, at which " USER_LEVEL_RISK,
 			setup->complaint.text);
 	return try_levels(setup, no_so.text);
+}
+
+/* ---- key pairs */
+
+/* For `join`, the enrolment makes this test, because it also runs for settings written by hand. */
+enum err setup_check_pairs(struct setup *setup)
+{
+	if (!setup->is_founder || setup->is_softhsm)
+		return ERR_OK;
+
+	setup_try_pairs(setup);
+	if (!*setup->pair_warning.text)
+		return ERR_OK;
+
+	fprintf(stderr, "cratond: warning: %s.\n", setup->pair_warning.text);
+	if (setup->has_domain || !setup_is_attended(setup))
+		return ERR_OK;
+	return prompt_yes("Create the domain keys in this token? (yes/no)", &setup->complaint);
 }

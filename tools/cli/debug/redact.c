@@ -26,6 +26,7 @@ enum redact_form {
 	FORM_NAMES,
 	FORM_ADDRESS,
 	FORM_URI,
+	FORM_SERIAL,
 	FORM_PATH,
 	FORM_FREE_TEXT,
 	FORM_SECTION,
@@ -59,13 +60,15 @@ static const struct {
 	[FORM_ADDRESS] = { " address listen tls advertise ",
 	                   "^(unix:/[^ ]*|([][A-Za-z0-9._:%-]*:)?[0-9]{1,5}|off)$" },
 	[FORM_URI] = { " uri ",
-	               "^pkcs11:((token|serial|model|manufacturer|slot-id)=[^;?&=]*;?)*$" },
+	               "^pkcs11:((token|serial|model|manufacturer|slot-id|object|id|type)="
+	               "[^;?&=]*;?)*$" },
+	[FORM_SERIAL] = { " slot ", "^[0-9a-f]{16}$" },
 	[FORM_PATH] = { " authority certificate key state secret_file pin_file module unix ",
 	                "^([^=]*\\.(pem|crt|key|pin|secret|so|conf|log|sock)|/"
 	                "(etc|run|var|usr|opt)/[^ =]*|([^ =]*/)?(socket|state)|stderr)$" },
 	[FORM_FREE_TEXT] = { " value init_arguments ", "^$" },
-	[FORM_SECTION] = { "", "^([a-z]{1,12}|(member|founder|mechanism|environment) "
-	                       "+[A-Za-z0-9._-]{1,31})$" },
+	[FORM_SECTION] = { "", "^([a-z]{1,12}|(member|founder|mechanism|(resident-)?environment) "
+	                       "+[A-Za-z0-9._-]{1,31}|offer [A-Za-z0-9._-]{1,37})$" },
 	[FORM_KEY] = { "", "^[a-z_]{1,20}$" },
 	[QUOTED_LINE] = { "", "(/[^:]*[^0-9:]:[0-9]+: |/[^ :]*:[0-9]+: |\\.conf:[0-9]+: |^[^ "
 	                      ":]*:[0-9]+: )(.+)" },

@@ -1,6 +1,7 @@
 /* cratond domain check: whether a token can be a member's. A worker calls the module, so that a
  * crash or a call that hangs is a finding; the next worker goes on behind it. */
 #include "backend/key/held.h"
+#include "backend/survey/pair_trial.h"
 #include "backend/survey/requirements.h"
 #include "backend/survey/survey_worker.h"
 #include "backend/token/answer.h"
@@ -280,6 +281,16 @@ static void show_skipped(const struct requirements_report *report)
 		       finding_name(FINDING_SKIPPED), skipped);
 }
 
+static void show_resident_advice(const struct requirements_report *report)
+{
+	bool is_unfit = report->findings[REQUIREMENT_LOGIN].result == FINDING_MET && requirements_level(report, DOMAIN_ADOPTED) == FINDING_MISSED;
+
+	if (can_be_member(report) && requirements_lack_pairs(report))
+		show_line("resident: " PAIR_TRIAL_ADVICE ".");
+	else if (!can_be_member(report) && is_unfit)
+		show_line("resident: The keys that are in it can still be served, if it is a node's second token: see `cratond init --resident-module` and resident.md.");
+}
+
 static void show_result(const struct requirements_report *report, const Craton__Status *calls)
 {
 	show_skipped(report);
@@ -294,6 +305,7 @@ static void show_result(const struct requirements_report *report, const Craton__
 		show_levels(report);
 	if (can_be_member(report))
 		show_next_step(report);
+	show_resident_advice(report);
 }
 
 /* ---- for programs */

@@ -1,4 +1,5 @@
 #include "tools/commands/domain/domain_command.h"
+#include "backend/survey/pair_trial.h"
 #include "common/base/array.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/format.h"
@@ -130,10 +131,21 @@ static enum err show(struct domain_invocation *task)
 	return err == ERR_OK && task->options->backup ? domain_try_backup(task, &info) : err;
 }
 
+enum err domain_warn_of_pairs(const struct node_config *config, const struct token_config *token, struct complaint *complaint)
+{
+	struct complaint warning;
+	enum err err = pair_trial_run_apart(token, config->generate_limit_ms, &warning, complaint);
+	if (*warning.text)
+		fprintf(stderr, "cratond: warning: %s.\n", warning.text);
+	return err;
+}
+
 static enum err create(struct domain_invocation *task)
 {
 	struct complaint why = { "" };
 	enum err err = domain_take_so_pin(task);
+	if (err == ERR_OK)
+		err = domain_warn_of_pairs(task->config, &task->token, &task->complaint);
 	if (err == ERR_OK)
 		err = domain_create(&task->token, task->so_pin, &task->complaint);
 	if (err == ERR_OK && domain_add_pair(&task->token, task->so_pin, &why) != ERR_OK)

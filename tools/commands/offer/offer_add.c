@@ -165,7 +165,7 @@ static enum err write_offer(struct offer_command *command, const struct node_off
 	if (err != ERR_OK)
 		return err;
 
-	struct path text = path_format("\n[offer %s]\nuri = %s\nslot = %s\n", offer->name, offer->uri,
+	struct path text = path_format(OFFER_SECTION_FORMAT, offer->name, offer->uri,
 	                               offer->slot);
 	return config_append(command->config.file, text.text, &command->complaint);
 }
