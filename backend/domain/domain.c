@@ -343,7 +343,8 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
 {
 	if (domain->is_known && memcmp(id, domain->id, DOMAIN_ID_SIZE) != 0)
 		return complain(complaint, ERR_REFUSED,
-		                "the token is in another domain now: remove its domain keys (see \"Clearing a token\" in tokens.md), then "
+		                "the token is in another domain now: remove its domain keys (see "
+		                "\"Clearing a token\" in tokens.md), then "
 		                "enrol it in this cluster's "
 		                "domain with `cratond -c FILE domain enroll`");
 

@@ -156,7 +156,8 @@ static CK_RV find_failure(const struct requirements_report *report, CK_MECHANISM
 bool requirements_lack_pairs(const struct requirements_report *report)
 {
 	const char *name;
-	return find_failure(report, CKM_RSA_PKCS_KEY_PAIR_GEN, &name) != CKR_OK || find_failure(report, CKM_EC_KEY_PAIR_GEN, &name) != CKR_OK;
+	return find_failure(report, CKM_RSA_PKCS_KEY_PAIR_GEN, &name) != CKR_OK ||
+	       find_failure(report, CKM_EC_KEY_PAIR_GEN, &name) != CKR_OK;
 }
 
 bool requirements_find_gap(const struct requirements_report *report, char *text, size_t size)

@@ -247,11 +247,10 @@ enum err token_check_uri(const char *text, struct complaint *complaint)
 	return err;
 }
 
-enum err token_check_module(const char *path, struct complaint *complaint)
+enum err token_check_module(const struct token_config *config, struct complaint *complaint)
 {
-	struct token_config config = { .module = path };
 	struct module module;
-	enum err err = module_load(&config, &module, complaint);
+	enum err err = module_load(config, &module, complaint);
 	module_close(&module);
 	return err;
 }
@@ -386,6 +385,7 @@ enum err module_load(const struct token_config *config, struct module *out,
 		.init_arguments = config->init_arguments,
 		.wrap_mechanism = config->wrap_mechanism,
 		.has_worked = config->has_worked,
+		.is_second = config->is_second,
 	};
 	return module_load_file(out, complaint);
 }
@@ -488,8 +488,9 @@ enum err module_complain_unfit(const struct module *module, struct complaint *co
 enum err module_session(const struct module *module, CK_SESSION_HANDLE *out,
                         struct complaint *complaint)
 {
-	CK_RV rv = module->p11->C_OpenSession(module->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
-	                                      NULL, NULL, out);
+	CK_FLAGS access = module->is_second ? 0 : CKF_RW_SESSION;
+	CK_RV rv = module->p11->C_OpenSession(module->slot, CKF_SERIAL_SESSION | access, NULL, NULL,
+	                                      out);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "no session can be opened", rv);
 	return ERR_OK;

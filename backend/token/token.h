@@ -63,6 +63,9 @@ struct token_config {
 	/* True if the token has worked with these settings before. A failure to load or initialise
 	 * its module then counts as transient (ERR_TOKEN), not as a wrong setting. */
 	bool has_worked;
+
+	/* True if a command opens a node's second token with these settings (module.h). */
+	bool is_second;
 };
 
 /* Loads the module, selects the token and logs in, so that sessions can be borrowed. The caller
@@ -88,9 +91,9 @@ enum err token_load(const struct token_config *config, struct token **out,
  * ERR_CONFIG if the URI is not acceptable. */
 enum err token_check_uri(const char *text, struct complaint *complaint);
 
-/* Checks that the PKCS#11 module at `path` can be loaded, and unloads it again. The module is not
+/* Checks that the PKCS#11 module of `config` can be loaded, and unloads it again. The module is not
  * initialised, but loading runs its startup code. Returns ERR_CONFIG on failure. */
-enum err token_check_module(const char *path, struct complaint *complaint);
+enum err token_check_module(const struct token_config *config, struct complaint *complaint);
 
 /* Stores a copy of `pin` as the user PIN for the next token_reopen, which tries it even if the
  * previous PIN was refused. Use it if the PIN was unknown at token_load, or has changed. The token

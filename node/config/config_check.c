@@ -329,11 +329,12 @@ static enum err check_offer(const struct node_config *config, const struct node_
 
 	if (strspn(offer->slot, "0123456789abcdef") == SERIAL_DIGITS && !offer->slot[SERIAL_DIGITS])
 		return ERR_OK;
-	return WRONG(complaint,
-	             "%s: \"%.100s\" is not the serial of a slot; write its %d digits as `craton slot "
-	             "list` shows them",
-	             node_config_locate(config, "[offer %s] slot", offer->name).text, offer->slot,
-	             SERIAL_DIGITS);
+	return WRONG(
+		complaint,
+		"%s: \"%.100s\" is not the serial of a slot; write its %d digits as `craton slot "
+		"list` shows them",
+		node_config_locate(config, "[offer %s] slot", offer->name).text, offer->slot,
+		SERIAL_DIGITS);
 }
 
 static enum err check_resident(const struct node_config *config, struct complaint *complaint)

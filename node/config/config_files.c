@@ -110,8 +110,11 @@ static enum err check_pin_end(const struct secret *pin, struct complaint *why)
 {
 	if (pin->data[pin->size - 1] != '\r' && pin->data[pin->size - 1] != '\n')
 		return ERR_OK;
-	return complain(why, ERR_CONFIG, "ends with %s, which would be part of the PIN; write it with printf %%s",
-			memchr(pin->data, '\r', pin->size) ? "a carriage return (CRLF line end)" : "a blank line (more than one line end)");
+	return complain(why, ERR_CONFIG,
+	                "ends with %s, which would be part of the PIN; write it with printf %%s",
+	                memchr(pin->data, '\r', pin->size)
+	                        ? "a carriage return (CRLF line end)"
+	                        : "a blank line (more than one line end)");
 }
 
 static enum err try_token_pin(const struct node_config *config, const char *file,
@@ -258,7 +261,8 @@ static enum err try_token(const struct node_config *config, struct complaint *co
 	return say_where(config, "[token] module", err, &why, complaint);
 }
 
-/* Only `cratond --check` makes this test, because a second token never keeps its node from starting. */
+/* Only `cratond --check` makes this test, because a second token never keeps its node from
+ * starting. */
 static enum err review_second_token(const struct node_config *config, struct complaint *complaint)
 {
 	const struct node_second_token *token = &config->resident;
@@ -268,7 +272,10 @@ static enum err review_second_token(const struct node_config *config, struct com
 		return ERR_OK;
 
 	if (token_check_uri(token->uri, &why) != ERR_OK)
-		return complain(complaint, ERR_CONFIG, "%s: is not a valid PKCS#11 URI, or has a PIN; write %s", node_config_locate(config, "[resident] uri").text, find_hint("[resident] uri"));
+		return complain(complaint, ERR_CONFIG,
+		                "%s: is not a valid PKCS#11 URI, or has a PIN; write %s",
+		                node_config_locate(config, "[resident] uri").text,
+		                find_hint("[resident] uri"));
 
 	enum err err = node_read_token_pin(token->pin_file, &pin, &why);
 	if (err == ERR_OK)
@@ -277,7 +284,8 @@ static enum err review_second_token(const struct node_config *config, struct com
 	if (err != ERR_OK)
 		return say_where(config, "[resident] pin_file", err, &why, complaint);
 
-	err = try_module(&(struct token_config){ .module = token->module, .is_second = true }, &why);
+	err = try_module(&(struct token_config){ .module = token->module, .is_second = true },
+	                 &why);
 	return say_where(config, "[resident] module", err, &why, complaint);
 }
 

@@ -270,7 +270,9 @@ static void print_resident_keys(uint64_t count)
 		return;
 
 	json_put_unsigned(json_result(), "resident_keys", count);
-	printf("resident: %" PRIu64 " key%s. The backup has the record but not the key, which works only on a node whose token has it and that offers it\n", count, count == 1 ? "" : "s");
+	printf("resident: %" PRIu64 " key%s. The backup has the record but not the key, which "
+	                            "works only on a node whose token has it and that offers it\n",
+	       count, count == 1 ? "" : "s");
 }
 
 enum err backup_trial_run(const struct node_config *config, const struct token_config *token,

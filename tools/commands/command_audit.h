@@ -17,10 +17,10 @@ struct node_config;
 void command_audit_log(char *const *words, int word_count, const char *config_file, uid_t uid,
                        int status);
 
-/* Records a successful command that changes the token, the certificate or the offers in the node's state folder, from
- * where the node adds it to the audit trail. `words` is the command line without its options, and
- * `uid` is the user who started the command. Does nothing for other commands, for commands that
- * only read, or if no node has used the folder yet. A failure only prints a warning.
+/* Records a successful command that changes the token, the certificate or the offers in the node's
+ * state folder, from where the node adds it to the audit trail. `words` is the command line without
+ * its options, and `uid` is the user who started the command. Does nothing for other commands, for
+ * commands that only read, or if no node has used the folder yet. A failure only prints a warning.
  *
  * If the process runs as root, it first switches permanently to the node's user. */
 void command_audit_record(char *const *words, int word_count, const struct node_config *config,

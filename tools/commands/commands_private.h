@@ -55,7 +55,8 @@ enum err token_pin_review(const struct node_config *config, struct complaint *co
  * The new PIN is read from options->new_pin_file, or else from the terminal. */
 int token_pin_run(const struct options *options);
 
-/* Runs `cratond token allow-so-pin`. Lets the node, which may be running, pass SO PINs to its token again (node/config/so_pin_guard.h). */
+/* Runs `cratond token allow-so-pin`. Lets the node, which may be running, pass SO PINs to its token
+ * again (node/config/so_pin_guard.h). */
 int token_allow_so_pin_run(const struct options *options);
 
 /* Runs `cratond offer`. Adds a section [offer NAME] to the settings, makes the running node search

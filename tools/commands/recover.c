@@ -215,7 +215,10 @@ static void show_resident_keys(struct directory *directory)
 	size_t count = 0;
 
 	if (directory_resident_keys(directory, &keys, &count) == ERR_OK && count)
-		refound_show("resident", "%zu: each works only on a node whose token has the key and that offers it", count);
+		refound_show(
+			"resident",
+			"%zu: each works only on a node whose token has the key and that offers it",
+			count);
 	free(keys);
 }
 

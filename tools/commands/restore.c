@@ -156,7 +156,8 @@ static enum err check_backup(struct restoration *restoration)
 		err = open_token(restoration, &token, &domain);
 	if (err == ERR_OK && !backup_is_of(restoration->reader, domain))
 		err = complain_of_token(restoration, "is in another domain",
-		                        "remove this one's domain keys (see \"Clearing a token\" in tokens.md) and ");
+		                        "remove this one's domain keys (see \"Clearing a token\" "
+		                        "in tokens.md) and ");
 	if (err == ERR_OK)
 		err = backup_check(restoration->reader, domain, restoration->options->backup,
 		                   restoration->hash, &restoration->slots,

@@ -260,7 +260,9 @@ int token_allow_so_pin_run(const struct options *options)
 	json_put_bool(json_result(), "changed", was_set);
 	if (was_set)
 		printf("Node %s passes SO PINs to its token again, until one is wrong.\n"
-		       "The token still counts the wrong one. Only a login with the right SO PIN resets that count.\n", config->name);
+		       "The token still counts the wrong one. Only a login with the right SO PIN "
+		       "resets that count.\n",
+		       config->name);
 	else
 		printf("Node %s holds back no SO PINs; nothing was changed.\n", config->name);
 	return exit_status(ERR_OK);

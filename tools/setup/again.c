@@ -57,7 +57,10 @@ static enum err move_folders(struct setup *old)
 	if (err == ERR_OK)
 		err = setup_set_aside(old, old->folder, &aside);
 	if (err == ERR_OK && (old->config.resident.module || old->config.offer_count))
-		fprintf(stderr, "The offers and the second token of that node are not taken over; %s/cratond.conf.aside has their settings.\n", aside.text);
+		fprintf(stderr,
+		        "The offers and the second token of that node are not taken over; "
+		        "%s/cratond.conf.aside has their settings.\n",
+		        aside.text);
 	/* Those settings name the folders of the new node. */
 	return err == ERR_OK ? setup_rename(old, path_format("%s/cratond.conf", aside.text),
 	                                    path_format("%s/cratond.conf.aside", aside.text))

@@ -74,7 +74,8 @@ static void explain_protection(const struct setup *setup, const struct setup *se
 		return;
 	}
 	fprintf(stderr,
-	        "All else is in software: logins, session keys, and keys that are created in a slot "
+	        "All else is in software: logins, session keys, and keys that are created in a "
+	        "slot "
 	        "or imported.\nA copy of this host's disk gives those keys, and the token's PIN. "
 	        "With any admitted client's certificate it\ncan also use the token's keys through "
 	        "the cluster, but never read them.\n");
@@ -172,20 +173,23 @@ bool setup_propose_second(struct setup *setup)
 		return false;
 
 	fprintf(stderr,
-	        "cratond: %s\n\nThe keys that are in this token can still be served, as resident keys "
+	        "cratond: %s\n\nThe keys that are in this token can still be served, as resident "
+	        "keys "
 	        "(see resident.md). They stay in the token,\nand SoftHSM does the rest in "
 	        "software. For that, replace the token's options by:\n",
 	        setup->complaint.text);
 	print_resident_options(setup);
 
 	/* Settings of [token] would apply to SoftHSM then. */
-	bool may_ask = setup_is_attended(setup) && !options->init_arguments && !options->settings.count;
+	bool may_ask = setup_is_attended(setup) && !options->init_arguments &&
+	               !options->settings.count;
 	if (may_ask && prompt_yes("Set the node up in that way now? (yes/no)", NULL) == ERR_OK) {
 		turn_into_second(setup);
 		return true;
 	}
 
-	complain(&setup->complaint, ERR_CONFIG, "token %s cannot be a member, and no node was set up",
+	complain(&setup->complaint, ERR_CONFIG,
+	         "token %s cannot be a member, and no node was set up",
 	         setup_describe_token(setup).text);
 	return false;
 }

@@ -46,7 +46,8 @@ static enum err check_visible(struct setup *setup, const char *path)
 	return ERR_OK;
 }
 
-/* D-Bus, p11-kit and a TPM name their sockets as "unix:path=/run/bus,guid=1". The service can connect to any socket that it sees. */
+/* D-Bus, p11-kit and a TPM name their sockets as "unix:path=/run/bus,guid=1". The service can
+ * connect to any socket that it sees. */
 static enum err check_variable(struct setup *setup, const char *value)
 {
 	const char *socket = setup->is_second ? strstr(value, "path=/") : NULL;
@@ -84,8 +85,7 @@ enum err setup_check_sandbox(struct setup *setup)
 static const char *find_missing_group(const struct setup *setup)
 {
 	size_t row = 0;
-	while (row < COUNT(module_groups) &&
-	       !setup_has_module(setup, module_groups[row].module))
+	while (row < COUNT(module_groups) && !setup_has_module(setup, module_groups[row].module))
 		row++;
 	const struct group *group = row < COUNT(module_groups) ? getgrnam(module_groups[row].group)
 	                                                       : NULL;

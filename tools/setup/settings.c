@@ -49,12 +49,14 @@ void setup_clear_variables(struct setup *setup)
 	setup->variable_count = 0;
 }
 
-enum err setup_copy_variables(struct setup *setup, const struct node_variable *variables, size_t count)
+enum err setup_copy_variables(struct setup *setup, const struct node_variable *variables,
+                              size_t count)
 {
 	enum err err = ERR_OK;
 	setup_clear_variables(setup);
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
-		err = setup_add_variable(setup, variables[i].name, strlen(variables[i].name), variables[i].value);
+		err = setup_add_variable(setup, variables[i].name, strlen(variables[i].name),
+		                         variables[i].value);
 	return err;
 }
 
@@ -89,10 +91,12 @@ static void print_listeners(struct buf *out, const struct setup *setup)
 		buf_add_format(out, "\n[http]\nlisten = %s\n", setup->options->http_port);
 }
 
-static void print_variables(struct buf *out, const char *kind, const struct node_variable *variables, size_t count)
+static void print_variables(struct buf *out, const char *kind,
+                            const struct node_variable *variables, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		buf_add_format(out, "\n[%s %s]\nvalue = %s\n", kind, variables[i].name, variables[i].value);
+		buf_add_format(out, "\n[%s %s]\nvalue = %s\n", kind, variables[i].name,
+		               variables[i].value);
 }
 
 static void print_token(struct buf *out, const struct setup *setup)
@@ -105,9 +109,11 @@ static void print_token(struct buf *out, const struct setup *setup)
 	print_variables(out, "environment", setup->variables, setup->variable_count);
 }
 
-static void print_second_head(struct buf *out, const char *module, const char *uri, const char *pin_file)
+static void print_second_head(struct buf *out, const char *module, const char *uri,
+                              const char *pin_file)
 {
-	buf_add_format(out, "\n[resident]\nmodule = %s\nuri = %s\npin_file = %s\n", setup_quote(module).text, setup_quote(uri).text, setup_quote(pin_file).text);
+	buf_add_format(out, "\n[resident]\nmodule = %s\nuri = %s\npin_file = %s\n",
+	               setup_quote(module).text, setup_quote(uri).text, setup_quote(pin_file).text);
 }
 
 static void print_kept_second(struct buf *out, const struct node_second_token *token)
@@ -117,11 +123,13 @@ static void print_kept_second(struct buf *out, const struct node_second_token *t
 		buf_add_format(out, "entry_point = %s\n", token->entry_point);
 	if (token->init_arguments)
 		buf_add_format(out, "init_arguments = %s\n", token->init_arguments);
-	buf_add_format(out, "sessions = %lld\nanswer_limit = %lldms\n", (long long)token->sessions, (long long)token->answer_limit_ms);
+	buf_add_format(out, "sessions = %lld\nanswer_limit = %lldms\n", (long long)token->sessions,
+	               (long long)token->answer_limit_ms);
 	print_variables(out, "resident-environment", token->variables, token->variable_count);
 }
 
-/* New settings keep the offers of the old ones, and their second token unless the options name another. */
+/* New settings keep the offers of the old ones, and their second token unless the options name
+ * another. */
 static void print_resident(struct buf *out, const struct setup *setup)
 {
 	const struct node_config *config = &setup->config;
@@ -131,7 +139,8 @@ static void print_resident(struct buf *out, const struct setup *setup)
 		print_kept_second(out, &config->resident);
 	} else if (second) {
 		print_second_head(out, second->module.text, second->uri, RESIDENT_PIN_FILE);
-		print_variables(out, "resident-environment", second->variables, second->variable_count);
+		print_variables(out, "resident-environment", second->variables,
+		                second->variable_count);
 	}
 
 	for (size_t i = 0; i < config->offer_count; i++) {
@@ -215,7 +224,10 @@ static const char *find_changed_setting(const struct setup *setup, const struct 
 	if (!parsed)
 		return find_changed_value(setup->second, NULL);
 
-	const struct node_config second = { .module = parsed->resident.module, .uri = parsed->resident.uri, .variables = parsed->resident.variables, .variable_count = parsed->resident.variable_count };
+	const struct node_config second = { .module = parsed->resident.module,
+		                            .uri = parsed->resident.uri,
+		                            .variables = parsed->resident.variables,
+		                            .variable_count = parsed->resident.variable_count };
 	return find_changed_value(setup->second, &second);
 }
 
@@ -311,7 +323,8 @@ enum err setup_adopt_settings(struct setup *setup)
 static bool has_variable(const struct node_variable *variables, size_t count, const char *pair)
 {
 	for (size_t i = 0; i < count; i++)
-		if (strcmp(path_format("%s=%s", variables[i].name, variables[i].value).text, pair) == 0)
+		if (strcmp(path_format("%s=%s", variables[i].name, variables[i].value).text,
+		           pair) == 0)
 			return true;
 	return false;
 }
@@ -331,7 +344,8 @@ static const char *compare_second(const struct setup *setup)
 	const struct node_second_token *token = &setup->config.resident;
 	const struct option_list *pairs = &options->resident_environment;
 
-	if (options->resident_module && !is_same_text(module_list_resolve(options->resident_module).text, token->module))
+	if (options->resident_module &&
+	    !is_same_text(module_list_resolve(options->resident_module).text, token->module))
 		return "--resident-module";
 	if (options->resident_token && !has_token(token->uri, options->resident_token))
 		return "--resident-token";
@@ -367,7 +381,8 @@ const char *setup_compare_settings(const struct setup *setup)
 	    !is_same_text(options->init_arguments, config->init_arguments))
 		return "--init-arguments";
 	for (size_t i = 0; i < options->environment.count; i++)
-		if (!has_variable(config->variables, config->variable_count, options->environment.values[i]))
+		if (!has_variable(config->variables, config->variable_count,
+		                  options->environment.values[i]))
 			return "--environment";
 	for (size_t i = 0; i < options->settings.count; i++)
 		if (!setup_has_token_setting(setup, options->settings.values[i]))

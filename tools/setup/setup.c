@@ -245,7 +245,13 @@ static enum err prepare_witness(struct setup *setup, bool keeps_settings)
 static enum err choose_tokens(struct setup *setup)
 {
 	static setup_step *const steps[] = {
-		setup_choose_token, setup_check_authority_token, setup_check_second, setup_check_settings, setup_create_softhsm, setup_check_token, NULL,
+		setup_choose_token,
+		setup_check_authority_token,
+		setup_check_second,
+		setup_check_settings,
+		setup_create_softhsm,
+		setup_check_token,
+		NULL,
 	};
 
 	enum err err = run_steps(setup, steps);
@@ -258,13 +264,12 @@ static enum err choose_tokens(struct setup *setup)
 static enum err prepare_node(struct setup *setup)
 {
 	static setup_step *const choose[] = {
-		setup_choose_addresses,
-choose_tokens, setup_begin, setup_retire_second_pin,
-		setup_write_settings,
-		NULL,
+		setup_choose_addresses,  choose_tokens,        setup_begin,
+		setup_retire_second_pin, setup_write_settings, NULL,
 	};
-	static setup_step *const resume[] = { setup_adopt_settings, setup_check_authority_token, setup_check_second,
-		                              setup_create_softhsm, setup_check_token, NULL };
+	static setup_step *const resume[] = { setup_adopt_settings, setup_check_authority_token,
+		                              setup_check_second,   setup_create_softhsm,
+		                              setup_check_token,    NULL };
 	static setup_step *const write[] = {
 		ask_grace,
 		setup_write_pin,
@@ -355,14 +360,17 @@ static void print_next_steps(const struct setup *setup)
 static void print_resident_steps(const struct setup *setup)
 {
 	if (setup->config.offer_count) {
-		printf("\nThe node has kept its offers; `cratond -c %s offers` shows their keys.\n", shell_word_quote(setup->file.text).text);
+		printf("\nThe node has kept its offers; `cratond -c %s offers` shows their keys.\n",
+		       shell_word_quote(setup->file.text).text);
 		return;
 	}
 	if (!setup->config.resident.module && !*setup->pair_warning.text)
 		return;
 
-	printf("\nTo let a slot use a key that is in the token, run this on each node that holds it:\n");
-	printf("    %scratond -c %s offer 'pkcs11:object=KEY' --slot LABEL\n", setup_format_sudo(), shell_word_quote(setup->file.text).text);
+	printf("\nTo let a slot use a key that is in the token, run this on each node that holds "
+	       "it:\n");
+	printf("    %scratond -c %s offer 'pkcs11:object=KEY' --slot LABEL\n", setup_format_sudo(),
+	       shell_word_quote(setup->file.text).text);
 	printf("Then, as an administrator:\n    craton key attach KEY --slot LABEL\n");
 }
 
@@ -386,7 +394,8 @@ static void print_disaster_list(const struct setup *setup)
 		       "reach it\n",
 		       setup->file.text);
 	if (setup->config.resident.module || *setup->pair_warning.text)
-		printf("  * your own copy of each resident key, because a backup has only its record\n");
+		printf("  * your own copy of each resident key, because a backup has only its "
+		       "record\n");
 	if (!setup->is_founder)
 		return;
 	printf("  * the folder %s, and the passphrase or token of its key if that has one\n",

@@ -355,7 +355,8 @@ enum err setup_add_variable(struct setup *setup, const char *name, size_t name_s
 const char *setup_find_variable(const struct setup *setup, const char *name);
 
 /* Replaces setup->variables by copies of `variables`. */
-enum err setup_copy_variables(struct setup *setup, const struct node_variable *variables, size_t count);
+enum err setup_copy_variables(struct setup *setup, const struct node_variable *variables,
+                              size_t count);
 
 /* Frees and removes all entries of setup->variables. */
 void setup_clear_variables(struct setup *setup);

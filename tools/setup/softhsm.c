@@ -100,7 +100,9 @@ static enum err create_token(struct setup *setup, const char *label)
 		err = setup_create_token(setup, label, *so_pin);
 	if (err == ERR_OK)
 		fprintf(stderr,
-		        "Created the SoftHSM token %s in %s. It keeps its keys in files%s.\n", label, setup->softhsm_tokens.text, has_second ? "" : ", and is meant for evaluation");
+		        "Created the SoftHSM token %s in %s. It keeps its keys in files%s.\n",
+		        label, setup->softhsm_tokens.text,
+		        has_second ? "" : ", and is meant for evaluation");
 	if (err == ERR_OK && !is_given)
 		fprintf(stderr, "Its SO PIN is in %s.\n", so_file.text);
 	return err;

@@ -62,8 +62,9 @@ static enum err add_variables(struct setup *setup)
 		if (!size || pair[size] != '=' ||
 		    setup_find_variable(setup, path_format("%.*s", (int)size, pair).text))
 			return complain(&setup->complaint, ERR_CONFIG,
-			                "%senvironment %.*s: write NAME=VALUE, once for each NAME", setup_get_option_prefix(setup),
-			                (int)strcspn(pair, "="), pair);
+			                "%senvironment %.*s: write NAME=VALUE, once for each NAME",
+			                setup_get_option_prefix(setup), (int)strcspn(pair, "="),
+			                pair);
 		err = setup_add_variable(setup, pair, size, pair + size + 1);
 	}
 	return err;
@@ -101,7 +102,8 @@ static enum err ask_module(struct setup *setup)
 	}
 	free(list);
 	if (setup->is_second && !*setup->module.text)
-		return complain(&setup->complaint, ERR_CONFIG, "the second token has no module; give --resident-module FILE");
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "the second token has no module; give --resident-module FILE");
 	return *setup->module.text ? ERR_OK
 	                           : complain(&setup->complaint, ERR_CONFIG,
 	                                      "no module is chosen; give --module FILE --token "
@@ -153,7 +155,8 @@ static enum err choose_module(struct setup *setup)
 		return err;
 	if (!realpath(setup->module.text, real))
 		return complain(&setup->complaint, ERR_CONFIG,
-		                "%s: there is no such module; leave out %smodule for a list", setup->module.text, setup_get_option_prefix(setup));
+		                "%s: there is no such module; leave out %smodule for a list",
+		                setup->module.text, setup_get_option_prefix(setup));
 	if (strstr(real, "/libcraton-pkcs11.so"))
 		return complain(
 			&setup->complaint, ERR_CONFIG,
@@ -195,16 +198,19 @@ static enum err ask_token(struct setup *setup, const struct token_list *list)
 			append_attribute(setup->uri, ";serial=", list->entries[index].serial);
 		return ERR_OK;
 	}
-	return complain(
-		&setup->complaint, ERR_CONFIG,
-		"no token is chosen; give %stoken LABEL, or %stoken 'pkcs11:serial=NUMBER'", setup_get_option_prefix(setup), setup_get_option_prefix(setup));
+	return complain(&setup->complaint, ERR_CONFIG,
+	                "no token is chosen; give %stoken LABEL, or %stoken 'pkcs11:serial=NUMBER'",
+	                setup_get_option_prefix(setup), setup_get_option_prefix(setup));
 }
 
 /* The usual cause of a token that root sees and the node does not. */
 static enum err advise_access(struct setup *setup, enum err err, const char *label)
 {
 	if (!setup->is_system && setup->is_second)
-		return complain(&setup->complaint, err, "%s. The module runs without this shell's variables; if it needs one, add --resident-environment NAME=VALUE", setup->complaint.text);
+		return complain(&setup->complaint, err,
+		                "%s. The module runs without this shell's variables; if it needs "
+		                "one, add --resident-environment NAME=VALUE",
+		                setup->complaint.text);
 	if (!setup->is_system)
 		return err;
 	fprintf(stderr, "cratond: %s\n", setup->complaint.text);
@@ -212,12 +218,16 @@ static enum err advise_access(struct setup *setup, enum err err, const char *lab
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "run these commands, and then this one again");
 	if (setup_has_module(setup, TPM_MODULE))
-		fprintf(stderr, "The user craton must be able to write to the module's store: chown -R craton %s\n", shell_word_quote(sandbox_find_tpm_store(setup)).text);
+		fprintf(stderr,
+		        "The user craton must be able to write to the module's store: chown -R "
+		        "craton %s\n",
+		        shell_word_quote(sandbox_find_tpm_store(setup)).text);
 	return complain(&setup->complaint, err,
 	                "the module ran as the service does: as the user craton, without this "
 	                "shell's variables. If it needs a "
 	                "group, run `usermod -aG GROUP craton`; if it needs a variable, add "
-	                "%senvironment NAME=VALUE", setup_get_option_prefix(setup));
+	                "%senvironment NAME=VALUE",
+	                setup_get_option_prefix(setup));
 }
 
 static enum err complain_of_label(struct setup *setup, const struct token_list *list,
@@ -228,10 +238,10 @@ static enum err complain_of_label(struct setup *setup, const struct token_list *
 		labels = path_format("%s%s\"%s\"", labels.text, i ? ", " : "",
 		                     list->entries[i].label);
 	if (!list->count)
-		return complain(
-			&setup->complaint, ERR_CONFIG,
-			"%s shows no initialised token; check with its maker's tool that the token is attached and set up",
-			setup->module.text);
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "%s shows no initialised token; check with its maker's tool that "
+		                "the token is attached and set up",
+		                setup->module.text);
 	return complain(&setup->complaint, ERR_CONFIG, "%s has no token \"%s\"; it has %s",
 	                setup->module.text, label, labels.text);
 }
@@ -257,8 +267,8 @@ enum err setup_choose_token(struct setup *setup)
 	setup->is_softhsm = setup->options->is_softhsm;
 	if (token && (!*token || !setup_format_uri(token, setup->uri)))
 		return complain(&setup->complaint, ERR_CONFIG,
-		                "%stoken takes a label of 1 to %d bytes, or a pkcs11: URI", setup_get_option_prefix(setup),
-		                LABEL_SIZE_MAX);
+		                "%stoken takes a label of 1 to %d bytes, or a pkcs11: URI",
+		                setup_get_option_prefix(setup), LABEL_SIZE_MAX);
 	enum err err = add_variables(setup);
 	if (err == ERR_OK && setup->is_softhsm)
 		return setup_choose_softhsm(setup);
@@ -419,13 +429,17 @@ enum err setup_check_so_pin(struct setup *setup)
 /* $CRATON_TOKEN_PIN is for the node's own token, and would count as a wrong PIN here. */
 enum err setup_check_second_pin(struct setup *second)
 {
-	const struct pin_source user = { .user = CKU_USER, .title = "user PIN", .option = "--resident-pin-file", .file = second->options->pin_file };
+	const struct pin_source user = { .user = CKU_USER,
+		                         .title = "user PIN",
+		                         .option = "--resident-pin-file",
+		                         .file = second->options->pin_file };
 	return check_pin(second, user, &second->pin);
 }
 
 bool setup_is_attended(const struct setup *setup)
 {
-	return setup_has_terminal() && !setup->options->pin_file && !getenv("CRATON_TOKEN_PIN") && !getenv("CREDENTIALS_DIRECTORY") && !*find_stored_pin(setup, CKU_USER).text;
+	return setup_has_terminal() && !setup->options->pin_file && !getenv("CRATON_TOKEN_PIN") &&
+	       !getenv("CREDENTIALS_DIRECTORY") && !*find_stored_pin(setup, CKU_USER).text;
 }
 
 enum err setup_check_token(struct setup *setup)

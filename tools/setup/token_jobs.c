@@ -1,6 +1,7 @@
 /* The set-up's calls of the vendor's module. Each runs in a worker, with the user and the
  * environment that the node will have. */
 #include "backend/domain/domain.h"
+#include "backend/second/environment.h"
 #include "backend/second/second_token.h"
 #include "backend/survey/pair_trial.h"
 #include "backend/token/answer.h"
@@ -63,7 +64,7 @@ static bool become_node_user(const struct setup *setup)
 /* A second token's module must not find another token by this shell's variables. */
 static bool restrict_environment(void)
 {
-	char **kept = second_token_list_environment(NULL);
+	char **kept = second_environment_create(NULL);
 	if (kept)
 		environ = kept;
 	return kept != NULL;
@@ -77,7 +78,8 @@ static bool prepare_worker(const struct setup *setup)
 		.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = 1, .l_len = 1
 	};
 	bool is_ready = (setup->lock < 0 || fcntl(setup->lock, F_SETLKW, &second_byte) == 0) &&
-	                (!setup->is_system || become_node_user(setup)) && (!setup->is_second || restrict_environment());
+	                (!setup->is_system || become_node_user(setup)) &&
+	                (!setup->is_second || restrict_environment());
 	umask(0077);
 	return is_ready && node_config_export(setup->variables, setup->variable_count);
 }
@@ -274,7 +276,9 @@ void setup_try_pairs(struct setup *setup)
 
 static enum err try_second(struct token_job *job)
 {
-	const struct second_token_config config = { .token = job->token, .environment = (const char *const *)environ, .answer_limit_ms = CALLS_MS };
+	const struct second_token_config config = { .token = job->token,
+		                                    .environment = (const char *const *)environ,
+		                                    .answer_limit_ms = CALLS_MS };
 	struct second_token *token = NULL;
 	enum err err = second_token_open(&config, &token, &job->result.complaint);
 	if (err != ERR_OK)
@@ -289,7 +293,9 @@ static enum err try_second(struct token_job *job)
 
 	if (rv == CKR_OK)
 		return ERR_OK;
-	return complain(&job->result.complaint, ERR_TOKEN, "the token %s fails after the login: %s; check it with its maker's tool", job->token.uri, answer_describe(rv).text);
+	return complain(&job->result.complaint, ERR_TOKEN,
+	                "the token %s fails after the login: %s; check it with its maker's tool",
+	                job->token.uri, answer_describe(rv).text);
 }
 
 enum err setup_try_second(struct setup *second)

@@ -65,7 +65,8 @@ static enum err check_transport(struct setup *setup)
 	if (!setup->is_founder)
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "token %s cannot get the domain keys by RSA-OAEP: %s. Allow "
-		                "wrapping by RSA keys in its policy (on some HSMs that erases every key), or "
+		                "wrapping by RSA keys in its policy (on some HSMs that erases "
+		                "every key), or "
 		                "see \"Adopting keys\" in security.md",
 		                setup_describe_token(setup).text,
 		                findings[REQUIREMENT_TRANSPORT].text);

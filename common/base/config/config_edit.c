@@ -62,7 +62,8 @@ static void apply_edit(const char *text, const struct edit *edit, struct buf *ou
 		if (line.kind == LINE_SECTION && edit->dropped_section)
 			is_in_dropped = strcmp(line.name, edit->dropped_section) == 0;
 
-		if (line.number != edit->dropped_line && (!is_in_dropped || line.kind == LINE_EMPTY))
+		if (line.number != edit->dropped_line &&
+		    (!is_in_dropped || line.kind == LINE_EMPTY))
 			buf_add(out, text, size);
 		if (line.number == edit->insert_after)
 			add_lines(out, edit->inserted, line_end);
@@ -75,7 +76,8 @@ static void apply_edit(const char *text, const struct edit *edit, struct buf *ou
 }
 
 /* `text` is the file's content, and has `size` bytes before its final NUL. */
-static enum err rewrite_file(const char *path, const char *text, size_t size, const struct edit *edit)
+static enum err rewrite_file(const char *path, const char *text, size_t size,
+                             const struct edit *edit)
 {
 	if (strlen(text) != size)
 		return ERR_CONFIG;

@@ -40,7 +40,7 @@ static void new_setting_goes_below_its_neighbour(void)
 {
 	write_text("[listen]\r\ntls = [::]:7400\r\n[tls]\r\nkey = k");
 	CHECK_EQUAL(config_set(path, "listen", "advertise", "b:7400", "tls", NULL), ERR_OK);
-	check_text("[listen]\r\ntls = [::]:7400\r\nadvertise = b:7400\n[tls]\r\nkey = k\n");
+	check_text("[listen]\r\ntls = [::]:7400\r\nadvertise = b:7400\r\n[tls]\r\nkey = k");
 }
 
 static void section_is_added_changed_and_removed(void)
@@ -50,7 +50,7 @@ static void section_is_added_changed_and_removed(void)
 	CHECK_EQUAL(config_set(path, "member b", "address", "b:2", "address", NULL), ERR_OK);
 	CHECK_EQUAL(config_remove_section(path, "member a", NULL), ERR_OK);
 	CHECK_EQUAL(config_remove_section(path, "member c", NULL), ERR_OK);
-	check_text("# first\n\n[member b]\naddress = b:2\n");
+	check_text("\xef\xbb\xbf# first\n\n[member b]\naddress = b:2\n");
 }
 
 static void value_cannot_add_a_line(void)
@@ -60,5 +60,21 @@ static void value_cannot_add_a_line(void)
 	check_text("[tls]\nkey = k\n");
 }
 
+static void whole_section_is_appended_and_removed_with_the_files_line_ends(void)
+{
+	write_text("[offer a]\ruri = u\r# kept\rslot = s\r[log]");
+	CHECK_EQUAL(config_append(path, "[offer b]\nuri = v\n", NULL), ERR_OK);
+	CHECK_EQUAL(config_remove_section(path, "offer a", NULL), ERR_OK);
+	check_text("# kept\r[log]\r[offer b]\ruri = v\r");
+}
+
+static void file_in_utf16_is_refused(void)
+{
+	CHECK_EQUAL(file_write(path, "\xff\xfe#\0\n\0", 6, 0640), ERR_OK);
+	CHECK_EQUAL(config_append(path, "[log]\n", NULL), ERR_CONFIG);
+}
+
 TESTS_WITH("base: config_edit", create_file, remove_file, SAY(new_setting_goes_below_its_neighbour),
-           SAY(section_is_added_changed_and_removed), SAY(value_cannot_add_a_line))
+           SAY(section_is_added_changed_and_removed), SAY(value_cannot_add_a_line),
+           SAY(whole_section_is_appended_and_removed_with_the_files_line_ends),
+           SAY(file_in_utf16_is_refused))

@@ -66,7 +66,8 @@ static void uri_with_a_pin_is_refused(void)
 static void offer_needs_a_valid_uri_and_a_serial(void)
 {
 	check_settings(TOKEN OFFER, NULL);
-	check_settings(TOKEN "[offer o]\nuri = pkcs11:x=y\nslot = 0123456789abcdef\n", "[offer o] uri");
+	check_settings(TOKEN "[offer o]\nuri = pkcs11:x=y\nslot = 0123456789abcdef\n",
+	               "[offer o] uri");
 	check_settings(TOKEN "[offer o]\nuri = pkcs11:\nslot = ca\n", "not the serial");
 }
 
@@ -84,4 +85,7 @@ static void witness_has_neither_offers_nor_a_second_token(void)
 	check_settings("witness = yes\n" SECOND "pin_file = p\n", "a witness serves no keys");
 }
 
-TESTS("node: resident_settings", SAY(uri_may_select_by_token_label_id_and_type), SAY(uri_that_would_select_other_keys_than_it_shows_is_refused), SAY(uri_with_a_pin_is_refused), SAY(offer_needs_a_valid_uri_and_a_serial), SAY(second_token_must_be_complete), SAY(witness_has_neither_offers_nor_a_second_token))
+TESTS("node: resident_settings", SAY(uri_may_select_by_token_label_id_and_type),
+      SAY(uri_that_would_select_other_keys_than_it_shows_is_refused),
+      SAY(uri_with_a_pin_is_refused), SAY(offer_needs_a_valid_uri_and_a_serial),
+      SAY(second_token_must_be_complete), SAY(witness_has_neither_offers_nor_a_second_token))

@@ -309,6 +309,35 @@ static void drop_in_opens_kmdata_only_for_nshield(void)
 	buf_finish(&text);
 }
 
+static void drop_in_opens_the_store_of_a_tpm(void)
+{
+	struct buf text;
+	buf_init(&text, 1024);
+	begin_setup(NULL);
+	CHECK_EQUAL(setup_add_variable(&setup, "TPM2_PKCS11_STORE", 17, folder), ERR_OK);
+	setup.module = path_format("/usr/lib/libtpm2_pkcs11.so.1");
+
+	sandbox_allow_paths(&setup, &text);
+	buf_add_u8(&text, 0);
+	CU_ASSERT_STRING_EQUAL((char *)text.data,
+	                       path_format("[Service]\nReadWritePaths=\"-%s\"\n", folder).text);
+	buf_finish(&text);
+}
+
+static void socket_that_the_service_cannot_see_is_refused(void)
+{
+	begin_setup(NULL);
+	setup.has_systemd = setup.is_second = true;
+	setup.module = path_format("/p11-kit-client.so");
+	CHECK_EQUAL(setup_check_sandbox(&setup), ERR_OK);
+
+	write_file("bus", "");
+	CHECK_EQUAL(setup_add_variable(&setup, "BUS", 3,
+	                               path_format("unix:path=%s/bus,guid=1", folder).text),
+	            ERR_OK);
+	CHECK_EQUAL(setup_check_sandbox(&setup), ERR_CONFIG);
+}
+
 static void softhsm_conf_that_the_service_cannot_see_is_refused(void)
 {
 	begin_setup(NULL);
@@ -372,4 +401,6 @@ TESTS_WITH("node/setup", set_up, tear_down,
            SAY(removing_the_founder_keeps_the_operators_edits),
            SAY(modules_of_p11_kit_are_listed_once_without_cratons_own),
            SAY(drop_in_quotes_each_path_once), SAY(drop_in_opens_kmdata_only_for_nshield),
+           SAY(drop_in_opens_the_store_of_a_tpm),
+           SAY(socket_that_the_service_cannot_see_is_refused),
            SAY(softhsm_conf_that_the_service_cannot_see_is_refused))

@@ -59,9 +59,8 @@ static const struct {
 	                 "^[A-Za-z_][A-Za-z0-9._-]{0,30}([, ]+[A-Za-z0-9._-]{1,31})*$" },
 	[FORM_ADDRESS] = { " address listen tls advertise ",
 	                   "^(unix:/[^ ]*|([][A-Za-z0-9._:%-]*:)?[0-9]{1,5}|off)$" },
-	[FORM_URI] = { " uri ",
-	               "^pkcs11:((token|serial|model|manufacturer|slot-id|object|id|type)="
-	               "[^;?&=]*;?)*$" },
+	[FORM_URI] = { " uri ", "^pkcs11:((token|serial|model|manufacturer|slot-id|object|id|type)="
+	                        "[^;?&=]*;?)*$" },
 	[FORM_SERIAL] = { " slot ", "^[0-9a-f]{16}$" },
 	[FORM_PATH] = { " authority certificate key state secret_file pin_file module unix ",
 	                "^([^=]*\\.(pem|crt|key|pin|secret|so|conf|log|sock)|/"

@@ -283,12 +283,15 @@ static void show_skipped(const struct requirements_report *report)
 
 static void show_resident_advice(const struct requirements_report *report)
 {
-	bool is_unfit = report->findings[REQUIREMENT_LOGIN].result == FINDING_MET && requirements_level(report, DOMAIN_ADOPTED) == FINDING_MISSED;
+	bool is_unfit = report->findings[REQUIREMENT_LOGIN].result == FINDING_MET &&
+	                requirements_level(report, DOMAIN_ADOPTED) == FINDING_MISSED;
 
 	if (can_be_member(report) && requirements_lack_pairs(report))
 		show_line("resident: " PAIR_TRIAL_ADVICE ".");
 	else if (!can_be_member(report) && is_unfit)
-		show_line("resident: The keys that are in it can still be served, if it is a node's second token: see `cratond init --resident-module` and resident.md.");
+		show_line(
+			"resident: The keys that are in it can still be served, if it is a node's "
+		        "second token: see `cratond init --resident-module` and resident.md.");
 }
 
 static void show_result(const struct requirements_report *report, const Craton__Status *calls)

@@ -131,7 +131,8 @@ static enum err show(struct domain_invocation *task)
 	return err == ERR_OK && task->options->backup ? domain_try_backup(task, &info) : err;
 }
 
-enum err domain_warn_of_pairs(const struct node_config *config, const struct token_config *token, struct complaint *complaint)
+enum err domain_warn_of_pairs(const struct node_config *config, const struct token_config *token,
+                              struct complaint *complaint)
 {
 	struct complaint warning;
 	enum err err = pair_trial_run_apart(token, config->generate_limit_ms, &warning, complaint);

@@ -86,5 +86,7 @@ int domain_pair_register(const char *name, const CK_TOKEN_INFO *token,
 int domain_command(struct node_config *config, const char *verb,
                    const struct domain_options *options);
 
-/* Prints a warning if `token` seals no key pairs. The conditions and the errors are those of pair_trial_run_apart (backend/survey/pair_trial.h). */
-enum err domain_warn_of_pairs(const struct node_config *config, const struct token_config *token, struct complaint *complaint);
+/* Prints a warning if `token` seals no key pairs. The conditions and the errors are those of
+ * pair_trial_run_apart (backend/survey/pair_trial.h). */
+enum err domain_warn_of_pairs(const struct node_config *config, const struct token_config *token,
+                              struct complaint *complaint);

@@ -76,10 +76,11 @@ static const Craton__SlotInfo *choose_slot(struct offer_command *command)
 		complain(&command->complaint, ERR_NOT_FOUND,
 		         "no slot has the label \"%s\"; `craton slot list` shows the slots", label);
 	else if (serial)
-		complain(&command->complaint, ERR_REFUSED,
-		         "slot \"%s\" has the serial %s, not %s, and nothing was offered; the audit "
-		         "trail shows who created it",
-		         label, found->serial, serial);
+		complain(
+			&command->complaint, ERR_REFUSED,
+			"slot \"%s\" has the serial %s, not %s, and nothing was offered; the audit "
+			"trail shows who created it",
+			label, found->serial, serial);
 	else if (count > 1)
 		complain(&command->complaint, ERR_REFUSED,
 		         "%zu slots have the label \"%s\"; add --serial SERIAL", count, label);
@@ -123,21 +124,22 @@ static enum err check_slot(struct offer_command *command, const Craton__SlotInfo
 	const struct options *options = command->options;
 
 	if (!(slot->token_flags & CKF_TOKEN_INITIALIZED))
-		return complain(&command->complaint, ERR_REFUSED,
-		                "slot \"%s\" has no SO PIN yet, so any client could choose its PINs "
-		                "and use the keys; give the slot its PINs first",
-		                slot->label);
+		return complain(
+			&command->complaint, ERR_REFUSED,
+			"slot \"%s\" has no SO PIN yet, so any client could choose its PINs "
+			"and use the keys; give the slot its PINs first",
+			slot->label);
 	if (options->serial)
 		return ERR_OK;
 
 	const struct node_offer *replaced = find_replaced(command, slot, uri);
 	if (replaced)
-		return complain(&command->complaint, ERR_REFUSED,
-		                "slot \"%s\" has the serial %s, but the offer %s was made to %s. The "
-		                "slot may have been replaced by one with other PINs, and nothing was "
-		                "offered. If you know the new slot, add --serial %s",
-		                slot->label, slot->serial, replaced->name, replaced->slot,
-		                slot->serial);
+		return complain(
+			&command->complaint, ERR_REFUSED,
+			"slot \"%s\" has the serial %s, but the offer %s was made to %s. The "
+			"slot may have been replaced by one with other PINs, and nothing was "
+			"offered. If you know the new slot, add --serial %s",
+			slot->label, slot->serial, replaced->name, replaced->slot, slot->serial);
 
 	bool is_known = find_offer(&command->config, slot->serial, NULL) != NULL;
 	if (is_known || options->restore.is_yes || !isatty(STDIN_FILENO))
@@ -165,8 +167,7 @@ static enum err write_offer(struct offer_command *command, const struct node_off
 	if (err != ERR_OK)
 		return err;
 
-	struct path text = path_format(OFFER_SECTION_FORMAT, offer->name, offer->uri,
-	                               offer->slot);
+	struct path text = path_format(OFFER_SECTION_FORMAT, offer->name, offer->uri, offer->slot);
 	return config_append(command->config.file, text.text, &command->complaint);
 }
 

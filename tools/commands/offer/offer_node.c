@@ -53,8 +53,8 @@ static enum err judge_reply(struct offer_command *command, const Craton__Request
 		                "node %s refuses: %s; run this command as root", name,
 		                reply->complaint);
 	if (reply->fault != CRATON__FAULT__FAULT_NONE || !request_matches_reply(request, reply))
-		return complain(&command->complaint, ERR_BUSY, "node %s cannot answer now: %s", name,
-		                reply->complaint);
+		return complain(&command->complaint, ERR_BUSY, "node %s cannot answer now: %s",
+		                name, reply->complaint);
 	return ERR_OK;
 }
 
@@ -69,10 +69,11 @@ static enum err call_node(struct offer_command *command, const Craton__Request *
 	Craton__Reply *reply = NULL;
 
 	if (!config->listens_unix)
-		return complain(&command->complaint, ERR_CONFIG,
-		                "%s has no [listen] unix, so the node cannot be asked; add that, or "
-		                "edit the [offer] sections by hand (see cratond.conf(5))",
-		                config->file);
+		return complain(
+			&command->complaint, ERR_CONFIG,
+			"%s has no [listen] unix, so the node cannot be asked; add that, or "
+			"edit the [offer] sections by hand (see cratond.conf(5))",
+			config->file);
 
 	enum err err = local_call_run(&local, request, &reply);
 	if (err != ERR_OK)

@@ -91,7 +91,8 @@ enum err offer_print(const struct offer_command *command, const struct node_offe
 		json_put_text(object, "slot", slot->label);
 		printf("slot \"%s\", serial %s\n", slot->label, offer->slot);
 	} else {
-		printf("the serial %s%s\n", offer->slot, command->slots ? ", which no slot has" : "");
+		printf("the serial %s%s\n", offer->slot,
+		       command->slots ? ", which no slot has" : "");
 	}
 
 	if (!state)

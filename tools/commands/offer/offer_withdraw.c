@@ -90,10 +90,11 @@ static enum err notify_node(struct offer_command *command)
 		const struct node_offer offer = { .name = list->offers[i]->name,
 			                          .uri = list->offers[i]->uri };
 		if (is_withdrawn(command, &offer))
-			return complain(&command->complaint, ERR_BUSY,
-			                "node %s still has the offer %s; check that it runs with %s, "
-			                "or restart it. %s",
-			                config->name, offer.name, config->file, list->trouble);
+			return complain(
+				&command->complaint, ERR_BUSY,
+				"node %s still has the offer %s; check that it runs with %s, "
+				"or restart it. %s",
+				config->name, offer.name, config->file, list->trouble);
 	}
 	return ERR_OK;
 }
@@ -106,9 +107,10 @@ static enum err withdraw_offers(struct offer_command *command)
 	while (first < config->offer_count && !is_withdrawn(command, &config->offers[first]))
 		first++;
 	if (first == config->offer_count)
-		return complain(&command->complaint, ERR_NOT_FOUND,
-		                "%s has no offer with this name or URI; `cratond offers` lists them",
-		                config->file);
+		return complain(
+			&command->complaint, ERR_NOT_FOUND,
+			"%s has no offer with this name or URI; `cratond offers` lists them",
+			config->file);
 
 	enum err err = confirm_withdrawal(command);
 	for (size_t i = first; err == ERR_OK && i < config->offer_count; i++)
