@@ -180,9 +180,9 @@ bool setup_propose_second(struct setup *setup)
 	        setup->complaint.text);
 	print_resident_options(setup);
 
-	/* Settings of [token] would apply to SoftHSM then. */
+	/* This token's settings and its SO PIN must not become SoftHSM's. */
 	bool may_ask = setup_is_attended(setup) && !options->init_arguments &&
-	               !options->settings.count;
+	               !options->settings.count && !setup->so_pin->file && !getenv(SO_PIN_VARIABLE);
 	if (may_ask && prompt_yes("Set the node up in that way now? (yes/no)", NULL) == ERR_OK) {
 		turn_into_second(setup);
 		return true;
