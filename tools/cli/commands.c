@@ -463,7 +463,7 @@ const struct option_text command_option_texts[] = {
 	    "Exits with 1 unless every node is serving.") \
 	ROW(dev_kill_run, PLAIN, "dev kill", "NODE", "dir", \
 	    "kill NODE with SIGKILL and do not restart it", \
-	    "`craton dev start NODE` starts it again.") \
+	    "`craton dev start NODE` starts it again. The simulated TPM of node a is tpm-a.") \
 	ROW(dev_stop_run, PLAIN, "dev stop", "[NODE]", "dir", \
 	    "shut down NODE, or the whole cluster", "`craton dev start` starts it again.") \
 	ROW(dev_client_run, PLAIN, "dev client", "NAME", "dir", \

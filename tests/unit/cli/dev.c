@@ -114,10 +114,21 @@ static void sockets_must_fit_their_addresses(void)
 	CU_ASSERT_EQUAL(dev_plan(&(struct options){ .module = "/bin/sh" }, dir, &dev, &complaint), ERR_CONFIG);
 }
 
+static void impossible_second_tokens_are_refused(void)
+{
+	char dir[90] = "/tmp/";
+	memset(dir + 5, 'x', sizeof dir - 6);
+
+	check_refusal(&(struct options){ .resident = "card" }, "/tmp/x", "must be tpm or softhsm");
+	check_refusal(&(struct options){ .resident = "tpm" }, "/tmp/a,b", "has a comma");
+	check_refusal(&(struct options){ .resident = "tpm" }, dir, "too long a path for the TPM's sockets");
+}
+
 TESTS("cli dev",
       SAY(seven_nodes_have_fourteen_ports),
       SAY(a_plan_survives_its_file),
       SAY(a_further_node_has_a_name_and_ports_of_its_own),
       SAY(wrong_wishes_are_refused),
       SAY(wrong_token_lists_are_refused),
+      SAY(impossible_second_tokens_are_refused),
       SAY(sockets_must_fit_their_addresses))

@@ -3,18 +3,18 @@
 #include "common/base/file.h"
 #include "common/base/path.h"
 #include "common/base/text/shell_word.h"
+#include "tools/cli/dev/dev_resident.h"
 #include "tools/cli/dev/dev_run.h"
+#include "tools/cli/dev/dev_tpm.h"
 #include "tools/cli/slot/slots.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SLOT_LABEL "craton"
 #define PIN_SIZE_MAX 255
 
 /* A cluster that is there, and a command's hold on it: two must not make, start, stop or
@@ -80,7 +80,7 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 	if (err == ERR_OK)
 		err = slot_create(
 			&admin,
-			&(struct new_slot){ .label = SLOT_LABEL, .so_pin = so_pin, .pin = pin },
+			&(struct new_slot){ .label = DEV_SLOT_LABEL, .so_pin = so_pin, .pin = pin },
 			NULL, complaint);
 	secret_destroy(pin);
 	secret_destroy(so_pin);
@@ -103,6 +103,8 @@ static enum err make(struct dev *dev, bool has_witness, const struct dev_program
 		err = dev_wait(dev, NULL, complaint);
 	if (err == ERR_OK)
 		err = make_slot(dev, complaint);
+	if (err == ERR_OK && dev->resident != DEV_RESIDENT_NONE)
+		err = dev_resident_attach(dev, programs, complaint);
 	if (err == ERR_OK && has_witness)
 		err = dev_add(dev, &(struct options){ .witness = true }, programs, complaint);
 	dev->is_made = err == ERR_OK;
@@ -143,11 +145,12 @@ static enum err start_existing(const struct options *options, struct locked_dev 
                                const struct dev_programs *programs, struct complaint *complaint)
 {
 	struct dev *dev = &held->dev;
-	const struct dev_node *only = options->operand
+	const struct dev_node *tpm_node = dev_tpm_find_node(dev, options->operand);
+	const struct dev_node *only = options->operand && !tpm_node
 	                                      ? dev_find_node(dev, options->operand, complaint)
 	                                      : NULL;
 	enum err err = ERR_OK;
-	if (options->operand && !only)
+	if (options->operand && !only && !tpm_node)
 		return ERR_NOT_FOUND;
 	if (!dev->is_made)
 		return complain(complaint, ERR_CONFIG,
@@ -159,6 +162,11 @@ static enum err start_existing(const struct options *options, struct locked_dev 
 		                "%s has a cluster already, whose settings cannot be changed; leave "
 		                "out --nodes, --module, --token and --transport",
 		                dev->dir);
+	if (options->resident)
+		return complain(
+			complaint, ERR_CONFIG,
+			"%s has a cluster already; leave out --resident, or choose another --dir",
+			dev->dir);
 	if (options->witness)
 		return complain(complaint, ERR_CONFIG,
 		                "%s has a cluster already; leave out --witness, or use `craton dev "
@@ -166,9 +174,10 @@ static enum err start_existing(const struct options *options, struct locked_dev 
 		                dev->dir);
 	if (!control_is_answered(dev))
 		err = dev_launch(dev, programs, complaint);
-	for (size_t i = 0; err == ERR_OK && i < dev->node_count; i++)
-		if (!only || only == &dev->nodes[i])
-			err = control_ask(dev, "start", &dev->nodes[i], complaint);
+	if (err == ERR_OK && tpm_node)
+		return dev_resident_start(dev, tpm_node, complaint);
+	if (err == ERR_OK)
+		err = dev_start_nodes(dev, only, complaint);
 	held_let_go(held); /* while we wait, others may kill and stop */
 	return err == ERR_OK ? dev_wait(dev, only, complaint) : err;
 }
@@ -188,6 +197,21 @@ static void say_node_serving(const struct dev_node *node)
 	json_put_text(json_result(), "name", node->name);
 	printf("node %s is %s\n", node->name,
 	       node->is_witness ? "running as a witness" : "serving");
+}
+
+/* `name` is the node or TPM that was started, or NULL for the whole cluster. */
+static void say_started(const struct dev *dev, const char *name)
+{
+	if (dev_tpm_find_node(dev, name)) {
+		json_put_text(json_result(), "name", name);
+		printf("%s is running\n", name);
+	} else if (name) {
+		say_node_serving(dev_find_node(dev, name, NULL));
+	} else {
+		say_serving(dev);
+		if (dev->resident != DEV_RESIDENT_NONE)
+			dev_resident_print_hints(dev);
+	}
 }
 
 COMMAND(dev_start_run)(const struct options *options, struct complaint *complaint)
@@ -216,10 +240,8 @@ COMMAND(dev_start_run)(const struct options *options, struct complaint *complain
 	     (held.dev.kmip.client_port &&
 	      (!options->operand || strcmp(options->operand, held.dev.kmip.name) == 0))))
 		err = dev_kmip_start(&held.dev, &programs, complaint);
-	if (err == ERR_OK && options->operand)
-		say_node_serving(dev_find_node(&held.dev, options->operand, NULL));
-	else if (err == ERR_OK)
-		say_serving(&held.dev);
+	if (err == ERR_OK)
+		say_started(&held.dev, options->operand);
 	return held_close(&held, err);
 }
 
@@ -237,15 +259,25 @@ COMMAND(dev_add_run)(const struct options *options, struct complaint *complaint)
 	return held_close(&held, err);
 }
 
-/* To one node, through the supervisor, which does one thing at a time: nothing to hold. */
+static enum err control_by_name(const struct dev *dev, const char *action, const char *name,
+                                struct complaint *complaint)
+{
+	const struct dev_node *node = dev_tpm_find_node(dev, name);
+	if (node)
+		return dev_tpm_control(dev, action, node, complaint);
+
+	node = dev_find_node(dev, name, complaint);
+	return node ? control_ask(dev, action, node, complaint) : ERR_NOT_FOUND;
+}
+
+/* To one node or TPM, through the supervisor, which does one thing at a time: nothing to hold. */
 static enum err control_node(const struct options *options, const char *action,
                              struct complaint *complaint)
 {
 	struct dev dev = { 0 };
-	const struct dev_node *node = dev_open(options, &dev, complaint) == ERR_OK
-	                                      ? dev_find_node(&dev, options->operand, complaint)
-	                                      : NULL;
-	enum err err = node ? control_ask(&dev, action, node, complaint) : ERR_NOT_FOUND;
+	enum err err = ERR_NOT_FOUND;
+	if (dev_open(options, &dev, complaint) == ERR_OK)
+		err = control_by_name(&dev, action, options->operand, complaint);
 	json_put_text(json_result(), "name", options->operand);
 	dev_release(&dev);
 	return err;
@@ -267,34 +299,23 @@ COMMAND(dev_stop_run)(const struct options *options, struct complaint *complaint
 	return held_close(&held, err);
 }
 
-static int remove_one(const char *path, const struct stat *status, int type, struct FTW *where)
-{
-	(void)status, (void)type, (void)where;
-	return remove(path);
-}
-
 /* dev.conf marks the folder as ours, so it goes last: what is left of a removal that
  * was interrupted can still be removed. */
 static enum err remove_folder(const struct dev *dev, struct complaint *complaint)
 {
-	static const char *const files[] = { "env",
-		                             "craton.conf",
-		                             "admin.conf",
-		                             "craton.module",
-		                             "slot.pin",
-		                             "slot.so-pin",
-		                             "control",
-		                             "supervisor.pid",
-		                             "supervisor.log",
-		                             "admin.conf.members",
-		                             NULL };
+	static const char *const files[] = {
+		"env",      "craton.conf",    "admin.conf",     "craton.module",
+		"slot.pin", "slot.so-pin",    "demo.key",       "demo.pub",
+		"control",  "supervisor.pid", "supervisor.log", "admin.conf.members",
+		NULL
+	};
 	static const char *const folders[] = { "authority", "certificates", "kmip", NULL };
 	for (size_t i = 0; files[i]; i++)
 		unlink(dev_path(dev, NULL, files[i]));
 	for (size_t i = 0; folders[i]; i++)
-		nftw(dev_path(dev, NULL, folders[i]), remove_one, 16, FTW_DEPTH | FTW_PHYS);
+		dev_remove_tree(dev_path(dev, NULL, folders[i]));
 	for (size_t i = 0; i < dev->node_count; i++)
-		nftw(dev_path(dev, NULL, dev->nodes[i].name), remove_one, 16, FTW_DEPTH | FTW_PHYS);
+		dev_remove_tree(dev_path(dev, NULL, dev->nodes[i].name));
 	unlink(dev_path(dev, NULL, "dev.conf"));
 	if (rmdir(dev->dir) == 0)
 		return ERR_OK;

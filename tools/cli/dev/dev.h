@@ -12,6 +12,7 @@
  * - control, supervisor.pid and supervisor.log: the socket and files of the supervisor, the process
  *   that runs the nodes.
  * - kmip/: the files of craton-kmip, with --kmip.
+ * - demo.key, demo.pub and NODE/resident/: with --resident (dev_resident.h).
  * - NODE/: the files of one cratond. They are its cratond.conf, certificate, cluster secret, token,
  *   token PINs, state, socket and log.
  */
@@ -29,6 +30,8 @@
 
 #define DEV_PATH_MAX 1024
 
+#define DEV_SLOT_LABEL "craton"
+
 enum dev_transport { DEV_UNIX, DEV_TLS };
 
 /* The kind of a node's token. DEV_SOFTHSM also stands for any module that --module names. */
@@ -36,6 +39,9 @@ enum dev_token { DEV_SOFTHSM, DEV_NSS, DEV_NSS_FIPS };
 
 /* The name of each enum dev_token value, as --token takes it. The array ends with NULL. */
 extern const char *const dev_token_names[];
+
+/* The kind of the nodes' second tokens. */
+enum dev_resident { DEV_RESIDENT_NONE, DEV_RESIDENT_TPM, DEV_RESIDENT_SOFTHSM };
 
 /*
  * Says whether a node founded the cluster, is being added by `craton dev add`, or has been added.
@@ -80,6 +86,12 @@ struct dev {
 	/* True if `module` is the default SoftHSM, so that each node needs its own token folder. */
 	bool is_softhsm;
 
+	/* The kind of the nodes' second tokens, as an enum dev_resident. */
+	int resident;
+
+	/* The absolute path of the second tokens' module, or NULL if there are none. */
+	char *resident_module;
+
 	/* How applications reach the nodes, as an enum dev_transport. */
 	int transport;
 
@@ -106,6 +118,15 @@ struct dev_programs {
  * if cratond or the library is missing.
  */
 enum err dev_find_programs(struct dev_programs *programs, struct complaint *complaint);
+
+/* Returns true if `program`, an absolute path or a name in $PATH, can be run. */
+bool dev_has_program(const char *program);
+
+/*
+ * Returns the path at which the dynamic linker finds the library `name`, or NULL. The path may be a
+ * symbolic link. The caller frees it.
+ */
+char *dev_find_library(const char *name);
 
 /*
  * Writes the absolute path of the cluster's folder to `dir`. The folder is that of --dir, or else
@@ -166,6 +187,9 @@ const struct dev_node *dev_find_node(const struct dev *dev, const char *name,
  */
 const char *dev_path(const struct dev *dev, const struct dev_node *node, const char *name);
 
+/* Removes a folder with all that is in it, as far as possible. It follows no link. */
+void dev_remove_tree(const char *path);
+
 /*
  * Returns the environment variable that the node's token needs, as "NAME=value", or NULL if it
  * needs none. The next call may overwrite the result.
@@ -196,6 +220,9 @@ enum err dev_make_client(const struct dev *dev, const char *client, struct compl
  */
 enum err dev_make_node(const struct dev *dev, const struct dev_node *node,
                        struct complaint *complaint);
+
+/* Creates tokens/ and new PINs in `folder`, and softhsm2.conf if `is_softhsm` is true. */
+enum err dev_make_token_files(const char *folder, bool is_softhsm, struct complaint *complaint);
 
 /* Initialises the node's token with the PINs in the node's folder. */
 enum err dev_make_token(const struct dev *dev, const struct dev_node *node,

@@ -4,6 +4,7 @@
 #include "common/base/text/shell_word.h"
 #include "tools/cli/command.h"
 #include "tools/cli/dev/control.h"
+#include "tools/cli/dev/dev_resident.h"
 #include "tools/cli/dev/dev_run.h"
 #include "tools/cli/dev/spawn.h"
 #include <errno.h>
@@ -185,8 +186,12 @@ enum err dev_add(struct dev *dev, const struct options *options,
 	enum err err = prepare(dev, options, complaint);
 	struct dev_node *node = &dev->nodes[dev->node_count - 1];
 	if (err == ERR_OK)
+		err = dev_resident_start(dev, node, complaint);
+	if (err == ERR_OK)
 		err = join(dev, programs, node, complaint);
 	if (err == ERR_OK)
 		err = hand_over(dev, node, complaint);
-	return err == ERR_OK ? dev_wait(dev, node, complaint) : err;
+	if (err == ERR_OK)
+		err = dev_wait(dev, node, complaint);
+	return err == ERR_OK ? dev_resident_offer(dev, node, programs, complaint) : err;
 }

@@ -6,6 +6,7 @@
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/dev/dev.h"
+#include "tools/cli/dev/dev_resident.h"
 #include "common/pki/authority.h"
 #include "common/wire/transport/tls.h"
 #include <stdlib.h>
@@ -122,17 +123,21 @@ static enum err make_pins(const char *stem, struct complaint *complaint)
 	return err == ERR_OK ? make_pin(path_format("%s.so-pin", stem).text, complaint) : err;
 }
 
-static enum err write_softhsm(const struct dev *dev, const struct dev_node *node,
-                              struct complaint *complaint)
+enum err dev_make_token_files(const char *folder, bool is_softhsm, struct complaint *complaint)
 {
+	struct path tokens = path_join(folder, "tokens");
+	enum err err = make_folder(tokens.text, complaint);
+	if (err == ERR_OK)
+		err = make_pins(path_join(folder, "token").text, complaint);
+	if (err != ERR_OK || !is_softhsm)
+		return err;
+
 	struct buf text = DEV_EMPTY_TEXT;
-	if (dev_has_nss(node))
-		return ERR_OK;
 	buf_add_format(&text,
 	               "directories.tokendir = %s\nobjectstore.backend = file\nlog.level = ERROR\n"
 	               "slots.removable = false\n",
-	               dev_path(dev, node, "tokens"));
-	return dev_save_text(&text, dev_path(dev, node, "softhsm2.conf"), 0600, complaint);
+	               tokens.text);
+	return dev_save_text(&text, path_join(folder, "softhsm2.conf").text, 0600, complaint);
 }
 
 static void add_token_settings(struct buf *text, const struct dev *dev, const struct dev_node *node)
@@ -173,6 +178,8 @@ static enum err write_node(const struct dev *dev, const struct dev_node *node,
 	                      "certificate.pem\nkey = key.pem\n\n");
 	if (!node->is_witness)
 		add_token_settings(&text, dev, node);
+	if (dev_has_second_token(dev, node))
+		dev_resident_add_settings(&text, dev, node);
 	buf_add_format(&text, "[listen]\nunix = socket\ntls = 127.0.0.1:%d\n",
 	               (int)node->client_port);
 	return dev_save_text(&text, dev_path(dev, node, "cratond.conf"), 0600, complaint);
@@ -235,7 +242,7 @@ enum err dev_write_environment(const struct dev *dev, const struct dev_programs 
 	print_quoted(&text, "CRATON_CONF", dev_path(dev, NULL, "craton.conf"));
 	print_quoted(&text, "CRATON_ADMIN_CONF", dev_path(dev, NULL, "admin.conf"));
 	print_quoted(&text, "CRATON_MODULE", programs->module);
-	print_quoted(&text, "CRATON_SLOT_LABEL", "craton");
+	print_quoted(&text, "CRATON_SLOT_LABEL", DEV_SLOT_LABEL);
 	if (dev->kmip.client_port) {
 		print_quoted(&text, "CRATON_KMIP_PORT",
 		             path_format("%d", (int)dev->kmip.client_port).text);
@@ -305,11 +312,9 @@ enum err dev_make_node(const struct dev *dev, const struct dev_node *node,
 		err = write_node(dev, node, complaint);
 	if (err != ERR_OK || node->is_witness)
 		return err;
-	err = make_folder(dev_path(dev, node, "tokens"), complaint);
-	if (err == ERR_OK)
-		err = make_pins(dev_path(dev, node, "token"), complaint);
-	if (err == ERR_OK)
-		err = write_softhsm(dev, node, complaint);
+	err = dev_make_token_files(dev_path(dev, NULL, node->name), !dev_has_nss(node), complaint);
+	if (err == ERR_OK && dev_has_second_token(dev, node))
+		err = dev_resident_make_files(dev, node, complaint);
 	return err == ERR_OK ? dev_make_token(dev, node, complaint) : err;
 }
 

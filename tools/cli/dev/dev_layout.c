@@ -3,6 +3,7 @@
 #include "common/base/config/config.h"
 #include "common/base/file.h"
 #include <errno.h>
+#include <ftw.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 
 static const char *const transports[] = { "unix", "tls", NULL };
 const char *const dev_token_names[] = { [DEV_SOFTHSM] = "softhsm", [DEV_NSS] = "nss", [DEV_NSS_FIPS] = "nss-fips", NULL };
+static const char *const residents[] = { [DEV_RESIDENT_NONE] = "none", [DEV_RESIDENT_TPM] = "tpm", [DEV_RESIDENT_SOFTHSM] = "softhsm", NULL };
 static const char *const origins[] = { [DEV_FOUNDER] = "founder", [DEV_JOINING] = "joining", [DEV_JOINED] = "joined", NULL };
 
 #define ROW(section, key, type, owner, field, preset, ...) \
@@ -19,6 +21,8 @@ static const struct config_key keys[] = {
 	ROW("dev", "module", CONFIG_PATH, dev, module, NULL, .hint = "the PKCS#11 module under the nodes"),
 	ROW("dev", "nss_module", CONFIG_PATH, dev, nss_module, NULL, .hint = "the path of libsoftokn3.so"),
 	ROW("dev", "softhsm", CONFIG_BOOL, dev, is_softhsm, "yes", .hint = "yes or no"),
+	ROW("dev", "resident", CONFIG_CHOICE, dev, resident, "none", .choices = residents, .hint = "none, tpm or softhsm"),
+	ROW("dev", "resident_module", CONFIG_PATH, dev, resident_module, NULL, .hint = "the PKCS#11 module of the second tokens"),
 	ROW("dev", "transport", CONFIG_CHOICE, dev, transport, "unix", .choices = transports, .hint = "unix or tls"),
 	ROW("dev", "made", CONFIG_BOOL, dev, is_made, "no", .hint = "yes or no"),
 	ROW("dev", "kmip_port", CONFIG_NUMBER, dev, kmip.client_port, NULL, .min = 1, .max = 65535, .hint = "a port"),
@@ -41,6 +45,17 @@ const char *dev_path(const struct dev *dev, const struct dev_node *node, const c
 	char *path = paths[next++ % 8];
 	snprintf(path, sizeof paths[0], "%s/%s%s%s", dev->dir, node ? node->name : "", node ? "/" : "", name);
 	return path;
+}
+
+static int remove_one(const char *path, const struct stat *status, int type, struct FTW *where)
+{
+	(void)status, (void)type, (void)where;
+	return remove(path);
+}
+
+void dev_remove_tree(const char *path)
+{
+	nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
 }
 
 enum err dev_folder(const struct options *options, char dir[DEV_PATH_MAX], struct complaint *complaint)
@@ -99,6 +114,8 @@ enum err dev_save(const struct dev *dev, struct complaint *complaint)
 		buf_add_format(&text, "module = %s\n", dev->module);
 	if (dev->nss_module)
 		buf_add_format(&text, "nss_module = %s\n", dev->nss_module);
+	if (dev->resident != DEV_RESIDENT_NONE)
+		buf_add_format(&text, "resident = %s\nresident_module = %s\n", residents[dev->resident], dev->resident_module);
 	if (dev->kmip.client_port)
 		buf_add_format(&text, "kmip_port = %d\n", (int)dev->kmip.client_port);
 	buf_add_format(&text, "softhsm = %s\ntransport = %s\nmade = %s\n",

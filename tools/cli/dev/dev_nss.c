@@ -1,8 +1,6 @@
 /* NSS's softokn as the token of a dev cluster's node, in normal or in FIPS mode. */
 #include "tools/cli/dev/dev.h"
-#include <dlfcn.h>
 #include <errno.h>
-#include <link.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,30 +11,11 @@
 /* The dynamic linker knows where the distribution keeps it. NULL if it is missing. */
 static char *find_module(void)
 {
-	struct link_map *map = NULL;
-	void *module = dlopen(MODULE_NAME, RTLD_LAZY | RTLD_LOCAL);
-	if (!module)
-		return NULL;
-	char *path = dlinfo(module, RTLD_DI_LINKMAP, (void *)&map) == 0
-	                     ? realpath(map->l_name, NULL)
-	                     : NULL;
-	dlclose(module);
-	return path;
-}
+	char *found = dev_find_library(MODULE_NAME);
+	char *path = found ? realpath(found, NULL) : NULL;
 
-static bool is_in_path(const char *program)
-{
-	const char *folder = getenv("PATH");
-	for (folder = folder ? folder : "/bin:/usr/bin"; *folder; folder += *folder == ':') {
-		char path[DEV_PATH_MAX];
-		size_t size = strcspn(folder, ":");
-		if (snprintf(path, sizeof path, "%.*s/%s", (int)size, folder, program) <
-		            (int)sizeof path &&
-		    access(path, X_OK) == 0)
-			return true;
-		folder += size;
-	}
-	return false;
+	free(found);
+	return path;
 }
 
 /* The module needs the libraries of its own version, and only the environment of a new process can
@@ -109,7 +88,7 @@ enum err dev_plan_nss(struct dev *dev, const char *module, struct complaint *com
 	if (!dev->nss_module)
 		return complain(complaint, ERR_CONFIG,
 		                "NSS is not installed (no " MODULE_NAME "); " INSTALL_ADVICE);
-	if (!is_in_path("certutil"))
+	if (!dev_has_program("certutil"))
 		return complain(complaint, ERR_CONFIG,
 		                "NSS's certutil is not installed; " INSTALL_ADVICE);
 	return ERR_OK;

@@ -2,10 +2,13 @@
 #include "common/base/array.h"
 #include "common/base/id.h"
 #include "tools/cli/dev/dev.h"
+#include "tools/cli/dev/dev_tpm.h"
 #include "tools/loader/installation.h"
 #include <arpa/inet.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <limits.h>
+#include <link.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +37,39 @@ enum err dev_find_programs(struct dev_programs *programs, struct complaint *comp
 		                "libcraton-pkcs11.so is neither beside %s nor at %s; install it",
 		                programs->craton, programs->module);
 	return ERR_OK;
+}
+
+bool dev_has_program(const char *program)
+{
+	if (*program == '/')
+		return access(program, X_OK) == 0;
+
+	const char *folder = getenv("PATH");
+	for (folder = folder ? folder : "/bin:/usr/bin"; *folder; folder += *folder == ':') {
+		char path[DEV_PATH_MAX];
+		size_t size = strcspn(folder, ":");
+		if (snprintf(path, sizeof path, "%.*s/%s", (int)size, folder, program) <
+		            (int)sizeof path &&
+		    access(path, X_OK) == 0)
+			return true;
+		folder += size;
+	}
+	return false;
+}
+
+char *dev_find_library(const char *name)
+{
+	void *library = dlopen(name, RTLD_LAZY | RTLD_LOCAL);
+	if (!library)
+		return NULL;
+
+	struct link_map *map = NULL;
+	char *path = NULL;
+	if (dlinfo(library, RTLD_DI_LINKMAP, (void *)&map) == 0)
+		path = strdup(map->l_name);
+
+	dlclose(library);
+	return path;
 }
 
 /* Below the ports that the kernel gives to outgoing connections: one of those could take a
@@ -94,12 +130,16 @@ uint16_t dev_find_port(const struct dev *dev)
 	return 0;
 }
 
+static const char *locate_softhsm(void)
+{
+	if (access(CRATON_SOFTHSM, F_OK) != 0 && access(RHEL_SOFTHSM, F_OK) == 0)
+		return RHEL_SOFTHSM;
+	return CRATON_SOFTHSM;
+}
+
 static enum err plan_module(const char *text, struct dev *dev, struct complaint *complaint)
 {
-	const char *softhsm = access(CRATON_SOFTHSM, F_OK) != 0 && access(RHEL_SOFTHSM, F_OK) == 0
-	                              ? RHEL_SOFTHSM
-	                              : CRATON_SOFTHSM;
-	const char *module = text ? text : softhsm;
+	const char *module = text ? text : locate_softhsm();
 	dev->module = realpath(module, NULL);
 	if (!dev->module)
 		return complain(complaint, ERR_CONFIG, "%s: %s; %s", module, strerror(errno),
@@ -238,6 +278,24 @@ static enum err plan_transport(const char *text, int *transport, struct complain
 	return ERR_OK;
 }
 
+static enum err plan_resident(const char *text, struct dev *dev, struct complaint *complaint)
+{
+	if (strcmp(text, "tpm") == 0) {
+		dev->resident = DEV_RESIDENT_TPM;
+		return dev_tpm_plan(dev, complaint);
+	}
+	if (strcmp(text, "softhsm") != 0)
+		return complain(complaint, ERR_CONFIG, "--resident %s: must be tpm or softhsm",
+		                text);
+
+	dev->resident = DEV_RESIDENT_SOFTHSM;
+	dev->resident_module = realpath(locate_softhsm(), NULL);
+	if (!dev->resident_module)
+		return complain(complaint, ERR_CONFIG,
+		                "SoftHSM is not installed; install softhsm2 (on RHEL: softhsm)");
+	return ERR_OK;
+}
+
 enum err dev_plan(const struct options *options, const char *dir, struct dev *dev,
                   struct complaint *complaint)
 {
@@ -266,6 +324,8 @@ enum err dev_plan(const struct options *options, const char *dir, struct dev *de
 		err = complain(complaint, ERR_CONFIG,
 		               "%s is too long a path for Unix sockets; choose a shorter --dir",
 		               dev->dir);
+	if (err == ERR_OK && options->resident)
+		err = plan_resident(options->resident, dev, complaint);
 	if (err != ERR_OK)
 		dev_release(dev);
 	return err;

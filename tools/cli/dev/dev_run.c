@@ -3,6 +3,7 @@
 #include "common/base/terminal/progress.h"
 #include "common/base/text/shell_word.h"
 #include "common/base/state/state_folder.h"
+#include "tools/cli/dev/dev_resident.h"
 #include "tools/cli/dev/spawn.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -31,9 +32,28 @@ enum err dev_launch(const struct dev *dev, const struct dev_programs *programs,
 		return err;
 	pid_t pid = spawn_start(&spawn);
 	close(spawn.in);
-	return pid > 0 ? ERR_OK
-	               : complain(complaint, ERR_IO, "the supervisor cannot be started: %s",
-	                          strerror(errno));
+	if (pid < 0)
+		return complain(complaint, ERR_IO, "the supervisor cannot be started: %s",
+		                strerror(errno));
+
+	/* The supervisor starts the nodes by itself only if they have no second tokens. */
+	if (dev->resident == DEV_RESIDENT_NONE)
+		return ERR_OK;
+	return dev_start_nodes(dev, NULL, complaint);
+}
+
+enum err dev_start_nodes(const struct dev *dev, const struct dev_node *only,
+                         struct complaint *complaint)
+{
+	enum err err = ERR_OK;
+
+	for (size_t i = 0; err == ERR_OK && !only && i < dev->node_count; i++)
+		err = dev_resident_start(dev, &dev->nodes[i], complaint);
+
+	for (size_t i = 0; err == ERR_OK && i < dev->node_count; i++)
+		if (!only || only == &dev->nodes[i])
+			err = control_ask(dev, "start", &dev->nodes[i], complaint);
+	return err;
 }
 
 static enum err judge_process(const struct dev *dev, const struct dev_node *node,

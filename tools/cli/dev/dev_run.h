@@ -8,11 +8,18 @@
 #include "tools/cli/dev/dev.h"
 
 /*
- * Starts the supervisor, which starts every node. On return the control socket accepts commands,
+ * Starts the supervisor, and through it every node. On return the control socket accepts commands,
  * but the nodes may not serve yet.
  */
 enum err dev_launch(const struct dev *dev, const struct dev_programs *programs,
                     struct complaint *complaint);
+
+/*
+ * Has the supervisor start the node `only`, without waiting for it. If `only` is NULL, all second
+ * tokens are made ready, and then all nodes are started.
+ */
+enum err dev_start_nodes(const struct dev *dev, const struct dev_node *only,
+                         struct complaint *complaint);
 
 /*
  * Returns true if the node's process has ended because the node was permanently removed from the

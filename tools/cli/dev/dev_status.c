@@ -1,5 +1,6 @@
 /* craton dev status. */
 #include "tools/cli/dev/dev_run.h"
+#include "tools/cli/dev/dev_tpm.h"
 #include "tools/cli/status.h"
 #include <string.h>
 
@@ -26,6 +27,11 @@ static bool is_serving(const struct cluster_status *status, const struct dev_nod
 	       member_is_serving(&status->replies[member - status->view.members]);
 }
 
+static bool is_tpm_running(const struct dev *dev, const struct dev_node *node)
+{
+	return dev_tpm_control(dev, "check", node, NULL) == ERR_OK;
+}
+
 static void print_table(const struct dev *dev, const struct process_status *processes,
                         const struct cluster_view *view)
 {
@@ -42,6 +48,10 @@ static void print_table(const struct dev *dev, const struct process_status *proc
 	}
 	table_print(&table, stdout);
 	status_print_lines(stdout, view, true);
+	for (size_t i = 0; i < dev->node_count; i++)
+		if (dev_has_tpm(dev, &dev->nodes[i]))
+			printf(DEV_TPM_PREFIX "%s: %s\n", dev->nodes[i].name,
+			       is_tpm_running(dev, &dev->nodes[i]) ? "running" : "not running");
 	if (dev->kmip.client_port)
 		printf("KMIP at 127.0.0.1:%d: %s\n", (int)dev->kmip.client_port,
 		       dev_kmip_is_serving(dev) ? "serving" : "not serving");
@@ -60,6 +70,8 @@ static void print_json(const struct dev *dev, const struct process_status *proce
 		json_put_text(object, "process", process_state_names[processes[i].state]);
 		json_put_unsigned(object, "restarts", processes[i].restarts);
 		json_put_text(object, "ending", processes[i].ending);
+		if (dev_has_tpm(dev, &dev->nodes[i]))
+			json_put_bool(object, "tpm_running", is_tpm_running(dev, &dev->nodes[i]));
 		status_add_member_json(object, view, find_member(view, &dev->nodes[i]));
 	}
 	if (dev->kmip.client_port) {

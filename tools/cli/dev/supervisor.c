@@ -5,6 +5,7 @@
 #include "common/base/log/log.h"
 #include "tools/cli/dev/control.h"
 #include "tools/cli/dev/dev.h"
+#include "tools/cli/dev/dev_tpm.h"
 #include "tools/cli/dev/spawn.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -22,10 +23,18 @@
 #define RESTART_LAST_MS 5000
 #define STEADY_MS 5000           /* a node that ran this long is restarted at once */
 #define STOP_MS 20000            /* for a node to end after SIGTERM */
+#define LOOK_EVERY_MS 20
 #define LINE_PATIENCE_MS 2000
 
+/* The table of processes has the nodes, the KMIP server, and the parts of each node's TPM. They are stopped in this order. */
+#define KMIP_PLACE DEV_NODES_MAX
+#define FIRST_TPM_PLACE (KMIP_PLACE + 1)
+#define PLACES (FIRST_TPM_PLACE + DEV_NODES_MAX * DEV_TPM_PARTS)
+
 struct process {
+	char name[16];           /* the parts of a TPM share their name */
 	const struct dev_node *node;
+	enum dev_tpm_part part;  /* only for a process of a TPM */
 	pid_t pid;               /* 0: not running */
 	bool is_wanted;
 	int64_t started_ms;
@@ -38,30 +47,43 @@ struct process {
 struct supervisor {
 	struct dev dev;
 	struct dev_programs programs;
-	struct process processes[DEV_NODES_MAX + 1]; /* the last is the KMIP server's */
+	struct process processes[PLACES];
 	int signals;             /* a signalfd */
 	bool is_over;
 };
 
-static void process_start(struct supervisor *supervisor, struct process *process)
+static pid_t spawn_process(const struct supervisor *supervisor, const struct process *process)
 {
 	const struct dev *dev = &supervisor->dev;
-	bool is_kmip = process->node == &dev->kmip;
+	ptrdiff_t place = process - supervisor->processes;
+	if (place >= FIRST_TPM_PLACE)
+		return dev_tpm_spawn(dev, process->node, process->part);
+
+	bool is_kmip = place == KMIP_PLACE;
 	const char *argv[] = { is_kmip ? supervisor->programs.kmip : supervisor->programs.cratond, "-c",
 	                       dev_path(dev, process->node, is_kmip ? "kmip.conf" : "cratond.conf"), NULL };
 	struct spawn spawn = { .argv = argv, .in = -1, .out = -1, .log = dev_path(dev, process->node, "log"),
 	                       .dies_with_us = true };
 	if (!process->started_ms)
 		dev_reserve_ports(process->node);
-	process->pid = spawn_start(&spawn);
+	return spawn_start(&spawn);
+}
+
+static void process_start(struct supervisor *supervisor, struct process *process)
+{
+	if (process->part == DEV_TPM_MANAGER && !dev_tpm_may_start_manager(&supervisor->dev, process->node)) {
+		process->restart_at_ms = clock_ms() + LOOK_EVERY_MS;
+		return;
+	}
+	process->pid = spawn_process(supervisor, process);
 	process->started_ms = clock_ms();
 	if (process->pid > 0) {
-		log_info("dev", "dev node started name=%s pid=%d", process->node->name, (int)process->pid);
+		log_info("dev", "dev node started name=%s pid=%d", process->name, (int)process->pid);
 		return;
 	}
 	process->pid = 0;
 	process->restart_at_ms = clock_ms() + RESTART_LAST_MS;
-	log_error("dev", "dev node not started name=%s reason=\"%s\"", process->node->name, strerror(errno));
+	log_error("dev", "dev node not started name=%s reason=\"%s\"", process->name, strerror(errno));
 }
 
 static void process_ended(struct process *process, int wait_status)
@@ -69,7 +91,7 @@ static void process_ended(struct process *process, int wait_status)
 	int64_t now = clock_ms();
 	bool was_steady = now - process->started_ms >= STEADY_MS;
 	spawn_ending(wait_status, process->ending, sizeof process->ending);
-	log_info("dev", "dev node ended name=%s pid=%d how=\"%s\"", process->node->name, (int)process->pid, process->ending);
+	log_info("dev", "dev node ended name=%s pid=%d how=\"%s\"", process->name, (int)process->pid, process->ending);
 	process->pid = 0;
 	process->is_wanted &= !(WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == EX_CONFIG); /* its operator has to do something first */
 	process->restart_at_ms = was_steady ? now : now + process->delay_ms;
@@ -81,7 +103,7 @@ static void process_ended(struct process *process, int wait_status)
 
 static void reap(struct supervisor *supervisor)
 {
-	for (size_t i = 0; i <= DEV_NODES_MAX; i++) {
+	for (size_t i = 0; i < PLACES; i++) {
 		struct process *process = &supervisor->processes[i];
 		int status;
 		if (process->pid && waitpid(process->pid, &status, WNOHANG) == process->pid)
@@ -93,7 +115,7 @@ static void reap(struct supervisor *supervisor)
 static deadline_ms restart_due(struct supervisor *supervisor)
 {
 	deadline_ms next = DEADLINE_NEVER;
-	for (size_t i = 0; i <= DEV_NODES_MAX; i++) {
+	for (size_t i = 0; i < PLACES; i++) {
 		struct process *process = &supervisor->processes[i];
 		if (process->is_wanted && !process->pid && clock_ms() >= process->restart_at_ms) {
 			process->restarts++;
@@ -129,11 +151,13 @@ static bool wait_for_end(struct supervisor *supervisor, const struct process *pr
 static void process_stop(struct supervisor *supervisor, struct process *process, int signal_number)
 {
 	process->is_wanted = false;
+	if (process->part == DEV_TPM_MANAGER) /* it keeps no state, and may hang without the other parts */
+		signal_number = SIGKILL;
 	if (process->pid)
 		kill(process->pid, signal_number);
 	if (wait_for_end(supervisor, process, deadline_in(STOP_MS)))
 		return;
-	log_warn("dev", "dev node killed after stop timeout name=%s", process->node->name);
+	log_warn("dev", "dev node killed after stop timeout name=%s", process->name);
 	kill(process->pid, SIGKILL);
 	wait_for_end(supervisor, process, DEADLINE_NEVER);
 }
@@ -141,7 +165,7 @@ static void process_stop(struct supervisor *supervisor, struct process *process,
 /* One after the other, so that each has somebody to hand the leadership over to. */
 static void stop_all(struct supervisor *supervisor)
 {
-	for (size_t i = 0; i <= DEV_NODES_MAX; i++)
+	for (size_t i = 0; i < PLACES; i++)
 		process_stop(supervisor, &supervisor->processes[i], SIGTERM);
 }
 
@@ -160,17 +184,38 @@ static void answer_status(const struct supervisor *supervisor, int fd)
 	for (size_t i = 0; i < supervisor->dev.node_count; i++) {
 		const struct process *process = &supervisor->processes[i];
 		enum process_state state = process->pid ? PROCESS_RUNNING : process->is_wanted ? PROCESS_RESTARTING : PROCESS_STOPPED;
-		dprintf(fd, "%s %d %d %u %u %s\n", process->node->name, (int)state, (int)process->pid, process->restarts,
+		dprintf(fd, "%s %d %d %u %u %s\n", process->name, (int)state, (int)process->pid, process->restarts,
 		        process->failures, process->ending);
 	}
 }
 
 static struct process *find_process(struct supervisor *supervisor, const char *name)
 {
-	for (size_t i = 0; i <= DEV_NODES_MAX; i++)
-		if (supervisor->processes[i].node && strcmp(supervisor->processes[i].node->name, name) == 0)
+	for (size_t i = 0; i < PLACES; i++)
+		if (supervisor->processes[i].node && strcmp(supervisor->processes[i].name, name) == 0)
 			return &supervisor->processes[i];
 	return NULL;
+}
+
+static void assign_place(struct process *process, const char *prefix, const struct dev_node *node)
+{
+	process->node = node;
+	snprintf(process->name, sizeof process->name, "%s%s", prefix, node->name);
+}
+
+static void assign_places(struct supervisor *supervisor)
+{
+	const struct dev *dev = &supervisor->dev;
+
+	assign_place(&supervisor->processes[KMIP_PLACE], "", &dev->kmip);
+	for (size_t i = 0; i < dev->node_count; i++) {
+		assign_place(&supervisor->processes[i], "", &dev->nodes[i]);
+		for (enum dev_tpm_part part = 0; dev_has_tpm(dev, &dev->nodes[i]) && part < DEV_TPM_PARTS; part++) {
+			struct process *process = &supervisor->processes[FIRST_TPM_PLACE + i * DEV_TPM_PARTS + part];
+			assign_place(process, DEV_TPM_PREFIX, &dev->nodes[i]);
+			process->part = part;
+		}
+	}
 }
 
 /* A node that `craton dev add` has added since. Nodes keep their places. */
@@ -184,9 +229,30 @@ static struct process *find_added(struct supervisor *supervisor, const char *nam
 	}
 	dev_release(&supervisor->dev);
 	supervisor->dev = dev;
-	for (size_t i = 0; i < dev.node_count; i++)
-		supervisor->processes[i].node = &supervisor->dev.nodes[i];
+	assign_places(supervisor);
 	return find_process(supervisor, name);
+}
+
+/* Carries out a request for each process with this name. Returns false if the verb is unknown. */
+static bool obey_by_name(struct supervisor *supervisor, const char *verb, const char *name, int fd)
+{
+	for (size_t i = 0; i < PLACES; i++) {
+		struct process *process = &supervisor->processes[i];
+		if (strcmp(process->name, name) != 0)
+			continue;
+
+		if (strcmp(verb, "kill") == 0)
+			process_stop(supervisor, process, SIGKILL);
+		else if (strcmp(verb, "stop") == 0)
+			process_stop(supervisor, process, SIGTERM);
+		else if (strcmp(verb, "start") == 0)
+			start_wanted(supervisor, process);
+		else if (strcmp(verb, "check") == 0)
+			dprintf(fd, "%s", process->pid ? "" : "not running\n");
+		else
+			return false;
+	}
+	return true;
 }
 
 static void obey(struct supervisor *supervisor, char *line, int fd)
@@ -203,15 +269,7 @@ static void obey(struct supervisor *supervisor, char *line, int fd)
 	if (strcmp(deed, "quit") == 0) {
 		stop_all(supervisor);
 		supervisor->is_over = true;
-	} else if (process && strcmp(deed, "kill") == 0) {
-		process_stop(supervisor, process, SIGKILL);
-	} else if (process && strcmp(deed, "stop") == 0) {
-		process_stop(supervisor, process, SIGTERM);
-	} else if (process && strcmp(deed, "start") == 0) {
-		start_wanted(supervisor, process);
-	} else if (process && strcmp(deed, "check") == 0) {
-		dprintf(fd, "%s", process->pid ? "" : "not running\n");
-	} else {
+	} else if (!process || !obey_by_name(supervisor, deed, name, fd)) {
 		dprintf(fd, "unknown request: %s %s\n", deed, name ? name : "");
 		return;
 	}
@@ -288,11 +346,11 @@ COMMAND(dev_supervise_run)(const struct options *options, struct complaint *comp
 		err = catch_signals(&supervisor.signals, complaint);
 	if (err != ERR_OK)
 		return err;
-	for (size_t i = 0; i < supervisor.dev.node_count; i++) {
-		supervisor.processes[i].node = &supervisor.dev.nodes[i];
+
+	/* `dev start` starts nodes with second tokens once those are ready, and the KMIP server once the nodes serve. */
+	assign_places(&supervisor);
+	for (size_t i = 0; supervisor.dev.resident == DEV_RESIDENT_NONE && i < supervisor.dev.node_count; i++)
 		start_wanted(&supervisor, &supervisor.processes[i]);
-	}
-	supervisor.processes[DEV_NODES_MAX].node = &supervisor.dev.kmip; /* `dev start` starts it once the nodes serve */
 	run(&supervisor);
 	unlink(dev_path(&supervisor.dev, NULL, "control"));
 	dev_release(&supervisor.dev);
