@@ -8,6 +8,8 @@ host_tests = {
   'access': ['access', [], ['manual', 'integration']],
   'audit': ['audit', [], ['manual', 'integration']],
   'keys': ['keys', [], ['manual', 'integration']],
+  'resident keys in HSMs': ['resident', ['hsms'], ['resident', 'integration']],
+  'resident keys in TPMs': ['resident', ['tpms'], ['resident', 'integration']],
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
   'upgrade from 0.3.0': ['upgrade', ['0.3.0'], ['package', 'integration']],
   'upgrade from 0.4.0': ['upgrade', ['0.4.0'], ['package', 'integration']],

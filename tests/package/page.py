@@ -61,7 +61,7 @@ def parse_script(block, paragraph):
     match = re.match(r"\*\*On ([^*]+)\*\*", paragraph)
     if not match:
         raise Untrue("a block without its hosts:\n" + block)
-    hosts = FIRST_HOSTS if match[1] == "each host" else match[1].split(" and ")
+    hosts = FIRST_HOSTS if match[1] == "each host" else re.split(", | and ", match[1])
     return [Step(hosts, "\n".join(block.splitlines()[1:-1]))]
 
 

@@ -30,6 +30,8 @@ class Reader:
     def answer_question(self, question, command):
         if question.endswith(("(yes/no) ", "Type yes: ")):
             return "yes\n"
+        if re.search(r"pass phrase.*: ?$", question):
+            return "a pass phrase\n"
         if not question.endswith(": "):
             return None
         if match := re.match(r"Fingerprint that (\w+) shows", question):

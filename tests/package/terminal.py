@@ -46,7 +46,7 @@ class Terminal:
             question = self.text.rsplit("\n", 1)[-1]
             keys = self.answer(question) if question else None
             if keys is not None:
-                self.wait_for_silence("PIN" in question)
+                self.wait_for_silence("PIN" in question or "pass phrase" in question)
                 self.press_keys(keys)
 
     def wait_for_silence(self, is_secret):
