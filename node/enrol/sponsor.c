@@ -1,10 +1,13 @@
 #include "node/enrol/sponsor.h"
+#include "backend/domain/ceremony.h"
 #include "backend/worker/worker.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/log/log.h"
+#include "node/config/so_pin_guard.h"
 #include "node/health/health.h"
 #include "node/node_secrets.h"
 #include "node/pin/pin_watch.h"
+#include "node/resident/offers.h"
 #include <string.h>
 #include <sys/prctl.h>
 #include <sysexits.h>
@@ -62,7 +65,27 @@ enum err sponsor_answer(const struct token_config *token, const struct secret *s
 struct sponsor_wrap_message {
 	enum err err;
 	struct complaint complaint;
+
+	/* In a guarded job, true if the token may have counted the given PIN as wrong. */
+	bool may_be_wrong_pin;
 };
+
+/* Tries the administrator's PIN by itself, so that a failure of any other step is not taken for a
+ * wrong PIN. A token may report a wrong PIN with any code. ERR_BUSY is the exception: the token has
+ * then refused the login because of another session. */
+static enum err try_given_pin(const struct token_config *token, const struct secret *so_pin,
+                              struct sponsor_wrap_message *result)
+{
+	struct complaint *complaint = &result->complaint;
+	struct ceremony ceremony;
+	if (ceremony_begin(token, so_pin, &ceremony, complaint) != ERR_OK)
+		return ERR_BUSY;
+
+	enum err err = ceremony_be_maker(&ceremony, complaint);
+	result->may_be_wrong_pin = err != ERR_OK && err != ERR_BUSY;
+	ceremony_end(&ceremony);
+	return result->may_be_wrong_pin ? ERR_CONFIG : err;
+}
 
 /* ERR_BUSY makes the node lend its token and try again, so a wrong PIN must never give it. */
 static enum err use_token(const struct token_config *token, const struct secret *so_pin,
@@ -78,13 +101,16 @@ static enum err use_token(const struct token_config *token, const struct secret 
 	return err == ERR_OK ? ERR_OK : may_pass ? ERR_BUSY : ERR_CONFIG;
 }
 
-static enum err serve_job(struct cursor job, struct buf *wrapped, struct complaint *complaint)
+static enum err serve_job(struct cursor job, struct buf *wrapped,
+                          struct sponsor_wrap_message *result)
 {
+	struct complaint *complaint = &result->complaint;
 	struct token_config token;
 	struct enrol_request request;
 	size_t so_pin_size;
 	enum err err = cursor_u8(&job) == CRYPTO_POLICY_HOST ? digest_follow_host(complaint)
 	                                                     : ERR_OK;
+	bool is_guarded = cursor_u8(&job);
 	struct secret *pin = worker_read_token(&job, &token);
 	const uint8_t *so_pin_data = cursor_block(&job, &so_pin_size);
 	struct secret *so_pin = so_pin_size ? secret_create(so_pin_data, so_pin_size) : NULL;
@@ -93,6 +119,8 @@ static enum err serve_job(struct cursor job, struct buf *wrapped, struct complai
 		memcpy(&request, job.data, sizeof request);
 	if (err == ERR_OK && (job.failed || (so_pin_size && !so_pin)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK && is_guarded)
+		err = try_given_pin(&token, so_pin, result);
 	if (err == ERR_OK)
 		err = use_token(&token, so_pin, has_request ? &request : NULL, wrapped, complaint);
 	secret_destroy(so_pin);
@@ -115,8 +143,7 @@ int sponsor_worker_main(void)
 	buf_init(&message, WORKER_MESSAGE_SIZE_MAX);
 	bool is_attached = worker_attach(&job) == ERR_OK && buf_extend(&message, sizeof result);
 	if (is_attached) {
-		result.err = serve_job(cursor_over(job.data, job.size), &message,
-		                       &result.complaint);
+		result.err = serve_job(cursor_over(job.data, job.size), &message, &result);
 		memcpy(message.data, &result, sizeof result);
 		worker_send(TOKEN_WORK_LONG, message.data, message.size);
 	}
@@ -132,6 +159,10 @@ struct wrap_job {
 	const struct secret *pin;
 	struct bytes so_pin;
 	const struct enrol_request *request;
+
+	/* True if the node must learn whether the PIN was wrong (node/config/so_pin_guard.h). */
+	bool is_guarded;
+
 	bool has_result;
 	struct sponsor_wrap_message result;
 	struct buf wrapped;
@@ -142,6 +173,7 @@ static void write_job(void *context, struct buf *out)
 	const struct wrap_job *job = context;
 	const struct token_config token = node_config_token(job->config, job->pin);
 	buf_add_u8(out, (uint8_t)job->config->crypto_policy);
+	buf_add_u8(out, job->is_guarded);
 	worker_write_token(&token, out);
 	buf_add_block(out, job->so_pin.data, job->so_pin.size);
 	if (job->request)
@@ -197,6 +229,27 @@ static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms dea
 	return err;
 }
 
+/* A worker that has crashed or hung may have tried the PIN. The guard also stays in force if the
+ * offers have been taken out of the settings, since the token still has the keys. */
+static enum err run_guarded_job(struct node *node, struct wrap_job *job, deadline_ms deadline,
+                                struct complaint *complaint)
+{
+	job->is_guarded = offers_exist(node) || so_pin_guard_is_set(node->config->state_folder);
+	if (!job->is_guarded)
+		return run_job(node, job, deadline, complaint);
+
+	enum err err = so_pin_guard_begin(node, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	err = run_job(node, job, deadline, complaint);
+	bool may_be_wrong = !job->has_result || job->result.may_be_wrong_pin;
+	so_pin_guard_end(node, may_be_wrong, complaint);
+
+	/* After a refusal, craton takes the PIN to no other member. */
+	return may_be_wrong ? ERR_REFUSED : err;
+}
+
 /* The user PIN for the worker: the one that the node uses, or below level trusted the one that the
  * administrator gave. */
 static enum err choose_user_pin(const struct node *node, const struct bytes *given,
@@ -239,7 +292,7 @@ enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request 
 		                            level == DOMAIN_TRUSTED ? terms->pin.size : 0 },
 		                .request = request };
 	buf_init(&job.wrapped, ENROL_TEXT_SIZE_MAX);
-	err = run_job(node, &job, terms->deadline, complaint);
+	err = run_guarded_job(node, &job, terms->deadline, complaint);
 	if (err == ERR_OK && request)
 		err = enrol_answer_write(node->tls, request,
 		                         &(struct bytes){ job.wrapped.data, job.wrapped.size }, out,
