@@ -53,8 +53,9 @@ static void option_that_would_change_the_meaning_is_refused(void)
 static void harmless_option_of_another_command_causes_a_warning(void)
 {
 	CHECK_LINE("domain create --yes", "warned");
-	CU_ASSERT_STRING_EQUAL(messages, "cratond: warning: --yes is an option of found, recover "
-	                                 "and restore, not of this command; it is ignored\n");
+	CU_ASSERT_STRING_EQUAL(
+		messages, "cratond: warning: --yes is an option of found, offer, withdraw, recover "
+			  "and restore, not of this command; it is ignored\n");
 	CHECK_LINE("restore backup --so-pin-file so --level user", "warned");
 	CHECK_LINE("domain admit --json", "warned");
 	CHECK_LINE("domain admit --level user", "warned");
