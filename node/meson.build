@@ -5,6 +5,7 @@
 #	       → monitor → admin → backup → reconcile → health
 #	                   admin → enrol → health, config
 #	       → config → state
+#	crypt, admin → resident → object
 #	health → pin → state
 #	request → usage → state
 
@@ -36,9 +37,10 @@ subdir('rules')
 subdir('usage')
 # The context of a request, and what its handlers share.
 subdir('request')
-# Handlers: objects; slots, PINs and logins; all that takes a mechanism; the cluster.
+# Handlers: objects; slots, PINs and logins; resident keys; all that takes a mechanism; the cluster.
 subdir('object')
 subdir('login')
+subdir('resident')
 subdir('crypt')
 # Checks of all that the settings name, and the user that the node's files belong to.
 node_config_lib = static_library('node-config',

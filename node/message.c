@@ -1,5 +1,6 @@
 #include "node/message.h"
 #include "common/base/array.h"
+#include "common/messages/unpacking.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,4 +44,17 @@ void *reply_create_body(Craton__Reply *reply, Craton__Reply__BodyCase body_case)
 	reply->done = message_create(field->descriptor);
 	reply->body_case = reply->done ? body_case : CRATON__REPLY__BODY__NOT_SET;
 	return reply->done;
+}
+
+void reply_drop_body(Craton__Reply *reply)
+{
+	const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(
+		&craton__reply__descriptor, reply->body_case);
+	if (!field)
+		return;
+
+	ProtobufCMessage **body = (ProtobufCMessage **)((char *)reply + field->offset);
+	protobuf_c_message_free_unpacked(*body, &unpack_wiping);
+	*body = NULL;
+	reply->body_case = CRATON__REPLY__BODY__NOT_SET;
 }

@@ -26,6 +26,9 @@ void *message_append(ProtobufCMessage *parent, size_t field_offset);
 /* Implements REPLY_BODY. Use that macro, which gives the result its type. */
 void *reply_create_body(Craton__Reply *reply, Craton__Reply__BodyCase body_case);
 
+/* Wipes and frees the body of `reply`, if it has one. */
+void reply_drop_body(Craton__Reply *reply);
+
 /* Appends a copy of `text` to a message's repeated string field, whose array is *list and whose
  * length is *count. Returns false if memory runs out. The message must then not be used, except to
  * free it. */

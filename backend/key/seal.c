@@ -45,7 +45,7 @@ static bool well_formed(const Craton__Object *object)
 {
 	const Craton__Sealed *sealed = object->sealed;
 	return sealed && object->id.len == ID_SIZE && sealed->kind >= SEAL_CLOSED &&
-	       sealed->kind <= SEAL_VALUE && sealed->wrapped.len > 0;
+	       sealed->kind <= SEAL_RESIDENT && sealed->wrapped.len > 0;
 }
 
 /* A warning is not repeated for the same format and generation. A damaged seal may look like a
@@ -233,6 +233,24 @@ CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct 
 		                      .wrapped = { wrapped.size,
 		                                   (uint8_t *)(uintptr_t)wrapped.data } };
 	return seal_set_copy(domain, session, &from, object);
+}
+
+CK_RV seal_resident(struct domain *domain, const Craton__ResidentRecord *record,
+                    Craton__Object *object)
+{
+	Craton__Sealed from = { .kind = SEAL_RESIDENT };
+	if (!wire_pack(&record->base, &from.wrapped))
+		return CKR_HOST_MEMORY;
+
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow(domain_token(domain), &session);
+	if (rv == CKR_OK) {
+		rv = seal_set_copy(domain, session, &from, object);
+		token_return(domain_token(domain), session, rv);
+	}
+
+	free(from.wrapped.data);
+	return rv;
 }
 
 CK_RV seal_wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
@@ -423,6 +441,8 @@ static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session,
                          CK_OBJECT_HANDLE *out, bool *is_padded)
 {
 	*is_padded = false;
+	if (object_is_resident(object))
+		return CKR_KEY_UNEXTRACTABLE;
 	if (object->sealed->kind == SEAL_VALUE)
 		return value_import(domain, session, object, physical, out);
 

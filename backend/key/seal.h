@@ -37,6 +37,8 @@ enum seal_kind seal_kind_for(const Craton__Object *object);
  * that is too long for that, or where the domain has no RSA pair. CKR_CURVE_NOT_SUPPORTED if the token could not unseal the key again. */
 CK_RV seal_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                Craton__Object *object);
+/* Sets object->sealed of a resident key to `record` and a MAC. The object's attributes must be final. */
+CK_RV seal_resident(struct domain *domain, const Craton__ResidentRecord *record, Craton__Object *object);
 /* A new MAC after attributes have changed (checks the old object first). The kind does not change. */
 CK_RV seal_again(struct domain *domain, const Craton__Object *before, Craton__Object *after);
 /* CKR_ENCRYPTED_DATA_INVALID, here and wherever a seal is opened: damaged, or another domain's. CKR_FUNCTION_NOT_SUPPORTED: of a format or generation that

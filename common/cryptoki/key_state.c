@@ -24,6 +24,18 @@ bool key_is_producing(const struct attribute_list *key)
 	return false;
 }
 
+bool key_allows_mechanism(const struct attribute_list *key, CK_MECHANISM_TYPE mechanism)
+{
+	const Craton__Attribute *allowed = attribute_list_get(key, CKA_ALLOWED_MECHANISMS);
+	if (!allowed || !allowed->value.len)
+		return true;
+
+	for (size_t i = 0; i < allowed->value.len / CANONICAL_ULONG_SIZE; i++)
+		if (canonical_get(allowed->value.data + (i * CANONICAL_ULONG_SIZE)) == mechanism)
+			return true;
+	return false;
+}
+
 const Craton__Attribute *key_find_link(const struct attribute_list *key)
 {
 	const Craton__Attribute *link = attribute_list_get(key, CKA_ID);

@@ -44,6 +44,9 @@ extern const struct key_use_flag {
  * KEY_PRODUCING_USES is true. */
 bool key_is_producing(const struct attribute_list *key);
 
+/* Returns true if the CKA_ALLOWED_MECHANISMS of `key` has `mechanism`, or is empty or missing. */
+bool key_allows_mechanism(const struct attribute_list *key, CK_MECHANISM_TYPE mechanism);
+
 /* Returns the attribute that links `key` to related keys. For a half of a key pair this is CKA_ID,
  * or CKA_LABEL if the id is missing or empty. For a secret key it is CKA_LABEL, which all versions
  * of the key share. Returns NULL if that attribute is missing or empty. */

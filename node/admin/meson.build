@@ -1,4 +1,4 @@
-node_admin_deps = [node_request_dep, node_backup_dep, node_enrol_dep]
+node_admin_deps = [node_resident_dep, node_backup_dep, node_enrol_dep]
 node_admin_lib = static_library('node-admin',
   'admission.c', 'approvals.c', 'audit_trail.c', 'backup.c', 'certificate.c', 'certificate_records.c', 'certificate_revocation.c', 'choice.c', 'clients.c', 'diagnosis.c', 'duty.c',
   'key_attach.c', 'key_detach.c', 'offer_list.c',

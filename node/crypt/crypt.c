@@ -4,6 +4,7 @@
 #include "backend/key/use/operate.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/multipart.h"
+#include "node/crypt/resident_use.h"
 #include "node/crypt/routing.h"
 #include "node/proof/proof.h"
 #include "node/object/object.h"
@@ -41,6 +42,9 @@ static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *objec
 		return rv;
 	}
 
+	if (object_is_resident(object))
+		return resident_load(context, epoch, object, out);
+
 	bool is_left_to_others = object->sealed || proofs_open_elsewhere(context->node, object);
 	struct key_cache *key_cache = context->node->key_cache;
 	if (is_checked)
@@ -53,10 +57,13 @@ static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *objec
 	return context_check_rv(context, rv);
 }
 
-/* Another member's token may have a mechanism that this node's token lacks. */
+/* Another member's token may have a mechanism that this node's token lacks. For a resident key only
+ * its holders matter, and the token's refusal makes the library try them. */
 static CK_RV check_mechanism(struct context *context, const Craton__Crypt *crypt, CK_RV rv)
 {
 	if ((rv != CKR_MECHANISM_INVALID && rv != CKR_FUNCTION_NOT_SUPPORTED) || !crypt->mechanism)
+		return rv;
+	if (context->resident_key)
 		return rv;
 
 	CK_RV offered = mechanism_offered(context, crypt->mechanism, rules_use_of(crypt->kind));
@@ -110,7 +117,8 @@ CK_RV key_borrow(struct context *context, const Craton__ObjectRef *ref, struct l
 
 	*out = key_cache_borrow(key_cache, &id);
 	/* A cached key of another slot is treated as if it were not in the cache. */
-	if (*out && (*out)->object->slot != context->request->slot) {
+	if (*out && ((*out)->object->slot != context->request->slot ||
+	             ((*out)->resident && resident_evict_outdated(context, *out)))) {
 		key_cache_return(key_cache, *out);
 		*out = NULL;
 	}
@@ -123,8 +131,18 @@ CK_RV key_borrow(struct context *context, const Craton__ObjectRef *ref, struct l
 			rv = load_stored(context, &id, out);
 	}
 
-	if (rv == CKR_OK)
-		usage_note_object(&context->client->usage, (*out)->object);
+	if (rv != CKR_OK)
+		return rv;
+
+	usage_note_object(&context->client->usage, (*out)->object);
+	if (!(*out)->resident)
+		return CKR_OK;
+
+	rv = resident_admit(context, *out);
+	if (rv != CKR_OK) {
+		key_cache_return(key_cache, *out);
+		*out = NULL;
+	}
 	return rv;
 }
 
@@ -191,7 +209,7 @@ static CK_RV operate_whole(struct context *context, const struct key_call *call,
                            CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
 	Craton__CryptKind kind = context->request->crypt->kind;
-	if (context->failure.repeats)
+	if (context->failure.repeats || key->is_in_second_token)
 		return operate(context->node->token, kind, mechanism, key, call->data.data,
 		               call->data.size, call->signature.data, call->signature.size, out);
 	return preinit_operate(context->node->preinit, &context->client->last_signature, kind,
@@ -210,6 +228,10 @@ static CK_RV decrypt_whole(struct context *context, const struct key_call *call,
 		return operate_whole(context, call, mechanism, key, out);
 
 	CK_RV rv = operate_whole(context, call, &plain, key, out);
+
+	/* The owner may have allowed a resident key only the mechanism with padding. */
+	if (rv == CKR_MECHANISM_INVALID && key->resident)
+		return operate_whole(context, call, mechanism, key, out);
 	return rv == CKR_OK ? unpad_remove(out, input_get_facts(call)->block_size) : rv;
 }
 
@@ -260,8 +282,12 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 		rv = perform_whole(context, &call, mechanism, key, &out);
 		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
 	}
+	if (rv == CKR_OK && key->resident)
+		rv = resident_check_result(context, &call, mechanism, key, bytes_of_buf(&out));
 	if (rv == CKR_OK)
 		rv = cipher_body(context, mechanism, &out);
+	if (rv == CKR_OK && key->resident)
+		resident_add_holders(context, key);
 
 	buf_finish(&out);
 	return rv;

@@ -3,6 +3,7 @@
 #include "backend/key/use/parts.h"
 #include "backend/survey/question/question_answers.h"
 #include "backend/token/answer.h"
+#include "node/crypt/resident_use.h"
 #include "node/proof/proof.h"
 #include "common/cryptoki/parameter_set.h"
 
@@ -33,7 +34,9 @@ CK_RV key_call_admit(const struct context *context, const struct key_call *call)
 	if (refusal != CKR_OK)
 		return refusal;
 
-	bool are_unlike = proofs_are_tokens_unlike(context->node);
+	/* Nothing is known about a second token, so it counts as another model. */
+	bool are_unlike = proofs_are_tokens_unlike(context->node) ||
+	                  (context->resident_key && context->resident_key->is_in_second_token);
 	CK_RV undefined = are_unlike ? input_check_undefined(call) : CKR_OK;
 	if (undefined != CKR_OK)
 		return undefined;
@@ -228,7 +231,7 @@ static void remove_lost_keys(const struct context *context, const struct call_ke
 			key_cache_remove(context->node->key_cache, &id);
 }
 
-static bool is_offered_here(const struct context *context, const struct key_call *call)
+bool key_call_is_surveyed(const struct context *context, const struct key_call *call)
 {
 	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities,
 	                                                      call->row.type);
@@ -238,9 +241,19 @@ static bool is_offered_here(const struct context *context, const struct key_call
 CK_RV key_call_judge(struct context *context, const struct key_call *call,
                      const struct call_keys *keys, CK_RV rv)
 {
-	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE ||
-	    (rv == CKR_MECHANISM_INVALID && !is_offered_here(context, call)))
+	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
+
+	const struct loaded_key *resident = context->resident_key;
+	if (resident && resident->is_in_second_token)
+		return resident_judge_second_token(context, call, resident, rv);
+	if (!resident && rv == CKR_MECHANISM_INVALID && !key_call_is_surveyed(context, call))
+		return rv;
+
+	/* The call may have failed because the owner has removed or replaced the key. */
+	CK_RV changed = resident ? resident_compare(context, resident) : CKR_OK;
+	if (changed != CKR_OK)
+		return changed;
 
 	CK_RV wrong = input_check(call);
 	CK_RV verdict = input_get_verdict(call);

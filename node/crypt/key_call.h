@@ -39,3 +39,7 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 /* Returns true if this call must go to the token in a single part. That is so if the survey found
  * that the token refuses the multi-part form, or gives another result for it. */
 bool key_call_needs_whole(const struct context *context, const struct key_call *call);
+
+/* Returns true if the survey has found that the node's own token has the mechanism of `call`, for
+ * this use. */
+bool key_call_is_surveyed(const struct context *context, const struct key_call *call);

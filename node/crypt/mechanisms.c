@@ -1,8 +1,33 @@
 /* The mechanisms and key sizes that this node offers, and the decoding of a request's mechanism. */
 #include "node/crypt/crypt.h"
+#include "common/base/array.h"
 #include "node/agreement/agreement.h"
+#include "node/holders.h"
 #include "node/proof/proof.h"
 #include <stdlib.h>
+
+/* The survey lacks the mechanisms of keys that the token cannot seal, but the token may still
+ * derive or unwrap with a resident key of such a type. */
+static bool uses_resident_key(const struct context *context)
+{
+	const Craton__Request *request = context->request;
+	const Craton__ObjectRef *ref = NULL;
+	if (request->body_case == BODY(DERIVE_KEY))
+		ref = request->derive_key->base_key;
+	else if (request->body_case == BODY(UNWRAP_KEY))
+		ref = request->unwrap_key->unwrapping_key;
+
+	struct id id;
+	Craton__Object *object;
+	uint64_t version;
+	if (!ref || !id_from_bytes(&id, ref->id.data, ref->id.len) ||
+	    directory_object(context->node->directory, request->slot, &id, &object, &version) != ERR_OK)
+		return false;
+
+	bool is_resident = object_is_resident(object);
+	craton__object__free_unpacked(object, NULL);
+	return is_resident;
+}
 
 CK_RV mechanism_offered(struct context *context, const Craton__Mechanism *wire, CK_FLAGS use)
 {
@@ -16,6 +41,8 @@ CK_RV mechanism_offered(struct context *context, const Craton__Mechanism *wire, 
 	    agreement_translates(context->node->agreement, wire->type, use))
 		return CKR_OK;
 
+	if (context->mechanism.facts && uses_resident_key(context))
+		return CKR_OK;
 	if (proofs_offers(context->node, wire->type, use))
 		return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
 		                    "this node's token lacks the mechanism; other members have it");
@@ -137,6 +164,50 @@ CK_RV mechanism_rv_of_size(struct context *context, CK_MECHANISM_TYPE type,
 	return rv;
 }
 
+static int compare_types(const void *first, const void *second)
+{
+	return array_compare_keys(&(*(Craton__MechanismInfo *const *)first)->type,
+	                          &(*(Craton__MechanismInfo *const *)second)->type);
+}
+
+static bool merge_mechanism(Craton__MechanismListReply *body, const Craton__MechanismInfo *added)
+{
+	Craton__MechanismInfo *info = NULL;
+	for (size_t i = 0; !info && i < body->n_list; i++)
+		if (body->list[i]->type == added->type)
+			info = body->list[i];
+
+	if (!info) {
+		info = MESSAGE_APPEND(body, list);
+		if (!info)
+			return false;
+
+		info->type = added->type;
+		info->key_size_min = added->key_size_min;
+		info->key_size_max = added->key_size_max;
+		qsort(body->list, body->n_list, sizeof(Craton__MechanismInfo *), compare_types);
+	}
+
+	info->flags |= added->flags;
+	return true;
+}
+
+/* Adds the mechanisms that the members' tokens have for resident keys. */
+static CK_RV add_resident_mechanisms(struct node *node, Craton__MechanismListReply *body)
+{
+	const struct holder_view *view = holders_borrow(node->holders);
+	bool is_complete = true;
+
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__Holdings *holdings = view->members[i].holdings;
+		for (size_t n = 0; is_complete && n < holdings->n_mechanisms; n++)
+			is_complete = merge_mechanism(body, holdings->mechanisms[n]);
+	}
+
+	holders_return(node->holders, view);
+	return is_complete ? CKR_OK : CKR_HOST_MEMORY;
+}
+
 CK_RV answer_mechanism_list(struct context *context)
 {
 	size_t count;
@@ -159,5 +230,5 @@ CK_RV answer_mechanism_list(struct context *context)
 	}
 
 	free(offered);
-	return rv;
+	return rv == CKR_OK ? add_resident_mechanisms(context->node, body) : rv;
 }

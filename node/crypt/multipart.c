@@ -2,6 +2,7 @@
 #include "backend/token/answer.h"
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
+#include "node/crypt/resident_use.h"
 #include "node/crypt/routing.h"
 #include "node/object/object.h"
 #include "common/messages/bytes.h"
@@ -241,7 +242,7 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 		return rv == CKR_SESSION_COUNT ? refuse_as_busy(context)
 		                               : judge_call(context, multipart, &call, rv);
 	}
-	if (key_call_needs_whole(context, &call))
+	if (multipart->key->is_in_second_token || key_call_needs_whole(context, &call))
 		parts_keep_whole(&multipart->parts, has_own_iv(multipart));
 	token_begin_use(context->node->token, TOKEN_USE_LONG, 0);
 	pthread_mutex_lock(&multiparts->lock);
@@ -426,6 +427,8 @@ CK_RV multipart_go_on(struct context *context, struct multipart *multipart, stru
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the multi-part operation has ended already");
 	CK_RV rv = check_key(context, multipart);
+	if (rv == CKR_OK && multipart->key->resident && crypt_is_part(context->request))
+		rv = resident_admit(context, multipart->key);
 	if (rv == CKR_OK)
 		rv = is_last ? last(context, multipart, out, more)
 		             : take_part(context, multipart, out);

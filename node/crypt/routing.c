@@ -3,6 +3,7 @@
 #include "backend/key/wrap.h"
 #include "backend/token/answer.h"
 #include "node/agreement/agreement.h"
+#include "node/crypt/key_call.h"
 
 static CK_RV find_route(struct context *context, const struct key_call *call, struct route *out)
 {
@@ -24,12 +25,24 @@ static CK_RV find_route(struct context *context, const struct key_call *call, st
 	return context_fail_err(context, err, "reading the members' answers");
 }
 
+/* The survey says nothing about a second token, nor about a type of key that the token cannot seal.
+ * A resident private key's signature is verified, so it cannot depend on the member. */
+static bool is_beyond_survey(const struct context *context, const struct key_call *call)
+{
+	const struct loaded_key *key = context->resident_key;
+	if (!key)
+		return false;
+
+	bool is_verified = call->use == CKF_SIGN && object_class(key->object) == CKO_PRIVATE_KEY;
+	return is_verified || key->is_in_second_token || !key_call_is_surveyed(context, call);
+}
+
 CK_RV routing_check(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism,
                     struct route *out)
 {
 	if (out)
 		*out = route_direct(mechanism->mechanism);
-	if (agreement_is_direct(context->node->agreement))
+	if (agreement_is_direct(context->node->agreement) || is_beyond_survey(context, call))
 		return CKR_OK;
 
 	struct route route;

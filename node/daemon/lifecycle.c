@@ -23,6 +23,7 @@
 #include "node/node_secrets.h"
 #include "node/pin/pin_watch.h"
 #include "node/request/ticket.h"
+#include "node/resident/residents.h"
 #include "node/tls/client_chains.h"
 #include "node/tls/tls_watch.h"
 #include "node/signals.h"
@@ -79,6 +80,7 @@ static void setting_changed(void *context)
 		return;
 	proofs_wake(node->proofs);
 	agreement_wake(node->agreement);
+	residents_wake(node->residents);
 }
 
 static void everything(void *context)
@@ -192,14 +194,14 @@ static bool create_role_parts(struct node *node)
 	if (node->config->is_witness)
 		return (node->witness = routine_create("witness", witness_take_turn, node)) != NULL;
 	return (node->backups = backups_create(node)) && (node->proofs = proofs_create(node)) &&
-	       (node->agreement = agreement_create(node));
+	       (node->agreement = agreement_create(node)) && (node->residents = residents_create(node));
 }
 
 static bool start_role_parts(struct node *node)
 {
 	if (!node->config->is_witness)
 		return routine_start(node->housekeeping) && backups_start(node->backups) &&
-		       proofs_start(node->proofs) && agreement_start(node->agreement);
+		       proofs_start(node->proofs) && agreement_start(node->agreement) && residents_start(node->residents);
 	consensus_decline(node->consensus, true);
 	return routine_start(node->witness);
 }
@@ -507,6 +509,7 @@ void node_stop(struct node *node, deadline_ms deadline)
 	routine_stop(node->reconciler);
 	proofs_stop(node->proofs);
 	agreement_stop(node->agreement);
+	residents_stop(node->residents);
 	usage_stop(node->usage, deadline);
 	if (node->consensus)
 		consensus_stop(node->consensus, deadline);
@@ -564,6 +567,7 @@ bool node_close(struct node *node)
 	}
 	backups_destroy(node->backups); /* which reads the directory, and uses the token */
 	proofs_destroy(node->proofs);   /* the same */
+	residents_destroy(node->residents);
 	directory_close(node->directory);
 	routine_destroy(node->reconciler);
 	routine_destroy(node->witness);

@@ -88,6 +88,10 @@ CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv,
 		return rv;
 
 	context_clear_fault(context);
+	if (context->reply->body_case == CRATON__REPLY__BODY_HOLDERS) {
+		reply_drop_body(context->reply);
+		context->reply->may_differ = false;
+	}
 	return CKR_OK;
 }
 

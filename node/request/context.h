@@ -128,6 +128,10 @@ struct context {
 	 * request names a mechanism. */
 	struct mechanism_row mechanism;
 
+	/* The resident key that the handler has borrowed, or NULL (node/crypt/resident_use.h). Once
+	 * the key is given back, this only tells that there was one. */
+	const struct loaded_key *resident_key;
+
 	/* The state of the retries after a token error in this request (token_failure.h). */
 	struct token_failure failure;
 

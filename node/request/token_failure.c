@@ -55,27 +55,15 @@ CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 
 /* ---- running the handler again */
 
-static void drop_body(Craton__Reply *reply)
-{
-	const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(
-		&craton__reply__descriptor, reply->body_case);
-	if (!field)
-		return;
-
-	ProtobufCMessage **body = (ProtobufCMessage **)((char *)reply + field->offset);
-	protobuf_c_message_free_unpacked(*body, &unpack_wiping);
-	*body = NULL;
-	reply->body_case = CRATON__REPLY__BODY__NOT_SET;
-}
-
 /* The pool's other sessions may have been lost together with the one that failed. */
 static CK_RV repeat_handler(struct context *context, request_handler *handler)
 {
 	struct token_failure *failure = &context->failure;
 	failure->repeats++;
 	failure->is_repeat_due = failure->is_refused = false;
+	context->resident_key = NULL;
 	context_clear_fault(context);
-	drop_body(context->reply);
+	reply_drop_body(context->reply);
 
 	token_want_fresh_sessions(true);
 	CK_RV rv = handler(context);

@@ -147,20 +147,6 @@ static bool is_for(const struct attribute_list *key, CK_FLAGS use)
 	return false;
 }
 
-/* An empty CKA_ALLOWED_MECHANISMS allows all. Its canonical form is eight bytes each, little endian. */
-static bool is_allowed(const struct attribute_list *key, CK_MECHANISM_TYPE mechanism)
-{
-	const Craton__Attribute *allowed = attribute_list_get(key, CKA_ALLOWED_MECHANISMS);
-	if (!allowed || !allowed->value.len)
-		return true;
-	for (size_t at = 0; at + 8 <= allowed->value.len; at += 8) {
-		CK_MECHANISM_TYPE type = (CK_MECHANISM_TYPE)canonical_get(allowed->value.data + at);
-		if (type == mechanism)
-			return true;
-	}
-	return false;
-}
-
 /* Is this what `facts` makes of data before it has it signed? */
 static bool is_digest_for(const struct mechanism_facts *facts, struct bytes data)
 {
@@ -175,7 +161,7 @@ static bool is_allowed_split(const struct attribute_list *key, CK_MECHANISM_TYPE
 	size_t count;
 	const struct mechanism_facts *all = mechanism_facts_all(&count);
 	for (size_t i = 0; data.size && i < count; i++)
-		if (all[i].is_split && all[i].raw == raw && is_allowed(key, all[i].type) && is_digest_for(&all[i], data))
+		if (all[i].is_split && all[i].raw == raw && key_allows_mechanism(key, all[i].type) && is_digest_for(&all[i], data))
 			return true;
 	return false;
 }
@@ -193,7 +179,7 @@ CK_RV rules_use_data(const struct asker *asker, const struct attribute_list *key
 	bool has_right_type = facts_take_key_type(facts, attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE));
 	if (!is_for(key, use)) /* CKR_KEY_TYPE_INCONSISTENT "has a higher priority" (5.1.6) */
 		return use == CKF_DERIVE && !has_right_type ? CKR_KEY_TYPE_INCONSISTENT : CKR_KEY_FUNCTION_NOT_PERMITTED;
-	bool is_allowed_so = is_allowed(key, type) ||
+	bool is_allowed_so = key_allows_mechanism(key, type) ||
 	                     ((use & (CKF_SIGN | CKF_VERIFY)) && is_allowed_split(key, type, data));
 	if (!is_allowed_so || (facts && !(facts->uses & use)))
 		return CKR_MECHANISM_INVALID;

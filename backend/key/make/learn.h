@@ -42,3 +42,19 @@ CK_RV learn_parts_from_public(const Craton__Object *public_object, Craton__Objec
 CK_RV public_point_recover(const struct module *module, CK_SESSION_HANDLE session,
                            const struct unwrap_source *from, const struct physical *template_,
                            struct attribute_list *out);
+
+#define POINT_NUMBER_SIZE_MAX 80
+#define POINT_SIGNATURE_COUNT 2
+
+/* A signature of CKM_ECDSA. `numbers` holds r and s, which have `size` bytes together. */
+struct point_signature {
+	CK_BYTE digest[SHA256_SIZE];
+	CK_BYTE numbers[2 * POINT_NUMBER_SIZE_MAX];
+	CK_ULONG size;
+};
+
+/* Computes the public key that has made both `signatures` on the curve `params`, and puts its
+ * attributes into `out`. `out` stays empty if there is no such key, which is not an error. */
+CK_RV public_point_compute(struct bytes params,
+                           const struct point_signature signatures[POINT_SIGNATURE_COUNT],
+                           struct attribute_list *out);

@@ -6,16 +6,6 @@
 #include <openssl/ec.h>
 #include <openssl/err.h>
 
-#define DIGEST_SIZE 32
-#define NUMBER_SIZE_MAX 80
-#define SIGNATURE_COUNT 2
-
-struct point_signature {
-	CK_BYTE digest[DIGEST_SIZE];
-	CK_BYTE numbers[2 * NUMBER_SIZE_MAX]; /* r and s */
-	CK_ULONG size;
-};
-
 /* ---- arithmetic */
 
 /* Q = (s R - e G) / r, where R is one of the two points whose x is r. */
@@ -23,14 +13,14 @@ static bool recover_candidate(const EC_GROUP *group, const struct point_signatur
                               int y_bit, EC_POINT *out, BN_CTX *context)
 {
 	const BIGNUM *order = EC_GROUP_get0_order(group);
-	int half = (int)signature->size / 2, excess = 8 * DIGEST_SIZE - BN_num_bits(order);
+	int half = (int)signature->size / 2, excess = 8 * SHA256_SIZE - BN_num_bits(order);
 	EC_POINT *nonce_point = EC_POINT_new(group);
 	BN_CTX_start(context);
 	BIGNUM *r = BN_CTX_get(context), *s = BN_CTX_get(context), *e = BN_CTX_get(context),
 	       *inverse = BN_CTX_get(context);
 	bool is_done = nonce_point && inverse && BN_bin2bn(signature->numbers, half, r) &&
 	               BN_bin2bn(signature->numbers + half, half, s) &&
-	               BN_bin2bn(signature->digest, DIGEST_SIZE, e) &&
+	               BN_bin2bn(signature->digest, SHA256_SIZE, e) &&
 	               BN_rshift(e, e, excess > 0 ? excess : 0) && BN_sub(e, order, e) &&
 	               BN_mod_inverse(inverse, r, order, context) &&
 	               BN_mod_mul(e, e, inverse, order, context) &&
@@ -44,7 +34,7 @@ static bool recover_candidate(const EC_GROUP *group, const struct point_signatur
 
 /* The candidate that both signatures share, not compressed. Its size, or 0. */
 static size_t recover_point(const EC_GROUP *group,
-                            const struct point_signature signatures[SIGNATURE_COUNT], uint8_t *out,
+                            const struct point_signature signatures[POINT_SIGNATURE_COUNT], uint8_t *out,
                             size_t size_max)
 {
 	BN_CTX *context = BN_CTX_new_ex(digest_context());
@@ -82,12 +72,12 @@ static CK_RV describe_public_key(const struct curve_oid *curve, struct bytes poi
 	return is_set ? key_info_set_learned(out) : CKR_HOST_MEMORY;
 }
 
-static CK_RV compute_public_key(struct bytes params,
-                                const struct point_signature signatures[SIGNATURE_COUNT],
+CK_RV public_point_compute(struct bytes params,
+                                const struct point_signature signatures[POINT_SIGNATURE_COUNT],
                                 struct attribute_list *out)
 {
 	struct curve_oid curve = curve_find_oid(params);
-	uint8_t point[1 + 2 * NUMBER_SIZE_MAX];
+	uint8_t point[1 + 2 * POINT_NUMBER_SIZE_MAX];
 	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL,
 	                                                openssl_key_find_curve(params));
 	size_t size = group ? recover_point(group, signatures, point, sizeof point) : 0;
@@ -115,7 +105,7 @@ static CK_RV sign_digest(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OB
 static CK_RV recover_from_key(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                               CK_OBJECT_HANDLE key, struct attribute_list *out)
 {
-	struct point_signature signatures[SIGNATURE_COUNT] = { { .digest = { 1 } },
+	struct point_signature signatures[POINT_SIGNATURE_COUNT] = { { .digest = { 1 } },
 		                                               { .digest = { 2 } } };
 	CK_BYTE params[CURVE_PARAMS_SIZE_MAX];
 	CK_ATTRIBUTE curve = { CKA_EC_PARAMS, params, sizeof params };
@@ -123,9 +113,9 @@ static CK_RV recover_from_key(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	if (rv != CKR_OK || curve.ulValueLen > sizeof params ||
 	    !curve_find_oid((struct bytes){ params, curve.ulValueLen }).size)
 		return rv;
-	for (size_t i = 0; rv == CKR_OK && i < SIGNATURE_COUNT; i++)
+	for (size_t i = 0; rv == CKR_OK && i < POINT_SIGNATURE_COUNT; i++)
 		rv = sign_digest(p11, session, key, &signatures[i]);
-	return rv == CKR_OK ? compute_public_key((struct bytes){ params, curve.ulValueLen },
+	return rv == CKR_OK ? public_point_compute((struct bytes){ params, curve.ulValueLen },
 	                                         signatures, out)
 	                    : rv;
 }

@@ -1,5 +1,6 @@
 #include "backend/key/use/key_cache.h"
 #include "backend/domain/domain_private.h"
+#include "backend/key/resident/source_key.h"
 #include "backend/key/use/key_table.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
@@ -114,7 +115,9 @@ static void destroy_entry(struct key_cache *cache, struct entry *entry)
 	struct token_key key = { entry->key.handle, entry->key.generation };
 	tell_watcher(cache, entry->key.serial);
 
-	if (entry->state == ENTRY_READY) {
+	if (entry->key.resident) {
+		source_key_release(entry->key.resident);
+	} else if (entry->state == ENTRY_READY) {
 		CK_RV rv = token_key_destroy(domain_token(cache->domain), &key);
 		if (rv != CKR_OK)
 			log_warn("backend", "key eviction failed rv=%s", answer_name(rv).text);
@@ -189,7 +192,7 @@ static struct entry *find_locked(struct key_cache *cache, const struct id *id)
 	struct entry *entry = key_table_find(&cache->table, id);
 	bool is_stale = entry && entry->state == ENTRY_READY &&
 	                entry->key.generation != token_generation(domain_token(cache->domain));
-	if (!is_stale)
+	if (!is_stale || entry->key.is_in_second_token)
 		return entry;
 
 	remove_locked(cache, entry);
@@ -400,6 +403,44 @@ CK_RV key_cache_load_checked(struct key_cache *cache, uint64_t epoch, Craton__Ob
                              struct loaded_key **out)
 {
 	return load_object(cache, epoch, object, true, out);
+}
+
+static void make_resident(struct entry *entry, struct source_key *source)
+{
+	entry->state = ENTRY_READY;
+	entry->key.resident = source;
+	entry->key.is_in_second_token = source_key_is_in_second_token(source);
+
+	/* A handle of the second token must never reach the node's own token. */
+	if (!entry->key.is_in_second_token) {
+		entry->key.handle = source_key_get_found(source)->object.handle;
+		entry->key.generation = source_key_get_found(source)->object.generation;
+	}
+}
+
+CK_RV key_cache_add_resident(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
+                             struct source_key *source, struct loaded_key **out)
+{
+	struct id id;
+	struct entry *entry = NULL;
+	if (id_from_bytes(&id, object->id.data, object->id.len))
+		entry = entry_create(object, &id);
+	if (!entry) {
+		craton__object__free_unpacked(object, NULL);
+		source_key_release(source);
+		return CKR_HOST_MEMORY;
+	}
+	make_resident(entry, source);
+
+	pthread_mutex_lock(&cache->lock);
+	entry->key.serial = ++cache->last_serial;
+	cache->counts.misses++;
+	if (epoch == cache->epoch && !find_locked(cache, &id))
+		insert_locked(cache, entry);
+	pthread_mutex_unlock(&cache->lock);
+
+	*out = &entry->key;
+	return CKR_OK;
 }
 
 static struct entry *entry_of_new_key(const struct token_key *key, const Craton__Object *object,

@@ -4,13 +4,17 @@
  *
  * A thread borrows a key while it uses it. The least recently used key is evicted when the cache is
  * full, or when the token runs out of memory. A borrowed key is never evicted. Any thread may use
- * the cache. */
+ * the cache.
+ *
+ * The cache also remembers where resident keys are. Those belong to the token's owner, so evicting
+ * one only forgets it. */
 #pragma once
 #include "backend/key/seal.h"
 #include "backend/token/background.h"
 #include "common/base/id.h"
 
 struct key_cache;
+struct source_key;
 
 /* A key that is loaded into the token. It belongs to the cache, and is valid until the borrower
  * calls key_cache_return. */
@@ -32,6 +36,14 @@ struct loaded_key {
 	/* True if the key in the token has extra zeros at its end, and so is longer than its
 	 * CKA_VALUE_LEN (backend/key/length.h). */
 	bool is_padded;
+
+	/* True for a resident key in the node's second token. `handle` is then 0, and `generation`
+	 * means nothing. */
+	bool is_in_second_token;
+
+	/* The owner's object if this is a resident key (backend/key/resident/source_key.h), and
+	 * otherwise NULL. */
+	struct source_key *resident;
 };
 
 /* Creates an empty cache for up to `capacity` keys in the token of `domain`. Returns NULL if memory
@@ -60,6 +72,12 @@ CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *ob
  * must just have verified it with seal_check. */
 CK_RV key_cache_load_checked(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
                              struct loaded_key **out);
+
+/* Adds the resident key `object`, which the caller has proved to be `source`, and borrows it as
+ * `*out`. The cache takes over `object` and the reference to `source`, even after a failure.
+ * `epoch` is as for key_cache_load. The function makes no token call. */
+CK_RV key_cache_add_resident(struct key_cache *cache, uint64_t epoch, Craton__Object *object,
+                             struct source_key *source, struct loaded_key **out);
 
 /* Adds a session key that this node has just created to the cache. The cache takes over the session
  * object that the creation has left in the token (backend/token/new_keys.h), which saves unwrapping

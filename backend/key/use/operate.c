@@ -1,4 +1,5 @@
 #include "backend/key/use/operate.h"
+#include "backend/key/resident/source_key.h"
 #include "backend/key/transfer.h"
 #include "backend/key/use/operate_private.h"
 #include "common/cryptoki/parameter_set.h"
@@ -121,6 +122,9 @@ CK_RV operate(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechani
               const void *data, size_t size, const void *signature, size_t signature_size, struct buf *out)
 {
 	struct bytes input = { data, size }, signed_ = { signature, signature_size };
+	if (key->is_in_second_token)
+		return found_key_operate(source_key_get_found(key->resident), kind, mechanism, input, signed_, out);
+
 	CK_SESSION_HANDLE session;
 	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation }, &session);
 	if (rv != CKR_OK)

@@ -1,5 +1,6 @@
 /* Single-part cryptographic operations in the token, with a key from the key cache (key_cache.h).
- * The functions that take a token borrow a session for the duration of the call. */
+ * The functions that take a token borrow a session for the duration of the call. `operate` also
+ * takes a resident key in the node's second token. */
 #pragma once
 #include "backend/key/use/key_cache.h"
 #include "common/base/buf.h"

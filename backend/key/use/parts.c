@@ -70,7 +70,7 @@ static CK_RV begin_parts(struct parts *parts, struct token *token, Craton__Crypt
 		               .kind = kind,
 		               .mechanism = mechanism,
 		               .key = key,
-		               .is_kept = token_sessions(token, 2) == 1,
+		               .is_kept = key->is_in_second_token || token_sessions(token, 2) == 1,
 		               .has_all_input = true };
 	begun.mac_size = find_mac_size(mechanism);
 	buf_init(&begun.input, KEPT_SIZE_MAX);
@@ -342,16 +342,29 @@ static CK_RV drop_known_output(const struct parts *parts, struct buf *out, size_
 }
 
 /* Long work: others may have to wait for it. */
-static CK_RV run_kept(struct parts *parts, const struct bytes *signature, struct buf *out)
+static CK_RV run_kept_in_pool(struct parts *parts, const struct bytes *signature, struct buf *out)
 {
 	struct token_need need = { .work = TOKEN_WORK_LONG, .generation = parts->key->generation };
-	size_t start = parts->output_size ? out->size : 0;
 	CK_SESSION_HANDLE session;
 	CK_RV rv = token_borrow_for(parts->token, &need, &session);
 	if (rv != CKR_OK)
 		return rv;
 	rv = run_kept_on(parts, session, signature, out);
 	token_return(parts->token, session, rv);
+	return rv;
+}
+
+static CK_RV run_kept(struct parts *parts, const struct bytes *signature, struct buf *out)
+{
+	size_t start = parts->output_size ? out->size : 0;
+	CK_RV rv;
+	if (parts->key->is_in_second_token)
+		rv = operate(parts->token, parts->kind, parts->mechanism, parts->key,
+		             parts->input.data, parts->input.size, signature->data, signature->size,
+		             out);
+	else
+		rv = run_kept_in_pool(parts, signature, out);
+
 	return rv == CKR_OK && parts->output_size ? drop_known_output(parts, out, start) : rv;
 }
 

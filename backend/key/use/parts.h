@@ -5,7 +5,8 @@
  *
  * A token with only one session cannot spare it. The operation is then buffered: up to 64 MiB of
  * input stay in memory, and the token does all the work at the end. Until then there is no output,
- * and the token has checked neither the key nor the mechanism. */
+ * and the token has checked neither the key nor the mechanism. An operation with a resident key in
+ * the node's second token is buffered too. */
 #pragma once
 #include "backend/key/use/operate.h"
 

@@ -1,0 +1,460 @@
+#include "backend/key/resident/source_key.h"
+#include "backend/token/answer.h"
+#include "common/base/array.h"
+#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/openssl_key.h"
+#include "common/messages/bytes.h"
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* After a test has failed with a code that may pass, the pause before the next one doubles from the
+ * first value to the last. From PAUSE_LASTING_MS on, the key counts as absent. */
+#define PAUSE_FIRST_MS 50
+#define PAUSE_LASTING_MS 5000
+#define PAUSE_LAST_MS 20000
+
+/* A public key, its SubjectPublicKeyInfo, and the hash of that. */
+struct public_identity {
+	EVP_PKEY *key;
+	struct buf info;
+	uint8_t hash[RESIDENT_IDENTITY_SIZE];
+};
+
+/* The outcome of one test. */
+struct test_result {
+	/* The question that the test has answered, as hash_question computes it. */
+	uint8_t question[SHA256_SIZE];
+
+	/* The identity that the test has shown, or zeros if it has shown none. */
+	uint8_t identity[RESIDENT_IDENTITY_SIZE];
+};
+
+struct source_key {
+	struct found_key found;
+	bool is_in_second_token, is_private, is_refused;
+	CK_KEY_TYPE type;
+
+	/* The public key that the token's attributes state. Its `key` is NULL if they state none. */
+	struct public_identity claimed;
+
+	/* The public key that a test has shown. It is written once, before `has_proved` is set. */
+	struct public_identity proved;
+
+	_Atomic size_t references;
+	_Atomic bool is_dropped, has_proved, was_tested;
+
+	/* The lock for the fields below. It is held during a test, so that threads which need the
+	 * same proof share one. */
+	pthread_mutex_t test_lock;
+
+	struct test_result *results;
+	size_t result_count;
+	int64_t tested_ms;
+
+	/* The last code that may pass, the pause that it has caused, and the end of that pause. */
+	CK_RV failure;
+	int64_t pause_ms;
+	deadline_ms retry_at;
+};
+
+/* ---- Public keys */
+
+static void finish_identity(struct public_identity *identity)
+{
+	EVP_PKEY_free(identity->key);
+	buf_finish(&identity->info);
+	identity->key = NULL;
+}
+
+/* Takes ownership of `key`, which may be NULL. `out->key` is NULL after a failure. */
+static void make_identity(EVP_PKEY *key, struct public_identity *out)
+{
+	out->key = key;
+	buf_init(&out->info, KEY_SOURCE_VALUE_SIZE_MAX);
+
+	if (openssl_key_write_info(key, &out->info) && !out->info.failed)
+		sha256(&(struct bytes){ out->info.data, out->info.size }, 1, out->hash);
+	else
+		finish_identity(out);
+}
+
+/* Companions that disagree with each other state no public key. */
+static EVP_PKEY *read_claim(const struct found_key *found)
+{
+	EVP_PKEY *claim = owner_object_make_public_key(&found->attributes);
+	if (claim || !found->companions.named_count)
+		return claim;
+
+	claim = owner_object_make_public_key(&found->companions.list[0]);
+	for (size_t i = 1; claim && i < found->companions.named_count; i++) {
+		EVP_PKEY *other = owner_object_make_public_key(&found->companions.list[i]);
+		if (other && EVP_PKEY_eq(claim, other) != 1) {
+			EVP_PKEY_free(claim);
+			claim = NULL;
+		}
+		EVP_PKEY_free(other);
+	}
+
+	ERR_clear_error();
+	return claim;
+}
+
+EVP_PKEY *source_key_get_public_key(const struct source_key *key)
+{
+	return key->has_proved ? key->proved.key : NULL;
+}
+
+const uint8_t *source_key_get_identity(const struct source_key *key)
+{
+	if (key->has_proved)
+		return key->proved.hash;
+	return key->claimed.key ? key->claimed.hash : NULL;
+}
+
+/* ---- The life of a source key */
+
+static bool copy_found(const struct found_key *found, struct found_key *out)
+{
+	out->source = found->source;
+	out->object = found->object;
+	out->companions.count = found->companions.count;
+	out->companions.named_count = found->companions.named_count;
+
+	enum err err = attribute_list_set_all(&out->attributes, &found->attributes);
+	for (size_t i = 0; err == ERR_OK && i < found->companions.count; i++)
+		err = attribute_list_set_all(&out->companions.list[i], &found->companions.list[i]);
+	return err == ERR_OK;
+}
+
+struct source_key *source_key_create(const struct found_key *found, bool is_in_second_token)
+{
+	struct source_key *key = calloc(1, sizeof *key);
+	if (!key)
+		return NULL;
+
+	key->references = 1;
+	pthread_mutex_init(&key->test_lock, NULL);
+	if (!copy_found(found, &key->found)) {
+		source_key_release(key);
+		return NULL;
+	}
+
+	const struct attribute_list *attributes = &found->attributes;
+	key->is_in_second_token = is_in_second_token;
+	key->is_private = attribute_list_ulong(attributes, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY;
+	key->is_refused = key_test_explain_refusal(attributes) != NULL;
+	key->type = attribute_list_ulong(attributes, CKA_KEY_TYPE, KEY_TYPE_NONE);
+	if (key->is_private)
+		make_identity(read_claim(found), &key->claimed);
+	return key;
+}
+
+struct source_key *source_key_retain(struct source_key *key)
+{
+	key->references++;
+	return key;
+}
+
+void source_key_release(struct source_key *key)
+{
+	if (!key || --key->references > 0)
+		return;
+
+	attribute_list_finish(&key->found.attributes);
+	for (size_t i = 0; i < key->found.companions.count; i++)
+		attribute_list_finish(&key->found.companions.list[i]);
+
+	finish_identity(&key->claimed);
+	finish_identity(&key->proved);
+	pthread_mutex_destroy(&key->test_lock);
+	free(key->results);
+	free(key);
+}
+
+const struct found_key *source_key_get_found(const struct source_key *key)
+{
+	return &key->found;
+}
+
+bool source_key_is_in_second_token(const struct source_key *key)
+{
+	return key->is_in_second_token;
+}
+
+void source_key_drop(struct source_key *key)
+{
+	key->is_dropped = true;
+}
+
+bool source_key_is_dropped(const struct source_key *key)
+{
+	return key->is_dropped;
+}
+
+bool source_key_is_current(const struct source_key *key)
+{
+	struct key_source *source = key->found.source;
+	return !key->is_dropped &&
+	       source->ops->get_generation(source) == key->found.object.generation;
+}
+
+bool source_key_was_tested(const struct source_key *key)
+{
+	return key->was_tested;
+}
+
+/* ---- Comparing attributes */
+
+bool source_key_has_fingerprint(const struct source_key *key)
+{
+	static const CK_ATTRIBUTE_TYPE types[] = { CKA_MODULUS, CKA_PUBLIC_KEY_INFO, CKA_CHECK_VALUE,
+		                                   CKA_UNIQUE_ID };
+
+	for (size_t i = 0; i < COUNT(types); i++)
+		if (attribute_list_bytes(&key->found.attributes, types[i]).size)
+			return true;
+	return false;
+}
+
+CK_RV source_key_compare(struct source_key *key)
+{
+	const struct attribute_list *known = &key->found.attributes;
+	struct key_source *source = key->found.source;
+	CK_ATTRIBUTE_TYPE types[KEY_SOURCE_TYPES_MAX];
+	for (size_t i = 0; i < known->count; i++)
+		types[i] = known->items[i]->type;
+
+	struct attribute_list now = { NULL, 0 };
+	CK_RV rv = source->ops->read(source, key->found.object, types, known->count, &now);
+	if (answer_classify(rv) == ANSWER_KEY)
+		rv = CKR_KEY_CHANGED;
+
+	for (size_t i = 0; rv == CKR_OK && i < known->count; i++) {
+		struct bytes value = attribute_list_bytes(&now, types[i]);
+		if (!bytes_equal(value, attribute_bytes(known->items[i])))
+			rv = CKR_KEY_CHANGED;
+	}
+	attribute_list_finish(&now);
+
+	if (rv == CKR_KEY_CHANGED)
+		source_key_drop(key);
+	return rv;
+}
+
+/* Tokens give one HMAC key different types, so only AES is told apart among secret keys. */
+static bool has_type_of(const struct source_key *key, const Craton__ResidentRecord *record,
+                        const struct attribute_list *attributes)
+{
+	CK_KEY_TYPE type = attribute_list_ulong(attributes, CKA_KEY_TYPE, KEY_TYPE_NONE);
+	if (key->is_private || record->public_key.len)
+		return key->type == type;
+	return (key->type == CKK_AES) == (type == CKK_AES);
+}
+
+static bool has_name_of(const struct source_key *key, const Craton__ResidentRecord *record)
+{
+	const struct attribute_list *own = &key->found.attributes;
+	return bytes_equal(attribute_list_bytes(own, CKA_ID), bytes_of_field(record->key_id)) &&
+	       bytes_equal(attribute_list_bytes(own, CKA_LABEL), bytes_of_field(record->label));
+}
+
+/* A companion may be left over from another key, and some tokens compute check values in their own
+ * way. So a key of the right name is tested although such a value differs. */
+enum key_likeness source_key_liken(struct source_key *key, const Craton__ResidentRecord *record,
+                                   const struct attribute_list *attributes)
+{
+	if (key->is_refused || !has_type_of(key, record, attributes))
+		return LIKENESS_NONE;
+
+	const uint8_t *identity = source_key_get_identity(key);
+	struct bytes own = { identity, identity ? RESIDENT_IDENTITY_SIZE : 0 };
+	struct bytes wanted = bytes_of_field(record->identity);
+	if (!key->is_private) {
+		own = attribute_list_bytes(&key->found.attributes, CKA_CHECK_VALUE);
+		wanted = attribute_list_bytes(attributes, CKA_CHECK_VALUE);
+	}
+
+	bool is_comparable = own.size && wanted.size;
+	if (is_comparable && bytes_equal(own, wanted))
+		return LIKENESS_VALUE;
+	if (is_comparable && key->type == CKK_RSA)
+		return LIKENESS_NONE;
+	if (has_name_of(key, record))
+		return LIKENESS_NAME;
+	return is_comparable ? LIKENESS_NONE : LIKENESS_TYPE;
+}
+
+/* ---- Proofs */
+
+/* One test of a secret key answers for all records with the same test and input. A failed test of a
+ * private key answers only for the record whose public key was tried. */
+static void hash_question(const Craton__ResidentRecord *record, uint8_t out[SHA256_SIZE])
+{
+	const struct bytes parts[] = {
+		{ &record->test, sizeof record->test },
+		bytes_of_field(record->test_input),
+		bytes_of_field(record->public_key),
+	};
+	sha256(parts, COUNT(parts), out);
+}
+
+/* Returns the identity that an earlier test has shown, or NULL if a test is needed. */
+static const uint8_t *find_result_locked(const struct source_key *key,
+                                         const Craton__ResidentRecord *record)
+{
+	if (key->has_proved)
+		return key->proved.hash;
+
+	uint8_t question[SHA256_SIZE];
+	hash_question(record, question);
+	for (size_t i = 0; i < key->result_count; i++)
+		if (memcmp(key->results[i].question, question, SHA256_SIZE) == 0)
+			return key->results[i].identity;
+	return NULL;
+}
+
+/* A result that contradicts an earlier one shows that the handle has come to mean another key. */
+static CK_RV keep_result_locked(struct source_key *key, const Craton__ResidentRecord *record,
+                                struct test_result result)
+{
+	const uint8_t *earlier = find_result_locked(key, record);
+	if (earlier && memcmp(earlier, result.identity, RESIDENT_IDENTITY_SIZE) != 0) {
+		source_key_drop(key);
+		return CKR_KEY_CHANGED;
+	}
+
+	hash_question(record, result.question);
+	if (!earlier && !ARRAY_APPEND(key->results, key->result_count, result))
+		return CKR_HOST_MEMORY;
+
+	key->tested_ms = clock_ms();
+	key->pause_ms = key->retry_at = 0;
+	return CKR_OK;
+}
+
+static CK_RV test_private_locked(struct source_key *key, EVP_PKEY *likely,
+                                 uint8_t identity[RESIDENT_IDENTITY_SIZE])
+{
+	EVP_PKEY *public_key;
+	CK_RV rv = key_test_private(&key->found, likely, &public_key);
+	if (rv != CKR_OK)
+		return rv;
+
+	struct public_identity shown;
+	make_identity(public_key, &shown);
+	if (!shown.key)
+		return CKR_HOST_MEMORY;
+	memcpy(identity, shown.hash, RESIDENT_IDENTITY_SIZE);
+
+	if (key->has_proved) {
+		finish_identity(&shown);
+	} else {
+		key->proved = shown;
+		key->has_proved = true;
+	}
+	return CKR_OK;
+}
+
+static CK_RV run_test_locked(struct source_key *key, const Craton__ResidentRecord *record,
+                             uint8_t identity[RESIDENT_IDENTITY_SIZE])
+{
+	if (key->is_private) {
+		EVP_PKEY *expected = openssl_key_from_info(bytes_of_field(record->public_key), true);
+		CK_RV rv = test_private_locked(key, expected, identity);
+		EVP_PKEY_free(expected);
+		return rv;
+	}
+
+	enum key_test test = (enum key_test)record->test;
+	if (test == KEY_TEST_ANY || record->test_input.len != KEY_TEST_INPUT_SIZE)
+		return CKR_ARGUMENTS_BAD;
+	return key_test_secret(&key->found, &test, record->test_input.data, identity);
+}
+
+static void begin_pause_locked(struct source_key *key, CK_RV rv)
+{
+	key->failure = rv;
+	key->pause_ms = key->pause_ms ? 2 * key->pause_ms : PAUSE_FIRST_MS;
+	if (key->pause_ms > PAUSE_LAST_MS)
+		key->pause_ms = PAUSE_LAST_MS;
+	key->retry_at = deadline_in(key->pause_ms);
+}
+
+static CK_RV test_locked(struct source_key *key, const Craton__ResidentRecord *record,
+                         bool *was_tested)
+{
+	struct test_result result = { .identity = { 0 } };
+
+	if (deadline_passed(key->retry_at)) {
+		*was_tested = true;
+		key->was_tested = true;
+
+		CK_RV rv = run_test_locked(key, record, result.identity);
+		if (answer_classify(rv) == ANSWER_CALL)
+			return keep_result_locked(key, record, result);
+		begin_pause_locked(key, rv);
+	}
+
+	return key->pause_ms < PAUSE_LASTING_MS ? key->failure : CKR_KEY_CHANGED;
+}
+
+CK_RV source_key_prove(struct source_key *key, const Craton__ResidentRecord *record,
+                       int64_t age_max_ms, bool *was_tested)
+{
+	CK_RV rv = CKR_OK;
+	*was_tested = false;
+
+	pthread_mutex_lock(&key->test_lock);
+	bool is_due = key->pause_ms || clock_ms() - key->tested_ms >= age_max_ms;
+	if (is_due || !find_result_locked(key, record))
+		rv = test_locked(key, record, was_tested);
+
+	struct bytes identity = { find_result_locked(key, record), RESIDENT_IDENTITY_SIZE };
+	if (rv == CKR_OK && !bytes_equal(identity, bytes_of_field(record->identity)))
+		rv = CKR_KEY_CHANGED;
+	pthread_mutex_unlock(&key->test_lock);
+	return rv;
+}
+
+static CK_RV identify_locked(struct source_key *key, const uint8_t input[KEY_TEST_INPUT_SIZE],
+                             Craton__ResidentRecord *out)
+{
+	struct test_result result = { .identity = { 0 } };
+	enum key_test test = KEY_TEST_ANY;
+	CK_RV rv;
+	if (key->is_private)
+		rv = test_private_locked(key, key->has_proved ? key->proved.key : key->claimed.key,
+		                         result.identity);
+	else
+		rv = key_test_secret(&key->found, &test, input, result.identity);
+	if (rv != CKR_OK)
+		return rv;
+
+	bool is_set;
+	if (key->is_private)
+		is_set = wire_set_bytes(&out->public_key, key->proved.info.data,
+		                        key->proved.info.size);
+	else
+		is_set = wire_set_bytes(&out->test_input, input, KEY_TEST_INPUT_SIZE);
+	if (!is_set || !wire_set_bytes(&out->identity, result.identity, sizeof result.identity))
+		return CKR_HOST_MEMORY;
+
+	out->test = test;
+	return keep_result_locked(key, out, result);
+}
+
+CK_RV source_key_identify(struct source_key *key, const uint8_t input[KEY_TEST_INPUT_SIZE],
+                          Craton__ResidentRecord *out)
+{
+	CK_RV rv = source_key_compare(key);
+	if (rv != CKR_OK)
+		return rv;
+
+	pthread_mutex_lock(&key->test_lock);
+	key->was_tested = true;
+	rv = identify_locked(key, input, out);
+	pthread_mutex_unlock(&key->test_lock);
+	return rv;
+}

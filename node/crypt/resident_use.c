@@ -1,0 +1,315 @@
+#include "node/crypt/resident_use.h"
+#include "backend/key/resident/signature_check.h"
+#include "backend/token/answer.h"
+#include "node/crypt/crypt.h"
+#include "node/holders.h"
+#include "node/object/object.h"
+#include "node/resident/residents.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* Without a modulus, check value or the like, the attributes do not show that a key was replaced
+ * under its old name and handle. Such a key is proved again if its last proof is this old. */
+#define BLIND_PROOF_AGE_MS 60000
+
+static struct id get_id(const Craton__Object *object)
+{
+	struct id id = { { 0 } };
+	id_from_bytes(&id, object->id.data, object->id.len);
+	return id;
+}
+
+/* ---- Replies that name the holders */
+
+/* The node knows better than the directory whether it is a holder itself. */
+static Craton__KeyHolders *describe_holders(struct node *node, const Craton__Object *object,
+                                            bool is_holder)
+{
+	struct id id = get_id(object);
+	Craton__KeyHolders *holders = holders_describe(node->holders, &id);
+	if (!holders)
+		return NULL;
+
+	size_t kept = 0;
+	for (size_t i = 0; i < holders->n_nodes; i++) {
+		if (strcmp(holders->nodes[i], node->config->name) == 0)
+			free(holders->nodes[i]);
+		else
+			holders->nodes[kept++] = holders->nodes[i];
+	}
+	holders->n_nodes = kept;
+
+	bool is_complete = wire_set_bytes(&holders->key, id.bytes, ID_SIZE);
+	if (is_complete && is_holder)
+		is_complete = message_append_text(&holders->nodes, &holders->n_nodes,
+		                                  node->config->name);
+	if (is_complete)
+		return holders;
+
+	craton__key_holders__free_unpacked(holders, NULL);
+	return NULL;
+}
+
+void resident_add_holders(struct context *context, const struct loaded_key *key)
+{
+	context->reply->crypt->holders = describe_holders(context->node, key->object, true);
+}
+
+static bool set_holders_body(struct context *context, const Craton__Object *object, bool is_holder)
+{
+	Craton__Reply *reply = context->reply;
+	reply_drop_body(reply);
+
+	reply->holders = describe_holders(context->node, object, is_holder);
+	if (reply->holders)
+		reply->body_case = CRATON__REPLY__BODY_HOLDERS;
+	return reply->holders != NULL;
+}
+
+/* Makes the library try the other holders, and this node again later. */
+static CK_RV reply_pending(struct context *context, const Craton__Object *object)
+{
+	set_holders_body(context, object, true);
+	return context_fail(context, CRATON__FAULT__FAULT_BUSY,
+	                    "this node cannot use the resident key at the moment");
+}
+
+static CK_RV reply_changed(struct context *context, const struct loaded_key *key)
+{
+	residents_ask_for_search(context->node->residents);
+	return reply_pending(context, key->object);
+}
+
+static bool is_any_connected(struct node *node, const Craton__KeyHolders *holders)
+{
+	struct consensus_status status;
+	consensus_status(node->consensus, &status);
+
+	for (size_t i = 0; i < status.peer_count; i++)
+		for (size_t n = 0; status.peers[i].connected && n < holders->n_nodes; n++)
+			if (strcmp(status.peers[i].node.name, holders->nodes[n]) == 0)
+				return true;
+	return false;
+}
+
+/* Libraries up to 0.4.0 ignore the holders. FAULT_UNABLE sends them to another member, and
+ * CKR_DEVICE_REMOVED is their code for the loss of all members. Those before 0.3.0 take that code
+ * as final, so they do not get it while a holder is listed, which they may be able to reach. */
+static CK_RV reply_absent(struct context *context, const Craton__Object *object)
+{
+	static const char text[] = "this node does not hold the resident key";
+	struct node *node = context->node;
+	if (!set_holders_body(context, object, false) || !consensus_in_contact(node->consensus))
+		return context_fail(context, CRATON__FAULT__FAULT_BUSY, text);
+
+	const Craton__KeyHolders *holders = context->reply->holders;
+	bool tries_all = context->request->knows_may_differ;
+	if (holders->n_nodes && (!tries_all || is_any_connected(node, holders)))
+		return context_fail(context, CRATON__FAULT__FAULT_UNABLE, text);
+
+	context->reply->may_differ = true;
+	return CKR_DEVICE_REMOVED;
+}
+
+/* ---- Loading */
+
+CK_RV resident_load(struct context *context, uint64_t epoch, Craton__Object *object,
+                    struct loaded_key **out)
+{
+	struct node *node = context->node;
+	struct attribute_list attributes = object_list(object);
+	struct source_key *key = NULL;
+	CK_RV rv = CKR_USER_NOT_LOGGED_IN;
+
+	/* A proof is a use of the key, which a client without a login must not cause. */
+	if (rules_visible(&context->asker, &attributes)) {
+		enum key_presence presence = residents_find(node->residents, object,
+		                                            context->deadline, &key);
+		if (presence == KEY_PRESENT)
+			return key_cache_add_resident(node->key_cache, epoch, object, key, out);
+
+		if (presence == KEY_PENDING)
+			rv = reply_pending(context, object);
+		else
+			rv = reply_absent(context, object);
+	}
+
+	usage_note_object(&context->client->usage, object);
+	object_destroy(object);
+	return rv;
+}
+
+bool resident_evict_outdated(struct context *context, const struct loaded_key *key)
+{
+	if (source_key_is_current(key->resident))
+		return false;
+
+	struct id id = get_id(key->object);
+	key_cache_remove(context->node->key_cache, &id);
+	return true;
+}
+
+/* ---- Checking a use */
+
+CK_RV resident_compare(struct context *context, const struct loaded_key *key)
+{
+	CK_RV rv = source_key_compare(key->resident);
+	if (rv == CKR_OK)
+		return CKR_OK;
+	if (rv == CKR_KEY_CHANGED)
+		return reply_changed(context, key);
+
+	if (key->is_in_second_token || answer_classify(rv) == ANSWER_CALL)
+		return reply_pending(context, key->object);
+	return context_check_rv(context, rv);
+}
+
+static CK_RV prove_again(struct context *context, const struct loaded_key *key, int64_t age_max_ms)
+{
+	if (residents_prove_again(context->node->residents, key->resident, key->object, age_max_ms))
+		return CKR_OK;
+	return reply_changed(context, key);
+}
+
+static CK_RV confirm_key(struct context *context, const struct loaded_key *key)
+{
+	CK_RV rv = resident_compare(context, key);
+	if (rv != CKR_OK || source_key_has_fingerprint(key->resident))
+		return rv;
+	return prove_again(context, key, BLIND_PROOF_AGE_MS);
+}
+
+/* Returns true if the request asks for a private key's signature in a single part. */
+static bool is_result_checked(const Craton__Request *request, const struct loaded_key *key)
+{
+	return request->body_case == BODY(CRYPT) &&
+	       request->crypt->kind == CRATON__CRYPT_KIND__SIGN &&
+	       request->crypt->stage == CRATON__CRYPT_STAGE__WHOLE &&
+	       source_key_get_public_key(key->resident);
+}
+
+/* These derivations put bits of the key itself into a new key, which the node would then wrap. */
+static bool would_copy_key(const Craton__Request *request)
+{
+	if (request->body_case != BODY(DERIVE_KEY))
+		return false;
+
+	switch (request->derive_key->mechanism->type) {
+	case CKM_CONCATENATE_BASE_AND_KEY:
+	case CKM_CONCATENATE_BASE_AND_DATA:
+	case CKM_CONCATENATE_DATA_AND_BASE:
+	case CKM_XOR_BASE_AND_DATA:
+	case CKM_EXTRACT_KEY_FROM_KEY:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* Another holder may have the key in a token with the domain keys. */
+static CK_RV refuse_in_second_token(struct context *context, const struct loaded_key *key)
+{
+	const Craton__Request *request = context->request;
+	if (request->body_case == BODY(WRAP_KEY) && request->wrap_key->key &&
+	    bytes_equal(bytes_of_field(request->wrap_key->key->id), bytes_of_field(key->object->id)))
+		return CKR_KEY_UNEXTRACTABLE;
+
+	return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
+	                    "a key in this node's second token cannot derive, wrap or unwrap");
+}
+
+CK_RV resident_admit(struct context *context, const struct loaded_key *key)
+{
+	const Craton__Request *request = context->request;
+	struct attribute_list attributes = object_list(key->object);
+	context->resident_key = key;
+
+	if (!rules_visible(&context->asker, &attributes))
+		return CKR_USER_NOT_LOGGED_IN;
+	if (key->is_in_second_token && request->body_case != BODY(CRYPT))
+		return refuse_in_second_token(context, key);
+	if (would_copy_key(request))
+		return CKR_MECHANISM_INVALID;
+	if (!source_key_is_current(key->resident))
+		return reply_pending(context, key->object);
+
+	return is_result_checked(request, key) ? CKR_OK : confirm_key(context, key);
+}
+
+/* Has the handler run once more, unless it has. Returns false then. */
+static bool ask_for_repeat(struct context *context)
+{
+	struct token_failure *failure = &context->failure;
+	if (failure->repeats || failure->is_last_try)
+		return false;
+
+	failure->is_repeat_due = failure->is_explained = true;
+	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the resident key has failed");
+	return true;
+}
+
+CK_RV resident_check_result(struct context *context, const struct key_call *call,
+                            const CK_MECHANISM *mechanism, const struct loaded_key *key,
+                            struct bytes result)
+{
+	if (!is_result_checked(context->request, key))
+		return CKR_OK;
+
+	EVP_PKEY *public_key = source_key_get_public_key(key->resident);
+	enum signature_verdict verdict = signature_check(public_key, mechanism, call->data, result);
+	if (verdict == SIGNATURE_RIGHT)
+		return CKR_OK;
+	if (verdict == SIGNATURE_UNCHECKED)
+		return confirm_key(context, key);
+
+	CK_RV rv = resident_compare(context, key);
+	if (rv == CKR_OK)
+		rv = prove_again(context, key, 0);
+	if (rv != CKR_OK)
+		return rv;
+
+	/* The key is the right one, so the token has miscalculated. */
+	if (!ask_for_repeat(context))
+		context->failure.is_refused = true;
+	return CKR_DEVICE_ERROR;
+}
+
+/* A TPM gives the same vague code for a wrong ciphertext as for a failure of its own. The input is
+ * blamed only if the call fails twice, and the key passes a proof in between. */
+static CK_RV judge_vague_code(struct context *context, const struct key_call *call,
+                              const struct loaded_key *key, CK_RV rv)
+{
+	CK_RV proof_rv = context->failure.repeats ? CKR_OK : prove_again(context, key, 0);
+	if (proof_rv != CKR_OK || ask_for_repeat(context))
+		return CKR_FUNCTION_FAILED;
+
+	context->failure.is_refused = true;
+	if (answer_classify(rv) != ANSWER_AMBIGUOUS)
+		return CKR_DEVICE_ERROR;
+
+	CK_RV verdict = call->use == CKF_DECRYPT ? input_get_verdict(call) : CKR_OK;
+	return verdict != CKR_OK ? verdict : rv;
+}
+
+CK_RV resident_judge_second_token(struct context *context, const struct key_call *call,
+                                  const struct loaded_key *key, CK_RV rv)
+{
+	if (rv == CKR_SESSION_COUNT || !source_key_is_current(key->resident))
+		return reply_pending(context, key->object);
+
+	CK_RV other_rv = input_check(call);
+	if (other_rv == CKR_OK)
+		other_rv = resident_compare(context, key);
+	if (other_rv != CKR_OK)
+		return other_rv;
+
+	if (answer_classify(rv) != ANSWER_CALL)
+		return judge_vague_code(context, call, key, rv);
+
+	/* The buffer was the node's, so this code says that the token cannot take so much data. */
+	if (rv == CKR_BUFFER_TOO_SMALL)
+		rv = call->use == CKF_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
+
+	context->failure.is_refused = rv != input_get_verdict(call);
+	return input_fold_code(call, rv);
+}

@@ -1,0 +1,39 @@
+/* The steps of a call that differ for a resident key, which stays in its owner's token.
+ *
+ * The owner may replace a key at any time, and a token may give its handle to another object. So
+ * the node checks each use. It verifies a private key's signature in software before it replies.
+ * Before any other use, it reads the key's attributes again.
+ *
+ * If the node cannot serve the key, the reply names the key's holders (docs/protocol.md). */
+#pragma once
+#include "node/crypt/key_call.h"
+
+/* Finds the resident key `object` in the token, and borrows it as key_cache_load does. Takes
+ * ownership of `object`. */
+CK_RV resident_load(struct context *context, uint64_t epoch, Craton__Object *object,
+                    struct loaded_key **out);
+
+/* Returns true if the cached resident `key` must be loaded again, and then removes it from the
+ * cache. */
+bool resident_evict_outdated(struct context *context, const struct loaded_key *key);
+
+/* Checks, as far as that is done before the token call, that the request may use the resident `key`
+ * and that its handle still means this key. */
+CK_RV resident_admit(struct context *context, const struct loaded_key *key);
+
+/* Checks the `result` of a single-part `call` with the resident `key`. After an error, the result
+ * must not reach the client. */
+CK_RV resident_check_result(struct context *context, const struct key_call *call,
+                            const CK_MECHANISM *mechanism, const struct loaded_key *key,
+                            struct bytes result);
+
+/* Reads the attributes of the resident `key` again, and fails if they have changed. */
+CK_RV resident_compare(struct context *context, const struct loaded_key *key);
+
+/* Does the work of key_call_judge for a `key` in the second token, which has no survey. It never
+ * takes the node's own token out of service. */
+CK_RV resident_judge_second_token(struct context *context, const struct key_call *call,
+                                  const struct loaded_key *key, CK_RV rv);
+
+/* Adds the holders of the resident `key` to the CryptReply that the handler has built. */
+void resident_add_holders(struct context *context, const struct loaded_key *key);

@@ -1,0 +1,316 @@
+/* Finds out which offered key of the token is the key of a record in the directory. */
+#include "backend/token/answer.h"
+#include "common/base/routine.h"
+#include "node/holders.h"
+#include "node/resident/residents_private.h"
+#include "node/usage/usage.h"
+#include "store/resident.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct catalog_binding residents_get_binding(struct residents *residents,
+                                             const struct catalog_entry *entry)
+{
+	pthread_mutex_lock(&residents->lock);
+	struct catalog_binding binding = entry->binding;
+	pthread_mutex_unlock(&residents->lock);
+	return binding;
+}
+
+static void set_binding(struct residents *residents, struct catalog_entry *entry,
+                        const struct catalog_binding *binding)
+{
+	pthread_mutex_lock(&residents->lock);
+	entry->binding = *binding;
+	pthread_mutex_unlock(&residents->lock);
+}
+
+/* ---- Proofs */
+
+void residents_count_proof(struct residents *residents, uint32_t slot,
+                           const ProtobufCBinaryData *id, const struct attribute_list *attributes,
+                           CK_RV rv)
+{
+	struct node *node = residents->node;
+	struct answer_text failure = answer_name(rv);
+	struct usage_object object;
+	char client[AUDIT_NAME_SIZE];
+
+	snprintf(client, sizeof client, "node:%s", node->config->name);
+	usage_object_init(&object, id, attributes);
+	const struct usage_call call = {
+		.client = client,
+		.program = "cratond",
+		.action = "key.prove",
+		.failure = rv == CKR_OK ? NULL : failure.text,
+		.slot = slot,
+		.object = &object,
+	};
+	usage_count(node->usage, &call);
+}
+
+static CK_RV prove_key(struct residents *residents, struct source_key *key,
+                       const Craton__Object *object, const Craton__ResidentRecord *record,
+                       int64_t age_max_ms)
+{
+	struct attribute_list attributes = object_list(object);
+	bool was_tested;
+
+	CK_RV rv = source_key_prove(key, record, age_max_ms, &was_tested);
+	if (was_tested)
+		residents_count_proof(residents, object->slot, &object->id, &attributes, rv);
+	return rv;
+}
+
+bool residents_prove_again(struct residents *residents, struct source_key *key,
+                           const Craton__Object *object, int64_t age_max_ms)
+{
+	Craton__ResidentRecord *record = resident_record_unpack(object);
+	bool is_proved = record && prove_key(residents, key, object, record, age_max_ms) == CKR_OK;
+	craton__resident_record__free_unpacked(record, NULL);
+
+	if (!is_proved)
+		source_key_drop(key);
+	return is_proved;
+}
+
+/* ---- One record */
+
+/* The search in a catalog for the key of one record. */
+struct key_match {
+	struct residents *residents;
+	struct key_catalog *catalog;
+	const Craton__Object *object;
+	deadline_ms deadline;
+
+	Craton__ResidentRecord *record;
+
+	/* True once the object's MAC has been verified. That takes a token call, so it waits until
+	 * there is a key to try. */
+	bool is_verified;
+
+	/* The result: the entry that has been proved, and the binding that it may get. */
+	struct catalog_entry *entry;
+	struct catalog_binding binding;
+};
+
+static enum key_presence try_entry(struct key_match *match, struct catalog_entry *entry)
+{
+	struct residents *residents = match->residents;
+	if (source_key_is_dropped(entry->key) || deadline_passed(match->deadline))
+		return KEY_PENDING;
+
+	CK_RV rv = match->is_verified ? CKR_OK : seal_check(residents->node->domain, match->object);
+	if (rv != CKR_OK)
+		return answer_classify(rv) == ANSWER_CALL ? KEY_ABSENT : KEY_PENDING;
+	match->is_verified = true;
+
+	rv = prove_key(residents, entry->key, match->object, match->record, PROOF_AGE_ANY);
+	if (rv == CKR_OK) {
+		match->entry = entry;
+		return KEY_PRESENT;
+	}
+
+	/* The entry may have kept its binding from before the token was reopened. */
+	struct catalog_binding binding = residents_get_binding(residents, entry);
+	bool is_refuted = rv == CKR_KEY_CHANGED && id_equal(&binding.object, &match->binding.object);
+	if (is_refuted)
+		source_key_drop(entry->key);
+	if (is_refuted || answer_classify(rv) == ANSWER_KEY)
+		residents_ask_for_search(residents);
+
+	return rv == CKR_KEY_CHANGED ? KEY_ABSENT : KEY_PENDING;
+}
+
+/* Tries the likeliest keys first, and only those that root has offered to the record's slot. */
+static enum key_presence try_entries(struct key_match *match)
+{
+	struct attribute_list attributes = object_list(match->object);
+	enum key_presence presence = KEY_ABSENT;
+
+	for (enum key_likeness wanted = LIKENESS_VALUE; wanted > LIKENESS_NONE; wanted--) {
+		for (size_t i = 0; i < match->catalog->count; i++) {
+			struct catalog_entry *entry = &match->catalog->entries[i];
+			if (strcmp(entry->slot_serial, match->record->slot_serial) != 0 ||
+			    source_key_liken(entry->key, match->record, &attributes) != wanted)
+				continue;
+
+			enum key_presence found = try_entry(match, entry);
+			if (found == KEY_PRESENT)
+				return found;
+			if (found == KEY_PENDING)
+				presence = found;
+		}
+	}
+	return presence;
+}
+
+static bool is_catalog_current(const struct residents *residents, const struct key_catalog *catalog)
+{
+	uint64_t generation = residents->source->ops->get_generation(residents->source);
+	return generation && generation == catalog->generation;
+}
+
+static enum key_presence match_key(struct key_match *match)
+{
+	struct residents *residents = match->residents;
+	if (!residents->has_offers || residents->is_token_lost)
+		return KEY_ABSENT;
+	if (!is_catalog_current(residents, match->catalog))
+		return KEY_PENDING;
+
+	match->record = resident_record_unpack(match->object);
+	if (!match->record)
+		return KEY_ABSENT;
+
+	id_from_bytes(&match->binding.object, match->object->id.data, match->object->id.len);
+	memcpy(match->binding.identity, match->record->identity.data, RESIDENT_IDENTITY_SIZE);
+	enum key_presence presence = try_entries(match);
+
+	craton__resident_record__free_unpacked(match->record, NULL);
+	return presence;
+}
+
+enum key_presence residents_find(struct residents *residents, const Craton__Object *object,
+                                 deadline_ms deadline, struct source_key **out)
+{
+	struct key_match match = {
+		.residents = residents,
+		.catalog = residents_borrow_catalog(residents),
+		.object = object,
+		.deadline = deadline,
+	};
+
+	enum key_presence presence = match_key(&match);
+	if (presence == KEY_PRESENT)
+		*out = source_key_retain(match.entry->key);
+	if (presence == KEY_PENDING)
+		routine_wake(residents->routine);
+
+	key_catalog_release(match.catalog);
+	return presence;
+}
+
+/* ---- All records */
+
+/* The directory's resident keys during one binding_update. */
+struct attached_keys {
+	struct resident_entry *list;
+	size_t count;
+
+	/* For each of them, whether an entry of the catalog is bound to it. */
+	bool *is_bound;
+
+	/* The number of entries that are bound to none. */
+	size_t unbound_entries;
+};
+
+static int compare_ids(const void *first, const void *second)
+{
+	return memcmp(first, second, ID_SIZE);
+}
+
+/* Also ends the bindings to keys that were detached. */
+static void mark_bound(struct residents *residents, struct attached_keys *keys)
+{
+	static const struct catalog_binding none;
+
+	for (size_t i = 0; i < residents->catalog->count; i++) {
+		struct catalog_entry *entry = &residents->catalog->entries[i];
+		const struct resident_entry *found = NULL;
+		if (keys->count && !source_key_is_dropped(entry->key))
+			found = bsearch(&entry->binding.object, keys->list, keys->count,
+			                sizeof *found, compare_ids);
+
+		if (found) {
+			keys->is_bound[found - keys->list] = true;
+		} else {
+			set_binding(residents, entry, &none);
+			keys->unbound_entries++;
+		}
+	}
+}
+
+static enum key_presence bind_key(struct residents *residents, const struct resident_entry *key,
+                                  deadline_ms deadline)
+{
+	Craton__Object *object;
+	uint64_t version;
+	if (deadline_passed(deadline) || residents->is_stopping ||
+	    directory_object(residents->node->directory, key->slot, &key->id, &object, &version) !=
+	            ERR_OK)
+		return KEY_PENDING;
+
+	struct key_match match = {
+		.residents = residents,
+		.catalog = residents->catalog,
+		.object = object,
+		.deadline = deadline,
+	};
+	enum key_presence presence = match_key(&match);
+	if (presence == KEY_PRESENT)
+		set_binding(residents, match.entry, &match.binding);
+
+	craton__object__free_unpacked(object, NULL);
+	return presence;
+}
+
+static enum key_presence decide_key(struct residents *residents, const struct attached_keys *keys,
+                                    size_t index, deadline_ms deadline)
+{
+	if (!is_catalog_current(residents, residents->catalog))
+		return KEY_PENDING;
+	if (keys->is_bound[index])
+		return KEY_PRESENT;
+	if (!keys->unbound_entries)
+		return KEY_ABSENT;
+	return bind_key(residents, &keys->list[index], deadline);
+}
+
+/* Returns false if some keys are undecided. */
+static bool list_held(struct residents *residents, const struct attached_keys *keys,
+                      deadline_ms deadline, struct buf *held)
+{
+	struct node *node = residents->node;
+	const struct holder_view *view = holders_borrow(node->holders);
+	const struct holder *self = holder_view_find(view, (uint64_t)node->config->id);
+	bool is_complete = true;
+
+	for (size_t i = 0; i < keys->count && held->size < held->size_max; i++) {
+		const struct id *id = &keys->list[i].id;
+		enum key_presence presence = decide_key(residents, keys, i, deadline);
+		bool is_published = self && holder_has_key(self, id);
+
+		if (presence == KEY_PENDING)
+			is_complete = false;
+		if (presence == KEY_PRESENT || (presence == KEY_PENDING && is_published))
+			buf_add(held, id->bytes, ID_SIZE);
+	}
+
+	holders_return(node->holders, view);
+	return is_complete;
+}
+
+enum err binding_update(struct residents *residents, deadline_ms deadline, struct buf *held)
+{
+	struct attached_keys keys = { .count = 0 };
+	if (!residents->has_offers || residents->is_token_lost)
+		return ERR_OK;
+
+	enum err err = directory_resident_keys(residents->node->directory, &keys.list, &keys.count);
+	if (err != ERR_OK)
+		return ERR_IO;
+
+	keys.is_bound = calloc(keys.count + 1, sizeof *keys.is_bound);
+	if (keys.is_bound) {
+		mark_bound(residents, &keys);
+		err = list_held(residents, &keys, deadline, held) ? ERR_OK : ERR_BUSY;
+	}
+	if (!keys.is_bound || held->failed)
+		err = ERR_NO_MEMORY;
+
+	free(keys.is_bound);
+	free(keys.list);
+	return err;
+}

@@ -1,0 +1,249 @@
+/* The two reports of a node about its resident keys: Holdings for the directory, and OfferList for
+ * an administrator. */
+#include "common/base/array.h"
+#include "common/cryptoki/mechanism_table.h"
+#include "node/holders.h"
+#include "node/message.h"
+#include "node/resident/attachment.h"
+#include "node/resident/residents_private.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* The maximum number of entries in Holdings.offered_slots. */
+#define OFFERED_SLOTS_MAX 64
+
+static bool set_text(char **field, const char *text)
+{
+	char *copy = strdup(text);
+	if (copy)
+		*field = copy;
+	return copy != NULL;
+}
+
+/* ---- Holdings */
+
+/* Returns the uses that `mechanism` has with the keys that the node offers. */
+static CK_FLAGS find_offered_uses(const struct key_catalog *catalog, const struct mechanism *mechanism)
+{
+	const struct mechanism_facts *facts = mechanism_facts(mechanism->type);
+	if (!facts || facts->key_type == KEY_TYPE_NONE)
+		return 0;
+
+	for (size_t i = 0; i < catalog->count; i++) {
+		const struct catalog_entry *entry = &catalog->entries[i];
+		const struct attribute_list *key = &source_key_get_found(entry->key)->attributes;
+		CK_KEY_TYPE type = attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE);
+		if (facts_take_key_type(facts, type))
+			return mechanism->info.flags & facts->uses & attachment_limit_uses(entry->key);
+	}
+	return 0;
+}
+
+static bool add_mechanisms(const struct key_catalog *catalog, Craton__Holdings *out)
+{
+	const CK_FLAGS properties = CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS;
+
+	for (size_t i = 0; i < catalog->token.mechanism_count; i++) {
+		const struct mechanism *mechanism = &catalog->token.mechanisms[i];
+		CK_FLAGS uses = find_offered_uses(catalog, mechanism);
+		if (!uses)
+			continue;
+
+		Craton__MechanismInfo *info = MESSAGE_APPEND(out, mechanisms);
+		if (!info)
+			return false;
+		info->type = mechanism->type;
+		info->key_size_min = mechanism->info.ulMinKeySize;
+		info->key_size_max = mechanism->info.ulMaxKeySize;
+		info->flags = uses | (mechanism->info.flags & properties);
+	}
+	return true;
+}
+
+static int compare_texts(const void *first, const void *second)
+{
+	return strcmp(*(const char *const *)first, *(const char *const *)second);
+}
+
+/* An empty list stands for all slots, so it is right for too many as well. */
+static bool add_offered_slots(const struct key_offers *offers, Craton__Holdings *out)
+{
+	const char *serials[OFFERED_SLOTS_MAX];
+	size_t count = 0;
+
+	for (size_t i = 0; i < offers->count; i++) {
+		const char *serial = offers->list[i].section->slot;
+		if (bsearch(&serial, serials, count, sizeof *serials, compare_texts))
+			continue;
+		if (count == OFFERED_SLOTS_MAX)
+			return true;
+
+		serials[count++] = serial;
+		qsort(serials, count, sizeof *serials, compare_texts);
+	}
+
+	for (size_t i = 0; i < count; i++)
+		if (!message_append_text(&out->offered_slots, &out->n_offered_slots, serials[i]))
+			return false;
+	return true;
+}
+
+/* Applications read the slot's flags and mechanisms once, so these do not follow an outage of the
+ * token. Until the first search, they are those that the node has published before. */
+static bool add_token(struct residents *residents, Craton__Holdings *out)
+{
+	struct node *node = residents->node;
+	if (residents->catalog->generation) {
+		out->is_hardware = residents->catalog->token.is_hardware;
+		return add_mechanisms(residents->catalog, out);
+	}
+
+	const struct holder_view *view = holders_borrow(node->holders);
+	const struct holder *self = holder_view_find(view, (uint64_t)node->config->id);
+	bool is_complete = true;
+
+	out->is_hardware = self && self->holdings->is_hardware;
+	for (size_t i = 0; self && is_complete && i < self->holdings->n_mechanisms; i++)
+		is_complete = ARRAY_APPEND(out->mechanisms, out->n_mechanisms,
+		                           wire_copy(&self->holdings->mechanisms[i]->base)) &&
+		              out->mechanisms[i];
+
+	holders_return(node->holders, view);
+	return is_complete;
+}
+
+bool report_pack_holdings(struct residents *residents, const struct buf *held, struct buf *out)
+{
+	if (!residents->has_offers && !residents->second)
+		return true;
+
+	Craton__Holdings *holdings = message_create(&craton__holdings__descriptor);
+	if (!holdings)
+		return false;
+	holdings->has_offers = residents->has_offers;
+	holdings->has_second_token = residents->second != NULL;
+
+	const char *trouble = residents->is_token_lost ? residents->token_trouble.text : "";
+	bool is_packed = wire_set_bytes(&holdings->keys, held->data, held->size) &&
+	                 set_text(&holdings->trouble, trouble) && add_token(residents, holdings) &&
+	                 add_offered_slots(&residents->offers, holdings) &&
+	                 wire_pack_into(&holdings->base, out);
+
+	craton__holdings__free_unpacked(holdings, NULL);
+	return is_packed;
+}
+
+/* ---- OfferList */
+
+static bool set_attribute(ProtobufCBinaryData *field, const struct attribute_list *key,
+                          CK_ATTRIBUTE_TYPE type)
+{
+	struct bytes value = attribute_list_bytes(key, type);
+	return wire_set_bytes(field, value.data, value.size);
+}
+
+static bool describe_attributes(const struct attribute_list *key, Craton__OfferedKey *out)
+{
+	const Craton__Attribute *modulus = attribute_list_get(key, CKA_MODULUS);
+	out->object_class = attribute_list_ulong(key, CKA_CLASS, CKO_DATA);
+	out->key_type = attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE);
+	if (modulus)
+		out->bits = attribute_count_bits(modulus);
+	else
+		out->bits = 8 * attribute_list_ulong(key, CKA_VALUE_LEN, 0);
+
+	return set_attribute(&out->label, key, CKA_LABEL) &&
+	       set_attribute(&out->key_id, key, CKA_ID) &&
+	       set_attribute(&out->curve, key, CKA_EC_PARAMS) &&
+	       set_attribute(&out->check_value, key, CKA_CHECK_VALUE);
+}
+
+static bool describe_key_locked(const struct catalog_entry *entry, Craton__OfferedKey *out)
+{
+	const uint8_t *identity = source_key_get_identity(entry->key);
+	const char *refusal = key_catalog_explain_refusal(entry);
+
+	if (!id_is_zero(&entry->binding.object)) {
+		identity = entry->binding.identity;
+		refusal = NULL;
+		if (!wire_set_bytes(&out->object, entry->binding.object.bytes, ID_SIZE))
+			return false;
+	}
+	if (identity && !wire_set_bytes(&out->identity, identity, RESIDENT_IDENTITY_SIZE))
+		return false;
+	if (refusal && !set_text(&out->refusal, refusal))
+		return false;
+
+	return wire_set_bytes(&out->reference, entry->reference, sizeof entry->reference) &&
+	       set_text(&out->slot_serial, entry->slot_serial) &&
+	       describe_attributes(&source_key_get_found(entry->key)->attributes, out);
+}
+
+static bool add_keys_locked(const struct key_catalog *catalog, Craton__OfferList *out)
+{
+	for (size_t i = 0; i < catalog->count; i++) {
+		if (!source_key_is_current(catalog->entries[i].key))
+			continue;
+
+		Craton__OfferedKey *key = MESSAGE_APPEND(out, keys);
+		if (!key || !describe_key_locked(&catalog->entries[i], key))
+			return false;
+	}
+	return true;
+}
+
+static bool add_offer(const struct key_catalog *catalog, const struct key_offer *offer,
+                      Craton__OfferList *out)
+{
+	Craton__OfferState *state = MESSAGE_APPEND(out, offers);
+	if (!state)
+		return false;
+
+	for (size_t i = 0; i < catalog->count; i++)
+		if (key_catalog_is_offered(catalog, &catalog->entries[i], offer))
+			state->keys++;
+
+	return set_text(&state->name, offer->section->name) &&
+	       set_text(&state->uri, offer->section->uri) &&
+	       set_text(&state->slot_serial, offer->section->slot);
+}
+
+static struct complaint explain_trouble_locked(const struct residents *residents)
+{
+	struct complaint trouble = residents->token_trouble;
+	if (residents->settings_trouble.text[0])
+		complain(&trouble, ERR_CONFIG, "the node keeps its earlier offers: %s",
+		         residents->settings_trouble.text);
+	else if (residents->catalog->is_cut)
+		complain(&trouble, ERR_TOO_BIG,
+		         "the offers cover more than %d keys, and the rest is left out; narrow them",
+		         RESIDENT_KEYS_MAX);
+	return trouble;
+}
+
+static bool list_locked(const struct residents *residents, Craton__OfferList *out)
+{
+	const struct key_catalog *catalog = residents->catalog;
+	const CK_TOKEN_INFO *token = &catalog->token.info;
+	char label[sizeof token->label + 1] = "";
+	memcpy(label, token->label, token_text_size(token->label, sizeof token->label));
+
+	struct complaint trouble = explain_trouble_locked(residents);
+	if (trouble.text[0] && !set_text(&out->trouble, trouble.text))
+		return false;
+
+	for (size_t i = 0; i < residents->offers.count; i++)
+		if (!add_offer(catalog, &residents->offers.list[i], out))
+			return false;
+
+	out->is_second_token = residents->second != NULL;
+	return set_text(&out->token_label, label) && add_keys_locked(catalog, out);
+}
+
+bool residents_list(struct residents *residents, Craton__OfferList *out)
+{
+	pthread_mutex_lock(&residents->lock);
+	bool is_complete = list_locked(residents, out);
+	pthread_mutex_unlock(&residents->lock);
+	return is_complete;
+}

@@ -1,0 +1,399 @@
+#include "backend/token/answer.h"
+#include "common/base/log/log.h"
+#include "common/base/path.h"
+#include "common/base/routine.h"
+#include "common/base/wait.h"
+#include "node/propose.h"
+#include "node/resident/residents_private.h"
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The time between two searches of the token. */
+#define SEARCH_INTERVAL_MS 20000
+
+/* The time between two turns, in which the thread looks for changed settings and a reopened token.
+ * The shorter time holds while work is left. */
+#define TURN_INTERVAL_MS 2000
+#define TURN_RETRY_MS 250
+
+/* The time for which one turn of the thread proves keys, before it publishes them. */
+#define PROVING_MS 2000
+
+/* The time for which a token may be out of service before its keys count as absent. Until then,
+ * calls wait for it. */
+#define OUTAGE_GRACE_MS 5000
+
+static void set_trouble(struct residents *residents, struct complaint *field,
+                        const struct complaint *trouble)
+{
+	pthread_mutex_lock(&residents->lock);
+	*field = *trouble;
+	pthread_mutex_unlock(&residents->lock);
+}
+
+/* ---- The offers */
+
+/* A file that cannot be read leaves the offers as they are, so that a typing error in it stops no
+ * application. */
+static void follow_offers(struct residents *residents, bool is_fresh)
+{
+	const char *path = residents->node->config->file;
+	struct file_stamp stamp = file_stamp_take(path);
+	bool has_changed = !file_stamp_equal(&stamp, &residents->settings_stamp);
+	if (!path || !(has_changed || is_fresh))
+		return;
+	residents->settings_stamp = stamp;
+
+	struct key_offers offers;
+	struct complaint trouble = { "" };
+	enum err err = offers_read(path, &offers, &trouble);
+	set_trouble(residents, &residents->settings_trouble, &trouble);
+	if (err != ERR_OK) {
+		if (has_changed && residents->has_offers)
+			log_warn("resident", "offers not read reason=\"%s\"", trouble.text);
+		return;
+	}
+
+	key_catalog_drop_withdrawn(residents->catalog, &offers);
+	pthread_mutex_lock(&residents->lock);
+	offers_finish(&residents->offers);
+	residents->offers = offers;
+	pthread_mutex_unlock(&residents->lock);
+
+	residents->has_offers = offers.count > 0;
+	residents->is_search_due = residents->is_binding_due = true;
+}
+
+/* ---- The search */
+
+static uint64_t get_generation(const struct residents *residents)
+{
+	return residents->source->ops->get_generation(residents->source);
+}
+
+static void replace_catalog(struct residents *residents, struct key_catalog *catalog)
+{
+	struct key_catalog *previous = residents->catalog;
+	pthread_mutex_lock(&residents->lock);
+	residents->catalog = catalog;
+	pthread_mutex_unlock(&residents->lock);
+
+	if (catalog->is_cut && !previous->is_cut)
+		log_warn("resident", "too many keys offered limit=%d", RESIDENT_KEYS_MAX);
+	key_catalog_drop_replaced(previous, catalog);
+	key_catalog_release(previous);
+}
+
+static CK_RV search_token(struct residents *residents, bool is_fresh)
+{
+	const struct catalog_search search = {
+		.source = residents->source,
+		.generation = get_generation(residents),
+		.is_second_token = residents->second != NULL,
+		.offers = &residents->offers,
+		.previous = residents->catalog,
+		.forgets_misfits = is_fresh,
+	};
+	if (!search.generation)
+		return CKR_TOKEN_NOT_PRESENT;
+
+	struct key_catalog *catalog;
+	CK_RV rv = key_catalog_search(&search, &catalog);
+	if (rv == CKR_OK)
+		replace_catalog(residents, catalog);
+	return rv;
+}
+
+static void explain_search(struct residents *residents, CK_RV rv)
+{
+	struct complaint trouble = { "" };
+	if (rv != CKR_OK && residents->second)
+		second_token_explain(residents->second, &trouble);
+	if (rv != CKR_OK && !trouble.text[0])
+		complain(&trouble, ERR_TOKEN, "the token cannot be searched: %s",
+		         answer_describe(rv).text);
+
+	set_trouble(residents, &residents->token_trouble, &trouble);
+}
+
+/* A failed search alone loses no key, because the handles of the last search stay valid until the
+ * token is reopened. */
+static void note_search(struct residents *residents, CK_RV rv)
+{
+	explain_search(residents, rv);
+	if (rv == CKR_OK)
+		residents->failing_since_ms = 0;
+	else if (!residents->failing_since_ms)
+		residents->failing_since_ms = clock_ms();
+
+	uint64_t generation = get_generation(residents);
+	bool is_outdated = !generation || generation != residents->catalog->generation;
+	bool is_lasting = rv != CKR_OK &&
+	                  clock_ms() - residents->failing_since_ms >= OUTAGE_GRACE_MS;
+	residents->is_token_lost = is_outdated && is_lasting;
+	residents->is_binding_due = true;
+}
+
+/* Returns false if a search has failed and should be repeated soon. */
+static bool follow_token(struct residents *residents, bool is_fresh)
+{
+	bool is_asked = atomic_exchange(&residents->is_search_due, false);
+	if (!residents->has_offers && !residents->second && !residents->catalog->count && !is_fresh)
+		return true;
+
+	bool is_periodic = is_fresh || deadline_passed(residents->search_at);
+	if (is_periodic && residents->second)
+		second_token_refresh(residents->second);
+
+	bool is_reopened = get_generation(residents) != residents->catalog->generation;
+	if (!is_asked && !is_periodic && !is_reopened && !residents->failing_since_ms)
+		return true;
+
+	CK_RV rv = search_token(residents, is_fresh);
+	note_search(residents, rv);
+	if (is_periodic)
+		residents->search_at = deadline_in(SEARCH_INTERVAL_MS);
+	return rv == CKR_OK || clock_ms() - residents->failing_since_ms >= OUTAGE_GRACE_MS;
+}
+
+/* ---- The holdings */
+
+/* residents_stop waits for this function, because consensus ends afterwards. */
+static enum err publish_holdings(struct residents *residents, const struct buf *holdings, size_t held_count)
+{
+	struct node *node = residents->node;
+	pthread_mutex_lock(&residents->lock);
+	bool may_publish = !residents->is_stopping;
+	residents->is_publishing = may_publish;
+	pthread_mutex_unlock(&residents->lock);
+	if (!may_publish)
+		return ERR_CLOSED;
+
+	bool has_changed = false;
+	enum err err = node_publish_record(node, SETTING_HOLDINGS, (uint64_t)node->config->id,
+	                                   holdings, &has_changed);
+
+	if (err == ERR_OK && has_changed)
+		log_info("resident", "holdings published held=%zu offered=%zu", held_count,
+		         residents->catalog->count);
+
+	pthread_mutex_lock(&residents->lock);
+	residents->is_publishing = false;
+	pthread_cond_broadcast(&residents->changed);
+	pthread_mutex_unlock(&residents->lock);
+	return err;
+}
+
+/* Returns false if work is left. */
+static bool follow_directory(struct residents *residents, deadline_ms deadline)
+{
+	if (directory_level(residents->node->directory) < RESIDENT_LEVEL ||
+	    !atomic_exchange(&residents->is_binding_due, false))
+		return true;
+
+	struct buf held, holdings;
+	buf_init(&held, (size_t)RESIDENT_KEYS_MAX * ID_SIZE);
+	buf_init(&holdings, SETTING_SIZE_MAX);
+
+	enum err err = binding_update(residents, deadline, &held);
+	bool is_published = false;
+	if ((err == ERR_OK || err == ERR_BUSY) && report_pack_holdings(residents, &held, &holdings))
+		is_published = publish_holdings(residents, &holdings, held.size / ID_SIZE) == ERR_OK;
+
+	buf_finish(&holdings);
+	buf_finish(&held);
+	if (err == ERR_OK && is_published)
+		return true;
+
+	residents->is_binding_due = true;
+	return false;
+}
+
+/* ---- Turns */
+
+static bool begin_turn(struct residents *residents, deadline_ms deadline)
+{
+	pthread_mutex_lock(&residents->lock);
+	while (residents->is_in_turn && !residents->is_stopping &&
+	       wait_until(&residents->changed, &residents->lock, deadline))
+		;
+
+	bool may_begin = !residents->is_in_turn && !residents->is_stopping;
+	if (may_begin)
+		residents->is_in_turn = true;
+	pthread_mutex_unlock(&residents->lock);
+	return may_begin;
+}
+
+static void end_turn(struct residents *residents)
+{
+	pthread_mutex_lock(&residents->lock);
+	residents->is_in_turn = false;
+	pthread_cond_broadcast(&residents->changed);
+	pthread_mutex_unlock(&residents->lock);
+}
+
+/* Nothing can be proved while the node's own token is out, because it verifies the records. Status
+ * knows that such a member serves no key, so its published list stays as it is. */
+bool residents_update(struct residents *residents, bool is_fresh, deadline_ms deadline)
+{
+	if (!begin_turn(residents, deadline))
+		return false;
+	follow_offers(residents, is_fresh);
+
+	bool is_done = false;
+	if (node_token_state(residents->node) == NODE_SERVING) {
+		is_done = follow_token(residents, is_fresh);
+		if (!follow_directory(residents, deadline))
+			is_done = false;
+	} else {
+		residents->failing_since_ms = 0;
+	}
+
+	end_turn(residents);
+	return is_done;
+}
+
+static int64_t take_turn(void *context)
+{
+	struct residents *residents = context;
+	bool is_done = residents_update(residents, false, deadline_in(PROVING_MS));
+	return is_done ? TURN_INTERVAL_MS : TURN_RETRY_MS;
+}
+
+void residents_wake(struct residents *residents)
+{
+	residents->is_binding_due = true;
+	routine_wake(residents->routine);
+}
+
+void residents_ask_for_search(struct residents *residents)
+{
+	residents->is_search_due = true;
+	routine_wake(residents->routine);
+}
+
+struct key_catalog *residents_borrow_catalog(struct residents *residents)
+{
+	pthread_mutex_lock(&residents->lock);
+	struct key_catalog *catalog = residents->catalog;
+	catalog->references++;
+	pthread_mutex_unlock(&residents->lock);
+	return catalog;
+}
+
+/* ---- Start and stop */
+
+static void note_token_change(void *context)
+{
+	residents_ask_for_search(context);
+}
+
+static struct second_token *create_second_token(struct residents *residents)
+{
+	const struct node_config *node_config = residents->node->config;
+	const struct node_second_token *settings = &node_config->resident;
+	struct path refusal_file = path_format("%s/" SECOND_TOKEN_REFUSAL_FILE,
+	                                       node_config->state_folder);
+
+	char *environment[VARIABLES_MAX + 1] = { NULL };
+	size_t count = 0;
+	while (count < settings->variable_count &&
+	       asprintf(&environment[count], "%s=%s", settings->variables[count].name,
+	                settings->variables[count].value) >= 0)
+		count++;
+
+	const struct second_token_config config = {
+		.token = { .module = settings->module,
+		           .entry_point = settings->entry_point,
+		           .uri = settings->uri,
+		           .init_arguments = settings->init_arguments,
+		           .sessions_max = (size_t)settings->sessions },
+		.pin_file = settings->pin_file,
+		.environment = (const char *const *)environment,
+		.answer_limit_ms = settings->answer_limit_ms,
+		.refusal_file = refusal_file.text,
+		.changed = note_token_change,
+		.context = residents,
+	};
+	struct second_token *token = NULL;
+	if (count == settings->variable_count)
+		token = second_token_create(&config);
+
+	for (size_t i = 0; i < count; i++)
+		free(environment[i]);
+	return token;
+}
+
+static bool create_source(struct residents *residents)
+{
+	if (!residents->node->config->resident.module) {
+		own_source_init(&residents->own, residents->node->token);
+		residents->source = &residents->own.source;
+		return true;
+	}
+
+	residents->second = create_second_token(residents);
+	if (residents->second)
+		residents->source = second_token_source(residents->second);
+	return residents->second != NULL;
+}
+
+struct residents *residents_create(struct node *node)
+{
+	struct residents *residents = calloc(1, sizeof *residents);
+	if (!residents)
+		return NULL;
+
+	residents->node = node;
+	residents->has_offers = node->config->offer_count > 0;
+	residents->is_binding_due = true;
+	pthread_mutex_init(&residents->lock, NULL);
+	pthread_cond_init(&residents->changed, NULL);
+
+	residents->catalog = key_catalog_create();
+	residents->routine = routine_create("residents", take_turn, residents);
+	if (residents->catalog && residents->routine && create_source(residents))
+		return residents;
+
+	residents_destroy(residents);
+	return NULL;
+}
+
+bool residents_start(struct residents *residents)
+{
+	return routine_start(residents->routine);
+}
+
+void residents_stop(struct residents *residents)
+{
+	if (!residents)
+		return;
+
+	pthread_mutex_lock(&residents->lock);
+	residents->is_stopping = true;
+	pthread_cond_broadcast(&residents->changed);
+	while (residents->is_publishing)
+		pthread_cond_wait(&residents->changed, &residents->lock);
+	pthread_mutex_unlock(&residents->lock);
+
+	second_token_stop(residents->second);
+}
+
+void residents_destroy(struct residents *residents)
+{
+	if (!residents)
+		return;
+
+	routine_stop(residents->routine);
+	second_token_destroy(residents->second);
+	routine_destroy(residents->routine);
+
+	key_catalog_release(residents->catalog);
+	offers_finish(&residents->offers);
+	pthread_cond_destroy(&residents->changed);
+	pthread_mutex_destroy(&residents->lock);
+	free(residents);
+}
